@@ -36,7 +36,9 @@ it('is kept out, and nothing of the run is late or lost', async () => {
   cleanups.push(() => { for (const socket of crowd) socket.destroy() })
   for (let n = 0; n < CROWD; n += WAVE) {
     for (let i = 0; i < WAVE; i++) {
-      const socket = connect(port, '127.0.0.1').on('error', () => {})
+      // A full queue drops a connection that its client takes for open, and only a probe tells the client.
+      const socket = connect({ port, host: '127.0.0.1', keepAlive: true, keepAliveInitialDelay: 5000 })
+        .on('error', () => {})
       socket.on('close', () => crowd.delete(socket)).resume()
       crowd.add(socket)
     }
