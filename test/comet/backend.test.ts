@@ -68,7 +68,10 @@ describe('backend comet', () => {
     const elsewhere = { RANKZERO_LOCK_DIR: locks, RANKZERO_DIR: runs }
     const second = await place.run(train(1, ...flags), { ...elsewhere, T_STEPS: '7' })
     expect(second.code, second.stderr).toBe(0)
-    expect(second.stderr).toMatch(/14 to comet/)
+    expect(second.stderr).toContain('rankzero sync')
+    const [, id] = /run (\S+)/.exec(second.stderr)!
+    await until('the end of the second run', 60_000, () => place.picture(id, runs)?.state === 'ended')
+    expect(place.picture(id, runs)!.backends).toMatchObject([{}, { name: 'comet', pending: 14 }])
     place.stop()
     expect((await first.ended).code).toBe(0)
     const { view } = await expectWhole(server.desk, place)

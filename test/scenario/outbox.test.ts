@@ -75,7 +75,7 @@ describe('backend jsonl', () => {
       const done = await place.run(train(2, ...run), { ...env, T_METRICS: '4', T_STEPS: '500' })
       expect(done.code, done.stderr).toBe(0)
       // On a slow machine the end comes after the supervisor has gone.
-      expect(done.stderr).toMatch(/4,000 to jsonl\b.*: rankzero sync/)
+      expect(done.stderr).toMatch(/(4,000 to jsonl\b|has not ended yet).*: rankzero sync/)
       await until('the end', 60_000, () => place.picture()?.state === 'ended')
       const file = join(small, `${place.runs()[0]}.jsonl`)
       expect(place.status()).toMatchObject({
