@@ -37,6 +37,7 @@ const TRACKERS = ['test/trackers/*.test.ts']
  */
 const FIRST = [
   'sim/sim', 'fuzz/', 'sim/mutations', 'scenario/deaths', 'drill/drills', 'launchers/ddp', 'launchers/events',
+  'launchers/pods',
   'scenario/nodes-torchrun', 'launchers/jobs', 'scenario/nodes', 'launchers/examples', 'scenario/tasks',
   'comet/network', 'comet/faults.test', 'scenario/', 'comet/proxies', 'python/scenario', 'power/power',
 ]

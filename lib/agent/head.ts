@@ -103,8 +103,8 @@ export class HeadKeeper {
     if (this.#pod === null) return false
     if (this.#seeker.local?.apart === true) return true
     return this.#pod.isOver({
-      now, alone: this.#seeker.isAlone, ended: wanted.every(({ dead }) => dead),
-      begun: wanted.some((feed) => feed.dead || feed.counters().logged > 0),
+      now, alone: this.#seeker.isAlone, ended: wanted.length > 0 && wanted.every(({ dead }) => dead),
+      logged: wanted.reduce((sum, feed) => sum + feed.counters().logged, 0),
     })
   }
 }

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
 import { PodSearch, type PodLook } from '../../lib/agent/core-pod.ts'
-import { EXIT_TIMEOUT_MS, HEAD_SEARCH_MS } from '../../lib/limits.ts'
+import { EXIT_TIMEOUT_MS, HEAD_SEARCH_MS, JOIN_TIMEOUT_MS } from '../../lib/limits.ts'
 
 describe('the search of a pod for the others', () => {
-  const logging = { alone: true, begun: true, ended: false }
+  const logging = { alone: true, logged: 1, ended: false }
   /** When it is over, looked at every 100 ms. */
   const overAt = (look: (now: number) => Omit<PodLook, 'now'>, exitTimeoutMs = EXIT_TIMEOUT_MS): number => {
     const search = new PodSearch(exitTimeoutMs)
@@ -15,8 +15,8 @@ describe('the search of a pod for the others', () => {
 
   it('begins with the first point, however early the pod was there', () => {
     expect(overAt(() => logging)).toBe(HEAD_SEARCH_MS)
-    expect(overAt((now) => ({ ...logging, begun: now >= 20_000 }))).toBe(20_000 + HEAD_SEARCH_MS)
-    expect(overAt(() => ({ ...logging, begun: false }))).toBe(Infinity)
+    expect(overAt((now) => ({ ...logging, logged: +(now >= 20_000) }))).toBe(20_000 + HEAD_SEARCH_MS)
+    expect(overAt(() => ({ ...logging, logged: 0 }))).toBe(Infinity)
   })
 
   it('begins anew when a way to a head was there and is gone', () => {
@@ -27,6 +27,12 @@ describe('the search of a pod for the others', () => {
     const short = (now: number): Omit<PodLook, 'now'> => ({ ...logging, ended: now >= 1000 })
     expect(overAt(short)).toBe(EXIT_TIMEOUT_MS / 2)
     expect(overAt(short, 3000)).toBe(1500)
-    expect(overAt(short, 60_000)).toBe(HEAD_SEARCH_MS)
+    expect(overAt(short, 600_000)).toBe(JOIN_TIMEOUT_MS)
+  })
+
+  it('waits for a slow head while its ranks log, and not beyond the time that their exit leaves', () => {
+    expect(overAt((now) => ({ ...logging, logged: 1 + now }))).toBe(JOIN_TIMEOUT_MS)
+    const until12s = (now: number) => ({ ...logging, logged: 1 + Math.min(now, 12_000) })
+    expect(overAt(until12s)).toBe(12_000 + EXIT_TIMEOUT_MS / 2)
   })
 })

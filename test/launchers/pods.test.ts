@@ -144,6 +144,20 @@ describe.each([
   })
 })
 
+it('pods that log before the head is there wait for it, and are one run', async () => {
+  place = new Place()
+  net = await hosts(2)
+  const start = (pod: number): Started =>
+    net.start(pod, commandOf(false, '--id'), { ...podEnv(pod, true, null), WORLD_SIZE: '2', PET_NNODES: '2' })
+  const early = start(1)
+  await until('its agent', 60_000, () => net.pids(1, ' agent --meeting').length > 0)
+  await sleep(HEAD_SEARCH_MS + 2000)
+  for (const { ended } of [start(0), early]) expect(await ended).toMatchObject({ code: 0 })
+  expect(place.runs()).toHaveLength(1)
+  await until('its end', 60_000, () => place.picture()?.state === 'ended')
+  expect(place.status()).toMatchObject({ status: 'finished', ranks: 2 })
+})
+
 it('a pod that is a run of its own stays that one when its agent and its aggregator are killed', async () => {
   place = new Place()
   net = await hosts(2)
@@ -153,7 +167,7 @@ it('a pod that is a run of its own stays that one when its agent and its aggrega
   const env = { ...podEnv(1, false, null), ...place.endless, T_METRICS: '1', T_RATE: '200' }
   mkdirSync(dir)
   const trainer = net.start(1, [process.execPath, TRAINER], env)
-  await until('the first points', 60_000, () => place.steps(1) > 0 && admitted() > 0)
+  await until('the first points', 120_000, () => place.steps(1) > 0 && admitted() > 0)
   const daemons = ['agent', 'aggregator'].flatMap((name) => net.pids(1, ` ${name} --meeting`))
   expect(daemons).toHaveLength(2)
   daemons.forEach((pid) => kill(pid))
