@@ -162,12 +162,12 @@ export class Versions {
     })
     // Nothing needs its lists any more, and with a lease they are known to who cleans the store.
     this.#registry.lease(run, due.parts.map(({ part }) => part.list!.sha256), this.#options.clock())
-    const { files, bytes } = version
+    const { files, bytes, digest } = version
     return {
       // When what is away has come, it is made anew.
       key, sign: away.length === 0 ? sign : `${sign} without ${away.join()}`,
       name, version: version.version, step, at, missing, files, bytes, ...lists && { lists },
-      ...call !== undefined && { call },
+      ...call !== undefined && { call }, digest, ...aliases.length > 0 && { aliases },
     }
   }
 

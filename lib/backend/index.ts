@@ -33,7 +33,7 @@ import { webhookBackend } from './webhook.ts'
 
 export type {
   Backend, BackendCheck, EntryBody, Finding, JoinFacts, Leftover, Outcome, SentRow, SessionFacts, StreamAsset,
-  StreamCounts, StreamEntry, StreamEvent, StreamRow, StreamSystem, StreamText, Writer,
+  StreamCounts, StreamEntry, StreamEvent, StreamRow, StreamSystem, StreamText, StreamVersion, Writer,
 } from './port.ts'
 
 /** Not by flags, since whoever starts an aggregator again has none. */
@@ -80,6 +80,10 @@ interface Kind {
   ofEntries?: true
   /** It has a place for files. */
   ofAssets?: true
+  /** It has a place for versions of artifacts. */
+  ofVersions?: true
+  /** It gets assets and versions, and no rows. */
+  filesOnly?: true
   place: (run: PlacedRun) => BackendPlace
   open: (place: BackendPlace, tools: Tools, dir: string) => Backend
   /** Absent: there is nothing that could be asked before a run. */
@@ -181,6 +185,10 @@ export const isOfEntries = (name: string): boolean => KINDS[name]?.ofEntries ===
 export const isOfEvents = (name: string): boolean => KINDS[name]?.ofEvents === true
 
 export const takesAssets = (name: string): boolean => KINDS[name]?.ofAssets === true
+
+export const takesVersions = (name: string): boolean => KINDS[name]?.ofVersions === true
+
+export const takesFilesOnly = (name: string): boolean => KINDS[name]?.filesOnly === true
 
 const rateText = ({ max, windowMs }: Settings['cometCalls']): string => `${max}/${windowMs}`
 

@@ -6,6 +6,7 @@
  * Invariants: `encode` and `pack` are pure, so that a batch has the same bytes after any restart; a call that
  * cannot say for sure that nothing was stored says `unsure`. No idea of one tracker belongs here.
  */
+import type { CompleteVersion } from '../record/artifact.ts'
 import type { Confusion } from '../record/confusion.ts'
 import type { Histogram } from '../record/histogram.ts'
 import type { Asset, CountsOf, Origin } from '../record/index.ts'
@@ -19,7 +20,7 @@ export type BackendPlace = Readonly<Record<string, string>>
 
 export interface Backend {
   readonly name: string
-  /** Null: it needs no rows, since it reads the ledger, or is told of events only. */
+  /** Null: it needs no rows, since it reads the ledger, or takes only events or files. */
   readonly rows: Writer<StreamRow> | null
   /** In place of rows, for who hands runs on to another aggregator: what this one has taken, as it came. */
   readonly entries?: Writer<StreamEntry>
@@ -31,6 +32,8 @@ export interface Backend {
   readonly systems?: Writer<StreamSystem>
   /** Absent: it has no place for files. Their contents are in the store of lib/artifact. */
   readonly assets?: Writer<StreamAsset>
+  /** Absent: it has no place for versions of artifacts. version-writer.ts finds their files. */
+  readonly versions?: Writer<StreamVersion>
   /** Absent: it has no place for histograms and confusion matrices. */
   readonly counts?: Writer<StreamCounts>
   /**
@@ -218,6 +221,15 @@ export interface StreamAsset extends Asset {
   time: number
 }
 
+/**
+ * A complete version of an artifact on its way to a backend. The same name and number can come again: from
+ * another run, with other aliases, or with another digest after a late rank has added files.
+ */
+export interface StreamVersion extends CompleteVersion {
+  /** Place in the stream of versions, from 1; the same after any restart. */
+  n: number
+}
+
 /** A histogram or a confusion matrix on its way to a backend, merged over ranks. */
 export type StreamCounts = Omit<CountsOf, 'type'> & {
   /** Place in the stream of them, from 1; the same after any restart. */
@@ -243,7 +255,7 @@ export interface Capabilities {
   pointsMax?: number
   /** It is opened with the session, not with the first row: people see that the job is there. */
   eager?: boolean
-  /** One send may take this long (ms); absent: OUTBOX_SEND_MS. */
+  /** One send may take this long (ms) without `progress`; absent: OUTBOX_SEND_MS. */
   sendMs?: number
   /** It can use the values of single ranks. */
   ranks?: boolean

@@ -79,8 +79,9 @@ function auditText(books: Audit): string {
     table(RANK_COLUMNS, ranks),
     '\n',
     table(BACKEND_COLUMNS, backends),
-    ...books.backends.flatMap(({ name, assets }) => assets === undefined ? []
-      : [`\n${name}: ${plural(assets.logged, 'asset')} = ${count(assets.delivered)} delivered + `
-        + `${count(assets.rejected)} rejected + ${count(assets.pending)} pending\n`]),
+    ...books.backends.flatMap(({ name, assets, versions }) =>
+      Object.entries({ asset: assets, version: versions }).flatMap(([what, files]) => files === undefined ? []
+        : [`\n${name}: ${plural(files.logged, what)} = ${count(files.delivered)} delivered + `
+          + `${count(files.rejected)} rejected + ${count(files.pending)} pending\n`])),
   ].join('')
 }

@@ -119,13 +119,16 @@ const pendingOf = (status: RunStatus | null): number => (status?.backends ?? [])
   .reduce((sum, { pending }) => sum + pending, status?.books.pending ?? 0)
 
 const missingOf = (status: RunStatus | null): { error?: string } => {
-  const lacking = (status?.backends ?? []).flatMap(({ name, state, pending, missing, assets, fault }) => {
+  const lacking = (status?.backends ?? []).flatMap((backend) => {
+    const { name, state, pending, missing, assets, fault } = backend
+    const versions = backend.versions?.pending ?? 0
     const files = assets?.pending ?? 0
     // It has all, and yet it is not done: with its end, say, or with an upload.
-    const isLeft = pending + files === 0 && state === 'retrying'
+    const isLeft = pending + files + versions === 0 && state === 'retrying'
     return [
       ...missing === undefined ? [] : [`${name}: ${missing}`], ...isLeft ? [`${name}: ${fault}`] : [],
       ...notTaken(name, pending, 'point', fault), ...notTaken(name, files, 'asset', fault),
+      ...notTaken(name, versions, 'version', fault),
     ]
   })
   lacking.push(...partsToCome(status?.artifacts).slice(0, PARTS_TOLD_MAX).map(partText))

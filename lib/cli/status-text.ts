@@ -106,8 +106,12 @@ function timeOf({ state, startedAt, endedAt, updatedAt, processes }: ShownStatus
   return `, for ${duration(now - startedAt)}${isAway ? `, ${seen}` : ''}`
 }
 
+const filesText = (files: BackendStatus['assets'], noun: string): string =>
+  (['pending', 'rejected'] as const).filter((what) => (files?.[what] ?? 0) > 0)
+    .map((what) => `, ${plural(files![what]!, noun)} ${what}`).join('')
+
 function backendLine(
-  { name, state, pending, fault, ageMs, use, archive, missing, assets, ...rare }: BackendStatus,
+  { name, state, pending, fault, ageMs, use, archive, missing, assets, versions, ...rare }: BackendStatus,
 ): string {
   const more = (['rejected', 'thinned', 'resent', 'shortened'] as const)
     .filter((what) => rare[what] !== undefined)
@@ -115,10 +119,10 @@ function backendLine(
   const age = ageMs === undefined ? '' : `, the oldest for ${duration(ageMs)}`
   const spent = use === undefined ? ''
     : `, ${count(use.used)} of ${count(use.max)} calls in ${duration(use.windowMs)}`
-  const files = (['pending', 'rejected'] as const).filter((what) => (assets?.[what] ?? 0) > 0)
-    .map((what) => `, ${plural(assets![what]!, 'asset')} ${what}`).join('')
+  const files = filesText(assets, 'asset') + filesText(versions, 'version')
   const file = archive === undefined ? '' : `; they are in ${archive}`
-  const lacks = missing === undefined ? '' : `; ${style('red', missing)}`
+  const lacks = [missing, versions?.refusal === fault ? undefined : versions?.refusal]
+    .map((text) => text === undefined ? '' : `; ${style('red', text)}`).join('')
   return `${name} ${paint(state)}, ${count(pending)} pending${files}${age}${more}${spent}${file}${lacks}`
     + `${fault === undefined ? '' : `; ${style('red', fault)}`}`
 }

@@ -53,6 +53,7 @@ export class BackendSender<Item> {
   private fault = ''
   private closed = false
   private hasRead = false
+  private sentBytes = 0
 
   constructor(route: Route<Item>, options: BackendSenderOptions) {
     const { backend, name, isOfRows, writer } = route
@@ -83,7 +84,10 @@ export class BackendSender<Item> {
   }
 
   tick(): void {
-    this.tell({ type: 'tick', pace: this.route.writer.pace?.() })
+    const { writer } = this.route
+    const before = this.sentBytes
+    this.sentBytes = writer.progress?.().bytes ?? 0
+    this.tell({ type: 'tick', pace: writer.pace?.(), hasMoved: this.sentBytes > before })
     this.read()
   }
 

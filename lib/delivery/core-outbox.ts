@@ -37,8 +37,8 @@ export interface OutboxOptions {
 }
 
 export type OutboxEvent =
-  /** `pace`: what the backend can take. */
-  | { type: 'tick'; pace?: Pace | undefined }
+  /** `pace`: what the backend can take. `hasMoved`: bytes went out since the last tick. */
+  | { type: 'tick'; pace?: Pace | undefined; hasMoved?: boolean }
   /** The row `next`. */
   | { type: 'row'; part: Part }
   /** The note that was to be committed is durable, and applied to the standing. */
@@ -132,9 +132,9 @@ export class Outbox {
     if (event.type === 'row') this.#take(event.part, now)
     else if (event.type === 'tick') {
       this.#pace = event.pace ?? this.#pace
+      if (event.hasMoved === true) this.#calledAt = now
       if (!this.wants) this.#compact()
-    }
-    else if (event.type === 'noted') this.#noted(now)
+    } else if (event.type === 'noted') this.#noted(now)
     else if (event.type === 'result') this.#result(event.call, event.outcome, now, out)
     else if (event.type === 'finish') this.#over(event.last, event.status, now)
     this.#hang(now, out)

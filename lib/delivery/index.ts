@@ -19,8 +19,9 @@ import { readRows } from '../query/row-reader.ts'
 import type { OutboxView } from '../query/status.ts'
 import { readSystems } from '../query/system-reader.ts'
 import { readTexts } from '../query/text-reader.ts'
+import { readVersions } from '../query/version-reader.ts'
 import type { Row } from '../record/row.ts'
-import { sideStreamOf } from '../state/delivered.ts'
+import { sideStreamOf, type SideStream } from '../state/delivered.ts'
 import { BackendSender, type BackendSenderOptions } from './backend-sender.ts'
 import type { Figures } from './core-downsample.ts'
 import { leftoversOf, sentTo } from './leftovers.ts'
@@ -31,6 +32,9 @@ export interface OutboxesOptions extends BackendSenderOptions {
   /** Resolves when all that was committed is durable and applied. */
   barrier: () => Promise<void>
 }
+
+interface SideItem { n: number; time: number }
+type SideReader<Item> = (ledger: Ledger, from: number) => Generator<Item | 'busy' | 'idle', never>
 
 export class Outboxes {
   /** Those of texts and samples before those of rows, since the backend's end comes with the rows'. */
@@ -44,8 +48,8 @@ export class Outboxes {
 
   constructor(backends: readonly Backend[], options: OutboxesOptions) {
     this.options = options
-    this.backends = backends.filter(({ rows, entries, events }) =>
-      rows !== null || entries !== undefined || events !== undefined)
+    this.backends = backends.filter(({ rows, entries, events, assets, versions }) =>
+      (rows ?? entries ?? events ?? assets ?? versions) !== undefined)
     for (const backend of this.backends) {
       const { name, rows, entries, events, texts, systems, assets } = backend
       if (this.isOffline(backend)) continue
@@ -80,7 +84,7 @@ export class Outboxes {
         name, fault: own.find(({ outbox }) => outbox.fault !== '')?.outbox.fault ?? beside,
         sideStreamsEnded: own.every(({ outbox, isOfRows }) => isOfRows || outbox.standing.ended !== null),
         assets: this.assetsOf(backend), missing: this.missing.get(name) ?? null,
-        offline: this.isOffline(backend),
+        versionBytes: backend.versions?.progress?.().bytes ?? 0, offline: this.isOffline(backend),
         archive: backend.archive?.path() ?? null,
         ageMs: since === null ? null : Math.round(monotonicMs() - since),
         use: own.length > 0 ? budget ?? null : null, warning, calls, link,
@@ -109,7 +113,7 @@ export class Outboxes {
   }
 
   tick(): void {
-    this.lookForCounts()
+    this.lookForRareStreams()
     for (const sender of this.senders) sender.tick()
     for (const backend of this.backends) {
       const { name } = backend
@@ -139,21 +143,27 @@ export class Outboxes {
     for (const backend of this.backends) await this.leave(backend, status)
   }
 
-  /** To read them takes a part of what the rows take: only runs that have any pay for it. */
-  private lookForCounts(): void {
-    const { options, senders } = this
-    if (!options.state.runMetadata.hasCounts) return
+  /** Only runs that have counts or versions pay for a sender of them. */
+  private lookForRareStreams(): void {
+    const { runMetadata: { hasCounts }, artifacts: { complete } } = this.options.state
     for (const backend of this.backends) {
-      const { name, counts } = backend
-      const stream = sideStreamOf(name, 'counts')
-      if (counts === undefined || this.isOffline(backend)) continue
-      if (senders.some((sender) => sender.name === stream)) continue
-      senders.unshift(sideSender(name, 'counts', counts, readCounts, this.optionsOf(backend)))
+      if (hasCounts) this.addSender(backend, 'counts', backend.counts, readCounts)
+      if (complete.length === 0) continue
+      this.addSender(backend, 'versions', backend.versions, (_, from) => readVersions(complete, from))
     }
   }
 
+  private addSender<Item extends SideItem>(
+    backend: Backend, what: SideStream, writer: Writer<Item> | undefined, read: SideReader<Item>,
+  ): void {
+    const stream = sideStreamOf(backend.name, what)
+    if (writer === undefined || this.isOffline(backend)) return
+    if (this.senders.some((sender) => sender.name === stream)) return
+    this.senders.unshift(sideSender(backend.name, what, writer, read, this.optionsOf(backend)))
+  }
+
   private async deliverLast(status: string, maxMs: number): Promise<void> {
-    this.lookForCounts()
+    this.lookForRareStreams()
     const begun = monotonicMs()
     for (const backend of this.backends) backend.hurry?.(this.options.closing)
     let [mark, moved, hung] = ['', begun, 0]
@@ -239,9 +249,8 @@ const rowSender = (
   }, options) as BackendSender<unknown>
 
 /** For what is no point. */
-const sideSender = <Item extends { n: number; time: number }>(
-  backend: string, what: 'texts' | 'systems' | 'assets' | 'counts', writer: Writer<Item>,
-  read: (ledger: Ledger, from: number) => Generator<Item | 'busy' | 'idle', never>, options: OutboxesOptions,
+const sideSender = <Item extends SideItem>(
+  backend: string, what: SideStream, writer: Writer<Item>, read: SideReader<Item>, options: OutboxesOptions,
 ): BackendSender<unknown> => new BackendSender<Item>({
     backend, name: sideStreamOf(backend, what), isOfRows: false, writer,
     about: ({ n, time }) => ({ n, at: time, points: 0, amends: false, figures: null }),

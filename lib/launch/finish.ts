@@ -194,8 +194,9 @@ export function report(told: Told): void {
     if (status.books.pending > 0) parts.unshift(plural(status.books.pending, 'point'))
     if (parts.length > 0) say(`pending: ${parts.join(', ')}; deliver with: ${sync}`)
   }
-  for (const { name, warning } of status?.backends ?? []) {
+  for (const { name, warning, versions } of status?.backends ?? []) {
     if (warning !== undefined) say(`backend ${name}: ${warning}`)
+    if (versions?.refusal !== undefined) say(`backend ${name}: ${versions.refusal}`)
   }
   if (status !== null && status.books.lost > 0) {
     const audit = `rankzero audit ${run} --dir ${dir}`
@@ -208,6 +209,8 @@ const backlog = (backends: readonly BackendStatus[]): string[] => [
   ...backends.filter(({ pending }) => pending > 0).map(({ name, pending }) => `${count(pending)} to ${name}`),
   ...backends.flatMap(({ name, assets }) =>
     (assets?.pending ?? 0) > 0 ? [`${plural(assets!.pending, 'asset')} to ${name}`] : []),
+  ...backends.flatMap(({ name, versions }) =>
+    (versions?.pending ?? 0) > 0 ? [`${plural(versions!.pending, 'version')} to ${name}`] : []),
 ]
 
 type First = Failed & { recovered: boolean }

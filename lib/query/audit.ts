@@ -4,7 +4,7 @@
  * In: a ledger, live or finished. Out: an audit: per life of a rank, per backend, and what does not balance.
  */
 import { basename, dirname } from 'node:path'
-import { isOfEntries, isOfEvents, readChosen, takesAssets } from '../backend/index.ts'
+import { isOfEntries, isOfEvents, readChosen, takesAssets, takesFilesOnly } from '../backend/index.ts'
 import type { Ledger } from '../ledger/index.ts'
 import type { RunStatus } from '../record/run-status.ts'
 import { BackendBooks } from '../state/backend-books.ts'
@@ -16,11 +16,14 @@ import { inParts } from '../state/row-stream.ts'
 import type { Audit, InstanceBooks, Notes } from '../state/types.ts'
 import { damagesOf } from './damages.ts'
 import { newState } from './reading.ts'
+import { versionBooksOf } from './version-reader.ts'
+
+const NO_POINTS = { delivered: 0, thinned: 0, superseded: 0, rejected: 0, pending: 0, resent: 0 }
 
 /** `read` is told how many entries were read so far. */
 export function audit(ledger: Ledger, read: (entries: number) => void = () => {}): Audit {
   const chosen = Object.keys(readChosen(ledger.meta()))
-  const names = chosen.filter((name) => !isOfEvents(name) && !isOfEntries(name))
+  const names = chosen.filter((name) => !isOfEvents(name) && !isOfEntries(name) && !takesFilesOnly(name))
   const others = new BackendBooks(names)
   const state = newState(names.length === 0 ? undefined : (group) => others.take(group))
   const strangers = new Map<string, number>()
@@ -44,16 +47,22 @@ export function audit(ledger: Ledger, read: (entries: number) => void = () => {}
     : others.audit(books, members.list, stream, state.standings)
   problems.push(...sent.problems, ...damagesOf(state, ledger.path))
   const backends: Audit['backends'] = [
-    localBooks(books), ...sent.backends.map((one) => ({ ...one, ...assetsOf(state, one.name) })),
+    localBooks(books), ...sent.backends.map((one) => ({ ...one, ...filesOf(state, one.name) })),
+    ...chosen.filter(takesFilesOnly).map((name) => ({ name, ...NO_POINTS, ...filesOf(state, name) })),
     ...chosen.filter(isOfEntries).map((name) => entriesBooks(books, name, state)),
   ]
   return {
     run: ledger.meta()['run'] ?? basename(dirname(ledger.path)), status: statusOf(state),
     ranks: ranksOf(books), backends, balanced: problems.length === 0,
     complete: [...backends, ...books].every(({ pending }) => pending === 0)
-      && backends.every(({ assets }) => (assets?.pending ?? 0) === 0),
+      && backends.every(({ assets, versions }) => (assets?.pending ?? 0) + (versions?.pending ?? 0) === 0),
     problems,
   }
+}
+
+function filesOf(state: State, backend: string): Pick<Audit['backends'][number], 'assets' | 'versions'> {
+  const versions = versionBooksOf(state, backend)
+  return { ...assetsOf(state, backend), ...versions !== null && { versions } }
 }
 
 /** Each once, whoever logged it: logged = delivered + rejected + pending. Nothing where there is none. */

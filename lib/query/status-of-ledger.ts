@@ -87,5 +87,5 @@ export class LedgerStatus {
 
 const viewOf = (name: string): OutboxView => ({
   name, fault: '', sideStreamsEnded: true, missing: null, assets: null, offline: false, archive: null,
-  ageMs: null, use: null, warning: '', calls: null, link: null,
+  ageMs: null, use: null, warning: '', calls: null, link: null, versionBytes: 0,
 })

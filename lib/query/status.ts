@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
-import { isOfEntries, isOfEvents } from '../backend/index.ts'
+import { isOfEntries, isOfEvents, takesFilesOnly } from '../backend/index.ts'
 import { ledgerPath } from '../backend/local.ts'
 import { procStart } from '../journal/index.ts'
 import { SNAPSHOT_METRICS_MAX } from '../limits.ts'
@@ -18,6 +18,7 @@ import type { State } from '../state/index.ts'
 import { byRole, endFacts } from '../state/session-facts.ts'
 import type { InstanceBooks, MemberView } from '../state/types.ts'
 import { damagesOf } from './damages.ts'
+import { versionBooksOf } from './version-reader.ts'
 
 /** An agent, as its last HELLO named it. */
 export interface Agent {
@@ -41,6 +42,8 @@ export interface OutboxView {
   missing: string | null
   /** Null: it has no place for any. */
   assets: Required<NonNullable<BackendStatus['assets']>> | null
+  /** Bytes of versions that this process has sent. */
+  versionBytes: number
   offline: boolean
   /** What it has not taken, as a file. */
   archive: string | null
@@ -115,14 +118,29 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
     backends: [
       { name: 'local', state: session.state, pending: total.pending + total.open },
       ...context.outboxes.map((view) => {
-        const { name } = view
-        const of = isOfEvents(name) ? sideStreamOf(name, 'events') : name
-        const all = isOfEvents(name) ? state.eventLog.events.length
-          : isOfEntries(name) ? total.admitted : total.merged + total.open
-        return backendRow(view, state.standing(of), all, session.state)
+        const [stream, all] = mainStreamOf(view.name, state, total)
+        const versions = versionsOf(state, view)
+        const sideStreamsEnded = view.sideStreamsEnded && (versions?.pending ?? 0) === 0
+        const row = backendRow({ ...view, sideStreamsEnded }, state.standing(stream), all, session.state)
+        return versions === undefined ? row : { ...row, versions }
       }),
     ],
   }
+}
+
+/** The stream whose end is the end of the backend, and how many points or events belong into it. */
+function mainStreamOf(backend: string, state: State, total: BooksStatus): [stream: string, all: number] {
+  if (takesFilesOnly(backend)) return [sideStreamOf(backend, 'assets'), 0]
+  if (isOfEvents(backend)) return [sideStreamOf(backend, 'events'), state.eventLog.events.length]
+  return [backend, isOfEntries(backend) ? total.admitted : total.merged + total.open]
+}
+
+function versionsOf(state: State, { name, versionBytes: bytes }: OutboxView): BackendStatus['versions'] {
+  const books = versionBooksOf(state, name)
+  if (books === null) return undefined
+  const { pending, rejected } = books
+  const { refusal } = state.standing(sideStreamOf(name, 'versions'))
+  return { pending, ...rejected > 0 && { rejected }, ...refusal !== null && { refusal }, bytes }
 }
 
 /** `points`: in rows that are closed or still open; or events. */

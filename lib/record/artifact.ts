@@ -78,6 +78,18 @@ export interface CommittedVersion {
   bytes: number
   /** Digests of its lists, where ranks may have said the same: who comes later with one adds nothing. */
   lists?: string[]
+  /** Of its manifest. Ledgers from before backends took versions have none, and those are not sent. */
+  digest?: string
+  /** The aliases that the run has given it. */
+  aliases?: string[]
+}
+
+/** A version that has the parts of all its ranks, as backends are told of it. */
+export interface CompleteVersion extends Required<
+  Pick<CommittedVersion, 'name' | 'version' | 'digest' | 'aliases' | 'step'>
+> {
+  /** When the run logged it, ms since the epoch. */
+  time: number
 }
 
 export type ArtifactBody = ArtifactSaid | { part: ArtifactPart } | ArtifactUse

@@ -93,6 +93,8 @@ export interface BackendStatus {
   missing?: string
   /** Assets that it has not taken yet, that it refused for good, and bytes sent of those on their way. */
   assets?: { pending: number; rejected?: number; bytes: number }
+  /** The same for complete versions of artifacts; `refusal` says why the last one was rejected. */
+  versions?: { pending: number; rejected?: number; refusal?: string; bytes: number }
   /** File with what it has not taken, for its tracker's own tools. */
   archive?: string
   /** Calls of the last window, and how many the budget allows. */

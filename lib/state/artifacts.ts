@@ -9,7 +9,7 @@
 import { ARTIFACTS_SHOWN_MAX } from '../limits-artifact.ts'
 import { sha256 } from '../rank/sha256.ts'
 import {
-  partOf, saidOf, useOf, type ArtifactPart, type ArtifactSaid, type CommittedVersion,
+  partOf, saidOf, useOf, type ArtifactPart, type ArtifactSaid, type CommittedVersion, type CompleteVersion,
 } from '../record/artifact.ts'
 import type { ArtifactsStatus, PendingPart, VersionStatus } from '../record/run-status.ts'
 import { attemptOf, isChild, type Members } from './members.ts'
@@ -46,6 +46,8 @@ const idOf = (of: string, seq: number): string => `${of} ${seq}`
 
 export class Artifacts {
   readonly used = new Set<string>()
+  /** What backends are sent, in the order of the ledger. */
+  readonly complete: CompleteVersion[] = []
   private readonly groups = new Map<string, Group>()
   private readonly parts = new Map<string, ArtifactPart>()
   /** What is not committed as a whole. */
@@ -78,7 +80,11 @@ export class Artifacts {
     const group = this.groups.get(version.key)
     if (group === undefined) return
     group.committed = version
-    if (version.missing.length === 0) this.close(group)
+    if (version.missing.length > 0) return
+    this.close(group)
+    const { name, digest, aliases = [], step, at: time } = version
+    if (digest === undefined) return
+    this.complete.push({ name, version: version.version, digest, aliases, step, time })
   }
 
   /** `isLast`: nobody will say or store anything more; who is missing now is missing. */

@@ -6,7 +6,7 @@
  */
 import type { Cursor, Outcome } from '../backend/port.ts'
 
-export type SideStream = 'texts' | 'systems' | 'assets' | 'counts' | 'events'
+export type SideStream = 'texts' | 'systems' | 'assets' | 'versions' | 'counts' | 'events'
 
 /** Notes of these have a name of their own, which is none of a backend, so the books know nothing of them. */
 export const sideStreamOf = (backend: string, what: SideStream): string => `${backend}/${what}`

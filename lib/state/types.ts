@@ -217,10 +217,14 @@ export interface Audit {
     pending: number
     resent: number
     /** Where there are any, and it has a place for them. */
-    assets?: { logged: number; delivered: number; rejected: number; pending: number }
+    assets?: FileBooks
+    versions?: FileBooks
   }[]
   balanced: boolean
   complete: boolean
   /** One sentence per equation that does not hold. */
   problems: string[]
 }
+
+/** Assets or versions at one backend: logged = delivered + rejected + pending. */
+export interface FileBooks { logged: number; delivered: number; rejected: number; pending: number }
