@@ -34,6 +34,7 @@ export const ERRORS = {
   LEDGER: { exit: 1, meaning: 'the ledger could not be opened, read or written' },
   FENCED: { exit: 1, meaning: 'another process writes this run now, under a higher term' },
   OUTPUT: { exit: 1, meaning: 'what a command prints or exports could not be written' },
+  STORAGE: { exit: 1, meaning: 'an S3 server could not be reached, or refused a call' },
   TIMEOUT: { exit: 1, meaning: 'a bounded wait ended without what it waited for' },
   INTERNAL: { exit: 1, meaning: 'a state that the code holds impossible; please report it' },
 } as const

@@ -22,7 +22,8 @@ const LIMITS = readdirSync(join(import.meta.dirname, '../lib')).filter((name) =>
 const ORDER = [
   'errors.ts', 'limits.ts', ...LIMITS,
   'clock.ts', 'files.ts', 'home.ts', 'package.ts', 'installation.ts', 'aside.ts', 'rank', 'record',
-  'http', 'config', 'native.ts', 'journal', 'job-runs.ts', 'spawn.ts', 'diary.ts', 'ledger', 'artifact',
+  'http', 'config', 'native.ts', 'journal', 'job-runs.ts', 'spawn.ts', 'diary.ts', 'ledger', 's3',
+  'artifact',
   'logger', 'wire', 'lock', 'transport', 'agent', 'backend', 'session', 'state', 'query', 'delivery',
   'aggregator', 'launch', 'relay', 'ui', 'cli', 'read.ts', 'index.ts',
 ]
@@ -30,6 +31,7 @@ const ORDER = [
 const LIBRARIES: Record<string, string[]> = {
   '@preact/signals': ['ui'],
   'async-mutex': ['lock', 'session'],
+  'aws4fetch': ['s3'],
   'better-sqlite3': ['ledger'],
   'commander': ['cli'],
   'hyparquet-writer': ['cli'],
@@ -269,7 +271,7 @@ describe('the source keeps its laws', () => {
   test('a room imports only rooms above it', () => { expect(roomOrder(lib)).toEqual([]) })
   test('docs/contributing/architecture.md lists the rooms in this order', () => {
     const page = readFileSync(join(ROOT, 'docs/contributing/architecture.md'), 'utf8')
-    const listed = [...page.matchAll(/^\| `([a-z]+)\/` \|/gm)].map((found) => found[1]!)
+    const listed = [...page.matchAll(/^\| `([a-z0-9]+)\/` \|/gm)].map((found) => found[1]!)
     expect(listed).toEqual([...ORDER.filter((room) => !room.endsWith('.ts')), 'python'])
   })
   test('no file imports itself through others', () => { expect(importCycles(lib)).toEqual([]) })

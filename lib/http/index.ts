@@ -54,7 +54,7 @@ export interface ClientOptions {
 export type Connect = (options: ClientOptions) => HttpClient
 
 export interface HttpRequest {
-  method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
+  method: 'GET' | 'HEAD' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
   /** Behind the root of the server; ''. */
   path: string
   headers?: Readonly<Record<string, string>>
@@ -63,6 +63,10 @@ export interface HttpRequest {
   gzip?: boolean
   /** Instead of a body: bytes of a known number, as they come. */
   upload?: { length: number; chunks: () => AsyncIterable<Uint8Array> }
+  /** Takes the body of a 2xx answer piece by piece, in place of `bytes`. The call lasts while pieces come. */
+  download?: (piece: Buffer) => void
+  /** How much longer (ms) than usual the server may work before it answers. */
+  patienceMs?: number
   /** Of the answer; more is left out. */
   bytesMax?: number
   /** What it is called in counts and in the log, where its path is a secret. */
@@ -239,10 +243,12 @@ export class HttpClient {
   async #exchange(request: HttpRequest, way: Way): Promise<WholeAnswer> {
     const { undici, agent, traffic, signal } = way
     const { server, headers: always } = this.#options
-    const { method, path, upload, bytesMax = HTTP_ANSWER_BYTES_MAX } = request
+    const { method, path, upload, download, patienceMs = 0, bytesMax = HTTP_ANSWER_BYTES_MAX } = request
     const headers: Record<string, string> = { 'user-agent': 'rankzero', ...always, ...request.headers }
     let body: string | Uint8Array | Readable | null = request.body ?? null
-    let headersTimeout = HTTP_ANSWER_MS
+    const bodyTimeout = HTTP_ANSWER_MS + patienceMs
+    let headersTimeout = bodyTimeout
+    if (patienceMs > 0) way.moved(patienceMs)
     if (body !== null && request.gzip === true) {
       body = await compress(body)
       headers['content-encoding'] = 'gzip'
@@ -257,11 +263,12 @@ export class HttpClient {
     // Again: the machine may have slept since the call began.
     this.#mustBeOpen()
     const answer = await undici.request(`${server}${path}`, {
-      method, headers, body, signal, dispatcher: agent, headersTimeout,
+      method, headers, body, signal, dispatcher: agent, headersTimeout, bodyTimeout,
     })
     const told = this.#flat(answer.headers)
     this.#compareClocks(skewOf(told, from, wallMs()))
-    const bytes = await firstOf(answer.body, bytesMax, traffic)
+    const bytes = download !== undefined && answer.statusCode < 300
+      ? await passOn(answer.body, download, way) : await firstOf(answer.body, bytesMax, traffic)
     const text = this.#redacted(bytes.toString())
     return { status: answer.statusCode, headers: told, body: objectOf(text), text, bytes }
   }
@@ -299,6 +306,17 @@ async function* counted(
     moved()
   }
   moved(lastMs)
+}
+
+/** Gives the body to `take`, and keeps nothing of it. */
+async function passOn(body: AsyncIterable<Buffer>, take: (piece: Buffer) => void, way: Way): Promise<Buffer> {
+  for await (const piece of body) {
+    way.signal.throwIfAborted()
+    way.traffic.received += piece.length
+    take(piece)
+    way.moved()
+  }
+  return Buffer.alloc(0)
 }
 
 /** The first `bytesMax` bytes; what comes beyond is read and forgotten, so that the connection is free. */

@@ -4,12 +4,12 @@
  */
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process'
 import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
 import { freePort } from '../backend/servers.ts'
 import { sleep } from '../scenario/harness.ts'
+import { CACHE, goDirectory } from './go.ts'
 
 const [VERSION, STABLE] = ['v0.166.0', 'v1.72.0']
-const CACHE = resolve(import.meta.dirname, '../../.cache')
 const HOME = join(CACHE, `otelcol-${VERSION}`)
 const PROGRAM = join(HOME, 'otelcol')
 const START_MS = 60_000
@@ -24,20 +24,6 @@ exporters:
 providers:
   - gomod: go.opentelemetry.io/collector/confmap/provider/fileprovider ${STABLE}
 `
-
-/** Go of the machine, else of conda-forge. */
-function goDirectory(): string {
-  try {
-    execFileSync('go', ['version'], { stdio: 'ignore' })
-    return ''
-  } catch {
-    const place = join(CACHE, 'go')
-    if (!existsSync(join(place, 'bin/go'))) {
-      execFileSync('micromamba', ['create', '-y', '-p', place, '-c', 'conda-forge', 'go=1.26'])
-    }
-    return `${join(place, 'bin')}:`
-  }
-}
 
 function install(): void {
   if (existsSync(PROGRAM)) return

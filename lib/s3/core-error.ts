@@ -1,0 +1,37 @@
+/** A failed S3 call as an error that names the object, the reason and the remedy. Pure. */
+import { RankzeroError } from '../errors.ts'
+import { isAnswer, remedyOf, type Answer, type Failure } from '../http/core-answer.ts'
+import { HTTP_SAID_CHARS_MAX } from '../limits-http.ts'
+import { textOf } from './core-xml.ts'
+
+export class S3Error extends RankzeroError {
+  /** The HTTP status, or 0 if no answer came. */
+  readonly status: number
+  /** The error code of S3, such as `NoSuchKey`, or that of the connection. An answer to HEAD has none. */
+  readonly reason: string
+
+  /** `call` is the method and the address. `source` says where the credentials come from. */
+  constructor(call: string, got: Answer | Failure, source: string) {
+    const reason = isAnswer(got) ? textOf(got.text, 'Code') : got.code
+    const words = isAnswer(got) ? `HTTP ${got.status} ${reason} ${textOf(got.text, 'Message')}` : got.message
+    const line = words.replace(/[\s\p{Cc}]+/gu, ' ').trim().slice(0, HTTP_SAID_CHARS_MAX).replace(/\.$/, '')
+    super('STORAGE', `${call} failed: ${line}`, remedyFor(got, reason, source))
+    this.status = isAnswer(got) ? got.status : 0
+    this.reason = reason
+  }
+}
+
+export const hasStatus = (error: unknown, ...statuses: number[]): error is S3Error =>
+  error instanceof S3Error && statuses.includes(error.status)
+
+function remedyFor(got: Answer | Failure, reason: string, source: string): string {
+  if (!isAnswer(got)) return remedyOf(got, 'AWS_ENDPOINT_URL') || 'check the server and AWS_ENDPOINT_URL'
+  if (reason === 'NoSuchBucket') return 'create the bucket, or correct its name'
+  if (reason === 'RequestTimeTooSkewed') return 'synchronise the clock of this machine with ntp or chrony'
+  if (got.status === 507 || /Quota|StorageFull|NoSpace/.test(reason)) return 'make room on the S3 server'
+  if (got.status === 401 || got.status === 403 || reason.includes('Token')) {
+    return `check ${source}, and what the bucket allows these credentials to do`
+  }
+  return got.status >= 500 ? 'check the log and the free disk space of the S3 server, and try again'
+    : 'check the address, AWS_REGION and AWS_ENDPOINT_URL'
+}

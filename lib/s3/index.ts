@@ -1,0 +1,180 @@
+/**
+ * Room s3: the client for Amazon S3 and for servers that speak its REST API (version 2006-03-01).
+ *
+ * In: the name of a bucket, and an environment with the usual `AWS_*` variables. Out: objects and listings.
+ * Invariants: without credentials no call is made; the server checks every body against its SHA-256.
+ * Every method throws S3Error (code STORAGE) if the server cannot be reached or refuses the call.
+ */
+import { RankzeroError } from '../errors.ts'
+import type { Connect, HttpRequest, WholeAnswer } from '../http/index.ts'
+import { S3_PAGE_BYTES_MAX } from '../limits-s3.ts'
+import { Connection, sha256Of, type S3Request } from './connection.ts'
+import { hasStatus } from './core-error.ts'
+import { elementsOf, textOf } from './core-xml.ts'
+
+export { isS3Uri, parseS3Uri, type S3Address } from './core-address.ts'
+export { S3Error } from './core-error.ts'
+
+export interface S3Object {
+  key: string
+  /** In bytes. */
+  size: number
+  /** Without its quotes. */
+  etag: string
+  /** In ms since the epoch, by the clock of the server. */
+  modified: number
+}
+
+/** Bytes that can be read more than once, and their SHA-256 in hex. */
+export type Payload = NonNullable<HttpRequest['upload']> & { sha256: string }
+
+export interface BucketOptions {
+  /** Makes the HTTP client, for callers that have CAs or a request log of their own. */
+  connect?: Connect
+  /** Ends all calls when it is aborted. */
+  signal?: AbortSignal
+}
+
+const unquoted = (etag = ''): string => etag.replace(/^(W\/)?"|"$/g, '')
+
+/** Makes no call yet. @throws RankzeroError CONFIG if `env` leads to no credentials. */
+export const openBucket = (name: string, env: NodeJS.ProcessEnv, options: BucketOptions = {}): Bucket =>
+  new Bucket(name, new Connection(name, env, options.connect), options.signal)
+
+export class Bucket {
+  readonly name: string
+  readonly connection: Connection
+  readonly signal: AbortSignal | undefined
+
+  constructor(name: string, connection: Connection, signal?: AbortSignal) {
+    this.name = name
+    this.connection = connection
+    this.signal = signal
+  }
+
+  /** Resolves to null if the object, or the bucket, does not exist. */
+  async head(key: string): Promise<S3Object | null> {
+    const answer = key === '' ? null : await this.#unlessMissing({ method: 'HEAD', key })
+    if (answer === null) return null
+    const { etag, 'content-length': size, 'last-modified': modified = '' } = answer.headers
+    return { key, size: Number(size ?? 0), etag: unquoted(etag), modified: Date.parse(modified) }
+  }
+
+  /** All objects whose key begins with `prefix`. One page of 1,000 is in memory at a time. */
+  async* list(prefix: string): AsyncGenerator<S3Object> {
+    const query = { 'list-type': '2', 'encoding-type': 'url', prefix }
+    for await (const page of this.pages('', query, { 'continuation-token': 'NextContinuationToken' })) {
+      const isEncoded = textOf(page, 'EncodingType') === 'url'
+      for (const entry of elementsOf(page, 'Contents')) {
+        const key = textOf(entry, 'Key')
+        yield {
+          key: isEncoded ? decodeURIComponent(key.replaceAll('+', ' ')) : key,
+          size: Number(textOf(entry, 'Size')), etag: unquoted(textOf(entry, 'ETag')),
+          modified: Date.parse(textOf(entry, 'LastModified')),
+        }
+      }
+    }
+  }
+
+  /** The XML pages of a listing. `markers` maps query parameters to the elements with their next values. */
+  async* pages(
+    key: string, query: Record<string, string>, markers: Record<string, string>,
+  ): AsyncGenerator<string> {
+    for (let position: (readonly [string, string])[] = []; ;) {
+      const asked = { ...query, ...Object.fromEntries(position) }
+      const page = (await this.call({ method: 'GET', key, query: asked })).bytes.toString()
+      const next = Object.entries(markers).map(([marker, name]) => [marker, textOf(page, name)] as const)
+      const hasMore = textOf(page, 'IsTruncated') === 'true'
+      // The page of a web console or a proxy must not be taken for an empty bucket.
+      if (!/<\/List\w+>\s*$/.test(page) || (hasMore && next.join() === position.join())) {
+        throw new RankzeroError('STORAGE', `${this.connection.client.server} did not send an S3 listing`,
+          'check that AWS_ENDPOINT_URL names the S3 port of the server')
+      }
+      yield page
+      if (!hasMore) return
+      position = next
+    }
+  }
+
+  /** A whole object in memory, or null. @throws RankzeroError STORAGE if it has more than `bytesMax`. */
+  async get(key: string, bytesMax: number): Promise<{ bytes: Buffer; etag: string } | null> {
+    // The answer may also be an error, whose text must not be cut.
+    const answer = await this.#unlessMissing({ method: 'GET', key, bytesMax: bytesMax + S3_PAGE_BYTES_MAX })
+    if (answer === null) return null
+    const { bytes, headers } = answer
+    if (bytes.length <= bytesMax) return { bytes, etag: unquoted(headers['etag']) }
+    throw new RankzeroError('STORAGE', `s3://${this.name}/${key} has more than ${bytesMax} bytes`,
+      'check that the address is the right one')
+  }
+
+  /**
+   * Gives an object of any size to `take`, piece by piece. After a broken connection it continues at the next
+   * byte, so the caller must check a digest if the object can change. @throws what `take` throws, too.
+   */
+  async download(key: string, take: (piece: Buffer) => void): Promise<void> {
+    let received = 0
+    let ownError: Error | undefined
+    const download = (piece: Buffer): void => {
+      try {
+        take(piece)
+        received += piece.length
+      } catch (error) {
+        ownError = error as Error
+        throw error
+      }
+    }
+    for (let from = 0; ; from = received) {
+      try {
+        await this.call({ method: 'GET', key, download, headers: from ? { range: `bytes=${from}-` } : {} })
+        return
+      } catch (error) {
+        if (ownError !== undefined || received === from) throw ownError ?? error
+      }
+    }
+  }
+
+  /**
+   * Writes an object of at most 5 GB. With `replaces`, it is written only if the present object has this
+   * ETag, or for null only if there is none. Resolves to false if that condition does not hold.
+   */
+  async put(key: string, data: string | Uint8Array | Payload, replaces?: string | null): Promise<boolean> {
+    const upload = typeof data === 'object' && 'chunks' in data ? data : payloadOf(Buffer.from(data))
+    const headers: Record<string, string> = {
+      'x-amz-checksum-sha256': Buffer.from(upload.sha256, 'hex').toString('base64'),
+    }
+    if (replaces === null) headers['if-none-match'] = '*'
+    else if (replaces !== undefined) headers['if-match'] = `"${replaces}"`
+    try {
+      await this.call({ method: 'PUT', key, headers, upload, sha256: upload.sha256 })
+      return true
+    } catch (error) {
+      if (hasStatus(error, 412) || (hasStatus(error, 404) && error.reason === 'NoSuchKey')) return false
+      throw error
+    }
+  }
+
+  /** An object that does not exist counts as deleted. */
+  async delete(key: string): Promise<void> {
+    await this.#unlessMissing({ method: 'DELETE', key })
+  }
+
+  call(request: S3Request): Promise<WholeAnswer> {
+    return this.connection.call({ signal: this.signal, ...request })
+  }
+
+  close(): void {
+    this.connection.close()
+  }
+
+  async #unlessMissing(request: S3Request): Promise<WholeAnswer | null> {
+    try {
+      return await this.call(request)
+    } catch (error) {
+      if (hasStatus(error, 404) && error.reason !== 'NoSuchBucket') return null
+      throw error
+    }
+  }
+}
+
+const payloadOf = (bytes: Buffer): Payload =>
+  ({ length: bytes.length, sha256: sha256Of(bytes), async* chunks() { yield bytes } })
