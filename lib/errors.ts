@@ -23,6 +23,7 @@ export const ERRORS = {
   NO_SUCH_ARTIFACT: { exit: EXIT.noSuchRun, meaning: 'no artifact, version or alias of that name' },
   NOT_READABLE: { exit: EXIT.noSuchRun, meaning: 'this user may not read the run, or the directory' },
   UNBALANCED: { exit: EXIT.unbalanced, meaning: 'the books of a run do not balance' },
+  CHANGED: { exit: 1, meaning: 'what is behind a reference has changed, or cannot be checked' },
   PENDING: { exit: EXIT.pending, meaning: 'something could not be delivered and waits on disk' },
   COLLISION: { exit: EXIT.collision, meaning: 'the experiment key is held by another run' },
   NOT_EXECUTABLE: { exit: EXIT.notExecutable, meaning: 'COMMAND is there but cannot be executed' },

@@ -25,3 +25,7 @@ export const ARTIFACT_LEASE_MS = 24 * 3_600_000
 export const [ARTIFACT_SMALL_BYTES, ARTIFACT_SMALL_AT_ONCE] = [MiB / 4, 128] as const
 /** A full disk is given this long (ms) before files are tried again. */
 export const ARTIFACT_LATER_MS = 30_000
+/** Files behind one reference: their list is some 50 MB of JSON, and 250 pages of a bucket. */
+export const REFERENCE_FILES_MAX = 250_000
+/** A listed file counts as so many bytes read, so that each page of a listing gives a sign of life. */
+export const REFERENCE_FILE_BYTES = ARTIFACT_SIGN_BYTES / 512

@@ -26,7 +26,7 @@ export interface ArtifactOptions {
 
 export class Artifacts {
   readonly #options: ArtifactOptions
-  /** Records that were seen: `instance seq`. */
+  /** Records that were seen, `instance seq`; and URIs that were read, by however many ranks. */
   readonly #seen = new Set<string>()
   /** Of each instance: what is not stored yet, or not told yet. */
   readonly #open = new Map<InstanceId, number>()
@@ -70,7 +70,8 @@ export class Artifacts {
 
   #take(feed: Feed, seq: number, at: number, said: ArtifactSaid): void {
     const { instance, origin } = feed
-    const record = `${instance} ${seq}`
+    const read = said.isRead && said.uri
+    const record = read ?? `${instance} ${seq}`
     if (this.#seen.has(record)) return
     this.#seen.add(record)
     this.#count(instance, 1)
@@ -79,8 +80,9 @@ export class Artifacts {
     const { dir, storer } = this.#options
     void storer!.store({ parent: dir, said, rank: origin.rank, at }).then((stored) => {
       const { node: host, notes } = this.#options
-      if ('error' in stored) notes.once(`the artifact ${said.name} is not stored: ${stored.error}`)
-      if (!('later' in stored)) return this.#parts.push({ of: instance, seq, host, ...stored })
+      const why = 'error' in stored ? stored.error : stored.unlisted
+      if (why) notes.once(`the artifact ${said.name} is not ${said.uri ? 'listed' : 'stored'}: ${why}`)
+      if (!('later' in stored)) return this.#parts.push({ of: instance, seq, host, read, ...stored })
       // An end does not wait for a disk to get free; the head, or `sync`, tries it once more after that.
       this.#count(instance, -1)
       return setTimeout(() => {

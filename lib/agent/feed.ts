@@ -11,7 +11,7 @@ import type { JournalReader } from '../journal/types.ts'
 import {
   Kind, type Bodies, type Departure, type InstanceId, type Origin, type RecordSink,
 } from '../record/index.ts'
-import { saidOf, type ArtifactSaid } from '../record/artifact.ts'
+import { orderOf, type ArtifactSaid } from '../record/artifact.ts'
 import type { Runtime } from '../record/provenance.ts'
 import { BatchBuilder, type Layout } from '../wire/index.ts'
 import type { FactsBody, SkipBody } from './core-spool.ts'
@@ -226,7 +226,7 @@ export class Feed implements RecordSink {
       if (runtime !== undefined) this.onRuntime(runtime)
     }
     if (kind === Kind.artifact && this.onArtifact !== null) {
-      const said = saidOf(JSON.parse(utf8.decode(body)) as Record<string, unknown>)
+      const said = orderOf(JSON.parse(utf8.decode(body)) as Record<string, unknown>)
       if (said !== null) this.onArtifact(seq, time, said)
     }
     if (kind !== Kind.end) return

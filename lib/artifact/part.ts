@@ -7,8 +7,8 @@
  * names it; memory does not grow with the size of a file.
  */
 import { readdirSync, statSync, type BigIntStats } from 'node:fs'
-import { basename, join } from 'node:path'
-import { errnoOf } from '../errors.ts'
+import { basename } from 'node:path'
+import { messageOf } from '../errors.ts'
 import {
   ARTIFACT_KNOWN_MAX, ARTIFACT_SERVER_CLOCK_MS, ARTIFACT_SMALL_AT_ONCE, ARTIFACT_SMALL_BYTES,
   ARTIFACT_TICK_MS,
@@ -17,6 +17,8 @@ import { native } from '../native.ts'
 import { ownerOf, type ArtifactSaid, type PartFile } from '../record/artifact.ts'
 import { contentPath, digestOf, keep, makeStore, renew, type Content } from './index.ts'
 import { keepSmall } from './keep-small.ts'
+import { listReference } from './reference.ts'
+import { filesOf, look, type Found } from './walk.ts'
 
 export interface PartOrder {
   /** Of the run directories. */
@@ -32,6 +34,8 @@ export interface StoredPart {
   files: number
   bytes: number
   sharded: boolean
+  /** Why a reference is known by its URI alone. */
+  unlisted?: string
 }
 
 /** Digests of files by what tells that they are the same still, and sizes that some content has. */
@@ -83,10 +87,11 @@ export async function storePart(
     if (isSharded && ownerOf(name) === null) return false
     throw new Error(`${file} changed after it was logged: log it when it is complete`)
   })
-  const files = own === undefined ? [single(said)] : await storeAll(parent, own, known, onBytes)
+  const { files, unlisted }: Listed = own === undefined ? await withoutPath(said, onBytes)
+    : { files: await storeAll(parent, own, known, onBytes) }
   const list = keep(parent, Buffer.from(JSON.stringify(files)))
   const bytes = files.reduce((sum, { size }) => sum + (size ?? 0), 0)
-  return { list, files: files.length, bytes, sharded: isSharded }
+  return { list, files: files.length, bytes, sharded: isSharded, ...unlisted && { unlisted } }
 }
 
 async function storeAll(
@@ -113,9 +118,23 @@ async function storeAll(
   return files.map((one) => ({ path: one.name, ...contents.get(one)! }))
 }
 
-function single({ name, content, uri, size = null, sha256 = null }: ArtifactSaid): PartFile {
-  if (uri === undefined) return { path: name, ...content! }
-  return { path: basename(uri.split(/[?#]/)[0]!) || name, size, sha256, uri }
+interface Listed { files: PartFile[]; unlisted?: string }
+
+/** Bytes, or a reference. One that cannot be listed is a version all the same, known by its URI. */
+async function withoutPath(said: ArtifactSaid, onBytes: (count: number) => void): Promise<Listed> {
+  const { name, content, uri, size = null, sha256 = null, isRead = false } = said
+  if (uri === undefined) return { files: [{ path: name, ...content! }] }
+  const asSaid = [{ path: basename(uri.split(/[?#]/)[0]!) || name, size, sha256, uri }]
+  if (size !== null || sha256 !== null) return { files: asSaid }
+  try {
+    // Each run that reads a data set would hash all of it again.
+    const files = await listReference(uri, { hashes: !isRead, onBytes })
+    if (files.length === 0) throw new Error(`there is no file at ${uri}`)
+    return { files }
+  } catch (error) {
+    if (isRead) throw error
+    return { files: asSaid, unlisted: messageOf(error) }
+  }
 }
 
 /** Each save of a checkpoint writes new files, most of which have old bytes: those are read, not written. */
@@ -135,15 +154,6 @@ function unchanged({ file, facts }: Found, content: Content, known: Known): Cont
   return content
 }
 
-function look(file: string): BigIntStats {
-  try {
-    return statSync(file, { bigint: true })
-  } catch (error) {
-    if (errnoOf(error) !== 'ENOENT') throw error
-    throw new Error(`${file} is not there any more: keep what is logged until it is stored`, { cause: error })
-  }
-}
-
 const LOCAL = ['ext4', 'xfs', 'btrfs', 'tmpfs', 'overlay']
 
 /** By the clock of its file system. */
@@ -151,26 +161,4 @@ function isNewer(file: string, { mtimeNs }: BigIntStats, at: number): boolean {
   const changedAt = Number(mtimeNs / 1000n) / 1000
   if (changedAt <= at + ARTIFACT_TICK_MS) return false
   return changedAt > at + ARTIFACT_SERVER_CLOCK_MS || LOCAL.includes(native.statfs(file).type)
-}
-
-interface Found { name: string; file: string; facts: BigIntStats }
-
-/** A file, or all files below a directory, in order of name. Links are followed, but not in a circle. */
-function filesOf(path: string): Found[] {
-  const found: Found[] = []
-  const walk = (file: string, name: string, above: readonly string[]): void => {
-    const facts = look(file)
-    if (!facts.isDirectory()) {
-      if (!facts.isFile()) throw new Error(`${file} is not a regular file`)
-      found.push({ name: name === '' ? basename(file) : name, file, facts })
-      return
-    }
-    const here = `${facts.dev} ${facts.ino}`
-    if (above.includes(here)) return
-    for (const entry of readdirSync(file)) {
-      walk(join(file, entry), name === '' ? entry : `${name}/${entry}`, [...above, here])
-    }
-  }
-  walk(path, '', [])
-  return found.sort((a, b) => (a.name < b.name ? -1 : 1))
 }

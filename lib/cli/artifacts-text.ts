@@ -8,12 +8,15 @@ const LISTED_MAX = 3
 /** Nothing where no artifact was logged. */
 export function artifactFields(artifacts: ArtifactsStatus | undefined): [string, string][] {
   if (artifacts === undefined) return []
-  const { count: all, newest, pending = [], used = [] } = artifacts
+  const { count: all, newest, pending = [], used = [], references = [] } = artifacts
   const last = newest.at(-1)
   const incomplete = newest.filter(({ missing }) => missing !== undefined)
   const read = used.length > LISTED_MAX ? [...used.slice(0, LISTED_MAX), '…'] : used
   const lines = [
     ...used.length === 0 ? [] : [`reads ${read.join(', ')}`],
+    ...references.slice(0, LISTED_MAX).map(({ uri, list, files = 0, bytes = 0, error }) => list === undefined
+      ? `${uri} is not listed${error === undefined ? '' : `: ${error}`}`
+      : `${uri} had ${plural(files, 'file')}, ${size(bytes)}, digest ${list.sha256.slice(0, 12)}`),
     ...last === undefined ? [] : [`${plural(all, 'version')}, the last is ${last.name}:${last.version}`
       + `${atStep(last.step)}, ${plural(last.files, 'file')}, ${size(last.bytes)}`],
     ...incomplete.slice(-LISTED_MAX).map(({ name, version, step, missing }) =>

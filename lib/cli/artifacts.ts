@@ -2,6 +2,7 @@ import type { Command } from 'commander'
 import { RankzeroError } from '../errors.ts'
 import { plural, say } from '../launch/progress.ts'
 import { printableAll } from '../record/printable.ts'
+import { checkCommand } from './artifacts/check.ts'
 import { gcCommand } from './artifacts/gc.ts'
 import { listCommand } from './artifacts/list.ts'
 import { Artifacts } from './artifacts/reader.ts'
@@ -29,6 +30,7 @@ Example:
   .addCommand(tagCommand())
   .addCommand(diffCommand())
   .addCommand(lineageCommand())
+  .addCommand(checkCommand())
   .addCommand(gcCommand())
   .addCommand(auditCommand())
 

@@ -99,7 +99,7 @@ function placed(
     return { path }
   }
   const { uri } = (source ?? {}) as Partial<AssetReference>
-  if (typeof uri === 'string') return { uri, ...referred(source) }
+  if (typeof uri === 'string') return { uri, ...referred(source, false) }
   throw new Error(`${name}: it is not a path, bytes or { uri }`)
 }
 

@@ -1,5 +1,6 @@
 /** The records of assets and of facts, of whatever a user passes. */
 import { Buffer } from 'node:buffer'
+import { statSync } from 'node:fs'
 import { basename } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { digestOf, keep } from '../artifact/index.ts'
@@ -48,7 +49,9 @@ export function described({ name, type = 'asset', step = null, metadata }: {
   return { name, type, step, metadata: copy as Record<string, unknown> }
 }
 
-export function referred({ uri, size, sha256 }: AssetReference): Pick<Asset, 'size' | 'sha256'> {
+/** `hashes`: a local file is read now; else it only has to be there. */
+export function referred(reference: AssetReference, hashes = true): Pick<Asset, 'size' | 'sha256'> {
+  const { uri, size, sha256 } = reference
   if (uri === '' || uri.length > ASSET_URI_CHARS_MAX) {
     throw new Error(`a URI must have 1 to ${ASSET_URI_CHARS_MAX} characters`)
   }
@@ -58,7 +61,9 @@ export function referred({ uri, size, sha256 }: AssetReference): Pick<Asset, 'si
     throw new Error(`${uri}: its sha256 must be 64 hex digits`)
   }
   const isLocal = size === undefined && sha256 === undefined && uri.startsWith('file:')
-  return isLocal ? digestOf(fileURLToPath(uri)) : { size: size ?? null, sha256: sha256 ?? null }
+  if (isLocal && hashes) return digestOf(fileURLToPath(uri))
+  if (isLocal) statSync(fileURLToPath(uri))
+  return { size: size ?? null, sha256: sha256 ?? null }
 }
 
 /** What `facts` records hold, of a copy as JSON has it. */

@@ -27,6 +27,8 @@ export interface ArtifactSaid {
   uri?: string
   size?: number | null
   sha256?: string | null
+  /** In no record: the URI of a `run.use()`, which is listed like that of a version, and makes none. */
+  isRead?: true
 }
 
 /** By the agent of the node, or by who does its work later: how far it came with the record `seq` of `of`. */
@@ -42,6 +44,15 @@ export interface ArtifactPart {
   sharded?: boolean
   /** Why there is none. */
   error?: string
+  /** Why a reference is known by its URI alone. */
+  unlisted?: string
+  /** The record is a `run.use()` of this URI. */
+  read?: string
+}
+
+/** What was behind a URI when a run read it. The digest of `list` stands for all its files. */
+export interface ReferenceRead extends Pick<ArtifactPart, 'list' | 'files' | 'bytes' | 'error'> {
+  uri: string
 }
 
 /** `run.use()`: a version, as it was found then, or a URI. */
@@ -116,6 +127,12 @@ export function partOf(body: Record<string, unknown>): ArtifactPart | null {
 
 export const useOf = (body: Record<string, unknown>): ArtifactUse | null =>
   typeof body['use'] === 'string' ? body as unknown as ArtifactUse : null
+
+/** What the agent of the node has to store or list for a record. */
+export function orderOf(body: Record<string, unknown>): ArtifactSaid | null {
+  const uri = useOf(body)?.use ?? ''
+  return isUri(uri) ? { name: uri, type: 'dataset', step: null, call: 0, uri, isRead: true } : saidOf(body)
+}
 
 /** It has a scheme, which no name of a version has before a slash. */
 export const isUri = (reference: string): boolean => /^[a-z][a-z0-9+.-]*:\//i.test(reference)

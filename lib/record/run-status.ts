@@ -1,5 +1,6 @@
 /** What a run shows of itself: the shape of `status --json` and of the files that carry it. */
 
+import type { ReferenceRead } from './artifact.ts'
 import type { Asset, CountsOf } from './index.ts'
 import type { Provenance } from './provenance.ts'
 
@@ -143,6 +144,8 @@ export interface ArtifactsStatus {
   pending?: PendingPart[]
   /** Versions and URIs that the run has read; absent: none. */
   used?: string[]
+  /** What was behind the URIs of `used`. */
+  references?: ReferenceRead[]
   /** Grows while the head itself has files read that an agent has left. */
   signs?: number
 }

@@ -9,7 +9,8 @@
 import { ARTIFACTS_SHOWN_MAX } from '../limits-artifact.ts'
 import { sha256 } from '../rank/sha256.ts'
 import {
-  partOf, saidOf, useOf, type ArtifactPart, type ArtifactSaid, type CommittedVersion, type CompleteVersion,
+  isUri, partOf, saidOf, useOf, type ArtifactPart, type ArtifactSaid, type CommittedVersion,
+  type CompleteVersion, type ReferenceRead,
 } from '../record/artifact.ts'
 import type { ArtifactsStatus, PendingPart, VersionStatus } from '../record/run-status.ts'
 import { attemptOf, isChild, type Members } from './members.ts'
@@ -48,6 +49,8 @@ export class Artifacts {
   readonly used = new Set<string>()
   /** What backends are sent, in the order of the ledger. */
   readonly complete: CompleteVersion[] = []
+  /** By URI: the first listing that succeeded. */
+  private readonly listings = new Map<string, ReferenceRead>()
   private readonly groups = new Map<string, Group>()
   private readonly parts = new Map<string, ArtifactPart>()
   /** What is not committed as a whole. */
@@ -71,6 +74,11 @@ export class Artifacts {
 
   /** Also by a note, where the head has found it itself. */
   stored(part: ArtifactPart): void {
+    const { read: uri, list, files, bytes, error } = part
+    if (uri !== undefined) {
+      if (!this.listings.get(uri)?.list) this.listings.set(uri, { uri, list, files, bytes, error })
+      return
+    }
     const id = idOf(part.of, part.seq)
     this.parts.set(id, part)
     this.addsNothing(this.records.get(id))
@@ -109,7 +117,9 @@ export class Artifacts {
     const groups = [...this.groups.values()]
     const versions = groups.flatMap(({ committed }) => committed ?? [])
     const pending = [...this.active].flatMap((group) => this.pendingOf(group))
+    const uris = [...this.used].filter(isUri).slice(0, ARTIFACTS_SHOWN_MAX)
     return {
+      ...uris.length > 0 && { references: uris.map((uri) => this.listings.get(uri) ?? { uri }) },
       count: versions.length,
       newest: versions.slice(-ARTIFACTS_SHOWN_MAX).map(shownOf),
       ...pending.length === 0 ? {} : { pending: pending.slice(0, ARTIFACTS_SHOWN_MAX) },

@@ -46,7 +46,8 @@ it('a file of a rank is a version that the next run reads, and that run has both
     { name: 'tuned', state: 'complete', run: second, files: 2, used: ['net:1', 's3://bucket/digits'] },
   ])
   const { stdout } = await place.run(['status'])
-  expect(stdout).toMatch(/^artifacts +reads net:1, s3:.*\n +1 version, the last is tuned:1 /m)
+  expect(stdout)
+    .toMatch(/^artifacts +reads net:1, s3:.*\n.* not listed: .*\n +1 version, the last is tuned:1 /m)
   const read = script(place, `import rankzero
 print(open(rankzero.init().use("tuned") + "/part/model.pt").read())`)
   expect((await place.run([PYTHON, read], envOf(place))).stdout).toBe('weights, tuned\n')

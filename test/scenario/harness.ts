@@ -92,7 +92,7 @@ export class Place {
   constructor(extra: NodeJS.ProcessEnv = {}) {
     const clean = Object.fromEntries(
       Object.entries(process.env).filter(
-        ([name]) => !/^(RANKZERO|RANK$|WORLD_SIZE|LOCAL_|SLURM|OMPI|PMI|MASTER_|VITEST)/.test(name),
+        ([name]) => !/^(RANKZERO|RANK$|WORLD_SIZE|LOCAL_|SLURM|OMPI|PMI|MASTER_|VITEST|AWS_)/.test(name),
       ),
     )
     mkdirSync(join(this.root, 'home'))

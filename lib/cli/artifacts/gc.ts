@@ -93,7 +93,7 @@ function optionsOf(
       `finish it first: rankzero sync ${stillLives}`)
   }
   const contents = (some: readonly RunAssets[]): string[] =>
-    some.flatMap(({ assets }) => [...contentsOf(assets).keys()])
+    some.flatMap(({ assets, listings }) => [...contentsOf(assets).keys(), ...listings])
   return {
     rules: rulesOf(flags).map(parseRule), graceMs: graceOf(flags, living), who: whoAmI(),
     lives: (owner) => living.includes(owner),

@@ -1,8 +1,10 @@
+import type { Checked } from '../../artifact/check.ts'
 import { diffOf, type Diff } from '../../artifact/core-diff.ts'
 import { lineageOf, type Lineage } from '../../artifact/core-lineage.ts'
 import { layOut, type LaidOut } from '../../artifact/lay-out.ts'
 import type { ArtifactFile, AuditLine, Registry, Version } from '../../artifact/registry.ts'
 import { versionOf, whoAmI, withRegistry } from './open.ts'
+import { checkReferences, type CheckOptions } from './references.ts'
 
 /**
  * Versions of a directory, as `rankzero artifacts` has them. A reference is `net` (the newest complete one),
@@ -50,6 +52,11 @@ export class Artifacts {
   diff(before: string, after: string): Diff {
     return this.#ask((registry) =>
       diffOf(registry.files(versionOf(registry, before)), registry.files(versionOf(registry, after))))
+  }
+
+  /** Lists references again, and tells for each whether it is `same`, `changed` or `unknown`. */
+  check(options: CheckOptions = {}): Promise<Checked[]> {
+    return checkReferences(this.dir, options)
   }
 
   lineage(reference: string): Lineage {

@@ -16,6 +16,8 @@ export interface RunAssets extends FoundRun {
   /** It works, or somebody may go on with it; or a backend has not taken all that it has. */
   lives: boolean
   assets: Asset[]
+  /** Digests of the listings of URIs that it has read. */
+  listings: string[]
 }
 
 export function* runsWithAssets(dir: string): Generator<RunAssets> {
@@ -26,7 +28,10 @@ export function* runsWithAssets(dir: string): Generator<RunAssets> {
     const waits = backends.some(({ assets, archive }) => archive === undefined && (assets?.pending ?? 0) > 0)
     const known = state === 'ended' && picture !== null ? picture.assets ?? { count: 0, newest: [] } : null
     const isWhole = known !== null && known.count <= known.newest.length
-    yield { ...found, lives: state !== 'ended' || waits, assets: isWhole ? known.newest : inLedger(found) }
+    yield {
+      ...found, lives: state !== 'ended' || waits, assets: isWhole ? known.newest : inLedger(found),
+      listings: (picture?.artifacts?.references ?? []).flatMap(({ list }) => list?.sha256 ?? []),
+    }
   }
 }
 

@@ -44,6 +44,14 @@ class Artifacts:
         """Files that were `added`, `removed` and `changed`, and how many are the `same`."""
         return self._one("diff", "--", before, after)
 
+    def check(self, version: Optional[str] = None, run: Optional[str] = None) -> List[Dict[str, Any]]:
+        """Lists again the references of a version, or what a run has read, or else all that are current.
+
+        Each has a `state` (same, changed or unknown), and files that were `added`, `removed` and `changed`.
+        """
+        of_run = [] if run is None else ["--run=%s" % run]
+        return self._all("check", "--exit-zero", *of_run, *([] if version is None else ["--", version]))
+
     def lineage(self, version: str) -> Dict[str, Any]:
         """What it is `madeFrom`, and what it was `usedBy`."""
         return self._one("lineage", "--", version)

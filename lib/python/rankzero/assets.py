@@ -62,11 +62,14 @@ def described(name: str, kind: str, step: Any, metadata: Any) -> Dict[str, Any]:
     return body
 
 
-def referred(uri: str, size: Any, sha256: Any) -> Content:
+def referred(uri: str, size: Any, sha256: Any, hashes: bool = True) -> Content:
+    """`hashes`: a local file is read now; else it only has to be there."""
     if not 0 < len(uri) <= ASSET_URI_CHARS_MAX:
         raise ValueError("a URI must have 1 to %d characters" % ASSET_URI_CHARS_MAX)
     if size is None and sha256 is None and uri.startswith("file:"):
-        return _hashed(path_of(uri), lambda _: None)
+        if hashes:
+            return _hashed(path_of(uri), lambda _: None)
+        os.stat(path_of(uri))
     if size is not None and step_of(size) is None:
         raise ValueError("%s: its size must be a whole number of bytes" % uri)
     if sha256 is not None and (not isinstance(sha256, str) or len(sha256) != 64 or set(sha256) - HEX):

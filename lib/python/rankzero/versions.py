@@ -125,5 +125,5 @@ def _placed(directory: str, name: str, source: Any) -> Dict[str, Any]:
         return {"path": path}
     if isinstance(source, Mapping) and isinstance(source.get("uri"), str):
         uri = source["uri"]
-        return {"uri": uri, **referred(uri, source.get("size"), source.get("sha256"))}
+        return {"uri": uri, **referred(uri, source.get("size"), source.get("sha256"), hashes=False)}
     raise ValueError("%s: it is not a path, bytes or {'uri': …}" % name)

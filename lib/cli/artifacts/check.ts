@@ -1,0 +1,54 @@
+import type { Command } from 'commander'
+import type { Checked } from '../../artifact/check.ts'
+import { RankzeroError } from '../../errors.ts'
+import { count, plural } from '../../launch/progress.ts'
+import { printableAll } from '../../record/printable.ts'
+import { command, dirOf, type Shared } from '../define.ts'
+import { checkReferences } from './references.ts'
+import { size } from './text.ts'
+
+interface Flags extends Shared {
+  run?: string
+  json?: true
+  exitZero?: true
+}
+
+const FILES_SHOWN = 20
+
+export const checkCommand = (): Command => command('check')
+  .summary('what has changed behind references')
+  .description('Lists references again, and names the files that were added (+), removed (-) or changed (~).')
+  .argument('[VERSION]', 'NAME, NAME:VERSION or NAME:ALIAS')
+  .option('--run <RUN>', 'what this run has read with run.use()')
+  .option('--json', 'one JSON object per line: of, uri, state, added, removed, changed, same, why')
+  .option('--exit-zero', 'end with 0 also when a reference has changed, or cannot be checked')
+  .addHelpText('after', `
+Without VERSION and --run: versions that are the newest or have an alias, and each URI that a run has read.
+
+Example:
+  rankzero artifacts check --run latest`)
+  .action(async (version: string | undefined, flags: Flags) => {
+    const dir = dirOf(flags)
+    const results = await checkReferences(dir, { version, run: flags.run })
+    const lines = flags.json === true ? results.map((one) => JSON.stringify(one))
+      : results.length === 0 ? [`no references to check in ${dir}`] : printableAll(results).flatMap(linesOf)
+    await new Promise((written) => process.stdout.write(lines.map((line) => `${line}\n`).join(''), written))
+    const bad = results.filter(({ state }) => state !== 'same').length
+    if (bad === 0 || flags.exitZero === true) return
+    const what = `${count(bad)} of ${plural(results.length, 'reference')} changed, or could not be checked`
+    throw new RankzeroError('CHANGED', what, 'restore the files, or log the reference again as a new version')
+  })
+
+function linesOf({ of, uri, state, why, added, removed, changed, same }: Checked): string[] {
+  const files = [
+    ...removed.map((file) => `  - ${file.uri}`),
+    ...added.map((file) => `  + ${file.uri}  ${size(file.size ?? 0)}`),
+    ...changed.map(({ before, after }) =>
+      `  ~ ${after.uri}  ${size(before.size ?? 0)} → ${size(after.size ?? 0)}`),
+  ]
+  return [
+    `${of}  ${uri}  ${state}: ${why ?? `${plural(same, 'file')} as before`}`,
+    ...files.slice(0, FILES_SHOWN),
+    ...files.length > FILES_SHOWN ? [`  … ${count(files.length - FILES_SHOWN)} more (--json has all)`] : [],
+  ]
+}
