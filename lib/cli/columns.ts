@@ -11,7 +11,7 @@ import { endFrame, jsonFrame, tableFrame } from './frames.ts'
 import { lookAt } from './look.ts'
 import { noMatch } from './no-match.ts'
 import { summaries } from './run-list.ts'
-import { findRun, noRuns, type FoundRun } from './runs.ts'
+import { findRun, noRuns, parentOf, type FoundRun } from './runs.ts'
 import { Viewer } from './viewer.ts'
 
 interface Flags extends Shared {
@@ -22,7 +22,7 @@ interface Flags extends Shared {
 
 /** They fit into the pipe that frames.py makes: it reads them while the next ones are worked out. */
 const ROWS_AT_ONCE = 8192
-const KINDS = ['rows', 'points', 'texts', ...COUNTS, 'runs', 'status', 'use']
+const KINDS = ['rows', 'points', 'texts', ...COUNTS, 'runs', 'status', 'use', 'assets']
 
 /** What `rankzero.read` of Python starts: hidden, since its output is for programs (frames.ts). */
 export const columnsCommand = (): Command => command('columns')
@@ -47,6 +47,11 @@ export const columnsCommand = (): Command => command('columns')
     const { openToRead } = await import('../query/index.ts')
     const ledger = openToRead(found.dir)
     try {
+      if (what === 'assets') {
+        const { assetsIn } = await import('../query/asset-reader.ts')
+        const { storeOf } = await import('../artifact/index.ts')
+        return await write(jsonFrame({ store: storeOf(parentOf(found)), assets: assetsIn(ledger) }))
+      }
       const counts = COUNTS.find((one) => one === what)
       if (counts !== undefined) {
         for (const one of await countsFrom(ledger, counts, metric)) await write(jsonFrame(one))

@@ -21,3 +21,13 @@ export function* readAssets(ledger: Ledger, from: number): Generator<StreamAsset
     yield 'idle'
   }
 }
+
+/** All that the ledger has now, the oldest first. A status has only the newest, and has them later. */
+export function assetsIn(ledger: Ledger): StreamAsset[] {
+  const assets: StreamAsset[] = []
+  for (const one of readAssets(ledger, 1)) {
+    if (one === 'idle') break
+    if (one !== 'busy') assets.push(one)
+  }
+  return assets
+}

@@ -73,3 +73,17 @@ with mlflow.start_run(run_id=run.info.run_id):
     ] })
   })
 })
+
+ofEachAge('mlflow', (scripts) => {
+  it('a file is read back at once, with the content that was logged last', async () => {
+    const place = scripts()
+    const { stdout } = await place.alone([place.python, '-c', `
+import mlflow
+with mlflow.start_run() as run:
+    for text in ("first", "second", "third"):
+        mlflow.log_text(text, "note.txt")
+        print(mlflow.artifacts.load_text("runs:/%s/note.txt" % run.info.run_id))
+`], env)
+    expect(stdout).toBe('first\nsecond\nthird\n')
+  })
+})

@@ -7,7 +7,7 @@
 import { readStatus } from '../../backend/local.ts'
 import { messageOf, RankzeroError } from '../../errors.ts'
 import { openToRead } from '../../query/index.ts'
-import { readAssets } from '../../query/asset-reader.ts'
+import { assetsIn } from '../../query/asset-reader.ts'
 import { contentOfAsset, type Asset } from '../../record/index.ts'
 import { lookAt } from '../look.ts'
 import { listRuns, type FoundRun } from '../runs.ts'
@@ -39,12 +39,7 @@ function inLedger({ run, dir }: FoundRun): Asset[] {
   try {
     const ledger = openToRead(dir)
     try {
-      const assets: Asset[] = []
-      for (const one of readAssets(ledger, 1)) {
-        if (one === 'idle') break
-        if (one !== 'busy') assets.push(one)
-      }
-      return assets
+      return assetsIn(ledger)
     } finally {
       ledger.close()
     }

@@ -14,8 +14,8 @@ from mlflow.store.artifact.artifact_repo import ArtifactRepository
 
 from . import start
 from .errors import RankzeroError
+from .frames import ask_json
 from .mlflow_runs import id_of, settle
-from .reading import read_run
 
 
 class Artifacts(ArtifactRepository):  # type: ignore[misc]
@@ -59,7 +59,7 @@ class Artifacts(ArtifactRepository):  # type: ignore[misc]
 
     def _download_file(self, remote_file_path: str, local_path: str) -> None:
         asset = self._assets().get(self._name(None, remote_file_path))
-        if asset is None or asset["path"] is None:
+        if asset is None or not os.path.isfile(asset["path"]):
             raise RankzeroError(
                 "NOT_FOUND",
                 "%s is not in this directory of runs" % remote_file_path,
@@ -71,7 +71,12 @@ class Artifacts(ArtifactRepository):  # type: ignore[misc]
         return posixpath.join(self._folder, path or "", name)
 
     def _assets(self) -> Dict[str, Any]:
+        """The last of each name, from the ledger: the status may not have what was logged a moment ago."""
         run = start.current()
         if run is not None:
             settle(run)
-        return {each["name"]: each for each in reversed(read_run(self._run.replace("_", "."), None).assets)}
+        found = ask_json(["--what", "assets", "--", self._run.replace("_", ".")])
+        return {
+            each["name"]: {**each, "path": os.path.join(found["store"], each["sha256"] or "")}
+            for each in found["assets"]
+        }
