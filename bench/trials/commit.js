@@ -52,7 +52,7 @@ const frames = perRank[0].flatMap((_, i) => perRank.map((own) => own[i]))
 function cursorsOnly() {
   const cursors = new Map(origins.map(({ instance }) => [instance, 0]))
   return {
-    roster: { get: (instance) => cursors.get(instance) },
+    roster: new Map(origins.map((origin) => [origin.instance, { origin }])),
     acked: (instance) => cursors.get(instance),
     apply: ({ instance, lastSeq }) => { cursors.set(instance, lastSeq) },
     decide: () => [],

@@ -39,6 +39,13 @@ test('a trial of peers in both languages, one round, and the same against itself
   expect(again.stdout).toMatch(/loss +\| jsonl +\| points lost +\| 0 +\| 0 +\| – +\| same/)
 })
 
+test('ingest and merge, which call into the aggregator without a type check, still run', () => {
+  const ran = bench('ingest', 'merge', '--rounds', '1', '--json', '--out', join(dir, 'commit.json'))
+  const { rows, failures } = JSON.parse(ran.stdout) as { rows: Row[]; failures: string[] }
+  expect(failures).toEqual([])
+  expect(rows.filter(({ samples }) => samples[0]! > 0).map(({ trial }) => trial)).toEqual(['ingest', 'merge'])
+})
+
 test('what it does not know it refuses, before anything runs', () => {
   for (const [args, words] of [
     [['nothing'], 'no trial is named nothing'], [['loss', '--peers', 'nobody'], 'no peer is named nobody'],
