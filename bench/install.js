@@ -2,27 +2,28 @@
  * Brings the peers: those in Python into a virtual environment of `.cache`, those in Node, and what draws the
  * pictures, into node_modules of this folder. `npm install` of rankzero itself brings none of it. Without
  * anything to do it is over in a second. What the commands print is in `.cache/bench/install.log`.
+ * `node bench/install.js checkpoints` brings only the peers of that trial.
  */
 import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { keyOf, makeSteps } from '../test/setup/steps.js'
-import { BENCH_PYTHON, benchPath } from './kit.js'
+import { PYTHONS, benchPath } from './kit.js'
 
 const INSTALL_MS = 1_800_000
 const cache = benchPath('../.cache/bench')
-const venv = join(cache, 'venv')
-const list = benchPath('requirements.txt')
 const stubs = benchPath('../test/setup/cuda_stubs.py')
 const { run, step, whole } = makeSteps('bench', join(cache, 'install.log'))
 
-async function installPython() {
-  const stamp = join(venv, `complete-${keyOf([list, stubs])}`)
+/** `scripts` run in the new environment after the packages of `list` are installed. */
+async function installPython(what, python, list, scripts = []) {
+  const venv = dirname(dirname(python))
+  const stamp = join(venv, `complete-${keyOf([list, ...scripts])}`)
   if (existsSync(stamp)) return
-  await step('peers in Python (torch and others)', async () => {
-    if (!existsSync(BENCH_PYTHON)) await run('python3', ['-m', 'venv', venv], INSTALL_MS)
+  await step(what, async () => {
+    if (!existsSync(python)) await run('python3', ['-m', 'venv', venv], INSTALL_MS)
     const options = ['--disable-pip-version-check', '--no-deps']
-    await run(BENCH_PYTHON, ['-m', 'pip', 'install', ...options, '-r', list], INSTALL_MS)
-    await run(BENCH_PYTHON, [stubs], INSTALL_MS)
+    await run(python, ['-m', 'pip', 'install', ...options, '-r', list], INSTALL_MS)
+    for (const script of scripts) await run(python, [script], INSTALL_MS)
   })
   for (const old of readdirSync(venv)) if (old.startsWith('complete-')) rmSync(join(venv, old))
   writeFileSync(stamp, '')
@@ -37,7 +38,15 @@ async function installNode() {
   writeFileSync(stamp, '')
 }
 
+const only = process.argv.slice(2).join(' ')
+if (only !== '' && only !== 'checkpoints') {
+  console.error(`bench: cannot install '${only}': give 'checkpoints', or no argument for all peers`)
+  process.exit(2)
+}
 await whole(async () => {
-  await installPython()
+  await installPython('wandb and dvc', PYTHONS.checkpoints, benchPath('requirements-checkpoints.txt'))
+  if (only !== '') return
+  const list = benchPath('requirements.txt')
+  await installPython('peers in Python (torch and others)', PYTHONS.venv, list, [stubs])
   await installNode()
 })

@@ -8,7 +8,9 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { BENCH_PYTHON, CLI, GPU_PYTHON, LIB_PYTHON, benchPath, endOf, remove, runJson } from './kit.js'
+import {
+  BENCH_PYTHON, CLI, GPU_PYTHON, LIB_PYTHON, PYTHONS, benchPath, endOf, remove, runJson,
+} from './kit.js'
 
 /** Nobody has the first address and there is no way to it; on the port of the second nobody ever answers. */
 const HANG_PORT = 5999
@@ -45,11 +47,12 @@ function environmentOf(peer, { home, files, shm }, network) {
 
 /**
  * The interpreter and the driver of a peer's language; or a script in the place of the driver, with torch.
+ * `driver` names another driver in Python, which needs no more than the peer does.
  */
-export function driverOf({ language, needs }, script, device) {
+export function driverOf({ language, needs }, script, device, driver = 'drive.py') {
   if (script) return [device === 'cuda' ? GPU_PYTHON : BENCH_PYTHON, benchPath(script)]
   if (language === 'node') return [process.execPath, benchPath('drive.js')]
-  return [needs === 'venv' ? BENCH_PYTHON : 'python3', benchPath('drive.py')]
+  return [PYTHONS[needs] ?? 'python3', benchPath(driver)]
 }
 
 function outputOf(scratch) {
@@ -68,7 +71,7 @@ export async function runJob(peer, { count = false, ...given }) {
     const settleMs = peer.daemons ? SETTLE_MS : 0
     const steps = Math.min(given.steps, peer.stepsMax ?? Infinity)
     const plan = { ...PLAN, settleMs, ...given, steps, peer: peer.file, dir: files, scratch }
-    const driver = [...driverOf(peer, plan.script, plan.device), JSON.stringify(plan)]
+    const driver = [...driverOf(peer, plan.script, plan.device, plan.driver), JSON.stringify(plan)]
     const wrapper = peer.wrap?.(plan.world) ?? []
     const env = { ...environmentOf(peer, places, plan.network), ...plan.env }
     const tree = await runJson(['python3', benchPath('tree.py'), JSON.stringify({

@@ -94,3 +94,16 @@ export const LOSS = {
     unit: '%', better: 'lower', of: ({ killed }) => 100 * (1 - killed.counted / pointsOf(killed)),
   },
 }
+
+const ofCheckpoints = (key, pick) => (
+  { unit: 'ms', better: 'lower', of: ({ saved }) => pick(saved.trainers[0][key]) })
+
+/** All of the first checkpoint is new, so it is shown apart from the median of the later ones. */
+export const CHECKPOINTS = {
+  ...Object.fromEntries([['training thread', 'call'], ['until safe', 'safe'], ['until on disk', 'flushed']]
+    .flatMap(([name, key]) => [
+      [`${name}, first`, ofCheckpoints(key, (times) => times[0])],
+      [`${name}, later`, ofCheckpoints(key, (times) => median(times.slice(1)))],
+    ])),
+  stored: { unit: 'MB', better: 'lower', of: ({ saved }) => saved.tree.diskBytes / 1e6 },
+}

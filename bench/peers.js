@@ -8,8 +8,8 @@
  */
 import { spawnSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
-import { dirname } from 'node:path'
-import { BENCH_PYTHON, CLI, GPU_PYTHON, benchPath } from './kit.js'
+import { join } from 'node:path'
+import { CLI, GPU_PYTHON, PYTHONS, benchPath } from './kit.js'
 
 const supervised = (world) => (
   [process.execPath, CLI, 'run', '--nproc', String(world), '--console', 'raw', '--'])
@@ -46,6 +46,10 @@ export const PEERS = [
     { name: 'comet-online', file: 'comet_online', package: 'comet_ml', network: true },
     { name: 'mlflow-http', file: 'mlflow_http', package: 'mlflow', network: true },
   ].map((peer) => ({ title: peer.name, language: 'python', needs: 'venv', ...peer })),
+  ...[
+    { name: 'wandb-artifacts', title: 'wandb artifacts, offline', file: 'wandb', package: 'wandb' },
+    { name: 'dvc', title: 'DVC, through DVCLive', file: 'dvc', package: 'dvc' },
+  ].map((peer) => ({ language: 'python', needs: 'checkpoints', ...peer })),
   {
     ...OURS, name: 'rankzero-comet', title: 'rankzero to Comet', language: 'python', wrap: toComet,
     keeps: false, network: true, env: (url) => ({ COMET_URL_OVERRIDE: url, COMET_API_KEY: 'bench' }),
@@ -79,10 +83,10 @@ function hasGpu() {
   return seesGpu ??= spawnSync(GPU_PYTHON, ['-c', code]).status === 0
 }
 
-/** Whether install.js has brought `venv` or `npm`, or there is a `gpu`; nothing is always there. */
+/** Whether install.js has brought one of PYTHONS or `npm`, or there is a `gpu`; nothing is always there. */
 export function hasParts(needs) {
   if (needs === 'gpu') return hasGpu()
-  const folder = { venv: dirname(dirname(BENCH_PYTHON)), npm: benchPath('node_modules') }[needs]
+  const folder = needs === 'npm' ? benchPath('node_modules') : PYTHONS[needs] && join(PYTHONS[needs], '../..')
   if (folder === undefined) return true
   return existsSync(folder) && readdirSync(folder).some((file) => file.startsWith('complete-'))
 }
@@ -94,11 +98,10 @@ export function versionsOf(names) {
     const manifest = benchPath(`node_modules/${peer.package}/package.json`)
     return [peer.name, JSON.parse(readFileSync(manifest, 'utf8')).version]
   })
-  const inPython = chosen.filter(({ needs }) => needs === 'venv')
-  if (inPython.length === 0) return Object.fromEntries(ofNode)
-  const code = 'import importlib.metadata as m, json, sys; print(json.dumps([*map(m.version, sys.argv[1:])]))'
-  const packages = inPython.map((peer) => peer.package)
-  const asked = spawnSync(BENCH_PYTHON, ['-c', code, ...packages], { encoding: 'utf8' })
-  const versions = JSON.parse(asked.stdout)
-  return Object.fromEntries([...ofNode, ...inPython.map(({ name }, i) => [name, versions[i]])])
+  const code = 'import importlib.metadata as m, sys; print(m.version(sys.argv[1]))'
+  const ofPython = chosen.filter(({ needs }) => needs in PYTHONS).map((peer) => {
+    const asked = spawnSync(PYTHONS[peer.needs], ['-c', code, peer.package], { encoding: 'utf8' })
+    return [peer.name, asked.stdout.trim()]
+  })
+  return Object.fromEntries([...ofNode, ...ofPython])
 }

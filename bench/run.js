@@ -92,7 +92,7 @@ async function runPeer(trial, peer, round, { ranks, rate }) {
   for (const [name, job] of Object.entries(trial.jobs)) {
     const plan = typeof job === 'function' ? job(round) : job
     const paced = rate !== null && takesRate(trial) ? { rate, burst: 0 } : {}
-    const world = ranks !== null ? { world: ranks } : {}
+    const world = ranks !== null && !trial.fixed?.includes('ranks') ? { world: ranks } : {}
     jobs[name] = await runJob(peerNamed(peer), { ...plan, ...world, ...paced })
   }
   return Object.fromEntries(Object.entries(trial.measures).map(([key, { of }]) => [key, of(jobs)]))

@@ -8,13 +8,13 @@
  * does not get through is a result, not a failure of ours; `fixed` names what --ranks and --rate do not
  * change. Budgets are those of the design, by measure and peer.
  */
-import { AUTO, BURST, EXIT, LOG, LOOP, LOSS, TREE } from './measures.js'
+import { AUTO, BURST, CHECKPOINTS, EXIT, LOG, LOOP, LOSS, TREE } from './measures.js'
 import { PEERS } from './peers.js'
 import { OWN_TRIALS } from './trials-own.js'
 
 const named = (isMeant) => PEERS.filter(isMeant).map(({ name }) => name)
 /** The all-reduce of one rank is none: it has a trial of its own. */
-const EVERY = named(({ name, network }) => name !== 'allreduce' && !network)
+const EVERY = named(({ name, network, needs }) => name !== 'allreduce' && !network && needs !== 'checkpoints')
 const KEEPING = named(({ keeps }) => keeps)
 const WORKING = EVERY.filter((name) => !name.endsWith('none'))
 const METRICS = [1, 10, 100, 1000]
@@ -87,6 +87,12 @@ export const TRIALS = [
     peers: ['none', 'rankzero', 'allreduce'],
     jobs: { paced: { metrics: 10, steps: 500, rate: 100, warmup: 50, world: REDUCING_RANKS } },
     measures: LOG,
+  },
+  {
+    name: 'checkpoints', title: '5 checkpoints of 100 MB in 20 files, 90 % unchanged from one to the next',
+    peers: ['rankzero', 'wandb-artifacts', 'dvc'], fixed: ['ranks', 'rate'],
+    jobs: { saved: { driver: 'checkpoints.py', steps: 5, tensors: 20, tensorBytes: 5e6, changing: 2 } },
+    measures: CHECKPOINTS,
   },
   {
     name: 'size', title: 'what installing it brings with it', script: 'size.js', perPeer: true,
