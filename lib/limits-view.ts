@@ -52,3 +52,13 @@ export const [MAP_COLUMNS_MAX, MAP_COST_MAX] = [512, 0.01] as const
 export const [SAVED_BUCKETS_MAX, SAVED_LINES_MAX, SAVED_RUNS_MAX] = [100_000, 2000, 100] as const
 /** … and steps of all histograms and confusion matrices (0.1 kB each). */
 export const SAVED_COUNTS_MAX = 3000
+/** … and versions with a page of their own. Their manifests are read until they have listed so many files. */
+export const [SAVED_VERSIONS_MAX, SAVED_FILES_READ_MAX] = [100, 200_000] as const
+/** Rows on one page of a table of names, versions or files; and metrics that a table of versions shows. */
+export const [ARTIFACT_ROWS_SHOWN, VERSION_METRICS_SHOWN] = [50, 4] as const
+/** Versions whose list of files the server keeps. */
+export const FILE_LISTS_KEPT_MAX = 3
+/** A lineage graph goes so many steps in each direction, with so many nodes at each step. */
+export const [LINEAGE_DEPTH_MAX, LINEAGE_WIDTH_MAX] = [4, 8] as const
+/** Points of the chart of stored bytes: about one for each pixel. */
+export const GROWTH_POINTS_MAX = 1000

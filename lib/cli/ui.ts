@@ -2,6 +2,7 @@ import { once } from 'node:events'
 import { hostname } from 'node:os'
 import { resolve } from 'node:path'
 import type { Command } from 'commander'
+import { hasRegistry } from '../artifact/registry.ts'
 import { wallMs } from '../clock.ts'
 import { RankzeroError } from '../errors.ts'
 import { count, plural, say } from '../launch/progress.ts'
@@ -50,7 +51,10 @@ Examples:
     .action(async (runs: string[], flags: Flags) => {
       const dir = dirOf(flags)
       const opened = runs.map((run) => findRun(dir, run))
-      if (opened.length === 0 && listRuns(dir).length === 0) throw noRuns(dir)
+      if (opened.length === 0 && listRuns(dir).length === 0) {
+        // Artifacts outlive the runs that made them.
+        if (flags.save !== undefined || !hasRegistry(dir)) throw noRuns(dir)
+      }
       if (flags.save !== undefined) return save(dir, opened, flags.save)
       const { host, token, allowHost = [] } = flags
       const served = await serve({

@@ -5,6 +5,8 @@ import { pipeline } from 'node:stream/promises'
 import { gzipSync } from 'node:zlib'
 import { messageOf } from '../errors.ts'
 import { ownFile } from '../package.ts'
+import { ArtifactData } from './artifacts/data.ts'
+import type { ArtifactsAsked } from './artifacts/types.ts'
 import { BYTES, PAGE } from './asset.ts'
 import { encodeMap, encodeSeries } from './core-frame.ts'
 import { whyNot, type Rules } from './core-guard.ts'
@@ -53,11 +55,13 @@ export interface ServeOptions {
 export class Answers {
   port = 0
   readonly #data: RunData
+  readonly #artifacts: ArtifactData
   readonly #rules: Rules
   readonly #token: string
 
   constructor({ host, allowed, hasToken, source }: ServeOptions, token: string) {
     this.#data = new RunData(source)
+    this.#artifacts = new ArtifactData(source)
     this.#token = token
     this.#rules = { hasToken, hosts: ['localhost', '127.0.0.1', '[::1]', host, ...allowed] }
   }
@@ -73,6 +77,7 @@ export class Answers {
 
   close(): void {
     this.#data.close()
+    this.#artifacts.close()
   }
 
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -113,6 +118,7 @@ export class Answers {
       this.#send(request, response, 'application/octet-stream', bytes)
     if (pathname === '/api/runs') return json(await this.#data.runs(numberOf(asked, 'since', 0)))
     if (pathname === '/api/series') return binary(await this.#series(asked))
+    if (pathname === '/api/artifacts') return json(await this.#artifacts.answer(artifactsAsked(asked)))
     const id = asked.get('run') ?? ''
     const run = this.#data.find(id)
     if (run === undefined) return this.#say(request, response, 404, `there is no run ${id}`)
@@ -225,6 +231,15 @@ function seriesAsked(asked: URLSearchParams): SeriesAsked {
     to: numberOf(asked, 'to', Infinity),
     most: Math.min(4096, Math.max(16, numberOf(asked, 'most', 600))),
     smoothing: Math.min(0.999, Math.max(0, numberOf(asked, 'smooth', 0))),
+  }
+}
+
+function artifactsAsked(asked: URLSearchParams): ArtifactsAsked {
+  return {
+    show: (['name', 'version', 'run'] as const).find((one) => one === asked.get('show')) ?? 'overview',
+    of: asked.get('of') ?? '',
+    filter: asked.get('filter') ?? '',
+    page: numberOf(asked, 'page', 0),
   }
 }
 

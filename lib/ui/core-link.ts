@@ -8,7 +8,11 @@ export interface View {
   /** Runs that are seen: none is the list, several are compared. */
   runs: string[]
   /** Part of a run page. */
-  tab: 'charts' | 'ranks' | 'console' | 'system' | 'about'
+  tab: 'charts' | 'ranks' | 'console' | 'system' | 'artifacts' | 'about'
+  /** Seen in place of the list of runs: a name, a version, or '' for all artifacts; null: the list. */
+  artifact: string | null
+  /** Of a long table of artifacts, counted from 0. */
+  page: number
   /** Chosen in the list. */
   chosen: string[]
   /** What runs, or metrics, have in their names. */
@@ -35,14 +39,13 @@ export interface View {
 
 export const USUAL: Readonly<View> = {
   runs: [], tab: 'charts', chosen: [], filter: '', sort: '-startedAt', x: 'step', from: null, to: null,
-  smooth: 0, isLog: false, rank: null, step: null, map: '', order: 'rank',
+  smooth: 0, isLog: false, rank: null, step: null, map: '', order: 'rank', artifact: null, page: 0,
 }
-const TABS: readonly string[] = ['charts', 'ranks', 'console', 'system', 'about']
+const TABS: readonly string[] = ['charts', 'ranks', 'console', 'system', 'artifacts', 'about']
 const ORDERS: readonly string[] = ['rank', 'highest', 'host']
 
 export function linkOf(view: View): string {
-  const { runs, tab, chosen, filter, sort, x, from, to, smooth, isLog, rank, step, map, order } = view
-  const path = runs.length === 0 ? '/' : `/run/${runs.map(encodeURIComponent).join('+')}`
+  const { tab, chosen, filter, sort, x, from, to, smooth, isLog, rank, step, map, order, page } = view
   const more = new URLSearchParams()
   if (tab !== USUAL.tab) more.set('tab', tab)
   for (const run of chosen) more.append('chosen', run)
@@ -57,14 +60,22 @@ export function linkOf(view: View): string {
   if (step !== null) more.set('step', String(step))
   if (map !== '') more.set('map', map)
   if (order !== USUAL.order) more.set('order', order)
+  if (page !== 0) more.set('page', String(page + 1))
   const query = more.toString()
-  return `#${path}${query === '' ? '' : `?${query}`}`
+  return `#${pathOf(view)}${query === '' ? '' : `?${query}`}`
+}
+
+function pathOf({ runs, artifact }: View): string {
+  if (runs.length > 0) return `/run/${runs.map(encodeURIComponent).join('+')}`
+  if (artifact === null) return '/'
+  return artifact === '' ? '/artifacts' : `/artifacts/${encodeURIComponent(artifact).replace('%3A', ':')}`
 }
 
 export function viewOf(link: string): View {
   const [path = '', query = ''] = link.replace(/^#/, '').split('?', 2)
   const more = new URLSearchParams(query)
   const names = /^\/run\/(.+)$/.exec(path)?.[1] ?? ''
+  const artifact = /^\/artifacts(?:\/(.*))?$/.exec(path)
   const number = (name: string): number | null => {
     const text = more.get(name) ?? ''
     return text === '' || !Number.isFinite(Number(text)) ? null : Number(text)
@@ -78,6 +89,7 @@ export function viewOf(link: string): View {
     smooth: Math.min(0.99, Math.max(0, number('smooth') ?? 0)), isLog: more.get('log') === '1',
     rank: number('rank'), step: number('step'), map: more.get('map') ?? '',
     order: ORDERS.includes(order) ? order as View['order'] : USUAL.order,
+    artifact: artifact && plain(artifact[1] ?? ''), page: Math.max(0, Math.floor(number('page') ?? 1) - 1),
   }
 }
 

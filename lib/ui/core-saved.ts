@@ -3,6 +3,7 @@
  *
  * Each part is an element that no browser runs or shows, with its bytes as base64 of gzip.
  */
+import type { ArtifactAnswers, ArtifactsAsked, Problem } from './artifacts/types.ts'
 import type { Sent } from './core-frame.ts'
 import type { Basis } from './core-rank-map.ts'
 import type { CountsAnswer, CountsAsked, FullStatus, Line, RunsAnswer } from './types.ts'
@@ -14,6 +15,8 @@ export interface SavedFacts {
   lines: Record<string, { lines: (Line & { step: number })[]; total: number }>
   /** Histograms and confusion matrices, by run and countsKey(). */
   counts: Record<string, Record<string, CountsAnswer>>
+  /** By artifactsKey(). */
+  artifacts: Record<string, ArtifactAnswers[keyof ArtifactAnswers] | Problem>
   /** The maps of ranks that are there, as `map N` … */
   maps: { run: string; metric: string; basis: Basis }[]
 }
@@ -23,6 +26,7 @@ export const [FACTS, SERIES] = ['facts', 'series'] as const
 export const mapPart = (at: number): string => `map ${at}`
 export const partId = (part: string): string => `saved-${part.replace(' ', '-')}`
 
+export const artifactsKey = ({ show, of }: Pick<ArtifactsAsked, 'show' | 'of'>): string => `${show} ${of}`
 export const countsKey = ({ type, name }: Pick<CountsAsked, 'type' | 'name'>): string => `${type} ${name}`
 export const seriesKey = ({ run, metric }: Pick<Sent, 'run' | 'metric'>): string =>
   JSON.stringify([run, metric])

@@ -77,7 +77,8 @@ export class RunIndex {
   }
 }
 
-function stampOf(dir: string): string {
+/** Changes whenever the status file of the run does. */
+export function stampOf(dir: string): string {
   const file = statSync(join(dir, 'status.json'), { throwIfNoEntry: false })
   return file === undefined ? '' : `${file.mtimeMs} ${file.size}`
 }

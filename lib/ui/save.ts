@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs'
 import { gzipSync } from 'node:zlib'
 import { SAVED_BUCKETS_MAX, SAVED_COUNTS_MAX, SAVED_LINES_MAX, SERIES_ASKED_MAX } from '../limits-view.ts'
 import { ownFile } from '../package.ts'
+import { savedArtifacts } from './artifacts/save.ts'
 import { encodeMap, encodeSeries, type Sent } from './core-frame.ts'
 import { thinned } from './core-counts.ts'
 import { linkOf, USUAL } from './core-link.ts'
@@ -31,7 +32,9 @@ export async function savedPage(source: RunSource, opened: readonly string[]): P
 async function partsOf(source: RunSource, data: RunData): Promise<Map<string, Uint8Array>> {
   let runs = await data.runs(0)
   while (runs.isPart) runs = await data.runs(0)
-  const facts: SavedFacts = { runs: { ...runs, dir: '' }, status: {}, lines: {}, counts: {}, maps: [] }
+  const facts: SavedFacts = {
+    runs: { ...runs, dir: '' }, status: {}, lines: {}, counts: {}, artifacts: {}, maps: [],
+  }
   const parts = new Map<string, Uint8Array>()
   const all = source.list()
   for (const run of all) {
@@ -59,6 +62,8 @@ async function partsOf(source: RunSource, data: RunData): Promise<Map<string, Ui
     const its = await countsOf(data, run, facts.status[run.id]!, Math.floor(SAVED_COUNTS_MAX / counted))
     facts.counts[run.id] = Object.fromEntries(its)
   }
+  const withArtifacts = all.map(({ id }) => id).filter((id) => facts.status[id]!.artifacts !== undefined)
+  if (withArtifacts.length > 0) facts.artifacts = await savedArtifacts(source, withArtifacts)
   const series: Sent[] = []
   for (const run of all) series.push(...(await seriesOf(data, run, namesOf.get(run.id)!, most)))
   parts.set(SERIES, encodeSeries(series, false))

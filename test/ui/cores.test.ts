@@ -138,7 +138,9 @@ test('a link says all that is seen', () => {
     fc.property(
       fc.record({
         runs: fc.uniqueArray(text),
-        tab: fc.constantFrom('charts', 'ranks', 'console', 'system', 'about'),
+        tab: fc.constantFrom('charts', 'ranks', 'console', 'system', 'artifacts', 'about'),
+        artifact: fc.option(fc.string(), { nil: null }),
+        page: fc.nat(),
         chosen: fc.array(text),
         filter: fc.string(),
         sort: text,
@@ -153,7 +155,8 @@ test('a link says all that is seen', () => {
         isLog: fc.boolean(),
       }),
       (view) => {
-        expect(viewOf(linkOf(view as typeof USUAL))).toEqual(view)
+        const artifact = view.runs.length === 0 ? view.artifact : null
+        expect(viewOf(linkOf(view as typeof USUAL))).toEqual({ ...view, artifact })
       },
     ),
   )

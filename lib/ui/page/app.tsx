@@ -1,35 +1,49 @@
 /** The frame around all pages: where one is, what is filtered, and what is wrong with the connection. */
 import type { JSX } from 'preact'
 import { useEffect, useRef } from 'preact/hooks'
-import { USUAL } from '../core-link.ts'
+import type { View } from '../core-link.ts'
+import { ArtifactsPage } from './artifacts/pages.tsx'
 import { isTyping, Keys } from './keys.tsx'
+import { Link } from './link.tsx'
 import { List } from './list.tsx'
 import { RunPage } from './run-page.tsx'
-import { dir, go, problem, runs, view } from './store.ts'
+import { client, dir, go, problem, runs, view } from './store.ts'
 
 export function App(): JSX.Element {
-  const { runs: ids, tab } = view.value
-  const isList = ids.length === 0
+  const { runs: ids, tab, artifact } = view.value
+  const isRun = ids.length > 0
   useEffect(() => {
     const run = runs.value.get(ids[0] ?? '')
-    document.title = isList ? 'rankzero' : `${run?.name || run?.project || ids[0]} · rankzero`
+    const title = isRun ? run?.name || run?.project || ids[0] : artifact === '' ? 'artifacts' : artifact
+    document.title = title === null ? 'rankzero' : `${title} · rankzero`
   })
-  const home = (event: MouseEvent): void => {
-    event.preventDefault()
-    go({ ...USUAL })
-  }
+  // A saved page has only the first rows of each table of artifacts, so a filter would miss the others.
+  const hasFilter = !client.isSaved || (artifact === null && tab !== 'artifacts')
   return (
     <>
       <header>
-        <a class="brand" href="#/" onClick={home}>rankzero</a>
+        <Link class="brand" to={{}}>rankzero</Link>
+        {!client.isSaved && (
+          <nav>
+            <Link to={{}} aria-current={artifact === null}>runs</Link>
+            <Link to={{ artifact: '' }} aria-current={artifact !== null}>artifacts</Link>
+          </nav>
+        )}
         <span class="place" title={dir.value}>{dir.value}</span>
-        <Filter key={`${isList} ${tab}`} what={isList ? 'runs' : tab === 'console' ? 'lines' : 'metrics'} />
+        {hasFilter && <Filter key={`${isRun} ${tab}`} what={filtered(view.value)} />}
       </header>
       {problem.value !== '' && <p class="problem" role="alert">{problem.value}</p>}
-      {isList ? <List /> : <RunPage ids={ids} key={ids.join('+')} />}
+      {isRun && <RunPage ids={ids} key={ids.join('+')} />}
+      {!isRun && (artifact === null ? <List /> : <ArtifactsPage of={artifact} key={artifact} />)}
       <Keys />
     </>
   )
+}
+
+function filtered({ runs: ids, tab, artifact }: View): string {
+  if (ids.length > 0) return tab === 'console' ? 'lines' : tab === 'artifacts' ? 'versions' : 'metrics'
+  if (artifact === null) return 'runs'
+  return artifact === '' ? 'names' : artifact.includes(':') ? 'files' : 'versions'
 }
 
 function Filter({ what }: { what: string }): JSX.Element {

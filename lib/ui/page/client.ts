@@ -1,4 +1,5 @@
 /** Where the page has its data from: a server, or the file that it was saved in. */
+import type { ArtifactAnswers, ArtifactsAsked, Problem } from '../artifacts/types.ts'
 import { decodeMap, decodeSeries, type RankMap, type Sent } from '../core-frame.ts'
 import type { Basis } from '../core-rank-map.ts'
 import { seriesKey } from '../core-saved.ts'
@@ -28,6 +29,11 @@ export interface Client {
   map(run: string, metric: string, basis: Basis): Promise<RankMap | null>
   lines(run: string, asked: LinesAsked): Promise<LinesAnswer>
   counts(run: string, asked: CountsAsked): Promise<CountsAnswer>
+  artifacts<Show extends keyof ArtifactAnswers>(
+    asked: ArtifactsAsked<Show>,
+  ): Promise<ArtifactAnswers[Show] | Problem>
+  /** Whether a link to this name or version leads to a page. */
+  hasArtifact(reference: string): boolean
 }
 
 /** The server that the page came from, whatever the address that a proxy gives it. */
@@ -37,6 +43,8 @@ export const served: Client = {
   status: (run) => json('status', { run }),
   lines: (run, asked) => json('console', { run, ...asked }),
   counts: (run, asked) => json('counts', { run, ...asked }),
+  artifacts: (asked) => json('artifacts', { ...asked }),
+  hasArtifact: () => true,
   async series(runs, { metrics, from, to, smoothing, ...asked }, field) {
     const more = {
       ...(from > 0 && { from }),

@@ -2,7 +2,7 @@
 import { signal } from '@preact/signals'
 import type { JSX } from 'preact'
 import { useEffect } from 'preact/hooks'
-import { go, view } from './store.ts'
+import { client, go, view } from './store.ts'
 
 export const SMOOTHINGS = [0, 0.6, 0.9, 0.97]
 const KEYS: readonly (readonly [string, string])[] = [
@@ -26,16 +26,23 @@ export const isTyping = ({ target }: Event): boolean =>
 export const smoother = (smooth: number): number =>
   SMOOTHINGS[(SMOOTHINGS.indexOf(smooth) + 1) % SMOOTHINGS.length]!
 
+/** From a version to its name, from there to all artifacts, and from there to the list of runs. */
+function above(artifact: string): string | null {
+  if (artifact === '' || client.isSaved) return null
+  return artifact.includes(':') ? artifact.split(':')[0]! : ''
+}
+
 export function Keys(): JSX.Element | null {
   useEffect(() => {
     const press = (event: KeyboardEvent): void => {
       if (isTyping(event) || event.ctrlKey || event.metaKey || event.altKey) return
-      const { chosen, runs, smooth, isLog } = view.peek()
+      const { chosen, runs, smooth, isLog, artifact } = view.peek()
       const isRun = runs.length > 0
       if (event.key === '?') isOpen.value = !isOpen.value
       else if (event.key === 'Escape' && isOpen.value) isOpen.value = false
       else if (event.key === 'Escape' && isRun)
         go({ runs: [], filter: '', rank: null, step: null, tab: 'charts' })
+      else if (event.key === 'Escape' && artifact !== null) go({ artifact: above(artifact), filter: '' })
       else if (event.key === 'c' && !isRun && chosen.length > 0) go({ runs: chosen, filter: '' })
       else if (event.key === 'l' && isRun) go({ isLog: !isLog })
       else if (event.key === 's' && isRun) go({ smooth: smoother(smooth) })

@@ -1,4 +1,4 @@
-/** How uPlot draws the curves of a chart: the only place that knows it. */
+/** How uPlot draws the curves of a run's chart. */
 import uPlot from 'uplot'
 import { placeOf, type Curve, type Curves } from './curves.ts'
 import { brief, colourOf, COLOURS } from './words.ts'
@@ -25,6 +25,13 @@ export interface Heard {
 
 export const styleOf = (name: string): string =>
   getComputedStyle(document.documentElement).getPropertyValue(name).trim()
+
+export const axisStyle = (): uPlot.Axis => ({
+  stroke: styleOf('--dim'),
+  grid: { stroke: styleOf('--grid'), width: 1 },
+  ticks: { show: false },
+  font: '11px system-ui',
+})
 
 /** All runs share one x-axis: where one has no row, it has null. */
 export function dataOf({ runs, rank }: Curves, { isLog, isSmooth, ids }: Looks): uPlot.AlignedData {
@@ -57,13 +64,7 @@ export function optionsOf(
   looks: Looks,
   heard: Heard,
 ): uPlot.Options {
-  const [grid, text] = ['--grid', '--dim'].map(styleOf)
-  const axis = {
-    stroke: text!,
-    grid: { stroke: grid!, width: 1 },
-    ticks: { show: false },
-    font: '11px system-ui',
-  }
+  const axis = axisStyle()
   const unit = looks.x === 'time' ? ' s' : ''
   const isMany = looks.ids.length > 1
   return {

@@ -7,6 +7,7 @@ import { inSight } from '../core-list.ts'
 import type { OddValue } from '../../record/run-status.ts'
 import type { FullStatus, RunLine, Verdict } from '../types.ts'
 import { About } from './about.tsx'
+import { RunArtifacts } from './artifacts/pages.tsx'
 import { Chart } from './chart.tsx'
 import { Compare } from './compare.tsx'
 import { Console } from './console.tsx'
@@ -19,7 +20,7 @@ import { client, go, isLive, news, opened, runs, view } from './store.ts'
 import { Strip } from './strip.tsx'
 import { count, duration, sign, titleOf } from './words.ts'
 
-const TABS: readonly View['tab'][] = ['charts', 'ranks', 'console', 'system', 'about']
+const TABS: readonly View['tab'][] = ['charts', 'ranks', 'console', 'system', 'artifacts', 'about']
 
 /** Charts of histograms, matrices, pictures and other files: some log a picture per sample. */
 const MORE_SHOWN = 200
@@ -31,6 +32,9 @@ export function RunPage({ ids }: { ids: readonly string[] }): JSX.Element {
   useEffect(() => news.subscribe(() => void follow(ids, status)), [status])
   const { tab } = view.value
   const several = ids.length > 1
+  const artifacts = status.value?.artifacts
+  const hasTab = (name: View['tab']): boolean => several ? name === 'charts' || name === 'about'
+    : name !== 'artifacts' || name === tab || artifacts !== undefined
   return (
     <main class="run">
       {several ? (
@@ -45,7 +49,7 @@ export function RunPage({ ids }: { ids: readonly string[] }): JSX.Element {
       )}
       {status.value !== null && <Strip status={status.value} rows={rows} />}
       <nav class="bar">
-        {TABS.filter((name) => !several || name === 'charts' || name === 'about').map((name) => (
+        {TABS.filter(hasTab).map((name) => (
           <button
             type="button"
             key={name}
@@ -69,6 +73,7 @@ export function RunPage({ ids }: { ids: readonly string[] }): JSX.Element {
       {tab === 'system' && <Charts rows={rows} names={systemOf(status.value)} />}
       {tab === 'ranks' && <Ranks run={ids[0]!} status={status.value} />}
       {tab === 'console' && <Console run={ids[0]!} />}
+      {tab === 'artifacts' && <RunArtifacts run={ids[0]!} pending={artifacts?.pending ?? []} />}
       {tab === 'about' && <About runs={opened.value} status={several ? null : status.value} />}
     </main>
   )

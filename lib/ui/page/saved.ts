@@ -1,7 +1,10 @@
 /** The data of a saved page, as its server gave them. */
+import type { ArtifactAnswers, ArtifactsAsked, Problem } from '../artifacts/types.ts'
 import { decodeMap, decodeSeries, type Sent } from '../core-frame.ts'
 import { ConsoleLines } from '../core-lines.ts'
-import { countsKey, FACTS, mapPart, partId, SERIES, seriesKey, type SavedFacts } from '../core-saved.ts'
+import {
+  artifactsKey, countsKey, FACTS, mapPart, partId, SERIES, seriesKey, type SavedFacts,
+} from '../core-saved.ts'
 import { cutOf } from '../core-series.ts'
 import type { LinesAnswer, LinesAsked } from '../types.ts'
 import type { Client } from './client.ts'
@@ -18,8 +21,15 @@ export function saved(): Client {
     if (value === undefined) throw new Error('this run is not in the saved page')
     return value
   }
+  let artifacts: SavedFacts['artifacts'] = {}
   return {
     isSaved: true,
+    async artifacts<Show extends keyof ArtifactAnswers>(asked: ArtifactsAsked<Show>) {
+      artifacts = (await facts()).artifacts
+      const found = artifacts[artifactsKey(asked)] as ArtifactAnswers[Show] | Problem | undefined
+      return found ?? { problem: 'This saved page has only the newest versions that its runs made or read.' }
+    },
+    hasArtifact: (of) => artifactsKey({ show: 'version', of }) in artifacts,
     runs: async () => (await facts()).runs,
     status: async (run) => known((await facts()).status[run]),
     async series(runs, { metrics, from, to, most, smoothing }) {

@@ -52,8 +52,8 @@ export function follow(run: string, load: () => Promise<unknown>): () => void {
 
 /** Another page is a step that "back" returns from; filters and zooms are not. */
 export function go(change: Partial<View>): void {
-  const next = { ...view.value, ...change }
-  const isStep = 'runs' in change || 'tab' in change
+  const next = { ...view.value, ...('filter' in change && { page: 0 }), ...change }
+  const isStep = 'runs' in change || 'tab' in change || 'artifact' in change
   try {
     history[isStep ? 'pushState' : 'replaceState'](null, '', linkOf(next))
   } catch {

@@ -72,3 +72,13 @@ export function colourOf(at: number): string {
 
 /** Time of day, by the clock of who looks. */
 export const clock = (ms: number): string => new Date(ms).toLocaleTimeString('en-GB')
+
+/** As in `2026-12-24 18:30`, by the same clock. Swedish is the locale that writes dates in this order. */
+export const dateTime = (ms: number): string => new Date(ms).toLocaleString('sv-SE').slice(0, -':00'.length)
+
+/** Bytes in the units of `rankzero artifacts`. */
+export function size(bytes: number): string {
+  let [value, unit] = [bytes, 'B']
+  for (const larger of ['KiB', 'MiB', 'GiB', 'TiB']) if (value >= 1024) [value, unit] = [value / 1024, larger]
+  return `${unit === 'B' ? value : value.toFixed(1)} ${unit}`
+}

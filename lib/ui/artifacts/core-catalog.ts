@@ -1,0 +1,58 @@
+/** The registry at one moment, without metrics and files: small enough to keep for all versions. Pure. */
+import { LATEST } from '../../artifact/core-names.ts'
+import type { Change, Input, NameRow, VersionRow } from './types.ts'
+
+export interface Entry extends Omit<VersionRow, 'metrics'> {
+  name: string
+  version: number
+  digest: string
+  used: string[]
+  /** All runs that have logged it: a run that logs equal files again makes no new version. */
+  loggedBy: { run: string; at: number }[]
+  isRemoved: boolean
+}
+
+export class Catalog {
+  /** By id, the oldest first, with those that gc has removed. */
+  readonly entries: ReadonlyMap<string, Entry>
+  /** Those that are not removed, the newest first. */
+  readonly versions: readonly Entry[]
+  readonly byName: ReadonlyMap<string, Entry[]>
+  /** The newest first. */
+  readonly history: readonly Change[]
+
+  constructor(entries: ReadonlyMap<string, Entry> = new Map(), history: readonly Change[] = []) {
+    this.entries = entries
+    this.history = history
+    this.versions = [...entries.values()].filter(({ isRemoved }) => !isRemoved).reverse()
+    this.byName = indexBy(this.versions, ({ name }) => [name])
+    for (const own of this.byName.values()) own.find(({ missing }) => missing === '')?.aliases.unshift(LATEST)
+  }
+
+  /** The name with the newest version is first. */
+  names(): NameRow[] {
+    return [...this.byName].map(([name, own]) => ({
+      name, type: own[0]!.type, at: own[0]!.at, versions: own.length,
+      incomplete: own.filter(({ missing }) => missing !== '').length,
+      aliases: own.flatMap(({ aliases, version }) => aliases.map((alias) => ({ alias, version }))),
+    }))
+  }
+
+  kindOf(id: string): Input['kind'] {
+    const entry = this.entries.get(id)
+    if (entry === undefined) return 'external'
+    return entry.isRemoved ? 'removed' : 'version'
+  }
+}
+
+/** Lists each item under each of its keys, in the order given. */
+export function indexBy<T>(items: Iterable<T>, keysOf: (item: T) => Iterable<string>): Map<string, T[]> {
+  const index = new Map<string, T[]>()
+  for (const item of items) {
+    for (const key of keysOf(item)) {
+      if (!index.has(key)) index.set(key, [])
+      index.get(key)!.push(item)
+    }
+  }
+  return index
+}

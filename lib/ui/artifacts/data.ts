@@ -1,0 +1,180 @@
+/** Answers what the page asks about artifacts, for the server and for a saved page. It only reads. */
+import { dirname, resolve } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
+import { parseReference } from '../../artifact/core-names.ts'
+import { filesIn } from '../../artifact/manifests.ts'
+import { messageOf } from '../../errors.ts'
+import {
+  ARTIFACT_ROWS_SHOWN, FILE_LISTS_KEPT_MAX, UI_READ_MS, VERSION_METRICS_SHOWN,
+} from '../../limits-view.ts'
+import { inSight } from '../core-list.ts'
+import type { RunSource } from '../run-index.ts'
+import { within } from '../within.ts'
+import type { Catalog, Entry } from './core-catalog.ts'
+import { Lineages } from './core-graph.ts'
+import { FIRST_PAGE, paged, type Paging } from './core-paging.ts'
+import { GROUPINGS } from './core-usage.ts'
+import { Pace } from './pace.ts'
+import { RegistryReader } from './registry-reader.ts'
+import { RunFiles, type RunFacts } from './run-files.ts'
+import { StorageCount, type Store } from './storage-count.ts'
+import type {
+  ArtifactAnswers, ArtifactsAsked, Change, FileRow, Overview, Paged, Problem, StorageReport, VersionDetails,
+  VersionRow,
+} from './types.ts'
+
+export class ArtifactData {
+  readonly #source: RunSource
+  readonly #store: Store
+  #count: StorageCount | null = null
+  #counting: Promise<void> | null = null
+  #report: StorageReport | Problem | null = null
+  /** The files of the versions that were opened last, by digest: an open page asks again and again. */
+  readonly #opened = new Map<string, FileRow[]>()
+  #indexed: { catalog: Catalog; runs: RunFacts[]; lineages: Lineages } | null = null
+
+  constructor(source: RunSource) {
+    this.#source = source
+    // A run that was named by its path has its store beside it, wherever the command was typed.
+    const [first] = source.list()
+    const parent = resolve(first === undefined ? source.dir : dirname(first.dir))
+    const pace = new Pace()
+    this.#store = { parent, pace, registry: new RegistryReader(parent), runs: new RunFiles(pace) }
+  }
+
+  /** Never throws. With `hasFiles` false, the manifest of a version is not read. */
+  async answer<Show extends keyof ArtifactAnswers>(
+    asked: ArtifactsAsked<Show>, hasFiles = true,
+  ): Promise<ArtifactAnswers[Show] | Problem> {
+    try {
+      const catalog = await this.#store.registry.catalog()
+      const answers: { [Key in keyof ArtifactAnswers]: () => Promise<ArtifactAnswers[Key] | Problem> } = {
+        overview: () => this.#overview(catalog, asked),
+        name: () => this.#name(catalog, asked),
+        version: () => this.#version(catalog, asked, hasFiles),
+        run: () => this.#run(catalog, asked),
+      }
+      return await answers[asked.show]()
+    } catch (error) {
+      return { problem: messageOf(error) }
+    }
+  }
+
+  close(): void {
+    this.#store.pace.stop()
+  }
+
+  async #overview(catalog: Catalog, asked: Paging): Promise<Overview | Problem> {
+    // A large store takes longer than a request waits; the last report is shown until there is a new one.
+    this.#counting ??= this.#countStorage(catalog)
+      .catch((error: unknown) => { this.#report = { problem: messageOf(error) } })
+      .finally(() => { this.#counting = null })
+    await within(UI_READ_MS, this.#counting)
+    if (this.#report !== null && 'problem' in this.#report) return this.#report
+    const storage = this.#report && { ...this.#report, by: { ...this.#report.by } }
+    if (storage !== null) {
+      for (const by of GROUPINGS) storage.by[by] = storage.by[by].slice(0, ARTIFACT_ROWS_SHOWN)
+    }
+    const names = paged(catalog.names(), asked, ({ name, type, aliases }) =>
+      [name, type, ...aliases.map(({ alias }) => alias)].join(' '))
+    return { names, storage, history: historyOf(catalog.history, asked) }
+  }
+
+  async #countStorage(catalog: Catalog): Promise<void> {
+    const runs = await this.#runs()
+    const count = this.#count?.canContinue(catalog, runs)
+      ? this.#count : new StorageCount(this.#store, catalog)
+    // A count that fails halfway must not be continued.
+    this.#count = null
+    this.#report = await count.update(catalog, runs)
+    this.#count = count
+  }
+
+  async #name(catalog: Catalog, asked: ArtifactsAsked): Promise<ArtifactAnswers['name'] | Problem> {
+    const entries = catalog.byName.get(asked.of)
+    if (entries === undefined) return { problem: `There is no artifact named ${asked.of} here.` }
+    const changes = catalog.history.filter(({ subject }) => subject.startsWith(`${asked.of}:`))
+    return { versions: await this.#rows(entries, asked), history: historyOf(changes, asked) }
+  }
+
+  async #version(
+    catalog: Catalog, asked: ArtifactsAsked, hasFiles: boolean,
+  ): Promise<VersionDetails | Problem> {
+    const { name, which } = parseReference(asked.of)
+    const entry = typeof which === 'number' ? catalog.entries.get(`${name}:${which}`)
+      : catalog.byName.get(name)?.find(({ aliases }) => aliases.includes(which))
+    if (entry === undefined) return { problem: `There is no version ${asked.of} here.` }
+    const { id, digest, isRemoved } = entry
+    if (isRemoved) return { problem: `${id} was removed by gc. The history of ${name} says when and why.` }
+    const [values] = await this.#store.registry.valuesOf([entry])
+    const changes = catalog.history.filter(({ subject, what, detail }) =>
+      subject === id || (what === 'alias' && detail.endsWith(`, before ${id}`)))
+    return {
+      ...rowOf(entry), ...values!, digest, history: historyOf(changes, FIRST_PAGE),
+      lineage: (await this.#lineagesOf(catalog)).graphOf(entry),
+      listed: hasFiles ? this.#files(digest, asked) : { problem: 'This page was saved without these files.' },
+    }
+  }
+
+  async #lineagesOf(catalog: Catalog): Promise<Lineages> {
+    const runs = await this.#runs()
+    if (this.#indexed?.catalog !== catalog || !isDeepStrictEqual(this.#indexed.runs, runs)) {
+      this.#indexed = { catalog, runs, lineages: new Lineages(catalog, runs) }
+    }
+    return this.#indexed.lineages
+  }
+
+  #files(digest: string, asked: Paging): Paged<FileRow> | Problem {
+    try {
+      if (!this.#opened.has(digest)) this.#opened.set(digest, filesIn(this.#store.parent, digest))
+      for (const old of [...this.#opened.keys()].slice(0, -FILE_LISTS_KEPT_MAX)) this.#opened.delete(old)
+      return paged(this.#opened.get(digest)!, asked, ({ path }) => path)
+    } catch (error) {
+      return { problem: messageOf(error) }
+    }
+  }
+
+  async #run(catalog: Catalog, asked: ArtifactsAsked): Promise<ArtifactAnswers['run'] | Problem> {
+    const dir = this.#source.list().find(({ id }) => id === asked.of)?.dir
+    if (dir === undefined) return { problem: `There is no run ${asked.of} here.` }
+    if (!this.#isInStore(dir)) {
+      return { problem: 'This run is in another directory. Open that one with rankzero ui --dir.' }
+    }
+    const [facts] = await this.#store.runs.factsOf([dir])
+    const { run = asked.of, used = [] } = facts ?? {}
+    const made = catalog.versions.filter(({ loggedBy }) => loggedBy.some((one) => one.run === run))
+    return { made: await this.#rows(made, asked), read: used.map((id) => ({ id, kind: catalog.kindOf(id) })) }
+  }
+
+  async #rows(entries: readonly Entry[], asked: Paging): Promise<Paged<VersionRow>> {
+    const found = paged(entries, asked, ({ id, run, step, aliases, tags, missing }) => [
+      id, run, `step=${step}`, missing && 'incomplete', ...aliases,
+      ...Object.entries(tags).map((tag) => tag.join('=')),
+    ].join(' '))
+    const values = await this.#store.registry.valuesOf(found.rows)
+    const names = new Set(values.flatMap(({ metrics }) => Object.keys(metrics)))
+    const shown = inSight(names).slice(0, VERSION_METRICS_SHOWN)
+    const rows = found.rows.map((entry, i) => ({
+      ...rowOf(entry),
+      metrics: Object.fromEntries(Object.entries(values[i]!.metrics).filter(([key]) => shown.includes(key))),
+    }))
+    return { ...found, rows }
+  }
+
+  #runs(): Promise<RunFacts[]> {
+    const dirs = this.#source.list().map(({ dir }) => dir)
+    return this.#store.runs.factsOf(dirs.filter((dir) => this.#isInStore(dir)))
+  }
+
+  #isInStore(dir: string): boolean {
+    return resolve(dirname(dir)) === this.#store.parent
+  }
+}
+
+function rowOf(entry: Entry): Omit<VersionRow, 'metrics'> {
+  const { id, type, aliases, tags, run, step, at, files, bytes, missing } = entry
+  return { id, type, aliases, tags, run, step, at, files, bytes, missing }
+}
+
+const historyOf = (changes: readonly Change[], { filter }: Paging): Paged<Change> =>
+  paged(changes, { filter, page: 0 }, ({ who, what, subject, detail }) => [who, what, subject, detail].join())

@@ -1,0 +1,105 @@
+/** The tables that several pages of artifacts share. */
+import type { ComponentChildren, JSX } from 'preact'
+import { ARTIFACT_ROWS_SHOWN } from '../../../limits-view.ts'
+import type { Change, Paged, VersionRow } from '../../artifacts/types.ts'
+import { inSight } from '../../core-list.ts'
+import { client, go, view } from '../store.ts'
+import { brief, count, dateTime, size } from '../words.ts'
+import { ArtifactLink, RunLink } from './links.tsx'
+
+export type Column<Row> = [title: string, cell: (row: Row) => ComponentChildren, style?: 'number' | 'short']
+
+export function Table<Row>({ rows, columns }: { rows: Row[]; columns: Column<Row>[] }): JSX.Element {
+  if (rows.length === 0) {
+    return <p class="legend">{view.value.filter === '' ? 'None.' : 'Nothing matches the filter.'}</p>
+  }
+  return (
+    <div class="scrolls">
+      <table class="table">
+        <thead>
+          <tr>{columns.map(([title, , style], i) => <th key={i} class={style}>{title}</th>)}</tr>
+        </thead>
+        <tbody>
+          {rows.map((row, at) => (
+            <tr key={at}>
+              {columns.map(([, cell, style], i) => <td key={i} class={style}>{cell(row)}</td>)}
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </div>
+  )
+}
+
+interface SectionProps {
+  title: string
+  note?: ComponentChildren
+  children: ComponentChildren
+}
+
+export const Section = ({ title, note, children }: SectionProps): JSX.Element => (
+  <section aria-label={title}>
+    <div class="title"><h2>{title}</h2><small>{note}</small></div>
+    {children}
+  </section>
+)
+
+export function Pager({ rows, page, total }: Paged<unknown>): JSX.Element {
+  if (rows.length === total) return <>{count(total)}</>
+  if (client.isSaved) return <>{count(rows.length)} of {count(total)} are in this saved page</>
+  const first = page * ARTIFACT_ROWS_SHOWN
+  const last = first + rows.length
+  return (
+    <>
+      {count(first + 1)}–{count(last)} of {count(total)}{' '}
+      <button type="button" disabled={page === 0} onClick={() => go({ page: page - 1 })}>previous</button>
+      {' '}
+      <button type="button" disabled={last === total} onClick={() => go({ page: page + 1 })}>next</button>
+    </>
+  )
+}
+
+export const Labels = ({ aliases, tags, missing }: VersionRow): JSX.Element => (
+  <span class="labels">
+    {missing !== '' && (
+      <em>⚠ incomplete: {/[-,]/.test(missing) ? `ranks ${missing} are` : `rank ${missing} is`} missing</em>
+    )}
+    {aliases.map((alias) => <mark key={alias} class="alias">{alias}</mark>)}
+    {Object.entries(tags).map(([key, value]) => <mark key={key}>{key}={value}</mark>)}
+  </span>
+)
+
+export function Versions({ title, versions }: { title: string; versions: Paged<VersionRow> }): JSX.Element {
+  const names = inSight(new Set(versions.rows.flatMap(({ metrics }) => Object.keys(metrics))))
+  const columns: Column<VersionRow>[] = [
+    ['version', ({ id }) => <ArtifactLink to={id} />, 'short'],
+    ['aliases and tags', (row) => <Labels {...row} />],
+    ['run', ({ run }) => <RunLink run={run} />, 'short'],
+    ['made', ({ at }) => dateTime(at), 'short'],
+    ['step', ({ step }) => step === null ? '–' : count(step), 'number'],
+    ...names.map((name): Column<VersionRow> =>
+      [name, ({ metrics }) => brief(Object.hasOwn(metrics, name) ? metrics[name] : null), 'number']),
+    ['files', ({ files }) => count(files), 'number'],
+    ['size', ({ bytes }) => size(bytes), 'number'],
+  ]
+  return (
+    <Section title={title} note={<Pager {...versions} />}>
+      <Table rows={versions.rows} columns={columns} />
+    </Section>
+  )
+}
+
+const CHANGES: Column<Change>[] = [
+  ['when', ({ at }) => dateTime(at), 'short'],
+  ['who', ({ who }) => who.startsWith('run ') ? <>run <RunLink run={who.slice('run '.length)} /></> : who],
+  ['what', ({ what }) => what, 'short'],
+  ['version', ({ subject, isVersion }) => isVersion ? <ArtifactLink to={subject} /> : subject, 'short'],
+  ['detail', ({ detail }) => <span title={detail}>{detail.replace(/(sha256:\w{12})\w{52}/, '$1…')}</span>],
+]
+
+export function History({ rows, total }: Paged<Change>): JSX.Element | null {
+  if (total === 0) return null
+  const note = rows.length < total
+    && <>the newest {rows.length} of {count(total)}; <code>rankzero artifacts audit</code> lists all</>
+  return <Section title="History" note={note}><Table rows={rows} columns={CHANGES} /></Section>
+}

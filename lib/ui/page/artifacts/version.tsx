@@ -1,0 +1,60 @@
+/** One version: where it came from, its values and its files. */
+import type { JSX } from 'preact'
+import { commandLine } from '../../../record/command-line.ts'
+import type { FileRow, VersionDetails } from '../../artifacts/types.ts'
+import { inSight } from '../../core-list.ts'
+import { view } from '../store.ts'
+import { brief, count, dateTime, size } from '../words.ts'
+import { Lineage } from './lineage.tsx'
+import { RunLink } from './links.tsx'
+import { History, Labels, Pager, Section, Table, type Column } from './tables.tsx'
+
+const DIGEST_CHARS = 12
+
+const digestOf = (sha256: string | null): JSX.Element | string =>
+  sha256 === null ? '–' : <code title={sha256}>{sha256.slice(0, DIGEST_CHARS)}</code>
+
+const FILES: Column<FileRow>[] = [
+  ['path', ({ path, uri }) => <>{path}{uri !== undefined && <small> → {uri}</small>}</>],
+  ['sha256', ({ sha256 }) => digestOf(sha256), 'short'],
+  ['rank', ({ rank }) => rank, 'number'],
+  ['size', (file) => file.size === null ? '–' : size(file.size), 'number'],
+]
+
+export function VersionPage(version: VersionDetails): JSX.Element {
+  const { id, type, run, step, at, bytes, digest, metrics, metadata, listed, lineage, history } = version
+  const noted = Object.entries(metadata)
+    .map(([key, value]) => [key, typeof value === 'string' ? value : JSON.stringify(value)])
+  return (
+    <>
+      <p class="summary"><b>{id}</b> <Labels {...version} /></p>
+      <p class="legend">
+        {type} · {size(bytes)} · made {dateTime(at)} by run <RunLink run={run} />
+        {step !== null && ` at step ${count(step)}`} · manifest {digestOf(digest)}
+      </p>
+      <code class="command">{commandLine(['rankzero', 'artifacts', 'get', id, '--out', 'DIR'])}</code>
+      {view.value.filter === '' && (
+        <>
+          <Lineage {...lineage} key={id} />
+          <div class="beside">
+            <Values title="Metrics" rows={inSight(Object.keys(metrics)).map((m) => [m, brief(metrics[m])])} />
+            <Values title="Metadata" rows={noted} />
+          </div>
+          <History {...history} />
+        </>
+      )}
+      {'problem' in listed ? <Section title="Files"><p class="problem">{listed.problem}</p></Section> : (
+        <Section title="Files" note={<Pager {...listed} />}>
+          <Table rows={listed.rows} columns={FILES} />
+        </Section>
+      )}
+    </>
+  )
+}
+
+const Values = ({ title, rows }: { title: string; rows: string[][] }): JSX.Element | null =>
+  rows.length === 0 ? null : (
+    <Section title={title}>
+      <Table rows={rows} columns={[['name', ([name]) => name], ['value', ([, value]) => value]]} />
+    </Section>
+  )

@@ -1,0 +1,23 @@
+import type { ComponentChildren, JSX } from 'preact'
+import { linkOf, USUAL, type View } from '../core-link.ts'
+import { go } from './store.ts'
+
+interface Props {
+  /** What differs from the usual view. */
+  to: Partial<View>
+  children: ComponentChildren
+  class?: string
+  title?: string
+  'aria-current'?: boolean
+}
+
+/** A link within the page. It also works in the cell of a notebook, which has no address of its own. */
+export function Link({ to, ...props }: Props): JSX.Element {
+  const target = { ...USUAL, ...to }
+  const follow = (event: MouseEvent): void => {
+    if (event.ctrlKey || event.metaKey || event.shiftKey) return
+    event.preventDefault()
+    go(target)
+  }
+  return <a {...props} href={linkOf(target)} onClick={follow} />
+}
