@@ -29,3 +29,9 @@ export const ARTIFACT_LATER_MS = 30_000
 export const REFERENCE_FILES_MAX = 250_000
 /** A listed file counts as so many bytes read, so that each page of a listing gives a sign of life. */
 export const REFERENCE_FILE_BYTES = ARTIFACT_SIGN_BYTES / 512
+/** While another run sends the same version to a tracker, a run looks again after this (ms). */
+export const RECEIPT_BUSY_MS = 1000
+/** A tracker's list of the files of a version may be this long: 100,000 files with their metadata. */
+export const ARTIFACT_LISTING_BYTES_MAX = 64 * MiB
+/** Before a version is sent, so many of its files are looked for in the store before others have a turn. */
+export const ARTIFACT_STATS_AT_ONCE = 500

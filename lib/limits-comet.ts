@@ -60,3 +60,7 @@ export const COMET_VERIFY_PAUSE_MS = 1000
 export const COMET_VERIFY_PAUSES = 10
 /** An experiment that another run is in is looked at again after this (ms): that run may end. */
 export const COMET_HELD_RETRY_MS = 15_000
+/** An upload of many files waits this much longer (ms) than the budget says, so that metrics go first. */
+export const COMET_GIVE_WAY_MS = 1000
+/** References of an artifact in one call; the SDK sends up to 10,000. */
+export const COMET_REFERENCES_BATCH = 1000

@@ -25,6 +25,8 @@ export interface GcOptions extends SweepOptions {
   rules: readonly Rule[]
   /** Digests of contents that are to go besides, and what they are. */
   besides?: ReadonlyMap<string, string>
+  /** Digests of versions that a backend has yet to get, with the reason to show. They stay. */
+  undelivered?: ReadonlyMap<string, string>
 }
 
 export interface GcReport {
@@ -91,7 +93,7 @@ const staying = (verdicts: readonly Verdict[]): Version[] =>
 function verdictsOf(file: RegistryFile, reach: Reach, options: GcOptions): Verdict[] {
   const leases = reach.leases(options)
   const needs = ({ digest }: Version): string | null =>
-    leases.has(digest) ? `${leases.get(digest)} needs it` : null
+    leases.has(digest) ? `${leases.get(digest)} needs it` : options.undelivered?.get(digest) ?? null
   return judge(versionsWhere(file, 'true'), { ...options, needs })
 }
 

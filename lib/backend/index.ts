@@ -108,6 +108,7 @@ const KINDS: Readonly<Record<string, Kind>> = {
   },
   comet: {
     keys: ['cometApiKey', 'cometHeaderValue'],
+    ofVersions: true,
     ofAssets: true,
     place: ({ settings }) => ({
       server: settings.cometUrl ?? '', workspace: settings.workspace ?? '', tags: settings.tags.join(','),
@@ -121,6 +122,7 @@ const KINDS: Readonly<Record<string, Kind>> = {
   },
   mlflow: {
     keys: ['mlflowToken', 'mlflowPassword', 'databricksToken'],
+    ofVersions: true,
     ofAssets: true,
     place: ({ settings: { tags, rankSeries, ...settings } }) =>
       ({ server: mlflowServerOf(settings), tags: tags.join(','), rankSeries }),

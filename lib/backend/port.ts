@@ -223,7 +223,7 @@ export interface StreamAsset extends Asset {
 
 /**
  * A complete version of an artifact on its way to a backend. The same name and number can come again: from
- * another run, with other aliases, or with another digest after a late rank has added files.
+ * another run, or from a later step with the same files. Its files never change.
  */
 export interface StreamVersion extends CompleteVersion {
   /** Place in the stream of versions, from 1; the same after any restart. */

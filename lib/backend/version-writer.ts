@@ -1,13 +1,15 @@
 /** Brings versions of artifacts to a backend, one after another, as the registry has them at that time. */
+import { setImmediate } from 'node:timers/promises'
 import { isThere, storeOf } from '../artifact/index.ts'
 import type { ArtifactFile, Version } from '../artifact/registry.ts'
 import { messageOf, RankzeroError } from '../errors.ts'
+import { ARTIFACT_STATS_AT_ONCE } from '../limits-artifact.ts'
 import { ASSET_BATCH_BYTES, ASSET_SEND_MS } from '../limits-asset.ts'
 import type { Encoded, Outcome, StreamVersion, Writer } from './port.ts'
 
 /** A version whose contents are all in the store. */
 export interface StoredVersion {
-  /** With its present digest, aliases and tags. */
+  /** With its present aliases and tags. */
   version: Version
   files: readonly ArtifactFile[]
 }
@@ -25,6 +27,8 @@ export class VersionWriter implements Writer<StreamVersion> {
   readonly can = { rowsMax: 1, bytesMax: ASSET_BATCH_BYTES, ageMs: 0, amends: true, sendMs: ASSET_SEND_MS }
   private readonly sink: VersionSink
   private readonly parent: string
+  /** The version that was told to wait: its many files are not looked for again at each turn. */
+  private waiting: StoredVersion | null = null
 
   /** `parent`: the directory above that of the run, which has the store. */
   constructor(sink: VersionSink, parent: string) {
@@ -32,8 +36,8 @@ export class VersionWriter implements Writer<StreamVersion> {
     this.parent = parent
   }
 
-  encode = ({ name, version }: StreamVersion): Encoded =>
-    ({ data: Buffer.from(`${name}:${version}`), values: 1 })
+  encode = ({ name, version, digest }: StreamVersion): Encoded =>
+    ({ data: Buffer.from(`${name}:${version}@${digest}`), values: 1 })
 
   pack = (parts: readonly Uint8Array[]): Uint8Array => parts[0]!
 
@@ -44,38 +48,64 @@ export class VersionWriter implements Writer<StreamVersion> {
   end = async (): Promise<Outcome> => ({ is: 'done' })
 
   async write(data: Uint8Array, signal: AbortSignal): Promise<Outcome> {
-    const reference = Buffer.from(data).toString()
-    const found = await this.find(reference)
+    const [reference = '', digest = ''] = Buffer.from(data).toString().split('@')
+    const found = await this.find(reference, digest)
     const outcome = 'is' in found ? found : await this.sink.send(found, signal)
+    this.waiting = outcome.is === 'wait' && !('is' in found) ? found : null
     if (outcome.is !== 'refused') return outcome
     return { is: 'refused', message: `version ${reference} was not delivered: ${outcome.message}` }
   }
 
-  /** What was removed is refused. What a person can bring back waits for `sync`. */
-  private async find(reference: string): Promise<StoredVersion | Outcome> {
+  /** What is gone is refused, so that later versions do not wait. A run away from its store waits. */
+  private async find(reference: string, digest: string): Promise<StoredVersion | Outcome> {
     const { parent } = this
-    const lacks = (what: string): Outcome => ({
-      is: 'later', stuck: true,
-      message: `version ${reference} cannot be sent: ${what}. Restore ${storeOf(parent)} from where the run `
-        + 'was made, then run rankzero sync',
-    })
-    const { hasRegistry, openRegistry } = await import('../artifact/registry.ts')
-    if (!hasRegistry(parent)) return lacks('the registry is missing')
-    const registry = openRegistry(parent)
+    const refused = (message: string): Outcome => ({ is: 'refused', message })
+    const { openRegistry } = await import('../artifact/registry.ts')
+    const registry = openRegistry(parent, { make: false })
     try {
       const version = registry.find(reference)
-      if (version === null) {
-        return { is: 'refused', message: `it was removed from ${parent}; see rankzero artifacts audit` }
+      if (version?.digest !== digest) {
+        const removal = registry.audit().find((one) => one.what === 'remove' && one.detail.includes(digest))
+        if (removal) return refused(`it was removed by ${removal.who}; see rankzero artifacts audit`)
+        const message = `version ${reference} of this run is not in ${storeOf(parent)}. Put the run `
+          + 'directory beside the .assets that it was made with, then run rankzero sync'
+        return { is: 'later', stuck: true, message }
       }
+      if (this.waiting?.version.digest === digest) return { version, files: this.waiting.files }
       const files = registry.files(version)
-      const lost = files.find(({ uri, size, sha256 }) =>
-        uri === undefined && !isThere(parent, { size: size!, sha256: sha256! }))
-      return lost === undefined ? { version, files } : lacks(`${lost.path} (${lost.sha256}) is missing`)
+      const lost = await firstMissing(parent, files)
+      return lost === null ? { version, files }
+        : refused(`the content of ${lost.path} is missing in ${storeOf(parent)}; log the files again`)
     } catch (error) {
-      if (error instanceof RankzeroError && error.code === 'DAMAGED') return lacks(messageOf(error))
+      if (error instanceof RankzeroError && error.code === 'DAMAGED') return refused(messageOf(error))
       throw error
     } finally {
       registry.close()
     }
   }
+}
+
+async function firstMissing(parent: string, files: readonly ArtifactFile[]): Promise<ArtifactFile | null> {
+  for (const [index, file] of files.entries()) {
+    if (file.uri === undefined && !isThere(parent, { size: file.size!, sha256: file.sha256! })) return file
+    if (index % ARTIFACT_STATS_AT_ONCE === 0) await setImmediate()
+  }
+  return null
+}
+
+/** `reference`: `net:3`. Null: the registry has no such version. @throws RankzeroError LEDGER. */
+export async function findVersion(parent: string, reference: string): Promise<Version | null> {
+  const { openRegistry } = await import('../artifact/registry.ts')
+  const registry = openRegistry(parent, { make: false })
+  try {
+    return registry.find(reference)
+  } finally {
+    registry.close()
+  }
+}
+
+/** With the aliases and tags that it has now: during a long upload, an alias may move to a newer version. */
+export async function refreshed(parent: string, version: Version): Promise<Version> {
+  const now = await findVersion(parent, `${version.name}:${version.version}`)
+  return { ...version, aliases: now?.aliases ?? [], tags: now?.tags ?? version.tags }
 }

@@ -82,6 +82,7 @@ export async function deliver(place: DaemonPlace, target: Target): Promise<Deliv
     if (!alone) startAgent(place, meeting, run, [...former === parent ? [] : ['--former', former],
       ...served ? [] : ['--every-node']])
     await untilEnded(dir ?? '', run ?? meeting)
+    sayRefusals(dir === null ? null : readStatus(dir))
     // Served by us, and still not over: somebody of it is gone without an end. That is not left to others.
     const now = result(dir)
     return now.state === 'live' ? { ...now, state: 'interrupted' } : now
@@ -92,6 +93,13 @@ export async function deliver(place: DaemonPlace, target: Target): Promise<Deliv
     const failed = { ...result(runDir), error: messageOf(error), remedy }
     // Its last picture may be from before it was killed.
     return ['ended', 'live'].includes(failed.state) ? { ...failed, state: 'interrupted' } : failed
+  }
+}
+
+/** Nothing of a refused version is pending, so the result alone would look as if it had arrived. */
+function sayRefusals(status: RunStatus | null): void {
+  for (const { name, versions } of status?.backends ?? []) {
+    if (versions?.refusal !== undefined) say(`backend ${name}: ${versions.refusal}`)
   }
 }
 

@@ -4,6 +4,7 @@ import type {
   BackendStatus, BooksStatus, ClockStatus, Failure, MemberStatus, MetricStatus,
 } from '../record/run-status.ts'
 import { artifactFields } from './artifacts-text.ts'
+import { size } from './artifacts/text.ts'
 import { callFields } from './calls-text.ts'
 import { healthFields, paramsText, short } from './health-text.ts'
 import { nodeFields } from './node-text.ts'
@@ -119,7 +120,8 @@ function backendLine(
   const age = ageMs === undefined ? '' : `, the oldest for ${duration(ageMs)}`
   const spent = use === undefined ? ''
     : `, ${count(use.used)} of ${count(use.max)} calls in ${duration(use.windowMs)}`
-  const files = filesText(assets, 'asset') + filesText(versions, 'version')
+  const sent = versions?.pending && versions.bytes > 0 ? ` (${size(versions.bytes)} sent)` : ''
+  const files = filesText(assets, 'asset') + filesText(versions, 'version') + sent
   const file = archive === undefined ? '' : `; they are in ${archive}`
   const lacks = [missing, versions?.refusal === fault ? undefined : versions?.refusal]
     .map((text) => text === undefined ? '' : `; ${style('red', text)}`).join('')

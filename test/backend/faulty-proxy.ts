@@ -21,13 +21,17 @@ export class FaultyProxy {
   /** How many calls had it. */
   readonly counts: Record<Fault, number> = { pass: 0, 429: 0, 503: 0, hang: 0, lost: 0 }
   private readonly upstream: URL
-  private readonly schedule: Iterator<Fault>
+  private readonly faultOf: (call: string) => Fault
   private readonly server = createServer((asked, answer) => { this.handle(asked, answer) })
 
-  /** `upstream`: root of the real server. `schedule`: may be endless. */
-  constructor(upstream: string, schedule: Iterable<Fault>) {
+  /** `upstream`: root of the real server. `schedule`: may be endless, or choose by `METHOD path`. */
+  constructor(upstream: string, schedule: Iterable<Fault> | ((call: string) => Fault)) {
     this.upstream = new URL(upstream)
-    this.schedule = schedule[Symbol.iterator]()
+    if (typeof schedule === 'function') this.faultOf = schedule
+    else {
+      const faults = schedule[Symbol.iterator]()
+      this.faultOf = () => faults.next().value ?? 'pass'
+    }
   }
 
   get url(): string {
@@ -46,8 +50,7 @@ export class FaultyProxy {
   }
 
   private handle(asked: IncomingMessage, answer: ServerResponse): void {
-    const next = this.schedule.next()
-    const fault = next.done === true ? 'pass' : next.value
+    const fault = this.faultOf(`${asked.method} ${asked.url}`)
     this.counts[fault]++
     if (fault === 'pass' || fault === 'lost') return this.forward(asked, answer, fault === 'lost')
     asked.resume()

@@ -60,11 +60,13 @@ export interface RunRead {
   output: string | false
 }
 
-export function read(server: Server, experiment: string): RunRead[] {
-  const argv = ['-c', READ, server.url, experiment]
+export const read = (server: Server, experiment: string): RunRead[] => ask(READ, server, experiment)
+
+function ask<Answer>(program: string, server: Server, name: string): Answer {
+  const argv = ['-c', program, server.url, name]
   const done = spawnSync(VENV_PYTHON, argv, { encoding: 'utf8', maxBuffer: 1 << 28 })
   if (done.status !== 0) throw new Error(done.stderr)
-  return JSON.parse(done.stdout) as RunRead[]
+  return JSON.parse(done.stdout) as Answer
 }
 
 /** What the server has is what the run has: each row once, in order, as the ledger says it. */
@@ -86,3 +88,37 @@ export function expectWhole(server: Server, place: Place, project: string): void
     expect(run!.series[name]!.map(([step, value]) => [step, Number(value)]), name).toEqual(points)
   }
 }
+
+const READ_MODEL = `
+import json, pathlib, sys, tempfile, mlflow
+mlflow.set_tracking_uri(sys.argv[1])
+client = mlflow.MlflowClient()
+def files(version):
+    if not version.source.startswith("mlflow-artifacts:"):
+        return {}
+    with tempfile.TemporaryDirectory() as out:
+        mlflow.artifacts.download_artifacts(f"models:/{version.name}/{version.version}", dst_path=out)
+        found = (path for path in pathlib.Path(out).rglob("*") if path.is_file())
+        return {str(path.relative_to(out)): path.read_text() for path in found}
+def inputs(version):
+    return {one.dataset.name: one.dataset.digest
+            for one in client.get_run(version.run_id).inputs.dataset_inputs}
+found = client.search_model_versions(f"name LIKE '{sys.argv[2]}'", order_by=["version_number"])
+print(json.dumps([{
+  "aliases": list(one.aliases), "tags": one.tags, "source": one.source, "run": one.run_id,
+  "files": files(one), "inputs": inputs(one),
+} for one in (client.get_model_version(each.name, each.version) for each in found)]))`
+
+export interface ModelVersionRead {
+  aliases: string[]
+  tags: Record<string, string>
+  source: string
+  run: string
+  /** Contents by path, as downloaded. */
+  files: Record<string, string>
+  /** Digests by name, of the datasets that its run has read. */
+  inputs: Record<string, string>
+}
+
+/** All versions of a registered model. In `name`, % stands for any characters. */
+export const readModel = (server: Server, name: string): ModelVersionRead[] => ask(READ_MODEL, server, name)

@@ -4,8 +4,9 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
 import { Place, TRAINER } from '../scenario/harness.ts'
+import { deliver, logging, NET, NET_FILES } from './versions.ts'
 import { FaultyProxy } from './faulty-proxy.ts'
-import { expectWhole, MlflowServer, read } from './mlflow-server.ts'
+import { expectWhole, MlflowServer, read, readModel } from './mlflow-server.ts'
 
 let server: MlflowServer
 let place: Place
@@ -82,4 +83,31 @@ it('a server that lets nobody in keeps neither the end of a run waiting nor sync
   const synced = await place.run(['sync'])
   expect([synced.code, synced.stdout]).toEqual([4, expect.stringContaining('HTTP 401: who are you?')])
   closed.close()
+})
+
+it('registers a model once, though answers are lost and a second run logs it too', async () => {
+  const calls: string[] = []
+  const proxy = await new FaultyProxy(server.url, (call) => {
+    const isLost = /b\.pt$|model-versions\/create/.test(call) && !calls.includes(call)
+    calls.push(call)
+    return isLost ? 'lost' : 'pass'
+  }).start()
+  try {
+    place = new Place({ RANKZERO_MLFLOW_URL: proxy.url })
+    const job = logging(place, ['--backend', 'mlflow'], `
+      await run.artifact('digits', Buffer.from('0123'), { type: 'dataset' }).wait(200_000)
+      run.use('digits')
+      ${NET}`)
+    await deliver(place, job)
+    await place.run(['artifacts', 'tag', 'net:1', 'checked=yes'])
+    await deliver(place, job)
+  } finally {
+    proxy.close()
+  }
+  expect(proxy.counts.lost).toBe(2)
+  expect(calls.filter((call) => /^PUT .*versions/.test(call))).toHaveLength(5)
+  expect(readModel(server, '%')).toMatchObject([{
+    aliases: ['best'], files: NET_FILES, inputs: { 'digits:1': expect.stringMatching(/^\w{32}$/) },
+    tags: { 'epoch': '3', 'checked': 'yes', 'rankzero.version': 'net:1', 'rankzero.step': '5' },
+  }])
 })

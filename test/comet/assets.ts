@@ -1,5 +1,5 @@
 /** Uploads: files, references, models; by the SDK's path and by REST. */
-import { refuse } from './refusals.ts'
+import { CODE, refuse } from './refusals.ts'
 import { SAVED, type Call } from './route.ts'
 import type { Shape } from './shapes.ts'
 
@@ -27,7 +27,10 @@ export function storeAsset({ fields, parts, experiment, world }: Call, usual = '
   if (!remote && file === undefined) refuse('an asset needs the part file')
   const metadata = parts.get('metadata')?.bytes.toString('utf8') ?? fields['metadata'] ?? null
   if (metadata !== null) checkMetadata(metadata)
-  if (fields['artifactVersionId'] !== undefined) world.artifactVersion(fields['artifactVersionId'])
+  const versionId = fields['artifactVersionId']
+  if (versionId !== undefined && world.artifactVersion(versionId).version.state !== 'OPEN') {
+    refuse('artifact version state immutable', CODE.artifactImmutable)
+  }
   const { assetId } = experiment.addAsset({
     assetId: fields['imageId'] ?? fields['assetId'] ?? world.newId(),
     fileName: fields['figName'] ?? fields['fileName'] ?? file?.fileName ?? 'file',

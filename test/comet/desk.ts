@@ -2,7 +2,7 @@
 import type { StandIn } from './index.ts'
 import type { Budgets, Knobs } from './knobs.ts'
 import type { Calls, Entry, Filter } from './log.ts'
-import type { Asset, Experiment, Write } from './model.ts'
+import type { Artifact, Asset, Experiment, Write } from './model.ts'
 
 /** Everything of an experiment but the values of its metrics; assets without their bytes. */
 export interface View {
@@ -33,7 +33,7 @@ export interface View {
   system: Record<string, unknown>
   notes: Record<string, unknown[]>
   assets: Omit<Asset, 'bytes'>[]
-  artifacts: unknown[]
+  artifacts: Artifact[]
 }
 
 export interface Desk {

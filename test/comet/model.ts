@@ -37,6 +37,7 @@ export interface Asset {
 
 export interface Artifact {
   artifactId: string
+  workspace: string
   name: string
   type: string
   versions: { artifactVersionId: string; version: string; state: string; fields: Record<string, unknown> }[]
@@ -201,6 +202,17 @@ export class World {
     const experiment = this.experiments.get(key)
     if (!experiment || experiment.deleted) return refuse(`experiment ${key} does not exist`, CODE.noSuchRun)
     return experiment
+  }
+
+  /** A name is one artifact in its workspace, whichever experiments log it. */
+  artifact(workspace: string, name: string): Artifact | undefined {
+    return [...this.experiments.values()].map(({ artifacts }) => artifacts.get(name))
+      .find((artifact) => artifact?.workspace === workspace)
+  }
+
+  filesOf(versionId: string): Asset[] {
+    return [...this.experiments.values()].flatMap(({ assets }) => [...assets.values()])
+      .filter(({ artifactVersionId }) => artifactVersionId === versionId)
   }
 
   /** By its version id, wherever it was logged. */

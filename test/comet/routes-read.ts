@@ -71,8 +71,9 @@ function assetList({ experiment, fields }: Call): object {
   }
 }
 
-function asset({ experiment, fields }: Call): Buffer {
-  const found = experiment.assets.get(fields['assetId'])
+function asset({ experiment, fields, world }: Call): Buffer {
+  const found = fields['artifactVersionId'] === undefined ? experiment.assets.get(fields['assetId'])
+    : world.filesOf(fields['artifactVersionId']).find(({ assetId }) => assetId === fields['assetId'])
   if (!found?.bytes) return refuse('no such asset', CODE.noSuchRun)
   return found.bytes
 }
@@ -117,6 +118,8 @@ export const READ_ROUTES: Route[] = [
     ({ ...experiment.notes['git/metadata']?.at(-1) as object })),
   get('experiment/system-details', OF, ({ experiment }) => experiment.system),
   get('experiment/asset/list', { ...OF, type: 'str?' }, assetList),
-  get('experiment/asset/get-asset', { ...OF, assetId: 'str' }, asset),
+  get('experiment/asset/get-asset', {
+    ...OF, assetId: 'str', artifactVersionId: 'str?', allow301: 'bool?',
+  }, asset),
   get('experiment/model', OF, models),
 ]

@@ -2,11 +2,13 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import type { Backend, StreamRow, Writer } from '../../lib/backend/index.ts'
 import { jsonlBackend } from '../../lib/backend/jsonl.ts'
+import * as clock from '../../lib/clock.ts'
 import { sleep } from '../../lib/clock.ts'
 import { BackendSender } from '../../lib/delivery/backend-sender.ts'
+import { newState } from '../../lib/query/reading.ts'
 import { applyNote } from '../../lib/state/delivered.ts'
 import { State } from '../../lib/state/index.ts'
 import { decodeBatch } from '../../lib/wire/index.ts'
@@ -67,4 +69,37 @@ describe('a reader of the ledger', () => {
       expect(steps).toEqual(all(10))
       expect(said).toEqual(failsAt.map((n) => `backend jsonl gets nothing: row ${n} cannot be read`))
     })
+})
+
+it('gives up an upload only when no bytes have gone out for the time that a send may take', async () => {
+  let [now, bytes] = [0, 0]
+  const time = vi.spyOn(clock, 'monotonicMs').mockImplementation(() => now)
+  const state = newState()
+  const calls: AbortSignal[] = []
+  const rows = jsonlBackend(join(dir, 'rows.jsonl')).rows!
+  const sender = new BackendSender<StreamRow>({
+    backend: 'slow', name: 'slow', isOfRows: false,
+    writer: {
+      ...rows, can: { ...rows.can, ageMs: 0, sendMs: 1000 }, progress: () => ({ bytes, aside: 0 }),
+      write: (_, signal) => new Promise(() => calls.push(signal)),
+    },
+    * read() {
+      yield rowOf(1)
+      for (;;) yield 'idle'
+    },
+    about: ({ n, at }) => ({ n, at, points: 0, amends: false, figures: null }),
+  }, {
+    state, closing: true, writeStatus: () => {}, report: () => {},
+    commit(note, done) {
+      applyNote(state.standing('slow'), note)
+      setImmediate(done)
+    },
+  })
+  for (; calls.length === 0; await sleep(5)) sender.tick()
+  for (; now < 5000; now += 500, bytes++) sender.tick()
+  expect(calls[0]!.aborted).toBe(false)
+  for (; now < 7000; now += 500) sender.tick()
+  expect(calls[0]!.aborted).toBe(true)
+  sender.close()
+  time.mockRestore()
 })

@@ -123,7 +123,7 @@ export const systemInfo = (key: string, pairs: readonly { key: string; value: st
 export const gitMetadata = (key: string, fields: object): Request =>
   post(`${A}write/experiment/git/metadata`, { experimentKey: key, ...fields })
 
-const get = (path: string): Request => ({ method: 'GET', path, body: null, kind: 'other', count: 1 })
+export const get = (path: string): Request => ({ method: 'GET', path, body: null, kind: 'other', count: 1 })
 
 /** Needs no key. */
 export const askVersion = get(`${C}isAlive/ver`)

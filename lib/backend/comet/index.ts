@@ -25,6 +25,8 @@ import type {
   Archive, Backend, BackendCheck, BackendPlace, Capabilities, Leftover, StreamCounts, StreamRow,
   StreamSystem, StreamText, Writer,
 } from '../port.ts'
+import { withReceipt } from '../receipt.ts'
+import { VersionWriter } from '../version-writer.ts'
 import { Members, writeArchive } from './archive.ts'
 import { countsWriter, pageOf, Uploads } from './assets.ts'
 import { Batches } from './batches.ts'
@@ -38,6 +40,7 @@ import { lineOf, metricsOf, systemOf } from './core-values.ts'
 import { Experiment } from './experiment.ts'
 import { apiKeyOf, Http } from './http.ts'
 import { verify } from './verify.ts'
+import { VersionUpload } from './version-upload.ts'
 
 const BUDGETS = ['calls', 'metric', 'parameter', 'output', 'other'] as const
 
@@ -68,9 +71,10 @@ export function cometBackend(place: BackendPlace, dir: string, access: CometAcce
   const batches = new Batches(() => parts().experiment)
   const uploads = new Uploads(() => parts().experiment, dirname(dir))
   const assets = new AssetWriter(uploads, dirname(dir))
+  const domain = `comet ${serverOf(place, key)} ${place['workspace'] ?? ''}`
   return {
     name: 'comet',
-    domain: `comet ${serverOf(place, key)} ${place['workspace'] ?? ''}`,
+    domain,
     announce: (_, quiet) => { quietMs = quiet },
     status(picture) {
       parts().experiment.status(picture)
@@ -90,6 +94,7 @@ export function cometBackend(place: BackendPlace, dir: string, access: CometAcce
     },
     texts: textWriter(() => parts().experiment, batches, rates),
     assets,
+    versions: versionWriter(() => parts().experiment, dirname(dir), domain),
     counts: countsWriter(() => parts().experiment, uploads),
     systems: systemWriter(() => parts().experiment, new Batches(() => parts().experiment), rates),
     offline: place['offline'] === 'yes',
@@ -178,6 +183,14 @@ function textWriter(experiment: () => Experiment, batches: Batches, rates: Rates
     end: () => Promise.resolve({ is: 'done' }),
   }
 }
+
+const versionWriter = (experiment: () => Experiment, parent: string, domain: string): VersionWriter =>
+  new VersionWriter({
+    get sentBytes() { return experiment().sentBytes },
+    open: () => experiment().open('asset'),
+    send: (stored, signal) => withReceipt(parent, domain, stored.version, (receiptFile) =>
+      new VersionUpload({ ...stored, experiment: experiment(), parent, receiptFile, signal }).send()),
+  }, parent)
 
 function archiveOf(experiment: () => Experiment, place: BackendPlace, dir: string): Archive {
   const choice = rankSeriesOf(place)

@@ -6,6 +6,7 @@
  * filter and names no tags, values are finite numbers, files have no directories and are packages.
  */
 import type { RunStatus } from '../../record/run-status.ts'
+import type { Json } from '../core-json.ts'
 import { OWNER } from './core-requests.ts'
 
 export interface Dialect {
@@ -17,6 +18,10 @@ export interface Dialect {
   takesAll: boolean
   /** Files may be in directories. */
   hasFolders: boolean
+  /** It has MLflow's model registry. GitLab's and Unity Catalog have other rules for names and versions. */
+  hasRegistry: boolean
+  /** It takes the datasets that a run has read. */
+  hasInputs: boolean
   /** It has variables of its own for host and token. */
   isDatabricks: boolean
 }
@@ -30,7 +35,7 @@ export function dialectOf(server: string): Dialect {
     // `Default` is MLflow's own, for what belongs to none.
     experimentOf: (project) => project === 'default' ? 'Default' : project,
     pageOf: (experiment, run) => `${server}/#/experiments/${experiment}/runs/${run}`,
-    takesAll: true, hasFolders: true, isDatabricks: false,
+    takesAll: true, hasFolders: true, hasRegistry: true, hasInputs: true, isDatabricks: false,
   }
   const [, host = '', project = ''] = GITLAB.exec(server) ?? []
   if (host !== '') {
@@ -38,20 +43,18 @@ export function dialectOf(server: string): Dialect {
     // A number leads to the project; only its path leads to the run.
     const pageOf: Dialect['pageOf'] = (_, run) =>
       /^\d+$/.test(path) ? `${host}/projects/${path}` : `${host}/${path}/-/ml/candidates/${run}`
-    return { ...plain, pageOf, takesAll: false, hasFolders: false }
+    return { ...plain, pageOf, takesAll: false, hasFolders: false, hasRegistry: false, hasInputs: false }
   }
   if (URL.canParse(server) && DATABRICKS.test(new URL(server).hostname)) {
     return {
       ...plain,
       experimentOf: (project) => project.startsWith('/') ? project : `/Shared/${project}`,
       pageOf: (experiment, run) => `${server}/ml/experiments/${experiment}/runs/${run}`,
-      isDatabricks: true,
+      hasRegistry: false, isDatabricks: true,
     }
   }
   return plain
 }
-
-type Json = Readonly<Record<string, unknown>>
 
 /** Whether a run that was found is ours. Where no tags are told, the ms of its start has to do. */
 export function isOurs({ info, data }: Json, { run, startedAt }: RunStatus): boolean {

@@ -69,7 +69,8 @@ export function newsOf(facts: Facts, known: Facts): { params: Fact[]; tags: Fact
   return { params, tags: fresh.map(([key, value]) => ({ key, value })) }
 }
 
-const plain = (value: unknown): string => typeof value === 'string' ? value : JSON.stringify(value) ?? 'null'
+export const plain = (value: unknown): string =>
+  typeof value === 'string' ? value : JSON.stringify(value) ?? 'null'
 
 /** Objects become one parameter per field. */
 function* flat(name: string, value: unknown): Iterable<[string, unknown]> {

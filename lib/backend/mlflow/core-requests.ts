@@ -10,7 +10,10 @@ const ROOT = '/api/2.0/mlflow/'
 
 export interface Fact { key: string; value: string }
 
-const post = (call: string, body: object): HttpRequest =>
+export const get = (call: string, query: Record<string, string>): HttpRequest =>
+  ({ method: 'GET', path: `${ROOT}${call}?${new URLSearchParams(query).toString()}` })
+
+export const post = (call: string, body: object): HttpRequest =>
   ({ method: 'POST', path: `${ROOT}${call}`, body: JSON.stringify(body) })
 
 /** The tag that tells whose run it is. */

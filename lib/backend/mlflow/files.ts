@@ -1,4 +1,4 @@
-import { contentOf } from '../../artifact/index.ts'
+import { contentOf, type Content } from '../../artifact/index.ts'
 import type { HttpClient, HttpRequest } from '../../http/index.ts'
 import { contentOfAsset } from '../../record/index.ts'
 import type { AssetSink } from '../asset-writer.ts'
@@ -6,6 +6,8 @@ import type { Outcome, StreamAsset } from '../port.ts'
 import { nameOf, pathOf } from './core-names.ts'
 import { logFacts, putFile, putPackage } from './core-requests.ts'
 import type { MlflowRun } from './run.ts'
+
+type Upload = NonNullable<HttpRequest['upload']>
 
 /** Files of a run, through the server. One that is sent again overwrites itself; a reference is a tag. */
 export class MlflowFiles implements AssetSink {
@@ -35,15 +37,18 @@ export class MlflowFiles implements AssetSink {
       const tag = { key: nameOf(`asset ${asset.name}`), value: asset.uri ?? '' }
       return (await this.run.send(logFacts(id, [], [tag]), 'log-batch of tags', signal)).outcome
     }
-    const chunks = (): AsyncIterable<Uint8Array> => this.counted(contentOf(this.parent, content))
-    return this.store(pathOf(asset), { length: content.size, chunks }, signal)
+    return this.store(pathOf(asset), this.uploadOf(content), signal)
   }
 
-  /** `path`: below those of the run. */
+  uploadOf(content: Content): Upload {
+    return { length: content.size, chunks: () => this.counted(contentOf(this.parent, content)) }
+  }
+
+  /** `path`: below `files`, the URI of the artifacts of a run. */
   async store(
-    path: string, upload: NonNullable<HttpRequest['upload']>, signal: AbortSignal | null,
+    path: string, upload: Upload, signal: AbortSignal | null, files = this.run.files,
   ): Promise<Outcome> {
-    const { dialect, server, files } = this.run
+    const { dialect, server } = this.run
     const what = `upload of ${path}`
     const request = putFile(files, path)
     if (request !== null) return (await this.run.send({ ...request, upload }, what, signal)).outcome

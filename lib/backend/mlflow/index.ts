@@ -13,12 +13,15 @@ import { MLFLOW_AGE_MS, MLFLOW_BATCH_BYTES, MLFLOW_BATCH_METRICS } from '../../l
 import { AssetWriter } from '../asset-writer.ts'
 import { encoded, pointsOf, type Point, type RankSeries } from '../core-series.ts'
 import type { Backend, BackendPlace, Capabilities, Encoded, Writer } from '../port.ts'
+import { withReceipt } from '../receipt.ts'
+import { VersionWriter } from '../version-writer.ts'
 import { dialectOf } from './core-dialect.ts'
 import { nameOf } from './core-names.ts'
 import { logMetrics } from './core-requests.ts'
 import { MlflowFiles } from './files.ts'
 import { OutputWriter } from './output.ts'
 import { MlflowRun } from './run.ts'
+import { VersionUpload } from './version-upload.ts'
 
 /** What this process needs to be let in: a server wants a token, a user with a password, or none of these. */
 export interface MlflowAccess {
@@ -38,6 +41,8 @@ export function mlflowBackend(place: BackendPlace, dir: string, access: MlflowAc
   const run = new MlflowRun(client, labels)
   const files = new MlflowFiles(run, dirname(dir), (root) => clientOf(root, access))
   const assets = new AssetWriter(files, dirname(dir))
+  const versionFiles = new MlflowFiles(run, dirname(dir), (root) => clientOf(root, access))
+  const domain = `mlflow ${server}`
   let odd = ''
   const metricsOf = (points: readonly Point[], step: number, timestamp: number): object[] => {
     const taken = run.dialect.takesAll ? points : points.filter(([, value]) => typeof value === 'number')
@@ -47,7 +52,7 @@ export function mlflowBackend(place: BackendPlace, dir: string, access: MlflowAc
   }
   return {
     name: 'mlflow',
-    domain: `mlflow ${server}`,
+    domain,
     announce() {},
     status(picture) {
       run.status(picture)
@@ -55,7 +60,7 @@ export function mlflowBackend(place: BackendPlace, dir: string, access: MlflowAc
     },
     use() {
       const { fault, page } = run
-      const warning = [assets.warning, client.warning, odd].filter((text) => text !== '').join('; ')
+      const warning = [assets.warning, client.warning, run.warning, odd].filter(Boolean).join('; ')
       return { fault, warning, calls: client.calls.view(), link: page }
     },
     rows: {
@@ -69,6 +74,7 @@ export function mlflowBackend(place: BackendPlace, dir: string, access: MlflowAc
       return encoded(metricsOf(points, step, time))
     }),
     assets,
+    versions: versionWriter(run, versionFiles, dirname(dir), domain),
     texts: new OutputWriter(dir, async (name, upload, signal) => {
       const opened = await run.open()
       return opened.is === 'done' ? files.store(name, upload, signal) : opened
@@ -77,9 +83,18 @@ export function mlflowBackend(place: BackendPlace, dir: string, access: MlflowAc
     close() {
       client.close()
       files.close()
+      versionFiles.close()
     },
   }
 }
+
+const versionWriter = (run: MlflowRun, store: MlflowFiles, parent: string, domain: string): VersionWriter =>
+  new VersionWriter({
+    get sentBytes() { return store.sentBytes },
+    open: () => run.open(),
+    send: (stored, signal) => withReceipt(parent, domain, stored.version, (receiptFile) =>
+      new VersionUpload({ ...stored, run, store, parent, receiptFile, signal }).send()),
+  }, parent)
 
 export function clientOf(server: string, access: MlflowAccess): HttpClient {
   const { user, connect } = access

@@ -1,20 +1,23 @@
+import { dirname } from 'node:path'
 import { monotonicMs, wallMs } from '../../clock.ts'
 import type { Answer, Failure } from '../../http/core-answer.ts'
-import { isAnswer } from '../../http/core-answer.ts'
 import type { HttpClient, HttpRequest } from '../../http/index.ts'
 import {
   MLFLOW_BATCH_FACTS, MLFLOW_LEAVE_MS, MLFLOW_OLD_PARAM_CHARS_MAX, MLFLOW_TELL_MS,
 } from '../../limits-mlflow.ts'
 import type { RunStatus } from '../../record/run-status.ts'
+import { bodyOf, listOf, objectOf, type Json } from '../core-json.ts'
 import { callText, outcomeOf } from '../core-outcome.ts'
 import { isOpen, Steps } from '../core-steps.ts'
 import type { Outcome } from '../port.ts'
+import { findVersion } from '../version-writer.ts'
 import { factsOf, newsOf, statusOf, type Facts } from './core-facts.ts'
 import { dialectOf, isOurs, type Dialect } from './core-dialect.ts'
 import { textOf } from './core-names.ts'
 import {
   createExperiment, createRun, findExperiment, findRun, logFacts, OWNER, updateRun, type Fact,
 } from './core-requests.ts'
+import { datasetNameOf, datasetOf, logInputs } from './core-versions.ts'
 
 export const SERVER_VARIABLE = 'RANKZERO_MLFLOW_URL'
 
@@ -30,6 +33,8 @@ interface Place { experiment: string; run: string }
 export class MlflowRun {
   /** What went wrong last beside metrics; ''. */
   fault = ''
+  /** What the server has refused for good; ''. */
+  warning = ''
   /** Where people see it; null: not known yet. */
   page: string | null = null
   /** Where it has its files, as the server names it. */
@@ -41,6 +46,8 @@ export class MlflowRun {
   private place: Place | null = null
   private opening: Promise<Outcome> | null = null
   private known: Facts = { params: new Map(), tags: new Map() }
+  /** Names of the datasets that the server knows as inputs of the run. */
+  private inputs = new Set<unknown>()
   private name = ''
   /** Of the handshake. */
   private readonly steps = new Steps<Tried>()
@@ -128,6 +135,8 @@ export class MlflowRun {
     }
     const data = objectOf(run['data'])
     this.known = { params: mapOf(data['params']), tags: mapOf(data['tags']) }
+    const inputs = listOf(objectOf(run['inputs'])['dataset_inputs'])
+    this.inputs = new Set(inputs.map(({ dataset }) => objectOf(dataset)['name']))
     this.name = String(info['run_name'] ?? '')
     const id = String(info['run_id'])
     this.files = String(info['artifact_uri'] ?? '')
@@ -202,6 +211,30 @@ export class MlflowRun {
       if (isOpen(outcome)) return outcome
       this.know('tags', some)
     }
+    return this.dialect.hasInputs ? this.tellInputs(place.run, picture, signal) : { is: 'done' }
+  }
+
+  private async tellInputs(
+    run: string, { dir, artifacts, status }: RunStatus, signal: AbortSignal | null,
+  ): Promise<Outcome> {
+    const listings = new Map(artifacts?.references?.map((one) => [one.uri, one]))
+    // An input cannot be changed later, so a URI waits for its listing, or for the end of the run.
+    const fresh = (artifacts?.used ?? []).filter((reference) => !this.inputs.has(datasetNameOf(reference))
+      && (status !== null || !listings.has(reference) || listings.get(reference)!.list !== undefined))
+    for (const some of partsOf(fresh)) {
+      const datasets = await Promise.all(some.map(async (reference) => {
+        const listing = listings.get(reference)
+        if (listing !== undefined) return datasetOf(reference, listing.list?.sha256 ?? null)
+        // A registry that cannot be read costs the digest, and must not hold up the metrics.
+        const version = await findVersion(dirname(dir), reference).catch(() => null)
+        return datasetOf(reference, version?.digest ?? null)
+      }))
+      const { got, outcome } = await this.send(logInputs(run, datasets), 'runs/log-inputs', signal)
+      // Old servers do not have this call.
+      if (isOpen(outcome) && !('status' in got && got.status === 404)) return outcome
+      if ('message' in outcome) this.warning = `what the run has read is not shown: ${outcome.message}`
+      for (const reference of some) this.inputs.add(datasetNameOf(reference))
+    }
     return { is: 'done' }
   }
 
@@ -222,14 +255,9 @@ export class MlflowRun {
   }
 }
 
-type Json = Readonly<Record<string, unknown>>
-
-const objectOf = (value: unknown): Json => typeof value === 'object' && value !== null ? value as Json : {}
-const listOf = (value: unknown): Json[] => Array.isArray(value) ? value.map(objectOf) : []
-const bodyOf = (got: Answer | Failure): Json => isAnswer(got) ? got.body ?? {} : {}
 const mapOf = (pairs: unknown): Map<string, string> =>
   new Map(listOf(pairs).map(({ key, value }) => [String(key), String(value ?? '')]))
 
-function* partsOf(facts: readonly Fact[]): Iterable<Fact[]> {
+function* partsOf<Item>(facts: readonly Item[]): Iterable<Item[]> {
   for (let at = 0; at < facts.length; at += MLFLOW_BATCH_FACTS) yield facts.slice(at, at + MLFLOW_BATCH_FACTS)
 }

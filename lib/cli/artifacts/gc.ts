@@ -13,6 +13,7 @@ import { commandSources } from '../sources.ts'
 import { whoAmI, withStore } from './open.ts'
 import { contentsOf, runsWithAssets, type RunAssets } from './runs.ts'
 import { gcText, size } from './text.ts'
+import { undeliveredIn } from './undelivered.ts'
 
 interface Flags extends Shared {
   dryRun?: true
@@ -20,6 +21,7 @@ interface Flags extends Shared {
   grace?: string
   assetsOf?: string[]
   strays?: true
+  undelivered?: true
   json?: true
 }
 
@@ -33,6 +35,7 @@ export const gcCommand = (): Command => command('gc')
   .description('Removes versions that no rule keeps. A day later, gc frees what nothing has needed since.')
   .option('--dry-run', 'change nothing: say what would go, why the others stay, and what that frees')
   .option('--keep <RULE>', 'in place of the setting keep; may be given again', more)
+  .option('--undelivered', 'let the rules remove versions, too, that a backend has not received yet')
   .option('--grace <H>', `hours that files stay after nothing needs them (default: ${GC_GRACE_MS / HOUR_MS})`)
   .option('--assets-of <RUN>', 'let the assets of a run go, too, that has ended; may be given again', more)
   .option('--strays', 'let files go, too, that belong to no version and to no run of this directory')
@@ -43,8 +46,8 @@ Rules, the first whose name fits decides (* fits any characters); a name without
   'net: best 3 min val/loss'     by a metric of the run when it was made; or max
   'net: younger 7d'              also min, h, w
   'ckpt*: last 2, best 1 max acc, younger 12h'
-These stay whatever the rules say: the newest, what has an alias, what a run that lives needs, and what
-another version that stays was made from.
+These stay whatever the rules say: the newest, what has an alias, what a run that lives needs, what a
+backend has yet to get, and what another version that stays was made from.
 
 Example:
   rankzero artifacts gc --dry-run --keep 'net: last 5'`)
@@ -97,6 +100,7 @@ function optionsOf(
   return {
     rules: rulesOf(flags).map(parseRule), graceMs: graceOf(flags, living), who: whoAmI(),
     lives: (owner) => living.includes(owner),
+    ...flags.undelivered !== true && { undelivered: undeliveredIn(runs) },
     assets: new Set(contents(runs.filter(({ run }) => !forgotten.has(run)))),
     given: new Map(runs.filter(({ run }) => forgotten.has(run))
       .flatMap((one) => contents([one]).map((digest) => [digest, `asset of ${one.run}`]))),

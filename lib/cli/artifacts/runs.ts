@@ -6,6 +6,7 @@
  */
 import { readStatus } from '../../backend/local.ts'
 import { messageOf, RankzeroError } from '../../errors.ts'
+import type { Ledger } from '../../ledger/index.ts'
 import { openToRead } from '../../query/index.ts'
 import { assetsIn } from '../../query/asset-reader.ts'
 import { contentOfAsset, type Asset } from '../../record/index.ts'
@@ -35,11 +36,14 @@ export function* runsWithAssets(dir: string): Generator<RunAssets> {
   }
 }
 
-function inLedger({ run, dir }: FoundRun): Asset[] {
+const inLedger = (found: FoundRun): Asset[] => neededBy(found, assetsIn)
+
+/** What `read` finds in the ledger of a run; nothing if it has none. @throws RankzeroError LEDGER. */
+export function neededBy<Item>({ run, dir }: FoundRun, read: (ledger: Ledger) => Item[]): Item[] {
   try {
     const ledger = openToRead(dir)
     try {
-      return assetsIn(ledger)
+      return read(ledger)
     } finally {
       ledger.close()
     }
