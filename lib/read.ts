@@ -29,6 +29,7 @@ import type { Point } from './state/types.ts'
 
 export type { ArtifactFile, AuditLine, Version } from './artifact/registry.ts'
 export type { Artifacts } from './cli/artifacts/reader.ts'
+export type { Pushed, RemoteArtifacts } from './cli/artifacts/remote.ts'
 export { RankzeroError } from './errors.ts'
 export type { MergedHistogram } from './query/counts.ts'
 export type { Selection } from './query/selection.ts'

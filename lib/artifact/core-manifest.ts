@@ -17,6 +17,7 @@ const CONFIG_TYPE = 'application/vnd.rankzero.artifact.config.v1+json'
 const EMPTY_TYPE = 'application/vnd.oci.empty.v1+json'
 const FILE_TYPE = 'application/octet-stream'
 const TITLE = 'org.opencontainers.image.title'
+export const REFERENCE_NAME = 'org.opencontainers.image.ref.name'
 const OWN = 'org.rankzero.'
 
 export interface Descriptor {
@@ -55,12 +56,17 @@ export function describeVersion(files: readonly ArtifactFile[], facts: object): 
   }
   const head = textOf(manifest(descriptorOf(CONFIG_TYPE, config), []))
   const parts = partsOf(files, layers)
-  const manifests = [head, ...parts].map((part) => typed(MANIFEST_TYPE, part))
-  const index = textOf({ schemaVersion: 2, mediaType: INDEX_TYPE, artifactType: ARTIFACT_TYPE, manifests })
-  return { blobs: [EMPTY_BLOB, config, head, ...parts, index], manifest: typed(INDEX_TYPE, index) }
+  const index = describeParts([head, ...parts].map((part) => typed(MANIFEST_TYPE, part)))
+  return { ...index, blobs: [EMPTY_BLOB, config, head, ...parts, ...index.blobs] }
 }
 
-const typed = (mediaType: string, blob: Uint8Array): Descriptor =>
+/** The OCI index of a version whose files are in several manifests. */
+export function describeParts(manifests: readonly Descriptor[]): Described {
+  const index = textOf({ schemaVersion: 2, mediaType: INDEX_TYPE, artifactType: ARTIFACT_TYPE, manifests })
+  return { blobs: [index], manifest: typed(INDEX_TYPE, index) }
+}
+
+export const typed = (mediaType: string, blob: Uint8Array): Descriptor =>
   ({ ...descriptorOf(mediaType, blob), artifactType: ARTIFACT_TYPE })
 
 function manifest(config: Descriptor, layers: readonly Descriptor[]): object {

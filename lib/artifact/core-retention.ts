@@ -21,15 +21,18 @@ export interface Situation {
   rules: readonly Rule[]
   /** Who needs a version, whatever the rules say; null: nobody. */
   needs: (version: Version) => string | null
+  /** Sorts the versions of a name, the oldest first. The default is by number. */
+  order?: (a: Version, b: Version) => number
 }
 
 const idOf = ({ name, version }: Version): string => `${name}:${version}`
 
 /** In the order of `versions`. */
-export function judge(versions: readonly Version[], { now, rules, needs }: Situation): Verdict[] {
+export function judge(versions: readonly Version[], { now, rules, needs, order }: Situation): Verdict[] {
   const verdicts = new Map<string, Verdict>()
   for (const name of new Set(versions.map((version) => version.name))) {
     const all = versions.filter((version) => version.name === name)
+      .sort(order ?? ((a, b) => a.version - b.version))
     const rule = rules.find((one) => one.names.test(name)) ?? null
     const reasons = reasonsOf(all, rule, now)
     for (const version of all) {
@@ -42,12 +45,13 @@ export function judge(versions: readonly Version[], { now, rules, needs }: Situa
   return versions.map((version) => verdicts.get(idOf(version))!)
 }
 
+/** `versions`: the oldest first. */
 function reasonsOf(versions: readonly Version[], rule: Rule | null, now: number): Map<Version, string[]> {
   const reasons = new Map(versions.map((version) => [version, version.aliases.map((one) => `alias ${one}`)]))
   const add = (some: readonly Version[], why: string): void => {
     for (const version of some) reasons.get(version)!.push(why)
   }
-  const newest = [...versions].sort((a, b) => b.version - a.version)
+  const newest = versions.toReversed()
   const complete = newest.filter(({ state }) => state === 'complete')
   add(complete.slice(0, 1), 'latest')
   if (rule === null) {
@@ -55,7 +59,7 @@ function reasonsOf(versions: readonly Version[], rule: Rule | null, now: number)
     return reasons
   }
   // Its other ranks may still come.
-  add(newest.filter(({ version }) => version > (complete[0]?.version ?? 0)), 'newest, incomplete')
+  add(complete[0] === undefined ? newest : newest.slice(0, newest.indexOf(complete[0])), 'newest, incomplete')
   if (rule.last > 0) add(complete.slice(0, rule.last), `last ${rule.last}`)
   if (rule.younger > 0) add(newest.filter(({ at }) => at > now - rule.younger), 'young')
   for (const { count, order, metric } of rule.best) {

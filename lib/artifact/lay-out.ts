@@ -13,7 +13,7 @@ import {
 import { basename, dirname, join, resolve } from 'node:path'
 import { errnoOf, messageOf, RankzeroError } from '../errors.ts'
 import { ASSET_CHUNK_BYTES } from '../limits-asset.ts'
-import { whyNoPath, type ArtifactFile } from './core-files.ts'
+import { bytesOf, whyNoPath, type ArtifactFile } from './core-files.ts'
 import { contentPath, isThere, type Content } from './index.ts'
 
 export interface LaidOut {
@@ -27,30 +27,72 @@ export interface LaidOut {
 
 /** @throws RankzeroError USAGE (`out`), DAMAGED (a content), OUTPUT (it cannot be written). */
 export function layOut(parent: string, files: readonly ArtifactFile[], out: string): LaidOut {
-  const target = resolve(out)
-  mustBeFree(target)
-  const own = files.filter(({ uri }) => uri === undefined)
-  mustBeThere(parent, own)
-  const unfinished = `${target}.${process.pid}.tmp`
+  const staging = new Staging(files, out)
+  mustBeThere(parent, staging.own)
   const buffer = Buffer.allocUnsafe(ASSET_CHUNK_BYTES)
   try {
-    mkdirSync(dirname(target), { recursive: true })
-    removeLeft(target)
-    mkdirSync(unfinished)
-    let bytes = 0
-    for (const file of own) {
-      mustBeWithin(file)
-      const path = join(unfinished, file.path)
-      mkdirSync(dirname(path), { recursive: true })
-      bytes += copy(parent, { size: file.size!, sha256: file.sha256! }, path, buffer)
+    staging.begin()
+    for (const file of staging.own) {
+      copy(parent, { size: file.size!, sha256: file.sha256! }, staging.pathOf(file), buffer)
     }
-    renameSync(unfinished, target)
-    return { out: target, files: own.length, bytes, references: files.filter(({ uri }) => uri !== undefined) }
+    return staging.finish()
   } catch (error) {
-    rmSync(unfinished, { recursive: true, force: true })
-    if (error instanceof RankzeroError) throw error
-    const why = `${target} could not be written: ${messageOf(error)}; nothing of it is there`
-    throw new RankzeroError('OUTPUT', why, 'make room, or name another directory', { cause: error })
+    throw staging.abandon(error)
+  }
+}
+
+const filling = new Set<string>()
+
+/** A directory beside the target, which gets the name of the target when all files are in it. */
+export class Staging {
+  /** The files that have bytes. */
+  readonly own: ArtifactFile[]
+  readonly #references: ArtifactFile[]
+  readonly #target: string
+  readonly #unfinished: string
+
+  /** @throws RankzeroError USAGE if `out` is not empty. */
+  constructor(files: readonly ArtifactFile[], out: string) {
+    this.own = files.filter(({ uri }) => uri === undefined)
+    this.#references = files.filter(({ uri }) => uri !== undefined)
+    this.#target = resolve(out)
+    this.#unfinished = `${this.#target}.${process.pid}.tmp`
+    mustBeFree(this.#target)
+    // Two downloads of one process would share the directory, and remove each other's files.
+    if (filling.has(this.#target)) {
+      throw new RankzeroError('USAGE', `${this.#target} is being filled by another call`, 'wait for it')
+    }
+  }
+
+  begin(): void {
+    filling.add(this.#target)
+    mkdirSync(dirname(this.#target), { recursive: true })
+    removeLeft(this.#target)
+    mkdirSync(this.#unfinished)
+  }
+
+  /** Makes the directory of the file, and returns where the file is to be written. */
+  pathOf(file: ArtifactFile): string {
+    mustBeWithin(file)
+    const path = join(this.#unfinished, file.path)
+    mkdirSync(dirname(path), { recursive: true })
+    return path
+  }
+
+  finish(): LaidOut {
+    filling.delete(this.#target)
+    renameSync(this.#unfinished, this.#target)
+    const { own } = this
+    return { out: this.#target, files: own.length, bytes: bytesOf(own), references: this.#references }
+  }
+
+  /** Removes what was written, and returns the error to throw. */
+  abandon(cause: unknown): RankzeroError {
+    filling.delete(this.#target)
+    rmSync(this.#unfinished, { recursive: true, force: true })
+    if (cause instanceof RankzeroError) return cause
+    const why = `${this.#target} could not be written: ${messageOf(cause)}; nothing of it is there`
+    return new RankzeroError('OUTPUT', why, 'make room, or name another directory', { cause })
   }
 }
 
@@ -82,7 +124,7 @@ function mustBeThere(parent: string, files: readonly ArtifactFile[]): void {
     `rank ${first.rank} had it: copy .assets/${first.sha256} from its node`)
 }
 
-function copy(parent: string, content: Content, path: string, buffer: Buffer): number {
+function copy(parent: string, content: Content, path: string, buffer: Buffer): void {
   const source = contentPath(parent, content)
   const from = openSync(source, 'r')
   const to = openSync(path, 'wx')
@@ -94,7 +136,7 @@ function copy(parent: string, content: Content, path: string, buffer: Buffer): n
       hash.update(buffer.subarray(0, count))
       for (let done = 0; done < count;) done += writeSync(to, buffer, done, count - done)
     }
-    if (size === content.size && hash.digest('hex') === content.sha256) return size
+    if (size === content.size && hash.digest('hex') === content.sha256) return
     throw new RankzeroError('DAMAGED', `${source} does not have the bytes of its name`,
       'take it from a copy of this directory, or from the node that has logged it')
   } finally {

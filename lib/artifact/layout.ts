@@ -9,9 +9,9 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { errnoOf } from '../errors.ts'
-import { INDEX_TYPE, type Descriptor } from './core-manifest.ts'
+import { INDEX_TYPE, REFERENCE_NAME, type Descriptor } from './core-manifest.ts'
 
-const LAYOUT = JSON.stringify({ imageLayoutVersion: '1.0.0' })
+export const LAYOUT = JSON.stringify({ imageLayoutVersion: '1.0.0' })
 
 /** False: links are not possible there, so that other tools do not find the contents. */
 export function makeLayout(store: string): boolean {
@@ -45,7 +45,7 @@ export interface Published {
 /** Only while the registry's lock is held: else an older one could come last. */
 export function writeIndex(store: string, published: readonly Published[]): void {
   const manifests = published.map(({ manifest, reference }) =>
-    ({ ...manifest, annotations: { 'org.opencontainers.image.ref.name': reference } }))
+    ({ ...manifest, annotations: { [REFERENCE_NAME]: reference } }))
   replace(store, 'index.json', JSON.stringify({ schemaVersion: 2, mediaType: INDEX_TYPE, manifests }))
 }
 

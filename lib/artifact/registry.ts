@@ -112,6 +112,13 @@ export class Registry {
     this.#change({ name, version, who }, (by) => moveAlias(this.#file, by, alias))
   }
 
+  /** When the alias was last moved, in ms since the epoch, or 0. */
+  movedAt(name: string, alias: string): number {
+    return this.#file.read(() => this.#file.number(
+      `SELECT max(at) FROM audit WHERE what = 'alias' AND name = ? AND (detail = ? OR instr(detail, ?) = 1)`,
+      name, alias, `${alias}, before ${name}:`)) ?? 0
+  }
+
   /** `value` null removes it. @throws RankzeroError USAGE: there is no such version. */
   tag(name: string, version: number, key: string, value: string | null, who: string): void {
     this.#change({ name, version, who }, (by) => setTag(this.#file, by, key, value))

@@ -25,6 +25,7 @@ import { mlflowBackend, mlflowServerOf, type MlflowAccess } from './mlflow/index
 import { checkOtlp } from './otlp/check.ts'
 import { otlpBackend, otlpPlace } from './otlp/index.ts'
 import type { Backend, BackendCheck, BackendPlace } from './port.ts'
+import { s3Backend, s3Place } from './s3/index.ts'
 import { tensorboardBackend } from './tensorboard/index.ts'
 import { checkWandb } from './wandb/check.ts'
 import { placeOf, wandbBackend } from './wandb/index.ts'
@@ -156,6 +157,14 @@ const KINDS: Readonly<Record<string, Kind>> = {
       kafkaAccessOf(tools)),
     check: (place, _, tools) => checkKafka(place, kafkaAccessOf(tools)),
   },
+  s3: {
+    ofAssets: true,
+    ofVersions: true,
+    filesOnly: true,
+    place: ({ run, settings }) => s3Place(run, settings.s3Url),
+    open: (place, { settings, connect }, dir) => s3Backend(place, settings.s3Url ?? '', dir, connect),
+    check: async ({ url = '' }, _, { connect }) => (await import('./s3/check.ts')).checkS3(url, connect),
+  },
   webhook: {
     keys: ['webhookUrl', 'webhookSecret'],
     ofEvents: true,
@@ -210,9 +219,10 @@ export function choose(
 /** One of a newer version is left out: it stays pending. */
 export function openBackends(chosen: Chosen, { dir, keys, settings, debug, gate }: Means): Backend[] {
   const log = debug ? openRequestLog(join(dir, 'requests.log')) : null
-  // Who is told of events learns them by the run's own name, whoever has its key.
+  // Events and files in a bucket go by the run's own name, whoever has its key.
+  const isKeyless = (name: string): boolean => isOfEvents(name) || takesFilesOnly(name)
   const tools = (name: string): Tools =>
-    ({ keys, settings, connect: connectBy(settings, log, isOfEvents(name) ? null : gate) })
+    ({ keys, settings, connect: connectBy(settings, log, isKeyless(name) ? null : gate) })
   return Object.entries(chosen).filter(([name]) => Object.hasOwn(KINDS, name))
     .map(([name, place]) => KINDS[name]!.open(place, tools(name), dir))
 }

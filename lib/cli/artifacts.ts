@@ -5,11 +5,14 @@ import { printableAll } from '../record/printable.ts'
 import { checkCommand } from './artifacts/check.ts'
 import { gcCommand } from './artifacts/gc.ts'
 import { listCommand } from './artifacts/list.ts'
+import { pushCommand } from './artifacts/push.ts'
 import { Artifacts } from './artifacts/reader.ts'
+import { REMOTE_OPTION, remoteOf, type RemoteFlags } from './artifacts/remote-option.ts'
+import type { RemoteArtifacts } from './artifacts/remote.ts'
 import { auditText, diffText, lineageText, size } from './artifacts/text.ts'
-import { bare, command, dirOf, type Shared } from './define.ts'
+import { bare, command, dirOf } from './define.ts'
 
-interface Flags extends Shared {
+interface Flags extends RemoteFlags {
   json?: true
 }
 
@@ -26,6 +29,7 @@ Example:
   rankzero artifacts get net:production --out ./model`)
   .addCommand(listCommand())
   .addCommand(getCommand())
+  .addCommand(pushCommand())
   .addCommand(aliasCommand())
   .addCommand(tagCommand())
   .addCommand(diffCommand())
@@ -35,6 +39,8 @@ Example:
   .addCommand(auditCommand())
 
 const artifactsOf = (flags: Flags): Artifacts => new Artifacts(dirOf(flags))
+const localOrRemote = (flags: Flags): Artifacts | RemoteArtifacts =>
+  flags.remote === undefined ? artifactsOf(flags) : remoteOf(flags)
 
 function write<T extends object>(flags: Flags, value: T, text: (printable: T) => string): void {
   process.stdout.write(flags.json === true ? `${JSON.stringify(value)}\n` : text(printableAll(value)))
@@ -46,16 +52,17 @@ function getCommand(): Command {
     .description('Copies the files of a version into DIR, each checked against its digest: all, or none.')
     .argument('<VERSION>', VERSION)
     .requiredOption('--out <DIR>', 'directory that is empty or not there')
+    .option(...REMOTE_OPTION)
     .option('--json', `${JSON_HELP}: name, version, digest, out, files, bytes, references`)
     .addHelpText('after', `
 References have no bytes here; they are named on stderr.
 
 Example:
   rankzero artifacts get net:3 --out ./model`)
-    .action((reference: string, flags: Flags & { out: string }) => {
-      const artifacts = artifactsOf(flags)
-      const { name, version, digest } = artifacts.find(reference)
-      const done = artifacts.get(`${name}:${version}`, flags.out)
+    .action(async (reference: string, flags: Flags & { out: string }) => {
+      const artifacts = localOrRemote(flags)
+      const { name, version, digest } = await artifacts.find(reference)
+      const done = await artifacts.get(`${name}:${version}`, flags.out)
       write(flags, { name, version, digest, ...done }, ({ files, bytes, out }) =>
         `${name}:${version}  ${plural(files, 'file')}, ${size(bytes)}, in ${out}\n`)
       for (const { path, uri } of done.references) say(`${path} is a reference, and was not copied: ${uri}`)
@@ -68,12 +75,13 @@ function aliasCommand(): Command {
     .description('Lets an alias point to this version, and to no other of that name.')
     .argument('<VERSION>', VERSION)
     .argument('<ALIAS>', 'such as production')
+    .option(...REMOTE_OPTION)
     .option('--json', `${JSON_HELP}: the version`)
     .addHelpText('after', `
 Example:
   rankzero artifacts alias net:3 production`)
-    .action((reference: string, alias: string, flags: Flags) => write(
-      flags, artifactsOf(flags).alias(reference, alias),
+    .action(async (reference: string, alias: string, flags: Flags) => write(
+      flags, await localOrRemote(flags).alias(reference, alias),
       ({ name, version }) => `${name}:${alias} is ${name}:${version}\n`))
 }
 
@@ -129,12 +137,13 @@ function auditCommand(): Command {
   return command('audit')
     .summary('who moved, tagged and removed what, and when')
     .description('Lists every change of an alias or a tag, and every removal, the oldest first.')
+    .option(...REMOTE_OPTION)
     .option('--json', 'one JSON object per line: at, who, what, name, version, detail')
     .addHelpText('after', `
 Example:
   rankzero artifacts audit --json`)
-    .action((flags: Flags) => {
-      const lines = artifactsOf(flags).audit()
+    .action(async (flags: Flags) => {
+      const lines = await localOrRemote(flags).audit()
       process.stdout.write(flags.json === true ? lines.map((line) => `${JSON.stringify(line)}\n`).join('')
         : auditText(printableAll(lines)))
     })

@@ -119,7 +119,7 @@ function shown(raw: unknown): string {
 /** Variables whose relative paths mean the directory of whoever set them. */
 export const PATH_VARIABLES: readonly string[] = [
   ...SETTING_NAMES.map(settingOf).filter(({ kind }) => kind.type === 'path').flatMap(({ env }) => env),
-  'COMET_CONFIG',
+  'COMET_CONFIG', 'AWS_CONFIG_FILE', 'AWS_SHARED_CREDENTIALS_FILE', 'AWS_CA_BUNDLE',
 ]
 
 /**

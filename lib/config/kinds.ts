@@ -8,7 +8,7 @@ import { withoutSecrets } from '../record/secrets.ts'
 import { readRules } from './core-rules.ts'
 import {
   readBytes, readChoice, readCount, readFlag, readHeaderName, readHost, readInterval, readList, readNotes,
-  readPath,
+  readBucket, readPath,
   readRate, readReference, readSeconds, readServer, readSha256, readText, readUrl, readUrls, type KeyRef,
 } from './values.ts'
 
@@ -81,6 +81,7 @@ export const path = kind<string>({ type: 'path', form: 'path', read: readPath })
 export const url = kind<string>({ type: 'text', form: 'URL', read: readUrl })
 /** … or '', where MLflow would write to files or a database by itself. */
 export const server = kind<string>({ type: 'text', form: 'URL of a server', read: readServer })
+export const bucket = kind<string>({ type: 'text', form: '`s3://BUCKET/PREFIX`', read: readBucket })
 export const host = kind<string>({ type: 'text', form: 'host or host:port', read: readHost })
 export const run = kind<string>({ type: 'text', form: 'run id or directory', read: readText })
 export const header = kind<string>({ type: 'text', form: 'name of an HTTP header', read: readHeaderName })

@@ -2,7 +2,9 @@
 import {
   COMET_CALLS, COMET_METRICS, COMET_OTHER, COMET_OUTPUT, COMET_PARAMETERS, COMET_SERIES_POINTS,
 } from '../limits-comet.ts'
-import { choice, count, flag, foreign, header, key, names, path, rate, server, text, url } from './kinds.ts'
+import {
+  bucket, choice, count, flag, foreign, header, key, names, path, rate, server, text, url,
+} from './kinds.ts'
 
 /** What backends get, too. */
 const OF_COMET = {
@@ -165,9 +167,17 @@ const OF_KAFKA = {
   }),
 }
 
+const OF_S3 = {
+  s3Url: bucket({
+    env: ['RANKZERO_S3_URL'], initial: null, help: 'bucket of backend s3 and of `rankzero artifacts push`',
+    more: 'Credentials, region and server come from the variables and files of the AWS CLI',
+  }),
+}
+
 /** By the names that `--help` and the page of settings have for them. */
 export const TRACKERS = {
   'Comet': OF_COMET, 'MLflow': OF_MLFLOW, 'W&B': OF_WANDB, 'OpenTelemetry': OF_OTLP, 'Kafka': OF_KAFKA,
+  'S3': OF_S3,
 }
 
-export const OF_TRACKERS = { ...OF_COMET, ...OF_MLFLOW, ...OF_WANDB, ...OF_OTLP, ...OF_KAFKA }
+export const OF_TRACKERS = { ...OF_COMET, ...OF_MLFLOW, ...OF_WANDB, ...OF_OTLP, ...OF_KAFKA, ...OF_S3 }

@@ -69,6 +69,12 @@ export function readUrl(raw: unknown): string {
   return text
 }
 
+export function readBucket(raw: unknown): string {
+  const text = readText(raw)
+  if (/^s3:\/\/[a-z0-9][\w.-]*(\/|$)/i.test(text) && !/\/\.\.?(\/|$)/.test(text)) return text
+  throw new Error('it must be written as s3://BUCKET/PREFIX')
+}
+
 /** `none`: none at all. What is no URL is named without its credentials. */
 export const readUrls = (raw: unknown): string[] => raw === 'none' ? [] : readList(raw).map((one) => {
   try {

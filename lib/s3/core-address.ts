@@ -25,6 +25,9 @@ export function parseS3Uri(uri: string): S3Address {
   throw new RankzeroError('USAGE', `${shown} is not an S3 address`, 'write it as s3://BUCKET/PREFIX')
 }
 
+export const noBucketError = (): RankzeroError =>
+  new RankzeroError('CONFIG', 'no S3 bucket is named', 'set RANKZERO_S3_URL=s3://BUCKET/PREFIX')
+
 /** A region becomes a part of a host name and of a header. */
 export const isRegion = (text: string): boolean => /^[\w-]{1,64}$/.test(text)
 

@@ -34,9 +34,20 @@ export interface Access {
 const variable = (env: Env, ...names: string[]): string | undefined =>
   names.map((name) => env[name]?.trim()).find((value) => value)
 
+const profileName = (env: Env): string => variable(env, 'AWS_PROFILE', 'AWS_DEFAULT_PROFILE') ?? 'default'
+
+/** The server that the user has named in place of AWS, or ''. Errors are left to `accessOf`. */
+export function namedServerOf(env: Env): string {
+  try {
+    return endpointOf(env, readProfile(env, profileName(env))).url ?? ''
+  } catch {
+    return ''
+  }
+}
+
 /** @throws RankzeroError CONFIG if there are no credentials, or a value cannot be used. */
 export function accessOf(env: Env): Access {
-  const name = variable(env, 'AWS_PROFILE', 'AWS_DEFAULT_PROFILE') ?? 'default'
+  const name = profileName(env)
   const profile = readProfile(env, name)
   const ofEnv = keysOf((key) => variable(env, key.toUpperCase()))
   // The keys in a profile with a role only serve to assume that role.

@@ -5,6 +5,7 @@
  * Invariants: without credentials no call is made; the server checks every body against its SHA-256.
  * Every method throws S3Error (code STORAGE) if the server cannot be reached or refuses the call.
  */
+import { setMaxListeners } from 'node:events'
 import { RankzeroError } from '../errors.ts'
 import type { Connect, HttpRequest, WholeAnswer } from '../http/index.ts'
 import { S3_PAGE_BYTES_MAX } from '../limits-s3.ts'
@@ -35,6 +36,8 @@ export interface BucketOptions {
   signal?: AbortSignal
 }
 
+export const checksumOf = ({ sha256 }: Payload): string => Buffer.from(sha256, 'hex').toString('base64')
+
 const unquoted = (etag = ''): string => etag.replace(/^(W\/)?"|"$/g, '')
 
 /** Makes no call yet. @throws RankzeroError CONFIG if `env` leads to no credentials. */
@@ -50,6 +53,13 @@ export class Bucket {
     this.name = name
     this.connection = connection
     this.signal = signal
+    // Each of the calls that run at once listens to it.
+    if (signal !== undefined) setMaxListeners(0, signal)
+  }
+
+  /** The same bucket and connections, for calls that end when the signal is aborted. */
+  withSignal(signal: AbortSignal): Bucket {
+    return new Bucket(this.name, this.connection, signal)
   }
 
   /** Resolves to null if the object, or the bucket, does not exist. */
@@ -139,9 +149,7 @@ export class Bucket {
    */
   async put(key: string, data: string | Uint8Array | Payload, replaces?: string | null): Promise<boolean> {
     const upload = typeof data === 'object' && 'chunks' in data ? data : payloadOf(Buffer.from(data))
-    const headers: Record<string, string> = {
-      'x-amz-checksum-sha256': Buffer.from(upload.sha256, 'hex').toString('base64'),
-    }
+    const headers: Record<string, string> = { 'x-amz-checksum-sha256': checksumOf(upload) }
     if (replaces === null) headers['if-none-match'] = '*'
     else if (replaces !== undefined) headers['if-match'] = `"${replaces}"`
     try {

@@ -43,14 +43,14 @@ export class S3Server {
     }
   }
 
-  /** After `kill`, it starts again with the same port and data. `wrapper` is a command that runs it. */
-  async start(wrapper: readonly string[] = []): Promise<this> {
+  /** After `kill`, it starts again with the same port and data. */
+  async start(): Promise<this> {
     install()
     this.port ||= await freePort()
     mkdirSync(this.data, { recursive: true })
-    const argv = [...wrapper, PROGRAM, '--quiet', '--port', `127.0.0.1:${this.port}`, 'posix', this.data]
+    const argv = ['--quiet', '--port', `127.0.0.1:${this.port}`, 'posix', this.data]
     const env = { PATH: process.env['PATH'], ROOT_ACCESS_KEY: KEY, ROOT_SECRET_KEY: SECRET }
-    this.child = spawn(argv[0]!, argv.slice(1), { env, stdio: ['ignore', 'ignore', 'inherit'] })
+    this.child = spawn(PROGRAM, argv, { env, stdio: ['ignore', 'ignore', 'inherit'] })
     await vi.waitFor(() => fetch(this.url), { timeout: 60_000 })
     return this
   }

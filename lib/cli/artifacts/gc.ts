@@ -7,15 +7,17 @@ import { messageOf, RankzeroError } from '../../errors.ts'
 import { plural } from '../../launch/progress.ts'
 import { ASSET_SEND_MS, GC_GRACE_MS } from '../../limits-asset.ts'
 import { printableAll } from '../../record/printable.ts'
-import { command, dirOf, type Shared } from '../define.ts'
+import { command, dirOf } from '../define.ts'
 import { findRun } from '../runs.ts'
 import { commandSources } from '../sources.ts'
 import { whoAmI, withStore } from './open.ts'
+import { REMOTE_OPTION, type RemoteFlags } from './remote-option.ts'
+import { withRemote } from './remote.ts'
 import { contentsOf, runsWithAssets, type RunAssets } from './runs.ts'
 import { gcText, size } from './text.ts'
 import { undeliveredIn } from './undelivered.ts'
 
-interface Flags extends Shared {
+interface Flags extends RemoteFlags {
   dryRun?: true
   keep?: string[]
   grace?: string
@@ -39,6 +41,7 @@ export const gcCommand = (): Command => command('gc')
   .option('--grace <H>', `hours that files stay after nothing needs them (default: ${GC_GRACE_MS / HOUR_MS})`)
   .option('--assets-of <RUN>', 'let the assets of a run go, too, that has ended; may be given again', more)
   .option('--strays', 'let files go, too, that belong to no version and to no run of this directory')
+  .option(...REMOTE_OPTION)
   .option('--json', 'one JSON object: versions, frees, freed, waiting, strays')
   .addHelpText('after', `
 Rules, the first whose name fits decides (* fits any characters); a name without a rule keeps all:
@@ -51,12 +54,8 @@ backend has yet to get, and what another version that stays was made from.
 
 Example:
   rankzero artifacts gc --dry-run --keep 'net: last 5'`)
-  .action((flags: Flags) => {
-    const dir = dirOf(flags)
-    const runs = [...runsWithAssets(dir)]
-    const { given, ...options } = optionsOf(dir, flags, runs)
-    const [report, strays] = withStore(dir, (registry) => act(registry, flags, options, given),
-      flags.dryRun !== true)
+  .action(async (flags: Flags) => {
+    const [report, strays] = flags.remote === undefined ? inStore(flags) : await inBucket(flags)
     const hint = strays.size === 0 || flags.strays === true ? ''
       : `${size(sum(strays))} in ${plural(strays.size, 'file')} of no version and no run here: `
         + '--strays lets them go, too\n'
@@ -65,10 +64,28 @@ Example:
   })
 
 type Options = Omit<GcOptions, 'now'>
+type Result = [report: GcReport, strays: ReadonlyMap<string, number>]
+
+function inStore(flags: Flags): Result {
+  const dir = dirOf(flags)
+  const { given, ...options } = optionsOf(dir, flags, [...runsWithAssets(dir)])
+  return withStore(dir, (registry) => act(registry, flags, options, given), flags.dryRun !== true)
+}
+
+/** A bucket has no strays: its index names all that is needed. */
+async function inBucket(flags: Flags): Promise<Result> {
+  const { collectRemote } = await import('../../artifact/remote/gc.ts')
+  const options = {
+    rules: rulesOf(flags).map(parseRule), graceMs: graceOf(flags, []), assetsOf: flags.assetsOf ?? [],
+    who: whoAmI(), isDry: flags.dryRun === true,
+  }
+  const report = await withRemote(flags.remote, commandSources(), (store) => collectRemote(store, options))
+  return [report, new Map()]
+}
 
 function act(
   registry: Registry, flags: Flags, options: Options, given: ReadonlyMap<string, string>,
-): [GcReport, ReadonlyMap<string, number>] {
+): Result {
   const strays = registry.strays(options)
   const besides = new Map(given)
   if (flags.strays === true) for (const digest of strays.keys()) besides.set(digest, 'stray')

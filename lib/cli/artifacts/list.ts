@@ -3,12 +3,13 @@ import { storageBy, type Holder } from '../../artifact/core-storage.ts'
 import type { Registry, Version } from '../../artifact/registry.ts'
 import { RankzeroError } from '../../errors.ts'
 import { printableAll } from '../../record/printable.ts'
-import { command, dirOf, type Shared } from '../define.ts'
+import { command, dirOf } from '../define.ts'
 import { versionOf, withStore } from './open.ts'
+import { REMOTE_OPTION, remoteOf, type RemoteFlags } from './remote-option.ts'
 import { contentsOf, runsWithAssets } from './runs.ts'
 import { storageText, versionsText } from './text.ts'
 
-interface Flags extends Shared {
+interface Flags extends RemoteFlags {
   by?: string
   json?: true
 }
@@ -23,6 +24,7 @@ export const listCommand = (): Command => command('list')
   .description('Lists what is stored by name, run or type; with NAME, the versions of that artifact.')
   .argument('[NAME]', 'name of an artifact')
   .option('--by <what>', GROUPS.join(', '), 'name')
+  .option(...REMOTE_OPTION)
   .option('--json', 'one JSON object per line')
   .addHelpText('after', `
 Columns:
@@ -31,23 +33,27 @@ Columns:
 
 Example:
   rankzero artifacts list net`)
-  .action((name: string | undefined, flags: Flags) => {
-    const dir = dirOf(flags)
-    const isJson = flags.json === true
-    const lines = (all: readonly object[]): string => all.map((one) => `${JSON.stringify(one)}\n`).join('')
-    const text = withStore(dir, (registry) => {
-      if (name === undefined) {
-        const rows = storageBy(holders(registry, dir, groupOf(flags.by)))
-        return isJson ? lines(rows) : storageText(flags.by!, printableAll(rows))
-      }
-      const versions = registry.list({ name })
-      if (versions.length === 0) versionOf(registry, name)
-      const latest = registry.find(name)
-      const shown = new Set(latest === null ? [] : [`${latest.name}:${latest.version}`])
-      return isJson ? lines(versions) : versionsText(printableAll(versions), shown)
-    })
-    process.stdout.write(text)
+  .action(async (name: string | undefined, flags: Flags) => {
+    process.stdout.write(await (name === undefined ? listStorage(flags) : listVersions(name, flags)))
   })
+
+const lines = (all: readonly object[]): string => all.map((one) => `${JSON.stringify(one)}\n`).join('')
+
+async function listStorage(flags: Flags): Promise<string> {
+  const [dir, by] = [dirOf(flags), groupOf(flags.by)]
+  const rows = flags.remote === undefined
+    ? withStore(dir, (registry) => storageBy(holders(registry, dir, by))) : await remoteOf(flags).storage(by)
+  return flags.json === true ? lines(rows) : storageText(by, printableAll(rows))
+}
+
+async function listVersions(name: string, flags: Flags): Promise<string> {
+  const [versions, latest] = flags.remote === undefined ? withStore(dirOf(flags), (registry) => {
+    const all = registry.list({ name })
+    return [all, all.length === 0 ? versionOf(registry, name) : registry.find(name)] as const
+  }) : [await remoteOf(flags).list({ name }), await remoteOf(flags).find(name)]
+  const shown = new Set(latest === null ? [] : [`${latest.name}:${latest.version}`])
+  return flags.json === true ? lines(versions) : versionsText(printableAll(versions), shown)
+}
 
 function groupOf(by = 'name'): Group {
   const found = GROUPS.find((one) => one === by)

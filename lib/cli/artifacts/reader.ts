@@ -3,7 +3,9 @@ import { diffOf, type Diff } from '../../artifact/core-diff.ts'
 import { lineageOf, type Lineage } from '../../artifact/core-lineage.ts'
 import { layOut, type LaidOut } from '../../artifact/lay-out.ts'
 import type { ArtifactFile, AuditLine, Registry, Version } from '../../artifact/registry.ts'
+import { readConfig } from '../../config/layers.ts'
 import { versionOf, whoAmI, withRegistry } from './open.ts'
+import { RemoteArtifacts } from './remote.ts'
 import { checkReferences, type CheckOptions } from './references.ts'
 
 /**
@@ -65,6 +67,11 @@ export class Artifacts {
 
   audit(): AuditLine[] {
     return this.#ask((registry) => registry.audit())
+  }
+
+  /** The versions in `s3://bucket/prefix`. The default is the setting s3Url. */
+  remote(url?: string): RemoteArtifacts {
+    return new RemoteArtifacts(this.dir, url, { env: process.env, layers: readConfig(process.env).layers })
   }
 
   #ask<T>(work: (registry: Registry) => T): T {

@@ -71,7 +71,7 @@ export function gcText({ verdicts, frees, freed, waiting }: GcReport, isDry: boo
     ? ['would go', 'would be free at once', 'would wait'] : ['gone', 'freed', 'wait']
   const rows = verdicts.map(({ version: { name, version, bytes }, keep, rule }) => [
     `${name}:${version}`, keep.length > 0 ? 'stays' : style('red', go), size(bytes),
-    keep.length > 0 ? keep.join(', ') : `rule ${rule?.text ?? ''}`,
+    keep.length > 0 ? keep.join(', ') : rule === null ? '--assets-of' : `rule ${rule.text}`,
   ])
   const going = verdicts.filter(({ keep }) => keep.length === 0).length
   const names = Object.entries(frees).filter(([, bytes]) => bytes > 0)

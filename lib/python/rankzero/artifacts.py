@@ -3,6 +3,7 @@
 In: references as the command line takes them: `net` (the newest complete version), `net:3`, `net:production`.
 Out: what `rankzero artifacts … --json` prints. Invariant: each call tells, or changes, the present state.
 """
+import copy
 import json
 import os
 import subprocess
@@ -21,6 +22,7 @@ class Artifacts:
 
     def __init__(self, dir: Optional[Path]) -> None:
         self._below = [] if dir is None else ["--dir", os.path.expanduser(os.fspath(dir))]
+        self._remote: List[str] = []
 
     def list(self, name: Optional[str] = None, by: str = "name") -> List[Dict[str, Any]]:
         """The versions of an artifact. Without a name: what is stored `by` name, run or type, in bytes."""
@@ -65,6 +67,22 @@ class Artifacts:
         """Who moved, tagged and removed what, and when."""
         return self._all("audit")
 
+    def remote(self, url: str) -> "Artifacts":
+        """The versions in `s3://bucket/prefix`, for push, list, get, alias, gc and audit.
+
+        Calls raise RankzeroError CONFIG without AWS credentials, and STORAGE if the server fails.
+        """
+        other = copy.copy(self)
+        other._remote = ["--remote=%s" % url]
+        return other
+
+    def push(self, *versions: str) -> Dict[str, Any]:
+        """Sends these versions, or all, to the bucket of remote(), else to that of RANKZERO_S3_URL.
+
+        Returns `versions` with their numbers in the bucket, and the blobs and bytes that were `sent`.
+        """
+        return self._one("push", "--", *versions)
+
     def _one(self, *words: str) -> Dict[str, Any]:
         first, *_ = self._ask(words)
         return first
@@ -75,6 +93,9 @@ class Artifacts:
 
     def _ask(self, words: Sequence[str]) -> List[Dict[str, Any]]:
         name, *more = words
+        if self._remote and name not in ("push", "list", "get", "alias", "gc", "audit"):
+            raise RankzeroError("USAGE", "%s() does not work on a bucket" % name, "Call it without remote().")
+        more = self._remote + more
         argv = [*command_of("keeps the versions"), "artifacts", name, "--json", *self._below, *more]
         try:
             done = subprocess.run(argv, stdin=subprocess.DEVNULL, capture_output=True, check=False)

@@ -1,0 +1,146 @@
+/**
+ * The `index.json` of a bucket, which is its registry. Pure.
+ *
+ * It is an OCI image index with one descriptor for each version and each alias. What OCI has no field for is
+ * JSON in annotations. A version is known by the digest of its manifest, so stores need no identity.
+ * Invariants: a number is never given to another version; descriptors that other tools add are kept.
+ */
+import { RankzeroError } from '../../errors.ts'
+import { INDEX_TYPE, REFERENCE_NAME, type Descriptor } from '../core-manifest.ts'
+import { LATEST, parseReference } from '../core-names.ts'
+
+const FORMAT = 1
+const [OF_VERSION, OF_INDEX] = ['org.rankzero.version', 'org.rankzero.registry']
+
+/** Times are in ms since the epoch, and digests are in hex. */
+export interface Entry {
+  name: string
+  version: number
+  manifest: Descriptor
+  /** The blob with type, run, step, metrics and metadata. */
+  config: string
+  at: number
+  files: number
+  bytes: number
+  /** The manifests of the versions that its run has read, by the references in `config`. */
+  inputs: Record<string, string>
+  tags: Record<string, string>
+  /** Each with the time at which it was moved here. */
+  aliases: [alias: string, at: number][]
+}
+
+export interface Removal {
+  name: string
+  version: number
+  digest: string
+  at: number
+  who: string
+  why: string
+}
+
+export interface RemoteIndex {
+  entries: Entry[]
+  removed: Removal[]
+  /** gc deletes blobs only before `until`, by the clock of the server, and each time under a new `id`. */
+  sweep: { id: string; until: number }
+  foreign: Descriptor[]
+}
+
+export const emptyIndex = (): RemoteIndex =>
+  ({ entries: [], removed: [], sweep: { id: '', until: 0 }, foreign: [] })
+
+export const hexOf = ({ digest }: Descriptor): string => digest.replace('sha256:', '')
+export const idOf = ({ name, version }: Pick<Entry, 'name' | 'version'>): string => `${name}:${version}`
+
+export function indexText({ entries, removed, sweep, foreign }: RemoteIndex): string {
+  const own = entries.flatMap(({ manifest, ...entry }) => [
+    { ...manifest, annotations: { [REFERENCE_NAME]: idOf(entry), [OF_VERSION]: JSON.stringify(entry) } },
+    ...entry.aliases.map(([alias]) =>
+      ({ ...manifest, annotations: { [REFERENCE_NAME]: `${entry.name}:${alias}`, [OF_VERSION]: '' } })),
+  ])
+  return JSON.stringify({
+    schemaVersion: 2, mediaType: INDEX_TYPE, manifests: [...own, ...foreign],
+    annotations: { [OF_INDEX]: JSON.stringify({ format: FORMAT, removed, sweep }) },
+  })
+}
+
+/** @throws RankzeroError DAMAGED if the text is not an index of this format. `uri` is for that message. */
+export function parseIndex(text: string, uri: string): RemoteIndex {
+  try {
+    const read = JSON.parse(text) as { manifests: Descriptor[]; annotations: Record<string, string> }
+    const own = JSON.parse(read.annotations[OF_INDEX]!) as RemoteIndex & { format: number }
+    const entries = read.manifests.flatMap(({ annotations, ...manifest }) =>
+      annotations?.[OF_VERSION] ? [{ ...JSON.parse(annotations[OF_VERSION]) as Entry, manifest }] : [])
+    const foreign = read.manifests.filter(({ annotations }) => annotations?.[OF_VERSION] === undefined)
+    if (own.format === FORMAT) return { entries, foreign, removed: own.removed, sweep: own.sweep }
+  } catch {
+    // Every other content has the same remedies.
+  }
+  throw new RankzeroError('DAMAGED', `${uri} is damaged, or was written by another tool or a newer rankzero`,
+    'choose another prefix, restore the file from a copy, or update rankzero')
+}
+
+/** Numbers from several stores are in the order of arrival, so the time decides what is the newest. */
+export const byAge = (a: Pick<Entry, 'at' | 'version'>, b: typeof a): number =>
+  a.at - b.at || a.version - b.version
+
+/** Takes `net`, `net:3` or `net:production`. @throws RankzeroError NO_SUCH_ARTIFACT or USAGE. */
+export function findEntry({ entries }: RemoteIndex, reference: string, uri: string): Entry {
+  const { name, which } = parseReference(reference)
+  const ofName = entries.filter((entry) => entry.name === name).sort(byAge)
+  const found = ofName.findLast(({ version, aliases }) =>
+    which === LATEST || version === which || aliases.some(([alias]) => alias === which))
+  if (found !== undefined) return found
+  throw new RankzeroError('NO_SUCH_ARTIFACT', `no artifact ${JSON.stringify(reference)} in ${uri}`,
+    `see rankzero artifacts list ${ofName.length > 0 ? `${name} ` : ''}--remote ${uri}`)
+}
+
+/** Gives the alias to the entry, unless it was moved after `at`: an old store must not move it back. */
+export function moveAlias({ entries }: RemoteIndex, target: Entry, alias: string, at: number): void {
+  const ofName = entries.filter(({ name }) => name === target.name)
+  if (movedAt(ofName, target.name, alias) > at) return
+  for (const entry of ofName) entry.aliases = entry.aliases.filter(([other]) => other !== alias)
+  target.aliases.push([alias, at])
+  target.aliases.sort(([a], [b]) => (a < b ? -1 : 1))
+}
+
+/** When the alias was last moved, or 0. */
+export const movedAt = (entries: readonly Entry[], name: string, alias: string): number => entries
+  .flatMap((entry) => entry.name === name ? entry.aliases : []).find(([other]) => other === alias)?.[1] ?? 0
+
+/**
+ * Adds versions of a local store, and returns them as the bucket has them. A version keeps its local number
+ * if that is free, and otherwise gets the one after the highest.
+ */
+export function addEntries(index: RemoteIndex, offered: readonly Entry[]): Entry[] {
+  const present = new Map(index.entries.map((entry) => [hexOf(entry.manifest), entry]))
+  const removed = new Map(index.removed.map(({ digest, version }) => [digest, version]))
+  const [taken, highest] = [new Set<string>(), new Map<string, number>()]
+  const take = (one: Entry | Removal): void => {
+    taken.add(idOf(one))
+    highest.set(one.name, Math.max(one.version, highest.get(one.name) ?? 0))
+  }
+  for (const one of [...index.entries, ...index.removed]) take(one)
+  return offered.map((offer) => {
+    const digest = hexOf(offer.manifest)
+    let entry = present.get(digest)
+    if (entry === undefined) {
+      const free = taken.has(idOf(offer)) ? highest.get(offer.name)! + 1 : offer.version
+      entry = { ...offer, version: removed.get(digest) ?? free, aliases: [] }
+      index.entries.push(entry)
+      present.set(digest, entry)
+      take(entry)
+    }
+    entry.tags = offer.tags
+    for (const [alias, at] of offer.aliases) moveAlias(index, entry, alias, at)
+    return entry
+  })
+}
+
+/** Leaves out what gc has removed from the bucket, unless an alias has been moved to it since. */
+export function withoutRemoved({ entries, removed }: RemoteIndex, offered: readonly Entry[]): Entry[] {
+  const gone = new Set(removed.map(({ digest }) => digest))
+  for (const { manifest } of entries) gone.delete(hexOf(manifest))
+  return offered.filter(({ name, manifest, aliases }) =>
+    !gone.has(hexOf(manifest)) || aliases.some(([alias, at]) => at > movedAt(entries, name, alias)))
+}

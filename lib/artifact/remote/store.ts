@@ -1,0 +1,126 @@
+/**
+ * A store of artifacts in an S3 bucket: an OCI image layout below a prefix.
+ *
+ * Invariants: the index is only replaced under `If-Match`, so no writer loses the change of another; every
+ * blob that is read is checked against its digest.
+ */
+import { sleep, wallMs } from '../../clock.ts'
+import { RankzeroError } from '../../errors.ts'
+import { S3_INDEX_BYTES_MAX, S3_INDEX_TRIES, S3_OBJECTS_AT_ONCE, S3_RETRY_MS } from '../../limits-s3.ts'
+import { sha256Of } from '../../s3/connection.ts'
+import { openBucket, parseS3Uri, type Bucket, type BucketOptions } from '../../s3/index.ts'
+import { mapParallel } from '../../s3/parallel.ts'
+import { parseManifest, type Manifest } from '../core-manifest.ts'
+import { LAYOUT } from '../layout.ts'
+import { emptyIndex, indexText, parseIndex, type RemoteIndex } from './core-index.ts'
+
+/** Takes `s3://bucket/prefix`, and makes no call yet. @throws RankzeroError USAGE or CONFIG. */
+export function openRemote(uri: string, env: NodeJS.ProcessEnv, options?: BucketOptions): RemoteStore {
+  const { bucket, key } = parseS3Uri(uri)
+  const prefix = key.split('/').filter((part) => part !== '').map((part) => `${part}/`).join('')
+  return new RemoteStore(openBucket(bucket, env, options), prefix)
+}
+
+export class RemoteStore {
+  readonly bucket: Bucket
+  /** It is empty, or ends with a slash. */
+  readonly prefix: string
+
+  constructor(bucket: Bucket, prefix: string) {
+    this.bucket = bucket
+    this.prefix = prefix
+  }
+
+  get uri(): string { return `s3://${this.bucket.name}/${this.prefix}`.slice(0, -1) }
+
+  /** The clock of the server, in ms since the epoch, which all writers have in common. */
+  now(): number { return wallMs() + (this.bucket.connection.client.skewMs ?? 0) }
+
+  blobKey(digest: string): string { return `${this.prefix}blobs/sha256/${digest}` }
+
+  /** The same store and connections, for calls that end when the signal is aborted. */
+  withSignal(signal: AbortSignal): RemoteStore {
+    return new RemoteStore(this.bucket.withSignal(signal), this.prefix)
+  }
+
+  /** Writes `oci-layout`. @throws RankzeroError STORAGE if the server ignores conditions. */
+  async prepare(): Promise<void> {
+    const write = (etag: string | null): Promise<boolean> =>
+      this.bucket.put(`${this.prefix}oci-layout`, LAYOUT, etag)
+    const createsTwice = await write(null) && await write(null)
+    if (!createsTwice && !await write('0'.repeat(32))) return
+    throw new RankzeroError('STORAGE',
+      `the server of ${this.uri} ignores If-Match or If-None-Match, so two writers could lose versions`,
+      'update the server, or use one that supports conditional writes')
+  }
+
+  /** `etag` is null if nothing has been pushed yet. */
+  async read(): Promise<{ index: RemoteIndex; etag: string | null }> {
+    const found = await this.bucket.get(`${this.prefix}index.json`, S3_INDEX_BYTES_MAX)
+    if (found === null) return { index: emptyIndex(), etag: null }
+    return { index: parseIndex(found.bytes.toString(), `${this.uri}/index.json`), etag: found.etag }
+  }
+
+  /** @throws RankzeroError NO_SUCH_ARTIFACT if nothing has been pushed yet. */
+  async existingIndex(): Promise<RemoteIndex> {
+    const { index, etag } = await this.read()
+    if (etag !== null) return index
+    throw new RankzeroError('NO_SUCH_ARTIFACT', `no artifact in ${this.uri}: it has no index.json`,
+      'check the prefix, or send versions there with rankzero artifacts push')
+  }
+
+  /** Lets `change` edit the index, and writes it. If another writer came first, `change` runs again. */
+  async update<T>(change: (index: RemoteIndex) => T | Promise<T>): Promise<T> {
+    for (let tries = 1; tries <= S3_INDEX_TRIES; tries++) {
+      const { index, etag } = await this.read()
+      const before = indexText(index)
+      const result = await change(index)
+      const text = indexText(index)
+      if (Buffer.byteLength(text) > S3_INDEX_BYTES_MAX) {
+        throw new RankzeroError('STORAGE', `${this.uri}/index.json would exceed ${S3_INDEX_BYTES_MAX} bytes`,
+          'remove versions with rankzero artifacts gc --remote, or use another prefix')
+      }
+      if (text === before || await this.bucket.put(`${this.prefix}index.json`, text, etag)) return result
+      await sleep(Math.random() * S3_RETRY_MS * Math.sqrt(tries))
+    }
+    throw new RankzeroError('TIMEOUT', `other writers keep changing ${this.uri}/index.json`,
+      'try again, or give the writers different prefixes')
+  }
+
+  /** The digests and sizes of all blobs. Other objects below the prefix are left out. */
+  async* blobs(): AsyncGenerator<[digest: string, size: number]> {
+    const folder = this.blobKey('')
+    for await (const { key, size } of this.bucket.list(folder)) {
+      if (/^[0-9a-f]{64}$/.test(key.slice(folder.length))) yield [key.slice(folder.length), size]
+    }
+  }
+
+  /** A manifest or a config. @throws RankzeroError DAMAGED. */
+  async blob(digest: string): Promise<Buffer> {
+    const found = await this.bucket.get(this.blobKey(digest), S3_INDEX_BYTES_MAX)
+    if (found !== null && sha256Of(found.bytes) === digest) return found.bytes
+    throw this.damaged(digest)
+  }
+
+  damaged(digest: string): RankzeroError {
+    return new RankzeroError('DAMAGED',
+      `s3://${this.bucket.name}/${this.blobKey(digest)} is missing, or its bytes do not match its name`,
+      'delete that object, and run rankzero artifacts push where the version was made')
+  }
+
+  /** Visits these manifests and all that they name. One that is in `seen` is not read again. */
+  async walk(
+    digests: readonly string[], visit: (manifest: Manifest) => void, seen = new Set<string>(),
+  ): Promise<void> {
+    const fresh = [...new Set(digests)].filter((digest) => !seen.has(digest))
+    if (fresh.length === 0) return
+    const below = await mapParallel(fresh, S3_OBJECTS_AT_ONCE, async (digest) => {
+      const blob = await this.blob(digest)
+      const manifest = parseManifest(blob, digest)
+      visit({ ...manifest, blobs: manifest.blobs.set(digest, blob.length) })
+      seen.add(digest)
+      return manifest.manifests
+    })
+    await this.walk(below.flat(), visit, seen)
+  }
+}

@@ -1,0 +1,141 @@
+/**
+ * Sends the blobs of a local store that a bucket lacks, and then publishes them in its index.
+ *
+ * Invariants: a blob is checked against its digest before any of it is sent; the index only names blobs that
+ * were seen in the bucket after gc last deleted anything.
+ */
+import { createHash } from 'node:crypto'
+import { createReadStream } from 'node:fs'
+import { sleep } from '../../clock.ts'
+import { messageOf, RankzeroError } from '../../errors.ts'
+import {
+  S3_CHUNK_BYTES, S3_LIST_FROM_BLOBS, S3_LISTED_PER_HEAD, S3_LOCK_POLL_MS, S3_OBJECTS_AT_ONCE, S3_PART_BYTES,
+  S3_PARTS_MAX,
+} from '../../limits-s3.ts'
+import type { Payload } from '../../s3/index.ts'
+import { putInParts } from '../../s3/multipart.ts'
+import { mapParallel } from '../../s3/parallel.ts'
+import { contentPath, type Content } from '../index.ts'
+import type { RemoteIndex } from './core-index.ts'
+import type { RemoteStore } from './store.ts'
+
+export interface UploadEvents {
+  /** Bytes have been sent. With 0, other work goes on: a look-up, hashing, or the joining of parts. */
+  onProgress?: (bytes: number) => void
+  /** gc holds the bucket. The upload waits, unless this throws. */
+  onLocked?: (error: RankzeroError) => void
+}
+
+export const lockedError = (uri: string, until: number): RankzeroError => new RankzeroError('LOCK_HELD',
+  `rankzero artifacts gc is deleting files in ${uri}`,
+  `wait for its end; if it was killed, its lock ends at ${new Date(until).toISOString()}`)
+
+export class Uploader {
+  readonly store: RemoteStore
+  /** The parent of the run directories, which has the local store. */
+  readonly parent: string
+  readonly sent = { contents: 0, bytes: 0 }
+  readonly #events: UploadEvents
+
+  constructor(store: RemoteStore, parent: string, events: UploadEvents = {}) {
+    this.store = store
+    this.parent = parent
+    this.#events = events
+  }
+
+  /** Runs `upload`, and then changes the index. If gc has deleted anything in between, both run again. */
+  async publish<T>(upload: () => Promise<void>, change: (index: RemoteIndex) => T | Promise<T>): Promise<T> {
+    const { store } = this
+    for (;;) {
+      const { id, until } = (await store.read()).index.sweep
+      if (until > store.now()) {
+        this.#events.onLocked?.(lockedError(store.uri, until))
+        await sleep(S3_LOCK_POLL_MS)
+        continue
+      }
+      await upload()
+      const done = await store.update(async (index) => index.sweep.id === id ? [await change(index)] : null)
+      if (done !== null) return done[0]!
+    }
+  }
+
+  /** Takes digests with sizes. @throws RankzeroError DAMAGED for a local file, and S3Error. */
+  async send(blobs: ReadonlyMap<string, number>): Promise<void> {
+    const { store } = this
+    const { sizes, isComplete } = await this.#list(blobs)
+    await mapParallel([...blobs], S3_OBJECTS_AT_ONCE, async ([sha256, size]) => {
+      const key = store.blobKey(sha256)
+      // Another run may have sent a large file since the listing.
+      const mustAsk = !isComplete || size > S3_PART_BYTES
+      const stored = sizes.get(sha256) ?? (mustAsk ? (await store.bucket.head(key))?.size : undefined)
+      this.#progress()
+      if (stored === size) return
+      const parts = await this.#partsOf({ sha256, size })
+      if (parts.length > 1) await putInParts(store.bucket, key, parts, () => { this.#progress() })
+      // An object of another size is damaged, and is replaced.
+      else await store.bucket.put(key, parts[0]!, stored === undefined ? null : undefined)
+      this.sent.contents++
+    })
+  }
+
+  #progress(bytes = 0): void {
+    this.sent.bytes += bytes
+    this.#events.onProgress?.(bytes)
+  }
+
+  async #list(
+    wanted: ReadonlyMap<string, number>,
+  ): Promise<{ sizes: Map<string, number>; isComplete: boolean }> {
+    const sizes = new Map<string, number>()
+    if (wanted.size < S3_LIST_FROM_BLOBS) return { sizes, isComplete: false }
+    let left = wanted.size * S3_LISTED_PER_HEAD
+    for await (const [digest, size] of this.store.blobs()) {
+      if (wanted.has(digest)) sizes.set(digest, size)
+      if (--left === 0) break
+      this.#progress()
+    }
+    return { sizes, isComplete: left > 0 }
+  }
+
+  /** Reads the file once, because S3 wants the checksum of a part before its bytes. */
+  async #partsOf(content: Content): Promise<Payload[]> {
+    const path = contentPath(this.parent, content)
+    const partBytes = Math.max(S3_PART_BYTES, Math.ceil(content.size / S3_PARTS_MAX))
+    const whole = createHash('sha256')
+    const parts: Payload[] = []
+    for (let start = 0; start === 0 || start < content.size; start += partBytes) {
+      this.store.bucket.signal?.throwIfAborted()
+      const length = Math.min(partBytes, content.size - start)
+      const hash = length === content.size ? null : createHash('sha256')
+      for await (const chunk of readRange(path, start, length, () => { this.#progress() })) {
+        whole.update(chunk)
+        hash?.update(chunk)
+      }
+      parts.push({
+        length, sha256: hash?.digest('hex') ?? content.sha256,
+        chunks: () => readRange(path, start, length, (bytes) => { this.#progress(bytes) }),
+      })
+    }
+    if (whole.digest('hex') === content.sha256) return parts
+    throw unreadable(path, 'its bytes do not match its name')
+  }
+}
+
+const unreadable = (path: string, why: string): RankzeroError => new RankzeroError('DAMAGED',
+  `${path} cannot be sent: ${why}`, 'restore it from a copy, or from the node that has logged it')
+
+async function* readRange(
+  path: string, start: number, length: number, onRead: (bytes: number) => void,
+): AsyncGenerator<Buffer> {
+  if (length === 0) return
+  const stream = createReadStream(path, { start, end: start + length - 1, highWaterMark: S3_CHUNK_BYTES })
+  try {
+    for await (const chunk of stream as AsyncIterable<Buffer>) {
+      onRead(chunk.length)
+      yield chunk
+    }
+  } catch (error) {
+    // A broken connection is thrown in here, too.
+    throw error === stream.errored ? unreadable(path, messageOf(error)) : error
+  }
+}

@@ -1,0 +1,39 @@
+import type { Command } from 'commander'
+import { plural, progress, say } from '../../launch/progress.ts'
+import { printableAll } from '../../record/printable.ts'
+import { command } from '../define.ts'
+import { REMOTE_OPTION, remoteOf, type RemoteFlags } from './remote-option.ts'
+import type { Pushed } from './remote.ts'
+import { size } from './text.ts'
+
+export const pushCommand = (): Command => command('push')
+  .summary('sends versions to an S3 bucket')
+  .description('Sends versions with their aliases and tags to an S3 bucket. No file is sent twice.')
+  .argument('[VERSION...]', 'NAME, NAME:VERSION or NAME:ALIAS (default: all complete versions)')
+  .option(REMOTE_OPTION[0], 's3://BUCKET/PREFIX (default: RANKZERO_S3_URL)')
+  .option('--json', 'one JSON object: remote, versions, sent')
+  .addHelpText('after', `
+Example:
+  rankzero artifacts push net:production --remote s3://models/team`)
+  .action(async (references: string[], flags: RemoteFlags & { json?: true }) => {
+    const line = progress()
+    let [sent, hasWaited] = [0, false]
+    const pushed = await remoteOf(flags).push(references, {
+      onProgress(bytes) {
+        sent += bytes
+        line.show(`rankzero: ${size(sent)} sent`)
+      },
+      onLocked({ message, remedy }) {
+        if (!hasWaited) say(`${message}; this push will ${remedy}`)
+        hasWaited = true
+      },
+    }).finally(() => { line.clear() })
+    process.stdout.write(flags.json === true ? `${JSON.stringify(pushed)}\n` : pushText(printableAll(pushed)))
+  })
+
+const pushText = ({ remote, versions, sent }: Pushed): string => [
+  ...versions.filter(({ version, remoteVersion }) => version !== remoteVersion)
+    .map((one) => `${one.name}:${one.version} is ${one.name}:${one.remoteVersion} in the bucket\n`),
+  `${plural(versions.length, 'version')} in ${remote}; `,
+  `${size(sent.bytes)} in ${plural(sent.contents, 'file')} sent\n`,
+].join('')

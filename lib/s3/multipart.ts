@@ -1,0 +1,109 @@
+/**
+ * Multipart uploads that continue after a kill. The server is asked which parts it has, so nothing is kept
+ * on the local disk. This is only for keys that always get the same bytes: writers share their uploads.
+ */
+import { createHash } from 'node:crypto'
+import { S3_JOIN_RATE_MIN, S3_JOIN_REPORT_MS, S3_PARTS_AT_ONCE } from '../limits-s3.ts'
+import { hasStatus } from './core-error.ts'
+import { element, elementsOf, textOf } from './core-xml.ts'
+import { checksumOf, type Bucket, type Payload } from './index.ts'
+import { mapParallel } from './parallel.ts'
+
+export interface OpenUpload {
+  key: string
+  uploadId: string
+  /** In ms since the epoch, by the clock of the server. */
+  begun: number
+}
+
+/** Unfinished uploads, the oldest first. Credentials that may not list them see none. */
+export async function openUploads(bucket: Bucket, prefix: string): Promise<OpenUpload[]> {
+  const markers = { 'key-marker': 'NextKeyMarker', 'upload-id-marker': 'NextUploadIdMarker' }
+  const entries = await entriesOf(bucket.pages('', { uploads: '', prefix }, markers), 'Upload')
+  return entries.map((xml) => ({
+    key: textOf(xml, 'Key'), uploadId: textOf(xml, 'UploadId'), begun: Date.parse(textOf(xml, 'Initiated')),
+  })).sort((a, b) => a.begun - b.begun)
+}
+
+/** Frees the parts, unless they are gone already or these credentials may not do it. */
+export async function abortUpload(bucket: Bucket, upload: Omit<OpenUpload, 'begun'>): Promise<void> {
+  const { key, uploadId } = upload
+  try {
+    await bucket.call({ method: 'DELETE', key, query: { uploadId } })
+  } catch (error) {
+    if (!hasStatus(error, 403, 404)) throw error
+  }
+}
+
+/** Sends the parts that the server lacks. `onWait` is called regularly while the server joins them. */
+export async function putInParts(
+  bucket: Bucket, key: string, parts: readonly Payload[], onWait: () => void,
+): Promise<void> {
+  const size = parts.reduce((sum, { length }) => sum + length, 0)
+  const uploadsOfKey = async (): Promise<OpenUpload[]> =>
+    (await openUploads(bucket, key)).filter((upload) => upload.key === key)
+  const uploadId = (await uploadsOfKey())[0]?.uploadId ?? await begin(bucket, key)
+  let timer: NodeJS.Timeout | undefined
+  try {
+    const body = await sendParts(bucket, key, uploadId, parts)
+    timer = setInterval(onWait, S3_JOIN_REPORT_MS)
+    const patienceMs = Math.ceil(size / S3_JOIN_RATE_MIN)
+    await bucket.call({ method: 'POST', key, query: { uploadId }, body, patienceMs })
+  } catch (error) {
+    // Another writer may have completed the object, and thereby ended this upload.
+    if ((await bucket.head(key))?.size !== size) {
+      // The next try must not resume an upload whose parts the server will never accept.
+      const isHopeless = hasStatus(error, 400) && ['InvalidPart', 'InvalidRequest'].includes(error.reason)
+      if (isHopeless) await abortUpload(bucket, { key, uploadId })
+      throw error
+    }
+  } finally {
+    clearInterval(timer)
+  }
+  for (const upload of await uploadsOfKey()) await abortUpload(bucket, upload)
+}
+
+async function begin(bucket: Bucket, key: string): Promise<string> {
+  const headers = { 'x-amz-checksum-algorithm': 'SHA256' }
+  const { bytes } = await bucket.call({ method: 'POST', key, query: { uploads: '' }, headers })
+  return textOf(bytes.toString(), 'UploadId')
+}
+
+/** Resolves to the body of CompleteMultipartUpload. */
+async function sendParts(
+  bucket: Bucket, key: string, uploadId: string, parts: readonly Payload[],
+): Promise<string> {
+  const pages = bucket.pages(key, { uploadId }, { 'part-number-marker': 'NextPartNumberMarker' })
+  const stored = new Map((await entriesOf(pages, 'Part')).map((xml) => [textOf(xml, 'PartNumber'), xml]))
+  const listed = await mapParallel([...parts.entries()], S3_PARTS_AT_ONCE, async ([at, part]) => {
+    const [partNumber, checksum] = [`${at + 1}`, checksumOf(part)]
+    const etag = await etagIfSame(stored.get(partNumber), part) ?? (await bucket.call({
+      method: 'PUT', key, query: { partNumber, uploadId }, upload: part, sha256: part.sha256,
+      headers: { 'x-amz-checksum-sha256': checksum },
+    })).headers['etag'] ?? ''
+    return `<Part>${element('PartNumber', partNumber)}${element('ETag', etag)}`
+      + `${element('ChecksumSHA256', checksum)}</Part>`
+  })
+  return '<CompleteMultipartUpload xmlns="http://s3.amazonaws.com/doc/2006-03-01/">'
+    + `${listed.join('')}</CompleteMultipartUpload>`
+}
+
+async function etagIfSame(xml: string | undefined, part: Payload): Promise<string | null> {
+  if (xml === undefined) return null
+  const [etag, checksum] = [textOf(xml, 'ETag'), textOf(xml, 'ChecksumSHA256')]
+  if (checksum !== '') return checksum === checksumOf(part) ? etag : null
+  // Servers that list no checksums have the MD5 of a part as its ETag.
+  const hash = createHash('md5')
+  for await (const chunk of part.chunks()) hash.update(chunk)
+  return etag.includes(hash.digest('hex')) ? etag : null
+}
+
+async function entriesOf(pages: AsyncIterable<string>, name: string): Promise<string[]> {
+  const entries: string[] = []
+  try {
+    for await (const page of pages) entries.push(...elementsOf(page, name))
+  } catch (error) {
+    if (!hasStatus(error, 403)) throw error
+  }
+  return entries
+}

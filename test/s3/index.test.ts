@@ -1,0 +1,45 @@
+/** The index of a bucket that several stores push to. */
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { describeVersion } from '../../lib/artifact/core-manifest.ts'
+import {
+  addEntries, emptyIndex, findEntry, hexOf, indexText, parseIndex, withoutRemoved, type Entry,
+} from '../../lib/artifact/remote/core-index.ts'
+
+function offer(store: number, version: number): Entry {
+  const at = version * 10 + store
+  const { manifest } = describeVersion([], { at })
+  const rest = { config: '', files: 0, bytes: 0, inputs: {}, tags: {} }
+  return { name: 'net', version, at, manifest, aliases: [['best', at]], ...rest }
+}
+
+test('in any order of pushes, each version keeps a number of its own, and the newest has the alias', () => {
+  const pushes = fc.array(fc.tuple(fc.nat(2), fc.integer({ min: 1, max: 4 })), { minLength: 1 })
+  fc.assert(fc.property(pushes, (all) => {
+    let index = emptyIndex()
+    const times = new Map<number, number>()
+    for (const pushed of all.map(([store, version]) => offer(store, version))) {
+      times.set(addEntries(index, [pushed])[0]!.version, pushed.at)
+      index = parseIndex(indexText(index), '')
+    }
+    expect(times.size).toBe(new Set(all.map(String)).size)
+    for (const [number, at] of times) expect(findEntry(index, `net:${number}`, '').at).toBe(at)
+    expect(index.entries.filter(({ aliases }) => aliases.length > 0)).toEqual([findEntry(index, 'net', '')])
+    expect(findEntry(index, 'net:best', '').at).toBe(Math.max(...times.values()))
+  }))
+})
+
+test('a removed version keeps its number, and comes back when an alias is moved to it', () => {
+  const [index, old] = [emptyIndex(), offer(0, 1)]
+  index.removed.push({ name: 'net', version: 1, digest: hexOf(old.manifest), at: 0, who: '', why: '' })
+  expect(addEntries(index, [offer(1, 1)])).toMatchObject([{ version: 2 }])
+  expect(withoutRemoved(index, [old])).toEqual([])
+  const moved = withoutRemoved(index, [{ ...old, aliases: [['best', 99]] }])
+  expect(addEntries(index, moved)).toMatchObject([{ version: 1, aliases: [['best', 99]] }])
+})
+
+test('descriptors of other tools are kept, and an index of another tool is refused', () => {
+  const index = { ...emptyIndex(), foreign: [offer(0, 1).manifest] }
+  expect(parseIndex(indexText(index), '')).toEqual(index)
+  expect(() => parseIndex('{"schemaVersion":2,"manifests":[]}', 'there')).toThrow('another tool')
+})
