@@ -20,6 +20,9 @@ const TITLE = 'org.opencontainers.image.title'
 export const REFERENCE_NAME = 'org.opencontainers.image.ref.name'
 const OWN = 'org.rankzero.'
 
+/** The text of the file `oci-layout`. */
+export const LAYOUT = JSON.stringify({ imageLayoutVersion: '1.0.0' })
+
 export interface Descriptor {
   mediaType: string
   digest: string

@@ -9,9 +9,7 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { errnoOf } from '../errors.ts'
-import { INDEX_TYPE, REFERENCE_NAME, type Descriptor } from './core-manifest.ts'
-
-export const LAYOUT = JSON.stringify({ imageLayoutVersion: '1.0.0' })
+import { INDEX_TYPE, LAYOUT, REFERENCE_NAME, type Descriptor } from './core-manifest.ts'
 
 /** False: links are not possible there, so that other tools do not find the contents. */
 export function makeLayout(store: string): boolean {

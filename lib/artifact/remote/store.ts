@@ -10,8 +10,7 @@ import { S3_INDEX_BYTES_MAX, S3_INDEX_TRIES, S3_OBJECTS_AT_ONCE, S3_RETRY_MS } f
 import { sha256Of } from '../../s3/connection.ts'
 import { openBucket, parseS3Uri, type Bucket, type BucketOptions } from '../../s3/index.ts'
 import { mapParallel } from '../../s3/parallel.ts'
-import { parseManifest, type Manifest } from '../core-manifest.ts'
-import { LAYOUT } from '../layout.ts'
+import { LAYOUT, parseManifest, type Manifest } from '../core-manifest.ts'
 import { emptyIndex, indexText, parseIndex, type RemoteIndex } from './core-index.ts'
 
 /** Takes `s3://bucket/prefix`, and makes no call yet. @throws RankzeroError USAGE or CONFIG. */
