@@ -107,6 +107,8 @@ function sayRefusals(status: RunStatus | null): void {
 export const isDelivered = ({ state, books, backends, artifacts }: RunStatus): boolean =>
   state === 'ended' && books.pending === 0 && partsToCome(artifacts).length === 0
   && backends.every((one) => one.name === 'local' || (one.pending === 0 && one.state === 'ended'))
+  // An upload that the exit timeout has cut off leaves no fault, so its backend is shown as ended.
+  && backends.every(({ assets, versions }) => (assets?.pending ?? 0) + (versions?.pending ?? 0) === 0)
 
 /**
  * The rest of a run whose directory was moved belongs there, and not into a new one.

@@ -122,7 +122,8 @@ function backendLine(
     : `, ${count(use.used)} of ${count(use.max)} calls in ${duration(use.windowMs)}`
   const sent = versions?.pending && versions.bytes > 0 ? ` (${size(versions.bytes)} sent)` : ''
   const files = filesText(assets, 'asset') + filesText(versions, 'version') + sent
-  const file = archive === undefined ? '' : `; they are in ${archive}`
+  const file = archive === undefined ? ''
+    : `; ${versions?.pending ? 'all but the versions' : 'they'} are in ${archive}`
   const lacks = [missing, versions?.refusal === fault ? undefined : versions?.refusal]
     .map((text) => text === undefined ? '' : `; ${style('red', text)}`).join('')
   return `${name} ${paint(state)}, ${count(pending)} pending${files}${age}${more}${spent}${file}${lacks}`

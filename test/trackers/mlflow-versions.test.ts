@@ -5,7 +5,7 @@ import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
 import { FaultyProxy, type Fault } from '../backend/faulty-proxy.ts'
 import { MlflowServer, read, readModel } from '../backend/mlflow-server.ts'
 import { deliver, logging, NET, NET_FILES } from '../backend/versions.ts'
-import { kill, Place } from '../scenario/harness.ts'
+import { kill, Place, until } from '../scenario/harness.ts'
 
 let server: MlflowServer
 let proxy: FaultyProxy
@@ -89,4 +89,15 @@ it('takes names that it forbids, and references', async () => {
   expect(first!.inputs).toHaveProperty(['lake://bucket/net'])
   expect(second!.source).toBe('lake://bucket/net')
   expect(third!.files['rankzero-references.json']).toContain('file://')
+})
+
+it('gets by sync what the exit timeout has cut off', async () => {
+  let isSlow = true
+  await begin((call) => isSlow && call.endsWith('b.pt') ? 'hang' : 'pass')
+  const done = await place.run(jobOf('cut', '--exit-timeout', '10'))
+  expect(done.stderr).toContain('1 version to mlflow')
+  await until('the end', 60_000, () => place.picture()?.state === 'ended')
+  isSlow = false
+  await deliver(place, ['sync', '--all'])
+  expect(readModel(server, 'cut')).toMatchObject([{ aliases: ['best'], files: NET_FILES }])
 })
