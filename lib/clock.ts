@@ -69,11 +69,11 @@ export class Pulse {
     this.#act = act
     this.#restMs = restMs
     this.#idleMs = idleMs
-    this.#in(idleMs)
+    this.within(idleMs)
   }
 
   kick(): void {
-    this.#in(Math.max(0, this.#last + this.#restMs - monotonicMs()))
+    this.within(Math.max(0, this.#last + this.#restMs - monotonicMs()))
   }
 
   stop(): void {
@@ -81,7 +81,8 @@ export class Pulse {
     this.#due = -Infinity
   }
 
-  #in(ms: number): void {
+  /** The next call comes after `ms` at the latest. */
+  within(ms: number): void {
     const due = monotonicMs() + ms
     if (due >= this.#due) return
     clearTimeout(this.#timer)
@@ -92,7 +93,7 @@ export class Pulse {
   #beat(): void {
     this.#last = monotonicMs()
     this.#due = Infinity
-    this.#in(this.#idleMs)
+    this.within(this.#idleMs)
     this.#act()
   }
 }

@@ -35,6 +35,12 @@ const NOT_FOR_DAEMONS = [
   'NODE_OPTIONS', 'NODE_CHANNEL_FD', 'NODE_UNIQUE_ID', 'NODE_V8_COVERAGE', 'RANKZERO_OWNER',
 ]
 
+/**
+ * From a supervisor to its agent: look now, not in the next round. Nothing but time is lost with it. Other
+ * programs ignore this signal, so a pid that has gone to another process does no harm.
+ */
+export const COMMAND_OVER = 'SIGURG'
+
 export interface SpawnOptions {
   /** Relative paths in our own variables are made absolute, since the daemon works elsewhere. */
   env: Env

@@ -5,7 +5,9 @@ export interface LeaveFacts {
   now: number
   /** Instances whose END is not durable yet. */
   open: number
-  /** Since when there has been none. */
+  /** All is delivered, and the job has ended: no further rank is expected. */
+  isAllOver?: boolean
+  /** Since when there has been no open one. */
   emptySince: number | null
   /** Since when no owner lives, and nobody new came. */
   orphanedSince: number | null
@@ -36,6 +38,7 @@ export function mayLeave(facts: LeaveFacts): 'stay' | 'done' | 'left' {
     if (delivered()) return 'done'
     return now - termAt >= facts.exitTimeoutMs ? 'left' : 'stay'
   }
+  if (facts.isAllOver === true) return 'done'
   if (open === 0) return emptySince !== null && now - emptySince >= AGENT_LINGER_MS ? 'done' : 'stay'
   if (orphanedSince === null) return 'stay'
   if (refused) return now - orphanedSince >= AGENT_LINGER_MS ? 'left' : 'stay'

@@ -16,6 +16,7 @@ import { hostname } from 'node:os'
 import { Storer } from '../artifact/storer.ts'
 import { monotonicMs, wallMs } from '../clock.ts'
 import { elect } from '../lock/index.ts'
+import { COMMAND_OVER } from '../spawn.ts'
 import { Heads } from './heads.ts'
 import { agentLockName, JobAgent } from './job.ts'
 import type { AgentOptions } from './shift.ts'
@@ -61,7 +62,8 @@ export async function runAgent(options: AgentOptions): Promise<number> {
   // These reach a whole process group or terminal; the agent has to outlive what they are meant for.
   const deaf = ['SIGINT', 'SIGHUP', 'SIGUSR1', 'SIGUSR2', 'SIGPIPE'] as const
   for (const signal of deaf) process.on(signal, ignore)
-  process.on('SIGTERM', term)
+  const commandOver = (): void => job?.commandOver()
+  process.on('SIGTERM', term).on(COMMAND_OVER, commandOver)
   try {
     for (let again = true; again;) {
       const office = elect(options.lockDir, agentLockName(options.meeting, options.node))
@@ -80,6 +82,6 @@ export async function runAgent(options: AgentOptions): Promise<number> {
     return 0
   } finally {
     for (const signal of deaf) process.off(signal, ignore)
-    process.off('SIGTERM', term)
+    process.off('SIGTERM', term).off(COMMAND_OVER, commandOver)
   }
 }

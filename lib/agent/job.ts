@@ -60,6 +60,10 @@ export class JobAgent {
     for (const shift of this.#shifts.values()) shift.term()
   }
 
+  commandOver(): void {
+    for (const shift of this.#shifts.values()) shift.commandOver()
+  }
+
   /** Whether a journal came while the lock was being given back. */
   somethingNew(): boolean {
     const isNew = !this.#told && this.#arrivals.look(this.#notes)

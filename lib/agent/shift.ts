@@ -95,6 +95,9 @@ export class Shift {
   #orphanedSince: number | null = null
   #progressAt: number
   #termAt: number | null = null
+  #isCommandOver = false
+  /** Begins the next round at once. */
+  #wake = (): void => {}
 
   constructor(options: AgentOptions, arrivals: Arrivals, now: () => number) {
     const { meeting, run, dir, env, lockDir, node, secretFile } = options
@@ -143,10 +146,14 @@ export class Shift {
     this.#look(this.#now())
     for (const { origin } of shelves) if (!this.#feeds.has(origin.instance)) this.#adopt(origin, null)
     await new Promise<void>((resolve, reject) => {
+      let timer: NodeJS.Timeout | undefined
       const round = (): void => {
+        clearTimeout(timer)
+        this.#wake = () => {}
         try {
-          if (this.#round(this.#now()) === 'stay') setTimeout(round, this.#pause())
-          else resolve()
+          if (this.#round(this.#now()) !== 'stay') return resolve()
+          timer = setTimeout(round, this.#pause())
+          this.#wake = round
         } catch (error) {
           reject(error)
         }
@@ -164,6 +171,13 @@ export class Shift {
     this.#look(this.#termAt)
     for (const feed of this.#feeds.values()) feed.stopHere()
     this.#drain.saveAll(this.#termAt)
+  }
+
+  /** The supervisor says that COMMAND has ended, and waits: no round is waited for, nor a further rank. */
+  commandOver(): void {
+    this.#isCommandOver = true
+    this.#lookAt = -Infinity
+    this.#wake()
   }
 
   #pause(): number {
@@ -279,6 +293,8 @@ export class Shift {
     const progressAt = feeds.map((feed) => feed.progressAt)
     this.#progressAt = Math.max(this.#progressAt, this.#artifacts.progressAt, ...progressAt)
     return mayLeave({
+      // In a job of several nodes, others may still need our signpost.
+      isAllOver: this.#isCommandOver && this.#feeds.size === 0 && !this.#seeker.several,
       now, open: feeds.length, emptySince: this.#emptySince, orphanedSince: this.#orphanedSince,
       refused: core.refused || feeds.every((feed) =>
         core.stateOf(feed.instance) === 'refused' || this.#isOfOtherRun(feed)),

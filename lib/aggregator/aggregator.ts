@@ -10,7 +10,8 @@ import { messageOf } from '../errors.ts'
 import { procStart } from '../journal/index.ts'
 import type { Ledger } from '../ledger/index.ts'
 import {
-  MEMBER_SILENT_MS, OPEN_ROWS_BYTES_MAX, SNAPSHOT_INTERVAL_MS, SNAPSHOT_PART_MAX, TICK_IDLE_MS, TICK_REST_MS,
+  ACK_LINGER_MS, MEMBER_SILENT_MS, OPEN_ROWS_BYTES_MAX, SNAPSHOT_INTERVAL_MS, SNAPSHOT_PART_MAX, TICK_IDLE_MS,
+  TICK_REST_MS,
 } from '../limits.ts'
 import { removeMeeting, removeShared, writeMeeting } from '../lock/index.ts'
 import type { StatusContext } from '../query/status.ts'
@@ -268,6 +269,9 @@ export class Aggregator {
       closing: this.options.closing,
       helloAt: Math.max(this.options.alone ? this.openedAt : -Infinity, this.intake.helloAt),
     })) void this.finish()
+    // All have left, and somebody waits for the end: it comes when it may, not with the next idle tick.
+    const lingersMs = this.lastChange + ACK_LINGER_MS - now
+    if (facts !== null && lingersMs > 0 && this.told === null) this.pulse?.within(lingersMs)
     writeStatus()
   }
 

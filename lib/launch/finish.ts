@@ -7,6 +7,7 @@ import {
   isInMemory, listJournals, openReader, pendingDirs, shmDir, type JournalReader,
 } from '../journal/index.ts'
 import { DISK_ANSWER_MS, END_LOOK_MS, END_POLL_MS } from '../limits.ts'
+import { COMMAND_OVER } from '../spawn.ts'
 import { syncCall } from './core-cure.ts'
 import { howItFailed, isFailure, type Exit, type Failed } from './core-outcome.ts'
 import { count, plural, progress, say } from './progress.ts'
@@ -28,11 +29,12 @@ export async function awaitEnd(
   const watch = new Watch(statusPath(dir))
   let status: RunStatus | null = null
   try {
-    for (;;) {
+    for (let isTold = false; ;) {
       // At least a moment: a run that has ended by now is told as such.
       const seen = await watch.look(Math.max(left(), END_LOOK_MS))
       status = parseJson<RunStatus>(seen ?? '') ?? status
       if (status?.state === 'ended' || left() <= 0) return status
+      isTold ||= tellAgent(status)
       const points = plural(status?.books.pending ?? 0, 'point')
       const time = timeOf(timeoutMs - left(), timeoutMs)
       const what = seen === null ? 'its disk does not answer' : status?.state ?? 'no answer yet'
@@ -42,6 +44,16 @@ export async function awaitEnd(
   } finally {
     line.clear()
     watch.close()
+  }
+}
+
+/** Whether the agent of this node could be told that COMMAND has ended. */
+function tellAgent(status: RunStatus | null): boolean {
+  const agent = status?.processes.findLast(({ role, host }) => role === 'agent' && host === hostname())
+  try {
+    return agent !== undefined && agent.pid > 0 && process.kill(agent.pid, COMMAND_OVER)
+  } catch {
+    return false // It is gone; its successor looks as soon as it starts.
   }
 }
 

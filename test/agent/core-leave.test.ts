@@ -17,6 +17,10 @@ describe('when the agent leaves', () => {
     expect(at({ refused: true })).toBe('stay')
   })
 
+  test('it does not linger when its supervisor has said that the job is over', () => {
+    expect(at({ open: 0, emptySince: 100_000, isAllOver: true })).toBe('done')
+  })
+
   test('it lingers after the last END, for whoever comes', () => {
     expect(at({ open: 0, emptySince: 100_000 - AGENT_LINGER_MS + 1 })).toBe('stay')
     expect(at({ open: 0, emptySince: 100_000 - AGENT_LINGER_MS })).toBe('done')

@@ -95,7 +95,7 @@ describe('agent process', () => {
     const first = agent(at)
     await until(() => aggregator.books.has(owner.instance), 'the first agent')
     expect(await exitOf(agent(at))).toBe(0)
-    for (const signal of ['SIGINT', 'SIGHUP', 'SIGUSR1', 'SIGUSR2'] as const) first.kill(signal)
+    for (const signal of ['SIGINT', 'SIGHUP', 'SIGUSR1', 'SIGUSR2', 'SIGURG'] as const) first.kill(signal)
     owner.log(10)
     owner.end()
     expect(await exitOf(first)).toBe(0)

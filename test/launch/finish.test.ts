@@ -1,9 +1,10 @@
 import { mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { hostname, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { Watch } from '../../lib/aside.ts'
 import { awaitEnd } from '../../lib/launch/finish.ts'
+import { COMMAND_OVER } from '../../lib/spawn.ts'
 import { Disk } from '../bounds/kit.ts'
 
 let dir = ''
@@ -29,7 +30,7 @@ function paint(file: string, picture: object): void {
   renameSync(`${file}.new`, file)
 }
 const picture = (state: string, pending: number): object =>
-  ({ state, books: { pending }, note: 'ä'.repeat(100_000) })
+  ({ state, books: { pending }, processes: [], note: 'ä'.repeat(100_000) })
 
 it('the wait for the end looks by one process, which goes with it', async () => {
   const file = join(dir, 'status.json')
@@ -48,6 +49,13 @@ it('the wait for the end looks by one process, which goes with it', async () => 
   } finally {
     clearInterval(painter)
   }
+})
+
+it('the agent of this host is told that COMMAND has ended', async () => {
+  const file = join(dir, 'status.json')
+  paint(file, { ...picture('live', 1), processes: [{ role: 'agent', host: hostname(), pid: process.pid }] })
+  process.once(COMMAND_OVER, () => paint(file, picture('ended', 0)))
+  expect(await awaitEnd(() => Promise.resolve(dir), 60_000)).toMatchObject({ state: 'ended' })
 })
 
 it('a file is told when it changed, and one that is not there is nothing', async () => {
