@@ -43,7 +43,8 @@ const LIBRARIES: Record<string, string[]> = {
   'undici': ['http'],
   'uplot': ['ui'],
   'zeromq': ['transport'],
-  'zod': ['config', 'wire'],
+  'zod': ['config'],
+  'zod/mini': ['wire'],
 }
 const PURE = ['errors.ts', 'limits.ts', ...LIMITS, 'rank', 'record', 'state', 'wire']
 const CLOCKS = ['Date.now', 'performance.now', 'process.hrtime', 'new Date()', 'setTimeout', 'setInterval']

@@ -5,35 +5,13 @@ import { bare, usageError, type Exit } from './define.ts'
 import { tell } from './output.ts'
 import { commandSources, readSources } from './sources.ts'
 
-/** Each is loaded when it is called: most of the time of a short command is that of loading it. */
-const COMMANDS: Readonly<Record<string, () => Promise<(exit: Exit) => Command>>> = {
-  run: async () => (await import('./run.ts')).runSubcommand,
-  runs: async () => (await import('./runs-command.ts')).runsCommand,
-  status: async () => (await import('./status.ts')).statusCommand,
-  console: async () => (await import('./console.ts')).consoleCommand,
-  ui: async () => (await import('./ui.ts')).uiCommand,
-  export: async () => (await import('./export.ts')).exportCommand,
-  artifacts: async () => (await import('./artifacts.ts')).artifactsCommand,
-  audit: async () => (await import('./audit.ts')).auditCommand,
-  sync: async () => (await import('./sync.ts')).syncCommand,
-  relay: async () => (await import('./relay.ts')).relayCommand,
-  config: async () => (await import('./config.ts')).configCommand,
-  doctor: async () => (await import('./doctor.ts')).doctorCommand,
-  drill: async () => (await import('./drill.ts')).drillCommand,
-  demo: async () => (await import('./demo.ts')).demoCommand,
-  columns: async () => (await import('./columns.ts')).columnsCommand,
-}
+export type Subcommand = (exit: Exit) => Command
+
 /** For programs only. */
 const HIDDEN = 'columns'
 
-/** All of them where they are listed, or where the name of one is looked for. */
-function neededFor([first = '']: readonly string[]): string[] {
-  if (first === '--version' || first === '-V') return []
-  return Object.hasOwn(COMMANDS, first) ? [first] : Object.keys(COMMANDS)
-}
-
 /** Runs one command line; the exit status. Never throws, never exits by itself. */
-export async function runCommand(argv: readonly string[]): Promise<number> {
+export async function runProgram(argv: readonly string[], commands: readonly Subcommand[]): Promise<number> {
   let status = 0
   const exit = (code: number): void => {
     status = code
@@ -49,8 +27,8 @@ started). Exit statuses are in docs/reference/errors.md.
 
 Example:
   rankzero run --nproc 4 -- node train.js`)
-  for (const name of neededFor(argv)) {
-    program.addCommand((await COMMANDS[name]!())(exit), { hidden: name === HIDDEN })
+  for (const one of commands.map((make) => make(exit))) {
+    program.addCommand(one, { hidden: one.name() === HIDDEN })
   }
   program.hook('preAction', async (_, command) => {
     await readSources(command)

@@ -5,7 +5,7 @@ import { findSetting, settingOf, variableText, type Sources } from '../config/fi
 import { SETTING_NAMES, type SettingName, type Settings } from '../config/settings.ts'
 import { outboxEndMs } from '../delivery/core-retry.ts'
 import { RankzeroError } from '../errors.ts'
-import type { SuperviseOptions } from '../launch/index.ts'
+import { supervise, type SuperviseOptions } from '../launch/index.ts'
 import { CONSOLE_HOLD_MS, CONSOLE_STALL_MS } from '../limits-console.ts'
 import { EXIT_TIMEOUT_MS } from '../limits.ts'
 import { lockDirsOf } from '../lock/meeting.ts'
@@ -55,7 +55,6 @@ Example:
     const options = superviseOptions(words, typedSettings(own), commandSources())
     // What we start for disks and output has no use for keys; who has, is given its own environment.
     for (const name of options.secrets) delete process.env[name]
-    const { supervise } = await import('../launch/index.ts')
     exit(await supervise(options))
   })
 

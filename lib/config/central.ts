@@ -11,7 +11,7 @@ import { dirname } from 'node:path'
 import { wallMs } from '../clock.ts'
 import { messageOf, RankzeroError } from '../errors.ts'
 import { isAnswer } from '../http/core-answer.ts'
-import { HttpClient, type WholeAnswer } from '../http/index.ts'
+import type { WholeAnswer } from '../http/index.ts'
 import { CONFIG_BYTES_MAX, CONFIG_FETCH_MS, CONFIG_SIGNATURE_BYTES_MAX } from '../limits-config.ts'
 import { copyPath, readConfig, type Central, type Config, type Copy } from './layers.ts'
 import type { Env } from './find.ts'
@@ -51,6 +51,7 @@ async function ask({ url, copy, pins }: Central, env: Env): Promise<Copy> {
   if (protocol !== 'https:' && !/^(localhost|127(\.\d+){3}|\[::1\])$/.test(hostname)) {
     throw new Error('http is allowed for this host only: use https')
   }
+  const { HttpClient } = await import('../http/index.ts')
   const client = new HttpClient({ server: url, env })
   const signal = AbortSignal.timeout(CONFIG_FETCH_MS)
   const get = async (

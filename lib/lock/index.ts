@@ -11,7 +11,7 @@
  */
 export { elect, headLockName, isElected, type Election } from './election.ts'
 export { acquireKey, collision, type Holder, type KeyHold, type KeyRequest } from './key.ts'
-export { Etcd, type LockServersOptions } from './etcd.ts'
+export type { Etcd, LockServersOptions } from './etcd.ts'
 export {
   fencePath, meetingPath, meetingSecretPath, readBegun, readJson, readMeeting, readShared, removeMeeting,
   removeShared, sharedPath, writeBegun, writeJson, writeMeeting, writeMoved, writeShared, type Begun,

@@ -1,52 +1,59 @@
 /** The bodies of the control frames: one zod schema each, and the types that follow from them. */
-import { z } from 'zod'
+import * as z from 'zod/mini'
 import { WORLD_SIZE_MAX } from '../limits.ts'
 import type { Origin } from '../record/index.ts'
 
-const seq = z.number().int().min(0).max(Number.MAX_SAFE_INTEGER)
+// The small form of zod, which agent and aggregator load in a fraction of the time, has no messages built in.
+z.config(z.locales.en())
+
+const seq = z.int().check(z.gte(0))
 const whole = seq
 const ms = z.number()
-const id = z.string().regex(/^[0-9a-f]{32}$/, 'is not 32 hex digits')
+const span = ms.check(z.gte(0))
+const rank = z.int().check(z.gte(-1))
+const text = z.string()
+const host = text.check(z.minLength(1))
+const id = text.check(z.regex(/^[0-9a-f]{32}$/, 'is not 32 hex digits'))
 
-export const originSchema: z.ZodType<Origin> = z.object({
+export const originSchema: z.ZodMiniType<Origin> = z.object({
   instance: id,
   meeting: id,
-  job: id.optional(),
-  parent: id.optional(),
-  shared: z.literal(true).optional(),
-  run: z.string().nullable(),
+  job: z.optional(id),
+  parent: z.optional(id),
+  shared: z.optional(z.literal(true)),
+  run: z.nullable(text),
   role: z.enum(['worker', 'supervisor', 'agent']),
-  rank: z.number().int().min(-1),
-  worldSize: whole.max(WORLD_SIZE_MAX),
-  localRank: z.number().int().min(-1),
-  node: z.string(),
-  bootId: z.string(),
+  rank,
+  worldSize: whole.check(z.lte(WORLD_SIZE_MAX)),
+  localRank: rank,
+  node: text,
+  bootId: text,
   pidns: whole,
   pid: whole,
   procStart: whole,
   startedAt: ms,
-  dir: z.string(),
-  cli: z.string(),
-  localWorldSize: whole.nullable().optional(),
-  launch: z.string().optional(),
-  errorFile: z.string().optional(),
-  guest: z.literal(true).optional(),
-  supervisors: whole.optional(),
-  head: z.string().optional(),
-  candidates: z.array(z.string()).optional(),
-  pod: z.literal(true).optional(),
-  jobRank: whole.optional(),
+  dir: text,
+  cli: text,
+  localWorldSize: z.optional(z.nullable(whole)),
+  launch: z.optional(text),
+  errorFile: z.optional(text),
+  guest: z.optional(z.literal(true)),
+  supervisors: z.optional(whole),
+  head: z.optional(text),
+  candidates: z.optional(z.array(text)),
+  pod: z.optional(z.literal(true)),
+  jobRank: z.optional(whole),
 })
 
 const departureSchema = z.object({
-  exit: z.number().int().nullable(),
-  signal: z.string().nullable(),
+  exit: z.nullable(z.int()),
+  signal: z.nullable(text),
   cause: z.enum(['end-record', 'parent', 'pidfd', 'error-file', 'node-lost', 'unknown']),
-  error: z.object({ type: z.string(), message: z.string() }).optional(),
-  log: z.string().optional(),
+  error: z.optional(z.object({ type: text, message: text })),
+  log: z.optional(text),
 })
 
-export const layoutsSchema = z.array(z.object({ id: whole, names: z.array(z.string()) }))
+export const layoutsSchema = z.array(z.object({ id: whole, names: z.array(text) }))
 
 const helloInstance = z.object({
   origin: originSchema,
@@ -56,27 +63,27 @@ const helloInstance = z.object({
   next: seq,
   logged: whole,
   /** Ledger that acknowledged the seqs below `first`, null when none did. */
-  ledger: z.string().nullable(),
+  ledger: z.nullable(text),
   /** What the agent knows of layouts that were defined below `first`: another ledger has not seen them. */
-  layouts: layoutsSchema.optional(),
+  layouts: z.optional(layoutsSchema),
   /** Of a relay: what another head knew of the clock of this node, as in HELLO. */
-  offset: ms.optional(),
-  blur: ms.min(0).optional(),
+  offset: z.optional(ms),
+  blur: z.optional(span),
 })
 
 const hello = z.object({
   /** Random id of this agent process, hex. */
-  agent: z.string().regex(/^[0-9a-f]{1,64}$/, 'is not hex'),
-  host: z.string(),
+  agent: text.check(z.regex(/^[0-9a-f]{1,64}$/, 'is not hex')),
+  host: text,
   pid: whole,
-  run: z.string().nullable(),
+  run: z.nullable(text),
   meeting: id,
   /** PROTOCOL_VERSION of the sender. */
   protocol: whole,
   sentAt: ms,
   /** Clock of the head less clock of the sender (ms), once known; and how far that may be from the truth. */
-  offset: ms.optional(),
-  blur: ms.min(0).optional(),
+  offset: z.optional(ms),
+  blur: z.optional(span),
   /** None: the sender asks where the head is, or what its clock says. */
   instances: z.array(helloInstance),
 })
@@ -85,23 +92,23 @@ const welcomeInstance = z.object({
   instance: id,
   acked: seq,
   accepted: z.boolean(),
-  why: z.string().optional(),
+  why: z.optional(text),
 })
 
 const welcome = z.object({
-  run: z.string(),
-  ledger: z.string(),
+  run: text,
+  ledger: text,
   term: whole,
-  key: z.string().nullable(),
+  key: z.nullable(text),
   /** Run directory. */
-  dir: z.string(),
+  dir: text,
   /** Echo of the HELLO. */
   sentAt: ms,
   now: ms,
   /** Of the run, in the head's clock: system metrics count their steps from it. */
-  startedAt: ms.optional(),
+  startedAt: z.optional(ms),
   /** This run is of one pod of the job, which found no other. */
-  apart: z.literal(true).optional(),
+  apart: z.optional(z.literal(true)),
   /** Bytes that may be in flight unacknowledged. */
   credit: whole,
   instances: z.array(welcomeInstance),
@@ -111,29 +118,29 @@ const skip = z.object({
   instance: id,
   from: seq,
   to: seq,
-  points: z.record(z.string(), whole),
-  cause: z.string(),
-}).refine((s) => s.from >= 1 && s.from <= s.to, 'from is above to')
+  points: z.record(text, whole),
+  cause: text,
+}).check(z.refine((s) => s.from >= 1 && s.from <= s.to, 'from is above to'))
 
 const ack = z.object({
   instance: id,
   /** Durable up to here. */
   seq,
   /** The END of the instance is durable too. */
-  ended: z.boolean().optional(),
+  ended: z.optional(z.boolean()),
 })
 
 /** Agent to aggregator. */
 const beatUp = z.object({
   sentAt: ms,
   /** As in HELLO, where one of the next two is told. */
-  agent: z.string().optional(),
+  agent: z.optional(text),
   /** As in HELLO: the best estimate so far. */
-  offset: ms.optional(),
+  offset: z.optional(ms),
   /** Of a relay: the time of the run, by the head that it comes from. */
-  time: ms.optional(),
+  time: z.optional(ms),
   /** Connections to the sender's signpost that did not prove the run secret. */
-  denied: whole.optional(),
+  denied: z.optional(whole),
   instances: z.array(z.object({
     instance: id,
     alive: z.boolean(),
@@ -144,7 +151,7 @@ const beatUp = z.object({
 })
 
 /** Aggregator to agent: `sentAt` is an echo. */
-const beatDown = z.object({ sentAt: ms, now: ms, state: z.string() })
+const beatDown = z.object({ sentAt: ms, now: ms, state: text })
 
 const end = z.object({
   instance: id,
@@ -156,20 +163,20 @@ const end = z.object({
   departure: departureSchema,
   at: ms,
   /** Of a spool that another node's agent left: the END of that node, should it come, holds instead. */
-  estimated: z.boolean().optional(),
+  estimated: z.optional(z.boolean()),
   /** Of those lost: their values were on the way from a device when the owner was killed. */
-  underway: whole.optional(),
+  underway: z.optional(whole),
 })
 
-const refuse = z.object({ code: z.string(), message: z.string(), remedy: z.string() })
+const refuse = z.object({ code: text, message: text, remedy: text })
 
 /** From a signpost: say HELLO there. To a signpost: the head of this meeting is there. */
 const redirect = z.object({
-  host: z.string().min(1),
-  port: z.number().int().min(1).max(65_535),
+  host,
+  port: z.int().check(z.gte(1), z.lte(65_535)),
   /** All addresses of that host, the one in `host` among them. */
-  hosts: z.array(z.string().min(1)).optional(),
-  meeting: id.optional(),
+  hosts: z.optional(z.array(host)),
+  meeting: z.optional(id),
 })
 
 /** Per frame type; BATCH has none, its body is the blob of batch-build.ts. */

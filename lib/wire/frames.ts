@@ -11,7 +11,7 @@
  * outside the bytes is read and nothing larger than they are is allocated. Terms are compared by the
  * receiver, not here.
  */
-import type { z } from 'zod'
+import type * as z from 'zod/mini'
 import { RankzeroError } from '../errors.ts'
 import { FRAME_BYTES_MAX } from '../limits.ts'
 import { crc32 } from '../record/crc32.ts'

@@ -9,11 +9,12 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { processBundles } from '../../lib/cli/processes/bundle.js'
 import { pageBundle } from '../../lib/ui/page/bundle.js'
 
 const ROOT = resolve(import.meta.dirname, '../..')
 /** `index` is what programs import: those of examples/ do. */
-const ENTRIES = ['index', 'cli/main', 'cli/drill/trainer']
+const ENTRIES = ['index', 'cli/drill/trainer']
 const ADDON = '\0zeromq-addon'
 /** Of these, Node takes the JavaScript of msgpackr and its own SQLite when they are missing. */
 const LEFT_OUT = ['better-sqlite3', 'msgpackr-extract']
@@ -47,15 +48,21 @@ function copyLicenses(folder, out) {
 async function bundle(out, modules) {
   const rolldown = createRequire(join(modules, 'any.js')).resolve('rolldown')
   const { build } = await import(pathToFileURL(rolldown).href)
-  const { output } = await build({
+  const shared = {
     cwd: ROOT,
-    input: Object.fromEntries(ENTRIES.map((name) => [name, `lib/${name}.ts`])),
     platform: 'node',
     external: LEFT_OUT,
     resolve: { modules: [modules] },
     plugins: [zeromqAddon],
     // Comments with paths would differ from one checkout to the next.
     experimental: { attachDebugInfo: 'none' },
+  }
+  const ofProcesses = (await build(processBundles(join(out, 'dist'), shared))).flatMap(({ output }) => output)
+  const { output } = await build({
+    ...shared,
+    input: {
+      commands: 'lib/cli/main.ts', ...Object.fromEntries(ENTRIES.map((name) => [name, `lib/${name}.ts`])),
+    },
     output: {
       dir: join(out, 'dist'), entryFileNames: '[name].js', chunkFileNames: 'chunks/[name].js',
     },
@@ -65,7 +72,7 @@ async function bundle(out, modules) {
     ...page, cwd: ROOT, experimental: { attachDebugInfo: 'none' },
     output: { ...page.output, dir: join(out, 'dist/ui') },
   })
-  const packages = packagesOf([...output, ...ofPage].flatMap((file) => file.moduleIds ?? []))
+  const packages = packagesOf([...output, ...ofProcesses, ...ofPage].flatMap((file) => file.moduleIds ?? []))
   const licenses = packages.map((folder) => copyLicenses(folder, out))
   writeFileSync(join(out, 'licenses.json'), `${JSON.stringify(licenses, null, 2)}\n`)
 }

@@ -9,7 +9,8 @@ import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest
 import type { Key } from '../../lib/config/keys.ts'
 import type { RankzeroError } from '../../lib/errors.ts'
 import { LEASE_MS } from '../../lib/limits-lock.ts'
-import { acquireKey, Etcd, type KeyHold, type KeyRequest } from '../../lib/lock/index.ts'
+import { Etcd } from '../../lib/lock/etcd.ts'
+import { acquireKey, type KeyHold, type KeyRequest } from '../../lib/lock/index.ts'
 import { Place, until } from '../scenario/harness.ts'
 import { EtcdServers } from './etcd-servers.ts'
 

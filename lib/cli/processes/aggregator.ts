@@ -1,55 +1,22 @@
-/**
- * The hidden commands: what `spawnDaemon` and an agent start. Read by hand and not by commander, which a
- * process that should stay small has no use for.
- */
+/** The hidden command `rankzero aggregator`. */
 import { fstatSync, statSync, writeSync } from 'node:fs'
 import { Socket } from 'node:net'
-import { basename } from 'node:path'
 import { createInterface } from 'node:readline'
-import { parseArgs } from 'node:util'
-import type { AggregatorOptions } from '../aggregator/options.ts'
-import { currentConfig, type CurrentConfig } from '../config/central.ts'
-import { resolveKeys, type KeyName, type Keys } from '../config/keys.ts'
-import { readConfig } from '../config/layers.ts'
-import { findSetting, type Sources } from '../config/find.ts'
-import type { SettingName, Settings } from '../config/settings.ts'
-import { outboxEndMs } from '../delivery/core-retry.ts'
-import { messageOf, RankzeroError } from '../errors.ts'
-import { CONFIG_FRESH_MS } from '../limits-config.ts'
-import type { Etcd } from '../lock/index.ts'
-import { lockDirsOf } from '../lock/meeting.ts'
-import type { LockPlace } from '../lock/place.ts'
-import { cliOf, type ReadyLine } from '../spawn.ts'
-
-type Flags = Partial<Record<string, string | boolean>>
-
-const sources: Sources = { env: process.env }
+import { setFlagsFromString } from 'node:v8'
+import { runAggregator, type AggregatorOptions } from '../../aggregator/index.ts'
+import { backendSettings } from '../../backend/index.ts'
+import { currentConfig, type CurrentConfig } from '../../config/central.ts'
+import { findSetting } from '../../config/find.ts'
+import { resolveKeys, type KeyName, type Keys } from '../../config/keys.ts'
+import { outboxEndMs } from '../../delivery/core-retry.ts'
+import { CONFIG_FRESH_MS } from '../../limits-config.ts'
+import type { Etcd } from '../../lock/index.ts'
+import type { ReadyLine } from '../../spawn.ts'
+import { runToExit } from '../to-exit.ts'
+import { locksOf, meetingOf, numberOf, read, runOf, setting, sources, text, type Flags } from './flags.ts'
 
 /** What a terminal or a launcher sends to everybody: a session is closed by its members' ends. */
 const DEAF = ['SIGINT', 'SIGHUP', 'SIGUSR1', 'SIGUSR2', 'SIGPIPE'] as const
-
-export async function agent(argv: readonly string[]): Promise<number> {
-  const flags = read(argv, ['meeting', 'run', 'dir', 'former'], ['every-node'])
-  sources.layers = readConfig(process.env).layers
-  const { agentOptions, runAgent } = await import('../agent/index.ts')
-  const meeting = meetingOf(flags)
-  const { dir: lockDir } = await locksOf(meeting)
-  return runAgent(agentOptions({
-    // A head that it starts meets it there, whatever has changed meanwhile.
-    meeting, run: runOf(flags, 'run'), env: { ...process.env, RANKZERO_LOCK_DIR: lockDir },
-    dir: setting(flags, 'dir'), lockDir, spoolCap: setting(flags, 'spoolCap'),
-    overflowCap: setting(flags, 'overflowCap'), exitTimeoutMs: setting(flags, 'exitTimeoutMs'),
-    systemMetricsMs: setting(flags, 'systemMetrics'), provenance: setting(flags, 'provenance'),
-    secretFile: setting(flags, 'secretFile'),
-    former: text(flags, 'former'), everyNode: flags['every-node'] === true, cli: cliOf(process.env),
-  }))
-}
-
-/** Reads files for an agent, which tells it which. */
-export async function storer(): Promise<number> {
-  const { serveStorer } = await import('../artifact/storer.ts')
-  return serveStorer()
-}
 
 /**
  * `--new` makes a run, `--meeting M` serves the run of a meeting id; `--resume RUN` says which one,
@@ -59,7 +26,7 @@ export async function storer(): Promise<number> {
  * comes. `--time MS`: a relay brings it, and tells the time from then on. `--more`: whoever started this
  * process may name further runs for it.
  */
-export async function aggregator(argv: readonly string[]): Promise<number> {
+async function aggregator(argv: readonly string[]): Promise<number> {
   for (const signal of DEAF) process.on(signal, () => {})
   // Each run listens for the end of the process.
   process.setMaxListeners(0)
@@ -83,13 +50,11 @@ async function serve(argv: readonly string[], tell: (line: object) => void): Pro
   ]
   const switches = ['new', 'fresh', 'wide', 'adopt', 'closing', 'alone', 'apart', 'supervised', 'more']
   const flags = read(argv, texts, switches)
-  const { runAggregator } = await import('../aggregator/index.ts')
-  const { backendSettings } = await import('../backend/index.ts')
   const config = await currentConfig(process.env, CONFIG_FRESH_MS)
   sources.layers = config.layers
   const remarks = remarksOf(config)
   const meeting = flags['new'] === true ? null : meetingOf(flags)
-  const locks = await locksOf(meeting ?? '')
+  const locks = locksOf(meeting ?? '')
   if (locks.instead !== null) remarks.push(`locks are in ${locks.dir}: ${locks.instead}`)
   return runAggregator({
     meeting, run: runOf(flags, 'resume'), runDir: text(flags, 'run-dir'),
@@ -118,66 +83,15 @@ function namesOf(flags: Flags): Pick<AggregatorOptions, 'key' | 'project' | 'nam
   }
 }
 
-async function locksOf(meeting: string): Promise<LockPlace> {
-  const { findLockDir, keepFromCleaners } = await import('../lock/place.ts')
-  const place = findLockDir(lockDirsOf(findSetting('lockDir', sources)), meeting)
-  keepFromCleaners(place)
-  return place
-}
-
 /** Whoever calls `sync` one day may have none of the variables of the run. */
 async function lockServersOf(known: string, remarks: string[]): Promise<Etcd | null> {
   const { value, origin } = findSetting('lockServers', sources)
   const servers = origin.from === 'default' && known !== '' ? known.split(',') : value
   if (servers.length === 0) return null
-  const { Etcd } = await import('../lock/etcd.ts')
+  const { Etcd } = await import('../../lock/etcd.ts')
   const { lockPassword: password } = await keysOf(['lockPassword'], remarks)
   const [user, caBundle] = [findSetting('lockUser', sources).value, findSetting('caBundle', sources).value]
   return new Etcd({ servers, user, password, caBundle })
-}
-
-function read(argv: readonly string[], texts: readonly string[], switches: readonly string[]): Flags {
-  const options = Object.fromEntries([
-    ...texts.map((name) => [name, { type: 'string' }] as const),
-    ...switches.map((name) => [name, { type: 'boolean' }] as const),
-  ])
-  try {
-    return parseArgs({ args: [...argv], options, strict: true, allowPositionals: false }).values as Flags
-  } catch (error) {
-    throw new RankzeroError('USAGE', messageOf(error), OURS)
-  }
-}
-
-const OURS = 'this command is started by rankzero itself'
-
-/** It becomes part of file names. */
-function meetingOf(flags: Flags): string {
-  const value = text(flags, 'meeting')
-  if (value !== null && /^[0-9a-f]{32}$/.test(value)) return value
-  throw new RankzeroError('USAGE', '--meeting is missing or is not a meeting id', OURS)
-}
-
-/** A run directory's name below the parent: never the parent itself, or one above. */
-function runOf(flags: Flags, name: string): string | null {
-  const value = text(flags, name)
-  if (value === null) return null
-  const run = basename(value)
-  if (!/^\.|[\u0000-\u001f\u007f]/.test(run)) return run
-  throw new RankzeroError('USAGE', `--${name} is not a run id`, OURS)
-}
-
-const text = (flags: Flags, name: string): string | null => {
-  const value = flags[name]
-  return typeof value === 'string' && value !== '' ? value : null
-}
-
-function numberOf(flags: Flags, name: string): number | null {
-  const value = Number(text(flags, name) ?? NaN)
-  return Number.isSafeInteger(value) ? value : null
-}
-
-function setting<N extends SettingName>(flags: Flags, name: N, flag: string = name): Settings[N] {
-  return findSetting(name, { ...sources, flags: { [name]: flags[flag] } }).value
 }
 
 /** Whoever started us waits for the end, or lets us take our time. */
@@ -262,3 +176,9 @@ function isPipe(fd: number): boolean {
     statSync('/')
   }
 }
+
+// Open rows live just long enough for V8 to allocate them in its old space, where 20 MB of them pile up in a
+// burst. NODE_OPTIONS does not take this flag.
+setFlagsFromString('--no-allocation-site-pretenuring')
+// Its sockets and timers would keep a process alive that has nothing more to do.
+void runToExit(async () => process.exit(await aggregator(process.argv.slice(3))))

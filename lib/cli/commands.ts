@@ -1,0 +1,30 @@
+import { runProgram, type Subcommand } from './program.ts'
+
+/** Each is loaded when it is called: most of the time of a short command is that of loading it. */
+const COMMANDS: Readonly<Record<string, () => Promise<Subcommand>>> = {
+  run: async () => (await import('./run.ts')).runSubcommand,
+  runs: async () => (await import('./runs-command.ts')).runsCommand,
+  status: async () => (await import('./status.ts')).statusCommand,
+  console: async () => (await import('./console.ts')).consoleCommand,
+  ui: async () => (await import('./ui.ts')).uiCommand,
+  export: async () => (await import('./export.ts')).exportCommand,
+  artifacts: async () => (await import('./artifacts.ts')).artifactsCommand,
+  audit: async () => (await import('./audit.ts')).auditCommand,
+  sync: async () => (await import('./sync.ts')).syncCommand,
+  relay: async () => (await import('./relay.ts')).relayCommand,
+  config: async () => (await import('./config.ts')).configCommand,
+  doctor: async () => (await import('./doctor.ts')).doctorCommand,
+  drill: async () => (await import('./drill.ts')).drillCommand,
+  demo: async () => (await import('./demo.ts')).demoCommand,
+  columns: async () => (await import('./columns.ts')).columnsCommand,
+}
+
+/** All of them where they are listed, or where the name of one is looked for. */
+function neededFor([first = '']: readonly string[]): string[] {
+  if (first === '--version' || first === '-V') return []
+  return Object.hasOwn(COMMANDS, first) ? [first] : Object.keys(COMMANDS)
+}
+
+/** Runs one command line; the exit status. */
+export const runCommand = async (argv: readonly string[]): Promise<number> =>
+  runProgram(argv, await Promise.all(neededFor(argv).map((name) => COMMANDS[name]!())))

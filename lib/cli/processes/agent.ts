@@ -1,0 +1,28 @@
+/** The hidden command `rankzero agent`. */
+import { setFlagsFromString } from 'node:v8'
+import { agentOptions, runAgent } from '../../agent/index.ts'
+import { readConfig } from '../../config/layers.ts'
+import { cliOf } from '../../spawn.ts'
+import { runToExit } from '../to-exit.ts'
+import { locksOf, meetingOf, read, runOf, setting, sources, text } from './flags.ts'
+
+async function agent(argv: readonly string[]): Promise<number> {
+  const flags = read(argv, ['meeting', 'run', 'dir', 'former'], ['every-node'])
+  sources.layers = readConfig(process.env).layers
+  const meeting = meetingOf(flags)
+  const { dir: lockDir } = locksOf(meeting)
+  return runAgent(agentOptions({
+    // A head that it starts meets it there, whatever has changed meanwhile.
+    meeting, run: runOf(flags, 'run'), env: { ...process.env, RANKZERO_LOCK_DIR: lockDir },
+    dir: setting(flags, 'dir'), lockDir, spoolCap: setting(flags, 'spoolCap'),
+    overflowCap: setting(flags, 'overflowCap'), exitTimeoutMs: setting(flags, 'exitTimeoutMs'),
+    systemMetricsMs: setting(flags, 'systemMetrics'), provenance: setting(flags, 'provenance'),
+    secretFile: setting(flags, 'secretFile'),
+    former: text(flags, 'former'), everyNode: flags['every-node'] === true, cli: cliOf(process.env),
+  }))
+}
+
+// Nothing here outlives its round, so a young space that grows only costs memory: 7 MB after a burst.
+setFlagsFromString('--semi-space-growth-factor=1')
+// Its sockets and timers would keep a process alive that has nothing more to do.
+void runToExit(async () => process.exit(await agent(process.argv.slice(3))))
