@@ -1,8 +1,8 @@
 import { hostname } from 'node:os'
-import { choose, openBackends, readChosen, writeChosen, type Backend } from '../backend/index.ts'
+import { readChosen, writeChosen, type Backend } from '../backend/index.ts'
 import { localBackend, logPath } from '../backend/local.ts'
+import { choose, openBackends } from '../backend/open.ts'
 import { atMost, forwardClock, Pulse, ToldClock } from '../clock.ts'
-import type { Keys } from '../config/keys.ts'
 import { Outboxes } from '../delivery/index.ts'
 import { RunEvents } from '../delivery/run-events.ts'
 import { openDiary, type Diary } from '../diary.ts'
@@ -29,7 +29,7 @@ import { Wake } from './core-wake.ts'
 import { Intake } from './intake.ts'
 import { KeyGuard } from './key-guard.ts'
 import { listen, showToOthers, type Ears } from './listen.ts'
-import { createRun, isFenced, takeFence, type Fence, type Served } from './open.ts'
+import { createRun, isFenced, takeFence, type Fence, type Loaded, type Served } from './open.ts'
 import type { AggregatorOptions } from './options.ts'
 import { sealAll } from './seal-all.ts'
 import { StatusWriter } from './status-writer.ts'
@@ -81,13 +81,13 @@ export class Aggregator {
   private stop: (status: number) => void = () => {}
   private readonly over = new Promise<number>((resolve) => { this.stop = resolve })
 
-  constructor(options: AggregatorOptions, won: Served, keys: Keys) {
+  constructor(options: AggregatorOptions, won: Served, { keys, drivers }: Loaded) {
     const { sealAfterMs, joinTimeoutMs, backends, settings, usual } = options
     const [{ run, dir }, gate] = [won, won.lockServers && this.guard.gate]
     this.options = options
-    const others = choose(readChosen(won.ledger?.meta() ?? {}), backends, { run, dir, settings })
+    const others = choose(drivers, readChosen(won.ledger?.meta() ?? {}), backends, { run, dir, settings })
     this.chosen = writeChosen(others)
-    this.backends = [localBackend(dir), ...openBackends(others, { ...options, dir, keys, gate })]
+    this.backends = [localBackend(dir), ...openBackends(drivers, others, { ...options, dir, keys, gate })]
     const openRowsBytesMax = OPEN_ROWS_BYTES_MAX
     const amends = this.backends.some(({ rows }) => rows !== null)
     let state!: State

@@ -11,7 +11,7 @@
  */
 import { messageOf, RankzeroError } from '../errors.ts'
 import { Aggregator } from './aggregator.ts'
-import { keysFor, winServed } from './open.ts'
+import { loadFor, winServed } from './open.ts'
 import type { AggregatorOptions } from './options.ts'
 
 export type { AggregatorOptions } from './options.ts'
@@ -21,7 +21,7 @@ export async function runAggregator(options: AggregatorOptions): Promise<number>
   try {
     const won = await winServed(options)
     if (won === null) options.tell({ taken: true })
-    return won === null ? 0 : await new Aggregator(options, won, await keysFor(options, won)).serve()
+    return won === null ? 0 : await new Aggregator(options, won, await loadFor(options, won)).serve()
   } catch (error) {
     const known = error instanceof RankzeroError ? error : null
     const { code, remedy, detail, exit } = known ?? { code: 'INTERNAL', remedy: '', detail: {}, exit: 1 }

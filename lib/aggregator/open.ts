@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { keysOf, readChosen, writeChosen } from '../backend/index.ts'
+import { keysOf, loadDrivers, readChosen, writeChosen, type Drivers } from '../backend/index.ts'
 import { createRunDirectory, ledgerPath, readEndpoint, readStatus } from '../backend/local.ts'
 import { wallMs } from '../clock.ts'
 import type { Keys } from '../config/keys.ts'
@@ -139,10 +139,13 @@ function candidates({ parent, begunAt }: Pick<WinOptions, 'parent' | 'begunAt'>)
   }
 }
 
-/** What its backends log in with: those that it began with, and new ones. */
-export const keysFor = (
-  { backends, keys }: Pick<AggregatorOptions, 'backends' | 'keys'>, { ledger }: Pick<Won, 'ledger'>,
-): Promise<Keys> => keys(keysOf([...Object.keys(readChosen(ledger?.meta() ?? {})), ...backends]))
+export interface Loaded { keys: Keys; drivers: Drivers }
+
+/** The code of its backends and what they log in with: of those that it began with, and of new ones. */
+export async function loadFor({ backends, keys }: AggregatorOptions, { ledger }: Won): Promise<Loaded> {
+  const names = [...Object.keys(readChosen(ledger?.meta() ?? {})), ...backends]
+  return { keys: await keys(keysOf(names)), drivers: await loadDrivers(names) }
+}
 
 /** With what else guards its key. */
 export interface Served extends Won { lockServers: Etcd | null }

@@ -1,6 +1,7 @@
 /** What `doctor` finds out, by subject. What it makes to find out, it removes again. */
 import { hostname } from 'node:os'
-import { checkBackends, type BackendCheck } from '../../backend/index.ts'
+import type { BackendCheck } from '../../backend/index.ts'
+import { checkBackends } from '../../backend/open.ts'
 import { findSetting } from '../../config/find.ts'
 import { shmDir } from '../../journal/index.ts'
 import { readFacts } from '../../logger/facts.ts'

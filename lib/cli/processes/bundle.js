@@ -30,6 +30,8 @@ export const processBundles = (dist, shared) => ['run', 'agent', 'aggregator'].m
   preserveEntrySignatures: false,
   // A module of Node that only unused code imports is not loaded.
   treeshake: { moduleSideEffects: 'no-external' },
+  // What one process loads late, another may always need.
+  checks: { ineffectiveDynamicImport: false },
   output: {
     dir: join(dist, 'cli'), format: 'cjs', strict: true, chunkFileNames: `${name}/[name].js`,
     // V8 keeps the text of each script in memory.

@@ -1,0 +1,28 @@
+/** How a backend is made from the settings of a run. */
+import type { Keys } from '../config/keys.ts'
+import type { BackendSettings } from '../config/settings.ts'
+import type { Connect } from '../http/index.ts'
+import type { Backend, BackendCheck, BackendPlace } from './port.ts'
+
+export interface PlacedRun {
+  run: string
+  /** Run directory. */
+  dir: string
+  settings: BackendSettings
+}
+
+/** What a backend of any kind is made with. */
+export interface Tools {
+  keys: Keys
+  /** As they are now, not as the run began with them. */
+  settings: BackendSettings
+  /** Calls a server by the CAs and into the request log of the run. */
+  connect: Connect
+}
+
+export interface Driver {
+  place: (run: PlacedRun) => BackendPlace
+  open: (place: BackendPlace, tools: Tools, dir: string) => Backend
+  /** Absent: there is nothing that could be asked before a run. */
+  check?: (place: BackendPlace, project: string, tools: Tools) => Promise<BackendCheck>
+}

@@ -1,0 +1,16 @@
+import type { Driver, Tools } from '../driver.ts'
+import { checkMlflow } from './check.ts'
+import { mlflowBackend, mlflowServerOf, type MlflowAccess } from './index.ts'
+
+const mlflowAccessOf = ({ keys, settings: { mlflowUser: user }, connect }: Tools): MlflowAccess => ({
+  token: keys.mlflowToken, user, password: keys.mlflowPassword, databricks: keys.databricksToken, connect,
+})
+
+export const driver: Driver = {
+  place: ({ settings: { tags, rankSeries, ...settings } }) =>
+    ({ server: mlflowServerOf(settings), tags: tags.join(','), rankSeries }),
+  // A run that began without a server gets the one that `sync` is told.
+  open: (place, tools, dir) => mlflowBackend(
+    { ...place, server: place['server'] || mlflowServerOf(tools.settings) }, dir, mlflowAccessOf(tools)),
+  check: ({ server = '' }, project, tools) => checkMlflow(server, project, mlflowAccessOf(tools)),
+}
