@@ -110,16 +110,39 @@ function medianOf(values: number[]): number {
   return values.length % 2 === 1 ? values[middle]! : (values[middle - 1]! + values[middle]!) / 2
 }
 
+interface Cell { step: number; value: number }
+
+const cellsOf = ({ steps, cells }: RankMap, row: number): Cell[] =>
+  Array.from(steps, (step, at) => ({ step, value: cells[row * steps.length + at]! }))
+    .filter(({ value }) => Number.isFinite(value))
+const meanOf = (part: readonly Cell[]): number =>
+  part.reduce((sum, { value }) => sum + value, 0) / (part.length || 1)
+const slopeOf = (a: Cell, b: Cell): number => (b.value - a.value) / (b.step - a.step)
+
+/**
+ * `slowSince` for a map of `late`. Where the others wait for a slow rank, it is late by the same time in each
+ * step. Where they do not, it falls further behind, and became slow where that line bends upwards.
+ */
+export function lateSince(map: RankMap, row: number): number | null {
+  const from = slowSince(map, row)
+  if (from === null) return null
+  const known = cellsOf(map, row)
+  const [before, after] = [known.filter(({ step }) => step < from), known.filter(({ step }) => step >= from)]
+  const quarter = Math.ceil(after.length / 4)
+  const growth = meanOf(after.slice(-quarter)) - meanOf(after.slice(0, quarter))
+  if (growth <= (meanOf(after) - meanOf(before)) / 2) return from
+  const [first, last] = [known[0]!, known.at(-1)!]
+  const overChord = ({ step, value }: Cell): number => value - step * slopeOf(first, last)
+  const bend = known.reduce((lowest, one) => overChord(one) < overChord(lowest) ? one : lowest)
+  return slopeOf(first, bend) < slopeOf(bend, last) / 2 ? bend.step : null
+}
+
 /**
  * From which step on a rank is as slow as it is now; null: it was from the beginning, or is not. Where the
  * sum of what differs from its mean is lowest, the level changed (the CUSUM of E. S. Page, Biometrika 1954).
  */
-export function slowSince({ steps, cells }: RankMap, row: number): number | null {
-  const known = Array.from(steps, (step, at) => ({ step, value: cells[row * steps.length + at]! })).filter(
-    ({ value }) => Number.isFinite(value),
-  )
-  const meanOf = (part: typeof known): number =>
-    part.reduce((sum, { value }) => sum + value, 0) / (part.length || 1)
+export function slowSince(map: RankMap, row: number): number | null {
+  const known = cellsOf(map, row)
   const mean = meanOf(known)
   let [sum, lowest, from] = [0, 0, 0]
   for (const [at, { value }] of known.entries()) {

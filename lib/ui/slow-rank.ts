@@ -1,6 +1,6 @@
 /** Who is slow, and since when: the part of a verdict that needs the history of all ranks. */
 import type { RankMap } from './core-frame.ts'
-import { shownBy, slowestOf, slowSince, type Basis } from './core-rank-map.ts'
+import { lateSince, shownBy, slowestOf, type Basis } from './core-rank-map.ts'
 import type { FullStatus, Verdict } from './types.ts'
 import { within } from './within.ts'
 
@@ -22,7 +22,7 @@ async function verdictOf({ health, metrics, members, verdict }: FullStatus, mapO
     if (common === undefined) return verdict
     const map = await mapOf(common.metric, 'late')
     const row = map.ranks.indexOf(straggler.rank)
-    const from = row < 0 ? null : slowSince(map, row)
+    const from = row < 0 ? null : lateSince(map, row)
     return { ...verdict, text: `${verdict.text},${since(from)} on ${hostOf(straggler.rank)}` }
   }
   // Where all wait for the slowest, only the part of a step that is a rank's own tells it from the others.

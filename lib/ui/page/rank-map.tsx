@@ -5,7 +5,7 @@ import { useEffect, useMemo, useRef } from 'preact/hooks'
 import type { RankMap } from '../core-frame.ts'
 import type { View } from '../core-link.ts'
 import { METRIC } from '../core-list.ts'
-import { shownBy, slowSince, type Basis } from '../core-rank-map.ts'
+import { lateSince, shownBy, slowSince, type Basis } from '../core-rank-map.ts'
 import type { FullStatus } from '../types.ts'
 import { colourOf, orderOf, paint, rangeOf } from './cells.ts'
 import { client, follow, go, view } from './store.ts'
@@ -116,7 +116,7 @@ function Cells({
     return { rank, step, text: `rank ${rank} on ${hostOf(rank)}, step ${count(step)}: ${shown}` }
   }
   const highest = useMemo(() => orderOf(map, 'highest', hostOf)[0]!, [map])
-  const since = useMemo(() => slowSince(map, highest), [map])
+  const since = useMemo(() => (basis === 'late' ? lateSince : slowSince)(map, highest), [map, basis])
   const told = `highest: rank ${ranks[highest]}${since === null ? '' : `, since step ${count(since)}`}`
   return (
     <>
