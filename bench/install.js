@@ -2,7 +2,8 @@
  * Brings the peers: those in Python into a virtual environment of `.cache`, those in Node, and what draws the
  * pictures, into node_modules of this folder. `npm install` of rankzero itself brings none of it. Without
  * anything to do it is over in a second. What the commands print is in `.cache/bench/install.log`.
- * `node bench/install.js checkpoints` brings only the peers of that trial.
+ * `node bench/install.js checkpoints` brings only the peers of that trial; `node bench/install.js wheel`
+ * installs this checkout as it is now, by pip, for the peer `rankzero-pip`.
  */
 import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -38,12 +39,19 @@ async function installNode() {
   writeFileSync(stamp, '')
 }
 
+const installWheel = () => step('this checkout, by pip', async () => {
+  const venv = dirname(dirname(PYTHONS.wheel))
+  await run('python3', ['-m', 'venv', '--clear', venv], INSTALL_MS)
+  await run(PYTHONS.wheel, ['-m', 'pip', 'install', benchPath('..')], INSTALL_MS)
+  writeFileSync(join(venv, 'complete-wheel'), '')
+})
+
 const only = process.argv.slice(2).join(' ')
-if (only !== '' && only !== 'checkpoints') {
-  console.error(`bench: cannot install '${only}': give 'checkpoints', or no argument for all peers`)
+if (!['', 'checkpoints', 'wheel'].includes(only)) {
+  console.error(`bench: cannot install '${only}': give 'checkpoints', 'wheel', or no argument for all peers`)
   process.exit(2)
 }
-await whole(async () => {
+await whole(only === 'wheel' ? installWheel : async () => {
   await installPython('wandb and dvc', PYTHONS.checkpoints, benchPath('requirements-checkpoints.txt'))
   if (only !== '') return
   const list = benchPath('requirements.txt')

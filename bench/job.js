@@ -41,6 +41,7 @@ function environmentOf(peer, { home, files, shm }, network) {
     HOME: home, TMPDIR: home, PYTHONPATH: LIB_PYTHON, PYTHONDONTWRITEBYTECODE: '1',
     RANKZERO_DIR: files, RANKZERO_LOCK_DIR: join(home, 'locks'), RANKZERO_SHM_DIR: shm, RANKZERO_CLI: CLI,
     BENCH_NODE: process.execPath, MASTER_ADDR: '127.0.0.1', MASTER_PORT: '29500',
+    ...peer.needs === 'wheel' && { PYTHONPATH: '', RANKZERO_CLI: '' },
     ...network && { BENCH_URL: NETWORKS[network], ...peer.env?.(NETWORKS[network]) },
   }
 }

@@ -14,6 +14,7 @@ export const BENCH_PYTHON = benchPath('../.cache/bench/venv/bin/python')
 /** By what a peer `needs`. Those of the trial `checkpoints` have a small environment of their own. */
 export const PYTHONS = {
   venv: BENCH_PYTHON, checkpoints: benchPath('../.cache/bench/checkpoints/bin/python'),
+  wheel: benchPath('../.cache/bench/wheel/bin/python'),
 }
 /** With a PyTorch that sees a GPU, and the peers: that of install.js is made for machines without one. */
 export const GPU_PYTHON = process.env.BENCH_GPU_PYTHON || 'python3'

@@ -20,6 +20,10 @@ const OURS = { title: 'rankzero', file: 'rankzero', wrap: supervised, daemons: t
 export const PEERS = [
   { name: 'none', title: 'nothing (the loop itself)', language: 'python', file: 'none' },
   { name: 'rankzero', language: 'python', ...OURS },
+  {
+    ...OURS, name: 'rankzero-pip', title: 'rankzero, by pip', language: 'python', needs: 'wheel',
+    keeps: false, wrap: (world) => [join(PYTHONS.wheel, '../rankzero'), ...supervised(world).slice(2)],
+  },
   { name: 'jsonl', title: 'JSON lines', language: 'python', file: 'jsonl', keeps: true },
   { name: 'logging', title: 'logging', language: 'python', file: 'logs', keeps: true },
   ...[

@@ -1,7 +1,8 @@
 // What a Node process costs that has an agent's rhythm and does none of its work: the floor below `node`.
 // One only wakes; another sends 8 frames as large as those of 8 ranks, encrypted, and hears 8 answers.
+// This process stands for the head: it makes each round durable with one write and one sync, and answers.
 import { spawn } from 'node:child_process'
-import { mkdtempSync } from 'node:fs'
+import { fdatasyncSync, mkdtempSync, openSync, writeSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -44,23 +45,28 @@ const start = (...args) =>
 async function measure() {
   const scratch = mkdtempSync(join(tmpdir(), 'rankzero-bench-'))
   const secret = join(scratch, 'secret')
+  const file = openSync(join(scratch, 'round'), 'w')
   let heard = 0
   const router = await bindRouter({
     host: HOST, port: 0, keys: ensureKeys(secret),
     onFrame(peer) {
-      heard++
+      if (heard++ % RANKS === 0) {
+        writeSync(file, Buffer.alloc(RANKS * FRAME_BYTES), { position: 0 })
+        fdatasyncSync(file)
+      }
       router.send(peer, Buffer.alloc(ANSWER_BYTES))
     },
   })
   const children = [start('wakes'), start('sends', secret, router.port)]
   try {
     await sleep(SETTLE_MS)
-    const before = children.map(({ pid }) => cpuSeconds(pid))
+    const watched = [...children, process]
+    const before = watched.map(({ pid }) => cpuSeconds(pid))
     await sleep(WATCH_MS)
-    const [wakes, sends] = children.map(
+    const [wakes, sends, head] = watched.map(
       ({ pid }, i) => 100 * (cpuSeconds(pid) - before[i]) / (WATCH_MS / 1000))
     if (heard === 0) throw new Error('nothing came')
-    report({ 'wakes only': wakes, 'wakes and sends': sends })
+    report({ 'wakes only': wakes, 'wakes and sends': sends, 'receives, syncs and answers': head })
   } finally {
     for (const child of children) child.kill()
     router.close()

@@ -17,9 +17,10 @@ async function watch(dir) {
   await sleep(SETTLE_MS)
   const agent = pidOf(dir, 'agent')
   const aggregator = pidOf(dir, 'aggregator')
-  const before = cpuSeconds(agent)
+  const [before, headBefore] = [agent, aggregator].map(cpuSeconds)
   await sleep(WATCH_MS)
   measures['agent, CPU'] = 100 * (cpuSeconds(agent) - before) / (WATCH_MS / 1000)
+  measures['aggregator, CPU'] = 100 * (cpuSeconds(aggregator) - headBefore) / (WATCH_MS / 1000)
   measures['agent, PSS'] = pss(agent).all
   measures['agent, PSS without shared pages'] = pss(agent).own
   measures['aggregator, PSS'] = pss(aggregator).all

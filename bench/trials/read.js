@@ -23,7 +23,7 @@ function timed(command, ...args) {
   const begun = performance.now()
   const env = { ...process.env, PYTHONPATH: LIB_PYTHON, RANKZERO_CLI: CLI }
   const { status, stderr } = spawnSync(command, args, { env, stdio: ['ignore', 'ignore', 'pipe'] })
-  if (status !== 0) throw new Error(`${args.join(' ')} ended with ${status}: ${stderr}`)
+  if (status !== 0) throw new Error(`${args.join(' ')} ended with ${status}: ${String(stderr)}`)
   return performance.now() - begun
 }
 
