@@ -1,4 +1,4 @@
-/* CRC-32 (IEEE), eight table look-ups per eight bytes. For blobs; a record is checked in JavaScript. */
+/* CRC-32 (IEEE), eight table look-ups per eight bytes. For blobs, and for the records of Python. */
 #include "rankzero.h"
 
 static uint32_t tables[8][256];

@@ -18,6 +18,7 @@ class Target(NamedTuple):
     """As zig names it."""
 
 
+WRITER = "writer.abi3.so"
 LINUX, MAC = "linux/%s/node/%s-127-Release", "darwin/%s/node/libc-115-Release"
 TARGETS = [
     Target("manylinux_2_28_x86_64", LINUX % ("x64", "glibc"), "x86_64-linux-gnu.2.28"),
@@ -62,10 +63,10 @@ def compiled_parts(root: str, modules: str, folder: str, target: Target, cross: 
     shutil.copy(zeromq, os.path.join(folder, "zeromq.node"))
     if not cross:
         compiler = shlex.split(os.environ.get("CC") or "cc")
-        _compile_addon(root, modules, folder, compiler, sys.platform == "darwin")
+        _compile_own(root, modules, folder, compiler, sys.platform == "darwin")
     else:
         zig = [sys.executable, "-m", "ziglang", "cc", "-target", target.zig]
-        if not _compile_addon(root, modules, folder, zig, "macos" in target.zig):
+        if not _compile_own(root, modules, folder, zig, "macos" in target.zig):
             raise NotSupported("zig could not compile for %s" % target.zig)
         if "musl" in target.zig:
             _stand_in(zig, folder)
@@ -90,16 +91,24 @@ def _stand_in(zig: List[str], folder: str) -> None:
     subprocess.run([patchelf, "--set-rpath", "$ORIGIN", "zeromq.node"], cwd=folder, check=True)
 
 
-def _compile_addon(root: str, modules: str, folder: str, compiler: List[str], is_mac: bool) -> bool:
-    """Without it rankzero works, too: lib/native.ts."""
+def _compile_own(root: str, modules: str, folder: str, compiler: List[str], is_mac: bool) -> bool:
+    """The addon and Python's C writer. rankzero works without them, too: lib/native.ts, compiled.py."""
     # Relative, so that no path of this machine gets into the file.
     sources = sorted(os.path.relpath(path, root) for path in glob(os.path.join(root, "native", "*.c")))
-    arguments = [
-        "-std=gnu11", "-O2", "-fPIC", "-shared", "-fvisibility=hidden",
+    compiler = [
+        *compiler, "-std=gnu11", "-O2", "-fPIC", "-shared", "-fvisibility=hidden",
         *(["-undefined", "dynamic_lookup"] if is_mac else ["-s"]),
-        "-I", os.path.join(modules, "node-api-headers", "include"),
-        "-o", os.path.join(folder, "rankzero.node"), *sources,
     ]
+    headers = os.path.join(modules, "node-api-headers", "include")
+    addon = ["-I", headers, "-o", os.path.join(folder, "rankzero.node"), *sources]
+    writer = ["-fno-plt", "-o", os.path.join(folder, WRITER), "native/python/writer.c", "native/crc32.c"]
+    return (
+        _compile(root, compiler, addon, "without the addon each log() is one write to a file")
+        and _compile(root, compiler, writer, "without the C writer log() in Python is slower")
+    )
+
+
+def _compile(root: str, compiler: List[str], arguments: List[str], otherwise: str) -> bool:
     if shutil.which(compiler[0]) is None:
         why = "no C compiler (%s)" % compiler[0]
     else:
@@ -109,5 +118,5 @@ def _compile_addon(root: str, modules: str, folder: str, compiler: List[str], is
         if done.returncode == 0:
             return True
         why = "%s failed: %s" % (compiler[0], done.stderr.strip().split("\n")[0])
-    print("rankzero: %s; without the addon each log() is one write to a file" % why)
+    print("rankzero: %s; %s" % (why, otherwise))
     return False

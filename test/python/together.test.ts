@@ -3,6 +3,8 @@ import { describe, expect, it } from 'vitest'
 import { leave, otherPythons, PYTHON } from './kit.ts'
 
 const START = 'import gc, os, signal, sys, threading, time, rankzero\nrun = rankzero.init()\n'
+const PURE = { RANKZERO_NATIVE: '0' }
+const TWINS = [['C', {}], ['pure', PURE]] as const
 const upTo = (n: number): number[] => Array.from({ length: n }, (_, i) => i)
 
 /**
@@ -29,14 +31,14 @@ print(" ".join(map(str, done)))
 }
 
 describe('threads and signals', () => {
-  it('eight threads log at once: every call is one whole record', () => {
+  it.each(TWINS)('eight threads log at once: every call is one whole record (%s)', (_, env) => {
     const { journals: [left], stderr } = leave(`${START}
 sys.setswitchinterval(1e-5)
 def work(n):
     for i in range(2000): run.log({"a%d" % n: i, "b%d" % n: i / 2}, step=i)
 threads = [threading.Thread(target=work, args=(n,)) for n in range(8)]
 [t.start() for t in threads]; [t.join() for t in threads]
-`)
+`, env)
     expect(stderr).toBe('')
     expect(left!.logged).toHaveLength(16_000)
     const seen = new Map<number, number[]>()
@@ -48,7 +50,7 @@ threads = [threading.Thread(target=work, args=(n,)) for n in range(8)]
     expect([...seen.values()]).toEqual(upTo(8).map(() => upTo(2000)))
   })
 
-  it('a handler that logs in the middle of log(): both are there', () => {
+  it.each(TWINS)('a handler that logs in the middle of log(): both are there (%s)', (_, env) => {
     const { journals: [left], stdout } = leave(`${START}
 import itertools
 count = itertools.count()
@@ -60,7 +62,7 @@ signal.setitimer(signal.ITIMER_REAL, 0.001, 0.0002)
 for i in range(100000): run.log({"m": i, "n": i}, step=i)
 signal.setitimer(signal.ITIMER_REAL, 0)
 print(next(count))
-`)
+`, env)
     const of = (n: number): number[] =>
       left!.logged.filter(([, values]) => values.length === n).map(([, values]) => values[0]!)
     expect(of(2)).toEqual(upTo(100_000))
@@ -69,10 +71,10 @@ print(next(count))
     expect(left!.texts).toHaveLength(Number(stdout))
   })
 
-  const places = [['a ring', {}], ['segments', { RANKZERO_SHM_DIR: '/proc/nowhere' }]] as const
+  const places = [['a ring', PURE], ['segments', { RANKZERO_SHM_DIR: '/proc/nowhere' }]] as const
   const everywhere = [PYTHON, ...otherPythons()]
     .flatMap((program) => places.map(([where, env]) => [where, program, env]))
-  it.each(everywhere)(
+  it.each([...everywhere, ['a ring, in C', PYTHON, {}]])(
     'a handler that raises in the middle of log(): what was logged is whole (%s, %s)', (_, program, env) => {
       expectWhole(`
 class Stop(Exception): pass
@@ -96,7 +98,7 @@ while stops < 300:
     ['in the ring', 4 << 20, 'step=step'], ['on the slow road', 4 << 20, 'step=step, weight=1'],
     ['on the way into segments', 4096, 'step=step'], ['where a new layout begins', 4 << 20, 'step=step'],
   ])('an exception wherever a signal can raise one, %s: what was logged is whole', (where, ring, rest) => {
-    expectWhole(`
+    for (const [, env] of TWINS) expectWhole(`
 import dis
 def raise_at(k):
     """Raises at the k-th place where the interpreter looks for signals: after calls, jumps back, at entry."""
@@ -130,10 +132,10 @@ for lap in range(${ring === 4096 ? 30 : 1}):
     run.log({"m": step, "n": step / 2}, step=step)
     done.append(step)
     step += 1
-`, {}, ring)
+`, env, ring)
   })
 
-  it('a handler that ends in the middle of log(), and leaves', () => {
+  it.each(TWINS)('a handler that ends in the middle of log(), and leaves (%s)', (_, env) => {
     const { journals, status } = leave(`${START}
 def handler(*_):
     run.end()
@@ -141,7 +143,7 @@ def handler(*_):
 signal.signal(signal.SIGALRM, handler)
 signal.setitimer(signal.ITIMER_REAL, 0.02)
 for i in range(10**9): run.log({"m": i}, step=i)
-`)
+`, env)
     expect(status).toBe(7)
     const [left] = journals
     expect(left!.end).toMatchObject({ logged: left!.logged.length })

@@ -14,6 +14,8 @@ export interface Client {
   version: string
   /** Of the journals that it writes; null: it does not say. */
   format: number | null
+  /** Why it does without the C writer; absent when it has it, or does not say. */
+  whyPure?: string
 }
 
 export interface Python {
@@ -31,6 +33,7 @@ const CODE = [
   'try:', ' import rankzero', ' version = rankzero.__version__',
   ' print(rankzero.__file__)', ' print(version)',
   ' import rankzero.format', ' print(rankzero.format.VERSION)',
+  ' import rankzero.compiled', ' print(rankzero.compiled.WHY_PURE)',
   'except Exception:', ' pass',
 ].join('\n')
 
@@ -48,11 +51,11 @@ export async function findPython(env: NodeJS.ProcessEnv, adds: boolean): Promise
 async function ask(path: string, env: NodeJS.ProcessEnv): Promise<Pick<Python, 'version' | 'client'> | null> {
   // `-B`: looking at our client must leave no files beside it.
   const said = await answer(path, ['-B', '-c', CODE], env)
-  const [version = '', file, own = '', format] = said.trim().split('\n')
+  const [version = '', file, own = '', format, whyPure] = said.trim().split('\n')
   if (!/^\d+\.\d+/.test(version)) return null
   if (file === undefined) return { version, client: null }
   const client = { path: file, version: own, format: format === undefined ? null : Number(format) }
-  return { version, client }
+  return { version, client: whyPure === undefined ? client : { ...client, whyPure } }
 }
 
 export function pythonFindings(python: Python | null): Finding[] {
@@ -70,8 +73,17 @@ export function pythonFindings(python: Python | null): Finding[] {
     found.push(clientInRun === null ? { level: 'warning', what, remedy: install }
       : { level: 'info', what: `${what}, but works under rankzero run`, remedy: `without it: ${install}` })
   }
+  const whyPure = clientInRun?.whyPure ?? client?.whyPure
+  if (whyPure !== undefined) found.push(withoutWriter(path, whyPure))
   const clients = client?.path === clientInRun?.path ? [client] : [client, clientInRun]
   return [...found, ...clients.flatMap((one) => one === null ? [] : differing(one, install))]
+}
+
+function withoutWriter(python: string, why: string): Finding {
+  const what = `log() in ${python} is pure Python, which takes some microseconds more per call: ${why}`
+  const remedy = 'for the C writer, use CPython under rankzero run and leave RANKZERO_NATIVE unset; '
+    + `if its file is missing or does not load, ${installation().addon}`
+  return { level: 'info', what, remedy }
 }
 
 /** pip installs it beside the client, which is served by this command then, whatever ours is. */

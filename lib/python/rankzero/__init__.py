@@ -11,6 +11,8 @@ In: what every worker process logs. Out: a journal in shared memory (docs/refere
 node's agent delivers. Invariants: log() waits for no other process and raises nothing because of what it
 is given; what it returned from survives the death of this process. It opens no socket.
 """
+__version__ = "0.1.0"
+
 from typing import TYPE_CHECKING, Any, List, Mapping, Optional, Union
 
 from . import current
@@ -25,7 +27,6 @@ if TYPE_CHECKING:
     from .reading import RunReader, Runs
 
 __all__ = ["RankzeroError", "Run", "artifacts", "end", "init", "log", "read", "runs"]
-__version__ = "0.1.0"
 
 run: Optional[Run]
 """The open run of this process; None before init() and after its end."""

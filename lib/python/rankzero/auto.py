@@ -137,7 +137,11 @@ class Auto:
         if not values:
             return
         with run._lock:
-            before = run._step
-            self._last = before if before > self._last else self._last + 1
-            run.log(values, step=self._last)
-            run._step = before
+            try:
+                run._exclusive = True
+                before = run._step
+                self._last = before if before > self._last else self._last + 1
+                run._log(values, step=self._last)
+                run._step = before
+            finally:
+                run._exclusive = False

@@ -5,6 +5,7 @@ from typing import Any, Callable, Dict, Iterable, Mapping, Optional, Sequence
 from .arguments import forgiving
 from .versions import NONE, Artifact, artifact_body, use_body
 from .assets import asset_body, is_facts
+from .compiled import RunState
 from .format import Kind, json_bytes
 from .interrupts import is_foreign
 from .journal import now_ms
@@ -20,7 +21,7 @@ NAME_BYTES_MAX = 12 * NAME_CODEPOINTS_MAX + 100
 """Of a name in JSON, with a step."""
 
 
-class Beside(Run):
+class Beside(Run, RunState):
     """The part of a recorder that needs nothing of its journal but that a payload is written."""
 
     def __init__(self, directory: str) -> None:

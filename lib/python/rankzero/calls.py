@@ -3,6 +3,7 @@
 One re-entrant lock, held for the two to three microseconds of a call, keeps threads apart (uncontended it
 costs about 60 ns). A call from within a call (signal handler, item(), __del__) goes to a short list that the
 outer call writes. An exception that a signal handler raises passes through, after the journal was made whole.
+The C writer needs no lock: see compiled.RunState.
 """
 import sys
 from types import CodeType

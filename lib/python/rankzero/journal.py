@@ -1,4 +1,4 @@
-"""The owner's end of a journal: put() is the hot path of every log() call.
+"""The owner's end of a journal: put() is the hot path of log() without the C writer (compiled.py).
 
 In: values, payloads, layouts. Out: records in the ring, or in segments when there is no ring or it is full.
 Invariants: seq grows by one per record; the commit word is stored last; a definition precedes its values;

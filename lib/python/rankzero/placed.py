@@ -4,8 +4,9 @@ In: places (place.py). Out: the views, the header and the cursor that journal.py
 Invariants: the cursor changes at once or not at all; what was written stays readable from where it is, or
 goes along. It writes no record.
 """
-from typing import Optional, Tuple
+from typing import Optional
 
+from .compiled import JournalState
 from .format import EPOCH, HEAD, LOST, PROMISED, REFUSED, seed_of
 from .header import OwnerHeader
 from .place import Place, remake
@@ -13,7 +14,7 @@ from .ring import Ring
 from .segments import Segments
 
 
-class Placed:
+class Placed(JournalState):
     _ring: Optional[Ring] = None
 
     def __init__(self, place: Place) -> None:
@@ -30,7 +31,7 @@ class Placed:
         # Seq and points so far; offset of the next record in the file of the ring, or in the open segment;
         # in the ring also the end of the room there, and what the ring offset is more than the one in the
         # file. One tuple: it changes at once or not at all.
-        self._cursor: Tuple[int, int, int, int, int] = (0, 0, 0, 0, 0)
+        self._cursor = (0, 0, 0, 0, 0)
 
     def _hold(self, place: Place) -> None:
         self.path = place.path

@@ -6,10 +6,11 @@ calls within calls, follow one another is in calls.py; the step of a call that n
 """
 import threading
 from functools import partial
-from typing import Any, Dict, List, Mapping, Optional, Sequence, Tuple
+from typing import TYPE_CHECKING, Any, Dict, List, Mapping, Optional, Sequence, Tuple
 
 from .arguments import LOG_TAKES, forgiving, sort_out
 from .beside import PAYLOAD_BYTES_MAX
+from .compiled import writer
 from .device import Arriving, begin
 from .format import Kind, json_bytes
 from .journal import Journal
@@ -64,11 +65,7 @@ class Recorder(Underway):
                             if step is None:
                                 step = next_step(shape.spans, self._step)
                             else:
-                                for span in shape.spans:
-                                    if step > span.last:
-                                        span.last = step
-                                    elif step < span.first:
-                                        span.first = step
+                                take(shape.spans, step)
                             self._step = step
                             if shape.best is not None:
                                 self._shapes.bests.take(shape.best, tuple(numbers))
@@ -84,6 +81,11 @@ class Recorder(Underway):
                         self._run_nested()
                 finally:
                     self._busy = False
+
+    _log = log
+    """The C writer does the usual call by itself, and hands all others to this."""
+    if not TYPE_CHECKING and writer is not None:
+        log = writer.RunState.log
 
     @forgiving
     def params(self, values: Mapping[str, Any]) -> None:
@@ -292,5 +294,5 @@ class Recorder(Underway):
 
 
 Recorder._entries = frozenset(
-    call.__code__ for call in (Recorder.log, Recorder._between, Recorder._report, Recorder._write_end)
+    call.__code__ for call in (Recorder._log, Recorder._between, Recorder._report, Recorder._write_end)
 )

@@ -4,17 +4,18 @@ The rule: to the current step, which is that of the last call. Where one of its 
 already, the next step begins. So such a value never takes the place of an earlier one, unless resume() said
 that training went back. Of each metric the first and the last step with a value are known; a step between
 them counts as taken. Metrics that were always logged together share these two numbers, which is what makes
-the rule cheap: most calls have one pair.
+the rule cheap: most calls have one pair. native/python/writer.c has take() and next_step(), too.
 """
 from typing import Dict, List, Sequence
 
+from .compiled import SpanState
 from .limits import STEP_MAX
 
 
-class Span:
+class Span(SpanState):
     """From the first to the last step with a value; `last` is below `first` where there is none."""
 
-    __slots__ = ("first", "last", "size", "calls")
+    __slots__ = ("size", "calls")
 
     def __init__(self, size: int) -> None:
         self.first = 0

@@ -1,0 +1,353 @@
+/*
+ * The usual call of run.log() in Python: a dict of plain numbers with known names, and room in the ring.
+ * Every other call goes unchanged to Recorder._log, the pure twin, which writes the same bytes.
+ *
+ * The numbers that both twins change are fields of the base classes below, so there is one copy of each.
+ * No lock is taken: write_record() holds the GIL and runs no Python code, so no thread, signal handler or
+ * finalizer can interrupt it. While Python code is inside a call, `_busy` keeps this writer out.
+ */
+#include <math.h>
+#include <stdbool.h>
+#include <string.h>
+#include <time.h>
+
+#include "../rankzero.h"
+#include "abi.h"
+
+/* Raise it here and in compiled.py when the record, or any attribute that is named in this file, changes. */
+#define INTERFACE 1
+#define STEP_MAX ((1LL << 53) - 1)
+#define NO_STEP (-1)
+
+/* The format is in docs/reference/journal.md. Cells are indexes of doubles in the journal's header. */
+enum { KIND_VALUES = 2, FLAG_WEIGHT = 1, CELL_EVEN = 16, CELL_ODD = 18, CELL_HEAD = 23 };
+typedef struct { uint32_t commit, size; uint64_t mark; uint32_t layout, count; double step, time; } Head;
+#define COMMIT_BYTES sizeof(uint32_t)
+
+/* The base classes; compiled.py describes their fields. */
+enum { SEQ, POINTS, AT, END, LAP, CURSOR_FIELDS };
+typedef struct { PyObject head; long long first, last; } Span;
+typedef struct { PyObject head; long long cursor[CURSOR_FIELDS]; uint32_t seed; } Journal;
+typedef struct { PyObject head; long long step; bool busy, exclusive; } Run;
+
+/* The arguments of log(). A weight of 0 means that none was given. */
+typedef struct { PyObject *values; long long step; double weight; } Call;
+
+/* What was looked up for the last call. Any call of the Python code ends its validity. */
+typedef struct {
+  Run *run;
+  PyObject *names, *journal, *layout, *spans;
+  uint8_t *memory;
+  Py_ssize_t memory_bytes, count;
+  uint32_t layout_id;
+} Cache;
+
+static Cache cache;
+static struct { PyObject *step, *weight, *log, *known, *nested, *journal, *u8, *best, *layout, *spans, *id,
+                         *last; } name;
+
+static void release(Cache old) {
+  Py_DecRef(old.names);
+  Py_DecRef(old.journal);
+  Py_DecRef(old.layout);
+  Py_DecRef(old.spans);
+}
+
+static void replace_cache(Cache fresh) {
+  Cache old = cache;
+  cache = fresh;
+  release(old);
+}
+
+/* --- arguments. Subclasses of int and float may have code of their own, so they are left to Python. */
+
+static bool read_int(PyObject *object, long long *out) {
+  int overflow;
+  if (Py_TYPE(object) != &PyLong_Type && Py_TYPE(object) != &PyBool_Type) return false;
+  *out = PyLong_AsLongLongAndOverflow(object, &overflow);
+  return !overflow && -STEP_MAX <= *out && *out <= STEP_MAX;
+}
+
+static inline bool read_number(PyObject *object, double *out) {
+  long long whole;
+  if (Py_TYPE(object) == &PyFloat_Type) *out = PyFloat_AsDouble(object);
+  else if (read_int(object, &whole)) *out = (double)whole;
+  else return false;
+  return true;
+}
+
+static bool read_call(PyObject *const *args, Py_ssize_t count, PyObject *keywords, Call *call) {
+  if (count < 1 || count > 3 || Py_TYPE(args[0]) != &PyDict_Type) return false;
+  PyObject *step = count > 1 ? args[1] : Py_None, *weight = count > 2 ? args[2] : Py_None;
+  for (Py_ssize_t i = keywords ? PyTuple_Size(keywords) : 0; i-- > 0;) {
+    PyObject *keyword = PyTuple_GetItem(keywords, i), *value = args[count + i];
+    if (keyword == name.step && count < 2) step = value;
+    else if (keyword == name.weight && count < 3) weight = value;
+    else return false;
+  }
+  *call = (Call){args[0], NO_STEP, 0};
+  if (step != Py_None && !(read_int(step, &call->step) && call->step >= 0)) return false;
+  return weight == Py_None || (read_number(weight, &call->weight) && call->weight > 0 &&
+                               isfinite(call->weight));
+}
+
+/* --- steps, as next_step() and take() of steps.py */
+
+static Span *span_at(Py_ssize_t i) { return (Span *)PyList_GetItem(cache.spans, i); }
+static bool is_taken(const Span *span, long long step) { return span->first <= step && step <= span->last; }
+
+static long long next_step(long long current) {
+  Py_ssize_t count = PyList_Size(cache.spans);
+  long long step = current < 0 ? 0 : current, last = -1;
+  for (Py_ssize_t i = 0; i < count; i++) {
+    Span *span = span_at(i);
+    if (is_taken(span, step)) step = span->last + 1;
+    if (span->last > last) last = span->last;
+  }
+  for (Py_ssize_t i = 0; i < count; i++) {
+    if (is_taken(span_at(i), step)) step = last + 1;
+  }
+  return step < STEP_MAX ? step : STEP_MAX;
+}
+
+static void take_step(long long step) {
+  for (Py_ssize_t i = PyList_Size(cache.spans); i-- > 0;) {
+    Span *span = span_at(i);
+    if (span->last < span->first) span->first = span->last = step;
+    else if (step > span->last) span->last = step;
+    else if (step < span->first) span->first = step;
+  }
+}
+
+/* --- records, as Journal.put() */
+
+static double now_ms(void) {
+  struct timespec now;
+  clock_gettime(CLOCK_REALTIME, &now);
+  return (double)(now.tv_sec * 1000LL + now.tv_nsec / 1000000);
+}
+
+static void store_cell(int cell, double value) {
+  __atomic_store((double *)cache.memory + cell, &value, __ATOMIC_RELEASE);
+}
+
+/* `covered` is the record without its commit word. The order of the stores makes a kill safe anywhere. */
+static void append(Journal *journal, const char *covered, uint32_t size) {
+  long long *cursor = journal->cursor;
+  uint8_t *place = cache.memory + cursor[AT];
+  uint32_t crc = rz_crc32(journal->seed, (const uint8_t *)covered, size - COMMIT_BYTES);
+  memcpy(place + COMMIT_BYTES, covered, size - COMMIT_BYTES);
+  __atomic_store_n((uint32_t *)place, crc ? crc : 1, __ATOMIC_RELEASE);
+  cursor[SEQ] += 1;
+  cursor[POINTS] += cache.count;
+  cursor[AT] += size;
+  int pair = cursor[SEQ] & 1 ? CELL_ODD : CELL_EVEN;
+  store_cell(pair + 1, cursor[POINTS]);
+  store_cell(pair, cursor[SEQ]);
+  store_cell(CELL_HEAD, cursor[LAP] + cursor[AT]);
+}
+
+/* False when a value is no plain number, or when a name is not the very object in the cache. */
+static bool pack_values(PyObject *values, char *out) {
+  PyObject *key, *value;
+  double number;
+  for (Py_ssize_t i = 0, at = 0; i < cache.count && PyDict_Next(values, &at, &key, &value); i++) {
+    if (key != PyTuple_GetItem(cache.names, i) || !read_number(value, &number)) return false;
+    memcpy(out + i * sizeof number, &number, sizeof number);
+  }
+  return true;
+}
+
+/* Writes the call if the cache fits it and the ring has room. Otherwise it changes nothing. */
+static bool write_record(Run *run, const Call *call) {
+  if (cache.run != run || PyDict_Size(call->values) != cache.count) return false;
+  Journal *journal = (Journal *)cache.journal;
+  uint64_t flags = call->weight > 0 ? FLAG_WEIGHT : 0;
+  uint32_t values_at = sizeof(Head) + (flags ? 8 : 0), size = values_at + 8 * cache.count;
+  long long stop = journal->cursor[AT] + size;
+  if (stop > journal->cursor[END] || stop > cache.memory_bytes) return false;
+  /* Allocating bytes never starts the garbage collector. run.summary reads them from layout.last. */
+  PyObject *record = PyBytes_FromStringAndSize(NULL, size - COMMIT_BYTES);
+  if (!record) return false;
+  char *covered = PyBytes_AsString(record);
+  bool fits = pack_values(call->values, covered + values_at - COMMIT_BYTES) &&
+              PyObject_SetAttr(cache.layout, name.last, record) == 0;
+  if (fits) {
+    run->step = call->step == NO_STEP ? next_step(run->step) : call->step;
+    take_step(run->step);
+    uint64_t mark = (journal->cursor[SEQ] + 1) | (uint64_t)KIND_VALUES << 48 | flags << 56;
+    Head head = {0, size, mark, cache.layout_id, cache.count, run->step, now_ms()};
+    memcpy(covered, (char *)&head + COMMIT_BYTES, sizeof head - COMMIT_BYTES);
+    if (flags) memcpy(covered + sizeof head - COMMIT_BYTES, &call->weight, 8);
+    append(journal, covered, size);
+  }
+  Py_DecRef(record);
+  return fits;
+}
+
+/* --- filling the cache. These functions may return false with an exception set. */
+
+/* A borrowed reference to a plain attribute, which `owner` keeps alive. */
+static PyObject *peek(void *owner, PyObject *attribute) {
+  PyObject *value = PyObject_GetAttr(owner, attribute);
+  Py_DecRef(value);
+  return value;
+}
+
+static bool is_plain(PyObject *values) {
+  PyObject *key, *value;
+  double number;
+  for (Py_ssize_t at = 0; PyDict_Next(values, &at, &key, &value);) {
+    if (Py_TYPE(key) != &PyUnicode_Type || !read_number(value, &number)) return false;
+  }
+  return true;
+}
+
+/* No view is kept, because Python must be able to unmap the ring. Before it does, the cache is emptied. */
+static bool find_ring(Cache *found) {
+  if (!(found->journal = PyObject_GetAttr((PyObject *)found->run, name.journal))) return false;
+  long long *cursor = ((Journal *)found->journal)->cursor;
+  PyObject *memory = cursor[AT] < cursor[END] ? peek(found->journal, name.u8) : NULL;
+  Py_buffer view;
+  if (!memory || PyObject_GetBuffer(memory, &view, PyBUF_WRITABLE) < 0) return false;
+  found->memory = view.buf;
+  found->memory_bytes = view.len;
+  PyBuffer_Release(&view);
+  return true;
+}
+
+static bool find_layout(Cache *found) {
+  Run *run = found->run;
+  PyObject *known = PyObject_GetAttr((PyObject *)run, name.known), *nested, *id;
+  PyObject *shape = known ? PyDict_GetItemWithError(known, found->names) : NULL;
+  /* Python code can have run up to here, in a finalizer or in __eq__ of a known name. None runs after it. */
+  bool usable = shape && !run->busy && !run->exclusive && peek(run, name.known) == known &&
+                (nested = peek(run, name.nested)) && PyList_Size(nested) == 0 &&
+                peek(shape, name.best) == Py_None &&
+                (found->spans = PyObject_GetAttr(shape, name.spans)) &&
+                (found->layout = PyObject_GetAttr(shape, name.layout)) && (id = peek(found->layout, name.id));
+  if (usable) found->layout_id = PyLong_AsLongLong(id);
+  found->count = PyTuple_Size(found->names);
+  Py_DecRef(known);
+  return usable;
+}
+
+static bool fill_cache(Run *run, PyObject *values) {
+  if (PyErr_Occurred() || !is_plain(values)) return false;
+  Cache found = {.run = run, .names = PySequence_Tuple(values)};
+  bool usable = found.names && find_layout(&found) && find_ring(&found);
+  if (usable) replace_cache(found);
+  else release(found);
+  return usable;
+}
+
+/* --- what Python sees */
+
+static PyObject *log_in_python(Run *run, PyObject *const *args, Py_ssize_t count, PyObject *keywords) {
+  PyObject *twin = PyObject_GetAttr((PyObject *)run, name.log);
+  PyObject *given = twin ? PyTuple_New(count) : NULL, *named = given ? PyDict_New() : NULL;
+  bool ready = named != NULL;
+  for (Py_ssize_t i = 0; ready && i < count; i++) {
+    Py_IncRef(args[i]);
+    PyTuple_SetItem(given, i, args[i]);
+  }
+  for (Py_ssize_t i = 0; ready && keywords && i < PyTuple_Size(keywords); i++) {
+    ready = PyDict_SetItem(named, PyTuple_GetItem(keywords, i), args[count + i]) == 0;
+  }
+  PyObject *result = ready ? PyObject_Call(twin, given, named) : NULL;
+  Py_DecRef(named);
+  Py_DecRef(given);
+  Py_DecRef(twin);
+  return result;
+}
+
+static PyObject *run_log(Run *run, PyObject *const *args, Py_ssize_t count, PyObject *keywords) {
+  Call call;
+  if (read_call(args, count, keywords, &call) &&
+      (write_record(run, &call) || (fill_cache(run, call.values) && write_record(run, &call)))) {
+    Py_IncRef(Py_None);
+    return Py_None;
+  }
+  return PyErr_Occurred() ? NULL : log_in_python(run, args, count, keywords);
+}
+
+static PyObject *get_flag(char *run, size_t offset) { return PyBool_FromLong(run[offset]); }
+
+static int set_flag(char *run, PyObject *value, size_t offset) {
+  run[offset] = value && PyObject_IsTrue(value) > 0;
+  replace_cache((Cache){0});
+  return 0;
+}
+
+static PyObject *get_cursor(Journal *journal, void *unused __attribute__((unused))) {
+  PyObject *tuple = PyTuple_New(CURSOR_FIELDS);
+  for (int i = 0; tuple && i < CURSOR_FIELDS; i++) {
+    PyObject *field = PyLong_FromLongLong(journal->cursor[i]);
+    if (!field) {
+      Py_DecRef(tuple);
+      return NULL;
+    }
+    PyTuple_SetItem(tuple, i, field);
+  }
+  return tuple;
+}
+
+static int set_cursor(Journal *journal, PyObject *tuple, void *unused __attribute__((unused))) {
+  long long cursor[CURSOR_FIELDS];
+  bool valid = tuple && PyTuple_Size(tuple) == CURSOR_FIELDS;
+  for (int i = 0; valid && i < CURSOR_FIELDS; i++) valid = read_int(PyTuple_GetItem(tuple, i), &cursor[i]);
+  if (!valid) {
+    PyErr_BadArgument();
+    return -1;
+  }
+  memcpy(journal->cursor, cursor, sizeof cursor);
+  replace_cache((Cache){0});
+  return 0;
+}
+
+static PyType_Slot span_slots[] = {
+  {Py_tp_members, (PyMemberDef[]){{"first", T_LONGLONG, offsetof(Span, first), 0, NULL},
+                                  {"last", T_LONGLONG, offsetof(Span, last), 0, NULL}, {0}}},
+  {0},
+};
+static PyType_Slot journal_slots[] = {
+  {Py_tp_members, (PyMemberDef[]){{"_seed", T_UINT, offsetof(Journal, seed), 0, NULL}, {0}}},
+  {Py_tp_getset, (PyGetSetDef[]){{"_cursor", get_cursor, set_cursor, NULL, NULL}, {0}}},
+  {0},
+};
+/* inspect reads the signature from this text, and inherits the docstring from Run.log. */
+#define SIGNATURE "log($self, values=None, /, *more, step=None, weight=None, **odd)\n--\n\n"
+static PyType_Slot run_slots[] = {
+  {Py_tp_members, (PyMemberDef[]){{"_step", T_LONGLONG, offsetof(Run, step), 0, NULL}, {0}}},
+  {Py_tp_getset, (PyGetSetDef[]){{"_busy", get_flag, set_flag, NULL, (void *)offsetof(Run, busy)},
+                                 {"_exclusive", get_flag, set_flag, NULL, (void *)offsetof(Run, exclusive)},
+                                 {0}}},
+  {Py_tp_methods, (PyMethodDef[]){{"log", run_log, METH_FASTCALL | METH_KEYWORDS, SIGNATURE}, {0}}},
+  {0},
+};
+
+static bool add_class(PyObject *module, const char *path, int bytes, PyType_Slot *slots) {
+  PyType_Spec spec = {path, bytes, 0, Py_TPFLAGS_BASETYPE | Py_TPFLAGS_HAVE_VERSION_TAG, slots};
+  PyObject *type = PyType_FromSpec(&spec);
+  bool added = type && PyObject_SetAttrString(module, strrchr(path, '.') + 1, type) == 0;
+  Py_DecRef(type);
+  return added;
+}
+
+#define INTERN(field, text) (name.field = PyUnicode_InternFromString(text))
+
+__attribute__((visibility("default"))) PyObject *PyInit__writer(void) {
+  static PyModuleDef definition = {PyModuleDef_HEAD_INIT, .m_name = "rankzero._writer", .m_size = -1};
+  rz_crc32_init();
+  PyObject *module = PyModule_Create2(&definition, PYTHON_ABI_VERSION);
+  if (module && INTERN(step, "step") && INTERN(weight, "weight") && INTERN(log, "_log") &&
+      INTERN(known, "_known") && INTERN(nested, "_nested") && INTERN(journal, "_journal") &&
+      INTERN(u8, "_u8") && INTERN(best, "best") && INTERN(layout, "layout") && INTERN(spans, "spans") &&
+      INTERN(id, "id") && INTERN(last, "last") &&
+      add_class(module, "rankzero._writer.SpanState", sizeof(Span), span_slots) &&
+      add_class(module, "rankzero._writer.JournalState", sizeof(Journal), journal_slots) &&
+      add_class(module, "rankzero._writer.RunState", sizeof(Run), run_slots) &&
+      PyModule_AddIntConstant(module, "INTERFACE", INTERFACE) == 0) return module;
+  Py_DecRef(module);
+  return NULL;
+}

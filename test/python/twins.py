@@ -1,0 +1,81 @@
+"""Makes the calls of twins.test.ts with the writer that is loaded, and prints all that they leave behind.
+
+Standard input is a JSON list of cases, each a ring size and Python statements. The clock cannot be set for C,
+so the C writer goes first and reports the time of each statement; the pure twin is then given these times.
+"""
+import hashlib
+import json
+import os
+import struct
+import sys
+import time
+from pathlib import Path
+
+from rankzero import journal as journal_module
+from rankzero.format import AGENT_COPY, EPOCH, HEAD, OVERFLOW_DONE, TAIL
+from rankzero.place import JournalOptions, find_place
+from rankzero.recorder import Recorder
+from rankzero.summary import Summary
+
+ORIGIN = {"instance": "ab" * 16, "dir": sys.argv[1]}
+TIME_AT = 28
+"""In layout.last."""
+
+
+class Counting(Recorder):
+    handed_over = 0
+
+    def _log(self, *args, **kwargs):
+        self.handed_over += 1
+        super()._log(*args, **kwargs)
+
+
+class Scalar(float):
+    """Like numpy.float64, with a value of its own."""
+
+    def __float__(self):
+        return 7.0
+
+
+def drain(journal):
+    """Frees the ring and the segments, as the agent does."""
+    cells = journal._header.cells
+    cells[TAIL] = cells[TAIL + AGENT_COPY] = cells[HEAD]
+    cells[OVERFLOW_DONE] = cells[OVERFLOW_DONE + AGENT_COPY] = cells[EPOCH]
+
+
+def files():
+    return sorted(path for path in Path(sys.argv[1]).rglob("*") if path.is_file())
+
+
+def play(case):
+    env = {"RANKZERO_SHM_DIR": os.path.join(sys.argv[1], "shm")}
+    journal = journal_module.Journal(find_place(JournalOptions(ORIGIN, env, 8192, 1, case["ring"])))
+    run = Counting(journal, sys.argv[1])
+    scope = {"run": run, "Scalar": Scalar, "drain": lambda: drain(journal)}
+    times, states, in_c = [], [], 0
+    for i, statement in enumerate(case["statements"]):
+        now = case["times"][i] if "times" in case else time.time_ns() // 1_000_000
+        journal_module.time_ns = lambda now=now: now * 1_000_000
+        handed_over, before = run.handed_over, [layout.last for layout in run._layouts]
+        exec(statement, scope)
+        if "times" not in case and statement.startswith("run.log") and run.handed_over == handed_over:
+            in_c += 1
+            record, = (each.last for each, last in zip(run._layouts, before) if each.last is not last)
+            written = int(struct.unpack_from("<d", record, TIME_AT)[0])
+            assert abs(written - now) < 600_000
+            now = written
+        times.append(now)
+        summary = Summary(run._layouts, run._shapes.bests)
+        ring = hashlib.sha256(Path(journal.path).read_bytes()).hexdigest()
+        states.append(repr((statement, ring, run._step, summary, summary.best)))
+    journal_module.time_ns = lambda: 0
+    run._write_end(0, None)
+    journal.close()
+    for path in files():
+        states.append(path.name + " " + hashlib.sha256(path.read_bytes()).hexdigest())
+        path.unlink()
+    return {"times": times, "states": states, "inC": in_c}
+
+
+print(json.dumps([play(case) for case in json.load(sys.stdin)]))
