@@ -49,6 +49,16 @@ describe('a Python trainer, end to end', () => {
     await expectAll(4)
   })
 
+  it('under rankzero run, starts without the standard modules that are slow to import', async () => {
+    place = new Place()
+    const check = "assert not {'subprocess', 'hashlib'} & set(sys.modules)"
+    // Its thread is kept from starting an agent, as it would on a machine where that of the run is late.
+    const patient = 'import sys, rankzero.opening\nrankzero.opening.BEAT_STALE_MS = 10**9'
+    const path = script(place, `${patient}\nrankzero.init(project='p').log({'m': 1})\n${check}`)
+    const done = await place.run(['run', '--nproc', '1', '--', PYTHON, '-S', path], envOf(place))
+    expect(done.code, done.stderr).toBe(0)
+  })
+
   it.each(otherPythons())('with %s', async (program) => {
     place = new Place()
     const done = await place.run([program, script(place, TRAINER)], envOf(place))

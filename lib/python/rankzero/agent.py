@@ -5,7 +5,6 @@ it survives the trainer, its process group and a launcher that kills its tree.
 """
 import json
 import os
-import subprocess
 import threading
 from typing import Callable, Dict, List, Mapping, NamedTuple, Optional
 
@@ -95,6 +94,8 @@ class AgentKeeper:
 
 def spawn_daemon(argv: List[str], env: Dict[str, str]) -> None:
     """Starts `argv` as a daemon; the shell between is reaped here. Never raises."""
+    import subprocess  # Under `rankzero run`, trainers start without it.
+
     clean = {name: value for name, value in env.items() if name not in NOT_FOR_DAEMONS}
     for name in PATHS:
         if clean.get(name):

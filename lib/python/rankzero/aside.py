@@ -3,7 +3,6 @@
 The kernel lets nobody go who waits for a dead disk, no thread either, and a process exits with its last
 thread. lib/aside.ts says more.
 """
-import subprocess
 from typing import List, Optional, Tuple
 
 from .limits import DISK_ANSWER_MS, JSON_FILE_BYTES_MAX
@@ -18,6 +17,8 @@ READ = '[ -f "$1" ] && exec head -c "$2" -- "$1"'
 
 def ask(argv: List[str], ms: int) -> Optional[Tuple[int, bytes]]:
     """Exit status and output; None: nothing within the time. Never raises."""
+    import subprocess  # Under `rankzero run`, trainers start without it.
+
     try:
         child = subprocess.Popen(
             ["/bin/sh", "-c", PROGRAM, "rankzero"] + argv, cwd="/", start_new_session=True, close_fds=True,

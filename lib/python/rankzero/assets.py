@@ -4,7 +4,6 @@ In: a path, bytes, or a reference. Out: the body of an asset record. Invariants:
 whole and durable; a file that changes while it is read is an error, and so is whatever else is wrong: errors
 are exceptions here, and told by the caller.
 """
-import hashlib
 import os
 import re
 import stat
@@ -131,6 +130,8 @@ def _renew(path: str, size: int) -> bool:
 
 
 def _hashed(source: Any, take: Callable[[bytes], None]) -> Content:
+    import hashlib  # Trainers start without OpenSSL.
+
     digest = hashlib.sha256()
     if isinstance(source, bytes):
         _tell_too_large("the data", len(source))

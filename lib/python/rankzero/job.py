@@ -5,8 +5,9 @@ A job is what its processes meet by (meeting.py): its base. Its first run has th
 each further one a meeting id made from the base and its number. A program that names an experiment of its own
 has a base of its own.
 """
-import hashlib
 from typing import Any, Mapping, NamedTuple, Optional, Sequence, Tuple
+
+from .digest import digest_of
 
 NONE = "-"
 """In place of the digest of what was not named."""
@@ -33,7 +34,7 @@ class JobRun(NamedTuple):
 def named_of(code: Mapping[str, Any]) -> str:
     """What init() calls the experiment: a short digest each of project, name and key."""
     texts = [code.get(part) for part in ("project", "name", "key")]
-    return ".".join(NONE if text is None else _digest("named", str(text).strip())[:8] for text in texts)
+    return ".".join(NONE if text is None else digest_of("named", str(text).strip())[:8] for text in texts)
 
 
 def names_another(mine: str, theirs: str) -> bool:
@@ -44,11 +45,11 @@ def names_another(mine: str, theirs: str) -> bool:
 
 def later_meeting(base: str, nth: int) -> str:
     """The meeting id of run number `nth`, from 0, of a base."""
-    return base if nth == 0 else _digest("next", base, str(nth))
+    return base if nth == 0 else digest_of("next", base, str(nth))
 
 
 def program_base(job: str, named: str) -> str:
-    return _digest("program", job, named)
+    return digest_of("program", job, named)
 
 
 def is_own_program(begun: Sequence[JobRun], base: str, named: str) -> bool:
@@ -83,7 +84,3 @@ def came_before(begun: Sequence[JobRun], meeting: str, rank: int, pid: int) -> b
     """Whether another process of this rank has ended this run well: its values may be replaced now."""
     last = [one for one in begun if one.meeting == meeting and one.rank == rank and one.pid != pid]
     return bool(last) and last[-1].exit == 0
-
-
-def _digest(*parts: str) -> str:
-    return hashlib.sha256("\0".join(parts).encode("utf-8", "replace")).hexdigest()[:32]

@@ -16,7 +16,7 @@ TRIPLE = "env"
 """The bare triple RANK, WORLD_SIZE, LOCAL_RANK: see identify() for its rule."""
 TORCH_ENV = "torch-env"
 """RANK, WORLD_SIZE and MASTER_ADDR alone: the weakest claim, which a launcher below makes the node's."""
-LOOPBACK = re.compile(r"(127(\.[0-9]{1,3}){3}|localhost|::1|0\.0\.0\.0|::)", re.IGNORECASE)
+LOOPBACK = r"(?i)(127(\.[0-9]{1,3}){3}|localhost|::1|0\.0\.0\.0|::)"
 """Names of every node for itself."""
 LAUNCHER_NAMES = frozenset((
     "pt_elastic", "torchrun", "accelerate", "deepspeed", "composer", "horovodrun", "mpirun", "mpirun.openmpi",
@@ -77,7 +77,7 @@ def _flux_local_world(env: Env) -> Optional[int]:
 
 
 def _is_here(env: Env) -> bool:
-    return LOOPBACK.fullmatch(env.get("MASTER_ADDR", "").strip()) is not None
+    return re.fullmatch(LOOPBACK, env.get("MASTER_ADDR", "").strip()) is not None
 
 
 def _not_of_one_process(env: Env, _: Facts) -> Optional[str]:

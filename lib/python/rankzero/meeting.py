@@ -3,10 +3,10 @@
 Meeting id: what the processes of one job know before they know the run id. 32 hex digits of sha256 over kind,
 launcher, value and uid, so that two users never meet.
 """
-import hashlib
 import re
 from typing import Any, Dict, List, NamedTuple, Optional, Tuple
 
+from .digest import digest_of
 from .launchers import LAUNCHER_NAMES, LAUNCHERS, LOOPBACK, Env, is_slurm_step
 from .process import Facts, ProcessFact
 from .rank import Identity, parse_owner
@@ -36,21 +36,17 @@ def meeting_id(env: Env, facts: Facts, identity: Identity) -> Meeting:
         return Meeting(named, "meeting")
     run = env.get("RANKZERO_RUN")
     if run:
-        return Meeting(_digest("run", run, str(facts.uid)), "run")
+        return Meeting(digest_of("run", run, str(facts.uid)), "run")
     owner = parse_owner(env, facts)
     if owner is not None and owner.world_size == identity.world_size:
         return Meeting(owner.meeting, "owner")
     source, value = _meeting_value(env, facts, identity)
-    return Meeting(_digest(source, identity.launcher, value, str(facts.uid)), source)
+    return Meeting(digest_of(source, identity.launcher, value, str(facts.uid)), source)
 
 
 def is_alone(meeting: Meeting, identity: Identity) -> bool:
     """Ranks of a larger world that nothing ties together: each will be a run of its own."""
     return meeting.source == "alone" and identity.world_size > 1
-
-
-def _digest(*parts: str) -> str:
-    return hashlib.sha256("\0".join(parts).encode("utf-8", "replace")).hexdigest()[:32]
 
 
 def _meeting_value(env: Env, facts: Facts, identity: Identity) -> Tuple[str, str]:
@@ -120,8 +116,8 @@ def _spelled(process: ProcessFact, facts: Facts) -> str:
 
 # --- where the head may be
 
-HOST = re.compile(r"[A-Za-z0-9]([A-Za-z0-9._:%-]*[A-Za-z0-9.])?")
-IPV6 = re.compile(r"[0-9A-Fa-f]*:[0-9A-Fa-f:.%]*:[0-9A-Fa-f:.%]*")
+HOST = r"[A-Za-z0-9]([A-Za-z0-9._:%-]*[A-Za-z0-9.])?"
+IPV6 = r"[0-9A-Fa-f]*:[0-9A-Fa-f:.%]*:[0-9A-Fa-f:.%]*"
 HOST_LENGTH_MAX = 253
 
 
@@ -137,7 +133,7 @@ def head_candidates(env: Env, world_size: int, local_world_size: Optional[int]) 
     useful: List[str] = []
     for name in names:
         # A loopback address names every node's own self.
-        if HOST.fullmatch(name) and not LOOPBACK.fullmatch(name) and name not in useful:
+        if re.fullmatch(HOST, name) and not re.fullmatch(LOOPBACK, name) and name not in useful:
             useful.append(name)
     if useful:
         found["candidates"] = useful
@@ -151,11 +147,11 @@ def is_host(text: str) -> bool:
         or re.fullmatch(r"([^:]+)(?::([0-9]{1,5}))?", text)
     )
     if match is None:
-        return IPV6.fullmatch(text) is not None and len(text) <= HOST_LENGTH_MAX
+        return re.fullmatch(IPV6, text) is not None and len(text) <= HOST_LENGTH_MAX
     host, port = match.group(1), match.group(2)
     if port is not None and not 1 <= int(port) <= 65_535:
         return False
-    return (HOST.fullmatch(host) is not None or ":" in host) and len(host) <= HOST_LENGTH_MAX
+    return (re.fullmatch(HOST, host) is not None or ":" in host) and len(host) <= HOST_LENGTH_MAX
 
 
 def first_host(nodes: str) -> str:

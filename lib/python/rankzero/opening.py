@@ -1,6 +1,7 @@
 """Opens a run of this process: its journal, who looks after the agent, its first record."""
 import json
 import os
+from importlib import import_module
 from typing import Any, Callable, Dict, List, Mapping, NamedTuple, Optional
 
 from . import hooks, where
@@ -67,6 +68,9 @@ def open_worker(
     )))
     where.begin(place, identity, named)
     supervised = is_supervised(env)
+    if not supervised:
+        # The run's thread needs it at once. A fork during an import there would leave the child half of it.
+        import_module("subprocess")
     # The supervisor starts one itself; else local rank 0 does, the others only if it does not come to log.
     # The agent that served our last run finds this one by itself.
     patience = AGENT_PATIENCE_MS if identity.local_rank > 0 or place.nth > 0 else 0
