@@ -15,7 +15,7 @@ const VARIABLES: readonly (readonly [string, string])[] = [
   ['RANKZERO_PARENT_PID', 'Who set RANKZERO_RANK; they count only below that process'],
   ['RANKZERO_OWNER', 'Set by init(): which process logs for this rank; its children log into its run'],
   ['RANKZERO_WORKDIR', 'Where a run was started: its daemons read `.env` and `.comet.config` there'],
-  ['RANKZERO_NATIVE', '0: do without the native addon'],
+  ['RANKZERO_NATIVE', '0: do without the native addon and the C writer for Python'],
 ]
 
 export function settingsPage(): string {
