@@ -74,7 +74,8 @@ print(next(count))
   const places = [['a ring', PURE], ['segments', { RANKZERO_SHM_DIR: '/proc/nowhere' }]] as const
   const everywhere = [PYTHON, ...otherPythons()]
     .flatMap((program) => places.map(([where, env]) => [where, program, env]))
-  it.each([...everywhere, ['a ring, in C', PYTHON, {}]])(
+    .concat([['a ring, in C', PYTHON, { RANKZERO_NATIVE: '1' }]])
+  it.each(everywhere)(
     'a handler that raises in the middle of log(): what was logged is whole (%s, %s)', (_, program, env) => {
       expectWhole(`
 class Stop(Exception): pass

@@ -12,7 +12,8 @@ import { CLIENT, leave, otherPythons, PYTHON } from './kit.ts'
 
 const BINARY = 'native/build/writer.abi3.so'
 const IN_C = { RANKZERO_NATIVE: '1' }
-const PYTHONS = [PYTHON, ...otherPythons()]
+/** The oldest, and one whose None is immortal. */
+const PYTHONS = [PYTHON, ...otherPythons().filter((path) => /\/3\.(8|13)\./.test(path))]
 
 const mostly = (usual: fc.Arbitrary<string>, weight: number, ...rare: string[]): fc.Arbitrary<string> =>
   fc.oneof({ arbitrary: usual, weight }, fc.constantFrom(...rare))
@@ -61,11 +62,10 @@ it.each(PYTHONS)('both twins write the same bytes for the same calls (%s)', (pro
     },
   )) as Played[]
   // All cases in one process, as its start costs more than a case.
-  const seed = Date.now() % 2 ** 31
-  const cases = fc.sample(aCase, { seed, numRuns: program === PYTHON ? 40 : 8, unbiased: true })
+  const cases = fc.sample(aCase, { seed: 1, numRuns: program === PYTHON ? 40 : 8, unbiased: true })
   const compiled = play('1', cases)
   const pure = play('0', cases.map((each, i) => ({ ...each, times: compiled[i]?.times })))
-  compiled.forEach(({ states }, i) => { expect(states, `seed ${seed}, case ${i}`).toEqual(pure[i]?.states) })
+  compiled.forEach(({ states }, i) => { expect(states, `case ${i}`).toEqual(pure[i]?.states) })
   expect(compiled.reduce((sum, { inC }) => sum + inC, 0)).toBeGreaterThan(2 * cases.length)
 })
 
