@@ -113,9 +113,8 @@ static long long next_step(long long current) {
 static void take_step(long long step) {
   for (Py_ssize_t i = PyList_Size(cache.spans); i-- > 0;) {
     Span *span = span_at(i);
-    if (span->last < span->first) span->first = span->last = step;
-    else if (step > span->last) span->last = step;
-    else if (step < span->first) span->first = step;
+    if (step < span->first || span->last < span->first) span->first = step;
+    if (step > span->last) span->last = step;
   }
 }
 

@@ -78,9 +78,9 @@ def _part_of(span: Span, size: int) -> Span:
 def take(spans: Sequence[Span], step: int) -> None:
     """The metrics have a value at `step`."""
     for span in spans:
-        if span.last < span.first:
-            span.first = span.last = step
-        elif step > span.last:
+        if step > span.last:
+            if span.last < span.first:
+                span.first = step
             span.last = step
         elif step < span.first:
             span.first = step
