@@ -12,6 +12,11 @@ export const S3_PAGE_BYTES_MAX = 8 * MiB
 export const S3_CREDENTIALS_MS = 5 * MINUTE
 /** Larger files go in parts of this size. Parts grow where a file would need more than S3 allows. */
 export const [S3_PART_BYTES, S3_PARTS_MAX] = [16 * MiB, 10_000] as const
+/**
+ * Parts also grow, up to this size, so that a file has only so many. The Versity gateway lists them in one
+ * extended attribute, for which ext4 has 4 KiB. Parts are streamed, so their size costs no memory.
+ */
+export const [S3_PART_BYTES_GROWN, S3_PARTS_WANTED] = [1024 * MiB, 200] as const
 /** So many objects are transferred at once, and so many parts of each. */
 export const [S3_OBJECTS_AT_ONCE, S3_PARTS_AT_ONCE] = [8, 4] as const
 /** Files are read in pieces of this size. Each transfer holds a few of them. */

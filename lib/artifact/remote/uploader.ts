@@ -10,7 +10,7 @@ import { sleep } from '../../clock.ts'
 import { messageOf, RankzeroError } from '../../errors.ts'
 import {
   S3_CHUNK_BYTES, S3_LIST_FROM_BLOBS, S3_LISTED_PER_HEAD, S3_LOCK_POLL_MS, S3_OBJECTS_AT_ONCE, S3_PART_BYTES,
-  S3_PARTS_MAX,
+  S3_PART_BYTES_GROWN, S3_PARTS_MAX, S3_PARTS_WANTED,
 } from '../../limits-s3.ts'
 import type { Payload } from '../../s3/index.ts'
 import { putInParts } from '../../s3/multipart.ts'
@@ -100,7 +100,8 @@ export class Uploader {
   /** Reads the file once, because S3 wants the checksum of a part before its bytes. */
   async #partsOf(content: Content): Promise<Payload[]> {
     const path = contentPath(this.parent, content)
-    const partBytes = Math.max(S3_PART_BYTES, Math.ceil(content.size / S3_PARTS_MAX))
+    const wanted = Math.min(S3_PART_BYTES_GROWN, content.size / S3_PARTS_WANTED)
+    const partBytes = Math.ceil(Math.max(S3_PART_BYTES, wanted, content.size / S3_PARTS_MAX))
     const whole = createHash('sha256')
     const parts: Payload[] = []
     for (let start = 0; start === 0 || start < content.size; start += partBytes) {
