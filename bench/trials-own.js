@@ -77,6 +77,11 @@ export const OWN_TRIALS = [
     name: 'visible', title: 'from log() to the merged row in the status of a live run', script: 'visible.js',
     measures: { median: lower('ms'), worst: lower('ms', '≤ 1000') },
   }),
+  ...['mlflow', 'tensorboard'].map((tracker) => own({
+    name: `visible-${tracker}`, title: `from log() to the value in a server of ${tracker}`,
+    script: 'visible.js', args: [tracker], needs: 'venv',
+    measures: { median: lower('ms'), worst: lower('ms', '≤ 3000') },
+  })),
   own({
     name: 'view', title: 'first chart in a browser, beside TensorBoard', script: 'view.js',
     measures: {
