@@ -19,7 +19,7 @@ async function serve(backend, args) {
   const child = spawn(BENCH_PYTHON, ['-m', ...args, '--host', '127.0.0.1', '--port', `${port}`],
     { cwd: runs, env: { ...process.env, ...QUIET }, detached: true, stdio: 'ignore' })
   child.unref()
-  process.on('exit', () => child.exitCode === null && process.kill(-child.pid, 'SIGKILL'))
+  process.on('exit', () => child.exitCode === null && process.kill(-Number(child.pid), 'SIGKILL'))
   const url = `http://127.0.0.1:${port}`
   while (await fetch(url).catch(() => null) === null) {
     if (child.exitCode !== null) throw new Error(`${args.join(' ')} ended with ${child.exitCode}`)

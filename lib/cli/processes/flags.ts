@@ -26,7 +26,7 @@ export function read(argv: readonly string[], texts: readonly string[], switches
     ...switches.map((name) => [name, { type: 'boolean' }] as const),
   ])
   try {
-    return parseArgs({ args: [...argv], options, strict: true, allowPositionals: false }).values as Flags
+    return parseArgs({ args: [...argv], options, strict: true, allowPositionals: false }).values
   } catch (error) {
     throw new RankzeroError('USAGE', messageOf(error), OURS)
   }
