@@ -32,7 +32,9 @@ export class Server {
   }
 
   async start(): Promise<this> {
-    const env = { ...process.env, MLFLOW_SERVER_ENABLE_JOB_EXECUTION: 'false' }
+    const env = {
+      ...process.env, MLFLOW_SERVER_ENABLE_JOB_EXECUTION: 'false', MLFLOW_DISABLE_TELEMETRY: 'true',
+    }
     // A group of its own: its workers are children.
     const child = this.child = spawn(VENV_PYTHON, this.argv, {
       cwd: this.dir, env, detached: true, stdio: 'ignore',

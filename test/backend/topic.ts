@@ -79,9 +79,9 @@ export function* streamOf(job: Job, parts = 1): Generator<StreamEntry> {
   }
 }
 
-/** By the backend itself, in batches as the outbox cuts them. */
+/** By the backend itself, in batches as the outbox cuts them. It stops for `meanwhile` at entry 100. */
 export async function produce(
-  job: Job, place: { servers: string; topic: string; parts: number },
+  job: Job, place: { servers: string; topic: string; parts: number }, meanwhile?: () => Promise<void>,
 ): Promise<void> {
   const settings = { kafkaTls: false, kafkaUser: null, kafkaMechanism: 'plain', caBundle: null } as const
   const backend = kafkaBackend(
@@ -104,6 +104,7 @@ export async function produce(
     if (waiting.length >= KAFKA_BATCH_ENTRIES || bytes + data.length > KAFKA_BATCH_BYTES) await send()
     waiting.push(data)
     bytes += data.length
+    if (meanwhile !== undefined && entry.n === 100) await send().then(meanwhile)
   }
   await send()
   await must(writer.end('finished', signal))

@@ -250,6 +250,8 @@ describe('the central document', () => {
   const project = async (): Promise<unknown> => found('project', await currentConfig(env)).value
 
   it('comes through the proxy of the environment, by its credentials', async () => {
+    // Loading it would count towards the 5 s that the server has.
+    await import('undici')
     page({ project: 'central' })
     const proxy = await startProxy('user:right')
     try {

@@ -121,13 +121,14 @@ it('makes up for a day', async () => {
   const day = {
     run: '20261223-100000.000-00da11', ranks: 4, metrics: 20, steps: 8640, everyMs: 10_000, perBatch: 60,
   }
-  const producing = produce(day, { servers: broker.address, topic: 'day', parts: 1 })
-  const first = place.start(['relay', '--topic', 'day', '--dir', relayedTo(), '--backend', 'tensorboard'])
   const there = (): number => place.picture(day.run, relayedTo())?.books.admitted ?? 0
-  await until('the first points', 60_000, () => there() > 0)
-  kill(first.child.pid, 'SIGTERM')
-  await mustEnd(first)
-  await producing
+  await produce(day, { servers: broker.address, topic: 'day', parts: 1 }, async () => {
+    const first = place.start(['relay', '--topic', 'day', '--dir', relayedTo(), '--backend', 'tensorboard'])
+    await until('the first points', 60_000, () => there() > 0)
+    kill(first.child.pid, 'SIGTERM')
+    await mustEnd(first)
+  })
+  expect(there()).toBeGreaterThan(0)
   expect(there()).toBeLessThan(day.ranks * day.metrics * day.steps)
   const begun = performance.now()
   await mustEnd(relay('day', relayedTo(), '--backend', 'tensorboard'))
