@@ -47,6 +47,8 @@ export const COMET_TICK_MS = 250
 export const COMET_TELL_MS = 2000
 /** The end of a run that leaves something behind waits so long (ms) to say at least that it is over. */
 export const COMET_LEAVE_MS = 3000
+/** The end waits this long (ms) for a heartbeat that is on its way: less than COMET_LEAVE_MS. */
+export const COMET_LAST_BEAT_MS = 2000
 /** Lines of an archive are written in pieces of so many characters. */
 export const COMET_ARCHIVE_CHARS = 64 * KiB
 /** Points that Comet keeps of one series, and the most bytes that it answers with when asked for them. */

@@ -1,7 +1,8 @@
-import { monotonicMs, wallMs } from '../../clock.ts'
+import { monotonicMs, sleep, wallMs } from '../../clock.ts'
 import type { Key } from '../../config/keys.ts'
 import {
-  COMET_BEAT_MS, COMET_BEAT_MS_MAX, COMET_BEAT_MS_MIN, COMET_LEAVE_MS, COMET_TELL_MS, COMET_TICK_MS,
+  COMET_BEAT_MS, COMET_BEAT_MS_MAX, COMET_BEAT_MS_MIN, COMET_LAST_BEAT_MS, COMET_LEAVE_MS, COMET_TELL_MS,
+  COMET_TICK_MS,
 } from '../../limits-comet.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import { isOpen, Steps } from '../core-steps.ts'
@@ -39,9 +40,10 @@ export class Experiment {
   private opening: Promise<Outcome> | null = null
   private known: Facts = new Map()
   private timer: NodeJS.Timeout | null = null
+  private isResting = false
   private beatMs = COMET_BEAT_MS
   private beatAt = -Infinity
-  private beating = false
+  private beating: Promise<Tried> | null = null
   private tellAt = -Infinity
   private telling: Promise<Outcome> | null = null
   /** The server has no batches of parameters. */
@@ -105,7 +107,7 @@ export class Experiment {
       if (outcome.is === 'wait' || outcome.is === 'later') return outcome
       this.isThrottled = false
     }
-    this.rest()
+    await this.stopBeats()
     const { outcome } = await this.send(beat(handle, false, wallMs()), 'end', signal, true)
     if (outcome.is !== 'done') return outcome
     this.last.forget()
@@ -154,7 +156,7 @@ export class Experiment {
     if (handle === null) return
     this.over(status)
     const signal = AbortSignal.timeout(COMET_LEAVE_MS)
-    await this.tell(signal)
+    await Promise.all([this.tell(signal), this.stopBeats()])
     await this.send(beat(handle, false, wallMs()), 'end', signal, true)
   }
 
@@ -183,8 +185,9 @@ export class Experiment {
     this.earlier = met.earlier
     this.isThrottled ||= met.isThrottled
     this.known = new Map()
+    this.isResting = false
     await this.beat()
-    this.timer = setInterval(() => void this.tick(), COMET_TICK_MS)
+    if (!this.isResting) this.timer = setInterval(() => void this.tick(), COMET_TICK_MS)
     return { is: 'done' }
   }
 
@@ -198,11 +201,11 @@ export class Experiment {
 
   private async beat(): Promise<void> {
     const { handle } = this
-    if (handle === null || this.beating) return
-    this.beating = true
+    if (handle === null || this.beating !== null) return
     this.beatAt = monotonicMs()
-    const { outcome, got } = await this.send(beat(handle, true, wallMs()), 'status-report', null, true)
-    this.beating = false
+    this.beating = this.send(beat(handle, true, wallMs()), 'status-report', null, true)
+    const { outcome, got } = await this.beating
+    this.beating = null
     if (outcome.is !== 'done') {
       if ('message' in outcome) this.fault = outcome.message
       return
@@ -239,7 +242,14 @@ export class Experiment {
     return { is: 'done' }
   }
 
+  /** A heartbeat that arrived after the end would show the experiment as running again. */
+  private async stopBeats(): Promise<void> {
+    this.rest()
+    await Promise.race([this.beating, sleep(COMET_LAST_BEAT_MS, true)])
+  }
+
   private rest(): void {
+    this.isResting = true
     if (this.timer !== null) clearInterval(this.timer)
     this.timer = null
   }
