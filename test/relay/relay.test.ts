@@ -31,6 +31,8 @@ function topicOf(job: Job, parts = 1): TopicMessage[] {
 /** Gives out what is not committed, as brokers do. */
 class Topic {
   readonly committed = new Map<number, bigint>()
+  /** Messages from this offset on have not been written yet. */
+  written = Infinity
   readonly #messages: readonly TopicMessage[]
 
   constructor(messages: readonly TopicMessage[]) {
@@ -41,7 +43,7 @@ class Topic {
   open(taker: Taker, pauseMs: number): Source {
     let isOpen = true
     const left = this.#messages.filter(({ partition, offset }) =>
-      offset >= (this.committed.get(partition) ?? 0n))
+      offset >= (this.committed.get(partition) ?? 0n) && offset < this.written)
     return {
       start: async () => {
         for (const message of left) {
@@ -86,14 +88,14 @@ function expectWhole(run: string): void {
 
 it('makes a run whole, though relay and head go again and again', async () => {
   const topic = new Topic(topicOf(JOB))
-  for (const [ms, dies] of [[1500, false], [1000, true]] as const) {
-    const ended = relay(topic, 5, sleep(ms))
-    if (dies) {
-      await until('a head', 60_000, () => place.processes('aggregator')[0])
-      kill(place.processes('aggregator')[0])
-    }
-    await ended
-  }
+  const past = (offset: number): Promise<void> =>
+    until(`offset ${offset}`, 120_000, () => (topic.committed.get(0) ?? 0n) > offset).then(() => {})
+  topic.written = 40
+  await relay(topic, 5, past(10))
+  await until('no head', 60_000, () => place.processes('aggregator').length === 0)
+  topic.written = 80
+  await relay(topic, 5, place.one('aggregator').then(kill).then(() => past(50)))
+  topic.written = Infinity
   // A relay that was killed has not said how far it was.
   topic.committed.set(0, 10n)
   expect(await relay(topic, 0, new Promise(() => {}))).toBe(0)
