@@ -7,7 +7,7 @@ import { spawnSync } from 'node:child_process'
 import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import zlib from 'node:zlib'
+import { crc32 as crcOfZlib } from 'node:zlib'
 import { include_dir as headers } from 'node-api-headers'
 
 const here = dirname(fileURLToPath(import.meta.url))
@@ -49,7 +49,7 @@ function compile(out, argumentsFor) {
 /** lib/python/rankzero/compiled.py loads the writer only if this fits. */
 function stampWriter() {
   const { version } = JSON.parse(readFileSync(join(here, '..', 'package.json'), 'utf8'))
-  writeFileSync(`${writer}.stamp`, `${version} ${zlib.crc32(readFileSync(writer))}\n`)
+  writeFileSync(`${writer}.stamp`, `${version} ${crcOfZlib(readFileSync(writer))}\n`)
 }
 
 function build() {

@@ -173,6 +173,7 @@ describe('what README and guide say is what the code says', () => {
     `waits at most ${seconds(limits.EXIT_TIMEOUT_MS)} (\`--exit-timeout\`) after your command`,
     `exit waits at most ${seconds(limits.EXIT_TIMEOUT_MS)} for deliveries`,
     `waits for them, once, for ${seconds(limits.ID_WAIT_MS)} at most`,
+    `It searches for ${seconds(limits.JOIN_TIMEOUT_MS)}`,
     `SIGTERM and, ${seconds(limits.STOP_GRACE_MS)} later, SIGKILL`,
   ]
 
