@@ -13,75 +13,70 @@ import { HOLDER, SLOT_HEAD, type Block, type Family, type Shape } from './model.
  * more.
  */
 const SLAB = 65_536
-const SMALLEST = 16
-/** What a block costs beside its doubles: the object and its place in a map. */
+const SMALLEST = 4
+/** What a block costs beside its doubles: the object and its place in a table. */
 const OVERHEAD_BYTES = 200
-
-interface Piece {
-  data: Float64Array
-  at: number
-}
 
 export class Blocks {
   bytes = 0
-  private readonly free = new Map<number, Piece[]>()
+  /** By size: the first of the closed blocks. */
+  private readonly free = new Map<number, Block | null>()
   private spare = 0
   private slab = new Float64Array(0)
   private used = 0
 
   open(shape: Shape, step: number, slots: number, firstAt: number): Block {
     const size = sizeClass(slots * widthOf(shape))
-    const { data, at } = this.take(size)
+    const block = this.reuse(size) ?? this.allocate(shape, size)
     this.bytes += 8 * size + OVERHEAD_BYTES
-    const block: Block = { shape, step, firstAt, open: openFamilies(shape, step).length, data, at, size }
+    block.shape = shape
+    block.step = step
+    block.firstAt = firstAt
+    block.open = openFamilies(shape, step).length
     empty(block, 0)
     return block
   }
 
-  /** Makes room for more slots; what is in stays. */
+  /** Makes room for more slots; what is in stays. It swaps its memory with a larger block. */
   grow(block: Block, slots: number): void {
-    const had = slotsOf(block)
-    const size = sizeClass(slots * widthOf(block.shape))
-    const { data, at } = this.take(size)
-    data.set(block.data.subarray(block.at, block.at + had * widthOf(block.shape)), at)
-    this.give(block)
-    this.bytes += 8 * (size - block.size)
-    block.data = data
-    block.at = at
-    block.size = size
-    empty(block, had)
+    const { shape, step, firstAt, data, at, size } = block
+    const larger = this.open(shape, step, slots, firstAt)
+    larger.data.set(data.subarray(at, at + slotsOf(block) * widthOf(shape)), larger.at)
+    Object.assign(block, { data: larger.data, at: larger.at, size: larger.size })
+    this.close(Object.assign(larger, { data, at, size }))
   }
 
+  /** The object itself is used again, so it must be in no table. */
   close(block: Block): void {
-    this.give(block)
-    this.bytes -= 8 * block.size + OVERHEAD_BYTES
+    const { size } = block
+    this.bytes -= 8 * size + OVERHEAD_BYTES
+    if (isLarge(size) && this.spare + 8 * size > SPARE_BLOCK_BYTES_MAX) return
+    if (isLarge(size)) this.spare += 8 * size
+    block.newer = this.free.get(size) ?? null
+    this.free.set(size, block)
   }
 
-  private give(block: Block): void {
-    const large = isLarge(block.size)
-    if (large && this.spare + 8 * block.size > SPARE_BLOCK_BYTES_MAX) return
-    if (large) this.spare += 8 * block.size
-    const pieces = this.free.get(block.size)
-    const piece = { data: block.data, at: block.at }
-    if (pieces === undefined) this.free.set(block.size, [piece])
-    else pieces.push(piece)
+  private reuse(size: number): Block | null {
+    const block = this.free.get(size) ?? null
+    if (block === null) return null
+    this.free.set(size, block.newer)
+    if (isLarge(size)) this.spare -= 8 * size
+    return block
   }
 
-  private take(size: number): Piece {
-    const piece = this.free.get(size)?.pop()
-    if (piece !== undefined) {
-      if (isLarge(size)) this.spare -= 8 * size
-      return piece
-    }
-    if (isLarge(size)) return { data: new Float64Array(size), at: 0 }
+  private allocate(shape: Shape, size: number): Block {
+    if (isLarge(size)) return blockIn(shape, new Float64Array(size), 0, size)
     if (this.used + size > this.slab.length) {
       this.slab = new Float64Array(SLAB)
       this.used = 0
     }
     this.used += size
-    return { data: this.slab, at: this.used - size }
+    return blockIn(shape, this.slab, this.used - size, size)
   }
 }
+
+const blockIn = (shape: Shape, data: Float64Array, at: number, size: number): Block =>
+  ({ shape, step: 0, firstAt: 0, open: 0, data, at, size, older: null, newer: null, inBucket: null })
 
 /** Has a typed array of its own. */
 const isLarge = (size: number): boolean => size > SLAB / 4

@@ -6,6 +6,7 @@
  * Invariants: of two values of a rank and step the newer life's wins, within a life the higher seq, whatever
  * the order of arrival; a point is counted exactly once, as pending, delivered, superseded or rejected.
  * It does not decide when a row seals (seal.ts).
+ * Loops that run for each step count by index: without TurboFan, V8 allocates each iterator.
  */
 import { Kind } from '../record/index.ts'
 import { Blocks, openFamilies, slotsOf, widthOf } from './blocks.ts'
@@ -68,8 +69,7 @@ export class Merge {
     const { seqs, steps, weights } = group
     for (let i = firstIndex(group, from); i < group.count; i++) {
       const step = steps[i]!
-      let reached = step
-      for (const rewind of rewinds) if (rewind.seq > seqs[i]!) reached = Math.min(reached, rewind.step - 1)
+      const reached = rewinds.length === 0 ? step : afterRewinds(step, seqs[i]!, rewinds)
       if (reached > track.progress) track.progress = reached
       const weight = weights === null ? NaN : weights[i]!
       if (weight === weight && !goodWeight(weight)) member.badWeights++
@@ -138,7 +138,7 @@ export class Merge {
     let block = shape.blocks.get(step)
     if (block === undefined) {
       block = this.blocks.open(shape, step, shape.ranks.length, at)
-      shape.blocks.set(step, block)
+      shape.blocks.add(block)
     } else if (slot >= slotsOf(block)) {
       this.blocks.grow(block, Math.max(shape.ranks.length, 2 * slotsOf(block)))
     }
@@ -171,11 +171,12 @@ export class Merge {
     this.pick(family, step, points)
     for (let i = 0; i < this.picked; i++) this.winners[i]!.delivered += points
     family.sealed.add(step)
-    for (const shape of family.shapes) {
-      shape.sealedTop = Math.max(shape.sealedTop, step)
+    for (let i = 0; i < family.shapes.length; i++) {
+      const shape = family.shapes[i]!
+      if (step > shape.sealedTop) shape.sealedTop = step
       const block = shape.blocks.get(step)
       if (block === undefined || --block.open > 0) continue
-      shape.blocks.delete(step)
+      shape.blocks.delete(block)
       this.blocks.close(block)
     }
   }
@@ -229,7 +230,7 @@ export class Merge {
   openPoints(shapes: readonly Shape[]): Map<number, number> {
     const open = new Map<number, number>()
     for (const shape of shapes) {
-      for (const block of shape.blocks.values()) {
+      for (let block = shape.blocks.oldest; block !== null; block = block.newer) {
         let points = 0
         for (const { metrics } of openFamilies(shape, block.step)) points += metrics.length
         for (let slot = 0; slot < Math.min(slotsOf(block), shape.ranks.length); slot++) {
@@ -246,8 +247,8 @@ export class Merge {
     this.picked = 0
     let only: Block | null = null
     let more = false
-    for (const { blocks } of family.shapes) {
-      const block = blocks.get(step)
+    for (let i = 0; i < family.shapes.length; i++) {
+      const block = family.shapes[i]!.blocks.get(step)
       if (block === undefined) continue
       if (only !== null) more = true
       only = block
@@ -260,7 +261,9 @@ export class Merge {
     const { shape, data, at } = block
     const width = widthOf(shape)
     const slots = slotsOf(block)
-    for (const slot of slotsInOrder(shape)) {
+    const ordered = slotsInOrder(shape)
+    for (let i = 0; i < ordered.length; i++) {
+      const slot = ordered[i]!
       const place = at + slot * width
       if (slot >= slots || data[place + HOLDER] === 0) continue
       this.winners[this.picked] = this.members.list[data[place + HOLDER]! - 1]!
@@ -340,6 +343,10 @@ function rewindsOf(batch: Batch): Rewind[] {
   }
   return rewinds
 }
+
+/** How far a record's step still counts as progress after the rewinds that follow it. */
+const afterRewinds = (step: number, seq: number, rewinds: readonly Rewind[]): number =>
+  rewinds.reduce((reached, rewind) => rewind.seq > seq ? Math.min(reached, rewind.step - 1) : reached, step)
 
 /** First record of the group with a seq ≥ `from`: not 0 only where ledger rows overlap. */
 function firstIndex(group: Group, from: number): number {

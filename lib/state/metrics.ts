@@ -8,6 +8,7 @@
  */
 import { SNAPSHOT_METRICS_MAX } from '../limits.ts'
 import { BESTS, REDUCES, type Best, type Reduce } from '../record/index.ts'
+import { BlockTable } from './block-table.ts'
 import { Declared } from './declared.ts'
 import type { Family, Member, Metric, Shape } from './model.ts'
 import { StepSet } from './steps.ts'
@@ -39,7 +40,7 @@ export class Metrics {
     if (fresh.metrics.length > 0) this.families.add(fresh)
     const shape: Shape = {
       metrics, column: new Map(metrics.map((metric, column) => [metric, column])), families: [],
-      sealedTop: -1, ranks: [], tracks: [], ordered: null, blocks: new Map(),
+      sealedTop: -1, ranks: [], tracks: [], ordered: null, blocks: new BlockTable(),
     }
     const touched = new Map<Family, Metric[]>()
     for (const metric of shape.column.keys()) {

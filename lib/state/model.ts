@@ -9,6 +9,7 @@
  * the same ranks at the same steps, so they seal together: all decisions are made per family.
  */
 import type { Best, Origin, Reduce } from '../record/index.ts'
+import type { BlockTable, Linked } from './block-table.ts'
 import type { Pace } from './pace.ts'
 import type { Sample } from './reduce.ts'
 import type { StepSet } from './steps.ts'
@@ -58,7 +59,7 @@ export interface Shape {
   tracks: (Track | null)[]
   /** Slots in rank order; null: a rank came since. */
   ordered: Int32Array | null
-  blocks: Map<number, Block>
+  blocks: BlockTable<Block>
 }
 
 /** One instance logging one shape. */
@@ -75,9 +76,8 @@ export interface Track {
 }
 
 /** Slots of one (shape, step): holder, seq, weight, then a value per metric. */
-export interface Block {
+export interface Block extends Linked<Block> {
   shape: Shape
-  step: number
   /** Aggregator time of the first value. */
   firstAt: number
   /** Families of its shape whose row of this step is not sealed; at 0 the block is closed. */

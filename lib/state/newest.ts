@@ -21,9 +21,11 @@ function keep(metric: Metric, step: number, { n, ranks, values, weights }: Sampl
   const newest = withRoom(metric.newest, n)
   newest.step = step
   newest.n = n
-  newest.ranks.set(ranks.subarray(0, n))
-  newest.values.set(values.subarray(0, n))
-  newest.weights.set(weights.subarray(0, n))
+  for (let i = 0; i < n; i++) {
+    newest.ranks[i] = ranks[i]!
+    newest.values[i] = values[i]!
+    newest.weights[i] = weights[i]!
+  }
   metric.newest = newest
 }
 

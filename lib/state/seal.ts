@@ -12,11 +12,10 @@ import { openFamilies } from './blocks.ts'
 import type { Members } from './members.ts'
 import type { Metrics } from './metrics.ts'
 import type { Block, Family, Metric, Rank } from './model.ts'
-import { toRuns, type Run } from './steps.ts'
+import { StepSet, type Run } from './steps.ts'
 import type { NoteDraft, SealBody, SealedBy, StateOptions } from './types.ts'
 
-/** Steps may come twice, in any order. */
-type Chosen = Map<SealedBy, Map<Family, number[]>>
+type Chosen = Map<SealedBy, Map<Family, StepSet>>
 
 export interface SealFacts {
   members: Members
@@ -41,10 +40,10 @@ export function sealsDue(facts: SealFacts): NoteDraft[] {
     const standing = standingOf(family)
     const newcomers = live > standing.live && now < Math.max(family.firstAt, woke) + options.sealAfterMs
     const reached = joining || newcomers ? -1 : standing.progress
-    for (const block of openBlocks(family)) {
+    forOpenBlocks(family, (block) => {
       if (block.step <= reached) choose(chosen, 'progress', family, block.step)
       else if (isDue(block, standing.backlogged, facts)) choose(chosen, 'deadline', family, block.step)
-    }
+    })
   }
   if (facts.openBytes > options.openRowsBytesMax) relieve(chosen, facts)
   return [...chosen].map(([by, rows]) => ({ type: 'note', at: now, kind: 'seal', body: encode(by, rows) }))
@@ -54,7 +53,7 @@ export function sealsDue(facts: SealFacts): NoteDraft[] {
 export function sealsAll(metrics: Metrics, now: number): NoteDraft[] {
   const chosen: Chosen = new Map()
   for (const family of metrics.families) {
-    for (const block of openBlocks(family)) choose(chosen, 'drain', family, block.step)
+    forOpenBlocks(family, ({ step }) => choose(chosen, 'drain', family, step))
   }
   return [...chosen].map(([by, rows]) => ({ type: 'note', at: now, kind: 'seal', body: encode(by, rows) }))
 }
@@ -109,14 +108,9 @@ function isDue(block: Block, backlogged: number, facts: SealFacts): boolean {
 function relieve(chosen: Chosen, { metrics, openBytes, options }: SealFacts): void {
   const left: Block[] = []
   let bytes = openBytes
-  const before = new Map<Family, Set<number>>()
-  for (const rows of chosen.values()) {
-    for (const [family, steps] of rows) {
-      const all = before.get(family)
-      before.set(family, new Set(all === undefined ? steps : [...all, ...steps]))
-    }
-  }
-  const isChosen = (family: Family, step: number): boolean => before.get(family)?.has(step) === true
+  const before = [...chosen.values()]
+  const isChosen = (family: Family, step: number): boolean =>
+    before.some((rows) => rows.get(family)?.has(step) === true)
   for (const shape of metrics.shapes) {
     for (const block of shape.blocks.values()) {
       const open = openFamilies(shape, block.step)
@@ -134,25 +128,27 @@ function relieve(chosen: Chosen, { metrics, openBytes, options }: SealFacts): vo
   }
 }
 
-function* openBlocks(family: Family): Iterable<Block> {
-  for (const shape of family.shapes) {
-    for (const block of shape.blocks.values()) if (!family.sealed.has(block.step)) yield block
+function forOpenBlocks(family: Family, visit: (block: Block) => void): void {
+  for (const { blocks } of family.shapes) {
+    for (let block = blocks.oldest; block !== null; block = block.newer) {
+      if (!family.sealed.has(block.step)) visit(block)
+    }
   }
 }
 
 function choose(chosen: Chosen, by: SealedBy, family: Family, step: number): void {
   let rows = chosen.get(by)
   if (rows === undefined) chosen.set(by, rows = new Map())
-  const steps = rows.get(family)
-  if (steps === undefined) rows.set(family, [step])
-  else steps.push(step)
+  let steps = rows.get(family)
+  if (steps === undefined) rows.set(family, steps = new StepSet())
+  steps.add(step)
 }
 
 /** Families with the same steps share a group, so that 10,000 metrics of one step are one line. */
-function encode(by: SealedBy, rows: ReadonlyMap<Family, number[]>): SealBody {
+function encode(by: SealedBy, rows: ReadonlyMap<Family, StepSet>): SealBody {
   const groups = new Map<string, { ids: number[]; steps: Run[] }>()
   for (const [family, chosen] of rows) {
-    const steps = toRuns(chosen)
+    const steps = chosen.toRuns()
     const key = JSON.stringify(steps)
     const group = groups.get(key) ?? { ids: [], steps }
     groups.set(key, group)

@@ -52,7 +52,9 @@ export function expectedOf(family: Family): number {
 function newestOpen(family: Family): number {
   let top = -1
   for (const { blocks } of family.shapes) {
-    for (const step of blocks.keys()) if (step > top && !family.sealed.has(step)) top = step
+    for (let block = blocks.oldest; block !== null; block = block.newer) {
+      if (block.step > top && !family.sealed.has(block.step)) top = block.step
+    }
   }
   return top
 }

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { StepSet, toRuns, type Run } from '../../lib/state/steps.ts'
+import { StepSet, type Run } from '../../lib/state/steps.ts'
 
 const expand = (runs: readonly Run[]): number[] =>
   runs.flatMap(([start, stride, count]) => Array.from({ length: count }, (_, i) => start + stride * i))
@@ -35,7 +35,7 @@ describe('a set of steps', () => {
   })
 
   test('is one run for a training loop, also when odd steps come after even ones', () => {
-    expect(toRuns(Array.from({ length: 100_000 }, (_, i) => 50 * i))).toEqual([[0, 50, 100_000]])
+    expect(setOf(Array.from({ length: 100_000 }, (_, i) => 50 * i)).toRuns()).toEqual([[0, 50, 100_000]])
     const even = Array.from({ length: 1000 }, (_, i) => 2 * i)
     expect(setOf([...even, ...even.map((step) => step + 1)]).toRuns()).toEqual([[0, 1, 2000]])
   })
