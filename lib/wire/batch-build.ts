@@ -12,14 +12,16 @@ import type { InstanceId, Kind, RecordSink } from '../record/index.ts'
 import { crc32 } from '../record/crc32.ts'
 import {
   BATCH_MAGIC, BATCH_VERSION, Coding, Column, CRC_BYTES, GROUP_BYTES_MAX, HEAD_BYTES_MAX, HEAD_FIXED_BYTES,
-  INSTANCE_AT, PAYLOAD_BYTES_MAX, RECORD_BYTES_MAX, WEIGHTED, Writer,
+  INSTANCE_AT, PAYLOAD_BYTES_MAX, RECORD_BYTES_MAX, SINGLE, SINGLE_BITS, WEIGHTED, Writer,
 } from './batch-format.ts'
 
 interface GroupDraft {
   layout: number
   columns: number
-  /** Indices into the record arrays. */
-  records: number[]
+  /** Its records: how many, and where the fields of the first and of the last are. NEXT links them. */
+  count: number
+  first: number
+  last: number
   weighted: boolean
 }
 
@@ -33,13 +35,14 @@ interface PayloadDraft {
 /** More is not kept between two batches: a large payload made it so large. */
 const SCRATCH_BYTES_MAX = 1 << 20
 
-/** Per record: its seq, step, time, weight, and where its values begin in the arena. */
-const FIELDS = 5
+/** Per record: its seq, step, time, weight, where its values begin in the arena, the next of its group. */
+const FIELDS = 6
 const SEQ = 0
 const STEP = 1
 const TIME = 2
 const WEIGHT = 3
 const VALUES_AT = 4
+const NEXT = 5
 
 export class BatchBuilder implements RecordSink {
   readonly instance: InstanceId
@@ -94,8 +97,7 @@ export class BatchBuilder implements RecordSink {
     for (let i = 0; i < count; i++) arena[start + i] = values[at + i]!
     this.#valueCount = start + count
     const records = this.#records
-    const record = this.#recordCount++
-    const field = FIELDS * record
+    const field = FIELDS * this.#recordCount++
     records[field + SEQ] = seq
     records[field + STEP] = step
     records[field + TIME] = time
@@ -105,11 +107,13 @@ export class BatchBuilder implements RecordSink {
     const key = layout * (LAYOUT_NAMES_MAX + 1) + count
     let group = this.#groups.get(key)
     if (group === undefined) {
-      group = { layout, columns: count, records: [], weighted: false }
+      group = { layout, columns: count, count: 0, first: field, last: field, weighted: false }
       this.#groups.set(key, group)
       this.bytes += GROUP_BYTES_MAX + (count >> 2) + 1
     }
-    group.records.push(record)
+    records[group.last + NEXT] = field
+    group.last = field
+    group.count++
     if (weight === weight) group.weighted = true
     this.points += count
     this.bytes += RECORD_BYTES_MAX + 8 * count
@@ -159,7 +163,7 @@ export class BatchBuilder implements RecordSink {
   }
 
   #writeGroup(out: Writer, group: GroupDraft, bases: Bases): void {
-    const n = group.records.length
+    const n = group.count
     out.varint(group.layout)
     out.varint(group.columns)
     out.varint(n)
@@ -167,10 +171,10 @@ export class BatchBuilder implements RecordSink {
     const seqMode = out.sequence(this.#field(group, SEQ), n, bases.seq)
     const steps = this.#field(group, STEP)
     const stepMode = out.sequence(steps, n, bases.step)
-    const times = this.#field(group, TIME)
-    const timeMode = out.sequence(times, n, bases.time)
     // Layouts logged in turn have nearly the same steps and times: the next group starts from this one's.
     if (stepMode !== Coding.raw) bases.step = steps[0]!
+    const times = this.#field(group, TIME)
+    const timeMode = out.sequence(times, n, bases.time)
     if (timeMode !== Coding.raw) bases.time = times[0]!
     out.bytes[modeAt] = seqMode | (stepMode << 2) | (timeMode << 4) | (group.weighted ? WEIGHTED : 0)
     const columns = group.columns + (group.weighted ? 1 : 0)
@@ -179,20 +183,21 @@ export class BatchBuilder implements RecordSink {
     out.bytes.fill(0, tagsAt, out.at) // a sequence that tried runs first leaves bytes beyond its end
     const rows = this.#field(group, VALUES_AT)
     for (let c = 0; c < group.columns; c++) {
-      out.bytes[tagsAt + (c >> 2)]! |= writeColumn(out, this.#values, rows, c) << (2 * (c & 3))
+      out.bytes[tagsAt + (c >> 2)]! |= writeColumn(out, this.#values, rows, n, c) << (2 * (c & 3))
     }
     if (group.weighted) {
       const c = group.columns
-      for (let i = 0; i < n; i++) rows[i] = i
-      out.bytes[tagsAt + (c >> 2)]! |= writeColumn(out, this.#field(group, WEIGHT), rows, 0) << (2 * (c & 3))
+      for (let i = 0, at = group.first; i < n; i++, at = this.#records[at + NEXT]!) rows[i] = at
+      out.bytes[tagsAt + (c >> 2)]! |= writeColumn(out, this.#records, rows, n, WEIGHT) << (2 * (c & 3))
     }
   }
 
-  #field(group: GroupDraft, field: number): Float64Array {
-    const { records } = group
-    const out = new Float64Array(records.length)
-    for (let i = 0; i < out.length; i++) out[i] = this.#records[FIELDS * records[i]! + field]!
-    return out
+  /** One field of all records of the group, valid until the next call. */
+  #field({ count, first }: GroupDraft, field: number): Float64Array {
+    if (gathered.length < count) gathered = new Float64Array(2 * count)
+    const records = this.#records
+    for (let i = 0, at = first; i < count; i++, at = records[at + NEXT]!) gathered[i] = records[at + field]!
+    return gathered
   }
 
   #writePayloads(out: Writer, bases: Bases): void {
@@ -213,6 +218,7 @@ export class BatchBuilder implements RecordSink {
 }
 
 let scratch = new Writer(0)
+let gathered = new Float64Array(0)
 
 /** What is written is copied out at once: all builders use the same memory, and none clears it. */
 function scratchOf(bytes: number): Writer {
@@ -227,22 +233,27 @@ interface Bases {
   time: number
 }
 
-/** Writes the values at rows[i] + column in the smallest exact coding and returns it. */
-function writeColumn(out: Writer, values: Float64Array, rows: Float64Array, column: number): number {
-  const n = rows.length
+/** Writes the `n` values at rows[i] + column in the smallest exact coding and returns it. */
+function writeColumn(
+  out: Writer, values: Float64Array, rows: Float64Array, n: number, column: number,
+): number {
   const first = values[rows[0]! + column]!
   let same = true
   let single = true
   for (let i = 0; i < n && (same || single); i++) {
     const v = values[rows[i]! + column]!
-    if (!Object.is(v, first)) same = false
-    if (Math.fround(v) !== v && v === v) single = false
+    if (same && !Object.is(v, first)) same = false
+    SINGLE[0] = v
+    if (SINGLE[0] !== v && v === v) single = false
   }
   const { view } = out
   let at = out.at
   const count = same ? 1 : n
   if (single) {
-    for (let i = 0; i < count; i++, at += 4) view.setFloat32(at, values[rows[i]! + column]!, true)
+    for (let i = 0; i < count; i++, at += 4) {
+      SINGLE[0] = values[rows[i]! + column]!
+      view.setInt32(at, SINGLE_BITS[0]!, true)
+    }
   } else {
     for (let i = 0; i < count; i++, at += 8) view.setFloat64(at, values[rows[i]! + column]!, true)
   }

@@ -11,7 +11,8 @@ import { BATCH_POINTS_MAX, BATCH_RECORDS_MAX, FRAME_BYTES_MAX } from '../limits.
 import { Kind, type InstanceId } from '../record/index.ts'
 import { crc32 } from '../record/crc32.ts'
 import {
-  bad, BATCH_MAGIC, BATCH_VERSION, Coding, Column, CRC_BYTES, HEAD_FIXED_BYTES, INSTANCE_AT, Reader, WEIGHTED,
+  bad, BATCH_MAGIC, BATCH_VERSION, Coding, Column, CRC_BYTES, HEAD_FIXED_BYTES, INSTANCE_AT, Reader, SINGLE,
+  SINGLE_BITS, WEIGHTED,
 } from './batch-format.ts'
 
 export interface BatchHead {
@@ -216,7 +217,10 @@ function readColumn(reader: Reader, tag: number, out: Float64Array, to: number, 
     case Column.same32: return void out.fill(view.getFloat32(reader.take(4), true), to, end)
     case Column.same64: return void out.fill(view.getFloat64(reader.take(8), true), to, end)
     case Column.f32:
-      for (let at = reader.take(4 * count); to < end; to++, at += 4) out[to] = view.getFloat32(at, true)
+      for (let at = reader.take(4 * count); to < end; to++, at += 4) {
+        SINGLE_BITS[0] = view.getInt32(at, true)
+        out[to] = SINGLE[0]!
+      }
       return
     default:
       for (let at = reader.take(8 * count); to < end; to++, at += 8) out[to] = view.getFloat64(at, true)

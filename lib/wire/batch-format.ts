@@ -30,6 +30,13 @@ export const Column = { same32: 0, same64: 1, f32: 2, f64: 3 } as const
  */
 export const WEIGHTED = 64
 
+/**
+ * One float32 and its bits. Values pass through here, not through Math.fround and DataView's float32 methods,
+ * for which only V8's last compiler avoids allocating each number.
+ */
+export const SINGLE = new Float32Array(1)
+export const SINGLE_BITS = new Int32Array(SINGLE.buffer)
+
 /** Bytes that Writer.signed needs. */
 function signedBytes(n: number): number {
   let bytes = 1
@@ -37,7 +44,8 @@ function signedBytes(n: number): number {
   return bytes
 }
 
-const isWhole = (n: number): boolean => Number.isSafeInteger(n) && n >= 0 && !Object.is(n, -0)
+/** The first term excludes -0 as well. */
+const isWhole = (n: number): boolean => 1 / n > 0 && n <= Number.MAX_SAFE_INTEGER && Math.floor(n) === n
 
 /** Appends to bytes that the caller made large enough. */
 export class Writer {
