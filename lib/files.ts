@@ -17,11 +17,12 @@ const ownUid = (found: number): number => process.getuid?.() ?? found
 /** Why a directory cannot be trusted, with the remedy; null: it is ours alone, or is not there. */
 export function whyNotOurs(path: string): string | null {
   try {
-    for (const facts of [lstatSync(path), statSync(path)]) {
-      const own = ownUid(facts.uid)
-      if (facts.uid !== own) return `${path} belongs to user ${facts.uid}, not to ${own}: it is not used`
+    const named = lstatSync(path, { throwIfNoEntry: false })
+    if (named === undefined) return null
+    const facts = named.isDirectory() ? named : statSync(path)
+    for (const { uid } of [named, facts]) {
+      if (uid !== ownUid(uid)) return `${path} belongs to user ${uid}, not to ${ownUid(uid)}: it is not used`
     }
-    const facts = statSync(path)
     if (!facts.isDirectory()) return `${path} is not a directory`
     if ((facts.mode & OTHERS_MAY_WRITE) === 0) return null
     const shown = (facts.mode & 0o777).toString(8)

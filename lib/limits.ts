@@ -369,7 +369,7 @@ export const DAEMON_READY_MS = 20_000
 export const JOB_RUNS_LOOK_MS = 250
 /** The supervisor's own journal: a few events per worker, never values. */
 export const SUPERVISOR_RING_BYTES = 256 * KiB
-/** While it waits for the end, the supervisor looks at status.json this often (ms). */
+/** Near the end the supervisor looks at status.json this often (ms), and the head at its connections. */
 export const END_POLL_MS = 20
 /** … and gives its last look this long (ms), also without an exit timeout: a process must start for it. */
 export const END_LOOK_MS = 500

@@ -90,6 +90,8 @@ export class UplinkCore {
 
   stateOf(instance: InstanceId): LineState | 'gone' { return this.#lines.get(instance)?.state ?? 'gone' }
   acked(instance: InstanceId): number { return this.#lines.get(instance)?.acked ?? 0 }
+  /** Bytes that are sent and not acknowledged. */
+  flying(instance: InstanceId): number { return this.#lines.get(instance)?.bytes ?? 0 }
   /** First seq of the next unit of this instance. */
   cursor(instance: InstanceId): number { return this.#lines.get(instance)?.cursor ?? 1 }
 

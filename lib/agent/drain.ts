@@ -50,7 +50,9 @@ export class Drain {
   /** Until the next round (ms). */
   pauseMs(): number {
     const { bytes, since } = this.#round
-    return this.#saving ? DRAIN_BUSY_MS : pauseMs(bytes, since, worldSizeOf(this.#options.feeds.values()))
+    // A round that was cut short does not show how fast the rings fill.
+    if (this.#saving || (this.#blocked && bytes > 0)) return DRAIN_BUSY_MS
+    return pauseMs(bytes, since, worldSizeOf(this.#options.feeds.values()))
   }
 
   /** Sends while there is something to send and room for it, one unit of each instance in turn. */

@@ -6,6 +6,7 @@
  * or on disk; a batch has all that is there, up to its size.
  * It does not know connections; who is alive is told to it (deaths.ts).
  */
+import { CALM_BACKLOG_BYTES } from '../limits-memory.ts'
 import { BATCH_BYTES, HELLO_NAMES_MAX, JOURNAL_CHECK_MS } from '../limits.ts'
 import type { JournalReader } from '../journal/types.ts'
 import {
@@ -181,6 +182,11 @@ export class Feed implements RecordSink {
   /** Bytes of journal that neither head nor disk has. */
   backlog(): number {
     return this.reader?.backlog() ?? 0
+  }
+
+  /** What is due lies in a journal that has room, and nobody waits for its delivery. */
+  canWait(): boolean {
+    return this.#inJournal && !this.dead && this.#goal === null && this.backlog() < CALM_BACKLOG_BYTES
   }
 
   /** Moves up to `bytesMax` of journal to disk. True when something moved. @throws the system's error. */

@@ -93,6 +93,7 @@ export class Seeker {
 
   /** Reads what is to be read, asks who is to be asked; `live`: there is a head, nobody need be asked. */
   look(now: number, live: boolean): void {
+    if (live && !this.several) return
     const { meeting, lockDir, dir, node, secretFile } = this.#options
     const found = readMeeting(lockDir, meeting)
     this.#local = found?.hostname === node ? found : null

@@ -370,6 +370,7 @@ export class Shift {
     feed.shelf.remove(feed.isForeign)
     this.#deaths.forget(feed.instance)
     this.#feeds.delete(feed.instance)
+    if (this.#isCommandOver) setImmediate(() => this.#wake())
   }
 
   #close(): void {

@@ -10,6 +10,7 @@ import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
 import { monotonicMs, wallMs } from '../clock.ts'
 import { messageOf } from '../errors.ts'
+import { CALM_FLIGHT_BYTES } from '../limits-memory.ts'
 import { BEAT_INTERVAL_MS } from '../limits.ts'
 import type { Departure, InstanceId } from '../record/index.ts'
 import { connectDealer, type Dealer } from '../transport/index.ts'
@@ -97,6 +98,7 @@ export class Uplink {
   offer(feed: Feed, now: number): number | 'none' | 'full' {
     const { instance } = feed
     if (!this.#dealer || this.#dealer.full) return 'full'
+    if (this.core.flying(instance) >= CALM_FLIGHT_BYTES && feed.canWait()) return 'full'
     const unit = feed.unit(this.core.cursor(instance), now)
     if (unit === null) return 'none'
     const bytes = bytesOf(unit)

@@ -9,9 +9,10 @@ import { openDiary, type Diary } from '../diary.ts'
 import { messageOf } from '../errors.ts'
 import { procStart } from '../journal/index.ts'
 import type { Ledger } from '../ledger/index.ts'
+import { SEAL_SOON_RECORDS } from '../limits-memory.ts'
 import {
-  ACK_LINGER_MS, MEMBER_SILENT_MS, OPEN_ROWS_BYTES_MAX, SNAPSHOT_INTERVAL_MS, SNAPSHOT_PART_MAX, TICK_IDLE_MS,
-  TICK_REST_MS,
+  ACK_LINGER_MS, END_POLL_MS, MEMBER_SILENT_MS, OPEN_ROWS_BYTES_MAX, SNAPSHOT_INTERVAL_MS, SNAPSHOT_PART_MAX,
+  TICK_IDLE_MS, TICK_REST_MS,
 } from '../limits.ts'
 import { removeMeeting, removeShared, writeMeeting } from '../lock/index.ts'
 import type { StatusContext } from '../query/status.ts'
@@ -64,6 +65,7 @@ export class Aggregator {
   private lastChange: number
   private readonly statusWriter: StatusWriter
   private opensSeen = 0
+  private recordsSinceTick = 0
   /** What init() asked for is being taken. */
   private adopting = false
   private denied = 0
@@ -241,7 +243,12 @@ export class Aggregator {
     this.state.apply(...entry)
     this.statusWriter.changed()
     const kind = entry[0].type === 'note' ? entry[0].kind : null
-    if (kind !== 'seal') this.pulse?.kick()
+    if (entry[0].type === 'batch') this.recordsSinceTick += entry[0].lastSeq - entry[0].firstSeq + 1
+    // Open rows take memory, and an end may be the last one. Thousands of ends share their ticks.
+    const isUrgent = this.recordsSinceTick > SEAL_SOON_RECORDS * this.state.worldSize()
+      || (kind === 'ended' && !this.wide)
+    if (isUrgent) this.pulse?.within(0)
+    else if (kind !== 'seal') this.pulse?.kick()
     // The end of a run does not wait for what agents say of nodes, nor for backends, which have a bound.
     if (kind !== 'outbox' && !this.state.isOfAgent(entry[0])) this.lastChange = this.clock()
   }
@@ -254,6 +261,7 @@ export class Aggregator {
     const silentBefore = this.wake.silentBefore(now)
     // Decisions build on what is applied. A ledger that takes nothing gets no decisions either, nor an end.
     let isWhole = this.committer.flush()
+    this.recordsSinceTick = 0
     if (isWhole) {
       const lost = { now, since: this.wake.since, host: hostname(), closing: this.options.closing }
       for (const note of this.state.decide(now)) this.committer.push(note)
@@ -266,13 +274,14 @@ export class Aggregator {
     const facts = isWhole && !this.session.closing ? drainFacts(this.state, silentBefore) : null
     if (facts !== null && mayDrain({
       ...facts, now, openedAt: this.openedAt, lastChangeAt: this.lastChange, wide: this.wide,
-      closing: this.options.closing,
+      closing: this.options.closing, deserted: this.ears.isDeserted,
       helloAt: Math.max(this.options.alone ? this.openedAt : -Infinity, this.intake.helloAt),
     })) void this.finish()
     // All have left, and somebody waits for the end: it comes when it may, not with the next idle tick.
-    const lingersMs = this.lastChange + ACK_LINGER_MS - now
+    const lingersMs = Math.min(this.wide ? Infinity : END_POLL_MS, this.lastChange + ACK_LINGER_MS - now)
     if (facts !== null && lingersMs > 0 && this.told === null) this.pulse?.within(lingersMs)
-    writeStatus()
+    // The last status is written by `close`, unless a full disk or lock servers may hold that up.
+    if (this.session.state !== 'ended' || !isWhole || this.won.lockServers !== null) writeStatus()
   }
 
   /** What another run holds the key of stays here, and so does all until the key is final. */
@@ -312,6 +321,7 @@ export class Aggregator {
   /** Drains, seals everything, states how it ended. */
   private async finish(): Promise<void> {
     try {
+      this.committer.stopGrouping()
       await this.session.drain()
       await sealAll(this.state, this.committer, this.clock)
       await this.versions.finish(this.options.endMs)
@@ -339,12 +349,14 @@ export class Aggregator {
   }
 
   /** `now`: backends know of key, params and failures from the status, and are about to be asked. */
-  private writeStatus(now = false): RunStatus | null {
+  private writeStatus(now = false, isLast = false): RunStatus | null {
     if (!this.statusWriter.mustWrite(this.session.state === 'ended') && !now) return null
     if (isFenced(this.ledger, this.fence)) {
       this.leave('its ledger has a higher term')
       return null
     }
+    // `rankzero run` returns on the last status, and a copy that is made then must find the ledger at rest.
+    if (isLast) this.ledger.close()
     const status = this.statusWriter.write()
     if (this.session.state === 'live' && this.mayDeliver()) this.runEvents.look(status)
     return status
@@ -366,7 +378,7 @@ export class Aggregator {
     this.versions?.close()
     // Names of locks and files are the other holder's by now; ours go with the process.
     if (this.fenced) return
-    if (this.intake !== undefined) this.writeStatus(true)
+    if (this.intake !== undefined) this.writeStatus(true, ended)
     this.session.release()
     if (ended) {
       removeMeeting(this.options.lockDir, this.won.meeting)

@@ -32,6 +32,7 @@ export class Committer {
   private fault = ''
   private retryAt = 0
   private intervalMs = COMMIT_INTERVAL_MS
+  private isGrouping = true
 
   constructor(
     ledger: Ledger,
@@ -60,10 +61,15 @@ export class Committer {
     return new Promise((resolve) => this.barrier(resolve))
   }
 
+  /** The run drains: no batches come any more with which a note could share its commit. */
+  stopGrouping(): void {
+    this.isGrouping = false
+  }
+
   private enqueue(queued: Queued): void {
     this.queue.push(queued)
     if (this.bytes >= COMMIT_BYTES) this.flush()
-    else this.timer ??= setTimeout(() => this.flush(), this.intervalMs)
+    else this.timer ??= setTimeout(() => this.flush(), this.isGrouping ? this.intervalMs : 0)
   }
 
   /** Commits what is queued. False when the ledger could not take it; it is tried again by itself. */

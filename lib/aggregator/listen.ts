@@ -34,6 +34,8 @@ export interface Ears {
   wide(): NonNullable<Endpoint['wide']> | null
   /** Connections without the secret. */
   readonly denied: number
+  /** Nobody is connected, and no other node can be. */
+  readonly isDeserted: boolean
   close(): void
 }
 
@@ -47,6 +49,7 @@ export async function listen(options: ListenOptions): Promise<Ears> {
     port: near.port,
     wide: () => far === null ? null
       : { port: far.router.port, addresses: ownAddresses(), secretFile: far.secretFile },
+    get isDeserted() { return far === null && near.connections === 0 },
     get denied() { return near.denied + (far?.router.denied ?? 0) },
     close() {
       far?.close()

@@ -17,16 +17,16 @@ const bytesAgain = new Uint8Array(again.buffer)
 const LOOKS_MAX = 8
 
 /** Counters that belong together: the cells are read until two looks agree, a few times at most. */
-export function readOwner(fd: number): Omit<OwnerCells, 'gone'> {
+export function readOwner(fd: number, gone: boolean): OwnerCells {
   readSync(fd, bytes, 0, bytes.length, HEADER.owner)
   let whole = false
   for (let look = 0; look < LOOKS_MAX && !whole; look++) {
     readSync(fd, bytesAgain, 0, bytesAgain.length, HEADER.owner)
-    whole = cells.every((value, i) => Object.is(value, again[i]))
-    cells.set(again)
+    whole = Buffer.compare(bytes, bytesAgain) === 0
+    if (!whole) cells.set(again)
   }
   // No checksum covers them: what is no count claims nothing, and the records themselves are counted.
-  cells.forEach((value, i) => { if (!(Number.isSafeInteger(value) && value >= 0)) cells[i] = 0 })
+  for (let i = 0; i < OWNER_CELLS; i++) if (!(Number.isSafeInteger(cells[i]) && cells[i]! >= 0)) cells[i] = 0
   const even = OWNER.even - FIRST
   const odd = OWNER.odd - FIRST
   const ahead = cells[odd]! - cells[even]!
@@ -35,6 +35,7 @@ export function readOwner(fd: number): Omit<OwnerCells, 'gone'> {
   const pair = Math.abs(ahead) > 1 ? even + odd - higher : higher
   return {
     whole,
+    gone,
     seq: cells[pair]!,
     points: cells[pair + 1]!,
     lost: cells[OWNER.lost - FIRST]!,
@@ -60,6 +61,7 @@ export class AgentBlock {
   #fd: number
   readonly #now = new Float64Array(AGENT_CELLS)
   readonly #file = new Float64Array(AGENT_COPY + AGENT_CELLS)
+  readonly #bytes = new Uint8Array(this.#file.buffer)
 
   constructor(fd: number) {
     this.#fd = fd
@@ -82,13 +84,13 @@ export class AgentBlock {
     for (const [cell, value] of changes) if (value > now[cell]!) now[cell] = value
     this.#file.set(now)
     this.#file.set(now, AGENT_COPY)
-    writeSync(this.#fd, new Uint8Array(this.#file.buffer), 0, this.#file.byteLength, HEADER.agent)
+    writeSync(this.#fd, this.#bytes, 0, this.#file.byteLength, HEADER.agent)
   }
 
   /** Copies that differ were damaged or cut short: the lower one is safe. */
   #load(): void {
     const file = this.#file
-    readSync(this.#fd, new Uint8Array(file.buffer), 0, file.byteLength, HEADER.agent)
+    readSync(this.#fd, this.#bytes, 0, file.byteLength, HEADER.agent)
     for (let i = 0; i < AGENT_CELLS; i++) {
       const value = Math.min(file[i]!, file[i + AGENT_COPY]!)
       if (value > this.#now[i]! && value <= Number.MAX_SAFE_INTEGER) this.#now[i] = value

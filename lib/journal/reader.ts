@@ -6,7 +6,7 @@
  * an order that a kill at any instant leaves readable (first the cell, then the deletion).
  * Only the holder of the agent's lock may call what writes. It keeps no copy of records.
  */
-import { closeSync, fstatSync, readSync, readdirSync, writeSync } from 'node:fs'
+import { closeSync, existsSync, fstatSync, readSync, readdirSync, writeSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { monotonicMs } from '../clock.ts'
 import { RankzeroError, errnoOf, messageOf } from '../errors.ts'
@@ -40,7 +40,8 @@ export function listJournals(dir: string, refused: (why: string) => void = () =>
   }
   let names: string[]
   try {
-    names = readdirSync(dir)
+    // Asked twice a second of directories that seldom exist, and an exception costs more than asking.
+    names = existsSync(dir) ? readdirSync(dir) : []
   } catch {
     return []
   }
@@ -339,7 +340,7 @@ class Reader implements JournalReader {
   }
 
   #owner(): OwnerCells {
-    return { ...readOwner(this.#files.fd), gone: this.#gone }
+    return readOwner(this.#files.fd, this.#gone)
   }
 
   #reached(at: Position): void {

@@ -54,6 +54,8 @@ export interface Ledger {
 const PAGE_BYTES = 4096
 /** Checkpoint at 8 MiB of WAL: at SQLite's 1,000 every fourth full group commit would pay for one. */
 const CHECKPOINT_PAGES = 2000
+/** Appending needs only the right edge of each tree. The default keeps 2 to 16 MB of what was written. */
+const CACHE_PAGES = 32
 
 const readOf = (crc: string): string => `
   SELECT pos, at, instance, first_seq, last_seq, ${crc} AS crc, data FROM batches WHERE pos >= ?
@@ -103,6 +105,8 @@ function prepareFile(db: Sqlite, path: string, network: boolean): void {
   if (network) db.exec('PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = TRUNCATE')
   else db.exec('PRAGMA journal_mode = WAL')
   db.exec(`PRAGMA synchronous = FULL; PRAGMA wal_autocheckpoint = ${CHECKPOINT_PAGES}`)
+  // A commit that is larger than the cache is still written in one go.
+  db.exec(`PRAGMA cache_size = ${CACHE_PAGES}; PRAGMA cache_spill = OFF`)
   if (hasTables(db)) return
   db.exec('BEGIN IMMEDIATE')
   // Another process may have made it since; then this transaction has nothing to do.

@@ -55,6 +55,8 @@ export interface DrainFacts {
   closing?: boolean
   /** Last time that an agent announced somebody; -Infinity: none has yet. */
   helloAt?: number
+  /** No agent is connected, so none waits for an acknowledgement. */
+  deserted?: boolean
 }
 
 /**
@@ -69,7 +71,7 @@ const isAllThere = (facts: DrainFacts): boolean =>
 export function mayDrain(facts: DrainFacts): boolean {
   const { now } = facts
   const { helloAt = facts.openedAt } = facts
-  const lingerMs = isAllThere(facts) ? ACK_LINGER_MS : RUN_LINGER_MS
+  const lingerMs = !isAllThere(facts) ? RUN_LINGER_MS : facts.deserted === true ? 0 : ACK_LINGER_MS
   if (now - Math.max(facts.lastChangeAt, helloAt) < lingerMs) return false
   // The agent that brings what is left comes after us.
   if (facts.closing === true && helloAt === -Infinity && now - facts.openedAt < NODE_LOST_MS) return false

@@ -36,6 +36,8 @@ export interface Router {
   readonly dropped: number
   /** Connections that did not prove the run secret. */
   readonly denied: number
+  /** Open connections, where the transport can tell. */
+  readonly connections?: number
   close(): void
 }
 
@@ -91,6 +93,7 @@ export async function bindWide(options: Omit<RouterOptions, 'host'>): Promise<Ro
 
 function serve(socket: Socket, options: RouterOptions, close: () => void): Router {
   let dropped = 0
+  let connections = 0
   // A little more than the socket's own limit, which ends a silent handshake first.
   const door = new Door(2 * HANDSHAKE_MS)
   const writer = new Writer<Buffer>(
@@ -106,6 +109,7 @@ function serve(socket: Socket, options: RouterOptions, close: () => void): Route
   return {
     port: Number(/:(\d+)$/.exec(socket.lastEndpoint ?? '')?.[1]),
     send: (peer, frame) => writer.push(peer, frame),
+    get connections() { return connections },
     get dropped() { return dropped },
     get denied() { return door.denied(monotonicMs()) },
     close() {
@@ -116,6 +120,7 @@ function serve(socket: Socket, options: RouterOptions, close: () => void): Route
 
   async function watch(): Promise<void> {
     for await (const { type } of socket.events) {
+      connections += type === 'accept' ? 1 : type === 'disconnect' ? -1 : 0
       if (type === 'accept') door.came(monotonicMs())
       else if (type === 'handshake') door.gotIn()
       else if (type.startsWith('handshake:error')) door.refused()

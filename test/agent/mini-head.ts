@@ -32,6 +32,8 @@ export class MiniHead {
   readonly frames: string[] = []
   /** Takes frames and answers nothing, as a stopped process would. */
   mute = false
+  /** Keeps batches and acknowledges none, as with a slow disk. */
+  isCommitting = false
   refuseAll = false
   #router!: Router
   #term: number
@@ -121,7 +123,7 @@ export class MiniHead {
       keep(book)
       book.acked = last
     }
-    reply('ACK', { instance, seq: book.acked })
+    if (!this.isCommitting) reply('ACK', { instance, seq: book.acked })
   }
 }
 

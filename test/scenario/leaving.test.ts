@@ -1,3 +1,5 @@
+import { existsSync, watch, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { afterEach, describe, expect, it } from 'vitest'
 import { Place, sleep, TRAINER, until } from './harness.ts'
 
@@ -43,6 +45,28 @@ describe.each([
     }
     await expectNothingLeft()
   })
+})
+
+it('the ledger is at rest before the last status, on which `rankzero run` returns', async () => {
+  place = new Place()
+  const go = join(place.dir, '.go')
+  const thenWait = '"$@"; until [ -e "$0" ]; do sleep 0.1; done'
+  const job = place.start(['run', '--', 'sh', '-c', thenWait, go, ...node], env)
+  await until('all points', 60_000, () => place.picture()?.books.logged === 100)
+  const dir = join(place.dir, place.runs()[0]!)
+  const changed: string[] = []
+  const watcher = watch(dir, (_, name) => changed.push(name ?? ''))
+  try {
+    writeFileSync(go, '')
+    await job.ended
+    await expectNothingLeft()
+    writeFileSync(join(dir, 'last'), '')
+    await until('all events', 60_000, () => changed.includes('last'))
+  } finally {
+    watcher.close()
+  }
+  expect(changed.findLast((name) => /^(ledger|status)/.test(name))).toBe('status.json')
+  expect(existsSync(join(dir, 'ledger.sqlite-wal'))).toBe(false)
 })
 
 describe('signals', () => {

@@ -17,6 +17,14 @@ describe('mayDrain', () => {
     expect(mayDrain(facts({ now: RUN_LINGER_MS - 1, wide: true }))).toBe(false)
   })
 
+  it('does not wait for an agent that has hung up, unless somebody else may come', () => {
+    const deserted = { now: 0, deserted: true }
+    expect(mayDrain(facts(deserted))).toBe(true)
+    for (const other of [{ supervisors: 0 }, { wide: true }, { supervisorsEndedAt: -1 }, { closing: true }]) {
+      expect(mayDrain(facts({ ...deserted, ...other }))).toBe(false)
+    }
+  })
+
   it('serves an agent that still has something of a run whose supervisor ended before', () => {
     expect(mayDrain(facts({ now: RUN_LINGER_MS - 1, supervisorsEndedAt: -1 }))).toBe(false)
     expect(mayDrain(facts({ supervisorsEndedAt: -1 }))).toBe(true)

@@ -52,6 +52,21 @@ function dealer(port: number): { dealer: Dealer; frames: Inbox<string>; downs: I
   return { dealer: made, frames, downs }
 }
 
+test('a router counts its open connections; one with another secret leaves the count as it was', async () => {
+  const server = await router((self, peer, text) => self.send(peer, Buffer.from(text)))
+  const counted = (count: number): Promise<void> =>
+    expect.poll(() => server.connections, { timeout: 30_000 }).toBe(count)
+  const [first, second] = [dealer(server.port), dealer(server.port)]
+  await counted(2)
+  await new Promise((onDown) => open.push(connectDealer({
+    host: '127.0.0.1', port: server.port, keys: keysOf(Buffer.alloc(32, 2)), onFrame() {}, onDown,
+  })))
+  first.dealer.close()
+  await counted(1)
+  second.dealer.close()
+  await counted(0)
+})
+
 /** Child processes run what `npm test` has built: Node 20 knows no TypeScript. */
 const BUILT = JSON.stringify(new URL('../../dist/transport/index.js', import.meta.url).pathname)
 
