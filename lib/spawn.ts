@@ -11,11 +11,11 @@ import { spawn } from 'node:child_process'
 import { accessSync, constants, existsSync, statSync } from 'node:fs'
 import { delimiter, join, resolve } from 'node:path'
 import type { Socket } from 'node:net'
-import { createInterface } from 'node:readline'
 import { withAbsolutePaths } from './config/find.ts'
 import { messageOf, RankzeroError } from './errors.ts'
 import { DAEMON_MEMORY } from './limits.ts'
 import { ownFile } from './package.ts'
+import { linesOf } from './pipe-lines.ts'
 
 type Env = Readonly<Record<string, string | undefined>>
 
@@ -112,7 +112,7 @@ async function* readLines(pipe: Socket, failure: () => unknown): AsyncGenerator<
   pipe.on('error', () => pipe.destroy())
   pipe.ref()
   try {
-    for await (const line of createInterface({ input: pipe, crlfDelay: Infinity })) {
+    for await (const line of linesOf(pipe)) {
       if (line.trim() !== '') yield parseLine(line)
     }
   } finally {

@@ -21,7 +21,8 @@ const LIMITS = readdirSync(join(import.meta.dirname, '../lib')).filter((name) =>
 /** From the ground up: a room (or a lone file of lib/) imports only what stands above it here, and itself. */
 const ORDER = [
   'errors.ts', 'limits.ts', ...LIMITS,
-  'clock.ts', 'files.ts', 'home.ts', 'package.ts', 'installation.ts', 'aside.ts', 'rank', 'record',
+  'clock.ts', 'files.ts', 'home.ts', 'package.ts', 'installation.ts', 'aside.ts', 'pipe-lines.ts',
+  'rank', 'record',
   'http', 'config', 'native.ts', 'journal', 'job-runs.ts', 'spawn.ts', 'diary.ts', 'ledger', 's3',
   'artifact',
   'logger', 'wire', 'lock', 'transport', 'agent', 'backend', 'session', 'state', 'query', 'delivery',

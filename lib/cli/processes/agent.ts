@@ -1,5 +1,4 @@
 /** The hidden command `rankzero agent`. */
-import { setFlagsFromString } from 'node:v8'
 import { agentOptions, runAgent } from '../../agent/index.ts'
 import { readConfig } from '../../config/layers.ts'
 import { cliOf } from '../../spawn.ts'
@@ -22,7 +21,5 @@ async function agent(argv: readonly string[]): Promise<number> {
   }))
 }
 
-// Nothing here outlives its round, so a young space that grows only costs memory: 7 MB after a burst.
-setFlagsFromString('--semi-space-growth-factor=1')
 // Its sockets and timers would keep a process alive that has nothing more to do.
 void runToExit(async () => process.exit(await agent(process.argv.slice(3))))

@@ -1,8 +1,6 @@
 /** The hidden command `rankzero aggregator`. */
 import { fstatSync, statSync, writeSync } from 'node:fs'
 import { Socket } from 'node:net'
-import { createInterface } from 'node:readline'
-import { setFlagsFromString } from 'node:v8'
 import { runAggregator, type AggregatorOptions } from '../../aggregator/index.ts'
 import { backendSettings } from '../../backend/index.ts'
 import { currentConfig, type CurrentConfig } from '../../config/central.ts'
@@ -11,6 +9,7 @@ import { resolveKeys, type KeyName, type Keys } from '../../config/keys.ts'
 import { outboxEndMs } from '../../delivery/core-retry.ts'
 import { CONFIG_FRESH_MS } from '../../limits-config.ts'
 import type { Etcd } from '../../lock/index.ts'
+import { linesOf } from '../../pipe-lines.ts'
 import type { ReadyLine } from '../../spawn.ts'
 import { runToExit } from '../to-exit.ts'
 import { locksOf, meetingOf, numberOf, read, runOf, setting, sources, text, type Flags } from './flags.ts'
@@ -136,7 +135,7 @@ function openPipe(more: ((args: readonly string[]) => void) | null): {
   const socket = new Socket({ fd: 3, readable: true, writable: true })
   socket.on('error', () => {}).unref()
   if (more === null) socket.on('close', () => process.exit(0)).resume()
-  else createInterface({ input: socket }).on('line', (line) => more(argsOf(line))).on('error', () => {})
+  else void (async () => { for await (const line of linesOf(socket)) more(argsOf(line)) })()
   const close = (): void => {
     socket.removeAllListeners('close')
     socket.destroy()
@@ -177,8 +176,5 @@ function isPipe(fd: number): boolean {
   }
 }
 
-// Open rows live just long enough for V8 to allocate them in its old space, where 20 MB of them pile up in a
-// burst. NODE_OPTIONS does not take this flag.
-setFlagsFromString('--no-allocation-site-pretenuring')
 // Its sockets and timers would keep a process alive that has nothing more to do.
 void runToExit(async () => process.exit(await aggregator(process.argv.slice(3))))

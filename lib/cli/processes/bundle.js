@@ -18,6 +18,27 @@ const dispatcher = {
   },
 }
 
+/** Modules of Node that most runs never call. Each takes 0.1 to 0.5 MB in each process that loads it. */
+const RARE = ['tls', 'tty', 'readline', 'dns/promises', 'fs/promises'].join('|')
+const RARE_IMPORT = new RegExp(`^((?:const|let) node_\\w+ = )(require\\("node:(?:${RARE})"\\));$`, 'gm')
+const escaped = (char) => char.split('')
+  .map((unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`).join('')
+
+/** Changes that save memory and leave the meaning as it is. */
+const lean = {
+  name: 'lean',
+  // The same clock, without the nine modules behind `performance`.
+  transform: (code, id) =>
+    id.endsWith('/lib/clock.ts') ? code.replace('performance.now()', 'process.uptime() * 1000') : null,
+  generateBundle(_, files) {
+    for (const chunk of Object.values(files).filter(({ type }) => type === 'chunk')) {
+      chunk.code = chunk.code.replace(RARE_IMPORT, '$1new Proxy({}, { get: (_, name) => $2[name] });')
+        // For one character beyond Latin-1, V8 would keep the whole script in two bytes per character.
+        .replace(/(?<!\\)\P{ASCII}/gu, escaped)
+    }
+  },
+}
+
 /**
  * @param {string} dist the folder that gets `cli/`
  * @param {import('rolldown').InputOptions} shared which packages stay outside, and where the others are
@@ -26,7 +47,7 @@ const dispatcher = {
 export const processBundles = (dist, shared) => ['run', 'agent', 'aggregator'].map((name) => ({
   ...shared,
   input: { [`${name}/index`]: `lib/cli/processes/${name}.ts` },
-  plugins: [shared.plugins, name === 'run' && dispatcher],
+  plugins: [shared.plugins, lean, name === 'run' && dispatcher],
   preserveEntrySignatures: false,
   // A module of Node that only unused code imports is not loaded.
   treeshake: { moduleSideEffects: 'no-external' },
