@@ -73,12 +73,12 @@ export async function runJob(peer, { count = false, ...given }) {
     const steps = Math.min(given.steps, peer.stepsMax ?? Infinity)
     const plan = { ...PLAN, settleMs, ...given, steps, peer: peer.file, dir: files, scratch }
     const driver = [...driverOf(peer, plan.script, plan.device, plan.driver), JSON.stringify(plan)]
-    const wrapper = peer.wrap?.(plan.world) ?? []
+    const wrapper = peer.wrap?.(plan.world, plan.metrics) ?? []
     const env = { ...environmentOf(peer, places, plan.network), ...plan.env }
     const tree = await runJson(['python3', benchPath('tree.py'), JSON.stringify({
       command: [...wrapper, ...driver], copies: wrapper.length ? 1 : plan.world, world: plan.world,
       hangPort: plan.network === 'hanging' ? HANG_PORT : null, env, dir: files, scratch,
-      limitS: plan.limitS ?? LIMIT_S,
+      limitS: plan.limitS ?? LIMIT_S, windowS: plan.windowS,
     })])
     const ranks = Array.from({ length: plan.world }, (_, rank) => join(scratch, `rank-${rank}.json`))
     const missing = ranks.find((path) => !existsSync(path))

@@ -47,6 +47,18 @@ export const TREE = {
   'wire': { unit: 'bytes/point', better: 'lower', of: beyond(({ tree }) => tree.wireBytes, 1) },
 }
 
+const shareOf = (...roles) => ({
+  unit: '% of a core', better: 'lower',
+  of: ({ steady }) => 100 * roles.reduce((sum, role) => sum + steady.tree.daemons[role].share, 0),
+})
+const memoryOf = (role) => ({ unit: 'MB', better: 'lower', of: ({ steady }) => steady.tree.daemons[role].MB })
+
+export const DAEMONS = {
+  'agent and aggregator, CPU': shareOf('agent', 'aggregator'),
+  'agent, CPU': shareOf('agent'), 'aggregator, CPU': shareOf('aggregator'),
+  'agent, PSS': memoryOf('agent'), 'aggregator, PSS': memoryOf('aggregator'),
+}
+
 export const EXIT = {
   'command to first log()': {
     unit: 'ms', better: 'lower',

@@ -6,7 +6,8 @@ kernel adds them up. peakMB: largest sum of proportional set sizes seen, every S
 loopback TCP or UDP; the command lives in a network of its own, which has loopback and nothing else (null
 where we may not make one). hangPort: a port on which connections are taken and never answered. goneNs: when
 each trainer was gone, CLOCK_MONOTONIC. doneNs: when the last process was. startedNs. exits: of each copy.
-limited: what was left after limitS was killed.
+limited: what was left after limitS was killed. daemons: where the plan has windowS, [from, to] since the
+start, the share of a core that agent and aggregator each took in that time, and their memory at its end.
 
 We are the reaper of all orphans, so that no daemon is lost from the account.
 """
@@ -68,6 +69,33 @@ def memory_of(pids):
         except (OSError, StopIteration):
             continue
     return total / 1024
+
+
+def role_of(pid):
+    try:
+        with open("/proc/%d/cmdline" % pid) as file:
+            return next((word for word in file.read().split("\0") if word in ("agent", "aggregator")), None)
+    except OSError:
+        return None
+
+
+def cpu_of(pid):
+    """Seconds of all threads, from the CPU clock of the process: /proc/<pid>/stat counts in 10 ms."""
+    clock = ctypes.c_int()
+    if libc.clock_getcpuclockid(pid, ctypes.byref(clock)) != 0:
+        sys.exit("bench: process %d ended while it was measured" % pid)
+    return time.clock_gettime(clock.value)
+
+
+def watch_daemons(begin_s, end_s):
+    """Sleeps meanwhile: samples would push the daemons out of the caches."""
+    time.sleep(begin_s)
+    before = {pid: cpu_of(pid) for pid in descendants(os.getpid()) if role_of(pid)}
+    time.sleep(end_s - begin_s)
+    return {
+        role_of(pid): {"share": (cpu_of(pid) - cpu) / (end_s - begin_s), "MB": memory_of([pid])}
+        for pid, cpu in before.items()
+    }
 
 
 def children_cpu():
@@ -143,6 +171,7 @@ def account(plan):
     begun = time.monotonic_ns()
     copies, exits, gone = start(plan), {}, {}
     peak, processes, next_sample, limited = 0, 0, 0, False
+    daemons = watch_daemons(*plan["windowS"]) if plan.get("windowS") else None
 
     def look(patience_ms):
         for fd, event in poll.poll(patience_ms):
@@ -167,7 +196,7 @@ def account(plan):
     return {
         "isolated": isolated, "startedNs": begun, "doneNs": time.monotonic_ns(), "limited": limited,
         "goneNs": [gone.get(rank) for rank in range(plan["world"])], "exits": list(exits.values()),
-        "cpuS": children_cpu() - cpu_before, "peakMB": peak, "processes": processes,
+        "cpuS": children_cpu() - cpu_before, "peakMB": peak, "processes": processes, "daemons": daemons,
         "wireBytes": loopback_bytes() - wire_before if isolated else None, "diskBytes": disk, "files": files,
     }
 

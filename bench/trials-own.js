@@ -92,21 +92,6 @@ export const OWN_TRIALS = [
       'new point, median': lower('ms'), 'new point, worst': lower('ms', '≤ 3000'),
     },
   }),
-  own({
-    name: 'node', title: '8 ranks × 50 metrics × 10 steps/s', script: 'memory.js',
-    measures: {
-      'agent, PSS': lower('MB'), 'agent, PSS without shared pages': lower('MB', '≤ 60'),
-      'agent, CPU': lower('% of a core', '≤ 0.5'), 'aggregator, PSS': lower('MB'),
-      'aggregator, CPU': lower('% of a core'),
-    },
-  }),
-  own({
-    name: 'floor', title: "a process with an agent's rhythm and none of its work", script: 'floor.js',
-    measures: {
-      'wakes only': lower('% of a core'), 'wakes and sends': lower('% of a core'),
-      'receives, syncs and answers': lower('% of a core'),
-    },
-  }),
   ...['node', 'python'].map((language) => own({
     name: `exit-${language}`,
     title: `supervised exit, ${language}, beyond that of a trainer that logs nothing`,

@@ -8,13 +8,14 @@
  * does not get through is a result, not a failure of ours; `fixed` names what --ranks and --rate do not
  * change. Budgets are those of the design, by measure and peer.
  */
-import { AUTO, BURST, CHECKPOINTS, EXIT, LOG, LOOP, LOSS, TREE } from './measures.js'
+import { AUTO, BURST, CHECKPOINTS, DAEMONS, EXIT, LOG, LOOP, LOSS, TREE } from './measures.js'
 import { PEERS } from './peers.js'
 import { OWN_TRIALS } from './trials-own.js'
 
 const named = (isMeant) => PEERS.filter(isMeant).map(({ name }) => name)
 /** The all-reduce of one rank is none: it has a trial of its own. */
-const EVERY = named(({ name, network, needs }) => name !== 'allreduce' && !network && needs !== 'checkpoints')
+const EVERY = named(({ name, network, needs, floor }) =>
+  name !== 'allreduce' && !network && needs !== 'checkpoints' && !floor)
 const KEEPING = named(({ keeps }) => keeps)
 const WORKING = EVERY.filter((name) => !name.endsWith('none'))
 const METRICS = [1, 10, 100, 1000]
@@ -71,6 +72,21 @@ export const TRIALS = [
     },
   },
   {
+    name: 'floor', title: 'memory in the burst of tree, beside the least that 1, 2 and 3 Node processes take',
+    peers: ['rankzero-pip', ...named(({ floor }) => floor), 'wandb'], reference: 'wandb',
+    jobs: { full: { ...BURSTS, metrics: 10 } },
+    fixed: ['rate'],
+    measures: { 'memory, peak PSS': TREE['memory, peak PSS'] },
+  },
+  {
+    name: 'node', title: 'agent and aggregator at 8 ranks × 50 metrics × 10 steps/s',
+    peers: ['rankzero', 'rankzero-pip', 'floor-3', 'floor-duties'], reference: 'floor-duties',
+    // V8 first compiles what is hot: jobs run for hours, not for these seconds.
+    jobs: { steady: { world: 8, metrics: 50, rate: 10, steps: 400, windowS: [20, 40] } },
+    fixed: ['rate'],
+    measures: DAEMONS,
+  },
+  {
     name: 'loss',
     title: 'points that cannot be read back after SIGKILL of the trainer, 10 metrics, 100 steps/s',
     canonical: true,
@@ -109,7 +125,7 @@ export const TRIALS = [
   })),
   {
     name: 'digits', title: `${REDUCING_RANKS} ranks of DistributedDataParallel on digits, 2 metrics a step`,
-    peers: named(({ language, network }) => language === 'python' && !network),
+    peers: named(({ language, network, floor }) => language === 'python' && !network && !floor),
     needs: 'venv',
     jobs: { loop: DIGITS },
     fixed: ['rate'],

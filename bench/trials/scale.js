@@ -45,7 +45,7 @@ async function until(isTrue, what) {
 const endpoint = () => existsSync(endpointPath) && JSON.parse(readFileSync(endpointPath, 'utf8'))
 
 async function startHead() {
-  const child = spawn(process.execPath, [CLI, 'aggregator', '--meeting', meeting, '--dir', dir], {
+  const child = spawn(process.execPath, [CLI, 'aggregator', '--wide', '--meeting', meeting, '--dir', dir], {
     stdio: 'ignore', env: { ...process.env, ...ownEnv },
   })
   const ended = new Promise((resolve) => { child.on('close', resolve) })

@@ -87,6 +87,14 @@ describe('the account of a process tree', () => {
     expect(diskBytes).toBeGreaterThanOrEqual(1 << 20)
   })
 
+  test('has the share of a core that each daemon took in a window', () => {
+    const script = 'sh -c "while :; do :; done" agent & sh -c "sleep 1000; :" aggregator & wait'
+    const { daemons } = account('', { command: ['sh', '-c', script], windowS: [3, 4], limitS: 0 })
+    const { agent, aggregator } = daemons as unknown as Record<string, { share: number }>
+    expect(agent!.share).toBeGreaterThan(0)
+    expect(aggregator!.share).toBe(0)
+  })
+
   test('ends what does not end, and says so', () => {
     const { limited } = account('import time; time.sleep(1000)', { limitS: 1 })
     expect(limited).toBe(true)
