@@ -2,7 +2,7 @@
  * docs/reference/bounds.md: every path on which somebody waits for us, and for how long at most. The seconds
  * are computed from lib/limits.ts, so that the document cannot say another number than the code.
  */
-import { COMET_CHECK_MS } from '../../lib/limits-comet.ts'
+import { COMET_CHECK_MS, COMET_LAST_BEAT_MS } from '../../lib/limits-comet.ts'
 import { CONFIG_FETCH_MS, KEY_COMMAND_MS } from '../../lib/limits-config.ts'
 import { CONSOLE_DRAIN_MS, CONSOLE_STALL_MS } from '../../lib/limits-console.ts'
 import { LEDGER_BUSY_MS, LOCK_COMMIT_MS, LOCK_TRIES, LOCK_TRY_PAUSE_MS } from '../../lib/limits-ledger.ts'
@@ -139,6 +139,8 @@ const DAEMONS: Part = {
       'test/agent/core-leave.test.ts'],
     ['agent, a search for the head before it starts one', HEAD_SEARCH_MS, 'HEAD_SEARCH_MS',
       'it starts one, where it may', 'test/agent/core-seek.test.ts'],
+    ['agent of a pod, a search for the others of its job', JOIN_TIMEOUT_MS, 'JOIN_TIMEOUT_MS',
+      'the pod gets a run of its own', 'test/agent/core-pod.test.ts'],
     ['agent, a connection that does not come about', CONNECT_MS, 'CONNECT_MS', 'the next address', NET],
     ['agent, a head that says nothing', PEER_SILENT_MS, 'PEER_SILENT_MS', 'it connects anew', NET],
     ['agent, `nvidia-smi`', GPU_QUERY_MS, 'GPU_QUERY_MS', 'a sample without GPUs',
@@ -156,6 +158,8 @@ const DAEMONS: Part = {
       'the session is closed, that node syncs', 'test/state/members.test.ts'],
     ['aggregator, ranks that never joined', JOIN_TIMEOUT_MS, 'JOIN_TIMEOUT_MS', 'rows seal without them',
       'test/state/seal.test.ts'],
+    ['aggregator, a heartbeat to Comet that is under way at the end', COMET_LAST_BEAT_MS,
+      'COMET_LAST_BEAT_MS', 'the end is sent', 'test/comet/last-beat.test.ts'],
     ['aggregator, a call of a backend, whatever is in the way', HTTP_CALL_MS + HTTP_ISSUER_MS,
       'HTTP_CALL_MS + HTTP_ISSUER_MS', 'the same again, later', 'test/comet/http.test.ts'],
     ['… an upload, when all of it is written: the rest is in buffers',
