@@ -2,13 +2,18 @@
 // them. Leaves when their owners are gone and all is read.
 import { appendFileSync, existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { listJournals, openReader, pendingDirs, shmDir } from '../../dist/journal/index.js'
+import { tryLock } from '../../dist/ledger/lockdb.js'
 
 const option = (name) => process.argv[process.argv.indexOf(`--${name}`) + 1]
 const meeting = option('meeting')
 const dir = option('dir')
 writeFileSync(join(dir, `agent-${process.pid}`), process.argv.slice(2).join(' '))
 if (process.env.TEST_AGENT === 'dead') process.exit(0)
+// Each init() may start one. As of the real ones, only one works at a time.
+let lock
+while ((lock = tryLock(`${dir}.${meeting}.lock`)) === null) await sleep(20)
 
 const names = new Map()
 const readers = new Map()
@@ -70,5 +75,7 @@ let idle = 0
 const timer = setInterval(() => {
   drain()
   idle = readers.size === 0 ? idle + 1 : 0
-  if (idle > 50) clearInterval(timer)
+  if (idle <= 50) return
+  clearInterval(timer)
+  lock.release()
 }, 5)
