@@ -12,7 +12,7 @@ import type { InstanceId, Kind, RecordSink } from '../record/index.ts'
 import { crc32 } from '../record/crc32.ts'
 import {
   BATCH_MAGIC, BATCH_VERSION, Coding, Column, CRC_BYTES, GROUP_BYTES_MAX, HEAD_BYTES_MAX, HEAD_FIXED_BYTES,
-  INSTANCE_AT, PAYLOAD_BYTES_MAX, RECORD_BYTES_MAX, SINGLE, SINGLE_BITS, WEIGHTED, Writer,
+  INSTANCE_AT, PAYLOAD_BYTES_MAX, RECORD_BYTES_MAX, WEIGHTED, Writer,
 } from './batch-format.ts'
 
 interface GroupDraft {
@@ -232,6 +232,10 @@ interface Bases {
   step: number
   time: number
 }
+
+/** One float32 and its bits. Without TurboFan, Math.fround and setFloat32 would allocate each number. */
+const SINGLE = new Float32Array(1)
+const SINGLE_BITS = new Int32Array(SINGLE.buffer)
 
 /** Writes the `n` values at rows[i] + column in the smallest exact coding and returns it. */
 function writeColumn(

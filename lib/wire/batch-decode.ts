@@ -11,8 +11,7 @@ import { BATCH_POINTS_MAX, BATCH_RECORDS_MAX, FRAME_BYTES_MAX } from '../limits.
 import { Kind, type InstanceId } from '../record/index.ts'
 import { crc32 } from '../record/crc32.ts'
 import {
-  bad, BATCH_MAGIC, BATCH_VERSION, Coding, Column, CRC_BYTES, HEAD_FIXED_BYTES, INSTANCE_AT, Reader, SINGLE,
-  SINGLE_BITS, WEIGHTED,
+  bad, BATCH_MAGIC, BATCH_VERSION, Coding, Column, CRC_BYTES, HEAD_FIXED_BYTES, INSTANCE_AT, Reader, WEIGHTED,
 } from './batch-format.ts'
 
 export interface BatchHead {
@@ -210,6 +209,17 @@ function readSeqs(
 const sizeOf = (tag: number, count: number): number =>
   tag === Column.same32 ? 4 : tag === Column.same64 ? 8 : tag === Column.f32 ? 4 * count : 8 * count
 
+/** From so many values on, two copies cost less than a loop, which allocates where TurboFan is off. */
+const LONG_COLUMN = 64
+const singles = new Float32Array(BATCH_RECORDS_MAX)
+const singleBytes = new Uint8Array(singles.buffer)
+
+/** Aligned, as the blob is not; valid until the next call. Little-endian machines only, as for journals. */
+function singlesOf(reader: Reader, count: number): Float32Array {
+  singleBytes.set(reader.bytes.subarray(reader.take(4 * count), reader.at))
+  return singles.subarray(0, count)
+}
+
 function readColumn(reader: Reader, tag: number, out: Float64Array, to: number, count: number): void {
   const { view } = reader
   const end = to + count
@@ -217,10 +227,8 @@ function readColumn(reader: Reader, tag: number, out: Float64Array, to: number, 
     case Column.same32: return void out.fill(view.getFloat32(reader.take(4), true), to, end)
     case Column.same64: return void out.fill(view.getFloat64(reader.take(8), true), to, end)
     case Column.f32:
-      for (let at = reader.take(4 * count); to < end; to++, at += 4) {
-        SINGLE_BITS[0] = view.getInt32(at, true)
-        out[to] = SINGLE[0]!
-      }
+      if (count >= LONG_COLUMN) return out.set(singlesOf(reader, count), to)
+      for (let at = reader.take(4 * count); to < end; to++, at += 4) out[to] = view.getFloat32(at, true)
       return
     default:
       for (let at = reader.take(8 * count); to < end; to++, at += 8) out[to] = view.getFloat64(at, true)

@@ -30,13 +30,6 @@ export const Column = { same32: 0, same64: 1, f32: 2, f64: 3 } as const
  */
 export const WEIGHTED = 64
 
-/**
- * One float32 and its bits. Values pass through here, not through Math.fround and DataView's float32 methods,
- * for which only V8's last compiler avoids allocating each number.
- */
-export const SINGLE = new Float32Array(1)
-export const SINGLE_BITS = new Int32Array(SINGLE.buffer)
-
 /** Bytes that Writer.signed needs. */
 function signedBytes(n: number): number {
   let bytes = 1
