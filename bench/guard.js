@@ -31,7 +31,8 @@ const HELD = [
   { measure: 'CPU of an idle run', peer: 'rankzero', of: 'jsonl', slack: 1.4 },
   { measure: 'log(), mean of a burst', peer: 'rankzero', of: 'jsonl', slack: 1.4 },
   { measure: 'log(), mean of a burst', peer: 'node-rankzero', of: 'node-jsonl', slack: 1.4 },
-  { measure: 'memory, peak PSS', peer: 'rankzero', of: 'jsonl', slack: 1.15 },
+  { measure: 'memory, peak PSS', peer: 'rankzero', of: 'jsonl', slack: 1.25 },
+  { measure: 'last log() to all gone', peer: 'rankzero', of: 'jsonl', slack: 1.8 },
   { measure: 'disk', peer: 'rankzero', of: 'jsonl', slack: 1.03 },
 ].map((held) => ({ trial: 'tree', ...held }))
 

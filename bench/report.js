@@ -83,7 +83,7 @@ export const FIGURE_TITLE = 'CPU seconds of the whole process tree per million p
 
 /** What the README's figure shows. */
 export const figureRows = ({ rows }) => rows.filter(({ trial, measure, peer }) => (
-  trial === 'tree' && measure === 'CPU' && !peer.startsWith('node-') && peer !== 'none'))
+  trial === 'tree' && measure === 'CPU' && !/^(node-|none$|rankzero-)/.test(peer)))
 
 /** The README's line with the figure, its words and its source; a README without that line is an error. */
 export function readmeWords(text, result) {

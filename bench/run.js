@@ -131,6 +131,10 @@ async function runAll(trials, options) {
   return { rows, failures, broken, leftOut, peers: [...new Set(todo.map(({ peer }) => peer))] }
 }
 
+/** The arguments, without paths of this machine: results are published. */
+const withoutFiles = (argv) => argv.filter((word, i) =>
+  i >= 2 && !/^--(out|baseline)(=|$)/.test(word) && !/^--(out|baseline)$/.test(argv[i - 1]))
+
 async function main() {
   const options = readOptions()
   if (options.list) return TRIALS.forEach(({ name, title }) => console.log(`${name.padEnd(20)} ${title}`))
@@ -140,7 +144,7 @@ async function main() {
   const { peers, ...ran } = await runAll(trials, options)
   const result = {
     format: 1, date: new Date().toISOString(), commit: commit(), options: {
-      rounds: options.rounds, ranks: options.ranks, rate: options.rate, command: process.argv.slice(2),
+      rounds: options.rounds, ranks: options.ranks, rate: options.rate, command: withoutFiles(process.argv),
     },
     machine: { ...machine, loadAfter: load() }, seconds: Math.round((performance.now() - began) / 1000),
     versions: versionsOf(peers),

@@ -48,7 +48,7 @@ const logTrials = METRICS.flatMap((metrics) => [
     peers: EVERY,
     jobs: { paced: { ...BURSTS, metrics } },
     measures: BURST,
-    budgets: metrics === CANONICAL_METRICS ? { mean: { rankzero: '≤ 3', 'node-rankzero': '≤ 0.6' } } : {},
+    budgets: metrics === CANONICAL_METRICS ? { mean: { rankzero: '≤ 2', 'node-rankzero': '≤ 0.6' } } : {},
   },
 ])
 
@@ -66,7 +66,7 @@ export const TRIALS = [
     fixed: ['rate'],
     measures: { ...TREE, ...EXIT },
     budgets: {
-      'log(), mean of a burst': { rankzero: '≤ 3', 'node-rankzero': '≤ 0.6' },
+      'log(), mean of a burst': { rankzero: '≤ 2', 'node-rankzero': '≤ 0.6' },
       CPU: { rankzero: '≤ 1.0', 'node-rankzero': '≤ 1.0' },
       disk: { rankzero: '≤ 6', 'node-rankzero': '≤ 6' }, wire: { rankzero: '≤ 6', 'node-rankzero': '≤ 6' },
     },
@@ -85,6 +85,10 @@ export const TRIALS = [
     jobs: { steady: { world: 8, metrics: 50, rate: 10, steps: 400, windowS: [20, 40] } },
     fixed: ['rate'],
     measures: DAEMONS,
+    budgets: {
+      'agent and aggregator, CPU': { 'rankzero-pip': '≤ 1' }, 'agent, CPU': { 'rankzero-pip': '≤ 0.5' },
+      'agent, PSS': { 'rankzero-pip': '≤ 60' },
+    },
   },
   {
     name: 'loss',

@@ -244,7 +244,7 @@ export class Aggregator {
     this.statusWriter.changed()
     const kind = entry[0].type === 'note' ? entry[0].kind : null
     if (entry[0].type === 'batch') this.recordsSinceTick += entry[0].lastSeq - entry[0].firstSeq + 1
-    // Open rows take memory, and an end may be the last one. Thousands of ends share their ticks.
+    // Open rows take memory, and an end may be the last one. The ends of many nodes share a tick.
     const isUrgent = this.recordsSinceTick > SEAL_SOON_RECORDS * this.state.worldSize()
       || (kind === 'ended' && !this.wide)
     if (isUrgent) this.pulse?.within(0)

@@ -26,6 +26,7 @@ test('a trial of peers in both languages, one round, and the same against itself
     rows: Row[]; failures: string[]; machine: { cores: number }; options: { rounds: number }
   }
   expect({ failures, rounds: options.rounds }).toEqual({ failures: [], rounds: 1 })
+  expect(options).toMatchObject({ command: args })
   expect(machine.cores).toBeGreaterThan(0)
   // All four write before log() returns: what survives is all of it, or they were not counted rightly.
   const lost = rows.filter(({ measure }) => measure === 'points lost')
