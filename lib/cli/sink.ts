@@ -11,6 +11,7 @@ import { EXPORT_CHUNK_CHARS } from '../limits-console.ts'
 import { notWritten } from './output.ts'
 
 type Data = string | Uint8Array
+type WithHandle = Writable & { _handle?: { setBlocking?: (blocking: boolean) => void } }
 
 /** Takes text and bytes in order. A promise means: wait for it, the reader is slower than we are. */
 export interface Sink {
@@ -77,6 +78,9 @@ class ThroughSink extends Chunked {
     super()
     this.path = path
     this.fd = guard(path, () => openSync(path, 'w'))
+    // Node makes its standard pipes non-blocking for all who share them. The reader of `>(cat)` does, and
+    // would fail when one is full. Node has no public call for this.
+    for (const stream of [process.stdout, process.stderr]) (stream as WithHandle)._handle?.setBlocking?.(true)
   }
 
   protected put(data: Data): null {

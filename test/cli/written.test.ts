@@ -66,6 +66,9 @@ describe('export', () => {
       const done = await shell(`rankzero export --out ${out}; wait $!`)
       expect([out, done.stdout]).toEqual([out, whole.stdout])
     }
+    // `cat` shares our stdout, and fails on a full pipe if we have left that non-blocking.
+    const slowly = await shell('{ rankzero export --out >(cat); } | { read -r _; sleep 1; wc -l; }')
+    expect([slowly.stderr, slowly.stdout]).toEqual(['', '5999\n'])
     const quiet = await shell('rankzero export --out >(head -c 1 > /dev/null)')
     expect([quiet.code, quiet.stderr]).toEqual([0, ''])
   })
