@@ -1,4 +1,5 @@
 /** Archives of backend comet: the vendor's own `comet upload` takes them, and so does `rankzero sync`. */
+import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -80,6 +81,10 @@ describe('an archive', () => {
     expect(await server.desk.log()).toEqual([])
     const [, { archive, ...shown }] = place.status().backends as [unknown, { archive: string }]
     expect(shown).toMatchObject({ name: 'comet', state: 'offline', pending: 200 })
+    // The uploader deletes a file when it has sent it, so assets with equal bytes must not share one.
+    const show = 'import sys, zipfile; print(zipfile.ZipFile(sys.argv[1]).read("messages.json").decode())'
+    const files = String(execFileSync('python3', ['-c', show, archive])).match(/"file_path":"[^"]+"/g)!
+    expect([files.length, new Set(files).size]).toEqual([5, 5])
     await byVendor(archive)
     const { view } = await expectWhole(server.desk, place)
     expect(view).toMatchObject({

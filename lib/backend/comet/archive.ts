@@ -4,11 +4,14 @@ import { ARCHIVE_CONTENT_BYTES_MAX, COUNTS_OPEN_CHARS_MAX } from '../../limits-a
 import { COMET_ARCHIVE_CHARS } from '../../limits-comet.ts'
 import { Zip } from './zip.ts'
 
-/** Contents that go into an archive, by their digests; each once. */
+/** A zip without extensions counts its files in 16 bits. */
+const MEMBERS_MAX = 65_000
+
+/** Files of an archive, by name. One for each asset: `comet upload` deletes a file when it has sent it. */
 export class Members {
   /** Of the store. */
   readonly parent: string
-  private readonly members = new Map<string, Content>()
+  readonly contents = new Map<string, Content>()
   /** Those that are in no store. */
   readonly texts = new Map<string, string>()
   private textChars = 0
@@ -18,26 +21,29 @@ export class Members {
     this.parent = parent
   }
 
-  /** Null: it is a reference, which needs no room. */
-  takes(content: Content | null): boolean {
-    if (content === null || this.members.has(content.sha256)) return true
-    if (this.bytes + content.size > ARCHIVE_CONTENT_BYTES_MAX || !isThere(this.parent, content)) return false
+  /** Its name in the archive; '' for a reference, which needs no room. Null: it stays out. */
+  add(content: Content | null): string | null {
+    if (content === null) return ''
+    const name = this.nextName(content.sha256)
+    const fits = name !== null && this.bytes + content.size <= ARCHIVE_CONTENT_BYTES_MAX
+    if (!fits || !isThere(this.parent, content)) return null
     this.bytes += content.size
-    this.members.set(content.sha256, content)
-    return true
+    this.contents.set(name, content)
+    return name
   }
 
-  /** They are held in memory until the archive is written. */
-  takesText(sha256: string, text: string): boolean {
-    if (this.texts.has(sha256)) return true
-    if (this.textChars + text.length > COUNTS_OPEN_CHARS_MAX) return false
+  /** As `add`. They are held in memory until the archive is written. */
+  addText(sha256: string, text: string): string | null {
+    const name = this.nextName(sha256)
+    if (name === null || this.textChars + text.length > COUNTS_OPEN_CHARS_MAX) return null
     this.textChars += text.length
-    this.texts.set(sha256, text)
-    return true
+    this.texts.set(name, text)
+    return name
   }
 
-  all(): Iterable<Content> {
-    return this.members.values()
+  private nextName(sha256: string): string | null {
+    const count = this.contents.size + this.texts.size
+    return count < MEMBERS_MAX ? `${sha256}-${count}` : null
   }
 }
 
@@ -50,7 +56,7 @@ export async function writeArchive(
   try {
     await zip.add('experiment.json', [Buffer.from(experiment)])
     await zip.add('messages.json', chunksOf(lines))
-    for (const content of members.all()) await zip.add(content.sha256, contentOf(members.parent, content))
+    for (const [name, content] of members.contents) await zip.add(name, contentOf(members.parent, content))
     for (const [name, text] of members.texts) await zip.add(name, [Buffer.from(text)])
     await zip.end()
     await rename(unfinished, path)

@@ -213,9 +213,8 @@ function archiveOf(experiment: () => Experiment, place: BackendPlace, dir: strin
         const html = isPage(asset) ? await pageOf(dirname(dir), content!) : null
         if (typeof html === 'string') yield pageLine(html)
         // What is not here, or too much for one file, stays with the run: `sync` sends it.
-        else if (html === null && members.takes(content)) {
-          yield assetLine(asset, assetIdOf(experiment().run, asset), content?.sha256 ?? '', asset.time)
-        }
+        const member = html === null ? members.add(content) : null
+        if (member !== null) yield assetLine(asset, assetIdOf(experiment().run, asset), member, asset.time)
       } else if ('counts' in one) {
         yield countsLine(one.counts, experiment().run, members)
       } else {
@@ -240,8 +239,9 @@ function archiveOf(experiment: () => Experiment, place: BackendPlace, dir: strin
 function countsLine(counts: StreamCounts, run: string, members: Members): string {
   try {
     const file = fileOf(counts)
-    if (file === null || !members.takesText(file.asset.sha256!, file.text)) return ''
-    return assetLine(file.asset, assetIdOf(run, file.asset), file.asset.sha256!, counts.time)
+    const member = file && members.addText(file.asset.sha256!, file.text)
+    if (file === null || member === null) return ''
+    return assetLine(file.asset, assetIdOf(run, file.asset), member, counts.time)
   } catch {
     return ''
   }
