@@ -140,10 +140,14 @@ export class Artifacts {
 
   /** Ranks that say the same files as the first of them, after it was committed. */
   private addsNothing(group: Group | undefined): void {
-    const lists = group?.committed?.lists
-    if (lists === undefined) return
-    const parts = [...group!.pieces.values()].map((piece) => this.partOf(piece)?.list?.sha256)
-    if (parts.every((list) => list !== undefined && lists.includes(list))) this.close(group!)
+    if (group?.committed?.lists === undefined) return
+    const { lists, at } = group.committed
+    const pieces = [...group.pieces.values()]
+    const parts = pieces.map((piece) => this.partOf(piece)?.list?.sha256)
+    if (!parts.every((list) => list !== undefined && lists.includes(list))) return
+    // A rank waits for a version that was said after its own start.
+    group.committed = { ...group.committed, at: Math.max(at, ...pieces.map(({ time }) => time)) }
+    this.close(group)
   }
 
   /** A long run has many versions: of a whole one only what was made of it is kept. */

@@ -77,3 +77,15 @@ print(one["state"], [file["after"]["path"] for file in one["changed"]])`)
   rmSync(join(place.dir, '.assets', read!.list!.sha256))
   expect(await artifacts.check({ run: 'latest' })).toMatchObject([{ state: 'changed', changed: [] }])
 })
+
+it('wait() finds a version that another rank had made of the same files before this one began', async () => {
+  place = new Place()
+  const train = script(place, `import os, time
+while os.environ["RANK"] == "1" and not os.path.exists(__file__ + ".made"):
+    time.sleep(0.05)
+import rankzero
+assert rankzero.init().artifact("code", {"uri": "file://" + __file__}).wait(60) == "code:1"
+open(__file__ + ".made", "w").close()`)
+  const done = await place.run(['run', '--nproc', '2', '--', PYTHON, train], envOf(place))
+  expect(done.code, done.stderr).toBe(0)
+})
