@@ -7,9 +7,9 @@
  */
 import { spawn, type ChildProcess } from 'node:child_process'
 import type { Socket } from 'node:net'
-import { createInterface } from 'node:readline'
 import { monotonicMs } from '../clock.ts'
 import { errnoOf, messageOf } from '../errors.ts'
+import { linesOf } from '../pipe-lines.ts'
 import { ARTIFACT_SIGN_BYTES, ARTIFACT_SMALL_AT_ONCE } from '../limits-artifact.ts'
 import { Known, storePart, type PartOrder, type StoredPart } from './part.ts'
 
@@ -73,11 +73,14 @@ export class Storer {
     })
     child.unref()
     for (const pipe of [child.stdin, child.stdout]) (pipe.on('error', () => {}) as Socket).unref()
-    createInterface({ input: child.stdout }).on('line', (line) => {
-      this.signAt = monotonicMs()
-      this.signs++
-      if (line !== '') this.#answer(JSON.parse(line) as Stored)
-    })
+    const listen = async (): Promise<void> => {
+      for await (const line of linesOf(child.stdout)) {
+        this.signAt = monotonicMs()
+        this.signs++
+        if (line !== '') this.#answer(JSON.parse(line) as Stored)
+      }
+    }
+    void listen()
     const gone = (why: string): void => {
       if (this.#child !== child) return
       this.#child = null
@@ -105,7 +108,7 @@ export async function serveStorer(): Promise<number> {
     process.stdout.write('\n')
   }
   process.stdout.on('error', () => process.exit(0))
-  for await (const line of createInterface({ input: process.stdin })) {
+  for await (const line of linesOf(process.stdin)) {
     process.stdout.write(`${JSON.stringify(await answerTo(line, known, onBytes))}\n`)
   }
   return 0
