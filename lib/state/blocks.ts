@@ -33,7 +33,7 @@ export class Blocks {
     block.step = step
     block.firstAt = firstAt
     block.open = openFamilies(shape, step).length
-    empty(block, 0)
+    empty(block)
     return block
   }
 
@@ -90,6 +90,15 @@ export function openFamilies(shape: Shape, step: number): Family[] {
   return step > shape.sealedTop ? shape.families : shape.families.filter(({ sealed }) => !sealed.has(step))
 }
 
+/** The blocks in which the family's row is not sealed. */
+export function forOpenBlocks(family: Family, visit: (block: Block) => void): void {
+  for (const { blocks } of family.shapes) {
+    for (let block = blocks.oldest; block !== null; block = block.newer) {
+      if (!family.sealed.has(block.step)) visit(block)
+    }
+  }
+}
+
 /** Doubles needed, rounded up to a quarter of an octave. */
 function sizeClass(doubles: number): number {
   if (doubles <= SMALLEST) return SMALLEST
@@ -97,8 +106,8 @@ function sizeClass(doubles: number): number {
   return Math.ceil(doubles / quarter) * quarter
 }
 
-function empty(block: Block, from: number): void {
+function empty(block: Block): void {
   const width = widthOf(block.shape)
   const slots = slotsOf(block)
-  for (let slot = from; slot < slots; slot++) block.data[block.at + slot * width + HOLDER] = 0
+  for (let slot = 0; slot < slots; slot++) block.data[block.at + slot * width + HOLDER] = 0
 }

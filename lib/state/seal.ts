@@ -8,7 +8,7 @@
  * otherwise, so that no row waits for ever; under memory pressure the oldest rows go first.
  */
 import { SEAL_BACKLOG_MS } from '../limits.ts'
-import { openFamilies } from './blocks.ts'
+import { forOpenBlocks, openFamilies } from './blocks.ts'
 import type { Members } from './members.ts'
 import type { Metrics } from './metrics.ts'
 import type { Block, Family, Metric, Rank } from './model.ts'
@@ -124,14 +124,6 @@ function relieve(chosen: Chosen, { metrics, openBytes, options }: SealFacts): vo
     bytes -= 8 * block.size
     for (const family of openFamilies(block.shape, block.step)) {
       if (!isChosen(family, block.step)) choose(chosen, 'memory', family, block.step)
-    }
-  }
-}
-
-function forOpenBlocks(family: Family, visit: (block: Block) => void): void {
-  for (const { blocks } of family.shapes) {
-    for (let block = blocks.oldest; block !== null; block = block.newer) {
-      if (!family.sealed.has(block.step)) visit(block)
     }
   }
 }

@@ -2,6 +2,7 @@
 import { jsonNumber, type Reduce } from '../record/index.ts'
 import type { MetricStatus } from '../record/run-status.ts'
 import { bestView } from './best.ts'
+import { forOpenBlocks } from './blocks.ts'
 import { attemptOf } from './members.ts'
 import type { Merge } from './merge.ts'
 import type { Metrics } from './metrics.ts'
@@ -51,10 +52,6 @@ export function expectedOf(family: Family): number {
 
 function newestOpen(family: Family): number {
   let top = -1
-  for (const { blocks } of family.shapes) {
-    for (let block = blocks.oldest; block !== null; block = block.newer) {
-      if (block.step > top && !family.sealed.has(block.step)) top = block.step
-    }
-  }
+  forOpenBlocks(family, ({ step }) => { top = Math.max(top, step) })
   return top
 }
