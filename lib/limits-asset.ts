@@ -33,6 +33,8 @@ export const ASSET_SEND_MS = 3_600_000
 export const [ASSETS_ASIDE_MAX, ASSETS_ASIDE_BYTES_MAX] = [100, 64 * KiB] as const
 /** Contents of one archive, all together: zips of 4 GiB need no extensions. */
 export const ARCHIVE_CONTENT_BYTES_MAX = 3 * 1024 * MiB
+/** … and how many: such a zip counts its files in 16 bits. */
+export const ARCHIVE_FILES_MAX = 65_000
 /** Bins of a histogram: as many as a chart can show, in a record of less than a kilobyte. */
 export const HISTOGRAM_BINS_MAX = 128
 

@@ -1,11 +1,8 @@
 import { rename, rm } from 'node:fs/promises'
 import { contentOf, isThere, type Content } from '../../artifact/index.ts'
-import { ARCHIVE_CONTENT_BYTES_MAX, COUNTS_OPEN_CHARS_MAX } from '../../limits-asset.ts'
+import { ARCHIVE_CONTENT_BYTES_MAX, ARCHIVE_FILES_MAX, COUNTS_OPEN_CHARS_MAX } from '../../limits-asset.ts'
 import { COMET_ARCHIVE_CHARS } from '../../limits-comet.ts'
 import { Zip } from './zip.ts'
-
-/** A zip without extensions counts its files in 16 bits. */
-const MEMBERS_MAX = 65_000
 
 /** Files of an archive, by name. One for each asset: `comet upload` deletes a file when it has sent it. */
 export class Members {
@@ -43,7 +40,7 @@ export class Members {
 
   private nextName(sha256: string): string | null {
     const count = this.contents.size + this.texts.size
-    return count < MEMBERS_MAX ? `${sha256}-${count}` : null
+    return count < ARCHIVE_FILES_MAX ? `${sha256}-${count}` : null
   }
 }
 
