@@ -66,7 +66,7 @@ class Meter {
   async watch(pid) {
     for (; ; await sleep(SAMPLE_MS)) {
       try {
-        this.peak = Math.max(this.peak, pss(pid).all)
+        this.peak = Math.max(this.peak, pss(pid))
         this.#last.set(pid, cpuSeconds(pid))
       } catch {
         return
