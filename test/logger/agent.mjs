@@ -1,6 +1,6 @@
 // A stand-in for the agent: drains the journals of one meeting into <dir>/drained.jsonl and acknowledges
 // them. Leaves when their owners are gone and all is read.
-import { appendFileSync, existsSync, writeFileSync } from 'node:fs'
+import { appendFileSync, existsSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { listJournals, openReader, pendingDirs, shmDir } from '../../dist/journal/index.js'
@@ -12,8 +12,13 @@ const dir = option('dir')
 writeFileSync(join(dir, `agent-${process.pid}`), process.argv.slice(2).join(' '))
 if (process.env.TEST_AGENT === 'dead') process.exit(0)
 // Each init() may start one. As of the real ones, only one works at a time.
+const lockPath = `${dir}.${meeting}.lock`
 let lock
-while ((lock = tryLock(`${dir}.${meeting}.lock`)) === null) await sleep(20)
+while ((lock = tryLock(lockPath)) === null) await sleep(20)
+process.on('exit', () => {
+  rmSync(lockPath, { force: true })
+  lock.release()
+})
 
 const names = new Map()
 const readers = new Map()
@@ -75,7 +80,5 @@ let idle = 0
 const timer = setInterval(() => {
   drain()
   idle = readers.size === 0 ? idle + 1 : 0
-  if (idle <= 50) return
-  clearInterval(timer)
-  lock.release()
+  if (idle > 50) clearInterval(timer)
 }, 5)
