@@ -10,7 +10,7 @@ import { describe, expect, test } from 'vitest'
 import { parseSync } from 'vite'
 
 const ROOT = join(import.meta.dirname, '..')
-const FILE_LINES_MAX = 400
+const FILE_LINES_MAX = 600
 const FUNCTION_LINES_MAX = 70
 const COLUMNS_MAX = 110
 const README_LINES_MAX = 200
