@@ -48,6 +48,8 @@ export const ARTIFACT_NAME_CHARS_MAX = 255
  * takes to say what he has found there.
  */
 export const GC_GRACE_MS = 24 * 3_600_000
+/** A temporary file of another container or host counts as abandoned after this long (ms) without a write. */
+export const TEMPORARY_IDLE_MS = 24 * 3_600_000
 /** Contents that are removed at once: others wait so long for the registry. */
 export const GC_BATCH = 1000
 /** A statement on the registry waits this long (ms) for others: a version of 100,000 files takes 2 s. */

@@ -22,7 +22,7 @@ const LIMITS = readdirSync(join(import.meta.dirname, '../lib')).filter((name) =>
 const ORDER = [
   'errors.ts', 'limits.ts', ...LIMITS,
   'clock.ts', 'files.ts', 'home.ts', 'package.ts', 'installation.ts', 'aside.ts', 'pipe-lines.ts',
-  'rank', 'record',
+  'temporary.ts', 'rank', 'record',
   'http', 'config', 'native.ts', 'journal', 'job-runs.ts', 'spawn.ts', 'diary.ts', 'ledger', 's3',
   'artifact',
   'logger', 'wire', 'lock', 'transport', 'agent', 'backend', 'session', 'state', 'query', 'delivery',

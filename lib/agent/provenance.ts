@@ -9,9 +9,10 @@
  * that a short run has it, too; a program that began long ago is not looked at: its files may be others now.
  */
 import { createHash } from 'node:crypto'
-import { existsSync, renameSync, writeFileSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { wallMs } from '../clock.ts'
+import { replaceFile } from '../temporary.ts'
 import { messageOf } from '../errors.ts'
 import { PROVENANCE_END_MS, PROVENANCE_FRESH_MS } from '../limits-provenance.ts'
 import type { Bodies, InstanceId, Origin } from '../record/index.ts'
@@ -147,11 +148,7 @@ export class Provenance {
     const path = join(this.#runDir, name)
     try {
       // A node that does not see the run directory tells by the name that its files are others.
-      if (existsSync(this.#runDir) && !existsSync(path)) {
-        const unfinished = `${path}.${process.pid}`
-        writeFileSync(unfinished, patch, { flag: 'wx' })
-        renameSync(unfinished, path)
-      }
+      if (existsSync(this.#runDir) && !existsSync(path)) replaceFile(path, patch)
     } catch (error) {
       this.#options.notes.once(`the patch of the run is not kept: ${messageOf(error)}`)
     }

@@ -22,6 +22,7 @@ import { open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { openPlain, whyNotOurs } from '../files.ts'
 import { ASSET_BYTES_MAX, ASSET_CHUNK_BYTES } from '../limits-asset.ts'
+import { temporaryPath } from '../temporary.ts'
 
 /** What is known of some bytes: their number and their sha256, 64 lower-case hex digits. */
 export interface Content {
@@ -78,7 +79,7 @@ export interface Reading {
  */
 export function keep(parent: string, source: string | Uint8Array, reading?: Reading): Content {
   const store = makeStore(parent)
-  const unfinished = join(store, `.${process.pid}-${Math.random().toString(36).slice(2)}`)
+  const unfinished = temporaryPath(`${store}/`)
   const out = openSync(unfinished, 'wx', 0o600)
   try {
     const content = hashed(source, (bytes) => writeAll(out, bytes), reading)

@@ -5,13 +5,13 @@
 import { createHash } from 'node:crypto'
 import { closeSync, fsyncSync, openSync } from 'node:fs'
 import { open, readFile, rename, rm } from 'node:fs/promises'
-import { join } from 'node:path'
+import { temporaryPath } from '../temporary.ts'
 import { contentPath, makeStore, renew, type Content } from './index.ts'
 
 /** In order. Nothing of it is to be larger than memory has room for, all together. @throws as keep. */
 export async function keepSmall(parent: string, paths: readonly string[]): Promise<Content[]> {
   const store = makeStore(parent)
-  const kept = await Promise.allSettled(paths.map((path, i) => keepOne(parent, store, path, i)))
+  const kept = await Promise.allSettled(paths.map((path) => keepOne(parent, store, path)))
   const directory = openSync(store, 'r')
   fsyncSync(directory)
   closeSync(directory)
@@ -22,11 +22,11 @@ export async function keepSmall(parent: string, paths: readonly string[]): Promi
   })
 }
 
-async function keepOne(parent: string, store: string, path: string, i: number): Promise<Content> {
+async function keepOne(parent: string, store: string, path: string): Promise<Content> {
   const bytes = await readFile(path)
   const content = { size: bytes.length, sha256: createHash('sha256').update(bytes).digest('hex') }
   if (renew(parent, content)) return content
-  const unfinished = join(store, `.${process.pid}-${i}`)
+  const unfinished = temporaryPath(`${store}/`)
   try {
     const out = await open(unfinished, 'wx', 0o600)
     try {

@@ -10,9 +10,10 @@ import { createHash } from 'node:crypto'
 import {
   closeSync, mkdirSync, openSync, readdirSync, readSync, renameSync, rmSync, writeSync,
 } from 'node:fs'
-import { basename, dirname, join, resolve } from 'node:path'
+import { dirname, join, resolve } from 'node:path'
 import { errnoOf, messageOf, RankzeroError } from '../errors.ts'
 import { ASSET_CHUNK_BYTES } from '../limits-asset.ts'
+import { removeAbandoned, temporaryPath } from '../temporary.ts'
 import { bytesOf, whyNoPath, type ArtifactFile } from './core-files.ts'
 import { contentPath, isThere, type Content } from './index.ts'
 
@@ -56,9 +57,9 @@ export class Staging {
     this.own = files.filter(({ uri }) => uri === undefined)
     this.#references = files.filter(({ uri }) => uri !== undefined)
     this.#target = resolve(out)
-    this.#unfinished = `${this.#target}.${process.pid}.tmp`
+    this.#unfinished = temporaryPath(this.#target)
     mustBeFree(this.#target)
-    // Two downloads of one process would share the directory, and remove each other's files.
+    // Two downloads of one process would both fill a directory, and only one could keep it.
     if (filling.has(this.#target)) {
       throw new RankzeroError('USAGE', `${this.#target} is being filled by another call`, 'wait for it')
     }
@@ -67,7 +68,7 @@ export class Staging {
   begin(): void {
     filling.add(this.#target)
     mkdirSync(dirname(this.#target), { recursive: true })
-    removeLeft(this.#target)
+    removeAbandoned(this.#target)
     mkdirSync(this.#unfinished)
   }
 
@@ -142,24 +143,5 @@ function copy(parent: string, content: Content, path: string, buffer: Buffer): v
   } finally {
     closeSync(from)
     closeSync(to)
-  }
-}
-
-/** What a killed process has left beside it. */
-function removeLeft(target: string): void {
-  for (const name of readdirSync(dirname(target))) {
-    if (!name.startsWith(`${basename(target)}.`)) continue
-    const [, pid] = /^\.(\d+)\.tmp$/.exec(name.slice(basename(target).length)) ?? []
-    if (pid === undefined || isAlive(Number(pid))) continue
-    rmSync(join(dirname(target), name), { recursive: true, force: true })
-  }
-}
-
-function isAlive(pid: number): boolean {
-  try {
-    process.kill(pid, 0)
-    return true
-  } catch (error) {
-    return errnoOf(error) !== 'ESRCH'
   }
 }

@@ -9,6 +9,7 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { errnoOf } from '../errors.ts'
+import { temporaryPath } from '../temporary.ts'
 import { INDEX_TYPE, LAYOUT, REFERENCE_NAME, type Descriptor } from './core-manifest.ts'
 
 /** False: links are not possible there, so that other tools do not find the contents. */
@@ -48,8 +49,8 @@ export function writeIndex(store: string, published: readonly Published[]): void
 }
 
 function replace(store: string, name: string, text: string): void {
-  const unfinished = join(store, `.${name}-${process.pid}`)
-  const file = openSync(unfinished, 'w', 0o600)
+  const unfinished = temporaryPath(`${store}/`)
+  const file = openSync(unfinished, 'wx', 0o600)
   try {
     const bytes = Buffer.from(text)
     for (let done = 0; done < bytes.length;) done += writeSync(file, bytes, done)

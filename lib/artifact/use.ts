@@ -8,6 +8,7 @@
 import { chmodSync, existsSync, mkdirSync, renameSync, rmSync, symlinkSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { errnoOf, RankzeroError } from '../errors.ts'
+import { removeAbandoned, temporaryPath } from '../temporary.ts'
 import { contentPath, renew, type Content } from './index.ts'
 import { LAID_OUT } from './laid-out.ts'
 import { hasRegistry, openRegistry, type ArtifactFile } from './registry.ts'
@@ -51,9 +52,9 @@ function link(parent: string, path: string, files: readonly ArtifactFile[]): voi
       `rank ${rank} had it: copy .assets/${sha256} from its node`)
   }
   if (existsSync(path)) return
-  const unfinished = `${path}.${process.pid}`
-  rmSync(unfinished, { recursive: true, force: true })
+  const unfinished = temporaryPath(path)
   mkdirSync(unfinished, { recursive: true })
+  removeAbandoned(path)
   for (const { name, content } of own) linkOne(parent, join(unfinished, name), content)
   try {
     renameSync(unfinished, path)

@@ -1,13 +1,13 @@
 import { once } from 'node:events'
 import {
   accessSync, closeSync, constants, copyFileSync, fchmodSync, fstatSync, fsyncSync, lstatSync, openSync,
-  readdirSync, readlinkSync, renameSync, rmSync, statSync, writeSync, type Stats,
+  readlinkSync, renameSync, rmSync, statSync, writeSync, type Stats,
 } from 'node:fs'
-import { basename, dirname, join, resolve } from 'node:path'
+import { dirname, resolve } from 'node:path'
 import type { Writable } from 'node:stream'
 import { errnoOf, messageOf, RankzeroError } from '../errors.ts'
-import { isAlive } from '../launch/processes.ts'
 import { EXPORT_CHUNK_CHARS } from '../limits-console.ts'
+import { removeAbandoned, temporaryPath } from '../temporary.ts'
 import { notWritten } from './output.ts'
 
 type Data = string | Uint8Array
@@ -110,8 +110,8 @@ class FileSink extends Chunked {
     super()
     this.path = path
     this.there = there
-    removeLeft(path)
-    this.temporary = `${path}.${process.pid}.tmp`
+    guard(path, () => removeAbandoned(path))
+    this.temporary = temporaryPath(path)
     this.fd = guard(path, () => openSync(this.temporary, 'wx'))
     if (there !== undefined) guard(path, () => fchmodSync(this.fd, there.mode & 0o777))
   }
@@ -156,16 +156,6 @@ function renamed(from: string, to: string): boolean {
   } catch (error) {
     if (errnoOf(error) === 'EBUSY') return false
     throw error
-  }
-}
-
-/** Of an export that was interrupted. */
-function removeLeft(path: string): void {
-  const form = /^\.(\d+)\.tmp$/
-  for (const name of guard(path, () => readdirSync(dirname(path)))) {
-    if (!name.startsWith(basename(path))) continue
-    const pid = Number(form.exec(name.slice(basename(path).length))?.[1] ?? process.pid)
-    if (pid !== process.pid && !isAlive(pid)) rmSync(join(dirname(path), name), { force: true })
   }
 }
 

@@ -6,10 +6,11 @@
  * Invariants: the wait is bounded; what cannot be trusted is neither used nor kept; a redirect is not
  * followed, since whoever is named must answer himself.
  */
-import { mkdirSync, renameSync, writeFileSync } from 'node:fs'
+import { mkdirSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { wallMs } from '../clock.ts'
 import { messageOf, RankzeroError } from '../errors.ts'
+import { replaceFile } from '../temporary.ts'
 import { isAnswer } from '../http/core-answer.ts'
 import type { WholeAnswer } from '../http/index.ts'
 import { CONFIG_BYTES_MAX, CONFIG_FETCH_MS, CONFIG_SIGNATURE_BYTES_MAX } from '../limits-config.ts'
@@ -91,9 +92,7 @@ function keep(env: Env, { url, etag, body, signature, at, askedAt }: Copy): void
   })
   try {
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
-    const temporary = `${path}.${process.pid}.tmp`
-    writeFileSync(temporary, text, { mode: 0o600 })
-    renameSync(temporary, path)
+    replaceFile(path, text, { mode: 0o600 })
   } catch {
     // A full disk, or a home that cannot be written.
   }

@@ -1,4 +1,4 @@
-import { chmodSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { Found } from '../config/types.ts'
 import { readOwn, readPlain } from '../files.ts'
@@ -7,6 +7,7 @@ import { usualLockDirs } from '../home.ts'
 import { JSON_FILE_BYTES_MAX } from '../limits.ts'
 import { crc32 } from '../record/crc32.ts'
 import type { Endpoint } from '../record/run-status.ts'
+import { replaceFile } from '../temporary.ts'
 
 /** Where the locks may be, of the setting `lockDir`; place.ts finds out which it is. */
 export const lockDirsOf = ({ value, origin }: Pick<Found<string>, 'value' | 'origin'>): string[] =>
@@ -115,10 +116,6 @@ const checkOf = (body: string): string => crc32(Buffer.from(body)).toString(16).
 export function writeJson(path: string, value: object, o: { durable?: boolean; mode?: number } = {}): void {
   const body = JSON.stringify(value)
   const text = `${body.slice(0, -1)},"crc":"${checkOf(body)}"}`
-  const temporary = `${path}.${process.pid}.tmp`
-  writeFileSync(temporary, text, { mode: 0o600, flush: o.durable === true })
-  // Not by the line above: the umask of this process may be another than that of who opened the ledger.
-  if (o.mode !== undefined && o.mode !== 0o600) chmodSync(temporary, o.mode)
-  renameSync(temporary, path)
+  replaceFile(path, text, { mode: o.mode ?? 0o600, flush: o.durable === true })
   if (o.durable === true) syncDirectory(dirname(path))
 }

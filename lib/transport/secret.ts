@@ -8,6 +8,7 @@ import {
 } from 'node:fs'
 import { errnoOf, messageOf, RankzeroError } from '../errors.ts'
 import { decodeText } from '../record/decode.ts'
+import { temporaryPath } from '../temporary.ts'
 import { keysOf, SECRET_BYTES, type RunKeys } from './keys.ts'
 
 /** 64 hex digits or 44 characters of base64, and some white space. */
@@ -29,9 +30,8 @@ export function ensureKeys(path: string): RunKeys {
 }
 
 function make(path: string): void {
-  const temporary = `${path}.${process.pid}.tmp`
+  const temporary = temporaryPath(path)
   try {
-    rmSync(temporary, { force: true })
     // Flushed: a name that survives a power loss without its bytes would lock everybody out.
     const text = `${randomBytes(SECRET_BYTES).toString('hex')}\n`
     writeFileSync(temporary, text, { mode: 0o600, flag: 'wx', flush: true })

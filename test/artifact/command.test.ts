@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { describe, expect, it, vi } from 'vitest'
 import { keep, storeOf } from '../../lib/artifact/index.ts'
 import { layOut } from '../../lib/artifact/lay-out.ts'
+import { temporaryPath } from '../../lib/temporary.ts'
 import { filesIn } from '../../lib/artifact/manifests.ts'
 import { createRunDirectory, writeStatus } from '../../lib/backend/local.ts'
 import { unknown } from '../../lib/cli/look.ts'
@@ -142,9 +143,10 @@ describe('get', () => {
     const { dir, file } = twoVersions()
     const out = join(dir, 'out')
     // Of one that was killed: no process has this number.
-    mkdirSync(`${out}.99999999.tmp/a`, { recursive: true })
+    const left = temporaryPath(out).replace(`-${process.pid}-`, '-99999999-')
+    mkdirSync(`${left}/a`, { recursive: true })
     expect(await ask(dir, 'get', 'net:1', '--out', out)).toMatchObject({ status: 0, err: '' })
-    expect(existsSync(`${out}.99999999.tmp`)).toBe(false)
+    expect(existsSync(left)).toBe(false)
     const names = readdirSync(out, { recursive: true, encoding: 'utf8' })
     expect(new Set(names)).toEqual(new Set(['a', 'a.json', 'a/net.pt', 'old']))
     expect(readFileSync(join(out, 'a/net.pt'), 'utf8')).toBe('one')

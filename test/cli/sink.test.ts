@@ -9,6 +9,7 @@ import { Writable } from 'node:stream'
 import { afterAll, describe, expect, test } from 'vitest'
 import { fileSink, streamSink } from '../../lib/cli/sink.ts'
 import { EXPORT_CHUNK_CHARS } from '../../lib/limits-console.ts'
+import { temporaryPath } from '../../lib/temporary.ts'
 
 const place = mkdtempSync(join(tmpdir(), 'rz-sink-'))
 afterAll(() => rmSync(place, { recursive: true }))
@@ -83,11 +84,12 @@ describe('what is there already', () => {
 
   test('of an export that was killed goes with the next one', async () => {
     const { pid } = spawnSync('true')
-    writeFileSync(path(`left.${pid}.tmp`), 'half')
-    writeFileSync(path(`left.${process.ppid}.tmp`), 'of somebody who lives')
+    const live = temporaryPath(path('left'))
+    writeFileSync(live.replace(`-${process.pid}-`, `-${pid}-`), 'half')
+    writeFileSync(live, 'of somebody who lives')
     await write(path('left'))
-    expect(readdirSync(place).filter((name) => name.startsWith('left'))).toEqual(
-      ['left', `left.${process.ppid}.tmp`])
+    expect(readdirSync(place).filter((name) => name.startsWith('left')).map(path))
+      .toEqual([path('left'), live])
   })
 })
 

@@ -3,6 +3,7 @@ import { resolveKeys } from '../../config/keys.ts'
 import { findSetting, type Sources } from '../../config/find.ts'
 import { messageOf, RankzeroError } from '../../errors.ts'
 import type { Finding } from '../../backend/index.ts'
+import { uniqueName } from '../../temporary.ts'
 
 const OTHER = 'set RANKZERO_LOCK_DIR to a directory that only you can write in, '
   + 'on a file system that supports locks'
@@ -16,7 +17,7 @@ export async function findLocks(
     const { elect } = await import('../../lock/index.ts')
     const { findLockDir } = await import('../../lock/place.ts')
     const { dir, instead } = findLockDir(lockDirs, meeting)
-    elect(dir, `doctor-${process.pid}`)?.release()
+    elect(dir, `doctor-${uniqueName()}`)?.release()
     const what = `locks are in ${dir}, which other nodes do not see: ${instead}`
     return { dir, findings: instead === null ? [] : [{ level: 'warning', what, remedy: ONLY_HERE }] }
   } catch (error) {
