@@ -48,6 +48,12 @@ class Config(Dict[str, Any]):
             self[name] = value
         return self[name]
 
+    def setdefaults(self, values: Any) -> None:
+        """Logs those of `values` whose names are not set yet, like `wandb.config.setdefaults`."""
+        unset = {name: value for name, value in _named(values).items() if name not in self}
+        if unset:
+            self.update(unset)
+
     def __ior__(self, values: Any) -> "Config":  # type: ignore[override,misc]
         self.update(values)
         return self
