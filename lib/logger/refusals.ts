@@ -87,6 +87,13 @@ export class Refusals {
     this.#lines.push(`${note}: ${shorten(why, WHY_SHOWN_MAX)}; it is left out. Training goes on.`)
   }
 
+  /** Warns once about a value that was stored, but not exactly as given. */
+  warn(line: string): void {
+    if (this.#told.has(line) || this.#told.size >= TOLD_MAX) return
+    this.#told.add(line)
+    this.#lines.push(line)
+  }
+
   /** Arguments that a method does not have, or that it was not given: counted, told once for each. */
   misuse(
     call: string, takes: string, odd: readonly [name: string, value: unknown][], missing?: string,
