@@ -46,6 +46,10 @@ export interface Native {
   pidfdOpen(pid: number): number
   /** `exit` and `signal` are null while the kernel does not tell them (before 6.15, or not reaped yet). */
   pidfdExit(fd: number): PidfdExit
+  /** PID of a child that has exited, which stays waitable; 0 when there is none. */
+  exitedChild(): number
+  /** Releases the zombie of an exited child; false when it is not a child of this process. */
+  reap(pid: number): boolean
   /** CRC-32 as in zlib; `seed` is the crc of the bytes before. */
   crc32(bytes: Uint8Array, seed?: number): number
 }
@@ -88,6 +92,8 @@ export const twin: Native = {
   statfs,
   pidfdOpen: () => -1,
   pidfdExit: () => ({ exited: false, exit: null, signal: null }),
+  exitedChild: () => 0,
+  reap: () => false,
   crc32,
 }
 

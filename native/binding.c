@@ -211,6 +211,20 @@ static napi_value pidfd_exit(napi_env env, napi_callback_info info) {
   return result;
 }
 
+static napi_value exited_child(napi_env env, napi_callback_info info) {
+  (void)info;
+  return number(env, rz_exited_child());
+}
+
+static napi_value reap(napi_env env, napi_callback_info info) {
+  napi_value args[1], reaped;
+  int32_t pid = 0;
+  TRY(arguments(env, info, 1, args));
+  TRY(napi_get_value_int32(env, args[0], &pid));
+  TRY(napi_get_boolean(env, rz_reap(pid) == 0, &reaped));
+  return reaped;
+}
+
 static napi_value crc32_(napi_env env, napi_callback_info info) {
   napi_value args[2];
   napi_typedarray_type type;
@@ -239,6 +253,8 @@ NAPI_MODULE_INIT() {
       {"lockHolder", NULL, lock_holder, NULL, NULL, NULL, napi_enumerable, NULL},
       {"pidfdOpen", NULL, pidfd_open_, NULL, NULL, NULL, napi_enumerable, NULL},
       {"pidfdExit", NULL, pidfd_exit, NULL, NULL, NULL, napi_enumerable, NULL},
+      {"exitedChild", NULL, exited_child, NULL, NULL, NULL, napi_enumerable, NULL},
+      {"reap", NULL, reap, NULL, NULL, NULL, napi_enumerable, NULL},
       {"crc32", NULL, crc32_, NULL, NULL, NULL, napi_enumerable, NULL},
   };
   struct mappings *all = calloc(1, sizeof *all);

@@ -10,6 +10,7 @@
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 int rz_map_create(const char *path, size_t bytes, void **address) {
@@ -67,6 +68,16 @@ int rz_pidfd_exit(int pidfd, struct rz_exit *out) {
     out->status = info.exit_code;
   }
   return 0;
+}
+
+int rz_exited_child(void) {
+  siginfo_t child = {0};
+  return waitid(P_ALL, 0, &child, WEXITED | WNOHANG | WNOWAIT) == 0 ? child.si_pid : 0;
+}
+
+int rz_reap(int pid) {
+  if (pid <= 0) return -EINVAL;
+  return waitpid(pid, NULL, WNOHANG) < 0 ? -errno : 0;
 }
 
 #endif

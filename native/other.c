@@ -25,4 +25,13 @@ int rz_pidfd_exit(int pidfd, struct rz_exit *out) {
   return -ENOTSUP;
 }
 
+int rz_exited_child(void) {
+  return 0;
+}
+
+int rz_reap(int pid) {
+  (void)pid;
+  return -ENOTSUP;
+}
+
 #endif

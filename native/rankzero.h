@@ -31,6 +31,11 @@ struct rz_exit {
 };
 int rz_pidfd_exit(int pidfd, struct rz_exit *out);
 
+/* PID of a child that has exited, which stays waitable; 0 when there is none. */
+int rz_exited_child(void);
+/* Releases the zombie of an exited child. */
+int rz_reap(int pid);
+
 /* CRC-32 as in zlib, continuing `seed`. Call rz_crc32_init once before. */
 void rz_crc32_init(void);
 uint32_t rz_crc32(uint32_t seed, const uint8_t *bytes, size_t length);

@@ -22,8 +22,9 @@ import { namesThisHost } from './hosts.ts'
 import { Job, type JobPlace, type SuperviseOptions } from './job.ts'
 import { openAs } from './open.ts'
 import { say } from './progress.ts'
+import { reapOrphans } from './reaper.ts'
 import { whyNotRunnable } from './runnable.ts'
-import { listen, type Heard } from './signals.ts'
+import { isInitProcess, listen, type Heard } from './signals.ts'
 
 export type { SuperviseOptions } from './job.ts'
 export { isAlive } from './processes.ts'
@@ -42,7 +43,9 @@ export async function supervise(given: SuperviseOptions): Promise<number> {
     early ??= one
     abort.abort()
   }
-  const unlisten = listen(options.forwardSignals, env, (one) => heard(one))
+  let job: Job | undefined
+  if (isInitProcess()) reapOrphans()
+  const unlisten = listen(options.forwardSignals, env, (one) => heard(one), (signal) => job?.forward(signal))
   // A terminal that went away must not take COMMAND's supervisor with it.
   process.stderr.on('error', () => {})
   try {
@@ -50,8 +53,8 @@ export async function supervise(given: SuperviseOptions): Promise<number> {
     const run = await openAs(part, place, options, abort.signal)
     if (run === null) return statusOf({ exit: null, signal: early!.signal }, constants.signals)
     const before = run.guest ? await leftBefore({ env, dir, meeting: run.meeting }) : new Set<string>()
-    const job = new Job(part.kind === 'new' ? withoutOwner(options) : options, run, place, among, before)
-    heard = (one) => job.heard(one)
+    job = new Job(part.kind === 'new' ? withoutOwner(options) : options, run, place, among, before)
+    heard = (one) => job?.heard(one)
     await job.start()
     if (early !== null) job.heard(early)
     return await job.finish()

@@ -164,6 +164,10 @@ export class Job {
     if (again) this.workers?.killLater()
   }
 
+  forward(signal: NodeJS.Signals): void {
+    this.workers?.forward(signal)
+  }
+
   /** Waits for COMMAND, then for the session's end or this node's delivery, as long as is allowed. */
   async finish(): Promise<number> {
     const exits = await this.workers!.done

@@ -17,29 +17,40 @@ export interface Heard {
   at: number
 }
 
-/** We never leave before COMMAND: every signal that would end us is heard instead. Returns what undoes it. */
+/** Container runtimes send their signals to PID 1 only, whatever its terminal and environment suggest. */
+export const isInitProcess = (): boolean => process.pid === 1
+
+/**
+ * We never leave before COMMAND: every signal that would end us is heard instead. Returns what undoes it.
+ * `forward` gets the notices that COMMAND has not received.
+ */
 export function listen(
   mode: 'auto' | 'always' | 'never', env: NodeJS.ProcessEnv, heard: (one: Heard) => void,
+  forward: (signal: NodeJS.Signals) => void,
 ): () => void {
   const managed = isManaged(env)
+  const forwardsAll = isInitProcess() && mode !== 'never'
   // A closed terminal is no longer ours when its HUP arrives, so what was true at the start counts too.
   const before = terminalFacts()
-  const canary = mode === 'auto' && !managed ? new Canary() : null
+  const canary = mode === 'auto' && (!managed || forwardsAll) ? new Canary() : null
   let count = 0
   const onSignal = async (signal: NodeJS.Signals): Promise<void> => {
     const again = count++ > 0
     const at = wallMs()
     const now = terminalFacts()
     const terminal = before.terminal || now.terminal
-    const ours = passesOn({ signal, mode, terminal, foreground: now.foreground, managed })
+    const ours = forwardsAll || passesOn({ signal, mode, terminal, foreground: now.foreground, managed })
     const passOn = ours && !(await canary?.fellOf(signal))
     heard({ signal, passOn, again, at })
+  }
+  const onNotice = async (signal: NodeJS.Signals): Promise<void> => {
+    if (forwardsAll && !(await canary?.fellOf(signal))) forward(signal)
   }
   const ignore = (): void => {}
   const nohup = underNohup()
   const handlers = [
     ...ENDING.map((signal) => [signal, nohup && signal === 'SIGHUP' ? ignore : onSignal] as const),
-    ...NOTICES.map((signal) => [signal, ignore] as const),
+    ...NOTICES.map((signal) => [signal, onNotice] as const),
   ]
   for (const [signal, handler] of handlers) process.on(signal, handler)
   return () => {

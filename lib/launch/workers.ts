@@ -64,6 +64,11 @@ export class Workers {
     }
   }
 
+  /** Sends a signal that does not end the job, such as SIGUSR1, to every worker. */
+  forward(signal: NodeJS.Signals): void {
+    for (const worker of this.workers) if (!worker.gone) worker.child?.kill(signal)
+  }
+
   /** After STOP_GRACE_MS. Only for workers that we started as a launcher; COMMAND itself is never killed. */
   killLater(): void {
     if (this.options.nproc === null || this.killer !== null) return

@@ -81,6 +81,7 @@ async function processes() {
   for (const fd of fds) fs.closeSync(fd)
   assert.equal(addon.pidfdOpen(2 ** 22 + 5), -1)
   assert.equal(addon.pidfdOpen(-1), -1)
+  assert.deepEqual([addon.exitedChild(), addon.reap(-1), addon.reap(process.pid)], [0, false, false])
   assert.equal(addon.pidfdExit(999999).exited, false)
 }
 

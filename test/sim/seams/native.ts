@@ -28,6 +28,8 @@ export const native: Native = {
     if (!process.reaped) return { exited: true, exit: null, signal: null }
     return { exited: true, exit: process.exit, signal: process.signal }
   },
+  exitedChild: () => 0,
+  reap: () => false,
   crc32: () => 0,
 }
 export const twin = native
