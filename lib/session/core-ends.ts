@@ -18,6 +18,9 @@ export interface MemberEnd {
   /** Ranks of its node, where the launcher says it. */
   localWorldSize?: number | null
   pid: number
+  /** With these, a PID names one process: containers that share a host name, or restart, repeat PIDs. */
+  pidns?: number
+  startedAt?: number
   /** 'conflict': never held its rank. */
   state: 'live' | 'ended' | 'conflict'
   endRecord: Bodies['end'] | null
@@ -32,6 +35,8 @@ export interface MemberEnd {
 /** One event of a supervisor, with its host and time. */
 export interface Seen {
   host: string
+  /** PID namespace of the supervisor, in which the event's PID is valid. */
+  pidns?: number
   at: number
   event: SupervisorEvent
 }
@@ -76,7 +81,7 @@ export class Ends {
   /** Events since the last COMMAND began: what an earlier life of a resumed run went through is over. */
   readonly now: readonly Seen[]
   private readonly commands: readonly CommandExit[]
-  private readonly byPid = new Map<string, SeenExit>()
+  private readonly byMember = new Map<MemberEnd, SeenExit>()
   /** Exits of no member's process, by host and rank: COMMAND is a script around the trainer. */
   private readonly byRank = new Map<string, SeenExit[]>()
   private readonly lives = new Map<number, MemberEnd[]>()
@@ -85,7 +90,8 @@ export class Ends {
   constructor(facts: EndFacts) {
     this.facts = facts
     const { members, seen, worldSize } = facts
-    const pids = new Set(members.map(({ host, pid }) => `${host} ${pid}`))
+    const pids = new Map<string, MemberEnd[]>()
+    for (const member of members) push(pids, `${member.host} ${member.pid}`, member)
     const starts = seen.filter(({ event }) => event.type === 'started').map(({ at }) => at)
     const begun = Math.max(-Infinity, ...starts)
     this.now = seen.filter(({ at }) => at >= begun)
@@ -95,13 +101,10 @@ export class Ends {
       if (exit === null) continue
       const { host, event: { pid, rank } } = exit
       const isWorker = one.event.type === 'worker-exit'
-      const process = `${host} ${pid}`
-      if (!pids.has(process)) {
-        if (isWorker) push(this.byRank, `${host} ${rank}`, exit)
-      } else if (isWorker || !this.byPid.has(process)) {
-        // Of a task both are told, and only the first says whether we stopped it.
-        this.byPid.set(process, exit)
-      }
+      const exited = membersOfExit(one, pids.get(`${host} ${pid}`) ?? [], seen)
+      if (exited.length === 0 && isWorker) push(this.byRank, `${host} ${rank}`, exit)
+      // Of a task both are told, and only the first says whether we stopped it.
+      for (const member of exited) if (isWorker || !this.byMember.has(member)) this.byMember.set(member, exit)
     }
     for (const member of members) if (member.state !== 'conflict') push(this.lives, member.rank, member)
     for (const lives of this.lives.values()) lives.sort((a, b) => a.attempt - b.attempt)
@@ -172,7 +175,7 @@ export class Ends {
 
   /** Its exit as its parent saw it: that of its own process, else the only one of its rank on its host. */
   private parent(member: MemberEnd): SeenExit | null {
-    const own = this.byPid.get(`${member.host} ${member.pid}`)
+    const own = this.byMember.get(member)
     if (own !== undefined) return own
     const others = this.byRank.get(`${member.host} ${member.rank}`) ?? []
     return others.length === 1 && this.lives.get(member.rank)?.at(-1) === member ? others[0]! : null
@@ -207,6 +210,17 @@ export class Ends {
     const launched = this.commandsWell && this.commands.every(({ launcher }) => launcher !== undefined)
     return { ...base, exit: cause === 'unknown' && launched ? 0 : null, signal: null, cause }
   }
+}
+
+/** Of the members with the host name and PID of an exit, those that the reporting supervisor had started. */
+function membersOfExit(exit: Seen, candidates: readonly MemberEnd[], seen: readonly Seen[]): MemberEnd[] {
+  const visible = candidates.filter(({ pidns }) => !pidns || !exit.pidns || pidns === exit.pidns)
+  if (visible.length < 2) return visible
+  // The kernel reuses the numbers of PID namespaces too, so only time tells restarts of a container apart.
+  const launch = seen.findLast(({ host, at, event }) =>
+    host === exit.host && event.type === 'started' && at <= exit.at)
+  return visible.filter(({ startedAt }) =>
+    startedAt === undefined || (startedAt >= (launch?.at ?? -Infinity) && startedAt <= exit.at))
 }
 
 /** COMMAND may be the trainer itself; its rank is told by who logs. */

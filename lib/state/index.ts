@@ -40,6 +40,8 @@ export class State {
   pos = 0
   /** Of the last `term` note. */
   term = 0
+  /** Known instances that an agent has announced again, and whose end it will report. Not in the ledger. */
+  readonly reannounced = new Set<string>()
   /** Hosts that have had the head. */
   readonly heads = new Set<string>()
   /** The `session` notes, merged field by field. */
@@ -123,7 +125,10 @@ export class State {
     known: Partial<Pick<Notes['joined'], 'ledgerBefore' | 'offset' | 'blur' | 'layouts'>> = {},
   ): NoteDraft[] {
     this.woke ??= now
-    if (this.roster.get(origin.instance) !== undefined) return []
+    if (this.roster.get(origin.instance) !== undefined) {
+      this.reannounced.add(origin.instance)
+      return []
+    }
     const { ledgerBefore = null, offset = 0, ...more } = known
     const body = { origin, first, ledgerBefore, offset, ...more }
     return [{ type: 'note', at: now, kind: 'joined', body }]

@@ -1,12 +1,14 @@
 /**
- * Members that nobody will say more of: their node is gone with the head that was on it, all agents of the
- * run are gone and `sync` closes it, or they were silent until the session ended. Pure.
+ * Members that nobody will say more of: their node is gone with the head that was on it, a later attempt has
+ * replaced them, all agents of the run are gone and `sync` closes it, or they were silent until the session
+ * ended. Pure.
  *
  * In: the state, who is silent since when. Out: `ended` notes with the last known counts, `estimated: true`.
  * They are revised by what the agent says should it come back after all (index.ts).
  */
 import { NODE_LOST_MS } from '../limits.ts'
 import type { State } from './index.ts'
+import type { Member } from './model.ts'
 import type { MemberView, NoteDraft } from './types.ts'
 
 export interface LostFacts {
@@ -23,8 +25,39 @@ export function lostMembers(state: State, facts: LostFacts): NoteDraft<'ended'>[
   const { now, since } = facts
   const { host, closing } = facts
   const moved = [...state.heads].some((other) => other !== host)
-  if (now - since < NODE_LOST_MS || !(moved || closing)) return []
-  return asEnded(state, now, (view) => isLost(state, view, facts))
+  const waited = now - since >= NODE_LOST_MS
+  const replaced = replacedMembers(state, facts, waited)
+  const timedOut = waited && (moved || closing)
+  if (!timedOut && replaced.size === 0) return []
+  return asEnded(state, now, (view) =>
+    replaced.has(view.instance) || (timedOut && isLost(state, view, facts)))
+}
+
+/**
+ * Instances of an earlier attempt whose container, pod or node was replaced by a later attempt. Their
+ * journals went with it, so no agent will report their end. PIDs and host names do not show this: a restarted
+ * container has the same ones. `waited`: an agent that still has them has had time to reconnect.
+ */
+function replacedMembers(state: State, { since, host }: LostFacts, waited: boolean): Set<string> {
+  const { list } = state.roster
+  const isOld = ({ joinedAt }: Member): boolean => joinedAt < since
+  const isHeard = (member: Member): boolean =>
+    !isOld(member) || member.soft !== null || state.reannounced.has(member.instance)
+  const unheard = list.filter((member) => member.ended === null && !isHeard(member))
+  if (unheard.length === 0) return new Set()
+  const isOwner = ({ origin }: Member): boolean => origin.role !== 'agent' && origin.shared !== true
+  const newcomers = list.filter((member) => !isOld(member) && isOwner(member))
+  const isRunning = list.some((member) => isOwner(member) && member.ended === null && isHeard(member))
+  if (newcomers.length === 0 || (isRunning && !waited)) return new Set()
+
+  const ranks = new Set(newcomers.map(({ origin }) => origin.rank))
+  const isNeeded = ({ origin }: Member): boolean =>
+    origin.role === 'worker' && origin.rank < state.worldSize() && !ranks.has(origin.rank)
+  const nodesOf = (members: Member[]): Set<string> => new Set(members.map(({ origin }) => origin.node))
+  const [restarted, needed] = [nodesOf(newcomers), nodesOf(unheard.filter(isNeeded))]
+  const isReplaced = (node: string): boolean =>
+    restarted.has(node) || !needed.has(node) || (node !== host && state.heads.has(node))
+  return new Set(unheard.filter(({ origin }) => isReplaced(origin.node)).map(({ instance }) => instance))
 }
 
 /**

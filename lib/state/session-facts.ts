@@ -50,15 +50,17 @@ export function headNames(state: State): Set<string> {
 
 export function endFacts(state: State): EndFacts {
   const views = state.members()
-  const hosts = new Map(views.map((view) => [view.instance, view.origin.node]))
+  const origins = new Map(views.map((view) => [view.instance, view.origin]))
   const { workers } = byRole(views)
   // A child says nothing of how its rank ended: pools are stopped, data loaders killed.
   const own = workers.filter(({ origin }) => origin.shared !== true)
   return {
     worldSize: state.worldSize(), supervisors: expected(byRole(views.slice(state.present.first)).supervisors),
     members: own.map(memberEnd),
-    seen: state.events.map(({ instance, time, event }) => (
-      { host: hosts.get(instance) ?? '', at: time, event: event as unknown as SupervisorEvent })),
+    seen: state.events.map(({ instance, time, event }) => {
+      const { node: host = '', pidns } = origins.get(instance) ?? {}
+      return { host, pidns, at: time, event: event as unknown as SupervisorEvent }
+    }),
   }
 }
 
@@ -99,7 +101,7 @@ function memberEnd(view: MemberView): MemberEnd {
   const { rank, attempt, instance, origin, lastStep, lastTime, state, ended } = view
   return {
     rank, attempt, instance, host: origin.node, localWorldSize: origin.localWorldSize ?? null,
-    pid: origin.pid, lastStep, lastTime,
+    pid: origin.pid, pidns: origin.pidns, startedAt: origin.startedAt, lastStep, lastTime,
     state: state === 'rank-conflict' ? 'conflict' : state === 'ended' ? 'ended' : 'live',
     endRecord: view.end as Bodies['end'] | null,
     departure: ended?.departure ?? null, endedAt: ended?.at ?? null,

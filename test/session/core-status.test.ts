@@ -261,3 +261,25 @@ describe('final status', () => {
     expect(status(members).failed.map((f) => f.rank)).toEqual([1, 0])
   })
 })
+
+describe('containers that repeat a host name and a PID', () => {
+  const unseen = gone({ cause: 'unknown' })
+  const started = (at: number): Seen =>
+    ({ host: 'h', at, event: { type: 'started', command: 'train', nproc: 1 } })
+
+  it('each attempt of a restarted container has its own exit status', () => {
+    const attempts = [1, 2].map((attempt) => member(0, { ...unseen, attempt, startedAt: attempt * 1000 }))
+    const seen = [
+      started(900), workerExit(0, { exit: 3 }), started(1900), { ...workerExit(0, {}), at: 2500 },
+    ]
+    expect(status(attempts, seen, 1)).toMatchObject({
+      status: 'finished', failed: [{ exit: 3, recovered: true }],
+    })
+  })
+
+  it('an exit belongs to the process of its own PID namespace', () => {
+    const pods = [0, 1].map((rank) => member(rank, { ...unseen, pid: 7, pidns: 10 + rank }))
+    const seen = [0, 1].map((rank) => ({ ...workerExit(rank, { pid: 7, exit: rank }), pidns: 10 + rank }))
+    expect(status(pods, seen).failed).toMatchObject([{ rank: 1, exit: 1 }])
+  })
+})

@@ -1,4 +1,4 @@
-import { beforeEach, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test } from 'vitest'
 import { NODE_LOST_MS } from '../../lib/limits.ts'
 import { finalStatus } from '../../lib/session/core-status.ts'
 import { lostMembers, silentMembers } from '../../lib/state/lost.ts'
@@ -80,4 +80,46 @@ test('what its agent says later replaces the estimate', () => {
   expect(desk.state.books()[0]).toMatchObject({ logged: 2, admitted: 2, pending: 0, lost: 0 })
   desk.end(here)
   expect(finalStatus(endFacts(desk.state))).toMatchObject({ status: 'finished', failed: [] })
+})
+
+describe('a later attempt', () => {
+  let count = 0
+  const worker = (node: string, rank: number, worldSize: number): Sender => new Sender(originOf(
+    `${++count}`.padStart(32, 'a'), rank, { worldSize, node, bootId: 'boot', startedAt: desk.now }))
+
+  /** Starts one worker on each of `before`, restarts the aggregator, and starts one on each of `after`. */
+  function relaunch(before: string[], after: (string | null)[]) {
+    desk = new Desk()
+    desk.note('term', { term: 1, host: before[0]! })
+    const old = before.map((node, rank) => worker(node, rank, before.length))
+    for (const one of old) desk.join(one)
+    desk.now += 1000
+    const since = desk.now
+    const host = after[0]!
+    desk.restart().note('term', { term: 2, host })
+    const fresh = after.flatMap((node, rank) => node === null ? [] : worker(node, rank, after.length))
+    for (const one of fresh) desk.join(one)
+    const lostAfter = (ms: number) =>
+      ofWhom(lostMembers(desk.state, { now: since + ms, since, host, closing: false }))
+    return { old: old.map(({ instance }) => instance), first: old[0]!, fresh, lostAfter }
+  }
+
+  test.each([
+    ['a container that restarts under its host name', ['pod'], ['pod']],
+    ['new pods', ['a', 'b', 'c'], ['d', 'e', 'f']],
+    ['fewer pods', ['a', 'b', 'c'], ['d']],
+  ])('in %s replaces the earlier one, at the latest when it ends', (_, before, after) => {
+    const { old, fresh, lostAfter } = relaunch(before, after)
+    expect(lostAfter(NODE_LOST_MS - 1)).toEqual([])
+    expect(lostAfter(NODE_LOST_MS)).toEqual(old)
+    for (const one of fresh) desk.end(one)
+    expect(lostAfter(0)).toEqual(old)
+  })
+
+  test('does not replace a rank that it has not started again, or one that is still alive', () => {
+    const { old, first, lostAfter } = relaunch(['a', 'b'], ['a', null])
+    expect(lostAfter(NODE_LOST_MS)).toEqual([old[0]])
+    desk.beat(first)
+    expect(lostAfter(NODE_LOST_MS)).toEqual([])
+  })
 })
