@@ -18,7 +18,7 @@ import { Writer } from './writer.ts'
 export { ApartMark, markApart } from './apart.ts'
 export { ackedIn } from './owner-header.ts'
 export { isInMemory, pendingDirs, shmDir } from './place.ts'
-export { bootId, pidNamespace, procStart } from './process.ts'
+export { bootId, networkNamespace, pidNamespace, procStart } from './process.ts'
 export { listJournals, openReader } from './reader.ts'
 export type { Hole, JournalReader, JournalWriter } from './types.ts'
 

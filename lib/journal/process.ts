@@ -16,9 +16,12 @@ export function procStart(pid: number): number {
 }
 
 /** Inode of our pid namespace, 0 when unknown. */
-export function pidNamespace(): number {
+export const pidNamespace = (): number => namespaceInode('pid')
+export const networkNamespace = (): number => namespaceInode('net')
+
+function namespaceInode(kind: string): number {
   try {
-    return statSync('/proc/self/ns/pid').ino
+    return statSync(`/proc/self/ns/${kind}`).ino
   } catch {
     return 0
   }

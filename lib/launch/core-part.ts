@@ -7,7 +7,7 @@
  * supervisors of one host take themselves for the head.
  */
 import {
-  meetingAt, meetingId, parseHost, TORCH_ENV, type Env, type Facts, type Identity,
+  masterAddress, meetingAt, meetingId, parseHost, TORCH_ENV, type Env, type Facts, type Identity,
 } from '../rank/index.ts'
 import { launcherOf, startsRemote, torchNodes } from './core-command.ts'
 
@@ -60,9 +60,10 @@ export function partOf({ env, facts, identity, command, nproc, supervised }: Par
   const above = named && (tasks || !supervised)
   const own = tasks || above ? meetingId(env, facts, identity).meeting : null
   const { uid } = facts
+  const master = masterAddress(`${torch?.endpoint?.host}`, `${torch?.endpoint?.port}`, facts)
   const meeting = own ?? (torch!.runId !== null
     ? meetingAt('torchelastic', 'torchelastic', torch!.runId, uid)
-    : meetingAt('master', 'torchelastic', `${torch!.endpoint?.host}:${torch!.endpoint?.port}`, uid))
+    : meetingAt('master', 'torchelastic', master, uid))
   const oneNode = tasks && torch === null && identity.localWorldSize === identity.worldSize
   return {
     kind: 'join', meeting, wide: !oneNode, reusable: own === null,

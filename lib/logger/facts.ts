@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { readAsideSync } from '../aside.ts'
-import { bootId, procStart } from '../journal/index.ts'
+import { bootId, networkNamespace, pidNamespace, procStart } from '../journal/index.ts'
 import type { Env, Facts, ProcessFact } from '../rank/index.ts'
 
 /** More ancestors than any launcher stacks up; ends a loop that a racing /proc could show. */
@@ -18,6 +18,8 @@ export function readFacts(): Facts {
     bootId: bootId(),
     uid: process.getuid?.() ?? 0,
     ancestors: ancestors(),
+    pidns: pidNamespace(),
+    netns: networkNamespace(),
   }
 }
 

@@ -101,7 +101,9 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
     failed: withLogs(failed, dir), ...stopped === null ? {} : { stopped },
     processes: [
       ...supervisors.map(({ origin }) => processOf('supervisor', origin)),
-      ...agents.map(({ host, pid }) => ({ role: 'agent', host, pid, procStart: 0 })),
+      // Without its start time, a later container of this host name would find the agent's PID alive.
+      ...agents.map(({ host, pid }) =>
+        ({ role: 'agent', host, pid, procStart: host === hostname() ? procStart(pid) : 0 })),
       { role: 'aggregator', host: hostname(), pid: process.pid, procStart: procStart(process.pid) },
     ],
     members: workers.map((view) => memberRow(view, books.get(view.instance), now)),

@@ -16,7 +16,9 @@ import type { Env, Facts, Identity } from './types.ts'
 export { firstHost, headCandidates, parseHost, type HeadCandidates, type HostPort } from './candidates.ts'
 export { LAUNCHER_NAMES, NODE_LEVEL, TORCH_ENV, wholeNumber, WRAPPERS } from './launchers.ts'
 export type { Claim, Env, Facts, Identity, ProcessFact } from './types.ts'
-export { isAlone, launchedBy, meetingAt, meetingId, meetingOfRun, type Meeting } from './meeting.ts'
+export {
+  isAlone, launchedBy, masterAddress, meetingAt, meetingId, meetingOfRun, type Meeting,
+} from './meeting.ts'
 export {
   cameBefore, firstOf, isOwnProgram, laterMeeting, namedOf, namesAnother, programBase, programRun,
   type JobRun,

@@ -3,7 +3,7 @@
  * names one (docs/reference/ranks.md). 32 hex digits of sha256 over kind, launcher, value and uid, so that
  * two users never meet.
  */
-import { isSlurmStep, LAUNCHER_NAMES, LAUNCHERS, WRAPPERS } from './launchers.ts'
+import { isSlurmStep, LAUNCHER_NAMES, LAUNCHERS, LOOPBACK, WRAPPERS } from './launchers.ts'
 import { parseOwner } from './owner.ts'
 import { sha256 } from './sha256.ts'
 import type { Env, Facts, Identity, ProcessFact } from './types.ts'
@@ -59,7 +59,7 @@ export function isAlone(meeting: Meeting, identity: Identity): boolean {
 }
 
 function meetingValue(env: Env, facts: Facts, identity: Identity): [MeetingSource, string] {
-  const alone = `${facts.bootId} ${facts.pid} ${facts.procStart}`
+  const alone = spelled({ pid: facts.pid, start: facts.procStart }, facts)
   if (identity.launcher === 'single' && identity.worldSize === 1) return ['alone', alone]
   // Before Slurm: of mpirun in an allocation, only the daemons on the other nodes run in a step.
   const launch = launchOf(identity.launcher, env)
@@ -70,7 +70,8 @@ function meetingValue(env: Env, facts: Facts, identity: Identity): [MeetingSourc
   }
   if (identity.worldSize === 1) return ['alone', alone]
 
-  const master = env.MASTER_ADDR && env.MASTER_PORT ? `${env.MASTER_ADDR}:${env.MASTER_PORT}` : null
+  const master = env.MASTER_ADDR && env.MASTER_PORT
+    ? masterAddress(env.MASTER_ADDR, env.MASTER_PORT, facts) : null
   const oneNode = identity.localWorldSize === identity.worldSize
     || (identity.localWorldSize === null && master === null)
   const launcher = oneNode ? launcherAbove(facts) : null
@@ -111,4 +112,10 @@ function isProgram({ pid, name }: ProcessFact): boolean {
   return pid > 1 && !WRAPPERS.has(name) && !STRANGERS.has(name.split(/[ :]/)[0] ?? '')
 }
 
-const spelled = ({ pid, start }: ProcessFact, { bootId }: Facts): string => `${bootId} ${pid} ${start}`
+const spelled = ({ pid, start }: Omit<ProcessFact, 'name'>, { bootId, pidns }: Facts): string =>
+  `${bootId} ${pid} ${start}${pidns ? ` ${pidns}` : ''}`
+
+/** `localhost:29500` is a different job on each host and container, even if they share a lock directory. */
+export function masterAddress(host: string, port: string, { bootId, netns }: Facts): string {
+  return netns && LOOPBACK.test(host) ? `${host}:${port} ${bootId} ${netns}` : `${host}:${port}`
+}

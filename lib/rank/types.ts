@@ -22,6 +22,9 @@ export interface Facts {
   uid: number
   /** Nearest first: parent, its parent, and so on. */
   ancestors: readonly ProcessFact[]
+  /** Inodes of the PID and network namespaces, which tell containers of one host apart; 0: unknown. */
+  pidns?: number
+  netns?: number
 }
 
 export interface Claim {

@@ -45,7 +45,8 @@ def shown(record, *names):
 def answer(case):
     env, f, given = case['env'], case['facts'], case['explicit']
     above = tuple(ProcessFact(a['pid'], a['start'], a['name']) for a in f['ancestors'])
-    facts = Facts(f['pid'], f['procStart'], f['bootId'], f['uid'], above)
+    namespaces = (f.get('pidns', 0), f.get('netns', 0))
+    facts = Facts(f['pid'], f['procStart'], f['bootId'], f['uid'], above, *namespaces)
     explicit = Explicit(given.get('rank'), given.get('worldSize'), given.get('localRank'))
     try:
         me = identify(env, facts, explicit)
@@ -124,7 +125,8 @@ function randomCase(next: () => number): Case {
   }
   const pids = [60, 50, 1].filter(() => next() < 0.7)
   const ancestors = pids.map((pid) => ({ pid, start: pid * 10, name: pick(NAMES) }))
-  const facts = { pid: 100, procStart: 7, bootId: 'boot', uid: pick([0, 1000]), ancestors }
+  const namespaces = { pidns: pick([0, 11]), netns: pick([0, 12]) }
+  const facts = { pid: 100, procStart: 7, bootId: 'boot', uid: pick([0, 1000]), ancestors, ...namespaces }
   const explicit = next() < 0.8 ? {} : {
     rank: pick([0, 1, 2, undefined]), worldSize: pick([1, 2, 4, 1048577, undefined]),
     localRank: pick([0, undefined]),

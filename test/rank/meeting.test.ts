@@ -23,6 +23,19 @@ describe('meeting id', () => {
     expect(meetingOfRun('ré1', 1000)).toBe('b34108e79bf4fdd190185c114bf90336')
   })
 
+  it('differs between containers whose processes have the same PID and start time', () => {
+    expect(distinct([11, 12].map((pidns) => meet({}, { ...facts(1), pidns })))).toBe(2)
+  })
+
+  it('of a loopback MASTER_ADDR differs between hosts and containers; that of a host name does not', () => {
+    const places = [{ bootId: 'a', netns: 1 }, { bootId: 'b', netns: 1 }, { bootId: 'a', netns: 2 }]
+    const meetings = (MASTER_ADDR: string) => places.flatMap((place) =>
+      ranks(2, { MASTER_ADDR, MASTER_PORT: '29500' })
+        .map((env, i) => meet(env, { ...facts(50 + i), ...place })))
+    expect(distinct(meetings('localhost'))).toBe(3)
+    expect(distinct(meetings('trainer-0'))).toBe(1)
+  })
+
   it.each([
     ['torchrun', 'torchelastic', 'pt_elastic'], ['torchrun-2nodes', 'torchelastic', 'pt_elastic'],
     ['openmpi', 'launch', 'mpirun'], ['mpich', 'launcher', 'hydra_pmi_proxy'],

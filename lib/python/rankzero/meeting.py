@@ -50,7 +50,7 @@ def is_alone(meeting: Meeting, identity: Identity) -> bool:
 
 
 def _meeting_value(env: Env, facts: Facts, identity: Identity) -> Tuple[str, str]:
-    alone = ("alone", "%s %d %d" % (facts.boot_id, facts.pid, facts.proc_start))
+    alone = ("alone", _spelled(ProcessFact(facts.pid, facts.proc_start, ""), facts))
     if identity.launcher == "single" and identity.world_size == 1:
         return alone
     # Before Slurm: of mpirun in an allocation, only the daemons on the other nodes run in a step.
@@ -65,7 +65,7 @@ def _meeting_value(env: Env, facts: Facts, identity: Identity) -> Tuple[str, str
         return alone
 
     address, port = env.get("MASTER_ADDR"), env.get("MASTER_PORT")
-    master = "%s:%s" % (address, port) if address and port else None
+    master = _master_address(address, port, facts) if address and port else None
     local = identity.local_world_size
     one_node = local == identity.world_size or (local is None and master is None)
     launcher = _launcher_above(facts) if one_node else None
@@ -111,7 +111,15 @@ def _is_program(process: ProcessFact) -> bool:
 
 
 def _spelled(process: ProcessFact, facts: Facts) -> str:
-    return "%s %d %d" % (facts.boot_id, process.pid, process.start)
+    name = "%s %d %d" % (facts.boot_id, process.pid, process.start)
+    return "%s %d" % (name, facts.pidns) if facts.pidns else name
+
+
+def _master_address(host: str, port: str, facts: Facts) -> str:
+    """`localhost:29500` is a different job on each host and container, even with a shared lock directory."""
+    if facts.netns and re.fullmatch(LOOPBACK, host):
+        return "%s:%s %s %d" % (host, port, facts.boot_id, facts.netns)
+    return "%s:%s" % (host, port)
 
 
 # --- where the head may be

@@ -23,6 +23,9 @@ class Facts(NamedTuple):
     boot_id: str
     uid: int
     ancestors: Tuple[ProcessFact, ...]
+    pidns: int = 0
+    netns: int = 0
+    """Inodes of the PID and network namespaces, which tell containers of one host apart; 0: unknown."""
 
 
 def content_of(path: str) -> str:
@@ -54,8 +57,12 @@ def boot_id() -> str:
 
 def pid_namespace() -> int:
     """Inode of our pid namespace, 0 when unknown."""
+    return _namespace_inode("pid")
+
+
+def _namespace_inode(kind: str) -> int:
     try:
-        return os.stat("/proc/self/ns/pid").st_ino
+        return os.stat("/proc/self/ns/" + kind).st_ino
     except OSError:
         return 0
 
@@ -69,7 +76,8 @@ def read_facts() -> Facts:
         known = len(fields) > 19
         found.append(ProcessFact(above, int(fields[19]) if known else 0, name))
         above = int(fields[1]) if known else 0
-    return Facts(pid, proc_start(pid), boot_id(), os.getuid(), tuple(found))
+    namespaces = (pid_namespace(), _namespace_inode("net"))
+    return Facts(pid, proc_start(pid), boot_id(), os.getuid(), tuple(found), *namespaces)
 
 
 def temporary_suffix() -> str:

@@ -10,6 +10,7 @@ export function procStart(pid: number): number {
 }
 
 export const pidNamespace = (): number => 1
+export const networkNamespace = (): number => 1
 export const bootId = (): string => me().node.bootId
 
 export function livesAs(origin: Origin): boolean {
