@@ -1,5 +1,5 @@
-import { existsSync, mkdirSync, statSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { existsSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs'
+import { basename, dirname, join } from 'node:path'
 import { messageOf, RankzeroError } from '../errors.ts'
 import { makeDirectory } from '../ledger/durable.ts'
 import { readJson, writeJson } from '../lock/meeting.ts'
@@ -45,9 +45,25 @@ export function createRunDirectory(dir: string): void {
     for (const each of [dir, join(dir, 'log')]) if (!existsSync(each)) mkdirSync(each)
     // An acknowledgement is worth nothing in a directory whose name may be lost.
     makeDirectory(dir)
+    hideFromGit(dirname(dir))
   } catch (error) {
     throw new RankzeroError('LEDGER', `cannot create the run directory ${dir}: ${messageOf(error)}`,
       'give a directory that can be written with --dir or RANKZERO_DIR', { cause: error })
+  }
+}
+
+/**
+ * The default directory appears inside the user's project, where `git add .` would commit checkpoints and
+ * linters would walk through runs. A directory that also holds files of the user is left as it is.
+ */
+function hideFromGit(parent: string): void {
+  const path = join(parent, '.gitignore')
+  if (basename(parent) !== 'rankzero' || existsSync(path)) return
+  try {
+    const isOwn = (name: string): boolean => name !== '.git' && /^(\.|\d{8}-\d{6})/.test(name)
+    if (readdirSync(parent).every(isOwn)) writeFileSync(path, '# Created by rankzero.\n*\n', { flag: 'wx' })
+  } catch {
+    // Another run was faster, or the disk is full, which the ledger reports.
   }
 }
 

@@ -60,7 +60,9 @@ async function checkPython(files) {
     await mypy([basename(CLIENT)], join(ROOT, dirname(CLIENT))),
   ]
   // One at a time: programs of two folders may have the same name, which a run of mypy does not take.
-  for (const file of files.filter(isProgram)) good.push(await mypy(['--ignore-missing-imports', file], ROOT))
+  // As a namespace package, the run directory ./rankzero/ would pass for an empty client.
+  const flags = ['--ignore-missing-imports', '--no-namespace-packages']
+  for (const file of files.filter(isProgram)) good.push(await mypy([...flags, file], ROOT))
   return good.every(Boolean)
 }
 
