@@ -13,6 +13,8 @@ is given; what it returned from survives the death of this process. It opens no 
 """
 __version__ = "0.1.0"
 
+import sys
+from types import ModuleType
 from typing import TYPE_CHECKING, Any, List, Mapping, Optional, Union
 
 from . import current
@@ -23,8 +25,8 @@ from .types import Run
 if TYPE_CHECKING:
     import os
 
-    from .artifacts import Artifacts
     from .reading import RunReader, Runs
+    from .registry import Artifacts
 
 __all__ = ["RankzeroError", "Run", "artifacts", "end", "init", "log", "read", "runs"]
 
@@ -82,6 +84,20 @@ def runs(dir: Optional[Union[str, "os.PathLike[str]"]] = None) -> "Runs":
 
 def artifacts(dir: Optional[Union[str, "os.PathLike[str]"]] = None) -> "Artifacts":
     """Versions of models and data sets below `dir`: `artifacts().get("net:production", "model")`."""
-    from .artifacts import Artifacts
+    from .registry import Artifacts
 
     return Artifacts(dir)
+
+
+def _former_module(name: str) -> Any:
+    if name != "Artifacts":
+        raise AttributeError("module 'rankzero.artifacts' has no attribute '%s'" % name)
+    from .registry import Artifacts
+
+    return Artifacts
+
+
+# Keeps `from rankzero.artifacts import Artifacts` working. Importing a real submodule of that name would
+# replace the function above; one that is in sys.modules already does not.
+sys.modules[__name__ + ".artifacts"] = ModuleType(__name__ + ".artifacts")
+vars(sys.modules[__name__ + ".artifacts"])["__getattr__"] = _former_module
