@@ -50,6 +50,12 @@ export const ARTIFACT_NAME_CHARS_MAX = 255
 export const GC_GRACE_MS = 24 * 3_600_000
 /** A temporary file of another container or host counts as abandoned after this long (ms) without a write. */
 export const TEMPORARY_IDLE_MS = 24 * 3_600_000
+/** Stored content is hashed before each reuse. From this size on, a stamp remembers the result … */
+export const STAMP_FROM_BYTES = 8 * MiB
+/** … for this long (ms), since a failing disk changes bytes without changing file times … */
+export const STAMP_VALID_MS = 24 * 3_600_000
+/** … unless the file is younger than this (ms): file times can be too coarse to show a further write. */
+export const STAMP_SETTLED_MS = 2000
 /** Contents that are removed at once: others wait so long for the registry. */
 export const GC_BATCH = 1000
 /** A statement on the registry waits this long (ms) for others: a version of 100,000 files takes 2 s. */

@@ -52,7 +52,7 @@ export function replaceFile(path: string, data: string | Uint8Array, options: Re
   const temporary = temporaryPath(path)
   try {
     writeFileSync(temporary, data, { flag: 'wx', mode: mode === undefined ? 0o666 : 0o600, flush })
-    if (mode !== undefined && mode !== 0o600) chmodSync(temporary, mode)
+    if (mode !== undefined && (statSync(temporary).mode & mode) !== mode) chmodSync(temporary, mode)
     renameSync(temporary, path)
   } catch (error) {
     rmSync(temporary, { force: true })

@@ -15,20 +15,17 @@
  */
 import { createHash } from 'node:crypto'
 import {
-  closeSync, fstatSync, fsyncSync, mkdirSync, openSync, readSync, renameSync, statSync, unlinkSync,
-  utimesSync, writeSync,
+  closeSync, fstatSync, fsyncSync, openSync, readSync, renameSync, statSync, unlinkSync, writeSync,
 } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { join } from 'node:path'
-import { openPlain, whyNotOurs } from '../files.ts'
+import { openPlain } from '../files.ts'
 import { ASSET_BYTES_MAX, ASSET_CHUNK_BYTES } from '../limits-asset.ts'
 import { temporaryPath } from '../temporary.ts'
+import { createFile, ensureStore, modesOf } from './sharing.ts'
+import { isIntact, markUsed, removeStamp, type Content } from './usage.ts'
 
-/** What is known of some bytes: their number and their sha256, 64 lower-case hex digits. */
-export interface Content {
-  size: number
-  sha256: string
-}
+export type { Content }
 
 export const storeOf = (parent: string): string => join(parent, '.assets')
 export const contentPath = (parent: string, { sha256 }: Content): string => join(storeOf(parent), sha256)
@@ -43,27 +40,17 @@ export function isThere(parent: string, content: Content): boolean {
 }
 
 /**
- * Whether the bytes are at hand, and stay so for GC_GRACE_MS, within which who asks has to say that he needs
- * them.
+ * Whether the store has these bytes intact, and keeps them for GC_GRACE_MS, within which the caller has to
+ * record that it needs them. If not, the caller stores them again, which replaces a damaged file.
+ * It may read the whole file; `onBytes` is told of each piece.
  */
-export function renew(parent: string, content: Content): boolean {
-  try {
-    const now = new Date()
-    utimesSync(contentPath(parent, content), now, now)
-    return isThere(parent, content)
-  } catch {
-    return false
-  }
-}
+export const renew = (parent: string, content: Content, onBytes?: (count: number) => void): boolean =>
+  markUsed(storeOf(parent), content) && isIntact(storeOf(parent), content, onBytes)
 
-/** Only its owner may read and write it. @throws Error in words: it cannot be made, or is not ours. */
+/** See sharing.ts for its permissions. @throws Error in words: it cannot be made, or must not be used. */
 export function makeStore(parent: string): string {
-  const store = storeOf(parent)
-  mkdirSync(parent, { recursive: true })
-  mkdirSync(store, { recursive: true, mode: 0o700 })
-  const why = whyNotOurs(store)
-  if (why !== null) throw new Error(why)
-  return store
+  ensureStore(storeOf(parent))
+  return storeOf(parent)
 }
 
 export interface Reading {
@@ -80,11 +67,11 @@ export interface Reading {
 export function keep(parent: string, source: string | Uint8Array, reading?: Reading): Content {
   const store = makeStore(parent)
   const unfinished = temporaryPath(`${store}/`)
-  const out = openSync(unfinished, 'wx', 0o600)
+  const out = createFile(unfinished, modesOf(store).content)
   try {
     const content = hashed(source, (bytes) => writeAll(out, bytes), reading)
     // Equal bytes are there already.
-    if (renew(parent, content)) unlinkSync(unfinished)
+    if (renew(parent, content, reading?.onBytes)) unlinkSync(unfinished)
     else {
       fsyncSync(out)
       renameSync(unfinished, contentPath(parent, content))
@@ -120,6 +107,7 @@ export async function* contentOf(parent: string, content: Content): AsyncGenerat
       hash.update(buffer.subarray(0, bytesRead))
       const isLast = bytesRead === 0 || size >= content.size
       if (isLast && (size !== content.size || hash.digest('hex') !== content.sha256)) {
+        removeStamp(storeOf(parent), content.sha256)
         throw new Error(`${contentPath(parent, content)} is damaged: it does not have the bytes of its name`)
       }
       // The last of it is given away only when all of it is right.

@@ -7,11 +7,13 @@ import { closeSync, fsyncSync, openSync } from 'node:fs'
 import { open, readFile, rename, rm } from 'node:fs/promises'
 import { temporaryPath } from '../temporary.ts'
 import { contentPath, makeStore, renew, type Content } from './index.ts'
+import { modesOf } from './sharing.ts'
 
 /** In order. Nothing of it is to be larger than memory has room for, all together. @throws as keep. */
 export async function keepSmall(parent: string, paths: readonly string[]): Promise<Content[]> {
   const store = makeStore(parent)
-  const kept = await Promise.allSettled(paths.map((path) => keepOne(parent, store, path)))
+  const mode = modesOf(store).content
+  const kept = await Promise.allSettled(paths.map((path) => keepOne(parent, store, path, mode)))
   const directory = openSync(store, 'r')
   fsyncSync(directory)
   closeSync(directory)
@@ -22,7 +24,7 @@ export async function keepSmall(parent: string, paths: readonly string[]): Promi
   })
 }
 
-async function keepOne(parent: string, store: string, path: string): Promise<Content> {
+async function keepOne(parent: string, store: string, path: string, mode: number): Promise<Content> {
   const bytes = await readFile(path)
   const content = { size: bytes.length, sha256: createHash('sha256').update(bytes).digest('hex') }
   if (renew(parent, content)) return content
@@ -31,6 +33,8 @@ async function keepOne(parent: string, store: string, path: string): Promise<Con
     const out = await open(unfinished, 'wx', 0o600)
     try {
       await out.writeFile(bytes)
+      // Some file systems have fixed modes.
+      if (mode !== 0o600) await out.chmod(mode).catch(() => {})
       await out.sync()
     } finally {
       await out.close()

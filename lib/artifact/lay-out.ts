@@ -3,19 +3,21 @@
  *
  * In: files as a manifest has them, and a directory that is empty or not there. Out: the same bytes, each
  * checked against its digest while it is copied.
- * Invariants: the directory is there when all of it is right, by one rename; what is written lies below it,
- * since it begins empty, no link is ever made in it, and no path of a manifest leads up (core-files.ts).
+ * Invariants: no file appears in the directory before all are right; what is written lies below it, since it
+ * begins empty, no link is ever made in it, and no path of a manifest leads up (core-files.ts).
  */
 import { createHash } from 'node:crypto'
 import {
-  closeSync, mkdirSync, openSync, readdirSync, readSync, renameSync, rmSync, writeSync,
+  closeSync, existsSync, mkdirSync, openSync, readdirSync, readlinkSync, readSync, realpathSync, renameSync,
+  rmdirSync, rmSync, writeSync,
 } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { errnoOf, messageOf, RankzeroError } from '../errors.ts'
 import { ASSET_CHUNK_BYTES } from '../limits-asset.ts'
-import { removeAbandoned, temporaryPath } from '../temporary.ts'
+import { isTemporary, removeAbandoned, temporaryPath } from '../temporary.ts'
 import { bytesOf, whyNoPath, type ArtifactFile } from './core-files.ts'
-import { contentPath, isThere, type Content } from './index.ts'
+import { contentPath, isThere, storeOf, type Content } from './index.ts'
+import { removeStamp, REPAIR } from './usage.ts'
 
 export interface LaidOut {
   /** Absolute. */
@@ -42,33 +44,46 @@ export function layOut(parent: string, files: readonly ArtifactFile[], out: stri
   }
 }
 
+/** As many as Linux follows. */
+const LINK_HOPS_MAX = 40
+
 const filling = new Set<string>()
 
-/** A directory beside the target, which gets the name of the target when all files are in it. */
+/**
+ * A temporary directory that collects the files. A new target is that directory, renamed. An existing target
+ * is filled from a directory inside it, since it may be a mount point or a shell's working directory, or
+ * have a parent that cannot be written.
+ */
 export class Staging {
   /** The files that have bytes. */
   readonly own: ArtifactFile[]
   readonly #references: ArtifactFile[]
   readonly #target: string
+  /** The target, with a symbolic link followed. */
+  readonly #real: string
+  readonly #exists: boolean
   readonly #unfinished: string
+  readonly #moved: string[] = []
 
   /** @throws RankzeroError USAGE if `out` is not empty. */
   constructor(files: readonly ArtifactFile[], out: string) {
     this.own = files.filter(({ uri }) => uri === undefined)
     this.#references = files.filter(({ uri }) => uri !== undefined)
     this.#target = resolve(out)
-    this.#unfinished = temporaryPath(this.#target)
-    mustBeFree(this.#target)
+    this.#real = followed(this.#target)
+    this.#exists = existsSync(this.#real)
+    this.#unfinished = temporaryPath(this.#exists ? `${this.#real}/` : this.#real)
     // Two downloads of one process would both fill a directory, and only one could keep it.
     if (filling.has(this.#target)) {
       throw new RankzeroError('USAGE', `${this.#target} is being filled by another call`, 'wait for it')
     }
+    mustBeFree(this.#target)
   }
 
   begin(): void {
     filling.add(this.#target)
-    mkdirSync(dirname(this.#target), { recursive: true })
-    removeAbandoned(this.#target)
+    mkdirSync(dirname(this.#real), { recursive: true })
+    if (!this.#exists) removeAbandoned(this.#real)
     mkdirSync(this.#unfinished)
   }
 
@@ -82,15 +97,28 @@ export class Staging {
 
   finish(): LaidOut {
     filling.delete(this.#target)
-    renameSync(this.#unfinished, this.#target)
+    if (this.#exists) this.#moveUp()
+    else renameSync(this.#unfinished, this.#real)
     const { own } = this
     return { out: this.#target, files: own.length, bytes: bytesOf(own), references: this.#references }
+  }
+
+  #moveUp(): void {
+    // Another process may have filled it meanwhile.
+    mustBeFree(this.#target)
+    for (const name of readdirSync(this.#unfinished)) {
+      renameSync(join(this.#unfinished, name), join(this.#real, name))
+      this.#moved.push(join(this.#real, name))
+    }
+    rmdirSync(this.#unfinished)
   }
 
   /** Removes what was written, and returns the error to throw. */
   abandon(cause: unknown): RankzeroError {
     filling.delete(this.#target)
-    rmSync(this.#unfinished, { recursive: true, force: true })
+    for (const path of [this.#unfinished, ...this.#moved]) {
+      if (existsSync(path)) rmSync(path, { recursive: true, force: true })
+    }
     if (cause instanceof RankzeroError) return cause
     const why = `${this.#target} could not be written: ${messageOf(cause)}; nothing of it is there`
     return new RankzeroError('OUTPUT', why, 'make room, or name another directory', { cause })
@@ -103,10 +131,22 @@ function mustBeWithin({ path }: ArtifactFile): void {
   throw new RankzeroError('DAMAGED', `the version has a path that leads out of it: ${why}`, 'do not use it')
 }
 
+/** Also follows a link whose target does not exist yet. A loop is left for `mustBeFree` to report. */
+function followed(path: string, hops = 0): string {
+  try {
+    if (hops === LINK_HOPS_MAX) return path
+    return followed(resolve(realpathSync(dirname(path)), readlinkSync(path)), hops + 1)
+  } catch {
+    return path
+  }
+}
+
+/** A new ext4 volume has `lost+found`, and a killed download leaves its temporary directory. */
 function mustBeFree(target: string): void {
   let what: string
   try {
-    if (readdirSync(target).length === 0) return
+    removeAbandoned(`${target}/`)
+    if (readdirSync(target).every((name) => name === 'lost+found' || isTemporary(name))) return
     what = 'is not empty'
   } catch (error) {
     if (errnoOf(error) === 'ENOENT') return
@@ -138,8 +178,8 @@ function copy(parent: string, content: Content, path: string, buffer: Buffer): v
       for (let done = 0; done < count;) done += writeSync(to, buffer, done, count - done)
     }
     if (size === content.size && hash.digest('hex') === content.sha256) return
-    throw new RankzeroError('DAMAGED', `${source} does not have the bytes of its name`,
-      'take it from a copy of this directory, or from the node that has logged it')
+    removeStamp(storeOf(parent), content.sha256)
+    throw new RankzeroError('DAMAGED', `${source} does not have the bytes of its name`, REPAIR)
   } finally {
     closeSync(from)
     closeSync(to)

@@ -1,38 +1,73 @@
 /**
- * The store as an OCI image layout, where it is: no byte moves, and old releases go on with it.
+ * The store as an OCI image layout: a view for other tools, made from the registry and never read here.
  *
- * In: the store, and the versions of the registry. Out: `oci-layout`, `index.json` and `blobs/sha256`, a link
- * to the store itself. They are a view for other tools, made from the registry, and never read here.
+ * It consists of `oci-layout`, `index.json`, and in `blobs/sha256/` a symbolic link to each content of a
+ * version. Earlier versions made `blobs/sha256` itself a link to the store: a cycle, which is replaced.
  */
-import {
-  closeSync, fsyncSync, mkdirSync, openSync, readlinkSync, renameSync, symlinkSync, writeSync,
-} from 'node:fs'
+import { existsSync, lstatSync, readdirSync, rmSync, symlinkSync, unlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { errnoOf } from '../errors.ts'
-import { temporaryPath } from '../temporary.ts'
+import { replaceFile } from '../temporary.ts'
 import { INDEX_TYPE, LAYOUT, REFERENCE_NAME, type Descriptor } from './core-manifest.ts'
+import { makeDirectories, modesOf } from './sharing.ts'
 
-/** False: links are not possible there, so that other tools do not find the contents. */
-export function makeLayout(store: string): boolean {
-  const blobs = join(store, 'blobs')
-  mkdirSync(blobs, { recursive: true, mode: 0o700 })
+const blobsOf = (store: string): string => join(store, 'blobs', 'sha256')
+
+export function makeLayout(store: string): void {
   replace(store, 'oci-layout', LAYOUT)
   writeIndex(store, [])
-  const link = join(blobs, 'sha256')
+  makeDirectories(join(store, 'blobs'), modesOf(store))
   try {
-    symlinkSync('..', link)
-    return true
-  } catch (error) {
-    return errnoOf(error) === 'EEXIST' && isLinked(store)
+    symlinkSync('..', blobsOf(store))
+  } catch {
+    // `doctor` reports it.
   }
 }
 
+export const hasLinkCycle = (store: string): boolean =>
+  lstatSync(blobsOf(store), { throwIfNoEntry: false })?.isSymbolicLink() ?? false
+
+/** False if there are versions and no links to their contents, as on a file system without links. */
 export function isLinked(store: string): boolean {
+  return existsSync(blobsOf(store)) && readdirSync(blobsOf(store)).length > 0
+}
+
+/** Links these contents, in order, if the store has them. Without links, only other tools are affected. */
+export function linkBlobs(store: string, digests: Iterable<string>): void {
   try {
-    return readlinkSync(join(store, 'blobs', 'sha256')) === '..'
+    if (hasLinkCycle(store)) unlinkSync(blobsOf(store))
+    makeDirectories(blobsOf(store), modesOf(store))
+    for (const digest of digests) if (existsSync(join(store, digest))) link(store, digest)
   } catch {
-    return false
+    // The next change of the registry tries again, and `doctor` reports it.
   }
+}
+
+function link(store: string, digest: string): void {
+  try {
+    symlinkSync(`../../${digest}`, join(blobsOf(store), digest))
+  } catch (error) {
+    if (errnoOf(error) !== 'EEXIST') throw error
+  }
+}
+
+/** Links the versions that are not linked yet. `contentsOf` lists the digests that a manifest needs. */
+export function linkVersions(
+  store: string, published: readonly Published[], contentsOf: (manifest: string) => Iterable<string>,
+): void {
+  if (published.length === 0 && !hasLinkCycle(store)) return
+  linkBlobs(store, [])
+  for (const digest of new Set(published.map(({ manifest }) => manifest.digest.replace('sha256:', '')))) {
+    if (existsSync(join(blobsOf(store), digest))) continue
+    // The manifest comes last: its link marks the version as done.
+    linkBlobs(store, [...[...contentsOf(digest)].filter((other) => other !== digest), digest])
+    if (existsSync(join(store, digest)) && !existsSync(join(blobsOf(store), digest))) return
+  }
+}
+
+/** For content that is removed: a dangling link makes copies that follow links fail. */
+export function unlinkBlob(store: string, digest: string): void {
+  if (!hasLinkCycle(store)) rmSync(join(blobsOf(store), digest), { force: true })
 }
 
 export interface Published {
@@ -49,14 +84,5 @@ export function writeIndex(store: string, published: readonly Published[]): void
 }
 
 function replace(store: string, name: string, text: string): void {
-  const unfinished = temporaryPath(`${store}/`)
-  const file = openSync(unfinished, 'wx', 0o600)
-  try {
-    const bytes = Buffer.from(text)
-    for (let done = 0; done < bytes.length;) done += writeSync(file, bytes, done)
-    fsyncSync(file)
-  } finally {
-    closeSync(file)
-  }
-  renameSync(unfinished, join(store, name))
+  replaceFile(join(store, name), text, { mode: modesOf(store).file, flush: true })
 }

@@ -9,6 +9,7 @@ import { join } from 'node:path'
 import { storeOf } from './index.ts'
 import { Reach, type Needs } from './reach.ts'
 import type { RegistryFile } from './registry-file.ts'
+import { stampedAt } from './usage.ts'
 
 /** Digests with sizes. `before`: what is newer may be named soon. */
 export function straysIn(file: RegistryFile, needs: Needs, before: number): Map<string, number> {
@@ -27,7 +28,8 @@ export function straysIn(file: RegistryFile, needs: Needs, before: number): Map<
   const strays = new Map<string, number>()
   for (const name of names) {
     const facts = known.has(name) ? undefined : statSync(join(store, name), { throwIfNoEntry: false })
-    if (facts !== undefined && facts.mtimeMs <= before) strays.set(name, facts.size)
+    if (facts === undefined) continue
+    if (Math.max(facts.mtimeMs, stampedAt(store, name)) <= before) strays.set(name, facts.size)
   }
   return strays
 }

@@ -11,8 +11,10 @@ import { GC_BATCH } from '../limits-asset.ts'
 import { tell } from './changes.ts'
 import { storeOf } from './index.ts'
 import { removeLaidOut } from './laid-out.ts'
+import { unlinkBlob } from './layout.ts'
 import type { Needs, Reach } from './reach.ts'
 import type { RegistryFile } from './registry-file.ts'
+import { removeStamp, stampedAt } from './usage.ts'
 import { versionsWhere } from './version-rows.ts'
 
 export interface SweepOptions extends Needs {
@@ -95,14 +97,16 @@ function report(file: RegistryFile, gone: readonly Gone[], { now, who }: SweepOp
 function removeContent(store: string, digest: string, before: number): number | 'found' | null {
   const [path, aside] = [join(store, digest), join(store, `${GONE}${digest}`)]
   try {
-    if (statSync(path).mtimeMs > before) return 'found'
+    if (Math.max(statSync(path).mtimeMs, stampedAt(store, digest)) > before) return 'found'
     renameSync(path, aside)
     const { mtimeMs, size } = statSync(aside)
-    if (mtimeMs > before) {
+    if (Math.max(mtimeMs, stampedAt(store, digest)) > before) {
       renameSync(aside, path)
       return 'found'
     }
+    unlinkBlob(store, digest)
     unlinkSync(aside)
+    removeStamp(store, digest)
     return size
   } catch (error) {
     if (errnoOf(error) === 'ENOENT') return null
@@ -116,7 +120,8 @@ function removeContent(store: string, digest: string, before: number): number | 
  */
 export function recover(store: string, before: number): void {
   for (const entry of readdirSync(store, { withFileTypes: true })) {
-    if (!entry.isFile() || !entry.name.startsWith('.')) continue
+    const isLeftover = entry.name.startsWith('.') || /^(index\.json|oci-layout)\..*tmp$/.test(entry.name)
+    if (!entry.isFile() || !isLeftover) continue
     const path = join(store, entry.name)
     if (entry.name.startsWith(GONE)) renameSync(path, join(store, entry.name.slice(GONE.length)))
     else if ((statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? before + 1) <= before) {

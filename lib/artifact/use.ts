@@ -5,13 +5,15 @@
  * Invariants: the directory is whole or not there; its contents can only be read from now on, since other
  * versions have them as well; whoever cleans the store sees that they are in use.
  */
-import { chmodSync, existsSync, mkdirSync, renameSync, rmSync, symlinkSync } from 'node:fs'
+import { chmodSync, existsSync, renameSync, rmSync, statSync, symlinkSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { errnoOf, RankzeroError } from '../errors.ts'
 import { removeAbandoned, temporaryPath } from '../temporary.ts'
-import { contentPath, renew, type Content } from './index.ts'
+import { contentPath, storeOf, type Content } from './index.ts'
 import { LAID_OUT } from './laid-out.ts'
 import { hasRegistry, openRegistry, type ArtifactFile } from './registry.ts'
+import { makeDirectories, modesOf } from './sharing.ts'
+import { isIntact, markUsed, REPAIR } from './usage.ts'
 
 export interface InUse {
   /** `digits:3`. */
@@ -45,17 +47,17 @@ export function useVersion(parent: string, reference: string): InUse {
 function link(parent: string, path: string, files: readonly ArtifactFile[]): void {
   const own = files.filter(({ uri }) => uri === undefined)
     .map(({ path: name, rank, size, sha256 }) => ({ name, rank, content: { size: size!, sha256: sha256! } }))
-  const missing = own.find(({ content }) => !renew(parent, content))
-  if (missing !== undefined) {
-    const { name, rank, content: { sha256 } } = missing
-    throw new RankzeroError('DAMAGED', `the content of ${name} is not in ${parent}/.assets`,
-      `rank ${rank} had it: copy .assets/${sha256} from its node`)
-  }
+  for (const { name, rank, content } of own) mustBeIntact(parent, name, rank, content)
   if (existsSync(path)) return
   const unfinished = temporaryPath(path)
-  mkdirSync(unfinished, { recursive: true })
+  const modes = modesOf(storeOf(parent))
+  makeDirectories(unfinished, modes)
   removeAbandoned(path)
-  for (const { name, content } of own) linkOne(parent, join(unfinished, name), content)
+  for (const { name, content } of own) {
+    const folder = dirname(join(unfinished, name))
+    makeDirectories(folder, modes)
+    symlinkSync(relative(folder, contentPath(parent, content)), join(unfinished, name))
+  }
   try {
     renameSync(unfinished, path)
   } catch (error) {
@@ -65,9 +67,23 @@ function link(parent: string, path: string, files: readonly ArtifactFile[]): voi
   }
 }
 
-function linkOne(parent: string, path: string, content: Content): void {
-  const target = contentPath(parent, content)
-  mkdirSync(dirname(path), { recursive: true })
-  chmodSync(target, 0o400)
-  symlinkSync(relative(dirname(path), target), path)
+function mustBeIntact(parent: string, name: string, rank: number, content: Content): void {
+  const path = contentPath(parent, content)
+  makeReadOnly(path)
+  markUsed(storeOf(parent), content)
+  if (isIntact(storeOf(parent), content)) return
+  if (existsSync(path)) {
+    throw new RankzeroError('DAMAGED', `the content of ${name} is damaged or unreadable: ${path}`, REPAIR)
+  }
+  throw new RankzeroError('DAMAGED', `the content of ${name} is not in ${parent}/.assets`,
+    `rank ${rank} had it: copy .assets/${content.sha256} from its node`)
+}
+
+function makeReadOnly(path: string): void {
+  try {
+    const { mode } = statSync(path)
+    if ((mode & 0o222) !== 0) chmodSync(path, mode & 0o444)
+  } catch {
+    // It is missing, belongs to another user, or is on a read-only file system.
+  }
 }

@@ -5,14 +5,15 @@
  * beside each receipt lets one run at a time send the version; the kernel frees it when that run is killed.
  * A receipt is written after the tracker has answered, so it never claims more than has arrived.
  */
-import { mkdirSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { storeOf } from '../artifact/index.ts'
+import { makeStore, storeOf } from '../artifact/index.ts'
 import type { Version } from '../artifact/registry.ts'
+import { makeDirectories, modesOf } from '../artifact/sharing.ts'
 import { tryLock } from '../ledger/lockdb.ts'
 import { RECEIPT_BUSY_MS } from '../limits-artifact.ts'
 import { readJson } from '../lock/meeting.ts'
 import { sha256 } from '../rank/sha256.ts'
+import { replaceFile } from '../temporary.ts'
 import type { Outcome } from './port.ts'
 
 export interface Receipt {
@@ -57,17 +58,17 @@ export async function withReceipt(
   parent: string, domain: string, version: Version, send: (file: ReceiptFile) => Promise<Outcome>,
 ): Promise<Outcome> {
   const dir = join(storeOf(parent), 'receipts')
-  mkdirSync(dir, { recursive: true })
+  const modes = modesOf(makeStore(parent))
+  makeDirectories(dir, modes)
   const path = join(dir, `${version.digest}-${sha256(domain).slice(0, 16)}`)
-  const lock = tryLock(`${path}.lock`)
+  const lock = tryLock(`${path}.lock`, modes.file)
   if (lock === null) return { is: 'wait', afterMs: RECEIPT_BUSY_MS }
   try {
     return await send({
       found: readJson<Receipt>(`${path}.json`),
       // Without fsync: after a power failure the tracker is asked which files it has.
       save(receipt) {
-        writeFileSync(`${path}.new`, JSON.stringify(receipt))
-        renameSync(`${path}.new`, `${path}.json`)
+        replaceFile(`${path}.json`, JSON.stringify(receipt), { mode: modes.file })
       },
     })
   } catch (error) {

@@ -9,7 +9,7 @@
  * It does not wait and does not say who holds (lock/).
  */
 import { randomBytes } from 'node:crypto'
-import { closeSync, openSync, rmSync, statSync } from 'node:fs'
+import { chmodSync, closeSync, openSync, rmSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { sleepSync, wallMs } from '../clock.ts'
 import { errnoOf, messageOf, RankzeroError } from '../errors.ts'
@@ -36,13 +36,13 @@ export interface LockDb {
   release(options?: { unlink?: boolean }): void
 }
 
-/** The directory must exist. Throws LEDGER when the file cannot be used or locked at all. */
-export function tryLock(path: string): LockDb | null {
+/** The directory must exist; `mode` is for a new file. Throws LEDGER if it cannot be used or locked. */
+export function tryLock(path: string, mode = 0o600): LockDb | null {
   let aside: string | null = null
   for (let busy = 0, tries = 0; ;) {
     const before = identity(path)
     try {
-      const got = attempt(path)
+      const got = attempt(path, mode)
       if (got instanceof HeldLock) {
         // Terms counted from 1 never come near the seconds since 1970.
         if (aside !== null) got.replaces(aside, Math.floor(wallMs() / 1000))
@@ -79,10 +79,10 @@ export function isHeld(path: string): boolean {
  * a candidate that still has an unlinked file open would take, by its name, the journal of the new file for
  * its own (seen: two holders).
  */
-function attempt(path: string): HeldLock | 'busy' | 'moved' {
+function attempt(path: string, mode: number): HeldLock | 'busy' | 'moved' {
   let db: Sqlite | undefined
   try {
-    createIfMissing(path)
+    createIfMissing(path, mode)
     const before = identity(path)
     db = openSqlite(path, { readonly: false, busyMs: 0 })
     db.exec('PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = MEMORY')
@@ -162,10 +162,11 @@ export function noLocksIn(directory: string): RankzeroError | null {
 }
 
 /** Only a file that was not there is opened and closed here: that cannot free a lock of this process. */
-function createIfMissing(path: string): void {
+function createIfMissing(path: string, mode: number): void {
   if (identity(path) !== '') return
   try {
-    closeSync(openSync(path, 'wx', 0o600))
+    closeSync(openSync(path, 'wx', mode))
+    if (mode !== 0o600 && (statSync(path).mode & mode) !== mode) chmodSync(path, mode)
   } catch (error) {
     if (errnoOf(error) !== 'EEXIST') throw error
   }

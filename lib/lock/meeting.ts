@@ -1,5 +1,6 @@
 import { rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { makeShared } from '../artifact/sharing.ts'
 import type { Found } from '../config/types.ts'
 import { readOwn, readPlain } from '../files.ts'
 import { makeDirectory, syncDirectory } from '../ledger/durable.ts'
@@ -70,6 +71,8 @@ export const fencePath = (runDir: string): string => join(runDir, 'term.lock')
 
 export function writeShared(dir: string, endpoint: Endpoint): void {
   const path = sharedPath(dir, endpoint.meeting)
+  // Other users' runs announce themselves here too. Each file is private.
+  makeShared(dirname(path))
   makeDirectory(dirname(path), 0o700)
   writeJson(path, endpoint, { durable: true })
 }

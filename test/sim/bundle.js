@@ -17,6 +17,7 @@ const SEAMS = {
   'lib/ledger/lockdb.ts': 'ledger.ts', 'lib/journal/index.ts': 'journal.ts',
   'lib/journal/process.ts': 'process.ts', 'lib/backend/jsonl.ts': 'backend.ts', 'lib/native.ts': 'native.ts',
   'lib/artifact/registry.ts': 'registry.ts', 'lib/temporary.ts': 'temporary.ts',
+  'lib/artifact/sharing.ts': 'sharing.ts',
 }
 
 /** Found from where the bundle is; to read them takes longer than to read lib/. */

@@ -89,7 +89,7 @@ function mounts(): string {
 /** Versions of artifacts are there for other tools, too, where their store can have a link. */
 export function storeFindings(dir: string): Finding[] {
   if (!hasRegistry(dir) || isLinked(storeOf(dir))) return []
-  const what = `${storeOf(dir)}/blobs/sha256 is no link to the store, so tools for OCI images find nothing`
+  const what = `${storeOf(dir)}/blobs/sha256 has no links to the store, so tools for OCI images find nothing`
   const remedy = 'nothing, unless skopeo or oras are to read it: their file system must have links'
   return [{ level: 'info', what, remedy }]
 }

@@ -15,7 +15,7 @@ from .limits import (
     ASSET_BYTES_MAX, ASSET_CHUNK_BYTES, ASSET_TYPE_CHARS_MAX, ASSET_URI_CHARS_MAX, NAME_CODEPOINTS_MAX,
     RECORD_BYTES_MAX, TAGS_MAX,
 )
-from .process import own_directory
+from .store import content_mode, make_store
 from .values import plain, step_of
 
 Content = Dict[str, Any]
@@ -97,17 +97,17 @@ def is_facts(facts: Any) -> bool:
 
 def keep(directory: str, source: Any) -> Content:
     """Stores the bytes of a file (its path), or these. Takes as long as a copy does."""
-    store = os.path.join(directory, ".assets")
-    os.makedirs(directory, exist_ok=True)
-    own_directory(store)
+    store = make_store(directory)
     unfinished = os.path.join(store, ".%d-%s" % (os.getpid(), os.urandom(8).hex()))
     out = os.open(unfinished, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600)
     try:
         content = _hashed(source, lambda data: _write_all(out, data))
         final = os.path.join(store, content["sha256"])
-        if _renew(final, content["size"]):
+        if _renew(final, content):
             os.unlink(unfinished)  # Equal bytes are there already.
         else:
+            with suppress(OSError):  # Some file systems have fixed modes.
+                os.fchmod(out, content_mode(store))
             os.fsync(out)
             os.rename(unfinished, final)
             _sync_directory(store)
@@ -120,12 +120,15 @@ def keep(directory: str, source: Any) -> Content:
         os.close(out)
 
 
-def _renew(path: str, size: int) -> bool:
-    """Whether the bytes are there, and stay: `artifacts gc` removes nothing that has a new time."""
+def _renew(path: str, content: Content) -> bool:
+    """Whether the bytes are there intact, and stay: `artifacts gc` removes nothing that has a new time.
+
+    Another user's file cannot be given a new time, so the caller replaces it, as it does a damaged one.
+    """
     try:
         os.utime(path)
-        return os.path.isfile(path) and os.path.getsize(path) == size
-    except OSError:
+        return _hashed(path, lambda _: None) == content
+    except (OSError, ValueError):
         return False
 
 

@@ -1,0 +1,75 @@
+/** Damaged content keeps its size and, like a failing disk's, its modification time. */
+import { execFileSync } from 'node:child_process'
+import { chmodSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterEach, expect, it, vi } from 'vitest'
+import { contentPath, keep, renew } from '../../lib/artifact/index.ts'
+import { layOut } from '../../lib/artifact/lay-out.ts'
+import { Known, storePart } from '../../lib/artifact/part.ts'
+import { useVersion } from '../../lib/artifact/use.ts'
+import { STAMP_FROM_BYTES, STAMP_SETTLED_MS, STAMP_VALID_MS } from '../../lib/limits-asset.ts'
+import { scratch } from '../journal/helpers.ts'
+import { python } from '../python/kit.ts'
+import { open, said } from './kit.ts'
+
+afterEach(() => { vi.useRealTimers() })
+
+function damage(path: string): void {
+  const times = join(scratch(), 'times')
+  execFileSync('touch', ['-r', path, times])
+  chmodSync(path, 0o600)
+  writeFileSync(path, Buffer.alloc(statSync(path).size, '?'))
+  execFileSync('touch', ['-r', times, path])
+}
+
+it.each([10, 1 << 20, STAMP_FROM_BYTES])('logging a file of %i bytes again repairs it', async (size) => {
+  const [parent, path] = [scratch(), join(scratch(), 'model.pt')]
+  const bytes = Buffer.alloc(size, 'w')
+  writeFileSync(path, bytes)
+  const stored = contentPath(parent, keep(parent, path))
+  const known = new Known()
+  const order = { parent, said: { name: 'net', type: 'model', step: 1, call: 0, path }, rank: 0 }
+  const asVersion = () => storePart({ ...order, at: Date.now() }, known, () => {})
+  for (const log of [
+    asVersion, asVersion, () => keep(parent, path), () => keep(parent, bytes),
+    () => python(`from rankzero.assets import keep; keep("${parent}", "${path}")`),
+  ]) {
+    damage(stored)
+    await log()
+    expect(readFileSync(stored).equals(bytes)).toBe(true)
+  }
+})
+
+it('use refuses damaged content, also of a version that it has laid out before', () => {
+  const { dir, registry, file } = open()
+  const model = file('model.pt', 'weights')
+  registry.commit(said([model]))
+  const { path } = useVersion(dir, 'net')
+  damage(join(path, 'model.pt'))
+  expect(() => useVersion(dir, 'net')).toThrow(/model.pt is damaged/)
+  file('model.pt', 'weights')
+  expect(readFileSync(join(useVersion(dir, 'net').path, 'model.pt'), 'utf8')).toBe('weights')
+})
+
+it('a large file is not read again until it changes, a day passes, or a reader finds it damaged', () => {
+  const dir = scratch()
+  const content = keep(dir, Buffer.alloc(STAMP_FROM_BYTES))
+  const check = () => {
+    let read = 0
+    return [renew(dir, content, (count) => { read += count }), read / content.size]
+  }
+  const skip = (ms: number) => vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + ms })
+  skip(2 * STAMP_SETTLED_MS)
+  expect([check(), check()]).toEqual([[true, 1], [true, 0]])
+  skip(STAMP_VALID_MS)
+  expect([check(), check()]).toEqual([[true, 1], [true, 0]])
+  damage(contentPath(dir, content))
+  expect(check()).toEqual([false, 1])
+  // A failing disk leaves the stamp valid.
+  const { ino, size, mtimeNs, ctimeNs } = statSync(contentPath(dir, content), { bigint: true })
+  const stamp = join(dir, '.assets', `.stamp-${content.sha256}`)
+  writeFileSync(stamp, `${ino}-${size}-${mtimeNs}-${ctimeNs} ${Date.now()}`)
+  expect(check()).toEqual([true, 0])
+  expect(() => layOut(dir, [{ path: 'a', rank: 0, ...content }], join(dir, 'out'))).toThrow(/not have the/)
+  expect(check()).toEqual([false, 1])
+})
