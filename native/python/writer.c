@@ -7,6 +7,7 @@
  * finalizer can interrupt it. While Python code is inside a call, `_busy` keeps this writer out.
  */
 #include <math.h>
+#include <pthread.h>
 #include <stdbool.h>
 #include <string.h>
 #include <time.h>
@@ -15,7 +16,7 @@
 #include "abi.h"
 
 /* Raise it here and in compiled.py when the record, or any attribute that is named in this file, changes. */
-#define INTERFACE 1
+#define INTERFACE 2
 #define STEP_MAX ((1LL << 53) - 1)
 #define NO_STEP (-1)
 
@@ -45,6 +46,9 @@ typedef struct {
 static Cache cache;
 static struct { PyObject *step, *weight, *log, *known, *nested, *journal, *u8, *best, *layout, *spans, *id,
                          *last; } name;
+
+/* The flag of forks.py. It is zero in a forked child until Python has detached the parent's journal. */
+static volatile char *unforked = (char[]){0};
 
 static void release(Cache old) {
   Py_DecRef(old.names);
@@ -159,7 +163,7 @@ static bool pack_values(PyObject *values, char *out) {
 
 /* Writes the call if the cache fits it and the ring has room. Otherwise it changes nothing. */
 static bool write_record(Run *run, const Call *call) {
-  if (cache.run != run || PyDict_Size(call->values) != cache.count) return false;
+  if (!*unforked || cache.run != run || PyDict_Size(call->values) != cache.count) return false;
   Journal *journal = (Journal *)cache.journal;
   uint64_t flags = call->weight > 0 ? FLAG_WEIGHT : 0;
   uint32_t values_at = sizeof(Head) + (flags ? 8 : 0), size = values_at + 8 * cache.count;
@@ -304,6 +308,20 @@ static int set_cursor(Journal *journal, PyObject *tuple, void *unused __attribut
   return 0;
 }
 
+static void mark_forked(void) { *unforked = 0; }
+
+/* The buffer is never released, so the flag stays valid. The handler is for kernels that do not zero it. */
+static PyObject *watch_forks(PyObject *module __attribute__((unused)), PyObject *const *args,
+                             Py_ssize_t count, PyObject *keywords __attribute__((unused))) {
+  Py_buffer view;
+  if (count != 1) PyErr_BadArgument();
+  if (count != 1 || PyObject_GetBuffer(args[0], &view, PyBUF_WRITABLE) < 0) return NULL;
+  unforked = view.buf;
+  pthread_atfork(NULL, NULL, mark_forked);
+  Py_IncRef(Py_None);
+  return Py_None;
+}
+
 static PyType_Slot span_slots[] = {
   {Py_tp_members, (PyMemberDef[]){{"first", T_LONGLONG, offsetof(Span, first), 0, NULL},
                                   {"last", T_LONGLONG, offsetof(Span, last), 0, NULL}, {0}}},
@@ -336,7 +354,9 @@ static bool add_class(PyObject *module, const char *path, int bytes, PyType_Slot
 #define INTERN(field, text) (name.field = PyUnicode_InternFromString(text))
 
 __attribute__((visibility("default"))) PyObject *PyInit__writer(void) {
-  static PyModuleDef definition = {PyModuleDef_HEAD_INIT, .m_name = "rankzero._writer", .m_size = -1};
+  static PyMethodDef functions[] = {{"watch_forks", watch_forks, METH_FASTCALL | METH_KEYWORDS, NULL}, {0}};
+  static PyModuleDef definition = {PyModuleDef_HEAD_INIT, .m_name = "rankzero._writer", .m_size = -1,
+                                   .m_methods = functions};
   rz_crc32_init();
   PyObject *module = PyModule_Create2(&definition, PYTHON_ABI_VERSION);
   if (module && INTERN(step, "step") && INTERN(weight, "weight") && INTERN(log, "_log") &&

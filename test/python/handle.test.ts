@@ -71,8 +71,8 @@ run.summary["loss"] = 1
   expect(JSON.parse(stdout)).toEqual([
     { loss: 2, lr: 0.5, 'val/acc': 0.65, 'val/loss': 0.6, n: 1 }, { 'val/acc': 0.7, 'val/loss': 0.5 },
   ])
-  expect(status).toBe(1)
-  expect(stderr).toContain("'Summary' object does not support item assignment")
+  expect(status).toBe(0)
+  expect(stderr).toContain('run.end() was called before')
 })
 
 it('define() says which value is the best, and as before how ranks are shown', () => {

@@ -21,7 +21,7 @@ const mostly = (usual: fc.Arbitrary<string>, weight: number, ...rare: string[]):
 const value = mostly(
   fc.oneof(fc.double().map((number) => `float('${number}')`), fc.maxSafeInteger().map(String)), 12,
   'True', 'False', '-0.0', "float('nan')", "float('-inf')", '2**53+1', '-2**63', '10**400', 'None', "'text'",
-  'Scalar(1)',
+  'Scalar(1)', "{'b': 1, 'c': {'d': 2.5}}",
 )
 const step = mostly(
   fc.nat(30).map(String), 10, 'None', 'True', '-1', '2.0', '2.5', '2**53-1', '2**53', '2**64',

@@ -11,6 +11,7 @@ from typing import Callable, Dict, List, Mapping, NamedTuple, Optional
 from .journal import Journal, now_ms
 from .limits import AGENT_START_PAUSE_MS_MAX, BEAT_STALE_MS, DAEMON_MEMORY, SHELL_MS
 from .settings import read_path
+from .texts import as_native
 
 DOUBLE_FORK = 'exec </dev/null >/dev/null 2>&1\nexport %s\n"$@" &\n' % DAEMON_MEMORY
 NOT_FOR_DAEMONS = (
@@ -25,6 +26,8 @@ PATHS = (
     "AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE", "AWS_CA_BUNDLE",
 )
 """Relative paths in them are made absolute, since the daemon works elsewhere; the same as in lib/config."""
+NATIVE_VARIABLES = frozenset((*PATHS, "PATH", "RANKZERO_CLI", "RANKZERO_NODE", "RANKZERO_OWNER"))
+"""They hold paths, so they stay as the locale decodes them. All other values are read as UTF-8."""
 
 
 class KeeperOptions(NamedTuple):
@@ -83,7 +86,8 @@ class AgentKeeper:
         if cli is not None:
             args = ["agent", "--meeting", meeting, "--dir", directory]
             args += ["--run", run] if run else []
-            spawn_daemon(cli + args, {**env, "RANKZERO_DIR": directory, "RANKZERO_CLI": json.dumps(cli)})
+            command = json.dumps(cli, ensure_ascii=False)
+            spawn_daemon(cli + args, {**env, "RANKZERO_DIR": directory, "RANKZERO_CLI": command})
         elif not self._told:
             self._told = True
             say(
@@ -96,7 +100,10 @@ def spawn_daemon(argv: List[str], env: Dict[str, str]) -> None:
     """Starts `argv` as a daemon; the shell between is reaped here. Never raises."""
     import subprocess  # Under `rankzero run`, trainers start without it.
 
-    clean = {name: value for name, value in env.items() if name not in NOT_FOR_DAEMONS}
+    clean = {
+        name: value if name in NATIVE_VARIABLES else as_native(value)
+        for name, value in env.items() if name not in NOT_FOR_DAEMONS
+    }
     for name in PATHS:
         if clean.get(name):
             try:

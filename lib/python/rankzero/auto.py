@@ -7,15 +7,16 @@ gradients are not touched.
 
 A record belongs to the step that the script names next, so it is written when the following step ends.
 """
-import functools
 import os
 import sys
 from time import perf_counter
 from typing import Any, Callable, Dict, Optional
 from weakref import ref
 
-from . import start
+from . import forks, start
 from .device import never_free, without_stop
+from .patches import replace
+from .values import replicated_tensor
 from .worker_run import WorkerRun
 
 OPTIMIZERS = "torch.optim.optimizer"
@@ -63,7 +64,7 @@ class Auto:
             self._norm = norm = clip(*args, **kwargs)
             return norm
 
-        torch.nn.utils.clip_grad_norm_ = functools.wraps(clip)(clip_grad_norm_)
+        replace(torch.nn.utils, "clip_grad_norm_", clip_grad_norm_)
         loader = sys.modules.get("torch.utils.data.dataloader")
         batches = getattr(loader, "_BaseDataLoaderIter", None)
         if batches is not None:
@@ -79,7 +80,7 @@ class Auto:
             finally:
                 self._waited += perf_counter() - begun
 
-        batches.__next__ = __next__
+        replace(batches, "__next__", __next__)
 
     def _after_step(self, optimizer: Any, *_: Any) -> None:
         """Some microseconds, between two steps of a script: hence no call that can be saved."""
@@ -90,6 +91,8 @@ class Auto:
             # The one before is gone, as in a script that trains one model after another.
             self._optimizer = ref(optimizer)
             self._ended = 0.0
+        if not forks.unforked[0]:
+            forks.check()
         opened = start._open
         run: Any = None if opened is None else opened.run
         if run is None or getattr(run, "_auto", None) is not self:
@@ -117,6 +120,9 @@ class Auto:
 
     def _add_seldom(self, values: Dict[str, Any], now: float) -> None:
         norm, self._norm = self._norm, None
+        if hasattr(norm, "placements") and replicated_tensor(norm) is None:
+            self._run._refusals.note("torch/grad_norm", norm)
+            norm = None
         number = None if norm is None else without_stop(norm)
         if number is not None:
             values["torch/grad_norm"] = number

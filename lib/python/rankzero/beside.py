@@ -167,7 +167,7 @@ class Beside(Run, RunState):
 
     def _say_facts(self, what: str, body: Callable[[], Dict[str, Any]]) -> None:
         def write() -> bool:
-            copy = plain(body())
+            copy = plain(body(), lambda why: self._refusals.placeholder(what, why))
             return (
                 is_facts(copy) and len(json_bytes(copy)) <= PAYLOAD_BYTES_MAX
                 and self._payload(Kind.facts, copy)

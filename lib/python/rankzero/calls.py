@@ -9,6 +9,7 @@ import sys
 from types import CodeType
 from typing import Any, Callable, Dict, FrozenSet, List, Optional, Sequence, Tuple
 
+from . import forks
 from .beside import Beside
 from .format import json_bytes
 from .interrupts import is_foreign, is_ours
@@ -75,6 +76,7 @@ class Calls(Beside):
                     raise
                 self._refusals.note(what, value)
 
+        forks.check()
         with self._lock:
             if self._busy:
                 return self._nest(run, value)

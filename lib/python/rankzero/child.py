@@ -4,8 +4,9 @@ A child that is only forked or imports the program again, such as a data loader'
 nothing.
 """
 import threading
-from typing import Any, Callable, Optional
+from typing import Any, Callable, Dict, Optional
 
+from . import forks
 from .versions import Artifact
 from .summary import Summary
 from .types import Run
@@ -27,6 +28,8 @@ class ChildRun(Run):
         self._begin = begin
         self._on_end = on_end
         self._target: Optional[Run] = None
+        self._assigned: Dict[str, Any] = {}
+        """For a summary that was obtained before the first record."""
         self._opening = threading.RLock()
 
     @property
@@ -40,7 +43,12 @@ class ChildRun(Run):
 
     @property
     def summary(self) -> Summary:
-        return Summary() if self._target is None else self._target.summary
+        if self._target is not None:
+            return self._target.summary
+        return Summary(assigned=self._assigned, assign=self._assign)
+
+    def _assign(self, key: str, value: Any) -> None:
+        self._opened().summary[key] = self._assigned[key] = value
 
     def _known_id(self) -> Optional[str]:
         known = None if self._parent is None else self._parent._known_id()
@@ -50,6 +58,8 @@ class ChildRun(Run):
         return "child, nothing logged yet" if self._target is None else self._target._state()
 
     def _opened(self) -> Run:
+        if not forks.unforked[0]:
+            forks.check()
         if self._target is None:
             with self._opening:
                 if self._target is None:

@@ -1,8 +1,8 @@
 """The parameters of a run, to read and to add to: `run.config`."""
 from typing import Any, Callable, Dict, Mapping, Optional, Union
 
+from .fields import fields_of, stable_text
 from .interrupts import is_foreign
-from .values import fields_of
 
 
 class Config(Dict[str, Any]):
@@ -15,7 +15,7 @@ class Config(Dict[str, Any]):
     __slots__ = ("_log",)
 
     def __init__(self, given: Any, log: Callable[[Mapping[str, Any]], None]) -> None:
-        """`given`: a mapping, a namespace of argparse or a dataclass; of anything else there is nothing."""
+        """`given`: a config that `fields_of` can read; of anything else there is nothing."""
         super().__init__(_named(given))
         object.__setattr__(self, "_log", log)
 
@@ -71,7 +71,7 @@ def _named(given: Union[Mapping[str, Any], Any]) -> Dict[str, Any]:
     try:
         fields = fields_of(given)
         pairs = dict(given or ()) if fields is None else fields
-        return {str(name): value for name, value in pairs.items()}
+        return {stable_text(name): value for name, value in pairs.items()}
     except Exception as error:
         if is_foreign(error):
             raise

@@ -10,7 +10,7 @@ from typing import Any, Callable, Dict, List, Optional, Tuple, Union
 
 from .interrupts import is_foreign
 from .limits import EXIT_POLL_MS
-from .values import number_of
+from .values import number_of, replicated_tensor
 
 NOT_YET = 0x7FF85A5A5A5A5A5B
 """Bits of a double that no device has written yet: a NaN that comes of no calculation."""
@@ -100,9 +100,11 @@ def copy_of(value: Any) -> Optional[Arriving]:
 
 def _start_of(kind: type) -> Optional[Callable[[Any], Optional[Arriving]]]:
     torch = sys.modules.get("torch")
-    # Reading a subclass may be more than a copy: a DTensor asks other ranks.
+    # Reading a subclass may be more than a copy: it can run code of its own.
     if kind in (getattr(torch, "Tensor", None), getattr(getattr(torch, "nn", None), "Parameter", None)):
         return _of_torch
+    if hasattr(kind, "placements"):
+        return _of_dtensor
     return _of_jax if hasattr(kind, "copy_to_host_async") and hasattr(kind, "is_ready") else None
 
 
@@ -175,6 +177,12 @@ def _of_torch(value: Any) -> Optional[Arriving]:
     slot.memory.copy_(source.reshape(()) if source.dim() else source, non_blocking=True)
     slot.event.record(stream)
     return DeviceTensor(slot, pool)
+
+
+def _of_dtensor(value: Any) -> Optional[Arriving]:
+    """A partial one is left to number_of, which refuses it."""
+    local = replicated_tensor(value)
+    return None if local is None else copy_of(local)
 
 
 def _slots(module: Any) -> List[_Slot]:

@@ -5,6 +5,7 @@ u32 of a commit word) and is stored through memoryview.cast: struct.pack_into cl
 concurrent reader sees as zeros.
 """
 import json
+import re
 import struct
 import zlib
 from typing import Any, Dict, List, Optional, Tuple
@@ -74,7 +75,12 @@ def json_bytes(value: Any) -> bytes:
     try:
         return text.encode("utf-8")
     except UnicodeEncodeError:
-        return json.dumps(value, separators=(",", ":"), allow_nan=False).encode("ascii")
+        return re.sub("[\udc80-\udcff]+", _decode_escaped, text).encode("utf-8", "backslashreplace")
+
+
+def _decode_escaped(match: "re.Match[str]") -> str:
+    """In an ASCII locale, Python holds the UTF-8 bytes of paths and arguments as surrogates."""
+    return match.group().encode("utf-8", "surrogateescape").decode("utf-8", "surrogateescape")
 
 
 def seed_of(instance: str) -> int:

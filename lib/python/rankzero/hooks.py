@@ -10,12 +10,12 @@
 """
 import atexit
 import builtins
-import os
 import sys
 import threading
-from typing import Any, Callable, Optional, cast
+from typing import Any, Callable, Optional
 
-from . import deliveries
+from . import deliveries, forks
+from .patches import replace
 from .worker_run import WorkerRun, exit_of
 from .types import Run
 
@@ -48,11 +48,11 @@ def _install() -> None:
     _chain_excepthook()
     _chain_threading_excepthook()
     _chain_exits()
-    if hasattr(os, "register_at_fork"):
-        os.register_at_fork(after_in_child=_in_child)
+    forks.on_fork(_in_child)
 
 
 def _at_exit() -> None:
+    forks.check()
     if _run is not None:
         _run._finish(at_exit=True)
     deliveries.wait_for_all()
@@ -95,7 +95,7 @@ def _chain_excepthook() -> None:
             _run._note(exit_of(error), error)
         before(kind, error, traceback)
 
-    sys.excepthook = excepthook
+    replace(sys, "excepthook", excepthook)
 
 
 def _chain_threading_excepthook() -> None:
@@ -106,7 +106,7 @@ def _chain_threading_excepthook() -> None:
             _run._note(None, args.exc_value)
         before(args)
 
-    threading.excepthook = excepthook
+    replace(threading, "excepthook", excepthook)
 
 
 def _chain_exits() -> None:
@@ -116,8 +116,7 @@ def _chain_exits() -> None:
         _note_exit(status)
         before(status)
 
-    exit.__doc__ = before.__doc__
-    sys.exit = cast(Any, exit)
+    replace(sys, "exit", exit)
     quitter = type(getattr(builtins, "exit", None))
     if quitter.__module__ == "_sitebuiltins":
         call = quitter.__call__
@@ -126,7 +125,7 @@ def _chain_exits() -> None:
             _note_exit(code)
             call(self, code)
 
-        quitter.__call__ = quit  # type: ignore[method-assign]
+        replace(quitter, "__call__", quit)
 
 
 def _note_exit(status: Any) -> None:

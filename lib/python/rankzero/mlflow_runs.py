@@ -28,7 +28,7 @@ def experiment_id_of(project: str) -> str:
     """The same in every process; MLflow wants digits. Who names no project has MLflow's first experiment."""
     if project.lower() in ("", DEFAULT.lower()):
         return "0"
-    return str(int(sha256(project.encode("utf-8")).hexdigest()[:14], 16))
+    return str(int(sha256(project.encode("utf-8", "replace")).hexdigest()[:14], 16))
 
 
 def id_of(run: OurRun) -> str:

@@ -24,12 +24,17 @@ from .place import JournalOptions
 from .process import Facts, pid_namespace
 from .provenance import runtime
 from .rank import Identity, Owner, format_owner
+from .refusals import TOLD_MAX, placeholder_warning
 from .worker_run import RunFacts, WorkerRun
 from .settings import Settings
+from .texts import as_utf8
 from .values import plain
 from .where import Where
 
 Say = Callable[[str], None]
+
+CONFIG_BYTES_MAX = RECORD_BYTES_MAX // 2
+TOO_LARGE = "[too large]"
 
 
 class Who(NamedTuple):
@@ -112,8 +117,9 @@ def open_child(who: Who, owner: Owner, options: Mapping[str, Any]) -> WorkerRun:
         cli, job, None, directory, env, now_ms() + BEAT_STALE_MS, say,
     ))
     body: Dict[str, Any] = {"source": "child"}
-    config = plain(options.get("config"))
-    if isinstance(config, dict) and config and len(json_bytes(config)) <= RECORD_BYTES_MAX // 2:
+    # Data loader workers repeat their parent's init(), which has warned already.
+    config = _config_of(options.get("config"), lambda line: None)
+    if config:
         body["config"] = config
     tags = _tags_of(options.get("tags"), say)
     opened = WorkerRun(RunFacts(
@@ -130,7 +136,7 @@ def _origin(who: Who, directory: str, cli: Optional[List[str]]) -> Dict[str, Any
     return {
         "instance": os.urandom(16).hex(), "role": "worker", "node": who.node, "bootId": facts.boot_id,
         "pidns": pid_namespace(), "pid": facts.pid, "procStart": facts.proc_start, "startedAt": now_ms(),
-        "dir": directory, "cli": json.dumps(cli) if cli is not None else "",
+        "dir": directory, "cli": json.dumps([as_utf8(part) for part in cli]) if cli is not None else "",
     }
 
 
@@ -159,17 +165,35 @@ def _open_body(identity: Identity, settings: Settings, config: Any, say: Say) ->
     body: Dict[str, Any] = {"source": identity.source}
     named = (("project", settings.project), ("name", settings.name), ("key", settings.key))
     body.update((name, value) for name, value in named if value is not None)
+    copy = _config_of(config, say)
+    return body if copy is None else {**body, "config": copy}
+
+
+def _config_of(config: Any, say: Say) -> Optional[Dict[str, Any]]:
+    """The config as JSON that fits into the first record; None if there is none."""
     if config is None:
-        return body
-    copy = plain(config)
+        return None
+    reasons: List[str] = []
+    copy = plain(config, reasons.append)
     if not isinstance(copy, dict):
         say("init(config=) is not a dict that can be read: it is left out. Pass a dict.")
-    elif len(json_bytes(copy)) > RECORD_BYTES_MAX // 2:
-        say("init(config=) takes %d bytes: it is left out. Keep it below %d, or pass parts of it to "
-            "run.params." % (len(json_bytes(copy)), RECORD_BYTES_MAX // 2))
-    else:
-        body["config"] = copy
-    return body
+        return None
+    excess = len(json_bytes(copy)) - CONFIG_BYTES_MAX
+    if excess > 0:
+        sizes = {name: len(json_bytes(each)) for name, each in copy.items()}
+        for name in sorted(sizes, key=sizes.__getitem__, reverse=True):
+            saved = sizes[name] - len(json_bytes(TOO_LARGE))
+            if excess > 0 and saved > 0:
+                copy[name] = TOO_LARGE
+                excess -= saved
+                reasons.append("'%s' does not fit into the %d bytes of a config" % (name, CONFIG_BYTES_MAX))
+    if excess > 0:
+        say("init(config=) takes more than %d bytes: it is left out. Pass parts of it to run.params."
+            % CONFIG_BYTES_MAX)
+        return None
+    for why in list(dict.fromkeys(reasons))[:TOLD_MAX]:
+        say(placeholder_warning("init(config=)", why))
+    return copy
 
 
 def _described(settings: Settings, tags: Any, say: Say) -> Dict[str, Any]:

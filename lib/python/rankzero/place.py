@@ -19,6 +19,7 @@ from .limits import RING_BYTES, SEGMENT_BYTES, SHM_FACTOR, SHM_FREE_BYTES_MIN
 from .process import (
     ForeignDirectory, file_system, free_bytes, own_directory, remove_file, temporary_suffix, write_whole,
 )
+from .texts import as_utf8
 
 
 class JournalOptions(NamedTuple):
@@ -184,11 +185,13 @@ def _create(
     try:
         lock_fd = _lock_file(lock + suffix)
         lock_mode = LOCK_POSIX if lock_fd >= 0 else LOCK_NONE
-        page = encode_header(o.origin, ring_bytes, kept.directories, lock_mode)
+        origin = {**o.origin, "dir": as_utf8(o.origin["dir"])}
+        directories = [as_utf8(each) for each in kept.directories]
+        page = encode_header(origin, ring_bytes, directories, lock_mode)
         if ring_bytes > 0:
             mapping = _map_file(path + suffix, len(page) + ring_bytes)
         if mapping is None:
-            page = encode_header(o.origin, len(kept.ring), kept.directories, lock_mode)
+            page = encode_header(origin, len(kept.ring), directories, lock_mode)
             fd = os.open(path + suffix, os.O_RDWR | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600)
         page[OWNER_AT:OWNER_AT + len(kept.cells)] = kept.cells
         if mapping is not None:

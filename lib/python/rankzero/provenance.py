@@ -9,6 +9,8 @@ import sys
 from contextlib import suppress
 from typing import Any, Dict, Mapping
 
+from .texts import as_utf8
+
 OFF = ("0", "false", "no", "off")
 PLACES_MAX = 64
 """Of a search path: far more than any program has."""
@@ -18,8 +20,8 @@ def runtime(env: Mapping[str, str]) -> Dict[str, Any]:
     """Nothing where RANKZERO_PROVENANCE says so."""
     if env.get("RANKZERO_PROVENANCE", "").strip().lower() in OFF:
         return {}
-    path = [place for place in sys.path if isinstance(place, str)]
+    path = [as_utf8(place) for place in sys.path if isinstance(place, str)]
     found: Dict[str, Any] = {"python": "%d.%d.%d" % sys.version_info[:3], "path": path[:PLACES_MAX]}
     with suppress(OSError):  # It was removed, and the program goes on without.
-        found["directory"] = os.getcwd()
+        found["directory"] = as_utf8(os.getcwd())
     return {"runtime": found}

@@ -15,6 +15,7 @@ from .dataframes import library
 from .frames import ask_each, ask_json, ask_table
 from .shown import facts_html, last_values, rows_html
 from .table import Table
+from .texts import as_native
 
 Path = Union[str, "os.PathLike[str]"]
 Metrics = Union[str, Iterable[str]]
@@ -35,7 +36,7 @@ class RunReader:
     def __init__(self, status: Dict[str, Any], read_at: float) -> None:
         self.id: str = status["run"]
         """Run id."""
-        self.dir: str = status["dir"]
+        self.dir: str = as_native(status["dir"])
         """Run directory."""
         self._status = status
         self._read_at = read_at
@@ -57,6 +58,13 @@ class RunReader:
     def metrics(self) -> List[str]:
         """Names of the metrics."""
         return [each["metric"] for each in self.status["metrics"]]
+
+    @property
+    def summary(self) -> Dict[str, Any]:
+        """The last value of each metric, and what was assigned to `run.summary`, which takes precedence."""
+        status = self.status
+        last = {name: float(value) for name, value in _last_of(status) if value is not None}
+        return {**last, **{each["key"]: each["value"] for each in status.get("summary", ())}}
 
     @property
     def group(self) -> Optional[str]:
@@ -132,7 +140,8 @@ class Runs(List[RunReader]):
     def to_pandas(self) -> Any:
         """Columns are `run`, `state`, `status`, `project`, `name`, `group`, `ranks`, `startedAt` (ms since
         1970), `durationMs`, each parameter as `params.lr`, the last value of each metric as `metrics.loss`,
-        and the best one as `best.loss` where define() said what is best.
+        the best one as `best.loss` where define() said what is best, and each value that was assigned to
+        `run.summary` as `summary.test/acc`.
         """
         return library("pandas").DataFrame(list(map(_facts, self._summaries)))
 
@@ -144,9 +153,10 @@ class Runs(List[RunReader]):
 
 def _facts(summary: Dict[str, Any]) -> Dict[str, Any]:
     facts = {name: summary[name] for name in OF_A_RUN}
-    for name, value in summary["params"].items():
-        # A list or an object could be neither grouped nor sorted.
-        facts["params.%s" % name] = json.dumps(value) if isinstance(value, (dict, list)) else value
+    for section in ("params", "summary"):
+        for name, value in summary.get(section, {}).items():
+            # A list or an object could be neither grouped nor sorted.
+            facts["%s.%s" % (section, name)] = json.dumps(value) if isinstance(value, (dict, list)) else value
     for each in summary["metrics"]:
         # What is not finite is its name.
         facts["metrics.%s" % each["metric"]] = None if each["value"] is None else float(each["value"])
@@ -178,7 +188,7 @@ def _options(metric: Optional[Metrics]) -> List[str]:
         return []
     # Without any it would be all; no metric has an empty name.
     metrics = [metric] if isinstance(metric, str) else list(metric) or [""]
-    return ["--metric=%s" % each for each in metrics]
+    return ["--metric=%s" % as_native(each) for each in metrics]
 
 
 def read_run(run: Path, dir: Optional[Path]) -> RunReader:

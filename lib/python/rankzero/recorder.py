@@ -8,10 +8,12 @@ import threading
 from functools import partial
 from typing import TYPE_CHECKING, Any, Dict, List, Mapping, Optional, Sequence, Tuple
 
+from . import forks
 from .arguments import LOG_TAKES, forgiving, sort_out
 from .beside import PAYLOAD_BYTES_MAX
 from .compiled import writer
 from .device import Arriving, begin
+from .forks import unforked
 from .format import Kind, json_bytes
 from .journal import Journal
 from .layouts import Layout
@@ -33,6 +35,8 @@ class Recorder(Underway):
         self._layouts: List[Layout] = []
         self._shapes = Shapes(self._define)
         self._known = self._shapes.single
+        self._assigned: Dict[str, Any] = {}
+        """Values that were assigned to `summary`."""
         self._begin: List[Tuple[int, Dict[str, Any]]] = []
         """Kind and body of what init() says, until a full disk has room for it."""
 
@@ -43,6 +47,8 @@ class Recorder(Underway):
         weight: Optional[float] = None, **odd: Any
     ) -> None:
         # No call is an error of Python, whatever it gives: hence the signature.
+        if not unforked[0]:
+            forks.check()
         with self._lock:
             if self._busy:
                 return self._nest(partial(self._log_any, values, more, step, weight, odd), values)
@@ -90,7 +96,7 @@ class Recorder(Underway):
     @forgiving
     def params(self, values: Mapping[str, Any]) -> None:
         def write() -> bool:
-            copy = plain(values)
+            copy = plain(values, partial(self._refusals.placeholder, "params"))
             if not isinstance(copy, dict):
                 return False
             if len(json_bytes(copy)) <= PAYLOAD_BYTES_MAX:
@@ -134,6 +140,19 @@ class Recorder(Underway):
             return self._payload(Kind.resume, {"step": number})
 
         self._between("resume", step, write)
+
+    def _assign(self, key: str, value: Any) -> None:
+        """Stores `run.summary[key] = value`."""
+        def write() -> bool:
+            if not is_name(key):
+                return False
+            body = {"summary": plain({key: value}, partial(self._refusals.placeholder, "run.summary"))}
+            if len(json_bytes(body)) > PAYLOAD_BYTES_MAX:
+                return False
+            self._assigned[key] = value
+            return self._payload(Kind.facts, body)
+
+        self._between("run.summary", key, write)
 
     # --- for the run's thread, its end and its capture
 
@@ -286,10 +305,10 @@ class Recorder(Underway):
         return False
 
     def _weight_of(self, weight: Any) -> float:
-        number, _ = number_of(weight)
+        number, cause = number_of(weight)
         if number is not None and 0 < number < float("inf"):
             return float(number)
-        self._refusals.note("weight", weight)
+        self._refusals.note("partial weight" if cause == "partial" else "weight", weight)
         return 1.0
 
 

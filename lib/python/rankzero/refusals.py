@@ -8,6 +8,9 @@ CAUSES = {
     "string": ("a string is not a number", "Log numbers or booleans; use run.text or run.params for words."),
     "null": ("None is not a number", "Leave the metric out when there is no value."),
     "object": ("it is neither a number nor a scalar", "Log its numbers as metrics of their own."),
+    "partial": ("this rank holds only a part of the DTensor's value",
+                "Call full_tensor() on it on every rank, and log the result."),
+    "duplicate": ("the call has two values of this name", "Rename the flat key or the nested one."),
     "device": ("its device failed before the value was there", "Look for the first error of the device."),
     "threw": ("reading it raised an exception", "Look at the value that was passed to log()."),
     "name": ("a name must be a str of 1 to 1,024 characters", "Shorten the name of the metric."),
@@ -21,6 +24,11 @@ CAUSES = {
 
 NOTES = {
     "weight": ("a weight must be a finite number above 0; it counts as 1", "Pass weight= as such a number."),
+    "partial weight": ("this rank holds only a part of the DTensor's value; the weight counts as 1",
+                       "Pass weight=weight.to_local(), or a number."),
+    "torch/grad_norm": ("clip_grad_norm_ returned a partial DTensor, so it is not logged automatically",
+                        "Call full_tensor() on the norm on every rank, and log the result."),
+    "run.summary": ("the value is not stored", "Use a str as the key, and a value below 1 MB."),
     "text": ("the line cannot be written and is left out", "Pass run.text a str."),
     "params": ("these parameters cannot be written; left out", "Pass run.params a dict, below 1 MB."),
     "define": ("the definition is left out",
@@ -89,6 +97,12 @@ class Refusals:
             self._lines.append("%s: %s; it is left out. Training goes on."
                                % (note, _shorten(why, WHY_SHOWN_MAX)))
 
+    def placeholder(self, call: str, why: str) -> None:
+        """Warns once of each value that is recorded as a placeholder; see values.plain."""
+        if why not in self._told and len(self._told) < TOLD_MAX:
+            self._told.add(why)
+            self._lines.append(placeholder_warning(call, why))
+
     def misuse(
         self, call: str, takes: Sequence[str], odd: Sequence[Tuple[str, Any]], missing: Sequence[str]
     ) -> None:
@@ -119,6 +133,11 @@ class Refusals:
     def written(self) -> None:
         self._values = {}
         self._causes = {}
+
+
+def placeholder_warning(call: str, why: str) -> str:
+    return "%s: %s. A placeholder is recorded for it; other values are kept." % (
+        call, _shorten(why, WHY_SHOWN_MAX))
 
 
 def _listed(words: Sequence[str]) -> str:

@@ -7,6 +7,7 @@ import re
 from typing import Any, Callable, Dict, List, Mapping, NamedTuple, Optional, Tuple
 
 from .limits import EXIT_TIMEOUT_MS, OVERFLOW_CAP_BYTES
+from .texts import as_native, as_utf8
 
 Env = Mapping[str, str]
 
@@ -127,12 +128,22 @@ class _Finder:
         return found[0][1] if found else None
 
 
+def _shared_directory(path: str, say: Callable[[str], None]) -> str:
+    """The directory that Node opens for `path`: it cannot name one that is not valid UTF-8."""
+    shared = as_native(as_utf8(path))
+    if shared != path:
+        say("the path %r is not valid UTF-8, so runs are stored in %s instead. Set RANKZERO_DIR to choose "
+            "another directory." % (os.fsencode(path), as_utf8(path)))
+    return shared
+
+
 def read_settings(code: Dict[str, Any], env: Env, say: Callable[[str], None]) -> Settings:
     finder = _Finder(code, env, say)
     project = ("RANKZERO_PROJECT", "COMET_PROJECT_NAME", "MLFLOW_EXPERIMENT_NAME")
     tags = ("RANKZERO_TAGS", "COMET_START_EXPERIMENT_TAGS")
     exit_timeout = finder.find("exit_timeout", ("RANKZERO_EXIT_TIMEOUT",), read_seconds, "seconds")
     cap = finder.find("overflow_cap", ("RANKZERO_OVERFLOW_CAP",), read_bytes, "bytes")
+    directory = finder.find("dir", ("RANKZERO_DIR",), read_path, "a path") or os.path.abspath("rankzero")
     return Settings(
         project=finder.find("project", project, read_text, "text"),
         name=finder.find("name", ("RANKZERO_NAME", "COMET_START_EXPERIMENT_NAME"), read_text, "text"),
@@ -140,7 +151,7 @@ def read_settings(code: Dict[str, Any], env: Env, say: Callable[[str], None]) ->
         group=finder.find("group", ("RANKZERO_GROUP",), read_text, "text"),
         notes=finder.find("notes", ("RANKZERO_NOTES",), read_notes, "text"),
         tags=finder.find("tags", tags, read_list, "names, separated by commas") or [],
-        dir=finder.find("dir", ("RANKZERO_DIR",), read_path, "a path") or os.path.abspath("rankzero"),
+        dir=_shared_directory(directory, say),
         exit_timeout_ms=EXIT_TIMEOUT_MS if exit_timeout is None else exit_timeout,
         overflow_cap=OVERFLOW_CAP_BYTES if cap is None else cap,
         overruled=finder.overruled,

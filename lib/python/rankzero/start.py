@@ -10,8 +10,9 @@ import sys
 import threading
 from typing import Any, Callable, Dict, Mapping, NamedTuple, Optional, Sequence
 
-from . import hooks, where
+from . import forks, hooks, where
 from .above import is_supervised, with_supervisor_above
+from .agent import NATIVE_VARIABLES
 from .aside import read_aside
 from .child import ChildRun
 from .config import Config
@@ -26,6 +27,7 @@ from .rank import (
 )
 from .worker_run import say_line
 from .settings import read_settings
+from .texts import as_utf8
 from .types import Run, SilentRun
 from .values import plain
 
@@ -50,7 +52,7 @@ _heir: Optional[ChildRun] = None
 def init(
     project: Optional[str] = None,
     name: Optional[str] = None,
-    config: Optional[Mapping[str, Any]] = None,
+    config: Any = None,
     key: Optional[str] = None,
     rank: Optional[int] = None,
     world_size: Optional[int] = None,
@@ -62,7 +64,8 @@ def init(
 ) -> Run:
     """The open run of this process, or a new one: after `end()`, the next init() begins the next run.
 
-    `config`: hyperparameters, anything that JSON can say. `key`: experiment key, held by one run at a time.
+    `config`: hyperparameters, as a mapping, OmegaConf config, dataclass, pydantic model, attrs object or
+    namespace. `key`: experiment key, held by one run at a time.
     `rank`, `world_size` and `local_rank`: default is what the launcher says (`rankzero doctor` shows which).
     `capture`: what sys.stdout and sys.stderr print is also kept as text of the run. `tags`, `group` (of runs,
     such as a sweep) and `notes` are for people who look for the run.
@@ -81,6 +84,7 @@ def init(
         "notes": notes,
     }
     given = _given(options)
+    forks.check()
     with _opening:
         if _open is not None:
             if given not in (_open.options, _given({})) and not _warned:
@@ -98,11 +102,13 @@ def init(
 
 def current() -> Optional[Run]:
     """The open run of this process, or of its parent if that forked it; None: there is none."""
+    forks.check()
     return _heir if _open is None else _open.run
 
 
 def in_child(rank: int, world_size: int, local_rank: int, node: str) -> Run:
     """A run that was sent to another process: there it is the child's view of it, if that is a child."""
+    forks.check()
     with _opening:
         if _open is not None:
             return _open.run
@@ -233,8 +239,8 @@ def _begin(who: Who, place: where.Where, options: Mapping[str, Any]) -> Run:
 
 
 def _environment() -> Dict[str, str]:
-    """As Node reads it: bytes that are no UTF-8 are replaced."""
-    return {name: os.fsencode(value).decode("utf-8", "replace") for name, value in os.environ.items()}
+    """Values as Node reads them, except for paths, which this process must be able to open."""
+    return {name: value if name in NATIVE_VARIABLES else as_utf8(value) for name, value in os.environ.items()}
 
 
 def _forget_ended_run(env: Dict[str, str], directory: str, say: Say) -> None:

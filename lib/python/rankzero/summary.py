@@ -6,7 +6,9 @@ best. Out: mappings to read. Invariant: a metric without a best costs log() noth
 import re
 import struct
 from math import isfinite
-from typing import Callable, Dict, Iterable, Iterator, List, Mapping, NamedTuple, Optional, Sequence, Tuple
+from typing import (
+    Any, Callable, Dict, Iterable, Iterator, List, Mapping, NamedTuple, Optional, Sequence, Tuple,
+)
 
 from .format import REST, SEQ_MASK, SIZE_AND_MARK
 from .layouts import Layout
@@ -66,17 +68,49 @@ def _matches(pattern: str, name: str) -> bool:
     return re.fullmatch(".*".join(map(re.escape, pattern.split("*"))), name, re.DOTALL) is not None
 
 
-class Summary(Mapping[str, float]):
-    """The last value of each metric that this process logged: `run.summary["loss"]`; it follows the run."""
+class Summary(Mapping[str, Any]):
+    """The last value of each metric that this process logged, and the values that it assigned.
+
+    `run.summary["test/acc"] = 0.93` stores a result with the run. An assigned value takes precedence over a
+    metric of the same name. Keys can also be read and assigned as attributes.
+    """
 
     def __init__(
         self, layouts: Sequence[Layout] = (), bests: Optional[Bests] = None,
-        arrive: Callable[[], None] = lambda: None,
+        arrive: Callable[[], None] = lambda: None, assigned: Optional[Mapping[str, Any]] = None,
+        assign: Callable[[str, Any], None] = lambda key, value: None,
     ) -> None:
-        """`arrive` waits for values that are on their way from a device."""
+        """`arrive` waits for values that are on their way from a device. `assign` adds to `assigned`."""
         self._layouts = layouts
         self._bests = bests
         self._arrive = arrive
+        self._assigned = {} if assigned is None else assigned
+        self._assign = assign
+
+    def __setitem__(self, key: str, value: Any) -> None:
+        self._assign(key, value)
+
+    def __setattr__(self, name: str, value: Any) -> None:
+        if name.startswith("_"):
+            super().__setattr__(name, value)
+        else:
+            self[name] = value
+
+    def __getattr__(self, name: str) -> Any:
+        if name.startswith("_") or name not in self:
+            raise AttributeError("the summary has no '%s'" % name)
+        return self[name]
+
+    def update(self, values: Any = (), /, **more: Any) -> None:
+        """Assigns each entry of `values` (a mapping, or pairs) and each keyword argument."""
+        for key, value in dict(values, **more).items():
+            self[key] = value
+
+    def setdefault(self, key: str, value: Any = None) -> Any:
+        """Assigns `value` unless the summary has `key`, and returns the value of `key`."""
+        if key not in self:
+            self[key] = value
+        return self.get(key, value)
 
     @property
     def best(self) -> Dict[str, float]:
@@ -84,7 +118,7 @@ class Summary(Mapping[str, float]):
         self._arrive()
         return {} if self._bests is None else dict(self._bests.values)
 
-    def __getitem__(self, metric: str) -> float:
+    def __getitem__(self, metric: str) -> Any:
         return self._last()[metric]
 
     def __iter__(self) -> Iterator[str]:
@@ -96,7 +130,7 @@ class Summary(Mapping[str, float]):
     def __repr__(self) -> str:
         return repr(self._last())
 
-    def _last(self) -> Dict[str, float]:
+    def _last(self) -> Dict[str, Any]:
         self._arrive()
         records = [(layout, layout.last) for layout in list(self._layouts) if layout.last]
         values: Dict[str, float] = {}
@@ -104,7 +138,7 @@ class Summary(Mapping[str, float]):
         for layout, record in sorted(records, key=lambda each: _order_of(each[1])):
             numbers = struct.unpack_from("<%dd" % layout.count, record, len(record) - 8 * layout.count)
             values.update(zip(layout.names, numbers))
-        return values
+        return {**values, **self._assigned}
 
 
 def _order_of(record: bytes) -> Tuple[int, float]:

@@ -51,7 +51,10 @@ class Run(Showing):
 
     @property
     def summary(self) -> Summary:
-        """The last value of each metric that this process logged, and in `best` the best ones."""
+        """The last value of each metric that this process logged, and in `best` the best ones.
+
+        `run.summary["test/acc"] = 0.93` stores a result with the run: anything that JSON can hold.
+        """
         return Summary()
 
     def log(
@@ -65,7 +68,8 @@ class Run(Showing):
         next step begins. The first step is 0, or that of `resume`. `weight`: of these values in the mean over
         ranks, e.g. the samples of this batch. Other arguments are ignored and told once.
 
-        A tensor of PyTorch on a GPU and an array of JAX are logged as they are now, and not waited for.
+        Nested dicts are flattened: `{"val": {"loss": 1}}` logs `val/loss`. A tensor of PyTorch on a GPU and
+        an array of JAX are logged as they are now, and not waited for. A partial DTensor is refused.
         """
         raise NotImplementedError
 

@@ -1,13 +1,18 @@
 """Total conversions of whatever a user passes into numbers and JSON. Code of a value may run, and raise."""
 import math
-from typing import Any, Dict, List, Optional, Set, Tuple
+from collections import abc
+from typing import Any, Callable, Dict, List, Optional, Set, Tuple
 
+from .fields import Unreadable, fields_of, read_item, stable_text, unreadable
 from .format import json_bytes
 from .interrupts import is_foreign
 from .limits import NAME_CODEPOINTS_MAX, STEP_MAX, TEXT_BYTES_MAX
 
 DEPTH_MAX = 16
 NODES_MAX = 100_000
+"""Values that are copied of one top-level entry. Ten times as many are copied in total."""
+TYPES_MAX = 1000
+"""Types that are cached, in case a program creates them as it runs."""
 
 
 def number_of(value: Any) -> Tuple[Optional[float], str]:
@@ -23,13 +28,19 @@ def number_of(value: Any) -> Tuple[Optional[float], str]:
     if value is None:
         return None, "null"
     if isinstance(value, (str, bytes, bytearray)):
-        return None, "string"
+        return None, "threw" if kind is Unreadable else "string"
+    if kind is Duplicate:
+        return None, "duplicate"
     try:
         if not isinstance(value, (float, int)):
             if hasattr(kind, "mask") and _is_masked(value):
                 return math.nan, ""
             if _is_time(value):
                 return None, "object"
+            if hasattr(kind, "placements"):
+                value = replicated_tensor(value)
+                if value is None:
+                    return None, "partial"
             item = getattr(value, "item", None)
             if item is not None:
                 value = item()
@@ -44,6 +55,14 @@ def number_of(value: Any) -> Tuple[Optional[float], str]:
         # A tensor of several elements raises what it likes.
         is_value = isinstance(error, (TypeError, ValueError)) or _has_elements(value)
         return None, "object" if is_value else "threw"
+
+
+def replicated_tensor(dtensor: Any) -> Any:
+    """The local tensor of a DTensor if it is the whole value, else None. It runs no collective."""
+    for dimension, placement in enumerate(dtensor.placements):
+        if not placement.is_replicate() and dtensor.device_mesh.size(dimension) > 1:
+            return None
+    return dtensor.to_local()
 
 
 def _double(value: int) -> float:
@@ -77,14 +96,58 @@ def _has_elements(value: Any) -> bool:
 
 
 def items_of(values: Any) -> Optional[List[Tuple[Any, Any]]]:
-    """Name and value of each metric, or None when these are no metrics; code of the values may run."""
+    """Name and value of each metric, or None when these are no metrics; code of the values may run.
+
+    The metrics of a nested mapping are named `outer/inner`.
+    """
     try:
         if isinstance(values, dict) or (hasattr(values, "keys") and hasattr(values, "__getitem__")):
-            return list(dict(values).items())
+            flat = dict(values)
+            if _leaf_types.issuperset(map(type, flat.values())):
+                return list(flat.items())
+            return _flatten(flat, None, (id(values),))
     except Exception as error:
         if is_foreign(error):
             raise
     return None
+
+
+_leaf_types: Set[type] = set()
+"""Types that are known not to be mappings: a lookup here is much faster than isinstance() of an ABC."""
+
+
+class Duplicate:
+    """Replaces a nested value whose flattened name is already in the call, so that it is refused."""
+
+
+def _flatten(values: Dict[Any, Any], prefix: Optional[str], above: Tuple[int, ...]) -> List[Tuple[Any, Any]]:
+    items: List[Tuple[Any, Any]] = []
+    for name, value in values.items():
+        is_mapping = isinstance(value, abc.Mapping)
+        if not is_mapping and len(_leaf_types) < TYPES_MAX:
+            _leaf_types.add(type(value))
+        if is_mapping or prefix is not None:
+            name = _nested_name(prefix or "", name)
+        # A cycle stays a value, which is refused.
+        if is_mapping and isinstance(name, str) and id(value) not in above and len(above) <= DEPTH_MAX:
+            inner = {key: read_item(value, key) for key in value}
+            items += _flatten(inner, name + "/", (*above, id(value)))
+        else:
+            items.append((name, value))
+    if prefix is None:
+        seen: Set[Any] = set()
+        for at, (name, _) in enumerate(items):
+            if name in seen:
+                items[at] = (name, Duplicate())
+            seen.add(name)
+    return items
+
+
+def _nested_name(prefix: str, key: Any) -> Any:
+    """Numbers are common keys, as in per-class accuracy. Other keys stay as they are, and are refused."""
+    if isinstance(key, str):
+        return prefix + key if key else None
+    return prefix + str(key) if isinstance(key, float) or hasattr(key, "__index__") else key
 
 
 def step_of(step: Any) -> Optional[int]:
@@ -111,75 +174,103 @@ def json_number(value: float) -> Any:
 class _Plain:
     """One copy: how many nodes it has so far, and what is above the current one."""
 
-    def __init__(self) -> None:
+    def __init__(self, warn: Optional[Callable[[str], None]]) -> None:
         self.nodes = 0
+        self.nodes_max = NODES_MAX
         self.above: Set[int] = set()
+        self.path: List[str] = []
+        self.warn = warn
 
     def copy(self, value: Any, depth: int) -> Any:
         self.nodes += 1
-        if self.nodes > NODES_MAX:
-            return "[cut]"
-        if value is None or isinstance(value, bool):
-            return value
-        if isinstance(value, str):
-            return str(value)
-        if isinstance(value, int):
-            return int(value) if -STEP_MAX <= value <= STEP_MAX else str(int(value))
-        if isinstance(value, float):
-            return json_number(float(value))
-        if id(value) in self.above:
-            return "[circular]"
-        if depth > DEPTH_MAX:
-            return "[too deep]"
-        self.above.add(id(value))
         try:
-            return self._copy_object(value, depth + 1)
-        finally:
-            self.above.discard(id(value))
+            if isinstance(value, Unreadable):
+                return self._lose(str(value), "cannot be read (%s)" % value.reason)
+            if value is None or isinstance(value, bool):
+                return value
+            if isinstance(value, str):
+                return str(value)
+            if isinstance(value, int):
+                return int(value) if -STEP_MAX <= value <= STEP_MAX else str(int(value))
+            if isinstance(value, float):
+                return json_number(float(value))
+            if id(value) in self.above:
+                return "[circular]"
+            if depth > DEPTH_MAX:
+                return self._lose("[too deep]", "is nested more than %d levels deep" % DEPTH_MAX)
+            self.above.add(id(value))
+            try:
+                return self._copy_object(value, depth + 1)
+            finally:
+                self.above.discard(id(value))
+        except Exception as error:
+            return self.copy(unreadable(error), depth)
+
+    def _lose(self, placeholder: str, why: str) -> str:
+        if self.warn is not None:
+            self.warn("'%s' %s" % (".".join(self.path), why))
+        return placeholder
 
     def _copy_object(self, value: Any, depth: int) -> Any:
         if isinstance(value, (bytes, bytearray)):
             return bytes(value[:NODES_MAX]).decode("utf-8", "replace")
+        if hasattr(type(value), "placements"):
+            value = replicated_tensor(value)
+            if value is None:
+                return self._lose("[partial]", "is a partial or sharded DTensor (call full_tensor() first)")
+        fields = fields_of(value)
+        if fields is not None:
+            return {
+                name: self._copy_entry(name, each, depth)
+                for name, each in zip(map(stable_text, fields), fields.values())
+            }
+        if isinstance(value, abc.Set):
+            return sorted(self._copy_items(list(value), depth), key=_set_order)
+        if isinstance(value, abc.Sequence) and not isinstance(value, (range, memoryview)):
+            return self._copy_items(value, depth)
+        if _is_time(value):
+            return self.copy(value.astype(str).tolist(), depth)
+        for method in ("tolist", "item"):
+            if hasattr(value, method) and not isinstance(value, type):
+                return self.copy(getattr(value, method)(), depth)
+        if isinstance(value, BaseException):
+            return "%s: %s" % (type(value).__name__, value)
+        return stable_text(value)
+
+    def _copy_entry(self, name: str, value: Any, depth: int) -> Any:
+        if not self.path:
+            # One large value must not use up the limit of those after it.
+            self.nodes_max = min(self.nodes + NODES_MAX, 10 * NODES_MAX)
+        self.path.append(name)
         try:
-            fields = fields_of(value)
-            if fields is not None:
-                return {str(key): self.copy(each, depth) for key, each in fields.items()}
-            if isinstance(value, (list, tuple, set, frozenset)):
-                return [self.copy(each, depth) for each in list(value)[:NODES_MAX]]
-            if _is_time(value):
-                return self.copy(value.astype(str).tolist(), depth)
-            for method in ("tolist", "item"):
-                if hasattr(value, method):
-                    return self.copy(getattr(value, method)(), depth)
-            if isinstance(value, BaseException):
-                return "%s: %s" % (type(value).__name__, value)
-            return str(value)
-        except Exception as error:
-            if is_foreign(error):
-                raise
-            return "[threw]"
+            return self._cut() if self.nodes >= self.nodes_max else self.copy(value, depth)
+        finally:
+            self.path.pop()
+
+    def _copy_items(self, items: Any, depth: int) -> List[Any]:
+        copies = []
+        for index in range(len(items)):
+            if self.nodes >= self.nodes_max:
+                copies.append(self._cut())
+                break
+            copies.append(self.copy(read_item(items, index), depth))
+        return copies
+
+    def _cut(self) -> str:
+        return self._lose("[cut]", "is cut off at the limit of %d values" % NODES_MAX)
 
 
-def fields_of(value: Any) -> Optional[Dict[Any, Any]]:
-    """What a mapping, a namespace (argparse), a dataclass or a named tuple holds; None for others."""
-    if isinstance(value, dict):
-        return dict(value)
-    if hasattr(value, "keys") and hasattr(value, "__getitem__"):
-        return {key: value[key] for key in value.keys()}
-    if isinstance(value, type):
-        return None
-    if hasattr(value, "__dataclass_fields__"):
-        return {name: getattr(value, name) for name in value.__dataclass_fields__}
-    if isinstance(value, tuple) and hasattr(value, "_asdict"):
-        return dict(value._asdict())
-    if type(value).__name__ == "Namespace":
-        return dict(vars(value))
-    return None
+def _set_order(item: Any) -> Tuple[bool, Any]:
+    """The order of a set depends on the process's hash seed. Numbers come first, then the rest as JSON."""
+    return (False, item) if isinstance(item, (int, float)) else (True, json_bytes(item))
 
 
-def plain(value: Any) -> Any:
-    """JSON-safe copy: numbers JSON lacks become words, large ints digits, strange values a note."""
-    return _Plain().copy(value, 0)
+def plain(value: Any, warn: Optional[Callable[[str], None]] = None) -> Any:
+    """JSON-safe copy: numbers JSON lacks become words, large ints digits, strange values a note.
+
+    `warn` is called with the name and the reason for each value that is replaced by a placeholder.
+    """
+    return _Plain(warn).copy(value, 0)
 
 
 def cut_text(text: str) -> Dict[str, Any]:

@@ -13,6 +13,7 @@ import threading
 from time import monotonic, sleep
 from typing import Any, Callable, Dict, NamedTuple, Optional, TypeVar, cast
 
+from . import forks
 from .agent import AgentKeeper
 from .capture import Capture
 from .deliveries import Delivery, wait_later
@@ -98,6 +99,7 @@ def _or_heir(call: Call) -> Call:
     """The call of a run that a fork took along goes to the child's own view of it."""
     @functools.wraps(call)
     def either(self: "WorkerRun", /, *args: Any, **kwargs: Any) -> Any:
+        forks.check()
         if self._heir is None:
             return call(self, *args, **kwargs)
         return getattr(self._heir, call.__name__)(*args, **kwargs)
@@ -124,6 +126,7 @@ class WorkerRun(Recorder):
     name = _or_heir(Recorder.name)
     define = _or_heir(Recorder.define)
     resume = _or_heir(Recorder.resume)
+    _assign = _or_heir(Recorder._assign)
 
     def __init__(self, facts: RunFacts, journal: Journal, keeper: AgentKeeper, capture: bool) -> None:
         super().__init__(journal, facts.dir)
@@ -152,7 +155,7 @@ class WorkerRun(Recorder):
         self._pod = PodNews(journal, self._say) if facts.is_pod and not facts.is_supervised() else None
         self._capture = Capture(self._stream) if capture else None
         self._thread = threading.Thread(target=self._live, name="rankzero", daemon=True)
-        self._thread.start()
+        forks.start_thread(self._thread.start)
 
     @property
     def id(self) -> Optional[str]:
@@ -173,9 +176,10 @@ class WorkerRun(Recorder):
 
     @property
     def summary(self) -> Summary:
+        forks.check()
         if self._heir is not None:
             return self._heir.summary
-        return Summary(self._layouts, self._shapes.bests, self._arrive)
+        return Summary(self._layouts, self._shapes.bests, self._arrive, self._assigned, self._assign)
 
     def _known_id(self) -> Optional[str]:
         return self._journal.run_id() or self._facts.run

@@ -1,0 +1,36 @@
+"""Replaces a function of another library so that programs can still pickle and inspect it."""
+import copyreg
+import functools
+import types
+from typing import Any, Callable, Dict, Tuple
+
+_replaced_builtins: Dict[int, Tuple[Any, Callable[..., Any]]] = {}
+"""By id of the original: the original, which keeps the id valid, and its replacement."""
+
+
+def replace(owner: Any, name: str, wrapper: Callable[..., Any]) -> None:
+    """Installs `wrapper` as attribute `name` of `owner`, a module or a class.
+
+    pickle stores a function by module and name, and checks that this name leads to the same object. So the
+    wrapper takes the name of the place where it is installed, which also loads without rankzero.
+    """
+    original = getattr(owner, name)
+    functools.update_wrapper(wrapper, original)
+    wrapper.__name__ = name
+    if isinstance(owner, type):
+        wrapper.__module__, wrapper.__qualname__ = owner.__module__, "%s.%s" % (owner.__qualname__, name)
+    else:
+        wrapper.__module__, wrapper.__qualname__ = owner.__name__, name
+    if isinstance(original, types.BuiltinFunctionType):
+        _replaced_builtins[id(original)] = (original, wrapper)
+        copyreg.dispatch_table.setdefault(types.BuiltinFunctionType, _reduce_builtin)
+    setattr(owner, name, wrapper)
+
+
+def _reduce_builtin(function: Any) -> Any:
+    """A reference from before the patch (`from sys import exit`) is pickled as its replacement."""
+    from copy import copy  # Trainers start without it.
+
+    replaced = _replaced_builtins.get(id(function))
+    # copy() returns a function unchanged.
+    return function.__reduce__() if replaced is None else (copy, (replaced[1],))

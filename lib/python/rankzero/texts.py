@@ -1,0 +1,21 @@
+"""Converts between the strings of the operating system and the UTF-8 that records and Node use.
+
+Python decodes paths, arguments and the environment by the locale; Node always decodes them as UTF-8.
+"""
+import os
+
+
+def as_utf8(native: str) -> str:
+    """A path or environment value as Node reads the same bytes. Invalid bytes become U+FFFD."""
+    try:
+        return os.fsencode(native).decode("utf-8", "replace")
+    except UnicodeEncodeError:
+        return native  # It did not come from the operating system.
+
+
+def as_native(text: str) -> str:
+    """The string for which Python passes the UTF-8 bytes of `text` to the operating system."""
+    try:
+        return os.fsdecode(text.encode("utf-8", "surrogateescape"))
+    except UnicodeError:
+        return os.fsdecode(text.encode("utf-8", "replace"))
