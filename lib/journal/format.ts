@@ -32,6 +32,9 @@ export const HEADER = {
   /** crc32 of bytes 0..60 and of the text. */
   crc: 60,
   owner: 128,
+  /** Doubles of the handshake at the owner's exit (exit-mark.ts). */
+  exitRequest: 208,
+  exitReply: 216,
   agent: 256,
   run: 384,
   /** 1: the run is of one pod that found no other. */

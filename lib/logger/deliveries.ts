@@ -1,17 +1,19 @@
 /**
- * What ended runs of this process still have on its way: waited for when the process exits.
+ * The wait at the exit of a process without a supervisor, whose container may stop with it.
  *
- * `end()` does not hold up a program that begins its next run. The agent goes on by itself; the wait is for
- * who leaves together with its container, and a supervisor waits in our place.
+ * `end()` does not hold up a program that begins its next run. The exit waits until the records of all its
+ * runs are delivered and the agent reports that these runs have ended, or that other ranks will see to it.
  */
 import { monotonicMs, sleepSync, wallMs } from '../clock.ts'
+import { ExitMark } from '../journal/exit-mark.ts'
 import { ackedIn } from '../journal/index.ts'
-import { EXIT_POLL_MS } from '../limits.ts'
+import { EXIT_RUNS_MAX } from '../limits-exit.ts'
+import { BEAT_STALE_MS, EXIT_POLL_MS } from '../limits.ts'
 import type { AgentKeeper } from './keeper.ts'
 import type { PodNews } from './pod.ts'
 import { WaitingLine } from './waiting-line.ts'
 
-/** A closed journal whose last record was not acknowledged when it was closed. */
+/** The closed journal of a run that this process has ended. */
 export interface Delivery {
   path: string
   last: number
@@ -22,13 +24,27 @@ export interface Delivery {
   pod: PodNews | null
   /** Local rank 0: of the ranks of a node, which mostly share a terminal, one has the line. */
   isFirst: boolean
+  /** Parent of the run directories. */
+  dir: string
+  /** Null: only the records are waited for, not the end of the run. */
+  mark: ExitMark | null
 }
 
-const waiting: Delivery[] = []
+let waiting: Delivery[] = []
 let hooked = false
 
-export function waitLater(delivery: Delivery): void {
-  waiting.push(delivery)
+/** Whether torchrun starts this rank again if it fails; the next attempt belongs to the same run. */
+function willRestart(): boolean {
+  const { TORCHELASTIC_RESTART_COUNT: count, TORCHELASTIC_MAX_RESTARTS: max } = process.env
+  return Number(count) < Number(max)
+}
+
+/** Call before the journal is closed. `exit`: the status that the run ends with. */
+export function waitLater(delivery: Omit<Delivery, 'mark'>, exit: number): void {
+  const mark = exit !== 0 && willRestart() ? null : ExitMark.open(delivery.path)
+  mark?.announce()
+  waiting = [...waiting.filter((one) => !settle(one)), { ...delivery, mark }]
+  for (const old of waiting.slice(0, -EXIT_RUNS_MAX)) dropMark(old)
   if (hooked) return
   hooked = true
   process.on('exit', waitForAll)
@@ -37,32 +53,65 @@ export function waitLater(delivery: Delivery): void {
 /** Records that are not safe at the aggregator; the agent removes the file after the last one. */
 const leftOf = ({ path, last }: Delivery): number => Math.max(0, last - (ackedIn(path) ?? last))
 
-/** Until all is delivered, or the exit timeout is over; then it says what is left. */
+function dropMark(one: Delivery): void {
+  one.mark?.close()
+  one.mark = null
+}
+
+function isPending(one: Delivery): boolean {
+  if (one.mark === null) return leftOf(one) > 0
+  // In this order: the agent writes its first heartbeat before it removes the journal.
+  const isThere = ackedIn(one.path) !== null
+  const isWatched = Math.abs(wallMs() - one.mark.heartbeat) < BEAT_STALE_MS
+  return one.mark.released === null && (isThere || isWatched)
+}
+
+/** Frees a delivery that needs no more waiting, and tells whether it was one. */
+function settle(one: Delivery, line?: WaitingLine): boolean {
+  if (isPending(one)) return false
+  line?.clear()
+  free(one, one.mark?.released ?? '')
+  return true
+}
+
+function free(one: Delivery, warning: string): void {
+  if (warning !== '') one.say(warning)
+  one.pod?.end()
+  dropMark(one)
+}
+
+function timeoutWarning(one: Delivery): string {
+  const { last, path, timeoutMs, dir } = one
+  const left = leftOf(one)
+  return left > 0
+    ? `${left} of ${last} records were not delivered within ${timeoutMs / 1000} s. They wait in ${path}; `
+      + 'an agent goes on, and rankzero sync delivers what it leaves.'
+    : `the run has not ended within ${timeoutMs / 1000} s (RANKZERO_EXIT_TIMEOUT). It continues in the `
+      + `background; if this container stops first, finish it with: rankzero sync --all --dir ${dir}`
+}
+
+/** Until all runs are settled, or the exit timeout is over; then it says what is left. */
 export function waitForAll(): void {
   const begun = monotonicMs()
-  const all = waiting.splice(0)
-  let left = all.filter((one) => leftOf(one) > 0)
+  let left = waiting.splice(0)
+  for (const { mark } of left) mark?.beginExit(wallMs())
   const line = new WaitingLine(left.some(({ isFirst }) => isFirst))
-  while (left.length > 0) {
+  for (;;) {
     const waited = monotonicMs() - begun
-    for (const one of left.filter(({ timeoutMs }) => waited >= timeoutMs)) {
-      const { last, path, timeoutMs, say } = one
-      line.clear()
-      say(`${leftOf(one)} of ${last} records were not delivered within ${timeoutMs / 1000} s. They wait in `
-        + `${path}; an agent goes on, and rankzero sync delivers what it leaves.`)
-    }
     left = left.filter((one) => {
-      if (waited >= one.timeoutMs || leftOf(one) === 0) return false
-      one.keeper.ensure(wallMs())
-      return one.keeper.canDeliver
+      if (settle(one, line)) return false
+      const isLate = waited >= one.timeoutMs
+      if (!isLate && ackedIn(one.path) !== null) one.keeper.ensure(wallMs())
+      if (!isLate && one.keeper.canDeliver) return true
+      line.clear()
+      free(one, isLate ? timeoutWarning(one) : '')
+      return false
     })
-    if (left.length === 0) break
+    if (left.length === 0) return
     const records = left.reduce((sum, one) => sum + leftOf(one), 0)
+    const what = records > 0 ? `${records} records are still to be delivered` : 'waiting for the run to end'
     const restMs = Math.max(...left.map(({ timeoutMs }) => timeoutMs)) - waited
-    line.show(`rankzero: ${records} records are still to be delivered, `
-      + `${Math.ceil(restMs / 1000)} s left`)
+    line.show(`rankzero: ${what}, ${Math.ceil(restMs / 1000)} s left`)
     sleepSync(EXIT_POLL_MS)
   }
-  line.clear()
-  for (const { pod } of all) pod?.end()
 }

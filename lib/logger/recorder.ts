@@ -172,7 +172,7 @@ export class Recorder {
    * Writes what is still to be written and the last record; later calls are counted as refused.
    * Also right in the middle of a log() call, when user code within it left the process.
    */
-  end(exit: number | null, error: { type: string; message: string } | null): void {
+  end(exit: number | null, error: { type: string; message: string } | null, signal?: string): void {
     if (this.#ended) return
     this.#busy = true
     this.#runNested()
@@ -180,7 +180,8 @@ export class Recorder {
     this.report()
     this.#ended = true
     const { logged } = this.#journal
-    this.#payload(Kind.end, { exit, ...error && { error }, logged, refused: this.refusals.total })
+    const how = { exit, ...error && { error }, ...signal && { signal } }
+    this.#payload(Kind.end, { ...how, logged, refused: this.refusals.total })
     this.#busy = false
   }
 

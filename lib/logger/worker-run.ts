@@ -2,11 +2,12 @@
  * The life of a run in a worker: its timer, its end, its exit hook.
  *
  * In: a journal, who we are, who looks after the agent. Out: the public Run. Invariants: the timer never
- * keeps the process alive; no signal handler is installed (a killed worker's tail is in the journal, the
- * agent finds it); end() waits for nobody, the exit of the process for the exit timeout at most, and not
- * under a live supervisor.
+ * keeps the process alive; only a container's command handles a signal (sigterm.ts), elsewhere the agent
+ * finds a killed worker's tail in the journal; end() waits for nobody, the exit of the process for the exit
+ * timeout at most, and not under a live supervisor.
  */
 import { writeSync } from 'node:fs'
+import { constants } from 'node:os'
 import { join } from 'node:path'
 import { wallMs } from '../clock.ts'
 import type { JournalWriter } from '../journal/index.ts'
@@ -18,6 +19,7 @@ import { waitForAll, waitLater } from './deliveries.ts'
 import type { AgentKeeper } from './keeper.ts'
 import { PodNews } from './pod.ts'
 import { Recorder } from './recorder.ts'
+import { endOnSigterm } from './sigterm.ts'
 import type { Summary } from './summary.ts'
 import type { Run } from './types.ts'
 
@@ -133,6 +135,7 @@ export class WorkerRun implements Run {
     this.#timer = setInterval(() => this.#tick(), LOGGER_TICK_MS).unref()
     process.on('exit', this.#onExit)
     process.on('uncaughtExceptionMonitor', this.#onUncaught)
+    if (!facts.isSupervised()) endOnSigterm(() => this.#terminate())
     keeper.look(wallMs())
   }
 
@@ -181,6 +184,13 @@ export class WorkerRun implements Run {
     waitForAll()
   }
 
+  #terminate(): void {
+    this.#capture?.stop()
+    this.#recorder.end(null, null, 'SIGTERM')
+    this.#tell()
+    this.#close(128 + constants.signals.SIGTERM)
+  }
+
   #close(exit: number): void {
     if (this.#closed) return
     this.#closed = true
@@ -190,18 +200,17 @@ export class WorkerRun implements Run {
     const { exitTimeoutMs, isSupervised, onEnd } = this.#facts
     const journal = this.#journal
     const last = journal.seq()
-    const isLate = journal.path !== '' && journal.acked() < last && !isSupervised()
     this.#pod?.look()
-    journal.close()
-    if (isLate) {
+    if (journal.path !== '' && !isSupervised()) {
       const say = (line: string): void => sayLine(this.rank, line)
       waitLater({
         path: journal.path, last, keeper: this.#keeper, timeoutMs: exitTimeoutMs, say, pod: this.#pod,
-        isFirst: this.localRank === 0,
-      })
+        isFirst: this.localRank === 0, dir: this.#facts.dir,
+      }, exit)
     } else {
       this.#pod?.end()
     }
+    journal.close()
     onEnd(exit)
   }
 }

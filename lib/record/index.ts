@@ -79,7 +79,11 @@ export interface Bodies {
   artifact: ArtifactBody
   counts: { name: string; step: number } & ({ histogram: Histogram } | { confusion: Confusion })
   /** `logged` counts all points that log() accepted, lost ones included. */
-  end: { exit: number | null; error?: { type: string; message: string }; logged: number; refused: number }
+  end: {
+    exit: number | null; error?: { type: string; message: string }; logged: number; refused: number
+    /** The process is about to terminate by this signal; `exit` is null. */
+    signal?: string
+  }
 }
 
 /** What adds up over ranks beside metrics. */

@@ -195,6 +195,9 @@ export class Ends {
       at: exact ? parent!.at : member.endedAt ?? parent?.at ?? 0, exact, stopped: told?.stopped ?? false,
       ...(error === undefined ? {} : { error }), ...(log === undefined ? {} : { log }),
     }
+    if (record?.signal !== undefined) {
+      return { ...base, exit: null, signal: record.signal, cause: 'end-record' }
+    }
     if (record !== null && (record.exit !== null || record.error !== undefined)) {
       const own = record.error === undefined ? {} : { error: record.error }
       return { ...base, exit: record.exit, signal: null, cause: 'end-record', ...own }
