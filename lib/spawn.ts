@@ -54,6 +54,8 @@ export interface SpawnOptions {
 
 /** What a daemon may say on descriptor 3; unknown fields are kept. */
 export interface ReadyLine {
+  /** Progress of the ledger's replay (lock/replay.ts). */
+  replaying?: unknown
   waiting?: unknown
   /** Another aggregator serves this meeting already. */
   taken?: boolean

@@ -13,7 +13,7 @@ export interface LeaveFacts {
   orphanedSince: number | null
   /** The head said no to all that is left. */
   refused: boolean
-  /** The last time that the head took something in. */
+  /** The last time that the head took something in, or advanced in the replay of its ledger. */
   progressAt: number
   /**
    * When its process, or that of one to be, was last there, connected or not; it may be stopped, or busy.

@@ -9,6 +9,7 @@ import { join } from 'node:path'
 import { messageOf } from '../errors.ts'
 import { CANDIDATES_MAX, HEAD_SEARCH_MS, SIGNPOST_INTERVAL_MS } from '../limits.ts'
 import { headLockName, isElected, meetingSecretPath, readMeeting, readShared } from '../lock/index.ts'
+import { readReplay, replayPath, sharedReplayPath } from '../lock/replay.ts'
 import { parseHost, type HostPort } from '../rank/index.ts'
 import type { Origin } from '../record/index.ts'
 import type { Endpoint } from '../record/run-status.ts'
@@ -49,10 +50,14 @@ export class Seeker {
   #targets: Target[] = []
   #redirected: Place | null = null
   #askedAt = -Infinity
+  #lookedAt = 0
   #searchedSince: number | null = null
   #wonElsewhere = false
   /** HeadKeeper tells what becomes of it. */
   #isPod = false
+  /** Entries that a starting aggregator has replayed, by the file or signpost that reported them. */
+  readonly #replayed = new Map<string, number>()
+  #replayAt = -Infinity
 
   constructor(options: SeekOptions) {
     this.#options = options
@@ -61,9 +66,12 @@ export class Seeker {
 
   /** The meeting file of this node's head, as last read; the process behind it may be gone. */
   get local(): Endpoint | null { return this.#local }
+  /** When the replay of a starting aggregator, on any node, was last seen to advance. */
+  get replayAt(): number { return this.#replayAt }
   /** Nothing known here leads to a head. */
   get isAlone(): boolean {
     return !this.#wonElsewhere && this.#targets.length === 0
+      && this.#lookedAt - this.#replayAt > HEAD_SEARCH_MS
       && ![...this.#asked.values()].some(({ said }) => said === 'no head')
   }
   /** Connections to our signpost without the run secret. */
@@ -93,12 +101,14 @@ export class Seeker {
 
   /** Reads what is to be read, asks who is to be asked; `live`: there is a head, nobody need be asked. */
   look(now: number, live: boolean): void {
+    if (live) this.#signpost.replayed = null
     if (live && !this.several) return
     const { meeting, lockDir, dir, node, secretFile } = this.#options
     const found = readMeeting(lockDir, meeting)
     this.#local = found?.hostname === node ? found : null
     if (this.several) this.#tendSignpost()
     if (live) return
+    this.#readReplay(now)
     const shared = this.several || this.#wonElsewhere || found === null ? readShared(dir, meeting) : null
     if (this.several && secretFile !== null && now - this.#askedAt >= SIGNPOST_INTERVAL_MS) this.#askAll(now)
     this.#targets = targetsOf({
@@ -157,6 +167,22 @@ export class Seeker {
     this.#signpost.close()
   }
 
+  #readReplay(now: number): void {
+    const { meeting, lockDir, dir } = this.#options
+    this.#lookedAt = now
+    const local = readReplay(replayPath(lockDir, meeting))?.done
+    this.#signpost.replayed = local ?? null
+    this.#noteReplay('local', local, now)
+    if (!this.several && !this.#wonElsewhere && this.#local !== null) return
+    this.#noteReplay('shared', readReplay(sharedReplayPath(dir, meeting))?.done, now)
+  }
+
+  #noteReplay(source: string, done: number | undefined, now: number): void {
+    if (done === undefined || done === this.#replayed.get(source)) return
+    this.#replayed.set(source, done)
+    this.#replayAt = now
+  }
+
   /** Hosts whose signposts may know the head. */
   #hosts(): string[] {
     return this.#head === null ? [...this.#candidates] : this.#head.port === null ? [this.#head.host] : []
@@ -200,6 +226,9 @@ export class Seeker {
     const { meeting } = this.#options
     for (const port of signpostPorts(meeting)) {
       const told = await askHello({ host, port, keys }, this.#agent, meeting)
+      if (told.type === 'REDIRECT' || told.type === 'REFUSE') {
+        this.#noteReplay(host, told.body.replayed, this.#askedAt)
+      }
       if (told.type === 'REDIRECT') {
         const { host: one, hosts, port } = told.body
         Object.assign(known, { said: 'a head', place: { hosts: hosts ?? [one], port } })

@@ -290,7 +290,7 @@ export class Shift {
     const { core } = this.#uplink
     this.#emptySince = feeds.length > 0 ? null : this.#emptySince ?? now
     this.#orphanedSince = feeds.every((feed) => feed.dead) ? this.#orphanedSince ?? now : null
-    const progressAt = feeds.map((feed) => feed.progressAt)
+    const progressAt = [this.#seeker.replayAt, ...feeds.map((feed) => feed.progressAt)]
     this.#progressAt = Math.max(this.#progressAt, this.#artifacts.progressAt, ...progressAt)
     return mayLeave({
       // In a job of several nodes, others may still need our signpost.

@@ -10,6 +10,8 @@ import { Signpost, signpostPorts, type Answer, type Place } from './core-signpos
 import type { Notes } from './notes.ts'
 
 export class SignpostHolder {
+  /** Entries that the aggregator of this node has replayed so far; null if it is not replaying. */
+  replayed: number | null = null
   readonly #meeting: string
   readonly #notes: Notes
   readonly #here: () => Place | null
@@ -54,7 +56,9 @@ export class SignpostHolder {
           port, keys,
           onFrame: (peer, bytes) => {
             const answer = this.#answer(bytes)
-            if (answer !== null) router.send(peer, encodeFrame(answer.type, 0, answer.body))
+            if (answer === null) return
+            const progress = this.replayed === null ? {} : { replayed: this.replayed }
+            router.send(peer, encodeFrame(answer.type, 0, { ...answer.body, ...progress }))
           },
         })
         if ((this.#state as string) === 'closed') return router.close()

@@ -1,7 +1,6 @@
 import { hostname } from 'node:os'
-import { readChosen, writeChosen, type Backend } from '../backend/index.ts'
-import { localBackend, logPath } from '../backend/local.ts'
-import { choose, openBackends } from '../backend/open.ts'
+import type { Backend } from '../backend/index.ts'
+import { logPath } from '../backend/local.ts'
 import { atMost, forwardClock, Pulse, ToldClock } from '../clock.ts'
 import { Outboxes } from '../delivery/index.ts'
 import { RunEvents } from '../delivery/run-events.ts'
@@ -11,7 +10,7 @@ import { procStart } from '../journal/index.ts'
 import type { Ledger } from '../ledger/index.ts'
 import { SEAL_SOON_RECORDS } from '../limits-memory.ts'
 import {
-  ACK_LINGER_MS, END_POLL_MS, MEMBER_SILENT_MS, OPEN_ROWS_BYTES_MAX, SNAPSHOT_INTERVAL_MS, SNAPSHOT_PART_MAX,
+  ACK_LINGER_MS, END_POLL_MS, MEMBER_SILENT_MS, SNAPSHOT_INTERVAL_MS, SNAPSHOT_PART_MAX,
   TICK_IDLE_MS, TICK_REST_MS,
 } from '../limits.ts'
 import { removeMeeting, removeShared, writeMeeting } from '../lock/index.ts'
@@ -20,11 +19,10 @@ import type { Endpoint, RunStatus } from '../record/run-status.ts'
 import { mayDrain } from '../session/core-session.ts'
 import { finalStatus } from '../session/core-status.ts'
 import { Session, type SessionNote } from '../session/index.ts'
-import { State } from '../state/index.ts'
+import type { State } from '../state/index.ts'
 import { lostMembers } from '../state/lost.ts'
 import { askedByInit, drainFacts, endFacts, headNames, unsaid } from '../state/session-facts.ts'
-import { decodeBatch, encodeFrame, type Bodies, type FrameType } from '../wire/index.ts'
-import { replay } from './aside.ts'
+import { encodeFrame, type Bodies, type FrameType } from '../wire/index.ts'
 import { Committer } from './commit.ts'
 import { Wake } from './core-wake.ts'
 import { Intake } from './intake.ts'
@@ -32,6 +30,7 @@ import { KeyGuard } from './key-guard.ts'
 import { listen, showToOthers, type Ears } from './listen.ts'
 import { createRun, isFenced, takeFence, type Fence, type Loaded, type Served } from './open.ts'
 import type { AggregatorOptions } from './options.ts'
+import { ReplayReporter, restore, type Restored } from './replay.ts'
 import { sealAll } from './seal-all.ts'
 import { StatusWriter } from './status-writer.ts'
 import { Versions } from './versions.ts'
@@ -51,7 +50,8 @@ export class Aggregator {
   private ledger!: Ledger
   private fence!: Fence
   private committer!: Committer
-  private readonly guard = new KeyGuard(() => this.session, () => this.options.closing)
+  private readonly guard: KeyGuard
+  private readonly replayReporter: ReplayReporter
   private readonly backends: readonly Backend[]
   /** … but `local`, as the ledger keeps them. */
   private readonly chosen: string
@@ -83,25 +83,23 @@ export class Aggregator {
   private stop: (status: number) => void = () => {}
   private readonly over = new Promise<number>((resolve) => { this.stop = resolve })
 
-  constructor(options: AggregatorOptions, won: Served, { keys, drivers }: Loaded) {
-    const { sealAfterMs, joinTimeoutMs, backends, settings, usual } = options
-    const [{ run, dir }, gate] = [won, won.lockServers && this.guard.gate]
+  /** Replays the ledger of the run that was won. */
+  static async open(options: AggregatorOptions, won: Served, loaded: Loaded): Promise<Aggregator> {
+    // Backends are given the guard before there is a session, and first ask it once there is one.
+    const guard: KeyGuard = new KeyGuard(() => aggregator.session, () => options.closing)
+    const aggregator: Aggregator = new Aggregator(options, await restore(options, won, loaded, guard), guard)
+    return aggregator
+  }
+
+  private constructor(options: AggregatorOptions, restored: Restored, guard: KeyGuard) {
+    const { won, state, latest } = restored
+    const [{ usual }, { run }] = [options, won]
     this.options = options
-    const others = choose(drivers, readChosen(won.ledger?.meta() ?? {}), backends, { run, dir, settings })
-    this.chosen = writeChosen(others)
-    this.backends = [localBackend(dir), ...openBackends(drivers, others, { ...options, dir, keys, gate })]
-    const openRowsBytesMax = OPEN_ROWS_BYTES_MAX
-    const amends = this.backends.some(({ rows }) => rows !== null)
-    let state!: State
-    let latest = 0
-    this.won = { ...won, ...replay(won, () => {
-      latest = 0
-      state = new State({ sealAfterMs, joinTimeoutMs, openRowsBytesMax, decode: decodeBatch, amends })
-      return (entry) => {
-        state.apply(entry)
-        latest = Math.max(latest, entry.at)
-      }
-    }) }
+    this.guard = guard
+    this.chosen = restored.chosen
+    this.backends = restored.backends
+    this.won = won
+    this.replayReporter = new ReplayReporter(options, won)
     this.state = state
     this.told = options.time == null ? null : new ToldClock(Math.max(latest, options.time))
     this.clock = this.told?.now ?? forwardClock(latest)
@@ -270,6 +268,7 @@ export class Aggregator {
     }
     this.adoptAsked()
     if (this.mayDeliver()) this.outboxes.tick()
+    if (this.options.closing) this.reportCatchUp()
     if (isWhole) this.versions.tick()
     const facts = isWhole && !this.session.closing ? drainFacts(this.state, silentBefore) : null
     if (facts !== null && mayDrain({
@@ -282,6 +281,13 @@ export class Aggregator {
     if (facts !== null && lingersMs > 0 && this.told === null) this.pulse?.within(lingersMs)
     // The last status is written by `close`, unless a full disk or lock servers may hold that up.
     if (this.session.state !== 'ended' || !isWhole || this.won.lockServers !== null) writeStatus()
+  }
+
+  /** Senders replay the ledger too, up to their first unsent item; `sync` must not take that for a stall. */
+  private reportCatchUp(): void {
+    const read = this.outboxes.catchingUp()
+    if (read.length === 0) this.replayReporter.clear()
+    else this.replayReporter.report(read.reduce((sum, n) => sum + n), () => read.length * this.state.pos)
   }
 
   /** What another run holds the key of stays here, and so does all until the key is final. */
@@ -376,6 +382,7 @@ export class Aggregator {
     this.outboxes?.close()
     this.won.lockServers?.close()
     this.versions?.close()
+    this.replayReporter.clear()
     // Names of locks and files are the other holder's by now; ours go with the process.
     if (this.fenced) return
     if (this.intake !== undefined) this.writeStatus(true, ended)

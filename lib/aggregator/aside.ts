@@ -8,12 +8,11 @@
  * one are none either: the rest is worth more.
  */
 import { existsSync } from 'node:fs'
-import { dirname } from 'node:path'
 import { ledgerPath } from '../backend/local.ts'
 import { wallMs } from '../clock.ts'
 import { messageOf } from '../errors.ts'
 import { setAside } from '../ledger/durable.ts'
-import { isDamaged, openLedger, type Entry, type Ledger } from '../ledger/index.ts'
+import { isDamaged, openLedger, type Ledger } from '../ledger/index.ts'
 import { otherRun } from '../query/index.ts'
 import type { Notes } from '../state/types.ts'
 
@@ -35,21 +34,8 @@ export function openReadable(dir: string): Found {
   }
 }
 
-/** Gives all entries to what `begin` returns; asks it for a new one when they cannot be read to their end. */
-export function replay({ ledger, aside }: Found, begin: () => (entry: Entry) => void): Found {
-  const apply = begin()
-  if (ledger === null) return { ledger, aside }
-  try {
-    for (const entry of ledger.entries()) apply(entry)
-    return { ledger, aside }
-  } catch (error) {
-    ledger.close()
-    begin()
-    return { ledger: null, aside: asideFor(dirname(ledger.path), error) }
-  }
-}
-
-function asideFor(dir: string, error: unknown): Aside {
+/** Sets the ledger aside if `error` means that it is damaged; else throws `error`. */
+export function asideFor(dir: string, error: unknown): Aside {
   if (isDamaged(error)) return putAside(dir, messageOf(error))
   throw error
 }

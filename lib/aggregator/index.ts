@@ -20,8 +20,12 @@ export type { AggregatorOptions } from './options.ts'
 export async function runAggregator(options: AggregatorOptions): Promise<number> {
   try {
     const won = await winServed(options)
-    if (won === null) options.tell({ taken: true })
-    return won === null ? 0 : await new Aggregator(options, won, await loadFor(options, won)).serve()
+    if (won === null) {
+      options.tell({ taken: true })
+      return 0
+    }
+    const aggregator = await Aggregator.open(options, won, await loadFor(options, won))
+    return await aggregator.serve()
   } catch (error) {
     const known = error instanceof RankzeroError ? error : null
     const { code, remedy, detail, exit } = known ?? { code: 'INTERNAL', remedy: '', detail: {}, exit: 1 }

@@ -65,6 +65,6 @@ export interface AggregatorOptions {
   endMs: number
   /** Setting: path of the run secret; null: made in the run directory. */
   secretFile: string | null
-  /** Tells the starter how it goes: `{waiting}`, `{ready}` or `{error}`. */
+  /** Tells the starter how it goes: `{replaying}`, `{waiting}`, `{ready}` or `{error}`. */
   tell: (line: object) => void
 }

@@ -2,12 +2,13 @@ import { existsSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { jsonAside } from '../aside.ts'
 import { readStatus, statusPath } from '../backend/local.ts'
-import { monotonicMs, sleep } from '../clock.ts'
+import { sleep } from '../clock.ts'
 import { messageOf, RankzeroError } from '../errors.ts'
 import { openRun, startAgent, type DaemonPlace } from '../launch/daemons.ts'
 import { isAlive, progress, say } from '../launch/index.ts'
 import { isLockless, syncCall } from '../launch/core-cure.ts'
 import { plural } from '../launch/progress.ts'
+import { ReplayTimeout } from '../launch/replay.ts'
 import {
   DAEMON_READY_MS, END_POLL_MS, FOREIGN_HEAD_MS, SYNC_AGAIN_MS, SYNC_STALL_MS,
 } from '../limits.ts'
@@ -81,7 +82,7 @@ export async function deliver(place: DaemonPlace, target: Target): Promise<Deliv
     // What other nodes have spooled in a shared directory is nobody else's work any more.
     if (!alone) startAgent(place, meeting, run, [...former === parent ? [] : ['--former', former],
       ...served ? [] : ['--every-node']])
-    await untilEnded(dir ?? '', run ?? meeting)
+    await untilEnded(dir ?? '', run ?? meeting, new ReplayTimeout(place.lockDirs, meeting, SYNC_STALL_MS))
     sayRefusals(dir === null ? null : readStatus(dir))
     // Served by us, and still not over: somebody of it is gone without an end. That is not left to others.
     const now = result(dir)
@@ -175,13 +176,16 @@ async function serve(
   const waiting = ({ key, run: holder, host, pid }: Holder): void => {
     say(`waiting for key ${key} held by run ${holder} (host ${host}, pid ${pid})`)
   }
+  const timeout = new ReplayTimeout(place.lockDirs, meeting, DAEMON_READY_MS)
   try {
     // Whoever has just taken the run says where it is, or is gone, as soon as it is ready.
-    for (const until = monotonicMs() + DAEMON_READY_MS; ; await sleep(SYNC_AGAIN_MS)) {
+    for (;; await sleep(SYNC_AGAIN_MS)) {
       const opened = await openRun(place, args, waiting, new AbortController().signal)
       const dir = opened?.dir ?? findMeeting(place.lockDirs, meeting)?.dir
       if (dir !== undefined) return dir
-      if (monotonicMs() >= until) {
+      // One that is replaying is waited for without starting further aggregators beside it.
+      while (!await timeout.hasExpired() && timeout.isReplaying) await sleep(SYNC_AGAIN_MS)
+      if (await timeout.hasExpired()) {
         throw new RankzeroError('LOCK_HELD', `another process has taken meeting ${meeting}`, 'run sync again')
       }
     }
@@ -189,21 +193,25 @@ async function serve(
     const other = findMeeting(place.lockDirs, meeting)
     if (other === null || !isAlive(other.pid, other.procStart)) throw error
     return other.dir
+  } finally {
+    timeout.close()
   }
 }
 
 /** As long as anything moves; what does not move for SYNC_STALL_MS is left pending. */
-async function untilEnded(dir: string, name: string): Promise<void> {
+async function untilEnded(dir: string, name: string, timeout: ReplayTimeout): Promise<void> {
   const line = progress()
   let mark = ''
-  for (let moved = monotonicMs(); monotonicMs() - moved < SYNC_STALL_MS; await sleep(END_POLL_MS)) {
+  for (; !await timeout.hasExpired(); await sleep(END_POLL_MS)) {
     const status = await jsonAside<RunStatus>(statusPath(dir))
     if (status?.state === 'ended') break
     const now = JSON.stringify([status?.state, status?.books, status?.backends, status?.artifacts])
-    if (now !== mark) moved = monotonicMs()
+    if (now !== mark) timeout.restart()
     mark = now
+    if (timeout.isReplaying) continue
     const pending = plural(pendingOf(status), 'point')
     line.show(`rankzero: ${name}: ${status?.state ?? 'opening'}, ${pending} pending`)
   }
+  timeout.close()
   line.clear()
 }

@@ -54,6 +54,8 @@ export class BackendSender<Item> {
   private closed = false
   private hasRead = false
   private sentBytes = 0
+  /** Ledger entries read on the way to the first unsent item; null once it, or the end, is reached. */
+  catchUp: number | null = 0
 
   constructor(route: Route<Item>, options: BackendSenderOptions) {
     const { backend, name, isOfRows, writer } = route
@@ -75,7 +77,7 @@ export class BackendSender<Item> {
   /** Another one whenever anything has moved. */
   get mark(): string {
     const { standing, next } = this.outbox
-    return `${standing.settled} ${next} ${this.route.writer.progress?.().bytes ?? 0}`
+    return `${standing.settled} ${next} ${this.catchUp} ${this.route.writer.progress?.().bytes ?? 0}`
   }
 
   /** Everything that there is has been read, and is settled. */
@@ -110,6 +112,7 @@ export class BackendSender<Item> {
     while (this.outbox.wants) {
       const read = this.nextItem()
       if (read === null) return
+      this.catchUp = read === 'busy' && this.catchUp !== null ? this.catchUp + 1 : null
       this.hasRead = read === 'idle'
       if (read === 'idle') {
         if (this.over === null) return
@@ -132,6 +135,7 @@ export class BackendSender<Item> {
     } catch (error) {
       this.options.report(`backend ${this.name} gets nothing: ${messageOf(error)}`)
       this.readableAt = monotonicMs() + COMMIT_RETRY_MS
+      this.catchUp = null
       this.items = this.route.read(this.outbox.next)
       return null
     }

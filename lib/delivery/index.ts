@@ -125,6 +125,11 @@ export class Outboxes {
     }
   }
 
+  /** Ledger entries read so far by each sender that has not reached its first unsent item yet. */
+  catchingUp(): number[] {
+    return this.senders.flatMap(({ catchUp }) => catchUp === null || catchUp === 0 ? [] : [catchUp])
+  }
+
   /** Nothing may be sent now, as `held` says. */
   interrupt(why: string): void {
     for (const sender of this.senders) sender.interrupt(why)

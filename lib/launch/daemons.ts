@@ -3,10 +3,12 @@ import { monotonicMs } from '../clock.ts'
 import { ERRORS, RankzeroError, type ErrorCode } from '../errors.ts'
 import { BEAT_STALE_MS, DAEMON_READY_MS, WATCH_INTERVAL_MS } from '../limits.ts'
 import type { Holder } from '../lock/key.ts'
+import type { ReplayProgress } from '../lock/replay.ts'
 import { spawnDaemon, type ReadyLine } from '../spawn.ts'
 import { askMeeting } from './meeting.ts'
 import { isAlive } from './processes.ts'
 import { say } from './progress.ts'
+import { ReplayDisplay } from './replay.ts'
 
 /** The run as its aggregator reported it. */
 export interface Opened {
@@ -36,8 +38,9 @@ export interface DaemonPlace {
 }
 
 /**
- * Starts an aggregator and waits until it holds its run. A wait for a key has no limit: `waiting` is told for
- * whom, and `abort` ends it. Null: another one serves this meeting already.
+ * Starts an aggregator and waits until it holds its run. The timeout restarts with each report of replay
+ * progress. A wait for a key has no limit: `waiting` is told for whom, and `abort` ends it. Null: another one
+ * serves this meeting already.
  * @throws RankzeroError what it said, or that it said nothing.
  */
 export async function openRun(
@@ -47,12 +50,15 @@ export async function openRun(
   const aborted = new Promise<null>((resolve) => {
     abort.addEventListener('abort', () => resolve(null), { once: true })
   })
+  const display = new ReplayDisplay()
   try {
     for (let limited = true; ; ) {
       const next = await Promise.race([lines.next(), aborted, ...(limited ? [timeLimit()] : [])])
       if (next === null) throw new RankzeroError('TIMEOUT', 'stopped before it was open', 'start it again')
       if (next.done === true) throw silent('it exited before it was ready', place.dir)
       const line = next.value
+      if (line.replaying === undefined) display.clear()
+      else display.show(line.replaying as ReplayProgress)
       if (line.ready !== undefined) {
         const opened = line.ready as unknown as Opened
         if (opened.aside) say(`the ledger could not be read and is kept as ${opened.aside}; a new one begins`)
@@ -65,6 +71,7 @@ export async function openRun(
       waiting(line.waiting as Holder)
     }
   } finally {
+    display.clear()
     // Not awaited: it closes the pipe once the line that it may wait for has come.
     void lines.return?.()
   }

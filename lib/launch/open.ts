@@ -3,7 +3,7 @@
  *
  * In: the part, options. Out: a Run. Invariants: what the user asked for and cannot have (a held key, a wrong
  * option) throws before COMMAND starts; what merely broke on our side does not stop COMMAND; every wait but
- * that for a key is bounded.
+ * that for a key is bounded by a time without progress; a resumed run keeps its id, whatever fails.
  */
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
@@ -23,6 +23,7 @@ import { openRun, type DaemonPlace } from './daemons.ts'
 import { meetingAside } from './meeting.ts'
 import { isAlive } from './processes.ts'
 import { progress, say } from './progress.ts'
+import { ReplayTimeout } from './replay.ts'
 
 /** The run of a supervisor, whether or not an aggregator answered for it. */
 export interface Run {
@@ -60,7 +61,7 @@ export async function openAs(
 ): Promise<Run | null> {
   if (part.kind === 'join' && part.head !== 'here') {
     const { meeting, head } = part
-    const run = place.env['RANKZERO_RUN'] || null
+    const run = opening.resume ?? (place.env['RANKZERO_RUN'] || null)
     if (run !== null) say(`run ${run} ${join(place.dir, run)}`)
     return { ...AS_GUEST, run, meeting, head: head === 'away' ? null : head.host }
   }
@@ -77,7 +78,7 @@ export async function openAs(
     wait.clear()
     if (abort.aborted) return null
     if (error instanceof RankzeroError && STOPPING.has(error.code)) throw error
-    return unopened(place.dir, part, minted, error)
+    return unopened(place.dir, part, opening.resume ?? (part.kind === 'join' ? null : minted), error)
   } finally {
     wait.clear()
   }
@@ -96,8 +97,9 @@ interface Here {
 
 /** Our aggregator, or that of another supervisor of this job on this host, which was elected first. */
 async function openHere(args: readonly string[], here: Here): Promise<Run> {
-  const { part, place, opening: { key }, wait, abort } = here
-  const deadline = monotonicMs() + DAEMON_READY_MS
+  const { part, place, opening: { key, resume }, wait, abort } = here
+  const meeting = part.kind === 'join' ? part.meeting : resume === null ? '' : runMeeting(resume)
+  const timeout = new ReplayTimeout(place.lockDirs, meeting, DAEMON_READY_MS)
   for (;;) {
     const own = await openRun(place, args, wait.for, abort)
     wait.clear()
@@ -117,20 +119,31 @@ async function openHere(args: readonly string[], here: Here): Promise<Run> {
       const head = part.kind === 'new' && part.wide ? hostname() : null
       return { ...own, guest: false, head }
     }
-    const meeting = part.kind === 'join' ? part.meeting : ''
-    const other = await servedBy(place, meeting, deadline)
+    const other = await servedBy(place, meeting, timeout, abort).finally(() => timeout.close())
+    abort.throwIfAborted()
+    const hasExpired = other === null && await timeout.hasExpired()
+    // Only the tasks of one job share an aggregator: this one belongs to another job, or to `sync`.
+    if (part.kind === 'new' && resume !== null && (other !== null || hasExpired)) {
+      throw stillLive(resume, other?.pid ?? null)
+    }
     if (other !== null) {
       say(`run ${other.run} ${other.dir}`)
       return { ...AS_GUEST, run: other.run, dir: other.dir, meeting, pid: other.pid }
     }
-    if (monotonicMs() >= deadline) return { ...AS_GUEST, meeting }
+    if (hasExpired) return { ...AS_GUEST, run: resume, meeting }
   }
 }
 
+const stillLive = (run: string, pid: number | null): RankzeroError => new RankzeroError(
+  'LOCK_HELD', `run ${run} is live: ${pid === null ? 'another process' : `process ${pid}`} serves it`,
+  'wait until it has ended, or leave out --resume')
+
 /** The live run of a meeting on this host. Null: it is over, or nobody said within the time. */
-async function servedBy(place: DaemonPlace, meeting: string, deadline: number): Promise<Endpoint | null> {
+async function servedBy(
+  place: DaemonPlace, meeting: string, timeout: ReplayTimeout, abort: AbortSignal,
+): Promise<Endpoint | null> {
   let missingSince: number | null = null
-  for (; monotonicMs() < deadline; await sleep(END_POLL_MS)) {
+  for (; !abort.aborted && !await timeout.hasExpired(); await sleep(END_POLL_MS)) {
     const known = await meetingAside(place.lockDirs, meeting)
     const live = known !== null && isAlive(known.pid, known.procStart)
     const state = live ? (await jsonAside<RunStatus>(statusPath(known.dir)))?.state ?? '' : ''
@@ -148,10 +161,7 @@ async function starting(place: DaemonPlace, resume: string | null, minted: strin
   if (resume === null) return ['--new', '--resume', minted]
   const meeting = runMeeting(resume)
   const other = await meetingAside(place.lockDirs, meeting)
-  if (other !== null && isAlive(other.pid, other.procStart)) {
-    throw new RankzeroError('LOCK_HELD', `run ${resume} is live: process ${other.pid} serves it`,
-      'wait until it has ended, or leave out --resume')
-  }
+  if (other !== null && isAlive(other.pid, other.procStart)) throw stillLive(resume, other.pid)
   return ['--meeting', meeting, '--resume', resume]
 }
 
@@ -168,19 +178,16 @@ function joining({ meeting }: Joining, place: DaemonPlace, resume: string | null
 const runMeeting = (run: string): string => meetingOfRun(run, process.getuid?.() ?? 0)
 
 /** No aggregator: the ranks log into their journals all the same, and the agent goes on trying. */
-function unopened(dir: string, part: Part, minted: string, error: unknown): Run {
-  const run = part.kind === 'join' ? null : minted
+function unopened(dir: string, part: Part, run: string | null, error: unknown): Run {
   const lockless = isLockless(error, dir)
   if (run !== null) say(`run ${run} ${join(dir, run)}`)
   say(`the session could not be opened: ${messageOf(error)}`)
   if (error instanceof RankzeroError) say(`to do: ${error.remedy}`)
   say('COMMAND runs all the same; what it logs waits on this node. Deliver it with: '
     + syncCall(run, dir, lockless))
-  if (run !== null) {
-    const meeting = runMeeting(run)
-    return { run, dir: join(dir, run), meeting, pid: null, guest: false, head: null, lockless }
-  }
-  return { ...AS_GUEST, meeting: part.kind === 'join' ? part.meeting : '' }
+  const meeting = part.kind === 'join' ? part.meeting : runMeeting(run ?? '')
+  if (run === null || part.kind === 'join') return { ...AS_GUEST, run, meeting }
+  return { run, dir: join(dir, run), meeting, pid: null, guest: false, head: null, lockless }
 }
 
 /** For whom the key is held: once in a pipe, with the time passing on a terminal. */

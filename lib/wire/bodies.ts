@@ -168,7 +168,10 @@ const end = z.object({
   underway: z.optional(whole),
 })
 
-const refuse = z.object({ code: text, message: text, remedy: text })
+/** From a signpost whose node's aggregator is replaying its ledger: entries read so far. */
+const replayed = z.optional(whole)
+
+const refuse = z.object({ code: text, message: text, remedy: text, replayed })
 
 /** From a signpost: say HELLO there. To a signpost: the head of this meeting is there. */
 const redirect = z.object({
@@ -177,6 +180,7 @@ const redirect = z.object({
   /** All addresses of that host, the one in `host` among them. */
   hosts: z.optional(z.array(host)),
   meeting: z.optional(id),
+  replayed,
 })
 
 /** Per frame type; BATCH has none, its body is the blob of batch-build.ts. */

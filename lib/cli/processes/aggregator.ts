@@ -148,7 +148,7 @@ function openPipe(more: ((args: readonly string[]) => void) | null): {
       } catch {
         // The reader is gone; the socket's end, if it matters, is on its way.
       }
-      if (line.waiting === undefined && more === null) close()
+      if (line.waiting === undefined && line.replaying === undefined && more === null) close()
     },
   }
 }

@@ -1,0 +1,107 @@
+/** Replays that take longer than the start-up timeouts: a real aggregator, slowed down with SIGSTOP. */
+import { readdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, it, type TestContext } from 'vitest'
+import { ledgerPath } from '../../lib/backend/local.ts'
+import { openLedger } from '../../lib/ledger/index.ts'
+import { DAEMON_READY_MS, KEY_FREE_MS } from '../../lib/limits.ts'
+import { readReplay } from '../../lib/lock/replay.ts'
+import { kill, Place, sleep, TRAINER, until } from './harness.ts'
+
+const TRAIN = ['--', process.execPath, TRAINER]
+const POINTS = 200
+/** About two seconds of replay. */
+const PADDING = 400_000
+
+function newPlace({ onTestFinished }: TestContext): Place {
+  const place = new Place()
+  onTestFinished(() => place.dispose())
+  return place
+}
+
+async function finishedRun(place: Place): Promise<string> {
+  await place.run(['run', '--exit-timeout', '60', ...TRAIN])
+  await until('the daemons to exit', 60_000, () => place.processes().length === 0)
+  return place.runs()[0]!
+}
+
+/** Appends notes that change nothing but the length of the replay. */
+function lengthen(place: Place, run: string): void {
+  const ledger = openLedger(ledgerPath(join(place.dir, run)))
+  ledger.append(Array.from({ length: PADDING }, () => ({ type: 'note', kind: 'padding', at: 1, body: {} })))
+  ledger.close()
+}
+
+function replayed(place: Place): number | undefined {
+  const name = readdirSync(place.locks).find((each) => each.endsWith('.replay'))
+  return name === undefined ? undefined : readReplay(join(place.locks, name))?.done
+}
+
+/** Stops the aggregator once for each pause, and lets it report progress in between. */
+async function slowDown(place: Place, pausesMs: number[], whileStopped = async () => {}): Promise<void> {
+  const pid = await place.one('aggregator')
+  let last: number | undefined
+  for (const [i, ms] of pausesMs.entries()) {
+    last = await until('replay progress', 60_000, () => replayed(place) !== last && replayed(place))
+    kill(pid, 'SIGSTOP')
+    await sleep(ms)
+    if (i === pausesMs.length - 1) await whileStopped()
+    kill(pid, 'SIGCONT')
+  }
+}
+
+/** A program in place of rankzero whose first aggregator exits at once. */
+function failingOnce(place: Place): string {
+  const path = join(place.root, 'failing')
+  const fail = `[ "$1" = aggregator ] && mkdir '${path}.failed' 2>/dev/null && exit 1`
+  writeFileSync(path, `#!/bin/sh\n${fail}\nexec '${process.execPath}' '${place.cli}' "$@"\n`, { mode: 0o755 })
+  return path
+}
+
+const PAST_TIMEOUT = [0.52 * DAEMON_READY_MS, 0.52 * DAEMON_READY_MS]
+
+describe.concurrent('a replay that outlasts the start-up timeout', { timeout: 180_000 }, () => {
+  it('is waited for by run --resume, which shows its progress', async (context) => {
+    const [place, { expect }] = [newPlace(context), context]
+    const run = await finishedRun(place)
+    lengthen(place, run)
+    const job = place.start(['run', '--resume', run, '--exit-timeout', '60', ...TRAIN])
+    await slowDown(place, PAST_TIMEOUT)
+    const { code, stderr } = await job.ended
+    expect(code, stderr).toBe(0)
+    expect(stderr).toMatch(/replaying the ledger of run \S+: \d+% of 400,\d+ entries/)
+    expect(stderr).not.toContain('could not be opened')
+    expect(place.runs()).toEqual([run])
+    expect(place.picture(run)).toMatchObject({ status: 'finished', books: { admitted: 2 * POINTS } })
+  })
+
+  it('is waited for by sync, and keeps the key of the killed aggregator', async (context) => {
+    const [place, { expect }] = [newPlace(context), context]
+    const job = place.start(['run', '--key', 'held', ...TRAIN], { ...place.endless, T_RATE: '50' })
+    await until('points', 60_000, () => (place.picture()?.books.admitted ?? 0) > 0)
+    await until('all to be killed', 60_000, () => place.processes().map((pid) => kill(pid)).length === 0)
+    await job.ended
+    const run = place.runs()[0]!
+    lengthen(place, run)
+    const sync = place.start(['sync', run, '--json'])
+    expect(PAST_TIMEOUT[0]).toBeGreaterThan(KEY_FREE_MS)
+    await slowDown(place, PAST_TIMEOUT, async () => {
+      expect((await place.run(['run', '--key', 'held', '--', 'true'])).code).toBe(75)
+    })
+    const { code, stdout, stderr } = await sync.ended
+    expect(code, stdout + stderr).toBe(0)
+    expect(stderr).toContain('replaying the ledger')
+    expect(JSON.parse(stdout)).toMatchObject({ run, state: 'ended', pending: 0 })
+  })
+
+  it('does not change the run id of --resume if the aggregator fails', async (context) => {
+    const [place, { expect }] = [newPlace(context), context]
+    const run = await finishedRun(place)
+    const env = { RANKZERO_CLI: failingOnce(place) }
+    const { code, stderr } = await place.run(['run', '--resume', run, '--exit-timeout', '60', ...TRAIN], env)
+    expect(code, stderr).toBe(0)
+    expect(stderr).toContain('could not be opened')
+    await until('the points', 60_000, () => place.picture(run)?.books.admitted === 2 * POINTS)
+    expect(place.runs()).toEqual([run])
+  })
+})
