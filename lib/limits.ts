@@ -313,8 +313,12 @@ export const TICK_IDLE_MS = 250
 export const SNAPSHOT_INTERVAL_MS = 500
 /** … and painting it takes at most this part of the head's time: with 4,096 ranks it takes 0.1 s. */
 export const SNAPSHOT_PART_MAX = 0.04
-/** Metrics shown in status.json; the rest is counted. */
-export const SNAPSHOT_METRICS_MAX = 200
+/** Metrics in status.json (1.5 MB). For a run that has more, readers replay the ledger. */
+export const SNAPSHOT_METRICS_MAX = 10_000
+/** … fewer where metrics times ranks would exceed this many values, of 24 bytes each in the aggregator … */
+export const SNAPSHOT_VALUES_MAX = 500_000
+/** … but at least this many, which is also all that earlier versions wrote. */
+export const SNAPSHOT_METRICS_MIN = 200
 /** All instances ended and nobody new for this long (ms): an unsupervised run drains. */
 export const RUN_LINGER_MS = 750
 /**

@@ -54,11 +54,11 @@ function cut(lines: readonly string[], what: string): string[] {
 }
 
 /** Those that ranks disagree on first, each value with its ranks: `lr  0.1 (ranks 0-2), 0.2 (rank 3)`. */
-export function paramsText(params: readonly ParamStatus[]): string {
+export function paramsText(params: readonly ParamStatus[], title = 'param', plural = 'params'): string {
   if (params.length === 0) return ''
   const odd = (one: ParamStatus): number => one.divergence === undefined ? 1 : 0
   const listed = [...params].sort((a, b) => odd(a) - odd(b)).slice(0, LISTED_MAX)
-  const width = Math.max(...listed.map(({ key }) => [...key].length), 'param'.length)
+  const width = Math.max(...listed.map(({ key }) => [...key].length), title.length)
   const lines = listed.map(({ key, value, divergence }) => {
     const text = divergence === undefined ? short(value)
       : divergence.map(({ value: one, ranks }) => `${short(one)} (${ranksOf(ranks)})`).join(', ')
@@ -66,8 +66,8 @@ export function paramsText(params: readonly ParamStatus[]): string {
     return `${name}  ${divergence === undefined ? text : style('yellow', text)}`
   })
   const more = params.length > LISTED_MAX
-    ? [`… ${count(params.length - LISTED_MAX)} more params (--json has all)`] : []
-  return `\n${[style('dim', `${'param'.padEnd(width)}  value`), ...lines, ...more].join('\n')}\n`
+    ? [`… ${count(params.length - LISTED_MAX)} more ${plural} (--json has all)`] : []
+  return `\n${[style('dim', `${title.padEnd(width)}  value`), ...lines, ...more].join('\n')}\n`
 }
 
 export function short(value: unknown, charsMax = VALUE_CHARS_MAX): string {

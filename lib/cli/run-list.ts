@@ -2,13 +2,11 @@
  * The runs of a directory, each in a few facts.
  *
  * In: a parent of run directories. Out: a summary per run, oldest first.
- * Invariants: what is there for each run is read once, and its ledger only when it has no picture that we may
- * read; a run that is damaged or closed to this user is in the list, and says so.
+ * Invariants: what is there for each run is read once, and its ledger only when status.json is unreadable or
+ * lacks metrics that are asked for; a run that is damaged or closed to this user is in the list, and says so.
  */
-import { readStatus } from '../backend/local.ts'
 import { wallMs } from '../clock.ts'
 import { messageOf } from '../errors.ts'
-import { globToRegExp } from '../record/index.ts'
 import type { BooksStatus, MetricStatus, RunStatus } from '../record/run-status.ts'
 import { lookAt } from './look.ts'
 import { mustBeReadable } from './rights.ts'
@@ -37,24 +35,26 @@ export interface RunSummary {
   books: BooksStatus | null
   /** Values by name; where ranks disagree, that of most. */
   params: Record<string, unknown>
-  /** All that match, or that its picture has. */
+  /** Values that were assigned to `run.summary`. */
+  summary: Record<string, unknown>
+  /** All that match the glob; without one, those in status.json. */
   metrics: LastValue[]
+  /** How many metrics match; without a glob, how many the run has. */
+  metricCount: number
   why?: string
 }
 
 export type LastValue = Pick<MetricStatus, 'metric' | 'step' | 'value' | 'best'>
 
-export async function* summaries(dir: string, glob?: string): AsyncGenerator<RunSummary> {
-  const wanted = glob === undefined ? null : globToRegExp(glob)
-  for (const found of listRuns(dir)) yield await summaryOf(found, wanted)
+/** `glob`: which metrics. Null: those in status.json, for which no ledger is replayed. */
+export async function* summaries(dir: string, glob: string | null = '*'): AsyncGenerator<RunSummary> {
+  for (const found of listRuns(dir)) yield await summaryOf(found, new Viewer(found, glob ?? undefined))
 }
 
-export async function summaryOf(found: FoundRun, wanted: RegExp | null): Promise<RunSummary> {
+export async function summaryOf(found: FoundRun, viewer: Viewer): Promise<RunSummary> {
   try {
     mustBeReadable(found.dir)
-    // Most runs have ended, and have one.
-    const picture = readStatus(found.dir) ?? await new Viewer(found).picture()
-    return asSummary(found, picture, wanted)
+    return asSummary(found, await viewer.picture())
   } catch (error) {
     return { ...NOTHING, ...found, state: 'unreadable', why: messageOf(error) }
   }
@@ -63,13 +63,13 @@ export async function summaryOf(found: FoundRun, wanted: RegExp | null): Promise
 const NOTHING = {
   status: null, project: '', name: '', group: null, notes: null, tags: [], startedAt: null, endedAt: null,
   durationMs: null, ranks: 0,
-  books: null, params: {}, metrics: [],
+  books: null, params: {}, summary: {}, metrics: [], metricCount: 0,
 } satisfies Partial<RunSummary>
 
-function asSummary(found: FoundRun, picture: RunStatus | null, wanted: RegExp | null): RunSummary {
+function asSummary(found: FoundRun, picture: RunStatus | null): RunSummary {
   const {
     state, status, project, name, group = null, notes = null, tags = [], startedAt, endedAt, updatedAt, ranks,
-    books, params, metrics,
+    books, params, summary = [], metrics, metricCount,
   } = lookAt(found, picture)
   const isOver = state === 'interrupted' || state === 'silent'
   const until = endedAt ?? (isOver ? updatedAt : wallMs())
@@ -78,7 +78,8 @@ function asSummary(found: FoundRun, picture: RunStatus | null, wanted: RegExp | 
     group, notes, tags, startedAt: startedAt || null, endedAt,
     durationMs: startedAt === 0 ? null : Math.max(0, until - startedAt), ranks, books,
     params: Object.fromEntries(params.map(({ key, value }) => [key, value])),
-    metrics: metrics.filter(({ metric }) => wanted === null || wanted.test(metric))
-      .map(({ metric, step, value, best }) => ({ metric, step, value, ...best && { best } })),
+    summary: Object.fromEntries(summary.map(({ key, value }) => [key, value])),
+    metrics: metrics.map(({ metric, step, value, best }) => ({ metric, step, value, ...best && { best } })),
+    metricCount,
   }
 }

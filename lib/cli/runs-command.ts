@@ -38,7 +38,7 @@ Example:
     const sink = streamSink(process.stdout)
     const rows: (string | null)[][] = []
     let found = 0
-    for await (const one of summaries(dir, flags.metric)) {
+    for await (const one of summaries(dir, flags.metric ?? (flags.json === true ? '*' : null))) {
       found++
       const full = flags.json === true ? sink.write(`${JSON.stringify(one)}\n`) : null
       if (full !== null) await full
@@ -57,10 +57,10 @@ function tableOf(rows: (string | null)[][]): string {
 }
 
 function rowOf(one: RunSummary): (string | null)[] {
-  const { run, state, status, project, name, group, durationMs, ranks, books, metrics, why } = one
+  const { run, state, status, project, name, group, durationMs, ranks, books, metrics, metricCount, why } = one
   const values = metrics.slice(0, VALUES_SHOWN).map(({ metric, value, best }) =>
     `${metric} ${brief(value)}${best === undefined ? '' : ` (best ${brief(best.value)})`}`)
-  const more = metrics.length > VALUES_SHOWN ? [`… ${count(metrics.length - VALUES_SHOWN)} more`] : []
+  const more = metricCount > VALUES_SHOWN ? [`… ${count(metricCount - values.length)} more`] : []
   return [
     run, status ?? state, [project, name].filter((part) => part !== '').join(' · ') || null,
     group, durationMs === null ? null : duration(durationMs), count(ranks), count(books?.logged ?? 0),

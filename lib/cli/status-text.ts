@@ -33,7 +33,7 @@ export function statusText(status: ShownStatus, now: number, glob?: string): str
   return [
     head, ...section(memberTable(members, failed, LISTED_MAX), members.length, LISTED_MAX, 'ranks'),
     ...section(metricTable(metrics, listed), metrics.length, listed, 'metrics'), none,
-    paramsText(status.params),
+    paramsText(status.summary ?? [], 'summary', 'summary values'), paramsText(status.params),
   ].join('')
 }
 

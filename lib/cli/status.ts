@@ -43,7 +43,7 @@ Example:
   .action(async (run: string, flags: StatusFlags) => {
     const found = findRun(dirOf(flags), run)
     const view: View = { found, json: flags.json === true, glob: flags.metric }
-    const viewer = new Viewer(found, flags.metric)
+    const viewer = new Viewer(found, flags.metric ?? (view.json ? '*' : undefined))
     if (flags.watch === true) return watch(view, viewer)
     process.stdout.write(shown(view, await viewer.picture()).text)
   })

@@ -117,25 +117,40 @@ function sourceOf(dir: string, all: () => readonly FoundRun[]): RunSource {
   /** As they were listed last: to look for each of thousands among all of them would take a minute. */
   let known = new Map<string, FoundRun>()
   const find = (id: string): FoundRun => known.get(id) ?? findRun(dir, id)
+  // Kept while a run is live, so that a ledger that must be replayed for its metrics is read only once.
+  const viewers = new Map<string, Viewer>()
+  const viewerOf = (found: FoundRun): Viewer => {
+    const viewer = viewers.get(found.dir) ?? new Viewer(found, '*')
+    viewers.set(found.dir, viewer)
+    return viewer
+  }
+  const release = (found: FoundRun, state: string): void => {
+    if (state === 'ended') viewers.delete(found.dir)
+  }
   return {
     dir,
     list() {
       known = new Map(all().map((one) => [nameOf(one), one]))
       return [...known].map(([id, one]) => ({ id, dir: one.dir }))
     },
-    line: (id) => lineOf(find(id)),
+    line: async (id) => {
+      const found = find(id)
+      const line = await lineOf(found, viewerOf(found))
+      release(found, line.state)
+      return line
+    },
     status: async (id) => {
       const found = find(id)
-      // All metrics, also where its status file has no room for them.
-      const status = lookAt(found, await new Viewer(found, '*').picture())
+      const status = lookAt(found, await viewerOf(found).picture())
+      release(found, status.state)
       return { ...status, verdict: verdictOf(status, wallMs()) }
     },
   }
 }
 
-async function lineOf(found: FoundRun): Promise<RunLine> {
+async function lineOf(found: FoundRun, viewer: Viewer): Promise<RunLine> {
   const { run, state, status, project, name, group, tags, notes, startedAt, durationMs, ...rest } =
-    await summaryOf(found, null)
+    await summaryOf(found, viewer)
   const verdict: Verdict =
     rest.why === undefined ? verdictOf(lookAt(found), wallMs()) : { is: 'bad', text: rest.why }
   return {
@@ -154,6 +169,7 @@ async function lineOf(found: FoundRun): Promise<RunLine> {
     ranks: rest.ranks,
     points: rest.books?.logged ?? 0,
     params: rest.params,
+    summary: rest.summary,
     metrics: rest.metrics.map(({ best, ...last }) => ({ ...last, best: best?.value })),
   }
 }

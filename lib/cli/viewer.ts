@@ -9,12 +9,17 @@ import { existsSync } from 'node:fs'
 import { ledgerPath, readStatus } from '../backend/local.ts'
 import { monotonicMs, wallMs } from '../clock.ts'
 import { messageOf } from '../errors.ts'
+import { SNAPSHOT_METRICS_MIN } from '../limits.ts'
 import { WATCH_GIVE_UP_MS, WATCH_GIVE_UP_NODES_MS } from '../limits-view.ts'
 import type { LedgerStatus } from '../query/status-of-ledger.ts'
 import { globToRegExp } from '../record/index.ts'
 import type { RunStatus } from '../record/run-status.ts'
 import { unknown, type ShownStatus } from './look.ts'
 import type { FoundRun } from './runs.ts'
+
+/** Whether status.json had no room for some metrics. In a small run, those it lacks have no value yet. */
+const isCut = ({ metricCount, metrics }: RunStatus): boolean =>
+  metricCount > Math.max(metrics.length, SNAPSHOT_METRICS_MIN)
 
 export class Viewer {
   readonly #found: FoundRun
@@ -31,7 +36,7 @@ export class Viewer {
     const { dir } = this.#found
     const picture = readStatus(dir)
     const isMissing = picture === null && existsSync(ledgerPath(dir))
-    const lacks = this.#wanted !== null && picture !== null && picture.metricCount > picture.metrics.length
+    const lacks = this.#wanted !== null && picture !== null && isCut(picture)
     const read = isMissing || lacks ? await this.#read() : null
     if (picture === null || read === null) return this.#chosen(picture ?? read)
     return this.#chosen(read.fault === null ? { ...picture, metrics: read.metrics } : picture)

@@ -79,7 +79,7 @@ export interface StatusContext {
 export function statusOf(state: State, context: StatusContext, now: number): RunStatus {
   const { run, dir, term, endedAt, fault, agents, session, signs = 0 } = context
   const beside = state.runMetadata.view()
-  const { group, notes, tags, others, assets, counts } = beside
+  const { group, notes, tags, others, summary, assets, counts } = beside
   const artifacts = state.artifacts.view()
   const damages = damagesOf(state, ledgerPath(dir))
   const launch = state.events.findLast(({ event }) => event['type'] === 'started')?.event['command']
@@ -109,6 +109,7 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
     members: workers.map((view) => memberRow(view, books.get(view.instance), now)),
     params: state.params(), ...group === null ? {} : { group }, ...notes === null ? {} : { notes },
     ...tags.length === 0 ? {} : { tags }, ...others.length === 0 ? {} : { others },
+    ...summary.length === 0 ? {} : { summary },
     ...assets.count === 0 ? {} : { assets },
     ...artifacts === null ? {} : { artifacts: { ...artifacts, ...signs > 0 && { signs } } },
     ...counts.length === 0 ? {} : { counts },

@@ -74,7 +74,7 @@ export interface Bodies {
   /** `provenance`: of an agent. */
   facts: {
     name?: string; group?: string; notes?: string; tags?: string[]; others?: Record<string, unknown>
-    provenance?: Told
+    summary?: Record<string, unknown>; provenance?: Told
   }
   artifact: ArtifactBody
   counts: { name: string; step: number } & ({ histogram: Histogram } | { confusion: Confusion })

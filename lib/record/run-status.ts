@@ -44,6 +44,8 @@ export interface RunStatus {
   /** Of `run.tags`, `run.other` and `run.asset`; absent when there are none. */
   tags?: string[]
   others?: ParamStatus[]
+  /** Values that were assigned to `run.summary`; absent when there are none. */
+  summary?: ParamStatus[]
   /** All are counted, the newest are listed. */
   assets?: { count: number; newest: AssetStatus[] }
   /** Versions that were made of `run.artifact`, and what is still to come; absent when there are none. */

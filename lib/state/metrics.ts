@@ -6,7 +6,7 @@
  * Invariants: a metric is in exactly one family; the metrics of a family occur in the same shapes; families
  * only split.
  */
-import { SNAPSHOT_METRICS_MAX } from '../limits.ts'
+import { SNAPSHOT_METRICS_MAX, SNAPSHOT_METRICS_MIN, SNAPSHOT_VALUES_MAX } from '../limits.ts'
 import { BESTS, REDUCES, type Best, type Reduce } from '../record/index.ts'
 import { BlockTable } from './block-table.ts'
 import { Declared } from './declared.ts'
@@ -14,8 +14,8 @@ import type { Family, Member, Metric, Shape } from './model.ts'
 import { StepSet } from './steps.ts'
 
 export class Metrics {
-  /** So many are shown in status; a reading for other purposes may want all. */
-  shownMax = SNAPSHOT_METRICS_MAX
+  /** How many keep their newest row. Null: as many as status.json has room for. */
+  shownMax: number | null = null
   readonly list: Metric[] = []
   readonly families = new Set<Family>()
   readonly shapes: Shape[] = []
@@ -31,12 +31,14 @@ export class Metrics {
   }
 
   /** The shape of these names in this order; equal lists of different instances share it. */
-  shape(names: readonly string[]): Shape {
+  shape(names: readonly string[], worldSize = 1): Shape {
     const key = JSON.stringify(names)
     const known = this.byNames.get(key)
     if (known !== undefined) return known
     const fresh = newFamily()
-    const metrics = names.map((name) => this.byName.get(name) ?? this.add(name, fresh))
+    const shownMax = this.shownMax
+      ?? Math.min(SNAPSHOT_METRICS_MAX, Math.max(SNAPSHOT_METRICS_MIN, SNAPSHOT_VALUES_MAX / worldSize))
+    const metrics = names.map((name) => this.byName.get(name) ?? this.add(name, fresh, shownMax))
     if (fresh.metrics.length > 0) this.families.add(fresh)
     const shape: Shape = {
       metrics, column: new Map(metrics.map((metric, column) => [metric, column])), families: [],
@@ -104,10 +106,10 @@ export class Metrics {
     return metric.how
   }
 
-  private add(name: string, family: Family): Metric {
+  private add(name: string, family: Family, shownMax: number): Metric {
     const id = this.list.length
     const metric: Metric = {
-      id, name, family, newest: null, shown: id < this.shownMax, reduce: null,
+      id, name, family, newest: null, shown: id < shownMax, reduce: null,
       how: undefined, best: null,
     }
     family.metrics.push(metric)

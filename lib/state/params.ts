@@ -8,7 +8,7 @@ import type { ParamStatus } from '../record/run-status.ts'
 import { isOlder, type Member, type Rank } from './model.ts'
 
 interface Param {
-  /** Distinct values as JSON, and the id of each. */
+  /** Distinct values as JSON, and the id of each spelling of them. */
   values: string[]
   ids: Map<string, number>
   said: Map<Rank, { id: number; member: Member }>
@@ -34,14 +34,21 @@ export class Params {
   }
 }
 
+/** Objects that differ only in the order of their keys are one value. */
 function idOf(param: Param, json: string): number {
-  let id = param.ids.get(json)
-  if (id === undefined) {
-    id = param.values.length
-    param.values.push(json)
-    param.ids.set(json, id)
-  }
+  const seen = param.ids.get(json)
+  if (seen !== undefined && param.values[seen] === json) return seen
+  const canonical = json.includes('{') ? JSON.stringify(JSON.parse(json), withSortedKeys) : json
+  const id = param.ids.get(canonical) ?? param.values.length
+  // The smallest text is shown, so that it does not depend on which rank came first.
+  if (id === param.values.length || json < param.values[id]!) param.values[id] = json
+  param.ids.set(canonical, id).set(json, id)
   return id
+}
+
+function withSortedKeys(_: string, value: unknown): unknown {
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return value
+  return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)))
 }
 
 function viewOf(key: string, param: Param): ParamStatus {

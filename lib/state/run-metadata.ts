@@ -47,6 +47,7 @@ export interface BesideView {
   notes: string | null
   tags: string[]
   others: ParamStatus[]
+  summary: ParamStatus[]
   assets: { count: number; newest: AssetStatus[] }
   counts: CountsOf[]
 }
@@ -54,6 +55,7 @@ export interface BesideView {
 export class RunMetadata {
   readonly provenance: Provenance
   private readonly others = new Params()
+  private readonly summary = new Params()
   private readonly name = new LowestWord()
   private readonly group = new LowestWord()
   private readonly notes = new LowestWord()
@@ -76,6 +78,7 @@ export class RunMetadata {
       const { tags, others } = body
       for (const what of ['name', 'group', 'notes'] as const) this[what].take(rank.rank, body[what])
       this.others.set(member, others)
+      this.summary.set(member, body['summary'])
       for (const tag of Array.isArray(tags) ? tags : []) {
         if (typeof tag === 'string' && this.tags.size < TAGS_MAX) this.tags.add(tag)
       }
@@ -95,7 +98,7 @@ export class RunMetadata {
     const { name, group, notes } = this
     return {
       name: name.text, group: group.text, notes: notes.text, tags: [...this.tags], others: this.others.view(),
-      assets: { count: this.assetCount, newest: this.newest },
+      summary: this.summary.view(), assets: { count: this.assetCount, newest: this.newest },
       counts: [...this.counts.values()],
     }
   }

@@ -35,6 +35,8 @@ export interface RunLine {
   verdict: Verdict
   metrics: { metric: string; step: number; value: number | string | null; best?: number }[]
   params: Record<string, unknown>
+  /** Values that were assigned to `run.summary`. */
+  summary?: Record<string, unknown>
 }
 
 /** `GET api/runs?since=N` */

@@ -61,7 +61,7 @@ export function factsOf(
   for (const what of ['group', 'notes'] as const) {
     if (picture[what] !== undefined) set('other', what, textOf(picture[what]))
   }
-  for (const { key, value, divergence } of picture.others ?? []) {
+  for (const { key, value, divergence } of [...picture.summary ?? [], ...picture.others ?? []]) {
     if (!facts.has(`other ${nameOf(key)}`)) set('other', key, plainOf(value))
     if (divergence !== undefined) set('other', `${key}, by rank`, byRank(divergence))
   }

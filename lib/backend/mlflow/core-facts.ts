@@ -39,8 +39,9 @@ export function factsOf(picture: RunStatus, labels: readonly string[]): Facts {
   tag('mlflow.source.name', launch ?? command)
   tag('group', picture.group)
   for (const label of [...labels, ...picture.tags ?? []]) tag(label, 'true')
-  for (const { key, value } of picture.others ?? []) tag(key, value)
-  for (const { key, divergence } of [...picture.others ?? [], ...picture.params]) {
+  const others = [...picture.summary ?? [], ...picture.others ?? []]
+  for (const { key, value } of others) tag(key, value)
+  for (const { key, divergence } of [...others, ...picture.params]) {
     const byRank = divergence?.map((one) => `${one.ranks}: ${JSON.stringify(one.value)}`).join('; ')
     tag(`${key} by rank`, byRank)
   }

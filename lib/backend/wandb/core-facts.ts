@@ -17,7 +17,8 @@ export const projectOf = (project: string, place: BackendPlace): string =>
 export function runFactsOf(picture: RunStatus, place: BackendPlace): RunFacts {
   const { run, key, ranks, status, project, name, group = '', notes = '', provenance = {} } = picture
   const config = new Map(picture.params.map(({ key: param, value }) => [param, jsonOf(value)]))
-  const differing = [...picture.params, ...picture.others ?? []].filter(({ divergence }) => divergence)
+  const differing = [...picture.params, ...picture.others ?? [], ...picture.summary ?? []]
+    .filter(({ divergence }) => divergence)
   const byRank = Object.fromEntries(differing.map(({ key: param, divergence }) =>
     [param, Object.fromEntries(divergence!.map(({ ranks: of, value }) => [of, value]))]))
   // W&B has no place for it; a table of runs can be sorted by it.
@@ -50,8 +51,8 @@ export const shownOf = ({ metrics }: RunStatus): Uint8Array[] =>
   metrics.filter(({ value }) => value !== null).map(({ metric, value }) => item(metric, `${value}`))
 
 /** What a script says of the run as a whole, and the assets that are elsewhere. */
-export const saidOf = ({ others = [], assets }: RunStatus): Uint8Array[] => [
-  ...others.map(({ key, value }) => item(key, jsonOf(value))),
+export const saidOf = ({ others = [], summary = [], assets }: RunStatus): Uint8Array[] => [
+  ...[...others, ...summary].map(({ key, value }) => item(key, jsonOf(value))),
   ...(assets?.newest ?? []).flatMap(({ name, uri }) =>
     uri === undefined ? [] : [item(`asset ${name}`, jsonOf(uri))]),
 ]

@@ -58,13 +58,13 @@ def _read_attribute(owner: Any, name: str) -> Any:
 
 def fields_of(value: Any) -> Optional[Dict[Any, Any]]:
     """The fields of a mapping, dataclass, pydantic or attrs object, named tuple or namespace, else None."""
-    kind = type(value)
+    kind: Any = type(value)
     if kind is dict:
         return dict(value)
     if isinstance(value, type):
         return None
     if isinstance(value, abc.Sequence):
-        return dict(value._asdict()) if hasattr(value, "_asdict") and isinstance(value, tuple) else None
+        return dict(kind._asdict(value)) if isinstance(value, tuple) and hasattr(kind, "_asdict") else None
     read: Callable[[Any, Any], Any] = read_item
     if hasattr(kind, "__getitem__") and hasattr(value, "keys"):
         names = value.keys()

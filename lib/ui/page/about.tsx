@@ -11,8 +11,10 @@ const ASSETS_SHOWN = 200
 
 export function About({ runs, status }: { runs: readonly RunLine[]; status: RunStatus | null }): JSX.Element {
   const metrics = [...new Set(runs.flatMap((run) => run.metrics.map(({ metric }) => metric)))].sort()
+  const byName = new Map(runs.map((run) => [run, new Map(run.metrics.map((one) => [one.metric, one]))]))
+  const assigned = differences(runs.map((run) => ({ ...run, params: run.summary ?? {} })))
   const valueOf = (run: RunLine, metric: string): string => {
-    const found = run.metrics.find((one) => one.metric === metric)
+    const found = byName.get(run)!.get(metric)
     return found?.best === undefined
       ? brief(found?.value)
       : `${brief(found.value)} (best ${brief(found.best)})`
@@ -44,6 +46,11 @@ export function About({ runs, status }: { runs: readonly RunLine[]; status: RunS
           values,
           isOdd: differs && runs.length > 1,
         }))}
+      />
+      <Table
+        title="summary"
+        runs={runs}
+        rows={assigned.map(({ key, values }) => ({ name: key, values, isOdd: false }))}
       />
       <Table
         title="last value"
