@@ -13,8 +13,10 @@ from mlflow.entities import FileInfo
 from mlflow.store.artifact.artifact_repo import ArtifactRepository
 
 from . import start
+from .assets import path_of
 from .errors import RankzeroError
 from .frames import ask_json
+from .large_files import log_copy
 from .mlflow_runs import id_of, settle
 
 
@@ -35,7 +37,7 @@ class Artifacts(ArtifactRepository):  # type: ignore[misc]
             raise RankzeroError(
                 "USAGE", "run %s is not open in this process" % self._run, "Log its files before it ends."
             )
-        run.asset(local_file, name=self._name(artifact_path, os.path.basename(local_file)))
+        log_copy(run, local_file, self._name(artifact_path, os.path.basename(local_file)))
 
     def log_artifacts(self, local_dir: str, artifact_path: Optional[str] = None) -> None:
         for folder, _, names in os.walk(local_dir):
@@ -76,7 +78,9 @@ class Artifacts(ArtifactRepository):  # type: ignore[misc]
         if run is not None:
             settle(run)
         found = ask_json(["--what", "assets", "--", self._run.replace("_", ".")])
-        return {
-            each["name"]: {**each, "path": os.path.join(found["store"], each["sha256"] or "")}
-            for each in found["assets"]
-        }
+        return {each["name"]: {**each, "path": _path(found["store"], each)} for each in found["assets"]}
+
+
+def _path(store: str, asset: Dict[str, Any]) -> str:
+    uri = asset.get("uri") or ""
+    return path_of(uri) if uri.startswith("file:") else os.path.join(store, asset["sha256"] or "")

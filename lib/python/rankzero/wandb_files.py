@@ -1,17 +1,19 @@
 """Files of a run of wandb, which are assets here: its folder, what is saved by a pattern, code, artifacts."""
 
-import atexit
 import io
 import os
-from contextlib import contextmanager
+import time
+from contextlib import contextmanager, suppress
 from glob import glob
-from shutil import rmtree
 from tempfile import mkdtemp
 from typing import Any, Callable, Dict, Iterator, List, Optional
 
 from .bundles import Bundle
 from .comet_assets import files_below
+from .large_files import is_too_large, log_copy, log_reference
+from .shims import say_once
 from .types import Run as OurRun
+from .wandb_names import util
 
 
 class Artifact(Bundle):
@@ -49,19 +51,24 @@ class Artifact(Bundle):
 class Files:
     """The part of a run that is about files."""
 
-    def __init__(self, ours: OurRun) -> None:
+    def __init__(self, ours: OurRun, root: Any = None) -> None:
         self._ours = ours
-        self._folder: Optional[str] = None
+        root = os.path.abspath(os.path.expanduser(root or os.environ.get("WANDB_DIR") or "."))
+        name = "run-%s-%s" % (time.strftime("%Y%m%d_%H%M%S"), util.generate_id())
+        self._folder = os.path.join(root, "wandb", name, "files")
         self._patterns: List[str] = []
         self._kept: Dict[str, int] = {}
         """When each saved file had been changed, in ns."""
 
     @property
     def dir(self) -> str:
-        """A folder of this process; what a script leaves there is kept when the run ends."""
-        if self._folder is None:
-            self._folder = mkdtemp(prefix="rankzero-wandb-")
-            atexit.register(rmtree, self._folder, ignore_errors=True)
+        """Where wandb would put it, created on first use and never deleted. Its files become assets."""
+        try:
+            os.makedirs(self._folder, exist_ok=True)
+        except OSError as error:
+            self._folder = _fallback_directory(self._ours.dir)
+            why = "%s. Files go to %s; set WANDB_DIR to choose a directory" % (error, self._folder)
+            say_once("wandb", "run.dir", why)
         return self._folder
 
     def save(self, glob_str: Any = None, base_path: Any = None, *_: Any, **__: Any) -> List[str]:
@@ -79,7 +86,7 @@ class Files:
             artifact = Artifact(name or os.path.basename(str(artifact_or_path)), type)
             artifact.add_file(artifact_or_path)
         for each, source in artifact.files.items():
-            self._ours.asset(source, name="%s/%s" % (artifact.name, each), type=artifact.type)
+            log_copy(self._ours, source, "%s/%s" % (artifact.name, each), artifact.type)
         return artifact
 
     def log_model(self, path: Any, name: Optional[str] = None, *_: Any, **__: Any) -> None:
@@ -100,17 +107,36 @@ class Files:
                 code.add_file(path, os.path.relpath(path, str(root)))
         return self.log_artifact(code)
 
-    def _keep_matching(self, pattern: str, below: str = "") -> List[str]:
+    def _keep_matching(self, pattern: str) -> List[str]:
         paths = [path for path in glob(pattern, recursive=True) if os.path.isfile(path)]
         for path in paths:
-            changed = os.stat(path).st_mtime_ns
-            if self._kept.get(path) != changed:
-                self._kept[path] = changed
-                self._ours.asset(path, name=os.path.relpath(path, below) if below else None)
+            self._keep_file(os.path.abspath(path))
         return paths
+
+    def _keep_file(self, path: str) -> None:
+        changed = os.stat(path).st_mtime_ns
+        if self._kept.get(path) == changed:
+            return
+        self._kept[path] = changed
+        is_in_folder = path.startswith(self._folder + os.sep)
+        name = os.path.relpath(path, self._folder) if is_in_folder else os.path.basename(path)
+        if is_too_large(path):
+            log_reference(self._ours, path, name)
+        else:
+            self._ours.asset(path, name=name)
 
     def _keep_rest(self) -> None:
         for pattern in self._patterns:
             self._keep_matching(pattern)
-        if self._folder is not None:
-            self._keep_matching(os.path.join(self._folder, "**"), self._folder)
+        for path in filter(os.path.isfile, files_below(self._folder)):
+            self._keep_file(path)
+
+
+def _fallback_directory(run_dir: Optional[str]) -> str:
+    """For a read-only working directory: beside rankzero's runs, and only as a last resort in /tmp."""
+    if run_dir is not None:
+        parent = os.path.join(os.path.dirname(run_dir), ".wandb")
+        with suppress(OSError):
+            os.makedirs(parent, exist_ok=True)
+            return mkdtemp(prefix="run-", dir=parent)
+    return mkdtemp(prefix="rankzero-wandb-")
