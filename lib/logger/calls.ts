@@ -80,6 +80,7 @@ export function callsOf(recorder: Recorder, dir: string, runDir: () => string | 
 interface Shows { step?: number; caption?: string; rate?: number; channels?: number; columns?: string[] }
 
 function showingCalls(recorder: Recorder, dir: string, any: Any): Pick<Calls, Show> {
+  const warn = (line: string): void => recorder.refusals.warn(line)
   const show = (call: Show, options: readonly string[], make: (data: never, given: Shows) => Shown) =>
     any(call, [['name', 'data'], options], (name: unknown, data: never, given: Shows | null) => {
       try {
@@ -93,8 +94,8 @@ function showingCalls(recorder: Recorder, dir: string, any: Any): Pick<Calls, Sh
       }
     })
   return {
-    image: show('image', ['step', 'caption'], imageOf),
-    figure: show('figure', ['step'], figureOf),
+    image: show('image', ['step', 'caption'], (data) => imageOf(data, warn)),
+    figure: show('figure', ['step'], (data) => figureOf(data, warn)),
     audio: show('audio', ['rate', 'step', 'channels'],
       (data, { rate, channels }) => audioOf(data, rate, channels)),
     table: show('table', ['columns', 'step'], (data, { columns }) => tableOf(data, columns)),

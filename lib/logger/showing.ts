@@ -9,10 +9,9 @@ import { closeSync, readSync } from 'node:fs'
 import { extname } from 'node:path'
 import { openPlain } from '../files.ts'
 import { SOUND_RATE } from '../limits-asset.ts'
-import { csvLine } from '../record/csv.ts'
 import { extensionsOf, FIRST_BYTES, kindOf } from '../record/file-kinds.ts'
-import { plain } from './plain.ts'
-import { pngOf } from './png.ts'
+import { pngOf, type Warn } from './png.ts'
+import { csvOf } from './tabular.ts'
 import type { AudioSource, Canvas, ImageSource, Pixels, TableSource } from './types.ts'
 
 export interface Shown {
@@ -25,15 +24,16 @@ export interface Shown {
 }
 
 /** @throws Error in words, as all here. */
-export function imageOf(data: ImageSource): Shown {
-  const source = typeof data === 'string' ? textOf(data) : data instanceof Uint8Array ? data : drawn(data)
+export function imageOf(data: ImageSource, warn: Warn): Shown {
+  const source = typeof data === 'string' ? textOf(data)
+    : data instanceof Uint8Array ? data : drawn(data, warn)
   return { source, type: 'image', extension: extensionOf(source, 'image') }
 }
 
 /** Markup that is no SVG is a page that one can move; all else is a picture. */
-export function figureOf(figure: ImageSource): Shown {
+export function figureOf(figure: ImageSource, warn: Warn): Shown {
   const page = typeof figure === 'string' && isMarkup(figure) ? figure : null
-  return page === null || kindOf(page) !== null ? imageOf(figure)
+  return page === null || kindOf(page) !== null ? imageOf(figure, warn)
     : { source: Buffer.from(page), type: 'html', extension: '.html' }
 }
 
@@ -43,21 +43,10 @@ export function audioOf(data: AudioSource, rate: number = SOUND_RATE, channels =
 }
 
 export function tableOf(data: TableSource, columns?: readonly string[]): Shown {
-  const rows = [...data]
-  const [first] = rows
-  const isNamed = typeof first === 'object' && first !== null && !isList(first)
-  const names = columns ?? (isNamed ? [...new Set(rows.flatMap((row) => Object.keys(row)))] : undefined)
-  const lines = rows.map((row) => {
-    if (typeof row !== 'object' || row === null) throw new Error('a row is an array or an object')
-    const cells = isList(row) ? Array.from(row) : names!.map((name) => (row as Record<string, unknown>)[name])
-    return csvLine(cells.map(cellOf))
-  })
-  const source = Buffer.from((names === undefined ? '' : csvLine(names)) + lines.join(''))
-  return { source, type: 'table', extension: '.csv' }
+  return { source: csvOf(data, columns), type: 'table', extension: '.csv' }
 }
 
 const isMarkup = (text: string): boolean => /^\s*</.test(text)
-const isList = (row: object): row is ArrayLike<unknown> => Array.isArray(row) || ArrayBuffer.isView(row)
 
 /** Markup and `data:` links hold their content; all else is a path. */
 function textOf(text: string): string | Buffer {
@@ -68,10 +57,10 @@ function textOf(text: string): string | Buffer {
   return link[1] === undefined ? Buffer.from(decodeURIComponent(body)) : Buffer.from(body, 'base64')
 }
 
-function drawn(data: Exclude<ImageSource, string | Uint8Array>): Buffer {
+function drawn(data: Exclude<ImageSource, string | Uint8Array>, warn: Warn): Buffer {
   const { getContext, then } = (data ?? {}) as { getContext?: unknown; then?: unknown }
   const pixels = typeof getContext === 'function' ? pixelsOf(data as Canvas) : data as Pixels | null
-  if (typeof pixels?.data?.length === 'number') return pngOf(pixels)
+  if (typeof pixels?.data?.length === 'number') return pngOf(pixels, warn)
   const hint = then === undefined ? '' : ': it is a promise, so await it first'
   throw new Error(`it is no path, no bytes and no { data, width, height }${hint}`)
 }
@@ -139,11 +128,4 @@ function wavOf(data: Exclude<AudioSource, string | Uint8Array>, rate: number, ch
 function halfEven(value: number): number {
   const near = Math.round(value)
   return near - value === 0.5 && near % 2 !== 0 ? near - 1 : near
-}
-
-/** What is neither text nor number is JSON. */
-function cellOf(value: unknown): unknown {
-  if (typeof value !== 'object' || value === null) return value
-  const copy = plain(value)
-  return typeof copy === 'string' ? copy : JSON.stringify(copy)
 }

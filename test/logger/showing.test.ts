@@ -36,6 +36,12 @@ rows = [[each, None, True, 2] for each in ${JSON.stringify(TEXTS)}]
 run.table("texts", rows, columns=["=a", "b", "c", "d"], step=1)
 run.table("numbers", [[each] for each in ${NUMBERS} + [math.nan, math.inf, -math.inf, None]], step=1)
 run.table("objects", [{"a": 1.0, "b": [1, "x"]}, {"a": {"k": 2}, "c": False}], step=1)
+run.image("mask", [[True, False]], step=1)
+run.image("signed", [[-0.5, 0.0, 0.5]], step=1)
+run.image("levels", [[20.0, 100.5, 200.0]], step=1)
+run.table("columns", {"id": [2**70, -1], "nested": [{"n": [2**70, math.nan, 1.0]}, None]}, step=1)
+run.table("sparse", [{"constructor": 1}, {"b": 2}], step=1)
+run.table("file", "scores.TSV", step=1)
 `
 const IN_NODE = `
 import { readFileSync } from 'node:fs'
@@ -59,27 +65,39 @@ run.table('texts', ${JSON.stringify(TEXTS)}.map((each) => [each, null, true, 2])
   { columns: ['=a', 'b', 'c', 'd'], step: 1 })
 run.table('numbers', [...${NUMBERS}, NaN, Infinity, -Infinity, null].map((each) => [each]), { step: 1 })
 run.table('objects', [{ a: 1, b: [1, 'x'] }, { a: { k: 2 }, c: false }], { step: 1 })
+run.image('mask', { data: [true, false], width: 2, height: 1 }, { step: 1 })
+run.image('signed', { data: [-0.5, 0, 0.5], width: 3, height: 1 }, { step: 1 })
+run.image('levels', { data: Float32Array.of(20, 100.5, 200), width: 3, height: 1 }, { step: 1 })
+run.table('columns', { id: [2n ** 70n, -1], nested: [{ n: [2n ** 70n, NaN, 1] }, null] }, { step: 1 })
+run.table('sparse', [new Map([['constructor', 1]]), { b: 2 }], { step: 1 })
+run.table('file', 'scores.TSV', { step: 1 })
 `
 
 it('a Node rank and a Python rank that show the same have one file of each', async () => {
   const place = new Place()
   try {
     writeFileSync(join(place.root, 'photo.bin'), JPEG)
+    writeFileSync(join(place.root, 'scores.TSV'), '\ufeffµ\tb\r\n"x\ty"\t=1\r\n\r\n-inf\t', 'utf16le')
     const [one, other] = [script(place, IN_PYTHON), script(place, IN_NODE, 'train.mjs')]
     const each = `[ $RANKZERO_RANK = 1 ] && exec ${process.execPath} ${other}; exec ${PYTHON} ${one}`
     const done = await place.run(['run', '--nproc', '2', '--', 'sh', '-c', each], envOf(place))
-    expect([done.code, done.stderr.match(/left out|said once/g)], done.stderr).toEqual([0, null])
+    expect([done.code, done.stderr.match(/left out|Error: /g)], done.stderr).toEqual([0, null])
+    expect(done.stderr).toMatch(/image: NaN or infinite values/)
     const { newest } = place.status().assets!
     expect(newest.map(({ name, type }) => `${type} ${name}`).sort()).toEqual([
       'audio mono.wav', 'audio stereo.wav', 'html page.html', 'image alpha.png', 'image bytes.jpg',
-      'image chart.svg', 'image halves.png', 'image noise.png', 'image photo.jpg', 'image range.png',
-      'table numbers.csv', 'table objects.csv', 'table texts.csv',
+      'image chart.svg', 'image halves.png', 'image levels.png', 'image mask.png', 'image noise.png',
+      'image photo.jpg', 'image range.png', 'image signed.png', 'table columns.csv', 'table file.csv',
+      'table numbers.csv', 'table objects.csv', 'table sparse.csv', 'table texts.csv',
     ])
     const fileOf = (name: string) =>
       readFileSync(join(place.dir, '.assets', newest.find((asset) => asset.name === name)!.sha256!), 'utf8')
     expect(fileOf('texts.csv').split('\n').slice(0, 4)).toEqual(
       ["'=a,b,c,d", "'=1+1,,true,2", '-3,,true,2', "'-3 m,,true,2"])
     expect(fileOf('objects.csv')).toBe('a,b,c\n1,"[1,""x""]",\n"{""k"":2}",,false\n')
+    expect(fileOf('columns.csv')).toBe(`id,nested\n${2n ** 70n},"{""n"":[${2n ** 70n},""NaN"",1]}"\n-1,\n`)
+    expect(fileOf('sparse.csv')).toBe('constructor,b\n1,\n,2\n')
+    expect(fileOf('file.csv')).toBe("µ,b\nx\ty,'=1\n-Infinity,\n")
   } finally {
     place.dispose()
   }
@@ -115,6 +133,14 @@ describe('by itself', () => {
     expect([...lines]).toEqual([1, 255, 0, 0, 255, 1, 9, 0, 129])
   })
 
+  it('scales 16-bit pixels by their bit depth, and warns once about NaN', () => {
+    run.image('a', { data: Uint16Array.of(0, 2048, 4095), width: 3, height: 1 })
+    run.image('a', { data: Uint8Array.of(0, 128, 255), width: 3, height: 1 })
+    expect(bytesOf(0)).toEqual(bytesOf(1))
+    for (let i = 0; i < 2; i++) run.image('b', { data: [NaN], width: 1, height: 1 })
+    expect(recorder.refusals.takeLines()).toEqual([expect.stringContaining('NaN or infinite')])
+  })
+
   it('links with data, and a name with its extension', () => {
     run.image('a.JPG', `data:image/jpeg;base64,${JPEG.toString('base64')}`)
     run.figure('b', `data:image/svg+xml,${encodeURIComponent(SVG)}`)
@@ -135,6 +161,8 @@ describe('by itself', () => {
     ['figure', 7, /no path/],
     ['audio', [0.5, 'x'], /sample 1 is a string/], ['audio', 7, /no list of samples/],
     ['audio', Buffer.from('sound'), /none of wav/], ['table', [1], /a row is/], ['table', 7, /iterable/],
+    ['table', { a: [1], b: [1, 2] }, /same length/], ['table', 'scores.xlsx', /not a .csv/],
+    ['table', [{ a: 1 }, [2]], /only some rows/],
   ] as const)('%s of %j is told once', (call, data, why) => {
     for (let i = 0; i < 3; i++) run[call]('odd', data as never)
     const said = recorder.refusals.takeLines()

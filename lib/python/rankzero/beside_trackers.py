@@ -7,7 +7,7 @@ from .shims import Missing, say_once
 
 METHODS = (
     "add_scalar", "add_scalars", "add_text", "add_image", "add_images", "add_figure", "add_audio",
-    "add_histogram", "add_hparams",
+    "add_histogram", "add_histogram_raw", "add_hparams",
 )
 
 _within = threading.local()
@@ -34,6 +34,9 @@ def _join_wandb(theirs: Any, ours: Any) -> None:
 
 def _as_ours(value: Any, ours: Any) -> Any:
     """What only wandb can show is left out."""
+    if isinstance(value, list) and value and type(value[0]).__module__.startswith("wandb."):
+        converted = [_as_ours(each, ours) for each in value]
+        return converted[0] if isinstance(converted[0], Missing) else converted
     if not type(value).__module__.startswith("wandb."):
         return value
     kind = type(value).__name__
@@ -43,7 +46,9 @@ def _as_ours(value: Any, ours: Any) -> Any:
         import numpy  # It has made the histogram.
 
         return ours.Histogram(np_histogram=(numpy.asarray(value.histogram), numpy.asarray(value.bins)))
-    return ours.Table(value.columns, value.data) if kind == "Table" else Missing("wandb.%s" % kind)
+    if kind == "Table":
+        return ours.Table(value.columns, [[_as_ours(cell, ours) for cell in row] for row in value.data])
+    return Missing("wandb.%s" % kind)
 
 
 def _of_module(ours: Any, name: str) -> Any:

@@ -3,16 +3,16 @@
 In: what people pass to comet_ml's methods. Out: content. NumPy, PIL and matplotlib are used when the caller's
 values are of them, and never imported.
 """
-import csv
 import hashlib
 import io
 import json
 import os
 import re
 import sys
-from typing import Any, List, Optional, Sequence, Tuple, cast
+from typing import Any, List, Mapping, Optional, Sequence, Tuple
 
 from .png import png_of
+from .tabular import table_of as csv_of
 from .values import plain
 
 
@@ -120,21 +120,11 @@ def flat(values: Any) -> List[float]:
     return out
 
 
-def frame_csv(data: Any) -> Optional[str]:
-    """Of a data frame of pandas or polars; None: it is none."""
-    if hasattr(data, "to_csv"):
-        return cast(str, data.to_csv(index=False))
-    return cast(str, data.write_csv()) if hasattr(data, "write_csv") else None
-
-
-def table_of(data: Any, headers: Any, name: str) -> bytes:
-    """Of rows, or of a data frame."""
-    frame = frame_csv(data)
-    if frame is not None:
-        return frame.encode("utf-8")
-    out = io.StringIO()
-    writer = csv.writer(out, delimiter="\t" if name.endswith(".tsv") else ",", lineterminator="\n")
-    if isinstance(headers, (list, tuple)):
-        writer.writerow(headers)
-    writer.writerows(_list_of(data))
-    return out.getvalue().encode("utf-8")
+def table_of(data: Any, headers: Any, name: str, options: Mapping[str, Any]) -> bytes:
+    """In the format that the extension of `name` says. `options`: for the writer of a pandas data frame."""
+    extension = os.path.splitext(name)[1].lower()
+    writer = {".json": "to_json", ".html": "to_html", ".md": "to_markdown"}.get(extension)
+    if writer is not None and hasattr(data, "iloc"):
+        return str(getattr(data, writer)(**options)).encode("utf-8")
+    columns = None if isinstance(headers, (bool, str)) else headers
+    return csv_of(data, columns, "\t" if extension == ".tsv" else ",", options.get("index", True))

@@ -270,7 +270,7 @@ class Files:
         epoch: Optional[int] = None, metadata: Optional[Dict[str, Any]] = None, **more: Any,
     ) -> Any:
         name = name or "histogram_3d.json"
-        if not hasattr(values, "to_json"):
+        if not hasattr(values, "to_json") or hasattr(values, "__array__"):
             return self._merged("histogram", name, step, metadata, values)
         # One that comet_ml has made: its bins are others.
         return self._asset(made.json_of(values.to_json()), name, "histogram3d", step, metadata)
@@ -289,7 +289,8 @@ class Files:
     ) -> Any:
         if tabular_data is None:
             return self._asset(filename)
-        return self._asset(made.table_of(tabular_data, headers, filename), os.path.basename(filename))
+        content = made.table_of(tabular_data, headers, filename, format_kwargs)
+        return self._asset(content, os.path.basename(filename))
 
     @safe
     def log_audio(

@@ -2,13 +2,15 @@
 
 In: numbers, as whatever library has them. Out: the same bins as for any other holder of the same numbers.
 Invariants: no library is imported here: a value brings its own; a GPU counts what lies on it, a piece at a
-time, so that training keeps its memory. Of a tensor that is spread over ranks it is the local part.
+time, so that training keeps its memory. Of a sharded DTensor it is the local shard.
 """
 import math
 import sys
 from typing import Any, Dict, Iterator, List, NamedTuple, Optional, Sequence, Tuple
 
+from .dtensor import is_dtensor, is_sharded, local_shard, whole
 from .limits import HISTOGRAM_BINS_MAX
+from .shims import say_once
 from .values import number_of
 
 PIECE = 1 << 18
@@ -17,6 +19,10 @@ ARRAY_FROM = 500
 """Values from which on it is faster to make an array of them, where NumPy is in use."""
 E_MIN = -1022
 MAX = sys.float_info.max
+SHARD_WARNING = (
+    "only this rank's shard is counted. The histogram is complete only if every rank logs it; "
+    "otherwise log full_tensor()"
+)
 
 
 class Part(NamedTuple):
@@ -33,10 +39,23 @@ class Part(NamedTuple):
     squares: float = 0.0
 
 
+class Bins(NamedTuple):
+    """A precomputed histogram."""
+
+    counts: Any
+    edges: Any
+    sums: Optional[Tuple[Any, Any]] = None
+    """The sum of the values and the sum of their squares, if they are known."""
+
+
 def histogram_of(values: Any) -> Dict[str, Any]:
     """Raises ValueError where something is not a number."""
-    if type(values) is tuple and len(values) == 2 and _length(values[1]) == _length(values[0]) + 1 > 1:
-        return merged([_of_bins(*map(_list_of, values))])
+    bins = _precomputed(values)
+    if bins is not None:
+        part = _of_bins(_list_of(bins.counts), _list_of(bins.edges))
+        if bins.sums is not None:
+            part = part._replace(sum=float(bins.sums[0]), squares=float(bins.sums[1]))
+        return merged([part])
     return merged(list(_parts_of(values)))
 
 
@@ -98,7 +117,7 @@ def _parts_of(values: Any) -> Iterator[Part]:
         return
     plain: List[float] = []
     for value in _each(values):
-        number = value if type(value) is float else number_of(value)[0]
+        number = value if type(value) is float else None if is_dtensor(value) else number_of(value)[0]
         if number is not None:
             plain.append(float(number))
         elif value is not values and (hasattr(value, "__iter__") or hasattr(value, "__array__")):
@@ -126,8 +145,9 @@ def _array_of(values: Any) -> Optional[Tuple[Any, Any]]:
     """Its library, and its values in one row; None: it is no array of numbers."""
     torch, numpy = sys.modules.get("torch"), sys.modules.get("numpy")
     if torch is not None and isinstance(values, torch.Tensor):
-        local = values.detach()
-        local = local.to_local() if hasattr(local, "to_local") else local
+        local = local_shard(values).detach()
+        if is_sharded(values):
+            say_once("histogram", "sharded DTensor", SHARD_WARNING)
         if local.is_complex():
             raise ValueError("complex numbers have no order")
         # Others have no doubles, or count each step of it as a program of its own.
@@ -196,7 +216,45 @@ def _length(values: Any) -> int:
     return len(values) if hasattr(values, "__len__") and getattr(values, "shape", None) != () else 0
 
 
+def _precomputed(values: Any) -> Optional[Bins]:
+    """The counts and edges that `values` holds; None if it holds samples."""
+    if isinstance(values, Bins):
+        return values
+    if isinstance(values, dict) and "counts" in values and "edges" in values:
+        return Bins(values["counts"], values["edges"])
+    # What rankzero.read() returns, and wandb's own Histogram.
+    for counts, edges in (("counts", "edges"), ("histogram", "bins")):
+        if hasattr(values, counts) and hasattr(values, edges):
+            return Bins(getattr(values, counts), getattr(values, edges))
+    if not isinstance(values, (tuple, list)) or len(values) < 2:
+        return None
+    counts_shape = tuple(getattr(values[0], "shape", (_length(values[0]),)))
+    if isinstance(values, list):
+        # A list is usually of samples, such as a tensor per layer, so it has to look like a histogram.
+        is_pair = len(values) == 2 and all(getattr(each, "ndim", None) == 1 for each in values)
+        if not is_pair or len(values[1]) != len(values[0]) + 1 or not _is_histogram(*values):
+            return None
+    # histogramdd() has a sequence of edges, and histogram2d() has them one after the other.
+    for axes in (values[1] if isinstance(values[1], (tuple, list)) else (), values[1:]):
+        if 0 not in counts_shape and len(axes) == len(counts_shape) > 0 and all(
+            _length(edges) == size + 1 for edges, size in zip(axes, counts_shape)
+        ):
+            if len(axes) > 1:
+                raise ValueError("it is a histogram of %d dimensions: log one of each" % len(axes))
+            return Bins(values[0], axes[0])
+    # pyplot.hist() also returns what it has drawn.
+    is_drawn = len(values) == 3 and type(values[2]).__name__ == "BarContainer"
+    return Bins(values[0], values[1]) if is_drawn else None
+
+
+def _is_histogram(counts: Any, edges: Any) -> bool:
+    if is_dtensor(counts) or is_dtensor(edges):
+        return False
+    return bool((edges[1:] > edges[:-1]).all() and (counts >= 0).all() and (counts % 1 == 0).all())
+
+
 def _list_of(values: Any) -> List[float]:
+    values = whole(values)
     numbers = [number_of(value)[0] for value in (values.tolist() if hasattr(values, "tolist") else values)]
     if not all(number is not None and math.isfinite(number) for number in numbers):
         raise ValueError("counts and edges must be finite numbers")
@@ -205,6 +263,8 @@ def _list_of(values: Any) -> List[float]:
 
 def _of_bins(counts: Sequence[float], edges: Sequence[float]) -> Part:
     """As if the values of a bin were spread evenly over it; no finer than its narrowest bins are."""
+    if len(edges) != len(counts) + 1:
+        raise ValueError("%d counts need %d edges, not %d" % (len(counts), len(counts) + 1, len(edges)))
     if any(count < 0 or count != int(count) for count in counts):
         raise ValueError("counts must be whole numbers from 0 on: numpy.histogram() without density has them")
     if any(low > high for low, high in zip(edges, edges[1:])):

@@ -8,13 +8,12 @@ import io
 import math
 import os
 import re
-from typing import Any, Optional, Sequence, Tuple
+from typing import Any, Sequence, Tuple
 
 from . import comet_assets as made
-from .format import json_bytes
-from .values import plain
+from .dtensor import whole
+from .tabular import table_of as table_of
 
-CHANNELS = (1, 3, 4)
 SOUND_CHANNELS_MAX = 8
 """So many rows of samples are one channel each; more are samples of all channels."""
 
@@ -34,25 +33,18 @@ KINDS = {
 """Extensions of files by how these begin; those of Node are in lib/record/file-kinds.ts."""
 FIRST_BYTES = 64
 
-FORMULA = re.compile(r"'*[\s\ufeff]*[=+\-@＝＋－＠]")
-NUMBER = re.compile(r"[-+]?(Infinity|(\d+(\.\d*)?|\.\d+)(e[-+]?\d+)?)", re.I | re.A)
-"""As in lib/record/csv.ts."""
-CELL = re.compile(r'"((?:[^"]|"")*)"|[^",\r\n]+')
 
-
-def image_of(data: Any) -> Any:
+def image_of(data: Any, layout: str = "auto") -> Any:
     """A path or bytes, of a path, a figure, an image of Pillow, an array or a tensor, or SVG as text.
 
-    Arrays have height and width, and 1, 3 or 4 channels in front or behind.
+    `layout`: of an array or tensor; see pixels_of().
     """
     if is_markup(data):
         return data.encode("utf-8")
     figure: Any = data if hasattr(data, "savefig") else getattr(data, "figure", None)
     if hasattr(figure, "savefig"):
         return made.figure_of(figure, "png")[0]
-    shape: Any = getattr(data, "shape", ())
-    is_first = len(shape) == 3 and shape[0] in CHANNELS and shape[2] not in CHANNELS
-    return made.image_of(data, "png", "first" if is_first else "last", None)
+    return made.image_of(data, "png", layout, None)
 
 
 def is_markup(data: Any) -> bool:
@@ -111,6 +103,7 @@ def audio_of(data: Any, rate: int) -> Any:
     import wave
     from array import array
 
+    data = whole(data)
     is_whole = str(getattr(data, "dtype", "")).split(".")[-1] == "int16"
     rows = data.tolist() if hasattr(data, "tolist") else list(data)
     if rows and isinstance(rows[0], (list, tuple)) and len(rows) <= SOUND_CHANNELS_MAX < len(rows[0]):
@@ -126,68 +119,3 @@ def audio_of(data: Any, rate: int) -> Any:
         ]
         file.writeframes(array("h", map(round, scaled)).tobytes())
     return out.getvalue()
-
-
-def table_of(data: Any, columns: Optional[Sequence[Any]] = None) -> bytes:
-    """CSV of a data frame, or of rows; a row may be a dict. What a spreadsheet would run stays text."""
-    frame = made.frame_csv(data)
-    if frame is not None:
-        return CELL.sub(_framed, frame).encode("utf-8")
-    rows = list(data)
-    if rows and isinstance(rows[0], dict):
-        columns = list(columns or dict.fromkeys(name for row in rows for name in row))
-        rows = [[row.get(name) for name in columns] for row in rows]
-    head = [] if columns is None else [columns]
-    return "".join(map(_line, [*head, *rows])).encode("utf-8")
-
-
-def _line(row: Any) -> str:
-    """A line of one empty cell has quotes: readers skip empty lines."""
-    cells = [_cell(value) for value in row]
-    return '""\n' if cells == [""] else ",".join(cells) + "\n"
-
-
-def _cell(value: Any) -> str:
-    """As Node writes it."""
-    if value is None:
-        return ""
-    if isinstance(value, bool):
-        return "true" if value else "false"
-    if isinstance(value, float):
-        return _number(float(value))
-    if isinstance(value, int):
-        return str(int(value))
-    if isinstance(value, (dict, list, tuple)):
-        value = json_bytes(plain(value)).decode("utf-8")
-    text = str(value)
-    safe = "'" + text if _is_formula(text) else text
-    return '"%s"' % safe.replace('"', '""') if re.search('[",\r\n]', safe) else safe
-
-
-def _is_formula(text: str) -> bool:
-    return FORMULA.match(text) is not None and NUMBER.fullmatch(text) is None
-
-
-def _framed(cell: Any) -> str:
-    """Of a data frame, which has written it already; `-inf` is a number to it."""
-    text, quoted = cell[0], cell[1]
-    if not _is_formula((quoted or text).replace('""', '"')) or text == "-inf":
-        return str(text)
-    return "'" + str(text) if quoted is None else "\"'%s\"" % quoted
-
-
-def _number(value: float) -> str:
-    """The fewest digits that give it back, in the notation of JavaScript."""
-    text = repr(value)
-    if not math.isfinite(value):
-        return "NaN" if math.isnan(value) else "Infinity" if value > 0 else "-Infinity"
-    if text.endswith(".0"):
-        return text[:-2]
-    digits, mark, exponent = text.partition("e")
-    if mark == "":
-        return text
-    if -7 < int(exponent) < 21:
-        from decimal import Decimal
-
-        return format(Decimal(text), "f")
-    return "%se%+d" % (digits, int(exponent))

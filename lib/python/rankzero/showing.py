@@ -16,7 +16,15 @@ class Showing:
         raise NotImplementedError
 
     def image(self, name: str, data: Any, step: Optional[int] = None, caption: Optional[str] = None) -> None:
-        """A path, an array or tensor (height, width, 1 to 4 channels), an image of Pillow, or a figure."""
+        """Logs an image.
+
+        Args:
+            name: The name of the asset; the file extension is added.
+            data: A path, a Pillow image, a figure, or an array or tensor of shape (H, W), (C, H, W) or
+                (H, W, C) with 1, 3 or 4 channels. A batch becomes a grid. The value range is inferred.
+            step: The step; by default the current one.
+            caption: Text that is shown with the image.
+        """
         from . import media
 
         about = None if caption is None else {"caption": caption}
@@ -40,7 +48,15 @@ class Showing:
     def table(
         self, name: str, data: Any, columns: Optional[Sequence[Any]] = None, step: Optional[int] = None
     ) -> None:
-        """A data frame, rows, or a dict per row."""
+        """Logs a table as CSV.
+
+        Args:
+            name: The name of the asset; `.csv` is added.
+            data: A data frame or Series (with its index), rows, a dict per row, a dict of columns, or the
+                path of a CSV or TSV file.
+            columns: The names of the columns of rows, or the keys to take from dicts.
+            step: The step; by default the current one.
+        """
         from . import media
 
         self._show(name, ".csv", "table", lambda: media.table_of(data, columns), step)

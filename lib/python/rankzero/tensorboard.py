@@ -13,7 +13,9 @@ from typing import Any, Callable, List, Mapping, Optional
 from . import media, start
 from .beside import Beside
 from .beside_trackers import join
-from .shims import missing
+from .dtensor import is_dtensor
+from .histogram import Bins
+from .shims import missing, say_once
 from .values import number_of
 
 _directories: List[str] = []
@@ -53,12 +55,25 @@ class SummaryWriter:
     def add_text(self, tag: str, text_string: str, *_: Any, **__: Any) -> None:
         self._run.text("%s: %s" % (tag, text_string))
 
-    def add_image(self, tag: str, img_tensor: Any, global_step: Any = None, *_: Any, **__: Any) -> None:
-        self._keep(tag, ".png", "image", lambda: media.image_of(img_tensor), global_step)
+    def add_image(
+        self, tag: str, img_tensor: Any, global_step: Any = None, walltime: Any = None,
+        dataformats: Optional[str] = None, *_: Any, **__: Any,
+    ) -> None:
+        layout = dataformats or "first"
+        self._keep(tag, ".png", "image", lambda: media.image_of(img_tensor, layout), global_step)
 
-    def add_images(self, tag: str, img_tensor: Any, global_step: Any = None, *_: Any, **__: Any) -> None:
+    def add_images(
+        self, tag: str, img_tensor: Any, global_step: Any = None, walltime: Any = None,
+        dataformats: Optional[str] = None, *_: Any, **__: Any,
+    ) -> None:
+        """An asset per image. What cannot be split along its first axis becomes one grid."""
+        layout = (dataformats or "N").upper()
+        is_list = isinstance(img_tensor, (list, tuple))
+        # Iterating over a DTensor would wait for the other ranks.
+        if is_dtensor(img_tensor) or not (is_list or layout.startswith("N")):
+            return self.add_image(tag, img_tensor, global_step, dataformats=dataformats)
         for at, each in enumerate(img_tensor):
-            self.add_image("%s/%d" % (tag, at), each, global_step)
+            self.add_image("%s/%d" % (tag, at), each, global_step, dataformats=layout.lstrip("N"))
 
     def add_figure(
         self, tag: str, figure: Any, global_step: Any = None, close: bool = True, *_: Any, **__: Any
@@ -82,6 +97,16 @@ class SummaryWriter:
 
     def add_histogram(self, tag: str, values: Any, global_step: Any = None, *_: Any, **__: Any) -> None:
         self._run.histogram(self._before + tag, values, step=_step(global_step))
+
+    def add_histogram_raw(
+        self, tag: str, min: Any, max: Any, num: Any, sum: Any, sum_squares: Any, bucket_limits: Any,
+        bucket_counts: Any, global_step: Any = None, *_: Any, **__: Any,
+    ) -> None:
+        try:
+            edges = _edges(float(min), float(max), bucket_limits)
+        except (TypeError, ValueError) as error:
+            return say_once("tensorboard", tag, "the histogram is not logged: %s" % error)
+        self.add_histogram(tag, Bins(bucket_counts, edges, (sum, sum_squares)), global_step)
 
     def add_hparams(
         self,
@@ -130,6 +155,11 @@ def follow() -> None:
             vars(theirs)["SummaryWriter"] = SummaryWriter
         if theirs.SummaryWriter is not SummaryWriter:
             join("tensorboard", theirs, sys.modules[__name__])
+
+
+def _edges(low: float, high: float, limits: Any) -> List[float]:
+    """TensorBoard has the upper limit of each bucket, and the outer ones may lie far beyond the values."""
+    return [low, *(min(high, max(low, float(limit))) for limit in limits)]
 
 
 def _step(step: Any) -> Optional[int]:
