@@ -2,6 +2,7 @@
 import os
 import threading
 from contextlib import contextmanager
+from types import FunctionType
 from typing import Any, Iterator, Mapping, Optional, Set
 
 from . import start
@@ -26,8 +27,10 @@ class Missing:
     def __init__(self, name: str) -> None:
         self._name = name
 
-    def __call__(self, *_: Any, **__: Any) -> "Missing":
-        return self
+    def __call__(self, *args: Any, **kwargs: Any) -> Any:
+        # Used as a decorator, it must not replace the script's function with one that does nothing.
+        is_decorator = len(args) == 1 and not kwargs and isinstance(args[0], (FunctionType, type))
+        return args[0] if is_decorator else self
 
     def __getattr__(self, name: str) -> "Missing":
         if name.startswith("__"):

@@ -9,20 +9,24 @@ next. Nested dicts become names with a `/`.
 
 import atexit
 import os
-from typing import Any, Dict, Mapping, Optional, Sequence, Tuple
+from functools import partial
+from typing import Any, Callable, Dict, Mapping, Optional, Sequence, Tuple
 
 from . import media, start
 from .config import Config
+from .histogram import Bins
+from .interrupts import is_foreign
 from .shims import Missing, missing, say_once
 from .types import Run as OurRun
 from .types import SilentRun
 from .wandb_files import Artifact, Files
-from .wandb_names import AlertLevel, Axes, Plot, Settings, errors, is_disabled, util
+from .wandb_names import AlertLevel, Axes, Error, Plot, Settings, errors, is_disabled, termwarn, util
 from .wandb_sweeps import run_trials, sweep
 
 __all__ = [
-    "AlertLevel", "Artifact", "Audio", "Histogram", "Html", "Image", "Run", "Settings", "Table", "Video",
-    "agent", "config", "errors", "finish", "init", "log", "login", "plot", "run", "summary", "sweep", "util",
+    "AlertLevel", "Artifact", "Audio", "Error", "Histogram", "Html", "Image", "Run", "Settings", "Table",
+    "Video", "agent", "config", "errors", "finish", "init", "log", "login", "plot", "run", "summary", "sweep",
+    "termerror", "termlog", "termwarn", "util",
 ]
 
 run: Optional["Run"] = None
@@ -30,6 +34,7 @@ config: Any = {}
 """Of the open run, once init() was called."""
 summary: Any = {}
 plot = Plot()
+termerror = termlog = termwarn
 
 _trial: Optional[Tuple[str, Dict[str, Any]]] = None
 """The sweep that this run is of, and the parameters that it has chosen."""
@@ -58,8 +63,23 @@ class Image(Media):
 
     kind, suffix = "image", ".png"
 
+    def __init__(
+        self, data_or_path: Any = None, mode: Any = None, caption: Optional[str] = None, **more: Any
+    ) -> None:
+        super().__init__(more.get("data") if data_or_path is None else data_or_path, caption)
+        self._error: Optional[Exception] = None
+        # Now, as in wandb: scripts reuse the buffer or close the figure before they log the image.
+        try:
+            self._source = self.data.source() if isinstance(self.data, Image) else media.image_of(self.data)
+        except Exception as error:
+            if is_foreign(error):
+                raise
+            self._error = error
+
     def source(self) -> Any:
-        return media.image_of(self.data)
+        if self._error is not None:
+            raise self._error
+        return self._source
 
 
 class Audio(Media):
@@ -109,24 +129,43 @@ class Table(Media):
     def add_data(self, *row: Any) -> None:
         self.data.append(list(row))
 
-    def source(self) -> Any:
-        return media.table_of(self.data, self.columns)
+    def source(self, name: str = "", keep: Optional[Callable[[str, Media], Any]] = None) -> Any:
+        """`keep` stores a cell that is an image or another file; the cell then has that file's name."""
+
+        def cell_of(row: int, column: int, cell: Any) -> Any:
+            if not isinstance(cell, Media):
+                return repr(cell) if isinstance(cell, Missing) else cell
+            if keep is None:
+                say_once("wandb", "Table", "files in its cells are stored only by log(), not in an artifact")
+                return None
+            path = "%s/%d/%d" % (name, row, column)
+            keep(path, cell)
+            return path
+
+        rows = self.data
+        if isinstance(rows, (list, tuple)):
+            rows = [
+                [cell_of(y, x, cell) for x, cell in enumerate(row)] if type(row) in (list, tuple) else row
+                for y, row in enumerate(rows)
+            ]
+        return media.table_of(rows, self.columns)
 
 
 class Histogram:
     """Of numbers, or what numpy.histogram returns; those of all ranks are one."""
 
     def __init__(self, sequence: Any = None, np_histogram: Any = None, num_bins: int = 64) -> None:
-        self.values = sequence if np_histogram is None else tuple(np_histogram)
+        self.values = sequence if np_histogram is None else Bins(*tuple(np_histogram)[:2])
 
 
 class Run(Files):
     """As wandb.Run."""
 
     def __init__(
-        self, ours: OurRun, project: Optional[str], name: Optional[str], tags: Sequence[str]
+        self, ours: OurRun, project: Optional[str], name: Optional[str], tags: Sequence[str],
+        root: Any = None,
     ) -> None:
-        super().__init__(ours)
+        super().__init__(ours, root)
         self._step = 0
         self._pending: Dict[str, Any] = {}
         self._name = name
@@ -245,7 +284,8 @@ class Run(Files):
         if not isinstance(one, Media):
             return False
         about = None if one.caption is None else {"caption": one.caption}
-        self._ours._show(name, one.suffix, one.kind, one.source, self._step, about)
+        source = partial(one.source, name, self._keep) if isinstance(one, Table) else one.source
+        self._ours._show(name, one.suffix, one.kind, source, self._step, about)
         return True
 
     def _label(self, *_: Any, **__: Any) -> None:
@@ -325,7 +365,7 @@ def init(
             from .tensorboard import follow
 
             follow()
-    run = Run(ours, given["project"], given["name"], tags)
+    run = Run(ours, given["project"], given["name"], tags, dir)
     globals()["config"] = ours.config
     summary = run.summary
     return run
@@ -365,6 +405,10 @@ def login(*_: Any, **__: Any) -> bool:
 
 def __getattr__(name: str) -> Any:
     """Calls of the open run, such as watch() and save(): they do nothing where there is none."""
+    if name == "integration":
+        from .wandb_modules import submodule
+
+        return submodule("wandb.integration")
     if name.startswith("_") or not hasattr(Run, name):
         return missing("wandb", name)
     return (lambda *_, **__: None) if run is None else getattr(run, name)

@@ -1,15 +1,16 @@
 """What scripts read of wandb beside its calls; rankzero.wandb has all of it."""
 
+import sys
 import uuid
 from fnmatch import fnmatchcase
 from typing import Any, Dict, List, Mapping, Tuple
 
-from .shims import missing
+from .shims import Missing, missing
 from .values import step_of
 
 
 class Error(Exception):
-    """Scripts name it in `except`; nothing here raises it."""
+    """Scripts name it in `except`, and wandb's callbacks raise it."""
 
 
 class Settings:
@@ -36,6 +37,19 @@ class util:
     @staticmethod
     def generate_id(length: int = 8) -> str:
         return uuid.uuid4().hex[:length]
+
+
+class telemetry:
+    """wandb.sdk.lib.telemetry, which wandb's callbacks report to. Nothing is collected."""
+
+    @staticmethod
+    def context(*_: Any, **__: Any) -> Missing:
+        return Missing("wandb.telemetry")
+
+
+def termwarn(string: str = "", *_: Any, **__: Any) -> None:
+    """Prints a message of one of wandb's callbacks."""
+    print("wandb: %s" % string, file=sys.stderr)
 
 
 class Plot:
