@@ -35,3 +35,21 @@ export const RECEIPT_BUSY_MS = 1000
 export const ARTIFACT_LISTING_BYTES_MAX = 64 * MiB
 /** Before a version is sent, so many of its files are looked for in the store before others have a turn. */
 export const ARTIFACT_STATS_AT_ONCE = 500
+/** Directory entries left out of a version that are recorded by name; all are counted. */
+export const ARTIFACT_SKIPPED_MAX = 50
+/** Changed files in one rank's part that may be other ranks' shards. Their names must fit in a record. */
+export const ARTIFACT_UNSETTLED_MAX = 1024
+/** A snapshot leaves as much disk space free as it takes, up to this many bytes. */
+export const SNAPSHOT_RESERVE_BYTES = 1024 * MiB
+/** Free space is checked again after this many copied bytes, since other ranks copy at the same time. */
+export const SNAPSHOT_CHECK_BYTES = 8 * MiB
+/** A rank that waits for another rank's copy checks this often (ms). */
+export const SNAPSHOT_POLL_MS = 5
+/** It makes its own copy when the other has not grown for this long (ms). */
+export const SNAPSHOT_STALL_MS = 10_000
+/** A rank that logs a file this long (ms) after another rank's copy was stored still shares that copy. */
+export const SNAPSHOT_DIGEST_MS = 600_000
+/** Largest inventory that the record carries when the disk is full: a quarter of a record. */
+export const SNAPSHOT_INLINE_BYTES_MAX = MiB / 4
+/** The aggregator removes leftovers of snapshots at most this often (ms). */
+export const SNAPSHOT_CLEAN_MS = 5000

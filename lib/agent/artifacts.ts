@@ -3,8 +3,8 @@
  *
  * In: records of workers on their way. Out: what the own instance of this agent says (system.ts): for each
  * such record the list of its files in the store, or what is wrong.
- * It is done here and not in trainers, which must not wait; and by a process of low priority (artifact/,
- * storer.ts), since this one must not wait either.
+ * Hashing is done here and not in trainers, which must not wait; and by a process of low priority
+ * (artifact/storer.ts), since this one must not wait either.
  * Invariants: the end of a worker comes after all that it logged, as long as files are being read; what is
  * left after that is found in the ledger by the head (aggregator/versions.ts), so nothing is kept here.
  */
@@ -82,7 +82,8 @@ export class Artifacts {
       const { node: host, notes } = this.#options
       const why = 'error' in stored ? stored.error : stored.unlisted
       if (why) notes.once(`the artifact ${said.name} is not ${said.uri ? 'listed' : 'stored'}: ${why}`)
-      if (!('later' in stored)) return this.#parts.push({ of: instance, seq, host, read, ...stored })
+      const part = { of: instance, seq, host, read, snapshot: said.snapshot }
+      if (!('later' in stored)) return this.#parts.push({ ...part, ...stored })
       // An end does not wait for a disk to get free; the head, or `sync`, tries it once more after that.
       this.#count(instance, -1)
       return setTimeout(() => {

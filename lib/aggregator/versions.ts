@@ -4,12 +4,13 @@
  * In: the state of the run. Out: versions, and notes of them in the ledger. Invariants: the registry comes
  * first and takes the same version any number of times, so a kill between the two costs nothing; a registry
  * that takes nothing delays no record and no backend.
- * At the end of the run, what an agent of this host has left is stored from here: the ledger has all that was
- * said, whoever was killed.
+ * At the end of the run, what agents have left is stored from here, as far as this host can reach it: the
+ * ledger has all that was said, whoever was killed.
  */
 import { readFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { dirname } from 'node:path'
+import { reconcile } from '../artifact/core-shards.ts'
 import { contentPath, isThere, type Content } from '../artifact/index.ts'
 import { openRegistry, type ArtifactFile, type Registry } from '../artifact/registry.ts'
 import { Storer } from '../artifact/storer.ts'
@@ -25,6 +26,7 @@ import type { DueVersion, Piece } from '../state/artifacts.ts'
 import type { State } from '../state/index.ts'
 import type { Notes } from '../state/types.ts'
 import type { Committer } from './commit.ts'
+import { SnapshotCleaner } from './snapshots.ts'
 
 export interface VersionsOptions {
   run: string
@@ -40,6 +42,9 @@ export interface VersionsOptions {
 export class Versions {
   readonly #options: VersionsOptions
   readonly #parent: string
+  readonly #snapshots: SnapshotCleaner
+  /** Set when a stored part turned out to be unusable, which makes its version due again. */
+  #hasRejected = false
   #registry: Registry | null = null
   /** How often a file that is read from here has given a sign: who waits sees that it goes on. */
   signs = 0
@@ -54,10 +59,12 @@ export class Versions {
   constructor(options: VersionsOptions) {
     this.#options = options
     this.#parent = dirname(options.dir)
+    this.#snapshots = new SnapshotCleaner(this.#parent, options.state.artifacts)
   }
 
   tick(): void {
     const now = this.#options.clock()
+    this.#snapshots.tick(now)
     if (now < this.#retryAt) return
     this.#commitAll(false)
     const { used } = this.#options.state.artifacts
@@ -71,11 +78,15 @@ export class Versions {
   /** The last versions; who is missing then is missing. Takes `endMs` at most. */
   async finish(endMs: number): Promise<void> {
     const { state, committer } = this.#options
-    const left = state.artifacts.open().filter(({ member }) => member.origin.node === hostname())
+    const left = state.artifacts.open().filter(mayBeReachable)
     if (left.length > 0) await this.#storeAll(left, endMs)
     await committer.settled()
+    this.#hasRejected = false
     this.#commitAll(true)
     await committer.settled()
+    if (this.#hasRejected) this.#commitAll(true)
+    await committer.settled()
+    this.#snapshots.finish()
   }
 
   close(): void {
@@ -87,9 +98,11 @@ export class Versions {
     if (cli === null) return
     const storer = new Storer(cli, process.env)
     const all = left.map(async ({ member, rank, seq, time, said }) => {
-      const stored = await storer.store({ parent: this.#parent, said, rank, at: time })
+      const { instance: of, origin: { node: host } } = member
+      const isRemote = host !== hostname()
+      const stored = await storer.store({ parent: this.#parent, said, rank, at: time, isRemote })
       if ('later' in stored) this.#options.report(`files of ${said.name} are not stored yet: ${stored.error}`)
-      else this.#note('part', { of: member.instance, seq, host: hostname(), ...stored })
+      else this.#note('part', { of, seq, host, snapshot: said.snapshot, ...stored })
     })
     let isDone = false
     void Promise.all(all).then(() => { isDone = true })
@@ -150,15 +163,17 @@ export class Versions {
   #commit(due: DueVersion, isLast: boolean): CommittedVersion | null {
     const { run, session: { last: { project, key: experiment } }, state } = this.#options
     const { key, sign, lists, name, type, step, call, aliases, metadata, at } = due
-    const found = due.parts.map(({ rank, part: { list, host } }) =>
-      ({ rank, files: this.#filesOf(rank, list!, host) }))
+    const found = due.parts.map(({ rank, part }) =>
+      ({ rank, part, files: this.#filesOf(rank, part.list!, part.host) }))
     const away = found.filter(({ files }) => files === null).map(({ rank }) => rank)
     if (away.length === due.parts.length || (away.length > 0 && !isLast)) return null
-    const missing = [...due.missing, ...away].sort((a, b) => a - b)
+    const { files: given, errors } = reconcile(found.map((one) => ({ ...one, files: one.files ?? [] })))
+    if (away.length === 0 && this.#reject(due, errors)) return null
+    const missing = [...new Set([...due.missing, ...away, ...errors.keys()])].sort((a, b) => a - b)
     this.#registry ??= openRegistry(this.#parent)
     const version = this.#registry.commit({
       name, type, step, run, project, key: experiment, metrics: metricsOf(state), metadata, aliases,
-      missing, used: [...state.artifacts.used], at, files: found.flatMap(({ files }) => files ?? []),
+      missing, used: [...state.artifacts.used], at, files: given,
     })
     // Nothing needs its lists any more, and with a lease they are known to who cleans the store.
     this.#registry.lease(run, due.parts.map(({ part }) => part.list!.sha256), this.#options.clock())
@@ -171,6 +186,17 @@ export class Versions {
     }
   }
 
+  /** Replaces parts by their errors, unless a part that is yet to be stored may supply what they lack. */
+  #reject({ name, parts }: DueVersion, errors: ReadonlyMap<number, string>): boolean {
+    if (errors.size === 0 || this.#options.state.artifacts.open().some(({ said }) => said.name === name)) {
+      return false
+    }
+    for (const { rank, part: { of, seq, host } } of parts) {
+      if (errors.has(rank)) this.#note('part', { of, seq, host, error: errors.get(rank)! })
+    }
+    return this.#hasRejected = true
+  }
+
   /** Null: not here. Nodes that share no directory have their own store. */
   #filesOf(rank: number, list: Content, host: string): ArtifactFile[] | null {
     if (!isThere(this.#parent, list)) return null
@@ -180,6 +206,14 @@ export class Versions {
     return isWhole ? files.map((file) => ({ ...file, rank })) : null
   }
 }
+
+/**
+ * A pod's host name never comes back, so the name cannot decide. An inventory identifies its files on any
+ * host; a bare path or a `file:` URI of another host could name different files here.
+ */
+const mayBeReachable = ({ member, said: { path, snapshot, inventory, uri = '' } }: Piece): boolean =>
+  member.origin.node === hostname()
+  || (path === undefined ? !uri.startsWith('file:') : (snapshot ?? inventory) !== undefined)
 
 /** The newest values, as they are numbers. */
 function metricsOf(state: State): Record<string, number> {

@@ -48,11 +48,11 @@ function* localFiles(root: string, { hashes, onBytes }: ListOptions): Generator<
   const top = statSync(path, { throwIfNoEntry: false })
   if (top === undefined) return
   let count = 0
-  const found = filesOf(path, () => {
+  const onFile = (): void => {
     onBytes?.(REFERENCE_FILE_BYTES)
     if (++count > REFERENCE_FILES_MAX) throw tooMany(root)
-  })
-  for (const { name, file, facts } of found) {
+  }
+  for (const { name, file, facts } of filesOf(path, { onFile })) {
     const uri = top.isFile() ? root : asDirectory(root) + name.replace(/[%?#\\]/g, encodeURIComponent)
     yield hashes ? { ...digestOf(file, { bytesMax: Infinity, onBytes }), uri }
       : { size: Number(facts.size), sha256: null, uri, etag: `mtime-${facts.mtimeNs}` }

@@ -11,7 +11,7 @@ import { monotonicMs } from '../clock.ts'
 import { errnoOf, messageOf } from '../errors.ts'
 import { linesOf } from '../pipe-lines.ts'
 import { ARTIFACT_SIGN_BYTES, ARTIFACT_SMALL_AT_ONCE } from '../limits-artifact.ts'
-import { Known, storePart, type PartOrder, type StoredPart } from './part.ts'
+import { Known, RetryError, storePart, type PartOrder, type StoredPart } from './part.ts'
 
 /** `later`: nothing is wrong with its files, so another try may go well. */
 export type Stored = StoredPart | { error: string } | { error: string; later: true }
@@ -118,7 +118,7 @@ async function answerTo(line: string, known: Known, onBytes: (count: number) => 
   try {
     return await storePart(JSON.parse(line) as PartOrder, known, onBytes)
   } catch (error) {
-    const isFull = ['ENOSPC', 'EDQUOT'].includes(errnoOf(error) ?? '')
-    return { error: messageOf(error), ...isFull && { later: true } }
+    const mayRetry = error instanceof RetryError || ['ENOSPC', 'EDQUOT'].includes(errnoOf(error) ?? '')
+    return { error: messageOf(error), ...mayRetry && { later: true } }
   }
 }

@@ -78,6 +78,11 @@ export interface ArtifactOptions {
   metadata?: Readonly<Record<string, unknown>>
   /** Every rank gives a part. Default: the files tell, as sharded checkpoints do. */
   sharded?: boolean
+  /**
+   * `mutable` (default) takes a snapshot, so the files may change as soon as the call returns. `immutable`
+   * copies nothing in the call: a file that changes before it is stored is reported and makes no version.
+   */
+  policy?: 'mutable' | 'immutable'
 }
 
 /** A version that is on its way. */
@@ -160,8 +165,8 @@ export interface Run {
   asset(source: AssetSource, options?: AssetOptions): void
   /**
    * A version of a model, a dataset or a checkpoint, from this rank or from all of them: a file, a
-   * directory, bytes, or a reference. Returns at once: another process reads the files, so leave them as they
-   * are till then.
+   * directory, bytes, or a reference. The call takes a snapshot of the files, so they may be overwritten or
+   * deleted once it returns. Another process hashes and stores them.
    */
   artifact(name: string, path: AssetSource, options?: ArtifactOptions): Artifact
   /**

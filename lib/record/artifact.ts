@@ -5,7 +5,40 @@
 /** What is known of some bytes. */
 interface Content { size: number; sha256: string }
 
-/** `run.artifact()`: nothing is read yet. One of `path`, `content` and `uri` says what it is. */
+/** A file as `run.artifact()` found it. */
+export interface InventoryFile {
+  /** Its path in the version. */
+  name: string
+  size: number
+  /** Its file system: `store` if the store is on it, otherwise boot ID and device. */
+  scope: string
+  /** Inode, size, mtime and ctime. */
+  stamp: string
+  /** `copied`: the snapshot has it. `busy`: it changed during the call. Absent: it is read in place. */
+  state?: 'copied' | 'busy'
+  /** Set if the copy is a link to content that the store already has. */
+  sha256?: string
+}
+
+/** The files of one rank at the moment of its call. */
+export interface Inventory {
+  /** Equal for ranks that log the same directory. */
+  source?: string
+  /** The logged path is the file itself, not a directory. */
+  isFile: boolean
+  sharded: boolean
+  files: InventoryFile[]
+}
+
+/** A file of a sharded artifact that changed before it was safe, and may be another rank's. */
+export interface UnsettledFile {
+  path: string
+  duringCall: boolean
+  /** The error to report if no other rank provides it. */
+  error: string
+}
+
+/** `run.artifact()`: nothing is hashed yet. One of `path`, `content` and `uri` says what it is. */
 export interface ArtifactSaid {
   name: string
   type: string
@@ -21,6 +54,12 @@ export interface ArtifactSaid {
   sharded?: boolean
   /** Absolute, on the node of the rank. */
   path?: string
+  /** With `path`: the ID of its snapshot (artifact/snapshot.ts). Earlier versions wrote none. */
+  snapshot?: string
+  /** In place of `snapshot` if the disk was full. */
+  inventory?: Inventory
+  /** Directory entries that were left out: how many, and the reasons of the first ones by name. */
+  skipped?: { count: number; entries: Record<string, string> }
   /** Bytes, which are in the store already. */
   content?: Content
   /** Elsewhere; size and digest as far as they are known. */
@@ -42,6 +81,11 @@ export interface ArtifactPart {
   files?: number
   bytes?: number
   sharded?: boolean
+  /** The snapshot that it was made from. */
+  snapshot?: string
+  /** Of a sharded artifact: as in its inventory. */
+  source?: string
+  unsettled?: UnsettledFile[]
   /** Why there is none. */
   error?: string
   /** Why a reference is known by its URI alone. */
@@ -116,7 +160,9 @@ export function saidOf(body: Record<string, unknown>): ArtifactSaid | null {
   const isNamed = typeof name === 'string' && name !== '' && typeof type === 'string'
   const isPlaced = (step === null || Number.isSafeInteger(step)) && Number.isSafeInteger(call)
   const isThere = typeof path === 'string' || isContent(content) || typeof uri === 'string'
-  return isNamed && isPlaced && isThere ? body as unknown as ArtifactSaid : null
+  // The ID becomes part of a path that is deleted.
+  const isSafe = body['snapshot'] === undefined || /^[0-9a-f]+-[0-9a-f]{12}$/.test(String(body['snapshot']))
+  return isNamed && isPlaced && isThere && isSafe ? body as unknown as ArtifactSaid : null
 }
 
 export function partOf(body: Record<string, unknown>): ArtifactPart | null {

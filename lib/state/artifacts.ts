@@ -6,7 +6,7 @@
  * the name; a version of every rank is whole when each has given its part; parts of ranks that began anew are
  * never mixed with parts from before, and a whole version is never replaced by one that is not.
  */
-import { ARTIFACTS_SHOWN_MAX } from '../limits-artifact.ts'
+import { ARTIFACT_SKIPPED_MAX, ARTIFACTS_SHOWN_MAX } from '../limits-artifact.ts'
 import { sha256 } from '../rank/sha256.ts'
 import {
   isUri, partOf, saidOf, useOf, type ArtifactPart, type ArtifactSaid, type CommittedVersion,
@@ -49,6 +49,8 @@ export class Artifacts {
   readonly used = new Set<string>()
   /** What backends are sent, in the order of the ledger. */
   readonly complete: CompleteVersion[] = []
+  /** Snapshots whose result is in the ledger. Whoever removes their leftovers empties it. */
+  readonly storedSnapshots = new Set<string>()
   /** By URI: the first listing that succeeded. */
   private readonly listings = new Map<string, ReferenceRead>()
   private readonly groups = new Map<string, Group>()
@@ -65,7 +67,11 @@ export class Artifacts {
 
   take(member: Member, seq: number, time: number, body: Record<string, unknown>): void {
     const part = member.origin.role === 'agent' ? partOf(body) : null
-    if (part !== null) return this.stored(part)
+    if (part !== null) {
+      // The aggregator may have stored the snapshot and removed it while the agent was still at work.
+      if (part.list === undefined && this.parts.has(idOf(part.of, part.seq))) return
+      return this.stored(part)
+    }
     const said = member.rank === null ? null : saidOf(body)
     if (said !== null) return this.said({ member, rank: member.rank!.rank, seq, time, said })
     const use = useOf(body)
@@ -81,6 +87,7 @@ export class Artifacts {
     }
     const id = idOf(part.of, part.seq)
     this.parts.set(id, part)
+    if (part.snapshot !== undefined) this.storedSnapshots.add(part.snapshot)
     this.addsNothing(this.records.get(id))
   }
 
@@ -104,6 +111,11 @@ export class Artifacts {
   open(): Piece[] {
     return [...this.active].flatMap(({ pieces }) => [...pieces.values()])
       .filter((piece) => this.partOf(piece) === undefined)
+  }
+
+  /** Processes that will never finish a snapshot that they have begun. */
+  endedInstances(): string[] {
+    return this.members.list.filter(({ ended }) => ended !== null).map(({ instance }) => instance)
   }
 
   /** Lists of what is stored and in no whole version yet. */
@@ -238,10 +250,22 @@ function describe(pieces: readonly Piece[]): Described {
   return {
     name, type, step: step ?? current, ...step === null && { call },
     aliases: [...new Set(pieces.flatMap(({ said }) => said.aliases ?? []))],
-    metadata: pieces.find(({ said }) => said.metadata !== undefined)?.said.metadata ?? {},
+    metadata: {
+      ...pieces.find(({ said }) => said.metadata !== undefined)?.said.metadata, ...skippedBy(pieces),
+    },
     // So it is after the start of each rank that waits for it, by that rank's own clock.
     at: Math.max(...pieces.map(({ time }) => time)),
   }
+}
+
+/** Directory entries that were left out, as metadata. Ranks that log one directory report the same ones. */
+function skippedBy(pieces: readonly Piece[]): Record<string, unknown> {
+  const reports = pieces.flatMap(({ said }) => said.skipped ?? [])
+  if (reports.length === 0) return {}
+  const named = new Map(reports.flatMap(({ entries }) => Object.entries(entries)))
+  const count = Math.max(named.size, ...reports.map((report) => report.count))
+  const entries = Object.fromEntries([...named].slice(0, ARTIFACT_SKIPPED_MAX))
+  return { 'rankzero.skipped': { count, entries } }
 }
 
 const signOf = (parts: DueVersion['parts'], missing: readonly number[]): string =>

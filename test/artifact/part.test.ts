@@ -94,11 +94,10 @@ describe('the part of a rank', () => {
     const late = new Date(at + 5000)
     utimesSync(join(world.ck, '__1_1.distcp'), late, late)
     await expect(world.store(1, {}, at)).rejects.toThrow(/__1_1\.distcp changed after it was logged/)
-    // Of all ranks: the one that writes it says so later.
     utimesSync(join(world.ck, 'x/cfg'), late, late)
-    expect((await world.store(0, {}, at)).files).toBe(2)
+    await expect(world.store(0, {}, at)).rejects.toThrow(/cfg changed after it was logged/)
     const gone = world.store(0, { path: join(world.ck, 'gone') })
-    await expect(gone).rejects.toThrow(/gone is not there any more/)
+    await expect(gone).rejects.toThrow(/gone no longer exists/)
   })
 
   it('names a file that changes while it is read', async () => {
@@ -110,7 +109,7 @@ describe('the part of a rank', () => {
     ]) {
       const said = { name: 'net', type: 'model', step: 1, call: 0, path: model }
       const order = { parent: world.parent, said, rank: 0, at: Date.now() }
-      await expect(storePart(order, new Known(), change)).rejects.toThrow(/model changed while it was read/)
+      await expect(storePart(order, new Known(), change)).rejects.toThrow(/model changed after it was logged/)
     }
   })
 

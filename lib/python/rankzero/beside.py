@@ -8,7 +8,7 @@ from .assets import asset_body, is_facts
 from .compiled import RunState
 from .format import Kind, json_bytes
 from .interrupts import is_foreign
-from .journal import now_ms
+from .journal import Journal, now_ms
 from .limits import NAME_CODEPOINTS_MAX, RECORD_BYTES_MAX
 from .refusals import Refusals
 from .steps import Steps, next_step, take
@@ -23,6 +23,8 @@ NAME_BYTES_MAX = 12 * NAME_CODEPOINTS_MAX + 100
 
 class Beside(Run, RunState):
     """The part of a recorder that needs nothing of its journal but that a payload is written."""
+
+    _journal: Journal
 
     def __init__(self, directory: str) -> None:
         self._dir = directory
@@ -68,13 +70,15 @@ class Beside(Run, RunState):
     def artifact(
         self, name: str = "", path: Any = None, type: str = "model", step: Optional[int] = None,
         aliases: Iterable[str] = (), metadata: Optional[Mapping[str, Any]] = None,
-        sharded: Optional[bool] = None,
+        sharded: Optional[bool] = None, policy: str = "mutable",
     ) -> Artifact:
         try:
             if self._silent or self._ended:
                 self._between("artifact", None, lambda: True)
                 return NONE
-            body = artifact_body(self._dir, name, path, type, step, aliases, metadata, sharded)
+            body = artifact_body(self._dir, name, path, type, step, aliases, metadata, sharded, policy)
+            if "path" in body:
+                body.update(self._snapshot(name, body["path"], body.get("sharded"), policy != "immutable"))
         except Exception as error:
             if is_foreign(error):
                 raise
@@ -90,6 +94,15 @@ class Beside(Run, RunState):
             body["call"] = call
         self._between("artifact", None, lambda: self._payload(Kind.artifact, body))
         return Artifact(lambda: self.dir, name, body["step"], call, self._began)
+
+    def _snapshot(self, name: str, path: str, sharded: Optional[bool], copy: bool) -> Dict[str, Any]:
+        from .snapshot import take_snapshot  # Trainers start without it.
+
+        def warn(message: str) -> None:
+            with self._lock:
+                self._refusals.warn("artifact %s: %s" % (name, message))
+
+        return take_snapshot(path, self._dir, self._journal.instance, self.rank, sharded, copy, warn)
 
     @forgiving
     def use(self, reference: str = "") -> Optional[str]:

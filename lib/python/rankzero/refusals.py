@@ -103,6 +103,12 @@ class Refusals:
             self._told.add(why)
             self._lines.append(placeholder_warning(call, why))
 
+    def warn(self, line: str) -> None:
+        """Warns once about a value that was stored, but not exactly as given."""
+        if line not in self._told and len(self._told) < TOLD_MAX:
+            self._told.add(line)
+            self._lines.append(line)
+
     def misuse(
         self, call: str, takes: Sequence[str], odd: Sequence[Tuple[str, Any]], missing: Sequence[str]
     ) -> None:

@@ -100,7 +100,7 @@ class Run(Showing):
     def artifact(
         self, name: str, path: Any, type: str = "model", step: Optional[int] = None,
         aliases: Iterable[str] = (), metadata: Optional[Mapping[str, Any]] = None,
-        sharded: Optional[bool] = None,
+        sharded: Optional[bool] = None, policy: str = "mutable",
     ) -> Artifact:
         """A version of a model, a dataset or a checkpoint, from this rank or from all of them.
 
@@ -109,8 +109,9 @@ class Run(Showing):
         names that point to it from now on. `sharded`: every rank gives a part; unset, the files tell, as
         those of torch.distributed.checkpoint and DeepSpeed do.
 
-        Returns at once: the files are read by another process, of low priority. Leave them as they are until
-        then; `wait()` of what is returned tells when. What is wrong with them is told by `rankzero status`.
+        `policy`: "mutable" takes a snapshot, so the files may be overwritten or deleted once the call
+        returns. "immutable" copies nothing in the call: a file that changes before it is stored is reported
+        and makes no version. Another process hashes and stores the files; `wait()` of the result tells when.
         """
         raise NotImplementedError
 

@@ -1,7 +1,7 @@
-"""What `run.artifact()` says of a version: names and places, and no content of a file.
+"""The record of `run.artifact()`, and the handle that the call returns.
 
-In: a path, bytes, or a reference. Out: the body of a record; the agent of the node reads the files.
-Invariants: nothing here takes longer for a larger file, but for bytes, which are stored at once.
+In: a path, bytes, or a reference. Out: the body of a record. Bytes are stored at once; files get a snapshot
+(snapshot.py), which the agent of the node stores later.
 """
 import json
 import os
@@ -85,12 +85,14 @@ def why_no_name(name: Any) -> Optional[str]:
 
 def artifact_body(
     directory: str, name: Any, source: Any, kind: Any, step: Any, aliases: Iterable[str], metadata: Any,
-    sharded: Optional[bool],
+    sharded: Optional[bool], policy: Any,
 ) -> Dict[str, Any]:
     """`directory`: parent of the run directories, whose store takes bytes."""
     why = why_no_name(name)
     if why is not None:
         raise ValueError(why)
+    if policy not in (None, "mutable", "immutable"):
+        raise ValueError('%s: its policy must be "mutable" or "immutable"' % name)
     body = described(name, kind, step, metadata)
     listed = [aliases] if isinstance(aliases, str) else list(aliases or ())
     if not all(isinstance(alias, str) and alias != "" for alias in listed):
