@@ -7,9 +7,11 @@
  * books: the ledger does.
  */
 import { join } from 'node:path'
+import { isUnused, mlflowUrlLogin } from '../config/backend-settings.ts'
 import type { KeyName } from '../config/keys.ts'
 import { findSetting, type Env, type Layer } from '../config/find.ts'
 import { BACKEND_SETTINGS, type BackendSettings } from '../config/settings.ts'
+import { withoutSecrets } from '../record/secrets.ts'
 import type { Driver } from './driver.ts'
 import { jsonlBackend } from './jsonl.ts'
 import type { BackendPlace } from './port.ts'
@@ -20,13 +22,28 @@ export type {
   StreamCounts, StreamEntry, StreamEvent, StreamRow, StreamSystem, StreamText, StreamVersion, Writer,
 } from './port.ts'
 
-/** Not by flags, since whoever starts an aggregator again has none. */
+/**
+ * Not by flags, since whoever starts an aggregator again has none. The settings of the backends in
+ * RANKZERO_BACKEND or a file are checked now. Others are checked when they are read, which only happens if
+ * their backend turns out to be used, as by `sync`.
+ * @throws RankzeroError USAGE.
+ */
 export function backendSettings(env: Env, layers: readonly Layer[] = []): BackendSettings {
   const sources = { env, layers }
-  const settings = Object.fromEntries(
-    BACKEND_SETTINGS.map((name) => [name, findSetting(name, sources).value])) as unknown as BackendSettings
-  const isSaid = findSetting('offline', sources).origin.from !== 'default'
-  return isSaid ? settings : { ...settings, offline: !findSetting('cometStartOnline', sources).value }
+  const find = (name: keyof BackendSettings): unknown => {
+    const { value, origin } = findSetting(name, sources)
+    const isDefault = origin.from === 'default'
+    if (name === 'offline' && isDefault) return !findSetting('cometStartOnline', sources).value
+    if (name === 'mlflowUser') return mlflowUrlLogin(sources)?.user ?? value
+    return name === 'tags' ? withoutSecrets(value) : value
+  }
+  const backends = findSetting('backend', sources).value
+  const settings = {}
+  for (const name of BACKEND_SETTINGS) {
+    const property = isUnused(name, backends) ? { get: () => find(name) } : { value: find(name) }
+    Object.defineProperty(settings, name, { ...property, enumerable: true })
+  }
+  return settings as BackendSettings
 }
 
 interface Traits {

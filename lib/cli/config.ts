@@ -1,8 +1,10 @@
 import type { Command } from 'commander'
+import { ignoringUnused } from '../config/backend-settings.ts'
 import { fileNameOf, findSetting, isKey, writtenOf, type Found } from '../config/find.ts'
 import { SETTING_NAMES } from '../config/settings.ts'
 import { referenceText, type KeyRef } from '../config/values.ts'
 import { EXIT } from '../errors.ts'
+import { withoutSecrets } from '../record/secrets.ts'
 import { bare, command, type Exit } from './define.ts'
 import { table, tell } from './output.ts'
 import { commandConfig, commandSources, configProblems } from './sources.ts'
@@ -37,10 +39,10 @@ Example:
   rankzero config show --origin`)
     .action(async (flags: Flags, own: Command) => {
       const { dir } = own.opts<{ dir?: string }>()
-      const sources = { ...commandSources(), flags: { dir } }
+      const sources = ignoringUnused({ ...commandSources(), flags: { dir } })
       const settings = SETTING_NAMES.map((name) => {
         const { value, origin, overruled } = findSetting(name, sources) as Found<unknown>
-        const written = (each: unknown): unknown => writtenOf(name, each as never)
+        const written = (each: unknown): unknown => withoutSecrets(writtenOf(name, each as never))
         const others = overruled.map((other) => ({ value: written(other.value), ...other.origin }))
         return {
           name: fileNameOf(name), value: written(value), ...origin, overruled: others, isKey: isKey(name),

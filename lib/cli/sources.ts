@@ -1,5 +1,6 @@
 import type { Command } from 'commander'
 import { silentOf } from '../aside.ts'
+import { isAboutUnused } from '../config/backend-settings.ts'
 import type { CurrentConfig } from '../config/central.ts'
 import { findSetting, type Sources } from '../config/find.ts'
 import { readConfig } from '../config/layers.ts'
@@ -52,5 +53,10 @@ export async function readSources(command: Command): Promise<void> {
     const seen = new Date(central.copy.at).toISOString()
     say(`the central configuration ${central.url}: ${stale}; the copy of ${seen} is used`)
   }
-  if (problems[0] !== undefined && !PATIENT.has(command.name())) throw problems[0]
+  if (problems.length === 0 || PATIENT.has(command.name())) return
+  const { backend } = command.opts<{ backend?: unknown }>()
+  const backends = findSetting('backend', { ...known.sources, flags: { backend } }).value
+  // `sync` delivers to the backends of its runs, which are not known yet.
+  const problem = problems.find((one) => command.name() === 'sync' || !isAboutUnused(one, backends))
+  if (problem !== undefined) throw problem
 }

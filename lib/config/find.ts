@@ -7,6 +7,7 @@
  * counts as not set; a key is told by reference (KeyRef), whoever asks. It reads no file.
  */
 import { RankzeroError } from '../errors.ts'
+import { withoutSecrets } from '../record/secrets.ts'
 import type { Setting } from './kinds.ts'
 import { SETTING_NAMES, SETTINGS, type SettingName, type Settings } from './settings.ts'
 import type { Env, Found, Origin, Sources } from './types.ts'
@@ -55,13 +56,13 @@ const OF_THE_LAUNCH: ReadonlySet<SettingName> = new Set(['project', 'key', 'name
  * @throws RankzeroError USAGE for a value that cannot be used, unless `onInvalid` takes it.
  */
 export function findSetting<N extends SettingName>(name: N, sources: Sources): Found<Settings[N]> {
-  const { env: variables, kind, initial } = settingOf(name)
+  const { env: variables, kind, initial, fromVariable = String } = settingOf(name)
   const cwd = sources.cwd ?? process.cwd()
   const variable = variables.find((each) => sources.env[each])
   const code = { raw: sources.code?.[name], origin: { from: 'code', place: `init({ ${name} })` } } as const
   const flag = { raw: sources.flags?.[name], origin: { from: 'flag', place: flagOf(name) ?? name } } as const
   const env = {
-    raw: variable && (kind.type === 'key' ? { env: variable } : sources.env[variable]),
+    raw: variable && (kind.type === 'key' ? { env: variable } : fromVariable(sources.env[variable]!)),
     origin: { from: 'environment', place: variable ?? '' },
   } as const
   const launched = Boolean(sources.env.RANKZERO_RUN || sources.env.RANKZERO_MEETING)
@@ -100,13 +101,14 @@ export function invalidValue(
   const code = from === 'file' || from === 'url' ? 'CONFIG' : 'USAGE'
   const { form } = settingOf(name).kind
   const remedy = `Give ${place} as ${form}, or leave it out (default: ${shownDefault(name)}).`
-  const seen = isKey(name) ? 'not a reference to a key' : shown(raw)
-  return new RankzeroError(code, `${place} is ${seen}: ${why}`, remedy)
+  const seen = isKey(name) ? 'not a reference to a key' : shown(withoutSecrets(raw))
+  const detail = { setting: name, from }
+  return new RankzeroError(code, `${place} is ${seen}: ${withoutSecrets(why)}`, remedy, { detail })
 }
 
 /** Notes may be long: as much of a value as a message has room for. */
 export function shortened(value: unknown): string {
-  const line = String(value).replaceAll(/\s+/g, ' ')
+  const line = withoutSecrets(String(value)).replaceAll(/\s+/g, ' ')
   return line.length > 100 ? `${line.slice(0, 100)}…` : line
 }
 

@@ -10,6 +10,7 @@ import { messageOf, RankzeroError } from '../errors.ts'
 import { readPlain } from '../files.ts'
 import { CONFIG_BYTES_MAX, KEY_BYTES_MAX, KEY_COMMAND_MS } from '../limits-config.ts'
 import { decodeText } from '../record/decode.ts'
+import { isUnused, mlflowUrlLogin } from './backend-settings.ts'
 import { entriesOf } from './ini.ts'
 import { readObject } from './json.ts'
 import { exposureOf } from './layers.ts'
@@ -34,6 +35,8 @@ export async function resolveKeys(sources: Sources, names: readonly KeyName[]): 
 }
 
 async function keyOf(name: KeyName, sources: Sources): Promise<Key> {
+  const login = name === 'mlflowPassword' ? mlflowUrlLogin(sources) : null
+  if (login !== null) return { value: login.password }
   const { value: ref } = findSetting(name, sources)
   const [variable] = settingOf(name).env
   if (ref === null && settingOf(name).optional) return { value: '' }
@@ -93,17 +96,20 @@ export function checkKey(name: KeyName, sources: Sources, needed: boolean): void
   if (exposed !== null) refuse(exposed.why, exposed.remedy)
 }
 
-/** Other programs have it too; that of wandb has none where we deliver in its place. */
-const isOfCommand = (name: KeyName, sources: Sources): boolean => settingOf(name).shared === true
-  && !(name === 'wandbApiKey' && findSetting('backend', sources).value.includes('wandb'))
+/** Whether COMMAND keeps the key: rankzero does not use it, or libraries of COMMAND need the same one. */
+const isOfCommand = (name: KeyName, backends: readonly string[]): boolean =>
+  isUnused(name, backends) || (settingOf(name).shared === true && name !== 'wandbApiKey')
 
 /**
  * Variables that hold keys which COMMAND does not need, by our own names and by those that a configuration
  * gives them.
  */
 export function keyVariables(sources: Sources): string[] {
-  return KEY_NAMES.filter((name) => !isOfCommand(name, sources)).flatMap((name) => {
+  const backends = findSetting('backend', sources).value
+  return KEY_NAMES.flatMap((name) => {
+    const { env } = settingOf(name)
+    if (isOfCommand(name, backends)) return env.filter((variable) => variable.startsWith('RANKZERO_'))
     const { value } = findSetting(name, sources)
-    return [...settingOf(name).env, ...value !== null && 'env' in value ? [value.env] : []]
+    return [...env, ...value !== null && 'env' in value ? [value.env] : []]
   })
 }

@@ -35,6 +35,8 @@ export interface Kind<T> {
 export interface Entry<Default> {
   /** Variables, the first that is set decides. Ours first; then those of trackers that mean the same. */
   env: readonly string[]
+  /** Takes the setting's part out of a variable that holds more. */
+  fromVariable?: (text: string) => string
   /** Option of `rankzero run`, with its value as `--help` shows it: `--exit-timeout <S>`. */
   flag?: string
   /** What `--no-…` does, for an option that has this form besides. */

@@ -27,6 +27,8 @@ const TYPES = {
 
 function checkOf(name: SettingName): z.ZodType {
   const { kind: { type }, initial } = settingOf(name)
+  // The server is '' where MLFLOW_TRACKING_URI names files or a database.
+  if (name === 'mlflowUrl' || name === 'wandbUrl') return z.string().nullable()
   const check = typeof type === 'string' ? TYPES[type] : z.enum(type)
   return initial === null ? check.nullable() : check
 }

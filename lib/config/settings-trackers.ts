@@ -74,7 +74,8 @@ const OF_MLFLOW = {
   mlflowUrl: server({
     env: ['RANKZERO_MLFLOW_URL', 'MLFLOW_TRACKING_URI'], initial: null,
     help: 'server of backend mlflow, such as http://HOST:5000',
-    more: 'MLFLOW_TRACKING_URI counts where it names a server',
+    more: 'MLFLOW_TRACKING_URI counts where it names a server. A variable may include `user:password@`',
+    fromVariable: (uri) => uri.replace(/^(\s*https?:\/\/)[^/?#]*@/i, '$1'),
   }),
   mlflowToken: key({
     env: ['MLFLOW_TRACKING_TOKEN'], initial: null, optional: true, help: 'token of backend mlflow',

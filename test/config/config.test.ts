@@ -113,7 +113,8 @@ describe('a key', () => {
     const none = Object.fromEntries(KEY_NAMES.map((name) => [name, { value: '' }]))
     expect(await keys()).toEqual({ ...none, cometApiKey: value, webhookUrl: value, webhookSecret: value })
     expect(found('webhookUrl').value).toEqual({ file: join(root, 'key') })
-    expect(keyVariables({ env, layers: read().layers })).toContain('MY_KEY')
+    expect(keyVariables({ env, layers: read().layers })).not.toContain('MY_KEY')
+    expect(keyVariables({ env, flags: { backend: 'comet' }, layers: read().layers })).toContain('MY_KEY')
     // A script that uses wandb by itself needs its key, unless we upload in its place.
     for (const backend of ['local', 'wandb']) {
       const variables = keyVariables({ env: { ...env, RANKZERO_BACKEND: backend }, layers: read().layers })

@@ -91,7 +91,7 @@ describe('a run', () => {
   })
 
   it('passes the session options on to the aggregator, and the keys of trackers to nobody', async () => {
-    const env = { COMET_API_KEY: 'secret' }
+    const env = { COMET_API_KEY: 'secret', RANKZERO_BACKEND: 'comet' }
     const options = ['--key', 'k', '--project', 'p', '--name', '-n']
     const line = `echo "<$COMET_API_KEY>"; ${DONE}`
     const done = await place.run(shell(line, ...options), { ...env, ...plan({ key: 'k-2' }) })

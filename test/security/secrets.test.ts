@@ -90,8 +90,9 @@ describe('keys of trackers', () => {
 console.log('seen:' + seen)`
 
   it.each<[string, string[], string[]]>([
-    ['are taken out of the environment of COMMAND', [], []],
-    ['stay with --pass-keys', ['--pass-keys'], Object.keys(KEYS)],
+    ['stay in the environment of COMMAND without their backends', [], Object.keys(KEYS).slice(0, 3)],
+    ['are removed for a backend in use', ['--backend', 'comet', '--offline'], Object.keys(KEYS).slice(1, 3)],
+    ['stay with --pass-keys', ['--backend', 'comet', '--offline', '--pass-keys'], Object.keys(KEYS)],
   ])('%s', async (_, flags, seen) => {
     const at = new Place()
     cleanups.push(() => at.dispose())

@@ -7,8 +7,8 @@ const mlflowAccessOf = ({ keys, settings: { mlflowUser: user }, connect }: Tools
 })
 
 export const driver: Driver = {
-  place: ({ settings: { tags, rankSeries, ...settings } }) =>
-    ({ server: mlflowServerOf(settings), tags: tags.join(','), rankSeries }),
+  place: ({ settings }) =>
+    ({ server: mlflowServerOf(settings), tags: settings.tags.join(','), rankSeries: settings.rankSeries }),
   // A run that began without a server gets the one that `sync` is told.
   open: (place, tools, dir) => mlflowBackend(
     { ...place, server: place['server'] || mlflowServerOf(tools.settings) }, dir, mlflowAccessOf(tools)),

@@ -1,0 +1,49 @@
+/**
+ * Which backend a setting belongs to. Variables such as MLFLOW_TRACKING_URI are also meant for the trainer's
+ * own libraries, so a value that rankzero cannot use is an error only where it uses that backend.
+ */
+import type { RankzeroError } from '../errors.ts'
+import { findSetting, settingOf } from './find.ts'
+import type { SettingName } from './settings.ts'
+import type { Sources } from './types.ts'
+
+const PREFIX = /^(?:comet|jsonl|kafka|mlflow|otlp|s3|tensorboard|wandb|webhook)/
+const UNPREFIXED: Partial<Record<SettingName, string>> = {
+  workspace: 'comet', offline: 'comet', databricksHost: 'mlflow', databricksToken: 'mlflow',
+}
+
+/** Whether the setting belongs to a backend that is not among `backends`. */
+export function isUnused(name: SettingName, backends: readonly string[]): boolean {
+  const owner = UNPREFIXED[name] ?? PREFIX.exec(name)?.[0]
+  return owner !== undefined && !backends.includes(owner)
+}
+
+/** Whether the error is about the value of such a setting. */
+export function isAboutUnused({ detail: { setting } }: RankzeroError, backends: readonly string[]): boolean {
+  return setting !== undefined && isUnused(setting as SettingName, backends)
+}
+
+/** The same sources, in which an invalid variable of an unused backend counts as not set. */
+export function ignoringUnused(sources: Sources): Sources {
+  const backends = findSetting('backend', sources).value
+  const onInvalid = (error: RankzeroError): void => {
+    if (error.detail['from'] === 'flag' || !isAboutUnused(error, backends)) throw error
+  }
+  return { ...sources, onInvalid }
+}
+
+/** The user and password in the variable that names the MLflow server, which MLflow sends as basic auth. */
+export function mlflowUrlLogin({ env }: Sources): { user: string; password: string } | null {
+  const url = settingOf('mlflowUrl').env.map((variable) => env[variable]).find(Boolean)?.trim() ?? ''
+  if (!/^https?:/i.test(url) || !URL.canParse(url)) return null
+  const { username, password } = new URL(url)
+  return username === '' && password === '' ? null : { user: decoded(username), password: decoded(password) }
+}
+
+function decoded(text: string): string {
+  try {
+    return decodeURIComponent(text)
+  } catch {
+    return text // A percent sign that is no escape stands for itself.
+  }
+}
