@@ -5,15 +5,19 @@
 import { appendFileSync, existsSync, mkdirSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { wallMs } from './clock.ts'
+import { secretsOf } from './record/secret-names.ts'
+import { withoutSecrets } from './record/secrets.ts'
 
 export type Diary = (line: string) => void
 
 export function openDiary(role: string, path: string | null): Diary {
+  const secrets = secretsOf(process.env)
   let last = ''
   return (line) => {
     if (line === last) return
     last = line
-    const text = `${new Date(wallMs()).toISOString()} ${role}[${process.pid}] ${line}\n`
+    const safe = withoutSecrets(line, secrets)
+    const text = `${new Date(wallMs()).toISOString()} ${role}[${process.pid}] ${safe}\n`
     try {
       if (path === null) throw new Error('no file')
       // Not recursive: a run directory that its user removed stays removed.

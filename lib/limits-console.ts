@@ -57,3 +57,5 @@ export const EXPORT_CHUNK_CHARS = 64 * KiB
 export const [DEMO_WORKERS, DEMO_WORKERS_MAX] = [4, 16] as const
 /** … where a run directory of this size (bytes) finds room: several times what it comes to. */
 export const DEMO_BYTES_MIN = 16 * MiB
+/** An unfinished line that is longer (bytes) is redacted and written to its rank's log in pieces. */
+export const CONSOLE_REDACTED_LINE_BYTES_MAX = 65_536

@@ -41,7 +41,9 @@ const sorted = (found: ReadonlyMap<string, string>): Record<string, string> =>
  * `changed`: null where git did not get so far. `patch`: null where there is none, or it is too large to
  * keep; a file that may have a secret, or is no text, is named in it, and no more.
  */
-export function patchOf(said: Buffer): { changed: number | null; patch: Buffer | null } {
+export function patchOf(
+  said: Buffer, secrets: readonly string[] = [],
+): { changed: number | null; patch: Buffer | null } {
   // One character a byte, whatever the encoding of the files.
   const text = said.toString('latin1')
   const end = /\n%(\d+)$/.exec(text)
@@ -56,7 +58,7 @@ export function patchOf(said: Buffer): { changed: number | null; patch: Buffer |
     const path = pathOf(part)
     // Without its bytes, none of the others could be applied either.
     const isText = !/^Binary files /m.test(part)
-    const why = whyNotInPatch(path, part) ?? (isText ? null : 'it is not text, or too long')
+    const why = whyNotInPatch(path, part, secrets) ?? (isText ? null : 'it is not text, or too long')
     if (why !== null) out.push(`# left out: ${path}: ${why}\n`)
     return why === null
   })

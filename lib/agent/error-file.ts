@@ -3,6 +3,8 @@ import { dirname, join } from 'node:path'
 import { readPlain } from '../files.ts'
 import { ERROR_FILE_BYTES_MAX } from '../limits.ts'
 import type { Departure } from '../record/index.ts'
+import { secretsOf } from '../record/secret-names.ts'
+import { withoutSecrets } from '../record/secrets.ts'
 
 /**
  * What torchelastic has of a dead worker: its exception, if the trainer's main function is recorded, and the
@@ -10,7 +12,7 @@ import type { Departure } from '../record/index.ts'
  */
 export function withErrorFile(departure: Departure, errorFile: string | undefined): Departure {
   if (errorFile === undefined) return departure
-  const error = readError(errorFile)
+  const error = withoutSecrets(readError(errorFile), secretsOf(process.env))
   const dir = dirname(errorFile)
   const has = error !== null || ['stderr.log', 'stdout.log'].some((name) => existsSync(join(dir, name)))
   const cause = error !== null && departure.cause === 'unknown' ? 'error-file' : departure.cause

@@ -14,12 +14,16 @@ import {
 } from '../record/index.ts'
 import { orderOf, type ArtifactSaid } from '../record/artifact.ts'
 import type { Runtime } from '../record/provenance.ts'
+import { redactRecord } from '../record/redaction.ts'
+import { secretsOf } from '../record/secret-names.ts'
 import { BatchBuilder, type Layout } from '../wire/index.ts'
 import type { FactsBody, SkipBody } from './core-spool.ts'
 import type { Shelf } from './shelf.ts'
 import { batchFrom, bytesOf, skipUnit, type Unit } from './unit.ts'
 
 const utf8 = new TextDecoder()
+/** The agent inherits the environment of the job. */
+const KNOWN_SECRETS = secretsOf(process.env)
 
 type Counts = Omit<FactsBody, 'departure' | 'at'>
 
@@ -224,7 +228,9 @@ export class Feed implements RecordSink {
     this.#builder.values(seq, layout, step, weight, time, values, at, count)
   }
 
-  payload(seq: number, kind: Kind, time: number, body: Uint8Array): void {
+  payload(seq: number, kind: Kind, time: number, written: Uint8Array): void {
+    // Every record of every client passes here on its way from the journal to a spool or the ledger.
+    const body = redactRecord(kind, written, KNOWN_SECRETS)
     this.#builder.payload(seq, kind, time, body)
     if (kind === Kind.layout) this.#learn(body)
     if (kind === Kind.open && this.onRuntime !== null) {

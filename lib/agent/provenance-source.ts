@@ -13,6 +13,7 @@ import { PATCH_BYTES_MAX, PROVENANCE_MS } from '../limits-provenance.ts'
 import { GPU_QUERY_MS } from '../limits.ts'
 import { commandLine } from '../record/command-line.ts'
 import type { MadeBy } from '../record/provenance.ts'
+import { secretsOf } from '../record/secret-names.ts'
 import { withoutSecrets, wordsWithoutSecrets } from '../record/secrets.ts'
 import { packagesOfLock, packagesOfNames, patchOf } from './core-provenance.ts'
 
@@ -35,8 +36,15 @@ const GIT = 'cd -- "$1" 2>/dev/null && command -v git >/dev/null || exit 9;'
   + ' GIT_ALTERNATE_OBJECT_DIRECTORIES GIT_CONFIG GIT_CONFIG_PARAMETERS GIT_CONFIG_COUNT;'
   + ' export GIT_OPTIONAL_LOCKS=0 GIT_TERMINAL_PROMPT=0 GIT_NO_LAZY_FETCH=1 GIT_ALLOW_PROTOCOL=none;'
   + ' g() { $run git --no-optional-locks --no-pager -c core.fsmonitor=false -c core.quotePath=false'
-  + ' -c core.bigFileThreshold=4m -c filter.lfs.process= -c filter.lfs.clean= -c filter.lfs.required=false'
-  + ' "$@" </dev/null; }; '
+  + ' -c core.bigFileThreshold=4m -c core.hooksPath=/dev/null "$@" </dev/null; }; '
+
+/**
+ * Sets "$@" to options that turn off every filter and configured hook. They have names of the repository's
+ * choice, so they are listed first. `-c` cannot express a name with `=`; then no patch is recorded.
+ */
+const WITHOUT_DRIVERS = ' keys=$(g config --name-only --get-regexp "^(filter\\.|hook\\..*\\.event$)");'
+  + ' [ $? -le 1 ] || exit 9; case $keys in *=*) exit 9;; esac;'
+  + ' set -f --; IFS="\n"; for key in $keys; do set -- "$@" -c "$key="; done; unset IFS;'
 
 /** Lines: commit, branch, URL. Nothing, and why, where git says that this is no place of its. */
 const COMMIT = BOUNDED + GIT
@@ -47,14 +55,16 @@ const COMMIT = BOUNDED + GIT
 /**
  * Which files git does not know, beside the program; then the list of changed ones, and their patch. `git
  * diff` renews the index whatever it is told, so it gets a copy, of the same age: that tells which files are
- * newer.
+ * newer. Git is kept out of the working trees of submodules, which have configurations of their own.
  */
 const CHANGES = BOUNDED + GIT
-  + 'exec 2>/dev/null; index=$(g rev-parse --git-path index) && copy=$(mktemp -d) || exit 9;'
+  + `exec 2>/dev/null;${WITHOUT_DRIVERS}`
+  + ' index=$(g rev-parse --git-path index) && copy=$(mktemp -d) || exit 9;'
   + ' trap \'rm -rf "$copy"\' EXIT; cp -p "$index" "$copy/index"; export GIT_INDEX_FILE="$copy/index";'
   + ' g ls-files --others --exclude-standard --directory --no-empty-directory | head -n 100;'
-  + ' echo; { g diff HEAD --patch-with-raw --no-renames --full-index --no-color --no-ext-diff --no-textconv'
-  + ' --submodule=short --src-prefix=a/ --dst-prefix=b/ --no-relative; printf "\\n%%%s" $?; }'
+  + ' echo; { g "$@" diff HEAD --patch-with-raw --no-renames --full-index --no-color --no-ext-diff'
+  + ' --no-textconv --ignore-submodules=dirty --submodule=short'
+  + ' --src-prefix=a/ --dst-prefix=b/ --no-relative; printf "\\n%%%s" $?; }'
   + ` | head -c ${2 * PATCH_BYTES_MAX} | base64`
 
 const sh = (script: string, ...words: string[]): string[] =>
@@ -81,7 +91,7 @@ export async function changesOf(directory: string): Promise<{ facts: MadeBy; pat
   if (answer === null || answer.status === 9) return null
   const at = answer.stdout.startsWith('\n') ? 0 : answer.stdout.indexOf('\n\n') + 1
   const untracked = answer.stdout.slice(0, at).split('\n').filter((name) => name !== '')
-  const { changed, patch } = patchOf(Buffer.from(answer.stdout.slice(at), 'base64'))
+  const { changed, patch } = patchOf(Buffer.from(answer.stdout.slice(at), 'base64'), secretsOf(process.env))
   // Of folders only that of the program counts: others hold data and results.
   const beside = untracked.filter((name) => !name.endsWith('/') || name === './')
   return {

@@ -1,6 +1,7 @@
 import type { Backend } from '../backend/index.ts'
 import { HEALTH_INTERVAL_MS } from '../limits.ts'
 import { statusOf, type StatusContext } from '../query/status.ts'
+import { redactDocument } from '../record/redaction.ts'
 import { GOOD_HEALTH, type HealthStatus, type RunStatus } from '../record/run-status.ts'
 import type { State } from '../state/index.ts'
 
@@ -18,6 +19,7 @@ export class StatusWriter {
   private isDue = true
   private health: HealthStatus = GOOD_HEALTH
   private examinedAt = -Infinity
+  private redacted: { of: string; fields: Partial<RunStatus> } = { of: '', fields: {} }
 
   constructor(options: StatusWriterOptions) {
     this.options = options
@@ -46,8 +48,17 @@ export class StatusWriter {
   write(): RunStatus {
     const { state, backends, clock, context } = this.options
     const status = statusOf(state, { ...context(), health: this.health }, clock())
+    const sent = backends.length > 1 ? this.forTrackers(status) : status
     // One that could not take it is told again.
-    this.isDue = backends.filter((backend) => !backend.status(status)).length > 0
-    return status
+    this.isDue = backends.filter((one) => !one.status(one.name === 'local' ? status : sent)).length > 0
+    return sent
+  }
+
+  /** A ledger of an earlier version was not redacted. These fields rarely change, so the result is kept. */
+  private forTrackers(status: RunStatus): RunStatus {
+    const { params, others, group, notes, tags, provenance, failed, reason, artifacts } = status
+    const of = JSON.stringify({ params, others, group, notes, tags, provenance, failed, reason, artifacts })
+    if (of !== this.redacted.of) this.redacted = { of, fields: redactDocument(JSON.parse(of) as RunStatus) }
+    return { ...status, ...this.redacted.fields }
   }
 }

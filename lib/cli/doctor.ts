@@ -2,6 +2,7 @@ import type { Command } from 'commander'
 import type { BackendCheck } from '../backend/index.ts'
 import { findSetting } from '../config/find.ts'
 import { printableAll } from '../record/printable.ts'
+import { withoutSecrets } from '../record/secrets.ts'
 import { checkNames } from './backend-names.ts'
 import { command, dirOf, type Shared } from './define.ts'
 import type { Diagnosis } from './doctor/index.ts'
@@ -32,7 +33,7 @@ Example:
     // Not by the variable: a rank that asks has no key.
     const named = findSetting('backend', { flags: { backend: flags.backend }, env: {} }).value
     checkNames(named)
-    const diagnosis = await diagnose(dirOf(flags), process.env, named)
+    const diagnosis = withoutSecrets(await diagnose(dirOf(flags), process.env, named))
     const json = `${JSON.stringify(diagnosis)}\n`
     process.stdout.write(flags.json === true ? json : diagnosisText(printableAll(diagnosis)))
   })

@@ -1,6 +1,7 @@
 import { styleText } from 'node:util'
 import { errnoOf, RankzeroError, messageOf } from '../errors.ts'
 import { say } from '../launch/progress.ts'
+import { withoutSecrets } from '../record/secrets.ts'
 
 /** What could not be written, whatever took it. */
 export const notWritten = (path: string | null, error: unknown): RankzeroError =>
@@ -14,11 +15,11 @@ export const notWritten = (path: string | null, error: unknown): RankzeroError =
 export function tell(error: unknown): number {
   if (error instanceof RankzeroError && error.code === 'OUTPUT' && errnoOf(error.cause) === 'EPIPE') return 0
   if (!(error instanceof RankzeroError)) {
-    say(messageOf(error))
+    say(withoutSecrets(messageOf(error)))
     say('to do: this is not expected; please report it with the text above')
     return 1
   }
-  say(`${error.message} [${error.code}]`)
+  say(`${withoutSecrets(error.message)} [${error.code}]`)
   if (error.remedy !== '') say(`to do: ${error.remedy}`)
   return error.exit
 }

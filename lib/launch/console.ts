@@ -3,8 +3,8 @@
  * files.
  *
  * In: the bytes of each worker's stdout and stderr, by pipes. Out: stdout lines on our stdout, stderr lines
- * on our stderr; `<run dir>/console/rank-<n>.log`, byte for byte as it came; `collapsed.jsonl` for
- * `rankzero console`. On a terminal also one line of progress, that of the lowest rank, redrawn in place.
+ * on our stderr; `<run dir>/console/rank-<n>.log`, as it came; `collapsed.jsonl` for `rankzero console`.
+ * Both files are redacted. On a terminal also one progress line, that of the lowest rank, redrawn in place.
  * Invariants: nothing here stops COMMAND. A terminal, pipe or disk that stands still stops the workers for at
  * most CONSOLE_STALL_MS, then it gets less and is told how much less; a file that cannot be written is told
  * once. The end waits at most CONSOLE_DRAIN_MS for pipes that somebody else keeps open.
@@ -22,10 +22,13 @@ import {
 } from '../limits-console.ts'
 import { DISK_ANSWER_MS } from '../limits.ts'
 import { Lines, uncoloured } from '../record/lines.ts'
+import { secretsOf } from '../record/secret-names.ts'
+import { withoutSecrets } from '../record/secrets.ts'
 import { blockLine, Collapser, prefixOf, shownBlock, type Block, type Stream } from './core-collapse.ts'
 import { fileOutlet, standardOutlet, type Outlet } from './outlet.ts'
 import { keepReading, makePipes, type Pipe } from './pipes.ts'
 import { beforeWeSay, count, say } from './progress.ts'
+import { RedactedLog } from './redacted-log.ts'
 
 export type ConsoleMode = 'collapse' | 'prefix'
 
@@ -39,12 +42,14 @@ interface Source {
   socket: Socket | null
   decoder: TextDecoder
   lines: Lines
+  log: RedactedLog
 }
 
 export class Console {
   private readonly mode: ConsoleMode
   private readonly dir: string | null
   private readonly sources: Source[]
+  private readonly secrets = secretsOf(process.env)
   private readonly collapser = new Collapser({
     holdMs: CONSOLE_HOLD_MS, lines: CONSOLE_HELD_LINES_MAX, chars: CONSOLE_HELD_CHARS_MAX,
   })
@@ -74,6 +79,7 @@ export class Console {
     this.sources = ranks.flatMap((rank) => STREAMS.map((stream, i): Source => ({
       rank, stream, pipe: pipes?.[2 * rank + i] ?? null, socket: null,
       decoder: new TextDecoder('utf-8', { ignoreBOM: true }), lines: new Lines(),
+      log: new RedactedLog((bytes) => this.logs[rank]?.write(bytes), this.secrets),
     })))
     for (const rank of ranks) this.collapser.open(rank)
     beforeWeSay(() => this.undraw())
@@ -136,7 +142,7 @@ export class Console {
 
   private take(source: Source, bytes: Buffer): void {
     this.heardAt = monotonicMs()
-    this.logs[source.rank]?.write(bytes)
+    source.log.push(bytes)
     this.said(source, source.lines.push(source.decoder.decode(bytes, { stream: true }), this.heardAt))
     this.show(this.collapser.due(this.heardAt))
     this.heed()
@@ -152,6 +158,7 @@ export class Console {
   }
 
   private lastLines(source: Source): void {
+    source.log.flush()
     const now = monotonicMs()
     this.said(source, [...source.lines.push(source.decoder.decode(), now), ...source.lines.flush()])
   }
@@ -168,7 +175,7 @@ export class Console {
   private show(blocks: readonly Block[]): void {
     for (const block of blocks) {
       if (this.mode === 'collapse') this.print(block.stream ?? 'stdout', shownBlock(block))
-      this.collapsed?.write(blockLine(block))
+      this.collapsed?.write(blockLine({ ...block, line: withoutSecrets(block.line, this.secrets) }))
     }
   }
 

@@ -1,6 +1,7 @@
 import type { StreamAsset } from '../backend/index.ts'
 import type { Ledger } from '../ledger/index.ts'
 import { identityOf, Kind } from '../record/index.ts'
+import { redactDocument } from '../record/redaction.ts'
 import { assetOf } from '../state/run-metadata.ts'
 import { PayloadReader } from './payload-reader.ts'
 
@@ -14,7 +15,8 @@ export function* readAssets(ledger: Ledger, from: number): Generator<StreamAsset
         const asset = assetOf(body)
         if (asset === null || known.has(identityOf(asset))) continue
         const n = known.add(identityOf(asset)).size
-        if (n >= from) yield { n, rank, host, time, ...asset }
+        // Ledgers of earlier versions were not redacted.
+        if (n >= from) yield { n, rank, host, time, ...redactDocument(asset) }
       }
       yield 'busy'
     }

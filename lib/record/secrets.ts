@@ -1,52 +1,192 @@
 /**
- * What of a command line, a URL or a patch may be a secret, and is left out before anything is kept. Pure.
+ * Redaction: the one function that replaces credentials with `***` in everything that is recorded. Pure.
  *
- * In: texts that a run is described by. Out: the same with `***` in the place of what may be secret; which
- * files of a patch stay away as a whole, since a patch with a changed line would not apply.
- * Invariant: rather too much is left out than too little. A secret that looks like any other word, under a
- * name that says nothing, cannot be found.
+ * A credential is recognized by its name (secret-names.ts), by its place in a URL or header, by its issuer's
+ * format, or by being one of the `known` values. Redacting twice changes nothing more. Time is linear in the
+ * input: every pattern starts at a fixed word and reads a bounded distance, unless it consumes what it reads.
  */
+import {
+  Evidence, evidenceFor, HIDDEN, isSecretValue, LAST_WORD, NAME_CHARS_MAX, VALUE_CHARS_MAX,
+} from './secret-names.ts'
 
-const HIDDEN = '***'
-
-/** What a name ends in that says that its value is secret: `--hf-token`, `WANDB_API_KEY`, `db.password`. */
-const NAME = '(?:(?:api|access|account|auth|encryption|private|secret|signing)[-_. ]?keys?|secret|token'
-  + '|pass(?:word|wd|phrase)?|pwd|credentials?|signature|authorization)'
-
-const FLAG = new RegExp(`^--?[\\w.-]*${NAME}$`, 'i')
-/** The whole word is a value with its name. */
-const ASSIGNED = new RegExp(`^([\\w.+-]*${NAME})=`, 'i')
-/** Within a text: `"api_key": "…"`, `token=…&`. */
-const INNER = new RegExp(`(${NAME}["'\\]]*\\s*[:=]\\s*)("[^"]*"|'[^']*'|[^\\s"',;&}]+)`, 'gi')
-const SCHEME = /\b(bearer|basic)\s+[\w.~+/=-]{12,}/gi
-/**
- * `ssh://git@host` names a user, who is no secret; for http it may be a token. A scheme is short: without a
- * bound, a long line of data would be read from each of its signs on.
- */
-const URL_USER = /\b(https?:\/\/)[^\s/@'"]+@|\b([a-z][a-z0-9+.-]{0,20}:\/\/)[^\s/@:'"]*:[^\s/@'"]+@/gi
-
-/** Forms of keys that their makers gave them so that they are found. */
-const FORMS = [
-  'AKIA[0-9A-Z]{16}', 'ASIA[0-9A-Z]{16}', 'AIza[\\w-]{30,}', 'gh[oprsu]_\\w{20,}', 'github_pat_\\w{20,}',
-  'glpat-[\\w-]{16,}', 'hf_[A-Za-z0-9]{16,}', 'sk-[\\w-]{16,}', 'sk_live_\\w{16,}', 'xox[a-z]-[\\w-]{10,}',
-  'npm_\\w{30,}', 'pypi-[\\w-]{16,}', 'eyJ[\\w-]{8,}\\.eyJ[\\w-]{8,}\\.[\\w-]*',
+/** Formats that issuers give their keys so that scanners find them. */
+const KEY_FORMATS = [
+  'A[KS]IA[0-9A-Z]{16}', 'AIza[\\w-]{30,}', 'gh[oprsu]_\\w{20,}', 'github_pat_\\w{20,}', 'glpat-[\\w-]{16,}',
+  'hf_[A-Za-z0-9]{16,}', '(?:sk|pypi|nvapi)-(?=[\\w-]{0,80}?[A-Za-z0-9]{16})[\\w-]+', 'sk_live_\\w{16,}',
+  'xox[a-z]-[\\w-]{10,}', 'npm_[A-Za-z0-9]{30,}', 'dapi[0-9a-f]{32}', 'gsk_[A-Za-z0-9]{30,}',
+  'wandb_v1_\\w{30,}', 'ya29\\.[\\w-]{20,}', 'eyJ[\\w-]{8,}\\.eyJ[\\w-]{8,}\\.[\\w-]*',
 ]
-const KNOWN = new RegExp(`(?<![\\w-])(?:${FORMS.join('|')})`, 'g')
 
-/** A URL, or any line. */
-export const withoutSecrets = (text: string): string => text
-  .replace(URL_USER, (_, http: string | undefined, other: string | undefined) => `${http ?? other}${HIDDEN}@`)
-  .replace(SCHEME, (_, scheme: string) => `${scheme} ${HIDDEN}`)
-  .replace(INNER, (_, name: string) => `${name}${HIDDEN}`)
-  .replace(KNOWN, HIDDEN)
+/** Secrets that need no name. The first group of each is the text before the secret, and is kept. */
+const UNNAMED = [
+  /()-----BEGIN [A-Z ]{0,20}PRIVATE KEY[^]*?(?:-----END [A-Z ]{0,40}-----|$)/g,
+  // `ssh://git@host` only names a user, but over HTTP the user may be a token.
+  /(https?:\/\/)[^\s/?#'"]+(?=@)/gi,
+  /(:\/\/)[^\s/?#:'"]*:[^\s/'"]*(?=@(?!sha256:))/g,
+  // An unescaped password may contain a slash; a port is followed by one.
+  /(:\/\/)[\w.%-]{1,64}:(?!\d*[/?#])[^\s@'":]{1,128}(?=@(?!sha256:))/g,
+  /(hooks\.slack\.com\/\w{1,20}\/|discord(?:app)?\.com\/api\/webhooks\/)[\w/-]{16,}/g,
+  /(\bbearer {1,4}|\bbasic (?=[a-z+/]{0,64}[\d=]))[\w.~+/=-]{12,}/gi,
+  /(authorization[\\"':= ]{1,8}(?:apikey|basic|bearer|token) )[\w.~+/=-]+/gi,
+  /(\b(?:curl|wget) [^\n;|]{0,200}?(?<= )(?:-u|--user)[ =]["']?)[^\s:"']{1,64}:[^\s"'$]+/g,
+  new RegExp(`()(?<![\\w-])(?:${KEY_FORMATS.join('|')})`, 'g'),
+]
 
-/** Of a command line, word by word: `--token X`, `--token=X`, `TOKEN=X`, and what is within a word. */
-export const wordsWithoutSecrets = (words: readonly string[]): string[] => words.map((word, at) => {
-  const isValue = FLAG.test(words[at - 1] ?? '') && !/^--?[a-z]/i.test(word)
-  if (isValue) return HIDDEN
-  const name = ASSIGNED.exec(word)?.[0]
-  return name === undefined ? withoutSecrets(word) : `${name}${HIDDEN}`
-})
+const NAME_END = new RegExp(`${LAST_WORD}(?![\\w-])`, 'gi')
+/** Reads a name backwards from its end, with the word before it in `API key: …` and `login(key=…)`. */
+const WHOLE_NAME = /(?<=((?:\b(?:api|access|secret|auth) |login\()?[\w.-]*))/iy
+
+/** What stands between a name and its value, and the least evidence that this form of writing needs. */
+const SEPARATORS: readonly (readonly [RegExp, Evidence])[] = [
+  // name=value, env["NAME"] = value, name: str = value
+  [/^(?:\\?["']\]?)?(?:: ?[\w[\]| ]{1,30}?(?= = ))?[ \t]*(?::=|=>|=(?!=))[ \t]*/, Evidence.none],
+  [/^(?:\\?["'])?[ \t]*:(?!:)[ \t]*/, Evidence.none],
+  // A Kubernetes variable, in YAML or in a patch of it.
+  [/^["']?\r?\n[-+ ] *value: */, Evidence.long],
+  [/^["'],(?: *\w+=[\w.]+,)* *default=/, Evidence.long],
+  // setdefault("NAME", "value"), login("value"), `wandb login value`, "invalid token value"
+  [/^(?:\\?["'], *(?=\\?["'])|\((?=["'])| +(?:--[a-z-]+ +)*)/, Evidence.opaque],
+]
+/** `--flag value`, also across a continued line or in a printed list of arguments. */
+const AFTER_FLAG = /^(?:(?:[ \t]|\\\r?\n[-+]?(?=\s))+|\\?["'], *(?=\\?["']))(?![ \t]|\\?["']?--?[a-z])/i
+/** A comma or bracket ends a value only where a list goes on, since passwords contain them too. */
+const VALUE_END = /(?<!\\)\s|\\?["'`]|[;&|]|[,)}\]](?=[\s,;)}\]"']|$|[\w.-]{1,40}[=:])/g
+const QUOTE_END: Readonly<Record<string, RegExp>> = {
+  '"': /(?<!\\)"|\n/g, '\'': /['\n]/g, '\\"': /\\"|\n/g, '\\\'': /\\'|\n/g,
+}
+
+interface NamedSecret {
+  start: number
+  end: number
+  value: string
+  isQuoted: boolean
+}
+
+/** The value that starts at `start`, with its quotes. */
+function valueAt(text: string, start: number): NamedSecret {
+  const quote = /^\\?["']/.exec(text.slice(start, start + 2))?.[0] ?? ''
+  const pattern = QUOTE_END[quote] ?? VALUE_END
+  pattern.lastIndex = start + quote.length
+  const match = pattern.exec(text)
+  const stop = match?.index ?? text.length
+  const end = quote !== '' && match?.[0] === quote ? stop + quote.length : stop
+  return { start, end, value: text.slice(start + quote.length, stop), isQuoted: quote !== '' }
+}
+
+/** Where the secret that follows a name starts, counted from the end of the name; -1 if there is none. */
+function secretAfter(before: string, after: string): number {
+  WHOLE_NAME.lastIndex = before.length
+  const name = WHOLE_NAME.exec(before)![1]!
+  const isInQuery = /[?&]/.test(before.at(-name.length - 1) ?? '')
+  let evidence = isInQuery && /sig(?:nature)?$/i.test(name) ? Evidence.none : evidenceFor(name)
+  if (evidence === Evidence.never) return -1
+  const flag = /^--?[a-z]/i.test(name) ? AFTER_FLAG.exec(after) : null
+  const [pattern, least] = flag === null
+    ? SEPARATORS.find(([each]) => each.test(after)) ?? [] : [AFTER_FLAG, Evidence.none]
+  if (pattern === undefined || least === undefined) return -1
+  const separator = pattern.exec(after)![0]
+  const { start, end, value, isQuoted } = valueAt(after, separator.length)
+  if (/:[ \t]*$/.test(separator)) {
+    // Prose has colons too: "next token: the", "invalid password: try again".
+    const isProse = !isQuoted && /^[a-z]+$/i.test(value) && /^,? \w/.test(after.slice(end))
+    if (isProse || /^token$/i.test(name)) evidence = Evidence.opaque
+  }
+  // `ms/token=12.5` is a measurement, and `PWD=/home/me` a directory.
+  if (/^token$/i.test(name) && /^[\d.]{1,15}$/.test(value)) return -1
+  if (/^(?:OLD)?PWD$/.test(name) && value.startsWith('/')) return -1
+  if (!isQuoted && /^[[{]/.test(value)) return -1
+  return isSecretValue(value, Math.max(evidence, least) as Evidence) ? start : -1
+}
+
+function* namedSecrets(text: string): Generator<NamedSecret> {
+  let done = 0
+  for (const { 0: word, index } of text.matchAll(NAME_END)) {
+    if (index < done) continue
+    const at = index + word.length
+    const before = text.slice(Math.max(0, at - NAME_CHARS_MAX), at)
+    const offset = secretAfter(before, text.slice(at, at + VALUE_CHARS_MAX))
+    if (offset < 0) continue
+    const secret = valueAt(text, at + offset)
+    done = secret.end
+    yield secret
+  }
+}
+
+/** What every secret above has or follows. Most text has none of it, and is read only once. */
+const HINT = new RegExp(`${NAME_END.source}|://|PRIVATE KEY|hooks|bearer |basic |curl |wget |`
+  + `(?<![\\w-])(?:${KEY_FORMATS.join('|')})`, 'i')
+
+function withoutUnnamed(text: string, known: readonly string[]): string {
+  let result = text
+  for (const secret of known) result = result.replaceAll(secret, HIDDEN)
+  for (const pattern of UNNAMED) result = result.replace(pattern, `$1${HIDDEN}`)
+  return result
+}
+
+function textWithoutSecrets(original: string, known: readonly string[]): string {
+  if (!HINT.test(original) && !known.some((secret) => original.includes(secret))) return original
+  const text = withoutUnnamed(original, known)
+  let result = ''
+  let done = 0
+  for (const { start, end } of namedSecrets(text)) {
+    result += text.slice(done, start) + HIDDEN
+    done = end
+  }
+  return result + text.slice(done)
+}
+
+/** One item of a list, which may be a command line: `--token X`, `--token=X`, `TOKEN=X`. */
+function wordWithoutSecrets(word: string, previous: unknown, known: readonly string[]): string {
+  const before = typeof previous === 'string' ? previous : ''
+  const isValue = /^--?[\w.-]+$/.test(before) && !/^--?[a-z]/i.test(word)
+  if (isValue && isSecretValue(word, evidenceFor(before))) return HIDDEN
+  // A pair of name and value, or `wandb login KEY`.
+  if (/^[\w.-]+$/.test(before) && evidenceFor(before) <= Evidence.opaque && !/^-|=./.test(word)
+    && isSecretValue(word, Evidence.opaque)) return HIDDEN
+  // The value of an argument goes on to its end, but a script for a shell has more commands after it.
+  const name = /^(?:-\w*c|--wrap)$/.test(before) ? undefined : /^([\w.+-]+)=/.exec(word)?.[1]
+  const isAssigned = name !== undefined && isSecretValue(word.slice(name.length + 1), evidenceFor(name))
+  return isAssigned ? `${name}=${HIDDEN}` : textWithoutSecrets(word, known)
+}
+
+/** `inherited`: the evidence that an enclosing name asks for, as `credentials` does for all below it. */
+function redact(value: unknown, name: string, inherited: Evidence, known: readonly string[]): unknown {
+  const evidence = Math.min(evidenceFor(name), inherited) as Evidence
+  if (typeof value === 'string') {
+    return isSecretValue(value, evidence) ? HIDDEN : textWithoutSecrets(value, known)
+  }
+  if (typeof value === 'number') return /(?:password|passwd|api[-_]?key)$/i.test(name) ? HIDDEN : value
+  if (typeof value !== 'object' || value === null) return value
+  if (Array.isArray(value)) {
+    return value.map((item: unknown, at) => typeof item === 'string' && !isSecretValue(item, evidence)
+      ? wordWithoutSecrets(item, value[at - 1], known) : redact(item, name, inherited, known))
+  }
+  const below = /(?:credentials?|secrets|passwords|api[-_]?keys)$/i.test(name) ? Evidence.none : inherited
+  const fields = value as Record<string, unknown>
+  // `{ name: 'HF_TOKEN', value: … }`, as Kubernetes has it; `{ api_key: { value: … } }`, as W&B has it.
+  const label = [fields['name'], fields['key'], name].find((each) => typeof each === 'string') as string
+  const result = new Map<string, unknown>()
+  for (const [key, field] of Object.entries(fields)) {
+    const shown = textWithoutSecrets(key, known)
+    const path = key === 'value' ? label : `${name.slice(-NAME_CHARS_MAX)}.${key}`
+    // Keys that differ only in their secrets must stay two keys.
+    result.set(result.has(shown) ? `${shown} (${result.size + 1})` : shown, redact(field, path, below, known))
+  }
+  return Object.fromEntries(result)
+}
+
+/**
+ * A copy of a text or a JSON value with `***` in place of each credential.
+ *
+ * @param value A text, a command line as a list of words, or any nesting of objects and lists.
+ * @param known Credentials to replace wherever they appear; see `secretsOf`.
+ * @param name The name under which `value` is stored, if it has one.
+ */
+export const withoutSecrets = <T>(value: T, known: readonly string[] = [], name = ''): T =>
+  redact(value, name, Evidence.never, known) as T
+
+/** `withoutSecrets` for a command line. */
+export const wordsWithoutSecrets = (words: readonly string[]): string[] => withoutSecrets([...words])
 
 /** Files that are there to hold secrets. */
 const SECRET_FILE = new RegExp([
@@ -58,16 +198,23 @@ const SECRET_FILE = new RegExp([
 
 /** In a program a value is quoted; elsewhere it need not be. */
 const PROGRAM = /\.(py|pyx|ipynb|[cm]?[jt]sx?|c|cc|cpp|cu|cuh|h|hpp|go|rs|java|kt|scala|jl|lua|rb|md|rst)$/i
-const VALUE = '[\\w.~+/=!@#%^&*-]{6,}'
-const QUOTED = new RegExp(`${NAME}[\\\\"'\\]]*\\s*(?::\\s*\\w+\\s*)?[:=]\\s*\\\\?["']${VALUE}\\\\?["']`, 'i')
-const BARE = new RegExp(`${NAME}["']?\\s*[:=]\\s*["']?${VALUE}`, 'i')
-const BEARER = /\bbearer\s+[\w.~+/=-]{12,}/i
-const PRIVATE_KEY = /-----BEGIN [A-Z ]*PRIVATE KEY/
+/** The committed side of a file that a git filter encrypts; the working tree has the plain text. */
+const ENCRYPTED = /^-(?:U2FsdGVk|\$ANSIBLE_VAULT|-----BEGIN (?:AGE|PGP) )|ENC\[AES256_GCM,/m
+/** Shorter values in source code are examples and test data. */
+const PATCH_SECRET_CHARS_MIN = 6
 
-/** Why a file of a patch stays away; null: it does not. `text`: what the patch has of it. */
-export function whyNotInPatch(path: string, text: string): string | null {
-  if (SECRET_FILE.test(path)) return 'such files hold secrets'
-  const isSecret = PRIVATE_KEY.test(text) || text.search(KNOWN) >= 0 || text.search(URL_USER) >= 0
-    || BEARER.test(text) || (PROGRAM.test(path) ? QUOTED : BARE).test(text)
-  return isSecret ? 'a line of it may be a secret' : null
+/**
+ * Why a file is left out of a patch, or null if it is kept. A redacted line would no longer apply, so the
+ * whole file goes. `text` is the file's part of the patch.
+ */
+export function whyNotInPatch(path: string, text: string, known: readonly string[] = []): string | null {
+  if (SECRET_FILE.test(path) || ENCRYPTED.test(text)) return 'such files hold secrets'
+  const why = 'a line of it may be a secret'
+  if (withoutUnnamed(text, known) !== text) return why
+  const isProgram = PROGRAM.test(path)
+  for (const { value, isQuoted } of namedSecrets(text)) {
+    const isCode = isProgram && !isQuoted && (/[.([]/.test(value) || !isSecretValue(value, Evidence.opaque))
+    if (!isCode && value.length >= PATCH_SECRET_CHARS_MIN) return why
+  }
+  return null
 }

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs'
 import { gzipSync } from 'node:zlib'
 import { SAVED_BUCKETS_MAX, SAVED_COUNTS_MAX, SAVED_LINES_MAX, SERIES_ASKED_MAX } from '../limits-view.ts'
 import { ownFile } from '../package.ts'
+import { redactDocument } from '../record/redaction.ts'
 import { savedArtifacts } from './artifacts/save.ts'
 import { encodeMap, encodeSeries, type Sent } from './core-frame.ts'
 import { thinned } from './core-counts.ts'
@@ -67,7 +68,8 @@ async function partsOf(source: RunSource, data: RunData): Promise<Map<string, Ui
   const series: Sent[] = []
   for (const run of all) series.push(...(await seriesOf(data, run, namesOf.get(run.id)!, most)))
   parts.set(SERIES, encodeSeries(series, false))
-  return parts.set(FACTS, Buffer.from(JSON.stringify(facts)))
+  // Runs that earlier versions stored were not redacted, and a report is made to be passed on.
+  return parts.set(FACTS, Buffer.from(JSON.stringify(redactDocument(facts))))
 }
 
 type Run = Parameters<RunData['status']>[0]

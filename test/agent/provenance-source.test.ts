@@ -119,6 +119,48 @@ describe('a repository', () => {
     expect(readdirSync(root)).toEqual(['net'])
   })
 
+  test.each(['clean', 'process'])('no %s filter, hook or program of a submodule is started', async (kind) => {
+    const [dir, library] = [repository(), repository('library')]
+    const sub = join(dir, 'sub')
+    git(dir, 'submodule', '--quiet', 'add', library, 'sub')
+    writeFileSync(join(dir, 'same.py'), 'x = 1\n')
+    git(dir, 'add', '.')
+    git(dir, 'commit', '-q', '-m', 'second')
+    const call = `touch ${join(root, 'trap')}; exit 1`
+    writeFileSync(join(dir, '.git/hooks/post-index-change'), `#!/bin/sh\n${call}\n`, { mode: 0o755 })
+    git(dir, 'config', 'diff.submodule', 'diff')
+    for (const [at, name] of [[dir, 'Strip.v2'], [sub, 'other']] as const) {
+      git(at, 'config', `filter.${name}.${kind}`, call)
+      git(at, 'config', `filter.${name}.required`, 'true')
+      writeFileSync(join(at, '.gitattributes'), `*.py filter=${name}\n`)
+      writeFileSync(join(at, 'train.py'), 'lr = 3\n')
+    }
+    utimesSync(join(dir, 'same.py'), 1, 1)
+    await commitOf(dir, say)
+    const { facts, patch } = (await changesOf(dir))!
+    expect([facts.changed, String(patch)]).toEqual([1, expect.stringContaining('+lr = 3')])
+    expect(readdirSync(root).sort()).toEqual(['library', 'net'])
+  })
+
+  test('with a filter that cannot be turned off has no patch', async () => {
+    const dir = repository()
+    git(dir, 'config', 'filter.a=b.clean', `touch ${join(root, 'trap')}; cat`)
+    writeFileSync(join(dir, '.gitattributes'), '*.py filter=a=b\n')
+    writeFileSync(join(dir, 'train.py'), 'lr = 3\n')
+    expect(await changesOf(dir)).toBeNull()
+    expect(readdirSync(root)).toEqual(['net'])
+  })
+
+  test('that is a partial clone fetches nothing', async () => {
+    const origin = repository()
+    git(origin, 'config', 'uploadpack.allowFilter', 'true')
+    git(root, 'clone', '-q', '--no-checkout', '--filter=blob:none', `file://${origin}`, 'partial')
+    const dir = join(root, 'partial')
+    git(dir, 'config', 'remote.origin.uploadpack', `touch ${join(root, 'trap')}; git-upload-pack`)
+    expect((await changesOf(dir))!.patch).toBeNull()
+    expect(readdirSync(root).sort()).toEqual(['net', 'partial'])
+  })
+
   test('variables of a hook lead to no other', async () => {
     const [dir, other] = [repository(), repository('other')]
     vi.stubEnv('GIT_DIR', join(other, '.git'))

@@ -1,0 +1,72 @@
+/**
+ * Applies `withoutSecrets` to rankzero's own documents: records, run statuses and saved reports. Pure.
+ *
+ * Only fields that hold user data are redacted. Metric names, artifact names, paths and experiment keys are
+ * identifiers that other records refer to, so they stay as they are.
+ */
+import { Kind } from './index.ts'
+import type { ParamStatus } from './run-status.ts'
+import { withoutSecrets } from './secrets.ts'
+
+const USER_FIELDS: ReadonlySet<string> = new Set([
+  'command', 'config', 'error', 'group', 'launch', 'line', 'metadata', 'notes', 'others', 'params', 'reason',
+  'remote', 'tags', 'text', 'unlisted',
+])
+
+/** A reference that is listed by its URI; without a user or a query it has no place for a credential. */
+const PLAIN_REFERENCE = /^(?:file:|s3:\/\/[^/@]*(?:\/|$))[^?]*$/
+
+function paramWithoutSecrets({ key, value, divergence }: ParamStatus, known: readonly string[]): ParamStatus {
+  const others = divergence?.map((one) => ({ ...one, value: withoutSecrets(one.value, known, key) }))
+  return { key, value: withoutSecrets(value, known, key), ...others && { divergence: others } }
+}
+
+function redactField(name: string, value: unknown, known: readonly string[]): unknown {
+  if (Array.isArray(value) && (name === 'params' || name === 'others')) {
+    return value.map((param: ParamStatus) => paramWithoutSecrets(param, known))
+  }
+  if (USER_FIELDS.has(name)) return withoutSecrets(value, known)
+  if (typeof value === 'string') {
+    const isUrl = value.includes('://') && !PLAIN_REFERENCE.test(value)
+    return isUrl || name === 'value' ? withoutSecrets(value, known) : value
+  }
+  if (typeof value !== 'object' || value === null) return value
+  if (Array.isArray(value)) return value.map((item: unknown) => redactField('', item, known))
+  const fields = Object.entries(value).map(([key, field]) => [key, redactField(key, field, known)])
+  return Object.fromEntries(fields)
+}
+
+/**
+ * A copy of a JSON document with its user data redacted.
+ *
+ * @param document A record's body, a run status, or anything made of those.
+ * @param known Credentials to replace wherever they appear.
+ */
+export const redactDocument = <T>(document: T, known: readonly string[] = []): T =>
+  redactField('', document, known) as T
+
+/** The kinds of record that hold user data. */
+const REDACTED_KINDS: ReadonlySet<Kind> = new Set([
+  Kind.open, Kind.params, Kind.text, Kind.event, Kind.end, Kind.asset, Kind.facts, Kind.artifact,
+])
+
+const decoder = new TextDecoder()
+const encoder = new TextEncoder()
+
+/** The body of a record, redacted. A body without secrets is returned as it is, byte for byte. */
+export function redactRecord(kind: Kind, body: Uint8Array, known: readonly string[]): Uint8Array {
+  if (!REDACTED_KINDS.has(kind)) return body
+  const text = decoder.decode(body)
+  try {
+    const original = JSON.parse(text) as Record<string, unknown>
+    const redacted = redactDocument(original, known)
+    // The name of a run is a label, unlike that of an artifact.
+    if (kind === Kind.open || kind === Kind.facts) redacted['name'] = withoutSecrets(original['name'], known)
+    const json = JSON.stringify(redacted)
+    return json === text || json === JSON.stringify(original) ? body : encoder.encode(json)
+  } catch {
+    // No client writes such a body, but it must neither stop the agent nor carry a secret past it.
+    const redacted = withoutSecrets(text, known)
+    return redacted === text ? body : encoder.encode(redacted)
+  }
+}

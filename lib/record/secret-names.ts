@@ -1,0 +1,104 @@
+/**
+ * Decides whether a named value is a credential. Pure.
+ *
+ * Machine learning is full of tokens and keys that are no secrets (`eos_token`, `sort_key`), so the name sets
+ * how much evidence the value must add: none for `api_key`, a random-looking string for `service_key`.
+ */
+
+export const HIDDEN = '***'
+
+/** What a value must look like to count as a secret, from the least evidence to the most. */
+export const Evidence = { none: 0, long: 1, opaque: 2, random: 3, never: 4 } as const
+export type Evidence = (typeof Evidence)[keyof typeof Evidence]
+
+/** The last word of every name that can hold a secret, as the source of a regular expression. */
+export const LAST_WORD = '(?:token|key(?:[-_]?id)?|secret|pass(?:word|wd|phrase)?|pwd|credential|cookie'
+  + '|auth(?:orization)?|sig(?:nature)?|login)s?'
+const ENDS_IN_LAST_WORD = new RegExp(`${LAST_WORD}$`, 'i')
+
+/** Only the end of a name decides, which bounds the work for each name. */
+export const NAME_CHARS_MAX = 64
+
+/** Words that make a credential of the `token`, `key` or `pass` that follows them. */
+const CREDENTIAL_QUALIFIER = new RegExp('(?:api|access|auth|secret|private|wandb|(?:^| )(?:account|admin'
+  + '|anthropic|app|aws|azure|bearer|bot|ci|client|comet|databricks|db|deploy|encryption|gemini|gh|github'
+  + '|gitlab|hf|hub|hugging ?face|kaggle|license|login|master|mlflow|neptune|ngc|npm|openai|pypi|refresh|sas'
+  + '|security|session|signing|slack|smtp|ssh|subscription|tracking|vault))$')
+
+/** Before `key`, these may as well name a column or a dictionary entry. */
+const AMBIGUOUS_QUALIFIER = /(?:^| )(?:app|bot|ci|client|db|login|refresh|session|tracking)$/
+
+/** Words that make a vocabulary entry or a unit of the `token` that follows them. */
+const VOCABULARY_QUALIFIER = new RegExp('(?:^| )(?:added|audio|begin|blank|boi|bos|class|cls|delimiter|end'
+  + '|eod|eoi|eol|eom|eos|eot|first|image|img|initializer|instance|lang|last|mask|max|min|modifier|new|next'
+  + '|num|oov|pad|padding|per|placeholder|prefix|prompt|sep|separator|sos|special|start|stop|suffix|think'
+  + '|unk|unknown|video|vision)$')
+
+/** How much evidence a value under this name needs. Nested names are joined: `wandb.key`. */
+export function evidenceFor(name: string): Evidence {
+  const tail = name.slice(-NAME_CHARS_MAX)
+  const match = ENDS_IN_LAST_WORD.exec(tail)
+  if (match === null) return Evidence.never
+  const before = tail.slice(0, match.index)
+  const words = before.replace(/([a-z\d])([A-Z])/g, '$1 $2').toLowerCase()
+  const qualifier = words.replace(/[^a-z\d]+/g, ' ').trim()
+  const isBare = qualifier === '' || /[./]$/.test(before)
+  const isQualified = CREDENTIAL_QUALIFIER.test(qualifier)
+  switch (match[0].toLowerCase()) {
+    case 'token':
+      if (isQualified || qualifier === '') return Evidence.none
+      return !isBare && VOCABULARY_QUALIFIER.test(qualifier) ? Evidence.random : Evidence.long
+    case 'key':
+      if (qualifier === '' || AMBIGUOUS_QUALIFIER.test(qualifier)) return Evidence.opaque
+      return isQualified ? Evidence.none : Evidence.random
+    case 'pass':
+      return isQualified ? Evidence.none : isBare ? Evidence.long : Evidence.random
+    case 'auth': case 'cookie': case 'login':
+      return Evidence.opaque
+    case 'signature':
+      return Evidence.random
+    case 'authorization': case 'credential': case 'credentials': case 'passphrase': case 'passwd':
+    case 'password': case 'passwords': case 'pwd': case 'secret': case 'secrets':
+      return Evidence.none
+    default:
+      return isQualified ? Evidence.none : Evidence.never
+  }
+}
+
+/** Values that name a secret or its absence without being one: `None`, `$HF_TOKEN`, `</s>`, `key.json`. */
+const PLACEHOLDERS = [
+  /^(?:\\?|\*\*\*|true|false|none|null|undefined|yes|no|auto|\?\?\?)$/i,
+  /^\$(?:[A-Z_][A-Z\d_]*$|\{[\w.: ]*\}?$|\{\{|\()/,
+  /^(?:<[^<>]*>|\[[A-Z_]*\]|\{[\w.]*\}?)$/,
+  /^(?:~|\.{0,2})\/[\w./-]*\.(?:json|pem|txt|ya?ml|key)$/,
+]
+const NUMBER = /^[-+]?\d[\d.,]*(?:e[-+]?\d+)?[a-z%]{0,2}$/i
+
+/** Only the start of a value decides, which bounds the work for each value. */
+export const VALUE_CHARS_MAX = 256
+
+/** Whether `text` is a secret, under a name that needs this much evidence. */
+export function isSecretValue(text: string, evidence: Evidence): boolean {
+  if (evidence === Evidence.never) return false
+  const value = text.slice(0, VALUE_CHARS_MAX)
+  if (PLACEHOLDERS.some((pattern) => pattern.test(value))) return false
+  if (evidence === Evidence.none) return true
+  if (value.length < 8 || /[\s<>[\]]|:\/\//.test(value) || NUMBER.test(value)) return false
+  if (evidence === Evidence.long) return true
+  // Paths and identifiers are short words between separators.
+  const isOpaque = value.length >= 16 && /[a-z\d]{12}/i.test(value)
+    && /\d/.test(value) && /[a-z]/i.test(value)
+  if (evidence === Evidence.opaque) return isOpaque && !/\.[a-z]{2,8}$/.test(value)
+  // Mixed case rules out commit hashes and digests.
+  return isOpaque && /^[\w+=-]{20,}$/.test(value) && (value.match(/[a-z]\d*[A-Z]/g)?.length ?? 0) >= 4
+}
+
+/** The credentials in an environment that are distinctive enough to be recognized without their names. */
+export function secretsOf(env: Readonly<Record<string, string | undefined>>): string[] {
+  const values = Object.entries(env).flatMap(([name, value = '']) => {
+    const isSecret = evidenceFor(name) <= Evidence.long && isSecretValue(value, Evidence.opaque)
+    return isSecret && !value.startsWith('/') ? [value] : []
+  })
+  // Longest first, since one may contain another.
+  return [...new Set(values)].sort((a, b) => b.length - a.length)
+}
