@@ -8,12 +8,14 @@
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { ledgerPath, readStatus } from './backend/local.ts'
+import { callerProject } from './cli/artifacts/open.ts'
 import { Artifacts } from './cli/artifacts/reader.ts'
 import { lookAt, type ShownStatus } from './cli/look.ts'
 import { findRun, listRuns, noRuns, type FoundRun } from './cli/runs.ts'
 import { findSetting } from './config/find.ts'
 import { readConfig } from './config/layers.ts'
 import type { Ledger } from './ledger/index.ts'
+import { openProject } from './logger/project.ts'
 import type { Table } from './query/core-table.ts'
 import type { ReadOptions as Options } from './query/history.ts'
 import { confusionsOf, histogramsOf, type MergedConfusion, type MergedHistogram } from './query/counts.ts'
@@ -72,8 +74,17 @@ export function runs(options: ReadOptions = {}): RunReader[] {
   return found.map((one) => new RunReader(one))
 }
 
+export interface ArtifactsOptions extends ReadOptions {
+  /** The project in which a bare name is looked up first; default: that of the open run, else the setting. */
+  project?: string
+}
+
 /** The versions of a directory. */
-export const artifacts = (options: ReadOptions = {}): Artifacts => new Artifacts(dirOf(options))
+export function artifacts(options: ArtifactsOptions = {}): Artifacts {
+  const { env } = process
+  const project = options.project ?? openProject() ?? callerProject({ env, layers: readConfig(env).layers })
+  return new Artifacts(dirOf(options), project)
+}
 
 function dirOf({ dir }: ReadOptions): string {
   const { env } = process

@@ -2,7 +2,8 @@
  * Changes that people ask about later: each has its line in the audit, in the same transaction.
  */
 import type { RegistryFile } from './registry-file.ts'
-import type { AuditLine } from './types.ts'
+import type { AuditLine, MetricsUpdate } from './types.ts'
+import { aliasedBy } from './version-rows.ts'
 
 export interface By {
   at: number
@@ -15,10 +16,13 @@ export function tell(file: RegistryFile, { at, who, what, name, version, detail 
   file.run('INSERT INTO audit VALUES (NULL, ?, ?, ?, ?, ?, ?)', at, who, what, name, version, detail)
 }
 
+/** Within the project of the version. */
 export function moveAlias(file: RegistryFile, by: By, alias: string): void {
   const { name, version } = by
-  const before = file.number('SELECT version FROM aliases WHERE name = ? AND alias = ?', name, alias)
+  const [row] = file.all('SELECT project FROM versions WHERE name = ? AND version = ?', name, version)
+  const before = aliasedBy(file, String(row!['project']), name, alias)
   if (before === version) return
+  file.run('DELETE FROM aliases WHERE name = ? AND alias = ? AND version = ?', name, alias, before)
   file.run('INSERT OR REPLACE INTO aliases VALUES (?, ?, ?)', name, alias, version)
   tell(file, { ...by, what: 'alias', detail: before === null ? alias : `${alias}, before ${name}:${before}` })
 }
@@ -28,6 +32,16 @@ export function setTag(file: RegistryFile, by: By, key: string, value: string | 
   file.run('DELETE FROM tags WHERE name = ? AND version = ? AND key = ?', name, version, key)
   if (value !== null) file.run('INSERT INTO tags VALUES (?, ?, ?, ?)', name, version, key, value)
   tell(file, { ...by, what: 'tag', detail: value === null ? `${key} removed` : `${key}=${value}` })
+}
+
+/** The manifest keeps the values known at the commit: backends identify a version by its digest. */
+export function setMetrics(file: RegistryFile, { name, version, run, step, metrics }: MetricsUpdate): void {
+  const id = file.number('SELECT id FROM versions WHERE name = ? AND version = ? AND run = ? AND step IS ?',
+    name, version, run, step)
+  if (id === null) return
+  const text = JSON.stringify(metrics)
+  file.run('UPDATE versions SET metrics = ? WHERE id = ? AND metrics != ?', text, id, text)
+  file.run('INSERT OR IGNORE INTO verified VALUES (?)', id)
 }
 
 /** From now on, as far as this version goes: what else needs them is found out when they are to go. */

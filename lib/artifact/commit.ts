@@ -44,7 +44,7 @@ function saidBefore(file: RegistryFile, said: Said): number | null {
   if (same !== undefined) return Number(same['of'])
   if (said.missing.length > 0) return null
   return file.number('SELECT id FROM versions WHERE name = ? AND version = ? AND content = ?',
-    name, latestOf(file, name), content)
+    name, latestOf(file, said.project, name), content)
 }
 
 /** Null: it is none of this version. */
@@ -68,7 +68,9 @@ function insert(file: RegistryFile, said: Said): number {
   file.run('INSERT INTO versions VALUES (NULL, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, NULL)',
     name, version, type, JSON.stringify(manifest), content, files.length, bytesOf(files), run, project, key,
     step, at, ...[metrics, metadata, missing, used].map((value) => JSON.stringify(value)))
-  return file.number('SELECT id FROM versions WHERE name = ? AND version = ?', name, version)!
+  const id = file.number('SELECT id FROM versions WHERE name = ? AND version = ?', name, version)!
+  file.run('INSERT INTO verified VALUES (?)', id)
+  return id
 }
 
 /** What other tools find in the config of the manifest. */

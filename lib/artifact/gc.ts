@@ -12,17 +12,21 @@ import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Rule } from '../config/core-rules.ts'
 import { GC_GRACE_MS } from '../limits-asset.ts'
-import { noteUnneeded, tell } from './changes.ts'
+import { noteUnneeded, setMetrics, tell } from './changes.ts'
 import { judge, type Verdict } from './core-retention.ts'
 import { storeOf } from './index.ts'
 import { Reach } from './reach.ts'
 import type { RegistryFile } from './registry-file.ts'
 import { recover, sweep, type Contents, type SweepOptions } from './sweep.ts'
-import type { Version } from './types.ts'
+import type { MetricsUpdate, Version } from './types.ts'
 import { versionsWhere } from './version-rows.ts'
 
 export interface GcOptions extends SweepOptions {
   rules: readonly Rule[]
+  /** Restricts the rules to the versions of this project. */
+  project?: string | undefined
+  /** Metrics that replace unverified ones. `collect` also stores them. */
+  recomputed?: readonly MetricsUpdate[]
   /** Digests of contents that are to go besides, and what they are. */
   besides?: ReadonlyMap<string, string>
   /** Digests of versions that a backend has yet to get, with the reason to show. They stay. */
@@ -68,6 +72,7 @@ export function collect(file: RegistryFile, options: GcOptions): GcReport {
   // All manifests are read before others have to wait.
   file.read(() => reach.needed(versionsWhere(file, 'true'), options))
   const judged = file.write(() => {
+    for (const update of options.recomputed ?? []) setMetrics(file, update)
     const verdicts = verdictsOf(file, reach, options)
     const needed = reach.needed(staying(verdicts), options)
     const frees = freedBy(reach, verdicts, needed)
@@ -94,7 +99,12 @@ function verdictsOf(file: RegistryFile, reach: Reach, options: GcOptions): Verdi
   const leases = reach.leases(options)
   const needs = ({ digest }: Version): string | null =>
     leases.has(digest) ? `${leases.get(digest)} needs it` : options.undelivered?.get(digest) ?? null
-  return judge(versionsWhere(file, 'true'), { ...options, needs })
+  const recomputed = new Map(options.recomputed?.map((one) => [`${one.name}:${one.version}`, one.metrics]))
+  const versions = versionsWhere(file, 'true').map((version) => {
+    const metrics = recomputed.get(`${version.name}:${version.version}`)
+    return metrics === undefined ? version : { ...version, metrics, metricsVerified: true }
+  })
+  return judge(versions, { ...options, needs })
 }
 
 const goingBy = (reach: Reach, verdicts: readonly Verdict[]): string[] =>

@@ -20,7 +20,20 @@ import { makeLayout } from './layout.ts'
 
 export const REGISTRY_FILE = 'registry.sqlite'
 
-const SCHEMA_VERSION = 1
+const SCHEMA_VERSION = 2
+/**
+ * From format 1 to 2. An alias exists once per project, so `version` joins its key. `verified` lists the
+ * versions whose metrics are of their own step. No column changes, so readers take both formats as they are.
+ */
+const UPGRADE = `
+  ALTER TABLE aliases RENAME TO old_aliases;
+  CREATE TABLE aliases(name TEXT NOT NULL, alias TEXT NOT NULL, version INTEGER NOT NULL,
+    PRIMARY KEY(name, alias, version)) WITHOUT ROWID;
+  INSERT INTO aliases SELECT * FROM old_aliases;
+  DROP TABLE old_aliases;
+  CREATE TABLE verified(id INTEGER PRIMARY KEY);
+  CREATE INDEX versions_project ON versions(name, project, version);
+  PRAGMA user_version = ${SCHEMA_VERSION};`
 /**
  * `manifest`: its descriptor. `content`: a digest of the files alone.
  * `commits`: each time that a run said a version, so that saying it again after a restart changes nothing.
@@ -46,7 +59,7 @@ const SCHEMA = `
   CREATE TABLE unneeded(digest TEXT PRIMARY KEY, since INTEGER NOT NULL, of TEXT NOT NULL) WITHOUT ROWID;
   CREATE TABLE audit(id INTEGER PRIMARY KEY, at INTEGER NOT NULL, who TEXT NOT NULL, what TEXT NOT NULL,
     name TEXT NOT NULL, version INTEGER, detail TEXT NOT NULL);
-  PRAGMA user_version = ${SCHEMA_VERSION};`
+  ${UPGRADE}`
 
 export interface FileOptions {
   /** ms that a statement waits for other processes. */
@@ -94,6 +107,8 @@ export class RegistryFile {
   write<T>(work: () => T): T {
     try {
       this.#patiently(() => this.db.exec('BEGIN IMMEDIATE'))
+      // Not when it is opened: a store on a read-only disk must stay readable.
+      if (this.isFormat1()) this.db.exec(UPGRADE)
       const result = work()
       // Readers may still be there.
       this.#patiently(() => this.db.exec('COMMIT'))
@@ -135,6 +150,11 @@ export class RegistryFile {
     }
   }
 
+  /** Within a transaction: another process may upgrade the file at any time. */
+  isFormat1(): boolean {
+    return this.#version() === 1
+  }
+
   close(): void {
     this.db.close()
   }
@@ -164,7 +184,7 @@ export class RegistryFile {
       this.db.exec('COMMIT')
     }
     const version = this.#version()
-    if (version === SCHEMA_VERSION) return
+    if (version === 1 || version === SCHEMA_VERSION) return
     const why = `${this.path} has registry version ${version}, this is ${SCHEMA_VERSION}`
     throw new RankzeroError('LEDGER', why, 'install a newer rankzero',
       { detail: { path: this.path, version } })

@@ -12,10 +12,11 @@ import { join } from 'node:path'
 import { atMost, wallMs } from '../clock.ts'
 import { RankzeroError } from '../errors.ts'
 import { PUBLISH_PART_MAX, PUBLISH_REST_MS, REGISTRY_BUSY_MS } from '../limits-asset.ts'
-import { moveAlias, setTag, type By } from './changes.ts'
+import { moveAlias, setMetrics, setTag, type By } from './changes.ts'
 import { commitVersion } from './commit.ts'
 import { arranged, type ArtifactFile } from './core-files.ts'
-import { LATEST, parseReference, whyNoAlias, whyNoName } from './core-names.ts'
+import { whyNoAlias, whyNoName } from './core-names.ts'
+import { resolveReference, scopeOf, type Scope } from './core-projects.ts'
 import { collect, foresee, type GcOptions, type GcReport } from './gc.ts'
 import { storeOf } from './index.ts'
 import { writeIndex } from './layout.ts'
@@ -23,8 +24,8 @@ import { filesIn } from './manifests.ts'
 import { Reach } from './reach.ts'
 import { REGISTRY_FILE, RegistryFile } from './registry-file.ts'
 import { straysIn } from './strays.ts'
-import type { AuditLine, NewVersion, Version } from './types.ts'
-import { latestOf, publishedIn, versionsWhere } from './version-rows.ts'
+import type { AuditLine, MetricsUpdate, NewVersion, Version } from './types.ts'
+import { lookupOf, publishedIn, versionsWhere } from './version-rows.ts'
 
 export type { ArtifactFile } from './core-files.ts'
 export { keep } from './index.ts'
@@ -61,7 +62,7 @@ export class Registry {
 
   /**
    * The same run, name and step again is the same version, made complete if more parts came. Files equal to
-   * those of the newest complete version: that version, with the aliases.
+   * those of the project's newest complete version: that version, with the aliases.
    * @throws RankzeroError USAGE (a name or a path that cannot be), LEDGER.
    */
   commit(version: NewVersion): Version {
@@ -73,15 +74,22 @@ export class Registry {
     return made
   }
 
-  /** `net` (the newest complete one), `net:3`, `net:production`. @throws RankzeroError USAGE. */
-  find(reference: string): Version | null {
-    const { name, which } = parseReference(reference)
-    return this.#file.read(() => {
-      const version = typeof which === 'number' ? which
-        : which === LATEST ? latestOf(this.#file, name)
-          : this.#file.number('SELECT version FROM aliases WHERE name = ? AND alias = ?', name, which)
-      return versionsWhere(this.#file, 'name = ? AND version = ?', name, version)[0] ?? null
-    })
+  /** Replaces the metrics of versions, for values that were logged after the commit. */
+  setMetrics(updates: readonly MetricsUpdate[]): void {
+    this.#file.write(() => { for (const update of updates) setMetrics(this.#file, update) })
+  }
+
+  /**
+   * `net` (the newest complete one), `net:3`, `net:production` or `vision/net`. `project`: the caller's.
+   * @throws RankzeroError USAGE if the reference is malformed or ambiguous.
+   */
+  find(reference: string, project?: string): Version | null {
+    return this.#file.read(() => resolveReference(reference, lookupOf(this.#file), project))
+  }
+
+  /** The name and the projects that a reference may mean. @throws RankzeroError USAGE. */
+  scopeOf(reference: string, project?: string): Scope {
+    return this.#file.read(() => scopeOf(reference, lookupOf(this.#file), project))
   }
 
   /** By name and number. `run`: all that it has said, also where another run was the first. */
@@ -112,11 +120,11 @@ export class Registry {
     this.#change({ name, version, who }, (by) => moveAlias(this.#file, by, alias))
   }
 
-  /** When the alias was last moved, in ms since the epoch, or 0. */
-  movedAt(name: string, alias: string): number {
+  /** When the alias was last moved to this version, in ms since the epoch, or 0. */
+  movedAt(name: string, version: number, alias: string): number {
     return this.#file.read(() => this.#file.number(
-      `SELECT max(at) FROM audit WHERE what = 'alias' AND name = ? AND (detail = ? OR instr(detail, ?) = 1)`,
-      name, alias, `${alias}, before ${name}:`)) ?? 0
+      `SELECT max(at) FROM audit WHERE what = 'alias' AND name = ? AND version = ?
+        AND (detail = ? OR instr(detail, ?) = 1)`, name, version, alias, `${alias}, before ${name}:`)) ?? 0
   }
 
   /** `value` null removes it. @throws RankzeroError USAGE: there is no such version. */

@@ -8,7 +8,7 @@ export interface NewVersion {
   run: string
   project: string
   key: string
-  /** Values of the run's metrics then. */
+  /** The run's finite values at `step`, merged over ranks. */
   metrics: Readonly<Record<string, number>>
   metadata: Readonly<Record<string, unknown>>
   aliases: readonly string[]
@@ -31,7 +31,12 @@ export interface Version extends Omit<NewVersion, 'files'> {
   bytes: number
   state: 'complete' | 'incomplete'
   tags: Record<string, string>
+  /** False if an earlier release recorded `metrics`: they may be of a later step. */
+  metricsVerified: boolean
 }
+
+/** Applies only to the run and step that first logged the version. */
+export type MetricsUpdate = Pick<Version, 'name' | 'version' | 'run' | 'step' | 'metrics'>
 
 /** Who did what, and when (ms since the epoch). */
 export interface AuditLine {

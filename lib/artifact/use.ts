@@ -25,11 +25,14 @@ export interface InUse {
 
 const DIGEST_CHARS = 12
 
-/** @throws RankzeroError USAGE: there is no such version; DAMAGED: files of it are missing. */
-export function useVersion(parent: string, reference: string): InUse {
+/**
+ * `project`: that of the calling run.
+ * @throws RankzeroError USAGE: there is no such version, or several; DAMAGED: files of it are missing.
+ */
+export function useVersion(parent: string, reference: string, project?: string): InUse {
   const registry = hasRegistry(parent) ? openRegistry(parent) : null
   try {
-    const version = registry?.find(reference) ?? null
+    const version = registry?.find(reference, project) ?? null
     if (version === null) {
       throw new RankzeroError('USAGE', `there is no version ${JSON.stringify(reference)} in ${parent}`,
         'see rankzero artifacts list')

@@ -3,13 +3,31 @@
  */
 import type { SqlRow, Value } from '../ledger/sqlite.ts'
 import type { Descriptor } from './core-manifest.ts'
+import { LATEST } from './core-names.ts'
+import { labelerOf, type Lookup } from './core-projects.ts'
 import type { Published } from './layout.ts'
 import type { RegistryFile } from './registry-file.ts'
 import type { Version } from './types.ts'
 
-/** The number of the newest complete one. */
-export const latestOf = (file: RegistryFile, name: string): number | null => file.number(
-  `SELECT max(version) FROM versions WHERE name = ? AND missing = '[]' AND removed IS NULL`, name)
+/** The number of the project's newest complete version. */
+export const latestOf = (file: RegistryFile, project: string, name: string): number | null => file.number(
+  `SELECT max(version) FROM versions WHERE name = ? AND project = ? AND missing = '[]' AND removed IS NULL`,
+  name, project)
+
+/** The number of the project's version with this alias. */
+export const aliasedBy = (file: RegistryFile, project: string, name: string, alias: string): number | null =>
+  file.number(`SELECT max(version) FROM aliases JOIN versions USING (name, version)
+    WHERE name = ? AND alias = ? AND project = ?`, name, alias, project)
+
+export const lookupOf = (file: RegistryFile): Lookup<Version> => ({
+  projectsOf: (name) => file.all('SELECT DISTINCT project FROM versions WHERE name = ?', name)
+    .map(({ project }) => String(project)),
+  find(project, name, which) {
+    const version = typeof which === 'number' ? which
+      : which === LATEST ? latestOf(file, project, name) : aliasedBy(file, project, name, which)
+    return versionsWhere(file, 'name = ? AND version = ? AND project = ?', name, version, project)[0] ?? null
+  },
+})
 
 export const versionById = (file: RegistryFile, id: number): Version => read(file, 'id = ?', id)[0]!
 
@@ -17,17 +35,22 @@ export const versionById = (file: RegistryFile, id: number): Version => read(fil
 export const versionsWhere = (file: RegistryFile, where: string, ...values: Value[]): Version[] =>
   read(file, `removed IS NULL AND ${where}`, ...values)
 
-/** Each by its number, and by each of its aliases. */
+/** Each by its number, and by each of its aliases. An alias names its project where projects share it. */
 export function publishedIn(file: RegistryFile): Published[] {
-  const rows = file.all(`SELECT name, version AS which, manifest FROM versions WHERE removed IS NULL
-    UNION ALL SELECT name, alias, manifest FROM aliases JOIN versions USING (name, version)
-    WHERE removed IS NULL ORDER BY name, which`)
-  return rows.map(({ name, which, manifest }) =>
-    ({ reference: `${String(name)}:${String(which)}`, manifest: JSON.parse(String(manifest)) as Descriptor }))
+  const rows = file.all(`SELECT name, project, version AS which, manifest FROM versions WHERE removed IS NULL
+    UNION ALL SELECT name, project, alias, manifest FROM aliases JOIN versions USING (name, version)
+    WHERE removed IS NULL ORDER BY name, which`).map(({ name, project, which, manifest }) => ({
+    name: `${String(name)}:${String(which)}`, project: String(project),
+    manifest: JSON.parse(String(manifest)) as Descriptor,
+  }))
+  const labelOf = labelerOf(rows)
+  return rows.map((row) => ({ reference: labelOf(row), manifest: row.manifest }))
 }
 
 function read(file: RegistryFile, where: string, ...values: Value[]): Version[] {
-  const rows = file.all(`SELECT * FROM versions WHERE ${where} ORDER BY name, version`, ...values)
+  const verified = file.isFormat1() ? 'false' : 'id IN (SELECT id FROM verified)'
+  const rows = file.all(
+    `SELECT *, ${verified} AS verified FROM versions WHERE ${where} ORDER BY name, version`, ...values)
   const [first] = rows
   const [of, ...wanted] = rows.length === 1
     ? ['WHERE name = ? AND version = ?', first!['name']!, first!['version']!] as const : ['']
@@ -66,5 +89,6 @@ function versionOf(row: SqlRow): Omit<Version, 'aliases' | 'tags'> {
     run: text('run'), project: text('project'), key: text('key'),
     step: row['step'] === null ? null : Number(row['step']), at: Number(row['at']),
     metrics: json('metrics'), metadata: json('metadata'), used: json('used'),
+    metricsVerified: Number(row['verified']) === 1,
   }
 }

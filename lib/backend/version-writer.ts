@@ -21,6 +21,8 @@ export interface VersionSink {
   open(): Promise<Outcome>
   /** Is called again for the same version after a failure or a kill, and by other runs that log it. */
   send(stored: StoredVersion, signal: AbortSignal): Promise<Outcome>
+  /** Is called when the run has ended and all its versions are sent. */
+  finish?(signal: AbortSignal): Promise<Outcome>
 }
 
 export class VersionWriter implements Writer<StreamVersion> {
@@ -45,7 +47,8 @@ export class VersionWriter implements Writer<StreamVersion> {
 
   open = (): Promise<Outcome> => this.sink.open()
 
-  end = async (): Promise<Outcome> => ({ is: 'done' })
+  end = async (_: unknown, signal: AbortSignal): Promise<Outcome> =>
+    await this.sink.finish?.(signal) ?? { is: 'done' }
 
   async write(data: Uint8Array, signal: AbortSignal): Promise<Outcome> {
     const [reference = '', digest = ''] = Buffer.from(data).toString().split('@')

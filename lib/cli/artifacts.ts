@@ -7,7 +7,9 @@ import { gcCommand } from './artifacts/gc.ts'
 import { listCommand } from './artifacts/list.ts'
 import { pushCommand } from './artifacts/push.ts'
 import { Artifacts } from './artifacts/reader.ts'
-import { REMOTE_OPTION, remoteOf, type RemoteFlags } from './artifacts/remote-option.ts'
+import {
+  PROJECT_OPTION, projectOf, REMOTE_OPTION, remoteOf, type RemoteFlags,
+} from './artifacts/remote-option.ts'
 import type { RemoteArtifacts } from './artifacts/remote.ts'
 import { auditText, diffText, lineageText, size } from './artifacts/text.ts'
 import { bare, command, dirOf } from './define.ts'
@@ -24,6 +26,7 @@ export const artifactsCommand = (): Command => bare('artifacts').helpCommand(fal
   .description('Lists, gives back, names and cleans up what runs have kept with run.artifact().')
   .addHelpText('after', `
 A version is written net (the newest complete one), net:3, or net:production (an alias).
+Where projects share a name, write PROJECT/net or give --project.
 
 Example:
   rankzero artifacts get net:production --out ./model`)
@@ -38,7 +41,7 @@ Example:
   .addCommand(gcCommand())
   .addCommand(auditCommand())
 
-const artifactsOf = (flags: Flags): Artifacts => new Artifacts(dirOf(flags))
+const artifactsOf = (flags: Flags): Artifacts => new Artifacts(dirOf(flags), projectOf(flags))
 const localOrRemote = (flags: Flags): Artifacts | RemoteArtifacts =>
   flags.remote === undefined ? artifactsOf(flags) : remoteOf(flags)
 
@@ -53,6 +56,7 @@ function getCommand(): Command {
     .argument('<VERSION>', VERSION)
     .requiredOption('--out <DIR>', 'directory that is empty or not there')
     .option(...REMOTE_OPTION)
+    .option(...PROJECT_OPTION)
     .option('--json', `${JSON_HELP}: name, version, digest, out, files, bytes, references`)
     .addHelpText('after', `
 References have no bytes here; they are named on stderr.
@@ -76,6 +80,7 @@ function aliasCommand(): Command {
     .argument('<VERSION>', VERSION)
     .argument('<ALIAS>', 'such as production')
     .option(...REMOTE_OPTION)
+    .option(...PROJECT_OPTION)
     .option('--json', `${JSON_HELP}: the version`)
     .addHelpText('after', `
 Example:
@@ -91,6 +96,7 @@ function tagCommand(): Command {
     .description('Sets tags of a version; KEY= removes one.')
     .argument('<VERSION>', VERSION)
     .argument('<KEY=VALUE...>')
+    .option(...PROJECT_OPTION)
     .option('--json', `${JSON_HELP}: the version`)
     .addHelpText('after', `
 Example:
@@ -113,6 +119,7 @@ function diffCommand(): Command {
     .description('Names the files that were added (+), removed (-) and changed (~) from A to B.')
     .argument('<A>', VERSION)
     .argument('<B>', VERSION)
+    .option(...PROJECT_OPTION)
     .option('--json', `${JSON_HELP}: added, removed, changed, same`)
     .addHelpText('after', `
 Example:
@@ -125,6 +132,7 @@ function lineageCommand(): Command {
     .summary('what a version was made from, and what was made from it')
     .description('Follows what runs have said with run.use(), in both directions.')
     .argument('<VERSION>', VERSION)
+    .option(...PROJECT_OPTION)
     .option('--json', `${JSON_HELP}: version, madeFrom, usedBy`)
     .addHelpText('after', `
 Example:

@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { findSetting } from '../config/find.ts'
 import { RankzeroError } from '../errors.ts'
 import { say } from '../launch/progress.ts'
 import type { Ledger } from '../ledger/index.ts'
@@ -12,12 +13,14 @@ import { lookAt } from './look.ts'
 import { noMatch } from './no-match.ts'
 import { summaries } from './run-list.ts'
 import { findRun, noRuns, parentOf, type FoundRun } from './runs.ts'
+import { commandSources } from './sources.ts'
 import { Viewer } from './viewer.ts'
 
 interface Flags extends Shared {
   what?: string
   metric?: string[]
   rank?: string
+  project?: string
 }
 
 /** They fit into the pipe that frames.py makes: it reads them while the next ones are worked out. */
@@ -31,6 +34,7 @@ export const columnsCommand = (): Command => command('columns')
   .requiredOption('--what <W>', KINDS.join(', '))
   .option('--metric <GLOB>', 'only metrics that match; may be given again', more)
   .option('--rank <N>', 'only points, or texts, of rank N')
+  .option('--project <P>', 'with --what use: the project of the calling run')
   .action(async (run: string, flags: Flags) => {
     const { what = '', metric } = flags
     if (!KINDS.includes(what)) {
@@ -40,7 +44,8 @@ export const columnsCommand = (): Command => command('columns')
     if (what === 'runs') return write(await listed(dirOf(flags), metric))
     if (what === 'use') {
       const { useVersion } = await import('../artifact/use.ts')
-      return write(jsonFrame(useVersion(dirOf(flags), run)))
+      const { value } = findSetting('project', { ...commandSources(), flags: { project: flags.project } })
+      return write(jsonFrame(useVersion(dirOf(flags), run, value ?? undefined)))
     }
     const found = findRun(dirOf(flags), run)
     if (what === 'status') return write(await shown(found, metric))

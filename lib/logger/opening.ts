@@ -17,6 +17,7 @@ import { isSupervised } from './facts.ts'
 import { AgentKeeper } from './keeper.ts'
 import { jsonBytes, plain } from './plain.ts'
 import { runtimeOf } from './provenance.ts'
+import { setOpenRun } from './project.ts'
 import type { NamedSettings } from './settings.ts'
 import type { InitOptions } from './types.ts'
 import { warmUp } from './warm-up.ts'
@@ -64,7 +65,7 @@ export function openWorker(
   const keeper = new AgentKeeper(journal, {
     cli, meeting: job, run, dir: settings.dir, env, firstStartAt: wallMs() + patience, say,
   })
-  return new WorkerRun({
+  const opened = new WorkerRun({
     rank, worldSize, localRank, node, dir: settings.dir, run,
     open: { ...openBody(identity, settings, options, say), ...runtime && { runtime } },
     described: describedBy(settings, options, say),
@@ -72,11 +73,16 @@ export function openWorker(
     capture: options.capture === true, isSupervised: () => supervised && isSupervised(env),
     onEnd: (exit) => {
       onEnd()
+      setOpenRun(null)
       if (before === undefined) delete process.env.RANKZERO_OWNER
       else process.env.RANKZERO_OWNER = before
       tellRun(where, identity, named, exit)
     },
   }, journal, keeper)
+  const { value, origin: { from } } = settings.project
+  const project = from === 'default' ? undefined : value ?? undefined
+  setOpenRun({ named: project, dir: () => opened.dir, isChild: false })
+  return opened
 }
 
 /** A further journal of the parent's run, for the parent's rank. Nobody waits for it at the exit. */
@@ -99,12 +105,14 @@ export function openChild(who: Who, owner: Owner, options: InitOptions): WorkerR
   })
   const own = configOf(options.config ?? {}, () => {})
   const tags = tagsOf(options, say)
-  return new WorkerRun({
+  const opened = new WorkerRun({
     rank, worldSize, localRank, node, dir, run: null, exitTimeoutMs: EXIT_TIMEOUT_MS, capture: false,
     open: { source: 'child', ...own && { config: own } }, described: tags.length > 0 ? { tags } : {},
     config: givenConfig(options), isSupervised: () => true, onEnd: () => {},
     isPod: false,
   }, journal, keeper)
+  setOpenRun({ named: undefined, dir: () => opened.dir, isChild: true })
+  return opened
 }
 
 const pathOf = (dir: string): string => isAbsolute(dir) ? dir : resolve(dir)

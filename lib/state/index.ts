@@ -27,6 +27,7 @@ import { jsonOf, sumOf } from './payload.ts'
 import { Present } from './present-life.ts'
 import { RowStream, type TakeRows } from './row-stream.ts'
 import { RunMetadata } from './run-metadata.ts'
+import { SavedSteps } from './saved-steps.ts'
 import { familiesOf, sealsAll, sealsDue } from './seal.ts'
 import { Systems } from './system-metrics.ts'
 import type {
@@ -59,6 +60,7 @@ export class State {
   readonly runMetadata = new RunMetadata((instance) => this.roster.get(instance))
   readonly roster = new Members()
   readonly artifacts = new Artifacts(this.roster)
+  readonly savedSteps = new SavedSteps()
   private readonly options: StateOptions
   private readonly catalogue = new Metrics()
   private readonly merge: Merge
@@ -107,7 +109,9 @@ export class State {
         return
       case 'aside': this.aside.push(body); return
       case 'part': return this.artifacts.stored(body)
-      case 'version': return this.artifacts.committed(body)
+      case 'version':
+        this.savedSteps.saved(body)
+        return this.artifacts.committed(body)
       case 'damaged': return this.damaged((body as Notes['damaged']).what)
       case 'term': {
         const { term, host } = body as Notes['term']
@@ -256,6 +260,7 @@ export class State {
     if (member === undefined || member.state !== 'suspect') return
     member.state = member.ended === null ? 'live' : 'ended'
     renewCurrent(member.rank!)
+    this.savedSteps.invalidate()
     const { held } = member
     member.held = []
     for (const { data, from } of held) this.take(member, this.options.decode(data), from, at)
@@ -279,6 +284,7 @@ export class State {
     member.admitted += points
     this.payloads(member, batch, from)
     noteLast(member, batch)
+    if (member.rank !== null) this.savedSteps.logged(member, entry.pos, batch)
     if (member.origin.role === 'agent') this.systems.take(member, batch)
     else if (member.state === 'suspect') member.held.push({ data: entry.data, from, points })
     else if (member.state === 'rank-conflict' || member.rank === null) member.rejected += points

@@ -9,7 +9,7 @@ import {
 function offer(store: number, version: number): Entry {
   const at = version * 10 + store
   const { manifest } = describeVersion([], { at })
-  const rest = { config: '', files: 0, bytes: 0, inputs: {}, tags: {} }
+  const rest = { project: 'p', config: '', files: 0, bytes: 0, inputs: {}, tags: {} }
   return { name: 'net', version, at, manifest, aliases: [['best', at]], ...rest }
 }
 

@@ -92,7 +92,7 @@ const catalogOf = (versions: readonly (readonly [string, number[]])[]): Catalog 
   new Catalog(new Map(versions.map(([run, used], at): [string, Entry] => [`net:${at}`, {
     id: `net:${at}`, name: 'net', version: at, type: 'model', run, at, used: used.map((one) => `net:${one}`),
     step: null, digest: '', files: 0, bytes: 0, missing: '', aliases: [], tags: {}, loggedBy: [],
-    isRemoved: false,
+    isRemoved: false, project: 'p',
   }])))
 
 it('folds thousands of versions by run, but not the one that another run has read', () => {

@@ -50,5 +50,8 @@ async function append(
     bytes: (entry?.bytes ?? 0) + bytesOf(added),
   }
   if (entry !== undefined) Object.assign(entry, grown)
-  else addEntries(index, [{ name, version: 1, config, inputs: {}, tags: {}, aliases: [], ...grown }])
+  else {
+    const fresh = { name, project: '', version: 1, config, inputs: {}, tags: {}, aliases: [] }
+    addEntries(index, [{ ...fresh, ...grown }])
+  }
 }

@@ -7,7 +7,10 @@
  */
 import { RankzeroError } from '../../errors.ts'
 import { INDEX_TYPE, REFERENCE_NAME, type Descriptor } from '../core-manifest.ts'
-import { LATEST, parseReference } from '../core-names.ts'
+import { LATEST } from '../core-names.ts'
+import {
+  collectionOf, labelerOf, lookupIn, resolveReference, scopeOf, type Lookup,
+} from '../core-projects.ts'
 
 const FORMAT = 1
 const [OF_VERSION, OF_INDEX] = ['org.rankzero.version', 'org.rankzero.registry']
@@ -16,6 +19,10 @@ const [OF_VERSION, OF_INDEX] = ['org.rankzero.version', 'org.rankzero.registry']
 export interface Entry {
   name: string
   version: number
+  /** '' for assets. Earlier releases did not write it, so `RemoteStore.read` takes it from `config`. */
+  project: string
+  /** The metrics of its own step. Without them, `config` has those that an earlier release recorded. */
+  metrics?: Readonly<Record<string, number>>
   manifest: Descriptor
   /** The blob with type, run, step, metrics and metadata. */
   config: string
@@ -53,10 +60,13 @@ export const hexOf = ({ digest }: Descriptor): string => digest.replace('sha256:
 export const idOf = ({ name, version }: Pick<Entry, 'name' | 'version'>): string => `${name}:${version}`
 
 export function indexText({ entries, removed, sweep, foreign }: RemoteIndex): string {
+  const aliasesOf = ({ name, project, aliases }: Omit<Entry, 'manifest'>) =>
+    aliases.map(([alias]) => ({ name: `${name}:${alias}`, project }))
+  const labelOf = labelerOf(entries.flatMap(aliasesOf))
   const own = entries.flatMap(({ manifest, ...entry }) => [
     { ...manifest, annotations: { [REFERENCE_NAME]: idOf(entry), [OF_VERSION]: JSON.stringify(entry) } },
-    ...entry.aliases.map(([alias]) =>
-      ({ ...manifest, annotations: { [REFERENCE_NAME]: `${entry.name}:${alias}`, [OF_VERSION]: '' } })),
+    ...aliasesOf(entry).map((alias) =>
+      ({ ...manifest, annotations: { [REFERENCE_NAME]: labelOf(alias), [OF_VERSION]: '' } })),
   ])
   return JSON.stringify({
     schemaVersion: 2, mediaType: INDEX_TYPE, manifests: [...own, ...foreign],
@@ -84,29 +94,37 @@ export function parseIndex(text: string, uri: string): RemoteIndex {
 export const byAge = (a: Pick<Entry, 'at' | 'version'>, b: typeof a): number =>
   a.at - b.at || a.version - b.version
 
-/** Takes `net`, `net:3` or `net:production`. @throws RankzeroError NO_SUCH_ARTIFACT or USAGE. */
-export function findEntry({ entries }: RemoteIndex, reference: string, uri: string): Entry {
-  const { name, which } = parseReference(reference)
-  const ofName = entries.filter((entry) => entry.name === name).sort(byAge)
-  const found = ofName.findLast(({ version, aliases }) =>
-    which === LATEST || version === which || aliases.some(([alias]) => alias === which))
-  if (found !== undefined) return found
+export const lookupOf = ({ entries }: RemoteIndex): Lookup<Entry> => lookupIn(entries.toSorted(byAge),
+  ({ aliases }, which) => which === LATEST || aliases.some(([alias]) => alias === which))
+
+/**
+ * Takes `net`, `net:3`, `net:production` or `vision/net`. `project`: the caller's.
+ * @throws RankzeroError NO_SUCH_ARTIFACT or USAGE.
+ */
+export function findEntry(index: RemoteIndex, reference: string, uri: string, project?: string): Entry {
+  const lookup = lookupOf(index)
+  const found = resolveReference(reference, lookup, project)
+  if (found !== null) return found
+  const { name, projects } = scopeOf(reference, lookup, project)
   throw new RankzeroError('NO_SUCH_ARTIFACT', `no artifact ${JSON.stringify(reference)} in ${uri}`,
-    `see rankzero artifacts list ${ofName.length > 0 ? `${name} ` : ''}--remote ${uri}`)
+    `see rankzero artifacts list ${projects.length > 0 ? `${name} ` : ''}--remote ${uri}`)
 }
+
+const siblingsOf = (entries: readonly Entry[], target: Entry): Entry[] =>
+  entries.filter((entry) => collectionOf(entry) === collectionOf(target))
 
 /** Gives the alias to the entry, unless it was moved after `at`: an old store must not move it back. */
 export function moveAlias({ entries }: RemoteIndex, target: Entry, alias: string, at: number): void {
-  const ofName = entries.filter(({ name }) => name === target.name)
-  if (movedAt(ofName, target.name, alias) > at) return
-  for (const entry of ofName) entry.aliases = entry.aliases.filter(([other]) => other !== alias)
+  const siblings = siblingsOf(entries, target)
+  if (movedAt(siblings, target, alias) > at) return
+  for (const entry of siblings) entry.aliases = entry.aliases.filter(([other]) => other !== alias)
   target.aliases.push([alias, at])
   target.aliases.sort(([a], [b]) => (a < b ? -1 : 1))
 }
 
-/** When the alias was last moved, or 0. */
-export const movedAt = (entries: readonly Entry[], name: string, alias: string): number => entries
-  .flatMap((entry) => entry.name === name ? entry.aliases : []).find(([other]) => other === alias)?.[1] ?? 0
+/** When the alias was last moved within the name and project of `target`, or 0. */
+export const movedAt = (entries: readonly Entry[], target: Entry, alias: string): number =>
+  siblingsOf(entries, target).flatMap(({ aliases }) => aliases).find(([other]) => other === alias)?.[1] ?? 0
 
 /**
  * Adds versions of a local store, and returns them as the bucket has them. A version keeps its local number
@@ -132,6 +150,7 @@ export function addEntries(index: RemoteIndex, offered: readonly Entry[]): Entry
       take(entry)
     }
     entry.tags = offer.tags
+    if (offer.metrics !== undefined) entry.metrics = offer.metrics
     for (const [alias, at] of offer.aliases) moveAlias(index, entry, alias, at)
     return entry
   })
@@ -141,6 +160,6 @@ export function addEntries(index: RemoteIndex, offered: readonly Entry[]): Entry
 export function withoutRemoved({ entries, removed }: RemoteIndex, offered: readonly Entry[]): Entry[] {
   const gone = new Set(removed.map(({ digest }) => digest))
   for (const { manifest } of entries) gone.delete(hexOf(manifest))
-  return offered.filter(({ name, manifest, aliases }) =>
-    !gone.has(hexOf(manifest)) || aliases.some(([alias, at]) => at > movedAt(entries, name, alias)))
+  return offered.filter((offer) => !gone.has(hexOf(offer.manifest))
+    || offer.aliases.some(([alias, at]) => at > movedAt(entries, offer, alias)))
 }

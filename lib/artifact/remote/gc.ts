@@ -27,6 +27,8 @@ import { lockedError } from './uploader.ts'
 
 export interface RemoteGcOptions {
   rules: readonly Rule[]
+  /** Restricts the rules to the versions of this project. */
+  project?: string | undefined
   /** Blobs stay for this time (ms) after nothing needs them. */
   graceMs: number
   /** The ids of runs whose assets go, too. */
@@ -81,10 +83,10 @@ class Collector {
 
   /** Takes the versions that no rule keeps out of the index. */
   async #remove(index: RemoteIndex): Promise<Verdict[]> {
-    const { rules, who, assetsOf } = this.#options
+    const { rules, project, who, assetsOf } = this.#options
     const versions = await versionsOf(this.#store, index, index.entries, this.#configs)
     const now = this.#store.now()
-    const verdicts = judge(versions, { now, rules, needs: () => null, order: byAge })
+    const verdicts = judge(versions, { now, rules, project, needs: () => null, order: byAge })
     const going = new Set<string>()
     for (const verdict of verdicts) {
       const { name, version, digest, aliases } = verdict.version

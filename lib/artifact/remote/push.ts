@@ -5,14 +5,16 @@ import { parseManifest, typed, type Descriptor } from '../core-manifest.ts'
 import { blobOf } from '../manifests.ts'
 import type { Registry, Version } from '../registry.ts'
 import { addEntries, hexOf, type Entry } from './core-index.ts'
+import type { RemoteStore } from './store.ts'
 import type { Uploader } from './uploader.ts'
 
 /** The versions as entries of an index, with their local numbers. */
 export function offersOf(registry: Registry, versions: readonly Version[]): Entry[] {
-  return versions.map(({ name, version, digest, at, files, bytes, tags, aliases, used }) => ({
-    name, version, at, files, bytes, tags, ...describe(registry.parent, digest),
-    aliases: aliases.map((alias) => [alias, registry.movedAt(name, alias)]),
-    inputs: Object.fromEntries(used.flatMap((input) => {
+  return versions.map(({ name, project, version, digest, at, files, bytes, tags, aliases, ...more }) => ({
+    name, project, version, at, files, bytes, tags, ...describe(registry.parent, digest),
+    ...more.metricsVerified && { metrics: more.metrics },
+    aliases: aliases.map((alias) => [alias, registry.movedAt(name, version, alias)]),
+    inputs: Object.fromEntries(more.used.flatMap((input) => {
       const found = isUri(input) || !/^[^:@]+:[1-9]\d*$/.test(input) ? null : registry.find(input)
       return found === null ? [] : [[input, found.digest]]
     })),
@@ -28,6 +30,18 @@ function describe(parent: string, digest: string): Pick<Entry, 'manifest' | 'con
     manifest: typed(mediaType, blob),
     config: config === undefined ? describe(parent, hexOf(manifests[0]!)).config : hexOf(config),
   }
+}
+
+/** Updates the metrics of those versions that the bucket has. */
+export function pushMetrics(store: RemoteStore, versions: readonly Version[]): Promise<void> {
+  const verified = versions.filter(({ metricsVerified }) => metricsVerified)
+  const metrics = new Map(verified.map((one) => [one.digest, one.metrics]))
+  return store.update(({ entries }) => {
+    for (const entry of entries) {
+      const own = metrics.get(hexOf(entry.manifest))
+      if (own !== undefined) entry.metrics = own
+    }
+  })
 }
 
 /** Resolves to the entries with the numbers that they have in the bucket. */

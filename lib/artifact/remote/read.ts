@@ -24,8 +24,9 @@ export async function versionsOf(
     const used = (facts.used ?? []).map((input) => Object.hasOwn(inputs, input)
       ? ids.get(inputs[input]!) ?? `${input.split(':')[0]}@sha256:${inputs[input]}` : input)
     return {
-      type: '', step: null, run: '', project: '', key: '', metrics: {}, metadata: {}, ...facts, ...own, used,
+      type: '', step: null, run: '', key: '', metrics: {}, metadata: {}, ...facts, ...own, used,
       digest: hexOf(manifest), aliases: aliases.map(([alias]) => alias), missing: [], state: 'complete',
+      metricsVerified: own.metrics !== undefined,
     }
   })
   return versions.sort((a, b) => a.name === b.name ? a.version - b.version : a.name < b.name ? -1 : 1)

@@ -24,8 +24,11 @@ export class RemoteStore {
   readonly bucket: Bucket
   /** It is empty, or ends with a slash. */
   readonly prefix: string
+  /** Projects by the digest of a config, for entries of earlier releases. */
+  readonly #projects: Map<string, string>
 
-  constructor(bucket: Bucket, prefix: string) {
+  constructor(bucket: Bucket, prefix: string, projects = new Map<string, string>()) {
+    this.#projects = projects
     this.bucket = bucket
     this.prefix = prefix
   }
@@ -39,7 +42,7 @@ export class RemoteStore {
 
   /** The same store and connections, for calls that end when the signal is aborted. */
   withSignal(signal: AbortSignal): RemoteStore {
-    return new RemoteStore(this.bucket.withSignal(signal), this.prefix)
+    return new RemoteStore(this.bucket.withSignal(signal), this.prefix, this.#projects)
   }
 
   /** Writes `oci-layout`. @throws RankzeroError STORAGE if the server ignores conditions. */
@@ -57,7 +60,18 @@ export class RemoteStore {
   async read(): Promise<{ index: RemoteIndex; etag: string | null }> {
     const found = await this.bucket.get(`${this.prefix}index.json`, S3_INDEX_BYTES_MAX)
     if (found === null) return { index: emptyIndex(), etag: null }
-    return { index: parseIndex(found.bytes.toString(), `${this.uri}/index.json`), etag: found.etag }
+    const index = parseIndex(found.bytes.toString(), `${this.uri}/index.json`)
+    const old = index.entries.filter((entry) => !Object.hasOwn(entry, 'project'))
+    await mapParallel(old, S3_OBJECTS_AT_ONCE, async (entry) => {
+      entry.project = this.#projects.get(entry.config) ?? await this.#projectIn(entry.config)
+    })
+    return { index, etag: found.etag }
+  }
+
+  async #projectIn(config: string): Promise<string> {
+    const { project = '' } = JSON.parse(String(await this.blob(config))) as { project?: string }
+    this.#projects.set(config, project)
+    return project
   }
 
   /** @throws RankzeroError NO_SUCH_ARTIFACT if nothing has been pushed yet. */

@@ -56,6 +56,21 @@ export class BucketSink implements VersionSink {
     })
   }
 
+  /** Validation may have been logged after a version was sent, and retention in the bucket ranks by it. */
+  async finish(signal: AbortSignal): Promise<Outcome> {
+    const { openRegistry } = await import('../../artifact/registry.ts')
+    const { parent, run } = this.#options
+    const registry = openRegistry(parent, { make: false })
+    try {
+      const versions = registry.list({ run }).filter(({ state }) => state === 'complete')
+      if (versions.length === 0) return { is: 'done' }
+      const { pushMetrics } = await import('../../artifact/remote/push.ts')
+      return await this.#attempt(signal, ({ store }) => pushMetrics(store, versions))
+    } finally {
+      registry.close()
+    }
+  }
+
   sendAssets(files: readonly ArtifactFile[], signal: AbortSignal): Promise<Outcome> {
     return this.#attempt(signal, async (uploader) => {
       const { pushAssets } = await import('../../artifact/remote/assets.ts')

@@ -5,10 +5,12 @@ import { count, plural } from '../../launch/progress.ts'
 import { printableAll } from '../../record/printable.ts'
 import { command, dirOf, type Shared } from '../define.ts'
 import { checkReferences } from './references.ts'
+import { PROJECT_OPTION, projectOf } from './remote-option.ts'
 import { size } from './text.ts'
 
 interface Flags extends Shared {
   run?: string
+  project?: string
   json?: true
   exitZero?: true
 }
@@ -19,6 +21,7 @@ export const checkCommand = (): Command => command('check')
   .summary('what has changed behind references')
   .description('Lists references again, and names the files that were added (+), removed (-) or changed (~).')
   .argument('[VERSION]', 'NAME, NAME:VERSION or NAME:ALIAS')
+  .option(...PROJECT_OPTION)
   .option('--run <RUN>', 'what this run has read with run.use()')
   .option('--json', 'one JSON object per line: of, uri, state, added, removed, changed, same, why')
   .option('--exit-zero', 'end with 0 also when a reference has changed, or cannot be checked')
@@ -29,7 +32,7 @@ Example:
   rankzero artifacts check --run latest`)
   .action(async (version: string | undefined, flags: Flags) => {
     const dir = dirOf(flags)
-    const results = await checkReferences(dir, { version, run: flags.run })
+    const results = await checkReferences(dir, { version, run: flags.run }, projectOf(flags))
     const lines = flags.json === true ? results.map((one) => JSON.stringify(one))
       : results.length === 0 ? [`no references to check in ${dir}`] : printableAll(results).flatMap(linesOf)
     await new Promise((written) => process.stdout.write(lines.map((line) => `${line}\n`).join(''), written))

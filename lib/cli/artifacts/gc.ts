@@ -10,8 +10,9 @@ import { printableAll } from '../../record/printable.ts'
 import { command, dirOf } from '../define.ts'
 import { findRun } from '../runs.ts'
 import { commandSources } from '../sources.ts'
+import { recomputeMetrics } from './legacy-metrics.ts'
 import { whoAmI, withStore } from './open.ts'
-import { REMOTE_OPTION, type RemoteFlags } from './remote-option.ts'
+import { projectOf, REMOTE_OPTION, type RemoteFlags } from './remote-option.ts'
 import { withRemote } from './remote.ts'
 import { contentsOf, runsWithAssets, type RunAssets } from './runs.ts'
 import { gcText, size } from './text.ts'
@@ -37,6 +38,7 @@ export const gcCommand = (): Command => command('gc')
   .description('Removes versions that no rule keeps. A day later, gc frees what nothing has needed since.')
   .option('--dry-run', 'change nothing: say what would go, why the others stay, and what that frees')
   .option('--keep <RULE>', 'in place of the setting keep; may be given again', more)
+  .option('--project <P>', 'apply the rules to this project only (default: the setting project, else all)')
   .option('--undelivered', 'let the rules remove versions, too, that a backend has not received yet')
   .option('--grace <H>', `hours that files stay after nothing needs them (default: ${GC_GRACE_MS / HOUR_MS})`)
   .option('--assets-of <RUN>', 'let the assets of a run go, too, that has ended; may be given again', more)
@@ -46,11 +48,12 @@ export const gcCommand = (): Command => command('gc')
   .addHelpText('after', `
 Rules, the first whose name fits decides (* fits any characters); a name without a rule keeps all:
   'net: last 5'                  the newest complete versions
-  'net: best 3 min val/loss'     by a metric of the run when it was made; or max
+  'net: best 3 min val/loss'     by a metric at the version's own step; or max
   'net: younger 7d'              also min, h, w
   'ckpt*: last 2, best 1 max acc, younger 12h'
 These stay whatever the rules say: the newest, what has an alias, what a run that lives needs, what a
-backend has yet to get, and what another version that stays was made from.
+backend has yet to get, and what another version that stays was made from. Each project is counted on its
+own. 'best' keeps versions that lack the metric; if all lack it, gc fails and removes nothing.
 
 Example:
   rankzero artifacts gc --dry-run --keep 'net: last 5'`)
@@ -68,8 +71,12 @@ type Result = [report: GcReport, strays: ReadonlyMap<string, number>]
 
 function inStore(flags: Flags): Result {
   const dir = dirOf(flags)
-  const { given, ...options } = optionsOf(dir, flags, [...runsWithAssets(dir)])
-  return withStore(dir, (registry) => act(registry, flags, options, given), flags.dryRun !== true)
+  const runs = [...runsWithAssets(dir)]
+  const { given, ...options } = optionsOf(dir, flags, runs)
+  return withStore(dir, (registry) => {
+    const recomputed = recomputeMetrics(registry.list(), options.rules, runs)
+    return act(registry, flags, { ...options, recomputed }, given)
+  }, flags.dryRun !== true)
 }
 
 /** A bucket has no strays: its index names all that is needed. */
@@ -77,7 +84,7 @@ async function inBucket(flags: Flags): Promise<Result> {
   const { collectRemote } = await import('../../artifact/remote/gc.ts')
   const options = {
     rules: rulesOf(flags).map(parseRule), graceMs: graceOf(flags, []), assetsOf: flags.assetsOf ?? [],
-    who: whoAmI(), isDry: flags.dryRun === true,
+    who: whoAmI(), isDry: flags.dryRun === true, project: projectOf(flags),
   }
   const report = await withRemote(flags.remote, commandSources(), (store) => collectRemote(store, options))
   return [report, new Map()]
@@ -116,7 +123,7 @@ function optionsOf(
     some.flatMap(({ assets, listings }) => [...contentsOf(assets).keys(), ...listings])
   return {
     rules: rulesOf(flags).map(parseRule), graceMs: graceOf(flags, living), who: whoAmI(),
-    lives: (owner) => living.includes(owner),
+    project: projectOf(flags), lives: (owner) => living.includes(owner),
     ...flags.undelivered !== true && { undelivered: undeliveredIn(runs) },
     assets: new Set(contents(runs.filter(({ run }) => !forgotten.has(run)))),
     given: new Map(runs.filter(({ run }) => forgotten.has(run))
@@ -134,7 +141,7 @@ function rulesOf({ keep }: Flags): string[] {
 }
 
 const jsonOf = ({ verdicts, ...report }: GcReport, strays: ReadonlyMap<string, number>): object => ({
-  versions: verdicts.map(({ version: { name, version, bytes, digest }, keep, rule }) =>
-    ({ name, version, bytes, digest, stays: keep.length > 0, why: keep, rule: rule?.text ?? null })),
+  versions: verdicts.map(({ version: { name, project, version, bytes, digest }, keep, rule }) =>
+    ({ name, project, version, bytes, digest, stays: keep.length > 0, why: keep, rule: rule?.text ?? null })),
   ...report, strays: { contents: strays.size, bytes: sum(strays) },
 })

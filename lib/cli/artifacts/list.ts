@@ -1,11 +1,12 @@
 import type { Command } from 'commander'
 import { storageBy, type Holder } from '../../artifact/core-storage.ts'
 import type { Registry, Version } from '../../artifact/registry.ts'
+import { byAge } from '../../artifact/remote/core-index.ts'
 import { RankzeroError } from '../../errors.ts'
 import { printableAll } from '../../record/printable.ts'
 import { command, dirOf } from '../define.ts'
-import { versionOf, withStore } from './open.ts'
-import { REMOTE_OPTION, remoteOf, type RemoteFlags } from './remote-option.ts'
+import { versionOf, versionsNamed, withStore } from './open.ts'
+import { PROJECT_OPTION, projectOf, REMOTE_OPTION, remoteOf, type RemoteFlags } from './remote-option.ts'
 import { contentsOf, runsWithAssets } from './runs.ts'
 import { storageText, versionsText } from './text.ts'
 
@@ -22,9 +23,10 @@ const ASSETS = 'assets of runs'
 export const listCommand = (): Command => command('list')
   .summary('names with what they store, or the versions of one')
   .description('Lists what is stored by name, run or type; with NAME, the versions of that artifact.')
-  .argument('[NAME]', 'name of an artifact')
+  .argument('[NAME]', 'name of an artifact, or PROJECT/NAME')
   .option('--by <what>', GROUPS.join(', '), 'name')
   .option(...REMOTE_OPTION)
+  .option(...PROJECT_OPTION)
   .option('--json', 'one JSON object per line')
   .addHelpText('after', `
 Columns:
@@ -47,12 +49,18 @@ async function listStorage(flags: Flags): Promise<string> {
 }
 
 async function listVersions(name: string, flags: Flags): Promise<string> {
-  const [versions, latest] = flags.remote === undefined ? withStore(dirOf(flags), (registry) => {
-    const all = registry.list({ name })
-    return [all, all.length === 0 ? versionOf(registry, name) : registry.find(name)] as const
-  }) : [await remoteOf(flags).list({ name }), await remoteOf(flags).find(name)]
-  const shown = new Set(latest === null ? [] : [`${latest.name}:${latest.version}`])
-  return flags.json === true ? lines(versions) : versionsText(printableAll(versions), shown)
+  const isLocal = flags.remote === undefined
+  const project = projectOf(flags)
+  const versions = isLocal ? withStore(dirOf(flags), (registry) => {
+    const all = versionsNamed(registry, name, project)
+    return all.length > 0 ? all : [versionOf(registry, name, project)]
+  }) : await remoteOf(flags).list({ name })
+  // For its error, which says that there is no such name.
+  if (versions.length === 0) await remoteOf(flags).find(name)
+  if (flags.json === true) return lines(versions)
+  const complete = (isLocal ? versions : versions.toSorted(byAge)).filter(({ state }) => state === 'complete')
+  const latest = new Map(complete.map((one) => [one.project, `${one.name}:${one.version}`]))
+  return versionsText(printableAll(versions), new Set(latest.values()))
 }
 
 function groupOf(by = 'name'): Group {

@@ -2,7 +2,7 @@ import type { Command } from 'commander'
 import { plural, progress, say } from '../../launch/progress.ts'
 import { printableAll } from '../../record/printable.ts'
 import { command } from '../define.ts'
-import { REMOTE_OPTION, remoteOf, type RemoteFlags } from './remote-option.ts'
+import { PROJECT_OPTION, REMOTE_OPTION, remoteOf, type RemoteFlags } from './remote-option.ts'
 import type { Pushed } from './remote.ts'
 import { size } from './text.ts'
 
@@ -11,6 +11,7 @@ export const pushCommand = (): Command => command('push')
   .description('Sends versions with their aliases and tags to an S3 bucket. No file is sent twice.')
   .argument('[VERSION...]', 'NAME, NAME:VERSION or NAME:ALIAS (default: all complete versions)')
   .option(REMOTE_OPTION[0], 's3://BUCKET/PREFIX (default: RANKZERO_S3_URL)')
+  .option(...PROJECT_OPTION)
   .option('--json', 'one JSON object: remote, versions, sent')
   .addHelpText('after', `
 Example:

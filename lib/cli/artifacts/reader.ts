@@ -10,33 +10,42 @@ import { checkReferences, type CheckOptions } from './references.ts'
 
 /**
  * Versions of a directory, as `rankzero artifacts` has them. A reference is `net` (the newest complete one),
- * `net:3` or `net:production`.
+ * `net:3` or `net:production`; `vision/net` names the project as well.
  * Each call throws RankzeroError NO_SUCH_ARTIFACT for what is not there, USAGE for what cannot be.
  */
 export class Artifacts {
   /** Parent of the run directories. */
   readonly dir: string
+  /** The project in which a bare name is looked up first. */
+  readonly project: string | undefined
 
-  constructor(dir: string) {
+  constructor(dir: string, project?: string) {
     this.dir = dir
+    this.project = project
   }
 
   /** By name and number. `run`: all that it has said. */
   list(filter: { name?: string; run?: string; type?: string } = {}): Version[] {
-    return this.#ask((registry) => registry.list(filter))
+    const { name, ...rest } = filter
+    return this.#ask((registry) => {
+      if (name === undefined) return registry.list(rest)
+      const scope = registry.scopeOf(name, this.project)
+      return registry.list({ ...rest, name: scope.name })
+        .filter(({ project }) => scope.projects.includes(project))
+    })
   }
 
   find(reference: string): Version {
-    return this.#ask((registry) => versionOf(registry, reference))
+    return this.#ask((registry) => this.#find(registry, reference))
   }
 
   files(reference: string): ArtifactFile[] {
-    return this.#ask((registry) => registry.files(versionOf(registry, reference)))
+    return this.#ask((registry) => registry.files(this.#find(registry, reference)))
   }
 
   /** Its files in a directory that is empty or not there, each checked against its digest; all, or none. */
   get(reference: string, out: string): LaidOut {
-    return this.#ask((registry) => layOut(this.dir, registry.files(versionOf(registry, reference)), out))
+    return this.#ask((registry) => layOut(this.dir, registry.files(this.#find(registry, reference)), out))
   }
 
   alias(reference: string, alias: string): Version {
@@ -53,16 +62,16 @@ export class Artifacts {
 
   diff(before: string, after: string): Diff {
     return this.#ask((registry) =>
-      diffOf(registry.files(versionOf(registry, before)), registry.files(versionOf(registry, after))))
+      diffOf(registry.files(this.#find(registry, before)), registry.files(this.#find(registry, after))))
   }
 
   /** Lists references again, and tells for each whether it is `same`, `changed` or `unknown`. */
   check(options: CheckOptions = {}): Promise<Checked[]> {
-    return checkReferences(this.dir, options)
+    return checkReferences(this.dir, options, this.project)
   }
 
   lineage(reference: string): Lineage {
-    return this.#ask((registry) => lineageOf(versionOf(registry, reference), registry.list()))
+    return this.#ask((registry) => lineageOf(this.#find(registry, reference), registry.list()))
   }
 
   audit(): AuditLine[] {
@@ -71,7 +80,12 @@ export class Artifacts {
 
   /** The versions in `s3://bucket/prefix`. The default is the setting s3Url. */
   remote(url?: string): RemoteArtifacts {
-    return new RemoteArtifacts(this.dir, url, { env: process.env, layers: readConfig(process.env).layers })
+    const sources = { env: process.env, layers: readConfig(process.env).layers }
+    return new RemoteArtifacts(this.dir, url, sources, this.project)
+  }
+
+  #find(registry: Registry, reference: string): Version {
+    return versionOf(registry, reference, this.project)
   }
 
   #ask<T>(work: (registry: Registry) => T): T {
@@ -80,7 +94,7 @@ export class Artifacts {
 
   #change(reference: string, work: (registry: Registry, version: Version) => void): Version {
     return this.#ask((registry) => {
-      const found = versionOf(registry, reference)
+      const found = this.#find(registry, reference)
       work(registry, found)
       return versionOf(registry, `${found.name}:${found.version}`)
     })

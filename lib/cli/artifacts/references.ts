@@ -1,5 +1,6 @@
 /** Which references `rankzero artifacts check` looks at. */
 import { checkFiles, checkRead, type Checked } from '../../artifact/check.ts'
+import { collectionOf } from '../../artifact/core-projects.ts'
 import { hasRegistry, type Version } from '../../artifact/registry.ts'
 import { readStatus } from '../../backend/local.ts'
 import type { ReferenceRead } from '../../record/artifact.ts'
@@ -16,12 +17,14 @@ export interface CheckOptions {
 }
 
 /** @throws RankzeroError NO_SUCH_ARTIFACT, NO_SUCH_RUN. A URI that cannot be listed is `unknown`. */
-export async function checkReferences(dir: string, { version, run }: CheckOptions): Promise<Checked[]> {
+export async function checkReferences(
+  dir: string, { version, run }: CheckOptions, project?: string,
+): Promise<Checked[]> {
   const isAll = version === undefined && run === undefined
   const runs = isAll ? listRuns(dir) : run === undefined ? [] : [findRun(dir, run)]
   const { reads, used } = readBy(runs)
   const versions = version === undefined && !hasRegistry(dir) ? [] : withRegistry(dir, (registry) => [
-    ...version === undefined ? [] : [versionOf(registry, version)],
+    ...version === undefined ? [] : [versionOf(registry, version, project)],
     ...isAll ? current(registry.list()) : registry.list().filter((one) => used.has(idOf(one))),
   ])
   const results: Checked[] = []
@@ -35,8 +38,9 @@ export async function checkReferences(dir: string, { version, run }: CheckOption
 const idOf = ({ name, version }: Version): string => `${name}:${version}`
 
 function current(all: readonly Version[]): Version[] {
-  const newest = new Map(all.filter(({ state }) => state === 'complete').map((one) => [one.name, one]))
-  return all.filter((one) => one.aliases.length > 0 || newest.get(one.name) === one)
+  const complete = all.filter(({ state }) => state === 'complete')
+  const newest = new Map(complete.map((one) => [collectionOf(one), one]))
+  return all.filter((one) => one.aliases.length > 0 || newest.get(collectionOf(one)) === one)
 }
 
 interface ReadBy {

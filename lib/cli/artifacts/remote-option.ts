@@ -1,13 +1,21 @@
-/** The option by which commands of `rankzero artifacts` work on a bucket. */
+/** The options by which commands of `rankzero artifacts` choose a bucket and a project. */
 import { dirOf, type Shared } from '../define.ts'
 import { commandSources } from '../sources.ts'
+import { callerProject } from './open.ts'
 import { RemoteArtifacts } from './remote.ts'
 
 export interface RemoteFlags extends Shared {
   remote?: string
+  project?: string
 }
 
 export const REMOTE_OPTION = ['--remote <URL>', 'use s3://BUCKET/PREFIX in place of the local store'] as const
 
+export const PROJECT_OPTION =
+  ['--project <P>', 'project of a bare NAME (default: the setting project)'] as const
+
+export const projectOf = ({ project }: RemoteFlags): string | undefined =>
+  callerProject({ ...commandSources(), flags: { project } })
+
 export const remoteOf = (flags: RemoteFlags): RemoteArtifacts =>
-  new RemoteArtifacts(dirOf(flags), flags.remote, commandSources())
+  new RemoteArtifacts(dirOf(flags), flags.remote, commandSources(), projectOf(flags))

@@ -1,8 +1,11 @@
 import { whyNoAlias } from '../../artifact/core-names.ts'
+import { scopeOf } from '../../artifact/core-projects.ts'
 import { storageBy, type Holder, type Storage } from '../../artifact/core-storage.ts'
 import type { LaidOut } from '../../artifact/lay-out.ts'
 import type { AuditLine, Version } from '../../artifact/registry.ts'
-import { findEntry, hexOf, moveAlias, movedAt, withoutRemoved } from '../../artifact/remote/core-index.ts'
+import {
+  findEntry, hexOf, lookupOf, moveAlias, movedAt, withoutRemoved,
+} from '../../artifact/remote/core-index.ts'
 import { offersOf, pushVersions } from '../../artifact/remote/push.ts'
 import { contentsOf, download, versionsOf } from '../../artifact/remote/read.ts'
 import type { RemoteStore } from '../../artifact/remote/store.ts'
@@ -44,9 +47,12 @@ export async function withRemote<T>(
  */
 export class RemoteArtifacts {
   readonly #dir: string
+  readonly #project: string | undefined
   readonly #ask: <T>(work: (store: RemoteStore) => Promise<T>) => Promise<T>
 
-  constructor(dir: string, url: string | undefined, sources: Sources) {
+  /** `project`: the one in which a bare name is looked up first. */
+  constructor(dir: string, url: string | undefined, sources: Sources, project?: string) {
+    this.#project = project
     this.#dir = dir
     this.#ask = (work) => withRemote(url, sources, work)
   }
@@ -60,7 +66,7 @@ export class RemoteArtifacts {
       const isAll = references.length === 0
       const local = withRegistry(this.#dir, (registry) => offersOf(registry, isAll
         ? registry.list().filter(({ state }) => state === 'complete')
-        : references.map((reference) => mustBeComplete(versionOf(registry, reference)))))
+        : references.map((reference) => mustBeComplete(versionOf(registry, reference, this.#project)))))
       const offers = isAll ? withoutRemoved((await store.read()).index, local) : local
       await store.prepare()
       const { Uploader } = await import('../../artifact/remote/uploader.ts')
@@ -75,7 +81,9 @@ export class RemoteArtifacts {
   list({ name, run, type }: { name?: string; run?: string; type?: string } = {}): Promise<Version[]> {
     return this.#ask(async (store) => {
       const index = await store.existingIndex()
-      const entries = index.entries.filter((entry) => entry.name === (name ?? entry.name))
+      const scope = name === undefined ? null : scopeOf(name, lookupOf(index), this.#project)
+      const entries = index.entries.filter((entry) =>
+        scope === null || (entry.name === scope.name && scope.projects.includes(entry.project)))
       return (await versionsOf(store, index, entries))
         .filter((one) => one.run === (run ?? one.run) && one.type === (type ?? one.type))
     })
@@ -100,14 +108,16 @@ export class RemoteArtifacts {
   find(reference: string): Promise<Version> {
     return this.#ask(async (store) => {
       const index = await store.existingIndex()
-      return (await versionsOf(store, index, [findEntry(index, reference, store.uri)]))[0]!
+      return (await versionsOf(store, index, [findEntry(index, reference, store.uri, this.#project)]))[0]!
     })
   }
 
   /** Downloads the files into a directory that is empty or not there, each checked: all of them, or none. */
   get(reference: string, out: string): Promise<LaidOut> {
-    return this.#ask(async (store) =>
-      download(store, hexOf(findEntry(await store.existingIndex(), reference, store.uri).manifest), out))
+    return this.#ask(async (store) => {
+      const { manifest } = findEntry(await store.existingIndex(), reference, store.uri, this.#project)
+      return download(store, hexOf(manifest), out)
+    })
   }
 
   /** Moves the alias in the bucket only. */
@@ -115,8 +125,8 @@ export class RemoteArtifacts {
     const why = whyNoAlias(alias)
     if (why !== null) throw new RankzeroError('USAGE', `no version can have it: ${why}`, 'take another alias')
     const { name, version } = await this.#ask((store) => store.update((index) => {
-      const entry = findEntry(index, reference, store.uri)
-      moveAlias(index, entry, alias, Math.max(store.now(), movedAt(index.entries, entry.name, alias) + 1))
+      const entry = findEntry(index, reference, store.uri, this.#project)
+      moveAlias(index, entry, alias, Math.max(store.now(), movedAt(index.entries, entry, alias) + 1))
       return entry
     }))
     return this.find(`${name}:${version}`)

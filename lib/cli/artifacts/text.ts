@@ -2,6 +2,7 @@
 import type { ArtifactFile, AuditLine, Version } from '../../artifact/registry.ts'
 import type { Diff } from '../../artifact/core-diff.ts'
 import type { Lineage, Step } from '../../artifact/core-lineage.ts'
+import { labelerOf } from '../../artifact/core-projects.ts'
 import type { Storage } from '../../artifact/core-storage.ts'
 import type { GcReport } from '../../artifact/gc.ts'
 import { count, plural } from '../../launch/progress.ts'
@@ -23,16 +24,18 @@ export function storageText(by: string, rows: readonly Storage[]): string {
 }
 
 export function versionsText(versions: readonly Version[], latest: ReadonlySet<string>): string {
+  const labelOf = labelerOf(versions)
   const rows = versions.map((one) => {
     const id = `${one.name}:${one.version}`
     const aliases = [...latest.has(id) ? ['latest'] : [], ...one.aliases]
     const values = Object.entries(one.metrics).slice(0, VALUES_SHOWN)
       .map(([name, value]) => `${name} ${brief(value)}`)
+    if (values.length > 0 && !one.metricsVerified) values.push('(unverified)')
     const state = one.state === 'complete' ? [] : [`incomplete: no part of rank ${one.missing.join(', ')}`]
     const tags = Object.entries(one.tags).map(([key, value]) => `${key}=${value}`)
     return [
-      id, aliases.join(', ') || null, time(one.at), one.run, one.step, count(one.files), size(one.bytes),
-      [...state, ...values, ...tags].join(', '),
+      `${labelOf(one)}:${one.version}`, aliases.join(', ') || null, time(one.at), one.run, one.step,
+      count(one.files), size(one.bytes), [...state, ...values, ...tags].join(', '),
     ]
   })
   return table(['version', 'aliases', 'made', 'run', 'step', 'files', 'size', 'values'], rows)
@@ -69,9 +72,10 @@ export function auditText(lines: readonly AuditLine[]): string {
 export function gcText({ verdicts, frees, freed, waiting }: GcReport, isDry: boolean): string {
   const [go, free, wait] = isDry
     ? ['would go', 'would be free at once', 'would wait'] : ['gone', 'freed', 'wait']
-  const rows = verdicts.map(({ version: { name, version, bytes }, keep, rule }) => [
-    `${name}:${version}`, keep.length > 0 ? 'stays' : style('red', go), size(bytes),
-    keep.length > 0 ? keep.join(', ') : rule === null ? '--assets-of' : `rule ${rule.text}`,
+  const labelOf = labelerOf(verdicts.map(({ version }) => version))
+  const rows = verdicts.map(({ version, keep, rule }) => [
+    `${labelOf(version)}:${version.version}`, keep.length > 0 ? 'stays' : style('red', go),
+    size(version.bytes), keep.length > 0 ? keep.join(', ') : rule === null ? '--assets-of' : `rule ${rule.text}`,
   ])
   const going = verdicts.filter(({ keep }) => keep.length === 0).length
   const names = Object.entries(frees).filter(([, bytes]) => bytes > 0)

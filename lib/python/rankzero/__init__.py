@@ -82,11 +82,19 @@ def runs(dir: Optional[Union[str, "os.PathLike[str]"]] = None) -> "Runs":
     return list_runs(dir)
 
 
-def artifacts(dir: Optional[Union[str, "os.PathLike[str]"]] = None) -> "Artifacts":
-    """Versions of models and data sets below `dir`: `artifacts().get("net:production", "model")`."""
+def artifacts(
+    dir: Optional[Union[str, "os.PathLike[str]"]] = None, project: Optional[str] = None
+) -> "Artifacts":
+    """Versions of models and data sets: `artifacts().get("net:production", "model")`.
+
+    `dir`: parent of the run directories; default is RANKZERO_DIR, else ./rankzero. `project`: where a bare
+    name is looked up first, and the only project that `gc` cleans; default is that of the open run, else the
+    setting `project`.
+    """
+    from .projects import project_of
     from .registry import Artifacts
 
-    return Artifacts(dir)
+    return Artifacts(dir, project_of(current.run()) if project is None else project)
 
 
 def _former_module(name: str) -> Any:

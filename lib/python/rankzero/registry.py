@@ -20,7 +20,8 @@ Version = Dict[str, Any]
 class Artifacts:
     """The versions of a directory: artifacts() makes it. Calls raise RankzeroError as read() does."""
 
-    def __init__(self, dir: Optional[Path]) -> None:
+    def __init__(self, dir: Optional[Path], project: Optional[str] = None) -> None:
+        self._project = [] if project is None else ["--project=%s" % project]
         self._below = [] if dir is None else ["--dir", os.path.expanduser(os.fspath(dir))]
         self._remote: List[str] = []
 
@@ -95,7 +96,7 @@ class Artifacts:
         name, *more = words
         if self._remote and name not in ("push", "list", "get", "alias", "gc", "audit"):
             raise RankzeroError("USAGE", "%s() does not work on a bucket" % name, "Call it without remote().")
-        more = self._remote + more
+        more = self._remote + ([] if name == "audit" else self._project) + more
         argv = [*command_of("keeps the versions"), "artifacts", name, "--json", *self._below, *more]
         try:
             done = subprocess.run(argv, stdin=subprocess.DEVNULL, capture_output=True, check=False)

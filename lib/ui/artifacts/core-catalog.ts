@@ -1,5 +1,6 @@
 /** The registry at one moment, without metrics and files: small enough to keep for all versions. Pure. */
 import { LATEST } from '../../artifact/core-names.ts'
+import { collectionOf, labelerOf, lookupIn, type Lookup } from '../../artifact/core-projects.ts'
 import type { Change, Input, NameRow, VersionRow } from './types.ts'
 
 export interface Entry extends Omit<VersionRow, 'metrics'> {
@@ -17,22 +18,26 @@ export class Catalog {
   readonly entries: ReadonlyMap<string, Entry>
   /** Those that are not removed, the newest first. */
   readonly versions: readonly Entry[]
-  readonly byName: ReadonlyMap<string, Entry[]>
+  readonly lookup: Lookup<Entry>
   /** The newest first. */
   readonly history: readonly Change[]
+  /** The versions of each name and project, the newest first. */
+  readonly #collections: Entry[][]
 
   constructor(entries: ReadonlyMap<string, Entry> = new Map(), history: readonly Change[] = []) {
     this.entries = entries
     this.history = history
     this.versions = [...entries.values()].filter(({ isRemoved }) => !isRemoved).reverse()
-    this.byName = indexBy(this.versions, ({ name }) => [name])
-    for (const own of this.byName.values()) own.find(({ missing }) => missing === '')?.aliases.unshift(LATEST)
+    this.lookup = lookupIn([...entries.values()], ({ aliases }, alias) => aliases.includes(alias))
+    this.#collections = [...indexBy(this.versions, (entry) => [collectionOf(entry)]).values()]
+    for (const own of this.#collections) own.find(({ missing }) => missing === '')?.aliases.unshift(LATEST)
   }
 
-  /** The name with the newest version is first. */
+  /** The name with the newest version is first. A name that projects share is listed as `project/name`. */
   names(): NameRow[] {
-    return [...this.byName].map(([name, own]) => ({
-      name, type: own[0]!.type, at: own[0]!.at, versions: own.length,
+    const labelOf = labelerOf(this.versions)
+    return this.#collections.map((own) => ({
+      name: labelOf(own[0]!), type: own[0]!.type, at: own[0]!.at, versions: own.length,
       incomplete: own.filter(({ missing }) => missing !== '').length,
       aliases: own.flatMap(({ aliases, version }) => aliases.map((alias) => ({ alias, version }))),
     }))

@@ -1,7 +1,7 @@
 /** Answers what the page asks about artifacts, for the server and for a saved page. It only reads. */
 import { dirname, resolve } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import { parseReference } from '../../artifact/core-names.ts'
+import { resolveReference, scopeOf } from '../../artifact/core-projects.ts'
 import { filesIn } from '../../artifact/manifests.ts'
 import { messageOf } from '../../errors.ts'
 import {
@@ -91,20 +91,20 @@ export class ArtifactData {
   }
 
   async #name(catalog: Catalog, asked: ArtifactsAsked): Promise<ArtifactAnswers['name'] | Problem> {
-    const entries = catalog.byName.get(asked.of)
-    if (entries === undefined) return { problem: `There is no artifact named ${asked.of} here.` }
-    const changes = catalog.history.filter(({ subject }) => subject.startsWith(`${asked.of}:`))
+    const { name, projects } = scopeOf(asked.of, catalog.lookup)
+    const isOwn = (entry?: Entry): boolean => entry?.name === name && projects.includes(entry.project)
+    const entries = catalog.versions.filter(isOwn)
+    if (entries.length === 0) return { problem: `There is no artifact named ${asked.of} here.` }
+    const changes = catalog.history.filter(({ subject }) => isOwn(catalog.entries.get(subject)))
     return { versions: await this.#rows(entries, asked), history: historyOf(changes, asked) }
   }
 
   async #version(
     catalog: Catalog, asked: ArtifactsAsked, hasFiles: boolean,
   ): Promise<VersionDetails | Problem> {
-    const { name, which } = parseReference(asked.of)
-    const entry = typeof which === 'number' ? catalog.entries.get(`${name}:${which}`)
-      : catalog.byName.get(name)?.find(({ aliases }) => aliases.includes(which))
-    if (entry === undefined) return { problem: `There is no version ${asked.of} here.` }
-    const { id, digest, isRemoved } = entry
+    const entry = resolveReference(asked.of, catalog.lookup)
+    if (entry === null) return { problem: `There is no version ${asked.of} here.` }
+    const { id, name, digest, isRemoved } = entry
     if (isRemoved) return { problem: `${id} was removed by gc. The history of ${name} says when and why.` }
     const [values] = await this.#store.registry.valuesOf([entry])
     const changes = catalog.history.filter(({ subject, what, detail }) =>
@@ -147,8 +147,8 @@ export class ArtifactData {
   }
 
   async #rows(entries: readonly Entry[], asked: Paging): Promise<Paged<VersionRow>> {
-    const found = paged(entries, asked, ({ id, run, step, aliases, tags, missing }) => [
-      id, run, `step=${step}`, missing && 'incomplete', ...aliases,
+    const found = paged(entries, asked, ({ id, project, run, step, aliases, tags, missing }) => [
+      id, project, run, `step=${step}`, missing && 'incomplete', ...aliases,
       ...Object.entries(tags).map((tag) => tag.join('=')),
     ].join(' '))
     const values = await this.#store.registry.valuesOf(found.rows)
@@ -172,8 +172,8 @@ export class ArtifactData {
 }
 
 function rowOf(entry: Entry): Omit<VersionRow, 'metrics'> {
-  const { id, type, aliases, tags, run, step, at, files, bytes, missing } = entry
-  return { id, type, aliases, tags, run, step, at, files, bytes, missing }
+  const { id, project, type, aliases, tags, run, step, at, files, bytes, missing } = entry
+  return { id, project, type, aliases, tags, run, step, at, files, bytes, missing }
 }
 
 const historyOf = (changes: readonly Change[], { filter }: Paging): Paged<Change> =>

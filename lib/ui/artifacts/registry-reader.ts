@@ -21,14 +21,15 @@ import { Catalog, type Entry } from './core-catalog.ts'
 const SETTLED_MS = 2000
 const ID = `name || ':' || version`
 const QUERIES = {
-  versions: `SELECT ${ID} AS id, name, version, type, manifest, files, bytes, run, step, at, missing, used,
-    removed FROM versions ORDER BY versions.id`,
+  versions: `SELECT ${ID} AS id, name, project, version, type, manifest, files, bytes, run, step, at,
+    missing, used, removed FROM versions ORDER BY versions.id`,
   aliases: `SELECT ${ID} AS id, alias FROM aliases`,
   tags: `SELECT ${ID} AS id, key, value FROM tags`,
   commits: `SELECT v.name || ':' || v.version AS id, c.run, min(c.at) AS at
     FROM commits c JOIN versions v ON v.id = c.of GROUP BY c.of, c.run, c.step`,
   audit: `SELECT at, who, what, coalesce(${ID}, name) AS subject, detail FROM audit ORDER BY id DESC`,
 }
+type Values = Pick<Version, 'metrics' | 'metricsVerified' | 'metadata'>
 type Tables = Record<keyof typeof QUERIES, SqlRow[]>
 
 /** Each method throws RankzeroError LEDGER if the registry is damaged, or stays locked. */
@@ -55,12 +56,18 @@ export class RegistryReader {
   }
 
   /** A version can have a thousand metrics, so they are read only for the versions that are shown. */
-  async valuesOf(entries: readonly Entry[]): Promise<Pick<Version, 'metrics' | 'metadata'>[]> {
+  async valuesOf(entries: readonly Entry[]): Promise<Values[]> {
     const rows = await this.#query((db) => {
-      const select = db.prepare('SELECT metrics, metadata FROM versions WHERE name = ? AND version = ?')
+      const isFormat1 = db.prepare('PRAGMA user_version').get()?.['user_version'] === 1
+      const select = db.prepare(`SELECT metrics, metadata,
+        ${isFormat1 ? 'false' : 'id IN (SELECT id FROM verified)'} AS verified
+        FROM versions WHERE name = ? AND version = ?`)
       return entries.map(({ name, version }) => select.get(name, version)!)
     })
-    return rows.map((row) => ({ metrics: jsonOf(row, 'metrics'), metadata: jsonOf(row, 'metadata') }))
+    return rows.map((row) => ({
+      metrics: jsonOf(row, 'metrics'), metricsVerified: row['verified'] === 1,
+      metadata: jsonOf(row, 'metadata'),
+    }))
   }
 
   /** Contents that wait for the second step of gc, and what they belonged to. */
@@ -106,9 +113,9 @@ function catalogOf({ versions, aliases, tags, commits, audit }: Tables): Catalog
 }
 
 function entryOf(row: SqlRow): Entry {
-  const { id, name, version, type, files, bytes, run, step, at } = row as unknown as Entry
+  const { id, name, project, version, type, files, bytes, run, step, at } = row as unknown as Entry
   return {
-    id, name, version, type, files, bytes, run, step, at, isRemoved: row['removed'] !== null,
+    id, name, project, version, type, files, bytes, run, step, at, isRemoved: row['removed'] !== null,
     digest: jsonOf<Descriptor>(row, 'manifest').digest.replace('sha256:', ''),
     missing: rankText(jsonOf(row, 'missing')), used: jsonOf(row, 'used'),
     aliases: [], loggedBy: [], tags: Object.create(null) as Entry['tags'],

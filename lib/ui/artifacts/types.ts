@@ -74,6 +74,7 @@ export interface Growth {
 export interface VersionRow {
   /** `net:3`. */
   id: string
+  project: string
   type: string
   /** With `latest`. */
   aliases: string[]
@@ -90,6 +91,8 @@ export interface VersionRow {
 
 export interface VersionDetails extends VersionRow {
   digest: string
+  /** False if an earlier release recorded the metrics: they may be of a later step. */
+  metricsVerified: boolean
   metadata: Record<string, unknown>
   listed: Paged<FileRow> | Problem
   lineage: Graph

@@ -71,8 +71,10 @@ export const Labels = ({ aliases, tags, missing }: VersionRow): JSX.Element => (
 
 export function Versions({ title, versions }: { title: string; versions: Paged<VersionRow> }): JSX.Element {
   const names = inSight(new Set(versions.rows.flatMap(({ metrics }) => Object.keys(metrics))))
+  const byProject: Column<VersionRow>[] = [['project', ({ project }) => project, 'short']]
   const columns: Column<VersionRow>[] = [
     ['version', ({ id }) => <ArtifactLink to={id} />, 'short'],
+    ...new Set(versions.rows.map(({ project }) => project)).size > 1 ? byProject : [],
     ['aliases and tags', (row) => <Labels {...row} />],
     ['run', ({ run }) => <RunLink run={run} />, 'short'],
     ['made', ({ at }) => dateTime(at), 'short'],

@@ -31,6 +31,8 @@ export function VersionPage(version: VersionDetails): JSX.Element {
       <p class="legend">
         {type} · {size(bytes)} · made {dateTime(at)} by run <RunLink run={run} />
         {step !== null && ` at step ${count(step)}`} · manifest {digestOf(digest)}
+        {` · project ${version.project}`}
+        {!version.metricsVerified && ' · metrics from an earlier release, possibly of a later step'}
       </p>
       <code class="command">{commandLine(['rankzero', 'artifacts', 'get', id, '--out', 'DIR'])}</code>
       {view.value.filter === '' && (

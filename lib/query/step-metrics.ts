@@ -1,0 +1,97 @@
+/** Reads the metrics of artifact versions from a ledger: the values of their own step, merged over ranks. */
+import type { Ledger } from '../ledger/index.ts'
+import { ARTIFACT_METRICS_MAX } from '../limits-artifact.ts'
+import type { State } from '../state/index.ts'
+import { isAccepted } from '../state/members.ts'
+import { shapeOf } from '../state/merge.ts'
+import type { Metric, Rank, Shape } from '../state/model.ts'
+import { newSample, reduce, viewOf } from '../state/reduce.ts'
+import type { Save } from '../state/saved-steps.ts'
+import { Passes, type Logged } from './core-step-metrics.ts'
+import { decoded, outlined } from './reading.ts'
+
+type Shaped = Logged & { shape: Shape }
+
+export class StepMetrics {
+  readonly #state: State
+  readonly #step: number
+  /** In the order of logging. */
+  readonly #records = new Map<Metric, Map<Rank, Shaped[]>>()
+
+  /** Reads the step as far as `state` has applied the ledger. */
+  constructor(ledger: Ledger, state: State, step: number) {
+    this.#state = state
+    this.#step = step
+    for (const record of recordsAt(ledger, state, step)) {
+      for (const metric of record.shape.metrics) {
+        const byRank = this.#records.get(metric) ?? new Map<Rank, Shaped[]>()
+        const rank = record.member.rank!
+        if (!byRank.has(rank)) byRank.set(rank, [])
+        byRank.get(rank)!.push(record)
+        this.#records.set(metric, byRank)
+      }
+    }
+  }
+
+  /** Metrics whose row still waits for other ranks. `of` leaves them out. */
+  unsealed(): Metric[] {
+    return [...this.#records.keys()].filter(({ family }) => !family.sealed.has(this.#step))
+  }
+
+  /** The finite values of a version. `save` is one of the state's saves, or one that is being committed. */
+  of(save: Save): Record<string, number> {
+    const [step, { saves, rewinds }] = [this.#step, this.#state.savedSteps]
+    const siblings = [...new Set([...saves.get(step) ?? [], save])].filter(({ name }) => name === save.name)
+    const passes = new Map([...this.#state.roster.ranks.values()].map((rank) =>
+      [rank, new Passes(rank, rewinds, step, save, siblings)]))
+    const values: [string, number][] = []
+    for (const [metric, byRank] of [...this.#records].sort(([a], [b]) => a.id - b.id)) {
+      if (values.length === ARTIFACT_METRICS_MAX) break
+      if (!metric.family.sealed.has(step)) continue
+      const ranks = [...byRank].sort(([a], [b]) => a.rank - b.rank)
+      let chosen = ranks.map(([rank, records]) => passes.get(rank)!.own(records))
+      if (chosen.includes(null)) continue
+      if (!chosen.some(Boolean)) chosen = ranks.map(([rank, records]) => passes.get(rank)!.borrowed(records))
+      const value = this.#merge(metric, chosen.filter((record): record is Shaped => Boolean(record)))
+      if (value !== null && Number.isFinite(value)) values.push([metric.name, value])
+    }
+    return Object.fromEntries(values)
+  }
+
+  #merge(metric: Metric, records: readonly Shaped[]): number | null {
+    if (records.length === 0) return null
+    const sample = newSample(records.length)
+    for (const { member, shape, values, weight } of records) {
+      sample.ranks[sample.n] = member.rank!.rank
+      sample.weights[sample.n] = weight
+      sample.values[sample.n++] = values[shape.column.get(metric)!]!
+    }
+    return viewOf(reduce(sample), this.#state.inside().metrics.viewOf(metric))
+  }
+}
+
+function recordsAt(ledger: Ledger, state: State, step: number): Shaped[] {
+  // By instance and seq, because a batch that was sent again can overlap an earlier one.
+  const records = new Map<string, Shaped>()
+  for (const { first, last } of state.savedSteps.spansOf(step)) {
+    for (const entry of ledger.entries(first)) {
+      if (entry.pos > last) break
+      if (entry.type !== 'batch') continue
+      const member = state.roster.get(entry.instance)
+      if (member === undefined || member.rank === null || !isAccepted(member)) continue
+      const hasStep = outlined(entry.data)?.groups.some(({ steps }) => steps.includes(step)) ?? false
+      const batch = hasStep ? decoded(entry.data) : null
+      for (const group of batch?.groups ?? []) {
+        const shape = shapeOf(member, batch!, group)
+        if (shape === null) continue
+        const { count, steps, seqs, times, weights } = group
+        for (let i = steps.indexOf(step); i >= 0 && i < count; i = steps.indexOf(step, i + 1)) {
+          const values = Float64Array.from(shape.metrics, (_, column) => group.values[i + count * column]!)
+          records.set(`${member.instance} ${seqs[i]}`,
+            { member, shape, seq: seqs[i]!, time: times[i]!, weight: weights?.[i] ?? NaN, values })
+        }
+      }
+    }
+  }
+  return [...records.values()].sort((a, b) => a.member === b.member ? a.seq - b.seq : a.time - b.time)
+}
