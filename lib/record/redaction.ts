@@ -6,6 +6,7 @@
  */
 import { Kind } from './index.ts'
 import type { ParamStatus } from './run-status.ts'
+import { HIDDEN } from './secret-names.ts'
 import { withoutSecrets } from './secrets.ts'
 
 const USER_FIELDS: ReadonlySet<string> = new Set([
@@ -21,6 +22,12 @@ function paramWithoutSecrets({ key, value, divergence }: ParamStatus, known: rea
   return { key, value: withoutSecrets(value, known, key), ...others && { divergence: others } }
 }
 
+/** An asset without a name of its own is named after the end of its URI, query and all. */
+function assetName(name: string, uri: string, known: readonly string[]): string {
+  const login = /^[^/]*\/\/([^/]*)@/.exec(uri)?.[1]
+  return withoutSecrets(login === undefined ? name : name.replace(`${login}@`, `${HIDDEN}@`), known)
+}
+
 function redactField(name: string, value: unknown, known: readonly string[]): unknown {
   if (Array.isArray(value) && (name === 'params' || name === 'others')) {
     return value.map((param: ParamStatus) => paramWithoutSecrets(param, known))
@@ -33,7 +40,12 @@ function redactField(name: string, value: unknown, known: readonly string[]): un
   if (typeof value !== 'object' || value === null) return value
   if (Array.isArray(value)) return value.map((item: unknown) => redactField('', item, known))
   const fields = Object.entries(value).map(([key, field]) => [key, redactField(key, field, known)])
-  return Object.fromEntries(fields)
+  const result = Object.fromEntries(fields) as Record<string, unknown>
+  const { name: own, uri, call } = value as Record<string, unknown>
+  // Only versions of artifacts have `call`; their names are identifiers.
+  const isAsset = typeof own === 'string' && typeof uri === 'string' && call === undefined
+  if (isAsset && result['uri'] !== uri) result['name'] = assetName(own, uri, known)
+  return result
 }
 
 /**

@@ -31,8 +31,8 @@ const AMBIGUOUS_QUALIFIER = /(?:^| )(?:app|bot|ci|client|db|login|refresh|sessio
 /** Words that make a vocabulary entry or a unit of the `token` that follows them. */
 const VOCABULARY_QUALIFIER = new RegExp('(?:^| )(?:added|audio|begin|blank|boi|bos|class|cls|delimiter|end'
   + '|eod|eoi|eol|eom|eos|eot|first|image|img|initializer|instance|lang|last|mask|max|min|modifier|new|next'
-  + '|num|oov|pad|padding|per|placeholder|prefix|prompt|sep|separator|sos|special|start|stop|suffix|think'
-  + '|unk|unknown|video|vision)$')
+  + '|n|num|oov|pad|padding|per|placeholder|prefix|prompt|sep|separator|sos|special|start|stop|suffix|think'
+  + '|tik|unk|unknown|video|vision)$')
 
 /** How much evidence a value under this name needs. Nested names are joined: `wandb.key`. */
 export function evidenceFor(name: string): Evidence {
@@ -83,7 +83,7 @@ export function isSecretValue(text: string, evidence: Evidence): boolean {
   const value = text.slice(0, VALUE_CHARS_MAX)
   if (PLACEHOLDERS.some((pattern) => pattern.test(value))) return false
   if (evidence === Evidence.none) return true
-  if (value.length < 8 || /[\s<>[\]]|:\/\//.test(value) || NUMBER.test(value)) return false
+  if (value.length < 8 || /[\s<>|[\]]|:\/\//.test(value) || NUMBER.test(value)) return false
   if (evidence === Evidence.long) return true
   // Paths and identifiers are short words between separators.
   const isOpaque = value.length >= 16 && /[a-z\d]{12}/i.test(value)

@@ -26,7 +26,7 @@ const UNNAMED = [
   // An unescaped password may contain a slash; a port is followed by one.
   /(:\/\/)[\w.%-]{1,64}:(?!\d*[/?#])[^\s@'":]{1,128}(?=@(?!sha256:))/g,
   /(hooks\.slack\.com\/\w{1,20}\/|discord(?:app)?\.com\/api\/webhooks\/)[\w/-]{16,}/g,
-  /(\bbearer {1,4}|\bbasic (?=[a-z+/]{0,64}[\d=]))[\w.~+/=-]{12,}/gi,
+  /(\b(?:bearer|basic) {1,4})(?=[\w.~+/-]{0,64}[\d=]|[a-z]{24})[\w.~+/=-]{12,}/gi,
   /(authorization[\\"':= ]{1,8}(?:apikey|basic|bearer|token) )[\w.~+/=-]+/gi,
   /(\b(?:curl|wget) [^\n;|]{0,200}?(?<= )(?:-u|--user)[ =]["']?)[^\s:"']{1,64}:[^\s"'$]+/g,
   new RegExp(`()(?<![\\w-])(?:${KEY_FORMATS.join('|')})`, 'g'),

@@ -46,6 +46,7 @@ describe('a text', () => {
     'sk-learn-baseline-run-12', `docker://ubuntu:22.04@sha256:${HEX}`, 'http://host:80/a@b', 'PWD=/home/ada',
     'abfss://data@account.dfs.core.windows.net/x', 'https://host/f?key=train/1.png',
     'train --hf-token \'***\'',
+    'used as HTTP bearer authorization', 'newline_token = "|NEWLINE|"',
     'Missing key model.layers.0.self_attn.weight', 'GOOGLE_APPLICATION_CREDENTIALS=/etc/gcp/key.json',
   ])('%s stays', (text) => {
     expect(withoutSecrets(text)).toBe(text)
@@ -146,6 +147,14 @@ describe('a record', () => {
     const facts = (secret: string) =>
       ({ provenance: [{ facts: { packages: { secret: '1.0', net: `git+https://${secret}@host/net` } } }] })
     expect(redacted(Kind.facts, facts(SECRET))).toEqual(facts('***'))
+  })
+
+  test('loses the secrets of a URI in the name that was made of it', () => {
+    for (const end of ['host/x?sig=%', '%@host']) {
+      const asset = (secret: string) =>
+        ({ name: `data/${end.replace('%', secret)}`, uri: `https://${end.replace('%', secret)}` })
+      expect(redacted(Kind.asset, asset(SECRET))).toEqual(asset('***'))
+    }
   })
 
   test('that is no JSON is redacted as text', () => {
