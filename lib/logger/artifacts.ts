@@ -15,6 +15,7 @@ import { ARTIFACT_WAIT_MS } from '../limits-artifact.ts'
 import { isUri, type ArtifactSaid, type ArtifactUse } from '../record/artifact.ts'
 import type { PendingPart, RunStatus, VersionStatus } from '../record/run-status.ts'
 import { described, referred } from './assets.ts'
+import { projectForUse } from './project.ts'
 import type { Recorder } from './recorder.ts'
 import type { Artifact, ArtifactOptions, AssetReference, AssetSource } from './types.ts'
 
@@ -63,7 +64,7 @@ function useBody(dir: string, reference: string): { body: ArtifactUse; path: str
   if (isUri(reference)) {
     return { body: { use: reference }, path: reference.startsWith('file:') ? fileURLToPath(reference) : null }
   }
-  const { version, digest, path } = useVersion(dir, reference)
+  const { version, digest, path } = useVersion(dir, reference, projectForUse())
   return { body: { use: reference, version, digest }, path }
 }
 

@@ -107,7 +107,7 @@ class Beside(Run, RunState):
     @forgiving
     def use(self, reference: str = "") -> Optional[str]:
         try:
-            body, path = use_body(self._dir, reference)
+            body, path = use_body(self, self._dir, reference)
         except Exception as error:
             if is_foreign(error):
                 raise

@@ -7,10 +7,13 @@ import json
 import os
 import re
 from time import monotonic, sleep
-from typing import Any, Callable, Dict, Iterable, Mapping, Optional, Tuple
+from typing import TYPE_CHECKING, Any, Callable, Dict, Iterable, Mapping, Optional, Tuple
 
 from .assets import described, keep, path_of, referred
 from .limits import ARTIFACT_NAME_CHARS_MAX, ARTIFACT_WAIT_MS
+
+if TYPE_CHECKING:
+    from .types import Run
 
 URI = re.compile(r"[a-zA-Z][a-zA-Z0-9+.-]*:/")
 ODD = re.compile(r"[:@\\\x00-\x1f\x7f-\x9f]")
@@ -104,7 +107,7 @@ def artifact_body(
     return {**body, **_placed(directory, name, source)}
 
 
-def use_body(directory: str, reference: Any) -> Tuple[Dict[str, Any], Optional[str]]:
+def use_body(run: "Run", directory: str, reference: Any) -> Tuple[Dict[str, Any], Optional[str]]:
     """Which version that is now, and where its files are; of a URI, where this machine has them."""
     if not isinstance(reference, str):
         raise ValueError("a reference must be a str, as digits:latest or s3://bucket/key")
@@ -112,8 +115,11 @@ def use_body(directory: str, reference: Any) -> Tuple[Dict[str, Any], Optional[s
         path = path_of(reference) if reference.startswith("file:") else None
         return {"use": reference}, path
     from .frames import ask_json  # Trainers start without it.
+    from .projects import project_of
 
-    found = ask_json(["--what", "use", "--dir", directory, "--", reference])
+    project = project_of(run)
+    scope = [] if project is None else ["--project=%s" % project]
+    found = ask_json(["--what", "use", "--dir", directory, *scope, "--", reference])
     return {"use": reference, "version": found["version"], "digest": found["digest"]}, found["path"]
 
 
