@@ -22,7 +22,8 @@ interface Queued {
  * it is over. A ledger that another process has fenced is told by `onFenced`, and takes nothing ever again.
  */
 export class Committer {
-  private readonly ledger: Ledger
+  /** Others only read it. */
+  readonly ledger: Ledger
   private readonly apply: (entry: Entry, decoded: Batch | undefined) => void
   private readonly onFault: (fault: string) => void
   private readonly onFenced: (why: string) => void

@@ -17,7 +17,7 @@ import { Storer } from '../artifact/storer.ts'
 import { monotonicMs, sleep } from '../clock.ts'
 import { messageOf } from '../errors.ts'
 import {
-  ARTIFACT_LEASE_MS, ARTIFACT_METRICS_MAX, ARTIFACT_RETRY_MS, ARTIFACT_SILENCE_MS, ARTIFACT_WAIT_MS,
+  ARTIFACT_LEASE_MS, ARTIFACT_RETRY_MS, ARTIFACT_SILENCE_MS, ARTIFACT_WAIT_MS,
 } from '../limits-artifact.ts'
 import { isUri, type CommittedVersion, type PartFile } from '../record/artifact.ts'
 import { cliOf } from '../spawn.ts'
@@ -27,6 +27,7 @@ import type { State } from '../state/index.ts'
 import type { Notes } from '../state/types.ts'
 import type { Committer } from './commit.ts'
 import { SnapshotCleaner } from './snapshots.ts'
+import { VersionMetrics } from './version-metrics.ts'
 
 export interface VersionsOptions {
   run: string
@@ -43,6 +44,7 @@ export class Versions {
   readonly #options: VersionsOptions
   readonly #parent: string
   readonly #snapshots: SnapshotCleaner
+  readonly #metrics: VersionMetrics
   /** Set when a stored part turned out to be unusable, which makes its version due again. */
   #hasRejected = false
   #registry: Registry | null = null
@@ -60,13 +62,16 @@ export class Versions {
     this.#options = options
     this.#parent = dirname(options.dir)
     this.#snapshots = new SnapshotCleaner(this.#parent, options.state.artifacts)
+    this.#metrics = new VersionMetrics(options.run, options.committer.ledger, options.state)
   }
 
   tick(): void {
     const now = this.#options.clock()
     this.#snapshots.tick(now)
     if (now < this.#retryAt) return
-    this.#commitAll(false)
+    // A version stays in the project under which it is committed.
+    if (!this.#options.session.isChanging) this.#commitAll(false)
+    if (this.#metrics.isStale()) this.#updateMetrics()
     const { used } = this.#options.state.artifacts
     if (now >= this.#leaseAt || used.size > this.#leased) this.#guarded('its contents are not kept', () => {
       this.#leaseAt = now + ARTIFACT_LEASE_MS / 4
@@ -86,6 +91,7 @@ export class Versions {
     await committer.settled()
     if (this.#hasRejected) this.#commitAll(true)
     await committer.settled()
+    for (; this.#metrics.isStale() && this.#updateMetrics(); await sleep(0)) this.signs++
     this.#snapshots.finish()
   }
 
@@ -132,6 +138,13 @@ export class Versions {
     }
   }
 
+  /** False if the registry could not be written. */
+  #updateMetrics(): boolean {
+    this.#guarded('the metrics of its versions are not stored',
+      () => this.#metrics.update(this.#registry ??= openRegistry(this.#parent)))
+    return this.#fault === ''
+  }
+
   /** A registry that cannot be written is told once, and asked again later. */
   #guarded(what: string, work: () => void): void {
     try {
@@ -172,7 +185,7 @@ export class Versions {
     const missing = [...new Set([...due.missing, ...away, ...errors.keys()])].sort((a, b) => a - b)
     this.#registry ??= openRegistry(this.#parent)
     const version = this.#registry.commit({
-      name, type, step, run, project, key: experiment, metrics: metricsOf(state), metadata, aliases,
+      name, type, step, run, project, key: experiment, metrics: this.#metrics.initial(due), metadata, aliases,
       missing, used: [...state.artifacts.used], at, files: given,
     })
     // Nothing needs its lists any more, and with a lease they are known to who cleans the store.
@@ -214,9 +227,3 @@ export class Versions {
 const mayBeReachable = ({ member, said: { path, snapshot, inventory, uri = '' } }: Piece): boolean =>
   member.origin.node === hostname()
   || (path === undefined ? !uri.startsWith('file:') : (snapshot ?? inventory) !== undefined)
-
-/** The newest values, as they are numbers. */
-function metricsOf(state: State): Record<string, number> {
-  const values = state.metrics(ARTIFACT_METRICS_MAX).map(({ metric, value }) => [metric, value] as const)
-  return Object.fromEntries(values.filter((one): one is [string, number] => typeof one[1] === 'number'))
-}

@@ -77,6 +77,11 @@ export class Session {
     return this.note
   }
 
+  /** A change is under way, so `last` may not have the project that init() named yet. */
+  get isChanging(): boolean {
+    return this.mutex.isLocked()
+  }
+
   /** Why no backend may be called now: another run may have the key; ''. */
   get unsure(): string {
     return this.holds.map((hold) => hold.unsure()).find((why) => why !== '') ?? ''

@@ -76,3 +76,38 @@ test('nothing is removed while a needed manifest or the index is missing', async
   expect((await gc()).stderr).toContain('has no index.json')
   expect(lab.blobs()).toHaveLength(6)
 })
+
+test('projects keep their own latest, aliases and retention, also in an old index', async () => {
+  const lab = await new Lab().start()
+  const machine = lab.machine()
+  const files = ['a', 'a', 'b'].map((project, i) =>
+    machine.commit(machine.folder(100), { project, aliases: i === 0 ? [] : ['best'], metrics: { loss: i } }))
+  await machine.remote.push()
+  const text = String((await lab.bucket.get('team/index.json', 1e6))!.bytes)
+  const old = text.replace(/\\"project\\":\\"\w\\",|\\"metrics\\":\{.*?\},/g, '')
+  expect(old).not.toMatch(/project|metrics/)
+  await lab.bucket.put('team/index.json', old)
+  expect([await lab.fetched('a/net'), await lab.fetched('a/net:best'), await lab.fetched('b/net:best')])
+    .toEqual([files[1], files[1], files[2]])
+  await expect(machine.remote.find('net')).rejects.toThrow('ambiguous')
+  const refused = await machine.run(['artifacts', 'gc', '--remote', URI, '--keep', 'net: best 1 min loss'])
+  expect([refused.code, refused.stderr]).toEqual([2, expect.stringContaining('an earlier release')])
+  expect(await machine.gc(...LAST, '--project', 'b')).toContain('0 versions gone')
+  expect(await machine.gc(...LAST)).toMatch(/a\/net:1 +gone.*\n.*a\/net:2 +stays/)
+})
+
+test('the bucket ranks by validation that was logged after the upload', async () => {
+  const machine = (await new Lab().start()).machine()
+  const { code, stderr } = await machine.job(`
+import time
+for step in range(3):
+    run.artifact("net", b"%d" % step, step=step).wait(60)
+while run.dir is None or '"delivered":3' not in open(run.dir + "/status.json").read().replace(" ", ""):
+    time.sleep(0.2)
+for step, loss in enumerate([0.1, 0.9, 0.5]):
+    run.log({"val/loss": loss}, step=step)`).ended
+  expect(code, stderr).toBe(0)
+  await machine.gc('--keep', 'net: best 1 min val/loss')
+  expect((await machine.remote.list({ name: 'net' })).map(({ step, metrics }) => [step, metrics]))
+    .toEqual([[0, { 'val/loss': 0.1 }], [2, { 'val/loss': 0.5 }]])
+})
