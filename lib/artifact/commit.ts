@@ -7,6 +7,7 @@ import { moveAlias, noteUnneeded, tell } from './changes.ts'
 import { decide } from './core-commit.ts'
 import { bytesOf, digestOfFiles, type ArtifactFile } from './core-files.ts'
 import { LATEST, whyNoAlias } from './core-names.ts'
+import { renew } from './index.ts'
 import { filesIn, storeManifest } from './manifests.ts'
 import type { RegistryFile } from './registry-file.ts'
 import { Reach } from './reach.ts'
@@ -43,8 +44,16 @@ function saidBefore(file: RegistryFile, said: Said): number | null {
   if (more !== null) return more
   if (same !== undefined) return Number(same['of'])
   if (said.missing.length > 0) return null
-  return file.number('SELECT id FROM versions WHERE name = ? AND version = ? AND content = ?',
+  const latest = file.number('SELECT id FROM versions WHERE name = ? AND version = ? AND content = ?',
     name, latestOf(file, said.project, name), content)
+  return latest !== null && hasIntactManifest(file, latest, said.files) ? latest : null
+}
+
+/** Storing the files has checked their contents, but not the manifests and the config that list them. */
+function hasIntactManifest(file: RegistryFile, id: number, files: readonly ArtifactFile[]): boolean {
+  const checked = new Set(files.map(({ sha256 }) => sha256))
+  return [...new Reach(file).of(versionById(file, id).digest)]
+    .every(([sha256, size]) => checked.has(sha256) || renew(file.parent, { sha256, size }))
 }
 
 /** Null: it is none of this version. */

@@ -17,11 +17,6 @@ export function makeLayout(store: string): void {
   replace(store, 'oci-layout', LAYOUT)
   writeIndex(store, [])
   makeDirectories(join(store, 'blobs'), modesOf(store))
-  try {
-    symlinkSync('..', blobsOf(store))
-  } catch {
-    // `doctor` reports it.
-  }
 }
 
 export const hasLinkCycle = (store: string): boolean =>
@@ -29,7 +24,7 @@ export const hasLinkCycle = (store: string): boolean =>
 
 /** False if there are versions and no links to their contents, as on a file system without links. */
 export function isLinked(store: string): boolean {
-  return existsSync(blobsOf(store)) && readdirSync(blobsOf(store)).length > 0
+  return !existsSync(blobsOf(store)) || readdirSync(blobsOf(store)).length > 0
 }
 
 /** Links these contents, in order, if the store has them. Without links, only other tools are affected. */

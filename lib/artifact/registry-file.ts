@@ -17,6 +17,7 @@ import {
 import { REGISTRY_TRY_PAUSE_MS } from '../limits-asset.ts'
 import { makeStore, storeOf } from './index.ts'
 import { makeLayout } from './layout.ts'
+import { ensureFile, modesOf } from './sharing.ts'
 
 export const REGISTRY_FILE = 'registry.sqlite'
 
@@ -87,7 +88,8 @@ export class RegistryFile {
         this.db.exec(SCHEMA)
         return
       }
-      makeStore(parent)
+      // SQLite would apply the umask. Its journal gets the mode of this file.
+      ensureFile(this.path, modesOf(makeStore(parent)).file)
       // Before SQLite waits there for somebody else to free what nobody holds.
       const none = noLocksIn(storeOf(parent))
       if (none !== null) throw none

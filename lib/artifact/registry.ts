@@ -19,7 +19,7 @@ import { whyNoAlias, whyNoName } from './core-names.ts'
 import { resolveReference, scopeOf, type Scope } from './core-projects.ts'
 import { collect, foresee, type GcOptions, type GcReport } from './gc.ts'
 import { storeOf } from './index.ts'
-import { writeIndex } from './layout.ts'
+import { hasLinkCycle, linkVersions, writeIndex } from './layout.ts'
 import { filesIn } from './manifests.ts'
 import { Reach } from './reach.ts'
 import { REGISTRY_FILE, RegistryFile } from './registry-file.ts'
@@ -58,6 +58,7 @@ export class Registry {
     this.parent = parent
     this.#now = now
     this.#file = new RegistryFile(parent, { busyMs, make })
+    if (hasLinkCycle(storeOf(parent))) this.#link()
   }
 
   /**
@@ -186,9 +187,16 @@ export class Registry {
     this.#publishSoon()
   }
 
+  /** Outside the lock: a data set can have 100,000 files. */
+  #link(): void {
+    const published = this.#file.read(() => publishedIn(this.#file))
+    linkVersions(storeOf(this.parent), published, (manifest) => new Reach(this.#file).of(manifest).keys())
+  }
+
   /** Under the lock, so that an older view never comes last. */
   #publishNow(): void {
     try {
+      this.#link()
       this.#file.write(() => writeIndex(storeOf(this.parent), publishedIn(this.#file)))
       this.#isPublished = true
     } catch {

@@ -35,9 +35,12 @@ export async function abortUpload(bucket: Bucket, upload: Omit<OpenUpload, 'begu
   }
 }
 
-/** Sends the parts that the server lacks. `onWait` is called regularly while the server joins them. */
+/**
+ * Sends the parts that the server lacks. `onWait` is called regularly while the server joins them.
+ * `replaces`: a damaged object is there, so its presence does not show that another writer has finished.
+ */
 export async function putInParts(
-  bucket: Bucket, key: string, parts: readonly Payload[], onWait: () => void,
+  bucket: Bucket, key: string, parts: readonly Payload[], onWait: () => void, replaces = false,
 ): Promise<void> {
   const size = parts.reduce((sum, { length }) => sum + length, 0)
   const uploadsOfKey = async (): Promise<OpenUpload[]> =>
@@ -51,7 +54,7 @@ export async function putInParts(
     await bucket.call({ method: 'POST', key, query: { uploadId }, body, patienceMs })
   } catch (error) {
     // Another writer may have completed the object, and thereby ended this upload.
-    if ((await bucket.head(key))?.size !== size) {
+    if (replaces || (await bucket.head(key))?.size !== size) {
       // The next try must not resume an upload whose parts the server will never accept.
       const isHopeless = hasStatus(error, 400) && ['InvalidPart', 'InvalidRequest'].includes(error.reason)
       if (isHopeless) await abortUpload(bucket, { key, uploadId })

@@ -51,6 +51,13 @@ it('use refuses damaged content, also of a version that it has laid out before',
   expect(readFileSync(join(useVersion(dir, 'net').path, 'model.pt'), 'utf8')).toBe('weights')
 })
 
+it('equal files make a new version if the manifest of the last one is damaged', () => {
+  const { dir, registry, file } = open()
+  const files = [file('model.pt', 'weights')]
+  damage(join(dir, '.assets', registry.commit(said(files)).digest))
+  expect(registry.files(registry.commit(said(files, { run: 'r2' })))).toMatchObject(files)
+})
+
 it('a large file is not read again until it changes, a day passes, or a reader finds it damaged', () => {
   const dir = scratch()
   const content = keep(dir, Buffer.alloc(STAMP_FROM_BYTES))

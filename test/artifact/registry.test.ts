@@ -1,11 +1,13 @@
 /** The registry: what runs say becomes versions, once, with names that move. */
-import { readFileSync, readlinkSync, rmSync, statSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { storeOf } from '../../lib/artifact/index.ts'
-import type { ArtifactFile, Registry } from '../../lib/artifact/registry.ts'
+import { openRegistry, parseRule, type ArtifactFile, type Registry } from '../../lib/artifact/registry.ts'
 import { storeFindings } from '../../lib/cli/doctor/places.ts'
 import { MANIFEST_BYTES_MAX } from '../../lib/limits-asset.ts'
+import { scratch } from '../journal/helpers.ts'
 import { open, said } from './kit.ts'
 
 const numbers = (registry: Registry): string[] =>
@@ -104,7 +106,6 @@ describe('the store', () => {
     const store = storeOf(dir)
     const json = (path: string): unknown => JSON.parse(readFileSync(join(store, path), 'utf8'))
     expect(json('oci-layout')).toEqual({ imageLayoutVersion: '1.0.0' })
-    expect(readlinkSync(join(store, 'blobs/sha256'))).toBe('..')
     const { manifests } = json('index.json') as { manifests: { digest: string; annotations: object }[] }
     expect(manifests.map(({ annotations }) => Object.values(annotations)[0])).toEqual(['net:1', 'net:best'])
     expect(manifests[0]!.digest).toBe(`sha256:${made.digest}`)
@@ -115,11 +116,34 @@ describe('the store', () => {
     expect(readFileSync(join(store, blob(layers[0]!.digest)), 'utf8')).toBe('bytes')
   })
 
+  it('can be copied with links followed: new, with the cycle of an earlier release, after gc', () => {
+    const { dir, registry, file } = open()
+    const blobs = join(storeOf(dir), 'blobs/sha256')
+    const copy = (): string[] => {
+      const to = join(scratch(), 'copy')
+      execFileSync('cp', ['-rL', dir, to])
+      return readdirSync(join(storeOf(to), 'blobs/sha256')).sort()
+    }
+    for (const step of [1, 2]) registry.commit(said([file('a', `${step}`)], { step }))
+    registry.close()
+    const linked = copy()
+    expect(linked).toHaveLength(6)
+    rmSync(blobs, { recursive: true })
+    symlinkSync('..', blobs)
+    const again = openRegistry(dir, { now: () => Date.now() + 1000 })
+    expect(copy()).toEqual(linked)
+    const rules = [parseRule('net: last 1')]
+    again.gc({ rules, graceMs: 0, who: 'me', lives: () => false, assets: new Set() })
+    expect(copy()).toHaveLength(3)
+  })
+
   it('works where no link can be made, and doctor says what that means', () => {
     const { dir, registry, file } = open()
     expect(storeFindings(dir)).toEqual([])
-    rmSync(join(storeOf(dir), 'blobs/sha256'))
     registry.commit(said([file('a', '1')]))
+    expect(storeFindings(dir)).toEqual([])
+    rmSync(join(storeOf(dir), 'blobs/sha256'), { recursive: true })
+    mkdirSync(join(storeOf(dir), 'blobs/sha256'))
     expect(registry.files(registry.find('net')!)).toHaveLength(1)
     expect(storeFindings(dir)).toMatchObject([{ level: 'info', remedy: expect.stringContaining('skopeo') }])
   })

@@ -145,4 +145,8 @@ test.each([1234, THREE_PARTS])('damage to %i bytes is found at home, on the way 
   const out = join(machine.root, 'out')
   await expect(machine.remote.get('net', out)).rejects.toMatchObject({ code: 'DAMAGED' })
   expect(existsSync(out)).toBe(false)
+  expect((await machine.remote.push()).sent.contents).toBe(1)
+  expect((await machine.remote.push()).sent.contents).toBe(0)
+  await machine.remote.get('net', out)
+  expect(Object.values(filesIn(out))).toContain(digest)
 })

@@ -51,6 +51,8 @@ export interface RemoteIndex {
   /** gc deletes blobs only before `until`, by the clock of the server, and each time under a new `id`. */
   sweep: { id: string; until: number }
   foreign: Descriptor[]
+  /** Digests of blobs that a download found damaged. The next upload that has one replaces it. */
+  damaged?: string[]
 }
 
 export const emptyIndex = (): RemoteIndex =>
@@ -59,7 +61,7 @@ export const emptyIndex = (): RemoteIndex =>
 export const hexOf = ({ digest }: Descriptor): string => digest.replace('sha256:', '')
 export const idOf = ({ name, version }: Pick<Entry, 'name' | 'version'>): string => `${name}:${version}`
 
-export function indexText({ entries, removed, sweep, foreign }: RemoteIndex): string {
+export function indexText({ entries, removed, sweep, foreign, damaged }: RemoteIndex): string {
   const aliasesOf = ({ name, project, aliases }: Omit<Entry, 'manifest'>) =>
     aliases.map(([alias]) => ({ name: `${name}:${alias}`, project }))
   const labelOf = labelerOf(entries.flatMap(aliasesOf))
@@ -70,7 +72,7 @@ export function indexText({ entries, removed, sweep, foreign }: RemoteIndex): st
   ])
   return JSON.stringify({
     schemaVersion: 2, mediaType: INDEX_TYPE, manifests: [...own, ...foreign],
-    annotations: { [OF_INDEX]: JSON.stringify({ format: FORMAT, removed, sweep }) },
+    annotations: { [OF_INDEX]: JSON.stringify({ format: FORMAT, removed, sweep, damaged }) },
   })
 }
 
@@ -82,7 +84,8 @@ export function parseIndex(text: string, uri: string): RemoteIndex {
     const entries = read.manifests.flatMap(({ annotations, ...manifest }) =>
       annotations?.[OF_VERSION] ? [{ ...JSON.parse(annotations[OF_VERSION]) as Entry, manifest }] : [])
     const foreign = read.manifests.filter(({ annotations }) => annotations?.[OF_VERSION] === undefined)
-    if (own.format === FORMAT) return { entries, foreign, removed: own.removed, sweep: own.sweep }
+    const { format, removed, sweep, damaged } = own
+    if (format === FORMAT) return { entries, foreign, removed, sweep, ...damaged && { damaged } }
   } catch {
     // Every other content has the same remedies.
   }

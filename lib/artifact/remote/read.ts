@@ -50,13 +50,14 @@ export async function contentsOf(
 
 /** Downloads all files into `out`, or none. @throws RankzeroError USAGE, DAMAGED, OUTPUT or STORAGE. */
 export async function download(store: RemoteStore, digest: string, out: string): Promise<LaidOut> {
-  const staging = new Staging(await filesOf(store, digest), out)
+  const files = await filesOf(store, digest).catch(async (error) => { throw await store.markDamaged(error) })
+  const staging = new Staging(files, out)
   try {
     staging.begin()
     await mapParallel(staging.own, S3_OBJECTS_AT_ONCE, (file) => fetchFile(store, file, staging.pathOf(file)))
     return staging.finish()
   } catch (error) {
-    throw staging.abandon(error)
+    throw await store.markDamaged(staging.abandon(error))
   }
 }
 

@@ -5,7 +5,7 @@
  * blob that is read is checked against its digest.
  */
 import { sleep, wallMs } from '../../clock.ts'
-import { RankzeroError } from '../../errors.ts'
+import { messageOf, RankzeroError } from '../../errors.ts'
 import { S3_INDEX_BYTES_MAX, S3_INDEX_TRIES, S3_OBJECTS_AT_ONCE, S3_RETRY_MS } from '../../limits-s3.ts'
 import { sha256Of } from '../../s3/connection.ts'
 import { openBucket, parseS3Uri, type Bucket, type BucketOptions } from '../../s3/index.ts'
@@ -118,7 +118,21 @@ export class RemoteStore {
   damaged(digest: string): RankzeroError {
     return new RankzeroError('DAMAGED',
       `s3://${this.bucket.name}/${this.blobKey(digest)} is missing, or its bytes do not match its name`,
-      'delete that object, and run rankzero artifacts push where the version was made')
+      'delete that object, and run rankzero artifacts push where the version was made',
+      { detail: { digest } })
+  }
+
+  /** Records the blob of a `damaged` error for the next upload, and returns the error to throw. */
+  async markDamaged(error: unknown): Promise<unknown> {
+    const digest = error instanceof RankzeroError && error.code === 'DAMAGED' && error.detail?.['digest']
+    if (typeof digest !== 'string') return error
+    try {
+      await this.update((index) => { index.damaged = [...new Set([...index.damaged ?? [], digest])] })
+    } catch {
+      return error // A reader may have no right to write.
+    }
+    return new RankzeroError('DAMAGED', messageOf(error),
+      'run rankzero artifacts push where the version was made, which replaces that object')
   }
 
   /** Visits these manifests and all that they name. One that is in `seen` is not read again. */

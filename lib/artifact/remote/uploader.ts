@@ -15,7 +15,8 @@ import {
 import type { Payload } from '../../s3/index.ts'
 import { putInParts } from '../../s3/multipart.ts'
 import { mapParallel } from '../../s3/parallel.ts'
-import { contentPath, type Content } from '../index.ts'
+import { contentPath, storeOf, type Content } from '../index.ts'
+import { removeStamp } from '../usage.ts'
 import type { RemoteIndex } from './core-index.ts'
 import type { RemoteStore } from './store.ts'
 
@@ -36,6 +37,8 @@ export class Uploader {
   readonly parent: string
   readonly sent = { contents: 0, bytes: 0 }
   readonly #events: UploadEvents
+  /** Blobs that the index names as damaged, and whether they have been replaced. */
+  #damaged = new Map<string, boolean>()
 
   constructor(store: RemoteStore, parent: string, events: UploadEvents = {}) {
     this.store = store
@@ -47,14 +50,18 @@ export class Uploader {
   async publish<T>(upload: () => Promise<void>, change: (index: RemoteIndex) => T | Promise<T>): Promise<T> {
     const { store } = this
     for (;;) {
-      const { id, until } = (await store.read()).index.sweep
+      const { sweep: { id, until }, damaged = [] } = (await store.read()).index
+      this.#damaged = new Map(damaged.map((digest) => [digest, false]))
       if (until > store.now()) {
         this.#events.onLocked?.(lockedError(store.uri, until))
         await sleep(S3_LOCK_POLL_MS)
         continue
       }
       await upload()
-      const done = await store.update(async (index) => index.sweep.id === id ? [await change(index)] : null)
+      const done = await store.update(async (index) => {
+        index.damaged &&= index.damaged.filter((digest) => this.#damaged.get(digest) !== true)
+        return index.sweep.id === id ? [await change(index)] : null
+      })
       if (done !== null) return done[0]!
     }
   }
@@ -69,11 +76,13 @@ export class Uploader {
       const mustAsk = !isComplete || size > S3_PART_BYTES
       const stored = sizes.get(sha256) ?? (mustAsk ? (await store.bucket.head(key))?.size : undefined)
       this.#progress()
-      if (stored === size) return
+      const isDamaged = this.#damaged.has(sha256)
+      if (stored === size && !isDamaged) return
       const parts = await this.#partsOf({ sha256, size })
-      if (parts.length > 1) await putInParts(store.bucket, key, parts, () => { this.#progress() })
+      if (parts.length > 1) await putInParts(store.bucket, key, parts, () => { this.#progress() }, isDamaged)
       // An object of another size is damaged, and is replaced.
       else await store.bucket.put(key, parts[0]!, stored === undefined ? null : undefined)
+      if (isDamaged) this.#damaged.set(sha256, true)
       this.sent.contents++
     })
   }
@@ -118,6 +127,7 @@ export class Uploader {
       })
     }
     if (whole.digest('hex') === content.sha256) return parts
+    removeStamp(storeOf(this.parent), content.sha256)
     throw unreadable(path, 'its bytes do not match its name')
   }
 }
