@@ -119,6 +119,15 @@ export class RunReader {
     return Object.fromEntries(this.status.params.map(({ key, value }) => [key, value]))
   }
 
+  /** The last value of each metric, and what was assigned to `run.summary`, which takes precedence. */
+  get summary(): Record<string, unknown> {
+    const { metrics, summary = [] } = this.status
+    return Object.fromEntries([
+      ...metrics.filter(({ value }) => value !== null).map(({ metric, value }) => [metric, Number(value)]),
+      ...summary.map(({ key, value }) => [key, value]),
+    ]) as Record<string, unknown>
+  }
+
   /** For people: what `init` and `rankzero run` were given. */
   get tags(): string[] {
     return this.status.tags ?? []

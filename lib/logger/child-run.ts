@@ -2,6 +2,7 @@
  * The parent's run as a child process or a thread sees it, or a run that may never be: opened by its first
  * record. A child that only imports the program again costs nothing and opens nothing.
  */
+import { assignable } from './summary.ts'
 import type { Run } from './types.ts'
 
 export class ChildRun implements Run {
@@ -58,7 +59,9 @@ export class ChildRun implements Run {
   }
 
   get summary(): Run['summary'] {
-    return this.#target?.summary ?? { best: {} }
+    return this.#target?.summary ?? assignable({ best: {} }, (key, value) => {
+      this.#opened().summary[key] = value
+    })
   }
 
   #opened(): Run {

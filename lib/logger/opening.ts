@@ -15,7 +15,7 @@ import { cliOf } from '../spawn.ts'
 import { isFacts } from './assets.ts'
 import { isSupervised } from './facts.ts'
 import { AgentKeeper } from './keeper.ts'
-import { jsonBytes, plain } from './plain.ts'
+import { jsonBytes, placeholderWarning, plain, shrink } from './plain.ts'
 import { runtimeOf } from './provenance.ts'
 import { setOpenRun } from './project.ts'
 import type { NamedSettings } from './settings.ts'
@@ -181,21 +181,23 @@ function tagsOf(options: InitOptions, say: (line: string) => void): string[] {
 export const givenConfig = ({ config }: InitOptions): Readonly<Record<string, unknown>> =>
   typeof config === 'object' && config !== null ? config : {}
 
+const WARNINGS_MAX = 100
+
 /** Null: nothing that can be kept. */
 function configOf(given: unknown, say: (line: string) => void): Record<string, unknown> | null {
-  let config: unknown
-  try {
-    config = plain(given)
-  } catch {
-    config = undefined
-  }
+  const reasons = new Set<string>()
+  const config = plain(given, (why) => reasons.add(why))
   if (typeof config !== 'object' || config === null || Array.isArray(config)) {
     say('init({ config }) is not an object that can be read: it is left out. Pass a plain object.')
-  } else if (jsonBytes(config) > RECORD_BYTES_MAX / 2) {
-    say(`init({ config }) takes ${jsonBytes(config)} bytes: it is left out. Keep it below `
-      + `${RECORD_BYTES_MAX / 2}, or pass parts of it to run.params.`)
-  } else {
-    return config as Record<string, unknown>
+    return null
   }
-  return null
+  const copy = config as Record<string, unknown>
+  shrink(copy, RECORD_BYTES_MAX / 2, (why) => reasons.add(why))
+  if (jsonBytes(copy) > RECORD_BYTES_MAX / 2) {
+    say(`init({ config }) takes more than ${RECORD_BYTES_MAX / 2} bytes: it is left out. `
+      + 'Pass parts of it to run.params.')
+    return null
+  }
+  for (const why of [...reasons].slice(0, WARNINGS_MAX)) say(placeholderWarning('init({ config })', why))
+  return copy
 }

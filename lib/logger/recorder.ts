@@ -17,9 +17,9 @@ import { cutText, jsonBytes, plain } from './plain.ts'
 import { Refusals, type Cause, type Note } from './refusals.ts'
 import { Shapes, type Shape } from './shapes.ts'
 import { nextStep, Steps, take } from './steps.ts'
-import type { Summary } from './summary.ts'
+import { assignable, type Summary } from './summary.ts'
 import type { AssetOptions, AssetSource, LogOptions, Values } from './types.ts'
-import { isName, isPlainObject, namesOf, numberOf, stepOf } from './values.ts'
+import { entriesOf, isName, isPlainObject, namesOf, numberOf, stepOf } from './values.ts'
 
 /** Shapes tried before the names are looked up: training, validation and a few rarer ones. */
 const RECENT_MAX = 8
@@ -33,6 +33,8 @@ export class Recorder {
   /** Newest first. */
   readonly #recent: Shape[] = []
   readonly #counted = new Steps()
+  /** Values that were assigned to `summary`. */
+  readonly #assigned = new Map<string, unknown>()
   #last: Shape | null = null
   #busy = false
   #nested: (() => void)[] = []
@@ -61,7 +63,7 @@ export class Recorder {
 
   params(values: Readonly<Record<string, unknown>>): void {
     this.#between('params', values, () => {
-      const copy = plain(values)
+      const copy = plain(values, (why) => this.refusals.placeholder('params', why))
       if (typeof copy !== 'object' || copy === null || Array.isArray(copy)) return false
       if (jsonBytes(copy) <= PARAMS_BYTES_MAX) return this.#payload(Kind.params, { params: copy })
       // One by one, so that a single large value does not take the others with it.
@@ -111,7 +113,7 @@ export class Recorder {
 
   facts(what: 'other' | 'tags' | 'name', body: () => Bodies['facts']): void {
     this.#between(what, null, () => {
-      const copy = plain(body())
+      const copy = plain(body(), (why) => this.refusals.placeholder(what, why))
       return isFacts(copy) && jsonBytes(copy) <= PARAMS_BYTES_MAX && this.#payload(Kind.facts, copy)
     })
   }
@@ -158,7 +160,18 @@ export class Recorder {
   }
 
   get summary(): Summary {
-    return { best: Object.fromEntries(this.#shapes.bests.values) }
+    const best = Object.fromEntries(this.#shapes.bests.values)
+    const values = { ...Object.fromEntries(this.#assigned), best }
+    return assignable(values, (key, value) => this.#assign(key, value))
+  }
+
+  #assign(key: string, value: unknown): void {
+    this.#between('run.summary', key, () => {
+      const summary = plain({ [key]: value }, (why) => this.refusals.placeholder('run.summary', why))
+      if (!isName(key) || jsonBytes(summary) > PARAMS_BYTES_MAX) return false
+      this.#assigned.set(key, value)
+      return this.#payload(Kind.facts, { summary })
+    })
   }
 
   /** Writes what was not written yet of who we are, and the counted refusals; called by the timer. */
@@ -288,15 +301,14 @@ export class Recorder {
     }
     const names: string[] = []
     const numbers: number[] = []
-    let keys = 0
-    for (const name in values) {
-      keys++
-      const number = this.#numberOf(values, name)
+    const entries = entriesOf(values)
+    for (const [name, value] of entries) {
+      const number = this.#numberOf(name, value)
       if (number === undefined) continue
       names.push(name)
       numbers.push(number)
     }
-    if (keys === 0 && !isPlainObject(values)) return this.#refuseAll('values', values, values)
+    if (entries.length === 0 && !isPlainObject(values)) return this.#refuseAll('values', values, values)
     if (names.length === 0) return
     const shape = this.#shapes.of(names)
     this.#commitAll(shape, numbers, step, weight)
@@ -325,13 +337,7 @@ export class Recorder {
   }
 
   /** The number of one metric, or undefined after it was refused. */
-  #numberOf(values: Values, name: string): number | undefined {
-    let value: unknown
-    try {
-      value = values[name]
-    } catch {
-      return this.#refuse('threw', name, values)
-    }
+  #numberOf(name: string, value: unknown): number | undefined {
     const number = numberOf(value)
     if (typeof number === 'string') return this.#refuse(number, name, value)
     if (!isName(name)) return this.#refuse('name', name, value)

@@ -2,6 +2,7 @@
  * What log() would not take: counted per metric and per cause, told once per cause. Nothing here writes
  * anywhere: the logger's timer and its end take the record and the lines away.
  */
+import { placeholderWarning } from './plain.ts'
 
 /** Each cause of a refusal: what is wrong with the value, and what to do. */
 const CAUSES = {
@@ -9,6 +10,7 @@ const CAUSES = {
   null: ['null is not a number', 'Leave the metric out when there is no value.'],
   undefined: ['undefined is not a number', 'Leave the metric out when there is no value.'],
   object: ['an object or a function is not a number', 'Log its numbers as metrics of their own.'],
+  duplicate: ['the call has two values of this name', 'Rename the flat key or the nested one.'],
   symbol: ['a symbol is not a number', 'Log numbers or booleans.'],
   threw: ['reading it threw an exception', 'Look at the getter or proxy that was passed to log().'],
   name: ['a name must have 1 to 1,024 characters', 'Shorten the name of the metric.'],
@@ -32,6 +34,7 @@ const NOTES = {
   histogram: ['it is left out', 'Pass run.histogram a name and numbers.'],
   confusion: ['it is left out', 'Pass run.confusion a name and the classes of each sample.'],
   other: ['it is left out', 'Call run.other(key, value) with a value that JSON can say.'],
+  'run.summary': ['the value is not stored', 'Use a key of 1 to 1,024 characters, and a value below 1 MB.'],
   tags: ['they are left out', 'Pass run.tags a list of up to 1,000 strings.'],
   name: ['it is left out', 'Pass run.name a string.'],
   full: ['the journal is full: it is left out', 'See whether an agent runs: rankzero doctor.'],
@@ -92,6 +95,13 @@ export class Refusals {
     if (this.#told.has(line) || this.#told.size >= TOLD_MAX) return
     this.#told.add(line)
     this.#lines.push(line)
+  }
+
+  /** Warns once of each value that is recorded as a placeholder; see plain(). */
+  placeholder(call: string, why: string): void {
+    if (this.#told.has(why) || this.#told.size >= TOLD_MAX) return
+    this.#told.add(why)
+    this.#lines.push(placeholderWarning(call, why))
   }
 
   /** Arguments that a method does not have, or that it was not given: counted, told once for each. */

@@ -10,7 +10,7 @@ export class SilentRun implements Run {
   readonly id = null
   readonly dir = null
   readonly config = {}
-  readonly summary = { best: {} }
+  readonly summary: Run['summary'] = { best: {} }
   readonly log: Run['log'] = () => {}
   readonly params: Run['params'] = () => {}
   readonly text: Run['text'] = () => {}

@@ -6,9 +6,21 @@
  */
 import { globToRegExp, type Best } from '../record/index.ts'
 
+/** `run.summary['test/acc'] = 0.93` stores a result with the run: anything that JSON can hold. */
 export interface Summary {
   /** By metric. */
   best: Record<string, number>
+  [key: string]: unknown
+}
+
+/** A snapshot of `values` that passes each assignment to `assign`. Reading `best` always gives the bests. */
+export function assignable(values: Summary, assign: (key: string, value: unknown) => void): Summary {
+  return new Proxy(values, {
+    set(target, key, value) {
+      if (typeof key === 'string') assign(key, value)
+      return key === 'best' || Reflect.set(target, key, value)
+    },
+  })
 }
 
 /** A metric of a call that has a best: its place in the call. */

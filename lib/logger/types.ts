@@ -4,9 +4,9 @@ import type { Summary } from './summary.ts'
 
 /**
  * Metrics of one call: numbers, booleans as 0 and 1, a BigInt as the nearest number. Anything else is
- * counted, told once, and left out.
+ * counted, told once, and left out. The metrics of a nested object are named `outer/inner`.
  */
-export type Values = Readonly<Record<string, number | bigint | boolean>>
+export type Values = { readonly [name: string]: number | bigint | boolean | Values }
 
 export interface LogOptions {
   /**
@@ -147,7 +147,7 @@ export interface Run {
   readonly dir: string | null
   /** What init() was given as `config`. */
   readonly config: Readonly<Record<string, unknown>>
-  /** Of what this process has logged so far. */
+  /** Of what this process has logged so far. Assign to it to store a result with the run. */
   readonly summary: Summary
   /**
    * Logs one value per metric. What it returned from survives the death of this process. A number in place of

@@ -344,7 +344,7 @@ export class State {
   private layout(member: Member, seq: number, { id, names }: Record<string, unknown>): void {
     if (typeof id !== 'number' || !Array.isArray(names) || member.layouts.has(id)) return
     const catalogue = member.origin.role === 'agent' ? this.systems.metrics : this.catalogue
-    member.layouts.set(id, { shape: catalogue.shape(names.map(String)), from: seq })
+    member.layouts.set(id, { shape: catalogue.shape(names.map(String), member.origin.worldSize), from: seq })
   }
 
   private skip({ instance, from, to, points }: Notes['skip']): void {

@@ -26,7 +26,7 @@ describe('values', () => {
 
   it('refuses what is not a number, by cause, and keeps its neighbours', () => {
     const hostile = {
-      a: 1, s: '1', n: null, u: undefined, o: { x: 1 }, y: Symbol('y'), f: () => 1, z: 2,
+      a: 1, s: '1', n: null, u: undefined, o: [1, 2], y: Symbol('y'), f: () => 1, z: 2,
     }
     log(hostile)
     log({ ...hostile, get g() { throw new Error('no') } })
@@ -34,6 +34,16 @@ describe('values', () => {
     expect(causes()).toEqual({ string: 2, null: 2, undefined: 2, object: 4, symbol: 2, threw: 1 })
     expect(recorder.refusals.total).toBe(13)
     expect(journal.refused).toBe(13)
+  })
+
+  it('names nested metrics outer/inner, and refuses cycles and duplicates', () => {
+    const cycle: Record<string, unknown> = { a: 3 }
+    cycle['self'] = cycle
+    for (const loss of [1, 2]) log({ loss, val: { acc: { 0: 0.5 }, name: 'x' } })
+    log({ c: cycle, 'c/a': 4 }, 7)
+    expect(journal.points())
+      .toEqual([['loss', 0, 1], ['val/acc/0', 0, 0.5], ['loss', 1, 2], ['val/acc/0', 1, 0.5], ['c/a', 7, 3]])
+    expect(causes()).toEqual({ string: 2, object: 1, duplicate: 1 })
   })
 
   it('takes a BigInt as the nearest double, and typed arrays of one element', () => {

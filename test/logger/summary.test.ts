@@ -1,6 +1,20 @@
 import { expect, it } from 'vitest'
 import { Recorder } from '../../lib/logger/recorder.ts'
+import { Kind } from '../../lib/record/index.ts'
 import { FakeJournal } from './fake-journal.ts'
+
+it('an assigned value is written, and can be read back after the end', () => {
+  const journal = new FakeJournal()
+  const run = new Recorder(journal, () => {})
+  const held = run.summary
+  held['test/acc'] = 0.5
+  Object.assign(run.summary, { model: { loss: NaN }, large: 'x'.repeat(2 ** 20) })
+  run.end(0, null)
+  expect([held['test/acc'], run.summary]).toEqual([0.5, { best: {}, 'test/acc': 0.5, model: { loss: NaN } }])
+  expect(journal.payloads.filter(({ kind }) => kind === Kind.facts).map(({ body }) => body))
+    .toEqual([{ summary: { 'test/acc': 0.5 } }, { summary: { model: { loss: 'NaN' } } }])
+  expect(run.refusals.takeLines()).toEqual([expect.stringContaining('"large": the value is not stored')])
+})
 
 it('the summary has the best value of what is defined, in whatever company it was logged', () => {
   const journal = new FakeJournal()

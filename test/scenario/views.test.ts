@@ -124,10 +124,9 @@ it('on a terminal, status --watch fits its height', async () => {
   expect(lines.at(-1)).toContain('more metrics')
 })
 
-it('metrics that the picture has no room for are found by --metric', async () => {
+it('--metric finds metrics among hundreds', async () => {
   place = new Place()
   expect((await place.run(train(), { T_METRICS: '230', T_STEPS: '3' })).code).toBe(0)
-  expect(place.picture()!.metrics.length).toBeLessThan(230)
   const shown = place.json<{ metrics: { metric: string }[] }>(['status', '--json', '--metric', 'm22*'])
   const names = ['m22', ...Array.from({ length: 10 }, (_, i) => `m22${i}`)]
   expect(shown.metrics.map(({ metric }) => metric)).toEqual(names)

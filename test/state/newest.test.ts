@@ -75,6 +75,14 @@ describe('status shows the last row that an export has', () => {
     expect(shown(desk)).toEqual([['tokens', 0, 10, 2]])
   })
 
+  test('for fewer metrics in a large world, so that their memory is bounded', () => {
+    const desk = new Desk()
+    const values = Object.fromEntries(Array.from({ length: 600 }, (_, i) => [`m${i}`, 1]))
+    const one = sender('a', { worldSize: 1000 }).log(values, 0)
+    desk.join(one).take(one)
+    expect(desk.state.inside().metrics.list.filter((metric) => metric.shown)).toHaveLength(500)
+  })
+
   test('for as many metrics as it has room for, and keeps no values of others', () => {
     const desk = new Desk()
     const names = Array.from({ length: SNAPSHOT_METRICS_MAX + 5 }, (_, i) => `m${i}`)

@@ -318,6 +318,8 @@ class Summary(Dict[str, Any]):
 
     def __setitem__(self, name: str, value: Any) -> None:
         super().__setitem__(name, value)
+        self._ours.summary[name] = value
+        # Earlier versions stored it only here, and programs read it from `others`.
         self._ours.other(name, value)
 
     def update(self, values: Any = (), **more: Any) -> None:  # type: ignore[override]
