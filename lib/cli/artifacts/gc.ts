@@ -15,6 +15,7 @@ import { whoAmI, withStore } from './open.ts'
 import { projectOf, REMOTE_OPTION, type RemoteFlags } from './remote-option.ts'
 import { withRemote } from './remote.ts'
 import { contentsOf, runsWithAssets, type RunAssets } from './runs.ts'
+import { collectSnapshots } from './snapshots.ts'
 import { gcText, size } from './text.ts'
 import { undeliveredIn } from './undelivered.ts'
 
@@ -58,25 +59,29 @@ own. 'best' keeps versions that lack the metric; if all lack it, gc fails and re
 Example:
   rankzero artifacts gc --dry-run --keep 'net: last 5'`)
   .action(async (flags: Flags) => {
-    const [report, strays] = flags.remote === undefined ? inStore(flags) : await inBucket(flags)
+    const [report, strays, snapshots = 0] = flags.remote === undefined ? inStore(flags) : await inBucket(flags)
     const hint = strays.size === 0 || flags.strays === true ? ''
       : `${size(sum(strays))} in ${plural(strays.size, 'file')} of no version and no run here: `
         + '--strays lets them go, too\n'
+    const snapshotHint = snapshots === 0 ? ''
+      : `no run here waits for ${plural(snapshots, 'snapshot')} of run.artifact(): remove with --strays\n`
     process.stdout.write(flags.json === true ? `${JSON.stringify(jsonOf(report, strays))}\n`
-      : gcText(printableAll(report), flags.dryRun === true) + hint)
+      : gcText(printableAll(report), flags.dryRun === true) + hint + snapshotHint)
   })
 
 type Options = Omit<GcOptions, 'now'>
-type Result = [report: GcReport, strays: ReadonlyMap<string, number>]
+type Result = [report: GcReport, strays: ReadonlyMap<string, number>, straySnapshots?: number]
 
 function inStore(flags: Flags): Result {
   const dir = dirOf(flags)
   const runs = [...runsWithAssets(dir)]
   const { given, ...options } = optionsOf(dir, flags, runs)
-  return withStore(dir, (registry) => {
+  const [report, strays] = withStore(dir, (registry) => {
     const recomputed = recomputeMetrics(registry.list(), options.rules, runs)
     return act(registry, flags, { ...options, recomputed }, given)
   }, flags.dryRun !== true)
+  if (flags.dryRun === true) return [report, strays]
+  return [report, strays, collectSnapshots(dir, runs, { ...options, strays: flags.strays === true })]
 }
 
 /** A bucket has no strays: its index names all that is needed. */
