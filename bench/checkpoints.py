@@ -19,11 +19,11 @@ from typing import Any, Callable, Optional
 CHECKPOINT = "checkpoint"
 WAIT_S = 60
 
-# How to log a checkpoint, wait for its copy (None: the call has made it), and end.
+# How to log a checkpoint, wait until it is stored (None: the call has stored it), and end.
 Peer = tuple[Callable[[int], Any], Optional[Callable[[Any], None]], Callable[[], Any]]
 
 
-def begin_rankzero(_store: str) -> Peer:
+def begin_rankzero(_store: str, policy: str) -> Peer:
     import rankzero
 
     run = rankzero.init(project="bench")
@@ -32,7 +32,7 @@ def begin_rankzero(_store: str) -> Peer:
         if version.wait(WAIT_S) is None:
             sys.exit(f"bench: the checkpoint is not a version after {WAIT_S} s")
 
-    return lambda step: run.artifact("net", CHECKPOINT, type="model", step=step), wait, run.end
+    return lambda step: run.artifact("net", CHECKPOINT, step=step, policy=policy), wait, run.end
 
 
 def begin_wandb(store: str) -> Peer:
@@ -65,7 +65,9 @@ def begin_dvc(store: str) -> Peer:
 
 
 PEERS: dict[str, Callable[[str], Peer]] = {
-    "rankzero": begin_rankzero, "wandb": begin_wandb, "dvc": begin_dvc,
+    "rankzero": functools.partial(begin_rankzero, policy="mutable"),
+    "rankzero_immutable": functools.partial(begin_rankzero, policy="immutable"),
+    "wandb": begin_wandb, "dvc": begin_dvc,
 }
 
 
@@ -115,7 +117,8 @@ def main(plan: dict[str, Any]) -> None:
         returned = time.perf_counter()
         if wait is not None:
             wait(version)
-        safe = time.perf_counter()
+        # Only without a snapshot must the trainer keep its files until they are stored.
+        safe = time.perf_counter() if plan["peer"] == "rankzero_immutable" else returned
         stored = flush(plan["dir"])
         for name, at in ("call", returned), ("safe", safe), ("flushed", time.perf_counter()):
             times[name].append((at - begun) * 1000)

@@ -74,6 +74,10 @@ export const PEERS = [
     { name: 'dvc', title: 'DVC, through DVCLive', file: 'dvc', package: 'dvc' },
   ].map((peer) => ({ language: 'python', needs: 'checkpoints', ...peer })),
   {
+    ...OURS, name: 'rankzero-immutable', title: 'rankzero, policy="immutable"', language: 'python',
+    file: 'rankzero_immutable', needs: 'checkpoints', keeps: false,
+  },
+  {
     ...OURS, name: 'rankzero-comet', title: 'rankzero to Comet', language: 'python', wrap: toComet,
     keeps: false, network: true, env: (url) => ({ COMET_URL_OVERRIDE: url, COMET_API_KEY: 'bench' }),
   },

@@ -110,7 +110,7 @@ export const TRIALS = [
   },
   {
     name: 'checkpoints', title: '5 checkpoints of 100 MB in 20 files, 90 % unchanged from one to the next',
-    peers: ['rankzero', 'wandb-artifacts', 'dvc'], fixed: ['ranks', 'rate'],
+    peers: ['rankzero', 'rankzero-immutable', 'wandb-artifacts', 'dvc'], fixed: ['ranks', 'rate'],
     jobs: { saved: { driver: 'checkpoints.py', steps: 5, tensors: 20, tensorBytes: 5e6, changing: 2 } },
     measures: CHECKPOINTS,
   },
