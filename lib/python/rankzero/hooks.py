@@ -6,18 +6,23 @@
 - sys.excepthook, threading.excepthook: an exception that nobody caught. multiprocessing does not call them.
 - sys.exit, and exit() and quit(): the code. `raise SystemExit(3)` in the main module passes unseen, as the
   interpreter shows it to nobody.
+- SIGTERM, for a container's command and for ranks without a supervisor (sigterm.py).
 - a fork: the child's calls go to its own view of the run.
 """
 import atexit
 import builtins
 import sys
 import threading
+from time import monotonic
 from typing import Any, Callable, Optional
 
-from . import deliveries, forks
+from . import deliveries, forks, sigterm
 from .patches import replace
 from .worker_run import WorkerRun, exit_of
 from .types import Run
+
+AFTER_CHILDREN = -1
+"""multiprocessing runs finalizers with a negative priority after it has joined its children."""
 
 _run: Optional[WorkerRun] = None
 _on_fork: Optional[Callable[[Optional[Run]], Optional[Run]]] = None
@@ -31,6 +36,7 @@ def watch(run: Optional[WorkerRun]) -> None:
     if run is not None:
         _install()
         _watch_multiprocessing_child()
+        _watch_sigterm(run)
 
 
 def at_fork(forget: Callable[[Optional[Run]], Optional[Run]]) -> None:
@@ -55,7 +61,36 @@ def _at_exit() -> None:
     forks.check()
     if _run is not None:
         _run._finish(at_exit=True)
+    _wait_after_children()
+
+
+def _wait_after_children() -> None:
+    """A child that logs keeps the run open, so the wait comes after multiprocessing has ended its own."""
+    util = sys.modules.get("multiprocessing.util")
+    if util is not None and not util.is_exiting() and util.process.active_children():
+        util.Finalize(None, _wait, exitpriority=AFTER_CHILDREN)
+    else:
+        _wait()
+
+
+def _wait() -> None:
     deliveries.wait_for_all()
+    if sigterm.is_received():
+        sigterm.terminate()
+
+
+def _watch_sigterm(run: WorkerRun) -> None:
+    """Only where something follows up with SIGKILL: the handler needs the GIL, which a C call may keep."""
+    is_launched = run.world_size > 1 and not deliveries.will_restart()
+    if (is_launched or sigterm.is_container_command()) and not run._facts.is_supervised():
+        sigterm.install(_on_sigterm)
+
+
+def _on_sigterm() -> None:
+    begun, run = monotonic(), _run
+    if run is not None:
+        run._terminate()
+    deliveries.wait_for_all(monotonic() - begun)
 
 
 def _in_child() -> None:
@@ -81,10 +116,10 @@ def _watch_multiprocessing_child() -> None:
     def leave() -> None:
         if run is not None:
             run._leave(sys.exc_info()[1])
-        deliveries.wait_for_all()
 
     # Before those of queues and managers (they have 10 and less): these may wait for their peers.
     Finalize(None, leave, exitpriority=100)
+    Finalize(None, _wait, exitpriority=AFTER_CHILDREN)
 
 
 def _chain_excepthook() -> None:

@@ -188,7 +188,7 @@ class Recorder(Underway):
         if report is not None and self._payload(Kind.refused, report):
             self._refusals.written()
 
-    def _write_end(self, exit: int, error: Optional[Dict[str, str]]) -> None:
+    def _write_end(self, exit: int, error: Optional[Dict[str, str]], signal: Optional[str] = None) -> None:
         """What is still to be written and the last record; later calls are counted as refused."""
         with self._lock:
             if self._ended or self._silent:
@@ -201,7 +201,7 @@ class Recorder(Underway):
                     self._run_nested()
                 self._journal.tick()
                 self._write_report()
-                body: Dict[str, Any] = {"exit": exit}
+                body: Dict[str, Any] = {"exit": exit} if signal is None else {"exit": None, "signal": signal}
                 if error is not None:
                     body["error"] = error
                 body["logged"] = self._journal.logged

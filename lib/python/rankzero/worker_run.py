@@ -1,19 +1,20 @@
 """The life of a run in a worker: its thread, its end, the wait for what is not delivered yet.
 
 In: a journal, who we are, who looks after the agent. Out: the public Run. Invariants: the thread never keeps
-the process alive; no signal handler is installed (a killed worker's tail is in the journal, the agent finds
-it); end() waits for nobody but a device that still computes the last values, the exit of the process for the
-exit timeout at most, and not under a live supervisor. In a forked child all calls go to the child's own view
-of the run (`_heir`).
+the process alive; no signal but SIGTERM is handled (sigterm.py), and the agent finds a killed worker's tail
+in the journal; end() waits for nobody but a device that still computes the last values, the exit of the
+process for the exit timeout at most, and not under a live supervisor. In a forked child all calls go to the
+child's own view of the run (`_heir`).
 """
 import functools
 import os
+import signal
 import sys
 import threading
 from time import monotonic, sleep
 from typing import Any, Callable, Dict, NamedTuple, Optional, TypeVar, cast
 
-from . import forks
+from . import forks, sigterm
 from .agent import AgentKeeper
 from .capture import Capture
 from .deliveries import Delivery, wait_later
@@ -244,6 +245,13 @@ class WorkerRun(Recorder):
             self._say_end()
         self._leave_journal()
 
+    def _terminate(self) -> None:
+        """After SIGTERM. The lock is never released: a log() that returned after the end would be lost."""
+        if self._lock.acquire(timeout=self._facts.exit_timeout_ms / 1000 / 2):
+            # The device may be blocked in a collective with a rank that is gone.
+            self._wait_until = min(self._wait_until, monotonic() + LOGGER_TICK_MS / 1000)
+            self._finish(at_exit=True)
+
     def _finish_now(self) -> None:
         if not self._ending:
             self._say_end()
@@ -254,6 +262,9 @@ class WorkerRun(Recorder):
         self._stop.set()
         if self._capture is not None:
             self._capture.close()
+        if sigterm.is_received():
+            self._exit = 128 + signal.SIGTERM
+            return self._write_end(self._exit, None, "SIGTERM")
         exit = 0 if self._exit is None else self._exit
         if exit == 0 and self._error is not None:
             exit = 1
@@ -266,10 +277,11 @@ class WorkerRun(Recorder):
         last = journal.seq()
         if self._pod is not None:
             self._pod.look()
-        if journal.path and journal.acked() < last and not self._facts.is_supervised():
-            timeout_s = self._facts.exit_timeout_ms / 1000
-            is_first = self.local_rank == 0
-            wait_later(Delivery(journal.path, last, self._keeper, timeout_s, self._say, self._pod, is_first))
+        if journal.path and not self._facts.is_supervised():
+            wait_later(Delivery(
+                journal.path, last, self._keeper, self._facts.exit_timeout_ms / 1000, self._say, self._pod,
+                self.local_rank == 0, self._facts.dir,
+            ), self._exit or 0)
         elif self._pod is not None:
             self._pod.end()
         with self._lock:
