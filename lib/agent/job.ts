@@ -94,7 +94,8 @@ export class JobAgent {
 
   #start(meeting: string, office: Election | null): void {
     const run = meeting === this.#options.meeting ? this.#options.run : null
-    const shift = new Shift({ ...this.#options, meeting, run }, this.#arrivals, this.#now)
+    const isJobLogging = (): boolean => [...this.#shifts.values()].some((one) => one.isLogging)
+    const shift = new Shift({ ...this.#options, meeting, run }, this.#arrivals, this.#now, isJobLogging)
     this.#shifts.set(meeting, shift)
     shift.work().finally(() => {
       office?.release()

@@ -20,6 +20,7 @@ import { Artifacts } from './artifacts.ts'
 import { mayLeave } from './core-leave.ts'
 import { Deaths, settled } from './deaths.ts'
 import { Drain } from './drain.ts'
+import { Exits } from './exits.ts'
 import { Feed } from './feed.ts'
 import { HeadKeeper, type HeadStart } from './head.ts'
 import { Notes } from './notes.ts'
@@ -86,9 +87,11 @@ export class Shift {
   readonly #provenance: Provenance
   readonly #artifacts: Artifacts
   readonly #seeker: Seeker
+  readonly #exits: Exits
   readonly #now: () => number
   /** Known under a supervisor, else from the head that welcomed us last. */
   #run: string | null
+  #runDir = ''
   #lookAt = -Infinity
   #beatAt = -Infinity
   #emptySince: number | null = null
@@ -99,7 +102,7 @@ export class Shift {
   /** Begins the next round at once. */
   #wake = (): void => {}
 
-  constructor(options: AgentOptions, arrivals: Arrivals, now: () => number) {
+  constructor(options: AgentOptions, arrivals: Arrivals, now: () => number, isJobLogging: () => boolean) {
     const { meeting, run, dir, env, lockDir, node, secretFile } = options
     const { spoolCap, overflowCap, systemMetricsMs } = options
     const feeds = this.#feeds
@@ -125,6 +128,9 @@ export class Shift {
       done: (feed) => this.#remove(feed),
       freed: () => this.#drain.resume(this.#now()),
     })
+    this.#exits = new Exits({
+      feeds, uplink: this.#uplink, seeker: this.#seeker, exitTimeoutMs: options.exitTimeoutMs, isJobLogging,
+    })
     const adopter = new Adopter({ meeting, dir, node })
     const start = (how: HeadStart): void => {
       const begunAt = Math.min(...this.#owned().map(({ origin }) => origin.startedAt))
@@ -137,6 +143,11 @@ export class Shift {
       mayEnd: (feed, at) => feed.origin.role !== 'worker' || this.#termAt !== null
         || !(this.#provenance.isAwaited(at, this.#system.isHeard) || this.#artifacts.isAwaited(feed, at)),
     })
+  }
+
+  /** Whether a rank on this node has this run open. */
+  get isLogging(): boolean {
+    return this.#owned().some(({ dead }) => !dead)
   }
 
   /** Works until there is nothing left to do here. */
@@ -184,7 +195,7 @@ export class Shift {
     const leaving = [...this.#feeds.values()].some((feed) => (feed.dead || feed.departure !== null)
       && this.#uplink.core.stateOf(feed.instance) !== 'refused')
     if (this.#termAt !== null || (leaving && this.#uplink.core.live)) return DRAIN_BUSY_MS
-    return this.#drain.pauseMs()
+    return this.#exits.isAnyExiting ? DRAIN_BUSY_MS : this.#drain.pauseMs()
   }
 
   #round(now: number): 'stay' | 'done' | 'left' {
@@ -198,6 +209,7 @@ export class Shift {
     if (this.#termAt !== null) this.#drain.saveAll(now)
     this.#drain.pump(now)
     this.#drain.relieve(now)
+    this.#answerExits(now)
     const verdict = this.#verdict(now)
     if (verdict !== 'stay') this.#leave(now)
     return verdict
@@ -215,6 +227,15 @@ export class Shift {
     // What a run has taken in part is that run's to the end, also when its head has left meanwhile.
     const run = wanted.find(({ origin }) => origin.run !== null)?.origin.run ?? null
     this.#head.look(now, this.#termAt === null ? wanted : [], run)
+  }
+
+  #answerExits(now: number): void {
+    if (this.#exits.isAnyExiting) {
+      // Who else lives here decides whether a trainer waits, so the last scan is not recent enough.
+      this.#takeIn()
+      for (const feed of this.#feeds.values()) this.#checkDeath(feed, now)
+    }
+    this.#exits.tick(now, this.#runDir)
   }
 
   /** Journals that are new here. */
@@ -274,6 +295,7 @@ export class Shift {
       this.#provenance.welcomed(welcome)
     }
     this.#run = run
+    this.#runDir = dir
     this.#notes.moveTo(dir)
     this.#notes.say(`serves run ${run} in ${dir}, ledger ${ledger}, term ${term}`)
     // Whom this run does not take belongs to another one of the same meeting, to come or gone.
@@ -288,13 +310,14 @@ export class Shift {
   #verdict(now: number): 'stay' | 'done' | 'left' {
     const feeds = this.#owned()
     const { core } = this.#uplink
-    this.#emptySince = feeds.length > 0 ? null : this.#emptySince ?? now
+    this.#emptySince = feeds.length + this.#exits.count > 0 ? null : this.#emptySince ?? now
     this.#orphanedSince = feeds.every((feed) => feed.dead) ? this.#orphanedSince ?? now : null
     const progressAt = [this.#seeker.replayAt, ...feeds.map((feed) => feed.progressAt)]
     this.#progressAt = Math.max(this.#progressAt, this.#artifacts.progressAt, ...progressAt)
     return mayLeave({
       // In a job of several nodes, others may still need our signpost.
-      isAllOver: this.#isCommandOver && this.#feeds.size === 0 && !this.#seeker.several,
+      isAllOver: (this.#isCommandOver || this.#exits.isOver) && this.#feeds.size + this.#exits.count === 0
+        && !this.#seeker.several,
       now, open: feeds.length, emptySince: this.#emptySince, orphanedSince: this.#orphanedSince,
       refused: core.refused || feeds.every((feed) =>
         core.stateOf(feed.instance) === 'refused' || this.#isOfOtherRun(feed)),
@@ -365,6 +388,7 @@ export class Shift {
 
   /** Delivered to the last record. */
   #remove(feed: Feed): void {
+    this.#exits.track(feed, this.#runDir)
     feed.reader?.remove()
     feed.reader?.close()
     feed.shelf.remove(feed.isForeign)
@@ -374,6 +398,7 @@ export class Shift {
   }
 
   #close(): void {
+    this.#exits.close()
     this.#system.close()
     this.#uplink.close()
     this.#seeker.close()

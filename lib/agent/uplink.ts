@@ -15,9 +15,10 @@ import { BEAT_INTERVAL_MS } from '../limits.ts'
 import type { Departure, InstanceId } from '../record/index.ts'
 import { connectDealer, type Dealer } from '../transport/index.ts'
 import {
-  decodeFrame, encodeFrame, PROTOCOL_VERSION, type Bodies, type FrameType, type Welcome,
+  decodeFrame, encodeFrame, PROTOCOL_VERSION, type Bodies, type EndRequest, type FrameType, type Welcome,
 } from '../wire/index.ts'
 import { ClockOffset, Trips, type Offset } from './core-clock.ts'
+import type { OpenRanks } from './core-exit.ts'
 import { drainIntervalMs, worldSizeOf } from './core-pace.ts'
 import type { Target } from './core-seek.ts'
 import { UplinkCore, type UplinkEffect, type UplinkEvent } from './core-uplink.ts'
@@ -55,6 +56,10 @@ export class Uplink {
   #served = false
   readonly #hellos = new Trips()
   readonly #beats = new Trips()
+  /** The aggregator's last answer to `requestEnd`; null: none yet, or the run is about to end. */
+  openRanks: OpenRanks | null = null
+  /** Whether the aggregator that welcomed us last is on this node. */
+  isLocal = false
 
   constructor(options: UplinkOptions) {
     this.#options = options
@@ -64,6 +69,11 @@ export class Uplink {
   tick(now: number): void {
     this.#do({ type: 'tick' })
     if (this.core.live && now - this.#beatAt >= this.#beatMs) this.#beat(now)
+  }
+
+  /** A trainer waits at its exit: asks the aggregator to end the run as soon as these ranks have ended. */
+  requestEnd(endAfter: EndRequest, now: number): void {
+    if (this.core.live) this.#beat(now, endAfter)
   }
 
   /** Looks for the head while there is no connection. */
@@ -76,6 +86,7 @@ export class Uplink {
   }
 
   found(feed: Feed, dead: boolean): void {
+    this.openRanks = null
     const { instance, origin: { role, rank, startedAt } } = feed
     this.#do({ type: 'found', instance, rank: role === 'worker' ? rank : -1, startedAt, dead })
   }
@@ -199,6 +210,7 @@ export class Uplink {
       else if (type === 'BEAT') {
         const trip = this.#beats.answer(body.sentAt, monotonicMs())
         if ('now' in body && trip !== null) this.#clock.sample(body.sentAt, body.now, trip)
+        if ('now' in body && body.openRanks !== undefined) this.openRanks = body.openRanks
         this.#do({ type: 'beat', term })
       } else if (type === 'REFUSE') this.#do({ type: 'refuse', body })
       else if (type === 'REDIRECT') {
@@ -218,6 +230,7 @@ export class Uplink {
     this.#clock.sample(body.sentAt, body.now, trip)
     if (this.#target !== null) this.#options.seeker.won(this.#target)
     this.#served = true
+    this.isLocal = this.#target?.secretFile === null
     this.#do({ type: 'welcome', term, body, trip })
   }
 
@@ -257,7 +270,7 @@ export class Uplink {
     return Math.max(BEAT_INTERVAL_MS, drainIntervalMs(worldSizeOf(this.#options.feeds.values())))
   }
 
-  #beat(now: number): void {
+  #beat(now: number, endAfter?: EndRequest): void {
     this.#beatAt = now
     const instances = [...this.#options.feeds.values()].map((feed) => {
       const { seq, logged, lost } = feed.counters()
@@ -269,7 +282,7 @@ export class Uplink {
     const told = { ...offset === undefined ? {} : { offset }, ...denied > 0 ? { denied } : {} }
     const agent = Object.keys(told).length > 0 ? { agent: this.#agent } : {}
     const sentAt = this.#beats.ask(wallMs(), monotonicMs())
-    this.#send('BEAT', { sentAt, ...agent, ...told, instances })
+    this.#send('BEAT', { sentAt, ...agent, ...told, ...endAfter && { endAfter }, instances })
   }
 
   /** Our own node has one clock. */

@@ -22,7 +22,7 @@ import { Session, type SessionNote } from '../session/index.ts'
 import type { State } from '../state/index.ts'
 import { lostMembers } from '../state/lost.ts'
 import { askedByInit, drainFacts, endFacts, headNames, unsaid } from '../state/session-facts.ts'
-import { encodeFrame, type Bodies, type FrameType } from '../wire/index.ts'
+import { encodeFrame, type Bodies, type EndRequest, type FrameType } from '../wire/index.ts'
 import { Committer } from './commit.ts'
 import { Wake } from './core-wake.ts'
 import { Intake } from './intake.ts'
@@ -63,6 +63,8 @@ export class Aggregator {
   private startedAt: number
   private endedAt: number | null = null
   private lastChange: number
+  /** What an exiting trainer has asked for since the last member joined. */
+  private endAfter: EndRequest | null = null
   private readonly statusWriter: StatusWriter
   private opensSeen = 0
   private recordsSinceTick = 0
@@ -190,7 +192,7 @@ export class Aggregator {
       run, dir, meeting, term, apart, ledger: this.ledger.id, startedAt: this.startedAt,
       key: () => session.last.key, state: () => session.state,
       open: () => session.state === 'live' || session.state === 'refused',
-      tell: (time) => this.told?.tell(time),
+      tell: (time) => this.told?.tell(time), requestEnd: (endAfter) => this.requestEnd(endAfter),
     }, this.state, this.committer, this.diary)
     const { options: { lockDir, secretFile }, wide, diary, state } = this
     this.ears = await listen({
@@ -249,6 +251,13 @@ export class Aggregator {
     else if (kind !== 'seal') this.pulse?.kick()
     // The end of a run does not wait for what agents say of nodes, nor for backends, which have a bound.
     if (kind !== 'outbox' && !this.state.isOfAgent(entry[0])) this.lastChange = this.clock()
+    if (kind === 'joined') this.endAfter = null
+  }
+
+  private requestEnd(endAfter: EndRequest): void {
+    if (this.endAfter === endAfter || this.endAfter === 'joined-ranks') return
+    this.endAfter = endAfter
+    this.pulse?.within(0)
   }
 
   private tick(writeStatus: () => void): void {
@@ -273,7 +282,7 @@ export class Aggregator {
     const facts = isWhole && !this.session.closing ? drainFacts(this.state, silentBefore) : null
     if (facts !== null && mayDrain({
       ...facts, now, openedAt: this.openedAt, lastChangeAt: this.lastChange, wide: this.wide,
-      closing: this.options.closing, deserted: this.ears.isDeserted,
+      closing: this.options.closing, deserted: this.ears.isDeserted, endAfter: this.endAfter,
       helloAt: Math.max(this.options.alone ? this.openedAt : -Infinity, this.intake.helloAt),
     })) void this.finish()
     // All have left, and somebody waits for the end: it comes when it may, not with the next idle tick.
@@ -378,14 +387,15 @@ export class Aggregator {
   private close(): void {
     process.off('SIGTERM', this.onTerm).off('uncaughtExceptionMonitor', this.onDeath)
     const ended = this.session.state === 'ended'
-    this.ears?.close()
     this.outboxes?.close()
     this.won.lockServers?.close()
     this.versions?.close()
     this.replayReporter.clear()
+    if (!this.fenced && this.intake !== undefined) this.writeStatus(true, ended)
+    // After the status: agents take the closed connection for the sign that it is written.
+    this.ears?.close()
     // Names of locks and files are the other holder's by now; ours go with the process.
     if (this.fenced) return
-    if (this.intake !== undefined) this.writeStatus(true, ended)
     this.session.release()
     if (ended) {
       removeMeeting(this.options.lockDir, this.won.meeting)

@@ -4,12 +4,13 @@ import type { Agent } from '../query/status.ts'
 import type { Origin } from '../record/index.ts'
 import type { State } from '../state/index.ts'
 import { isOver, type Member } from '../state/model.ts'
-import { isNextJob } from '../state/session-facts.ts'
+import { drainFacts, isNextJob } from '../state/session-facts.ts'
 import {
   decodeBatch,
   decodeFrame,
   type Bodies,
   type End,
+  type EndRequest,
   type Frame,
   type FrameType,
   type Hello,
@@ -41,6 +42,8 @@ export interface Served {
   tell?: (time: number) => void
   /** For the beat: the session's state. */
   state: () => string
+  /** A trainer waits at its exit for the end of the run. */
+  requestEnd?: (endAfter: EndRequest) => void
 }
 
 export type Reply = <T extends FrameType>(type: T, body: Bodies[T]) => void
@@ -112,7 +115,7 @@ export class Intake {
     else if (frame.type === 'SKIP') this.skip(frame.body, now, reply)
     else if (frame.type === 'END') this.end(frame.body, now, reply)
     else if (frame.type === 'BEAT' && 'instances' in frame.body) {
-      const { instances, agent, offset, denied, sentAt, time } = frame.body
+      const { instances, agent, offset, denied, sentAt, time, endAfter } = frame.body
       if (time !== undefined) this.served.tell?.(time)
       // A relay speaks for whom it has seen until it sees his end.
       this.state.heard(instances, time === undefined ? now : Infinity, sentAt)
@@ -121,8 +124,17 @@ export class Intake {
         known.offsetMs = offset ?? known.offsetMs
         known.denied = denied ?? known.denied
       }
-      reply('BEAT', { sentAt, now, state: this.served.state() })
+      if (endAfter !== undefined) this.served.requestEnd?.(endAfter)
+      const open = endAfter === undefined ? {} : { openRanks: this.openRanks() }
+      reply('BEAT', { sentAt, now, state: this.served.state(), ...open })
     }
+  }
+
+  /** What keeps the run open; null: it is about to end. */
+  private openRanks(): 'running' | 'missing' | null {
+    if (!this.served.open()) return null
+    const facts = drainFacts(this.state)
+    return facts === null ? 'running' : facts.joinedRanks < facts.worldSize ? 'missing' : null
   }
 
   private hello(hello: Hello, now: number, reply: Reply): void {

@@ -57,6 +57,8 @@ export interface DrainFacts {
   helloAt?: number
   /** No agent is connected, so none waits for an acknowledgement. */
   deserted?: boolean
+  /** Since the last member joined, an exiting trainer has asked for the end once these ranks have ended. */
+  endAfter?: 'all-ranks' | 'joined-ranks' | null
 }
 
 /**
@@ -71,6 +73,11 @@ const isAllThere = (facts: DrainFacts): boolean =>
 export function mayDrain(facts: DrainFacts): boolean {
   const { now } = facts
   const { helloAt = facts.openedAt } = facts
+  const isAwaited = facts.endAfter === 'joined-ranks'
+    || (facts.endAfter === 'all-ranks' && facts.joinedRanks >= facts.worldSize)
+  // The agent that asks has sent everything; those of other nodes get the usual grace period.
+  const isPrompt = isAwaited && !facts.supervised && facts.supervisors === 0
+  if (isPrompt && (!facts.wide || now - facts.lastChangeAt >= RUN_LINGER_MS)) return true
   const lingerMs = !isAllThere(facts) ? RUN_LINGER_MS : facts.deserted === true ? 0 : ACK_LINGER_MS
   if (now - Math.max(facts.lastChangeAt, helloAt) < lingerMs) return false
   // The agent that brings what is left comes after us.

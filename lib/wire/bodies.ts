@@ -130,6 +130,8 @@ const ack = z.object({
   ended: z.optional(z.boolean()),
 })
 
+const endRequest = z.enum(['all-ranks', 'joined-ranks'])
+
 /** Agent to aggregator. */
 const beatUp = z.object({
   sentAt: ms,
@@ -141,6 +143,8 @@ const beatUp = z.object({
   time: z.optional(ms),
   /** Connections to the sender's signpost that did not prove the run secret. */
   denied: z.optional(whole),
+  /** A trainer waits at its exit: the run is to end as soon as these ranks have ended. */
+  endAfter: z.optional(endRequest),
   instances: z.array(z.object({
     instance: id,
     alive: z.boolean(),
@@ -151,7 +155,13 @@ const beatUp = z.object({
 })
 
 /** Aggregator to agent: `sentAt` is an echo. */
-const beatDown = z.object({ sentAt: ms, now: ms, state: text })
+const beatDown = z.object({
+  sentAt: ms,
+  now: ms,
+  state: text,
+  /** The answer to `endAfter`: what keeps the run open; null: it is about to end. */
+  openRanks: z.optional(z.nullable(z.enum(['running', 'missing']))),
+})
 
 const end = z.object({
   instance: id,
@@ -201,4 +211,5 @@ export type Welcome = z.infer<typeof welcome>
 export type Skip = z.infer<typeof skip>
 export type Ack = z.infer<typeof ack>
 export type End = z.infer<typeof end>
+export type EndRequest = z.infer<typeof endRequest>
 export type Refuse = z.infer<typeof refuse>

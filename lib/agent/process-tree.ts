@@ -1,0 +1,60 @@
+/** Looks in /proc for the processes around a rank. Without /proc nothing is found. */
+import { readdirSync, readFileSync } from 'node:fs'
+import { LAUNCHER_NAMES, WRAPPERS } from '../rank/index.ts'
+
+/** Children of a Python process that are not workers. */
+const MULTIPROCESSING_HELPER = /multiprocessing\.resource_tracker/
+
+interface Stat { name: string; parent: number; isZombie: boolean }
+
+function read(pid: number, file: string): string {
+  try {
+    return readFileSync(`/proc/${pid}/${file}`, 'latin1')
+  } catch {
+    return ''
+  }
+}
+
+function statOf(pid: number): Stat | null {
+  const text = read(pid, 'stat')
+  // The name may contain spaces and parentheses.
+  const close = text.lastIndexOf(')')
+  if (close < 0) return null
+  const [state, parent] = text.slice(close + 2).split(' ')
+  return { name: text.slice(text.indexOf('(') + 1, close), parent: Number(parent), isZombie: state === 'Z' }
+}
+
+export const parentOf = (pid: number): number | null => statOf(pid)?.parent ?? null
+
+/** A launcher, and its child that is a given rank or a wrapper around that rank. */
+export interface Launch { launcher: number; child: number }
+
+/** Null unless a known launcher or Python's multiprocessing started the process. */
+export function launchOf(pid: number): Launch | null {
+  const command = read(pid, 'cmdline')
+  for (let child = pid, launcher = parentOf(pid); launcher !== null;) {
+    const stat = statOf(launcher)
+    if (stat === null) return null
+    const isWorker = child === pid
+      && (command.includes('--multiprocessing-fork') || command === read(launcher, 'cmdline'))
+    if (isWorker || LAUNCHER_NAMES.has(stat.name)) return { launcher, child }
+    if (!WRAPPERS.has(stat.name)) return null
+    child = launcher
+    launcher = stat.parent
+  }
+  return null
+}
+
+/**
+ * Whether the launcher has a live child other than the `exiting` ones. A launcher that is PID 1 also adopts
+ * our daemons and other orphans; those do not count.
+ */
+export function hasOtherWorkers(launcher: number, exiting: ReadonlySet<number>): boolean {
+  const pids = readdirSync('/proc').map(Number).filter((pid) => pid > 0 && !exiting.has(pid))
+  return pids.some((pid) => {
+    const stat = statOf(pid)
+    if (stat?.parent !== launcher || stat.isZombie) return false
+    const command = read(pid, 'cmdline')
+    return !MULTIPROCESSING_HELPER.test(command) && !/\0(?:agent|aggregator)\0--meeting\0/.test(command)
+  })
+}
