@@ -42,7 +42,7 @@ await bursts(() => step > 100_000)
 for (let round = 0; round < ROUNDS; round++) {
   write()
   const begun = performance.now()
-  const version = run.artifact('model', path, { step: round })
+  const version = run.artifact('model', path, { step: round, policy: 'immutable' })
   calls.push(performance.now() - begun)
   let stored = null
   void version.wait(60_000).then((found) => { stored = { found, ms: performance.now() - begun } })
