@@ -86,4 +86,18 @@ with mlflow.start_run() as run:
 `], env)
     expect(stdout).toBe('first\nsecond\nthird\n')
   })
+
+  it('a file that is too large for an asset outlives the temporary directory of MLflow', async () => {
+    const place = scripts()
+    const { stdout } = await place.alone([place.python, '-c', `
+import mlflow
+from rankzero import large_files
+large_files.ASSET_BYTES_MAX = 3
+with mlflow.start_run() as run:
+    mlflow.log_text("weights", "model.txt")
+    print(mlflow.artifacts.load_text("runs:/%s/model.txt" % run.info.run_id))
+`], env)
+    expect(stdout).toBe('weights\n')
+    expect(place.status().assets!.newest[0]!.uri).toContain('/.large/')
+  })
 })

@@ -1,8 +1,42 @@
 /** wandb: scripts that nobody changed, frameworks that report to it, and the real one beside rankzero. */
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { ofEachAge, onEach, upTo } from './kit.ts'
+
+const CALLBACKS = join(import.meta.dirname, 'wandb_callbacks.py')
+
+ofEachAge('wandb', (scripts) => {
+  it("Stable-Baselines3 trains to the end with wandb's own callback, which saves the model", async () => {
+    const place = scripts()
+    const { stdout, stderr } = await place.supervised(['--take', 'wandb'], [place.python, CALLBACKS, 'sb3'])
+    expect(stdout).toContain('wandb.integration.sb3.sb3')
+    expect(stderr).not.toContain('said once')
+    expect(place.assets()).toEqual(['model.zip'])
+    expect(place.status().params).toContainEqual(expect.objectContaining({ key: 'algo', value: 'A2C' }))
+  })
+
+  it("Stable-Baselines3 trains to the end without wandb's callback, with a warning", async () => {
+    const place = scripts()
+    // An empty package hides the installed one.
+    mkdirSync(join(place.root, 'empty/wandb'), { recursive: true })
+    writeFileSync(join(place.root, 'empty/wandb/__init__.py'), '')
+    const env = { PYTHONPATH: join(place.root, 'empty') }
+    const { stderr } = await place.supervised(['--take', 'wandb'], [place.python, CALLBACKS, 'sb3'], env)
+    expect(stderr).toMatch(/sb3\.WandbCallback: .*saves no model/)
+  })
+
+  it.each([
+    ['xgboost', 'train-rmse', 3], ['lightgbm', 'training_l2', 3], ['lightning', 'loss', 0],
+  ])("%s logs through wandb's own callback", async (name, metric, files) => {
+    const place = scripts()
+    const { stdout, stderr } = await place.supervised(['--take', 'wandb'], [place.python, CALLBACKS, name])
+    expect(stdout).toContain(`wandb.integration.${name}`)
+    expect(stderr).not.toContain('said once')
+    expect(place.stepsOf(metric)).toEqual({ 0: upTo(5) })
+    expect(place.assets()).toHaveLength(files)
+  })
+})
 
 ofEachAge('wandb', (scripts) => {
   it('--take wandb, on four ranks', async () => {
