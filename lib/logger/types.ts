@@ -94,7 +94,7 @@ export interface Artifact {
   wait(timeoutMs?: number): Promise<string | null>
 }
 
-/** A picture row by row, as `ImageData` has it. Whole numbers are 0 to 255; others 0 to 1, or their range. */
+/** A picture row by row, as `ImageData` has it. The range of the values is inferred. */
 export interface Pixels {
   data: ArrayLike<number>
   width: number
@@ -119,8 +119,8 @@ export type ImageSource = string | Uint8Array | Pixels | Canvas
  */
 export type AudioSource = string | Uint8Array | Int16Array | ArrayLike<number>
 
-/** Rows, each an array or an object. */
-export type TableSource = Iterable<readonly unknown[] | object>
+/** Rows, each an array or an object; an object of columns; or the path of a CSV or TSV file. */
+export type TableSource = Iterable<readonly unknown[] | object> | Readonly<Record<string, unknown>> | string
 
 /** Also nested: a histogram is of all of them. */
 export type Numbers = Iterable<number | bigint | boolean | Numbers>
