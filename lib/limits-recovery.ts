@@ -10,3 +10,7 @@ export const REPLAY_REPORT_MS = 500
 export const REPLAY_FRESH_MS = 4 * REPLAY_REPORT_MS
 /** Where stderr is not a terminal, progress is first printed after this long (ms), then at this interval. */
 export const [REPLAY_LOG_AFTER_MS, REPLAY_LOG_INTERVAL_MS] = [2000, 15_000] as const
+/** A disk counts as full if it does not take this many bytes: SQLite needs 32 KiB to open a ledger. */
+export const DISK_ROOM_BYTES = 65_536
+/** `sync` looks for a full disk this often (ms), and then gives up; a freed one is noticed sooner. */
+export const SYNC_FULL_DISK_MS = 3000

@@ -11,15 +11,17 @@
  */
 import { messageOf, RankzeroError } from '../errors.ts'
 import { Aggregator } from './aggregator.ts'
-import { loadFor, winServed } from './open.ts'
+import { reportFailedStart } from './disk-fault.ts'
+import { loadFor, winServed, type Served } from './open.ts'
 import type { AggregatorOptions } from './options.ts'
 
 export type { AggregatorOptions } from './options.ts'
 
 /** Exit status of the process: 0, or that of the error that kept it from starting. */
 export async function runAggregator(options: AggregatorOptions): Promise<number> {
+  let won: Served | null = null
   try {
-    const won = await winServed(options)
+    won = await winServed(options)
     if (won === null) {
       options.tell({ taken: true })
       return 0
@@ -27,6 +29,7 @@ export async function runAggregator(options: AggregatorOptions): Promise<number>
     const aggregator = await Aggregator.open(options, won, await loadFor(options, won))
     return await aggregator.serve()
   } catch (error) {
+    reportFailedStart(options, won, error)
     const known = error instanceof RankzeroError ? error : null
     const { code, remedy, detail, exit } = known ?? { code: 'INTERNAL', remedy: '', detail: {}, exit: 1 }
     options.tell({ error: { code, message: messageOf(error), remedy, detail } })

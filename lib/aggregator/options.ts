@@ -33,6 +33,8 @@ export interface AggregatorOptions {
   /** Parent of the run directories, absolute. */
   parent: string
   lockDir: string
+  /** Where a full disk is reported (journal/disk-fault.ts); absent: nowhere. */
+  shmDir?: string
   /**
    * `known`: what the run began with, as `Etcd.urls`, where it did. Null: the lock directory is all that
    * guards a key.

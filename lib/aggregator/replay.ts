@@ -14,6 +14,7 @@ import { publishReplay, replayPath, sharedReplayPath, type ReplayProgress } from
 import { State } from '../state/index.ts'
 import { decodeBatch } from '../wire/index.ts'
 import { asideFor } from './aside.ts'
+import { withDiskFaults } from './disk-fault.ts'
 import type { KeyGuard } from './key-guard.ts'
 import type { Loaded, Served } from './open.ts'
 import type { AggregatorOptions } from './options.ts'
@@ -72,7 +73,8 @@ export async function restore(
   const { run, dir, ledger } = won
   const gate = won.lockServers && guard.gate
   const others = choose(drivers, readChosen(ledger?.meta() ?? {}), options.backends, { run, dir, settings })
-  const backends = [localBackend(dir), ...openBackends(drivers, others, { ...options, dir, keys, gate })]
+  const local = withDiskFaults(localBackend(dir), options, won)
+  const backends = [local, ...openBackends(drivers, others, { ...options, dir, keys, gate })]
   const amends = backends.some(({ rows }) => rows !== null)
   const empty = (): Restored => ({
     won, backends, chosen: writeChosen(others), latest: 0,

@@ -5,8 +5,8 @@ import { count, plural, progress } from '../launch/progress.ts'
 import { printableAll } from '../record/printable.ts'
 import type { Audit } from '../state/types.ts'
 import { command, dirOf, type Exit, type Shared } from './define.ts'
+import { blockedAudit, blockedByDisk, findRunOrFault, openOrFault } from './disk-fault.ts'
 import { style, table } from './output.ts'
-import { findRun } from './runs.ts'
 
 interface Flags extends Shared {
   json?: true
@@ -36,11 +36,12 @@ Per backend:                                 admitted = delivered + thinned + su
 Example:
   rankzero audit latest --json`)
   .action(async (run: string, flags: Flags) => {
-    const found = findRun(dirOf(flags), run)
+    const found = findRunOrFault(dirOf(flags), run)
+    const blocked = blockedByDisk(found)
     const { openToRead } = await import('../query/index.ts')
     const { audit, lessThanShown } = await import('../query/audit.ts')
     const line = progress()
-    const ledger = openToRead(found.dir)
+    const ledger = openOrFault(() => openToRead(found.dir), blocked)
     try {
       // Read first: what is admitted meanwhile is no contradiction.
       const picture = readStatus(found.dir)
@@ -49,7 +50,8 @@ Example:
       books.balanced = books.problems.length === 0
       line.clear()
       const asJson = flags.json === true
-      process.stdout.write(asJson ? `${JSON.stringify(books)}\n` : auditText(printableAll(books)))
+      const shown = blocked === null ? books : blockedAudit(books, blocked)
+      process.stdout.write(asJson ? `${JSON.stringify(shown)}\n` : auditText(printableAll(shown)))
       if (!books.balanced) exit(EXIT.unbalanced)
     } finally {
       line.clear()
@@ -57,7 +59,7 @@ Example:
     }
   })
 
-function auditText(books: Audit): string {
+function auditText(books: Audit & { fault?: string; remedy?: string }): string {
   const verdict = books.balanced ? style('green', 'balanced') : style('red', 'NOT balanced')
   const rest = books.complete ? 'nothing pending' : 'something is pending'
   const ranks = books.ranks.map((one) => [
@@ -71,6 +73,7 @@ function auditText(books: Audit): string {
   ])
   return [
     `${style('bold', books.run)}  ${books.status ?? 'not ended'}: the books are ${verdict}, ${rest}\n`,
+    ...books.fault === undefined ? [] : [`${style('red', 'fault')}  ${books.fault}; ${books.remedy}\n`],
     ...books.problems.map((problem) => `${style('red', 'problem')}  ${problem}\n`),
     ...books.ranks.flatMap(({ rank, attempt, underway }) => underway === undefined ? []
       : [`rank ${rank}, try ${attempt}: ${plural(underway, 'lost point')} ${underway === 1 ? 'was' : 'were'} `

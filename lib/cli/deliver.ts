@@ -1,9 +1,14 @@
 import { existsSync } from 'node:fs'
 import { hostname } from 'node:os'
+import { join } from 'node:path'
 import { jsonAside } from '../aside.ts'
 import { readStatus, statusPath } from '../backend/local.ts'
-import { sleep } from '../clock.ts'
+import { monotonicMs, sleep } from '../clock.ts'
 import { messageOf, RankzeroError } from '../errors.ts'
+import {
+  diskFaults, faultText, findFullDisk, readBacklog, type FullDiskReport, type RunPlace,
+} from '../launch/backlog.ts'
+import { withBacklog } from '../launch/core-backlog.ts'
 import { openRun, startAgent, type DaemonPlace } from '../launch/daemons.ts'
 import { isAlive, progress, say } from '../launch/index.ts'
 import { isLockless, syncCall } from '../launch/core-cure.ts'
@@ -13,13 +18,14 @@ import {
   DAEMON_READY_MS, END_POLL_MS, FOREIGN_HEAD_MS, SYNC_AGAIN_MS, SYNC_STALL_MS,
 } from '../limits.ts'
 import { OUTBOX_SYNC_MS } from '../limits-outbox.ts'
+import { SYNC_FULL_DISK_MS } from '../limits-recovery.ts'
 import type { Holder } from '../lock/index.ts'
 import { findMeeting } from '../lock/meeting.ts'
 import { meetingOfRun } from '../rank/index.ts'
 import type { Endpoint, RunStatus } from '../record/run-status.ts'
 import { partsToCome, partText } from './artifacts-text.ts'
 import { isSpooled, type Leftover } from './leftovers.ts'
-import { lookAt, type ShownStatus } from './look.ts'
+import { lookAt, unknown, type ShownStatus } from './look.ts'
 
 export interface Target {
   /** Parent of the run directories. */
@@ -57,13 +63,16 @@ export async function deliver(place: DaemonPlace, target: Target): Promise<Deliv
   const { run, runDir, left, parent, former } = target
   const meeting = target.meeting ?? meetingOfRun(run ?? '', process.getuid?.() ?? 0)
   const before = runDir === null ? null : lookAt({ run: run ?? '', dir: runDir })
-  const admitted = before?.books.admitted ?? 0
+  const placeOf = (dir: string | null): RunPlace =>
+    ({ run, meeting, dir: dir ?? join(parent, run ?? ''), parents: [parent, former] })
+  const admitted = (findFullDisk(placeOf(runDir), before)?.status ?? before)?.books.admitted ?? 0
   const result = (dir: string | null, state?: string): Delivered => {
-    const now = dir === null ? null : readStatus(dir)
+    const { now, counted, full } = current(placeOf(dir))
     return {
       run: now?.run ?? run, dir, meeting, state: state ?? now?.state ?? 'none', status: now?.status ?? null,
-      delivered: (now?.books.admitted ?? 0) - admitted, sent: Math.max(0, sentOf(now) - sentOf(before)),
-      pending: pendingOf(now), lost: now?.books.lost ?? 0, ...missingOf(now),
+      delivered: counted.books.admitted - admitted, sent: Math.max(0, sentOf(now) - sentOf(before)),
+      pending: pendingOf(counted), lost: counted.books.lost, ...missingOf(now),
+      ...full && { error: faultText(full), remedy: full.remedy },
     }
   }
   const refused = target.key !== null && before !== null && before.reason !== null
@@ -95,6 +104,25 @@ export async function deliver(place: DaemonPlace, target: Target): Promise<Deliv
     // Its last picture may be from before it was killed.
     return ['ended', 'live'].includes(failed.state) ? { ...failed, state: 'interrupted' } : failed
   }
+}
+
+interface Current {
+  /** The newest status that an aggregator has reported. */
+  now: RunStatus | null
+  /** The same with the points that wait in journals and spool files. */
+  counted: RunStatus
+  full: FullDiskReport | null
+}
+
+function current(place: RunPlace): Current {
+  const stored = readStatus(place.dir)
+  const full = findFullDisk(place, stored)
+  const now = full?.status ?? stored
+  const run = now?.run ?? place.run
+  // A process without a run id that an ended run has not taken belongs to the next job of this meeting.
+  const backlog = readBacklog({ ...place, run }).filter(({ origin }) => origin.run !== null
+    || now?.state !== 'ended' || now.members.some(({ instance }) => instance === origin.instance))
+  return { now, full, counted: withBacklog(now ?? unknown({ run: run ?? '', dir: place.dir }), backlog) }
 }
 
 /** Nothing of a refused version is pending, so the result alone would look as if it had arrived. */
@@ -202,15 +230,21 @@ async function serve(
 async function untilEnded(dir: string, name: string, timeout: ReplayTimeout): Promise<void> {
   const line = progress()
   let mark = ''
+  let writableAt = monotonicMs()
   for (; !await timeout.hasExpired(); await sleep(END_POLL_MS)) {
     const status = await jsonAside<RunStatus>(statusPath(dir))
     if (status?.state === 'ended') break
+    if (monotonicMs() - writableAt >= SYNC_FULL_DISK_MS) {
+      if (diskFaults().some((fault) => fault.dir === dir)) break
+      writableAt = monotonicMs()
+    }
     const now = JSON.stringify([status?.state, status?.books, status?.backends, status?.artifacts])
     if (now !== mark) timeout.restart()
     mark = now
     if (timeout.isReplaying) continue
-    const pending = plural(pendingOf(status), 'point')
-    line.show(`rankzero: ${name}: ${status?.state ?? 'opening'}, ${pending} pending`)
+    // The aggregator does not know yet what the agent is about to bring.
+    const pending = pendingOf(status) === 0 ? '' : `, ${plural(pendingOf(status), 'point')} pending`
+    line.show(`rankzero: ${name}: ${status?.state ?? 'opening'}${pending}`)
   }
   timeout.close()
   line.clear()

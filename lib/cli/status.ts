@@ -5,8 +5,9 @@ import { STATUS_REDRAW_MS } from '../limits-view.ts'
 import { printableAll } from '../record/printable.ts'
 import type { RunStatus } from '../record/run-status.ts'
 import { command, dirOf, type Shared } from './define.ts'
+import { blockedByDisk, blockedStatus, findRunOrFault } from './disk-fault.ts'
 import { lookAt, type ShownStatus } from './look.ts'
-import { findRun, type FoundRun } from './runs.ts'
+import type { FoundRun } from './runs.ts'
 import { statusScreen, type Size } from './status-screen.ts'
 import { statusText } from './status-text.ts'
 import { Patience, Viewer } from './viewer.ts'
@@ -41,7 +42,7 @@ State "interrupted" means that nobody works on a run that has not ended: rankzer
 Example:
   rankzero status latest --watch`)
   .action(async (run: string, flags: StatusFlags) => {
-    const found = findRun(dirOf(flags), run)
+    const found = findRunOrFault(dirOf(flags), run)
     const view: View = { found, json: flags.json === true, glob: flags.metric }
     const viewer = new Viewer(found, flags.metric ?? (view.json ? '*' : undefined))
     if (flags.watch === true) return watch(view, viewer)
@@ -61,7 +62,7 @@ export function shown(
   { found, json, glob, size }: View, picture?: RunStatus | null,
 ): { status: ShownStatus; text: string } {
   try {
-    const status = lookAt(found, picture)
+    const status = lookWithDisk(found, picture)
     if (json) return { status, text: `${JSON.stringify(status)}\n` }
     // Notes may have several lines, and a field has one.
     const notes = status.notes?.replaceAll(/\s+/g, ' ')
@@ -73,6 +74,15 @@ export function shown(
     const what = `the picture of run ${found.run} in ${found.dir} is damaged: ${messageOf(error)}`
     throw new RankzeroError('DAMAGED', what, 'rankzero audit and rankzero export read the ledger itself')
   }
+}
+
+/** Under a full disk, status.json is outdated; the metrics are those that the viewer has selected. */
+function lookWithDisk(found: FoundRun, picture?: RunStatus | null): ShownStatus {
+  const blocked = blockedByDisk(found)
+  if (blocked === null) return lookAt(found, picture)
+  const status = blockedStatus(found, { ...blocked, status: blocked.status ?? picture ?? null })
+  const { metrics, metricCount } = picture ?? status
+  return { ...lookAt(found, { ...status, metrics, metricCount }), remedy: blocked.remedy }
 }
 
 /** What is wrong, without the numbers that change all the time. */

@@ -4,7 +4,7 @@ import { findSetting } from '../config/find.ts'
 import { EXIT, RankzeroError } from '../errors.ts'
 import { count, plural, say } from '../launch/progress.ts'
 import { readEndpoint, readStatus } from '../backend/local.ts'
-import { lockDirsOf } from '../lock/meeting.ts'
+import { lockDirsOf, readBegun } from '../lock/meeting.ts'
 import { printableAll } from '../record/printable.ts'
 import { ownCli } from '../spawn.ts'
 import { mustAnswer } from './answers.ts'
@@ -70,7 +70,7 @@ Example:
     const lockDirs = lockDirsOf(findSetting('lockDir', commandSources()))
     const brought = new Set<Leftover | null>()
     const { all = false, key = null } = flags
-    for (const { left, ...target } of await targets({ dir, from, names, all, key })) {
+    for (const { left, ...target } of await targets({ dir, from, names, all, key, lockDirs })) {
       const place = { cli, lockDirs, env: process.env, dir: target.parent }
       // Two directories of one run name the same.
       const one = await deliverRun(place, { ...target, left: brought.has(left) ? null : left })
@@ -89,10 +89,11 @@ interface Wanted {
   names: readonly string[]
   all: boolean
   key: string | null
+  lockDirs: readonly string[]
 }
 
 /** Whom to deliver for: named runs, or every run and every meeting that left something. */
-async function targets({ dir, from, names, all, key }: Wanted): Promise<Target[]> {
+async function targets({ dir, from, names, all, key, lockDirs }: Wanted): Promise<Target[]> {
   const every = all || (from !== null && names.length === 0)
   const sought = every ? listRuns(dir)
     : (names.length > 0 ? names : ['latest']).map((name) => seek(dir, name))
@@ -106,7 +107,10 @@ async function targets({ dir, from, names, all, key }: Wanted): Promise<Target[]
   const target = (found: FoundRun): Target => {
     const { run, dir: runDir } = found
     const meeting = readEndpoint(runDir)?.meeting
-    const left = leftovers.find((one) => one.meeting === meeting || one.run === run) ?? null
+    // A run that could not be opened, on a full disk say, has no endpoint and never told its ranks its id.
+    const began = (one: Leftover): boolean => lockDirs.some((at) => readBegun(at, one.meeting)?.run === run)
+    const left = leftovers.find((one) => one.meeting === meeting || one.run === run)
+      ?? leftovers.find(began) ?? null
     const parent = parentOf(found)
     const former = left !== null && left.dir === from ? from : formerOf(found)
     return { parent, former, run, runDir, left, meeting: meeting ?? left?.meeting ?? null, key }

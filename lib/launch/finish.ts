@@ -1,13 +1,15 @@
 import { readdirSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
-import { ask, parseJson, Watch } from '../aside.ts'
+import { answersSync, ask, parseJson, Watch } from '../aside.ts'
 import { monotonicMs, sleep } from '../clock.ts'
 import {
   isInMemory, listJournals, openReader, pendingDirs, shmDir, type JournalReader,
 } from '../journal/index.ts'
 import { DISK_ANSWER_MS, END_LOOK_MS, END_POLL_MS } from '../limits.ts'
 import { COMMAND_OVER } from '../spawn.ts'
+import { faultText, findFullDisk, readBacklog } from './backlog.ts'
+import { total, withBacklog } from './core-backlog.ts'
 import { syncCall } from './core-cure.ts'
 import { howItFailed, isFailure, type Exit, type Failed } from './core-outcome.ts'
 import { count, plural, progress, say } from './progress.ts'
@@ -157,6 +159,9 @@ export function reportLeft(left: number | null, run: string | null, dir: string)
     return say(`the disk of ${join(dir, '.pending')} does not answer, and data of this node may wait there; `
       + `deliver it later with: rankzero sync ${run ?? '--all'} --dir ${dir}`)
   }
+  const place = { run, dir: join(dir, run ?? ''), meeting: null }
+  const full = disksAnswer(dir) ? findFullDisk(place, null) : null
+  if (full !== null) say(full.fault)
   say(`what ${plural(left, 'rank')} of this node logged is not delivered yet: it waits here; `
     + `deliver it with: rankzero sync ${run ?? '--all'} --dir ${dir}`)
 }
@@ -190,9 +195,12 @@ export function report(told: Told): void {
   const failed = firstFailure(told)
   if (failed !== null) say(`${failed.recovered ? 'recovered from' : 'first failure'}: ${howItFailed(failed)}`)
   else if (told.signal !== null) say(howItStopped(told.signal, told))
-  const { run, dir, status, lockless } = told
+  const { run, dir, lockless } = told
+  const { status, fullDisk } = withLocalFacts(told)
   const sync = syncCall(run, dir, lockless)
-  if (status === null) {
+  if (fullDisk.length > 0) {
+    fullDisk.forEach(say)
+  } else if (status === null) {
     say(`nothing is delivered yet: what run ${run} logged is pending on this node; deliver it with: ${sync}`)
   } else if (status.state !== 'ended') {
     const live = status.members.filter((member) => member.state === 'live').length
@@ -215,6 +223,30 @@ export function report(told: Told): void {
     say(`${plural(status.books.lost, 'point')} lost; to see by which ranks: ${audit}`)
   }
   if (process.stderr.isTTY && status !== null) say(`see its charts: rankzero ui ${run} --dir ${dir}`)
+}
+
+/** Whether the directories with a run's files and spool can be read without hanging. */
+const disksAnswer = (dir: string): boolean => [dir, shmDir(process.env), ...pendingDirs(dir).slice(1)]
+  .every((path) => isInMemory(path) || answersSync(path, END_LOOK_MS))
+
+/** Of a run that has not ended: its status with this node's backlog, and the lines about a full disk. */
+function withLocalFacts(told: Told): { status: RunStatus | null; fullDisk: string[] } {
+  const { run, dir, status: stored } = told
+  const isStored = stored?.state === 'ended' && !stored.fault
+  if (isStored || !disksAnswer(dir)) return { status: stored, fullDisk: [] }
+  const place = { run, dir: stored?.dir ?? join(dir, run), meeting: null, parents: [dir] }
+  const full = findFullDisk(place, stored)
+  const waiting = readBacklog({ ...place, meeting: full?.meeting ?? null })
+  const newest = full?.status ?? stored
+  const status = newest && withBacklog(newest, waiting)
+  if (full === null) return { status, fullDisk: [] }
+  const [logged, lost] = [total(waiting, 'logged'), total(waiting, 'lost')]
+  const books = status?.books ?? { logged, lost, admitted: 0, pending: logged - lost }
+  const counts = `${plural(books.logged, 'point')} logged, ${count(books.admitted)} in the ledger, `
+    + `${count(books.pending)} pending, ${count(books.lost)} lost`
+  // Without a status, nothing is known of other nodes or of what a resumed run has stored before.
+  const scope = status === null ? `this node's part of run ${run}` : `run ${run}`
+  return { status, fullDisk: [faultText(full), `${scope}: ${counts}; ${full.remedy}`] }
 }
 
 const backlog = (backends: readonly BackendStatus[]): string[] => [

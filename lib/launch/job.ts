@@ -23,6 +23,7 @@ import { awaitDelivered, awaitEnd, report, reportLeft } from './finish.ts'
 import { meetingAside } from './meeting.ts'
 import type { Run } from './open.ts'
 import { plural, say } from './progress.ts'
+import { reportReplay } from './replay.ts'
 import { Runs } from './runs.ts'
 import type { Heard } from './signals.ts'
 import { Workers } from './workers.ts'
@@ -204,6 +205,7 @@ export class Job {
     const own = later.length > 0 ? [] : exits
     const { lockless = false } = run
     report({ run: run.run ?? this.named ?? '', dir, status, exits: own, signal, failedBefore, lockless })
+    if (status?.state !== 'ended') await reportReplay(this.place.lockDirs, run.meeting)
     for (const one of later) {
       for (this.runs.name(); one.run === null && left() > 0; this.runs.name()) await sleep(END_POLL_MS)
       const name = one.run

@@ -8,7 +8,7 @@ import { END_LOOK_MS } from '../limits.ts'
 import { replayPath, type ReplayProgress } from '../lock/replay.ts'
 import { count, progress, say } from './progress.ts'
 
-export const replayText = ({ done, total }: ReplayProgress): string =>
+const replayText = ({ done, total }: ReplayProgress): string =>
   `${Math.floor(100 * done / Math.max(total, done, 1))}% of ${count(total)} entries`
 
 /** Shows progress on stderr: one redrawn line on a terminal, an occasional line in a log. */
@@ -30,12 +30,20 @@ export class ReplayDisplay {
 }
 
 /** The last progress that the aggregator of a meeting published; null if it is not replaying. */
-export async function replayAside(
+async function replayAside(
   lockDirs: readonly string[], meeting: string,
 ): Promise<ReplayProgress | null> {
   const found = await Promise.all(lockDirs.map((dir) =>
     jsonAside<ReplayProgress>(replayPath(dir, meeting), { own: true, ms: END_LOOK_MS })))
   return found.find((one) => one !== null) ?? null
+}
+
+/** Explains an exit timeout that ran out during a replay. */
+export async function reportReplay(lockDirs: readonly string[], meeting: string): Promise<void> {
+  const replay = await replayAside(lockDirs, meeting)
+  if (replay === null) return
+  say(`a restarted aggregator is replaying the ledger (${replayText(replay)}); delivery continues in the `
+    + 'background unless this node or container stops')
 }
 
 /** A timeout that restarts whenever the replay of a meeting's aggregator advances. */

@@ -5,12 +5,13 @@
  * In: a path and a busy time-out. Out: the few synchronous calls that ledger and lock need.
  * Invariant: errors of both libraries leave here as they came; `sqliteCode` gives them one name.
  */
-import { accessSync, constants, statfsSync } from 'node:fs'
+import { accessSync, constants } from 'node:fs'
 import { createRequire } from 'node:module'
 import { dirname } from 'node:path'
 import { errnoOf, messageOf, RankzeroError } from '../errors.ts'
 import { installation } from '../installation.ts'
 import { ownFile } from '../package.ts'
+import { probeFullDisk } from './full-disk.ts'
 
 export type Value = number | string | null | Uint8Array
 export type SqlRow = Record<string, Value>
@@ -204,29 +205,23 @@ const REMEDIES: [prefix: string, remedy: string][] = [
 ]
 
 /**
- * An error of SQLite as LEDGER: names what failed, the file, and what to do. `detail.errno` is ENOSPC for no
- * room.
+ * An error of SQLite as LEDGER: names what failed, the file, and what to do. `detail.errno` is ENOSPC or
+ * EDQUOT for no room.
  */
 export function storeError(what: string, path: string, cause: unknown): RankzeroError {
   if (cause instanceof RankzeroError) return cause
   const code = sqliteCode(cause)
-  if (code === 'SQLITE_FULL' || (code.startsWith('SQLITE_IOERR') && !hasRoom(path))) {
+  // SQLite reports a quota, and a full disk under its WAL index, as an I/O error.
+  const isUnclear = code.startsWith('SQLITE_IOERR') || code === 'SQLITE_CANTOPEN'
+  const errno = code === 'SQLITE_FULL' ? 'ENOSPC' : isUnclear ? probeFullDisk(dirname(path)) : null
+  if (errno !== null) {
     const remedy = `free space on the file system of ${dirname(path)}; nothing acknowledged is lost`
-    return new RankzeroError('LEDGER', `${what} ${path}: ENOSPC, no space left on the file system`, remedy,
-      { cause, detail: { path, errno: 'ENOSPC' } })
+    const why = errno === 'ENOSPC' ? 'no space left on the file system' : 'disk quota exceeded'
+    return new RankzeroError('LEDGER', `${what} ${path}: ${errno}, ${why}`, remedy,
+      { cause, detail: { path, errno } })
   }
   const known = isDamage(code, path) && code !== 'SQLITE_NOTADB' ? 'SQLITE_CORRUPT' : code
   const remedy = REMEDIES.find(([prefix]) => known.startsWith(prefix))?.[1]
   return new RankzeroError('LEDGER', `${what} ${path}: ${messageOf(cause)}`,
     remedy ?? 'check that the directory exists, and its disk', { cause, detail: { path, code } })
-}
-
-/** The shared-memory file of the WAL reports a full disk as an I/O error. */
-function hasRoom(path: string): boolean {
-  try {
-    const { bavail, bsize } = statfsSync(dirname(path))
-    return bavail * bsize >= 65_536
-  } catch {
-    return true
-  }
 }

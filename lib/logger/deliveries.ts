@@ -76,6 +76,7 @@ function settle(one: Delivery, line?: WaitingLine): boolean {
 
 function free(one: Delivery, warning: string): void {
   if (warning !== '') one.say(warning)
+  if (warning !== '' || one.isFirst) one.keeper.reportFullDisk()
   one.pod?.end()
   dropMark(one)
 }

@@ -1,6 +1,8 @@
 /** Keeps an agent running for this journal: looks at its beat, starts one when there is none. */
+import { dirname } from 'node:path'
 import { AGENT_START_PAUSE_MS_MAX, BEAT_STALE_MS } from '../limits.ts'
-import type { JournalWriter } from '../journal/index.ts'
+import { diskFaultText, readDiskFault } from '../journal/disk-fault.ts'
+import { isInMemory, shmDir, type JournalWriter } from '../journal/index.ts'
 import { spawnDaemon } from '../spawn.ts'
 
 export interface KeeperOptions {
@@ -30,6 +32,14 @@ export class AgentKeeper {
   /** Whether anybody could deliver what is in the journal while this process waits. */
   get canDeliver(): boolean {
     return this.#options.cli !== null || this.#journal.beat() > 0
+  }
+
+  /** Says so if the aggregator has reported a full disk. Reads no disk but the one with the journal. */
+  reportFullDisk(): void {
+    const { env, meeting, say } = this.#options
+    const shm = shmDir(env)
+    const fault = isInMemory(shm) || dirname(this.#journal.path) === shm ? readDiskFault(shm, meeting) : null
+    if (fault !== null) say(diskFaultText(fault))
   }
 
   /**

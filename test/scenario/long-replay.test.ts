@@ -50,18 +50,19 @@ async function slowDown(place: Place, pausesMs: number[], whileStopped = async (
   }
 }
 
-/** A program in place of rankzero whose first aggregator exits at once. */
-function failingOnce(place: Place): string {
+/** A program in place of rankzero whose aggregators exit at once. */
+function failing(place: Place, when: 'once' | 'always'): string {
   const path = join(place.root, 'failing')
-  const fail = `[ "$1" = aggregator ] && mkdir '${path}.failed' 2>/dev/null && exit 1`
+  const mark = `mkdir ${when === 'always' ? '-p' : ''} '${path}.failed' 2>/dev/null`
+  const fail = `[ "$1" = aggregator ] && ${mark} && exit 1`
   writeFileSync(path, `#!/bin/sh\n${fail}\nexec '${process.execPath}' '${place.cli}' "$@"\n`, { mode: 0o755 })
   return path
 }
 
 const PAST_TIMEOUT = [0.52 * DAEMON_READY_MS, 0.52 * DAEMON_READY_MS]
 
-describe.concurrent('a replay that outlasts the start-up timeout', { timeout: 180_000 }, () => {
-  it('is waited for by run --resume, which shows its progress', async (context) => {
+describe.concurrent('an aggregator that is slow to start, or fails to', { timeout: 180_000 }, () => {
+  it('run --resume waits for a long replay and shows its progress', async (context) => {
     const [place, { expect }] = [newPlace(context), context]
     const run = await finishedRun(place)
     lengthen(place, run)
@@ -75,7 +76,7 @@ describe.concurrent('a replay that outlasts the start-up timeout', { timeout: 18
     expect(place.picture(run)).toMatchObject({ status: 'finished', books: { admitted: 2 * POINTS } })
   })
 
-  it('is waited for by sync, and keeps the key of the killed aggregator', async (context) => {
+  it('sync waits for a long replay, during which the key stays held', async (context) => {
     const [place, { expect }] = [newPlace(context), context]
     const job = place.start(['run', '--key', 'held', ...TRAIN], { ...place.endless, T_RATE: '50' })
     await until('points', 60_000, () => (place.picture()?.books.admitted ?? 0) > 0)
@@ -94,10 +95,22 @@ describe.concurrent('a replay that outlasts the start-up timeout', { timeout: 18
     expect(JSON.parse(stdout)).toMatchObject({ run, state: 'ended', pending: 0 })
   })
 
-  it('does not change the run id of --resume if the aggregator fails', async (context) => {
+  it('a failed sync counts the points that wait in a spool', async (context) => {
+    const [place, { expect }] = [newPlace(context), context]
+    const broken = { RANKZERO_CLI: failing(place, 'always'), RANKZERO_EXIT_TIMEOUT: '1' }
+    await place.run([process.execPath, TRAINER], broken)
+    await until('the agent to leave', 60_000, () => place.processes().length === 0)
+    expect(place.shmFiles()).toEqual([])
+    const failed = await place.run(['sync', '--json'], broken)
+    expect([failed.code, JSON.parse(failed.stdout).pending]).toEqual([4, POINTS])
+    const synced = await place.run(['sync', '--json'])
+    expect(JSON.parse(synced.stdout)).toMatchObject({ delivered: POINTS, pending: 0 })
+  })
+
+  it('--resume keeps the run id if the aggregator fails', async (context) => {
     const [place, { expect }] = [newPlace(context), context]
     const run = await finishedRun(place)
-    const env = { RANKZERO_CLI: failingOnce(place) }
+    const env = { RANKZERO_CLI: failing(place, 'once') }
     const { code, stderr } = await place.run(['run', '--resume', run, '--exit-timeout', '60', ...TRAIN], env)
     expect(code, stderr).toBe(0)
     expect(stderr).toContain('could not be opened')

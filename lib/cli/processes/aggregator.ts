@@ -7,6 +7,7 @@ import { currentConfig, type CurrentConfig } from '../../config/central.ts'
 import { findSetting } from '../../config/find.ts'
 import { resolveKeys, type KeyName, type Keys } from '../../config/keys.ts'
 import { outboxEndMs } from '../../delivery/core-retry.ts'
+import { shmDir } from '../../journal/index.ts'
 import { CONFIG_FRESH_MS } from '../../limits-config.ts'
 import type { Etcd } from '../../lock/index.ts'
 import { linesOf } from '../../pipe-lines.ts'
@@ -66,7 +67,7 @@ async function serve(argv: readonly string[], tell: (line: object) => void): Pro
     sealAfterMs: setting(flags, 'sealAfterMs'), joinTimeoutMs: setting(flags, 'joinTimeoutMs'),
     backends: setting(flags, 'backend'), settings: backendSettings(process.env, config.layers),
     keys: (names) => keysOf(names, remarks), debug: setting(flags, 'debug'), remarks, endMs: endMs(flags),
-    wide: flags['wide'] === true, secretFile: setting(flags, 'secretFile'),
+    wide: flags['wide'] === true, secretFile: setting(flags, 'secretFile'), shmDir: shmDir(process.env),
     tell: (line: ReadyLine) => tell(line.ready ? { ready: { ...line.ready, locks } } : line),
   })
 }

@@ -8,8 +8,10 @@ import os
 import threading
 from typing import Callable, Dict, List, Mapping, NamedTuple, Optional
 
+from .disk_fault import disk_fault_text
 from .journal import Journal, now_ms
 from .limits import AGENT_START_PAUSE_MS_MAX, BEAT_STALE_MS, DAEMON_MEMORY, SHELL_MS
+from .place import shm_dir
 from .settings import read_path
 from .texts import as_native
 
@@ -55,6 +57,14 @@ class AgentKeeper:
     def can_deliver(self) -> bool:
         """Whether anybody could deliver what is in the journal while this process waits."""
         return self._options.cli is not None or self._journal.beat() > 0
+
+    def report_full_disk(self) -> None:
+        """Says so if the aggregator has reported a full disk. Reads no disk but the one with the journal."""
+        shm = shm_dir(self._options.env)
+        if shm.startswith("/dev/shm/") or os.path.dirname(self._journal.path) == shm:
+            text = disk_fault_text(shm, self._options.meeting)
+            if text is not None:
+                self._options.say(text)
 
     def look(self, now: int) -> None:
         """Starts an agent when none has stamped its beat for BEAT_STALE_MS; then with doubling pauses.
