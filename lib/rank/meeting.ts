@@ -107,9 +107,13 @@ function launcherAbove(facts: Facts): ProcessFact | null {
   return null
 }
 
+/** PID 1 also adopts unrelated orphans, so it counts only under the name of a training script. */
+const INTERPRETER = /^(python[0-9.]*|pt_main_thread|node|MainThread)$|\.py$/
+
 /** Whether a process may be one that starts ranks; names such as `tmux: server` count by their first word. */
 function isProgram({ pid, name }: ProcessFact): boolean {
-  return pid > 1 && !WRAPPERS.has(name) && !STRANGERS.has(name.split(/[ :]/)[0] ?? '')
+  if (pid <= 1) return INTERPRETER.test(name)
+  return !WRAPPERS.has(name) && !STRANGERS.has(name.split(/[ :]/)[0] ?? '')
 }
 
 const spelled = ({ pid, start }: Omit<ProcessFact, 'name'>, { bootId, pidns }: Facts): string =>

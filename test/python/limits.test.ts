@@ -3,9 +3,10 @@ import * as usual from '../../lib/limits.ts'
 import * as ofArtifacts from '../../lib/limits-artifact.ts'
 import * as ofAssets from '../../lib/limits-asset.ts'
 import * as ofComet from '../../lib/limits-comet.ts'
+import * as ofExit from '../../lib/limits-exit.ts'
 import { python } from './kit.ts'
 
-const limits = { ...usual, ...ofArtifacts, ...ofAssets, ...ofComet }
+const limits = { ...usual, ...ofArtifacts, ...ofAssets, ...ofComet, ...ofExit }
 
 it('the numbers of the Python client are those of lib/limits*.ts', () => {
   const code = 'import json, rankzero.limits as l\n'

@@ -14,12 +14,9 @@ from .exit_mark import ExitMark
 from .format import ACKED
 from .header import OwnerHeader
 from .journal import now_ms
-from .limits import BEAT_STALE_MS, EXIT_POLL_MS
+from .limits import BEAT_STALE_MS, EXIT_POLL_MS, EXIT_RUNS_MAX
 from .pod import PodNews
 from .waiting_line import WaitingLine
-
-EXIT_RUNS_MAX = 64
-"""As in lib/limits-exit.ts."""
 
 
 class Delivery(NamedTuple):

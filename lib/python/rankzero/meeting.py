@@ -22,6 +22,8 @@ STRANGERS = frozenset((
     "supervisord", "make", "xargs", "parallel", "npm",
 ))
 """Never a launch of ours: they start unrelated jobs side by side."""
+INTERPRETER = r"^(python[0-9.]*|pt_main_thread|node|MainThread)$|\.py$"
+"""PID 1 also adopts unrelated orphans, so it counts only under the name of a training script."""
 
 
 class Meeting(NamedTuple):
@@ -107,7 +109,9 @@ def _launcher_above(facts: Facts) -> Optional[ProcessFact]:
 def _is_program(process: ProcessFact) -> bool:
     """Whether it may be one that starts ranks; names such as `tmux: server` count by their first word."""
     first = re.split("[ :]", process.name)[0]
-    return process.pid > 1 and process.name not in WRAPPERS and first not in STRANGERS
+    if process.pid <= 1:
+        return re.search(INTERPRETER, process.name) is not None
+    return process.name not in WRAPPERS and first not in STRANGERS
 
 
 def _spelled(process: ProcessFact, facts: Facts) -> str:
