@@ -107,8 +107,10 @@ export class Versions {
       const { instance: of, origin: { node: host } } = member
       const isRemote = host !== hostname()
       const stored = await storer.store({ parent: this.#parent, said, rank, at: time, isRemote })
-      if ('later' in stored) this.#options.report(`files of ${said.name} are not stored yet: ${stored.error}`)
-      else this.#note('part', { of, seq, host, snapshot: said.snapshot, ...stored })
+      const { snapshot } = said
+      if (!('later' in stored)) return this.#note('part', { of, seq, host, snapshot, ...stored })
+      this.#options.report(`files of ${said.name} are not stored yet: ${stored.error}`)
+      this.#note('part', { of, seq, host, fault: stored.error })
     })
     let isDone = false
     void Promise.all(all).then(() => { isDone = true })
@@ -135,6 +137,10 @@ export class Versions {
         this.#tryAt.set(what, version === null ? now + ARTIFACT_RETRY_MS : Infinity)
         if (version !== null) this.#note('version', version)
       })
+      if (!isLast || this.#fault === '') continue
+      for (const { part: { of, seq, host } } of due.parts) {
+        this.#note('part', { of, seq, host, fault: this.#fault })
+      }
     }
   }
 

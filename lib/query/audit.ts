@@ -51,12 +51,14 @@ export function audit(ledger: Ledger, read: (entries: number) => void = () => {}
     ...chosen.filter(takesFilesOnly).map((name) => ({ name, ...NO_POINTS, ...filesOf(state, name) })),
     ...chosen.filter(isOfEntries).map((name) => entriesBooks(books, name, state)),
   ]
+  const artifactProblems = state.artifacts.problems()
   return {
     run: ledger.meta()['run'] ?? basename(dirname(ledger.path)), status: statusOf(state),
     ranks: ranksOf(books), backends, balanced: problems.length === 0,
     complete: [...backends, ...books].every(({ pending }) => pending === 0)
+      && !(state.artifacts.view()?.pending ?? []).some(({ error }) => error === undefined)
       && backends.every(({ assets, versions }) => (assets?.pending ?? 0) + (versions?.pending ?? 0) === 0),
-    problems,
+    problems, ...artifactProblems.length > 0 && { artifactProblems },
   }
 }
 

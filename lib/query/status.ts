@@ -81,6 +81,7 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
   const beside = state.runMetadata.view()
   const { group, notes, tags, others, summary, assets, counts } = beside
   const artifacts = state.artifacts.view()
+  const artifactProblems = state.artifacts.problems()
   const damages = damagesOf(state, ledgerPath(dir))
   const launch = state.events.findLast(({ event }) => event['type'] === 'started')?.event['command']
   const provenance = state.runMetadata.provenance.view(launch)
@@ -112,6 +113,7 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
     ...summary.length === 0 ? {} : { summary },
     ...assets.count === 0 ? {} : { assets },
     ...artifacts === null ? {} : { artifacts: { ...artifacts, ...signs > 0 && { signs } } },
+    ...artifactProblems.length > 0 && { artifactProblems },
     ...counts.length === 0 ? {} : { counts },
     ...provenance === null ? {} : { provenance },
     metricCount: state.metricCount(), metrics: state.metrics(SNAPSHOT_METRICS_MAX),

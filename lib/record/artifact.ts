@@ -88,6 +88,8 @@ export interface ArtifactPart {
   unsettled?: UnsettledFile[]
   /** Why there is none. */
   error?: string
+  /** Only in a note, and without a result: why an attempt failed that `sync` can repeat. */
+  fault?: string
   /** Why a reference is known by its URI alone. */
   unlisted?: string
   /** The record is a `run.use()` of this URI. */
@@ -147,7 +149,24 @@ export interface CompleteVersion extends Required<
   time: number
 }
 
-export type ArtifactBody = ArtifactSaid | { part: ArtifactPart } | ArtifactUse
+/** A `run.artifact()` that failed in the call, as with a missing path or a read-only store. */
+export interface FailedCall {
+  name: string
+  step: number | null
+  error: string
+}
+
+/** A version or alias that was logged, and that the registry does not have. */
+export interface ArtifactProblem {
+  name: string
+  step: number | null
+  /** Ranks whose call has failed for good. Empty: the version may still come. */
+  failedRanks: number[]
+  /** A sentence for the user. */
+  message: string
+}
+
+export type ArtifactBody = ArtifactSaid | { part: ArtifactPart } | ArtifactUse | { failed: FailedCall }
 
 const isContent = (value: unknown): value is Content => {
   const { size, sha256 } = (value ?? {}) as Partial<Content>
@@ -169,6 +188,12 @@ export function partOf(body: Record<string, unknown>): ArtifactPart | null {
   const part = (body['part'] ?? {}) as Partial<ArtifactPart>
   if (typeof part.of !== 'string' || !Number.isSafeInteger(part.seq)) return null
   return isContent(part.list) || typeof part.error === 'string' ? part as ArtifactPart : null
+}
+
+export function failedCallOf(body: Record<string, unknown>): FailedCall | null {
+  const { name, step, error } = (body['failed'] ?? {}) as Partial<FailedCall>
+  if (typeof name !== 'string' || typeof error !== 'string') return null
+  return { name, step: Number.isSafeInteger(step) ? step! : null, error }
 }
 
 export const useOf = (body: Record<string, unknown>): ArtifactUse | null =>

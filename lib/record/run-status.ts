@@ -1,6 +1,6 @@
 /** What a run shows of itself: the shape of `status --json` and of the files that carry it. */
 
-import type { ReferenceRead } from './artifact.ts'
+import type { ArtifactProblem, ReferenceRead } from './artifact.ts'
 import type { Asset, CountsOf } from './index.ts'
 import type { Provenance } from './provenance.ts'
 
@@ -50,6 +50,8 @@ export interface RunStatus {
   assets?: { count: number; newest: AssetStatus[] }
   /** Versions that were made of `run.artifact`, and what is still to come; absent when there are none. */
   artifacts?: ArtifactsStatus
+  /** Versions and aliases that are not stored, or not yet; absent when there are none. */
+  artifactProblems?: ArtifactProblem[]
   /** Histograms and confusion matrices by name, with the highest step; absent when there are none. */
   counts?: CountsOf[]
   /** What made it; absent where nobody has found out, or was not to. */

@@ -9,10 +9,11 @@
 import { ARTIFACT_SKIPPED_MAX, ARTIFACTS_SHOWN_MAX } from '../limits-artifact.ts'
 import { sha256 } from '../rank/sha256.ts'
 import {
-  isUri, partOf, saidOf, useOf, type ArtifactPart, type ArtifactSaid, type CommittedVersion,
-  type CompleteVersion, type ReferenceRead,
+  failedCallOf, isUri, partOf, saidOf, useOf, type ArtifactPart, type ArtifactProblem, type ArtifactSaid,
+  type CommittedVersion, type CompleteVersion, type ReferenceRead,
 } from '../record/artifact.ts'
 import type { ArtifactsStatus, PendingPart, VersionStatus } from '../record/run-status.ts'
+import { Refusals, versionProblem } from './artifact-problems.ts'
 import { attemptOf, isChild, type Members } from './members.ts'
 import type { Member, Rank } from './model.ts'
 import { rankText } from './params.ts'
@@ -59,6 +60,9 @@ export class Artifacts {
   private readonly active = new Set<Group>()
   /** … by the records that said it. */
   private readonly records = new Map<string, Group>()
+  /** By record, as `parts`: why the last attempt to store or commit it failed. */
+  private readonly faults = new Map<string, string>()
+  private readonly refusals = new Refusals()
   private readonly members: Members
 
   constructor(members: Members) {
@@ -74,6 +78,8 @@ export class Artifacts {
     }
     const said = member.rank === null ? null : saidOf(body)
     if (said !== null) return this.said({ member, rank: member.rank!.rank, seq, time, said })
+    const failed = failedCallOf(body)
+    if (failed !== null) return this.refusals.call(member.origin.rank, failed)
     const use = useOf(body)
     if (use !== null) this.used.add(use.version ?? use.use)
   }
@@ -86,6 +92,8 @@ export class Artifacts {
       return
     }
     const id = idOf(part.of, part.seq)
+    if (part.fault !== undefined) return void this.faults.set(id, part.fault)
+    this.faults.delete(id)
     this.parts.set(id, part)
     if (part.snapshot !== undefined) this.storedSnapshots.add(part.snapshot)
     this.addsNothing(this.records.get(id))
@@ -95,6 +103,9 @@ export class Artifacts {
     const group = this.groups.get(version.key)
     if (group === undefined) return
     group.committed = version
+    for (const { member, seq, rank } of group.pieces.values()) {
+      if (!version.missing.includes(rank)) this.faults.delete(idOf(member.instance, seq))
+    }
     if (version.missing.length > 0) return
     this.close(group)
     const { name, digest, aliases = [], step, at: time } = version
@@ -139,7 +150,24 @@ export class Artifacts {
     }
   }
 
+  /** What is logged and not in the registry, the newest last. */
+  problems(): ArtifactProblem[] {
+    const versions = [...this.active].slice(-ARTIFACTS_SHOWN_MAX).flatMap((group) => {
+      const pieces = freshOf(group)
+      const pending = new Set(this.pendingOf(group).map(({ rank }) => rank))
+      const open = pieces.map((piece) => {
+        const { member: { instance, origin }, seq, rank, said } = piece
+        const { list, error } = this.partOf(piece) ?? {}
+        const fault = this.faults.get(idOf(instance, seq))
+        return { rank, host: origin.node, said, isStored: list !== undefined, error, fault }
+      }).filter(({ rank, fault }) => pending.has(rank) || fault !== undefined)
+      return pieces.length === 0 ? [] : versionProblem(pieces[0]!.said, open, group.committed) ?? []
+    })
+    return [...this.refusals.problems, ...versions]
+  }
+
   private said(piece: Piece): void {
+    this.refusals.aliases(piece.rank, piece.said)
     const { name, step, call } = piece.said
     const key = JSON.stringify([name, step ?? `${attemptOf(piece.member)}.${call}`])
     const group = this.groups.get(key) ?? { key, pieces: new Map<number, Piece>(), committed: null }

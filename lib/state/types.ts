@@ -2,7 +2,7 @@
  * The shapes that the model of a run shares with the aggregator, with lib/query and with the commands.
  */
 import type { DamagedBody, Entry } from '../ledger/index.ts'
-import type { ArtifactPart, CommittedVersion } from '../record/artifact.ts'
+import type { ArtifactPart, ArtifactProblem, CommittedVersion } from '../record/artifact.ts'
 import type { Departure, InstanceId, LostPoints, Origin } from '../record/index.ts'
 import type { Row } from '../record/row.ts'
 import type { RunEvent } from '../record/run-event.ts'
@@ -224,6 +224,8 @@ export interface Audit {
   complete: boolean
   /** One sentence per equation that does not hold. */
   problems: string[]
+  /** Versions and aliases that are not stored; absent when there are none. */
+  artifactProblems?: ArtifactProblem[]
 }
 
 /** Assets or versions at one backend: logged = delivered + rejected + pending. */

@@ -113,6 +113,30 @@ test('what cannot be stored is told with its host, and makes no version', () => 
   })
 })
 
+test('a version or alias that is not in the registry is a problem until it is', () => {
+  const job = new Job()
+  const [first, second] = job.ranks as [Sender, Sender]
+  const messages = () => job.restart().state.artifacts.problems().map(({ message }) => message)
+  const seq = job.say(first, 7, { aliases: ['best'] })
+  expect(messages()).toEqual([expect.stringMatching(/\(step 7\) is not stored yet.* alias best.* on n0/)])
+  job.note('part', { of: first.instance, seq, host: 'n0', fault: 'the disk is full' })
+  expect(messages()).toEqual([expect.stringContaining('the disk is full; fix that, then run rankzero sync')])
+  expect(job.state.artifacts.open()).toHaveLength(1)
+  job.store(first, seq, 'part 0')
+  job.commitAll(true)
+  expect(messages()).toEqual([expect.stringMatching(/ckpt:1 .* is incomplete.* files of ranks 1-3$/)])
+  for (const rank of job.ranks.slice(1)) job.store(rank, job.say(rank, 7), rank.instance)
+  job.commitAll()
+  expect(messages()).toEqual([])
+  for (const rank of job.ranks) job.store(rank, job.say(rank, 8, { aliases: ['v3', 'latest'] }), null)
+  job.take(second.say(Kind.artifact, { failed: { name: 'net', step: null, error: 'there is no /net' } }))
+  expect(job.state.artifacts.problems()).toMatchObject([
+    { failedRanks: [0], message: expect.stringContaining('did not get the alias "v3"') },
+    { failedRanks: [1], message: 'artifact net was not stored: there is no /net' },
+    { failedRanks: [0, 1, 2, 3], message: expect.stringMatching(/8\) was not stored.*0-3: it is gone/) },
+  ])
+})
+
 test('bodies that no logger of ours writes are left alone', () => {
   const job = new Job()
   const placeless = { name: 'x', type: 'y', step: null, call: 0 }
