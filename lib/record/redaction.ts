@@ -11,7 +11,7 @@ import { withoutSecrets } from './secrets.ts'
 
 const USER_FIELDS: ReadonlySet<string> = new Set([
   'command', 'config', 'error', 'group', 'launch', 'line', 'metadata', 'notes', 'others', 'params', 'reason',
-  'remote', 'tags', 'text', 'unlisted',
+  'remote', 'summary', 'tags', 'text', 'unlisted',
 ])
 
 /** A reference that is listed by its URI; without a user or a query it has no place for a credential. */
@@ -29,7 +29,7 @@ function assetName(name: string, uri: string, known: readonly string[]): string 
 }
 
 function redactField(name: string, value: unknown, known: readonly string[]): unknown {
-  if (Array.isArray(value) && (name === 'params' || name === 'others')) {
+  if (Array.isArray(value) && ['params', 'others', 'summary'].includes(name)) {
     return value.map((param: ParamStatus) => paramWithoutSecrets(param, known))
   }
   if (USER_FIELDS.has(name)) return withoutSecrets(value, known)

@@ -15,6 +15,10 @@ if os.fork() == 0:
     run.log({"child": 2})
     os._exit(0)
 os.wait()
+os.mkdir(sys.argv[1])
+open(os.path.join(sys.argv[1], sys.argv[1]), "w").close()
+run.artifact("mod\\xe8le", sys.argv[1]).wait()
+assert os.listdir(run.use("mod\\xe8le")) == [sys.argv[1]]
 assert os.path.isdir(run.dir) and os.path.isdir(rankzero.read(run.dir).dir)
 `
 

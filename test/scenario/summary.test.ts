@@ -16,7 +16,7 @@ run.define("val/acc", best="max")
 for step, acc in enumerate([0.9, 0.5]):
     run.log({"grad": {layer: layer for layer in range(300)}, "val": {"acc": acc}}, step=step)
 run.summary["test/acc"] = 0.1
-run.summary.update({"test/acc": 0.75}, by_rank=run.rank)
+run.summary.update({"test/acc": 0.75}, by_rank=run.rank, hf_token="planted0secret0value")
 if run.rank == 0:
     run.summary.model = {"path": "best.pt"}
 run.end()
@@ -27,7 +27,7 @@ import json, rankzero, rankzero.reading
 facts = rankzero.reading._facts(rankzero.runs()._summaries[0])
 print(json.dumps([rankzero.read().summary, facts]))
 `
-const ASSIGNED = { 'test/acc': 0.75, by_rank: 0, model: { path: 'best.pt' } }
+const ASSIGNED = { 'test/acc': 0.75, by_rank: 0, hf_token: '***', model: { path: 'best.pt' } }
 const LAST = { metric: 'val/acc', step: 1, value: 0.5, best: { step: 0, value: 0.9 } }
 
 let place: Place

@@ -16,6 +16,7 @@ from .limits import (
     RECORD_BYTES_MAX, TAGS_MAX,
 )
 from .store import content_mode, make_store
+from .texts import as_utf8
 from .values import plain, step_of
 
 Content = Dict[str, Any]
@@ -33,7 +34,7 @@ def asset_body(
         return {**described(name or "data", kind, step, metadata), **keep(directory, bytes(source))}
     if isinstance(source, (str, os.PathLike)):
         path = os.fsdecode(source)
-        about = described(name or os.path.basename(path), kind, step, metadata)
+        about = described(name or as_utf8(os.path.basename(path)), kind, step, metadata)
         return {**about, **keep(directory, path)}
     if isinstance(source, Mapping) and isinstance(source.get("uri"), str):
         uri = source["uri"]

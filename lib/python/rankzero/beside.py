@@ -12,6 +12,7 @@ from .journal import Journal, now_ms
 from .limits import NAME_CODEPOINTS_MAX, RECORD_BYTES_MAX
 from .refusals import Refusals
 from .steps import Steps, next_step, take
+from .texts import as_utf8
 from .types import Run
 from .values import is_name, plain, step_of
 
@@ -79,6 +80,7 @@ class Beside(Run, RunState):
             body = artifact_body(self._dir, name, path, type, step, aliases, metadata, sharded, policy)
             if "path" in body:
                 body.update(self._snapshot(name, body["path"], body.get("sharded"), policy != "immutable"))
+                body["path"] = as_utf8(body["path"])
         except Exception as error:
             if is_foreign(error):
                 raise

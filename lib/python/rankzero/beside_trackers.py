@@ -1,8 +1,8 @@
 """A tracker and rankzero at once: what a script says to its own tracker is said to the run, too."""
-import functools
 import threading
 from typing import Any
 
+from .patches import replace
 from .shims import Missing, say_once
 
 METHODS = (
@@ -20,16 +20,15 @@ def join(tracker: str, theirs: Any, ours: Any) -> None:
 
 
 def _join_wandb(theirs: Any, ours: Any) -> None:
-    theirs.init = _after(theirs.init, ours.init)
-    theirs.Run.log = _after(theirs.Run.log, lambda _, data, *args, **kwargs: ours.log(
+    _after(theirs, "init", ours.init)
+    _after(theirs.Run, "log", lambda _, data, *args, **kwargs: ours.log(
         {name: _as_ours(value, ours) for name, value in data.items()}, *args, **kwargs
     ))
     for name in ("finish", "define_metric", "save"):
-        call = getattr(theirs.Run, name, None)
-        if call is not None:
-            setattr(theirs.Run, name, _after(call, _of_module(ours, name)))
+        if hasattr(theirs.Run, name):
+            _after(theirs.Run, name, _of_module(ours, name))
     for name in ("update", "__setitem__", "__setattr__"):
-        setattr(theirs.Config, name, _after(getattr(theirs.Config, name), _of_config(ours, name)))
+        _after(theirs.Config, name, _of_config(ours, name))
 
 
 def _as_ours(value: Any, ours: Any) -> Any:
@@ -81,13 +80,13 @@ def _join_tensorboard(theirs: Any, ours: Any) -> None:
 
     for name in METHODS:
         if hasattr(writer, name):
-            setattr(writer, name, _after(getattr(writer, name), saying(name)))
+            _after(writer, name, saying(name))
 
 
-def _after(call: Any, more: Any) -> Any:
-    """Their answer, after both were called. What goes wrong in ours stops nothing."""
+def _after(owner: Any, name: str, more: Any) -> None:
+    """Patches their function to call `more` after it. What goes wrong in ours stops nothing."""
+    call = getattr(owner, name)
 
-    @functools.wraps(call)
     def both(*args: Any, **kwargs: Any) -> Any:
         if getattr(_within, "call", False):
             return call(*args, **kwargs)
@@ -102,4 +101,4 @@ def _after(call: Any, more: Any) -> Any:
             say_once("beside the tracker", getattr(call, "__name__", "a call"), str(error))
         return answer
 
-    return both
+    replace(owner, name, both)

@@ -18,6 +18,7 @@ from .cli import cli_of
 from .columns import Column, Sent
 from .errors import RankzeroError
 from .table import Table
+from .texts import encodable
 
 ROW_BYTES = {"f64": 8, "i32": 4, "dict": 4}
 FAILURE = re.compile(r"^rankzero: (.*) \[([A-Z_]+)\]$(?:\nrankzero: to do: (.*))?", re.MULTILINE)
@@ -67,7 +68,7 @@ def ask_table(arguments: List[str]) -> Table:
 
 def _ask(arguments: List[str]) -> Iterator[Frame]:
     """All frames but the last, which only says that it is the last."""
-    argv = [*command_of("reads a run"), "columns", *arguments]
+    argv = [*command_of("reads a run"), "columns", *map(encodable, arguments)]
     said: List[bytes] = []
     is_whole = False
     with _start(argv) as process:

@@ -11,6 +11,7 @@ from typing import Any, Dict, List, Mapping, Optional, Sequence, Union
 
 from .errors import RankzeroError
 from .frames import command_of, judge
+from .texts import as_native
 
 Path = Union[str, "os.PathLike[str]"]
 Version = Dict[str, Any]
@@ -33,7 +34,7 @@ class Artifacts:
         """Copies its files into a directory that is empty or not there: all, or none. Returns its path."""
         place = os.path.abspath(os.path.expanduser(os.fspath(out)))
         path: str = self._one("get", "--out", place, "--", version)["out"]
-        return path
+        return as_native(path)
 
     def alias(self, version: str, alias: str) -> Version:
         """Moves the alias to this version."""

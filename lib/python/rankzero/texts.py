@@ -19,3 +19,12 @@ def as_native(text: str) -> str:
         return os.fsdecode(text.encode("utf-8", "surrogateescape"))
     except UnicodeError:
         return os.fsdecode(text.encode("utf-8", "replace"))
+
+
+def encodable(argument: str) -> str:
+    """An argument for a command: unchanged if the locale can encode it, as it can any path, else as UTF-8."""
+    try:
+        os.fsencode(argument)
+        return argument
+    except UnicodeEncodeError:
+        return as_native(argument)

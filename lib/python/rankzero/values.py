@@ -37,7 +37,7 @@ def number_of(value: Any) -> Tuple[Optional[float], str]:
                 return math.nan, ""
             if _is_time(value):
                 return None, "object"
-            if hasattr(kind, "placements"):
+            if hasattr(kind, "device_mesh") and hasattr(kind, "to_local"):
                 value = replicated_tensor(value)
                 if value is None:
                     return None, "partial"
@@ -207,14 +207,15 @@ class _Plain:
             return self.copy(unreadable(error), depth)
 
     def _lose(self, placeholder: str, why: str) -> str:
-        if self.warn is not None:
+        # Without a path the whole value is lost, which its caller reports.
+        if self.warn is not None and self.path:
             self.warn("'%s' %s" % (".".join(self.path), why))
         return placeholder
 
     def _copy_object(self, value: Any, depth: int) -> Any:
         if isinstance(value, (bytes, bytearray)):
             return bytes(value[:NODES_MAX]).decode("utf-8", "replace")
-        if hasattr(type(value), "placements"):
+        if hasattr(type(value), "device_mesh") and hasattr(type(value), "to_local"):
             value = replicated_tensor(value)
             if value is None:
                 return self._lose("[partial]", "is a partial or sharded DTensor (call full_tensor() first)")

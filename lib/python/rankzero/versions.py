@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Callable, Dict, Iterable, Mapping, Option
 
 from .assets import described, keep, path_of, referred
 from .limits import ARTIFACT_NAME_CHARS_MAX, ARTIFACT_WAIT_MS
+from .texts import as_native
 
 if TYPE_CHECKING:
     from .types import Run
@@ -118,9 +119,10 @@ def use_body(run: "Run", directory: str, reference: Any) -> Tuple[Dict[str, Any]
     from .projects import project_of
 
     project = project_of(run)
-    scope = [] if project is None else ["--project=%s" % project]
-    found = ask_json(["--what", "use", "--dir", directory, *scope, "--", reference])
-    return {"use": reference, "version": found["version"], "digest": found["digest"]}, found["path"]
+    scope = [] if project is None else ["--project=%s" % as_native(project)]
+    found = ask_json(["--what", "use", "--dir", directory, *scope, "--", as_native(reference)])
+    body = {"use": reference, "version": found["version"], "digest": found["digest"]}
+    return body, found["path"] and as_native(found["path"])
 
 
 def _placed(directory: str, name: str, source: Any) -> Dict[str, Any]:
