@@ -7,6 +7,7 @@ import { RunEvents } from '../delivery/run-events.ts'
 import { openDiary, type Diary } from '../diary.ts'
 import { messageOf } from '../errors.ts'
 import { procStart } from '../journal/index.ts'
+import { fullDiskIn } from '../ledger/full-disk.ts'
 import type { Ledger } from '../ledger/index.ts'
 import { SEAL_SOON_RECORDS } from '../limits-memory.ts'
 import {
@@ -25,6 +26,7 @@ import { askedByInit, drainFacts, endFacts, headNames, unsaid } from '../state/s
 import { encodeFrame, type Bodies, type EndRequest, type FrameType } from '../wire/index.ts'
 import { Committer } from './commit.ts'
 import { Wake } from './core-wake.ts'
+import { reportFailedStart } from './disk-fault.ts'
 import { Intake } from './intake.ts'
 import { KeyGuard } from './key-guard.ts'
 import { listen, showToOthers, type Ears } from './listen.ts'
@@ -70,6 +72,7 @@ export class Aggregator {
   private recordsSinceTick = 0
   /** What init() asked for is being taken. */
   private adopting = false
+  private isAnswered = false
   private denied = 0
   private wide = false
   private readonly wake: Wake
@@ -220,7 +223,7 @@ export class Aggregator {
     const { project, key } = last
     const [secretFile, aside] = [wide?.secretFile ?? null, this.won.aside?.file ?? null]
     const unsure = this.guard.begin(this.diary)
-    this.options.tell({ ready: { run, dir, meeting, project, key, term, pid, secretFile, aside, unsure } })
+    this.answer({ ready: { run, dir, meeting, project, key, term, pid, secretFile, aside, unsure } })
   }
 
   private untilOver(): Promise<number> {
@@ -361,6 +364,16 @@ export class Aggregator {
     this.statusWriter.changed()
     this.diary(fault === '' ? 'the ledger takes entries again'
       : `the ledger takes nothing: ${fault}; agents keep their data`)
+    if (this.isAnswered || fullDiskIn(fault) === null) return
+    // The start goes on when there is space again, but training must not wait for that.
+    reportFailedStart(this.options, this.won, new Error(fault))
+    this.answer({ error: { code: 'LEDGER', message: fault, remedy: `free space in ${this.won.dir}` } })
+  }
+
+  /** Tells the starter how the start went; it listens only once. */
+  private answer(line: object): void {
+    if (!this.isAnswered) this.options.tell(line)
+    this.isAnswered = true
   }
 
   /** `now`: backends know of key, params and failures from the status, and are about to be asked. */

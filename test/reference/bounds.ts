@@ -11,6 +11,7 @@ import {
 } from '../../lib/limits-http.ts'
 import { LOCK_SERVERS_MS } from '../../lib/limits-lock.ts'
 import { PROVENANCE_END_MS } from '../../lib/limits-provenance.ts'
+import { SYNC_FULL_DISK_MS } from '../../lib/limits-recovery.ts'
 import {
   AGENT_LINGER_MS, BEAT_STALE_MS, CANARY_MS, CONNECT_MS, DAEMON_READY_MS, DISK_ANSWER_MS,
   DRAIN_INTERVAL_MS, END_LOOK_MS, EXIT_TIMEOUT_MS, FOREIGN_HEAD_MS, GPU_QUERY_MS, HANDSHAKE_MS,
@@ -34,6 +35,7 @@ interface Part { title: string; rows: readonly Row[] }
 
 const DISK = 'test/bounds/disk.test.ts'
 const HEAD = 'test/bounds/head.test.ts'
+const REPLAY = 'test/scenario/long-replay.test.ts'
 const NET = 'test/bounds/network.test.ts'
 /** Journals in RANKZERO_SHM_DIR, the run directory and HOME are asked for in turn. */
 const PLACES = 3
@@ -52,7 +54,9 @@ const START: Part = {
     ['the name of the head (MASTER_ADDR, RANKZERO_HEAD)', HOST_LOOKUP_MS, 'HOST_LOOKUP_MS',
       'the head is taken to be elsewhere', NET],
     ['the aggregator: election, run directory, ledger, key', DAEMON_READY_MS, 'DAEMON_READY_MS',
-      'COMMAND runs, its data waits on this node', HEAD],
+      'COMMAND runs under the same run id, its data waits on this node', HEAD],
+    ['… the replay of its ledger (`--resume`), since it last advanced', DAEMON_READY_MS, 'DAEMON_READY_MS',
+      'the same', REPLAY],
     ['… a run of our meeting that another supervisor of this host opens', DAEMON_READY_MS + MEETING_GONE_MS,
       'DAEMON_READY_MS + MEETING_GONE_MS', 'COMMAND runs as a guest without a known run', HEAD],
     ['… a key that another run holds, `--on-collision fail`', DAEMON_READY_MS, 'DAEMON_READY_MS',
@@ -137,6 +141,8 @@ const DAEMONS: Part = {
       'the rest is in its spool', 'test/agent/process.test.ts'],
     ['agent, owners gone and a head that takes nothing', HEAD_PATIENCE_MS, 'HEAD_PATIENCE_MS', 'the same',
       'test/agent/core-leave.test.ts'],
+    ['… a head that replays its ledger, since that last advanced', HEAD_PATIENCE_MS, 'HEAD_PATIENCE_MS',
+      'the same', 'test/agent/replay.test.ts'],
     ['agent, a search for the head before it starts one', HEAD_SEARCH_MS, 'HEAD_SEARCH_MS',
       'it starts one, where it may', 'test/agent/core-seek.test.ts'],
     ['agent of a pod, a search for the others of its job', JOIN_TIMEOUT_MS, 'JOIN_TIMEOUT_MS',
@@ -186,7 +192,10 @@ const COMMANDS: Part = {
       'exit 1 (`TIMEOUT`), nothing was changed', DISK],
     ['`sync`: is the head of another host at work', FOREIGN_HEAD_MS, 'FOREIGN_HEAD_MS', 'it takes over',
       'test/scenario/nodes.test.ts'],
-    ['`sync`: an aggregator for the run', DAEMON_READY_MS, 'DAEMON_READY_MS', 'exit 4', HEAD],
+    ['`sync`: an aggregator for the run, since its replay last advanced', DAEMON_READY_MS, 'DAEMON_READY_MS',
+      'exit 4', REPLAY],
+    ['`sync`: a run whose disk is full', SYNC_FULL_DISK_MS, 'SYNC_FULL_DISK_MS', 'exit 4',
+      'test/scenario/full-disk.lab.test.ts'],
     ['`sync`: a run in which nothing moves any more', SYNC_STALL_MS, 'SYNC_STALL_MS', 'exit 4',
       'test/scenario/leaving.test.ts'],
     ['`doctor`: versions of programs, all at once', PROGRAM_ANSWER_MS, 'PROGRAM_ANSWER_MS', 'no version',

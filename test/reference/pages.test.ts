@@ -13,6 +13,7 @@ import * as ofHttp from '../../lib/limits-http.ts'
 import * as ofLedger from '../../lib/limits-ledger.ts'
 import * as ofLocks from '../../lib/limits-lock.ts'
 import * as ofProvenance from '../../lib/limits-provenance.ts'
+import * as ofRecovery from '../../lib/limits-recovery.ts'
 import * as others from '../../lib/limits.ts'
 import { BOUNDS, boundsPage } from './bounds.ts'
 import { errorsPage } from './errors.ts'
@@ -40,6 +41,7 @@ describe('a setting', () => {
 describe('a bound', () => {
   const limits = {
     ...others, ...ofComet, ...ofConfig, ...ofConsole, ...ofHttp, ...ofLedger, ...ofLocks, ...ofProvenance,
+    ...ofRecovery,
   }
 
   it('is a number of seconds that a person can wait for, made of limits that there are', () => {

@@ -59,6 +59,8 @@ class Delivery(NamedTuple):
         warning = self._timeout_warning() if timed_out else self.mark.released() if self.mark else None
         if warning:
             self.say(warning)
+        if warning or self.is_first:
+            self.keeper.report_full_disk()
         if self.pod is not None:
             self.pod.end()
         if self.mark is not None:
