@@ -1,6 +1,6 @@
 /**
- * What `run.artifact()` says of a version: names and places, and no content of a file, which the agent of the
- * node reads. Only bytes are stored at once.
+ * The record of `run.artifact()`. Files get a snapshot, which the agent of the node stores later; bytes are
+ * stored at once.
  */
 import { statSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
@@ -8,6 +8,7 @@ import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { keep } from '../artifact/index.ts'
 import { whyNoName } from '../artifact/core-names.ts'
+import { takeSnapshot, type Owner } from '../artifact/snapshot.ts'
 import { useVersion } from '../artifact/use.ts'
 import { monotonicMs, sleep, wallMs } from '../clock.ts'
 import { errnoOf } from '../errors.ts'
@@ -26,13 +27,15 @@ export class Versions {
   readonly #recorder: Recorder
   readonly #dir: string
   readonly #runDir: () => string | null
+  readonly #owner: Owner
   readonly #begun = wallMs()
   /** How often each name was said without a step. */
   readonly #said = new Map<string, number>()
 
   /** `dir`: parent of the run directories, whose store takes bytes. `runDir`: once it is known. */
-  constructor(recorder: Recorder, dir: string, runDir: () => string | null) {
+  constructor(recorder: Recorder, dir: string, runDir: () => string | null, owner: Owner) {
     this.#recorder = recorder
+    this.#owner = owner
     this.#dir = dir
     this.#runDir = runDir
   }
@@ -40,6 +43,12 @@ export class Versions {
   say(name: string, source: AssetSource, options: ArtifactOptions): Artifact {
     const said = this.#recorder.say('artifact', (current) => {
       const body = artifactBody(this.#dir, name, source, options ?? {})
+      if (body.path !== undefined) {
+        Object.assign(body, takeSnapshot(body.path, {
+          parent: this.#dir, owner: this.#owner, sharded: body.sharded, copy: options?.policy !== 'immutable',
+          warn: (message) => this.#recorder.refusals.warn(`artifact ${name}: ${message}`),
+        }))
+      }
       if (body.step !== null) return body
       const call = this.#said.get(name) ?? 0
       this.#said.set(name, call + 1)
@@ -74,7 +83,10 @@ function artifactBody(
 ): ArtifactSaid {
   const why = typeof name === 'string' ? whyNoName(name) : 'its name must be a string'
   if (why !== null) throw new Error(why)
-  const { type = 'model', step, metadata, aliases = [], sharded } = options
+  const { type = 'model', step, metadata, aliases = [], sharded, policy = 'mutable' } = options
+  if (policy !== 'mutable' && policy !== 'immutable') {
+    throw new Error(`${name}: its policy must be "mutable" or "immutable"`)
+  }
   const all = [aliases].flat()
   if (!all.every((alias) => typeof alias === 'string' && alias !== '')) {
     throw new Error(`${name}: its aliases must be a list of strings`)

@@ -5,6 +5,7 @@
  */
 import { messageOf } from '../errors.ts'
 import type { CountsType } from '../record/index.ts'
+import type { Owner } from '../artifact/snapshot.ts'
 import { NONE, Versions } from './artifacts.ts'
 import { classesToConfusion, numbersToHistogram } from './counts.ts'
 import type { Recorder } from './recorder.ts'
@@ -26,11 +27,14 @@ type Any = <T extends unknown[]>(
 
 const LOG: Takes = [['values'], ['step', 'weight']]
 
-const ARTIFACT: Takes = [['name', 'path'], ['type', 'step', 'aliases', 'metadata', 'sharded']]
+const ARTIFACT: Takes = [['name', 'path'], ['type', 'step', 'aliases', 'metadata', 'sharded', 'policy']]
 
 /** `dir`: parent of the run directories. `runDir`: once it is known. */
-export function callsOf(recorder: Recorder, dir: string, runDir: () => string | null = () => null): Calls {
-  const versions = new Versions(recorder, dir, runDir)
+export function callsOf(
+  recorder: Recorder, dir: string, runDir: () => string | null = () => null,
+  owner: Owner = { instance: '0', rank: 0 },
+): Calls {
+  const versions = new Versions(recorder, dir, runDir, owner)
   const any: Any = (call, takes, write) => (...given) => {
     const fitting = fit(recorder, call, takes, given)
     if (fitting !== null) write(...fitting as Parameters<typeof write>)

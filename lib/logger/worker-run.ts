@@ -109,7 +109,7 @@ export class WorkerRun implements Run {
     this.#journal = journal
     this.#recorder = recorder
     this.#keeper = keeper
-    const calls = callsOf(recorder, facts.dir, () => this.dir)
+    const calls = callsOf(recorder, facts.dir, () => this.dir, { instance: journal.instance, rank: facts.rank })
     this.log = calls.log
     this.params = calls.params
     this.text = calls.text
