@@ -15,6 +15,10 @@ export const ARTIFACT_KNOWN_MAX = 200_000
 export const ARTIFACT_METRICS_MAX = 1000
 /** Newest versions that `status` lists; all are counted. */
 export const ARTIFACTS_SHOWN_MAX = 1000
+/** Versions and aliases that are named on stderr at exit as not stored; `audit` has the others. */
+export const ARTIFACT_PROBLEMS_TOLD_MAX = 5
+/** So much of the error of a failed `run.artifact()` is recorded. */
+export const ARTIFACT_ERROR_CHARS_MAX = 2000
 /** After a registry that could not take a version, the next try comes so much later (ms). */
 export const ARTIFACT_RETRY_MS = 5000
 /** Who waits for a version looks this often (ms). */

@@ -6,3 +6,5 @@ export const EXIT_FAILED_GRACE_MS = 2000
 export const EXIT_REMOTE_POLL_MS = 200
 /** A process waits for the final status of this many of its newest runs; each costs a file descriptor. */
 export const EXIT_RUNS_MAX = 64
+/** A trainer that has to report an artifact is released this long (ms) before its exit timeout, at most. */
+export const EXIT_REPORT_MS = 1000

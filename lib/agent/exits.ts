@@ -9,8 +9,10 @@ import { readStatus } from '../backend/local.ts'
 import { wallMs } from '../clock.ts'
 import { ExitMark } from '../journal/exit-mark.ts'
 import { procStart } from '../journal/index.ts'
-import { EXIT_REMOTE_POLL_MS } from '../limits-exit.ts'
+import { EXIT_REMOTE_POLL_MS, EXIT_REPORT_MS } from '../limits-exit.ts'
+import { artifactReport } from '../record/artifact-report.ts'
 import type { Origin } from '../record/index.ts'
+import type { RunStatus } from '../record/run-status.ts'
 import type { EndRequest } from '../wire/index.ts'
 import { exitAction, type ExitFacts } from './core-exit.ts'
 import type { Feed } from './feed.ts'
@@ -76,12 +78,14 @@ export class Exits {
       const since = mark.exitingSince
       if (waiter.dir !== dir || this.#isAggregatorGone(waiter)) {
         this.isOver = since !== null
-        this.#release(waiter, isAggregatorLocal ? warningOf(waiter.dir) : '')
+        this.#release(waiter, isAggregatorLocal ? joined(finalReport(waiter.dir)) : '')
         continue
       }
       const action = procStart(origin.pid) !== origin.procStart ? 'release'
         : since === null ? null : exitAction(this.#factsOf(waiter, since))
-      if (action === 'release') this.#release(waiter, '')
+      const late = action === 'release' ? [] : this.#timeoutReport(waiter)
+      if (action === 'release') this.#release(waiter, isAggregatorLocal ? joined(rankReport(waiter)) : '')
+      else if (late.length > 0) this.#release(waiter, joined(late))
       else mark.beat(wallMs())
       if (action === 'abandon-missing') request = 'joined-ranks'
       else if (action === 'wait') request ??= 'all-ranks'
@@ -108,6 +112,20 @@ export class Exits {
     const isNeeded = [...feeds.values()].some(({ origin, instance }) =>
       origin.role !== 'agent' && uplink.core.stateOf(instance) !== 'refused')
     return !isNeeded && !seeker.elected
+  }
+
+  /** A trainer that reaches its exit timeout hears nothing more, so problems are passed on just before. */
+  #timeoutReport({ mark, dir, isAggregatorLocal }: Waiter): string[] {
+    const { exitTimeoutMs } = this.#options
+    const leftMs = (mark.exitingSince ?? Infinity) + exitTimeoutMs - wallMs()
+    const isDue = isAggregatorLocal && leftMs < Math.min(EXIT_REPORT_MS, exitTimeoutMs / 4)
+    const status = isDue ? readStatus(dir) : null
+    if (status?.artifactProblems === undefined) return []
+    return [
+      `the run has not ended within ${exitTimeoutMs / 1000} s (RANKZERO_EXIT_TIMEOUT). If this container `
+      + `stops first, finish it with: rankzero sync ${status.run} --dir ${dirname(dir)}`,
+      ...artifactReport(status.run, status.artifactProblems),
+    ]
   }
 
   #release(waiter: Waiter, warning: string): void {
@@ -144,10 +162,24 @@ export class Exits {
   }
 }
 
-/** What the trainer should print about a run whose aggregator is gone; '' if everything is delivered. */
-function warningOf(dir: string): string {
+/** The trainer prefixes only the first line. */
+const joined = (lines: readonly string[]): string => lines.join('\nrankzero: ')
+
+/** While the run goes on, only a rank's own failures are certain. The last rank reports the rest. */
+function rankReport({ dir, origin }: Waiter): string[] {
+  const { run = '', artifactProblems = [] } = readStatus(dir) ?? {}
+  return artifactReport(run, artifactProblems.filter(({ failedRanks }) => failedRanks.includes(origin.rank)))
+}
+
+/** What the trainer should print about a run whose aggregator is gone. */
+function finalReport(dir: string): string[] {
   const status = readStatus(dir)
-  if (status === null) return ''
+  if (status === null) return []
+  return [warningOf(status, dir), ...artifactReport(status.run, status.artifactProblems)].filter(Boolean)
+}
+
+/** '' if everything is delivered. */
+function warningOf(status: RunStatus, dir: string): string {
   const fix = `Run: rankzero sync ${status.run} --dir ${dirname(dir)}`
   if (status.state !== 'ended') return `the aggregator stopped before the run had ended. ${fix}`
   const pending = status.backends.flatMap(({ name, pending: points, assets, versions }) =>

@@ -32,6 +32,7 @@ Per backend:                                 admitted = delivered + thinned + su
   delivered  in a row that was accepted        superseded replaced by a later value before that
   thinned    left out, by a stated rule        rejected   refused for good
   pending    not accepted yet                  resent     sent again after an ambiguous failure
+Artifact versions and aliases that were not stored are listed by name. They do not change the exit status.
 
 Example:
   rankzero audit latest --json`)
@@ -75,6 +76,7 @@ function auditText(books: Audit & { fault?: string; remedy?: string }): string {
     `${style('bold', books.run)}  ${books.status ?? 'not ended'}: the books are ${verdict}, ${rest}\n`,
     ...books.fault === undefined ? [] : [`${style('red', 'fault')}  ${books.fault}; ${books.remedy}\n`],
     ...books.problems.map((problem) => `${style('red', 'problem')}  ${problem}\n`),
+    ...(books.artifactProblems ?? []).map(({ message }) => `${style('red', message)}\n`),
     ...books.ranks.flatMap(({ rank, attempt, underway }) => underway === undefined ? []
       : [`rank ${rank}, try ${attempt}: ${plural(underway, 'lost point')} ${underway === 1 ? 'was' : 'were'} `
         + 'on the way from a device when the process was killed\n']),

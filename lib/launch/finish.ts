@@ -14,6 +14,7 @@ import { syncCall } from './core-cure.ts'
 import { howItFailed, isFailure, type Exit, type Failed } from './core-outcome.ts'
 import { count, plural, progress, say } from './progress.ts'
 import { statusPath } from '../backend/local.ts'
+import { artifactReport } from '../record/artifact-report.ts'
 import type { BackendStatus, RunStatus } from '../record/run-status.ts'
 
 /**
@@ -218,6 +219,7 @@ export function report(told: Told): void {
     if (warning !== undefined) say(`backend ${name}: ${warning}`)
     if (versions?.refusal !== undefined) say(`backend ${name}: ${versions.refusal}`)
   }
+  artifactReport(run, status?.artifactProblems).forEach(say)
   if (status !== null && status.books.lost > 0) {
     const audit = `rankzero audit ${run} --dir ${dir}`
     say(`${plural(status.books.lost, 'point')} lost; to see by which ranks: ${audit}`)

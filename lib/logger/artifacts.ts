@@ -11,8 +11,9 @@ import { whyNoName } from '../artifact/core-names.ts'
 import { takeSnapshot, type Owner } from '../artifact/snapshot.ts'
 import { useVersion } from '../artifact/use.ts'
 import { monotonicMs, sleep, wallMs } from '../clock.ts'
-import { errnoOf } from '../errors.ts'
-import { ARTIFACT_WAIT_MS } from '../limits-artifact.ts'
+import { errnoOf, messageOf } from '../errors.ts'
+import { ARTIFACT_ERROR_CHARS_MAX, ARTIFACT_WAIT_MS } from '../limits-artifact.ts'
+import { ARTIFACT_NAME_CHARS_MAX } from '../limits-asset.ts'
 import { isUri, type ArtifactSaid, type ArtifactUse } from '../record/artifact.ts'
 import type { PendingPart, RunStatus, VersionStatus } from '../record/run-status.ts'
 import { described, referred } from './assets.ts'
@@ -41,20 +42,39 @@ export class Versions {
   }
 
   say(name: string, source: AssetSource, options: ArtifactOptions): Artifact {
+    let error: string | undefined
     const said = this.#recorder.say('artifact', (current) => {
-      const body = artifactBody(this.#dir, name, source, options ?? {})
-      if (body.path !== undefined) {
-        Object.assign(body, takeSnapshot(body.path, {
-          parent: this.#dir, owner: this.#owner, sharded: body.sharded, copy: options?.policy !== 'immutable',
-          warn: (message) => this.#recorder.refusals.warn(`artifact ${name}: ${message}`),
-        }))
+      try {
+        return this.#describe(name, source, options ?? {}, current)
+      } catch (cause) {
+        error = messageOf(cause).slice(0, ARTIFACT_ERROR_CHARS_MAX)
+        throw cause
       }
-      if (body.step !== null) return body
-      const call = this.#said.get(name) ?? 0
-      this.#said.set(name, call + 1)
-      return { ...body, call, ...current !== null && { current } }
     })
-    return said === null ? NONE : artifactOf(said, this.#runDir, this.#begun)
+    if (error !== undefined && typeof name === 'string' && name !== '') {
+      const step = Number.isSafeInteger(options?.step) ? options.step : null
+      const failed = { name: name.slice(0, ARTIFACT_NAME_CHARS_MAX), step, error }
+      this.#recorder.say('artifact', () => ({ failed }))
+    }
+    if (said === null) return NONE
+    this.#recorder.lastArtifact = name
+    return artifactOf(said, this.#runDir, this.#begun)
+  }
+
+  #describe(
+    name: string, source: AssetSource, options: ArtifactOptions, current: number | null,
+  ): ArtifactSaid {
+    const body = artifactBody(this.#dir, name, source, options)
+    if (body.path !== undefined) {
+      Object.assign(body, takeSnapshot(body.path, {
+        parent: this.#dir, owner: this.#owner, sharded: body.sharded, copy: options.policy !== 'immutable',
+        warn: (message) => this.#recorder.refusals.warn(`artifact ${name}: ${message}`),
+      }))
+    }
+    if (body.step !== null) return body
+    const call = this.#said.get(name) ?? 0
+    this.#said.set(name, call + 1)
+    return { ...body, call, ...current !== null && { current } }
   }
 
   use(reference: string): string | null {

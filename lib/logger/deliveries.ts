@@ -26,6 +26,8 @@ export interface Delivery {
   isFirst: boolean
   /** Parent of the run directories. */
   dir: string
+  /** The last record is held back until the files of every artifact are stored. */
+  lastArtifact: string | null
   /** Null: only the records are waited for, not the end of the run. */
   mark: ExitMark | null
 }
@@ -82,11 +84,13 @@ function free(one: Delivery, warning: string): void {
 }
 
 function timeoutWarning(one: Delivery): string {
-  const { last, path, timeoutMs, dir } = one
+  const { last, path, timeoutMs, dir, lastArtifact } = one
   const left = leftOf(one)
+  const artifacts = lastArtifact === null ? '' : `\nrankzero: artifact ${lastArtifact}, and earlier ones, `
+    + 'may not be stored yet; rankzero audit lists what is missing'
   return left > 0
     ? `${left} of ${last} records were not delivered within ${timeoutMs / 1000} s. They wait in ${path}; `
-      + 'an agent goes on, and rankzero sync delivers what it leaves.'
+      + `an agent goes on, and rankzero sync delivers what it leaves.${artifacts}`
     : `the run has not ended within ${timeoutMs / 1000} s (RANKZERO_EXIT_TIMEOUT). It continues in the `
       + `background; if this container stops first, finish it with: rankzero sync --all --dir ${dir}`
 }

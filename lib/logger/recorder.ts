@@ -28,6 +28,8 @@ const PARAMS_BYTES_MAX = RECORD_BYTES_MAX - 1024
 
 export class Recorder {
   readonly refusals = new Refusals()
+  /** The name in the last `run.artifact()`, for the message of an exit that times out. */
+  lastArtifact: string | null = null
   readonly #journal: JournalWriter
   readonly #shapes: Shapes
   /** Newest first. */

@@ -205,7 +205,7 @@ export class WorkerRun implements Run {
       const say = (line: string): void => sayLine(this.rank, line)
       waitLater({
         path: journal.path, last, keeper: this.#keeper, timeoutMs: exitTimeoutMs, say, pod: this.#pod,
-        isFirst: this.localRank === 0, dir: this.#facts.dir,
+        isFirst: this.localRank === 0, dir: this.#facts.dir, lastArtifact: this.#recorder.lastArtifact,
       }, exit)
     } else {
       this.#pod?.end()

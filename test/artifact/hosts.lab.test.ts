@@ -30,7 +30,10 @@ it('files stay on their host, count as pending, and complete the version when th
     MASTER_ADDR: net.name(0), MASTER_PORT: '29511',
     T_ROOT: place.root,
   }))
-  for (const { ended } of ranks) expect(await ended).toMatchObject({ code: 0, stderr: '' })
+  expect(await Promise.all(ranks.map(({ ended }) => ended))).toMatchObject([
+    { code: 0, stderr: expect.stringMatching(/ckpt:1 .* is incomplete.* in the store of h1/) },
+    { code: 0, stderr: '' },
+  ])
   await until('the end of the run', 60_000, () => place.picture()?.state === 'ended')
   expect(versionsOf(place)).toMatchObject([{ state: 'incomplete', missing: [1], files: 1 }])
   expect(place.picture()!.artifacts!.pending).toEqual([{ name: 'ckpt', step: 1, rank: 1, host: 'h1' }])

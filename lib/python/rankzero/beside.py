@@ -3,7 +3,7 @@ import threading
 from typing import Any, Callable, Dict, Iterable, Mapping, Optional, Sequence
 
 from .arguments import forgiving
-from .versions import NONE, Artifact, artifact_body, use_body
+from .versions import NONE, Artifact, artifact_body, failed_body, use_body
 from .assets import asset_body, is_facts
 from .compiled import RunState
 from .format import Kind, json_bytes
@@ -40,6 +40,7 @@ class Beside(Run, RunState):
         """Of histograms and confusion matrices, which may be called as metrics are."""
         self._versions: Dict[str, int] = {}
         """How often each artifact was said without a step."""
+        self._last_artifact: Optional[str] = None
         self._began = now_ms()
 
     def _between(self, what: str, value: Any, write: Callable[[], bool]) -> None:
@@ -84,10 +85,15 @@ class Beside(Run, RunState):
         except Exception as error:
             if is_foreign(error):
                 raise
+            why = str(error) or error.__class__.__name__
             with self._lock:
-                self._refusals.fail("artifact", str(error) or error.__class__.__name__)
+                self._refusals.fail("artifact", why)
+            failed = failed_body(name, step, why)
+            if failed is not None:
+                self._between("artifact", None, lambda: self._payload(Kind.artifact, failed))
             return NONE
         with self._lock:
+            self._last_artifact = name
             call = self._versions.get(name, 0)
             if body["step"] is None:
                 self._versions[name] = call + 1

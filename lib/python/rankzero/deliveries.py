@@ -33,6 +33,8 @@ class Delivery(NamedTuple):
     """Local rank 0."""
     dir: str
     """Parent of the run directories."""
+    last_artifact: Optional[str] = None
+    """The last record is held back until the files of every artifact are stored."""
     mark: Optional[ExitMark] = None
     """None: only the records are waited for, not the end of the run."""
 
@@ -59,6 +61,9 @@ class Delivery(NamedTuple):
         warning = self._timeout_warning() if timed_out else self.mark.released() if self.mark else None
         if warning:
             self.say(warning)
+        if timed_out and self.last_artifact is not None and self.left() > 0:
+            self.say("artifact %s, and earlier ones, may not be stored yet; rankzero audit lists what is "
+                     "missing" % self.last_artifact)
         if warning or self.is_first:
             self.keeper.report_full_disk()
         if self.pod is not None:

@@ -10,11 +10,13 @@ from time import monotonic, sleep
 from typing import TYPE_CHECKING, Any, Callable, Dict, Iterable, Mapping, Optional, Tuple
 
 from .assets import described, keep, path_of, referred
-from .limits import ARTIFACT_NAME_CHARS_MAX, ARTIFACT_WAIT_MS
+from .limits import ARTIFACT_ERROR_CHARS_MAX, ARTIFACT_NAME_CHARS_MAX, ARTIFACT_WAIT_MS
 from .texts import as_native
 
 if TYPE_CHECKING:
     from .types import Run
+from .texts import as_utf8
+from .values import step_of
 
 URI = re.compile(r"[a-zA-Z][a-zA-Z0-9+.-]*:/")
 ODD = re.compile(r"[:@\\\x00-\x1f\x7f-\x9f]")
@@ -106,6 +108,15 @@ def artifact_body(
     if sharded is not None:
         body["sharded"] = bool(sharded)
     return {**body, **_placed(directory, name, source)}
+
+
+def failed_body(name: Any, step: Any, error: str) -> Optional[Dict[str, Any]]:
+    """The record of a call that failed, for `audit`. None: the call has no name to report."""
+    if not isinstance(name, str) or name == "":
+        return None
+    number = None if step is None else step_of(step)
+    error = as_utf8(error[:ARTIFACT_ERROR_CHARS_MAX])
+    return {"failed": {"name": name[:ARTIFACT_NAME_CHARS_MAX], "step": number, "error": error}}
 
 
 def use_body(run: "Run", directory: str, reference: Any) -> Tuple[Dict[str, Any], Optional[str]]:

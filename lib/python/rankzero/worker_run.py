@@ -280,7 +280,7 @@ class WorkerRun(Recorder):
         if journal.path and not self._facts.is_supervised():
             wait_later(Delivery(
                 journal.path, last, self._keeper, self._facts.exit_timeout_ms / 1000, self._say, self._pod,
-                self.local_rank == 0, self._facts.dir,
+                self.local_rank == 0, self._facts.dir, self._last_artifact,
             ), self._exit or 0)
         elif self._pod is not None:
             self._pod.end()
