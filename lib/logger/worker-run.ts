@@ -109,7 +109,8 @@ export class WorkerRun implements Run {
     this.#journal = journal
     this.#recorder = recorder
     this.#keeper = keeper
-    const calls = callsOf(recorder, facts.dir, () => this.dir, { instance: journal.instance, rank: facts.rank })
+    const owner = { instance: journal.instance, rank: facts.rank }
+    const calls = callsOf(recorder, facts.dir, () => this.dir, owner)
     this.log = calls.log
     this.params = calls.params
     this.text = calls.text

@@ -26,8 +26,9 @@ it('finds the rank in a file name', () => {
   expect(names.map(suggestedRank)).toEqual([3, 2, 5, null, null])
 })
 
-it.each(['half written', 'busy', 'changed'])("takes a shard from its writer when others saw it %s", (seen) => {
-  expect(outcome(shard(0, { 'shard-0': 'a', 'shard-1': seen }), shard(1, { 'shard-0': 'next', 'shard-1': 'b' })))
+it.each(['half written', 'busy', 'changed'])('takes a shard from its writer if others saw it %s', (seen) => {
+  const first = shard(0, { 'shard-0': 'a', 'shard-1': seen })
+  expect(outcome(first, shard(1, { 'shard-0': 'next', 'shard-1': 'b' })))
     .toEqual([['shard-0=a', 'shard-1=b'], {}])
 })
 
@@ -41,7 +42,8 @@ it('rejects a changed file of unknown writer, although another rank has a later 
 })
 
 it("rejects a file that was being written, unless it is another rank's", () => {
-  expect(outcome(shard(0, { 'shard-1.tmp': 'busy' }), shard(1, { 'shard-1': 'b' }))).toEqual([['shard-1=b'], {}])
+  expect(outcome(shard(0, { 'shard-1.tmp': 'busy' }), shard(1, { 'shard-1': 'b' })))
+    .toEqual([['shard-1=b'], {}])
   expect(outcome(shard(0, { model: 'busy' }), shard(1, { model: 'b' }))).toEqual([['model=b'], {}])
   expect(outcome(shard(0, { model: 'busy' }), shard(1, {}))[1]).toEqual({ 0: 'model' })
 })

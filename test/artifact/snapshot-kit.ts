@@ -67,6 +67,8 @@ export class Checkpoint {
   texts = (part: StoredPart): Record<string, string> => Object.fromEntries(
     Object.entries(this.stored(part)).map(([name, file]) => [name, readFileSync(file, 'utf8')]))
 
-  copyOf = ({ fields }: Taken, index = 0): string => join(snapshotsOf(this.parent), `${fields.snapshot}/${index}`)
+  copyOf = ({ fields }: Taken, index = 0): string =>
+    join(snapshotsOf(this.parent), `${fields.snapshot}/${index}`)
+
   leftovers = (): string[] => readdirSync(snapshotsOf(this.parent)).toSorted()
 }

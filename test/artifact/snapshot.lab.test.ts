@@ -16,11 +16,12 @@ afterEach(() => place.dispose())
 
 const LIBRARY = resolve(import.meta.dirname, '../../dist/index.js')
 const UNSHARE = ['/usr/bin/unshare', '-pfmu', '--mount-proc', '--kill-child']
+const ISOLATE = 'hostname "$0"; mount -t tmpfs shm /dev/shm'
 const RUN = [process.execPath, CLI, 'run']
 
 /** Runs a command with its own PIDs, host name and /dev/shm, after the shell command `setup`. */
 const container = (host: string, command: string[], setup = ':'): Promise<Ended> => place.run(
-  [...UNSHARE, 'sh', '-c', `hostname "$0"; mount -t tmpfs shm /dev/shm; ${setup}; exec "$@"`, host, ...command],
+  [...UNSHARE, 'sh', '-c', `${ISOLATE}; ${setup}; exec "$@"`, host, ...command],
   envOf(place),
 )
 
@@ -106,7 +107,8 @@ for policy in "mutable", "immutable":
         file.write(policy)
     run.artifact(policy, policy, policy=policy)
 os.unlink("mutable")
-while not os.path.exists(run.dir + "/status.json") or '"immutable"' not in open(run.dir + "/status.json").read():
+status = run.dir + "/status.json"
+while not os.path.exists(status) or '"immutable"' not in open(status).read():
     time.sleep(0.05)
 rankzero.snapshot._write_inventory = lambda *_: os.kill(os.getpid(), signal.SIGKILL)
 run.artifact("killed", "immutable")`)
@@ -135,7 +137,7 @@ os.unlink("ckpt/weights")`)
   expect(versionsOf(place))
     .toMatchObject([{ name: 'safe', files: 2, metadata: { 'epoch': 1, 'rankzero.skipped': skipped } }])
   expect(place.picture()!.artifacts!.pending)
-    .toMatchObject([{ name: 'changed', error: expect.stringMatching(/weights was deleted after it was logged/) }])
+    .toMatchObject([{ name: 'changed', error: expect.stringMatching(/weights was deleted/) }])
 })
 
 it('falls back to immutable when the snapshot does not fit, and skips an unreadable file', async () => {
@@ -152,7 +154,7 @@ it('falls back to immutable when the snapshot does not fit, and skips an unreada
     [process.execPath, script(place, `import { init } from '${LIBRARY}'
 console.log(await init().artifact('net', 'ckpt').wait(120_000))`, 'train.mjs')],
   ]
-  const ended = await Promise.all(programs.map((program) => container('pod', [...limited, ...program], small)))
+  const ended = await Promise.all(programs.map((argv) => container('pod', [...limited, ...argv], small)))
   for (const { stdout, stderr } of ended) {
     expect(stderr).toMatch(/no snapshot of .* not enough disk space .* Falling back to policy "immutable"/)
     expect(stderr).toContain('"private" cannot be read (EACCES)')

@@ -59,7 +59,8 @@ own. 'best' keeps versions that lack the metric; if all lack it, gc fails and re
 Example:
   rankzero artifacts gc --dry-run --keep 'net: last 5'`)
   .action(async (flags: Flags) => {
-    const [report, strays, snapshots = 0] = flags.remote === undefined ? inStore(flags) : await inBucket(flags)
+    const [report, strays, snapshots = 0] =
+      flags.remote === undefined ? inStore(flags) : await inBucket(flags)
     const hint = strays.size === 0 || flags.strays === true ? ''
       : `${size(sum(strays))} in ${plural(strays.size, 'file')} of no version and no run here: `
         + '--strays lets them go, too\n'

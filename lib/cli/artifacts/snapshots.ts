@@ -17,7 +17,9 @@ function mayNeedSnapshots({ dir, lives }: RunAssets): boolean {
 }
 
 /** Returns how many finished snapshots remain that no run of this directory waits for. */
-export function collectSnapshots(dir: string, runs: readonly RunAssets[], options: SnapshotGcOptions): number {
+export function collectSnapshots(
+  dir: string, runs: readonly RunAssets[], options: SnapshotGcOptions,
+): number {
   const before = wallMs() - options.graceMs
   const mayBeNeeded = runs.some(mayNeedSnapshots)
   let strays = 0

@@ -11,7 +11,11 @@ from contextlib import suppress
 from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Set, Tuple
 
 from .limits import (
-    ASSET_CHUNK_BYTES, SNAPSHOT_CHECK_BYTES, SNAPSHOT_POLL_MS, SNAPSHOT_RESERVE_BYTES, SNAPSHOT_STALL_MS,
+    ASSET_CHUNK_BYTES,
+    SNAPSHOT_CHECK_BYTES,
+    SNAPSHOT_POLL_MS,
+    SNAPSHOT_RESERVE_BYTES,
+    SNAPSHOT_STALL_MS,
 )
 from .process import write_whole
 
