@@ -32,6 +32,9 @@ const UNNAMED = [
   new RegExp(`()(?<![\\w-])(?:${KEY_FORMATS.join('|')})`, 'g'),
 ]
 
+/** Help texts show where a login goes. */
+const EXAMPLE_LOGIN = '://USER:PASSWORD'
+
 const NAME_END = new RegExp(`${LAST_WORD}(?![\\w-])`, 'gi')
 /** Reads a name backwards from its end, with the word before it in `API key: …` and `login(key=…)`. */
 const WHOLE_NAME = /(?<=((?:\b(?:api|access|secret|auth) |login\()?[\w.-]*))/iy
@@ -88,13 +91,13 @@ function secretAfter(before: string, after: string): number {
   const { start, end, value, isQuoted } = valueAt(after, separator.length)
   if (/:[ \t]*$/.test(separator)) {
     // Prose has colons too: "next token: the", "invalid password: try again".
-    const isProse = !isQuoted && /^[a-z]+$/i.test(value) && /^,? \w/.test(after.slice(end))
+    const isProse = !isQuoted && /^[a-z]+:?$/i.test(value) && /^,? \w/.test(after.slice(end))
     if (isProse || /^token$/i.test(name)) evidence = Evidence.opaque
   }
   // `ms/token=12.5` is a measurement, and `PWD=/home/me` a directory.
   if (/^token$/i.test(name) && /^[\d.]{1,15}$/.test(value)) return -1
   if (/^(?:OLD)?PWD$/.test(name) && value.startsWith('/')) return -1
-  if (!isQuoted && /^[[{]/.test(value)) return -1
+  if ((!isQuoted && /^[[{]/.test(value)) || value.includes(EXAMPLE_LOGIN)) return -1
   return isSecretValue(value, Math.max(evidence, least) as Evidence) ? start : -1
 }
 
@@ -119,7 +122,9 @@ const HINT = new RegExp(`${NAME_END.source}|://|PRIVATE KEY|hooks|bearer |basic 
 function withoutUnnamed(text: string, known: readonly string[]): string {
   let result = text
   for (const secret of known) result = result.replaceAll(secret, HIDDEN)
-  for (const pattern of UNNAMED) result = result.replace(pattern, `$1${HIDDEN}`)
+  for (const pattern of UNNAMED) {
+    result = result.replace(pattern, (all, kept: string) => all.endsWith(EXAMPLE_LOGIN) ? all : kept + HIDDEN)
+  }
   return result
 }
 

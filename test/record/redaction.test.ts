@@ -47,6 +47,7 @@ describe('a text', () => {
     'abfss://data@account.dfs.core.windows.net/x', 'https://host/f?key=train/1.png',
     'train --hf-token \'***\'',
     'used as HTTP bearer authorization', 'newline_token = "|NEWLINE|"',
+    'file /run/secret: ENOENT: no such file', 'other credentials: HTTPS_PROXY=http://USER:PASSWORD@HOST',
     'Missing key model.layers.0.self_attn.weight', 'GOOGLE_APPLICATION_CREDENTIALS=/etc/gcp/key.json',
   ])('%s stays', (text) => {
     expect(withoutSecrets(text)).toBe(text)

@@ -3,6 +3,7 @@ import { fstatSync, statSync, writeSync } from 'node:fs'
 import { Socket } from 'node:net'
 import { runAggregator, type AggregatorOptions } from '../../aggregator/index.ts'
 import { backendSettings } from '../../backend/index.ts'
+import { isAboutUnused } from '../../config/backend-settings.ts'
 import { currentConfig, type CurrentConfig } from '../../config/central.ts'
 import { findSetting } from '../../config/find.ts'
 import { resolveKeys, type KeyName, type Keys } from '../../config/keys.ts'
@@ -52,7 +53,7 @@ async function serve(argv: readonly string[], tell: (line: object) => void): Pro
   const flags = read(argv, texts, switches)
   const config = await currentConfig(process.env, CONFIG_FRESH_MS)
   sources.layers = config.layers
-  const remarks = remarksOf(config)
+  const remarks = remarksOf(config, setting(flags, 'backend'))
   const meeting = flags['new'] === true ? null : meetingOf(flags)
   const locks = locksOf(meeting ?? '')
   if (locks.instead !== null) remarks.push(`locks are in ${locks.dir}: ${locks.instead}`)
@@ -118,9 +119,10 @@ async function keysOf(names: readonly KeyName[], remarks: string[]): Promise<Key
 }
 
 /** A run that goes on is not stopped by what somebody has written in a file meanwhile. */
-const remarksOf = ({ problems, stale }: CurrentConfig): string[] => [
+const remarksOf = ({ problems, stale }: CurrentConfig, backends: readonly string[]): string[] => [
   ...stale === null ? [] : [`the central configuration is not known to be current: ${stale}`],
-  ...problems.map(({ message, remedy }) => `${message}; it is ignored. ${remedy}`),
+  ...problems.filter((problem) => !isAboutUnused(problem, backends))
+    .map(({ message, remedy }) => `${message}; it is ignored. ${remedy}`),
 ]
 
 /**
