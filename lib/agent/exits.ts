@@ -4,12 +4,12 @@
  * A trainer is tracked from the removal of its delivered journal until the aggregator is gone, or until
  * core-exit.ts finds that it need not wait.
  */
-import { dirname } from 'node:path'
-import { readStatus } from '../backend/local.ts'
+import { dirname, join } from 'node:path'
 import { wallMs } from '../clock.ts'
 import { ExitMark } from '../journal/exit-mark.ts'
 import { procStart } from '../journal/index.ts'
 import { EXIT_REMOTE_POLL_MS, EXIT_REPORT_MS } from '../limits-exit.ts'
+import { readJson } from '../lock/index.ts'
 import { artifactReport } from '../record/artifact-report.ts'
 import type { Origin } from '../record/index.ts'
 import type { RunStatus } from '../record/run-status.ts'
@@ -161,6 +161,8 @@ export class Exits {
     return spansNodes ? 'remote' : 'gone'
   }
 }
+
+const readStatus = (dir: string): RunStatus | null => readJson<RunStatus>(join(dir, 'status.json'))
 
 /** The trainer prefixes only the first line. */
 const joined = (lines: readonly string[]): string => lines.join('\nrankzero: ')

@@ -5,6 +5,7 @@
 import { COMET_CHECK_MS, COMET_LAST_BEAT_MS } from '../../lib/limits-comet.ts'
 import { CONFIG_FETCH_MS, KEY_COMMAND_MS } from '../../lib/limits-config.ts'
 import { CONSOLE_DRAIN_MS, CONSOLE_STALL_MS } from '../../lib/limits-console.ts'
+import { EXIT_FAILED_GRACE_MS } from '../../lib/limits-exit.ts'
 import { LEDGER_BUSY_MS, LOCK_COMMIT_MS, LOCK_TRIES, LOCK_TRY_PAUSE_MS } from '../../lib/limits-ledger.ts'
 import {
   HTTP_CALL_MS, HTTP_ISSUER_MS, HTTP_RATE_MIN, HTTP_UNSENT_BYTES_MAX,
@@ -121,10 +122,17 @@ const TRAINER: Part = {
       'RANKZERO_EXIT_TIMEOUT', 'they are lost, and counted', 'test/python/device.lab.test.ts'],
     ['exit, supervised, whatever hangs', 0, 'the supervisor waits instead', 'nothing', HEAD],
     ['exit, not supervised (Node)', EXIT_TIMEOUT_MS, 'RANKZERO_EXIT_TIMEOUT',
-      'stderr says how many records wait; the agent goes on, else `sync`', `${DISK}, ${HEAD}, ${NET}`],
+      'stderr says what is not delivered; the agent goes on, else `sync`', `${DISK}, ${HEAD}, ${NET}`],
     ['… in Python: exit, `sys.exit`, exception, multiprocessing children', EXIT_TIMEOUT_MS + SHELL_MS,
       'RANKZERO_EXIT_TIMEOUT + SHELL_MS', 'the same', `${DISK}, ${HEAD}`],
-    ['the end by a signal', 0, 'no hook runs', 'the agent delivers the tail', 'test/scenario/deaths.test.ts'],
+    ['… ranks that never joined', EXIT_TIMEOUT_MS / 2, 'half of RANKZERO_EXIT_TIMEOUT',
+      'the run ends without them, unless they are alive on this node', 'test/scenario/exit.lab.test.ts'],
+    ['… ranks that still run, after a failure', EXIT_FAILED_GRACE_MS, 'EXIT_FAILED_GRACE_MS',
+      'the last rank ends the run', 'test/agent/core-exit.test.ts'],
+    ['SIGTERM, not supervised: a container\'s command, or a Python rank', EXIT_TIMEOUT_MS,
+      'RANKZERO_EXIT_TIMEOUT', 'as for the exit', 'test/scenario/exit.lab.test.ts'],
+    ['any other end by a signal', 0, 'no hook runs', 'the agent delivers the tail',
+      'test/scenario/deaths.test.ts'],
     ['a child that has no rank of its own', 0, 'its parent waits', 'nothing',
       'test/python/children.test.ts'],
   ],
@@ -158,8 +166,8 @@ const DAEMONS: Part = {
       'test/config/config.test.ts'],
     ['aggregator, a peer that does not shake hands', HANDSHAKE_MS, 'HANDSHAKE_MS', 'it is closed',
       'test/transport/security.test.ts'],
-    ['aggregator, all ranks ended, no supervisor', RUN_LINGER_MS, 'RUN_LINGER_MS', 'the session is closed',
-      'test/scenario/leaving.test.ts'],
+    ['aggregator, all ranks ended, no supervisor and no trainer waits', RUN_LINGER_MS, 'RUN_LINGER_MS',
+      'the session is closed', 'test/scenario/leaving.test.ts'],
     ['aggregator, a node that went silent while all others ended', MEMBER_SILENT_MS, 'MEMBER_SILENT_MS',
       'the session is closed, that node syncs', 'test/state/members.test.ts'],
     ['aggregator, ranks that never joined', JOIN_TIMEOUT_MS, 'JOIN_TIMEOUT_MS', 'rows seal without them',

@@ -9,6 +9,7 @@ import { fileNameOf, flagOf, settingOf } from '../../lib/config/find.ts'
 import * as ofComet from '../../lib/limits-comet.ts'
 import * as ofConfig from '../../lib/limits-config.ts'
 import * as ofConsole from '../../lib/limits-console.ts'
+import * as ofExit from '../../lib/limits-exit.ts'
 import * as ofHttp from '../../lib/limits-http.ts'
 import * as ofLedger from '../../lib/limits-ledger.ts'
 import * as ofLocks from '../../lib/limits-lock.ts'
@@ -41,7 +42,7 @@ describe('a setting', () => {
 describe('a bound', () => {
   const limits = {
     ...others, ...ofComet, ...ofConfig, ...ofConsole, ...ofHttp, ...ofLedger, ...ofLocks, ...ofProvenance,
-    ...ofRecovery,
+    ...ofRecovery, ...ofExit,
   }
 
   it('is a number of seconds that a person can wait for, made of limits that there are', () => {

@@ -214,7 +214,7 @@ it('a backend that is down is reported within the exit timeout, and the run ends
   const { code, stderr } = await net.start(0, command, { ...place.env, ...env }).ended
   expect(code).toBe(0)
   // A busy machine may reach the timeout first.
-  expect(stderr).toMatch(/(undelivered data \(points for mlflow: 1\)|has not ended within 6 s).*rankzero sync/)
+  expect(stderr).toMatch(/(\(points for mlflow: 1\)|has not ended within 6 s).*rankzero sync/)
 })
 
 describe('pods', () => {
