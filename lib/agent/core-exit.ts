@@ -43,6 +43,6 @@ export function exitAction(facts: ExitFacts): ExitAction {
     case 'gone': return 'abandon-missing'
     case 'remote': return isOverdue ? 'abandon-missing' : 'wait'
     case 'alive': return isOverdue ? 'release' : waitForLive
-    case 'unknown': return 'release'
+    default: return 'release'
   }
 }

@@ -91,7 +91,7 @@ setInterval(() => {
     const { code, stderr } = await container(sweep()).ended
     expect(code, stderr).toBe(1)
     expect(stderr).not.toContain('rankzero: ')
-    expect(statuses().toSorted()).toEqual(['failed', 'finished', 'finished'])
+    expect(statuses().toSorted((a, b) => a!.localeCompare(b!))).toEqual(['failed', 'finished', 'finished'])
     expect((await place.run(['artifacts', 'get', 'model:latest', '--out', 'got'])).code).toBe(0)
   })
 
