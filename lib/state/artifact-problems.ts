@@ -51,8 +51,8 @@ function whyPending(open: readonly OpenCall[]): string {
   if (fault !== undefined) return `${fault}; fix that, then run rankzero sync`
   const unread = open.filter(({ isStored }) => !isStored)
   if (unread.length > 0) {
-    return `the files of ${ranks(unread.map(({ rank }) => rank))} are still to be read on ${unread[0]!.host}; `
-      + 'rankzero sync completes it'
+    const whose = ranks(unread.map(({ rank }) => rank))
+    return `the files of ${whose} are still to be read on ${unread[0]!.host}; rankzero sync completes it`
   }
   return `the files of ${ranks(open.map(({ rank }) => rank))} are in the store of ${open[0]!.host} and in no `
     + 'version; run rankzero sync, after copying .assets if that node has its own'
