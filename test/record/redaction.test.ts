@@ -116,7 +116,7 @@ describe('a patch', () => {
     ['a.py', `+os.environ.setdefault("WANDB_API_KEY", "${HEX}")`], ['a.py', `+login("${HEX}")`],
     ['a.py', `+parser.add_argument("--api-key", type=str, default="${HEX}")`],
     ['a.yaml', `+wandb_key: ${HEX}`],
-    ['a.sh', `+python train.py --hf-token ${HEX}`], ['a.md', `+export HF_TOKEN=${HEX}`],
+    ['a.sh', `+python train.py --hf-token ${HEX}`], ['a.rst', `+export HF_TOKEN=${HEX}`],
     ['Dockerfile', `+ENV WANDB_API_KEY ${HEX}`], ['pod.yaml', `+  - name: HF_TOKEN\n+    value: ${HEX}`],
     ['a.yaml', '-U2FsdGVkX1\n+host: db'],
   ])('leaves out %s with %j', (path, text) => {
