@@ -75,7 +75,8 @@ export function gcText({ verdicts, frees, freed, waiting }: GcReport, isDry: boo
   const labelOf = labelerOf(verdicts.map(({ version }) => version))
   const rows = verdicts.map(({ version, keep, rule }) => [
     `${labelOf(version)}:${version.version}`, keep.length > 0 ? 'stays' : style('red', go),
-    size(version.bytes), keep.length > 0 ? keep.join(', ') : rule === null ? '--assets-of' : `rule ${rule.text}`,
+    size(version.bytes),
+    keep.length > 0 ? keep.join(', ') : rule === null ? '--assets-of' : `rule ${rule.text}`,
   ])
   const going = verdicts.filter(({ keep }) => keep.length === 0).length
   const names = Object.entries(frees).filter(([, bytes]) => bytes > 0)
