@@ -57,7 +57,8 @@ function tableOf(rows: (string | null)[][]): string {
 }
 
 function rowOf(one: RunSummary): (string | null)[] {
-  const { run, state, status, project, name, group, durationMs, ranks, books, metrics, metricCount, why } = one
+  const { run, state, status, project, name, group, durationMs, ranks, books, metrics, why } = one
+  const { metricCount } = one
   const values = metrics.slice(0, VALUES_SHOWN).map(({ metric, value, best }) =>
     `${metric} ${brief(value)}${best === undefined ? '' : ` (best ${brief(best.value)})`}`)
   const more = metricCount > VALUES_SHOWN ? [`… ${count(metricCount - values.length)} more`] : []

@@ -115,7 +115,8 @@ export class RunMetadata {
     const asset = assetOf(body)
     if (asset === null || this.assets.has(identityOf(asset))) return
     this.assets.add(identityOf(asset))
-    const { metadata: _, ...shown } = asset
+    const shown = { ...asset }
+    delete shown.metadata
     this.newest = [...this.newest.slice(1 - ASSETS_SHOWN_MAX), { ...shown, host, rank }]
   }
 }
