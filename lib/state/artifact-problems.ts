@@ -72,7 +72,7 @@ export class Refusals {
 
   aliases(rank: number, { name, aliases }: ArtifactSaid): void {
     for (const alias of Array.isArray(aliases) ? aliases : []) {
-      const why = alias === LATEST ? null : whyNoAlias(String(alias))
+      const why = typeof alias !== 'string' || alias === LATEST ? null : whyNoAlias(alias)
       if (why === null) continue
       this.#add(rank, name, null, `artifact ${name} did not get the alias ${JSON.stringify(alias)}: ${why}; `
         + 'set another with rankzero artifacts alias')
