@@ -1,5 +1,5 @@
 /** Retention in a bucket, also while others push and when it is killed. */
-import { rmSync } from 'node:fs'
+import { rmSync, writeFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { openRemote } from '../../lib/artifact/remote/store.ts'
 import { Lab, URI } from './s3-lab.ts'
@@ -98,14 +98,17 @@ test('projects keep their own latest, aliases and retention, also in an old inde
 
 test('the bucket ranks by validation that was logged after the upload', async () => {
   const machine = (await new Lab().start()).machine()
-  const { code, stderr } = await machine.job(`
+  const job = machine.job(`
 import time
 for step in range(3):
     run.artifact("net", b"%d" % step, step=step).wait(60)
-while run.dir is None or '"delivered":3' not in open(run.dir + "/status.json").read().replace(" ", ""):
+while not os.path.exists("uploaded"):
     time.sleep(0.2)
 for step, loss in enumerate([0.1, 0.9, 0.5]):
-    run.log({"val/loss": loss}, step=step)`).ended
+    run.log({"val/loss": loss}, step=step)`)
+  await expect.poll(() => machine.remote.list({ name: 'net' })).toHaveLength(3)
+  writeFileSync(`${machine.root}/uploaded`, '')
+  const { code, stderr } = await job.ended
   expect(code, stderr).toBe(0)
   await machine.gc('--keep', 'net: best 1 min val/loss')
   expect((await machine.remote.list({ name: 'net' })).map(({ step, metrics }) => [step, metrics]))
