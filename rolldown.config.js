@@ -9,8 +9,9 @@ const ENTRIES = [
   'index', 'read', 'cli/drill/trainer',
   // What tests and benchmarks use in processes of their own.
   'agent/index', 'aggregator/commit', 'artifact/registry', 'state/index', 'aggregator/intake', 'journal/index',
-  'journal/process', 'launch/pipes', 'ledger/index', 'ledger/ledger', 'ledger/lockdb', 'limits', 'spawn',
+  'journal/process', 'launch/pipes', 'ledger/index', 'ledger/ledger', 'ledger/lockdb', 'daemon/spawn',
   'transport/index', 'wire/index',
+  'agent/limits', 'base/limits', 'daemon/limits', 'state/limits',
 ]
 const isOurs = (id) => /^([./]|zod(\/|$))/.test(id)
 

@@ -25,7 +25,7 @@ export const importDist = (path) => import(new URL(path, DIST))
 export const pageBeside = (path) => `${path.replace(/\.json$/, '')}.html`
 /** What spawn.ts puts into the environment of a daemon. */
 export async function daemonEnv() {
-  const { DAEMON_MEMORY } = await importDist('limits.js')
+  const { DAEMON_MEMORY } = await importDist('daemon/limits.js')
   return Object.fromEntries(DAEMON_MEMORY.split(' ').map((pair) => pair.split(/=(.*)/)))
 }
 export const report = (measures) => { console.log(JSON.stringify(measures)) }

@@ -1,5 +1,5 @@
 /** rankzero: one experiment, every rank. The only public door. */
-export { EXIT, ERRORS, RankzeroError, type ErrorCode } from './errors.ts'
+export { EXIT, ERRORS, RankzeroError, type ErrorCode } from './base/errors.ts'
 export {
   currentRun, end, init, log, type Artifact, type ArtifactOptions, type AssetOptions, type AssetReference,
   type AssetSource, type AudioSource, type Canvas, type ImageSource, type InitOptions, type LogOptions,

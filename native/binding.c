@@ -1,5 +1,5 @@
 /*
- * Node-API shim: converts arguments and results, nothing else. lib/native.ts documents the calls.
+ * Node-API shim: converts arguments and results, nothing else. lib/base/native.ts documents the calls.
  *
  * A refusal of the system is a value (null, -1); only arguments of a wrong type throw.
  * A mapping is freed once: by unmap(), or by the garbage collector's finalizer when nobody called it.

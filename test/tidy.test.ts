@@ -16,17 +16,11 @@ const COLUMNS_MAX = 110
 const README_LINES_MAX = 200
 const README_CODE_BEFORE = 40
 
-/** Numbers by what they are about; they need nothing. */
-const LIMITS = readdirSync(join(import.meta.dirname, '../lib')).filter((name) => name.startsWith('limits-'))
-/** From the ground up: a room (or a lone file of lib/) imports only what stands above it here, and itself. */
+/** From the ground up: a folder or entry point of lib/ imports only itself and what precedes it here. */
 const ORDER = [
-  'errors.ts', 'limits.ts', ...LIMITS,
-  'clock.ts', 'files.ts', 'home.ts', 'package.ts', 'installation.ts', 'aside.ts', 'pipe-lines.ts',
-  'temporary.ts', 'rank', 'record',
-  'http', 'config', 'native.ts', 'journal', 'job-runs.ts', 'spawn.ts', 'diary.ts', 'ledger', 's3',
-  'artifact',
+  'base', 'rank', 'record', 'http', 'config', 'journal', 'daemon', 'ledger', 's3', 'artifact',
   'logger', 'wire', 'lock', 'transport', 'agent', 'backend', 'session', 'state', 'query', 'delivery',
-  'aggregator', 'launch', 'relay', 'ui', 'cli', 'read.ts', 'index.ts',
+  'aggregator', 'launch', 'reader', 'read.ts', 'relay', 'ui', 'cli', 'index.ts',
 ]
 /** The only rooms that may name a library; every library that lib/ uses is here. */
 const LIBRARIES: Record<string, string[]> = {
@@ -47,7 +41,10 @@ const LIBRARIES: Record<string, string[]> = {
   'zod': ['config'],
   'zod/mini': ['wire'],
 }
-const PURE = ['errors.ts', 'limits.ts', ...LIMITS, 'rank', 'record', 'state', 'wire']
+const PURE = ['rank', 'record', 'state', 'wire']
+const PURE_FILES = /\/(core[^/]*|limits|base\/(errors|crc32|printable))\.ts$/
+/** Folders of independent modules, without a main file. */
+const TOOLBOXES = ['base', 'daemon', 'reader']
 const CLOCKS = ['Date.now', 'performance.now', 'process.hrtime', 'new Date()', 'setTimeout', 'setInterval']
 
 // --- sources
@@ -112,10 +109,10 @@ function importsOf(source: Source): Import[] {
   return found
 }
 
-/** `lib/wire/frames.ts` is of room `wire`, `lib/errors.ts` is its own. */
+/** `lib/wire/frames.ts` is of room `wire`, `lib/read.ts` is its own. */
 const roomOf = (path: string): string => path.split('/')[1] ?? ''
 const resolveFrom = (source: Source, name: string): string => join(dirname(source.path), name)
-const isPure = (path: string): boolean => PURE.includes(roomOf(path)) || /(^|\/)core[^/]*\.ts$/.test(path)
+const isPure = (path: string): boolean => PURE.includes(roomOf(path)) || PURE_FILES.test(path)
 
 /** Modules named by a whole string literal: catches `require('x')` and `createRequire(…)('x')` as well. */
 function literalsOf(source: Source): string[] {
@@ -241,7 +238,7 @@ function functionSizes(sources: Source[]): string[] {
 
 /** The main file of a room (index.ts, or main.ts, or the file that bears its name) says what the room is. */
 function roomComments(sources: Source[]): string[] {
-  const rooms = new Set(sources.map(({ path }) => roomOf(path)))
+  const rooms = new Set(sources.map(({ path }) => roomOf(path)).filter((room) => !TOOLBOXES.includes(room)))
   return [...rooms].flatMap((room) => {
     const mains = room.endsWith('.ts')
       ? [`lib/${room}`]
@@ -275,6 +272,10 @@ describe('the source keeps its laws', () => {
     const page = readFileSync(join(ROOT, 'docs/contributing/architecture.md'), 'utf8')
     const listed = [...page.matchAll(/^\| `([a-z0-9]+)\/` \|/gm)].map((found) => found[1]!)
     expect(listed).toEqual([...ORDER.filter((room) => !room.endsWith('.ts')), 'python'])
+  })
+  test('only the two entry points are loose files of lib/', () => {
+    expect(lib.map(({ path }) => roomOf(path)).filter((room) => room.includes('.')).sort())
+      .toEqual(['index.ts', 'read.ts'])
   })
   test('no file imports itself through others', () => { expect(importCycles(lib)).toEqual([]) })
   test('each library has its room', () => { expect(libraryRooms(lib)).toEqual([]) })

@@ -16,7 +16,8 @@ const { Intake } = await importDist('aggregator/intake.js')
 const { Committer } = await importDist('aggregator/commit.js')
 const { State } = await importDist('state/index.js')
 const { openLedger } = await importDist('ledger/index.js')
-const limits = await importDist('limits.js')
+const { JOIN_TIMEOUT_MS, SEAL_AFTER_MS } = await importDist('base/limits.js')
+const { OPEN_ROWS_BYTES_MAX } = await importDist('state/limits.js')
 
 const names = Array.from({ length: METRICS }, (_, i) => `group_${i % 7}/metric_${i}`)
 const origins = Array.from({ length: RANKS }, (_, rank) => ({
@@ -62,9 +63,9 @@ function cursorsOnly() {
 
 function wholeState(ledger) {
   const state = new State({
-    sealAfterMs: limits.SEAL_AFTER_MS,
-    joinTimeoutMs: limits.JOIN_TIMEOUT_MS,
-    openRowsBytesMax: limits.OPEN_ROWS_BYTES_MAX,
+    sealAfterMs: SEAL_AFTER_MS,
+    joinTimeoutMs: JOIN_TIMEOUT_MS,
+    openRowsBytesMax: OPEN_ROWS_BYTES_MAX,
     decode: decodeBatch,
   })
   const notes = origins.flatMap((origin) => state.join(origin, 1, 1000, { ledgerBefore: null, offset: 0 }))

@@ -15,7 +15,7 @@ const { BatchBuilder, decodeFrame, encodeFrame, PROTOCOL_VERSION } = await impor
 const { connectDealer, readKeys } = await importDist('transport/index.js')
 const {
   BEAT_INTERVAL_MS, FLIGHT_BYTES_MAX, RECONNECT_MS_MAX, RECONNECT_MS_MIN,
-} = await importDist('limits.js')
+} = await importDist('agent/limits.js')
 
 /** A socket and its monitor for each node. */
 context.maxSockets = 4 * nodes + 64

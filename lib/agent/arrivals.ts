@@ -6,9 +6,9 @@
  * one is told once and left where it is.
  */
 import { hostname } from 'node:os'
-import { messageOf } from '../errors.ts'
+import { messageOf } from '../base/errors.ts'
 import { listJournals, openReader, procStart, type JournalReader } from '../journal/index.ts'
-import { SCAN_INTERVAL_MS } from '../limits.ts'
+import { SCAN_INTERVAL_MS } from './limits.ts'
 import type { Origin } from '../record/index.ts'
 import type { Notes } from './notes.ts'
 

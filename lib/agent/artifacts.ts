@@ -9,7 +9,8 @@
  * left after that is found in the ledger by the head (aggregator/versions.ts), so nothing is kept here.
  */
 import type { Storer } from '../artifact/storer.ts'
-import { ARTIFACT_LATER_MS, ARTIFACT_SILENCE_MS } from '../limits-artifact.ts'
+import { ARTIFACT_SILENCE_MS } from '../artifact/limits.ts'
+import { ARTIFACT_LATER_MS } from './limits.ts'
 import type { ArtifactPart, ArtifactSaid } from '../record/artifact.ts'
 import type { InstanceId } from '../record/index.ts'
 import type { Feed } from './feed.ts'

@@ -4,7 +4,7 @@
  * A container stops with its command and takes agent and aggregator along, so the last rank of a node waits
  * for the final status. Earlier ranks do not: a launcher, or a rank that trains on, may be waiting for them.
  */
-import { EXIT_FAILED_GRACE_MS } from '../limits-exit.ts'
+import { EXIT_FAILED_GRACE_MS } from './limits.ts'
 
 /** What keeps a run open, according to its aggregator: ranks that are running, or that have not joined. */
 export type OpenRanks = 'running' | 'missing'

@@ -1,4 +1,4 @@
-import { AGENT_LINGER_MS, HEAD_PATIENCE_MS } from '../limits.ts'
+import { AGENT_LINGER_MS, HEAD_PATIENCE_MS } from './limits.ts'
 
 /** What the agent's end depends on; all times in ms of one clock. */
 export interface LeaveFacts {

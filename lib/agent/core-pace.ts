@@ -7,7 +7,7 @@
  */
 import {
   DRAIN_BUSY_MS, DRAIN_INTERVAL_MS, DRAIN_INTERVAL_MS_MAX, DRAIN_ROUND_BYTES, HEAD_BATCHES_PER_S,
-} from '../limits.ts'
+} from './limits.ts'
 import type { Origin } from '../record/index.ts'
 
 /** Ranks of the job, as the largest of its instances here knows it; an elastic one may have grown. */

@@ -5,18 +5,17 @@
  * Invariants: the network is never waited for; a journal that fills while nothing is acknowledged goes to
  * disk before its owner has to count losses; one feed that fails is told once and holds up no other.
  */
-import { wallMs } from '../clock.ts'
-import { errnoOf, messageOf } from '../errors.ts'
-import {
-  BATCH_BYTES, DRAIN_BUSY_MS, JOURNAL_CHECK_MS, RING_BYTES, SPOOL_AFTER_MS, SPOOL_PASS_BYTES,
-} from '../limits.ts'
+import { wallMs } from '../base/clock.ts'
+import { errnoOf, messageOf } from '../base/errors.ts'
+import { RING_BYTES } from '../journal/limits.ts'
+import { BATCH_BYTES, DRAIN_BUSY_MS, JOURNAL_CHECK_MS, SPOOL_AFTER_MS, SPOOL_PASS_BYTES } from './limits.ts'
 import type { InstanceId } from '../record/index.ts'
 import { pauseMs, worldSizeOf } from './core-pace.ts'
 import { settled, type Deaths } from './deaths.ts'
 import type { Feed } from './feed.ts'
 import type { Notes } from './notes.ts'
-import type { Spool } from './spool.ts'
-import type { Uplink } from './uplink.ts'
+import type { Spool } from './spool/spool.ts'
+import type { Uplink } from './uplink/uplink.ts'
 
 export interface DrainOptions {
   feeds: ReadonlyMap<InstanceId, Feed>

@@ -5,10 +5,10 @@
  * core-exit.ts finds that it need not wait.
  */
 import { dirname, join } from 'node:path'
-import { wallMs } from '../clock.ts'
+import { wallMs } from '../base/clock.ts'
 import { ExitMark } from '../journal/exit-mark.ts'
 import { procStart } from '../journal/index.ts'
-import { EXIT_REMOTE_POLL_MS, EXIT_REPORT_MS } from '../limits-exit.ts'
+import { EXIT_REMOTE_POLL_MS, EXIT_REPORT_MS } from './limits.ts'
 import { readJson } from '../lock/index.ts'
 import { artifactReport } from '../record/artifact-report.ts'
 import type { Origin } from '../record/index.ts'
@@ -17,8 +17,8 @@ import type { EndRequest } from '../wire/index.ts'
 import { exitAction, type ExitFacts } from './core-exit.ts'
 import type { Feed } from './feed.ts'
 import { hasOtherWorkers, launchOf, parentOf } from './process-tree.ts'
-import type { Seeker } from './seek.ts'
-import type { Uplink } from './uplink.ts'
+import type { Seeker } from './discovery/seek.ts'
+import type { Uplink } from './uplink/uplink.ts'
 
 export interface ExitsOptions {
   feeds: ReadonlyMap<string, Feed>

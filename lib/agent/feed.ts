@@ -6,8 +6,7 @@
  * or on disk; a batch has all that is there, up to its size.
  * It does not know connections; who is alive is told to it (deaths.ts).
  */
-import { CALM_BACKLOG_BYTES } from '../limits-memory.ts'
-import { BATCH_BYTES, HELLO_NAMES_MAX, JOURNAL_CHECK_MS } from '../limits.ts'
+import { BATCH_BYTES, CALM_BACKLOG_BYTES, HELLO_NAMES_MAX, JOURNAL_CHECK_MS } from './limits.ts'
 import type { JournalReader } from '../journal/types.ts'
 import {
   Kind, type Bodies, type Departure, type InstanceId, type Origin, type RecordSink,
@@ -17,8 +16,8 @@ import type { Runtime } from '../record/provenance.ts'
 import { redactRecord } from '../record/redaction.ts'
 import { secretsOf } from '../record/secret-names.ts'
 import { BatchBuilder, type Layout } from '../wire/index.ts'
-import type { FactsBody, SkipBody } from './core-spool.ts'
-import type { Shelf } from './shelf.ts'
+import type { FactsBody, SkipBody } from './spool/core-spool.ts'
+import type { Shelf } from './spool/shelf.ts'
 import { batchFrom, bytesOf, skipUnit, type Unit } from './unit.ts'
 
 const utf8 = new TextDecoder()

@@ -14,10 +14,10 @@
  */
 import { hostname } from 'node:os'
 import { Storer } from '../artifact/storer.ts'
-import { monotonicMs, wallMs } from '../clock.ts'
+import { monotonicMs, wallMs } from '../base/clock.ts'
 import { elect } from '../lock/index.ts'
-import { COMMAND_OVER } from '../spawn.ts'
-import { Heads } from './heads.ts'
+import { COMMAND_OVER } from '../daemon/spawn.ts'
+import { Heads } from './failover/heads.ts'
 import { agentLockName, JobAgent } from './job.ts'
 import type { AgentOptions } from './shift.ts'
 

@@ -7,7 +7,7 @@
  */
 import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { jobRunsPath, readJobRuns } from '../job-runs.ts'
+import { jobRunsPath, readJobRuns } from '../journal/job-runs.ts'
 import { shmDir } from '../journal/index.ts'
 import { elect, type Election } from '../lock/index.ts'
 import { Arrivals } from './arrivals.ts'

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { openDiary, type Diary } from '../diary.ts'
-import { whyNotOurs } from '../files.ts'
+import { openDiary, type Diary } from '../daemon/log.ts'
+import { whyNotOurs } from '../base/files.ts'
 
 /** Facts told once; a place that fails anew each second must not fill the diary. */
 const TOLD_MAX = 1000

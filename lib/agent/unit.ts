@@ -1,6 +1,6 @@
 import { Kind, type InstanceId } from '../record/index.ts'
 import { BatchBuilder, decodeBatch } from '../wire/index.ts'
-import type { SkipBody } from './core-spool.ts'
+import type { SkipBody } from './spool/core-spool.ts'
 
 /** What goes to the head for a range of seqs: the records, or the news that they are lost. */
 export type Unit =

@@ -1,19 +1,19 @@
 import { hostname } from 'node:os'
 import type { Backend } from '../backend/index.ts'
 import { logPath } from '../backend/local.ts'
-import { atMost, forwardClock, Pulse, ToldClock } from '../clock.ts'
+import { atMost, forwardClock, Pulse, ToldClock } from '../base/clock.ts'
 import { Outboxes } from '../delivery/index.ts'
 import { RunEvents } from '../delivery/run-events.ts'
-import { openDiary, type Diary } from '../diary.ts'
-import { messageOf } from '../errors.ts'
+import { openDiary, type Diary } from '../daemon/log.ts'
+import { messageOf } from '../base/errors.ts'
 import { procStart } from '../journal/index.ts'
 import { fullDiskIn } from '../ledger/full-disk.ts'
 import type { Ledger } from '../ledger/index.ts'
-import { SEAL_SOON_RECORDS } from '../limits-memory.ts'
+import { END_POLL_MS } from '../delivery/limits.ts'
+import { ACK_LINGER_MS } from '../session/limits.ts'
 import {
-  ACK_LINGER_MS, END_POLL_MS, MEMBER_SILENT_MS, SNAPSHOT_INTERVAL_MS, SNAPSHOT_PART_MAX,
-  TICK_IDLE_MS, TICK_REST_MS,
-} from '../limits.ts'
+  MEMBER_SILENT_MS, SEAL_SOON_RECORDS, SNAPSHOT_INTERVAL_MS, SNAPSHOT_PART_MAX, TICK_IDLE_MS, TICK_REST_MS,
+} from './limits.ts'
 import { removeMeeting, removeShared, writeMeeting } from '../lock/index.ts'
 import type { StatusContext } from '../query/status.ts'
 import type { Endpoint, RunStatus } from '../record/run-status.ts'

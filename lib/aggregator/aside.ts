@@ -9,8 +9,8 @@
  */
 import { existsSync } from 'node:fs'
 import { ledgerPath } from '../backend/local.ts'
-import { wallMs } from '../clock.ts'
-import { messageOf } from '../errors.ts'
+import { wallMs } from '../base/clock.ts'
+import { messageOf } from '../base/errors.ts'
 import { setAside } from '../ledger/durable.ts'
 import { isDamaged, openLedger, type Ledger } from '../ledger/index.ts'
 import { otherRun } from '../query/index.ts'

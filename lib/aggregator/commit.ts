@@ -1,10 +1,11 @@
-import { monotonicMs } from '../clock.ts'
-import { errnoOf, messageOf, RankzeroError } from '../errors.ts'
+import { monotonicMs } from '../base/clock.ts'
+import { errnoOf, messageOf, RankzeroError } from '../base/errors.ts'
 import type { Entry, EntryDraft, Ledger } from '../ledger/index.ts'
 import type { Batch } from '../wire/index.ts'
+import { COMMIT_RETRY_MS } from '../delivery/limits.ts'
 import {
-  COMMIT_BYTES, COMMIT_INTERVAL_MS, COMMIT_INTERVAL_MS_MAX, COMMIT_MANY, COMMIT_PART, COMMIT_RETRY_MS,
-} from '../limits.ts'
+  COMMIT_BYTES, COMMIT_INTERVAL_MS, COMMIT_INTERVAL_MS_MAX, COMMIT_MANY, COMMIT_PART,
+} from './limits.ts'
 
 interface Queued {
   /** Null: a barrier. */

@@ -1,4 +1,5 @@
-import { HEIR_AFTER_MS, MEMBER_SILENT_MS } from '../limits.ts'
+import { HEIR_AFTER_MS } from '../state/limits.ts'
+import { MEMBER_SILENT_MS } from './limits.ts'
 
 /** Time that we slept through ourselves (stopped, suspended) is no silence of others. Pure. */
 export class Wake {

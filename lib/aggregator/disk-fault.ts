@@ -2,8 +2,8 @@
 import { rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { Backend } from '../backend/index.ts'
-import { wallMs } from '../clock.ts'
-import { whyNotOurs } from '../files.ts'
+import { wallMs } from '../base/clock.ts'
+import { whyNotOurs } from '../base/files.ts'
 import {
   diskFaultPath, fullDiskRemedy, listDiskFaults, readDiskFault, type DiskFault,
 } from '../journal/disk-fault.ts'
@@ -12,7 +12,7 @@ import { fullDiskIn, fullDiskOf, fullDiskText, probeFullDisk } from '../ledger/f
 import { readBegun, readMeeting } from '../lock/index.ts'
 import { meetingOfRun } from '../rank/index.ts'
 import type { RunStatus } from '../record/run-status.ts'
-import { replaceFile } from '../temporary.ts'
+import { replaceFile } from '../base/temporary.ts'
 import type { AggregatorOptions } from './options.ts'
 
 type Place = Pick<DiskFault, 'meeting' | 'run' | 'dir'>

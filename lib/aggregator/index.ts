@@ -9,7 +9,7 @@
  * It does not start anything, and it does not care whose child it is. A higher term in its ledger is another
  * process's: then it leaves and writes nothing more (docs/reference/failover.md).
  */
-import { messageOf, RankzeroError } from '../errors.ts'
+import { messageOf, RankzeroError } from '../base/errors.ts'
 import { Aggregator } from './aggregator.ts'
 import { reportFailedStart } from './disk-fault.ts'
 import { loadFor, winServed, type Served } from './open.ts'

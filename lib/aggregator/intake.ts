@@ -1,5 +1,6 @@
-import { messageOf, RankzeroError } from '../errors.ts'
-import { CLOCK_UNKNOWN_MS, CREDIT_BYTES } from '../limits.ts'
+import { messageOf, RankzeroError } from '../base/errors.ts'
+import { CLOCK_UNKNOWN_MS } from '../agent/limits.ts'
+import { CREDIT_BYTES } from './limits.ts'
 import type { Agent } from '../query/status.ts'
 import type { Origin } from '../record/index.ts'
 import type { State } from '../state/index.ts'

@@ -1,8 +1,8 @@
 import type { Outcome } from '../backend/index.ts'
 import type { Outboxes } from '../delivery/index.ts'
-import type { Diary } from '../diary.ts'
+import type { Diary } from '../daemon/log.ts'
 import { Gate } from '../http/gate.ts'
-import { LEASE_AGAIN_MS } from '../limits-lock.ts'
+import { LEASE_AGAIN_MS } from '../lock/limits.ts'
 import type { Session } from '../session/index.ts'
 
 /** Trackers hear of an experiment from one run at a time: nothing goes out while another may have its key. */

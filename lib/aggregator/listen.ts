@@ -3,10 +3,10 @@
  * all interfaces for those of others, with the run secret. Frames of both go the same way.
  */
 import { join } from 'node:path'
-import { announce } from '../agent/announce.ts'
-import { ownAddresses } from '../agent/names.ts'
-import type { Diary } from '../diary.ts'
-import { messageOf } from '../errors.ts'
+import { announce } from '../agent/discovery/announce.ts'
+import { ownAddresses } from '../agent/discovery/names.ts'
+import type { Diary } from '../daemon/log.ts'
+import { messageOf } from '../base/errors.ts'
 import { meetingSecretPath, writeShared } from '../lock/index.ts'
 import type { Endpoint } from '../record/run-status.ts'
 import { bindRouter, bindWide, ensureKeys, readKeys, type Router } from '../transport/index.ts'

@@ -1,5 +1,5 @@
 import type { Backend } from '../backend/index.ts'
-import { HEALTH_INTERVAL_MS } from '../limits.ts'
+import { HEALTH_INTERVAL_MS } from './limits.ts'
 import { statusOf, type StatusContext } from '../query/status.ts'
 import { redactDocument } from '../record/redaction.ts'
 import { GOOD_HEALTH, type HealthStatus, type RunStatus } from '../record/run-status.ts'

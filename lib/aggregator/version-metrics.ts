@@ -4,9 +4,9 @@
  */
 import type { Registry } from '../artifact/registry.ts'
 import type { MetricsUpdate } from '../artifact/types.ts'
-import { monotonicMs } from '../clock.ts'
+import { monotonicMs } from '../base/clock.ts'
 import type { Ledger } from '../ledger/index.ts'
-import { VERSION_METRICS_SLICE_MS } from '../limits-retention.ts'
+import { VERSION_METRICS_SLICE_MS } from './limits.ts'
 import { StepMetrics } from '../query/step-metrics.ts'
 import type { DueVersion } from '../state/artifacts.ts'
 import type { State } from '../state/index.ts'

@@ -2,7 +2,7 @@
  * The files of a version: paths that stay inside of it, one file per path, and a digest of them all.
  */
 import { createHash } from 'node:crypto'
-import { RankzeroError } from '../errors.ts'
+import { RankzeroError } from '../base/errors.ts'
 
 /** A file, or a reference (`uri`), of which size and digest may be known. */
 export interface ArtifactFile {

@@ -6,8 +6,8 @@
  * files than the one before shares most of its manifests with it.
  */
 import { createHash } from 'node:crypto'
-import { RankzeroError } from '../errors.ts'
-import { MANIFEST_BYTES_MAX } from '../limits-asset.ts'
+import { RankzeroError } from '../base/errors.ts'
+import { MANIFEST_BYTES_MAX } from './limits.ts'
 import { whyNoPath, type ArtifactFile } from './core-files.ts'
 
 const ARTIFACT_TYPE = 'application/vnd.rankzero.artifact.v1+json'

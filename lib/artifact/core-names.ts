@@ -4,8 +4,8 @@
  *
  * Names become folders where versions are laid out, so none may lead out of one.
  */
-import { RankzeroError } from '../errors.ts'
-import { ARTIFACT_NAME_CHARS_MAX } from '../limits-asset.ts'
+import { RankzeroError } from '../base/errors.ts'
+import { ARTIFACT_NAME_CHARS_MAX } from './limits.ts'
 
 /** The alias that nobody gives: the newest complete version has it. */
 export const LATEST = 'latest'

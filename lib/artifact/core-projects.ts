@@ -4,7 +4,7 @@
  * `latest` and aliases belong to one project. Version numbers are unique per name across the whole store, so
  * `ckpt:3` identifies the same version for every caller, also after a second project has logged `ckpt`.
  */
-import { RankzeroError } from '../errors.ts'
+import { RankzeroError } from '../base/errors.ts'
 import { parseReference, whyNoName } from './core-names.ts'
 
 /** The queries that a local registry, a bucket and the dashboard each answer from their own data. */

@@ -5,7 +5,7 @@
  * rule that lets it go. A name without a rule keeps all its versions. Each project is judged on its own.
  */
 import type { Rule } from '../config/core-rules.ts'
-import { RankzeroError } from '../errors.ts'
+import { RankzeroError } from '../base/errors.ts'
 import { collectionOf } from './core-projects.ts'
 import type { Version } from './types.ts'
 

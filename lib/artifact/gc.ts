@@ -11,7 +11,7 @@
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Rule } from '../config/core-rules.ts'
-import { GC_GRACE_MS } from '../limits-asset.ts'
+import { GC_GRACE_MS } from './limits.ts'
 import { noteUnneeded, setMetrics, tell } from './changes.ts'
 import { judge, type Verdict } from './core-retention.ts'
 import { storeOf } from './index.ts'

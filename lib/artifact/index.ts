@@ -19,9 +19,9 @@ import {
 } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { join } from 'node:path'
-import { openPlain } from '../files.ts'
-import { ASSET_BYTES_MAX, ASSET_CHUNK_BYTES } from '../limits-asset.ts'
-import { temporaryPath } from '../temporary.ts'
+import { openPlain } from '../base/files.ts'
+import { ASSET_BYTES_MAX, ASSET_CHUNK_BYTES } from './limits.ts'
+import { temporaryPath } from '../base/temporary.ts'
 import { createFile, ensureStore, modesOf } from './sharing.ts'
 import { isIntact, markUsed, removeStamp, type Content } from './usage.ts'
 

@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto'
 import { closeSync, fsyncSync, openSync } from 'node:fs'
 import { open, readFile, rename, rm } from 'node:fs/promises'
-import { temporaryPath } from '../temporary.ts'
+import { temporaryPath } from '../base/temporary.ts'
 import { contentPath, makeStore, renew, type Content } from './index.ts'
 import { modesOf } from './sharing.ts'
 

@@ -6,8 +6,8 @@
  */
 import { existsSync, lstatSync, readdirSync, rmSync, symlinkSync, unlinkSync } from 'node:fs'
 import { join } from 'node:path'
-import { errnoOf } from '../errors.ts'
-import { replaceFile } from '../temporary.ts'
+import { errnoOf } from '../base/errors.ts'
+import { replaceFile } from '../base/temporary.ts'
 import { INDEX_TYPE, LAYOUT, REFERENCE_NAME, type Descriptor } from './core-manifest.ts'
 import { makeDirectories, modesOf } from './sharing.ts'
 

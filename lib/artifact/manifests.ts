@@ -3,7 +3,7 @@
  */
 import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import { messageOf, RankzeroError } from '../errors.ts'
+import { messageOf, RankzeroError } from '../base/errors.ts'
 import type { ArtifactFile } from './core-files.ts'
 import { describeVersion, parseManifest, type Descriptor } from './core-manifest.ts'
 import { contentPath, keep } from './index.ts'

@@ -9,12 +9,12 @@
  */
 import { readdirSync, statSync, type BigIntStats } from 'node:fs'
 import { basename, join } from 'node:path'
-import { errnoOf, messageOf } from '../errors.ts'
+import { errnoOf, messageOf } from '../base/errors.ts'
 import {
   ARTIFACT_KNOWN_MAX, ARTIFACT_SERVER_CLOCK_MS, ARTIFACT_SMALL_AT_ONCE, ARTIFACT_SMALL_BYTES,
   ARTIFACT_TICK_MS, ARTIFACT_UNSETTLED_MAX, SNAPSHOT_RESERVE_BYTES,
-} from '../limits-artifact.ts'
-import { native } from '../native.ts'
+} from './limits.ts'
+import { native } from '../base/native.ts'
 import {
   ownerOf, type ArtifactPart, type ArtifactSaid, type Inventory, type InventoryFile, type PartFile,
   type UnsettledFile,

@@ -3,7 +3,7 @@
  *
  * Manifests never change, so each is read once, however many versions share it.
  */
-import { RankzeroError } from '../errors.ts'
+import { RankzeroError } from '../base/errors.ts'
 import { parseManifest, type Descriptor, type Manifest } from './core-manifest.ts'
 import { blobOf } from './manifests.ts'
 import type { RegistryFile } from './registry-file.ts'

@@ -6,8 +6,8 @@
  */
 import { statSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
-import { messageOf, RankzeroError } from '../errors.ts'
-import { REFERENCE_FILES_MAX, REFERENCE_FILE_BYTES } from '../limits-artifact.ts'
+import { messageOf, RankzeroError } from '../base/errors.ts'
+import { REFERENCE_FILES_MAX, REFERENCE_FILE_BYTES } from './limits.ts'
 import { pathBelow, type ReferredFile } from './core-reference.ts'
 import { digestOf } from './index.ts'
 import { filesOf } from './walk.ts'

@@ -8,13 +8,13 @@
  */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { monotonicMs, sleepSync } from '../clock.ts'
-import { RankzeroError } from '../errors.ts'
+import { monotonicMs, sleepSync } from '../base/clock.ts'
+import { RankzeroError } from '../base/errors.ts'
 import { whyNoLocks, noLocksIn } from '../ledger/lockdb.ts'
 import {
   openSqlite, rollBack, sqliteCode, storeError, type Sqlite, type SqlRow, type Value,
 } from '../ledger/sqlite.ts'
-import { REGISTRY_TRY_PAUSE_MS } from '../limits-asset.ts'
+import { REGISTRY_TRY_PAUSE_MS } from './limits.ts'
 import { makeStore, storeOf } from './index.ts'
 import { makeLayout } from './layout.ts'
 import { ensureFile, modesOf } from './sharing.ts'

@@ -9,9 +9,9 @@
  */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { atMost, wallMs } from '../clock.ts'
-import { RankzeroError } from '../errors.ts'
-import { PUBLISH_PART_MAX, PUBLISH_REST_MS, REGISTRY_BUSY_MS } from '../limits-asset.ts'
+import { atMost, wallMs } from '../base/clock.ts'
+import { RankzeroError } from '../base/errors.ts'
+import { PUBLISH_PART_MAX, PUBLISH_REST_MS, REGISTRY_BUSY_MS } from './limits.ts'
 import { moveAlias, setMetrics, setTag, type By } from './changes.ts'
 import { commitVersion } from './commit.ts'
 import { arranged, type ArtifactFile } from './core-files.ts'

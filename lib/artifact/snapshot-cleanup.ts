@@ -4,8 +4,8 @@
  */
 import { existsSync, lstatSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { wallMs } from '../clock.ts'
-import { SNAPSHOT_DIGEST_MS } from '../limits-artifact.ts'
+import { wallMs } from '../base/clock.ts'
+import { SNAPSHOT_DIGEST_MS } from './limits.ts'
 import { INVENTORY, snapshotsOf } from './snapshot.ts'
 
 export interface Leftover {

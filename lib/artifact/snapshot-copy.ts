@@ -9,13 +9,12 @@ import {
   rmSync, statfsSync, statSync, writeFileSync, type BigIntStats,
 } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { monotonicMs, sleepSync } from '../clock.ts'
-import { errnoOf } from '../errors.ts'
-import { openPlain } from '../files.ts'
+import { monotonicMs, sleepSync } from '../base/clock.ts'
+import { errnoOf } from '../base/errors.ts'
+import { openPlain } from '../base/files.ts'
 import {
-  SNAPSHOT_CHECK_BYTES, SNAPSHOT_POLL_MS, SNAPSHOT_RESERVE_BYTES, SNAPSHOT_STALL_MS,
-} from '../limits-artifact.ts'
-import { ASSET_CHUNK_BYTES } from '../limits-asset.ts'
+  ASSET_CHUNK_BYTES, SNAPSHOT_CHECK_BYTES, SNAPSHOT_POLL_MS, SNAPSHOT_RESERVE_BYTES, SNAPSHOT_STALL_MS,
+} from './limits.ts'
 import type { InventoryFile } from '../record/artifact.ts'
 import { createFile, modesOf } from './sharing.ts'
 

@@ -7,10 +7,10 @@
  */
 import { spawn, type ChildProcess } from 'node:child_process'
 import type { Socket } from 'node:net'
-import { monotonicMs } from '../clock.ts'
-import { errnoOf, messageOf } from '../errors.ts'
-import { linesOf } from '../pipe-lines.ts'
-import { ARTIFACT_SIGN_BYTES, ARTIFACT_SMALL_AT_ONCE } from '../limits-artifact.ts'
+import { monotonicMs } from '../base/clock.ts'
+import { errnoOf, messageOf } from '../base/errors.ts'
+import { linesOf } from '../daemon/pipe-lines.ts'
+import { ARTIFACT_SIGN_BYTES, ARTIFACT_SMALL_AT_ONCE } from './limits.ts'
 import { Known, RetryError, storePart, type PartOrder, type StoredPart } from './part.ts'
 
 /** `later`: nothing is wrong with its files, so another try may go well. */

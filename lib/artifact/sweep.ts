@@ -6,8 +6,8 @@
  */
 import { readdirSync, renameSync, rmSync, statSync, unlinkSync } from 'node:fs'
 import { join } from 'node:path'
-import { errnoOf } from '../errors.ts'
-import { GC_BATCH } from '../limits-asset.ts'
+import { errnoOf } from '../base/errors.ts'
+import { GC_BATCH } from './limits.ts'
 import { tell } from './changes.ts'
 import { storeOf } from './index.ts'
 import { removeLaidOut } from './laid-out.ts'

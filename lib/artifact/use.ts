@@ -7,8 +7,8 @@
  */
 import { chmodSync, existsSync, renameSync, rmSync, statSync, symlinkSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
-import { errnoOf, RankzeroError } from '../errors.ts'
-import { removeAbandoned, temporaryPath } from '../temporary.ts'
+import { errnoOf, RankzeroError } from '../base/errors.ts'
+import { removeAbandoned, temporaryPath } from '../base/temporary.ts'
 import { contentPath, storeOf, type Content } from './index.ts'
 import { LAID_OUT } from './laid-out.ts'
 import { hasRegistry, openRegistry, type ArtifactFile } from './registry.ts'

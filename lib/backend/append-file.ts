@@ -1,6 +1,6 @@
 import { mkdir, open, type FileHandle } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { errnoOf, messageOf } from '../errors.ts'
+import { errnoOf, messageOf } from '../base/errors.ts'
 import type { Cursor, Outcome } from './port.ts'
 
 /**

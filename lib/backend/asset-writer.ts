@@ -1,7 +1,6 @@
 import { isThere } from '../artifact/index.ts'
-import {
-  ASSET_BATCH_BYTES, ASSET_SEND_MS, ASSETS_ASIDE_BYTES_MAX, ASSETS_ASIDE_MAX,
-} from '../limits-asset.ts'
+import { ASSET_BATCH_BYTES, ASSET_SEND_MS } from '../artifact/limits.ts'
+import { ASSETS_ASIDE_BYTES_MAX, ASSETS_ASIDE_MAX } from './limits.ts'
 import { contentOfAsset } from '../record/index.ts'
 import type { Cursor, Outcome, StreamAsset, Writer } from './port.ts'
 

@@ -9,7 +9,7 @@
  * empty, since nobody knows what was spent before, unless that is longer ago than its window.
  */
 import type { Rate } from '../config/kinds.ts'
-import { BUDGET_BURST, BUDGET_SLICES } from '../limits-comet.ts'
+import { BUDGET_BURST, BUDGET_SLICES } from './limits.ts'
 
 interface Bucket {
   rate: Rate

@@ -5,7 +5,7 @@
  * it says is never tried again; what a person can set right, a key or a path, leaves the call pending.
  */
 import { isAnswer, isUnsent, pauseOf, remedyOf, type Answer, type Failure } from '../http/core-answer.ts'
-import { HTTP_MEND_MS, HTTP_SAID_CHARS_MAX } from '../limits-http.ts'
+import { HTTP_MEND_MS, HTTP_SAID_CHARS_MAX } from '../http/limits.ts'
 import type { Outcome } from './port.ts'
 
 export interface Rules {

@@ -1,5 +1,5 @@
 import { jsonLine } from '../record/row.ts'
-import { OUTBOX_AGE_MS, JSONL_BATCH_BYTES, JSONL_BATCH_ROWS } from '../limits-outbox.ts'
+import { JSONL_BATCH_BYTES, JSONL_BATCH_ROWS, OUTBOX_AGE_MS } from './limits.ts'
 import { AppendFile } from './append-file.ts'
 import type { Backend } from './port.ts'
 

@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { messageOf, RankzeroError } from '../errors.ts'
+import { messageOf, RankzeroError } from '../base/errors.ts'
 import { makeDirectory } from '../ledger/durable.ts'
 import { readJson, writeJson } from '../lock/meeting.ts'
 import type { Endpoint, RunStatus } from '../record/run-status.ts'

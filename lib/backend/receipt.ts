@@ -10,10 +10,10 @@ import { makeStore, storeOf } from '../artifact/index.ts'
 import type { Version } from '../artifact/registry.ts'
 import { makeDirectories, modesOf } from '../artifact/sharing.ts'
 import { tryLock } from '../ledger/lockdb.ts'
-import { RECEIPT_BUSY_MS } from '../limits-artifact.ts'
+import { RECEIPT_BUSY_MS } from './limits.ts'
 import { readJson } from '../lock/meeting.ts'
 import { sha256 } from '../rank/sha256.ts'
-import { replaceFile } from '../temporary.ts'
+import { replaceFile } from '../base/temporary.ts'
 import type { Outcome } from './port.ts'
 
 export interface Receipt {

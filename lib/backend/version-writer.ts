@@ -2,9 +2,9 @@
 import { setImmediate } from 'node:timers/promises'
 import { isThere, storeOf } from '../artifact/index.ts'
 import type { ArtifactFile, Version } from '../artifact/registry.ts'
-import { messageOf, RankzeroError } from '../errors.ts'
-import { ARTIFACT_STATS_AT_ONCE } from '../limits-artifact.ts'
-import { ASSET_BATCH_BYTES, ASSET_SEND_MS } from '../limits-asset.ts'
+import { messageOf, RankzeroError } from '../base/errors.ts'
+import { ASSET_BATCH_BYTES, ASSET_SEND_MS } from '../artifact/limits.ts'
+import { ARTIFACT_STATS_AT_ONCE } from './limits.ts'
 import type { Encoded, Outcome, StreamVersion, Writer } from './port.ts'
 
 /** A version whose contents are all in the store. */

@@ -5,11 +5,11 @@
  * it. Time and signature are of the sending, for receivers that refuse what is old.
  */
 import { createHmac } from 'node:crypto'
-import { wallMs } from '../clock.ts'
+import { wallMs } from '../base/clock.ts'
 import type { Key, Keys } from '../config/keys.ts'
-import { errnoOf, messageOf } from '../errors.ts'
+import { errnoOf, messageOf } from '../base/errors.ts'
 import type { Connect } from '../http/index.ts'
-import { WEBHOOK_BODY_BYTES_MAX } from '../limits-outbox.ts'
+import { WEBHOOK_BODY_BYTES_MAX } from './limits.ts'
 import { webhookOutcome } from './core-webhook.ts'
 import type { Backend, Outcome } from './port.ts'
 

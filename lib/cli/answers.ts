@@ -1,10 +1,10 @@
 import { resolve } from 'node:path'
 import type { Command } from 'commander'
-import { silentOf } from '../aside.ts'
+import { silentOf } from '../base/subprocess.ts'
 import { findSetting, type Sources } from '../config/find.ts'
-import { RankzeroError } from '../errors.ts'
+import { RankzeroError } from '../base/errors.ts'
 import { pendingDirs } from '../journal/place.ts'
-import { DISK_ANSWER_MS } from '../limits.ts'
+import { DISK_ANSWER_MS } from '../base/limits.ts'
 
 /**
  * Who reads a dead disk hangs, and not even Ctrl-C ends it: each is asked before a command goes there.

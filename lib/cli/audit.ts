@@ -1,12 +1,12 @@
 import type { Command } from 'commander'
 import { readStatus } from '../backend/local.ts'
-import { EXIT } from '../errors.ts'
-import { count, plural, progress } from '../launch/progress.ts'
-import { printableAll } from '../record/printable.ts'
+import { EXIT } from '../base/errors.ts'
+import { count, plural, progress } from '../base/terminal.ts'
+import { printableAll } from '../base/printable.ts'
 import type { Audit } from '../state/types.ts'
 import { command, dirOf, type Exit, type Shared } from './define.ts'
-import { blockedAudit, blockedByDisk, findRunOrFault, openOrFault } from './disk-fault.ts'
-import { style, table } from './output.ts'
+import { blockedAudit, blockedByDisk, findRunOrFault, openOrFault } from './status/disk-fault.ts'
+import { style, table } from './io/output.ts'
 
 interface Flags extends Shared {
   json?: true

@@ -4,19 +4,19 @@ import { runProgram, type Subcommand } from './program.ts'
 const COMMANDS: Readonly<Record<string, () => Promise<Subcommand>>> = {
   run: async () => (await import('./run.ts')).runSubcommand,
   runs: async () => (await import('./runs-command.ts')).runsCommand,
-  status: async () => (await import('./status.ts')).statusCommand,
+  status: async () => (await import('./status/index.ts')).statusCommand,
   console: async () => (await import('./console.ts')).consoleCommand,
   ui: async () => (await import('./ui.ts')).uiCommand,
-  export: async () => (await import('./export.ts')).exportCommand,
-  artifacts: async () => (await import('./artifacts.ts')).artifactsCommand,
+  export: async () => (await import('./export/index.ts')).exportCommand,
+  artifacts: async () => (await import('./artifacts/index.ts')).artifactsCommand,
   audit: async () => (await import('./audit.ts')).auditCommand,
-  sync: async () => (await import('./sync.ts')).syncCommand,
+  sync: async () => (await import('./sync/index.ts')).syncCommand,
   relay: async () => (await import('./relay.ts')).relayCommand,
   config: async () => (await import('./config.ts')).configCommand,
-  doctor: async () => (await import('./doctor.ts')).doctorCommand,
-  drill: async () => (await import('./drill.ts')).drillCommand,
+  doctor: async () => (await import('./doctor/command.ts')).doctorCommand,
+  drill: async () => (await import('./drill/command.ts')).drillCommand,
   demo: async () => (await import('./demo.ts')).demoCommand,
-  columns: async () => (await import('./columns.ts')).columnsCommand,
+  columns: async () => (await import('./export/columns.ts')).columnsCommand,
 }
 
 /** All of them where they are listed, or where the name of one is looked for. */

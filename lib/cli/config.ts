@@ -3,11 +3,11 @@ import { ignoringUnused } from '../config/backend-settings.ts'
 import { fileNameOf, findSetting, isKey, writtenOf, type Found } from '../config/find.ts'
 import { SETTING_NAMES } from '../config/settings.ts'
 import { referenceText, type KeyRef } from '../config/values.ts'
-import { EXIT } from '../errors.ts'
+import { EXIT } from '../base/errors.ts'
 import { withoutSecrets } from '../record/secrets.ts'
 import { bare, command, type Exit } from './define.ts'
-import { table, tell } from './output.ts'
-import { commandConfig, commandSources, configProblems } from './sources.ts'
+import { table, tell } from './io/output.ts'
+import { commandConfig, commandSources, configProblems } from './options/sources.ts'
 
 interface Flags {
   origin?: true

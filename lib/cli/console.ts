@@ -1,15 +1,15 @@
 import type { Command } from 'commander'
-import { sleep } from '../clock.ts'
-import { RankzeroError } from '../errors.ts'
+import { sleep } from '../base/clock.ts'
+import { RankzeroError } from '../base/errors.ts'
 import { blockLine, shownBlock, type Block } from '../launch/core-collapse.ts'
-import { count, progress, type Progress } from '../launch/progress.ts'
-import { CONSOLE_FOLLOW_HOLD_MS, CONSOLE_POLL_MS, CONSOLE_TEXT_WINDOW_MS } from '../limits-console.ts'
+import { count, progress, type Progress } from '../base/terminal.ts'
+import { CONSOLE_FOLLOW_HOLD_MS, CONSOLE_POLL_MS, CONSOLE_TEXT_WINDOW_MS } from '../launch/limits.ts'
 import { Lines, uncoloured } from '../record/lines.ts'
 import { command, dirOf, type Shared } from './define.ts'
-import { lookAt } from './look.ts'
-import { findRun, type FoundRun } from './runs.ts'
-import { streamSink } from './sink.ts'
-import { Patience, Viewer } from './viewer.ts'
+import { lookAt } from '../reader/live-status.ts'
+import { findRun, type FoundRun } from '../reader/find-run.ts'
+import { streamSink } from './io/sink.ts'
+import { Patience, Viewer } from '../reader/status-watcher.ts'
 
 interface Flags extends Shared {
   follow?: true

@@ -1,8 +1,8 @@
 import { Command, type CommanderError } from 'commander'
 import { findSetting } from '../config/find.ts'
-import { RankzeroError } from '../errors.ts'
-import { addShared } from './setting-options.ts'
-import { commandSources } from './sources.ts'
+import { RankzeroError } from '../base/errors.ts'
+import { addShared } from './options/setting-options.ts'
+import { commandSources } from './options/sources.ts'
 
 /** Where a command leaves its exit status when it is not 0. */
 export type Exit = (status: number) => void

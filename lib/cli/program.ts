@@ -1,9 +1,9 @@
 import { CommanderError, type Command } from 'commander'
-import { ownVersion } from '../package.ts'
+import { ownVersion } from '../base/package.ts'
 import { mustAnswer, placesOf } from './answers.ts'
 import { bare, usageError, type Exit } from './define.ts'
-import { tell } from './output.ts'
-import { commandSources, readSources } from './sources.ts'
+import { tell } from './io/output.ts'
+import { commandSources, readSources } from './options/sources.ts'
 
 export type Subcommand = (exit: Exit) => Command
 

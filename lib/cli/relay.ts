@@ -4,12 +4,12 @@ import { brokersOf, BROKERS_VARIABLE } from '../backend/kafka/client.ts'
 import { TopicReader } from '../backend/kafka/reader.ts'
 import { findSetting, settingOf } from '../config/find.ts'
 import { resolveKeys } from '../config/keys.ts'
-import { RankzeroError } from '../errors.ts'
-import { say } from '../launch/progress.ts'
-import { ownCli } from '../spawn.ts'
-import { checkNames } from './backend-names.ts'
+import { RankzeroError } from '../base/errors.ts'
+import { say } from '../base/terminal.ts'
+import { ownCli } from '../daemon/spawn.ts'
+import { checkNames } from './options/backend-names.ts'
 import { command, dirOf, type Exit, type Shared } from './define.ts'
-import { commandSources } from './sources.ts'
+import { commandSources } from './options/sources.ts'
 
 interface Flags extends Shared {
   topic?: string

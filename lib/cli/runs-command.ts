@@ -1,11 +1,11 @@
 import type { Command } from 'commander'
-import { count, progress } from '../launch/progress.ts'
-import { printableAll } from '../record/printable.ts'
+import { count, progress } from '../base/terminal.ts'
+import { printableAll } from '../base/printable.ts'
 import { command, dirOf, type Shared } from './define.ts'
-import { brief, duration, table } from './output.ts'
-import { summaries, type RunSummary } from './run-list.ts'
-import { noRuns } from './runs.ts'
-import { streamSink } from './sink.ts'
+import { brief, duration, table } from './io/output.ts'
+import { summaries, type RunSummary } from '../reader/run-list.ts'
+import { noRuns } from '../reader/find-run.ts'
+import { streamSink } from './io/sink.ts'
 
 interface Flags extends Shared {
   metric?: string

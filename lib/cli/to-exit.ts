@@ -1,4 +1,4 @@
-import { notWritten, tell } from './output.ts'
+import { notWritten, tell } from './io/output.ts'
 
 /** What Node itself ends with when a program waits for something that can never come. */
 const UNSETTLED = 13

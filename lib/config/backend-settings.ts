@@ -2,7 +2,7 @@
  * Which backend a setting belongs to. Variables such as MLFLOW_TRACKING_URI are also meant for the trainer's
  * own libraries, so a value that rankzero cannot use is an error only where it uses that backend.
  */
-import type { RankzeroError } from '../errors.ts'
+import type { RankzeroError } from '../base/errors.ts'
 import { findSetting, settingOf } from './find.ts'
 import type { SettingName } from './settings.ts'
 import type { Sources } from './types.ts'

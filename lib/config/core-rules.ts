@@ -1,7 +1,7 @@
 /**
  * Rules of retention as people write them: `net: last 5, best 3 min val/loss, younger 7d`.
  */
-import { messageOf } from '../errors.ts'
+import { messageOf } from '../base/errors.ts'
 import { globToRegExp } from '../record/index.ts'
 
 export interface Rule {

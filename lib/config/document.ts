@@ -5,7 +5,7 @@
  * Invariants: an error names the value, its place and the remedy; a key itself is never in a value, nor in an
  * error; a document from elsewhere holds no key and, unless it is pinned or signed, starts no program.
  */
-import { messageOf, RankzeroError } from '../errors.ts'
+import { messageOf, RankzeroError } from '../base/errors.ts'
 import { nearest } from '../record/nearest.ts'
 import { entriesOf } from './ini.ts'
 import { readObject } from './json.ts'

@@ -6,7 +6,7 @@
  * Invariants: a value that cannot be used names itself, its place and the remedy; '' in the environment
  * counts as not set; a key is told by reference (KeyRef), whoever asks. It reads no file.
  */
-import { RankzeroError } from '../errors.ts'
+import { RankzeroError } from '../base/errors.ts'
 import { withoutSecrets } from '../record/secrets.ts'
 import type { Setting } from './kinds.ts'
 import { SETTING_NAMES, SETTINGS, type SettingName, type Settings } from './settings.ts'

@@ -5,10 +5,10 @@
  * In: references. Out: keys, or why not. Invariant: no error repeats a key, or what a command said.
  */
 import { statSync } from 'node:fs'
-import { ask } from '../aside.ts'
-import { messageOf, RankzeroError } from '../errors.ts'
-import { readPlain } from '../files.ts'
-import { CONFIG_BYTES_MAX, KEY_BYTES_MAX, KEY_COMMAND_MS } from '../limits-config.ts'
+import { ask } from '../base/subprocess.ts'
+import { messageOf, RankzeroError } from '../base/errors.ts'
+import { readPlain } from '../base/files.ts'
+import { CONFIG_BYTES_MAX, KEY_BYTES_MAX, KEY_COMMAND_MS } from './limits.ts'
 import { decodeText } from '../record/decode.ts'
 import { isUnused, mlflowUrlLogin } from './backend-settings.ts'
 import { entriesOf } from './ini.ts'

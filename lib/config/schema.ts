@@ -3,7 +3,7 @@
  * settings that came from another process are checked here.
  */
 import { z } from 'zod'
-import { RankzeroError } from '../errors.ts'
+import { RankzeroError } from '../base/errors.ts'
 import { findSetting, settingOf, shortened, type Origin, type Sources } from './find.ts'
 import { SETTING_NAMES, type SettingName, type Settings } from './settings.ts'
 

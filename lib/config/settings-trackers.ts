@@ -1,7 +1,6 @@
 /** Settings of single trackers: of what their own tools read too, names and meaning are theirs. */
-import {
-  COMET_CALLS, COMET_METRICS, COMET_OTHER, COMET_OUTPUT, COMET_PARAMETERS, COMET_SERIES_POINTS,
-} from '../limits-comet.ts'
+import { COMET_SERIES_POINTS } from '../base/limits.ts'
+import { COMET_CALLS, COMET_METRICS, COMET_OTHER, COMET_OUTPUT, COMET_PARAMETERS } from './limits.ts'
 import {
   bucket, choice, count, flag, foreign, header, key, names, path, rate, server, text, url,
 } from './kinds.ts'

@@ -6,10 +6,11 @@
  * it holds no zod (kinds.ts), since trainers read their few settings here.
  */
 import { join } from 'node:path'
-import { usualLockDirs } from '../home.ts'
+import { usualLockDirs } from '../base/home.ts'
 import {
-  EXIT_TIMEOUT_MS, JOIN_TIMEOUT_MS, OVERFLOW_CAP_BYTES, SEAL_AFTER_MS, SPOOL_CAP_BYTES, SYSTEM_INTERVAL_MS,
-} from '../limits.ts'
+  EXIT_TIMEOUT_MS, JOIN_TIMEOUT_MS, OVERFLOW_CAP_BYTES, SEAL_AFTER_MS, SPOOL_CAP_BYTES,
+} from '../base/limits.ts'
+import { SYSTEM_INTERVAL_MS } from './limits.ts'
 import {
   bytes, choice, count, digest, flag, host, interval, key, names, notes, path, publicKey, rules, run,
   seconds, servers, text, url, type Setting,

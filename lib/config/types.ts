@@ -1,5 +1,5 @@
 /** Types of room config: where values come from. */
-import type { RankzeroError } from '../errors.ts'
+import type { RankzeroError } from '../base/errors.ts'
 import type { SettingName } from './settings.ts'
 
 export type Env = Readonly<Record<string, string | undefined>>

@@ -4,9 +4,9 @@
  * remedy).
  */
 import { join, resolve } from 'node:path'
-import { messageOf } from '../errors.ts'
-import { homeDirectory } from '../home.ts'
-import { SYSTEM_INTERVAL_MS, SYSTEM_INTERVAL_MS_MIN } from '../limits.ts'
+import { messageOf } from '../base/errors.ts'
+import { homeDirectory } from '../base/home.ts'
+import { SYSTEM_INTERVAL_MS, SYSTEM_INTERVAL_MS_MIN } from './limits.ts'
 import { parseHost } from '../rank/index.ts'
 
 /** Longest delay of a Node timer (ms): beyond it, a timer fires at once. */

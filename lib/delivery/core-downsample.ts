@@ -8,7 +8,7 @@
  * keep is still too much, it is kept all the same.
  */
 import type { Lead } from '../backend/port.ts'
-import { OUTBOX_THIN_MS, SERIES_FREE, SERIES_LAG, SERIES_STRETCHES } from '../limits-outbox.ts'
+import { OUTBOX_THIN_MS, SERIES_FREE, SERIES_LAG, SERIES_STRETCHES } from './limits.ts'
 
 export interface Figures {
   metric: string

@@ -12,9 +12,8 @@
  */
 import type { Capabilities, Cursor, Outcome, Pace } from '../backend/port.ts'
 import {
-  OUTBOX_LAG_MS, OUTBOX_SEND_MS, OUTBOX_SPAN_PART, OUTBOX_THIN_MS, OUTBOX_WINDOW_BYTES,
-  OUTBOX_WINDOW_ROWS,
-} from '../limits-outbox.ts'
+  OUTBOX_LAG_MS, OUTBOX_SEND_MS, OUTBOX_SPAN_PART, OUTBOX_THIN_MS, OUTBOX_WINDOW_BYTES, OUTBOX_WINDOW_ROWS,
+} from './limits.ts'
 import {
   deliveredOf, isShort, keepOf, keptOf, type OpenBatch, type OutboxNote, type Standing,
 } from '../state/delivered.ts'

@@ -2,7 +2,7 @@
 import type { Outcome } from '../backend/port.ts'
 import {
   OUTBOX_AGAIN_MS, OUTBOX_END_SPARE_MS, OUTBOX_RETRY_AFTER_MS_MAX, OUTBOX_RETRY_MS_MAX, OUTBOX_RETRY_MS_MIN,
-} from '../limits-outbox.ts'
+} from './limits.ts'
 
 /** How long (ms) the end of a run may wait for backends, when others wait so long for the end. */
 export const outboxEndMs = (exitTimeoutMs: number): number =>

@@ -5,8 +5,8 @@
  * Invariants: asked again after what it said is in the ledger, it says nothing; a life of the run has one
  * `live`, one `failure` at most, one `ended` unless its end changes; `sync` begins no life.
  */
-import { EVENT_FAILURES_MAX, EVENT_METRICS_MAX, EVENTS_MAX } from '../limits-outbox.ts'
-import { FAILURES_TOGETHER_MS } from '../limits.ts'
+import { FAILURES_TOGETHER_MS } from '../session/limits.ts'
+import { EVENTS_MAX, EVENT_FAILURES_MAX, EVENT_METRICS_MAX } from './limits.ts'
 import type { RunEvent, RunSummary } from '../record/run-event.ts'
 import type { RunStatus } from '../record/run-status.ts'
 

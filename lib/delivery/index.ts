@@ -7,11 +7,10 @@
  * reading gives way to others after a slice; nothing is sent that is not decided in the ledger.
  */
 import type { Backend, StreamEntry, StreamEvent, StreamRow, Writer } from '../backend/index.ts'
-import { monotonicMs, sleep } from '../clock.ts'
-import { messageOf } from '../errors.ts'
+import { monotonicMs, sleep } from '../base/clock.ts'
+import { messageOf } from '../base/errors.ts'
 import type { Ledger } from '../ledger/index.ts'
-import { OUTBOX_HANG_MS, OUTBOX_STALL_MS } from '../limits-outbox.ts'
-import { END_POLL_MS } from '../limits.ts'
+import { END_POLL_MS, OUTBOX_HANG_MS, OUTBOX_STALL_MS } from './limits.ts'
 import { readAssets } from '../query/asset-reader.ts'
 import { readCounts } from '../query/counts-stream.ts'
 import { readEntries } from '../query/entry-reader.ts'

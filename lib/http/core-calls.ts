@@ -4,7 +4,7 @@
  * In: a call when it is over. Out: counts, the slowest calls, a line. Invariants: a few numbers are kept,
  * however many calls there are; of a path, what stands behind `?` is in neither.
  */
-import { CALL_FIELD_CHARS_MAX, SLOWEST_CALLS } from '../limits-http.ts'
+import { CALL_FIELD_CHARS_MAX, SLOWEST_CALLS } from './limits.ts'
 import type { CallsStatus, SlowCall } from '../record/run-status.ts'
 
 export interface Call extends SlowCall {

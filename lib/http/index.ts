@@ -14,12 +14,12 @@ import { Readable } from 'node:stream'
 import type { ConnectionOptions } from 'node:tls'
 import { promisify } from 'node:util'
 import type { Dispatcher } from 'undici'
-import { monotonicMs, wallMs } from '../clock.ts'
-import { errnoOf, messageOf } from '../errors.ts'
+import { monotonicMs, wallMs } from '../base/clock.ts'
+import { errnoOf, messageOf } from '../base/errors.ts'
 import {
   HTTP_ANSWER_BYTES_MAX, HTTP_ANSWER_MS, HTTP_CALL_MS, HTTP_CONNECT_MS, HTTP_FAILING_MAX,
   HTTP_ISSUER_AGAIN_MS, HTTP_RATE_MIN, HTTP_SKEW_MS, HTTP_UNSENT_BYTES_MAX,
-} from '../limits-http.ts'
+} from './limits.ts'
 import {
   CLOSED, isAnswer, isUntrusted, skewOf, skewText, type Answer, type Failure,
 } from './core-answer.ts'

@@ -9,7 +9,7 @@ import { BlockList, isIP, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { createSecureContext, rootCertificates, type ConnectionOptions } from 'node:tls'
 import type { Agent, buildConnector, Dispatcher } from 'undici'
-import { messageOf } from '../errors.ts'
+import { messageOf } from '../base/errors.ts'
 import { PROXY_ADDRESS } from './core-answer.ts'
 
 type Env = Readonly<Record<string, string | undefined>>

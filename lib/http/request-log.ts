@@ -4,7 +4,7 @@
  * tells of.
  */
 import { appendFileSync, renameSync, statSync } from 'node:fs'
-import { REQUEST_LOG_BYTES, REQUEST_LOG_FILES } from '../limits-http.ts'
+import { REQUEST_LOG_BYTES, REQUEST_LOG_FILES } from './limits.ts'
 
 export type RequestLog = (line: string) => void
 

@@ -6,7 +6,7 @@
  */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { TLSSocket } from 'node:tls'
-import { HTTP_ISSUER_CHARS_MAX, HTTP_ISSUER_MS } from '../limits-http.ts'
+import { HTTP_ISSUER_CHARS_MAX, HTTP_ISSUER_MS } from './limits.ts'
 import { dispatcherFor } from './proxy.ts'
 
 /**

@@ -5,7 +5,7 @@
  * throws: nothing but a line on stderr hangs on it.
  */
 import { closeSync, readSync, writeSync } from 'node:fs'
-import { openOwn } from '../files.ts'
+import { openOwn } from '../base/files.ts'
 import { HEADER } from './format.ts'
 
 export function markApart(path: string): void {

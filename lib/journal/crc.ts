@@ -2,7 +2,7 @@
  * CRC-32 (IEEE, as in zlib) over 32-bit words, eight bytes a turn. In JavaScript because a call into zlib or
  * into the addon costs more than a whole record; Python reads the same with zlib.crc32.
  */
-import { CRC_TABLES } from '../record/crc32.ts'
+import { CRC_TABLES } from '../base/crc32.ts'
 
 /** A constant of this module is folded into the loop, an imported one is not: a quarter of its time. */
 const TABLES = CRC_TABLES

@@ -4,8 +4,8 @@
  */
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { readOwn } from '../files.ts'
-import { JSON_FILE_BYTES_MAX } from '../limits.ts'
+import { readOwn } from '../base/files.ts'
+import { JSON_FILE_BYTES_MAX } from '../base/limits.ts'
 import type { RunStatus } from '../record/run-status.ts'
 
 export interface DiskFault {

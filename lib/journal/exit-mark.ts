@@ -5,7 +5,7 @@
  * never has to read the run directory, whose disk may hang or belong to another node. No method throws.
  */
 import { closeSync, readSync, writeSync } from 'node:fs'
-import { openOwn } from '../files.ts'
+import { openOwn } from '../base/files.ts'
 import { HEADER, PAGE_BYTES } from './format.ts'
 
 /** In the request cell: the owner has ended its run, and will wait when its process exits. */

@@ -6,9 +6,9 @@
  * Invariants: little-endian; records are 8-aligned; a word that another process polls is an aligned double.
  */
 import { endianness } from 'node:os'
-import { RankzeroError } from '../errors.ts'
-import { RECORD_BYTES_MAX } from '../limits.ts'
-import { crc32 } from '../record/crc32.ts'
+import { RankzeroError } from '../base/errors.ts'
+import { RECORD_BYTES_MAX } from './limits.ts'
+import { crc32 } from '../base/crc32.ts'
 import { Kind, KIND_MAX, type Origin } from '../record/index.ts'
 import { crcWords } from './crc.ts'
 

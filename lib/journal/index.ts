@@ -8,7 +8,7 @@
  * It starts nobody and sends nothing.
  */
 import { randomBytes } from 'node:crypto'
-import { answersSync } from '../aside.ts'
+import { answersSync } from '../base/subprocess.ts'
 import { PAGE_BYTES } from './format.ts'
 import { LateWriter } from './late.ts'
 import { findPlace } from './place.ts'

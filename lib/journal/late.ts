@@ -6,10 +6,10 @@
  * Invariants: values logged before are counted as lost, per metric, and reported in-band later; other records
  * wait, within LATE_BYTES_MAX, and come first; no look waits for a disk, and none happens within log().
  */
-import { answered } from '../aside.ts'
-import { monotonicMs } from '../clock.ts'
-import { messageOf, RankzeroError } from '../errors.ts'
-import { LATE_BYTES_MAX, LATE_RETRY_MS } from '../limits.ts'
+import { answered } from '../base/subprocess.ts'
+import { monotonicMs } from '../base/clock.ts'
+import { messageOf, RankzeroError } from '../base/errors.ts'
+import { LATE_BYTES_MAX, LATE_RETRY_MS } from './limits.ts'
 import { Kind } from '../record/index.ts'
 import { disksOf, findPlace, nowhere } from './place.ts'
 import type { JournalOptions } from './types.ts'

@@ -4,7 +4,7 @@
  * Repeats (docs/reference/journal.md, "Ring"): a reader that lost a definition to damage finds it again at
  * the next lap or segment.
  */
-import { RECORD_BYTES_MAX } from '../limits.ts'
+import { RECORD_BYTES_MAX } from './limits.ts'
 import { HEAD_BYTES, pad8 } from './format.ts'
 
 export interface Definition {

@@ -7,7 +7,7 @@
 import { mkdirSync, readFileSync, statSync, unlinkSync, writeSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { dirname, join } from 'node:path'
-import { errnoOf } from '../errors.ts'
+import { errnoOf } from '../base/errors.ts'
 import type { Origin } from '../record/index.ts'
 
 /** Field 22 of /proc/<pid>/stat, clock ticks since boot; 0 when unknown. */

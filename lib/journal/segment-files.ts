@@ -4,8 +4,8 @@
  */
 import { closeSync, existsSync, fstatSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { errnoOf } from '../errors.ts'
-import { openOwn } from '../files.ts'
+import { errnoOf } from '../base/errors.ts'
+import { openOwn } from '../base/files.ts'
 import { removeFile } from './process.ts'
 import { segmentName } from './segments.ts'
 

@@ -8,8 +8,8 @@
  */
 import { closeSync, fstatSync, ftruncateSync, openSync, readSync, renameSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
-import { whyNotOurs } from '../files.ts'
-import { SEGMENT_BYTES } from '../limits.ts'
+import { whyNotOurs } from '../base/files.ts'
+import { SEGMENT_BYTES } from './limits.ts'
 import { makeDirectory, removeFile, temporarySuffix, writeWhole } from './process.ts'
 
 export const segmentName = (instance: string, n: number): string => `${instance}.${n}.seg`

@@ -6,7 +6,7 @@
  * Invariants: a record is seen only whole and with its commit word right; views hold until the next call.
  */
 import { readSync } from 'node:fs'
-import { RECORD_BYTES_MAX } from '../limits.ts'
+import { RECORD_BYTES_MAX } from './limits.ts'
 import { Kind } from '../record/index.ts'
 import { HEAD_BYTES, RECORD, checkRecord, scratchOf, seqAt } from './format.ts'
 

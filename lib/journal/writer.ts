@@ -7,8 +7,8 @@
  * what finds no room is counted, by metric, and never throws; begin and commit allocate nothing.
  * It starts no timer and no agent (logger) and deletes no file (agent).
  */
-import { monotonicMs, wallMs } from '../clock.ts'
-import { RECORD_BYTES_MAX, SEGMENT_RETRY_MS } from '../limits.ts'
+import { monotonicMs, wallMs } from '../base/clock.ts'
+import { RECORD_BYTES_MAX, SEGMENT_RETRY_MS } from './limits.ts'
 import { Kind } from '../record/index.ts'
 import { crcWords } from './crc.ts'
 import {

@@ -1,5 +1,5 @@
-import { ask } from '../aside.ts'
-import { BATCH_ANSWER_MS } from '../limits.ts'
+import { ask } from '../base/subprocess.ts'
+import { BATCH_ANSWER_MS } from './limits.ts'
 import { whyStopped } from './core-batch.ts'
 
 /**

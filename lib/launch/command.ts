@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { createServer, type AddressInfo } from 'node:net'
 import { delimiter } from 'node:path'
-import { ownFile } from '../package.ts'
+import { ownFile } from '../base/package.ts'
 
 export { commandLine } from '../record/command-line.ts'
 

@@ -8,12 +8,12 @@ import { closeSync, existsSync, openSync, readdirSync, readSync } from 'node:fs'
 import { join } from 'node:path'
 import { StringDecoder } from 'node:string_decoder'
 import { ledgerPath } from '../backend/local.ts'
-import { wallMs } from '../clock.ts'
+import { wallMs } from '../base/clock.ts'
 import { openLedger } from '../ledger/index.ts'
 import {
   CONSOLE_FOLLOW_HOLD_MS, CONSOLE_FOLLOW_LAG_MS, CONSOLE_HELD_LINES_MAX, CONSOLE_ITEM_CHARS,
   CONSOLE_SORT_CHARS_MAX, CONSOLE_TEXT_WINDOW_MS,
-} from '../limits-console.ts'
+} from './limits.ts'
 import { Texts, type TextRecord } from '../query/texts.ts'
 import { Collapser, parseBlock, type Block } from './core-collapse.ts'
 

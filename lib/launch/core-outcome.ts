@@ -1,5 +1,5 @@
 /** What COMMAND's exit means, and whether a signal is passed on. Pure. */
-import { SRUN_END_MS, SRUN_SURE_MS } from '../limits.ts'
+import { SRUN_END_MS, SRUN_SURE_MS } from './limits.ts'
 import { isSlurmStep } from '../rank/launchers.ts'
 import type { Env } from '../rank/index.ts'
 import type { SupervisorEvent } from '../record/index.ts'

@@ -6,7 +6,7 @@
  * Invariants: a run is over only when nobody of this node who may still log to it lives; the newest run of
  * the job stays open until COMMAND is over, since its ranks may be started again.
  */
-import { JOIN_TIMEOUT_MS } from '../limits.ts'
+import { JOIN_TIMEOUT_MS } from '../base/limits.ts'
 import type { JobRun } from '../rank/index.ts'
 
 export interface RunOfJob {

@@ -1,10 +1,11 @@
 import { hostname } from 'node:os'
-import { wallMs } from '../clock.ts'
+import { wallMs } from '../base/clock.ts'
 import {
   ApartMark, bootId, createJournal, newInstanceId, openReader, pidNamespace, procStart, type JournalReader,
   type JournalWriter,
 } from '../journal/index.ts'
-import { LOGGER_TICK_MS, SUPERVISOR_RING_BYTES } from '../limits.ts'
+import { LOGGER_TICK_MS } from '../logger/limits.ts'
+import { SUPERVISOR_RING_BYTES } from './limits.ts'
 import { headCandidates, TORCH_ENV, type Identity } from '../rank/index.ts'
 import { Kind, type SupervisorEvent } from '../record/index.ts'
 

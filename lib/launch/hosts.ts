@@ -1,6 +1,6 @@
 import { hostname, networkInterfaces } from 'node:os'
-import { lookupAside } from '../aside.ts'
-import { HOST_LOOKUP_MS } from '../limits.ts'
+import { lookupAside } from '../base/subprocess.ts'
+import { HOST_LOOKUP_MS } from '../agent/limits.ts'
 
 /**
  * Whether a name or address is this host's: its own name, loopback, or an address of one of its interfaces.

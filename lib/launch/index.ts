@@ -21,14 +21,14 @@ import { leftBefore } from './finish.ts'
 import { namesThisHost } from './hosts.ts'
 import { Job, type JobPlace, type SuperviseOptions } from './job.ts'
 import { openAs } from './open.ts'
-import { say } from './progress.ts'
+import { say } from '../base/terminal.ts'
 import { reapOrphans } from './reaper.ts'
 import { whyNotRunnable } from './runnable.ts'
 import { isInitProcess, listen, type Heard } from './signals.ts'
 
 export type { SuperviseOptions } from './job.ts'
 export { isAlive } from './processes.ts'
-export { count, plural, progress, say } from './progress.ts'
+export { count, plural, progress, say } from '../base/terminal.ts'
 
 /** Runs COMMAND under a session; its exit status. @throws RankzeroError only before COMMAND starts. */
 export async function supervise(given: SuperviseOptions): Promise<number> {

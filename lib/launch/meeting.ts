@@ -1,4 +1,4 @@
-import { parseJson, readAside } from '../aside.ts'
+import { parseJson, readAside } from '../base/subprocess.ts'
 // Not the room's door: that one loads SQLite, which the supervisor must be able to live without.
 import { findMeeting, meetingPath } from '../lock/meeting.ts'
 import type { Endpoint } from '../record/run-status.ts'

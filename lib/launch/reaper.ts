@@ -4,7 +4,7 @@
  */
 import type { ChildProcess } from 'node:child_process'
 import { subscribe } from 'node:diagnostics_channel'
-import { native } from '../native.ts'
+import { native } from '../base/native.ts'
 
 /** Reaps orphans for the rest of this process's life. Call it before spawning any child. */
 export function reapOrphans(): void {

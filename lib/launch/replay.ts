@@ -1,12 +1,11 @@
 /** Waiting for an aggregator that replays its ledger: whether it advances, and what the user sees of it. */
-import { jsonAside } from '../aside.ts'
-import { monotonicMs } from '../clock.ts'
-import {
-  REPLAY_FRESH_MS, REPLAY_LOG_AFTER_MS, REPLAY_LOG_INTERVAL_MS, REPLAY_REPORT_MS,
-} from '../limits-recovery.ts'
-import { END_LOOK_MS } from '../limits.ts'
+import { jsonAside } from '../base/subprocess.ts'
+import { monotonicMs } from '../base/clock.ts'
+import { REPLAY_REPORT_MS } from '../aggregator/limits.ts'
+import { END_LOOK_MS } from '../delivery/limits.ts'
+import { REPLAY_FRESH_MS, REPLAY_LOG_AFTER_MS, REPLAY_LOG_INTERVAL_MS } from './limits.ts'
 import { replayPath, type ReplayProgress } from '../lock/replay.ts'
-import { count, progress, say } from './progress.ts'
+import { count, progress, say } from '../base/terminal.ts'
 
 const replayText = ({ done, total }: ReplayProgress): string =>
   `${Math.floor(100 * done / Math.max(total, done, 1))}% of ${count(total)} entries`

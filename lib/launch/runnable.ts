@@ -4,7 +4,7 @@
  */
 import { accessSync, closeSync, constants, openSync, readSync, statSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
-import { errnoOf, messageOf, RankzeroError } from '../errors.ts'
+import { errnoOf, messageOf, RankzeroError } from '../base/errors.ts'
 import { commandLine } from './command.ts'
 import { brokenScript } from './core-script.ts'
 

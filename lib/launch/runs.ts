@@ -4,15 +4,15 @@
  */
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { monotonicMs } from '../clock.ts'
-import { messageOf } from '../errors.ts'
-import { readJobRuns } from '../job-runs.ts'
-import { JOB_RUNS_LOOK_MS } from '../limits.ts'
+import { monotonicMs } from '../base/clock.ts'
+import { messageOf } from '../base/errors.ts'
+import { readJobRuns } from '../journal/job-runs.ts'
+import { JOB_RUNS_LOOK_MS } from './limits.ts'
 import type { SupervisorEvent } from '../record/index.ts'
 import { runsOf, type RunOfJob } from './core-runs.ts'
 import type { EventLog } from './events.ts'
 import { isAlive } from './processes.ts'
-import { say } from './progress.ts'
+import { say } from '../base/terminal.ts'
 
 export interface RunsOptions {
   /** Meeting id of the first run. */

@@ -1,4 +1,4 @@
-import { wallMs } from '../clock.ts'
+import { wallMs } from '../base/clock.ts'
 import { Canary } from './canary.ts'
 import { isManaged, passesOn } from './core-outcome.ts'
 import { terminalFacts, underNohup } from './processes.ts'

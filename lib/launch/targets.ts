@@ -2,10 +2,10 @@ import { execFile } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { promisify } from 'node:util'
-import { SLURM_ANSWER_MS } from '../limits.ts'
-import { messageOf } from '../errors.ts'
+import { SLURM_ANSWER_MS } from './limits.ts'
+import { messageOf } from '../base/errors.ts'
 import { stepOf, targetsOf, type ProcessNode, type Target } from './core-targets.ts'
-import { say } from './progress.ts'
+import { say } from '../base/terminal.ts'
 
 const run = promisify(execFile)
 

@@ -1,9 +1,9 @@
 import { spawn, type ChildProcess } from 'node:child_process'
-import { STOP_GRACE_MS } from '../limits.ts'
+import { STOP_GRACE_MS } from './limits.ts'
 import type { Console } from './console.ts'
 import { isFailure, type Exit } from './core-outcome.ts'
 import { underNohup } from './processes.ts'
-import { say } from './progress.ts'
+import { say } from '../base/terminal.ts'
 import { whyNotStarted } from './runnable.ts'
 import { stop } from './targets.ts'
 

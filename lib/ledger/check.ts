@@ -5,7 +5,7 @@
  * A batch ends with the crc of its own bytes (wire), so its last bytes stand for all of them here. With the
  * id, an entry of another ledger does not pass, whichever way it came into the file.
  */
-import { crc32 } from '../record/crc32.ts'
+import { crc32 } from '../base/crc32.ts'
 
 const utf8 = new TextEncoder()
 /** Of the blob, as wire/batch-format.ts ends it. */

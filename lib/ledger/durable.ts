@@ -6,7 +6,7 @@
  */
 import { closeSync, fsyncSync, mkdirSync, openSync, renameSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { errnoOf } from '../errors.ts'
+import { errnoOf } from '../base/errors.ts'
 
 /** Above this many directories nobody of ours has made one just now: a parent, the runs, a run. */
 const LEVELS = 3

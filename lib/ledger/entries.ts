@@ -4,7 +4,7 @@
  * In: rows in order of `pos`, a step at a time. Out: entries in the same order.
  * Invariant: an entry is given back as it was appended, or as damaged.
  */
-import { LEDGER_READ_ENTRIES } from '../limits-ledger.ts'
+import { LEDGER_READ_ENTRIES } from './limits.ts'
 import type { InstanceId } from '../record/index.ts'
 import type { Check } from './check.ts'
 import type { SqlRow } from './sqlite.ts'

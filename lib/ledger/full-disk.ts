@@ -1,9 +1,9 @@
 /** Recognizes a full disk or an exceeded quota, also where the error does not name it. */
 import { rmSync, statfsSync, writeFileSync } from 'node:fs'
 import { constants } from 'node:os'
-import { errnoOf, messageOf } from '../errors.ts'
-import { DISK_ROOM_BYTES } from '../limits-recovery.ts'
-import { temporaryPath } from '../temporary.ts'
+import { errnoOf, messageOf } from '../base/errors.ts'
+import { DISK_ROOM_BYTES } from './limits.ts'
+import { temporaryPath } from '../base/temporary.ts'
 
 export type FullDisk = 'ENOSPC' | 'EDQUOT'
 

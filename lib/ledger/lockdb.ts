@@ -11,10 +11,10 @@
 import { randomBytes } from 'node:crypto'
 import { chmodSync, closeSync, openSync, rmSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { sleepSync, wallMs } from '../clock.ts'
-import { errnoOf, messageOf, RankzeroError } from '../errors.ts'
-import { LOCK_COMMIT_MS, LOCK_TRIES, LOCK_TRY_PAUSE_MS } from '../limits-ledger.ts'
-import { crc32 } from '../record/crc32.ts'
+import { sleepSync, wallMs } from '../base/clock.ts'
+import { errnoOf, messageOf, RankzeroError } from '../base/errors.ts'
+import { LOCK_COMMIT_MS, LOCK_TRIES, LOCK_TRY_PAUSE_MS } from './limits.ts'
+import { crc32 } from '../base/crc32.ts'
 import { setAside } from './durable.ts'
 import {
   isDamaged, openSqlite, rollBack, sqliteCode, storeError, type Sqlite, type SqlRow,

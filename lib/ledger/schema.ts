@@ -3,7 +3,7 @@
  *
  * In: what a reader found in a file. Out: its version, or the error that says what the file is instead.
  */
-import { RankzeroError } from '../errors.ts'
+import { RankzeroError } from '../base/errors.ts'
 
 /** Version 1 had no checks; it is read, and written on, without. */
 export const SCHEMA_VERSION = 2

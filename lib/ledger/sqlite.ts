@@ -8,9 +8,9 @@
 import { accessSync, constants } from 'node:fs'
 import { createRequire } from 'node:module'
 import { dirname } from 'node:path'
-import { errnoOf, messageOf, RankzeroError } from '../errors.ts'
-import { installation } from '../installation.ts'
-import { ownFile } from '../package.ts'
+import { errnoOf, messageOf, RankzeroError } from '../base/errors.ts'
+import { installation } from '../base/installation.ts'
+import { ownFile } from '../base/package.ts'
 import { probeFullDisk } from './full-disk.ts'
 
 export type Value = number | string | null | Uint8Array

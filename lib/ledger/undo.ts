@@ -7,7 +7,7 @@
  * committed; while its id stays the same, its pages and those it does not have are the last commit.
  */
 import { readFileSync } from 'node:fs'
-import { errnoOf } from '../errors.ts'
+import { errnoOf } from '../base/errors.ts'
 
 export interface Undo {
   /** '': no transaction is writing. */

@@ -8,9 +8,9 @@
  * checks of the ledger or is damaged. It can do so because entries are only added, at positions without gaps:
  * how far they go is read as of one commit, and what the writer moved meanwhile is read again.
  */
-import { monotonicMs, sleepSync } from '../clock.ts'
-import { messageOf, RankzeroError } from '../errors.ts'
-import { LEDGER_BUSY_MS, LEDGER_READ_ENTRIES, LEDGER_TORN_MS } from '../limits-ledger.ts'
+import { monotonicMs, sleepSync } from '../base/clock.ts'
+import { messageOf, RankzeroError } from '../base/errors.ts'
+import { LEDGER_BUSY_MS, LEDGER_READ_ENTRIES, LEDGER_TORN_MS } from './limits.ts'
 import { indexRows, lastOf, Malformed, rowsFrom, type Cell } from './btree.ts'
 import { checkOf, type Check } from './check.ts'
 import { entriesOf, passes, type Entry } from './entries.ts'

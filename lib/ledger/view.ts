@@ -7,8 +7,8 @@
  * wrote only then; the file of the first look stays the one that is read, should its name go to another.
  */
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
-import { monotonicMs } from '../clock.ts'
-import { LEDGER_BUSY_MS, LEDGER_CHUNK_BYTES, LEDGER_CHUNKS } from '../limits-ledger.ts'
+import { monotonicMs } from '../base/clock.ts'
+import { LEDGER_BUSY_MS, LEDGER_CHUNKS, LEDGER_CHUNK_BYTES } from './limits.ts'
 import { Malformed, type Pages } from './btree.ts'
 import { readUndo, type Undo } from './undo.ts'
 

@@ -7,7 +7,7 @@
  * nothing; a holder whose key another one got never takes it again.
  * It does not know what servers these are (etcd.ts), nor whose answer comes when (lease.ts).
  */
-import { LEASE_AGAIN_MS, LEASE_BEAT_PART, LEASE_SPARE_PART } from '../limits-lock.ts'
+import { LEASE_AGAIN_MS, LEASE_BEAT_PART, LEASE_SPARE_PART } from './limits.ts'
 
 /** What became of a call. */
 export type LeaseAnswer<Holder> =

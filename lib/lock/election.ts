@@ -1,6 +1,6 @@
 import { join } from 'node:path'
-import { messageOf, RankzeroError } from '../errors.ts'
-import { whyNotOurs } from '../files.ts'
+import { messageOf, RankzeroError } from '../base/errors.ts'
+import { whyNotOurs } from '../base/files.ts'
 import { makeDirectory } from '../ledger/durable.ts'
 import { isHeld, tryLock } from '../ledger/lockdb.ts'
 

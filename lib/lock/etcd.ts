@@ -7,10 +7,10 @@
  * All 64-bit numbers are texts there, and what is false or 0 is left out.
  */
 import type { Key } from '../config/keys.ts'
-import { messageOf } from '../errors.ts'
+import { messageOf } from '../base/errors.ts'
 import { isAnswer, remedyOf, type Answer, type Failure } from '../http/core-answer.ts'
 import { HttpClient } from '../http/index.ts'
-import { LEASE_BEAT_PART, LEASE_MS } from '../limits-lock.ts'
+import { LEASE_BEAT_PART, LEASE_MS } from './limits.ts'
 import type { Holder } from './holder.ts'
 
 export interface LockServersOptions {

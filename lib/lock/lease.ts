@@ -5,9 +5,9 @@
  * instead. Invariants: one call at a time; what is not given back is free when the lease is over.
  */
 import { randomUUID } from 'node:crypto'
-import { forwardClock } from '../clock.ts'
-import { messageOf } from '../errors.ts'
-import { LEASE_MS, LOCK_SERVERS_MS } from '../limits-lock.ts'
+import { forwardClock } from '../base/clock.ts'
+import { messageOf } from '../base/errors.ts'
+import { LEASE_MS, LOCK_SERVERS_MS } from './limits.ts'
 import { LeaseCore, type LeaseAnswer, type LeaseEffect, type LeaseEvent } from './core-lease.ts'
 import type { Entry, Etcd } from './etcd.ts'
 import type { Holder } from './holder.ts'

@@ -2,13 +2,13 @@ import { rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { makeShared } from '../artifact/sharing.ts'
 import type { Found } from '../config/types.ts'
-import { readOwn, readPlain } from '../files.ts'
+import { readOwn, readPlain } from '../base/files.ts'
 import { makeDirectory, syncDirectory } from '../ledger/durable.ts'
-import { usualLockDirs } from '../home.ts'
-import { JSON_FILE_BYTES_MAX } from '../limits.ts'
-import { crc32 } from '../record/crc32.ts'
+import { usualLockDirs } from '../base/home.ts'
+import { JSON_FILE_BYTES_MAX } from '../base/limits.ts'
+import { crc32 } from '../base/crc32.ts'
 import type { Endpoint } from '../record/run-status.ts'
-import { replaceFile } from '../temporary.ts'
+import { replaceFile } from '../base/temporary.ts'
 
 /** Where the locks may be, of the setting `lockDir`; place.ts finds out which it is. */
 export const lockDirsOf = ({ value, origin }: Pick<Found<string>, 'value' | 'origin'>): string[] =>

@@ -5,7 +5,7 @@
  */
 import { rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { readOwn } from '../files.ts'
+import { readOwn } from '../base/files.ts'
 import { makeDirectory } from '../ledger/durable.ts'
 import { readJson, sharedPath, writeJson } from './meeting.ts'
 

@@ -3,7 +3,7 @@
  * once, and nothing throws. Values in place of the options are these options in their order, as in the Python
  * client: `log(values, step, weight)`.
  */
-import { messageOf } from '../errors.ts'
+import { messageOf } from '../base/errors.ts'
 import type { CountsType } from '../record/index.ts'
 import type { Owner } from '../artifact/snapshot.ts'
 import { NONE, Versions } from './artifacts.ts'

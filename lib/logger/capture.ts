@@ -1,6 +1,6 @@
 /** init({ capture: true }): what this process prints goes into text records as well, line by line. */
 import { TextDecoder } from 'node:util'
-import { wallMs } from '../clock.ts'
+import { wallMs } from '../base/clock.ts'
 import { Lines } from '../record/lines.ts'
 
 const STREAMS = ['stdout', 'stderr'] as const

@@ -4,7 +4,7 @@
  * In: numbers, or classes. Out: the body of a record; an Error in words where something is neither.
  * Invariant: lib/python/rankzero/histogram.py and confusion.py say the same of the same values.
  */
-import { RECORD_BYTES_MAX } from '../limits.ts'
+import { RECORD_BYTES_MAX } from '../journal/limits.ts'
 import { cellsOf, inOrder, type Confusion } from '../record/confusion.ts'
 import { histogramOf, histogramOfBins, type Histogram } from '../record/histogram.ts'
 import { jsonBytes } from './plain.ts'

@@ -4,11 +4,10 @@
  * `end()` does not hold up a program that begins its next run. The exit waits until the records of all its
  * runs are delivered and the agent reports that these runs have ended, or that other ranks will see to it.
  */
-import { monotonicMs, sleepSync, wallMs } from '../clock.ts'
+import { monotonicMs, sleepSync, wallMs } from '../base/clock.ts'
 import { ExitMark } from '../journal/exit-mark.ts'
 import { ackedIn } from '../journal/index.ts'
-import { EXIT_RUNS_MAX } from '../limits-exit.ts'
-import { BEAT_STALE_MS, EXIT_POLL_MS } from '../limits.ts'
+import { BEAT_STALE_MS, EXIT_POLL_MS, EXIT_RUNS_MAX } from './limits.ts'
 import type { AgentKeeper } from './keeper.ts'
 import type { PodNews } from './pod.ts'
 import { WaitingLine } from './waiting-line.ts'

@@ -4,7 +4,7 @@
  */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { readAsideSync } from '../aside.ts'
+import { readAsideSync } from '../base/subprocess.ts'
 import { bootId, networkNamespace, pidNamespace, procStart } from '../journal/index.ts'
 import type { Env, Facts, ProcessFact } from '../rank/index.ts'
 

@@ -1,9 +1,9 @@
 /** Keeps an agent running for this journal: looks at its beat, starts one when there is none. */
 import { dirname } from 'node:path'
-import { AGENT_START_PAUSE_MS_MAX, BEAT_STALE_MS } from '../limits.ts'
+import { AGENT_START_PAUSE_MS_MAX, BEAT_STALE_MS } from './limits.ts'
 import { diskFaultText, readDiskFault } from '../journal/disk-fault.ts'
 import { isInMemory, shmDir, type JournalWriter } from '../journal/index.ts'
-import { spawnDaemon } from '../spawn.ts'
+import { spawnDaemon } from '../daemon/spawn.ts'
 
 export interface KeeperOptions {
   /** How our command line is called; null: there is none. */

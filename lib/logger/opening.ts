@@ -1,17 +1,17 @@
 /** Opens a run of this process: its journal, who looks after the agent, its first record. */
 import { isAbsolute, resolve } from 'node:path'
-import { wallMs } from '../clock.ts'
-import { messageOf, RankzeroError } from '../errors.ts'
+import { wallMs } from '../base/clock.ts'
+import { messageOf, RankzeroError } from '../base/errors.ts'
 import { newInstanceId, openJournal, pidNamespace } from '../journal/index.ts'
-import { TAGS_MAX } from '../limits-asset.ts'
-import {
-  AGENT_PATIENCE_MS, BEAT_STALE_MS, CHILD_RING_BYTES, EXIT_TIMEOUT_MS, OVERFLOW_CAP_BYTES, RECORD_BYTES_MAX,
-} from '../limits.ts'
+import { TAGS_MAX } from '../artifact/limits.ts'
+import { EXIT_TIMEOUT_MS, OVERFLOW_CAP_BYTES } from '../base/limits.ts'
+import { CHILD_RING_BYTES, RECORD_BYTES_MAX } from '../journal/limits.ts'
+import { AGENT_PATIENCE_MS, BEAT_STALE_MS } from './limits.ts'
 import {
   formatOwner, headCandidates, TORCH_ENV, type Facts, type Identity, type Owner,
 } from '../rank/index.ts'
 import type { Bodies, Origin } from '../record/index.ts'
-import { cliOf } from '../spawn.ts'
+import { cliOf } from '../daemon/spawn.ts'
 import { isFacts } from './assets.ts'
 import { isSupervised } from './facts.ts'
 import { AgentKeeper } from './keeper.ts'

@@ -3,7 +3,7 @@
  * throw.
  */
 import { Buffer } from 'node:buffer'
-import { TEXT_BYTES_MAX } from '../limits.ts'
+import { TEXT_BYTES_MAX } from './limits.ts'
 import { jsonNumber } from '../record/index.ts'
 
 const DEPTH_MAX = 16

@@ -6,7 +6,7 @@
  */
 import { Buffer } from 'node:buffer'
 import { constants, deflateSync } from 'node:zlib'
-import { crc32 } from '../record/crc32.ts'
+import { crc32 } from '../base/crc32.ts'
 import type { Pixels } from './types.ts'
 
 const SIGNATURE = Buffer.from('\x89PNG\r\n\x1a\n', 'latin1')

@@ -1,4 +1,4 @@
-/** Says it when the run of a pod turns out to be its own: the agent marks the journal (agent/core-pod.ts). */
+/** Says it when the run of a pod turns out to be its own: the agent marks the journal (core-pod.ts). */
 import { ApartMark } from '../journal/index.ts'
 
 export const OWN_RUN = 'no way to the other pods of this job was found, so this pod is a run of its own. For '

@@ -3,7 +3,7 @@ import type { Runtime } from '../record/provenance.ts'
 
 /**
  * What only the trainer knows of what made it; null where the setting says so. It costs some microseconds:
- * the agent of the node finds out the rest (lib/agent/provenance.ts), once for all its ranks.
+ * the agent of the node finds out the rest (lib/agent/provenance/provenance.ts), once for all its ranks.
  */
 export function runtimeOf(env: NodeJS.ProcessEnv): Runtime | null {
   if (!findSetting('provenance', { env, onInvalid: () => {} }).value) return null

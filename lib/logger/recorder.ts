@@ -7,10 +7,11 @@
  * call to finish). It starts no agent and installs no hook: worker-run.ts does.
  */
 import { Buffer } from 'node:buffer'
-import { wallMs } from '../clock.ts'
-import { messageOf } from '../errors.ts'
+import { wallMs } from '../base/clock.ts'
+import { messageOf } from '../base/errors.ts'
 import type { JournalWriter } from '../journal/index.ts'
-import { RECORD_BYTES_MAX, REENTRANT_MAX } from '../limits.ts'
+import { RECORD_BYTES_MAX } from '../journal/limits.ts'
+import { REENTRANT_MAX } from './limits.ts'
 import { BESTS, Kind, REDUCES, type Best, type Bodies, type Reduce } from '../record/index.ts'
 import { assetBody, isFacts } from './assets.ts'
 import { cutText, jsonBytes, plain } from './plain.ts'

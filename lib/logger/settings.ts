@@ -2,7 +2,7 @@
 // Not config/index.ts: it loads zod, which would cost each trainer some 80 ms.
 import { findSetting, shortened } from '../config/find.ts'
 import type { SettingName } from '../config/settings.ts'
-import type { RankzeroError } from '../errors.ts'
+import type { RankzeroError } from '../base/errors.ts'
 import type { InitOptions } from './types.ts'
 
 export function readSettings(options: InitOptions, env: NodeJS.ProcessEnv, say: (line: string) => void) {

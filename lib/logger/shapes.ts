@@ -3,7 +3,8 @@
  * journal, or to several when it does not fit into one or when there are too many shapes already.
  */
 import { Buffer } from 'node:buffer'
-import { LAYOUT_NAMES_MAX, LAYOUTS_MAX, NAMES_MAX, RECORD_BYTES_MAX } from '../limits.ts'
+import { LAYOUT_NAMES_MAX, RECORD_BYTES_MAX } from '../journal/limits.ts'
+import { LAYOUTS_MAX, NAMES_MAX } from './limits.ts'
 import type { Best } from '../record/index.ts'
 import { Steps, type Span } from './steps.ts'
 import { Bests, type Tracked } from './summary.ts'

@@ -7,7 +7,7 @@
  * between them counts as taken. Metrics that were always logged together share these two numbers, which is
  * what makes the rule cheap: most calls have one pair.
  */
-import { STEP_MAX } from '../limits.ts'
+import { STEP_MAX } from './limits.ts'
 
 /** From the first to the last step with a value; `last` is below `first` where there is none. */
 export interface Span {

@@ -1,5 +1,5 @@
 /** What of a call is a number, a name, a step. Code of a value may run, and throw. */
-import { NAME_CODEPOINTS_MAX, STEP_MAX } from '../limits.ts'
+import { NAME_CODEPOINTS_MAX, STEP_MAX } from './limits.ts'
 import type { Cause } from './refusals.ts'
 
 const DEPTH_MAX = 16

@@ -3,8 +3,8 @@
  * it, but written at once: no event loop runs in an exit hook.
  */
 import { writeSync } from 'node:fs'
-import { monotonicMs } from '../clock.ts'
-import { PROGRESS_AFTER_MS } from '../limits.ts'
+import { monotonicMs } from '../base/clock.ts'
+import { PROGRESS_AFTER_MS } from '../base/limits.ts'
 
 const REDRAW_MS = 100
 const CLEAR = '\r\u001b[2K'

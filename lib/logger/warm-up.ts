@@ -6,9 +6,9 @@
  *
  * In and out: nothing; records go to memory that is dropped. Bounded by WARM_UP_MS_MAX, once per process.
  */
-import { monotonicMs } from '../clock.ts'
+import { monotonicMs } from '../base/clock.ts'
 import { scratchJournal } from '../journal/index.ts'
-import { WARM_UP_CALLS, WARM_UP_MS_MAX } from '../limits.ts'
+import { WARM_UP_CALLS, WARM_UP_MS_MAX } from './limits.ts'
 import { Recorder } from './recorder.ts'
 import type { Values } from './types.ts'
 

@@ -1,5 +1,5 @@
 /** Which run this process begins, and what it tells the others of its node (rank/job.ts has the rules). */
-import { addJobRun, jobRunsPath, readJobRuns } from '../job-runs.ts'
+import { addJobRun, jobRunsPath, readJobRuns } from '../journal/job-runs.ts'
 import {
   cameBefore, firstOf, isAlone, isOwnProgram, laterMeeting, launchedBy, meetingId, programBase, programRun,
   SINGLE,

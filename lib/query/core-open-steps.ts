@@ -5,7 +5,7 @@
  * far as they come so. Invariants: it follows from the ledger alone, so a restart decides the same; a rank is
  * done with a step when it has logged two later ones, or has ended: what it logs now may be said again.
  */
-import { JOIN_TIMEOUT_MS } from '../limits.ts'
+import { JOIN_TIMEOUT_MS } from '../base/limits.ts'
 import type { Rank } from '../state/model.ts'
 import { StepSet } from '../state/steps.ts'
 

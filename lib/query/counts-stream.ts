@@ -1,6 +1,6 @@
 import type { StreamCounts } from '../backend/index.ts'
 import type { Ledger } from '../ledger/index.ts'
-import { COUNTS_OPEN_CHARS_MAX } from '../limits-asset.ts'
+import { COUNTS_OPEN_CHARS_MAX } from '../artifact/limits.ts'
 import type { CountsType } from '../record/index.ts'
 import { OpenSteps } from './core-open-steps.ts'
 import { CountsReader } from './counts.ts'

@@ -1,6 +1,6 @@
 import type { EntryBody, SessionFacts, StreamEntry } from '../backend/index.ts'
 import type { Entry, Ledger } from '../ledger/index.ts'
-import { KAFKA_NAMES_MAX } from '../limits-kafka.ts'
+import { KAFKA_NAMES_MAX } from './limits.ts'
 import { Kind, type Origin } from '../record/index.ts'
 import { jsonOf } from '../state/payload.ts'
 import type { Notes } from '../state/types.ts'

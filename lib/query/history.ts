@@ -7,7 +7,7 @@
  * records at any time.
  */
 import type { Ledger } from '../ledger/index.ts'
-import { EXPORT_BYTES_MAX } from '../limits.ts'
+import { EXPORT_BYTES_MAX } from './limits.ts'
 import { globToRegExp } from '../record/index.ts'
 import type { Metrics } from '../state/metrics.ts'
 import type { Member, Metric, Shape } from '../state/model.ts'

@@ -3,7 +3,7 @@
  * It writes nothing.
  */
 import { ledgerPath, readEndpoint } from '../backend/local.ts'
-import { RankzeroError } from '../errors.ts'
+import { RankzeroError } from '../base/errors.ts'
 import { openLedger, type Ledger } from '../ledger/index.ts'
 
 /** For commands. @throws RankzeroError LEDGER, DAMAGED, also for the ledger of another run. */

@@ -5,7 +5,8 @@
  * Invariant: nothing beyond that entry is seen, so the same reading gives the same records at any time.
  */
 import type { Ledger } from '../ledger/index.ts'
-import { JOIN_TIMEOUT_MS, OPEN_ROWS_BYTES_MAX, SEAL_AFTER_MS } from '../limits.ts'
+import { JOIN_TIMEOUT_MS, SEAL_AFTER_MS } from '../base/limits.ts'
+import { OPEN_ROWS_BYTES_MAX } from '../state/limits.ts'
 import type { Members } from '../state/members.ts'
 import type { TakeRows } from '../state/row-stream.ts'
 import { State } from '../state/index.ts'

@@ -9,8 +9,7 @@
  */
 import type { StreamRow } from '../backend/index.ts'
 import type { Ledger } from '../ledger/index.ts'
-import { ROW_TIME_AHEAD_MS } from '../limits-outbox.ts'
-import { EXPORT_BYTES_MAX } from '../limits.ts'
+import { EXPORT_BYTES_MAX, ROW_TIME_AHEAD_MS } from './limits.ts'
 import { jsonNumber } from '../record/index.ts'
 import type { State } from '../state/index.ts'
 import type { Metrics } from '../state/metrics.ts'

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { isOfEntries, isOfEvents, takesFilesOnly } from '../backend/index.ts'
 import { ledgerPath } from '../backend/local.ts'
 import { procStart } from '../journal/index.ts'
-import { SNAPSHOT_METRICS_MAX } from '../limits.ts'
+import { SNAPSHOT_METRICS_MAX } from '../state/limits.ts'
 import type { Origin } from '../record/index.ts'
 import {
   NO_BOOKS, type BackendStatus, type BooksStatus, type CallsStatus, type ClockStatus, type Failure,

@@ -1,6 +1,6 @@
 /** Reads the metrics of artifact versions from a ledger: the values of their own step, merged over ranks. */
 import type { Ledger } from '../ledger/index.ts'
-import { ARTIFACT_METRICS_MAX } from '../limits-artifact.ts'
+import { ARTIFACT_METRICS_MAX } from './limits.ts'
 import type { State } from '../state/index.ts'
 import { isAccepted } from '../state/members.ts'
 import { shapeOf } from '../state/merge.ts'

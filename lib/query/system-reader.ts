@@ -1,6 +1,6 @@
 import type { StreamSystem } from '../backend/index.ts'
 import type { Entry, Ledger } from '../ledger/index.ts'
-import { SYSTEM_TOLD_GROWTH, SYSTEM_TOLD_S } from '../limits-outbox.ts'
+import { SYSTEM_TOLD_GROWTH, SYSTEM_TOLD_S } from './limits.ts'
 import { Kind } from '../record/index.ts'
 import { jsonOf } from '../state/payload.ts'
 import type { Notes } from '../state/types.ts'

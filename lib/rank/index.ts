@@ -8,8 +8,8 @@
  * known. It does not gather facts (logger/facts.ts) and does not print: conflicts and rejected sources are
  * data.
  */
-import { RankzeroError } from '../errors.ts'
-import { WORLD_SIZE_MAX } from '../limits.ts'
+import { RankzeroError } from '../base/errors.ts'
+import { WORLD_SIZE_MAX } from '../base/limits.ts'
 import { LAUNCHERS, TRIPLE, wholeNumber, type Launcher } from './launchers.ts'
 import type { Env, Facts, Identity } from './types.ts'
 

@@ -1,7 +1,7 @@
 /** The lines on stderr at exit about versions and aliases that were not stored. Pure. */
-import { ARTIFACT_PROBLEMS_TOLD_MAX } from '../limits-artifact.ts'
+import { ARTIFACT_PROBLEMS_TOLD_MAX } from './limits.ts'
 import type { ArtifactProblem } from './artifact.ts'
-import { printable } from './printable.ts'
+import { printable } from '../base/printable.ts'
 
 /** The newest come last, and are never left out: the final model is among them. */
 export function artifactReport(run: string, problems: readonly ArtifactProblem[] = []): string[] {

@@ -6,7 +6,7 @@
  * a power of two, and the smallest that fits: two bins of one width are exactly one of the next.
  * lib/python/rankzero/histogram.py does the same in Python.
  */
-import { HISTOGRAM_BINS_MAX } from '../limits-asset.ts'
+import { HISTOGRAM_BINS_MAX } from './limits.ts'
 
 export interface Histogram {
   /** Bins are 2^e wide: bin i has the values from i·2^e up to, and without, (i + 1)·2^e. */

@@ -3,7 +3,7 @@
  * later version of us: what is not ours, or not whole, is an error that says so.
  */
 import { MESSAGE_VERSION, type About } from '../backend/kafka/core-message.ts'
-import { RankzeroError } from '../errors.ts'
+import { RankzeroError } from '../base/errors.ts'
 import type { Origin } from '../record/index.ts'
 import { layoutsSchema, originSchema, peekBatch, schemas } from '../wire/index.ts'
 import type { HelloInstance, Told } from './core-window.ts'

@@ -6,7 +6,7 @@
  * what is sent has no gap (a record that the topic does not have any more is told as lost); nobody's records
  * come before the head knows him; after a lost connection everything that is not done is said again.
  */
-import { RELAY_HELLOS_MAX } from '../limits-kafka.ts'
+import { RELAY_HELLOS_MAX } from './limits.ts'
 import type { End, Hello, Skip, Welcome } from '../wire/index.ts'
 
 export type HelloInstance = Hello['instances'][number]

@@ -1,9 +1,9 @@
 /** Signed calls to one bucket. Short failures are retried, and the region of the bucket is followed. */
 import { createHash } from 'node:crypto'
-import { monotonicMs, sleep } from '../clock.ts'
+import { monotonicMs, sleep } from '../base/clock.ts'
 import { isAnswer, isUnsent, type Answer, type Failure } from '../http/core-answer.ts'
 import { HttpClient, type Connect, type HttpRequest, type WholeAnswer } from '../http/index.ts'
-import { S3_CREDENTIALS_MS, S3_PAGE_BYTES_MAX, S3_RETRY_MS, S3_TRIES } from '../limits-s3.ts'
+import { S3_CREDENTIALS_MS, S3_PAGE_BYTES_MAX, S3_RETRY_MS, S3_TRIES } from './limits.ts'
 import { bucketUrl, isRegion, requestPath } from './core-address.ts'
 import { S3Error } from './core-error.ts'
 import { textOf } from './core-xml.ts'

@@ -1,5 +1,5 @@
 /** Addresses of S3 objects: `s3://bucket/key`, and the URL that belongs to it. Pure. */
-import { RankzeroError } from '../errors.ts'
+import { RankzeroError } from '../base/errors.ts'
 
 export interface S3Address {
   bucket: string

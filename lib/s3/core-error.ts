@@ -1,7 +1,7 @@
 /** A failed S3 call as an error that names the object, the reason and the remedy. Pure. */
-import { RankzeroError } from '../errors.ts'
+import { RankzeroError } from '../base/errors.ts'
 import { isAnswer, remedyOf, type Answer, type Failure } from '../http/core-answer.ts'
-import { HTTP_SAID_CHARS_MAX } from '../limits-http.ts'
+import { HTTP_SAID_CHARS_MAX } from '../http/limits.ts'
 import { textOf } from './core-xml.ts'
 
 export class S3Error extends RankzeroError {

@@ -5,10 +5,10 @@
  * reaches them by `credential_process`. No error repeats a secret.
  */
 import { join } from 'node:path'
-import { ask, parseJson } from '../aside.ts'
-import { errnoOf, messageOf, RankzeroError } from '../errors.ts'
-import { readPlain } from '../files.ts'
-import { CONFIG_BYTES_MAX, KEY_COMMAND_MS } from '../limits-config.ts'
+import { ask, parseJson } from '../base/subprocess.ts'
+import { errnoOf, messageOf, RankzeroError } from '../base/errors.ts'
+import { readPlain } from '../base/files.ts'
+import { CONFIG_BYTES_MAX, KEY_COMMAND_MS } from '../config/limits.ts'
 import { decodeText } from '../record/decode.ts'
 import { isRegion, type Endpoint } from './core-address.ts'
 import { sectionOf } from './core-profiles.ts'

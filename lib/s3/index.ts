@@ -6,9 +6,9 @@
  * Every method throws S3Error (code STORAGE) if the server cannot be reached or refuses the call.
  */
 import { setMaxListeners } from 'node:events'
-import { RankzeroError } from '../errors.ts'
+import { RankzeroError } from '../base/errors.ts'
 import type { Connect, HttpRequest, WholeAnswer } from '../http/index.ts'
-import { S3_PAGE_BYTES_MAX } from '../limits-s3.ts'
+import { S3_PAGE_BYTES_MAX } from './limits.ts'
 import { Connection, sha256Of, type S3Request } from './connection.ts'
 import { hasStatus } from './core-error.ts'
 import { elementsOf, textOf } from './core-xml.ts'

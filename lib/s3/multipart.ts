@@ -3,7 +3,7 @@
  * on the local disk. This is only for keys that always get the same bytes: writers share their uploads.
  */
 import { createHash } from 'node:crypto'
-import { S3_JOIN_RATE_MIN, S3_JOIN_REPORT_MS, S3_PARTS_AT_ONCE } from '../limits-s3.ts'
+import { S3_JOIN_RATE_MIN, S3_JOIN_REPORT_MS, S3_PARTS_AT_ONCE } from './limits.ts'
 import { hasStatus } from './core-error.ts'
 import { element, elementsOf, textOf } from './core-xml.ts'
 import { checksumOf, type Bucket, type Payload } from './index.ts'

@@ -7,8 +7,9 @@
  * known before.
  * It does not talk to backends (session/index.ts) and does not decide how the run ended (core-status.ts).
  */
-import { ACK_LINGER_MS, JOIN_TIMEOUT_MS, NODE_LOST_MS, RUN_LINGER_MS } from '../limits.ts'
-import { RankzeroError } from '../errors.ts'
+import { JOIN_TIMEOUT_MS } from '../base/limits.ts'
+import { ACK_LINGER_MS, NODE_LOST_MS, RUN_LINGER_MS } from './limits.ts'
+import { RankzeroError } from '../base/errors.ts'
 
 export type SessionState = 'closed' | 'acquiring' | 'live' | 'draining' | 'ended' | 'refused'
 

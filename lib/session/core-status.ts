@@ -6,7 +6,7 @@
  * Invariants: a failure that a later attempt of the same rank made good stays listed as recovered; workers
  * that we stopped ourselves are no failures.
  */
-import { FAILURES_TOGETHER_MS } from '../limits.ts'
+import { FAILURES_TOGETHER_MS } from './limits.ts'
 import type { Failure, StopStatus } from '../record/run-status.ts'
 import { Ends, isFailure, isLoss, type EndFacts } from './core-ends.ts'
 

@@ -7,7 +7,7 @@
  * It does not decide when to drain (core-session.ts) nor how the run ended (core-status.ts).
  */
 import { Mutex } from 'async-mutex'
-import { RankzeroError } from '../errors.ts'
+import { RankzeroError } from '../base/errors.ts'
 import { acquireKey, collision, type Etcd, type Holder, type KeyHold } from '../lock/index.ts'
 import { checkTransition, type SessionState } from './core-session.ts'
 import type { FinalStatus } from './core-status.ts'

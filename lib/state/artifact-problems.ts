@@ -5,7 +5,7 @@
  * to trainers that exit without a supervisor.
  */
 import { LATEST, whyNoAlias } from '../artifact/core-names.ts'
-import { ARTIFACTS_SHOWN_MAX } from '../limits-artifact.ts'
+import { ARTIFACTS_SHOWN_MAX } from '../artifact/limits.ts'
 import type { ArtifactProblem, ArtifactSaid, CommittedVersion, FailedCall } from '../record/artifact.ts'
 import { rankText } from './params.ts'
 

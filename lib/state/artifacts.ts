@@ -6,7 +6,7 @@
  * the name; a version of every rank is whole when each has given its part; parts of ranks that began anew are
  * never mixed with parts from before, and a whole version is never replaced by one that is not.
  */
-import { ARTIFACT_SKIPPED_MAX, ARTIFACTS_SHOWN_MAX } from '../limits-artifact.ts'
+import { ARTIFACTS_SHOWN_MAX, ARTIFACT_SKIPPED_MAX } from '../artifact/limits.ts'
 import { sha256 } from '../rank/sha256.ts'
 import {
   failedCallOf, isUri, partOf, saidOf, useOf, type ArtifactPart, type ArtifactProblem, type ArtifactSaid,

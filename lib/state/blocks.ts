@@ -5,7 +5,7 @@
  * apart, so at most a fifth of a block is idle. Invariant: `bytes` is what open blocks hold; free ones are
  * kept for the next.
  */
-import { SPARE_BLOCK_BYTES_MAX } from '../limits.ts'
+import { SPARE_BLOCK_BYTES_MAX } from './limits.ts'
 import { HOLDER, SLOT_HEAD, type Block, type Family, type Shape } from './model.ts'
 
 /**

@@ -10,7 +10,7 @@
 import {
   HANG_AFTER_MS, HANG_ALL_AFTER_MS, HANG_FACTOR, HEIR_AFTER_MS, LATE_MS_MIN, LOCKSTEP_MIN, PACE_MIN,
   PACE_STEPS, STRAGGLER_BEHIND_MS, STRAGGLER_RATIO,
-} from '../limits.ts'
+} from './limits.ts'
 import { jsonNumber, Kind } from '../record/index.ts'
 import type { HealthStatus, OddValue, Straggler } from '../record/run-status.ts'
 import type { Members } from './members.ts'

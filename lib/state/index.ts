@@ -6,9 +6,9 @@
  * nothing. Beats are soft state: they bear on a decision, and the decision is a note.
  * It talks to nobody (lib/aggregator does), and keeps no values of sealed rows (lib/query reads them).
  */
-import { messageOf, RankzeroError } from '../errors.ts'
-import { AMEND_AFTER_MS, AMEND_ROWS_MAX } from '../limits-outbox.ts'
-import { DAMAGES_MAX, SEAL_STEPS_MAX, WORLD_SIZE_MAX } from '../limits.ts'
+import { messageOf, RankzeroError } from '../base/errors.ts'
+import { WORLD_SIZE_MAX } from '../base/limits.ts'
+import { AMEND_AFTER_MS, AMEND_ROWS_MAX, DAMAGES_MAX, SEAL_STEPS_MAX } from './limits.ts'
 import { Kind, type Origin } from '../record/index.ts'
 import type { HealthStatus, MetricStatus, NodeStatus, ParamStatus } from '../record/run-status.ts'
 import { Artifacts } from './artifacts.ts'

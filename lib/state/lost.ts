@@ -6,7 +6,7 @@
  * In: the state, who is silent since when. Out: `ended` notes with the last known counts, `estimated: true`.
  * They are revised by what the agent says should it come back after all (index.ts).
  */
-import { NODE_LOST_MS } from '../limits.ts'
+import { NODE_LOST_MS } from '../session/limits.ts'
 import type { State } from './index.ts'
 import type { Member } from './model.ts'
 import type { MemberView, NoteDraft } from './types.ts'

@@ -15,7 +15,8 @@
  * A process is no rival of the one that started it. A child that logs for its parent's rank lives beside it:
  * its points merge like those of a newer life; the rank is waited for and judged by the parent (`current`).
  */
-import { CLOCK_UNKNOWN_MS, HEIR_AFTER_MS, RANK_OVERLAP_MS } from '../limits.ts'
+import { CLOCK_UNKNOWN_MS } from '../agent/limits.ts'
+import { HEIR_AFTER_MS, RANK_OVERLAP_MS } from './limits.ts'
 import type { Origin } from '../record/index.ts'
 import { isOlder, type Clock, type Member, type Rank } from './model.ts'
 import type { BeatFacts, NoteDraft, Notes } from './types.ts'

@@ -6,7 +6,7 @@
  * Invariants: a metric is in exactly one family; the metrics of a family occur in the same shapes; families
  * only split.
  */
-import { SNAPSHOT_METRICS_MAX, SNAPSHOT_METRICS_MIN, SNAPSHOT_VALUES_MAX } from '../limits.ts'
+import { SNAPSHOT_METRICS_MAX, SNAPSHOT_METRICS_MIN, SNAPSHOT_VALUES_MAX } from './limits.ts'
 import { BESTS, REDUCES, type Best, type Reduce } from '../record/index.ts'
 import { BlockTable } from './block-table.ts'
 import { Declared } from './declared.ts'

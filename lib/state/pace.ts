@@ -1,4 +1,4 @@
-import { PACE_MIN, PACE_STEPS } from '../limits.ts'
+import { PACE_MIN, PACE_STEPS } from './limits.ts'
 
 /** When one life of a rank first logged each of its newest steps. */
 export class Pace {

@@ -7,7 +7,8 @@
  * Invariants: equal assets (record/, identityOf) are one, whoever logs them and how often; the first says the
  * metadata. Others collapse as parameters do; of name, group and notes the word of the lowest rank holds.
  */
-import { ASSETS_SHOWN_MAX, COUNTS_SHOWN_MAX, TAGS_MAX } from '../limits-asset.ts'
+import { TAGS_MAX } from '../artifact/limits.ts'
+import { ASSETS_SHOWN_MAX, COUNTS_SHOWN_MAX } from './limits.ts'
 import { countsOf, identityOf, Kind, type Asset, type CountsOf } from '../record/index.ts'
 import type { AssetStatus, ParamStatus } from '../record/run-status.ts'
 import type { Member } from './model.ts'

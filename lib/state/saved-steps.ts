@@ -4,7 +4,7 @@
  * A checkpoint and its validation can be logged in either order and hours apart, and the state keeps no
  * values of sealed rows. With this coarse index, query/step-metrics.ts reads a step without a full scan.
  */
-import { STEP_INDEX_BATCHES, STEP_INDEX_RANGES, STEP_INDEX_RECORDS } from '../limits-retention.ts'
+import { STEP_INDEX_BATCHES, STEP_INDEX_RANGES, STEP_INDEX_RECORDS } from './limits.ts'
 import type { CommittedVersion } from '../record/artifact.ts'
 import { Kind } from '../record/index.ts'
 import type { Member } from './model.ts'

@@ -7,7 +7,7 @@
  * Invariants: by progress only when every live rank that takes part is in the row or past it; by deadline
  * otherwise, so that no row waits for ever; under memory pressure the oldest rows go first.
  */
-import { SEAL_BACKLOG_MS } from '../limits.ts'
+import { SEAL_BACKLOG_MS } from '../base/limits.ts'
 import { forOpenBlocks, openFamilies } from './blocks.ts'
 import type { Members } from './members.ts'
 import type { Metrics } from './metrics.ts'

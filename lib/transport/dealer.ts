@@ -1,6 +1,6 @@
 import { Dealer as Socket } from 'zeromq'
-import { messageOf } from '../errors.ts'
-import { MESSAGE_FRAMES_MAX, SOCKET_HWM, WRITER_QUEUE_MAX } from '../limits.ts'
+import { messageOf } from '../base/errors.ts'
+import { MESSAGE_FRAMES_MAX, SOCKET_HWM, WRITER_QUEUE_MAX } from './limits.ts'
 import { COMMON, endpoint } from './options.ts'
 import type { RunKeys } from './keys.ts'
 import { Writer } from './writer.ts'

@@ -1,5 +1,6 @@
 import { context, type Dealer, type Router } from 'zeromq'
-import { FRAME_BYTES_MAX, HEARTBEAT_MS, HEARTBEAT_TIMEOUT_MS } from '../limits.ts'
+import { FRAME_BYTES_MAX } from '../wire/limits.ts'
+import { HEARTBEAT_MS, HEARTBEAT_TIMEOUT_MS } from './limits.ts'
 
 // Without this a process that has closed its sockets never exits while a message waits for a peer that is not
 // there.

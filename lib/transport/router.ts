@@ -1,10 +1,9 @@
 import { readFileSync, readdirSync } from 'node:fs'
 import { Router as Socket } from 'zeromq'
-import { monotonicMs } from '../clock.ts'
-import { errnoOf, messageOf, RankzeroError } from '../errors.ts'
-import {
-  FDS_FREE_MIN, HANDSHAKE_MS, LISTEN_BACKLOG, MESSAGE_FRAMES_MAX, SOCKET_HWM, WRITER_QUEUE_MAX,
-} from '../limits.ts'
+import { monotonicMs } from '../base/clock.ts'
+import { errnoOf, messageOf, RankzeroError } from '../base/errors.ts'
+import { LISTEN_BACKLOG } from '../wire/limits.ts'
+import { FDS_FREE_MIN, HANDSHAKE_MS, MESSAGE_FRAMES_MAX, SOCKET_HWM, WRITER_QUEUE_MAX } from './limits.ts'
 import { Door } from './core-door.ts'
 import type { RunKeys } from './keys.ts'
 import { COMMON, endpoint } from './options.ts'

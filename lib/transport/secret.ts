@@ -6,9 +6,9 @@ import { randomBytes } from 'node:crypto'
 import {
   closeSync, constants, existsSync, fstatSync, linkSync, openSync, readSync, rmSync, writeFileSync,
 } from 'node:fs'
-import { errnoOf, messageOf, RankzeroError } from '../errors.ts'
+import { errnoOf, messageOf, RankzeroError } from '../base/errors.ts'
 import { decodeText } from '../record/decode.ts'
-import { temporaryPath } from '../temporary.ts'
+import { temporaryPath } from '../base/temporary.ts'
 import { keysOf, SECRET_BYTES, type RunKeys } from './keys.ts'
 
 /** 64 hex digits or 44 characters of base64, and some white space. */

@@ -1,4 +1,4 @@
-import { MESSAGE_FRAMES_MAX } from '../limits.ts'
+import { MESSAGE_FRAMES_MAX } from './limits.ts'
 
 /** Sends one message of several frames to one peer; rejects with an errno when it cannot. */
 export type SendOne<P> = (peer: P, frames: Uint8Array[]) => Promise<void>

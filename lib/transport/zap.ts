@@ -4,7 +4,7 @@
  * domain.
  */
 import { Router } from 'zeromq'
-import { messageOf } from '../errors.ts'
+import { messageOf } from '../base/errors.ts'
 
 const ADDRESS = 'inproc://zeromq.zap.01'
 const VERSION = '1.0'

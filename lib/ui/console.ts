@@ -1,6 +1,6 @@
-import { monotonicMs } from '../clock.ts'
+import { monotonicMs } from '../base/clock.ts'
 import { ConsoleReader } from '../launch/console-reader.ts'
-import { UI_LINES_MAX, UI_SLICE_MS } from '../limits-view.ts'
+import { UI_LINES_MAX, UI_SLICE_MS } from './limits.ts'
 import { uncoloured } from '../record/lines.ts'
 import type { RunStatus } from '../record/run-status.ts'
 import { rankText } from '../state/params.ts'

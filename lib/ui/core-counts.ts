@@ -5,7 +5,7 @@
  * does not depend on when somebody looks: of `width` steps, from a multiple of it on, the first one stays,
  * and so does the newest of all. Whatever is left out of a matrix still counts in its rows.
  */
-import { BINS_SHOWN_MAX, CLASSES_SHOWN_MAX } from '../limits-view.ts'
+import { BINS_SHOWN_MAX, CLASSES_SHOWN_MAX } from './limits.ts'
 import { matrixOf, type Confusion } from '../record/confusion.ts'
 import type { Histogram } from '../record/histogram.ts'
 

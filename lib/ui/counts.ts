@@ -1,5 +1,5 @@
-import { monotonicMs } from '../clock.ts'
-import { COUNTS_KEPT_BYTES_MAX, COUNTS_STEPS_MAX, COUNTS_STEPS_MIN, UI_SLICE_MS } from '../limits-view.ts'
+import { monotonicMs } from '../base/clock.ts'
+import { COUNTS_KEPT_BYTES_MAX, COUNTS_STEPS_MAX, COUNTS_STEPS_MIN, UI_SLICE_MS } from './limits.ts'
 import type { Ledger } from '../ledger/index.ts'
 import { CountsReader } from '../query/counts.ts'
 import { openToRead } from '../query/index.ts'

@@ -8,8 +8,8 @@
 import { randomBytes } from 'node:crypto'
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { errnoOf, messageOf, RankzeroError } from '../errors.ts'
-import { UI_PORTS_TRIED } from '../limits-view.ts'
+import { errnoOf, messageOf, RankzeroError } from '../base/errors.ts'
+import { UI_PORTS_TRIED } from './limits.ts'
 import { Answers, type ServeOptions } from './answers.ts'
 import { linkOf, USUAL } from './core-link.ts'
 

@@ -2,8 +2,8 @@
  * What single ranks logged, which is read from the whole ledger each time: so what is asked of a run that
  * goes on is read anew only when that takes a small part of the time.
  */
-import { monotonicMs } from '../clock.ts'
-import { MAP_COST_MAX, MAP_COLUMNS_MAX, POINTS_KEPT_MAX, SERIES_BUCKETS_MAX } from '../limits-view.ts'
+import { monotonicMs } from '../base/clock.ts'
+import { MAP_COLUMNS_MAX, MAP_COST_MAX, POINTS_KEPT_MAX, SERIES_BUCKETS_MAX } from './limits.ts'
 import type { Column, Table } from '../query/core-table.ts'
 import { openToRead } from '../query/index.ts'
 import { pointTables } from '../query/tables.ts'

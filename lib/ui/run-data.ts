@@ -1,6 +1,6 @@
 /** What the page may ask of runs: behind the server, and behind a saved page. */
-import { monotonicMs } from '../clock.ts'
-import { SERIES_ASKED_MAX, UI_READ_MS, UI_RUN_UNSEEN_MS, UI_RUNS_OPEN_MAX } from '../limits-view.ts'
+import { monotonicMs } from '../base/clock.ts'
+import { SERIES_ASKED_MAX, UI_READ_MS, UI_RUNS_OPEN_MAX, UI_RUN_UNSEEN_MS } from './limits.ts'
 import type { RunStatus } from '../record/run-status.ts'
 import { openToRead } from '../query/index.ts'
 import { assetOf, type AssetFile } from './asset.ts'

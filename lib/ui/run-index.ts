@@ -1,7 +1,7 @@
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
-import { monotonicMs } from '../clock.ts'
-import { UI_READ_MS, UI_SLICE_MS } from '../limits-view.ts'
+import { monotonicMs } from '../base/clock.ts'
+import { UI_READ_MS, UI_SLICE_MS } from './limits.ts'
 import type { RunLine, RunsAnswer } from './types.ts'
 import { within } from './within.ts'
 

@@ -1,6 +1,6 @@
 import type { StreamSystem } from '../backend/index.ts'
-import { monotonicMs } from '../clock.ts'
-import { MAP_COST_MAX, SERIES_BUCKETS_MAX, SERIES_OF_RUN_MAX, UI_SLICE_MS } from '../limits-view.ts'
+import { monotonicMs } from '../base/clock.ts'
+import { MAP_COST_MAX, SERIES_BUCKETS_MAX, SERIES_OF_RUN_MAX, UI_SLICE_MS } from './limits.ts'
 import type { Ledger } from '../ledger/index.ts'
 import { openToRead } from '../query/index.ts'
 import { readRows, type Read } from '../query/row-reader.ts'

@@ -6,10 +6,11 @@
  * double comes back bit for bit (NaNs become the canonical one). It keeps the records until `reset`:
  * `finish` may be called again.
  */
-import { RankzeroError } from '../errors.ts'
-import { BATCH_POINTS_MAX, BATCH_RECORDS_MAX, LAYOUT_NAMES_MAX } from '../limits.ts'
+import { RankzeroError } from '../base/errors.ts'
+import { LAYOUT_NAMES_MAX } from '../journal/limits.ts'
+import { BATCH_POINTS_MAX, BATCH_RECORDS_MAX } from './limits.ts'
 import type { InstanceId, Kind, RecordSink } from '../record/index.ts'
-import { crc32 } from '../record/crc32.ts'
+import { crc32 } from '../base/crc32.ts'
 import {
   BATCH_MAGIC, BATCH_VERSION, Coding, Column, CRC_BYTES, GROUP_BYTES_MAX, HEAD_BYTES_MAX, HEAD_FIXED_BYTES,
   INSTANCE_AT, PAYLOAD_BYTES_MAX, RECORD_BYTES_MAX, WEIGHTED, Writer,

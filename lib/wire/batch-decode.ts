@@ -7,9 +7,9 @@
  * exactly once.
  * It does not know metric names: layout records are payloads like others.
  */
-import { BATCH_POINTS_MAX, BATCH_RECORDS_MAX, FRAME_BYTES_MAX } from '../limits.ts'
+import { BATCH_POINTS_MAX, BATCH_RECORDS_MAX, FRAME_BYTES_MAX } from './limits.ts'
 import { Kind, type InstanceId } from '../record/index.ts'
-import { crc32 } from '../record/crc32.ts'
+import { crc32 } from '../base/crc32.ts'
 import {
   bad, BATCH_MAGIC, BATCH_VERSION, Coding, Column, CRC_BYTES, HEAD_FIXED_BYTES, INSTANCE_AT, Reader, WEIGHTED,
 } from './batch-format.ts'

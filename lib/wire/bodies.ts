@@ -1,6 +1,6 @@
 /** The bodies of the control frames: one zod schema each, and the types that follow from them. */
 import * as z from 'zod/mini'
-import { WORLD_SIZE_MAX } from '../limits.ts'
+import { WORLD_SIZE_MAX } from '../base/limits.ts'
 import type { Origin } from '../record/index.ts'
 
 // The small form of zod, which agent and aggregator load in a fraction of the time, has no messages built in.

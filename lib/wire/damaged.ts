@@ -1,4 +1,4 @@
-import { RankzeroError } from '../errors.ts'
+import { RankzeroError } from '../base/errors.ts'
 
 /**
  * Bytes that fail their checksum or bounds. A frame is dropped and sent again; a stored batch is reported.

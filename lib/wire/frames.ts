@@ -12,9 +12,9 @@
  * receiver, not here.
  */
 import type * as z from 'zod/mini'
-import { RankzeroError } from '../errors.ts'
-import { FRAME_BYTES_MAX } from '../limits.ts'
-import { crc32 } from '../record/crc32.ts'
+import { RankzeroError } from '../base/errors.ts'
+import { FRAME_BYTES_MAX } from './limits.ts'
+import { crc32 } from '../base/crc32.ts'
 import { schemas } from './bodies.ts'
 import { damaged } from './damaged.ts'
 import { pack, unpack } from './msgpack.ts'

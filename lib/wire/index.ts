@@ -3,7 +3,7 @@
  * docs/reference/protocol.md describes it.
  *
  * In: records, bodies, bytes. Out: frames, batches. A batch is encoded once, by the agent, and stored as it
- * is in spool and ledger. It does not decide what to send, resend or admit (agent/core-uplink.ts,
+ * is in spool and ledger. It does not decide what to send, resend or admit (agent/uplink/core-uplink.ts,
  * aggregator/core-admit.ts).
  */
 export {

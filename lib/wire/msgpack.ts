@@ -7,7 +7,7 @@
  * stack.
  */
 import { Packr, type Options } from 'msgpackr'
-import { WIRE_DEPTH_MAX } from '../limits.ts'
+import { WIRE_DEPTH_MAX } from './limits.ts'
 import { damaged } from './damaged.ts'
 
 // skipValues is missing from msgpackr's typings: an optional field that is undefined is left out, not sent

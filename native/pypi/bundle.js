@@ -25,7 +25,7 @@ const zeromqAddon = {
   resolveId: (id, from) => id === './load-addon' && from?.includes('/zeromq/lib/') ? ADDON : null,
   load: (id) => id === ADDON ? `
     import { createRequire } from 'node:module'
-    import { ownFile } from ${JSON.stringify(join(ROOT, 'lib/package.ts'))}
+    import { ownFile } from ${JSON.stringify(join(ROOT, 'lib/base/package.ts'))}
     export default createRequire(import.meta.url)(ownFile('native/build/zeromq.node'))` : null,
 }
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { Adoption, type AdoptLook } from '../../lib/agent/core-adopt.ts'
-import { ADOPT_AFTER_MS, ADOPT_SPREAD_MS } from '../../lib/limits.ts'
+import { Adoption, type AdoptLook } from '../../lib/agent/failover/core-adopt.ts'
+import { ADOPT_AFTER_MS, ADOPT_SPREAD_MS } from '../../lib/agent/limits.ts'
 
 const RUN = 'run'
 const ELSEWHERE = { run: RUN, here: false }

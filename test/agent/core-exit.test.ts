@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { exitAction, type ExitFacts } from '../../lib/agent/core-exit.ts'
-import { EXIT_FAILED_GRACE_MS } from '../../lib/limits-exit.ts'
+import { EXIT_FAILED_GRACE_MS } from '../../lib/agent/limits.ts'
 
 const LAST_RANK: ExitFacts = {
   waitedMs: 0, exitTimeoutMs: 10_000, hasFailed: false, localRanks: 'none', isAggregatorLocal: true,

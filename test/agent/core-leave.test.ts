@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
 import { mayLeave, type LeaveFacts } from '../../lib/agent/core-leave.ts'
-import { Starter } from '../../lib/agent/core-starter.ts'
+import { Starter } from '../../lib/agent/failover/core-starter.ts'
 import {
   AGENT_LINGER_MS, HEAD_PATIENCE_MS, HEAD_START_AFTER_MS, HEAD_START_PAUSE_MS_MAX,
-} from '../../lib/limits.ts'
+} from '../../lib/agent/limits.ts'
 
 type Over = Partial<Omit<LeaveFacts, 'headSeenAt' | 'delivered'> & { headSeenAt: number; delivered: boolean }>
 const at = ({ headSeenAt = -Infinity, delivered = false, ...over }: Over) => mayLeave({

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { drainIntervalMs, pauseMs } from '../../lib/agent/core-pace.ts'
 import {
   DRAIN_BUSY_MS, DRAIN_INTERVAL_MS, DRAIN_INTERVAL_MS_MAX, DRAIN_ROUND_BYTES, HEAD_BATCHES_PER_S,
-} from '../../lib/limits.ts'
+} from '../../lib/agent/limits.ts'
 
 const worlds = fc.integer({ min: 0, max: 2 ** 20 })
 

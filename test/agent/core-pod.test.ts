@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import { PodSearch, type PodLook } from '../../lib/agent/core-pod.ts'
-import { EXIT_TIMEOUT_MS, HEAD_SEARCH_MS, JOIN_TIMEOUT_MS } from '../../lib/limits.ts'
+import { PodSearch, type PodLook } from '../../lib/agent/failover/core-pod.ts'
+import { HEAD_SEARCH_MS } from '../../lib/agent/limits.ts'
+import { EXIT_TIMEOUT_MS, JOIN_TIMEOUT_MS } from '../../lib/base/limits.ts'
 
 describe('the search of a pod for the others', () => {
   const logging = { alone: true, logged: 1, ended: false }

@@ -1,9 +1,9 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { ClockOffset, Trips } from '../../lib/agent/core-clock.ts'
-import { Rotation, targetsOf, type SeekFacts, type Target } from '../../lib/agent/core-seek.ts'
-import { Signpost, signpostPorts } from '../../lib/agent/core-signpost.ts'
-import { SIGNPOST_FRESH_MS, TRIPS_MAX } from '../../lib/limits.ts'
+import { ClockOffset, Trips } from '../../lib/agent/uplink/core-clock.ts'
+import { Rotation, targetsOf, type SeekFacts, type Target } from '../../lib/agent/discovery/core-seek.ts'
+import { Signpost, signpostPorts } from '../../lib/agent/discovery/core-signpost.ts'
+import { SIGNPOST_FRESH_MS, TRIPS_MAX } from '../../lib/agent/limits.ts'
 import type { Endpoint } from '../../lib/record/run-status.ts'
 
 const endpoint = (hostname: string, over: Partial<Endpoint> = {}): Endpoint => ({

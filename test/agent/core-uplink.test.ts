@@ -1,10 +1,10 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { UplinkCore, type UplinkEffect, type UplinkEvent } from '../../lib/agent/core-uplink.ts'
+import { UplinkCore, type UplinkEffect, type UplinkEvent } from '../../lib/agent/uplink/core-uplink.ts'
 import {
-  ACK_STALL_MS, CLOCK_ASK_MS, CLOCK_ASK_PAUSE_MS, CLOCK_TRIP_MS, CONNECT_MS, PEER_SILENT_MS, RECONNECT_MS_MAX,
-  RECONNECT_MS_MIN, REFUSED_RETRY_MS, REWIND_PAUSE_MS,
-} from '../../lib/limits.ts'
+  ACK_STALL_MS, CLOCK_ASK_MS, CLOCK_ASK_PAUSE_MS, CLOCK_TRIP_MS, CONNECT_MS, PEER_SILENT_MS,
+  RECONNECT_MS_MAX, RECONNECT_MS_MIN, REFUSED_RETRY_MS, REWIND_PAUSE_MS,
+} from '../../lib/agent/limits.ts'
 import type { Welcome } from '../../lib/wire/index.ts'
 import { Sim } from './sim-head.ts'
 

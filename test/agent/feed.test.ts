@@ -4,10 +4,10 @@ import fc from 'fast-check'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { Feed } from '../../lib/agent/feed.ts'
 import { Notes } from '../../lib/agent/notes.ts'
-import { Spool } from '../../lib/agent/spool.ts'
+import { Spool } from '../../lib/agent/spool/spool.ts'
 import { skipUnit } from '../../lib/agent/unit.ts'
 import { listJournals, openReader } from '../../lib/journal/index.ts'
-import { JOURNAL_CHECK_MS } from '../../lib/limits.ts'
+import { JOURNAL_CHECK_MS } from '../../lib/agent/limits.ts'
 import { makePlace, originOf, Owner, valueOf, type Place } from './place.ts'
 
 const places: Place[] = []

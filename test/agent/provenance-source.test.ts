@@ -6,11 +6,11 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { packagesOfLock, packagesOfNames } from '../../lib/agent/core-provenance.ts'
+import { packagesOfLock, packagesOfNames } from '../../lib/agent/provenance/core-provenance.ts'
 import {
   changesOf, commandOf, commitOf, gpusOf, nodePackages, pythonPackages,
-} from '../../lib/agent/provenance-source.ts'
-import { PATCH_BYTES_MAX } from '../../lib/limits-provenance.ts'
+} from '../../lib/agent/provenance/provenance-source.ts'
+import { PATCH_BYTES_MAX } from '../../lib/agent/limits.ts'
 
 let root = ''
 const said: string[] = []

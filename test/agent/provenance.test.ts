@@ -3,7 +3,7 @@ import { closeSync, constants, mkdirSync, openSync, readdirSync, writeFileSync }
 import { join } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
 import { runAgent } from '../../lib/agent/index.ts'
-import { PROVENANCE_END_MS } from '../../lib/limits-provenance.ts'
+import { PROVENANCE_END_MS } from '../../lib/agent/limits.ts'
 import { Kind } from '../../lib/record/index.ts'
 import type { Told } from '../../lib/record/provenance.ts'
 import { MiniHead, until } from './mini-head.ts'

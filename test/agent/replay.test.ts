@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { Notes } from '../../lib/agent/notes.ts'
-import { Seeker } from '../../lib/agent/seek.ts'
+import { Seeker } from '../../lib/agent/discovery/seek.ts'
 import { publishReplay, replayPath, sharedReplayPath } from '../../lib/lock/replay.ts'
 
 const meeting = randomBytes(16).toString('hex')

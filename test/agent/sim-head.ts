@@ -1,5 +1,5 @@
-import type { UplinkEffect, UplinkEvent } from '../../lib/agent/core-uplink.ts'
-import { UplinkCore } from '../../lib/agent/core-uplink.ts'
+import type { UplinkEffect, UplinkEvent } from '../../lib/agent/uplink/core-uplink.ts'
+import { UplinkCore } from '../../lib/agent/uplink/core-uplink.ts'
 
 /** mulberry32: the whole run follows from one seed. */
 export function randomOf(seed: number): () => number {

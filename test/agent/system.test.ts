@@ -4,11 +4,11 @@ import { cpus, tmpdir, totalmem } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
 import { runAgent } from '../../lib/agent/index.ts'
-import { cpuOf, diskOf, gpusOf, memoryOf, networkOf, ticksOf } from '../../lib/agent/core-system.ts'
-import { Sampler } from '../../lib/agent/sampler.ts'
-import { SystemSource } from '../../lib/agent/system-source.ts'
+import { cpuOf, diskOf, gpusOf, memoryOf, networkOf, ticksOf } from '../../lib/agent/system/core-system.ts'
+import { Sampler } from '../../lib/agent/system/sampler.ts'
+import { SystemSource } from '../../lib/agent/system/system-source.ts'
 import { procStart } from '../../lib/journal/index.ts'
-import { SYSTEM_RECORDS_MAX } from '../../lib/limits.ts'
+import { SYSTEM_RECORDS_MAX } from '../../lib/agent/limits.ts'
 import { Kind, type RecordSink } from '../../lib/record/index.ts'
 import { makePlace, originOf, Owner, type Place } from './place.ts'
 import { MiniHead, until } from './mini-head.ts'
@@ -184,7 +184,7 @@ describe('the agent', () => {
     owner.log(5)
     owner.end()
     expect(await done).toBe(0)
-    const { Spool } = await import('../../lib/agent/spool.ts')
+    const { Spool } = await import('../../lib/agent/spool/spool.ts')
     const { Notes } = await import('../../lib/agent/notes.ts')
     const { pendingDirs } = await import('../../lib/journal/index.ts')
     const directories = pendingDirs(at.options.dir)

@@ -6,7 +6,7 @@ import { expect, it } from 'vitest'
 import { layOut } from '../../lib/artifact/lay-out.ts'
 import { storeOf } from '../../lib/artifact/index.ts'
 import type { ArtifactFile } from '../../lib/artifact/registry.ts'
-import { REGISTRY_BUSY_MS } from '../../lib/limits-asset.ts'
+import { REGISTRY_BUSY_MS } from '../../lib/artifact/limits.ts'
 import { open, said } from './kit.ts'
 
 const FILES = 100_000

@@ -8,7 +8,7 @@ import type { GcReport } from '../../lib/artifact/gc.ts'
 import { keep, renew, storeOf } from '../../lib/artifact/index.ts'
 import type { Version } from '../../lib/artifact/registry.ts'
 import { parseRule } from '../../lib/config/core-rules.ts'
-import { GC_GRACE_MS } from '../../lib/limits-asset.ts'
+import { GC_GRACE_MS } from '../../lib/artifact/limits.ts'
 import { open, said, type Opened } from './kit.ts'
 
 const HOUR = 3_600_000

@@ -2,7 +2,7 @@ import { mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileS
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { layOut, Staging } from '../../lib/artifact/lay-out.ts'
-import { temporaryPath } from '../../lib/temporary.ts'
+import { temporaryPath } from '../../lib/base/temporary.ts'
 import { open } from './kit.ts'
 
 it.each(['an empty directory', 'nothing yet'])('fills the target of a link to %s', (what) => {

@@ -6,7 +6,7 @@ import { afterEach, expect, it } from 'vitest'
 import { checkFiles } from '../../lib/artifact/check.ts'
 import { whyNoPath } from '../../lib/artifact/core-files.ts'
 import { pathBelow, rootOf } from '../../lib/artifact/core-reference.ts'
-import { Artifacts } from '../../lib/cli/artifacts/reader.ts'
+import { Artifacts } from '../../lib/reader/artifacts/reader.ts'
 import { envOf, PYTHON, script } from '../python/kit.ts'
 import { Place, until } from '../scenario/harness.ts'
 

@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest'
 import { storeOf } from '../../lib/artifact/index.ts'
 import { openRegistry, parseRule, type ArtifactFile, type Registry } from '../../lib/artifact/registry.ts'
 import { storeFindings } from '../../lib/cli/doctor/places.ts'
-import { MANIFEST_BYTES_MAX } from '../../lib/limits-asset.ts'
+import { MANIFEST_BYTES_MAX } from '../../lib/artifact/limits.ts'
 import { scratch } from '../journal/helpers.ts'
 import { open, said } from './kit.ts'
 

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest'
 import { AppendFile } from '../../lib/backend/append-file.ts'
 import type { Cursor, StreamRow } from '../../lib/backend/port.ts'
 import { RankWriter } from '../../lib/backend/tensorboard/ranks.ts'
-import { TENSORBOARD_RANKS_MAX } from '../../lib/limits-outbox.ts'
+import { TENSORBOARD_RANKS_MAX } from '../../lib/backend/tensorboard/limits.ts'
 import type { Row } from '../../lib/record/row.ts'
 
 let dir: string

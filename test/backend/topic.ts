@@ -2,7 +2,7 @@
 import { kafkaBackend } from '../../lib/backend/kafka/index.ts'
 import type { StreamEntry } from '../../lib/backend/index.ts'
 import type { Entry } from '../../lib/ledger/index.ts'
-import { KAFKA_BATCH_BYTES, KAFKA_BATCH_ENTRIES } from '../../lib/limits-kafka.ts'
+import { KAFKA_BATCH_BYTES, KAFKA_BATCH_ENTRIES } from '../../lib/backend/kafka/limits.ts'
 import { readEntries } from '../../lib/query/entry-reader.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { BatchBuilder } from '../../lib/wire/index.ts'

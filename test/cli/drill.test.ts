@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
 import { processesOf } from '../../lib/cli/drill/processes.ts'
 import type { Verdict } from '../../lib/cli/drill/index.ts'
-import { verdictText } from '../../lib/cli/drill.ts'
+import { verdictText } from '../../lib/cli/drill/command.ts'
 import { Place } from '../scenario/harness.ts'
 
 const VERDICT: Verdict = {

@@ -1,9 +1,9 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { RankzeroError } from '../../lib/errors.ts'
+import { RankzeroError } from '../../lib/base/errors.ts'
 import { csvLine, csvRows } from '../../lib/record/csv.ts'
 import { jsonLine } from '../../lib/record/row.ts'
-import { brief, duration, table, tell } from '../../lib/cli/output.ts'
+import { brief, duration, table, tell } from '../../lib/cli/io/output.ts'
 
 describe('a JSON line', () => {
   test('gives every value back, -0 and null included; undefined is left out', () => {

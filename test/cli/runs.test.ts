@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { findRun, listRuns, parentOf } from '../../lib/cli/runs.ts'
+import { findRun, listRuns, parentOf } from '../../lib/reader/find-run.ts'
 
 const [OLD, NEW] = ['20260101-000000-aaaaaa', '20260102-000000-bbbbbb']
 let dir: string

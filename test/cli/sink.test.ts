@@ -7,9 +7,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Writable } from 'node:stream'
 import { afterAll, describe, expect, test } from 'vitest'
-import { fileSink, streamSink } from '../../lib/cli/sink.ts'
-import { EXPORT_CHUNK_CHARS } from '../../lib/limits-console.ts'
-import { temporaryPath } from '../../lib/temporary.ts'
+import { fileSink, streamSink } from '../../lib/cli/io/sink.ts'
+import { EXPORT_CHUNK_CHARS } from '../../lib/cli/limits.ts'
+import { temporaryPath } from '../../lib/base/temporary.ts'
 
 const place = mkdtempSync(join(tmpdir(), 'rz-sink-'))
 afterAll(() => rmSync(place, { recursive: true }))

@@ -1,8 +1,8 @@
 import { stripVTControlCharacters } from 'node:util'
 import { describe, expect, test } from 'vitest'
-import { cutLine, wrapText } from '../../lib/cli/cells.ts'
-import type { ShownStatus } from '../../lib/cli/look.ts'
-import { statusScreen } from '../../lib/cli/status-screen.ts'
+import { cutLine, wrapText } from '../../lib/cli/io/cells.ts'
+import type { ShownStatus } from '../../lib/reader/live-status.ts'
+import { statusScreen } from '../../lib/cli/status/screen.ts'
 import { GOOD_HEALTH, NO_BOOKS } from '../../lib/record/run-status.ts'
 
 const NOW = 1_000_000

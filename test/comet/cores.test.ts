@@ -10,8 +10,8 @@ import { cometKey, nameOf, rootOf, serverOfKey, textOf } from '../../lib/backend
 import { metricsOf } from '../../lib/backend/comet/core-values.ts'
 import { Budget } from '../../lib/backend/core-budget.ts'
 import { skewOf } from '../../lib/http/core-answer.ts'
-import { COMET_THROTTLED_MS } from '../../lib/limits-comet.ts'
-import { HTTP_MEND_MS } from '../../lib/limits-http.ts'
+import { COMET_THROTTLED_MS } from '../../lib/backend/comet/limits.ts'
+import { HTTP_MEND_MS } from '../../lib/http/limits.ts'
 import type { RunStatus } from '../../lib/record/run-status.ts'
 import type { Row } from '../../lib/record/row.ts'
 

@@ -1,7 +1,7 @@
 /** Merged histograms and confusion matrices as files of Comet's own types. */
 import { describe, expect, it } from 'vitest'
 import { fileOf } from '../../lib/backend/comet/core-counts.ts'
-import { COMET_CLASSES_MAX } from '../../lib/limits-comet.ts'
+import { COMET_CLASSES_MAX } from '../../lib/backend/comet/limits.ts'
 import { histogramOf } from '../../lib/record/histogram.ts'
 
 const of = { n: 1, time: 0, name: 'w', step: 3, ranks: [0, 2] }

@@ -2,8 +2,8 @@ import { afterEach, expect, it, vi } from 'vitest'
 import type { Request } from '../../lib/backend/comet/core-requests.ts'
 import { Experiment } from '../../lib/backend/comet/experiment.ts'
 import type { Http } from '../../lib/backend/comet/http.ts'
-import { unknown } from '../../lib/cli/look.ts'
-import { sleep } from '../../lib/clock.ts'
+import { unknown } from '../../lib/reader/live-status.ts'
+import { sleep } from '../../lib/base/clock.ts'
 
 afterEach(() => { vi.useRealTimers() })
 

@@ -8,7 +8,7 @@ import {
   checkSettings, findSetting, resolveSettings, SETTING_NAMES, withAbsolutePaths, type SettingName,
 } from '../../lib/config/index.ts'
 import { PATH_VARIABLES } from '../../lib/config/find.ts'
-import type { RankzeroError } from '../../lib/errors.ts'
+import type { RankzeroError } from '../../lib/base/errors.ts'
 
 const cwd = '/work/here'
 const value = (name: SettingName, raw: string) =>

@@ -3,9 +3,9 @@ import { describe, expect, test } from 'vitest'
 import type { Outcome } from '../../lib/backend/index.ts'
 import { Outbox, type OutboxEffect, type OutboxEvent } from '../../lib/delivery/core-outbox.ts'
 import {
-  OUTBOX_RETRY_AFTER_MS_MAX, OUTBOX_RETRY_MS_MAX, OUTBOX_RETRY_MS_MIN, OUTBOX_SEND_MS,
-  OUTBOX_THIN_MS, OUTBOX_WINDOW_ROWS,
-} from '../../lib/limits-outbox.ts'
+  OUTBOX_RETRY_AFTER_MS_MAX, OUTBOX_RETRY_MS_MAX, OUTBOX_RETRY_MS_MIN, OUTBOX_SEND_MS, OUTBOX_THIN_MS,
+  OUTBOX_WINDOW_ROWS,
+} from '../../lib/delivery/limits.ts'
 import { newStanding } from '../../lib/state/delivered.ts'
 import {
   CAN, firsts, figuresOf, pack, partOf, play, pointsOf, rowsOf, step, wholeRowsOf, World,

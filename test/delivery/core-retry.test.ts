@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import type { Outcome } from '../../lib/backend/port.ts'
 import { Retry } from '../../lib/delivery/core-retry.ts'
-import { HTTP_MEND_MS } from '../../lib/limits-http.ts'
-import { OUTBOX_AGAIN_MS } from '../../lib/limits-outbox.ts'
+import { OUTBOX_AGAIN_MS } from '../../lib/delivery/limits.ts'
+import { HTTP_MEND_MS } from '../../lib/http/limits.ts'
 
 test('a key that is refused is tried once more soon, and then only a person can help', () => {
   const retry = new Retry(() => 0.5)

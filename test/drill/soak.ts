@@ -8,7 +8,7 @@
 import { writeFileSync } from 'node:fs'
 import { generator } from '../../lib/cli/drill/core-plan.ts'
 import { lifeOf } from '../../lib/cli/drill/processes.ts'
-import { table } from '../../lib/cli/output.ts'
+import { table } from '../../lib/cli/io/output.ts'
 import { sleep } from '../scenario/harness.ts'
 import { METRICS } from './drive.ts'
 import { FAULTS, type Fault } from './faults.ts'

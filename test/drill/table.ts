@@ -1,5 +1,5 @@
-import { table } from '../../lib/cli/output.ts'
-import { count } from '../../lib/launch/progress.ts'
+import { table } from '../../lib/cli/io/output.ts'
+import { count } from '../../lib/base/terminal.ts'
 import type { Latency, Outcome } from './judge.ts'
 
 const HEAD = [

@@ -11,7 +11,7 @@ import { join } from 'node:path'
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { Worker } from 'node:worker_threads'
-import { RankzeroError } from '../../lib/errors.ts'
+import { RankzeroError } from '../../lib/base/errors.ts'
 import { random } from '../scenario/harness.ts'
 
 export type Random = () => number

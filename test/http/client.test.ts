@@ -5,7 +5,7 @@ import { afterEach, expect, it } from 'vitest'
 import { webhookOutcome } from '../../lib/backend/core-webhook.ts'
 import { isAnswer } from '../../lib/http/core-answer.ts'
 import { HttpClient } from '../../lib/http/index.ts'
-import { HTTP_MEND_MS } from '../../lib/limits-http.ts'
+import { HTTP_MEND_MS } from '../../lib/http/limits.ts'
 
 const SECRET = 'canary-4711'
 const env = { NO_PROXY: '*' }

@@ -4,7 +4,7 @@ import { basename, join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { openReader, type Hole } from '../../lib/journal/index.ts'
 import { HEADER, OWNER } from '../../lib/journal/format.ts'
-import { native } from '../../lib/native.ts'
+import { native } from '../../lib/base/native.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { Collector, journalIn, log, readAll, readOverHoles, scratch, type Taken } from './helpers.ts'
 

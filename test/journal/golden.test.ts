@@ -6,7 +6,7 @@ import { OWNER, decodeHeader, encodeHeader, seedOf } from '../../lib/journal/for
 import { openReader } from '../../lib/journal/index.ts'
 import { segmentName } from '../../lib/journal/segments.ts'
 import { Writer } from '../../lib/journal/writer.ts'
-import { crc32 } from '../../lib/record/crc32.ts'
+import { crc32 } from '../../lib/base/crc32.ts'
 import { Kind, KIND_MAX, jsonNumber, type Origin } from '../../lib/record/index.ts'
 import { Collector, log, readAll, scratch, type Taken } from './helpers.ts'
 

@@ -2,7 +2,7 @@ import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { listJournals, openReader } from '../../lib/journal/index.ts'
-import { native } from '../../lib/native.ts'
+import { native } from '../../lib/base/native.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { Collector, journalIn, log, originIn, readAll, readOverHoles, scratch } from './helpers.ts'
 

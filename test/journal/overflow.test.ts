@@ -3,7 +3,7 @@ import { readdirSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { describe, expect, test, vi } from 'vitest'
 import { listJournals, openReader } from '../../lib/journal/index.ts'
-import { SEGMENT_RETRY_MS } from '../../lib/limits.ts'
+import { SEGMENT_RETRY_MS } from '../../lib/journal/limits.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { Collector, journalIn, log, originIn, readAll, scratch, TWIN_CHOSEN } from './helpers.ts'
 

@@ -1,7 +1,7 @@
 /** Which runs of a job are over while COMMAND goes on. */
 import { describe, expect, it } from 'vitest'
 import { runsOf } from '../../lib/launch/core-runs.ts'
-import { JOIN_TIMEOUT_MS } from '../../lib/limits.ts'
+import { JOIN_TIMEOUT_MS } from '../../lib/base/limits.ts'
 import { laterMeeting, programBase, type JobRun } from '../../lib/rank/index.ts'
 
 const JOB = 'a'.repeat(32)

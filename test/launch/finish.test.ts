@@ -2,9 +2,9 @@ import { mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSy
 import { hostname, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
-import { Watch } from '../../lib/aside.ts'
+import { Watch } from '../../lib/base/subprocess.ts'
 import { awaitEnd } from '../../lib/launch/finish.ts'
-import { COMMAND_OVER } from '../../lib/spawn.ts'
+import { COMMAND_OVER } from '../../lib/daemon/spawn.ts'
 import { Disk } from '../bounds/kit.ts'
 
 let dir = ''

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { Outlet } from '../../lib/launch/outlet.ts'
-import { CONSOLE_QUEUE_BYTES } from '../../lib/limits-console.ts'
+import { CONSOLE_QUEUE_BYTES } from '../../lib/launch/limits.ts'
 
 test('who is full is given up, but not one that took something meanwhile', () => {
   let taken: (written: number) => void = () => {}

@@ -6,7 +6,7 @@ import fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { isDamaged, openLedger, type Entry, type EntryDraft } from '../../lib/ledger/index.ts'
 import { openSqlite } from '../../lib/ledger/sqlite.ts'
-import { LEDGER_READ_ENTRIES } from '../../lib/limits-ledger.ts'
+import { LEDGER_READ_ENTRIES } from '../../lib/ledger/limits.ts'
 
 const INSTANCE = 'ab'.repeat(16)
 const DRAFTS: EntryDraft[] = [

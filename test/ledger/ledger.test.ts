@@ -7,7 +7,7 @@ import { join, resolve } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { openLedger, type Entry, type EntryDraft } from '../../lib/ledger/ledger.ts'
 import { openSqlite, type Statement } from '../../lib/ledger/sqlite.ts'
-import { LEDGER_READ_ENTRIES } from '../../lib/limits-ledger.ts'
+import { LEDGER_READ_ENTRIES } from '../../lib/ledger/limits.ts'
 import { Child, DIST, nodeChild } from './processes.ts'
 
 const INSTANCE = 'ab'.repeat(16)

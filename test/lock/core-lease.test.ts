@@ -4,7 +4,7 @@
  */
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { LEASE_BEAT_PART, LEASE_MS, LEASE_SPARE_PART } from '../../lib/limits-lock.ts'
+import { LEASE_BEAT_PART, LEASE_MS, LEASE_SPARE_PART } from '../../lib/lock/limits.ts'
 import { LeaseCore, type LeaseAnswer, type LeaseEffect } from '../../lib/lock/core-lease.ts'
 
 type Answer = LeaseAnswer<string>

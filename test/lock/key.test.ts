@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, describe, expect, it } from 'vitest'
-import { RankzeroError } from '../../lib/errors.ts'
+import { RankzeroError } from '../../lib/base/errors.ts'
 import { acquireKey, elect, type Holder, type KeyHold, type KeyRequest } from '../../lib/lock/index.ts'
 
 const dirs: string[] = []

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it, vi } from 'vitest'
-import { BEAT_STALE_MS } from '../../lib/limits.ts'
+import { BEAT_STALE_MS } from '../../lib/logger/limits.ts'
 import { AgentKeeper, type KeeperOptions } from '../../lib/logger/keeper.ts'
 import { FakeJournal } from './fake-journal.ts'
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { beforeEach, describe, expect, it } from 'vitest'
-import { REENTRANT_MAX } from '../../lib/limits.ts'
+import { REENTRANT_MAX } from '../../lib/logger/limits.ts'
 import { Recorder } from '../../lib/logger/recorder.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { FakeJournal } from './fake-journal.ts'

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { crc32 as zlibCrc32 } from 'node:zlib'
 import { afterEach, describe, expect, test } from 'vitest'
-import { ADDON_PATH, loadAddon, native, twin } from '../../lib/native.ts'
+import { ADDON_PATH, loadAddon, native, twin } from '../../lib/base/native.ts'
 
 const EXERCISE = new URL('./exercise.cjs', import.meta.url).pathname
 const BUILD = new URL('../../native/build.js', import.meta.url).pathname

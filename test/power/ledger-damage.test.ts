@@ -5,7 +5,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { RankzeroError } from '../../lib/errors.ts'
+import { RankzeroError } from '../../lib/base/errors.ts'
 import { openLedger } from '../../lib/ledger/index.ts'
 import { audit, points, rows } from '../../lib/query/export-rows.ts'
 import type { Audit } from '../../lib/state/types.ts'

@@ -2,7 +2,7 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Notes } from '../../lib/agent/notes.ts'
-import { Spool } from '../../lib/agent/spool.ts'
+import { Spool } from '../../lib/agent/spool/spool.ts'
 import { openLedger } from '../../lib/ledger/index.ts'
 import { points } from '../../lib/query/export-rows.ts'
 import { State } from '../../lib/state/index.ts'

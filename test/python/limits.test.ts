@@ -1,14 +1,8 @@
 import { expect, it } from 'vitest'
-import * as usual from '../../lib/limits.ts'
-import * as ofArtifacts from '../../lib/limits-artifact.ts'
-import * as ofAssets from '../../lib/limits-asset.ts'
-import * as ofComet from '../../lib/limits-comet.ts'
-import * as ofExit from '../../lib/limits-exit.ts'
+import * as limits from '../reference/limits.ts'
 import { python } from './kit.ts'
 
-const limits = { ...usual, ...ofArtifacts, ...ofAssets, ...ofComet, ...ofExit }
-
-it('the numbers of the Python client are those of lib/limits*.ts', () => {
+it('the numbers of the Python client are those of lib/', () => {
   const code = 'import json, rankzero.limits as l\n'
     + 'print(json.dumps({n: v for n, v in vars(l).items() if n.isupper() and n not in ("KIB", "MIB")}))'
   const theirs = JSON.parse(python(code)) as Record<string, number>

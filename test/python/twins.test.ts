@@ -6,7 +6,7 @@ import { crc32 } from 'node:zlib'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { findPython, pythonFindings } from '../../lib/cli/doctor/python.ts'
-import { ownFile, ownVersion } from '../../lib/package.ts'
+import { ownFile, ownVersion } from '../../lib/base/package.ts'
 import { scratch } from '../journal/helpers.ts'
 import { CLIENT, leave, otherPythons, PYTHON } from './kit.ts'
 

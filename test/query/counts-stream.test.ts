@@ -1,8 +1,8 @@
 /** When merged histograms and matrices go to backends: whole, once, and the same after a restart. */
 import { describe, expect, it } from 'vitest'
 import type { StreamCounts } from '../../lib/backend/index.ts'
-import { COUNTS_OPEN_CHARS_MAX } from '../../lib/limits-asset.ts'
-import { JOIN_TIMEOUT_MS } from '../../lib/limits.ts'
+import { COUNTS_OPEN_CHARS_MAX } from '../../lib/artifact/limits.ts'
+import { JOIN_TIMEOUT_MS } from '../../lib/base/limits.ts'
 import { readCounts } from '../../lib/query/counts-stream.ts'
 import { histogramOf } from '../../lib/record/histogram.ts'
 import { Kind } from '../../lib/record/index.ts'

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { HISTOGRAM_BINS_MAX } from '../../lib/limits-asset.ts'
+import { HISTOGRAM_BINS_MAX } from '../../lib/record/limits.ts'
 import { asConfusion, matrixOf, mergeConfusions, type Confusion } from '../../lib/record/confusion.ts'
 import { asHistogram, edgesOf, histogramOf, mergeHistograms } from '../../lib/record/histogram.ts'
 import { binsOf, MIXED } from './numbers.ts'

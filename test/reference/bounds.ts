@@ -1,26 +1,27 @@
 /**
  * docs/reference/bounds.md: every path on which somebody waits for us, and for how long at most. The seconds
- * are computed from lib/limits.ts, so that the document cannot say another number than the code.
+ * are computed from the limits in lib/, so that the document cannot say another number than the code.
  */
-import { COMET_CHECK_MS, COMET_LAST_BEAT_MS } from '../../lib/limits-comet.ts'
-import { CONFIG_FETCH_MS, KEY_COMMAND_MS } from '../../lib/limits-config.ts'
-import { CONSOLE_DRAIN_MS, CONSOLE_STALL_MS } from '../../lib/limits-console.ts'
-import { EXIT_FAILED_GRACE_MS } from '../../lib/limits-exit.ts'
-import { LEDGER_BUSY_MS, LOCK_COMMIT_MS, LOCK_TRIES, LOCK_TRY_PAUSE_MS } from '../../lib/limits-ledger.ts'
 import {
-  HTTP_CALL_MS, HTTP_ISSUER_MS, HTTP_RATE_MIN, HTTP_UNSENT_BYTES_MAX,
-} from '../../lib/limits-http.ts'
-import { LOCK_SERVERS_MS } from '../../lib/limits-lock.ts'
-import { PROVENANCE_END_MS } from '../../lib/limits-provenance.ts'
-import { SYNC_FULL_DISK_MS } from '../../lib/limits-recovery.ts'
+  AGENT_LINGER_MS, CONNECT_MS, DRAIN_INTERVAL_MS, EXIT_FAILED_GRACE_MS, GPU_QUERY_MS, HEAD_PATIENCE_MS,
+  HEAD_SEARCH_MS, HOST_LOOKUP_MS, PEER_SILENT_MS, PROVENANCE_END_MS,
+} from '../../lib/agent/limits.ts'
+import { MEMBER_SILENT_MS } from '../../lib/aggregator/limits.ts'
+import { COMET_CHECK_MS, COMET_LAST_BEAT_MS } from '../../lib/backend/comet/limits.ts'
+import { DISK_ANSWER_MS, EXIT_TIMEOUT_MS, JOIN_TIMEOUT_MS } from '../../lib/base/limits.ts'
+import { FOREIGN_HEAD_MS, PROGRAM_ANSWER_MS, SYNC_FULL_DISK_MS, SYNC_STALL_MS } from '../../lib/cli/limits.ts'
+import { CONFIG_FETCH_MS, KEY_COMMAND_MS } from '../../lib/config/limits.ts'
+import { END_LOOK_MS } from '../../lib/delivery/limits.ts'
+import { HTTP_CALL_MS, HTTP_ISSUER_MS, HTTP_RATE_MIN, HTTP_UNSENT_BYTES_MAX } from '../../lib/http/limits.ts'
 import {
-  AGENT_LINGER_MS, BEAT_STALE_MS, CANARY_MS, CONNECT_MS, DAEMON_READY_MS, DISK_ANSWER_MS,
-  DRAIN_INTERVAL_MS, END_LOOK_MS, EXIT_TIMEOUT_MS, FOREIGN_HEAD_MS, GPU_QUERY_MS, HANDSHAKE_MS,
-  HEAD_PATIENCE_MS, HEAD_SEARCH_MS, HOST_LOOKUP_MS, ID_WAIT_MS, JOIN_TIMEOUT_MS, KEY_FREE_MS,
-  LOCK_POLL_MS, MEETING_GONE_MS, MEMBER_SILENT_MS,
-  PEER_SILENT_MS, PROGRAM_ANSWER_MS, RUN_LINGER_MS, SHELL_MS, SLURM_ANSWER_MS, STOPPED_WAIT_MS,
-  STOP_GRACE_MS, SYNC_STALL_MS, WATCH_INTERVAL_MS,
-} from '../../lib/limits.ts'
+  CANARY_MS, CONSOLE_DRAIN_MS, CONSOLE_STALL_MS, DAEMON_READY_MS, MEETING_GONE_MS, SLURM_ANSWER_MS,
+  STOPPED_WAIT_MS, STOP_GRACE_MS, WATCH_INTERVAL_MS,
+} from '../../lib/launch/limits.ts'
+import { LEDGER_BUSY_MS, LOCK_COMMIT_MS, LOCK_TRIES, LOCK_TRY_PAUSE_MS } from '../../lib/ledger/limits.ts'
+import { KEY_FREE_MS, LOCK_POLL_MS, LOCK_SERVERS_MS } from '../../lib/lock/limits.ts'
+import { BEAT_STALE_MS, ID_WAIT_MS, SHELL_MS } from '../../lib/logger/limits.ts'
+import { RUN_LINGER_MS } from '../../lib/session/limits.ts'
+import { HANDSHAKE_MS } from '../../lib/transport/limits.ts'
 
 /** How long (ms), of what it is made, what is left when it is hit, and the test that holds it. */
 export interface Bound {
@@ -240,7 +241,7 @@ export function boundsPage(): string {
   return [
     '# How long anything waits for us',
     '',
-    'This file is generated from `lib/limits.ts` by `test/reference/bounds.ts`; a test holds them equal.',
+    'Generated from the `limits.ts` files by `test/reference/bounds.ts`; a test holds them equal.',
     '',
     'Whatever hangs (a network that drops packets, a head or an agent that is stopped, a disk that answers',
     'nobody), no path takes longer than its bound, on a machine that has time for us. Seconds, with the',

@@ -1,4 +1,4 @@
-import { ERRORS, EXIT } from '../../lib/errors.ts'
+import { ERRORS, EXIT } from '../../lib/base/errors.ts'
 
 const MEANING: Record<keyof typeof EXIT, string> = {
   ok: 'done; `run`: COMMAND exited with 0',
@@ -16,7 +16,7 @@ export function errorsPage(): string {
   return [
     '# Exit statuses and error codes',
     '',
-    'This file is generated from `lib/errors.ts`; a test holds them equal.',
+    'This file is generated from `lib/base/errors.ts`; a test holds them equal.',
     '',
     '`rankzero run` exits with the status of COMMAND, 128+n when signal n ended it, whatever happened to us.',
     'Only before COMMAND starts it exits with a status of its own. Match on codes, never on texts.',

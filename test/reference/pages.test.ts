@@ -6,16 +6,7 @@ import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { SETTING_NAMES } from '../../lib/config/settings.ts'
 import { fileNameOf, flagOf, settingOf } from '../../lib/config/find.ts'
-import * as ofComet from '../../lib/limits-comet.ts'
-import * as ofConfig from '../../lib/limits-config.ts'
-import * as ofConsole from '../../lib/limits-console.ts'
-import * as ofExit from '../../lib/limits-exit.ts'
-import * as ofHttp from '../../lib/limits-http.ts'
-import * as ofLedger from '../../lib/limits-ledger.ts'
-import * as ofLocks from '../../lib/limits-lock.ts'
-import * as ofProvenance from '../../lib/limits-provenance.ts'
-import * as ofRecovery from '../../lib/limits-recovery.ts'
-import * as others from '../../lib/limits.ts'
+import * as limits from './limits.ts'
 import { BOUNDS, boundsPage } from './bounds.ts'
 import { errorsPage } from './errors.ts'
 import { settingsPage } from './settings.ts'
@@ -40,12 +31,7 @@ describe('a setting', () => {
 })
 
 describe('a bound', () => {
-  const limits = {
-    ...others, ...ofComet, ...ofConfig, ...ofConsole, ...ofHttp, ...ofLedger, ...ofLocks, ...ofProvenance,
-    ...ofRecovery, ...ofExit,
-  }
-
-  it('is a number of seconds that a person can wait for, made of limits that there are', () => {
+    it('is a number of seconds that a person can wait for, made of limits that there are', () => {
     for (const { path, ms, made } of BOUNDS) {
       expect(ms, path).toBeGreaterThanOrEqual(0)
       expect(ms, path).toBeLessThanOrEqual(limits.MEMBER_SILENT_MS)

@@ -9,7 +9,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { readStatus } from '../../lib/backend/local.ts'
-import { sleepSync } from '../../lib/clock.ts'
+import { sleepSync } from '../../lib/base/clock.ts'
 import type { RunStatus } from '../../lib/record/run-status.ts'
 import type { Audit, Point, Row } from '../../lib/state/types.ts'
 

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, expect, it } from 'vitest'
-import { RUN_LINGER_MS } from '../../lib/limits.ts'
+import { RUN_LINGER_MS } from '../../lib/session/limits.ts'
 import { Place, TRAINER } from './harness.ts'
 
 let place: Place

@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { findRun } from '../../lib/cli/runs.ts'
+import { findRun } from '../../lib/reader/find-run.ts'
 import { findSetting } from '../../lib/config/find.ts'
 import { acquireKey } from '../../lib/lock/index.ts'
 import { namedMeeting } from '../../lib/rank/meeting.ts'

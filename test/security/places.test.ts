@@ -10,7 +10,7 @@ import {
 import { join, resolve } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { withErrorFile } from '../../lib/agent/error-file.ts'
-import { openOwn, readOwn, readPlain, whyNotOurs } from '../../lib/files.ts'
+import { openOwn, readOwn, readPlain, whyNotOurs } from '../../lib/base/files.ts'
 import { listJournals, openReader } from '../../lib/journal/index.ts'
 import { acquireKey, elect, readMeeting, readShared, sharedPath } from '../../lib/lock/index.ts'
 import { readKeys } from '../../lib/transport/index.ts'

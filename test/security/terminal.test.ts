@@ -5,7 +5,7 @@
 import { writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { afterEach, describe, expect, it } from 'vitest'
-import { printable, printableAll } from '../../lib/record/printable.ts'
+import { printable, printableAll } from '../../lib/base/printable.ts'
 import { Place } from '../scenario/harness.ts'
 
 const cleanups: (() => void)[] = []

@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { pack } from 'msgpackr'
 import { afterEach, describe, expect, it } from 'vitest'
 import { meetingSecretPath } from '../../lib/lock/index.ts'
-import { crc32 } from '../../lib/record/crc32.ts'
+import { crc32 } from '../../lib/base/crc32.ts'
 import type { Endpoint } from '../../lib/record/run-status.ts'
 import {
   bindWide, connectDealer, keysOf, readKeys, type Dealer, type Router,

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { ACK_LINGER_MS, JOIN_TIMEOUT_MS, RUN_LINGER_MS } from '../../lib/limits.ts'
+import { JOIN_TIMEOUT_MS } from '../../lib/base/limits.ts'
+import { ACK_LINGER_MS, RUN_LINGER_MS } from '../../lib/session/limits.ts'
 import { mayDrain, type DrainFacts } from '../../lib/session/core-session.ts'
 
 const facts = (over: Partial<DrainFacts>): DrainFacts => ({

@@ -15,9 +15,9 @@ const SEAMS = {
   'node:fs': 'fs.ts', 'node:os': 'os.ts', 'node:crypto': 'crypto.ts', 'node:dns/promises': 'dns.ts',
   'lib/transport/index.ts': 'transport.ts', 'lib/ledger/index.ts': 'ledger.ts',
   'lib/ledger/lockdb.ts': 'ledger.ts', 'lib/journal/index.ts': 'journal.ts',
-  'lib/journal/process.ts': 'process.ts', 'lib/backend/jsonl.ts': 'backend.ts', 'lib/native.ts': 'native.ts',
-  'lib/artifact/registry.ts': 'registry.ts', 'lib/temporary.ts': 'temporary.ts',
-  'lib/artifact/sharing.ts': 'sharing.ts',
+  'lib/journal/process.ts': 'process.ts', 'lib/backend/jsonl.ts': 'backend.ts',
+  'lib/artifact/registry.ts': 'registry.ts', 'lib/base/temporary.ts': 'temporary.ts',
+  'lib/artifact/sharing.ts': 'sharing.ts', 'lib/base/native.ts': 'native.ts',
 }
 
 /** Found from where the bundle is; to read them takes longer than to read lib/. */
@@ -28,13 +28,14 @@ const PACKAGES = /^(better-sqlite3|kafkajs|msgpackr|undici|zeromq)$/
  * here, in the same order among themselves.
  */
 const SHORTER = {
-  'lib/limits.ts': {
-    JOIN_TIMEOUT_MS: 15_000, MEMBER_SILENT_MS: 30_000, HEAD_PATIENCE_MS: 20_000,
-    HEAD_START_PAUSE_MS_MAX: 8000, SNAPSHOT_INTERVAL_MS: 1000, TICK_REST_MS: 200, TICK_IDLE_MS: 200,
-    DRAIN_BUSY_MS: 50,
-    END_POLL_MS: 100,
+  'lib/agent/limits.ts': { HEAD_PATIENCE_MS: 20_000, HEAD_START_PAUSE_MS_MAX: 8000, DRAIN_BUSY_MS: 50 },
+  'lib/aggregator/limits.ts': {
+    MEMBER_SILENT_MS: 30_000, SNAPSHOT_INTERVAL_MS: 1000, TICK_REST_MS: 200, TICK_IDLE_MS: 200,
   },
-  'lib/limits-outbox.ts': { OUTBOX_SEND_MS: 8000, OUTBOX_STALL_MS: 6000, OUTBOX_RETRY_MS_MAX: 6000 },
+  'lib/base/limits.ts': { JOIN_TIMEOUT_MS: 15_000 },
+  'lib/delivery/limits.ts': {
+    END_POLL_MS: 100, OUTBOX_SEND_MS: 8000, OUTBOX_STALL_MS: 6000, OUTBOX_RETRY_MS_MAX: 6000,
+  },
 }
 
 function shorter(file, text) {

@@ -1,6 +1,6 @@
 /** One holder per key: it rests when its holder died, and is freed when the end of its session is durable. */
 import { createHash } from 'node:crypto'
-import { KEY_FREE_MS } from '../../lib/limits.ts'
+import { KEY_FREE_MS } from '../../lib/lock/limits.ts'
 import type { Disk } from './disk.ts'
 import type { Laws } from './laws.ts'
 import type { LedgerFile } from './seams/ledger.ts'

@@ -4,7 +4,7 @@
  * In: every frame, append, trim, removal and lock. Out: a Violation that names the law.
  * Invariants: it keeps its own account and asks nothing of the code under test but how bytes are read.
  */
-import { scanEntries } from '../../lib/agent/core-spool.ts'
+import { scanEntries } from '../../lib/agent/spool/core-spool.ts'
 import type { Departure, Origin } from '../../lib/record/index.ts'
 import type { SessionNote } from '../../lib/session/index.ts'
 import type { OutboxNote } from '../../lib/state/delivered.ts'

@@ -2,7 +2,7 @@
  * Of two lives of a rank on one node the younger is announced when the older, which is dead, is settled. And
  * before the first of a node is announced, its clock is asked for.
  */
-import { CLOCK_ASK_MS, CLOCK_TRIP_MS } from '../../lib/limits.ts'
+import { CLOCK_ASK_MS, CLOCK_TRIP_MS } from '../../lib/agent/limits.ts'
 import type { Origin } from '../../lib/record/index.ts'
 import type { Hello } from '../../lib/wire/index.ts'
 import type { Laws } from './laws.ts'

@@ -92,28 +92,28 @@ export const MUTATIONS: readonly Mutation[] = [
     laws: [WRITER], knobs: ['kill-aggregator'],
   },
   {
-    what: 'a welcome of a lower term is accepted', file: 'lib/agent/core-uplink.ts',
+    what: 'a welcome of a lower term is accepted', file: 'lib/agent/uplink/core-uplink.ts',
     find: 'if (body.ledger === this.#ledger && term < this.#term) {', replace: 'if (term < 0) {',
     also: {
-      file: 'lib/agent/uplink.ts',
+      file: 'lib/agent/uplink/uplink.ts',
       find: 'const trip = this.#hellos.answer(body.sentAt, monotonicMs())',
       replace: 'const trip = this.#hellos.answer(body.sentAt, monotonicMs()) ?? 0',
     },
     laws: [TERM], knobs: ['ghost', 'kill-aggregator', 'reset', 'kill-trainer', 'replay'],
   },
   {
-    what: 'an ack of a lower term counts', file: 'lib/agent/core-uplink.ts',
+    what: 'an ack of a lower term counts', file: 'lib/agent/uplink/core-uplink.ts',
     find: "if (line?.state !== 'open' || term < this.#term) return",
     replace: "if (line?.state !== 'open') return",
     laws: [TRIM, WIRE], knobs: ['ghost', 'kill-aggregator', 'reset'],
   },
   {
-    what: 'END goes before the last record', file: 'lib/agent/core-line.ts',
+    what: 'END goes before the last record', file: 'lib/agent/uplink/core-line.ts',
     find: 'this.cursor > this.last && !this.#endSent', replace: 'this.cursor >= this.last && !this.#endSent',
     laws: [WIRE, END, LIVE], knobs: ['kill-trainer', 'short-reads', 'loss', 'reset'],
   },
   {
-    what: 'what is in flight counts as acknowledged after a reconnect', file: 'lib/agent/core-line.ts',
+    what: 'what is in flight counts as acknowledged after a reconnect', file: 'lib/agent/uplink/core-line.ts',
     find: '    this.cursor = acked + 1\n  }\n',
     replace: '    this.cursor = Math.max(this.cursor, acked + 1)\n  }\n',
     laws: [WIRE, LIVE, ONCE], knobs: ['loss', 'reset', 'kill-aggregator'],
@@ -125,7 +125,7 @@ export const MUTATIONS: readonly Mutation[] = [
     laws: [TRIM], knobs: ['delay', 'kill-aggregator'],
   },
   {
-    what: 'trim before the spool is synced', file: 'lib/agent/shelf.ts',
+    what: 'trim before the spool is synced', file: 'lib/agent/spool/shelf.ts',
     find: '      fsyncSync(fd)\n      // Another', replace: '      // Another',
     laws: [TRIM], knobs: ['small-journal', 'term', 'kill-aggregator'],
   },
@@ -202,7 +202,7 @@ export const MUTATIONS: readonly Mutation[] = [
     laws: [KEY], knobs: ['second-run'],
   },
   {
-    what: 'credit is ignored and nothing may fly', file: 'lib/agent/core-uplink.ts',
+    what: 'credit is ignored and nothing may fly', file: 'lib/agent/uplink/core-uplink.ts',
     find: 'return flying === 0 || flying + bytes <= this.#credit', replace: 'return flying + bytes < 0',
     laws: [LIVE, ONCE, TRUTH], knobs: [],
   },
@@ -212,7 +212,7 @@ export const MUTATIONS: readonly Mutation[] = [
     laws: ['a run ends after its ranks', TRUTH, ONCE], knobs: ['delay'],
   },
   {
-    what: 'a clock that was set back stops the run', file: 'lib/clock.ts',
+    what: 'a clock that was set back stops the run', file: 'lib/base/clock.ts',
     find: 'said = Math.max(said + passed, wallMs())', replace: 'said = wallMs()',
     laws: [LIVE], knobs: ['clock-jump'],
   },
@@ -240,7 +240,7 @@ export const MUTATIONS: readonly Mutation[] = [
     laws: [LIVE, ONCE], knobs: ['clock-jump', 'kill-aggregator', 'second-run'],
   },
   {
-    what: "a slow answer is taken for the head's clock", file: 'lib/agent/core-uplink.ts',
+    what: "a slow answer is taken for the head's clock", file: 'lib/agent/uplink/core-uplink.ts',
     find: 'answer.trip > CLOCK_TRIP_MS', replace: 'answer.trip < 0',
     laws: [ASKED], knobs: ['delay', 'replay'],
   },
@@ -249,7 +249,7 @@ export const MUTATIONS: readonly Mutation[] = [
     find: '{ offset, blur }', replace: '{ offset }', laws: [ORDER], knobs: ['delay', 'replay'],
   },
   {
-    what: 'a younger life is announced before the older is settled', file: 'lib/agent/core-uplink.ts',
+    what: 'a younger life is announced before the older is settled', file: 'lib/agent/uplink/core-uplink.ts',
     find: "line.state === 'new' && !this.#held(line)", replace: "line.state === 'new'",
     laws: [SETTLED], knobs: ['replay', 'delay', 'kill-agent', 'stop'],
   },
@@ -289,7 +289,7 @@ export const MUTATIONS: readonly Mutation[] = [
     laws: [BOOKS, ROWS], knobs: ['kill-trainer', 'power', 'kill-agent'],
   },
   {
-    what: 'a torn write stays in the spool', file: 'lib/agent/shelf.ts',
+    what: 'a torn write stays in the spool', file: 'lib/agent/spool/shelf.ts',
     find: '      if (fstatSync(fd).size > file.bytes) ftruncateSync(fd, file.bytes)\n', replace: '',
     laws: ['no torn write stays'], knobs: ['disk-full', 'small-journal', 'term', 'kill-aggregator'],
   },

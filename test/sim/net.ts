@@ -6,7 +6,7 @@
  * back as TCP does, and ends the connection when it lasts longer than the heartbeats; a stopped process
  * shakes no hands.
  */
-import { HEARTBEAT_TIMEOUT_MS } from '../../lib/limits.ts'
+import { HEARTBEAT_TIMEOUT_MS } from '../../lib/transport/limits.ts'
 import type { Dealer, DealerOptions } from '../../lib/transport/dealer.ts'
 import type { Router, RouterOptions } from '../../lib/transport/router.ts'
 import { decodeFrame, encodeFrame, FRAME_TYPES } from '../../lib/wire/index.ts'

@@ -2,7 +2,8 @@
  * Whoever may still come is given his time, and none of it passes while nobody listens: ranks that have not
  * joined, and a life whose rank another one wants. Judged by the times that the ledger itself has.
  */
-import { HEIR_AFTER_MS, JOIN_TIMEOUT_MS } from '../../lib/limits.ts'
+import { JOIN_TIMEOUT_MS } from '../../lib/base/limits.ts'
+import { HEIR_AFTER_MS } from '../../lib/state/limits.ts'
 import type { Notes, SealBody } from '../../lib/state/types.ts'
 import type { Laws } from './laws.ts'
 import type { LedgerFile } from './seams/ledger.ts'

@@ -5,7 +5,7 @@
  * Invariants: the plan (cluster, jobs, faults) follows from seed and knobs alone and can be cut down without
  * changing what is left of it.
  */
-import { JOIN_TIMEOUT_MS, SEAL_AFTER_MS } from '../../lib/limits.ts'
+import { JOIN_TIMEOUT_MS, SEAL_AFTER_MS } from '../../lib/base/limits.ts'
 import { audit } from '../../lib/query/audit.ts'
 import { enter } from './context.ts'
 import { apply, LEASE_MS } from './faults.ts'

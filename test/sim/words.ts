@@ -1,5 +1,5 @@
 /** Bytes in words: frames for the transcript, spool files for the laws. */
-import { Entry, jsonOf, scanEntries, type SkipBody } from '../../lib/agent/core-spool.ts'
+import { Entry, jsonOf, scanEntries, type SkipBody } from '../../lib/agent/spool/core-spool.ts'
 import { decodeFrame, FRAME_TYPES, peekBatch } from '../../lib/wire/index.ts'
 import type { Disk } from './disk.ts'
 

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { cliOf, spawnDaemon, type ReadyLine } from '../../lib/spawn.ts'
+import { cliOf, spawnDaemon, type ReadyLine } from '../../lib/daemon/spawn.ts'
 
 const file = (name: string) => fileURLToPath(new URL(name, import.meta.url))
 const daemon = [process.execPath, file('daemon.mjs')]
@@ -105,7 +105,7 @@ describe('spawnDaemon', () => {
   })
 
   it('does not keep the process alive when nobody reads', async () => {
-    const script = `import { spawnDaemon } from '../../dist/spawn.js'
+    const script = `import { spawnDaemon } from '../../dist/daemon/spawn.js'
       spawnDaemon(['/bin/sleep'], ['30'], { env: process.env, ready: true })
       spawnDaemon(['/bin/sleep'], ['30'], { env: process.env, ready: false })`
     const path = file('.alone.mjs')

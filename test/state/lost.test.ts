@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from 'vitest'
-import { NODE_LOST_MS } from '../../lib/limits.ts'
+import { NODE_LOST_MS } from '../../lib/session/limits.ts'
 import { finalStatus } from '../../lib/session/core-status.ts'
 import { lostMembers, silentMembers } from '../../lib/state/lost.ts'
 import { endFacts } from '../../lib/state/session-facts.ts'

@@ -1,5 +1,6 @@
 import { beforeEach, expect, test } from 'vitest'
-import { JOIN_TIMEOUT_MS, RUN_LINGER_MS } from '../../lib/limits.ts'
+import { JOIN_TIMEOUT_MS } from '../../lib/base/limits.ts'
+import { RUN_LINGER_MS } from '../../lib/session/limits.ts'
 import type { Origin } from '../../lib/record/index.ts'
 import { mayDrain } from '../../lib/session/core-session.ts'
 import { drainFacts } from '../../lib/state/session-facts.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { provenanceFields } from '../../lib/cli/provenance-text.ts'
+import { provenanceFields } from '../../lib/cli/status/provenance-text.ts'
 import { Kind } from '../../lib/record/index.ts'
 import type { Told } from '../../lib/record/provenance.ts'
 import { Desk, newState } from './desk.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { SEAL_BACKLOG_MS } from '../../lib/limits.ts'
+import { SEAL_BACKLOG_MS } from '../../lib/base/limits.ts'
 import { rows } from '../../lib/query/export-rows.ts'
 import { Kind } from '../../lib/record/index.ts'
 import type { NoteDraft, SealBody } from '../../lib/state/types.ts'

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { createServer, type Socket } from 'node:net'
 import { afterEach, describe, expect, test } from 'vitest'
-import { MESSAGE_FRAMES_MAX } from '../../lib/limits.ts'
+import { MESSAGE_FRAMES_MAX } from '../../lib/transport/limits.ts'
 import { bindRouter, connectDealer, keysOf, type Dealer, type Router } from '../../lib/transport/index.ts'
 import { Writer } from '../../lib/transport/writer.ts'
 

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
-import { UI_RUNS_OPEN_MAX } from '../../lib/limits-view.ts'
+import { UI_RUNS_OPEN_MAX } from '../../lib/ui/limits.ts'
 import { RunData } from '../../lib/ui/run-data.ts'
 import { writeRun } from '../query/a-run.ts'
 

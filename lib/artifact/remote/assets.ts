@@ -4,7 +4,7 @@
  * Its manifest is an OCI index of parts. A new part is merged with the last one while that is of a similar
  * size, so that a long run neither rewrites its whole list each time nor leaves thousands of parts.
  */
-import { S3_ASSETS_BYTES } from '../../limits-s3.ts'
+import { S3_ASSETS_BYTES } from '../../s3/limits.ts'
 import { sha256Of } from '../../s3/connection.ts'
 import { bytesOf, type ArtifactFile } from '../core-files.ts'
 import { describeParts, describeVersion, parseManifest, type Descriptor } from '../core-manifest.ts'

@@ -5,7 +5,7 @@
  * JSON in annotations. A version is known by the digest of its manifest, so stores need no identity.
  * Invariants: a number is never given to another version; descriptors that other tools add are kept.
  */
-import { RankzeroError } from '../../errors.ts'
+import { RankzeroError } from '../../base/errors.ts'
 import { INDEX_TYPE, REFERENCE_NAME, type Descriptor } from '../core-manifest.ts'
 import { LATEST } from '../core-names.ts'
 import {

@@ -7,12 +7,11 @@
  * them. An upload that the lock has overtaken checks its blobs again (uploader.ts).
  */
 import { randomUUID } from 'node:crypto'
-import { parseJson } from '../../aside.ts'
-import { wallMs } from '../../clock.ts'
+import { parseJson } from '../../base/subprocess.ts'
+import { wallMs } from '../../base/clock.ts'
 import type { Rule } from '../../config/core-rules.ts'
-import {
-  S3_INDEX_BYTES_MAX, S3_LOCK_MS, S3_OBJECTS_AT_ONCE, S3_SWEEP_MS, S3_UNNEEDED_MAX, S3_UPLOAD_KEEP_MS,
-} from '../../limits-s3.ts'
+import { S3_OBJECTS_AT_ONCE } from '../../s3/limits.ts'
+import { S3_INDEX_BYTES_MAX, S3_LOCK_MS, S3_SWEEP_MS, S3_UNNEEDED_MAX, S3_UPLOAD_KEEP_MS } from '../limits.ts'
 import { abortUpload, openUploads } from '../../s3/multipart.ts'
 import { mapParallel } from '../../s3/parallel.ts'
 import { judge, type Verdict } from '../core-retention.ts'

@@ -1,7 +1,7 @@
 /** Versions and files as a bucket has them. Nothing here needs a local store, or the right to write. */
 import { createHash } from 'node:crypto'
 import { closeSync, openSync, writeFileSync } from 'node:fs'
-import { S3_OBJECTS_AT_ONCE } from '../../limits-s3.ts'
+import { S3_OBJECTS_AT_ONCE } from '../../s3/limits.ts'
 import { hasStatus } from '../../s3/core-error.ts'
 import { mapParallel } from '../../s3/parallel.ts'
 import { arranged, type ArtifactFile } from '../core-files.ts'

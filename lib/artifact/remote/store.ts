@@ -4,9 +4,10 @@
  * Invariants: the index is only replaced under `If-Match`, so no writer loses the change of another; every
  * blob that is read is checked against its digest.
  */
-import { sleep, wallMs } from '../../clock.ts'
-import { messageOf, RankzeroError } from '../../errors.ts'
-import { S3_INDEX_BYTES_MAX, S3_INDEX_TRIES, S3_OBJECTS_AT_ONCE, S3_RETRY_MS } from '../../limits-s3.ts'
+import { sleep, wallMs } from '../../base/clock.ts'
+import { messageOf, RankzeroError } from '../../base/errors.ts'
+import { S3_OBJECTS_AT_ONCE, S3_RETRY_MS } from '../../s3/limits.ts'
+import { S3_INDEX_BYTES_MAX, S3_INDEX_TRIES } from '../limits.ts'
 import { sha256Of } from '../../s3/connection.ts'
 import { openBucket, parseS3Uri, type Bucket, type BucketOptions } from '../../s3/index.ts'
 import { mapParallel } from '../../s3/parallel.ts'

@@ -6,12 +6,13 @@
  */
 import { createHash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
-import { sleep } from '../../clock.ts'
-import { messageOf, RankzeroError } from '../../errors.ts'
+import { sleep } from '../../base/clock.ts'
+import { messageOf, RankzeroError } from '../../base/errors.ts'
+import { S3_LOCK_POLL_MS, S3_OBJECTS_AT_ONCE } from '../../s3/limits.ts'
 import {
-  S3_CHUNK_BYTES, S3_LIST_FROM_BLOBS, S3_LISTED_PER_HEAD, S3_LOCK_POLL_MS, S3_OBJECTS_AT_ONCE, S3_PART_BYTES,
-  S3_PART_BYTES_GROWN, S3_PARTS_MAX, S3_PARTS_WANTED,
-} from '../../limits-s3.ts'
+  S3_CHUNK_BYTES, S3_LISTED_PER_HEAD, S3_LIST_FROM_BLOBS, S3_PARTS_MAX, S3_PARTS_WANTED, S3_PART_BYTES,
+  S3_PART_BYTES_GROWN,
+} from '../limits.ts'
 import type { Payload } from '../../s3/index.ts'
 import { putInParts } from '../../s3/multipart.ts'
 import { mapParallel } from '../../s3/parallel.ts'

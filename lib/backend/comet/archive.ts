@@ -1,7 +1,7 @@
 import { rename, rm } from 'node:fs/promises'
 import { contentOf, isThere, type Content } from '../../artifact/index.ts'
-import { ARCHIVE_CONTENT_BYTES_MAX, ARCHIVE_FILES_MAX, COUNTS_OPEN_CHARS_MAX } from '../../limits-asset.ts'
-import { COMET_ARCHIVE_CHARS } from '../../limits-comet.ts'
+import { COUNTS_OPEN_CHARS_MAX } from '../../artifact/limits.ts'
+import { ARCHIVE_CONTENT_BYTES_MAX, ARCHIVE_FILES_MAX, COMET_ARCHIVE_CHARS } from './limits.ts'
 import { Zip } from './zip.ts'
 
 /** Files of an archive, by name. One for each asset: `comet upload` deletes a file when it has sent it. */

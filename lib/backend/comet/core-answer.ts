@@ -6,7 +6,7 @@
  * it says is never tried again; what is wrong with the key, not with the call, leaves the call pending.
  */
 import { isAnswer, type Answer, type Failure } from '../../http/core-answer.ts'
-import { COMET_THROTTLED_MS } from '../../limits-comet.ts'
+import { COMET_THROTTLED_MS } from './limits.ts'
 import * as common from '../core-outcome.ts'
 import type { Outcome } from '../port.ts'
 

@@ -3,7 +3,7 @@
  *
  * In: what is merged over ranks. Out: an asset, and its text, as the vendor's client makes them of the same.
  */
-import { COMET_CLASSES_MAX } from '../../limits-comet.ts'
+import { COMET_CLASSES_MAX } from './limits.ts'
 import { sha256 } from '../../rank/sha256.ts'
 import { matrixOf, type Confusion } from '../../record/confusion.ts'
 import type { Histogram } from '../../record/histogram.ts'

@@ -4,7 +4,7 @@
  * In: the picture of the run. Out: its facts, and the requests for those that the server does not know yet.
  * Invariant: each fact overwrites itself, so one that is told again changes nothing; the newest holds.
  */
-import { COMET_EARLIER_RUNS_MAX, COMET_PARAMETERS_BATCH } from '../../limits-comet.ts'
+import { COMET_EARLIER_RUNS_MAX, COMET_PARAMETERS_BATCH } from './limits.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import { nameOf, textOf } from './core-names.ts'
 import { gitOf, systemOf } from './core-provenance.ts'

@@ -1,6 +1,6 @@
 /** Keys, names and texts as Comet takes them. Pure. */
 import { sha256 } from '../../rank/sha256.ts'
-import { COMET_NAME_CHARS_MAX, COMET_TEXT_CHARS_MAX } from '../../limits-comet.ts'
+import { COMET_NAME_CHARS_MAX, COMET_TEXT_CHARS_MAX } from './limits.ts'
 
 /** Experiment keys are global to the server: one that fits is used, any other by the start of its digest. */
 export const cometKey = (key: string): string =>

@@ -5,7 +5,7 @@
  * but where `signed` puts it, in the body, as these calls want it.
  */
 import type { Content } from '../../artifact/index.ts'
-import { COMET_SERIES_BYTES_MAX } from '../../limits-comet.ts'
+import { COMET_SERIES_BYTES_MAX } from '../../base/limits.ts'
 import type { OutputLine } from './core-values.ts'
 
 export type Kind = 'metric' | 'parameter' | 'output' | 'other'

@@ -1,7 +1,7 @@
 /** Versions of artifacts as Comet has them, after comet_ml 3.58.8 (artifacts/, connection_api.py). Pure. */
 import type { ArtifactFile } from '../../artifact/core-files.ts'
 import type { Version } from '../../artifact/types.ts'
-import { ARTIFACT_LISTING_BYTES_MAX } from '../../limits-artifact.ts'
+import { ARTIFACT_LISTING_BYTES_MAX } from '../../artifact/limits.ts'
 import { sha256 } from '../../rank/sha256.ts'
 import type { Json } from '../core-json.ts'
 import { slugOf } from '../core-slug.ts'

@@ -1,9 +1,9 @@
-import { monotonicMs, sleep, wallMs } from '../../clock.ts'
+import { monotonicMs, sleep, wallMs } from '../../base/clock.ts'
 import type { Key } from '../../config/keys.ts'
 import {
   COMET_BEAT_MS, COMET_BEAT_MS_MAX, COMET_BEAT_MS_MIN, COMET_LAST_BEAT_MS, COMET_LEAVE_MS, COMET_TELL_MS,
   COMET_TICK_MS,
-} from '../../limits-comet.ts'
+} from './limits.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import { isOpen, Steps } from '../core-steps.ts'
 import type { Outcome } from '../port.ts'

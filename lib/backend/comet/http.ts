@@ -4,13 +4,13 @@
  * In: requests of core-requests.ts. Out: an answer, a failure, or that the budget says to wait.
  */
 import { randomBytes } from 'node:crypto'
-import { monotonicMs } from '../../clock.ts'
+import { monotonicMs } from '../../base/clock.ts'
 import type { Content } from '../../artifact/index.ts'
 import type { Key } from '../../config/keys.ts'
 import type { Answer, Failure } from '../../http/core-answer.ts'
 import { HttpClient, type Connect, type HttpRequest } from '../../http/index.ts'
-import { COMET_SPARE_CALLS } from '../../limits-comet.ts'
-import { HTTP_RATE_MIN, HTTP_UNSENT_BYTES_MAX } from '../../limits-http.ts'
+import { HTTP_RATE_MIN, HTTP_UNSENT_BYTES_MAX } from '../../http/limits.ts'
+import { COMET_SPARE_CALLS } from './limits.ts'
 import type { Budget } from '../core-budget.ts'
 import { isDenied } from './core-answer.ts'
 import type { Kind, Request } from './core-requests.ts'

@@ -10,13 +10,12 @@
 import { existsSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { contentOf } from '../../artifact/index.ts'
-import { monotonicMs, wallMs } from '../../clock.ts'
+import { monotonicMs, wallMs } from '../../base/clock.ts'
 import type { Key } from '../../config/keys.ts'
 import type { Rate } from '../../config/kinds.ts'
 import type { Connect } from '../../http/index.ts'
-import {
-  COMET_AGE_MS, COMET_BATCH_BYTES, COMET_METRICS_BATCH, COMET_OUTPUT_BATCH, COMET_SERIES_POINTS,
-} from '../../limits-comet.ts'
+import { COMET_SERIES_POINTS } from '../../base/limits.ts'
+import { COMET_AGE_MS, COMET_BATCH_BYTES, COMET_METRICS_BATCH, COMET_OUTPUT_BATCH } from './limits.ts'
 import { contentOfAsset } from '../../record/index.ts'
 import { AssetWriter } from '../asset-writer.ts'
 import { Budget, burstOf } from '../core-budget.ts'

@@ -1,6 +1,6 @@
-import { wallMs } from '../../clock.ts'
+import { wallMs } from '../../base/clock.ts'
 import { isAnswer } from '../../http/core-answer.ts'
-import { COMET_HELD_RETRY_MS } from '../../limits-comet.ts'
+import { COMET_HELD_RETRY_MS } from './limits.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import { isOpen, Steps } from '../core-steps.ts'
 import type { Outcome } from '../port.ts'

@@ -1,5 +1,6 @@
-import { monotonicMs } from '../../clock.ts'
-import { COMET_SERIES_POINTS, COMET_VERIFY_MS, COMET_VERIFY_PAUSE_MS } from '../../limits-comet.ts'
+import { monotonicMs } from '../../base/clock.ts'
+import { COMET_SERIES_POINTS } from '../../base/limits.ts'
+import { COMET_VERIFY_MS, COMET_VERIFY_PAUSE_MS } from './limits.ts'
 import { isOpen } from '../core-steps.ts'
 import type { Outcome } from '../port.ts'
 import { readMetric, readOf } from './core-requests.ts'

@@ -1,8 +1,8 @@
-import { monotonicMs, sleep } from '../../clock.ts'
+import { monotonicMs, sleep } from '../../base/clock.ts'
+import { COMET_SERIES_POINTS } from '../../base/limits.ts'
 import {
-  COMET_SERIES_POINTS, COMET_THROTTLED_MS, COMET_VERIFY_MS, COMET_VERIFY_PAUSE_MS, COMET_VERIFY_PAUSES,
-  COMET_VERIFY_SERIES,
-} from '../../limits-comet.ts'
+  COMET_THROTTLED_MS, COMET_VERIFY_MS, COMET_VERIFY_PAUSES, COMET_VERIFY_PAUSE_MS, COMET_VERIFY_SERIES,
+} from './limits.ts'
 import type { SentRow } from '../port.ts'
 import { isThrottled } from './core-answer.ts'
 import { readMetric } from './core-requests.ts'

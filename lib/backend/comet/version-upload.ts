@@ -6,7 +6,7 @@
  */
 import { setTimeout } from 'node:timers/promises'
 import type { ArtifactFile } from '../../artifact/registry.ts'
-import { COMET_GIVE_WAY_MS, COMET_REFERENCES_BATCH } from '../../limits-comet.ts'
+import { COMET_GIVE_WAY_MS, COMET_REFERENCES_BATCH } from './limits.ts'
 import { bodyOf, listOf, type Json } from '../core-json.ts'
 import { isOpen } from '../core-steps.ts'
 import type { Outcome } from '../port.ts'

@@ -1,6 +1,6 @@
 import { open, type FileHandle } from 'node:fs/promises'
 import { createDeflateRaw } from 'node:zlib'
-import { crc32 } from '../../record/crc32.ts'
+import { crc32 } from '../../base/crc32.ts'
 
 interface Entry {
   name: Buffer

@@ -1,5 +1,5 @@
-import { RankzeroError } from '../../errors.ts'
-import { KAFKA_CHECK_MS } from '../../limits-kafka.ts'
+import { RankzeroError } from '../../base/errors.ts'
+import { KAFKA_CHECK_MS } from './limits.ts'
 import type { BackendCheck, BackendPlace, Finding } from '../port.ts'
 import { BROKERS_VARIABLE, brokersOf, openKafka, whyOf, type KafkaAccess } from './client.ts'
 

@@ -2,9 +2,9 @@
 import type { Kafka, SASLOptions } from 'kafkajs'
 import type { Key } from '../../config/keys.ts'
 import type { BackendSettings } from '../../config/settings.ts'
-import { messageOf, RankzeroError } from '../../errors.ts'
+import { messageOf, RankzeroError } from '../../base/errors.ts'
 import { trustOf } from '../../http/proxy.ts'
-import { KAFKA_ANSWER_MS, KAFKA_CONNECT_MS, KAFKA_TRIES } from '../../limits-kafka.ts'
+import { KAFKA_ANSWER_MS, KAFKA_CONNECT_MS, KAFKA_TRIES } from './limits.ts'
 
 export const BROKERS_VARIABLE = 'RANKZERO_KAFKA_BROKERS'
 export const DEFAULT_PORT = 9092

@@ -7,11 +7,11 @@
  * same bytes, and who reads it knows it by instance and seq: at least once here, exactly once there.
  */
 import type { Admin, Kafka, Producer } from 'kafkajs'
-import { wallMs } from '../../clock.ts'
-import { RankzeroError } from '../../errors.ts'
-import { KAFKA_AGE_MS, KAFKA_BATCH_BYTES, KAFKA_BATCH_ENTRIES, KAFKA_TRIES } from '../../limits-kafka.ts'
-import { FRAME_BYTES_MAX } from '../../limits.ts'
-import { crc32 } from '../../record/crc32.ts'
+import { wallMs } from '../../base/clock.ts'
+import { RankzeroError } from '../../base/errors.ts'
+import { FRAME_BYTES_MAX } from '../../wire/limits.ts'
+import { KAFKA_AGE_MS, KAFKA_BATCH_BYTES, KAFKA_BATCH_ENTRIES, KAFKA_TRIES } from './limits.ts'
+import { crc32 } from '../../base/crc32.ts'
 import type { Backend, BackendPlace, Cursor, Outcome, SessionFacts } from '../port.ts'
 import { BROKERS_VARIABLE, brokersOf, loadKafka, openKafka, whyOf, type KafkaAccess } from './client.ts'
 import { encodeEntry, HEADER, messagesOf, overMessage, type Message } from './core-message.ts'

@@ -6,8 +6,8 @@
  * would end in the middle.
  */
 import type { Admin, Consumer, EachBatchPayload, Kafka, PartitionAssigner } from 'kafkajs'
-import { sleep } from '../../clock.ts'
-import { KAFKA_CONNECT_MS, RELAY_ROOM_MS, RELAY_SESSION_MS } from '../../limits-kafka.ts'
+import { sleep } from '../../base/clock.ts'
+import { KAFKA_CONNECT_MS, RELAY_ROOM_MS, RELAY_SESSION_MS } from './limits.ts'
 import { HEADER } from './core-message.ts'
 import { loadKafka, openKafka, whyOf, type KafkaAccess } from './client.ts'
 

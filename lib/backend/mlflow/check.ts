@@ -1,6 +1,6 @@
 import { isAnswer, remedyOf } from '../../http/core-answer.ts'
 import { proxyOf } from '../../http/way.ts'
-import { MLFLOW_CHECK_MS } from '../../limits-mlflow.ts'
+import { MLFLOW_CHECK_MS } from './limits.ts'
 import { said } from '../core-outcome.ts'
 import type { BackendCheck, Finding } from '../port.ts'
 import { dialectOf } from './core-dialect.ts'

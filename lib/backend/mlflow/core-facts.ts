@@ -4,7 +4,7 @@
  * In: the picture of the run. Out: its facts by name. MLflow keeps the first value of a parameter for good,
  * and the newest of a tag; so a parameter that changes is told as a tag, too.
  */
-import { MLFLOW_PARAM_CHARS_MAX, MLFLOW_TAG_CHARS_MAX } from '../../limits-mlflow.ts'
+import { MLFLOW_PARAM_CHARS_MAX, MLFLOW_TAG_CHARS_MAX } from './limits.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import { nameOf, textOf } from './core-names.ts'
 import { OWNER, type Fact } from './core-requests.ts'

@@ -1,5 +1,5 @@
 /** Names and texts as MLflow takes them (mlflow/utils/validation.py). Pure. */
-import { MLFLOW_NAME_CHARS_MAX } from '../../limits-mlflow.ts'
+import { MLFLOW_NAME_CHARS_MAX } from './limits.ts'
 import { sha256 } from '../../rank/sha256.ts'
 import { isOfStep, type Asset } from '../../record/index.ts'
 

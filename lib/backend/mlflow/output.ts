@@ -1,10 +1,10 @@
 import { open } from 'node:fs/promises'
 import { join } from 'node:path'
-import { monotonicMs } from '../../clock.ts'
+import { monotonicMs } from '../../base/clock.ts'
 import type { HttpRequest } from '../../http/index.ts'
 import {
   MLFLOW_OUTPUT_AGE_MS, MLFLOW_OUTPUT_BATCH_BYTES, MLFLOW_OUTPUT_BATCH_LINES, MLFLOW_OUTPUT_GROWTH,
-} from '../../limits-mlflow.ts'
+} from './limits.ts'
 import { AppendFile } from '../append-file.ts'
 import { ownedLine } from '../core-text.ts'
 import type { Cursor, Outcome, StreamText, Writer } from '../port.ts'

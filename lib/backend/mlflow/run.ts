@@ -1,10 +1,8 @@
 import { dirname } from 'node:path'
-import { monotonicMs, wallMs } from '../../clock.ts'
+import { monotonicMs, wallMs } from '../../base/clock.ts'
 import type { Answer, Failure } from '../../http/core-answer.ts'
 import type { HttpClient, HttpRequest } from '../../http/index.ts'
-import {
-  MLFLOW_BATCH_FACTS, MLFLOW_LEAVE_MS, MLFLOW_OLD_PARAM_CHARS_MAX, MLFLOW_TELL_MS,
-} from '../../limits-mlflow.ts'
+import { MLFLOW_BATCH_FACTS, MLFLOW_LEAVE_MS, MLFLOW_OLD_PARAM_CHARS_MAX, MLFLOW_TELL_MS } from './limits.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import { bodyOf, listOf, objectOf, type Json } from '../core-json.ts'
 import { callText, outcomeOf } from '../core-outcome.ts'

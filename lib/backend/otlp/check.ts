@@ -1,7 +1,7 @@
 import type { BackendSettings } from '../../config/settings.ts'
 import { isAnswer, remedyOf } from '../../http/core-answer.ts'
 import { proxyOf } from '../../http/way.ts'
-import { OTLP_CHECK_MS } from '../../limits-otlp.ts'
+import { OTLP_CHECK_MS } from './limits.ts'
 import { said } from '../core-outcome.ts'
 import type { BackendCheck, Finding } from '../port.ts'
 import { Collector, SERVER_VARIABLE, type OtlpAccess } from './collector.ts'

@@ -5,7 +5,7 @@
  * Invariants: at least once; a batch has the same bytes whenever it is built, so who tells points by series
  * and time has them once. A correction is thinned: it would be a later point. Keys go into requests only.
  */
-import { OTLP_AGE_MS, OTLP_BATCH_BYTES, OTLP_BATCH_LINES, OTLP_BATCH_POINTS } from '../../limits-otlp.ts'
+import { OTLP_AGE_MS, OTLP_BATCH_BYTES, OTLP_BATCH_LINES, OTLP_BATCH_POINTS } from './limits.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import type { BackendSettings } from '../../config/settings.ts'
 import { encoded, type RankSeries } from '../core-series.ts'

@@ -1,7 +1,8 @@
 /** Brings assets to a bucket in batches, because each push rewrites the index of the bucket. */
 import type { ArtifactFile } from '../../artifact/core-files.ts'
-import { ASSET_SEND_MS } from '../../limits-asset.ts'
-import { S3_ASSETS_BYTES, S3_ASSETS_MAX, S3_ASSETS_WAIT_MS } from '../../limits-s3.ts'
+import { ASSET_SEND_MS } from '../../artifact/limits.ts'
+import { S3_ASSETS_BYTES } from '../../s3/limits.ts'
+import { S3_ASSETS_MAX, S3_ASSETS_WAIT_MS } from './limits.ts'
 import { AssetWriter } from '../asset-writer.ts'
 import type { Cursor, Encoded, Outcome, StreamAsset, Writer } from '../port.ts'
 import type { BucketSink } from './sink.ts'

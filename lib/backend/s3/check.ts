@@ -1,5 +1,5 @@
 import { openRemote, type RemoteStore } from '../../artifact/remote/store.ts'
-import { RankzeroError } from '../../errors.ts'
+import { RankzeroError } from '../../base/errors.ts'
 import type { Connect } from '../../http/index.ts'
 import { noBucketError } from '../../s3/core-address.ts'
 import type { BackendCheck, Finding } from '../port.ts'

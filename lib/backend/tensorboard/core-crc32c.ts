@@ -1,4 +1,4 @@
-/** CRC-32C (Castagnoli), the checksum of event files; ours is another (record/crc32.ts). Pure. */
+/** CRC-32C (Castagnoli), the checksum of event files; ours is another (base/crc32.ts). Pure. */
 const POLYNOMIAL = 0x82f63b78
 
 const TABLE = Uint32Array.from({ length: 256 }, (_, byte) => {

@@ -1,6 +1,6 @@
 import { hostname } from 'node:os'
 import { dirname, join } from 'node:path'
-import { wallMs } from '../../clock.ts'
+import { wallMs } from '../../base/clock.ts'
 import type { Driver } from '../driver.ts'
 import { tensorboardBackend } from './index.ts'
 

@@ -1,6 +1,6 @@
 import { contentOf, isThere } from '../../artifact/index.ts'
-import { ASSET_BATCH_BYTES } from '../../limits-asset.ts'
-import { TENSORBOARD_IMAGE_BYTES_MAX } from '../../limits-outbox.ts'
+import { ASSET_BATCH_BYTES } from '../../artifact/limits.ts'
+import { TENSORBOARD_IMAGE_BYTES_MAX } from './limits.ts'
 import { contentOfAsset } from '../../record/index.ts'
 import type { AppendFile } from '../append-file.ts'
 import type { Outcome, StreamAsset, Writer } from '../port.ts'

@@ -8,10 +8,9 @@
  */
 import { mkdirSync, renameSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { messageOf } from '../../errors.ts'
-import {
-  OUTBOX_AGE_MS, TENSORBOARD_BATCH_BYTES, TENSORBOARD_BATCH_ROWS, TENSORBOARD_RANKS_MAX,
-} from '../../limits-outbox.ts'
+import { messageOf } from '../../base/errors.ts'
+import { OUTBOX_AGE_MS } from '../limits.ts'
+import { TENSORBOARD_BATCH_BYTES, TENSORBOARD_BATCH_ROWS, TENSORBOARD_RANKS_MAX } from './limits.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import { AppendFile } from '../append-file.ts'
 import { pointsOf, type Point, type RankSeries } from '../core-series.ts'

@@ -1,7 +1,7 @@
+import { OUTBOX_AGE_MS } from '../limits.ts'
 import {
-  OUTBOX_AGE_MS, TENSORBOARD_BATCH_BYTES, TENSORBOARD_BATCH_ROWS, TENSORBOARD_FILES_OPEN,
-  TENSORBOARD_RANKS_MAX,
-} from '../../limits-outbox.ts'
+  TENSORBOARD_BATCH_BYTES, TENSORBOARD_BATCH_ROWS, TENSORBOARD_FILES_OPEN, TENSORBOARD_RANKS_MAX,
+} from './limits.ts'
 import type { AppendFile } from '../append-file.ts'
 import { pointsOf } from '../core-series.ts'
 import type { Cursor, Outcome, StreamRow, Writer } from '../port.ts'

@@ -1,6 +1,4 @@
-import {
-  TENSORBOARD_BATCH_BYTES, TENSORBOARD_TEXT_AGE_MS, TENSORBOARD_TEXT_LINES,
-} from '../../limits-outbox.ts'
+import { TENSORBOARD_BATCH_BYTES, TENSORBOARD_TEXT_AGE_MS, TENSORBOARD_TEXT_LINES } from './limits.ts'
 import type { AppendFile } from '../append-file.ts'
 import type { StreamText, Writer } from '../port.ts'
 import { textRecord } from './core-events.ts'

@@ -4,7 +4,7 @@
  *
  * In: records, and where they are to stand. Out: bytes. And back, as far as the bytes are whole.
  */
-import { crc32 } from '../../record/crc32.ts'
+import { crc32 } from '../../base/crc32.ts'
 
 const BLOCK = 32_768
 /** Of a piece: checksum, length, type. */

@@ -7,10 +7,10 @@
  * it, so that bringing it again changes nothing. The key goes into the environment of that call only.
  */
 import { dirname, join } from 'node:path'
-import { wallMs } from '../../clock.ts'
+import { wallMs } from '../../base/clock.ts'
 import type { BackendSettings } from '../../config/settings.ts'
-import { OUTBOX_AGE_MS } from '../../limits-outbox.ts'
-import { WANDB_BATCH_BYTES, WANDB_BATCH_ROWS } from '../../limits-wandb.ts'
+import { OUTBOX_AGE_MS } from '../limits.ts'
+import { WANDB_BATCH_BYTES, WANDB_BATCH_ROWS } from './limits.ts'
 import { sha256 } from '../../rank/sha256.ts'
 import { edgesOf } from '../../record/histogram.ts'
 import { AssetWriter } from '../asset-writer.ts'

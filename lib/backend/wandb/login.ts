@@ -4,7 +4,7 @@ import { basename, delimiter, dirname, join, resolve } from 'node:path'
 import type { Key } from '../../config/keys.ts'
 import type { Answer, Failure } from '../../http/core-answer.ts'
 import type { Connect } from '../../http/index.ts'
-import { WANDB_CHECK_MS } from '../../limits-wandb.ts'
+import { WANDB_CHECK_MS } from './limits.ts'
 import type { Provenance } from '../../record/provenance.ts'
 
 /** What `wandb sync` needs to be let in. */

@@ -1,4 +1,4 @@
-import { WANDB_SORT_BYTES } from '../../limits-wandb.ts'
+import { WANDB_SORT_BYTES } from './limits.ts'
 import type { LogRecord } from './core-log.ts'
 import { joinedImages } from './core-images.ts'
 import { Fields, FILES, HISTORY, historyRecord, item, OUTPUT, STATS } from './core-records.ts'

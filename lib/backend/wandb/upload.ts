@@ -3,9 +3,9 @@ import {
   closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, statSync, writeFileSync,
 } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { messageOf } from '../../errors.ts'
+import { messageOf } from '../../base/errors.ts'
 import { isAnswer } from '../../http/core-answer.ts'
-import { WANDB_LOOK_MS, WANDB_SAID_CHARS, WANDB_SYNC_MS } from '../../limits-wandb.ts'
+import { WANDB_LOOK_MS, WANDB_SAID_CHARS, WANDB_SYNC_MS } from './limits.ts'
 import { commandLine } from '../../record/command-line.ts'
 import type { Provenance } from '../../record/provenance.ts'
 import { callText } from '../core-outcome.ts'

@@ -7,7 +7,7 @@ import type { MetricsUpdate, Version } from '../../artifact/types.ts'
 import type { Rule } from '../../config/core-rules.ts'
 import { newState } from '../../query/reading.ts'
 import { StepMetrics } from '../../query/step-metrics.ts'
-import type { FoundRun } from '../runs.ts'
+import type { FoundRun } from '../../reader/find-run.ts'
 import { neededBy } from './runs.ts'
 
 /** Covers the versions that a `best` rule ranks and whose run is still here. @throws RankzeroError LEDGER. */

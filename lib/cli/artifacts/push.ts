@@ -1,9 +1,9 @@
 import type { Command } from 'commander'
-import { plural, progress, say } from '../../launch/progress.ts'
-import { printableAll } from '../../record/printable.ts'
+import { plural, progress, say } from '../../base/terminal.ts'
+import { printableAll } from '../../base/printable.ts'
 import { command } from '../define.ts'
 import { PROJECT_OPTION, REMOTE_OPTION, remoteOf, type RemoteFlags } from './remote-option.ts'
-import type { Pushed } from './remote.ts'
+import type { Pushed } from '../../reader/artifacts/remote.ts'
 import { size } from './text.ts'
 
 export const pushCommand = (): Command => command('push')

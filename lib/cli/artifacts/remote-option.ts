@@ -1,8 +1,8 @@
 /** The options by which commands of `rankzero artifacts` choose a bucket and a project. */
 import { dirOf, type Shared } from '../define.ts'
-import { commandSources } from '../sources.ts'
-import { callerProject } from './open.ts'
-import { RemoteArtifacts } from './remote.ts'
+import { commandSources } from '../options/sources.ts'
+import { callerProject } from '../../reader/artifacts/open.ts'
+import { RemoteArtifacts } from '../../reader/artifacts/remote.ts'
 
 export interface RemoteFlags extends Shared {
   remote?: string

@@ -5,13 +5,13 @@
  * Invariant: a run of which it cannot be told is an error: nothing is removed then.
  */
 import { readStatus } from '../../backend/local.ts'
-import { messageOf, RankzeroError } from '../../errors.ts'
+import { messageOf, RankzeroError } from '../../base/errors.ts'
 import type { Ledger } from '../../ledger/index.ts'
 import { openToRead } from '../../query/index.ts'
 import { assetsIn } from '../../query/asset-reader.ts'
 import { contentOfAsset, type Asset } from '../../record/index.ts'
-import { lookAt } from '../look.ts'
-import { listRuns, type FoundRun } from '../runs.ts'
+import { lookAt } from '../../reader/live-status.ts'
+import { listRuns, type FoundRun } from '../../reader/find-run.ts'
 
 export interface RunAssets extends FoundRun {
   /** It works, or somebody may go on with it; or a backend has not taken all that it has. */

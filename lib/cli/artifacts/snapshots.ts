@@ -1,8 +1,8 @@
 /** The part of `gc` that removes snapshots which no run has cleaned up. */
 import { cleanSnapshots } from '../../artifact/snapshot-cleanup.ts'
 import { readStatus } from '../../backend/local.ts'
-import { wallMs } from '../../clock.ts'
-import { ARTIFACTS_SHOWN_MAX } from '../../limits-artifact.ts'
+import { wallMs } from '../../base/clock.ts'
+import { ARTIFACTS_SHOWN_MAX } from '../../artifact/limits.ts'
 import type { RunAssets } from './runs.ts'
 
 export interface SnapshotGcOptions {

@@ -4,7 +4,7 @@ import { readStatus } from '../../backend/local.ts'
 import type { Ledger } from '../../ledger/index.ts'
 import { newState } from '../../query/reading.ts'
 import { sideStreamOf } from '../../state/delivered.ts'
-import type { FoundRun } from '../runs.ts'
+import type { FoundRun } from '../../reader/find-run.ts'
 import { neededBy } from './runs.ts'
 
 /** By the digest of a version: who waits for it, in words. @throws RankzeroError LEDGER. */

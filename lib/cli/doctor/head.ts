@@ -1,8 +1,8 @@
 /** Where the head of this job may be, who answers there, and how far its clock is from ours. */
 import { hostname } from 'node:os'
-import { probe, probeHeads, type Probed } from '../../agent/probe.ts'
-import { messageOf } from '../../errors.ts'
-import { CLOCK_OFFSET_MS_MAX } from '../../limits-console.ts'
+import { probe, probeHeads, type Probed } from '../../agent/discovery/probe.ts'
+import { messageOf } from '../../base/errors.ts'
+import { CLOCK_OFFSET_MS_MAX } from '../limits.ts'
 import { findMeeting, meetingSecretPath, readMeeting, readShared } from '../../lock/meeting.ts'
 import type { HeadCandidates } from '../../rank/index.ts'
 import { readKeys } from '../../transport/index.ts'

@@ -1,9 +1,9 @@
 /** Where the locks of a run here would be, tried for real; and whether lock servers answer. */
 import { resolveKeys } from '../../config/keys.ts'
 import { findSetting, type Sources } from '../../config/find.ts'
-import { messageOf, RankzeroError } from '../../errors.ts'
+import { messageOf, RankzeroError } from '../../base/errors.ts'
 import type { Finding } from '../../backend/index.ts'
-import { uniqueName } from '../../temporary.ts'
+import { uniqueName } from '../../base/temporary.ts'
 
 const OTHER = 'set RANKZERO_LOCK_DIR to a directory that only you can write in, '
   + 'on a file system that supports locks'

@@ -1,7 +1,7 @@
 /** What happens to shared memory when the user logs out: logind.conf(5), RemoveIPC=. */
 import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { currentUser } from '../../home.ts'
+import { currentUser } from '../../base/home.ts'
 import { contentOf } from '../../logger/facts.ts'
 import type { Finding } from '../../backend/index.ts'
 

@@ -1,12 +1,12 @@
 /** The machine: Node, the addon, libraries that are compiled for it, limits of the kernel. */
 import { existsSync } from 'node:fs'
-import { messageOf } from '../../errors.ts'
-import { OPEN_FILES_MIN, PROCESSES_MIN } from '../../limits-console.ts'
-import { LISTEN_BACKLOG } from '../../limits.ts'
+import { messageOf } from '../../base/errors.ts'
+import { LISTEN_BACKLOG } from '../../wire/limits.ts'
+import { OPEN_FILES_MIN, PROCESSES_MIN } from '../limits.ts'
 import { contentOf } from '../../logger/facts.ts'
-import { installation } from '../../installation.ts'
-import { native } from '../../native.ts'
-import { cliOf } from '../../spawn.ts'
+import { installation } from '../../base/installation.ts'
+import { native } from '../../base/native.ts'
+import { cliOf } from '../../daemon/spawn.ts'
 import type { Finding } from '../../backend/index.ts'
 
 export function machineFindings(env: NodeJS.ProcessEnv): Finding[] {

@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process'
 import { existsSync, openSync, readSync, closeSync, realpathSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
-import { PROGRAM_ANSWER_MS } from '../../limits.ts'
+import { PROGRAM_ANSWER_MS } from '../limits.ts'
 import { LAUNCHER_NAMES, type Facts } from '../../rank/index.ts'
 import type { Finding } from '../../backend/index.ts'
 

@@ -1,10 +1,10 @@
 /** Python, and which client of ours a trainer in it would import. */
 import { existsSync } from 'node:fs'
 import { delimiter, dirname, join } from 'node:path'
-import { installation } from '../../installation.ts'
+import { installation } from '../../base/installation.ts'
 import { VERSION as FORMAT } from '../../journal/format.ts'
 import { pythonDir } from '../../launch/command.ts'
-import { ownVersion } from '../../package.ts'
+import { ownVersion } from '../../base/package.ts'
 import type { Finding } from '../../backend/index.ts'
 import { answer, onPath } from './programs.ts'
 

@@ -1,5 +1,5 @@
-/** Numbers of `rankzero drill`, as lib/limits.ts has those of everything else. */
-import { BEAT_STALE_MS } from '../../limits.ts'
+/** Numbers of `rankzero drill`. */
+import { BEAT_STALE_MS } from '../../logger/limits.ts'
 
 /** `drill`: its workers log for so long (s), at least for one blow of each kind; and there are so many. */
 export const [DRILL_SECONDS, DRILL_SECONDS_MIN, DRILL_WORKERS] = [15, 5, 4] as const

@@ -11,7 +11,7 @@
  */
 import { existsSync, openSync, readFileSync, renameSync, statSync, writeFileSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
-import { sleep } from '../../clock.ts'
+import { sleep } from '../../base/clock.ts'
 import {
   DRILL_FIRST_CALLS, DRILL_LOUD_STEPS, DRILL_POLL_MS, DRILL_START_MS, DRILL_TIMES_MS,
 } from './core-limits.ts'

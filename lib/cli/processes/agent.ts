@@ -1,7 +1,7 @@
 /** The hidden command `rankzero agent`. */
 import { agentOptions, runAgent } from '../../agent/index.ts'
 import { readConfig } from '../../config/layers.ts'
-import { cliOf } from '../../spawn.ts'
+import { cliOf } from '../../daemon/spawn.ts'
 import { runToExit } from '../to-exit.ts'
 import { locksOf, meetingOf, read, runOf, setting, sources, text } from './flags.ts'
 

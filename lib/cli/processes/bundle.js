@@ -29,7 +29,7 @@ const lean = {
   name: 'lean',
   // The same clock, without the nine modules behind `performance`.
   transform: (code, id) =>
-    id.endsWith('/lib/clock.ts') ? code.replace('performance.now()', 'process.uptime() * 1000') : null,
+    id.endsWith('/lib/base/clock.ts') ? code.replace('performance.now()', 'process.uptime() * 1000') : null,
   generateBundle(_, files) {
     for (const chunk of Object.values(files).filter(({ type }) => type === 'chunk')) {
       chunk.code = chunk.code.replace(RARE_IMPORT, '$1new Proxy({}, { get: (_, name) => $2[name] });')

@@ -6,7 +6,7 @@ import { basename } from 'node:path'
 import { parseArgs } from 'node:util'
 import { findSetting, type Sources } from '../../config/find.ts'
 import type { SettingName, Settings } from '../../config/settings.ts'
-import { messageOf, RankzeroError } from '../../errors.ts'
+import { messageOf, RankzeroError } from '../../base/errors.ts'
 import { lockDirsOf } from '../../lock/meeting.ts'
 import { findLockDir, keepFromCleaners, type LockPlace } from '../../lock/place.ts'
 

@@ -1,7 +1,7 @@
 """Keeps an agent running for this journal: looks at its beat, starts one when there is none.
 
-The daemon is started as lib/spawn.ts does it: a shell forks it into a session of its own and leaves, so that
-it survives the trainer, its process group and a launcher that kills its tree.
+The daemon is started as lib/daemon/spawn.ts does it: a shell forks it into a session of its own and leaves,
+so that it survives the trainer, its process group and a launcher that kills its tree.
 """
 import json
 import os

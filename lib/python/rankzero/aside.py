@@ -1,7 +1,7 @@
 """What may hang for ever, done aside: by a small process that is waited for within a time, and then left.
 
 The kernel lets nobody go who waits for a dead disk, no thread either, and a process exits with its last
-thread. lib/aside.ts says more.
+thread. lib/base/subprocess.ts says more.
 """
 from typing import List, Optional, Tuple
 

@@ -33,7 +33,7 @@ USER = 5
 
 
 class Frame(NamedTuple):
-    """See lib/cli/frames.ts."""
+    """See lib/cli/export/frames.ts."""
 
     header: Dict[str, Any]
     columns: List[Sent]

@@ -1,7 +1,7 @@
 """The file in which the loggers of one node say which runs of their job they have begun (job.py).
 
-As lib/job-runs.ts does it: one JSON line each, appended by one write, so that the order of the lines is the
-same for all who read it. In shared memory only, also where journals are on a disk: that may hang.
+As lib/journal/job-runs.ts does it: one JSON line each, appended by one write, so that the order of the lines
+is the same for all who read it. In shared memory only, also where journals are on a disk: that may hang.
 """
 import json
 import os

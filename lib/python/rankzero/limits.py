@@ -1,4 +1,4 @@
-"""The numbers that the client shares with lib/limits*.ts, under the same names (a test compares them)."""
+"""The numbers that the client shares with lib/, under the same names (a test compares them)."""
 
 KIB = 1024
 MIB = 1024 * KIB

@@ -2,7 +2,7 @@
 
 In: the process. Out: a part of its first record. Invariants: it costs some microseconds: no file is read
 and nothing is started. The agent of the node finds out the rest, once for all its ranks
-(lib/agent/provenance.ts).
+(lib/agent/provenance/provenance.ts).
 """
 import os
 import sys

@@ -10,7 +10,7 @@ CLEAR = "\r\x1b[2K"
 
 
 class WaitingLine:
-    """It appears when the wait has lasted PROGRESS_AFTER_MS. As lib/launch/progress.ts does it."""
+    """It appears when the wait has lasted PROGRESS_AFTER_MS. As lib/base/terminal.ts does it."""
 
     def __init__(self, may_show: bool) -> None:
         self._draw_at = monotonic() + PROGRESS_AFTER_MS / 1000 if may_show and os.isatty(2) else float("inf")

@@ -4,7 +4,7 @@
  * A data set can have thousands of checkpoints made from it. So versions of one name and run are folded into
  * the newest of them, and only the nearest nodes are kept.
  */
-import { LINEAGE_DEPTH_MAX, LINEAGE_WIDTH_MAX } from '../../limits-view.ts'
+import { LINEAGE_DEPTH_MAX, LINEAGE_WIDTH_MAX } from '../limits.ts'
 import { indexBy, type Catalog, type Entry } from './core-catalog.ts'
 import type { Graph, GraphNode } from './types.ts'
 

@@ -1,5 +1,5 @@
 /** Filters long tables and cuts them into pages. Pure. */
-import { ARTIFACT_ROWS_SHOWN } from '../../limits-view.ts'
+import { ARTIFACT_ROWS_SHOWN } from '../limits.ts'
 import type { ArtifactsAsked, Paged } from './types.ts'
 
 export type Paging = Pick<ArtifactsAsked, 'filter' | 'page'>

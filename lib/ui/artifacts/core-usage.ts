@@ -5,7 +5,7 @@
  * adds one version at a time, and keeps each content only once.
  */
 import type { Storage } from '../../artifact/core-storage.ts'
-import { GROWTH_POINTS_MAX } from '../../limits-view.ts'
+import { GROWTH_POINTS_MAX } from '../limits.ts'
 import type { Grouping, Growth, StorageReport } from './types.ts'
 
 export type Owner = Record<Grouping, string>

@@ -3,10 +3,8 @@ import { dirname, resolve } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { resolveReference, scopeOf } from '../../artifact/core-projects.ts'
 import { filesIn } from '../../artifact/manifests.ts'
-import { messageOf } from '../../errors.ts'
-import {
-  ARTIFACT_ROWS_SHOWN, FILE_LISTS_KEPT_MAX, UI_READ_MS, VERSION_METRICS_SHOWN,
-} from '../../limits-view.ts'
+import { messageOf } from '../../base/errors.ts'
+import { ARTIFACT_ROWS_SHOWN, FILE_LISTS_KEPT_MAX, UI_READ_MS, VERSION_METRICS_SHOWN } from '../limits.ts'
 import { inSight } from '../core-list.ts'
 import type { RunSource } from '../run-index.ts'
 import { within } from '../within.ts'

@@ -1,5 +1,5 @@
-import { monotonicMs } from '../../clock.ts'
-import { UI_SLICE_MS } from '../../limits-view.ts'
+import { monotonicMs } from '../../base/clock.ts'
+import { UI_SLICE_MS } from '../limits.ts'
 
 /** Cuts long work into slices, so that the server answers other requests meanwhile, and can end. */
 export class Pace {

@@ -2,7 +2,7 @@
  * lib/ledger: SQLite's promises without SQLite. A commit is whole or absent, on disk when it returns; a
  * second writer finds its position taken; a lock is one process's until that is gone.
  */
-import { RankzeroError } from '../../../lib/errors.ts'
+import { RankzeroError } from '../../../lib/base/errors.ts'
 import type { Entry, EntryDraft, Ledger } from '../../../lib/ledger/ledger.ts'
 import type { LockDb } from '../../../lib/ledger/lockdb.ts'
 import { context, diskOf, me, step } from '../context.ts'

@@ -1,5 +1,5 @@
-/** lib/native.ts: what the kernel tells of processes. */
-import type { Native } from '../../../lib/native.ts'
+/** lib/base/native.ts: what the kernel tells of processes. */
+import type { Native } from '../../../lib/base/native.ts'
 import { context, diskOf, me, step } from '../context.ts'
 import type { Process } from '../world.ts'
 

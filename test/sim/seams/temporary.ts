@@ -1,4 +1,4 @@
-/** lib/temporary.ts in the simulator, where PIDs are unique. Names take nothing from the seed. */
+/** lib/base/temporary.ts in the simulator, where PIDs are unique. Names take nothing from the seed. */
 import { renameSync, writeFileSync } from './fs.ts'
 
 export const uniqueName = (): string => String(process.pid)

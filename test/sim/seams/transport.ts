@@ -1,5 +1,5 @@
 /** lib/transport over net.ts instead of zeromq. */
-import { RankzeroError } from '../../../lib/errors.ts'
+import { RankzeroError } from '../../../lib/base/errors.ts'
 import type { Dealer, DealerOptions } from '../../../lib/transport/dealer.ts'
 import type { RunKeys } from '../../../lib/transport/keys.ts'
 import type { Router, RouterOptions } from '../../../lib/transport/router.ts'

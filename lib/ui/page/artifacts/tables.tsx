@@ -1,6 +1,6 @@
 /** The tables that several pages of artifacts share. */
 import type { ComponentChildren, JSX } from 'preact'
-import { ARTIFACT_ROWS_SHOWN } from '../../../limits-view.ts'
+import { ARTIFACT_ROWS_SHOWN } from '../../limits.ts'
 import type { Change, Paged, VersionRow } from '../../artifacts/types.ts'
 import { inSight } from '../../core-list.ts'
 import { client, go, view } from '../store.ts'

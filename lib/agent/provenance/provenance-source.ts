@@ -1,0 +1,146 @@
+/**
+ * Agent, provenance: asks git, the directories of packages and the driver of the GPUs.
+ *
+ * In: a directory, a search path, a pid. Out: facts; null: there are none, or nobody said so in time.
+ * Invariants: all of it is done aside (aside.ts), by processes of low priority that end by themselves; git
+ * writes nothing (no refresh of the index, no fetch of what a partial clone lacks, no objects of LFS), starts
+ * nothing that a repository names, and refuses the repository of another user as it always does; what comes
+ * back is bounded, whatever the size of repository or diff.
+ */
+import { arch, release, type } from 'node:os'
+import { ask, parseJson } from '../../base/subprocess.ts'
+import { GPU_QUERY_MS, PATCH_BYTES_MAX, PROVENANCE_MS } from '../limits.ts'
+import { commandLine } from '../../record/command-line.ts'
+import type { MadeBy } from '../../record/provenance.ts'
+import { secretsOf } from '../../record/secret-names.ts'
+import { withoutSecrets, wordsWithoutSecrets } from '../../record/secrets.ts'
+import { packagesOfLock, packagesOfNames, patchOf } from './core-provenance.ts'
+
+/** Seconds until a program that we left ends itself. */
+const LEFT_S = `${Math.ceil(PROVENANCE_MS / 1000)}`
+const LIST_BYTES_MAX = `${PATCH_BYTES_MAX}`
+/** A command line that is longer is mostly data. */
+const COMMAND_BYTES_MAX = '65536'
+const WORD_CHARS_MAX = 1000
+/** Names in a status. */
+const UNTRACKED_MAX = 20
+
+/** $1: seconds. Not each system has `timeout`; `ask` leaves the rest behind. */
+const BOUNDED = 'export LC_ALL=C; run="nice -n 19";'
+  + ' command -v timeout >/dev/null && run="$run timeout $1"; shift; '
+
+/** A variable of a hook that started us would lead to another repository. */
+const GIT = 'cd -- "$1" 2>/dev/null && command -v git >/dev/null || exit 9;'
+  + ' unset GIT_DIR GIT_WORK_TREE GIT_INDEX_FILE GIT_COMMON_DIR GIT_OBJECT_DIRECTORY GIT_PREFIX GIT_NAMESPACE'
+  + ' GIT_ALTERNATE_OBJECT_DIRECTORIES GIT_CONFIG GIT_CONFIG_PARAMETERS GIT_CONFIG_COUNT;'
+  + ' export GIT_OPTIONAL_LOCKS=0 GIT_TERMINAL_PROMPT=0 GIT_NO_LAZY_FETCH=1 GIT_ALLOW_PROTOCOL=none;'
+  + ' g() { $run git --no-optional-locks --no-pager -c core.fsmonitor=false -c core.quotePath=false'
+  + ' -c core.bigFileThreshold=4m -c core.hooksPath=/dev/null "$@" </dev/null; }; '
+
+/**
+ * Sets "$@" to options that turn off every filter and configured hook. They have names of the repository's
+ * choice, so they are listed first. `-c` cannot express a name with `=`; then no patch is recorded.
+ */
+const WITHOUT_DRIVERS = ' keys=$(g config --name-only --get-regexp "^(filter\\.|hook\\..*\\.event$)");'
+  + ' [ $? -le 1 ] || exit 9; case $keys in *=*) exit 9;; esac;'
+  + ' set -f --; IFS="\n"; for key in $keys; do set -- "$@" -c "$key="; done; unset IFS;'
+
+/** Lines: commit, branch, URL. Nothing, and why, where git says that this is no place of its. */
+const COMMIT = BOUNDED + GIT
+  + 'g rev-parse --git-dir >/dev/null || exit 8; exec 2>/dev/null;'
+  + ' g rev-parse --verify -q "HEAD^{commit}" || echo; g symbolic-ref -q --short HEAD || echo;'
+  + ' name=$(g remote | head -n 1); g config --get remote.origin.url || g config --get "remote.$name.url"'
+
+/**
+ * Which files git does not know, beside the program; then the list of changed ones, and their patch. `git
+ * diff` renews the index whatever it is told, so it gets a copy, of the same age: that tells which files are
+ * newer. Git is kept out of the working trees of submodules, which have configurations of their own.
+ */
+const CHANGES = BOUNDED + GIT
+  + `exec 2>/dev/null;${WITHOUT_DRIVERS}`
+  + ' index=$(g rev-parse --git-path index) && copy=$(mktemp -d) || exit 9;'
+  + ' trap \'rm -rf "$copy"\' EXIT; cp -p "$index" "$copy/index"; export GIT_INDEX_FILE="$copy/index";'
+  + ' g ls-files --others --exclude-standard --directory --no-empty-directory | head -n 100;'
+  + ' echo; { g "$@" diff HEAD --patch-with-raw --no-renames --full-index --no-color --no-ext-diff'
+  + ' --no-textconv --ignore-submodules=dirty --submodule=short'
+  + ' --src-prefix=a/ --dst-prefix=b/ --no-relative; printf "\\n%%%s" $?; }'
+  + ` | head -c ${2 * PATCH_BYTES_MAX} | base64`
+
+const sh = (script: string, ...words: string[]): string[] =>
+  ['sh', '-c', script, 'rankzero', LEFT_S, ...words]
+
+/** Of the commit that a program was started from. `say`: why git refuses, for the log. */
+export async function commitOf(directory: string, say: (line: string) => void): Promise<MadeBy | null> {
+  const answer = await ask(sh(COMMIT, directory), PROVENANCE_MS)
+  if (answer === null) say(`git says nothing of ${directory} in time: the commit is not recorded`)
+  if (answer?.status === 8 && !/not a git repository/i.test(answer.stderr)) {
+    say(`git does not read ${directory}, so the commit is not recorded: ${answer.stderr.split('\n')[0]}`)
+  }
+  if (answer === null || answer.status === 8 || answer.status === 9) return null
+  const [commit = '', branch = '', remote = ''] = answer.stdout.split('\n')
+  return {
+    commit: commit || null, ...branch === '' ? {} : { branch },
+    ...remote === '' ? {} : { remote: withoutSecrets(remote) },
+  }
+}
+
+/** What differs from the commit there; `patch`: what of it may be kept. */
+export async function changesOf(directory: string): Promise<{ facts: MadeBy; patch: Buffer | null } | null> {
+  const answer = await ask(sh(CHANGES, directory), PROVENANCE_MS)
+  if (answer === null || answer.status === 9) return null
+  const at = answer.stdout.startsWith('\n') ? 0 : answer.stdout.indexOf('\n\n') + 1
+  const untracked = answer.stdout.slice(0, at).split('\n').filter((name) => name !== '')
+  const { changed, patch } = patchOf(Buffer.from(answer.stdout.slice(at), 'base64'), secretsOf(process.env))
+  // Of folders only that of the program counts: others hold data and results.
+  const beside = untracked.filter((name) => !name.endsWith('/') || name === './..')
+  return {
+    patch, facts: {
+      ...changed === null ? {} : { changed },
+      ...beside.length === 0 ? {} : { untracked: beside.slice(0, UNTRACKED_MAX) },
+    },
+  }
+}
+
+/** What `import` would find: names and versions, from directories of a search path. */
+export async function pythonPackages(path: readonly string[]): Promise<MadeBy | null> {
+  const script = `${BOUNDED}$run find -H "$@" -maxdepth 1 \\( -name "*.dist-info" -o -name "*.egg-info" \\)`
+    + ` 2>/dev/null | head -c ${LIST_BYTES_MAX}`
+  const places = path.filter((place) => place.startsWith('/'))
+  if (places.length === 0) return null
+  const answer = await ask(sh(script, ...places), PROVENANCE_MS)
+  return answer === null ? null : { packages: packagesOfNames(answer.stdout.split('\n')) }
+}
+
+/** What npm has installed for the program, as it says itself. */
+export async function nodePackages(directory: string): Promise<MadeBy | null> {
+  const script = `${BOUNDED}d=$1; while :; do f=$d/node_modules/.package-lock.json;`
+    + ` [ -f "$f" ] && exec head -c ${16 * PATCH_BYTES_MAX} "$f"; [ -n "$d" ] || exit 9; d=\${d%/*}; done`
+  const answer = await ask(sh(script, directory), PROVENANCE_MS)
+  const packages = packagesOfLock(parseJson(answer?.stdout ?? ''))
+  return packages === null ? null : { packages }
+}
+
+/** How a process was started, as the kernel has it. It may wait for a process that waits for a disk. */
+export async function commandOf(pid: number): Promise<MadeBy | null> {
+  const answer = await ask(['head', '-c', COMMAND_BYTES_MAX, `/proc/${pid}/cmdline`], PROVENANCE_MS)
+  const words = (answer?.stdout ?? '').replace(/\0$/, '').split('\0')
+  if (words[0] === '') return null
+  // Some launchers tell each rank its number so, and the command is the same all the same.
+  const common = words.filter((word) => !/^--local[-_]rank=\d+$/.test(word))
+  const short = wordsWithoutSecrets(common)
+    .map((word) => word.length > WORD_CHARS_MAX ? `${word.slice(0, WORD_CHARS_MAX)}…` : word)
+  return { command: commandLine(short) }
+}
+
+export const systemOf = (): MadeBy => ({ os: `${type()} ${release()} ${arch()}` })
+
+/** Null: there are none. */
+export async function gpusOf(): Promise<MadeBy | null> {
+  const query = ['nvidia-smi', '--query-gpu=driver_version,name', '--format=csv,noheader']
+  const answer = await ask(query, GPU_QUERY_MS)
+  if (answer?.status !== 0) return null
+  const found = answer.stdout.split('\n').flatMap((line) => /^([\d.]+), (.+)$/.exec(line.trim()) ?? [])
+  const gpus: Record<string, number> = {}
+  for (let at = 2; at < found.length; at += 3) gpus[found[at]!] = (gpus[found[at]!] ?? 0) + 1
+  return found.length === 0 ? null : { gpus, gpuDriver: found[1]! }
+}

@@ -1,0 +1,48 @@
+/** Limits, timeouts and defaults of lib/aggregator. */
+
+const MiB = 1024 * 1024
+
+/** Bytes one agent may have in flight before the aggregator acknowledged them. */
+export const CREDIT_BYTES = 8 * MiB
+/** Group commit (ms): one fsync for all frames that came in this window. */
+export const COMMIT_INTERVAL_MS = 8
+/** … after a commit of this many entries so late that waiting for the disk is this part of the time … */
+export const COMMIT_MANY = 32
+export const COMMIT_PART = 0.1
+/** … or after this (ms). */
+export const COMMIT_INTERVAL_MS_MAX = 100
+/** … or as soon as this much is waiting. */
+export const COMMIT_BYTES = 4 * MiB
+/**
+ * When all others have ended, a rank whose node was not heard of for this long (ms) is waited for no more:
+ * its agent gave up after HEAD_PATIENCE_MS, or is gone; `sync` on that node delivers the rest.
+ */
+export const MEMBER_SILENT_MS = 600_000
+/** Health is looked at this often (ms): at 4,096 ranks a look costs some 20 ms. */
+export const HEALTH_INTERVAL_MS = 1000
+/** Runs that an aggregator looks at before it begins one: as many as may end while it starts. */
+export const LATE_RUNS_MAX = 32
+/** Seals and ends are decided when something came, but not more often than this (ms) … */
+export const TICK_REST_MS = 100
+/** … and this often (ms) when nothing comes. Each wake takes a core from ranks that run in step. */
+export const TICK_IDLE_MS = 250
+/** status.json is replaced at most this often (ms). */
+export const SNAPSHOT_INTERVAL_MS = 500
+/** … and painting it takes at most this part of the head's time: with 4,096 ranks it takes 0.1 s. */
+export const SNAPSHOT_PART_MAX = 0.04
+/** After a registry that could not take a version, the next try comes so much later (ms). */
+export const ARTIFACT_RETRY_MS = 5000
+/** What a live run needs of the store is kept for it so long (ms) after its head was last there. */
+export const ARTIFACT_LEASE_MS = 24 * 3_600_000
+/** The aggregator removes leftovers of snapshots at most this often (ms). */
+export const SNAPSHOT_CLEAN_MS = 5000
+/** After so many new records per rank, seals do not wait for TICK_REST_MS: an open step takes 300 bytes. */
+export const SEAL_SOON_RECORDS = 2048
+/** A replay yields to the event loop this often (ms), so that key leases and other runs are served. */
+export const REPLAY_SLICE_MS = 50
+/** A replay reads the clock once per this many entries: an entry takes only some 14 µs. */
+export const REPLAY_CLOCK_ENTRIES = 16
+/** Progress is published, and polled, this often (ms). A shorter replay publishes nothing. */
+export const REPLAY_REPORT_MS = 500
+/** The aggregator spends at most about this long (ms) per tick on updating the metrics of versions. */
+export const VERSION_METRICS_SLICE_MS = 50

@@ -1,0 +1,27 @@
+/** Limits, timeouts and defaults of lib/backend/mlflow. */
+
+/** One log-batch call takes so many metrics, and so many bytes of JSON (it says 1,000,000). */
+export const MLFLOW_BATCH_METRICS = 1000
+export const MLFLOW_BATCH_BYTES = 900_000
+/** … so many parameters, and so many tags. */
+export const MLFLOW_BATCH_FACTS = 100
+/** Characters of a name, of a parameter, of a tag. */
+export const MLFLOW_NAME_CHARS_MAX = 250
+export const MLFLOW_PARAM_CHARS_MAX = 6000
+export const MLFLOW_TAG_CHARS_MAX = 5000
+/** Parameters that an older server refuses are told again, as long as the oldest of them take. */
+export const MLFLOW_OLD_PARAM_CHARS_MAX = 250
+/** A value waits this long (ms) for others to share its call: seen within 3 s, with a slow server's call. */
+export const MLFLOW_AGE_MS = 1000
+/** Parameters and tags that are new are told this often (ms) at most. */
+export const MLFLOW_TELL_MS = 2000
+/** The end of a run that leaves something behind waits so long (ms) to say at least that it is over. */
+export const MLFLOW_LEAVE_MS = 3000
+/** `doctor` waits so long (ms) for all that it asks a server. */
+export const MLFLOW_CHECK_MS = 20_000
+/** What ranks print is stored anew this often (ms) at most, and only when it has grown by this factor. */
+export const MLFLOW_OUTPUT_AGE_MS = 5000
+export const MLFLOW_OUTPUT_GROWTH = 1.25
+/** Lines, and bytes, of it that are put down at once. */
+export const MLFLOW_OUTPUT_BATCH_LINES = 10_000
+export const MLFLOW_OUTPUT_BATCH_BYTES = 1024 * 1024

@@ -1,0 +1,28 @@
+/** Limits, timeouts and defaults that several layers share. */
+
+const MiB = 1024 * 1024
+
+/** Outstanding segment bytes of one instance, after which loss is counted (RANKZERO_OVERFLOW_CAP). */
+export const OVERFLOW_CAP_BYTES = 256 * MiB
+/** Default of --exit-timeout (ms): how long an unsupervised exit waits for its ack. */
+export const EXIT_TIMEOUT_MS = 10_000
+/** Disk spool of one agent (RANKZERO_SPOOL_CAP). */
+export const SPOOL_CAP_BYTES = 1024 * MiB
+export const SPOOL_FILE_BYTES = 4 * MiB
+/** Largest endpoint, holder or status file that is read (bytes): a picture of 65,536 ranks. */
+export const JSON_FILE_BYTES_MAX = 64 * MiB
+/** When rows close: docs/reference/rows.md. */
+export const SEAL_AFTER_MS = 10_000
+export const SEAL_BACKLOG_MS = 60_000
+export const JOIN_TIMEOUT_MS = 30_000
+/** Ranks of one run: ten times the largest jobs there are; a forged number must not fill memory. */
+export const WORLD_SIZE_MAX = 2 ** 20
+/** A disk must answer within this (ms): a slow network disk takes a second at times, a dead one for ever. */
+export const DISK_ANSWER_MS = 5000
+/** A wait longer than this (ms) shows progress on a terminal. */
+export const PROGRESS_AFTER_MS = 1000
+/** A temporary file of another container or host counts as abandoned after this long (ms) without a write. */
+export const TEMPORARY_IDLE_MS = 24 * 3_600_000
+/** Points that Comet keeps of one series, and the most bytes that it answers with when asked for them. */
+export const COMET_SERIES_POINTS = 15_000
+export const COMET_SERIES_BYTES_MAX = 16 * MiB

@@ -1,0 +1,126 @@
+import type { Command } from 'commander'
+import { findSetting } from '../../config/find.ts'
+import { RankzeroError } from '../../base/errors.ts'
+import { say } from '../../base/terminal.ts'
+import type { Ledger } from '../../ledger/index.ts'
+import type { Table } from '../../query/core-table.ts'
+import { globToRegExp } from '../../record/index.ts'
+import { printable } from '../../base/printable.ts'
+import { command, dirOf, type Shared } from '../define.ts'
+import { COUNTS, countsFrom } from './counts.ts'
+import { endFrame, jsonFrame, tableFrame } from './frames.ts'
+import { lookAt } from '../../reader/live-status.ts'
+import { noMatch } from './no-match.ts'
+import { summaries } from '../../reader/run-list.ts'
+import { findRun, noRuns, parentOf, type FoundRun } from '../../reader/find-run.ts'
+import { commandSources } from '../options/sources.ts'
+import { Viewer } from '../../reader/status-watcher.ts'
+
+interface Flags extends Shared {
+  what?: string
+  metric?: string[]
+  rank?: string
+  project?: string
+}
+
+/** They fit into the pipe that frames.py makes: it reads them while the next ones are worked out. */
+const ROWS_AT_ONCE = 8192
+const KINDS = ['rows', 'points', 'texts', ...COUNTS, 'runs', 'status', 'use', 'assets']
+
+/** What `rankzero.read` of Python starts: hidden, since its output is for programs (frames.ts). */
+export const columnsCommand = (): Command => command('columns')
+  .description('Writes a run by column, for programs: what rankzero.read() reads.')
+  .argument('[RUN]', 'run id, run directory, or latest', 'latest')
+  .requiredOption('--what <W>', KINDS.join(', '))
+  .option('--metric <GLOB>', 'only metrics that match; may be given again', more)
+  .option('--rank <N>', 'only points, or texts, of rank N')
+  .option('--project <P>', 'with --what use: the project of the calling run')
+  .action(async (run: string, flags: Flags) => {
+    const { what = '', metric } = flags
+    if (!KINDS.includes(what)) {
+      throw new RankzeroError('USAGE', `--what is '${what}'`, `give one of: ${KINDS.join(', ')}`)
+    }
+    const rank = rankOf(what, flags.rank)
+    if (what === 'runs') return write(await listed(dirOf(flags), metric))
+    if (what === 'use') {
+      const { useVersion } = await import('../../artifact/use.ts')
+      const { value } = findSetting('project', { ...commandSources(), flags: { project: flags.project } })
+      return write(jsonFrame(useVersion(dirOf(flags), run, value ?? undefined)))
+    }
+    const found = findRun(dirOf(flags), run)
+    if (what === 'status') return write(await shown(found, metric))
+    const { openToRead } = await import('../../query/index.ts')
+    const ledger = openToRead(found.dir)
+    try {
+      if (what === 'assets') {
+        const { assetsIn } = await import('../../query/asset-reader.ts')
+        const { storeOf } = await import('../../artifact/index.ts')
+        return await write(jsonFrame({ store: storeOf(parentOf(found)), assets: assetsIn(ledger) }))
+      }
+      const counts = COUNTS.find((one) => one === what)
+      if (counts !== undefined) {
+        for (const one of await countsFrom(ledger, counts, metric)) await write(jsonFrame(one))
+        return
+      }
+      for (const table of await tablesFrom(ledger, what, metric, rank)) await write(tableFrame(table))
+    } finally {
+      ledger.close()
+    }
+  })
+  .hook('postAction', () => write(endFrame()))
+
+const more = (glob: string, globs: string[] = []): string[] => [...globs, glob]
+
+/** Null: all. */
+function rankOf(what: string, text: string | undefined): number | null {
+  if (text === undefined) return null
+  if (what !== 'points' && what !== 'texts') {
+    throw new RankzeroError('USAGE', `--rank does not go with --what ${what}`, 'points and texts have a rank')
+  }
+  if (/^\d{1,6}$/.test(text)) return Number(text)
+  throw new RankzeroError('USAGE', `--rank is '${text}'`, 'give the number of one rank, for example --rank 3')
+}
+
+async function listed(dir: string, globs: readonly string[] | undefined): Promise<Uint8Array[]> {
+  const runs = []
+  const wanted = globs?.map(globToRegExp)
+  for await (const one of summaries(dir)) {
+    const metrics = one.metrics.filter(({ metric }) => wanted?.some((each) => each.test(metric)) ?? true)
+    runs.push({ ...one, metrics })
+  }
+  if (runs.length === 0) throw noRuns(dir)
+  return jsonFrame(runs)
+}
+
+/** All metrics, also where its status file has no room for them. */
+async function shown(found: FoundRun, globs: readonly string[] = ['*']): Promise<Uint8Array[]> {
+  const status = lookAt(found, await new Viewer(found, '*').picture())
+  const wanted = globs.map(globToRegExp)
+  return jsonFrame({
+    ...status, metrics: status.metrics.filter(({ metric }) => wanted.some((one) => one.test(metric))),
+  })
+}
+
+async function tablesFrom(
+  ledger: Ledger, what: string, metric: string[] | undefined, rank: number | null,
+): Promise<Iterable<Table>> {
+  const { pointTables, rowTables, textTables } = await import('../../query/tables.ts')
+  if (what === 'texts') return textTables(ledger, rank)
+  const options = {
+    metric, tableRows: ROWS_AT_ONCE, damaged: (what: string) => say(`damaged: ${what}`),
+    unmatched: (names: readonly string[]) => say(printable(noMatch(metric?.join(' '), names))),
+  }
+  return what === 'rows' ? rowTables(ledger, options) : pointTables(ledger, { ...options, rank })
+}
+
+/** A frame is written when this resolves. */
+async function write(parts: readonly Uint8Array[]): Promise<void> {
+  const { stdout } = process
+  // In one call of the system.
+  stdout.cork()
+  for (const part of parts.slice(0, -1)) stdout.write(part)
+  await new Promise<void>((done, fail) => {
+    stdout.write(parts.at(-1)!, (error) => error ? fail(error) : done())
+    stdout.uncork()
+  })
+}

@@ -1,0 +1,71 @@
+/**
+ * The stream of `rankzero columns`: tables as bytes that another language reads without parsing numbers.
+ *
+ * A frame is the length of its header (4 bytes, little-endian), the header (JSON, padded with spaces until
+ * both are a multiple of 8 bytes), then one buffer after the other, each padded to a multiple of 8:
+ *
+ *   {"length": N, "columns": [{"name": "step", "type": "f64"}, …]}
+ *
+ * | type   | buffer                                                       |
+ * |--------|--------------------------------------------------------------|
+ * | `f64`  | N doubles; a null is NaN                                     |
+ * | `i32`  | N 32-bit integers; `"bool": true`: 0 and 1 are false and true |
+ * | `dict` | N 32-bit places in `"values"`; -1 is null                    |
+ * | `utf8` | a JSON array of N texts, of `"bytes"` bytes                  |
+ *
+ * `"nulls": true`: a second buffer follows, N bytes, where 1 is null. Numbers are little-endian. A frame
+ * `{"json": …}` has no buffers; the last frame is `{"end": true}`: a stream without it was cut off.
+ */
+import type { Column, Table } from '../../query/core-table.ts'
+
+const utf8 = new TextEncoder()
+const PADDING = new Uint8Array(8)
+
+/** Parts to be written in order. They are views into the table: it stays as it is until they are written. */
+export function tableFrame({ length, columns }: Table): Uint8Array[] {
+  const buffers: Uint8Array[] = []
+  const heads = columns.map((column) => headOf(column, buffers))
+  return [headerOf({ length, columns: heads }), ...buffers.flatMap(padded)]
+}
+
+export const jsonFrame = (json: unknown): Uint8Array[] => [headerOf({ json })]
+export const endFrame = (): Uint8Array[] => [headerOf({ end: true })]
+
+function headOf(column: Column, buffers: Uint8Array[]): object {
+  const { name } = column
+  switch (column.type) {
+    case 'text': {
+      const bytes = utf8.encode(JSON.stringify(column.data))
+      buffers.push(bytes)
+      return { name, type: 'utf8', bytes: bytes.length }
+    }
+    case 'dict':
+      buffers.push(bytesOf(column.data))
+      return { name, type: 'dict', values: column.values }
+    case 'bool':
+      buffers.push(bytesOf(new Int32Array(column.data)))
+      return { name, type: 'i32', bool: true }
+    default: {
+      const { type, data, nulls } = column
+      buffers.push(bytesOf(data), ...nulls === null ? [] : [nulls])
+      return { name, type, ...nulls === null ? {} : { nulls: true } }
+    }
+  }
+}
+
+const bytesOf = ({ buffer, byteOffset, byteLength }: Float64Array | Int32Array): Uint8Array =>
+  new Uint8Array(buffer, byteOffset, byteLength)
+
+function padded(bytes: Uint8Array): Uint8Array[] {
+  const rest = bytes.length % 8
+  return rest === 0 ? [bytes] : [bytes, PADDING.subarray(rest)]
+}
+
+function headerOf(header: object): Uint8Array {
+  const json = utf8.encode(JSON.stringify(header))
+  const size = Math.ceil((4 + json.length) / 8) * 8 - 4
+  const bytes = new Uint8Array(4 + size).fill(0x20)
+  new DataView(bytes.buffer).setUint32(0, size, true)
+  bytes.set(json, 4)
+  return bytes
+}

@@ -1,0 +1,148 @@
+import type { Command } from 'commander'
+import { resolve } from 'node:path'
+import { RankzeroError } from '../../base/errors.ts'
+import { count, progress, say } from '../../base/terminal.ts'
+import { csvLine } from '../../record/csv.ts'
+import { printable } from '../../base/printable.ts'
+import type { Table } from '../../query/core-table.ts'
+import { command, dirOf, type Shared } from '../define.ts'
+import { COUNTS, countsAsLines, type Counts } from './counts.ts'
+import { noMatch } from './no-match.ts'
+import { findRun } from '../../reader/find-run.ts'
+import { fileSink, streamSink, type Sink } from '../io/sink.ts'
+
+interface Flags extends Shared {
+  points?: true
+  histograms?: true
+  confusions?: true
+  format?: string
+  metric?: string
+  out?: string
+  json?: true
+}
+
+const FORMATS = ['jsonl', 'csv', 'parquet'] as const
+type Format = typeof FORMATS[number]
+
+export const exportCommand = (): Command => command('export')
+  .summary('merged rows, or every rank\'s points')
+  .description('Writes the merged rows of a run, or every rank\'s points, sorted by metric and step.')
+  .argument('[RUN]', 'run id, run directory, or latest', 'latest')
+  .option('--points', 'every rank\'s points instead of the merged rows')
+  .option('--histograms', 'histograms over all ranks, one per name and step')
+  .option('--confusions', 'confusion matrices over all ranks, one per name and step')
+  .option('--format <F>', 'jsonl, csv or parquet', 'jsonl')
+  .option('--json', 'the same as --format jsonl')
+  .option('--metric <GLOB>', 'only metrics that match; * crosses /. Without it: all but sys/')
+  .option('--out <FILE>', 'write to FILE, which appears only when it is complete; -: to stdout')
+  .addHelpText('after', `
+Columns of a row:
+  metric, step         what and when            value      the declared view of it (mean unless defined)
+  count, expected      ranks with a finite value, ranks expected
+  mean, sum, std       over ranks, mean weighted; std is that of the population
+  min, max, median, p95, last                   minRank, maxRank  which rank holds them
+  nan, inf             ranks with such values   sealed, amended   closed; corrected after it was closed
+Columns of a point:
+  metric, step, rank, value, weight, time (ms since the epoch), instance, attempt,
+  superseded (a later value replaced it), rejected (why it is in no row), node (sys/ points)
+In CSV, a text that a spreadsheet would run as a formula has ' before it: take one away where you read it.
+Parquet is what pandas, polars, DuckDB and Spark read fastest, with types and nulls.
+
+Example:
+  rankzero export latest --metric 'loss*' --format csv --out loss.csv`)
+  .action(async (run: string, flags: Flags) => {
+    const format = flags.json === true ? 'jsonl' : FORMATS.find((one) => one === (flags.format ?? 'jsonl'))
+    if (format === undefined) {
+      throw new RankzeroError('USAGE', `--format is '${flags.format}'`, 'give jsonl, csv or parquet')
+    }
+    const counts = countsOf(flags)
+    if (format !== 'jsonl' && counts !== null) {
+      throw new RankzeroError('USAGE', `${format} has no place for lists of counts`, 'leave out --format')
+    }
+    const toOut = flags.out === undefined || flags.out === '-'
+    if (format === 'parquet' && toOut && process.stdout.isTTY) {
+      throw new RankzeroError('USAGE', 'a terminal cannot show Parquet', 'give a file with --out FILE')
+    }
+    const found = findRun(dirOf(flags), run)
+    const sink = toOut ? streamSink(process.stdout) : fileSink(resolve(flags.out!))
+    const points = flags.points === true
+    await exportRun(found.dir, { points, counts, format, metric: flags.metric }, sink)
+  })
+
+/** Null: rows or points. */
+function countsOf(flags: Flags): Counts | null {
+  const [what, more] = (['points', ...COUNTS] as const).filter((one) => flags[one] === true)
+  if (more !== undefined) {
+    throw new RankzeroError('USAGE', `--${what} and --${more} are given`, 'give one of them')
+  }
+  return what === 'points' ? null : what ?? null
+}
+
+interface Wanted {
+  points: boolean
+  /** In place of rows and points. */
+  counts: Counts | null
+  format: Format
+  metric?: string
+}
+
+async function exportRun(
+  dir: string, { points, counts, format, metric }: Wanted, sink: Sink,
+): Promise<void> {
+  const { openToRead } = await import('../../query/index.ts')
+  const { pointTables, rowTables } = await import('../../query/tables.ts')
+  const line = progress()
+  const ledger = openToRead(dir)
+  try {
+    const options = {
+      metric, damaged: (what: string) => say(`damaged: ${what}`),
+      read: (entries: number) => line.show(`rankzero: ${count(entries)} batches read`),
+      unmatched: (names: readonly string[]) => {
+        line.clear()
+        say(printable(noMatch(metric, names)))
+      },
+    }
+    const told = (written: number): void =>
+      line.show(`rankzero: ${count(written)} ${points ? 'points' : 'rows'} written`)
+    const names = metric === undefined ? undefined : [metric]
+    const tables = counts === null ? (points ? pointTables : rowTables)(ledger, options) : []
+    const parts = counts !== null ? countsAsLines(ledger, counts, names)
+      : format === 'parquet' ? asParquet(tables, told) : asLines(tables, format, told)
+    for await (const data of parts) {
+      const full = sink.write(data)
+      if (full !== null) await full
+    }
+    await sink.end()
+  } catch (error) {
+    sink.discard()
+    throw error
+  } finally {
+    line.clear()
+    ledger.close()
+  }
+}
+
+type Told = (written: number) => void
+
+async function* asLines(
+  tables: Iterable<Table>, format: 'jsonl' | 'csv', told: Told,
+): AsyncGenerator<string> {
+  const { csvLines, jsonLines } = await import('./text.ts')
+  let written = 0
+  for (const table of tables) {
+    if (format === 'csv' && written === 0) yield csvLine(table.columns.map(({ name }) => name))
+    yield* format === 'csv' ? csvLines(table) : jsonLines(table)
+    told(written += table.length)
+  }
+}
+
+async function* asParquet(tables: Iterable<Table>, told: Told): AsyncGenerator<Uint8Array> {
+  const { ParquetFile } = await import('./parquet.ts')
+  const file = new ParquetFile()
+  let written = 0
+  for (const table of tables) {
+    yield file.add(table)
+    told(written += table.length)
+  }
+  yield file.end()
+}

@@ -1,0 +1,39 @@
+/** Limits, timeouts and defaults of lib/cli. */
+import { SNAPSHOT_INTERVAL_MS } from '../aggregator/limits.ts'
+import { EXIT_TIMEOUT_MS, JOIN_TIMEOUT_MS } from '../base/limits.ts'
+
+const KiB = 1024
+const MiB = 1024 * 1024
+
+/**
+ * `sync` takes over a run whose aggregator is on another host when its picture has not changed for this long
+ * (ms): at work it paints every second. Should it live all the same, the lock in the run directory holds.
+ */
+export const FOREIGN_HEAD_MS = 5000
+/** `doctor` asks programs for their versions, all at once, for so long (ms); a cold Python takes seconds. */
+export const PROGRAM_ANSWER_MS = 10_000
+/** `sync` tries again this often (ms) to take a run that another process took, and has not opened. */
+export const SYNC_AGAIN_MS = 250
+/**
+ * `sync` gives up when nothing moved for this long (ms): more than a resumed run waits for ranks that never
+ * come.
+ */
+export const SYNC_STALL_MS = JOIN_TIMEOUT_MS + EXIT_TIMEOUT_MS
+/** A daemon takes a copy of the central configuration that was asked for within this (ms) as it is. */
+export const CONFIG_FRESH_MS = 60_000
+/** `doctor` warns below this many open files: three per agent, a few hundred agents. */
+export const OPEN_FILES_MIN = 1024
+/** … and below this many processes and threads of the user: one trainer has hundreds. */
+export const PROCESSES_MIN = 4096
+/** `doctor` warns when the head's clock is this far from ours (ms): points of two nodes seem out of order. */
+export const CLOCK_OFFSET_MS_MAX = 1000
+/** `export` writes in chunks of this many characters: few system calls, little memory. */
+export const EXPORT_CHUNK_CHARS = 64 * KiB
+/** `demo` starts so many workers, and at most … : of more, the first would have no image for a step. */
+export const [DEMO_WORKERS, DEMO_WORKERS_MAX] = [4, 16] as const
+/** … where a run directory of this size (bytes) finds room: several times what it comes to. */
+export const DEMO_BYTES_MIN = 16 * MiB
+/** `sync` looks for a full disk this often (ms), and then gives up; a freed one is noticed sooner. */
+export const SYNC_FULL_DISK_MS = 3000
+/** `status --watch` (ms): twice the rate at which its picture is replaced, so that no picture waits long. */
+export const STATUS_REDRAW_MS = SNAPSHOT_INTERVAL_MS / 2

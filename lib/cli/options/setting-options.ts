@@ -1,0 +1,44 @@
+/** Options of a command that are settings: each is written in config/settings.ts alone. */
+import { Option, type Command } from 'commander'
+import { fileNameOf, settingOf, shownDefault } from '../../config/find.ts'
+import { SECTIONS, SETTING_NAMES, type SettingName } from '../../config/settings.ts'
+
+/** Every command has them. */
+export const SHARED = ['dir', 'config'] as const satisfies SettingName[]
+
+/** With the variable that says the same. */
+export function addShared(command: Command): Command {
+  for (const name of SHARED) {
+    const { flag, help, env } = settingOf(name)
+    command.option(flag!, `${help} (${env[0]}, else ${shownDefault(name).replace(/,.*/, '')})`)
+  }
+  return command
+}
+
+/** All others, by section. */
+export function addSettings(command: Command): Command {
+  for (const [title, section] of Object.entries(SECTIONS)) {
+    for (const name of Object.keys(section) as SettingName[]) {
+      if (SHARED.some((shared) => shared === name)) continue
+      for (const option of optionsOf(name)) command.addOption(option.helpGroup(`${title}:`))
+    }
+  }
+  return command
+}
+
+function optionsOf(name: SettingName): Option[] {
+  const { flag, no, help, shown } = settingOf(name)
+  if (flag === undefined) return []
+  if (flag.startsWith('--no-')) return [new Option(flag, no)]
+  // What depends on other things is told by the page of settings.
+  const usual = shown === undefined ? shownDefault(name) : 'none'
+  const told = ['none', 'no'].includes(usual) ? '' : ` (default: ${usual})`
+  const more = no === undefined ? [] : [new Option(flag.replace(/^--([\w-]+).*/, '--no-$1'), no)]
+  return [new Option(flag, `${help}${told}`), ...more]
+}
+
+/** What was typed, by the names of settings; commander has a value for options that were not, too. */
+export function typedSettings(command: Command): Partial<Record<SettingName, unknown>> {
+  const typed = SETTING_NAMES.filter((name) => command.getOptionValueSource(fileNameOf(name)) === 'cli')
+  return Object.fromEntries(typed.map((name) => [name, command.getOptionValue(fileNameOf(name))]))
+}

@@ -1,0 +1,46 @@
+/** What `rankzero status` and `sync` say of versions, and of what is still to come. */
+import { count, plural } from '../../base/terminal.ts'
+import type { ArtifactsStatus, PendingPart } from '../../record/run-status.ts'
+import { style } from '../io/output.ts'
+
+const LISTED_MAX = 3
+
+/** Nothing where no artifact was logged. */
+export function artifactFields(artifacts: ArtifactsStatus | undefined): [string, string][] {
+  if (artifacts === undefined) return []
+  const { count: all, newest, pending = [], used = [], references = [] } = artifacts
+  const last = newest.at(-1)
+  const incomplete = newest.filter(({ missing }) => missing !== undefined)
+  const read = used.length > LISTED_MAX ? [...used.slice(0, LISTED_MAX), '…'] : used
+  const lines = [
+    ...used.length === 0 ? [] : [`reads ${read.join(', ')}`],
+    ...references.slice(0, LISTED_MAX).map(({ uri, list, files = 0, bytes = 0, error }) => list === undefined
+      ? `${uri} is not listed${error === undefined ? '' : `: ${error}`}`
+      : `${uri} had ${plural(files, 'file')}, ${size(bytes)}, digest ${list.sha256.slice(0, 12)}`),
+    ...last === undefined ? [] : [`${plural(all, 'version')}, the last is ${last.name}:${last.version}`
+      + `${atStep(last.step)}, ${plural(last.files, 'file')}, ${size(last.bytes)}`],
+    ...incomplete.slice(-LISTED_MAX).map(({ name, version, step, missing }) =>
+      style('red', `${name}:${version}${atStep(step)} is incomplete, without ranks ${missing}`)),
+    ...pending.slice(0, LISTED_MAX).map((part) => part.error === undefined ? partText(part)
+      : style('red', partText(part))),
+    ...pending.length > LISTED_MAX ? [`… ${pending.length - LISTED_MAX} more (--json has all)`] : [],
+  ]
+  return lines.map((line, i) => [i === 0 ? 'artifacts' : '', line])
+}
+
+const atStep = (step: number | null): string => step === null ? '' : ` of step ${count(step)}`
+
+export const partText = ({ name, step, rank, host, error }: PendingPart): string =>
+  `${name}${atStep(step)}: ${error === undefined ? `the files of rank ${rank} are still on ${host} only`
+    : `rank ${rank} on ${host}: ${error}`}`
+
+/** What may still come: a file that changed or is gone does not. */
+export const partsToCome = (artifacts: ArtifactsStatus | undefined): PendingPart[] =>
+  (artifacts?.pending ?? []).filter(({ error }) => error === undefined)
+
+const UNITS = ['bytes', 'KB', 'MB', 'GB', 'TB']
+
+function size(bytes: number): string {
+  const at = bytes < 1000 ? 0 : Math.min(UNITS.length - 1, Math.floor(Math.log10(bytes) / 3))
+  return `${at === 0 ? bytes : (bytes / 1000 ** at).toPrecision(3)} ${UNITS[at]}`
+}

@@ -1,0 +1,65 @@
+/** The line of `rankzero status` that says what made the run, and in what ranks differ. */
+import { plural } from '../../base/terminal.ts'
+import type { MadeBy, Provenance } from '../../record/provenance.ts'
+import { style } from '../io/output.ts'
+
+/** The first of these that a group of ranks has tells most; the others often follow from it. */
+const OTHER: readonly (readonly [fact: keyof MadeBy, words: string])[] = [
+  ['commit', 'another commit'], ['patch', 'other changes'], ['changed', 'other changes'],
+  ['untracked', 'other files that git does not know'], ['branch', 'another branch'],
+  ['python', 'another Python'], ['node', 'another Node'], ['packages', 'other packages'],
+  ['command', 'another command'], ['directory', 'another directory'], ['remote', 'another remote'],
+  ['gpus', 'other GPUs'], ['gpuDriver', 'another GPU driver'], ['os', 'another system'],
+]
+const COMMIT_CHARS = 7
+const VALUE_CHARS_MAX = 40
+const LISTED_MAX = 3
+
+/** Nothing where git knows nothing of the program, and all ranks are alike. */
+export function provenanceFields(made: Provenance | undefined): [string, string][] {
+  if (made === undefined) return []
+  const others = differences(made)
+  const code = 'commit' in made ? [codeText(made)] : []
+  const parts = others.length === 0 ? code : [...code, othersText(others)]
+  return parts.length === 0 ? [] : [['code', parts.join('; ')]]
+}
+
+/** `1a2b3c4 on main, 2 files changed`. */
+function codeText({ commit, branch, changed, untracked = [] }: Provenance): string {
+  const what = commit === null ? 'no commit yet' : String(commit).slice(0, COMMIT_CHARS)
+  const parts = [branch === undefined ? what : `${what} on ${branch}`]
+  if (changed !== undefined && changed > 0) parts.push(`${plural(changed, 'file')} changed`)
+  if (untracked.length > 0) parts.push(`${unknownText(untracked)} not in git`)
+  if (changed === 0 && untracked.length === 0) parts.push('unchanged')
+  return parts.join(', ')
+}
+
+const unknownText = (untracked: readonly string[]): string => untracked.includes('./..') ? 'its folder'
+  : untracked.length === 1 ? untracked[0]! : plural(untracked.length, 'file')
+
+/** Each group of ranks with what tells most of how it differs. */
+function differences({ differs = [] }: Provenance): string[] {
+  const seen = new Set<string>()
+  return OTHER.flatMap(([fact, words]) => differs.filter((one) => one.fact === fact).flatMap((one) => {
+    const { ranks, value } = one
+    if (seen.has(`${ranks} ${words}`)) return []
+    seen.add(`${ranks} ${words}`)
+    const is = /[-,]/.test(ranks) ? 'ranks' : 'rank'
+    return [`${is} ${ranks} ${is === 'rank' ? 'has' : 'have'} ${words}${valueText(fact, value)}`]
+  }))
+}
+
+function othersText(others: readonly string[]): string {
+  const more = others.length - LISTED_MAX
+  const text = others.slice(0, LISTED_MAX).join('; ')
+  return style('yellow', more > 0 ? `${text}; ${plural(more, 'more difference')} (--json has all)` : text)
+}
+
+function valueText(fact: keyof MadeBy, value: unknown): string {
+  if (value === null || fact === 'patch' || fact === 'changed') return ''
+  const text = fact === 'commit' ? String(value).slice(0, COMMIT_CHARS)
+    : typeof value === 'string' ? value : Array.isArray(value) ? value.join(', ')
+      : Object.entries(value as object).map(([name, one]) => `${name} ${one ?? 'missing'}`).join(', ')
+  const short = text.length > VALUE_CHARS_MAX ? `${text.slice(0, VALUE_CHARS_MAX - 1)}…` : text
+  return `: ${short}`
+}

@@ -1,0 +1,211 @@
+import { howItFailed, whoStopped } from '../../launch/core-outcome.ts'
+import { count, plural } from '../../base/terminal.ts'
+import type {
+  BackendStatus, BooksStatus, ClockStatus, Failure, MemberStatus, MetricStatus,
+} from '../../record/run-status.ts'
+import { artifactFields } from './artifacts-text.ts'
+import { size } from '../artifacts/text.ts'
+import { callFields } from './calls-text.ts'
+import { healthFields, paramsText, short } from './health-text.ts'
+import { nodeFields } from './node-text.ts'
+import { provenanceFields } from './provenance-text.ts'
+import { brief, duration, style, table } from '../io/output.ts'
+import type { ShownStatus } from '../../reader/live-status.ts'
+
+/** More ranks or metrics than a screen holds are counted, not listed; --json has all of them. */
+export const LISTED_MAX = 16
+const NOTES_CHARS_MAX = 200
+
+const GOOD = new Set(['live', 'ended', 'finished'])
+const BAD = new Set(['failed', 'killed', 'lost', 'interrupted', 'refused', 'silent'])
+export const paint = (word: string): string =>
+  BAD.has(word) ? style('red', word) : GOOD.has(word) ? style('green', word) : word
+
+export type Field = [name: string, text: string]
+
+/** A run on one screen: who it is, how it stands, then what is wrong, then ranks and metrics. */
+export function statusText(status: ShownStatus, now: number, glob?: string): string {
+  const head = fieldsOf(status, now).map((field) => `${fieldLine(field)}\n`).join('')
+  const { members, failed, metrics } = status
+  // Who named them wants to see them.
+  const listed = glob === undefined ? LISTED_MAX : Infinity
+  const none = glob === undefined || metrics.length > 0 ? '' : `\n${noMetric(glob)}\n`
+  return [
+    head, ...section(memberTable(members, failed, LISTED_MAX), members.length, LISTED_MAX, 'ranks'),
+    ...section(metricTable(metrics, listed), metrics.length, listed, 'metrics'), none,
+    paramsText(status.summary ?? [], 'summary', 'summary values'), paramsText(status.params),
+  ].join('')
+}
+
+export const noMetric = (glob: string): string => `no metric matches ${glob}`
+export const fieldLine = ([name, text]: Field): string => `${style('dim', name.padEnd(9))}  ${text}`
+
+/** What is said of a run beside its tables. A field without a name goes on with the one before. */
+export function fieldsOf(status: ShownStatus, now: number): Field[] {
+  const { members, clocks = [], denied = 0 } = status
+  const live = members.filter((member) => member.state === 'live').length
+  const joined = new Set(members.map((member) => member.rank)).size
+  const work = workLine(status)
+  const named = [status.project, status.name].filter((part) => part !== '' && part !== status.run)
+  const title = named.join(' · ')
+  return [
+    ['run', `${style('bold', status.run)}${title === '' ? '' : `  ${title}`}`],
+    ['state', `${paint(status.state)}${status.status === null ? '' : `, ${paint(status.status)}`}`
+      + timeOf(status, now)],
+    ['key', status.key],
+    ...describedFields(status),
+    ['ranks', `${joined} of ${status.ranks}${live > 0 ? `, ${live} live` : ''}`],
+    ['points', pointsLine(status.books)],
+    ...artifactFields(status.artifacts),
+    ...status.backends.flatMap((backend): Field[] =>
+      [['backend', backendLine(backend)], ...callFields(backend)]),
+    ...(work === '' ? [] : [['work', work] satisfies Field]),
+    ...(status.state === 'ended' ? [] : nodeFields(status.nodes ?? [])),
+    ['directory', clocks.length > 1 ? `${status.host}:${status.dir}` : status.dir],
+    ...provenanceFields(status.provenance),
+    ...clocks.length > 1 ? [['clocks', clocksLine(clocks)] satisfies Field] : [],
+    ...denied === 0 ? []
+      : [['denied', `${plural(denied, 'connection')} without the run secret`] satisfies Field],
+    ...troubleFields(status),
+  ]
+}
+
+/** What people say of it. */
+function describedFields({ group, notes, tags = [] }: ShownStatus): Field[] {
+  return [
+    ...group === undefined ? [] : [['group', group] satisfies Field],
+    ...tags.length === 0 ? [] : [['tags', tags.join(', ')] satisfies Field],
+    ...notes === undefined ? [] : [['notes', short(notes, NOTES_CHARS_MAX)] satisfies Field],
+  ]
+}
+
+function troubleFields(status: ShownStatus): Field[] {
+  const { stopped } = status
+  return [
+    ...stopped === undefined ? [] : [['stopped', whoStopped(stopped)] satisfies Field],
+    ...status.failed.map((failed): Field =>
+      ['failed', `${style('red', howItFailed(failed))}${failed.recovered ? ' (recovered)' : ''}`]),
+    ...healthFields(status),
+    ...(status.damages ?? []).map((what): Field => ['damaged', style('red', what)]),
+    ...[elsewhere(status.members, status.dir) ?? []].flat().map((text): Field => ['elsewhere', text]),
+    ...(status.fault === null ? [] : [['fault', style('red', status.fault)] satisfies Field]),
+    ...(status.reason === null ? []
+      : [['refused', refusal(status.reason, status)] satisfies Field]),
+    ...(status.remedy === undefined ? [] : [['to do', status.remedy] satisfies Field]),
+  ]
+}
+
+/** Of a run that nobody speaks for, the time is that of its last sign; of another host's, it is told, too. */
+function timeOf({ state, startedAt, endedAt, updatedAt, processes }: ShownStatus, now: number): string {
+  if (startedAt === 0) return ''
+  if (endedAt !== null) return `, took ${duration(endedAt - startedAt)}`
+  const seen = `last seen ${duration(now - updatedAt)} ago`
+  if (state === 'interrupted' || state === 'silent') {
+    return `, ran for ${duration(updatedAt - startedAt)}, ${seen}`
+  }
+  const isAway = processes.some(({ role, alive }) => role === 'aggregator' && alive === null)
+  return `, for ${duration(now - startedAt)}${isAway ? `, ${seen}` : ''}`
+}
+
+const filesText = (files: BackendStatus['assets'], noun: string): string =>
+  (['pending', 'rejected'] as const).filter((what) => (files?.[what] ?? 0) > 0)
+    .map((what) => `, ${plural(files![what]!, noun)} ${what}`).join('')
+
+function backendLine(
+  { name, state, pending, fault, ageMs, use, archive, missing, assets, versions, ...rare }: BackendStatus,
+): string {
+  const more = (['rejected', 'thinned', 'resent', 'shortened'] as const)
+    .filter((what) => rare[what] !== undefined)
+    .map((what) => `, ${count(rare[what]!)} ${what}`).join('')
+  const age = ageMs === undefined ? '' : `, the oldest for ${duration(ageMs)}`
+  const spent = use === undefined ? ''
+    : `, ${count(use.used)} of ${count(use.max)} calls in ${duration(use.windowMs)}`
+  const sent = versions?.pending && versions.bytes > 0 ? ` (${size(versions.bytes)} sent)` : ''
+  const files = filesText(assets, 'asset') + filesText(versions, 'version') + sent
+  const file = archive === undefined ? ''
+    : `; ${versions?.pending ? 'all but the versions' : 'they'} are in ${archive}`
+  const lacks = [missing, versions?.refusal === fault ? undefined : versions?.refusal]
+    .map((text) => text === undefined ? '' : `; ${style('red', text)}`).join('')
+  return `${name} ${paint(state)}, ${count(pending)} pending${files}${age}${more}${spent}${file}${lacks}`
+    + `${fault === undefined ? '' : `; ${style('red', fault)}`}`
+}
+
+/** Where each logged point is; what is unusual is said only when there is any. */
+function pointsLine(books: BooksStatus): string {
+  const always = ['logged', 'merged', 'lost', 'pending'] as const
+  const rare = (['open', 'superseded', 'rejected'] as const).filter((name) => books[name] > 0)
+  const line = [...always, ...rare].map((name) => `${count(books[name])} ${name}`).join(', ')
+  return books.refused === 0 ? line : `${line}; ${count(books.refused)} values refused`
+}
+
+/** What another ledger has of this run; null: nothing. */
+export function elsewhere(members: readonly MemberStatus[], dir: string): string | null {
+  const there = members.flatMap(({ before }) => before ?? [])
+  if (there.length === 0) return null
+  const records = there.reduce((sum, one) => sum + one.records, 0)
+  const ledgers = [...new Set(there.map(({ ledger }) => ledger.slice(0, 8)))].join(', ')
+  return `${plural(records, 'record')} of ${plural(there.length, 'rank')} are in ledger ${ledgers} of `
+    + `another head; if its disk turns up: rankzero sync ITS_RUN_DIRECTORY --join ${dir}`
+}
+
+/** All nodes, and by how much their clocks differ from the head's. */
+const clocksLine = (clocks: readonly ClockStatus[]): string => clocks.map(({ host, offsetMs }) => {
+  const away = Math.round(Math.abs(offsetMs ?? 0))
+  return away === 0 ? host : `${host} ${away} ms ${offsetMs! > 0 ? 'behind' : 'ahead'}`
+}).join(', ')
+
+/** A run that has begun under its key goes on there. */
+const refusal = (reason: string, { run, key }: ShownStatus): string =>
+  `${style('red', reason)}; the data is in this run: rankzero sync ${run}`
+    + (key === run ? ' --key OTHER' : ', when the other one is over')
+
+/** Who works on the run. That the processes of an ended run are gone is as it should be. */
+function workLine({ processes, state }: ShownStatus): string {
+  const shown = processes.filter((one) => state !== 'ended' || one.alive === true)
+  return shown.map(({ role, host, pid, alive }) => {
+    const life = alive === false ? ' (gone)' : alive === null ? ' (elsewhere)' : ''
+    return `${role} ${pid} on ${host}${life}`
+  }).join(', ')
+}
+
+const section = (text: string, all: number, listed: number, what: string): string[] => {
+  if (all === 0) return []
+  return ['\n', text, all > listed ? `… ${count(all - listed)} more ${what} (--json has all)\n` : '']
+}
+
+/** Those that need a look first: not live or ended, then the furthest behind. */
+export function memberTable(
+  members: readonly MemberStatus[], failed: readonly Failure[], listedMax: number,
+): string {
+  const odd = (member: MemberStatus): number => GOOD.has(member.state) ? 1 : 0
+  const listed = members.length <= listedMax ? members : [...members]
+    .sort((a, b) => odd(a) - odd(b) || (a.lastStep ?? -1) - (b.lastStep ?? -1)).slice(0, listedMax)
+  const rows = [...listed].sort((a, b) => a.rank - b.rank || a.attempt - b.attempt).map((member) => [
+    member.rank, member.attempt, stateOf(member, failed),
+    member.lastStep === null ? null : count(member.lastStep),
+    count(member.logged), count(member.pending), member.lagMs === null ? null : duration(member.lagMs),
+    member.host, member.pid,
+  ])
+  return table(['rank', 'try', 'state', 'step', 'logged', 'pending', 'lag', 'host', 'pid'], rows)
+}
+
+/** An ended rank that failed says how. */
+function stateOf({ rank, pid, host, state }: MemberStatus, failed: readonly Failure[]): string {
+  const how = failed.find((one) => one.rank === rank && one.pid === pid && one.host === host)
+  if (state !== 'ended' || how === undefined) return state
+  return how.signal ?? (how.exit === null ? 'failed' : `exit ${how.exit}`)
+}
+
+export function metricTable(metrics: readonly MetricStatus[], listedMax: number): string {
+  const held = (value: MetricStatus['min'], rank: number | null): string =>
+    rank === null ? brief(value) : `${brief(value)} (${rank})`
+  const listed = metrics.slice(0, listedMax)
+  const someBest = listed.some(({ best }) => best !== undefined)
+  const rows = listed.map((row) => [
+    row.metric, `${count(row.step)}${row.sealed ? '' : '*'}`, brief(row.value),
+    held(row.min, row.minRank), held(row.max, row.maxRank), `${row.count}/${row.expected}`,
+    ...someBest ? [row.best === undefined ? null : `${brief(row.best.value)} (${count(row.best.step)})`] : [],
+  ])
+  const head = ['metric', 'step', 'value', 'min (rank)', 'max (rank)', 'ranks']
+  return table(someBest ? [...head, 'best (step)'] : head, rows)
+}

@@ -1,0 +1,42 @@
+/** A run in one sentence: the worst that is known of it, in the words of `rankzero status`. */
+import { whoFailed, whoStopped } from '../../launch/core-outcome.ts'
+import { count, plural } from '../../base/terminal.ts'
+import type { Verdict } from '../../ui/types.ts'
+import { healthLines } from './health-text.ts'
+import type { ShownStatus } from '../../reader/live-status.ts'
+import { duration } from '../io/output.ts'
+
+const OVER: Readonly<Record<string, string>> = {
+  interrupted: 'nobody works on this run any more',
+  silent: 'nothing is heard of this run any more',
+}
+
+export function verdictOf(status: ShownStatus, now: number): Verdict {
+  const { state, failed, stopped, reason, fault, damages = [], remedy } = status
+  const failure = failed.find(({ recovered }) => !recovered)
+  if (failure !== undefined)
+    return { is: 'bad', text: whoFailed(failure), ...(failure.rank >= 0 && { rank: failure.rank }) }
+  if (stopped !== undefined) return { is: 'odd', text: whoStopped(stopped) }
+  const trouble = [reason, fault, ...damages].find((one) => one !== null)
+  if (trouble !== undefined && trouble !== null) return { is: 'bad', text: trouble }
+  if (state in OVER) return { is: 'bad', text: [OVER[state], remedy].filter(Boolean).join('; ') }
+  const [worst] = healthLines(status)
+  if (worst !== undefined) {
+    const { hang, missing, stragglers, firstNaN } = status.health
+    const first = hang !== null || missing !== null ? undefined : (stragglers[0] ?? firstNaN[0])
+    return {
+      is: hang === null ? 'odd' : 'bad',
+      text: worst,
+      ...(first !== undefined && { rank: first.rank }),
+    }
+  }
+  if (status.startedAt === 0) return { is: 'good', text: 'it has just begun' }
+  const ranks = plural(status.ranks, 'rank')
+  if (status.endedAt !== null) {
+    const took = duration(status.endedAt - status.startedAt)
+    return { is: 'good', text: `${ranks}, ${status.status ?? 'ended'} after ${took}` }
+  }
+  const step = Math.max(-1, ...status.members.map(({ lastStep }) => lastStep ?? -1))
+  const at = step < 0 ? '' : ` at step ${count(step)}`
+  return { is: 'good', text: `${ranks}${at}, for ${duration(now - status.startedAt)}` }
+}

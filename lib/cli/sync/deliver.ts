@@ -1,0 +1,249 @@
+import { existsSync } from 'node:fs'
+import { hostname } from 'node:os'
+import { join } from 'node:path'
+import { jsonAside } from '../../base/subprocess.ts'
+import { readStatus, statusPath } from '../../backend/local.ts'
+import { monotonicMs, sleep } from '../../base/clock.ts'
+import { messageOf, RankzeroError } from '../../base/errors.ts'
+import {
+  diskFaults, faultText, findFullDisk, readBacklog, type FullDiskReport, type RunPlace,
+} from '../../launch/backlog.ts'
+import { withBacklog } from '../../launch/core-backlog.ts'
+import { openRun, startAgent, type DaemonPlace } from '../../launch/daemons.ts'
+import { isAlive, progress, say } from '../../launch/index.ts'
+import { isLockless, syncCall } from '../../launch/core-cure.ts'
+import { plural } from '../../base/terminal.ts'
+import { ReplayTimeout } from '../../launch/replay.ts'
+import { END_POLL_MS, OUTBOX_SYNC_MS } from '../../delivery/limits.ts'
+import { DAEMON_READY_MS } from '../../launch/limits.ts'
+import { FOREIGN_HEAD_MS, SYNC_AGAIN_MS, SYNC_FULL_DISK_MS, SYNC_STALL_MS } from '../limits.ts'
+import type { Holder } from '../../lock/index.ts'
+import { findMeeting } from '../../lock/meeting.ts'
+import { meetingOfRun } from '../../rank/index.ts'
+import type { Endpoint, RunStatus } from '../../record/run-status.ts'
+import { partsToCome, partText } from '../status/artifacts-text.ts'
+import { isSpooled, type Leftover } from './leftovers.ts'
+import { lookAt, unknown, type ShownStatus } from '../../reader/live-status.ts'
+
+export interface Target {
+  /** Parent of the run directories. */
+  parent: string
+  /** … and what it was when the run was killed. */
+  former: string
+  run: string | null
+  /** Null: it never got one. */
+  runDir: string | null
+  meeting: string | null
+  left: Leftover | null
+  /** For a run whose own key was refused: the key to deliver it under. */
+  key: string | null
+}
+
+export interface Delivered {
+  run: string | null
+  dir: string | null
+  meeting: string
+  state: string
+  status: string | null
+  /** Points that are in the ledger now and were not before. */
+  delivered: number
+  /** Points that backends took, each for itself. */
+  sent: number
+  /** Points that are not in the ledger, or not at a backend. */
+  pending: number
+  lost: number
+  error?: string
+  remedy?: string
+}
+
+/** Brings one run to its end with an aggregator and an agent for what was left, unless it still lives. */
+export async function deliver(place: DaemonPlace, target: Target): Promise<Delivered> {
+  const { run, runDir, left, parent, former } = target
+  const meeting = target.meeting ?? meetingOfRun(run ?? '', process.getuid?.() ?? 0)
+  const before = runDir === null ? null : lookAt({ run: run ?? '', dir: runDir })
+  const placeOf = (dir: string | null): RunPlace =>
+    ({ run, meeting, dir: dir ?? join(parent, run ?? ''), parents: [parent, former] })
+  const admitted = (findFullDisk(placeOf(runDir), before)?.status ?? before)?.books.admitted ?? 0
+  const result = (dir: string | null, state?: string): Delivered => {
+    const { now, counted, full } = current(placeOf(dir))
+    return {
+      run: now?.run ?? run, dir, meeting, state: state ?? now?.state ?? 'none', status: now?.status ?? null,
+      delivered: counted.books.admitted - admitted, sent: Math.max(0, sentOf(now) - sentOf(before)),
+      pending: pendingOf(counted), lost: counted.books.lost, ...missingOf(now),
+      ...full && { error: faultText(full), remedy: full.remedy },
+    }
+  }
+  const refused = target.key !== null && before !== null && before.reason !== null
+  const isWhole = before?.state === 'ended' && before.books.pending === 0
+  if (before !== null && isDelivered(before) && left === null && !refused) return result(runDir)
+  if ((left?.live ?? 0) > 0) return result(runDir, 'live')
+  // All is in the ledger: an agent would find nothing to bring, and the head would wait for it.
+  const alone = isWhole && left === null && !isSpooled([parent, former], meeting)
+  try {
+    if (runDir === null) mustBeThere(findMeeting(place.lockDirs, meeting))
+    let dir = runDir
+    const served = before !== null && await isServed(before)
+    if (!served) {
+      dir = await serve(place, meeting, target, alone)
+    }
+    // What other nodes have spooled in a shared directory is nobody else's work any more.
+    if (!alone) startAgent(place, meeting, run, [...former === parent ? [] : ['--former', former],
+      ...served ? [] : ['--every-node']])
+    await untilEnded(dir ?? '', run ?? meeting, new ReplayTimeout(place.lockDirs, meeting, SYNC_STALL_MS))
+    sayRefusals(dir === null ? null : readStatus(dir))
+    // Served by us, and still not over: somebody of it is gone without an end. That is not left to others.
+    const now = result(dir)
+    return now.state === 'live' ? { ...now, state: 'interrupted' } : now
+  } catch (error) {
+    const remedy = isLockless(error, parent)
+      ? `deliver it to a directory on another file system: ${syncCall(run, parent, true)}`
+      : error instanceof RankzeroError ? error.remedy : undefined
+    const failed = { ...result(runDir), error: messageOf(error), remedy }
+    // Its last picture may be from before it was killed.
+    return ['ended', 'live'].includes(failed.state) ? { ...failed, state: 'interrupted' } : failed
+  }
+}
+
+interface Current {
+  /** The newest status that an aggregator has reported. */
+  now: RunStatus | null
+  /** The same with the points that wait in journals and spool files. */
+  counted: RunStatus
+  full: FullDiskReport | null
+}
+
+function current(place: RunPlace): Current {
+  const stored = readStatus(place.dir)
+  const full = findFullDisk(place, stored)
+  const now = full?.status ?? stored
+  const run = now?.run ?? place.run
+  // A process without a run id that an ended run has not taken belongs to the next job of this meeting.
+  const backlog = readBacklog({ ...place, run }).filter(({ origin }) => origin.run !== null
+    || now?.state !== 'ended' || now.members.some(({ instance }) => instance === origin.instance))
+  return { now, full, counted: withBacklog(now ?? unknown({ run: run ?? '', dir: place.dir }), backlog) }
+}
+
+/** Nothing of a refused version is pending, so the result alone would look as if it had arrived. */
+function sayRefusals(status: RunStatus | null): void {
+  for (const { name, versions } of status?.backends ?? []) {
+    if (versions?.refusal !== undefined) say(`backend ${name}: ${versions.refusal}`)
+  }
+}
+
+/** To the ledger, and to each backend. */
+export const isDelivered = ({ state, books, backends, artifacts }: RunStatus): boolean =>
+  state === 'ended' && books.pending === 0 && partsToCome(artifacts).length === 0
+  && backends.every((one) => one.name === 'local' || (one.pending === 0 && one.state === 'ended'))
+  // An upload that the exit timeout has cut off leaves no fault, so its backend is shown as ended.
+  && backends.every(({ assets, versions }) => (assets?.pending ?? 0) + (versions?.pending ?? 0) === 0)
+
+/**
+ * The rest of a run whose directory was moved belongs there, and not into a new one.
+ * @throws RankzeroError NO_SUCH_RUN.
+ */
+function mustBeThere(known: Endpoint | null): void {
+  if (known === null || known.hostname !== hostname() || existsSync(known.dir)) return
+  throw new RankzeroError('NO_SUCH_RUN', `its run directory ${known.dir} is not there any more`,
+    'if it was moved, name it where it is now: rankzero sync DIRECTORY. If it was deleted: '
+    + `mkdir ${known.dir}, and the next sync makes a run of what is left`)
+}
+
+const PARTS_TOLD_MAX = 3
+
+/** Not at the head yet, and not at each backend. */
+const pendingOf = (status: RunStatus | null): number => (status?.backends ?? [])
+  .filter(({ name }) => name !== 'local')
+  .reduce((sum, { pending }) => sum + pending, status?.books.pending ?? 0)
+
+const missingOf = (status: RunStatus | null): { error?: string } => {
+  const lacking = (status?.backends ?? []).flatMap((backend) => {
+    const { name, state, pending, missing, assets, fault } = backend
+    const versions = backend.versions?.pending ?? 0
+    const files = assets?.pending ?? 0
+    // It has all, and yet it is not done: with its end, say, or with an upload.
+    const isLeft = pending + files + versions === 0 && state === 'retrying'
+    return [
+      ...missing === undefined ? [] : [`${name}: ${missing}`], ...isLeft ? [`${name}: ${fault}`] : [],
+      ...notTaken(name, pending, 'point', fault), ...notTaken(name, files, 'asset', fault),
+      ...notTaken(name, versions, 'version', fault),
+    ]
+  })
+  lacking.push(...partsToCome(status?.artifacts).slice(0, PARTS_TOLD_MAX).map(partText))
+  return lacking.length === 0 ? {} : { error: lacking.join('; ') }
+}
+
+const notTaken = (backend: string, pending: number, what: string, fault = 'see status'): string[] =>
+  pending === 0 ? [] : [`${backend} has not taken ${plural(pending, what)}: ${fault}`]
+
+const sentOf = (status: RunStatus | null): number => (status?.backends ?? [])
+  .filter(({ name }) => name !== 'local')
+  .reduce((sum, { pending }) => sum + status!.books.merged + status!.books.open - pending, 0)
+
+/** Whether an aggregator is at work: one of another host replaces its picture now and then. */
+async function isServed({ state, dir, processes }: ShownStatus): Promise<boolean> {
+  if (state === 'ended' || state === 'interrupted') return false
+  if (processes.some(({ role, alive }) => role === 'aggregator' && alive === true)) return true
+  const picture = readStatus(dir)?.updatedAt
+  await sleep(FOREIGN_HEAD_MS)
+  return readStatus(dir)?.updatedAt !== picture
+}
+
+/** Starts an aggregator, or finds that another one has just taken the run. Returns the run directory. */
+async function serve(
+  place: DaemonPlace, meeting: string, { run, runDir, key, parent, former }: Target, alone: boolean,
+): Promise<string> {
+  const named = run === null ? [] : ['--resume', run]
+  const args = ['--closing', '--meeting', meeting, '--end-timeout', `${OUTBOX_SYNC_MS}`, ...named]
+  if (runDir !== null) args.push('--run-dir', runDir)
+  // It was begun where it cannot be.
+  else if (former !== parent) args.push('--fresh')
+  if (alone) args.push('--alone')
+  if (key !== null) args.push(`--key=${key}`)
+  const waiting = ({ key, run: holder, host, pid }: Holder): void => {
+    say(`waiting for key ${key} held by run ${holder} (host ${host}, pid ${pid})`)
+  }
+  const timeout = new ReplayTimeout(place.lockDirs, meeting, DAEMON_READY_MS)
+  try {
+    // Whoever has just taken the run says where it is, or is gone, as soon as it is ready.
+    for (;; await sleep(SYNC_AGAIN_MS)) {
+      const opened = await openRun(place, args, waiting, new AbortController().signal)
+      const dir = opened?.dir ?? findMeeting(place.lockDirs, meeting)?.dir
+      if (dir !== undefined) return dir
+      // One that is replaying is waited for without starting further aggregators beside it.
+      while (!await timeout.hasExpired() && timeout.isReplaying) await sleep(SYNC_AGAIN_MS)
+      if (await timeout.hasExpired()) {
+        throw new RankzeroError('LOCK_HELD', `another process has taken meeting ${meeting}`, 'run sync again')
+      }
+    }
+  } catch (error) {
+    const other = findMeeting(place.lockDirs, meeting)
+    if (other === null || !isAlive(other.pid, other.procStart)) throw error
+    return other.dir
+  } finally {
+    timeout.close()
+  }
+}
+
+/** As long as anything moves; what does not move for SYNC_STALL_MS is left pending. */
+async function untilEnded(dir: string, name: string, timeout: ReplayTimeout): Promise<void> {
+  const line = progress()
+  let mark = ''
+  let writableAt = monotonicMs()
+  for (; !await timeout.hasExpired(); await sleep(END_POLL_MS)) {
+    const status = await jsonAside<RunStatus>(statusPath(dir))
+    if (status?.state === 'ended') break
+    if (monotonicMs() - writableAt >= SYNC_FULL_DISK_MS) {
+      if (diskFaults().some((fault) => fault.dir === dir)) break
+      writableAt = monotonicMs()
+    }
+    const now = JSON.stringify([status?.state, status?.books, status?.backends, status?.artifacts])
+    if (now !== mark) timeout.restart()
+    mark = now
+    if (timeout.isReplaying) continue
+    // The aggregator does not know yet what the agent is about to bring.
+    const pending = pendingOf(status) === 0 ? '' : `, ${plural(pendingOf(status), 'point')} pending`
+    line.show(`rankzero: ${name}: ${status?.state ?? 'opening'}${pending}`)
+  }
+  timeout.close()
+  line.clear()
+}

@@ -1,0 +1,160 @@
+import { dirname, resolve } from 'node:path'
+import type { Command } from 'commander'
+import { findSetting } from '../../config/find.ts'
+import { EXIT, RankzeroError } from '../../base/errors.ts'
+import { count, plural, say } from '../../base/terminal.ts'
+import { readEndpoint, readStatus } from '../../backend/local.ts'
+import { lockDirsOf, readBegun } from '../../lock/meeting.ts'
+import { printableAll } from '../../base/printable.ts'
+import { ownCli } from '../../daemon/spawn.ts'
+import { mustAnswer } from '../answers.ts'
+import { command, dirOf, type Exit, type Shared } from '../define.ts'
+import type { Delivered, Target } from './deliver.ts'
+import { elsewhere } from '../status/text.ts'
+import { findLeftovers, type Leftover } from './leftovers.ts'
+import { commandSources } from '../options/sources.ts'
+import { findRun, formerOf, listRuns, onlyOne, parentOf, type FoundRun } from '../../reader/find-run.ts'
+
+interface Flags extends Shared {
+  all?: true
+  from?: string
+  key?: string
+  join?: string
+  json?: true
+}
+
+export const syncCommand = (exit: Exit): Command => command('sync')
+  .summary('delivers what a finished or broken run left behind')
+  .description('Delivers what a finished or broken run left behind on this node, and closes its session.')
+  .argument('[RUN...]', 'run ids, run directories, or latest (the default)')
+  .option('--all', 'every run below the directory, and what waits there without one')
+  .option('--from <DIR>', 'what waits for a run below DIR, where no file can be locked, goes to --dir')
+  .option('--key <K>', 'deliver a run whose own key was refused under this one')
+  .option('--join <DIR>', 'another run directory of the same run, from another node: its part is added')
+  .option('--json', 'one JSON object per run: run, dir, state, status, delivered, sent, pending, lost')
+  .addHelpText('after', `
+Per run it says: its state and final status, points delivered now, points still pending, points lost.
+A point is pending until it is in the ledger, and as often as a backend has not taken it.
+A run whose processes still live is left to them. Exits with 4 when something is still pending.
+A run directory may have been renamed, moved or copied since the run was killed: of several copies one gets
+what was left, and the others are made equal to it.
+
+After the head's node is lost for good: where nodes share the run directory, sync on any of them completes the
+run. Where they share nothing, sync on each of the others makes a run directory with what waited there, under
+the same run id; status names what is elsewhere. Those parts become one where they can be reached from one
+node: the head's own directory first, if it turns up again, else any of them:
+  rankzero sync RUN_DIRECTORY --join OTHER_RUN_DIRECTORY
+(Or copy .pending/ of all nodes below one directory before the first sync.)
+
+Example:
+  rankzero sync --all --dir ./rankzero`)
+  .action(async (names: string[], flags: Flags) => {
+    if (flags.key !== undefined && names.length !== 1) {
+      throw new RankzeroError('USAGE', '--key needs one RUN', 'name the run whose key was refused')
+    }
+    if (flags.all === true && names.length > 0) {
+      throw new RankzeroError('USAGE', `--all and RUN ${names[0]} cannot be used together`,
+        'give one of them')
+    }
+    const dir = dirOf(flags)
+    const from = flags.from === undefined ? null : resolve(flags.from)
+    if (flags.join !== undefined) {
+      if (names.length !== 1) {
+        throw new RankzeroError('USAGE', '--join needs one RUN', 'name the run that goes on')
+      }
+      const { joinRuns } = await import('./join.ts')
+      joinRuns(findRun(dir, names[0]), findRun(dirname(resolve(flags.join)), resolve(flags.join)))
+    }
+    const { deliverRun } = await import('./copies.ts')
+    const cli = ownCli(process.env)
+    const lockDirs = lockDirsOf(findSetting('lockDir', commandSources()))
+    const brought = new Set<Leftover | null>()
+    const { all = false, key = null } = flags
+    for (const { left, ...target } of await targets({ dir, from, names, all, key, lockDirs })) {
+      const place = { cli, lockDirs, env: process.env, dir: target.parent }
+      // Two directories of one run name the same.
+      const one = await deliverRun(place, { ...target, left: brought.has(left) ? null : left })
+      brought.add(left)
+      process.stdout.write(flags.json === true ? `${JSON.stringify(one)}\n` : line(printableAll(one)))
+      if (one.remedy !== undefined) say(`to do: ${one.remedy}`)
+      const isWhole = one.pending === 0 && one.state === 'ended' && one.error === undefined
+      if (one.state !== 'live' && !isWhole) exit(EXIT.pending)
+    }
+  })
+
+interface Wanted {
+  dir: string
+  /** Where runs were to be and cannot be; null: what waits is for `dir`. */
+  from: string | null
+  names: readonly string[]
+  all: boolean
+  key: string | null
+  lockDirs: readonly string[]
+}
+
+/** Whom to deliver for: named runs, or every run and every meeting that left something. */
+async function targets({ dir, from, names, all, key, lockDirs }: Wanted): Promise<Target[]> {
+  const every = all || (from !== null && names.length === 0)
+  const sought = every ? listRuns(dir)
+    : (names.length > 0 ? names : ['latest']).map((name) => seek(dir, name))
+  const runs = sought.filter((one) => 'run' in one)
+  // What waited on disk when a run was killed stays there when its directory is moved.
+  const others = runs.flatMap((found) => [parentOf(found), formerOf(found)])
+  const parents = [...new Set([dir, ...from === null ? [] : [from], ...others])]
+  await mustAnswer(parents)
+  const { leftovers, damaged } = findLeftovers(parents, process.env)
+  for (const text of damaged) say(`cannot be read, and is left as it is: ${text}`)
+  const target = (found: FoundRun): Target => {
+    const { run, dir: runDir } = found
+    const meeting = readEndpoint(runDir)?.meeting
+    // A run that could not be opened, on a full disk say, has no endpoint and never told its ranks its id.
+    const began = (one: Leftover): boolean => lockDirs.some((at) => readBegun(at, one.meeting)?.run === run)
+    const left = leftovers.find((one) => one.meeting === meeting || one.run === run)
+      ?? leftovers.find(began) ?? null
+    const parent = parentOf(found)
+    const former = left !== null && left.dir === from ? from : formerOf(found)
+    return { parent, former, run, runDir, left, meeting: meeting ?? left?.meeting ?? null, key }
+  }
+  const found = new Map(runs.map((one) => [one, target(one)]))
+  const taken = new Set([...found.values()].map(({ left }) => left))
+  // A run that never got a directory is known by what its processes left.
+  const lost = leftovers.filter((left) => left.dir === (from ?? dir) && !taken.has(left))
+  const orphans = lost.map((left): Target =>
+    ({ parent: dir, former: left.dir, run: left.run, runDir: null, left, meeting: left.meeting, key }))
+  if (all) return [...found.values(), ...orphans]
+  if (every) return [...[...found.values()].filter(({ left }) => left?.dir === from), ...orphans]
+  return sought.flatMap((one) => 'run' in one ? found.get(one)! : amongOrphans(one, orphans, dir))
+}
+
+interface Missing { part: string; error: RankzeroError }
+
+function seek(dir: string, part: string): FoundRun | Missing {
+  try {
+    return findRun(dir, part)
+  } catch (error) {
+    if (error instanceof RankzeroError && error.code === 'NO_SUCH_RUN') return { part, error }
+    throw error
+  }
+}
+
+function amongOrphans({ part, error }: Missing, orphans: readonly Target[], dir: string): Target[] {
+  const named = orphans.flatMap((target) => target.run === null ? [] : [{ run: target.run, target }])
+  const found = part === 'latest' ? [...orphans] : [onlyOne(part, named, dir)?.target].filter((one) => !!one)
+  if (found.length === 0) throw error
+  return found
+}
+
+function line(one: Delivered): string {
+  const end = one.status === null ? one.state : `${one.state}, ${one.status}`
+  const { run, meeting, delivered, sent, pending, lost, error } = one
+  const toBackends = sent === 0 ? '' : ` (${count(sent)} to backends)`
+  // It never got as far as books.
+  const name = run ?? `(no run yet, meeting ${meeting})`
+  if (one.state === 'none' && error !== undefined) return `${name}  ${error}\n`
+  const books = `${plural(delivered, 'point')} delivered${toBackends}, ${count(pending)} pending, `
+    + `${count(lost)} lost`
+  const why = error === undefined ? '' : `; ${error}`
+  const parts = one.dir === null ? null : elsewhere(readStatus(one.dir)?.members ?? [], one.dir)
+  const told = parts === null ? '' : `; ${parts}`
+  return `${name}  ${end}: ${books}${why}${told}\n`
+}

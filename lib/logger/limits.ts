@@ -1,0 +1,44 @@
+/** Limits, timeouts and defaults of lib/logger. */
+
+const KiB = 1024
+const MiB = 1024 * 1024
+
+/** Text over this is cut and marked. */
+export const TEXT_BYTES_MAX = MiB - 4 * KiB
+/** Metric names, in code points. */
+export const NAME_CODEPOINTS_MAX = 1024
+/** Interned layouts of one instance; a log call that would need more is split into layouts of one name. */
+export const LAYOUTS_MAX = 65_536
+/** Distinct metric names of one instance; values under further names are refused and counted. */
+export const NAMES_MAX = 1_000_000
+export const STEP_MAX = Number.MAX_SAFE_INTEGER
+/** Nested log() calls (signal handlers) kept while an outer call writes. */
+export const REENTRANT_MAX = 1024
+/** The logger's one timer (ms): looks at the agent's beat, writes counted losses. */
+export const LOGGER_TICK_MS = 1000
+/** A beat older than this (ms) starts an agent; 5 ticks, so that a busy node is no false alarm. */
+export const BEAT_STALE_MS = 5000
+/**
+ * While no agent shows itself, the pauses between starts double up to this (ms): on a disk that hangs each
+ * one stays, and more of them do not help.
+ */
+export const AGENT_START_PAUSE_MS_MAX = 60_000
+/** Without a supervisor, other local ranks leave it this long (ms) to local rank 0 to start the agent. */
+export const AGENT_PATIENCE_MS = 1500
+/** Whoever reads the run id in Python waits for it (ms), once, where the agent has to find the run first. */
+export const ID_WAIT_MS = 10_000
+/** The shell that starts an agent leaves at once; one that hangs delays Python's end by this (ms) at most. */
+export const SHELL_MS = 5000
+/** How often a synchronous exit hook looks for the ack (ms). */
+export const EXIT_POLL_MS = 5
+/** log() is called so often at init(), for so long (ms) at most: V8 optimizes it after some 1,500 calls. */
+export const [WARM_UP_CALLS, WARM_UP_MS_MAX] = [2048, 25] as const
+/** So much of the error of a failed `run.artifact()` is recorded. */
+export const ARTIFACT_ERROR_CHARS_MAX = 2000
+/** A URI, and a type, in UTF-16 units. */
+export const ASSET_URI_CHARS_MAX = 8 * KiB
+export const ASSET_TYPE_CHARS_MAX = 100
+/** Samples a second of a sound that does not say how many: as most recordings have. */
+export const SOUND_RATE = 44_100
+/** A process waits for the final status of this many of its newest runs; each costs a file descriptor. */
+export const EXIT_RUNS_MAX = 64

@@ -1,0 +1,21 @@
+/** Limits, timeouts and defaults of lib/query. */
+
+const MiB = 1024 * 1024
+
+/** Records that an export holds in memory at once; above it the ledger is read several times. */
+export const EXPORT_BYTES_MAX = 256 * MiB
+/** Values of metrics that a version keeps of its run. */
+export const ARTIFACT_METRICS_MAX = 1000
+/** Each message says what its records are of, up to so many names. */
+export const KAFKA_NAMES_MAX = 1000
+/**
+ * Rows of a metric that closed together get times of their own, a ms apart: ahead of the clock by so much
+ * (ms) at most, which only a run with more than a thousand steps each second comes to.
+ */
+export const ROW_TIME_AHEAD_MS = 60_000
+/**
+ * System metrics of a node go to backends this often (s), or, of more nodes, so seldom that all of them
+ * together cost the same; and by this part of the age of the run: 15,000 times in a year.
+ */
+export const SYSTEM_TOLD_S = 30
+export const SYSTEM_TOLD_GROWTH = 1 / 2000

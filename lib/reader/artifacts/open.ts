@@ -1,0 +1,69 @@
+import { existsSync } from 'node:fs'
+import { hostname, userInfo } from 'node:os'
+import { resolve } from 'node:path'
+import { labelerOf } from '../../artifact/core-projects.ts'
+import { storeOf } from '../../artifact/index.ts'
+import { hasRegistry, openRegistry, type Registry, type Version } from '../../artifact/registry.ts'
+import { findSetting, type Sources } from '../../config/find.ts'
+import { RankzeroError } from '../../base/errors.ts'
+
+/** Closes it after the work. @throws RankzeroError NO_SUCH_ARTIFACT: there are none. */
+export function withRegistry<T>(dir: string, work: (registry: Registry) => T): T {
+  if (!hasRegistry(dir)) throw noArtifacts(dir)
+  return within(dir, work)
+}
+
+/** Also where there are only assets of runs; `make`: a registry for them. */
+export function withStore<T>(dir: string, work: (registry: Registry) => T, make = false): T {
+  if (!existsSync(storeOf(dir))) throw noArtifacts(dir)
+  return within(dir, work, make)
+}
+
+function within<T>(dir: string, work: (registry: Registry) => T, make = false): T {
+  const registry = openRegistry(dir, { make })
+  try {
+    return work(registry)
+  } finally {
+    registry.close()
+  }
+}
+
+const noArtifacts = (dir: string): RankzeroError => new RankzeroError('NO_SUCH_ARTIFACT',
+  `no artifact in ${resolve(dir)}`, 'say where the run directories are with --dir or RANKZERO_DIR')
+
+/** Undefined if nothing sets a project: a name that several projects have is then ambiguous. */
+export function callerProject(sources: Sources): string | undefined {
+  const { value, origin } = findSetting('project', sources)
+  return origin.from === 'default' ? undefined : value ?? undefined
+}
+
+/** The versions of `[PROJECT/]NAME`; of every project that has the name, unless the caller's has it. */
+export function versionsNamed(registry: Registry, reference: string, project?: string): Version[] {
+  const { name, projects } = registry.scopeOf(reference, project)
+  return registry.list({ name }).filter((version) => projects.includes(version.project))
+}
+
+/** `project`: the caller's. @throws RankzeroError NO_SUCH_ARTIFACT, naming what is there; USAGE. */
+export function versionOf(registry: Registry, reference: string, project?: string): Version {
+  const found = registry.find(reference, project)
+  if (found !== null) return found
+  const all = versionsNamed(registry, reference, project)
+  const everything = registry.list()
+  const labelOf = labelerOf(everything)
+  const names = [...new Set(everything.map(labelOf))]
+  const name = all.every((one) => one.project === all[0]!.project) ? all.map(labelOf)[0] : all[0]!.name
+  const remedy = all.length === 0 ? `there are: ${names.slice(0, 8).join(', ') || 'none'}`
+    : `${name} has the versions ${all.slice(-8).map(({ version }) => version).join(', ')}, and the aliases `
+      + (all.flatMap(({ aliases }) => aliases).join(', ') || 'none')
+  const what = `no artifact ${JSON.stringify(reference)} in ${registry.parent}`
+  throw new RankzeroError('NO_SUCH_ARTIFACT', what, remedy)
+}
+
+/** As the audit names people. */
+export function whoAmI(): string {
+  try {
+    return `${userInfo().username}@${hostname()}`
+  } catch {
+    return `user ${process.getuid?.() ?? '?'}@${hostname()}`
+  }
+}

@@ -1,0 +1,147 @@
+import { whyNoAlias } from '../../artifact/core-names.ts'
+import { scopeOf } from '../../artifact/core-projects.ts'
+import { storageBy, type Holder, type Storage } from '../../artifact/core-storage.ts'
+import type { LaidOut } from '../../artifact/lay-out.ts'
+import type { AuditLine, Version } from '../../artifact/registry.ts'
+import {
+  findEntry, hexOf, lookupOf, moveAlias, movedAt, withoutRemoved,
+} from '../../artifact/remote/core-index.ts'
+import { offersOf, pushVersions } from '../../artifact/remote/push.ts'
+import { contentsOf, download, versionsOf } from '../../artifact/remote/read.ts'
+import type { RemoteStore } from '../../artifact/remote/store.ts'
+import type { UploadEvents } from '../../artifact/remote/uploader.ts'
+import { findSetting, type Sources } from '../../config/find.ts'
+import { RankzeroError } from '../../base/errors.ts'
+import { HttpClient } from '../../http/index.ts'
+import { noBucketError } from '../../s3/core-address.ts'
+import { versionOf, withRegistry } from './open.ts'
+
+export interface Pushed {
+  /** The address of the bucket. */
+  remote: string
+  /** `remoteVersion` differs from `version` where another store had taken that number. */
+  versions: { name: string; version: number; remoteVersion: number }[]
+  /** The blobs and bytes that the bucket did not have yet. */
+  sent: { contents: number; bytes: number }
+}
+
+/** Opens the bucket for one piece of work. Without `url`, it is the one of the setting s3Url. */
+export async function withRemote<T>(
+  url: string | undefined, sources: Sources, work: (store: RemoteStore) => Promise<T>,
+): Promise<T> {
+  const uri = url ?? findSetting('s3Url', sources).value
+  if (uri === null) throw noBucketError()
+  const { openRemote } = await import('../../artifact/remote/store.ts')
+  const caBundle = findSetting('caBundle', sources).value
+  const store = openRemote(uri, sources.env, { connect: (own) => new HttpClient({ caBundle, ...own }) })
+  try {
+    return await work(store)
+  } finally {
+    store.bucket.close()
+  }
+}
+
+/**
+ * The versions in an S3 bucket. Only `push` needs a local store. Calls reject with RankzeroError CONFIG
+ * without credentials, STORAGE if the server fails, and otherwise as those of a local store throw.
+ */
+export class RemoteArtifacts {
+  readonly #dir: string
+  readonly #project: string | undefined
+  readonly #ask: <T>(work: (store: RemoteStore) => Promise<T>) => Promise<T>
+
+  /** `project`: the one in which a bare name is looked up first. */
+  constructor(dir: string, url: string | undefined, sources: Sources, project?: string) {
+    this.#project = project
+    this.#dir = dir
+    this.#ask = (work) => withRemote(url, sources, work)
+  }
+
+  /**
+   * Sends these local versions with their aliases and tags. Without references, it sends all complete
+   * versions except those that gc has removed from the bucket.
+   */
+  push(references: readonly string[] = [], events: UploadEvents = {}): Promise<Pushed> {
+    return this.#ask(async (store) => {
+      const isAll = references.length === 0
+      const local = withRegistry(this.#dir, (registry) => offersOf(registry, isAll
+        ? registry.list().filter(({ state }) => state === 'complete')
+        : references.map((reference) => mustBeComplete(versionOf(registry, reference, this.#project)))))
+      const offers = isAll ? withoutRemoved((await store.read()).index, local) : local
+      await store.prepare()
+      const { Uploader } = await import('../../artifact/remote/uploader.ts')
+      const uploader = new Uploader(store, this.#dir, events)
+      const versions = (await pushVersions(uploader, offers))
+        .map(({ name, version }, i) => ({ name, version: offers[i]!.version, remoteVersion: version }))
+      return { remote: store.uri, versions, sent: uploader.sent }
+    })
+  }
+
+  /** By name and number. */
+  list({ name, run, type }: { name?: string; run?: string; type?: string } = {}): Promise<Version[]> {
+    return this.#ask(async (store) => {
+      const index = await store.existingIndex()
+      const scope = name === undefined ? null : scopeOf(name, lookupOf(index), this.#project)
+      const entries = index.entries.filter((entry) =>
+        scope === null || (entry.name === scope.name && scope.projects.includes(entry.project)))
+      return (await versionsOf(store, index, entries))
+        .filter((one) => one.run === (run ?? one.run) && one.type === (type ?? one.type))
+    })
+  }
+
+  /** The bytes that each name, run or type needs, the largest first. */
+  async storage(by: 'name' | 'run' | 'type' = 'name'): Promise<Storage[]> {
+    const groups = new Map<string, string[]>()
+    for (const version of await this.list()) {
+      if (!groups.has(version[by])) groups.set(version[by], [])
+      groups.get(version[by])!.push(version.digest)
+    }
+    return this.#ask(async (store) => {
+      const holders: Holder[] = []
+      for (const [group, digests] of groups) {
+        holders.push({ group, versions: digests.length, contents: await contentsOf(store, digests) })
+      }
+      return storageBy(holders)
+    })
+  }
+
+  find(reference: string): Promise<Version> {
+    return this.#ask(async (store) => {
+      const index = await store.existingIndex()
+      return (await versionsOf(store, index, [findEntry(index, reference, store.uri, this.#project)]))[0]!
+    })
+  }
+
+  /** Downloads the files into a directory that is empty or not there, each checked: all of them, or none. */
+  get(reference: string, out: string): Promise<LaidOut> {
+    return this.#ask(async (store) => {
+      const { manifest } = findEntry(await store.existingIndex(), reference, store.uri, this.#project)
+      return download(store, hexOf(manifest), out)
+    })
+  }
+
+  /** Moves the alias in the bucket only. */
+  async alias(reference: string, alias: string): Promise<Version> {
+    const why = whyNoAlias(alias)
+    if (why !== null) throw new RankzeroError('USAGE', `no version can have it: ${why}`, 'take another alias')
+    const { name, version } = await this.#ask((store) => store.update((index) => {
+      const entry = findEntry(index, reference, store.uri, this.#project)
+      moveAlias(index, entry, alias, Math.max(store.now(), movedAt(index.entries, entry, alias) + 1))
+      return entry
+    }))
+    return this.find(`${name}:${version}`)
+  }
+
+  /** The versions that gc has removed from the bucket, the oldest removal first. */
+  audit(): Promise<AuditLine[]> {
+    return this.#ask(async (store) => (await store.existingIndex()).removed.map(({ digest, why, ...line }) =>
+      ({ ...line, what: 'remove', detail: `sha256:${digest}, by "${why}"` })))
+  }
+}
+
+function mustBeComplete(found: Version): Version {
+  const { name, version, missing } = found
+  if (missing.length === 0) return found
+  throw new RankzeroError('USAGE', `${name}:${version} lacks the files of rank ${missing.join(', ')}`,
+    'push a complete version')
+}

@@ -1,0 +1,129 @@
+/**
+ * Which run is meant: run directories below a parent, and RUN as people type it.
+ *
+ * In: a parent directory, a word. Out: run id and directory. A directory may have been renamed or copied: the
+ * run keeps its id, which the files inside tell.
+ */
+import { lstatSync, readdirSync, realpathSync, statSync } from 'node:fs'
+import { basename, dirname, join, resolve } from 'node:path'
+import { readEndpoint, readStatus } from '../backend/local.ts'
+import { errnoOf, RankzeroError } from '../base/errors.ts'
+import { isRunId } from '../record/run-id.ts'
+import { mustBeReadable, notReadable } from './permissions.ts'
+
+export interface FoundRun {
+  /** Run id. */
+  run: string
+  /** Run directory, absolute. */
+  dir: string
+}
+
+/** Any one of these makes a directory a run: a run that died early has only some. */
+const MARKS = ['ledger.sqlite', 'status.json', 'endpoint.json']
+/** An error names as many runs, the newest. */
+const NAMED_MAX = 8
+
+/** A directory that this user may not look into is a run by its name. */
+function isRun(dir: string, closed = isRunId(basename(dir))): boolean {
+  try {
+    return MARKS.some((mark) => statSync(join(dir, mark), { throwIfNoEntry: false }) !== undefined)
+  } catch (error) {
+    return errnoOf(error) === 'EACCES' && closed
+  }
+}
+
+const foundAt = (dir: string): FoundRun => ({ run: idOf(dir), dir })
+
+/** The name that its directory began with, whatever it has now. */
+function idOf(dir: string): string {
+  const name = basename(dir)
+  if (isRunId(name)) return name
+  const first = basename(realpathSync(dir))
+  return isRunId(first) ? first : readEndpoint(dir)?.run ?? readStatus(dir)?.run ?? name
+}
+
+/** The runs below `dir`, oldest first: run ids sort by time. @throws RankzeroError NOT_READABLE. */
+export function listRuns(dir: string): FoundRun[] {
+  const parent = resolve(dir)
+  let names: string[]
+  try {
+    names = readdirSync(parent)
+  } catch (error) {
+    if (errnoOf(error) === 'EACCES') throw notReadable(parent)
+    return []
+  }
+  return names.filter((name) => !name.startsWith('.')).map((name) => join(parent, name))
+    .filter((path) => isRun(path) && !isSecondName(path)).map(foundAt).sort(byAge)
+}
+
+/** Of two directories of one run, the one that has its first name comes last, as if it were newer. */
+const byAge = (a: FoundRun, b: FoundRun): number => order(a.run, b.run)
+  || order(basename(a.dir) === a.run, basename(b.dir) === b.run) || order(a.dir, b.dir)
+const order = <T extends string | boolean>(a: T, b: T): number => a < b ? -1 : a > b ? 1 : 0
+
+/** A link beside its run, such as `best`. */
+function isSecondName(path: string): boolean {
+  if (isRunId(basename(path)) || !lstatSync(path).isSymbolicLink()) return false
+  return dirname(realpathSync(path)) === realpathSync(dirname(path))
+}
+
+/**
+ * RUN is a run id, its beginning or end if no other run has the same, a run directory, or `latest`.
+ * @throws RankzeroError NO_SUCH_RUN, naming what is there; USAGE, naming what it may mean; NOT_READABLE.
+ */
+export function findRun(dir: string, run = 'latest'): FoundRun {
+  const found = atPath(dir, run) ?? amongRuns(dir, run)
+  mustBeReadable(found.dir)
+  return found
+}
+
+function atPath(dir: string, run: string): FoundRun | null {
+  const below = resolve(dir, run)
+  const paths = run === 'latest' ? [below] : [below, resolve(run)]
+  const path = paths.find((one) => isRun(one, run.includes('/') || isRunId(run)))
+  return path === undefined ? null : foundAt(path)
+}
+
+function amongRuns(dir: string, run: string): FoundRun {
+  const runs = listRuns(dir)
+  const found = run === 'latest' ? runs.at(-1) : onlyOne(run, runs, resolve(dir))
+  if (found !== undefined) return found
+  if (runs.length === 0) throw noRuns(dir)
+  const names = runs.slice(-3).map((one) => one.run).reverse().join(', ')
+  throw new RankzeroError('NO_SUCH_RUN', `no run ${JSON.stringify(run)} in ${resolve(dir)}`,
+    `RUN is a run id, its beginning or end, a run directory or "latest"; the last ones are ${names}`)
+}
+
+export function noRuns(dir: string): RankzeroError {
+  const what = statSync(dir, { throwIfNoEntry: false }) === undefined ? 'no directory' : 'no run in'
+  return new RankzeroError('NO_SUCH_RUN', `${what} ${resolve(dir)}`,
+    'say where the run directories are with --dir or RANKZERO_DIR')
+}
+
+/**
+ * The run that a part of its id means; undefined: none. Where one run has several directories, it is the one
+ * with the run's own name. @throws RankzeroError USAGE: the part fits several.
+ */
+export function onlyOne<Run extends { run: string; dir?: string }>(
+  part: string, runs: readonly Run[], where: string,
+): Run | undefined {
+  const fits = runs.filter(({ run }) => run.startsWith(part) || run.endsWith(part))
+  const exact = fits.filter(({ run, dir }) => dir === undefined || basename(dir) === run)
+  const ids = new Set(fits.map(({ run }) => run))
+  if (fits.length <= 1) return fits[0]
+  if (ids.size === 1 && exact.length === 1) return exact[0]
+  const isOne = ids.size === 1
+  const names = isOne ? fits.map(({ run, dir }) => dir ?? run) : [...ids]
+  const listed = names.reverse().slice(0, NAMED_MAX).join(', ')
+  const more = names.length > NAMED_MAX ? `, and ${names.length - NAMED_MAX} more` : ''
+  const what = `${names.length} ${isOne ? 'directories' : 'runs'} in ${where}`
+  throw new RankzeroError('USAGE', `${JSON.stringify(part)} fits ${what}: ${listed}${more}`,
+    isOne ? 'name the directory that you mean' : 'give more of the run id')
+}
+
+/** Parent of the run directories that a found run lives in. */
+export const parentOf = (found: FoundRun): string => dirname(found.dir)
+/** … and what it was when an aggregator last worked in it. */
+export const formerOf = ({ dir }: FoundRun): string => dirname(readEndpoint(dir)?.dir ?? dir)
+/** RUN as a person types it for a found run, with --dir for its parent. */
+export const nameOf = (found: FoundRun): string => basename(found.dir)

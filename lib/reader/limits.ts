@@ -1,0 +1,14 @@
+/** Limits, timeouts and defaults of lib/reader. */
+import { ADOPT_AFTER_MS, ADOPT_SPREAD_MS } from '../agent/limits.ts'
+
+/**
+ * A picture of another host that is older than this (ms), by two clocks that may differ by seconds, does not
+ * count as live any more.
+ */
+export const SILENT_AFTER_MS = 15_000
+/**
+ * `status --watch` and `console --follow` end when nobody has worked on the run for this long (ms): whoever
+ * notices starts a new aggregator within a second, on another node after ADOPT_AFTER_MS.
+ */
+export const WATCH_GIVE_UP_MS = 5000
+export const WATCH_GIVE_UP_NODES_MS = ADOPT_AFTER_MS + ADOPT_SPREAD_MS + 5000

@@ -1,0 +1,121 @@
+import { existsSync } from 'node:fs'
+import { readStatus } from '../backend/local.ts'
+import { wallMs } from '../base/clock.ts'
+import { processAlive } from '../launch/processes.ts'
+import { isHeld, isNetwork } from '../ledger/index.ts'
+import { PICTURE_FRESH_MS } from '../launch/limits.ts'
+import { SILENT_AFTER_MS, WATCH_GIVE_UP_NODES_MS } from './limits.ts'
+import { fencePath } from '../lock/meeting.ts'
+import {
+  GOOD_HEALTH, NO_BOOKS, type MemberStatus, type ProcessStatus, type RunStatus,
+} from '../record/run-status.ts'
+import { mayRead, mayWrite } from './permissions.ts'
+import { nameOf, parentOf, type FoundRun } from './find-run.ts'
+
+export interface ShownStatus extends RunStatus {
+  /**
+   * As the aggregator says, but when nobody speaks for the run any more: `recovering` (somebody is about to
+   * start an aggregator), `interrupted` (nobody works on it), `silent` (on another host: it cannot be told).
+   */
+  state: string
+  processes: (ProcessStatus & { alive: boolean | null })[]
+  /** What to do when the run cannot end by itself. */
+  remedy?: string
+}
+
+/** The aggregator's picture, with what it cannot know: whether it and its peers still live. */
+export function lookAt(found: FoundRun, picture = readStatus(found.dir)): ShownStatus {
+  // It may have been moved since.
+  const status = { ...picture ?? unknown(found), dir: found.dir }
+  const processes = status.processes
+    .map((one) => ({ ...one, alive: one.pid === 0 ? null : processAlive(one) }))
+  const ageMs = Math.max(0, wallMs() - status.updatedAt)
+  const head = processes.findLast(({ role }) => role === 'aggregator')?.alive
+  const isOver = status.state === 'ended'
+  if (isOver || head === true || (head === null && ageMs < SILENT_AFTER_MS)) return { ...status, processes }
+  const held = isServed(found.dir)
+  // Another one has just followed, or it is in a container of this host, where its pid means nothing to us.
+  if (held === true && ageMs < PICTURE_FRESH_MS) return { ...status, processes }
+  const health = { ...GOOD_HEALTH, ...status.health, lag: null, stragglers: [], hang: null }
+  const seen = { ...status, processes, health }
+  // It has just begun, or reads the ledger before it paints.
+  if (held === true) return { ...seen, state: status.updatedAt === 0 ? 'opening' : 'recovering' }
+  const helper = processes.find(({ alive }) => alive === true) ?? livingRank(status)
+  if (helper !== undefined) {
+    const remedy = `its ${helper.role} (pid ${helper.pid}) starts a new aggregator; else look with: `
+      + 'rankzero doctor'
+    return { ...seen, state: 'recovering', members: membersNow(status), remedy }
+  }
+  if (head === null && held === null) {
+    const remedy = `if ${status.host} is gone for good: ${syncOf(found)}`
+    return { ...seen, state: 'silent', members: unheard(status, ageMs), remedy }
+  }
+  // An agent of another node takes over what it can reach, after a while.
+  const others = processes.some(({ role, host }) => role === 'agent' && host !== status.host)
+  if (others && ageMs < WATCH_GIVE_UP_NODES_MS) return { ...seen, state: 'recovering' }
+  return { ...seen, state: 'interrupted', members: membersNow(status), remedy: syncOf(found) }
+}
+
+/** A trainer that lives starts an agent when it misses one. */
+function livingRank({ members }: RunStatus): { role: string; pid: number } | undefined {
+  const living = members.find((member) => member.state === 'live' && aliveNow(member) === true)
+  return living === undefined ? undefined : { role: `rank ${living.rank}`, pid: living.pid }
+}
+
+/** Nobody is left to say so: ranks of this host that are not there any more are not live. */
+const membersNow = ({ members }: RunStatus): MemberStatus[] => members.map((member) =>
+  member.state === 'live' && aliveNow(member) === false ? { ...member, state: 'gone' } : member)
+
+const aliveNow = ({ host, pid, procStart }: MemberStatus): boolean | null =>
+  processAlive({ role: 'worker', host, pid, procStart })
+
+/** The picture has stood still since, and so has the age of their last record. */
+const unheard = ({ members }: RunStatus, ageMs: number): MemberStatus[] => members.map((member) =>
+  member.state !== 'live' ? member
+    : { ...member, state: 'silent', lagMs: member.lagMs === null ? null : member.lagMs + ageMs })
+
+/**
+ * Whether an aggregator holds the run directory. Null: it cannot be told, since another user's lock is closed
+ * to us, or since a free lock means nothing on a file system that may not share locks between hosts.
+ */
+function isServed(dir: string): boolean | null {
+  const lock = fencePath(dir)
+  if (!existsSync(lock)) return false
+  if (!mayRead(lock)) return null
+  return isHeld(lock) || (isNetwork(dir) ? null : false)
+}
+
+function syncOf(found: FoundRun): string {
+  const sync = `rankzero sync ${nameOf(found)} --dir ${parentOf(found)}`
+  return mayWrite(found.dir) ? sync : `its owner finishes it: ${sync}`
+}
+
+/** A run whose aggregator was gone before its first picture. `fault`: why its ledger does not tell more. */
+export function unknown({ run, dir }: FoundRun, fault: string | null = null): RunStatus {
+  return {
+    run,
+    key: '',
+    project: '',
+    name: '',
+    dir,
+    host: '',
+    term: 0,
+    state: 'opening',
+    status: null,
+    reason: null,
+    fault,
+    ranks: 0,
+    startedAt: 0,
+    endedAt: null,
+    updatedAt: 0,
+    failed: [],
+    processes: [],
+    members: [],
+    params: [],
+    metricCount: 0,
+    metrics: [],
+    backends: [],
+    books: NO_BOOKS,
+    health: GOOD_HEALTH,
+  }
+}

@@ -1,0 +1,80 @@
+/**
+ * The status of one run, looked at once or again and again.
+ *
+ * In: a found run, which metrics are wanted. Out: what `status` shows of it.
+ * Invariants: who may read the ledger sees the run, also without `status.json`; a metric that is wanted is
+ * there, however many the run has.
+ */
+import { existsSync } from 'node:fs'
+import { ledgerPath, readStatus } from '../backend/local.ts'
+import { monotonicMs, wallMs } from '../base/clock.ts'
+import { messageOf } from '../base/errors.ts'
+import { SNAPSHOT_METRICS_MIN } from '../state/limits.ts'
+import { WATCH_GIVE_UP_MS, WATCH_GIVE_UP_NODES_MS } from './limits.ts'
+import type { LedgerStatus } from '../query/status-of-ledger.ts'
+import { globToRegExp } from '../record/index.ts'
+import type { RunStatus } from '../record/run-status.ts'
+import { unknown, type ShownStatus } from './live-status.ts'
+import type { FoundRun } from './find-run.ts'
+
+/** Whether status.json had no room for some metrics. In a small run, those it lacks have no value yet. */
+const isCut = ({ metricCount, metrics }: RunStatus): boolean =>
+  metricCount > Math.max(metrics.length, SNAPSHOT_METRICS_MIN)
+
+export class Viewer {
+  readonly #found: FoundRun
+  readonly #wanted: RegExp | null
+  #ledger: LedgerStatus | null = null
+
+  constructor(found: FoundRun, glob?: string) {
+    this.#found = found
+    this.#wanted = glob === undefined ? null : globToRegExp(glob)
+  }
+
+  /** Null: there is none yet, and nothing in the ledger. */
+  async picture(): Promise<RunStatus | null> {
+    const { dir } = this.#found
+    const picture = readStatus(dir)
+    const isMissing = picture === null && existsSync(ledgerPath(dir))
+    const lacks = this.#wanted !== null && picture !== null && isCut(picture)
+    const read = isMissing || lacks ? await this.#read() : null
+    if (picture === null || read === null) return this.#chosen(picture ?? read)
+    return this.#chosen(read.fault === null ? { ...picture, metrics: read.metrics } : picture)
+  }
+
+  async #read(): Promise<RunStatus> {
+    const { LedgerStatus } = await import('../query/status-of-ledger.ts')
+    try {
+      return (this.#ledger ??= new LedgerStatus(this.#found.dir)).read()
+    } catch (error) {
+      this.#ledger = null
+      return unknown(this.#found, messageOf(error))
+    }
+  }
+
+  #chosen(picture: RunStatus | null): RunStatus | null {
+    const wanted = this.#wanted
+    if (wanted === null || picture === null) return picture
+    const metrics = picture.metrics.filter(({ metric }) => wanted.test(metric))
+    return { ...picture, metrics, metricCount: metrics.length }
+  }
+}
+
+/** Whoever follows a run goes on while somebody may still begin, or take up, the work on it. */
+export class Patience {
+  #since: number | null = null
+
+  isOver({ state, updatedAt }: ShownStatus): boolean {
+    if (state === 'ended') return true
+    if (state !== 'interrupted' && state !== 'silent') {
+      this.#since = null
+      return false
+    }
+    this.#since ??= monotonicMs()
+    const waited = monotonicMs() - this.#since
+    if (state === 'silent') return waited >= WATCH_GIVE_UP_NODES_MS
+    // A run without a picture may have begun just now.
+    const isOld = updatedAt > 0 && wallMs() - updatedAt >= WATCH_GIVE_UP_MS
+    return isOld || waited >= WATCH_GIVE_UP_MS
+  }
+}

@@ -1,0 +1,14 @@
+/** Limits, timeouts and defaults of lib/record. */
+
+const KiB = 1024
+
+/** Versions and aliases that are named on stderr at exit as not stored; `audit` has the others. */
+export const ARTIFACT_PROBLEMS_TOLD_MAX = 5
+/** Bins of a histogram: as many as a chart can show, in a record of less than a kilobyte. */
+export const HISTOGRAM_BINS_MAX = 128
+/** A longer line is shown cut, with the number of characters that are left out. */
+export const CONSOLE_LINE_CHARS_MAX = 16 * KiB
+/** A row that progress bars may come back to is final after this (ms): they go down and up at once. */
+export const CONSOLE_SETTLE_MS = 100
+/** Rows that a cursor may come back to: more bars than a screen has lines. */
+export const CONSOLE_ROWS_MAX = 64

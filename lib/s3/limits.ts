@@ -1,0 +1,23 @@
+/** Limits, timeouts and defaults of lib/s3. */
+
+const MiB = 1024 * 1024
+const MINUTE = 60_000
+
+/** S3 documents occasional 500 and 503 answers, so a call is made this often before it counts as failed. */
+export const S3_TRIES = 3
+/** The pause (ms) before the second try. It doubles with each further try. */
+export const S3_RETRY_MS = 200
+/** A page of a listing has 1,000 keys of at most 1,024 bytes, and each byte may be escaped. */
+export const S3_PAGE_BYTES_MAX = 8 * MiB
+/** Credentials are read again after this time (ms), because temporary ones are replaced while a job runs. */
+export const S3_CREDENTIALS_MS = 5 * MINUTE
+/** So many objects are transferred at once, and so many parts of each. */
+export const [S3_OBJECTS_AT_ONCE, S3_PARTS_AT_ONCE] = [8, 4] as const
+/** Some servers copy all parts to join them. They are given time for so many bytes per ms (10 MB/s). */
+export const S3_JOIN_RATE_MIN = 10_000
+/** While a server joins parts, progress is reported this often (ms). */
+export const S3_JOIN_REPORT_MS = 1000
+/** An upload that waits for the lock of gc looks again after this time (ms). */
+export const S3_LOCK_POLL_MS = 3000
+/** The records of one batch of assets, and a manifest that is still merged with the next, have this size. */
+export const S3_ASSETS_BYTES = MiB

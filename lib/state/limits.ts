@@ -1,0 +1,60 @@
+/** Limits, timeouts and defaults of lib/state. */
+
+const MiB = 1024 * 1024
+
+/** Damaged entries of a ledger that are named, in an audit that a person reads; the rest is counted. */
+export const DAMAGES_MAX = 10
+/** Memory of open rows; above it the oldest rows seal partial. */
+export const OPEN_ROWS_BYTES_MAX = 256 * MiB
+/** Steps in a seal note: twice what fits OPEN_ROWS_BYTES_MAX at 200 bytes each; a damaged one claims more. */
+export const SEAL_STEPS_MAX = OPEN_ROWS_BYTES_MAX / 100
+/**
+ * Large blocks kept for the next row (bytes): some seconds' worth at 4,096 ranks; more goes back to the heap.
+ */
+export const SPARE_BLOCK_BYTES_MAX = 64 * MiB
+/**
+ * A life still seen alive this long (ms) after another of its rank began is its rival: above beat and clock
+ * skew.
+ */
+export const RANK_OVERLAP_MS = 2000
+/** A life not heard of for this long (ms) is followed by the next of its rank: ten beats. */
+export const HEIR_AFTER_MS = 5000
+/**
+ * Health: steps per rank that pace and lateness are judged by, and how many it takes to judge: enough for a
+ * median, few enough that a change shows within seconds.
+ */
+export const PACE_STEPS = 16
+export const PACE_MIN = 8
+/** A rank is a straggler when its own part of a step takes this many times as long as that of the others. */
+export const STRAGGLER_RATIO = 1.5
+/** … and it is this far behind (ms): twice the time that records may be on their way. */
+export const STRAGGLER_BEHIND_MS = 500
+/** … or it logs each step this much later (ms): clocks of two nodes differ by about a millisecond. */
+export const LATE_MS_MIN = 5
+/** … after this many steps in which no rank got ahead: ranks that run freely have drifted apart by then. */
+export const LOCKSTEP_MIN = 50
+/** A rank has stopped after this long without a record (ms), and this many times its usual pause. */
+export const HANG_AFTER_MS = 10_000
+export const HANG_FACTOR = 10
+/** All ranks silent at one step count as a hang after this (ms): most evaluations are shorter. */
+export const HANG_ALL_AFTER_MS = 60_000
+/** Metrics in status.json (1.5 MB). For a run that has more, readers replay the ledger. */
+export const SNAPSHOT_METRICS_MAX = 10_000
+/** … fewer where metrics times ranks would exceed this many values, of 24 bytes each in the aggregator … */
+export const SNAPSHOT_VALUES_MAX = 500_000
+/** … but at least this many, which is also all that earlier versions wrote. */
+export const SNAPSHOT_METRICS_MIN = 200
+/** Newest assets that `status` lists; all are counted. */
+export const ASSETS_SHOWN_MAX = 1000
+/** Histograms and confusion matrices that `status` lists by name. */
+export const COUNTS_SHOWN_MAX = 1000
+/** Closed rows that have changed are sent anew after this (ms): it costs a reading of the ledger … */
+export const AMEND_AFTER_MS = 30_000
+/** … or as soon as so many steps of metrics have changed: what is to be sent is kept in memory until then. */
+export const AMEND_ROWS_MAX = 65_536
+/** Rows that are built at once when one decision closes many. */
+export const STREAM_ROWS = 1024
+/** One entry of the step index covers at most this many batches and records: some milliseconds to read. */
+export const [STEP_INDEX_BATCHES, STEP_INDEX_RECORDS] = [256, 65_536] as const
+/** Step ranges per entry of the index. Further layouts share a range, which only costs extra reads. */
+export const STEP_INDEX_RANGES = 8

@@ -1,0 +1,47 @@
+/** Limits, timeouts and defaults of lib/ui. */
+
+/** First port of `rankzero ui`, and how many after it are tried when it is taken. */
+export const [UI_PORT, UI_PORTS_TRIED] = [6006, 50] as const
+/** Buckets kept of one metric, several for each column of a screen, and of all metrics of a run (200 MB). */
+export const [SERIES_BUCKETS_MAX, SERIES_OF_RUN_MAX] = [16_384, 2_000_000] as const
+/** Metrics that one request may ask for: those on a screen are some dozen. */
+export const SERIES_ASKED_MAX = 256
+/** A long run is read in slices of this many ms, so that other requests are answered meanwhile … */
+export const UI_SLICE_MS = 20
+/** … and a request waits this long (ms) for it, then gets what is there. */
+export const UI_READ_MS = 400
+/**
+ * Runs whose rows are kept. Of more, those go that nobody has looked at for so long (ms): a page that
+ * compares them all asks for them every 2 s, and would have them read anew each time.
+ */
+export const [UI_RUNS_OPEN_MAX, UI_RUN_UNSEEN_MS] = [128, 30_000] as const
+/** Lines of the console that are kept of one run (some 200 MB): later ones are left out. */
+export const UI_LINES_MAX = 2_000_000
+/** Maps of ranks and curves of single ranks that are kept. */
+export const POINTS_KEPT_MAX = 8
+/** Steps of a histogram, and of a confusion matrix, that the page shows: of more, some are left out … */
+export const COUNTS_STEPS_MAX = { histogram: 128, confusion: 32 } as const
+/** … and more are where many ranks log many of them: of a run, the server keeps so many bytes of records. */
+export const COUNTS_KEPT_BYTES_MAX = 100_000_000
+/** Steps of each that stay in any case. */
+export const COUNTS_STEPS_MIN = 8
+/** Bins of a histogram on the page: twice as many would be lines of one pixel. */
+export const BINS_SHOWN_MAX = 64
+/** Classes of a confusion matrix that fit on a screen: of more, those that are confused most. */
+export const CLASSES_SHOWN_MAX = 24
+/** Columns of a map of ranks, and the part of the time that reading it anew may take while a run goes on. */
+export const [MAP_COLUMNS_MAX, MAP_COST_MAX] = [512, 0.01] as const
+/** A saved page: buckets of all its charts (some MB), lines of each run's console, and runs. */
+export const [SAVED_BUCKETS_MAX, SAVED_LINES_MAX, SAVED_RUNS_MAX] = [100_000, 2000, 100] as const
+/** … and steps of all histograms and confusion matrices (0.1 kB each). */
+export const SAVED_COUNTS_MAX = 3000
+/** … and versions with a page of their own. Their manifests are read until they have listed so many files. */
+export const [SAVED_VERSIONS_MAX, SAVED_FILES_READ_MAX] = [100, 200_000] as const
+/** Rows on one page of a table of names, versions or files; and metrics that a table of versions shows. */
+export const [ARTIFACT_ROWS_SHOWN, VERSION_METRICS_SHOWN] = [50, 4] as const
+/** Versions whose list of files the server keeps. */
+export const FILE_LISTS_KEPT_MAX = 3
+/** A lineage graph goes so many steps in each direction, with so many nodes at each step. */
+export const [LINEAGE_DEPTH_MAX, LINEAGE_WIDTH_MAX] = [4, 8] as const
+/** Points of the chart of stored bytes: about one for each pixel. */
+export const GROWTH_POINTS_MAX = 1000
