@@ -21,8 +21,9 @@ import { mayDrain } from '../session/core-session.ts'
 import { finalStatus } from '../session/core-status.ts'
 import { Session, type SessionNote } from '../session/index.ts'
 import type { State } from '../state/index.ts'
-import { lostMembers } from '../state/lost.ts'
+import { lostMembers, silentMembers } from '../state/lost.ts'
 import { askedByInit, drainFacts, endFacts, headNames, unsaid } from '../state/session-facts.ts'
+import type { NoteDraft } from '../state/types.ts'
 import { encodeFrame, type Bodies, type EndRequest, type FrameType } from '../wire/index.ts'
 import { Committer } from './commit.ts'
 import { Wake } from './core-wake.ts'
@@ -33,7 +34,6 @@ import { listen, showToOthers, type Ears } from './listen.ts'
 import { createRun, isFenced, takeFence, type Fence, type Loaded, type Served } from './open.ts'
 import type { AggregatorOptions } from './options.ts'
 import { ReplayReporter, restore, type Restored } from './replay.ts'
-import { sealAll } from './seal-all.ts'
 import { StatusWriter } from './status-writer.ts'
 import { Versions } from './versions.ts'
 
@@ -417,5 +417,14 @@ export class Aggregator {
     this.fence?.release()
     this.ledger?.close()
     this.won.election.release()
+  }
+}
+
+/** Ends and verdicts on suspects come first, the seals build on them. */
+async function sealAll(state: State, committer: Committer, clock: () => number): Promise<void> {
+  const due = (now: number): NoteDraft[] => [...silentMembers(state, now), ...state.drain(now)]
+  for (let notes = due(clock()); notes.length > 0; notes = due(clock())) {
+    for (const note of notes) committer.push(note)
+    await committer.settled()
   }
 }

@@ -1,6 +1,5 @@
 /** Deliberate mistakes in the code under test: each must break a law. */
 import type { Mutation } from './mutation.ts'
-import { JOURNAL_MUTATIONS } from './mutations-journal.ts'
 
 const ONCE = 'every point once'
 const ROWS = 'rows follow from points'
@@ -360,5 +359,9 @@ export const MUTATIONS: readonly Mutation[] = [
     find: 'Math.max(members.firstJoinAt, woke)', replace: 'members.firstJoinAt',
     laws: [TIME], knobs: ['kill-aggregator', 'cut'], seed: 150,
   },
-  ...JOURNAL_MUTATIONS,
+  {
+    what: 'a weight is forgotten when its record goes to another directory', file: 'lib/journal/writer.ts',
+    find: '    this.#flags = flags\n    return written', replace: '    return written',
+    laws: ['what is logged is written'], knobs: ['disk-full', 'small-journal'],
+  },
 ]
