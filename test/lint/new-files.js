@@ -9,6 +9,8 @@ import { join, resolve } from 'node:path'
 
 /** Files of this commit and before were written without a linter. */
 export const BASE = 'c1a14fb2dd4be325a47aa787d8e70d98df35a184'
+/** Files of this commit and before were written without a formatter. */
+export const FORMAT_BASE = '2d7402f6699b47563f9967f3165da9fd4630cd2d'
 const FETCH_MS_MAX = 60_000
 
 /**
@@ -28,7 +30,8 @@ export function newFiles(root, base = BASE) {
   if (top.out !== '') return { files: [], from: `unknown: ${top.failed ?? 'this folder is no git checkout'}` }
   const start = startOf(git, base)
   if (start === null) return { files: [], from: 'unknown before the first commit' }
-  return { files: addedSince(git, root, start.commit), from: start.words }
+  const moved = movedSince(git, start.commit)
+  return { files: addedSince(git, root, start.commit).filter((path) => !moved.has(path)), from: start.words }
 }
 
 /** The commit to compare with, and how it was found; null where there is none. */
@@ -47,6 +50,17 @@ function startOf(git, base) {
   const remedy = shallow ? '`git fetch --unshallow` gets it' : 'BASE in test/lint/new-files.js names it'
   const words = `since ${oldest.slice(0, 7)}, the oldest commit here: ${short} is missing (${remedy})`
   return { commit: oldest, words }
+}
+
+/** Today's paths of the files of `commit`. One diff would lose a file that was moved, then rewritten. */
+function movedSince(git, commit) {
+  const paths = new Set(git(['ls-tree', '-r', '--name-only', commit]).out?.split('\n'))
+  const log = git(['log', '--reverse', '--format=', '--name-status', '--diff-filter=RD', '-M', `${commit}..`])
+  for (const line of log.out?.split('\n') ?? []) {
+    const [, from, to] = line.split('\t')
+    if (paths.delete(from) && to !== undefined) paths.add(to)
+  }
+  return paths
 }
 
 function addedSince(git, root, commit) {

@@ -89,3 +89,10 @@ test('an export tells that it has no git', () => {
   git(place, 'init', '--quiet')
   expect(newFiles(root, base)).toEqual({ files: [], from: 'unknown: this folder is no git checkout' })
 })
+
+test('a file that was moved, and rewritten later, is not new', () => {
+  renameSync(join(origin, 'older.ts'), join(origin, 'moved.ts'))
+  commit({})
+  commit({ 'moved.ts': lines('rewritten') })
+  expect(newFiles(origin, base).files).toEqual(['second.ts', 'third.ts'])
+})

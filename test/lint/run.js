@@ -1,6 +1,7 @@
 /**
  * `npm run lint [-- --fix]`: files added since BASE (new-files.js) go through oxlint or ruff, by the rules in
  * .oxlintrc.json and ruff.toml; the whole Python client, and new Python programs, through `mypy --strict`.
+ * Files added since FORMAT_BASE are also formatted, by oxfmt or `ruff format`.
  * ruff and mypy are installed into .cache/lint when that is not there.
  */
 import { spawn } from 'node:child_process'
@@ -8,7 +9,7 @@ import { existsSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { keyOf, makeSteps } from '../setup/steps.js'
-import { newFiles } from './new-files.js'
+import { FORMAT_BASE, newFiles } from './new-files.js'
 
 const ROOT = join(import.meta.dirname, '../..')
 const VENV = join(ROOT, '.cache/lint')
@@ -72,8 +73,23 @@ async function checkScripts(files) {
   return check('oxlint', process.execPath, [oxlint, ...fix, ...files])
 }
 
+async function checkFormat(scripts, python) {
+  const mode = fix.includes('--fix') ? [] : ['--check']
+  const oxfmt = join(ROOT, 'node_modules/oxfmt/bin/oxfmt')
+  const good = [
+    scripts.length === 0 || await check('oxfmt', process.execPath, [oxfmt, ...mode, ...scripts]),
+    python.length === 0 || await check('ruff format', join(VENV, 'bin/ruff'), ['format', ...mode, ...python]),
+  ]
+  if (good.includes(false)) console.error('lint: `npm run lint -- --fix` formats these files')
+  return good.every(Boolean)
+}
+
+const byLanguage = (files) =>
+  [/\.([cm]?[jt]s|tsx)$/, /\.pyi?$/].map((kind) => files.filter((file) => kind.test(file)))
+
 const { files, from } = newFiles(ROOT)
-const [scripts, python] = [/\.[cm]?[jt]s$/, /\.pyi?$/].map((kind) => files.filter((file) => kind.test(file)))
+const [scripts, python] = byLanguage(files)
 console.log(`lint: ${scripts.length} new scripts and ${python.length} new Python files (${from})`)
 const results = await Promise.all([checkScripts(scripts), checkPython(python)])
+results.push(await checkFormat(...byLanguage(newFiles(ROOT, FORMAT_BASE).files)))
 if (!results.every(Boolean)) process.exitCode = 1
