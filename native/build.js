@@ -46,7 +46,7 @@ function compile(out, argumentsFor) {
   return error?.code === 'ENOENT' ? `no C compiler (${cc})` : `${cc} failed: ${failure}`
 }
 
-/** lib/python/rankzero/compiled.py loads the writer only if this fits. */
+/** lib/python/rankzero/_journal/native.py loads the writer only if this fits. */
 function stampWriter() {
   const { version } = JSON.parse(readFileSync(join(here, '..', 'package.json'), 'utf8'))
   writeFileSync(`${writer}.stamp`, `${version} ${crcOfZlib(readFileSync(writer))}\n`)

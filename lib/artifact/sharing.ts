@@ -1,5 +1,5 @@
 /**
- * Permissions of a store that several Unix users share. lib/python/rankzero/store.py has the same rules.
+ * Permissions of a store that several Unix users share. rankzero/_base/store.py has the same rules.
  *
  * A new store is open to those who may write to the runs directory, and otherwise private. After that the
  * mode of the store decides the modes of its files, not the umask: one user's strict umask must not lock the

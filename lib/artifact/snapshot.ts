@@ -1,6 +1,6 @@
 /**
  * What `run.artifact()` does before it returns: it lists the files and, by default, copies them.
- * lib/python/rankzero/snapshot.py is the same for Python. The directory `.assets/snapshots` has:
+ * lib/python/rankzero/_media/snapshot.py is the same for Python. The directory `.assets/snapshots` has:
  *
  *     <id>/files.json   the inventory. It is written last, so a snapshot without one is unfinished
  *     <id>/<n>          the copy of the inventory's n-th file

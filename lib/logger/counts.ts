@@ -2,7 +2,7 @@
  * Histograms and confusion matrices, of whatever a user passes.
  *
  * In: numbers, or classes. Out: the body of a record; an Error in words where something is neither.
- * Invariant: lib/python/rankzero/histogram.py and confusion.py say the same of the same values.
+ * Invariant: lib/python/rankzero/_media/histogram.py and confusion.py say the same of the same values.
  */
 import { RECORD_BYTES_MAX } from '../journal/limits.ts'
 import { cellsOf, inOrder, type Confusion } from '../record/confusion.ts'

@@ -58,7 +58,7 @@ function chunk(kind: string, body: Buffer): Buffer {
   return out
 }
 
-/** The same mapping as in lib/python/rankzero/pixels.py. */
+/** The same mapping as in lib/python/rankzero/_media/pixels.py. */
 function bytesOf(data: ArrayLike<number>, warn: Warn): ArrayLike<number> {
   if (data instanceof Uint8Array || data instanceof Uint8ClampedArray) return data
   const numbers = Float64Array.from(data, numberOf)

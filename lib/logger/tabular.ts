@@ -1,4 +1,4 @@
-/** Converts rows, columns and CSV files to CSV, with the same bytes as lib/python/rankzero/tabular.py. */
+/** Converts rows, columns and CSV files to CSV, with the same bytes as rankzero/_media/tabular.py. */
 import { Buffer } from 'node:buffer'
 import { closeSync, fstatSync, readFileSync } from 'node:fs'
 import { extname } from 'node:path'

@@ -4,7 +4,7 @@
  * In: numbers, or histograms. Out: one histogram. Invariant: merging the histograms of parts gives the bins
  * of the whole, to the last count, whatever the parts and their order are. That is why the width of a bin is
  * a power of two, and the smallest that fits: two bins of one width are exactly one of the next.
- * lib/python/rankzero/histogram.py does the same in Python.
+ * lib/python/rankzero/_media/histogram.py does the same in Python.
  */
 import { HISTOGRAM_BINS_MAX } from './limits.ts'
 

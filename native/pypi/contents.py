@@ -42,7 +42,7 @@ class Build:
         os.mkdir(folder)
         parts = compiled_parts(self._root, self._modules, folder, target, cross)
         if WRITER in parts:
-            # rankzero/compiled.py loads the writer only if this fits.
+            # rankzero/_journal/native.py loads the writer only if this fits.
             stamp = "%s %d\n" % (version_of(self._root), zlib.crc32(parts[WRITER]))
             parts[WRITER + ".stamp"] = stamp.encode()
         package = {

@@ -92,7 +92,7 @@ def _stand_in(zig: List[str], folder: str) -> None:
 
 
 def _compile_own(root: str, modules: str, folder: str, compiler: List[str], is_mac: bool) -> bool:
-    """The addon and Python's C writer. rankzero works without them, too: lib/base/native.ts, compiled.py."""
+    """The addon and Python's C writer. rankzero works without them, too: lib/base/native.ts, native.py."""
     # Relative, so that no path of this machine gets into the file.
     sources = sorted(os.path.relpath(path, root) for path in glob(os.path.join(root, "native", "*.c")))
     compiler = [

@@ -15,7 +15,7 @@
 #include "../rankzero.h"
 #include "abi.h"
 
-/* Raise it here and in compiled.py when the record, or any attribute that is named in this file, changes. */
+/* Raise it here and in native.py when the record, or any attribute that is named in this file, changes. */
 #define INTERFACE 2
 #define STEP_MAX ((1LL << 53) - 1)
 #define NO_STEP (-1)
@@ -25,7 +25,7 @@ enum { KIND_VALUES = 2, FLAG_WEIGHT = 1, CELL_EVEN = 16, CELL_ODD = 18, CELL_HEA
 typedef struct { uint32_t commit, size; uint64_t mark; uint32_t layout, count; double step, time; } Head;
 #define COMMIT_BYTES sizeof(uint32_t)
 
-/* The base classes; compiled.py describes their fields. */
+/* The base classes; _journal/native.py describes their fields. */
 enum { SEQ, POINTS, AT, END, LAP, CURSOR_FIELDS };
 typedef struct { PyObject head; long long first, last; } Span;
 typedef struct { PyObject head; long long cursor[CURSOR_FIELDS]; uint32_t seed; } Journal;

@@ -18,7 +18,7 @@ const sha256 = (bytes: Uint8Array): string => createHash('sha256').update(bytes)
 /** Bodies of assets, and why others have none, as Python says. */
 const pythons = (dir: string, sources: string): unknown => JSON.parse(python(`
 import json, sys
-from rankzero.assets import asset_body
+from rankzero._media.assets import asset_body
 def body(source, name=None, kind="asset", step=None, metadata=None):
     try:
         return asset_body(${JSON.stringify(dir)}, source, name, kind, step, metadata)
@@ -132,7 +132,7 @@ describe('the store of contents', () => {
     const dir = scratch('disk')
     const said = python(`
 import os, subprocess, sys
-from rankzero.assets import asset_body
+from rankzero._media.assets import asset_body
 path = os.path.join(${JSON.stringify(dir)}, "model.bin")
 with open(path, "wb") as file:
     file.truncate(200_000_000)

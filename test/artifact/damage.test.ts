@@ -32,7 +32,7 @@ it.each([10, 1 << 20, STAMP_FROM_BYTES])('logging a file of %i bytes again repai
   const asVersion = () => storePart({ ...order, at: Date.now() }, known, () => {})
   for (const log of [
     asVersion, asVersion, () => keep(parent, path), () => keep(parent, bytes),
-    () => python(`from rankzero.assets import keep; keep("${parent}", "${path}")`),
+    () => python(`from rankzero._media.assets import keep; keep("${parent}", "${path}")`),
   ]) {
     damage(stored)
     await log()

@@ -69,7 +69,7 @@ it('both users log, use, get, move aliases and remove the versions of the other'
   for (const run of place.runs()) expect(statSync(join(place.dir, run, 'endpoint.json')).mode & 0o77).toBe(0)
 }, 180_000)
 
-const ASSET = `import os; from rankzero.assets import keep; keep(os.environ["RANKZERO_DIR"], b"bytes")`
+const ASSET = `import os; from rankzero._media.assets import keep; keep(os.environ["RANKZERO_DIR"], b"bytes")`
 
 it('a private store stays private until its owner runs the command that the error gives', async () => {
   share(0o2775)

@@ -15,7 +15,7 @@ interface Options { copy?: boolean; rank?: number; sharded?: boolean; path?: str
 export interface Taken { fields: Snapshot; warnings: string[]; path: string; rank: number }
 
 const TAKE = `import json, sys
-from rankzero.snapshot import take_snapshot
+from rankzero._media.snapshot import take_snapshot
 warnings = []
 print(json.dumps([take_snapshot(*json.load(sys.stdin), warnings.append), warnings]))`
 

@@ -100,7 +100,7 @@ it(`versions have the bytes of the call, whatever happens to the files (seed ${S
 const WITHOUT_STORER = 'mount --bind /bin/false /usr/bin/nice'
 
 it('sync stores what a pod has left, and the end of the run removes an unfinished snapshot', async () => {
-  const train = script(place, `import os, signal, time, rankzero, rankzero.snapshot
+  const train = script(place, `import os, signal, time, rankzero, rankzero._media.snapshot
 run = rankzero.init()
 for policy in "mutable", "immutable":
     with open(policy, "w") as file:
@@ -110,7 +110,7 @@ os.unlink("mutable")
 status = run.dir + "/status.json"
 while not os.path.exists(status) or '"immutable"' not in open(status).read():
     time.sleep(0.05)
-rankzero.snapshot._write_inventory = lambda *_: os.kill(os.getpid(), signal.SIGKILL)
+rankzero._media.snapshot._write_inventory = lambda *_: os.kill(os.getpid(), signal.SIGKILL)
 run.artifact("killed", "immutable")`)
   await container('pod-x7k2', [...RUN, '--', PYTHON, train], WITHOUT_STORER)
   expect(leftovers().filter((name) => !name.includes('.'))).toHaveLength(2)

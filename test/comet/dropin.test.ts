@@ -135,7 +135,7 @@ print(json.dumps([name for name in dir(Experiment) if not name.startswith("_")])
   const theirs = JSON.parse(stdout.split('\n').find((line) => line.startsWith('['))!) as string[]
   const [page, methods] = JSON.parse(python(`import json
 from rankzero.comet import Experiment
-from rankzero.comet_methods import METHODS, page
+from rankzero._compat.comet.methods import METHODS, page
 print(json.dumps([page(), {name: [kind, name in dir(Experiment)] for name, (kind, _) in METHODS.items()}]))
 `)) as [string, Record<string, [string, boolean]>]
   expect(Object.keys(methods).sort()).toEqual(theirs.sort())
@@ -149,7 +149,7 @@ print(json.dumps([page(), {name: [kind, name in dir(Experiment)] for name, (kind
 const PICTURES = `import io
 import numpy
 from PIL import Image
-from rankzero import comet_assets as ours
+from rankzero._media import convert as ours
 
 def pixels(png):
     return numpy.asarray(Image.open(io.BytesIO(png))).ravel().tolist()

@@ -133,7 +133,7 @@ describe('the Python client', () => {
     const sizes = ['4096', '4 MiB', '4  MB', '1.5k', '4 apples', '', 12]
     const paths = ['/a/../b', '~/x', '~', ' my dir ', '~other/x', '', 5]
     const code = `import json, sys
-from rankzero import settings
+from rankzero._base import settings
 def of(read, raw):
     try: return read(raw)
     except ValueError: return None
@@ -177,7 +177,7 @@ describe('settings of another process', () => {
   })
 
   it('are made absolute by the Python client too, by the same variables', () => {
-    const file = new URL('../../lib/python/rankzero/agent.py', import.meta.url)
+    const file = new URL('../../lib/python/rankzero/_logger/agent.py', import.meta.url)
     const [, names = ''] = /^PATHS = \(([^)]*)\)/m.exec(readFileSync(file, 'utf8')) ?? []
     expect(names.match(/\w+/g)!.sort()).toEqual([...PATH_VARIABLES].sort())
   })

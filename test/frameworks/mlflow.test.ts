@@ -91,7 +91,7 @@ with mlflow.start_run() as run:
     const place = scripts()
     const { stdout } = await place.alone([place.python, '-c', `
 import mlflow
-from rankzero import large_files
+from rankzero._compat import large_files
 large_files.ASSET_BYTES_MAX = 3
 with mlflow.start_run() as run:
     mlflow.log_text("weights", "model.txt")

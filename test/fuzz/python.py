@@ -12,17 +12,17 @@ import tempfile
 import time
 import traceback
 
-from rankzero.above import is_supervised
-from rankzero.cli import cli_of
+from rankzero._rank.supervisor_env import is_supervised
+from rankzero._base.find_command import cli_of
 from rankzero.errors import RankzeroError
-from rankzero.format import PAGE_BYTES, encode_header, json_bytes
-from rankzero.header import OwnerHeader
-from rankzero.meeting import head_candidates, launched_by, meeting_id
-from rankzero.process import Facts, ProcessFact
-from rankzero.rank import Explicit, identify, parse_owner
-from rankzero.settings import read_settings
-from rankzero.start import _has_ended
-from rankzero.values import cut_text, is_name, json_number, number_of, plain, step_of
+from rankzero._base.format import PAGE_BYTES, encode_header, json_bytes
+from rankzero._journal.header import OwnerHeader
+from rankzero._rank.rendezvous import head_candidates, launched_by, meeting_id
+from rankzero._base.process import Facts, ProcessFact
+from rankzero._rank.detect import Explicit, identify, parse_owner
+from rankzero._base.settings import read_settings
+from rankzero._logger.start import _has_ended
+from rankzero._base.values import cut_text, is_name, json_number, number_of, plain, step_of
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ENV = os.path.join(HERE, "..", "rank", "env")

@@ -12,9 +12,9 @@ const segmentsIn = (dir: string): string[] => readdirSync(dir).filter((name) => 
 const CLIENT = resolve(import.meta.dirname, '../../lib/python')
 const WEIGHTED = `
 import os, sys
-from rankzero.journal import Journal
-from rankzero.layouts import Layout
-from rankzero.place import JournalOptions, find_place
+from rankzero._journal.writer import Journal
+from rankzero._journal.layouts import Layout
+from rankzero._journal.files import JournalOptions, find_place
 origin = {"instance": "ab" * 16, "meeting": "0" * 32, "run": None, "role": "worker", "rank": 0, "node": "n",
           "worldSize": 1, "localRank": 0, "bootId": "", "pidns": 0, "pid": os.getpid(), "procStart": 0,
           "startedAt": 1, "dir": sys.argv[1], "cli": ""}

@@ -130,7 +130,7 @@ it('a trainer that is started by itself, and by a Python that has no rankzero', 
 })
 
 it('the C writer comes with it, also for a Python that has no rankzero', () => {
-  const code = 'from rankzero.compiled import writer, WHY_PURE; print(writer is not None, WHY_PURE)'
+  const code = 'from rankzero._journal.native import writer, WHY_PURE; print(writer is not None, WHY_PURE)'
   const forOthers = { PYTHONPATH: join(site, 'rankzero_command/lib/python') }
   for (const [program, env] of [[join(bin, 'python'), {}], [PYTHON, forOthers]] as const) {
     expect(execFileSync(program, ['-B', '-c', code], { env, cwd: home, encoding: 'utf8' })).toBe('True \n')

@@ -101,7 +101,7 @@ describe('the client that pip installed', () => {
     return { site, main: join(site, main), node: join(site, node) }
   }
   const find = `
-from rankzero.cli import cli_of
+from rankzero._base.find_command import cli_of
 from rankzero.errors import RankzeroError
 import os, rankzero
 try:

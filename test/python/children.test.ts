@@ -27,7 +27,7 @@ if pid == 0:
     sys.exit(3)
 os.waitpid(pid, 0)
 run.log({"x": 1}, step=1)
-from rankzero.process import content_of
+from rankzero._base.process import content_of
 print(content_of("/proc/locks").count("POSIX") > 0)
 `, {}, program)
     expect([status, stderr]).toEqual([0, ''])

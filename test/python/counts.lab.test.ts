@@ -13,8 +13,8 @@ it('NumPy and torch give the bins that Node gives the same numbers, in pieces of
   const said = python(`
 import json, sys
 import numpy as np, torch
-from rankzero import histogram
-from rankzero.histogram import histogram_of
+from rankzero._media import histogram
+from rankzero._media.histogram import histogram_of
 histogram.PIECE = 13
 for line in sys.stdin:
     values = np.frombuffer(bytes.fromhex(line.strip()))
@@ -34,7 +34,7 @@ it('values of any type, and counts with edges', () => {
   const said = python(`
 import json, warnings
 import numpy as np, torch
-from rankzero.histogram import histogram_of
+from rankzero._media.histogram import histogram_of
 warnings.simplefilter("error")
 np.seterr(all="raise")
 same = [1.5, -2.0, 3.0, 3.0]
@@ -96,7 +96,7 @@ it('classes of arrays and tensors, and a ready matrix', () => {
   const said = python(`
 import json
 import numpy as np, torch
-from rankzero.confusion import confusion_of
+from rankzero._media.confusion import confusion_of
 actual, predicted = [0, 2, 2], [0, 2, 1]
 print(json.dumps([
     confusion_of(actual, predicted, None), confusion_of(np.array(actual), torch.tensor(predicted), None),

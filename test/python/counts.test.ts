@@ -15,7 +15,7 @@ it('a histogram has the bins that Node gives the same numbers, whole or in parts
   const all = fc.sample(fc.array(MIXED, { maxLength: 60 }), { numRuns: 500, seed: 7 })
   const said = python(`
 import json, struct, sys
-from rankzero.histogram import histogram_of
+from rankzero._media.histogram import histogram_of
 for line in sys.stdin:
     data = bytes.fromhex(line.strip())
     values = list(struct.unpack("<%dd" % (len(data) // 8), data))
@@ -40,7 +40,7 @@ it('counts with edges become the same in Python and Node', () => {
   }))
   const said = python(`
 import json, sys
-from rankzero.histogram import histogram_of
+from rankzero._media.histogram import histogram_of
 for line in sys.stdin:
     bins = json.loads(line)
     print(json.dumps(histogram_of((bins["counts"], bins["edges"]))))

@@ -7,11 +7,11 @@ import mmap
 import os
 import sys
 
-from rankzero import journal as module
-from rankzero.format import Kind, encode_header
-from rankzero.journal import Journal
-from rankzero.layouts import Layout
-from rankzero.place import Place
+from rankzero._journal import writer as module
+from rankzero._base.format import Kind, encode_header
+from rankzero._journal.writer import Journal
+from rankzero._journal.layouts import Layout
+from rankzero._journal.files import Place
 
 clock = 0
 

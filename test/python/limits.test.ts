@@ -3,7 +3,7 @@ import * as limits from '../reference/limits.ts'
 import { python } from './kit.ts'
 
 it('the numbers of the Python client are those of lib/', () => {
-  const code = 'import json, rankzero.limits as l\n'
+  const code = 'import json, rankzero._base.limits as l\n'
     + 'print(json.dumps({n: v for n, v in vars(l).items() if n.isupper() and n not in ("KIB", "MIB")}))'
   const theirs = JSON.parse(python(code)) as Record<string, number>
   expect(Object.keys(theirs).length).toBeGreaterThan(15)

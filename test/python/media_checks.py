@@ -19,8 +19,9 @@ import polars as pl
 import pyarrow
 import torch
 from PIL import Image
-from rankzero import comet_assets, media
-from rankzero.histogram import histogram_of
+from rankzero._media import convert as comet_assets
+from rankzero._media import media
+from rankzero._media.histogram import histogram_of
 
 
 def decoded(data, layout="auto"):

@@ -3,10 +3,10 @@ import json
 import os
 import sys
 
-from rankzero.journal import Journal
-from rankzero.layouts import Layout
-from rankzero.place import JournalOptions, find_place
-from rankzero.process import boot_id, pid_namespace, proc_start
+from rankzero._journal.writer import Journal
+from rankzero._journal.layouts import Layout
+from rankzero._journal.files import JournalOptions, find_place
+from rankzero._base.process import boot_id, pid_namespace, proc_start
 
 o = json.loads(sys.argv[1])
 origin = {

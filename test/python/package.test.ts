@@ -11,6 +11,10 @@ const run = (program: string, args: string[], env: NodeJS.ProcessEnv = {}): [num
   return [done.status, `${done.stdout}${done.stderr}`]
 }
 
+const packageFiles = (site: string): string[] =>
+  readdirSync(join(site, 'rankzero'), { recursive: true, encoding: 'utf8' })
+    .filter((name) => /\.(py|typed)$/.test(name)).sort()
+
 it('pip install ./lib/python works without a network, and the package is whole', () => {
   const dir = scratch('disk')
   cpSync(CLIENT, join(dir, 'python'), { recursive: true })
@@ -20,9 +24,8 @@ it('pip install ./lib/python works without a network, and the package is whole',
     join(dir, 'python'),
   ])
   expect(status, said).toBe(0)
-  const files = readdirSync(join(CLIENT, 'rankzero')).filter((name) => /\.(py|typed)$/.test(name)).sort()
-  expect(readdirSync(join(target, 'rankzero')).filter((name) => name !== '__pycache__').sort()).toEqual(files)
-  expect(files).toContain('py.typed')
+  expect(packageFiles(target)).toEqual(packageFiles(CLIENT))
+  expect(packageFiles(target)).toEqual(expect.arrayContaining(['py.typed', '_compat/wandb/files.py']))
   const code = 'import rankzero; print(rankzero.__version__, rankzero.__file__)'
   const [, where] = run(PYTHON, ['-c', code], { PYTHONPATH: target })
   expect(where).toContain(`0.1.0 ${target}/rankzero/__init__.py`)
@@ -34,7 +37,7 @@ it('npm ships it, beside the command line that it starts', () => {
   expect(status).toBe(0)
   const [{ files }] = JSON.parse(said.slice(said.indexOf('['))) as [{ files: { path: string }[] }]
   const paths = files.map(({ path }) => path)
-  for (const name of readdirSync(join(CLIENT, 'rankzero')).filter((each) => /\.(py|typed)$/.test(each))) {
+  for (const name of packageFiles(CLIENT)) {
     expect(paths).toContain(`lib/python/rankzero/${name}`)
   }
   expect(paths).toContain('lib/python/pyproject.toml')
@@ -46,9 +49,10 @@ it('npm ships it, beside the command line that it starts', () => {
  * tells its workers apart by addresses, and `socket` which of them is our own.
  */
 const PLUGS = {
-  accelerate: ['accelerate'], beside_trackers: ['numpy'], keras: ['keras'], lightgbm: ['socket'],
+  accelerate: ['accelerate'], '_compat/tee': ['numpy'], keras: ['keras'], lightgbm: ['socket'],
   lightning: ['lightning', 'pytorch_lightning'], mlflow: ['mlflow'], mlflow_artifacts: ['mlflow'],
-  mlflow_experiments: ['mlflow'], mlflow_models: ['mlflow'], mlflow_runs: ['mlflow'],
+  '_compat/mlflow/experiments': ['mlflow'], '_compat/mlflow/models': ['mlflow'],
+  '_compat/mlflow/runs': ['mlflow'],
   transformers: ['transformers'], xgboost: ['xgboost'],
 }
 
@@ -56,7 +60,8 @@ it('its syntax is that of Python 3.8, and it imports nothing but the standard li
   const code = `
 import ast, json, pathlib, sys
 plugs = json.loads('${JSON.stringify(PLUGS)}')
-for file in pathlib.Path("${CLIENT}/rankzero").glob("*.py"):
+root = pathlib.Path("${CLIENT}/rankzero")
+for file in root.rglob("*.py"):
     tree = ast.parse(file.read_text(encoding="utf-8"), feature_version=(3, 8))
     for node in ast.walk(tree):
         names = [alias.name for alias in node.names] if isinstance(node, ast.Import) else \\
@@ -65,7 +70,7 @@ for file in pathlib.Path("${CLIENT}/rankzero").glob("*.py"):
             top = name.split(".")[0]
             is_plain = top in sys.stdlib_module_names and \\
                 top not in ("socket", "asyncio", "http", "urllib", "ssl")
-            assert is_plain or top in plugs.get(file.stem, ()), (file, name)
+            assert is_plain or top in plugs.get(str(file.relative_to(root))[:-3], ()), (file, name)
 print("good")
 `
   expect(python(code)).toBe('good\n')

@@ -30,9 +30,9 @@ function answer({ env, facts, explicit }: Case): object {
 
 const SCRIPT = `
 import json, sys
-from rankzero.meeting import head_candidates, is_alone, launched_by, meeting_id
-from rankzero.process import Facts, ProcessFact
-from rankzero.rank import Explicit, identify, is_owned_tuple, parse_owner
+from rankzero._rank.rendezvous import head_candidates, is_alone, launched_by, meeting_id
+from rankzero._base.process import Facts, ProcessFact
+from rankzero._rank.detect import Explicit, identify, is_owned_tuple, parse_owner
 from rankzero.errors import RankzeroError
 
 def camel(name):

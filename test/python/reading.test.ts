@@ -221,6 +221,6 @@ same(run.points(), ${JSON.stringify(points)})
 it('a trainer imports nothing of it', async () => {
   const { said } = await ask(`
 import json, sys, rankzero
-print(json.dumps([name for name in sys.modules if name in ("rankzero.reading", "rankzero.table")]))`)
+print(json.dumps([name for name in sys.modules if name in ("rankzero.reading", "rankzero._reader.table")]))`)
   expect(said).toEqual([])
 })

@@ -12,8 +12,8 @@ const upTo = (n: number): number[] => Array.from({ length: n }, (_, i) => i)
  * all there, once, in order; no record is broken; the end tells the right number.
  */
 function expectWhole(code: string, env: NodeJS.ProcessEnv, ring = 4 << 20, program = PYTHON): void {
-  const { stdout, stderr, journals: [left] } = leave(`import rankzero.opening
-rankzero.opening.RING_BYTES = ${ring}
+  const { stdout, stderr, journals: [left] } = leave(`import rankzero._logger.opening
+rankzero._logger.opening.RING_BYTES = ${ring}
 ${START}
 step, done = 0, []
 ${code}

@@ -11,11 +11,11 @@ import sys
 import time
 from pathlib import Path
 
-from rankzero import journal as journal_module
-from rankzero.format import AGENT_COPY, EPOCH, HEAD, OVERFLOW_DONE, TAIL
-from rankzero.place import JournalOptions, find_place
-from rankzero.recorder import Recorder
-from rankzero.summary import Summary
+from rankzero._base.format import AGENT_COPY, EPOCH, HEAD, OVERFLOW_DONE, TAIL
+from rankzero._journal import writer as journal_module
+from rankzero._journal.files import JournalOptions, find_place
+from rankzero._logger.recorder import Recorder
+from rankzero._logger.summary import Summary
 
 ORIGIN = {"instance": "ab" * 16, "dir": sys.argv[1]}
 TIME_AT = 28

@@ -135,7 +135,7 @@ describe('log() falls back silently, and doctor says why', () => {
     stamp(path)
   }
   const changeClient = (from: string, to: string) => (_: string, client: string): void => {
-    const file = join(client, 'rankzero/compiled.py')
+    const file = join(client, 'rankzero/_journal/native.py')
     writeFileSync(file, readFileSync(file, 'utf8').replace(from, to))
   }
 

@@ -116,7 +116,7 @@ for i in range(3000): run.log({"own %d" % i: i}, step=2)
 
 describe('what image(), figure(), audio() and table() make', () => {
   const made = (code: string): unknown =>
-    JSON.parse(python(`import json\nfrom rankzero import media, png\n${code}`, '', VENV_PYTHON))
+    JSON.parse(python(`import json\nfrom rankzero._media import media, png\n${code}`, '', VENV_PYTHON))
 
   it('of an array the same picture as of its numbers', () => {
     expect(made(`

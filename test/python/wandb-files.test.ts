@@ -48,7 +48,7 @@ print(run.dir)
 it('copies a large artifact out of a temporary directory, and survives an unusable dir', async () => {
   const { stdout, stderr } = await take(`
 import tempfile, wandb
-from rankzero import large_files
+from rankzero._compat import large_files
 large_files.ASSET_BYTES_MAX = 3
 run = wandb.init(dir=__file__)
 with tempfile.TemporaryDirectory() as folder:

@@ -87,7 +87,7 @@ it('a program that is started again and again has a run each time, and goes on w
 
 const SCRIPT = `
 import json, sys
-from rankzero.job import *
+from rankzero._rank.job import *
 def answer(c):
     begun = [JobRun(**one) for one in c['begun']]
     nth, again = first_of(begun, c['base'], c['rank'], c['pid'], c['restarted'])

@@ -17,16 +17,16 @@ import sys
 from types import ModuleType
 from typing import TYPE_CHECKING, Any, List, Mapping, Optional, Union
 
-from . import current
+from ._logger import current, start as _start
+from ._logger.start import init
 from .errors import RankzeroError
-from .start import init
 from .types import Run
 
 if TYPE_CHECKING:
     import os
 
+    from ._reader.registry import Artifacts
     from .reading import RunReader, Runs
-    from .registry import Artifacts
 
 __all__ = ["RankzeroError", "Run", "artifacts", "end", "init", "log", "read", "runs"]
 
@@ -91,8 +91,8 @@ def artifacts(
     name is looked up first, and the only project that `gc` cleans; default is that of the open run, else the
     setting `project`.
     """
-    from .projects import project_of
-    from .registry import Artifacts
+    from ._logger.projects import project_of
+    from ._reader.registry import Artifacts
 
     return Artifacts(dir, project_of(current.run()) if project is None else project)
 
@@ -100,7 +100,7 @@ def artifacts(
 def _former_module(name: str) -> Any:
     if name != "Artifacts":
         raise AttributeError("module 'rankzero.artifacts' has no attribute '%s'" % name)
-    from .registry import Artifacts
+    from ._reader.registry import Artifacts
 
     return Artifacts
 
@@ -109,3 +109,5 @@ def _former_module(name: str) -> Any:
 # replace the function above; one that is in sys.modules already does not.
 sys.modules[__name__ + ".artifacts"] = ModuleType(__name__ + ".artifacts")
 vars(sys.modules[__name__ + ".artifacts"])["__getattr__"] = _former_module
+# Checkpoints of earlier versions unpickle their run through `rankzero.start.in_child`.
+sys.modules[__name__ + ".start"] = _start

@@ -3,7 +3,7 @@ import os
 import sys
 from typing import List
 
-from .cli import cli_of
+from ._base.find_command import cli_of
 from .errors import RankzeroError
 
 

@@ -14,15 +14,15 @@ import time
 from contextlib import contextmanager
 from typing import Any, Dict, Iterator, List, Mapping, Optional
 
-from .aside import read_aside
-from .comet_assets import comet_key
-from .comet_files import Files, safe
-from .comet_methods import METHODS
-from .comet_names import API, Artifact, ConfusionMatrix, ExperimentConfig, login
+from ._base.bounded_io import read_aside
+from ._base.values import number_of
+from ._compat.comet.files import Files, safe
+from ._compat.comet.methods import METHODS
+from ._compat.comet.names import API, Artifact, ConfusionMatrix, ExperimentConfig, login
+from ._compat.shims import environment, missing
+from ._logger.start import init
+from ._media.convert import comet_key
 from .errors import RankzeroError
-from .shims import environment, missing
-from .start import init
-from .values import number_of
 
 __all__ = [
     "API", "Artifact", "ConfusionMatrix", "ExistingExperiment", "Experiment", "ExperimentConfig",

@@ -9,7 +9,7 @@ from typing import Any, Mapping, Optional
 
 import keras
 
-from . import start
+from ._logger import start
 
 __all__ = ["RankzeroCallback"]
 

@@ -3,7 +3,7 @@
 import socket
 from typing import Any, Callable, Dict, Mapping
 
-from . import start
+from ._logger import start
 
 __all__ = ["log_evaluation"]
 

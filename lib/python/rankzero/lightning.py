@@ -13,7 +13,7 @@ try:
 except ImportError:
     from pytorch_lightning.loggers.logger import Logger
 
-from . import start
+from ._logger import start
 from .types import Run
 
 __all__ = ["RankzeroLogger"]

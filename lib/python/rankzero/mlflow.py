@@ -19,11 +19,11 @@ from mlflow.store.entities.paged_list import PagedList
 from mlflow.store.tracking.abstract_store import AbstractStore
 from mlflow.utils.search_utils import SearchUtils
 
-from . import current, start
-from .mlflow_experiments import Experiments, now, unsupported
-from .mlflow_models import Models
-from .mlflow_runs import DEFAULT, id_of, info_of, known_runs, run_of, series_of, settle
-from .shims import say_once
+from ._compat.mlflow.experiments import Experiments, now, unsupported
+from ._compat.mlflow.models import Models
+from ._compat.mlflow.runs import DEFAULT, id_of, info_of, known_runs, run_of, series_of, settle
+from ._compat.shims import say_once
+from ._logger import current, start
 from .types import Run as OurRun
 
 NAME_TAG = "mlflow.runName"

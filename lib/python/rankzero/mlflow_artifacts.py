@@ -12,12 +12,12 @@ from typing import Any, Dict, List, Optional
 from mlflow.entities import FileInfo
 from mlflow.store.artifact.artifact_repo import ArtifactRepository
 
-from . import start
-from .assets import path_of
+from ._compat.large_files import log_copy
+from ._compat.mlflow.runs import id_of, settle
+from ._logger import start
+from ._media.assets import path_of
+from ._reader.frames import ask_json
 from .errors import RankzeroError
-from .frames import ask_json
-from .large_files import log_copy
-from .mlflow_runs import id_of, settle
 
 
 class Artifacts(ArtifactRepository):  # type: ignore[misc]

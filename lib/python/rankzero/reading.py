@@ -9,13 +9,13 @@ from math import inf
 from time import monotonic
 from typing import Any, Dict, Iterable, List, Optional, Tuple, Union
 
-from .charts import charts_html
-from .counts import Confusion, Histogram
-from .dataframes import library
-from .frames import ask_each, ask_json, ask_table
-from .shown import facts_html, last_values, rows_html
-from .table import Table
-from .texts import as_native
+from ._base.texts import as_native
+from ._reader.charts import charts_html
+from ._reader.counts import Confusion, Histogram
+from ._reader.dataframes import library
+from ._reader.display import facts_html, last_values, rows_html
+from ._reader.frames import ask_each, ask_json, ask_table
+from ._reader.table import Table
 
 Path = Union[str, "os.PathLike[str]"]
 Metrics = Union[str, Iterable[str]]

@@ -8,7 +8,7 @@ A search logs its results when it has them all: its workers get copies of the ca
 
 from typing import Any, Mapping, Optional
 
-from . import start
+from ._logger import start
 from .types import Run
 
 __all__ = ["RankzeroCallback"]

@@ -10,13 +10,14 @@ import os
 import sys
 from typing import Any, Callable, List, Mapping, Optional
 
-from . import media, start
-from .beside import Beside
-from .beside_trackers import join
-from .dtensor import is_dtensor
-from .histogram import Bins
-from .shims import missing, say_once
-from .values import number_of
+from ._base.dtensor import is_dtensor
+from ._base.values import number_of
+from ._compat.shims import missing, say_once
+from ._compat.tee import join
+from ._logger import start
+from ._logger.attachments import Beside
+from ._media import media
+from ._media.histogram import Bins
 
 _directories: List[str] = []
 MODULES = ("torch.utils.tensorboard", "tensorboardX")

@@ -9,7 +9,7 @@ from typing import Any, Dict, Mapping, Optional
 
 from transformers import TrainerCallback
 
-from . import start
+from ._logger import start
 from .types import Run
 
 __all__ = ["RankzeroCallback"]

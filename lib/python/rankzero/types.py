@@ -2,10 +2,10 @@
 import types
 from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Sequence, Tuple, Type, TypeVar
 
-from .versions import NONE, Artifact
-from .config import Config
-from .showing import Showing
-from .summary import Summary
+from ._logger.config import Config
+from ._logger.showing import Showing
+from ._logger.summary import Summary
+from ._logger.versions import NONE, Artifact
 
 REDUCES = ("mean", "sum", "min", "max", "last", "rank0")
 
@@ -198,8 +198,8 @@ class Run(Showing):
         return "<rankzero %s>" % ", ".join("%s %s" % each for each in self._shown())
 
     def _repr_html_(self) -> str:
-        from .charts import charts_html  # Trainers start without them.
-        from .shown import facts_html, last_values
+        from ._reader.charts import charts_html  # Trainers start without them.
+        from ._reader.display import facts_html, last_values
 
         facts = facts_html([*self._shown(), *last_values(self.summary.items())])
         return facts if self._known_id() is None else facts + charts_html(str(self.dir))
@@ -224,7 +224,7 @@ class Run(Showing):
         return self
 
     def __reduce__(self) -> Any:
-        from .start import in_child  # It makes runs, and stands above this.
+        from ._logger.start import in_child  # It makes runs, and stands above this.
 
         return in_child, (self.rank, self.world_size, self.local_rank, self.node)
 

@@ -12,16 +12,17 @@ import os
 from functools import partial
 from typing import Any, Callable, Dict, Mapping, Optional, Sequence, Tuple
 
-from . import media, start
-from .config import Config
-from .histogram import Bins
-from .interrupts import is_foreign
-from .shims import Missing, missing, say_once
+from ._base.interrupts import is_foreign
+from ._compat.shims import Missing, missing, say_once
+from ._compat.wandb.files import Artifact, Files
+from ._compat.wandb.names import AlertLevel, Axes, Error, Plot, Settings, errors, is_disabled, termwarn, util
+from ._compat.wandb.sweeps import run_trials, sweep
+from ._logger import start
+from ._logger.config import Config
+from ._media import media
+from ._media.histogram import Bins
 from .types import Run as OurRun
 from .types import SilentRun
-from .wandb_files import Artifact, Files
-from .wandb_names import AlertLevel, Axes, Error, Plot, Settings, errors, is_disabled, termwarn, util
-from .wandb_sweeps import run_trials, sweep
 
 __all__ = [
     "AlertLevel", "Artifact", "Audio", "Error", "Histogram", "Html", "Image", "Run", "Settings", "Table",
@@ -408,7 +409,7 @@ def login(*_: Any, **__: Any) -> bool:
 def __getattr__(name: str) -> Any:
     """Calls of the open run, such as watch() and save(): they do nothing where there is none."""
     if name == "integration":
-        from .wandb_modules import submodule
+        from ._wandb_submodules import submodule
 
         return submodule("wandb.integration")
     if name.startswith("_") or not hasattr(Run, name):

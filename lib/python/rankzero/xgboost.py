@@ -5,7 +5,7 @@ from typing import Any, Dict, Mapping, Sequence
 
 import xgboost
 
-from . import start
+from ._logger import start
 
 __all__ = ["RankzeroCallback"]
 

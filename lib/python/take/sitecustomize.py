@@ -34,14 +34,14 @@ class Taker(importlib.abc.MetaPathFinder, importlib.abc.Loader):
     def exec_module(self, module):
         name = module.__name__
         if name.startswith("wandb."):
-            return importlib.import_module("rankzero.wandb_modules").fill(module)
+            return importlib.import_module("rankzero._wandb_submodules").fill(module)
         self._busy = True
         try:
             ours = importlib.import_module("rankzero.%s" % self._tracker)
             if self._is_beside:
                 del sys.modules[name]
                 theirs = importlib.import_module(name)
-                importlib.import_module("rankzero.beside_trackers").join(self._tracker, theirs, ours)
+                importlib.import_module("rankzero._compat.tee").join(self._tracker, theirs, ours)
                 sys.modules[name] = theirs
             else:
                 # Who imports it gets what is found here. With a path, modules below it are asked for.

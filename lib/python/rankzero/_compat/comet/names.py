@@ -1,0 +1,60 @@
+"""What scripts import from comet_ml beside Experiment; rankzero.comet has all of it."""
+from typing import Any, List, Optional, Sequence
+
+from ..bundles import Bundle
+from ..shims import Missing, say_once
+
+
+class ExperimentConfig:
+    """What start() reads of it: `disabled`, `name` and `tags`."""
+
+    def __init__(
+        self, disabled: bool = False, name: Optional[str] = None, tags: Optional[Sequence[str]] = None,
+        **_: Any,
+    ) -> None:
+        self.disabled, self.name, self.tags = disabled, name, tags
+
+
+class ConfusionMatrix:
+    """Counts as they come; log_confusion_matrix(matrix=…) takes it."""
+
+    def __init__(
+        self, y_true: Any = None, y_predicted: Any = None, labels: Optional[Sequence[str]] = None, **_: Any
+    ) -> None:
+        self.labels = labels
+        self.true: List[Any] = []
+        self.predicted: List[Any] = []
+        if y_true is not None:
+            self.compute_matrix(y_true, y_predicted)
+
+    def compute_matrix(self, y_true: Any, y_predicted: Any, *_: Any, **__: Any) -> None:
+        self.true += list(y_true)
+        self.predicted += list(y_predicted)
+
+
+class Artifact(Bundle):
+    """Experiment.log_artifact() keeps its files as assets."""
+
+    tracker = "comet"
+
+    def __init__(self, name: str, artifact_type: str = "dataset", *_: Any, **__: Any) -> None:
+        super().__init__(name, artifact_type)
+        self.artifact_type = artifact_type
+
+    def add(self, local_path_or_data: Any, logical_path: Optional[str] = None, *_: Any, **__: Any) -> None:
+        self.include(local_path_or_data, logical_path)
+
+    def add_remote(self, uri: str, logical_path: Optional[str] = None, *_: Any, **__: Any) -> None:
+        self.refer(uri, logical_path)
+
+
+def login(*_: Any, **__: Any) -> None:
+    """The key is that of `rankzero run`: COMET_API_KEY."""
+
+
+class API(Missing):
+    """Reads what is in Comet; a rank talks to no server."""
+
+    def __init__(self, *_: Any, **__: Any) -> None:
+        say_once("comet", "API", "a rank talks to no server: use comet_ml for that, beside the training")
+        super().__init__("comet.API")

@@ -1,0 +1,167 @@
+"""Experiments of MLflow: each is a project. The directory of runs keeps those that were created.
+
+In: names, ids and tags. Out: entities of MLflow. Invariant: an experiment that a process has created is there
+for all others that use the directory, such as the other ranks, before and after its first run.
+"""
+
+import json
+import os
+import time
+from tempfile import NamedTemporaryFile
+from typing import Any, Dict, Iterator, NamedTuple, Optional, Sequence
+
+from mlflow.entities import Experiment, ExperimentTag, LifecycleStage, ViewType
+from mlflow.exceptions import MlflowException
+from mlflow.protos.databricks_pb2 import RESOURCE_ALREADY_EXISTS, RESOURCE_DOES_NOT_EXIST
+from mlflow.store.entities.paged_list import PagedList
+from mlflow.utils.search_utils import SearchUtils
+
+from ..._base.process import read_facts
+from ..._base.settings import read_settings
+from ..._rank.supervisor_env import with_supervisor_above
+from ...errors import RankzeroError
+from .runs import DEFAULT, experiment_id_of, known_runs
+
+FOLDER = ".experiments"
+
+
+class Found(NamedTuple):
+    """What is known of an experiment."""
+
+    name: str
+    tags: Dict[str, str]
+    created: int
+
+
+class Experiments:
+    """The part of a tracking store that is about experiments."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._experiments: Dict[str, Found] = {"0": Found(DEFAULT, {}, now())}
+        """Those that this process has heard of."""
+
+    def create_experiment(
+        self, name: str, artifact_location: Optional[str] = None, tags: Optional[Sequence[Any]] = None
+    ) -> str:
+        """Ranks create it at the same time: only who knows of it already is refused."""
+        key = experiment_id_of(name)
+        if key in self._experiments:
+            raise MlflowException("Experiment '%s' already exists." % name, RESOURCE_ALREADY_EXISTS)
+        self._keep(key, Found(name, {tag.key: tag.value for tag in tags or []}, now()))
+        return key
+
+    def get_experiment(self, experiment_id: str) -> Experiment:
+        found = self._find(str(experiment_id))
+        if found is None:
+            raise MlflowException(
+                "Experiment '%s' is not in this directory of runs." % experiment_id, RESOURCE_DOES_NOT_EXIST
+            )
+        return _entity(str(experiment_id), found)
+
+    def get_experiment_by_name(self, experiment_name: str) -> Optional[Experiment]:
+        """None: nobody has created it, and no run has such a project."""
+        key = experiment_id_of(experiment_name)
+        found = self._find(key)
+        return None if found is None else _entity(key, found)
+
+    def search_experiments(
+        self,
+        view_type: Any = ViewType.ACTIVE_ONLY,
+        max_results: int = 1000,
+        filter_string: Optional[str] = None,
+        order_by: Any = None,
+        page_token: Optional[str] = None,
+    ) -> Any:
+        from mlflow.utils.search_utils import SearchExperimentsUtils as Utils
+
+        known = {**_of_runs(), **{key: _read(key) for key in _kept()}, **self._experiments}
+        every = [_entity(key, one) for key, one in known.items() if one is not None]
+        active = [] if view_type == ViewType.DELETED_ONLY else every
+        ordered = Utils.sort(Utils.filter(active, filter_string), order_by or ["creation_time DESC"])
+        return PagedList(*SearchUtils.paginate(ordered, page_token, max_results))
+
+    def set_experiment_tag(self, experiment_id: str, tag: Any) -> None:
+        self.get_experiment(experiment_id)
+        found = self._experiments[str(experiment_id)]
+        self._keep(str(experiment_id), found._replace(tags={**found.tags, tag.key: tag.value}))
+
+    def delete_experiment_tag(self, experiment_id: str, key: str) -> None:
+        self.get_experiment(experiment_id)
+        found = self._experiments[str(experiment_id)]
+        left = {name: value for name, value in found.tags.items() if name != key}
+        self._keep(str(experiment_id), found._replace(tags=left))
+
+    def delete_experiment(self, experiment_id: str) -> None:
+        raise unsupported("deletes no experiment: remove the directories of its runs")
+
+    restore_experiment = delete_experiment
+
+    def rename_experiment(self, experiment_id: str, new_name: str) -> None:
+        raise unsupported("renames no experiment")
+
+    def _find(self, key: str) -> Optional[Found]:
+        found = self._experiments.get(key) or _read(key) or _of_runs().get(key)
+        if found is not None:
+            self._experiments[key] = found
+        return found
+
+    def _keep(self, key: str, found: Found) -> None:
+        self._experiments[key] = found
+        folder = _folder()
+        try:
+            os.makedirs(folder, exist_ok=True)
+            with NamedTemporaryFile("w", dir=folder, suffix=".part", delete=False) as file:
+                json.dump(found._asdict(), file)
+            os.replace(file.name, os.path.join(folder, key))
+        except OSError:
+            pass  # Where nothing can be written, it is an experiment of this process.
+
+
+def now() -> int:
+    return int(time.time() * 1000)
+
+
+def unsupported(what: str) -> RankzeroError:
+    return RankzeroError("USAGE", "rankzero %s" % what, "Use an MLflow server for that.")
+
+
+def _folder() -> str:
+    env = with_supervisor_above(os.environ, read_facts())
+    return os.path.join(read_settings({}, env, lambda line: None).dir, FOLDER)
+
+
+def _kept() -> Iterator[str]:
+    try:
+        return (name for name in os.listdir(_folder()) if name.isdigit())
+    except OSError:
+        return iter(())
+
+
+def _read(key: str) -> Optional[Found]:
+    try:
+        with open(os.path.join(_folder(), key)) as file:
+            return Found(**json.load(file))
+    except (OSError, ValueError, TypeError):
+        return None
+
+
+def _of_runs() -> Dict[str, Found]:
+    """Each project of the directory is one, whoever logged its runs."""
+    return {
+        experiment_id_of(run.project): Found(run.project, {}, run.summary["startedAt"])
+        for run in known_runs()
+        if run.project
+    }
+
+
+def _entity(experiment_id: str, found: Found) -> Experiment:
+    return Experiment(
+        experiment_id=experiment_id,
+        name=found.name,
+        artifact_location="rankzero:/",
+        tags=[ExperimentTag(key, value) for key, value in found.tags.items()],
+        lifecycle_stage=LifecycleStage.ACTIVE,
+        creation_time=found.created,
+        last_update_time=found.created,
+    )

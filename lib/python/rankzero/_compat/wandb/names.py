@@ -1,0 +1,99 @@
+"""What scripts read of wandb beside its calls; rankzero.wandb has all of it."""
+
+import sys
+import uuid
+from fnmatch import fnmatchcase
+from typing import Any, Dict, List, Mapping, Tuple
+
+from ..._base.values import step_of
+from ..shims import Missing, missing
+
+
+class Error(Exception):
+    """Scripts name it in `except`, and wandb's callbacks raise it."""
+
+
+class Settings:
+    """`mode` counts; the others have no meaning here."""
+
+    def __init__(self, **given: Any) -> None:
+        self.__dict__.update(given)
+
+    def __getattr__(self, name: str) -> Any:
+        if name.startswith("_"):
+            raise AttributeError(name)
+        return None
+
+
+class errors:
+    """wandb.errors"""
+
+    Error = CommError = UsageError = Error
+
+
+class util:
+    """wandb.util"""
+
+    @staticmethod
+    def generate_id(length: int = 8) -> str:
+        return uuid.uuid4().hex[:length]
+
+
+class telemetry:
+    """wandb.sdk.lib.telemetry, which wandb's callbacks report to. Nothing is collected."""
+
+    @staticmethod
+    def context(*_: Any, **__: Any) -> Missing:
+        return Missing("wandb.telemetry")
+
+
+def termwarn(string: str = "", *_: Any, **__: Any) -> None:
+    """Prints a message of one of wandb's callbacks."""
+    print("wandb: %s" % string, file=sys.stderr)
+
+
+class Plot:
+    """wandb.plot: of a chart of a table, that table is kept."""
+
+    def __getattr__(self, name: str) -> Any:
+        if name.startswith("_"):
+            raise AttributeError(name)
+        return lambda table=None, *_, **__: (
+            table if hasattr(table, "source") else missing("wandb", "plot.%s" % name)
+        )
+
+
+class AlertLevel:
+    INFO, WARN, ERROR = "INFO", "WARN", "ERROR"
+
+
+def is_disabled(mode: Any, settings: Any, env: Mapping[str, str]) -> bool:
+    """Whether nothing is to be recorded. `offline` is what a rank always is: it talks to no server."""
+    asked = settings.get("mode") if isinstance(settings, dict) else getattr(settings, "mode", None)
+    if mode or asked or env.get("WANDB_MODE"):
+        return (mode or asked or env.get("WANDB_MODE")) == "disabled"
+    return env.get("WANDB_DISABLED", "").lower() in ("1", "true", "yes")
+
+
+class Axes:
+    """Metrics that are drawn over another one: `define_metric("val/*", step_metric="epoch")`."""
+
+    def __init__(self) -> None:
+        self._of: List[Tuple[str, str]] = []
+        self._at: Dict[str, int] = {}
+        """The last step of each axis."""
+
+    def define(self, pattern: str, axis: str) -> None:
+        self._of.append((pattern, axis))
+
+    def by_step(self, values: Mapping[str, Any], step: int) -> Dict[int, Dict[str, Any]]:
+        """`step`: of the metrics without an axis, and of those whose axis has no whole number yet."""
+        for _, axis in self._of:
+            at = step_of(values[axis]) if axis in values else None
+            if at is not None:
+                self._at[axis] = at
+        found: Dict[int, Dict[str, Any]] = {}
+        for name, value in values.items():
+            axes = (axis for pattern, axis in self._of if fnmatchcase(name, pattern))
+            found.setdefault(self._at.get(next(axes, ""), step), {})[name] = value
+        return found

@@ -1,0 +1,135 @@
+"""Keeps an agent running for this journal: looks at its beat, starts one when there is none.
+
+The daemon is started as lib/daemon/spawn.ts does it: a shell forks it into a session of its own and leaves,
+so that it survives the trainer, its process group and a launcher that kills its tree.
+"""
+import json
+import os
+import threading
+from typing import Callable, Dict, List, Mapping, NamedTuple, Optional
+
+from .._base.limits import AGENT_START_PAUSE_MS_MAX, BEAT_STALE_MS, DAEMON_MEMORY, SHELL_MS
+from .._base.settings import read_path
+from .._base.texts import as_native
+from .._journal.disk_fault import disk_fault_text
+from .._journal.files import shm_dir
+from .._journal.writer import Journal, now_ms
+
+DOUBLE_FORK = 'exec </dev/null >/dev/null 2>&1\nexport %s\n"$@" &\n' % DAEMON_MEMORY
+NOT_FOR_DAEMONS = (
+    "NODE_OPTIONS", "NODE_CHANNEL_FD", "NODE_UNIQUE_ID", "NODE_V8_COVERAGE", "RANKZERO_OWNER",
+    "RANKZERO_DAEMON_LOG",
+)
+"""Meant for the trainer alone: options of its Node, its own loggers' marks."""
+PATHS = (
+    "RANKZERO_DIR", "RANKZERO_LOCK_DIR", "RANKZERO_SHM_DIR", "RANKZERO_SECRET_FILE", "RANKZERO_CONFIG",
+    "RANKZERO_JSONL_DIR", "RANKZERO_TENSORBOARD_DIR", "RANKZERO_WANDB_DIR", "RANKZERO_CA_BUNDLE",
+    "COMET_INCLUDE_CUSTOM_CA_BUNDLE", "COMET_CONFIG",
+    "AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE", "AWS_CA_BUNDLE",
+)
+"""Relative paths in them are made absolute, since the daemon works elsewhere; the same as in lib/config."""
+NATIVE_VARIABLES = frozenset((*PATHS, "PATH", "RANKZERO_CLI", "RANKZERO_NODE", "RANKZERO_OWNER"))
+"""They hold paths, so they stay as the locale decodes them. All other values are read as UTF-8."""
+
+
+class KeeperOptions(NamedTuple):
+    cli: Optional[List[str]]
+    """How our command line is called; None: there is none."""
+    meeting: str
+    run: Optional[str]
+    dir: str
+    env: Mapping[str, str]
+    first_start_at: int
+    """When the first agent may be started (ms): later where somebody else is expected to do it."""
+    say: Callable[[str], None]
+
+
+class AgentKeeper:
+    def __init__(self, journal: Journal, options: KeeperOptions) -> None:
+        self._journal = journal
+        self._options = options
+        self._started_at: float = float("-inf")
+        self._pause = 0
+        self._told = False
+        self._lock = threading.Lock()
+
+    @property
+    def can_deliver(self) -> bool:
+        """Whether anybody could deliver what is in the journal while this process waits."""
+        return self._options.cli is not None or self._journal.beat() > 0
+
+    def report_full_disk(self) -> None:
+        """Says so if the aggregator has reported a full disk. Reads no disk but the one with the journal."""
+        shm = shm_dir(self._options.env)
+        if shm.startswith("/dev/shm/") or os.path.dirname(self._journal.path) == shm:
+            text = disk_fault_text(shm, self._options.meeting)
+            if text is not None:
+                self._options.say(text)
+
+    def look(self, now: int) -> None:
+        """Starts an agent when none has stamped its beat for BEAT_STALE_MS; then with doubling pauses.
+
+        None while no directory takes the journal: there is nothing to deliver.
+        """
+        if now >= self._options.first_start_at and self._journal.path:
+            self.ensure(now)
+
+    def ensure(self, now: int) -> None:
+        """As `look`, without waiting for somebody else to do it. Never waits for another thread's start."""
+        if not self._lock.acquire(False):
+            return
+        try:
+            # A distance, so that a clock that is set back does not make an old beat young for ever.
+            if abs(now - self._journal.beat()) < BEAT_STALE_MS:
+                self._pause = 0
+                return
+            if abs(now - self._started_at) < self._pause:
+                return
+            self._pause = min(AGENT_START_PAUSE_MS_MAX, max(BEAT_STALE_MS, 2 * self._pause))
+            self._started_at = now
+            self._start()
+        finally:
+            self._lock.release()
+
+    def _start(self) -> None:
+        cli, meeting, run, directory, env, _, say = self._options
+        if cli is not None:
+            args = ["agent", "--meeting", meeting, "--dir", directory]
+            args += ["--run", run] if run else []
+            command = json.dumps(cli, ensure_ascii=False)
+            spawn_daemon(cli + args, {**env, "RANKZERO_DIR": directory, "RANKZERO_CLI": command})
+        elif not self._told:
+            self._told = True
+            say(
+                "the rankzero command was not found, so nothing is delivered now: records wait in %s. Set "
+                "RANKZERO_CLI to its path, or run rankzero sync --all later." % self._journal.path
+            )
+
+
+def spawn_daemon(argv: List[str], env: Dict[str, str]) -> None:
+    """Starts `argv` as a daemon; the shell between is reaped here. Never raises."""
+    import subprocess  # Under `rankzero run`, trainers start without it.
+
+    clean = {
+        name: value if name in NATIVE_VARIABLES else as_native(value)
+        for name, value in env.items() if name not in NOT_FOR_DAEMONS
+    }
+    for name in PATHS:
+        if clean.get(name):
+            try:
+                clean[name] = read_path(clean[name])
+            except (OSError, ValueError):
+                pass  # No path: whoever uses it says so.
+    if not clean.get("RANKZERO_WORKDIR"):
+        try:
+            clean["RANKZERO_WORKDIR"] = os.getcwd()
+        except OSError:
+            pass  # It was removed beneath us.
+    try:
+        shell = subprocess.Popen(
+            ["/bin/sh", "-c", DOUBLE_FORK, "rankzero"] + argv, env=clean, cwd="/", start_new_session=True,
+            stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, close_fds=True,
+        )
+        shell.wait(SHELL_MS / 1000)
+    except (OSError, ValueError, subprocess.SubprocessError):
+        pass  # The next look tries again; what was logged is in the journal.

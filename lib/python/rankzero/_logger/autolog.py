@@ -1,0 +1,154 @@
+"""What a training loop of PyTorch tells without a line of code: `torch/…`, on every rank.
+
+In: steps of optimizers, batches of data loaders, and what `clip_grad_norm_` returns anyway. Out: a record per
+step. Invariants: nothing is imported, computed or waited for that the loop does not do itself; the steps of
+the script stay its own; whatever goes wrong here, it is switched off and the loop goes on. The loss and the
+gradients are not touched.
+
+A record belongs to the step that the script names next, so it is written when the following step ends.
+"""
+import os
+import sys
+from time import perf_counter
+from typing import Any, Callable, Dict, Optional
+from weakref import ref
+
+from .._base.patches import replace
+from .._base.values import replicated_tensor
+from .._journal import forks
+from . import start
+from .device import never_free, without_stop
+from .worker_run import WorkerRun
+
+OPTIMIZERS = "torch.optim.optimizer"
+MEMORY_EVERY_S = 10.0
+"""The counters of a GPU are a dict of a hundred entries."""
+
+
+_auto: Optional["Auto"] = None
+
+
+def look() -> Optional["Auto"]:
+    """Begins as soon as the process has torch, unless RANKZERO_AUTO_LOG says no."""
+    global _auto
+    torch = sys.modules.get("torch")
+    # Another thread may be in the middle of importing it.
+    if _auto is None and OPTIMIZERS in sys.modules and hasattr(torch, "compile"):
+        is_off = os.environ.get("RANKZERO_AUTO_LOG", "").strip().lower() in ("no", "0", "false", "off")
+        _auto = Auto(torch)
+        if not is_off:
+            _auto.install()
+    return _auto
+
+
+class Auto:
+    """One per process, since the hooks are."""
+
+    def __init__(self, torch: Any) -> None:
+        self._torch = torch
+        self._optimizer: Callable[[], Any] = lambda: None
+        """Of several, as GANs have them, the one that was seen first."""
+        self._run: Any = None
+        self._ended = 0.0
+        self._waited = 0.0
+        self._norm: Any = None
+        self._look_at = 0.0
+        self._waiting: Dict[str, Any] = {}
+        self._last = -1
+
+    def install(self) -> None:
+        torch = self._torch
+        sys.modules[OPTIMIZERS].register_optimizer_step_post_hook(self._after_step)
+        clip = torch.nn.utils.clip_grad_norm_
+
+        def clip_grad_norm_(*args: Any, **kwargs: Any) -> Any:
+            self._norm = norm = clip(*args, **kwargs)
+            return norm
+
+        replace(torch.nn.utils, "clip_grad_norm_", clip_grad_norm_)
+        loader = sys.modules.get("torch.utils.data.dataloader")
+        batches = getattr(loader, "_BaseDataLoaderIter", None)
+        if batches is not None:
+            self._time(batches)
+
+    def _time(self, batches: Any) -> None:
+        following = batches.__next__
+
+        def __next__(each: Any) -> Any:
+            begun = perf_counter()
+            try:
+                return following(each)
+            finally:
+                self._waited += perf_counter() - begun
+
+        replace(batches, "__next__", __next__)
+
+    def _after_step(self, optimizer: Any, *_: Any) -> None:
+        """Some microseconds, between two steps of a script: hence no call that can be saved."""
+        seen = self._optimizer()
+        if seen is not optimizer:
+            if seen is not None:
+                return
+            # The one before is gone, as in a script that trains one model after another.
+            self._optimizer = ref(optimizer)
+            self._ended = 0.0
+        if not forks.unforked[0]:
+            forks.check()
+        opened = start._open
+        run: Any = None if opened is None else opened.run
+        if run is None or getattr(run, "_auto", None) is not self:
+            return
+        if run is not self._run:
+            self._run, self._waiting, self._ended, self._last = run, {}, 0.0, -1
+        now = perf_counter()
+        try:
+            if self._waiting:
+                self.flush(run)
+            if self._ended:
+                rate = optimizer.param_groups[0]["lr"]
+                self._waiting = values = {
+                    "torch/step_ms": 1000 * (now - self._ended), "torch/data_ms": 1000 * self._waited,
+                }
+                if rate.__class__ is not float:  # A tensor, which may be on a GPU.
+                    rate = without_stop(rate)
+                if rate is not None:
+                    values["torch/lr"] = rate
+                if self._norm is not None or now > self._look_at:
+                    self._add_seldom(values, now)
+        except Exception:
+            self._optimizer = lambda: self  # Of no optimizer: it is off.
+        self._ended, self._waited = now, 0.0
+
+    def _add_seldom(self, values: Dict[str, Any], now: float) -> None:
+        norm, self._norm = self._norm, None
+        if hasattr(norm, "placements") and replicated_tensor(norm) is None:
+            self._run._refusals.note("torch/grad_norm", norm)
+            norm = None
+        number = None if norm is None else without_stop(norm)
+        if number is not None:
+            values["torch/grad_norm"] = number
+        if now > self._look_at:
+            self._look_at = now + MEMORY_EVERY_S
+            if self._torch.cuda.is_initialized():
+                values["torch/gpu_memory_gb"] = self._torch.cuda.max_memory_allocated() / 1e9
+
+    def leave(self) -> None:
+        """In a forked child."""
+        if self._waiting:
+            never_free(self._waiting)
+            self._waiting = {}
+
+    def flush(self, run: WorkerRun) -> None:
+        """The step is that of the script's last call; if it has not logged since, the one after the last."""
+        values, self._waiting = self._waiting, {}
+        if not values:
+            return
+        with run._lock:
+            try:
+                run._exclusive = True
+                before = run._step
+                self._last = before if before > self._last else self._last + 1
+                run._log(values, step=self._last)
+                run._step = before
+            finally:
+                run._exclusive = False

@@ -1,0 +1,33 @@
+"""For scripts that keep no handle: the calls of the package that belong to the open run of this process.
+
+In: what the methods of a run take. Invariant: like these, they raise nothing; without an open run the first
+call says what to do, and the others are silent.
+"""
+from typing import Any, Optional
+
+from ..types import Run
+from . import start
+from .worker_run import say_line
+
+_told = False
+
+
+def run() -> Optional[Run]:
+    return start.current()
+
+
+def log(*given: Any, **named: Any) -> None:
+    global _told
+    run = start.current()
+    if run is not None:
+        return run.log(*given, **named)
+    if not _told:
+        _told = True
+        say_line(None, "log() was called while no run is open: nothing is recorded. Call rankzero.init() "
+                 "first, and rankzero.end() last.")
+
+
+def end() -> None:
+    run = start.current()
+    if run is not None:
+        run.end()

@@ -1,0 +1,213 @@
+"""Opens a run of this process: its journal, who looks after the agent, its first record."""
+import json
+import os
+from importlib import import_module
+from typing import Any, Callable, Dict, List, Mapping, NamedTuple, Optional
+
+from .._base.find_command import cli_of, other_version
+from .._base.format import json_bytes
+from .._base.limits import (
+    AGENT_PATIENCE_MS, BEAT_STALE_MS, CHILD_RING_BYTES, EXIT_TIMEOUT_MS, OVERFLOW_CAP_BYTES, RECORD_BYTES_MAX,
+    RING_BYTES, TAGS_MAX,
+)
+from .._base.process import Facts, pid_namespace
+from .._base.settings import Settings
+from .._base.texts import as_utf8
+from .._base.values import plain
+from .._journal.deferred import open_journal
+from .._journal.files import JournalOptions
+from .._journal.writer import now_ms
+from .._media.assets import is_facts
+from .._rank import select_run
+from .._rank.detect import Identity, Owner, format_owner
+from .._rank.launchers import TORCH_ENV
+from .._rank.owner import leave_mark
+from .._rank.rendezvous import head_candidates
+from .._rank.select_run import Where
+from .._rank.supervisor_env import is_supervised
+from ..errors import RankzeroError
+from . import exit_hooks
+from .agent import AgentKeeper, KeeperOptions
+from .provenance import runtime
+from .refusals import TOLD_MAX, placeholder_warning
+from .worker_run import RunFacts, WorkerRun
+
+Say = Callable[[str], None]
+
+CONFIG_BYTES_MAX = RECORD_BYTES_MAX // 2
+TOO_LARGE = "[too large]"
+
+
+class Who(NamedTuple):
+    """This process, as it was found at init()."""
+
+    env: Dict[str, str]
+    facts: Facts
+    identity: Identity
+    node: str
+    named: str
+    """See job.named_of."""
+    say: Say
+
+
+def open_worker(
+    who: Who, place: Where, settings: Settings, options: Mapping[str, Any], on_end: Callable[[], None]
+) -> WorkerRun:
+    env, facts, identity, node, named, say = who
+    run = env.get("RANKZERO_RUN") or None if place.is_first else None
+    cli = _find_cli(env, say)
+    stranger = other_version(cli) if identity.rank == 0 else None
+    if stranger is not None:
+        say(stranger)
+    origin = {
+        **_origin(who, settings.dir, cli), "meeting": place.meeting, "run": run, "rank": identity.rank,
+        "worldSize": identity.world_size, "localRank": identity.local_rank,
+        "localWorldSize": identity.local_world_size, **_traces(env, place),
+        **head_candidates(env, identity.world_size, identity.local_world_size),
+        **({"pod": True} if identity.launcher == TORCH_ENV else {}),
+    }
+    local_world = identity.local_world_size or identity.world_size
+    journal = open_journal(JournalOptions(origin, env, settings.overflow_cap, local_world, RING_BYTES, say))
+    before = leave_mark(format_owner(Owner(
+        facts.pid, identity.rank, identity.world_size, identity.local_rank, place.meeting,
+        journal.instance, place.job, named, settings.dir,
+    )))
+    select_run.begin(place, identity, named)
+    supervised = is_supervised(env)
+    if not supervised:
+        # The run's thread needs it at once. A fork during an import there would leave the child half of it.
+        import_module("subprocess")
+    # The supervisor starts one itself; else local rank 0 does, the others only if it does not come to log.
+    # The agent that served our last run finds this one by itself.
+    patience = AGENT_PATIENCE_MS if identity.local_rank > 0 or place.nth > 0 else 0
+    keeper = AgentKeeper(journal, KeeperOptions(
+        cli, place.job, run, settings.dir, env, now_ms() + (BEAT_STALE_MS if supervised else patience), say,
+    ))
+
+    def leave(exit: int) -> None:
+        on_end()
+        leave_mark(before)
+        select_run.end(place, identity, named, exit)
+
+    body = {**_open_body(identity, settings, options["config"], say), **runtime(env)}
+    described = _described(settings, options["tags"], say)
+    opened = WorkerRun(RunFacts(
+        identity.rank, identity.world_size, identity.local_rank, node, settings.dir, run, body, described,
+        settings.exit_timeout_ms, identity.launcher == TORCH_ENV,
+        lambda: supervised and is_supervised(env), leave,
+    ), journal, keeper, bool(options["capture"]))
+    exit_hooks.watch(opened)
+    return opened
+
+
+def open_child(who: Who, owner: Owner, options: Mapping[str, Any]) -> WorkerRun:
+    """A further journal of the parent's run, for the parent's rank. Nobody waits for it at the exit."""
+    env, _, identity, node, _, say = who
+    cli = _find_cli(env, say)
+    directory = owner.dir or os.path.abspath(env.get("RANKZERO_DIR") or "rankzero")
+    job = owner.job or owner.meeting
+    origin = {
+        **_origin(who, directory, cli), "meeting": owner.meeting, "run": None, "rank": owner.rank,
+        "worldSize": owner.world_size, "localRank": owner.local_rank, "shared": True,
+        **({"job": job} if job != owner.meeting else {}),
+        **({"parent": owner.instance} if owner.instance else {}),
+        **({"launch": env["RANKZERO_SUPERVISOR"]} if is_supervised(env) else {}),
+    }
+    journal = open_journal(JournalOptions(origin, env, OVERFLOW_CAP_BYTES, 1, CHILD_RING_BYTES, say))
+    keeper = AgentKeeper(journal, KeeperOptions(
+        cli, job, None, directory, env, now_ms() + BEAT_STALE_MS, say,
+    ))
+    body: Dict[str, Any] = {"source": "child"}
+    # Data loader workers repeat their parent's init(), which has warned already.
+    config = _config_of(options.get("config"), lambda line: None)
+    if config:
+        body["config"] = config
+    tags = _tags_of(options.get("tags"), say)
+    opened = WorkerRun(RunFacts(
+        owner.rank, owner.world_size, owner.local_rank, node, directory, None, body,
+        {"tags": tags} if tags else {}, EXIT_TIMEOUT_MS, False, lambda: True,
+        lambda exit: exit_hooks.watch(None),
+    ), journal, keeper, False)
+    exit_hooks.watch(opened)
+    return opened
+
+
+def _origin(who: Who, directory: str, cli: Optional[List[str]]) -> Dict[str, Any]:
+    """What is told of any process."""
+    facts = who.facts
+    return {
+        "instance": os.urandom(16).hex(), "role": "worker", "node": who.node, "bootId": facts.boot_id,
+        "pidns": pid_namespace(), "pid": facts.pid, "procStart": facts.proc_start, "startedAt": now_ms(),
+        "dir": directory, "cli": json.dumps([as_utf8(part) for part in cli]) if cli is not None else "",
+    }
+
+
+def _traces(env: Mapping[str, str], place: Where) -> Dict[str, str]:
+    """Whose process it was, and what may tell of it when it is gone."""
+    traces = {
+        "job": None if place.is_first else place.job, "parent": place.parent, "launch": place.launch,
+        "errorFile": env.get("TORCHELASTIC_ERROR_FILE"),
+    }
+    return {name: value for name, value in traces.items() if value}
+
+
+def _find_cli(env: Dict[str, str], say: Say) -> Optional[List[str]]:
+    try:
+        return cli_of(env)
+    except RankzeroError as error:
+        if error.code != "USAGE":
+            say("%s. %s" % (error.message, error.remedy))
+            return None
+        say("%s; ignored. %s" % (error.message, error.remedy))
+        ignored = ("RANKZERO_CLI", "RANKZERO_NODE")
+        return _find_cli({name: value for name, value in env.items() if name not in ignored}, say)
+
+
+def _open_body(identity: Identity, settings: Settings, config: Any, say: Say) -> Dict[str, Any]:
+    body: Dict[str, Any] = {"source": identity.source}
+    named = (("project", settings.project), ("name", settings.name), ("key", settings.key))
+    body.update((name, value) for name, value in named if value is not None)
+    copy = _config_of(config, say)
+    return body if copy is None else {**body, "config": copy}
+
+
+def _config_of(config: Any, say: Say) -> Optional[Dict[str, Any]]:
+    """The config as JSON that fits into the first record; None if there is none."""
+    if config is None:
+        return None
+    reasons: List[str] = []
+    copy = plain(config, reasons.append)
+    if not isinstance(copy, dict):
+        say("init(config=) is not a dict that can be read: it is left out. Pass a dict.")
+        return None
+    excess = len(json_bytes(copy)) - CONFIG_BYTES_MAX
+    if excess > 0:
+        sizes = {name: len(json_bytes(each)) for name, each in copy.items()}
+        for name in sorted(sizes, key=sizes.__getitem__, reverse=True):
+            saved = sizes[name] - len(json_bytes(TOO_LARGE))
+            if excess > 0 and saved > 0:
+                copy[name] = TOO_LARGE
+                excess -= saved
+                reasons.append("'%s' does not fit into the %d bytes of a config" % (name, CONFIG_BYTES_MAX))
+    if excess > 0:
+        say("init(config=) takes more than %d bytes: it is left out. Pass parts of it to run.params."
+            % CONFIG_BYTES_MAX)
+        return None
+    for why in list(dict.fromkeys(reasons))[:TOLD_MAX]:
+        say(placeholder_warning("init(config=)", why))
+    return copy
+
+
+def _described(settings: Settings, tags: Any, say: Say) -> Dict[str, Any]:
+    """Group, notes and tags, as far as there are any."""
+    all_tags = list(dict.fromkeys([*settings.tags, *_tags_of(tags, say)]))
+    body = {"group": settings.group, "notes": settings.notes, "tags": all_tags}
+    return {name: value for name, value in body.items() if value}
+
+
+def _tags_of(given: Any, say: Say) -> List[str]:
+    tags = plain([] if given is None else [given] if isinstance(given, str) else given)
+    if isinstance(tags, list) and is_facts({"tags": tags}) and len(json_bytes(tags)) <= RECORD_BYTES_MAX // 2:
+        return tags
+    say("init(tags=) is no list of up to %d texts: they are left out. Pass a list of str." % TAGS_MAX)
+    return []

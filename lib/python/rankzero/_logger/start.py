@@ -1,0 +1,291 @@
+"""init(): who am I, and which run is this? A process has one run at a time.
+
+After `end()`, init() begins the next run (job.py). A child that inherited its parent's rank logs into its
+parent's run, or, if it names an experiment of its own, into one of its own (child.py).
+"""
+import json
+import os
+import re
+import sys
+import threading
+from typing import Any, Callable, Dict, Mapping, NamedTuple, Optional, Sequence
+
+from .._base.bounded_io import read_aside
+from .._base.process import read_facts
+from .._base.settings import read_settings
+from .._base.texts import as_utf8
+from .._base.values import plain
+from .._journal import forks
+from .._rank import select_run
+from .._rank.detect import (
+    ARGUMENT, SINGLE, TOO_LARGE, Explicit, Identity, Owner, identify, is_owned_tuple, parse_owner,
+)
+from .._rank.job import named_of, names_another
+from .._rank.launchers import TORCH_ENV
+from .._rank.owner import with_mark
+from .._rank.process_group import ask_initialised
+from .._rank.supervisor_env import is_supervised, with_supervisor_above
+from ..types import Run, SilentRun
+from . import exit_hooks
+from .agent import NATIVE_VARIABLES
+from .child import ChildRun
+from .config import Config
+from .opening import Say, Who, open_child, open_worker
+from .worker_run import say_line
+
+OF_A_RUN = ("RANKZERO_RUN", "RANKZERO_MEETING", "RANKZERO_SUPERVISOR", "RANKZERO_HEAD")
+"""What a supervisor tells its children of its run: void together."""
+NAMED = ("project", "name", "key", "group", "notes")
+"""What init() may be given, and the launch may say otherwise."""
+
+
+class _Open(NamedTuple):
+    run: Run
+    options: str
+
+
+_open: Optional[_Open] = None
+_warned = False
+_opening = threading.RLock()
+_heir: Optional[ChildRun] = None
+"""In a child process: its view of its parent's run."""
+
+
+def init(
+    project: Optional[str] = None,
+    name: Optional[str] = None,
+    config: Any = None,
+    key: Optional[str] = None,
+    rank: Optional[int] = None,
+    world_size: Optional[int] = None,
+    local_rank: Optional[int] = None,
+    capture: bool = False,
+    tags: Optional[Sequence[str]] = None,
+    group: Optional[str] = None,
+    notes: Optional[str] = None,
+) -> Run:
+    """The open run of this process, or a new one: after `end()`, the next init() begins the next run.
+
+    `config`: hyperparameters, as a mapping, OmegaConf config, dataclass, pydantic model, attrs object or
+    namespace. `key`: experiment key, held by one run at a time.
+    `rank`, `world_size` and `local_rank`: default is what the launcher says (`rankzero doctor` shows which).
+    `capture`: what sys.stdout and sys.stderr print is also kept as text of the run. `tags`, `group` (of runs,
+    such as a sweep) and `notes` are for people who look for the run.
+
+    In a child process of one that logs it is the parent's run, and what the child logs is of the parent's
+    rank; a child that names another project, name or key has a run of its own.
+
+    Raises RankzeroError when rank, world_size and local_rank contradict each other, or world_size is above
+    2^20. When no directory takes its journal, that is told on stderr, values are counted as lost, and every
+    2 s it is tried again.
+    """
+    global _open, _warned
+    options: Dict[str, Any] = {
+        "project": project, "name": name, "config": config, "key": key, "rank": rank,
+        "world_size": world_size, "local_rank": local_rank, "capture": capture, "tags": tags, "group": group,
+        "notes": notes,
+    }
+    given = _given(options)
+    forks.check()
+    with _opening:
+        if _open is not None:
+            if given not in (_open.options, _given({})) and not _warned:
+                _warned = True
+                say_line(_open.run.rank, "init() was called again with other arguments: they are ignored, as "
+                         "the run is open already. Call run.end() first to begin another.")
+            return _open.run
+        run = _start(options)
+        if config is not None:
+            run._config = Config(config, run.params)
+        _open, _warned = _Open(run, given), False
+        exit_hooks.at_fork(_forget)
+        return run
+
+
+def current() -> Optional[Run]:
+    """The open run of this process, or of its parent if that forked it; None: there is none."""
+    forks.check()
+    return _heir if _open is None else _open.run
+
+
+def in_child(rank: int, world_size: int, local_rank: int, node: str) -> Run:
+    """A run that was sent to another process: there it is the child's view of it, if that is a child."""
+    forks.check()
+    with _opening:
+        if _open is not None:
+            return _open.run
+        who = _who({}, Explicit())
+        owner = parse_owner(who.env, who.facts)
+        if owner is None or owner.pid == who.facts.pid:
+            return SilentRun(rank, world_size, local_rank, node)
+        return _child_of(who, owner, {})
+
+
+def _given(options: Dict[str, Any]) -> str:
+    try:
+        return json.dumps(plain({name: value for name, value in options.items() if value}), sort_keys=True)
+    except Exception:
+        return ""
+
+
+def _close() -> None:
+    global _open, _heir
+    _open = _heir = None
+    exit_hooks.watch(None)
+
+
+def _forget(run: Optional[Run]) -> Optional[Run]:
+    """In a forked child, where another thread may have been opening: its view of its parent's run."""
+    global _open, _opening, _heir
+    _opening = threading.RLock()
+    _open = None
+    select_run.forget()
+    parent = os.getppid()
+
+    def begin() -> Run:
+        who = _who({}, Explicit())
+        # The parent may be gone by now.
+        owner = parse_owner(who.env, who.facts._replace(pid=parent))
+        return SilentRun(0, 1, 0, "") if owner is None else open_child(who, owner, {})
+
+    if run is not None:
+        _heir = ChildRun(run.rank, run.world_size, run.local_rank, run.node, begin, _close)
+        _heir._parent, _heir._config = run, Config(run._config, _heir.params)
+    return _heir
+
+
+def _start(options: Dict[str, Any]) -> Run:
+    if sys.platform == "win32":
+        say_line(None, "Windows is not supported: nothing is recorded. Use Linux or macOS, or WSL.")
+        return SilentRun(0, 1, 0, "", _close)
+    who = _who(options, Explicit(options["rank"], options["world_size"], options["local_rank"]))
+    owner = parse_owner(who.env, who.facts)
+    # Our own mark is of a run that is over.
+    if owner is not None and owner.pid == who.facts.pid:
+        owner = None
+    if owner is not None and _has_its_rank(owner, who.identity):
+        return _child_of(who, owner, options)
+    _forget_ended_run(who.env, read_settings({}, who.env, lambda line: None).dir, who.say)
+    return _begin(who, select_run.where_to(who.env, who.facts, who.identity, who.named, owner), options)
+
+
+def _who(options: Mapping[str, Any], explicit: Explicit) -> Who:
+    facts = read_facts()
+    env = with_mark(with_supervisor_above(_environment(), facts))
+    identity = identify(env, facts, explicit)
+    # Of a pod's variables, too: torch.multiprocessing.spawn may have started several ranks in it.
+    known = ask_initialised() if identity.source in (SINGLE, TORCH_ENV) else None
+    if known is not None:
+        local = known.rank if known.local_rank is None else known.local_rank
+        identity = identity._replace(
+            source=known.source, launcher=known.source, rank=known.rank, world_size=known.world_size,
+            local_rank=local, local_world_size=None,
+        )
+
+    def say(line: str) -> None:
+        say_line(identity.rank, line)
+
+    return Who(env, facts, identity, os.uname().nodename, named_of(options), say)
+
+
+def _has_its_rank(owner: Owner, identity: Identity) -> bool:
+    """Whether a child inherited the rank of its parent: data loaders, pools, scripts that it starts.
+
+    One that nothing gives a rank has none of its own, whatever rank init() gave its parent.
+    """
+    mine = (identity.rank, identity.world_size, identity.local_rank)
+    return is_owned_tuple(owner, mine) or identity.source == SINGLE
+
+
+def _child_of(who: Who, owner: Owner, options: Mapping[str, Any]) -> Run:
+    """Opens nothing before it logs: a data loader imports the program again, and calls init(), too."""
+    global _heir
+    is_parents = not names_another(who.named, owner.named)
+    if is_parents and _heir is not None:
+        return _heir
+
+    def begin() -> Run:
+        # A fork may have come since.
+        me = who if who.facts.pid == os.getpid() else _who(options, Explicit())
+        if is_parents:
+            return open_child(me, owner, options)
+        me.say("this program names another experiment than the one that started it, so it has a run of its "
+                "own.")
+        return _begin(me, select_run.program_of(me.env, me.facts, owner, me.named), options)
+
+    child = ChildRun(owner.rank, owner.world_size, owner.local_rank, who.node, begin, _close)
+    if is_parents:
+        _heir = child
+    return child
+
+
+def _begin(who: Who, place: select_run.Where, options: Mapping[str, Any]) -> Run:
+    env, say, identity = who.env, who.say, who.identity
+    if not place.is_first:
+        env = {name: value for name, value in env.items() if name not in select_run.OF_FIRST_RUN}
+    settings = read_settings({name: options[name] for name in NAMED}, env, say)
+    if settings.overruled and env.get("RANKZERO_RANK", "0") == "0":
+        say("%s from init(): under rankzero run, flags and environment decide."
+            % "; ".join(settings.overruled))
+    if place.alone:
+        say("nothing says which run this rank of %d belongs to, so it is a run of its own. Start the ranks "
+            "with rankzero run, or set MASTER_ADDR and MASTER_PORT for all of them." % identity.world_size)
+    if place.came_before:
+        say("another process of this rank has logged into this run and ended it: values of the same steps "
+            "replace each other. To give each its own run, name them: init(name=…).")
+    if identity.source != ARGUMENT:
+        _tell_too_large(identity, say)
+    if identity.rank == 0 and identity.source != ARGUMENT:
+        _tell_conflicts(identity, say)
+    return open_worker(who._replace(env=env), place, settings, options, _close)
+
+
+def _environment() -> Dict[str, str]:
+    """Values as Node reads them, except for paths, which this process must be able to open."""
+    return {name: value if name in NATIVE_VARIABLES else as_utf8(value) for name, value in os.environ.items()}
+
+
+def _forget_ended_run(env: Dict[str, str], directory: str, say: Say) -> None:
+    """A RANKZERO_RUN that leaked in from a shell or an earlier job must not bring its run back to life."""
+    run = env.get("RANKZERO_RUN")
+    if not run:
+        return
+    if re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9._-]{0,127}", run) is None:
+        why = "that is not a run id"
+    elif is_supervised(env):
+        return  # It has not ended, and its directory need not be asked.
+    elif _has_ended(os.path.join(directory, run, "status.json")):
+        why = "that run has ended"
+    else:
+        return
+    say("RANKZERO_RUN is '%s', but %s: it is ignored and a new run begins. Unset RANKZERO_RUN."
+        % (run[:128], why))
+    for name in OF_A_RUN:
+        env.pop(name, None)
+
+
+def _has_ended(path: str) -> bool:
+    try:
+        status = json.loads(read_aside(path))
+        return isinstance(status, dict) and status.get("state") == "ended"
+    except ValueError:
+        return False
+
+
+def _tell_conflicts(identity: Identity, say: Say) -> None:
+    if not identity.conflicts:
+        return
+    others = "; ".join(
+        "%s (%s) say %d of %d" % (", ".join(claim.variables), claim.source, claim.rank, claim.world_size)
+        for claim in identity.conflicts
+    )
+    say("rank %d of %d is from %s; %s. If that is wrong, pass rank and world_size to init(); rankzero doctor "
+        "shows more." % (identity.rank, identity.world_size, identity.source, others))
+
+
+def _tell_too_large(identity: Identity, say: Say) -> None:
+    """Nobody would take such a rank: the aggregator refuses it, and with it the agent of its whole node."""
+    for rejected in identity.rejected:
+        if rejected.why.startswith(TOO_LARGE):
+            say("%s: %s: ignored, so this is rank %d of %d. Correct that, or pass rank and world_size to "
+                "init()." % (rejected.source, rejected.why, identity.rank, identity.world_size))

@@ -1,0 +1,158 @@
+"""What this process has logged, in short: last values, and the best ones where define() asks for them.
+
+In: the newest record of each layout, which the journal keeps anyway, and the values of metrics that have a
+best. Out: mappings to read. Invariant: a metric without a best costs log() nothing here.
+"""
+import re
+import struct
+from math import isfinite
+from typing import (
+    Any,
+    Callable,
+    Dict,
+    Iterable,
+    Iterator,
+    List,
+    Mapping,
+    NamedTuple,
+    Optional,
+    Sequence,
+    Tuple,
+)
+
+from .._base.format import REST, SEQ_MASK, SIZE_AND_MARK
+from .._journal.layouts import Layout
+
+BESTS = ("min", "max")
+
+
+class Tracked(NamedTuple):
+    """A metric of a call that has a best: its place in the call."""
+
+    at: int
+    name: str
+    is_max: bool
+
+
+class Bests:
+    """The best value of each metric that define() named, by itself or by a pattern, from then on."""
+
+    def __init__(self) -> None:
+        self._said: Dict[str, bool] = {}
+        """Pattern to whether the highest is the best."""
+        self.values: Dict[str, float] = {}
+
+    def define(self, pattern: str, best: str) -> None:
+        is_max = best == "max"
+        if self._said.get(pattern) is not is_max:
+            self._said[pattern] = is_max
+            for name in [name for name in self.values if _matches(pattern, name)]:
+                del self.values[name]
+
+    def among(self, names: Sequence[str]) -> Optional[List[Tracked]]:
+        """Those of a call's metrics that have one; None: none has, as in most calls."""
+        if not self._said:
+            return None
+        found = [(at, name, self._is_max(name)) for at, name in enumerate(names)]
+        return [Tracked(at, name, is_max) for at, name, is_max in found if is_max is not None] or None
+
+    def take(self, tracked: Iterable[Tracked], numbers: Sequence[float]) -> None:
+        """What is not finite is no best."""
+        for at, name, is_max in tracked:
+            number, best = numbers[at], self.values.get(name)
+            if isfinite(number) and (best is None or (number > best if is_max else number < best)):
+                self.values[name] = float(number)
+
+    def _is_max(self, name: str) -> Optional[bool]:
+        """By its own name first, then by the longest pattern; as lib/state/metrics.ts has it."""
+        patterns = [each for each in self._said if _matches(each, name)]
+        if not patterns:
+            return None
+        return self._said[min(patterns, key=lambda each: (each != name, -len(each), each))]
+
+
+def _matches(pattern: str, name: str) -> bool:
+    """`*` matches any characters."""
+    if "*" not in pattern:
+        return pattern == name
+    return re.fullmatch(".*".join(map(re.escape, pattern.split("*"))), name, re.DOTALL) is not None
+
+
+class Summary(Mapping[str, Any]):
+    """The last value of each metric that this process logged, and the values that it assigned.
+
+    `run.summary["test/acc"] = 0.93` stores a result with the run. An assigned value takes precedence over a
+    metric of the same name. Keys can also be read and assigned as attributes.
+    """
+
+    def __init__(
+        self, layouts: Sequence[Layout] = (), bests: Optional[Bests] = None,
+        arrive: Callable[[], None] = lambda: None, assigned: Optional[Mapping[str, Any]] = None,
+        assign: Callable[[str, Any], None] = lambda key, value: None,
+    ) -> None:
+        """`arrive` waits for values that are on their way from a device. `assign` adds to `assigned`."""
+        self._layouts = layouts
+        self._bests = bests
+        self._arrive = arrive
+        self._assigned = {} if assigned is None else assigned
+        self._assign = assign
+
+    def __setitem__(self, key: str, value: Any) -> None:
+        self._assign(key, value)
+
+    def __setattr__(self, name: str, value: Any) -> None:
+        if name.startswith("_"):
+            super().__setattr__(name, value)
+        else:
+            self[name] = value
+
+    def __getattr__(self, name: str) -> Any:
+        if name.startswith("_") or name not in self:
+            raise AttributeError("the summary has no '%s'" % name)
+        return self[name]
+
+    def update(self, values: Any = (), /, **more: Any) -> None:
+        """Assigns each entry of `values` (a mapping, or pairs) and each keyword argument."""
+        for key, value in dict(values, **more).items():
+            self[key] = value
+
+    def setdefault(self, key: str, value: Any = None) -> Any:
+        """Assigns `value` unless the summary has `key`, and returns the value of `key`."""
+        if key not in self:
+            self[key] = value
+        return self.get(key, value)
+
+    @property
+    def best(self) -> Dict[str, float]:
+        """The best value of each metric of which `run.define(metric, best=…)` said what that is."""
+        self._arrive()
+        return {} if self._bests is None else dict(self._bests.values)
+
+    def __getitem__(self, metric: str) -> Any:
+        return self._last()[metric]
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._last())
+
+    def __len__(self) -> int:
+        return len(self._last())
+
+    def __repr__(self) -> str:
+        return repr(self._last())
+
+    def _last(self) -> Dict[str, Any]:
+        self._arrive()
+        records = [(layout, layout.last) for layout in list(self._layouts) if layout.last]
+        values: Dict[str, float] = {}
+        # A metric may be in several layouts: the newest record is the last to speak.
+        for layout, record in sorted(records, key=lambda each: _order_of(each[1])):
+            numbers = struct.unpack_from("<%dd" % layout.count, record, len(record) - 8 * layout.count)
+            values.update(zip(layout.names, numbers))
+        return {**values, **self._assigned}
+
+
+def _order_of(record: bytes) -> Tuple[int, float]:
+    """Its seq; of records that found no room, which have the same one, the time."""
+    _, mark = SIZE_AND_MARK.unpack_from(record)
+    _, _, _, time = REST.unpack_from(record, SIZE_AND_MARK.size)
+    return mark & SEQ_MASK, time

@@ -1,0 +1,150 @@
+"""The record of `run.artifact()`, and the handle that the call returns.
+
+In: a path, bytes, or a reference. Out: the body of a record. Bytes are stored at once; files get a snapshot
+(snapshot.py), which the agent of the node stores later.
+"""
+import json
+import os
+import re
+from time import monotonic, sleep
+from typing import TYPE_CHECKING, Any, Callable, Dict, Iterable, Mapping, Optional, Tuple
+
+from .._base.limits import ARTIFACT_ERROR_CHARS_MAX, ARTIFACT_NAME_CHARS_MAX, ARTIFACT_WAIT_MS
+from .._base.texts import as_native
+from .._media.assets import described, keep, path_of, referred
+
+if TYPE_CHECKING:
+    from ..types import Run
+from .._base.texts import as_utf8
+from .._base.values import step_of
+
+URI = re.compile(r"[a-zA-Z][a-zA-Z0-9+.-]*:/")
+ODD = re.compile(r"[:@\\\x00-\x1f\x7f-\x9f]")
+
+
+class Artifact:
+    """A version that is on its way."""
+
+    def __init__(
+        self, look: Callable[[], Optional[str]], name: str, step: Optional[int], call: int, since: float,
+    ) -> None:
+        self.name = name
+        self.step = step
+        self._look = look
+        self._call = call
+        self._since = since
+
+    def wait(self, timeout: Optional[float] = None) -> Optional[str]:
+        """Until it is a version, which is returned as `name:3`; None: not in time, or not at all.
+
+        `timeout`: in seconds; default is for ever. `rankzero status` says what is missing. On a node that
+        does not see the run directory nobody knows it, and this takes its whole time: give one there.
+        """
+        until = None if timeout is None else monotonic() + timeout
+        while True:
+            found = self._find()
+            if found is not None:
+                return found or None
+            if until is not None and monotonic() >= until:
+                return None
+            sleep(ARTIFACT_WAIT_MS / 1000)
+
+    def _find(self) -> Optional[str]:
+        """The version; "": there will be none."""
+        if self.name == "":
+            return ""
+        try:
+            with open(os.path.join(self._look() or "", "status.json"), encoding="utf-8") as file:
+                status = json.load(file)
+        except (OSError, ValueError):
+            return None
+        said = status.get("artifacts") or {}
+        for one in reversed(said.get("newest", [])):
+            if self._is_it(one) and one["at"] >= self._since:
+                return "%s:%d" % (one["name"], one["version"])
+        is_over = status.get("state") == "ended"
+        failed = any(self._is_it(one) and "error" in one for one in said.get("pending", []))
+        return "" if is_over or failed else None
+
+    def _is_it(self, one: Mapping[str, Any]) -> bool:
+        if one["name"] != self.name:
+            return False
+        return one["step"] == self.step if self.step is not None else one.get("call") == self._call
+
+    def __repr__(self) -> str:
+        return "<rankzero artifact %s%s>" % (self.name, "" if self.step is None else ", step %d" % self.step)
+
+
+NONE = Artifact(lambda: None, "", None, 0, 0)
+"""Of a call that says nothing."""
+
+
+def why_no_name(name: Any) -> Optional[str]:
+    """As lib/artifact/core-names.ts has it: versions are written `name:3`, and laid out in folders."""
+    if not isinstance(name, str) or not 0 < len(name) <= ARTIFACT_NAME_CHARS_MAX:
+        return "its name must have 1 to %d characters" % ARTIFACT_NAME_CHARS_MAX
+    parts = name.split("/")
+    if ODD.search(name) or any(part in ("", ".", "..") or part != part.strip() for part in parts):
+        return "the name %r has one of : @ \\ or a control character, or an empty part, or . or .." % name
+    return None
+
+
+def artifact_body(
+    directory: str, name: Any, source: Any, kind: Any, step: Any, aliases: Iterable[str], metadata: Any,
+    sharded: Optional[bool], policy: Any,
+) -> Dict[str, Any]:
+    """`directory`: parent of the run directories, whose store takes bytes."""
+    why = why_no_name(name)
+    if why is not None:
+        raise ValueError(why)
+    if policy not in (None, "mutable", "immutable"):
+        raise ValueError('%s: its policy must be "mutable" or "immutable"' % name)
+    body = described(name, kind, step, metadata)
+    listed = [aliases] if isinstance(aliases, str) else list(aliases or ())
+    if not all(isinstance(alias, str) and alias != "" for alias in listed):
+        raise ValueError("%s: its aliases must be a list of str" % name)
+    if listed:
+        body["aliases"] = listed
+    if sharded is not None:
+        body["sharded"] = bool(sharded)
+    return {**body, **_placed(directory, name, source)}
+
+
+def failed_body(name: Any, step: Any, error: str) -> Optional[Dict[str, Any]]:
+    """The record of a call that failed, for `audit`. None: the call has no name to report."""
+    if not isinstance(name, str) or name == "":
+        return None
+    number = None if step is None else step_of(step)
+    error = as_utf8(error[:ARTIFACT_ERROR_CHARS_MAX])
+    return {"failed": {"name": name[:ARTIFACT_NAME_CHARS_MAX], "step": number, "error": error}}
+
+
+def use_body(run: "Run", directory: str, reference: Any) -> Tuple[Dict[str, Any], Optional[str]]:
+    """Which version that is now, and where its files are; of a URI, where this machine has them."""
+    if not isinstance(reference, str):
+        raise ValueError("a reference must be a str, as digits:latest or s3://bucket/key")
+    if URI.match(reference):
+        path = path_of(reference) if reference.startswith("file:") else None
+        return {"use": reference}, path
+    from .._reader.frames import ask_json  # Trainers start without it.
+    from .projects import project_of
+
+    project = project_of(run)
+    scope = [] if project is None else ["--project=%s" % as_native(project)]
+    found = ask_json(["--what", "use", "--dir", directory, *scope, "--", as_native(reference)])
+    body = {"use": reference, "version": found["version"], "digest": found["digest"]}
+    return body, found["path"] and as_native(found["path"])
+
+
+def _placed(directory: str, name: str, source: Any) -> Dict[str, Any]:
+    if isinstance(source, (bytes, bytearray, memoryview)):
+        return {"content": keep(directory, bytes(source))}
+    if isinstance(source, (str, os.PathLike)):
+        path = os.path.abspath(os.fsdecode(source))
+        if not os.path.exists(path):
+            raise ValueError("%s: there is no %s" % (name, path))
+        return {"path": path}
+    if isinstance(source, Mapping) and isinstance(source.get("uri"), str):
+        uri = source["uri"]
+        return {"uri": uri, **referred(uri, source.get("size"), source.get("sha256"), hashes=False)}
+    raise ValueError("%s: it is not a path, bytes or {'uri': …}" % name)

@@ -1,0 +1,76 @@
+"""Confusion matrices that add up over ranks: lib/record/confusion.ts has their form.
+
+In: classes, as numbers or words, in lists, arrays or tensors; or a matrix. Out: labels, and the cells that
+have counts. Invariant: no library is imported here.
+"""
+from collections import Counter
+from typing import Any, Dict, List, Optional, Sequence, Tuple, Union
+
+from .._base.values import step_of
+
+Class = Union[int, str]
+
+
+def confusion_of(actual: Any, predicted: Any, labels: Optional[Sequence[Any]]) -> Dict[str, Any]:
+    """`predicted` None: `actual` is a matrix. Raises ValueError where something is not a class."""
+    names = None if labels is None else [str(label) for label in _list_of(labels)]
+    if predicted is None:
+        return _of_matrix([_list_of(row) for row in _list_of(actual)], names)
+    rows, columns = _list_of(actual), _list_of(predicted)
+    if len(rows) != len(columns):
+        raise ValueError("there are %d actual and %d predicted classes" % (len(rows), len(columns)))
+    pairs: Dict[Tuple[Any, Any], int] = Counter(zip(rows, columns))
+    found: Dict[Any, Class] = {value: _class_of(value) for pair in pairs for value in pair}
+    if names is None:
+        numbers = sorted({each for each in found.values() if isinstance(each, int)})
+        names = [*map(str, numbers), *sorted({each for each in found.values() if isinstance(each, str)})]
+        places = _places_in(names)
+        at = {value: places[str(each)] for value, each in found.items()}
+    else:
+        places = _places_in(names)
+        at = {value: _place_of(each, places, len(names)) for value, each in found.items()}
+    return _confusion(names, [(at[a], at[b], count) for (a, b), count in pairs.items()])
+
+
+def _of_matrix(rows: List[List[Any]], names: Optional[List[str]]) -> Dict[str, Any]:
+    names = [str(place) for place in range(len(rows))] if names is None else names
+    if any(len(row) != len(rows) for row in rows) or len(names) != len(rows):
+        raise ValueError("a matrix needs as many rows, columns and labels as there are classes")
+    cells = [(a, b, step_of(count)) for a, row in enumerate(rows) for b, count in enumerate(row)]
+    if any(count is None for _, _, count in cells):
+        raise ValueError("a matrix needs whole numbers from 0 on: those that are not normalised")
+    return _confusion(names, [(a, b, count) for a, b, count in cells if count])
+
+
+def _confusion(names: List[str], cells: List[Tuple[int, int, int]]) -> Dict[str, Any]:
+    return {"labels": names, "cells": [number for cell in sorted(cells) for number in cell]}
+
+
+def _list_of(values: Any) -> List[Any]:
+    for method in ("detach", "cpu", "tolist"):
+        values = getattr(values, method)() if hasattr(values, method) else values
+    if isinstance(values, (str, bytes)) or not hasattr(values, "__iter__"):
+        raise ValueError("classes must be a list, an array or a tensor with one dimension")
+    return [tuple(each) if isinstance(each, list) else each for each in values]
+
+
+def _class_of(value: Any) -> Class:
+    if isinstance(value, str):
+        return value
+    if isinstance(value, tuple):
+        raise ValueError("classes must have one dimension: take the argmax() of scores")
+    number = None if value is None else int(value)
+    if number is None or number != value:
+        raise ValueError("%.40r is neither the number of a class nor a word" % (value,))
+    return number
+
+
+def _places_in(names: List[str]) -> Dict[str, int]:
+    return {name: place for place, name in enumerate(names)}
+
+
+def _place_of(value: Class, places: Dict[str, int], count: int) -> int:
+    place = value if isinstance(value, int) and 0 <= value < count else places.get(str(value))
+    if place is None:
+        raise ValueError("class %.40r has no label: there are %d" % (value, count))
+    return place

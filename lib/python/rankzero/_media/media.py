@@ -1,0 +1,121 @@
+"""Pictures, sounds and tables that people log by name, as bytes that any tool opens: PNG, WAV and CSV.
+
+In: what libraries of Python have for them: arrays, tensors, figures, images. Out: the same bytes for the same
+content, on every rank and in Node (lib/logger/showing.ts), so that each is stored once. None of these
+libraries is imported here.
+"""
+import io
+import math
+import os
+import re
+from typing import Any, Sequence, Tuple
+
+from .._base.dtensor import whole
+from . import convert as made
+from .tabular import table_of as table_of
+
+SOUND_CHANNELS_MAX = 8
+"""So many rows of samples are one channel each; more are samples of all channels."""
+
+SVG = rb"\s*<(\?xml|(?i:!doctype svg|svg))"
+UUID = "[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"
+KINDS = {
+    "image": (
+        (".png", rb"\x89PNG"), (".jpg", rb"\xff\xd8\xff"), (".gif", rb"GIF8"), (".webp", rb"RIFF.{4}WEBP"),
+        (".bmp", rb"BM"), (".tiff", rb"II\*\0|MM\0\*"), (".avif", rb".{4}ftypavi"),
+        (".svg", SVG),
+    ),
+    "audio": (
+        (".wav", rb"RIFF.{4}WAVE"), (".mp3", rb"ID3|\xff[\xf2\xf3\xfa\xfb]"), (".ogg", rb"OggS"),
+        (".flac", rb"fLaC"), (".m4a", rb".{4}ftyp"),
+    ),
+}
+"""Extensions of files by how these begin; those of Node are in lib/record/file-kinds.ts."""
+FIRST_BYTES = 64
+
+
+def image_of(data: Any, layout: str = "auto") -> Any:
+    """A path or bytes, of a path, a figure, an image of Pillow, an array or a tensor, or SVG as text.
+
+    `layout`: of an array or tensor; see pixels_of().
+    """
+    if is_markup(data):
+        return data.encode("utf-8")
+    figure: Any = data if hasattr(data, "savefig") else getattr(data, "figure", None)
+    if hasattr(figure, "savefig"):
+        return made.figure_of(figure, "png")[0]
+    return made.image_of(data, "png", layout, None)
+
+
+def is_markup(data: Any) -> bool:
+    return isinstance(data, str) and data.lstrip()[:1] == "<"
+
+
+def is_page(figure: Any) -> bool:
+    """Whether it is, or can be, markup that is no SVG."""
+    is_svg = is_markup(figure) and re.match(SVG, figure.encode("utf-8")) is not None
+    return hasattr(figure, "to_html") or (is_markup(figure) and not is_svg)
+
+
+def page_of(figure: Any) -> bytes:
+    """Without the random names that plotly gives to its parts: equal figures are one."""
+    text = str(figure.to_html() if hasattr(figure, "to_html") else figure)
+    drawn = re.search('id="(%s)"' % UUID, text)
+    return (text if drawn is None else text.replace(drawn[1], "figure")).encode("utf-8")
+
+
+def named(name: str, source: Any, kind: str, usual: str) -> str:
+    """With the extension of what it is: a picture may be a JPEG. `usual`: of what has no sign of its own."""
+    extension = _extension_of(source, KINDS[kind]) if kind in KINDS else usual
+    return name if name.lower().endswith(extension) else name + extension
+
+
+def _extension_of(source: Any, signs: Sequence[Tuple[str, bytes]]) -> str:
+    """Of a file that says nothing by its first bytes, its own."""
+    is_path = isinstance(source, (str, os.PathLike))
+    first = _begin_of(source) if is_path else bytes(source[:FIRST_BYTES])
+    for extension, sign in signs:
+        if re.match(sign, first, re.S):
+            return extension
+    if is_path:
+        return os.path.splitext(os.fsdecode(source))[1]
+    raise ValueError("these bytes are none of %s" % ", ".join(extension[1:] for extension, _ in signs))
+
+
+def _begin_of(path: Any) -> bytes:
+    """Empty when it cannot be read: whoever copies it says why."""
+    try:
+        if not os.path.isfile(path):
+            return b""
+        with open(path, "rb") as file:
+            return file.read(FIRST_BYTES)
+    except (OSError, ValueError):
+        return b""
+
+
+def audio_of(data: Any, rate: int) -> Any:
+    """A path or bytes, of these or of samples, with channels in front or behind. `rate`: samples a second.
+
+    Samples are whole numbers in arrays of 16 bits, else from -1 to 1.
+    """
+    if isinstance(data, (bytes, bytearray, str, os.PathLike)):
+        return data
+    import wave
+    from array import array
+
+    data = whole(data)
+    is_whole = str(getattr(data, "dtype", "")).split(".")[-1] == "int16"
+    rows = data.tolist() if hasattr(data, "tolist") else list(data)
+    if rows and isinstance(rows[0], (list, tuple)) and len(rows) <= SOUND_CHANNELS_MAX < len(rows[0]):
+        rows = [list(frame) for frame in zip(*rows)]
+    samples = made.flat(rows)
+    out = io.BytesIO()
+    with wave.open(out, "wb") as file:
+        file.setnchannels(len(rows[0]) if rows and isinstance(rows[0], (list, tuple)) else 1)
+        file.setsampwidth(2)
+        file.setframerate(int(rate))
+        scaled = samples if is_whole else [
+            32_767 * max(-1.0, min(1.0, 0.0 if math.isnan(each) else each)) for each in samples
+        ]
+        file.writeframes(array("h", map(round, scaled)).tobytes())
+    return out.getvalue()

@@ -1,0 +1,253 @@
+"""Converts data frames, rows, columns and CSV files to CSV, with the same bytes as lib/logger/tabular.ts.
+
+pandas, polars and NumPy are never imported. Text that a spreadsheet would run as a formula stays text.
+"""
+
+import codecs
+import math
+import os
+import re
+import sys
+from decimal import Decimal
+from typing import Any, Iterable, List, Optional, Sequence, Tuple
+
+from .._base.dtensor import whole
+from .._base.fields import fields_of
+from .._base.format import json_bytes
+from .._base.limits import ASSET_BYTES_MAX
+
+FORMULA = re.compile(r"'*[\s\ufeff]*[=+\-@＝＋－＠]")
+NUMBER = re.compile(r"[-+]?(Infinity|(\d+(\.\d*)?|\.\d+)(e[-+]?\d+)?)", re.I | re.A)
+"""As in lib/record/csv.ts."""
+DELIMITERS = {".csv": ",", ".tsv": "\t"}
+
+Table = Tuple[Optional[Sequence[Any]], Iterable[Sequence[Any]]]
+"""The header, if there is one, and the rows."""
+
+
+class _Literal(str):
+    """A number that is already formatted."""
+
+
+def table_of(
+    data: Any, columns: Optional[Sequence[Any]] = None, delimiter: str = ",", index: bool = True
+) -> bytes:
+    """Raises ValueError if `data` is not a table. `index`: whether to keep the row labels of pandas."""
+    header, rows = _parse(whole(data), None if columns is None else list(columns), index)
+    lines = [] if header is None else [_line(header, delimiter)]
+    return "".join(lines + [_line(row, delimiter) for row in rows]).encode("utf-8")
+
+
+def _parse(data: Any, columns: Optional[List[Any]], index: bool) -> Table:
+    if isinstance(data, (str, os.PathLike)):
+        return columns, _read_file(os.fsdecode(data))
+    if isinstance(data, (bytes, bytearray)) or hasattr(type(data), "read"):
+        content = data if isinstance(data, (bytes, bytearray)) else data.read()
+        return columns, _read_csv(content if isinstance(content, str) else _decode(bytes(content)), ",")
+    if hasattr(type(data), "to_frame"):  # A Series of pandas or polars.
+        data = data.to_frame("value") if data.name in (None, "") else data.to_frame()
+    if hasattr(data, "iloc"):
+        return _of_pandas(data, index)
+    if hasattr(data, "get_columns"):
+        return data.columns, zip(*map(_polars_cells, data.get_columns()))
+    if hasattr(data, "to_pydict"):  # PyArrow
+        return data.column_names, zip(*(column.to_pylist() for column in data.columns))
+    if hasattr(data, "keys"):
+        return _of_columns({name: data[name] for name in data.keys()}, columns, index)  # noqa: SIM118
+    if columns is None:
+        columns = getattr(getattr(data, "dtype", None), "names", None)  # A structured array.
+    return _of_rows(data.tolist() if hasattr(data, "detach") else list(data), columns)
+
+
+def _is_sequence(value: Any) -> bool:
+    is_scalar = isinstance(value, (str, bytes, bytearray)) or getattr(value, "ndim", None) == 0
+    return hasattr(value, "__iter__") and not is_scalar and not hasattr(value, "keys")
+
+
+def _items(values: Any) -> List[Any]:
+    if hasattr(values, "detach"):
+        return list(whole(values).tolist())
+    # list() of a structured array's row gives its fields.
+    return list(values) if _is_sequence(values) or type(values).__name__ in ("void", "record") else [values]
+
+
+def _of_rows(rows: List[Any], columns: Optional[Sequence[Any]]) -> Table:
+    # With `columns`, a named tuple is a row like any other tuple.
+    records = [None if columns is not None and isinstance(row, tuple) else _record(row) for row in rows]
+    if columns is None and any(record is not None for record in records):
+        if None in records:
+            raise ValueError("only some rows have column names: pass `columns`, or a dict for every row")
+        columns = list(dict.fromkeys(name for record in records for name in record or ()))
+    return columns, (
+        _items(row) if record is None else [record.get(name) for name in columns or ()]
+        for row, record in zip(rows, records)
+    )
+
+
+def _record(row: Any) -> Any:
+    return None if type(row) in (list, tuple) else fields_of(row)
+
+
+def _of_columns(data: Any, columns: Optional[Sequence[Any]], index: bool) -> Table:
+    """A dict of columns, or else one row."""
+    if any(hasattr(column, "iloc") for column in data.values()):
+        return _of_pandas(sys.modules["pandas"].DataFrame(data, columns=columns), index)
+    if not all(map(_is_sequence, data.values())):
+        return _of_rows([data], columns)
+    names = list(data) if columns is None else columns
+    absent = [name for name in names if name not in data]
+    if absent:
+        raise ValueError("it has no column %r" % (absent[0],))
+    cells = [_items(data[name]) for name in names]
+    if len(set(map(len, cells))) > 1:
+        raise ValueError("its columns must have the same length, not %s" % sorted(set(map(len, cells))))
+    return names, zip(*cells)
+
+
+def _of_pandas(frame: Any, index: bool) -> Table:
+    header = [
+        "/".join(str(level) for level in name if level != "") if isinstance(name, tuple) else name
+        for name in frame.columns
+    ]
+    columns = [column for _, column in frame.items()]
+    labels = frame.index
+    is_default = labels.names == [None] and labels.equals(sys.modules["pandas"].RangeIndex(len(labels)))
+    if index and not is_default:
+        # Unnamed levels are named as by reset_index().
+        unnamed = ["index"] if labels.nlevels == 1 else ["level_%d" % at for at in range(labels.nlevels)]
+        header[:0] = [default if name is None else name for name, default in zip(labels.names, unnamed)]
+        columns[:0] = [labels.get_level_values(at) for at in range(labels.nlevels)]
+    return header, zip(*map(_pandas_cells, columns))
+
+
+def _pandas_cells(column: Any) -> List[Any]:
+    kind = column.dtype.kind
+    if column.dtype == object:
+        return list(column)
+    if kind == "f":
+        return [_frame_float(value) for value in column.array]
+    values = column.astype(str) if kind in "mM" else column.astype(object)
+    return [None if is_missing else value for value, is_missing in zip(values, column.isna())]
+
+
+def _polars_cells(column: Any) -> List[Any]:
+    # As text, Float32 has its shortest digits and Datetime its nanoseconds.
+    if str(column.dtype).startswith("Float"):
+        return [None if text is None else _frame_float(float(text)) for text in column.cast(str)]
+    return list((column.cast(str) if str(column.dtype).startswith("Datetime") else column).to_list())
+
+
+def _frame_float(value: Any) -> Any:
+    """Keeps the `.0` of a whole number, so that the column is read back as floats."""
+    value = _scalar(value)
+    return _Literal(repr(value)) if isinstance(value, float) and not math.isnan(value) else value
+
+
+def _read_file(path: str) -> Iterable[List[str]]:
+    delimiter = DELIMITERS.get(os.path.splitext(path)[1].lower())
+    if delimiter is None or not os.path.isfile(path) or os.path.getsize(path) > ASSET_BYTES_MAX:
+        raise ValueError("%.200r is not a .csv or .tsv file of at most 2 GiB" % path)
+    with open(path, "rb") as file:
+        return _read_csv(_decode(file.read()), delimiter)
+
+
+def _decode(content: bytes) -> str:
+    is_utf16 = content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+    try:
+        text = content.decode("utf-16" if is_utf16 else "utf-8-sig")
+        if "\0" not in text:
+            return text
+    except UnicodeDecodeError:
+        pass
+    raise ValueError("the file is neither UTF-8 nor UTF-16 with a byte order mark: save it as UTF-8")
+
+
+def _read_csv(text: str, delimiter: str) -> Iterable[List[str]]:
+    """The csv module limits the size of a cell, by a setting that belongs to the script."""
+    pattern = re.compile(r'(?:"([^"]*(?:""[^"]*)*)"|(?!")([^%s\r\n]*))(%s|\r\n?|\n|\Z)' % ((delimiter,) * 2))
+    row: List[str] = []
+    at = 0
+    while at < len(text) or row:
+        match = pattern.match(text, at)
+        if match is None:
+            raise ValueError("line %d of the file has unbalanced quotes" % (text.count("\n", 0, at) + 1))
+        quoted, cell, end = match.groups()
+        at = match.end()
+        if row or cell != "" or end == delimiter:  # Not a blank line.
+            row.append(quoted.replace('""', '"') if cell is None else "-Infinity" if cell == "-inf" else cell)
+        if row and end != delimiter:
+            yield row
+            row = []
+
+
+def _line(row: Sequence[Any], delimiter: str) -> str:
+    """A line of one empty cell has quotes: readers skip empty lines."""
+    cells = [_cell(value, delimiter) for value in row]
+    return '""\n' if cells == [""] else delimiter.join(cells) + "\n"
+
+
+def _cell(value: Any, delimiter: str) -> str:
+    value = _scalar(value)
+    if value is None or isinstance(value, _Literal):
+        return value or ""
+    if isinstance(value, (int, float)):
+        return _number(value)
+    text = _json(value, ()) if _is_nested(value) else str(value)
+    if FORMULA.match(text) and not NUMBER.fullmatch(text):
+        text = "'" + text
+    return '"%s"' % text.replace('"', '""') if delimiter in text or re.search('["\r\n]', text) else text
+
+
+def _scalar(value: Any) -> Any:
+    """Python's counterpart of a tensor, a NumPy scalar or a missing value of pandas."""
+    if value is None or type(value) in (str, int, float, bool):
+        return value
+    if type(value).__name__ in ("NAType", "NaTType", "MaskedConstant"):
+        return None
+    if hasattr(value, "detach"):
+        return whole(value).tolist()
+    if getattr(value, "ndim", None) != 0 or not hasattr(value, "dtype"):
+        return value
+    if value.dtype.kind in "mM":  # item() would turn nanoseconds into an integer.
+        return None if str(value) == "NaT" else str(value)
+    # The shortest digits of a float32: 0.1, not 0.10000000149011612.
+    return float(str(value)) if value.dtype.kind == "f" else value.item()
+
+
+def _is_nested(value: Any) -> bool:
+    is_array = hasattr(value, "__array__") and hasattr(value, "__len__") and not isinstance(value, str)
+    return isinstance(value, (list, tuple, set, frozenset)) or is_array or fields_of(value) is not None
+
+
+def _json(value: Any, parents: Tuple[int, ...]) -> str:
+    """Unlike plain(), this keeps big integers as numbers and cuts nothing off."""
+    value = _scalar(value)
+    if value is None:
+        return "null"
+    if isinstance(value, (int, float)):
+        return _number(value) if isinstance(value, int) or math.isfinite(value) else '"%s"' % _number(value)
+    if not _is_nested(value):
+        return json_bytes(str(value)).decode("utf-8")
+    if id(value) in parents:
+        return '"[circular]"'
+    parents += (id(value),)
+    fields = fields_of(value)
+    if fields is None:
+        return "[%s]" % ",".join(_json(each, parents) for each in value)
+    pairs = ("%s:%s" % (_json(str(key), ()), _json(each, parents)) for key, each in fields.items())
+    return "{%s}" % ",".join(pairs)
+
+
+def _number(value: float) -> str:
+    """The fewest digits that give it back, in the notation of JavaScript."""
+    if isinstance(value, int):
+        return str(value).lower() if isinstance(value, bool) else str(int(value))
+    if not math.isfinite(value):
+        return "NaN" if math.isnan(value) else "Infinity" if value > 0 else "-Infinity"
+    text = repr(float(value))
+    if text.endswith(".0"):
+        return text[:-2]
+    digits, mark, exponent = text.partition("e")
+    if mark == "":
+        return text
+    return format(Decimal(text), "f") if -7 < int(exponent) < 21 else "%se%+d" % (digits, int(exponent))

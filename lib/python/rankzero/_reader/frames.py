@@ -1,0 +1,195 @@
+"""Asks the command `rankzero columns`, and reads what it answers: a table, or one value of JSON.
+
+In: its arguments. Out: what was asked for, whole. Invariants: an answer that was cut off is an error, never a
+short table; the command has ended when the call returns, also after an interrupt.
+"""
+import json
+import os
+import re
+import subprocess
+import sys
+import warnings
+from contextlib import suppress
+from fcntl import fcntl
+from threading import Thread
+from typing import IO, Any, Dict, Iterator, List, NamedTuple
+
+from .._base.find_command import cli_of
+from .._base.texts import encodable
+from ..errors import RankzeroError
+from .columns import Column, Sent
+from .table import Table
+
+ROW_BYTES = {"f64": 8, "i32": 4, "dict": 4}
+FAILURE = re.compile(r"^rankzero: (.*) \[([A-Z_]+)\]$(?:\nrankzero: to do: (.*))?", re.MULTILINE)
+NOTICE = re.compile(r"^rankzero: (.*)$", re.MULTILINE)
+FRAME_BYTES = 1 << 20
+PIPE_BYTES = 1 << 20
+"""The most that Linux gives to anybody (/proc/sys/fs/pipe-max-size): fewer waits for each other."""
+SET_PIPE_SIZE = 1031
+"""F_SETPIPE_SZ of <linux/fcntl.h>, which Python has a name for since 3.10."""
+USER = 5
+"""Frames of the stack from judge() to who has called a method of RunReader."""
+
+
+class Frame(NamedTuple):
+    """See lib/cli/export/frames.ts."""
+
+    header: Dict[str, Any]
+    columns: List[Sent]
+
+
+def ask_json(arguments: List[str]) -> Any:
+    """Raises RankzeroError as ask_table() does."""
+    first, *_ = _ask(arguments)
+    return first.header["json"]
+
+
+def ask_each(arguments: List[str]) -> List[Any]:
+    """One value of JSON per frame. Raises RankzeroError as ask_table() does."""
+    frames = list(_ask(arguments))  # A comprehension would be one more frame below USER.
+    return [frame.header["json"] for frame in frames]
+
+
+def ask_table(arguments: List[str]) -> Table:
+    """Raises RankzeroError: what the command says is wrong, or what keeps it from answering."""
+    columns: List[Column] = []
+    rows = 0
+    for header, parts in _ask(arguments):
+        if not columns:
+            columns = [
+                Column(each["name"], each["type"], each.get("bool", False)) for each in header["columns"]
+            ]
+        for column, part in zip(columns, parts):
+            column.add(part, rows, header["length"])
+        rows += header["length"]
+    return Table(columns, rows)
+
+
+def _ask(arguments: List[str]) -> Iterator[Frame]:
+    """All frames but the last, which only says that it is the last."""
+    argv = [*command_of("reads a run"), "columns", *map(encodable, arguments)]
+    said: List[bytes] = []
+    is_whole = False
+    with _start(argv) as process:
+        assert process.stdout is not None and process.stderr is not None
+        # In a thread, as the command waits while nobody takes what it says.
+        listener = Thread(target=lambda stream: said.append(stream.read()), args=(process.stderr,))
+        listener.start()
+        try:
+            yield from _frames(process.stdout)
+            is_whole = True
+        except EOFError:
+            pass  # It has ended, and says why.
+        except BaseException:
+            process.kill()
+            # What a script between us has started ends when nobody reads it.
+            process.stdout.close()
+            raise
+        finally:
+            listener.join()
+    judge(argv, process.returncode, is_whole, b"".join(said).decode("utf-8", "replace"))
+
+
+def command_of(what: str) -> List[str]:
+    """How to call it, as argv. Raises RankzeroError NOT_FOUND."""
+    cli = cli_of(os.environ)
+    if cli is None:
+        raise RankzeroError(
+            "NOT_FOUND", "the rankzero command was not found, and it is what %s" % what,
+            "Put it on PATH, or set RANKZERO_CLI to its path.",
+        )
+    return cli
+
+
+def _start(argv: List[str]) -> "subprocess.Popen[bytes]":
+    try:
+        process = subprocess.Popen(
+            argv, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0,
+        )
+    except OSError as error:
+        raise RankzeroError(
+            "NOT_EXECUTABLE", "%s cannot be started: %s" % (argv[0], error.strerror),
+            "Set RANKZERO_CLI to the path of the rankzero command.",
+        ) from None
+    if sys.platform == "linux" and process.stdout is not None:
+        with suppress(OSError):  # Whoever has many pipes gets no larger ones.
+            fcntl(process.stdout, SET_PIPE_SIZE, PIPE_BYTES)
+    return process
+
+
+def judge(argv: List[str], status: int, is_whole: bool, said: str) -> None:
+    """What it has told beside a whole answer is a warning."""
+    if status == 0 and is_whole:
+        for notice in NOTICE.findall(said):
+            warnings.warn("rankzero: %s" % notice, stacklevel=USER)
+        return
+    failure = FAILURE.search(said)
+    if failure is None:
+        raise RankzeroError(
+            "PROTOCOL", "%s ended with status %d before all was read" % (" ".join(argv), status),
+            said.strip() or "Read again; if that does not help, type the command to see what is wrong.",
+        )
+    message, code, remedy = failure.groups("")
+    if code == "USAGE" and message.startswith(("unknown ", "--what is ")):
+        # Nobody but this client has chosen these arguments.
+        raise RankzeroError(
+            "PROTOCOL", "%s: %s: this command is older than the Python client" % (" ".join(argv), message),
+            "Install the same version of rankzero in both places.",
+        )
+    raise RankzeroError(code, message, remedy[:1].upper() + remedy[1:] + ".")
+
+
+def _frames(stream: IO[bytes]) -> Iterator[Frame]:
+    """Up to the last; each is good until the next is asked for, since they share their memory.
+
+    Raises EOFError when the stream ends before, ValueError when it has something else.
+    """
+    memory = memoryview(bytearray(FRAME_BYTES))
+    while True:
+        size = int.from_bytes(_read(stream, memory[:4]), "little")
+        header = json.loads(bytes(_read(stream, memoryview(bytearray(size)))))
+        if "end" in header:
+            return
+        rows = header.get("length", 0)
+        columns = header.get("columns", [])
+        sizes = [_size_of(column, rows) for column in columns]
+        whole = sum(_padded(size) + _padded(_nulls_of(column, rows)) for column, size in zip(columns, sizes))
+        if whole > len(memory):
+            memory = memoryview(bytearray(whole))
+        body = _read(stream, memory[:whole])
+        yield Frame(header, list(_sent(body, columns, sizes, rows)))
+
+
+def _sent(body: memoryview, columns: List[Dict[str, Any]], sizes: List[int], rows: int) -> Iterator[Sent]:
+    at = 0
+    for column, size in zip(columns, sizes):
+        data = body[at:at + size]
+        at += _padded(size)
+        has_nulls = _nulls_of(column, rows) > 0
+        yield Sent(data, column.get("values", ()), body[at:at + rows] if has_nulls else None)
+        at += _padded(_nulls_of(column, rows))
+
+
+def _size_of(column: Dict[str, Any], rows: int) -> int:
+    size: int = column["bytes"] if column["type"] == "utf8" else rows * ROW_BYTES[column["type"]]
+    return size
+
+
+def _nulls_of(column: Dict[str, Any], rows: int) -> int:
+    return rows if column.get("nulls") else 0
+
+
+def _padded(size: int) -> int:
+    return size + -size % 8
+
+
+def _read(stream: IO[bytes], into: memoryview) -> memoryview:
+    """Fills it."""
+    at = 0
+    while at < len(into):
+        size = stream.readinto(into[at:])  # type: ignore[attr-defined]
+        if not size:
+            raise EOFError
+        at += size
+    return into

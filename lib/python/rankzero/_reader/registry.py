@@ -1,0 +1,110 @@
+"""Versions of models, data sets and other files, through the command line of rankzero.
+
+In: references as the command line takes them: `net` (the newest complete version), `net:3`, `net:production`.
+Out: what `rankzero artifacts … --json` prints. Invariant: each call tells, or changes, the present state.
+"""
+import copy
+import json
+import os
+import subprocess
+from typing import Any, Dict, List, Mapping, Optional, Sequence, Union
+
+from .._base.texts import as_native
+from ..errors import RankzeroError
+from .frames import command_of, judge
+
+Path = Union[str, "os.PathLike[str]"]
+Version = Dict[str, Any]
+"""`name`, `version`, `type`, `state`, `aliases`, `tags`, `run`, `step`, `metrics`, `files`, `bytes`, …"""
+
+
+class Artifacts:
+    """The versions of a directory: artifacts() makes it. Calls raise RankzeroError as read() does."""
+
+    def __init__(self, dir: Optional[Path], project: Optional[str] = None) -> None:
+        self._project = [] if project is None else ["--project=%s" % project]
+        self._below = [] if dir is None else ["--dir", os.path.expanduser(os.fspath(dir))]
+        self._remote: List[str] = []
+
+    def list(self, name: Optional[str] = None, by: str = "name") -> List[Dict[str, Any]]:
+        """The versions of an artifact. Without a name: what is stored `by` name, run or type, in bytes."""
+        return self._all("list", "--by=%s" % by, *([] if name is None else ["--", name]))
+
+    def get(self, version: str, out: Path) -> str:
+        """Copies its files into a directory that is empty or not there: all, or none. Returns its path."""
+        place = os.path.abspath(os.path.expanduser(os.fspath(out)))
+        path: str = self._one("get", "--out", place, "--", version)["out"]
+        return as_native(path)
+
+    def alias(self, version: str, alias: str) -> Version:
+        """Moves the alias to this version."""
+        return self._one("alias", "--", version, alias)
+
+    def tag(self, version: str, tags: Mapping[str, Optional[str]]) -> Version:
+        """None removes a tag."""
+        return self._one("tag", "--", version, *("%s=%s" % (key, value or "") for key, value in tags.items()))
+
+    def diff(self, before: str, after: str) -> Dict[str, Any]:
+        """Files that were `added`, `removed` and `changed`, and how many are the `same`."""
+        return self._one("diff", "--", before, after)
+
+    def check(self, version: Optional[str] = None, run: Optional[str] = None) -> List[Dict[str, Any]]:
+        """Lists again the references of a version, or what a run has read, or else all that are current.
+
+        Each has a `state` (same, changed or unknown), and files that were `added`, `removed` and `changed`.
+        """
+        of_run = [] if run is None else ["--run=%s" % run]
+        return self._all("check", "--exit-zero", *of_run, *([] if version is None else ["--", version]))
+
+    def lineage(self, version: str) -> Dict[str, Any]:
+        """What it is `madeFrom`, and what it was `usedBy`."""
+        return self._one("lineage", "--", version)
+
+    def gc(self, keep: Optional[Sequence[str]] = None, dry_run: bool = False) -> Dict[str, Any]:
+        """Removes versions that no rule keeps, such as `net: last 5`. Default is the setting `keep`."""
+        rules = [] if keep is None else ["--keep=%s" % rule for rule in keep]
+        return self._one("gc", *rules, *(["--dry-run"] if dry_run else []))
+
+    def audit(self) -> List[Dict[str, Any]]:
+        """Who moved, tagged and removed what, and when."""
+        return self._all("audit")
+
+    def remote(self, url: str) -> "Artifacts":
+        """The versions in `s3://bucket/prefix`, for push, list, get, alias, gc and audit.
+
+        Calls raise RankzeroError CONFIG without AWS credentials, and STORAGE if the server fails.
+        """
+        other = copy.copy(self)
+        other._remote = ["--remote=%s" % url]
+        return other
+
+    def push(self, *versions: str) -> Dict[str, Any]:
+        """Sends these versions, or all, to the bucket of remote(), else to that of RANKZERO_S3_URL.
+
+        Returns `versions` with their numbers in the bucket, and the blobs and bytes that were `sent`.
+        """
+        return self._one("push", "--", *versions)
+
+    def _one(self, *words: str) -> Dict[str, Any]:
+        first, *_ = self._ask(words)
+        return first
+
+    def _all(self, *words: str) -> List[Dict[str, Any]]:
+        answers = self._ask(words)  # Returned at once it would be one frame less below the user.
+        return answers
+
+    def _ask(self, words: Sequence[str]) -> List[Dict[str, Any]]:
+        name, *more = words
+        if self._remote and name not in ("push", "list", "get", "alias", "gc", "audit"):
+            raise RankzeroError("USAGE", "%s() does not work on a bucket" % name, "Call it without remote().")
+        more = self._remote + ([] if name == "audit" else self._project) + more
+        argv = [*command_of("keeps the versions"), "artifacts", name, "--json", *self._below, *more]
+        try:
+            done = subprocess.run(argv, stdin=subprocess.DEVNULL, capture_output=True, check=False)
+        except OSError as error:
+            raise RankzeroError(
+                "NOT_EXECUTABLE", "%s cannot be started: %s" % (argv[0], error.strerror),
+                "Set RANKZERO_CLI to the path of the rankzero command.",
+            ) from None
+        judge(argv, done.returncode, True, done.stderr.decode("utf-8", "replace"))
+        return [json.loads(line) for line in done.stdout.splitlines()]

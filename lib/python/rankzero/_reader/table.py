@@ -1,0 +1,108 @@
+"""Rows in columns: lists with the standard library alone, data frames where pandas or polars is installed."""
+from typing import Any, Dict, Iterator, List, Union, overload
+
+from ..errors import RankzeroError
+from .columns import Column
+
+ROWS_SHOWN = 5
+"""Of either end, in a repr."""
+WIDTH_SHOWN = 100
+CELL_SHOWN = 40
+"""Characters of a line, and of one value."""
+
+
+class Table:
+    """`table["value"]` is a column, `table[0]` a row; it iterates as rows, each a dict."""
+
+    def __init__(self, columns: List[Column], rows: int) -> None:
+        self._columns = {column.name: column for column in columns}
+        self._rows = rows
+
+    @property
+    def columns(self) -> List[str]:
+        """Names of the columns."""
+        return list(self._columns)
+
+    def __len__(self) -> int:
+        return self._rows
+
+    @overload
+    def __getitem__(self, key: str) -> List[Any]: ...
+    @overload
+    def __getitem__(self, key: int) -> Dict[str, Any]: ...
+    @overload
+    def __getitem__(self, key: slice) -> List[Dict[str, Any]]: ...
+
+    def __getitem__(self, key: Union[str, int, slice]) -> Any:
+        """A column by name, a row by number, or some rows. The list of a column is made once: copy it to
+        change it.
+
+        Raises KeyError and IndexError.
+        """
+        if isinstance(key, str):
+            return self._column(key).list()
+        if isinstance(key, slice):
+            return [self[at] for at in range(*key.indices(self._rows))]
+        at = key + self._rows if key < 0 else key
+        if not 0 <= at < self._rows:
+            raise IndexError("there is no row %d: the table has %d" % (key, self._rows))
+        return {name: column.part(at, at + 1)[0] for name, column in self._columns.items()}
+
+    def __iter__(self) -> Iterator[Dict[str, Any]]:
+        names = self.columns
+        for values in zip(*(column.list() for column in self._columns.values())):
+            yield dict(zip(names, values))
+
+    def buffer(self, name: str) -> memoryview:
+        """The numbers of a column as they lie in memory, float64 or int32, which NumPy takes without a copy:
+        `numpy.asarray(table.buffer("value"))`. What is null is NaN, or -1 where the numbers are whole.
+
+        Raises RankzeroError for a column of texts.
+        """
+        column = self._column(name)
+        if column.type in ("f64", "i32"):
+            return memoryview(column.numbers)
+        raise RankzeroError(
+            "USAGE", "column '%s' has texts, which are no buffer" % name,
+            "Take them as a list: table['%s']." % name,
+        )
+
+    def to_pandas(self) -> Any:
+        """A pandas.DataFrame. Raises RankzeroError where pandas is not installed."""
+        from .dataframes import to_pandas
+
+        return to_pandas(list(self._columns.values()))
+
+    def to_polars(self) -> Any:
+        """A polars.DataFrame. Raises RankzeroError where polars is not installed."""
+        from .dataframes import to_polars
+
+        return to_polars(list(self._columns.values()))
+
+    def _column(self, name: str) -> Column:
+        found = self._columns.get(name)
+        if found is None:
+            raise KeyError("no column '%s': there are %s" % (name, ", ".join(self._columns)))
+        return found
+
+    def __repr__(self) -> str:
+        """Both ends, and as many columns as a line has room for."""
+        cut = self._rows > 2 * ROWS_SHOWN
+        lines = [""] * (1 + (2 * ROWS_SHOWN + 1 if cut else self._rows))
+        for column in self._columns.values():
+            values = column.part(0, ROWS_SHOWN if cut else None)
+            cells = [column.name, *map(_cell, values)]
+            if cut:
+                cells += ["…", *map(_cell, column.part(self._rows - ROWS_SHOWN, None))]
+            width = max(map(len, cells))
+            if len(lines[0]) + width > WIDTH_SHOWN:
+                lines[0] += "…"
+                break
+            lines = [line + cell.rjust(width) + "  " for line, cell in zip(lines, cells)]
+        shown = [line.rstrip() for line in lines]
+        return "\n".join([*shown, "%s rows, %d columns" % (format(self._rows, ","), len(self._columns))])
+
+
+def _cell(value: Any) -> str:
+    text = "%.6g" % value if isinstance(value, float) else "–" if value is None else str(value)
+    return text if len(text) <= CELL_SHOWN else text[:CELL_SHOWN - 1] + "…"
