@@ -14,8 +14,8 @@ export async function mustAnswer(paths: readonly string[]): Promise<void> {
   const [silent] = await silentOf([...new Set(paths)])
   if (silent === undefined) return
   throw new RankzeroError('TIMEOUT',
-    `${silent} does not answer within ${DISK_ANSWER_MS / 1000} s: its disk or file server hangs`,
-    'try again when it is back; nothing was changed')
+    `${silent} did not respond within ${DISK_ANSWER_MS / 1000} s: its disk or file server is hanging`,
+    'try again when the file system responds; nothing was changed')
 }
 
 /** What a command is about to read: known before it starts from its name, options and arguments. */

@@ -13,26 +13,34 @@ interface Flags extends Shared {
 }
 
 const RANK_COLUMNS = [
-  'rank', 'try', 'state', 'logged', 'admitted', 'lost', 'pending', 'duplicates', 'refused', '', 'instance',
+  'rank', 'attempt', 'state', 'logged', 'admitted', 'lost', 'pending', 'duplicates', 'refused', '',
+  'instance',
 ]
 const BACKEND_COLUMNS = ['backend', 'delivered', 'superseded', 'thinned', 'rejected', 'pending', 'resent']
 
 export const auditCommand = (exit: Exit): Command => command('audit')
-  .summary('the books; exit 1 when they do not balance')
-  .description('Counts every point anew from the ledger. Exits with 1 when the books do not balance.')
-  .argument('[RUN]', 'run id, run directory, or latest', 'latest')
-  .option('--json', 'one JSON object')
+  .summary('Verify that every logged point is accounted for')
+  .description('Recount every point of a run from its ledger. Exit with 1 if the counts do not balance.')
+  .argument('[RUN]', 'Run ID, run directory, or latest', 'latest')
+  .option('--json', 'Print one JSON object')
   .addHelpText('after', `
-Columns, in points, per life of a rank:      logged = admitted + lost + pending
-  logged     taken by log()                    admitted   in the ledger, once
-  lost       no room was left for them, or     pending    not yet at the aggregator
-             they were on their way from a device when the process was killed
-  duplicates in the ledger twice               refused    values that are no points, outside logged
-Per backend:                                 admitted = delivered + thinned + superseded + rejected + pending
-  delivered  in a row that was accepted        superseded replaced by a later value before that
-  thinned    left out, by a stated rule        rejected   refused for good
-  pending    not accepted yet                  resent     sent again after an ambiguous failure
-Artifact versions and aliases that were not stored are listed by name. They do not change the exit status.
+Points per rank and attempt: logged = admitted + lost + pending
+  logged      accepted by log()
+  admitted    stored in the ledger
+  lost        dropped for lack of space, or still being copied from a device when the process was killed
+  pending     not yet received by the aggregator
+  duplicates  stored in the ledger more than once
+  refused     invalid values that log() did not accept; not included in logged
+
+Points per backend: admitted = delivered + superseded + thinned + rejected + pending
+  delivered   part of a row that the backend accepted
+  superseded  replaced by a later value before delivery
+  thinned     skipped by the backend's downsampling rule
+  rejected    permanently rejected
+  pending     not yet accepted by the backend
+  resent      sent again because the outcome of a request was unknown
+
+Artifact versions and aliases that were not stored are listed by name. They do not affect the exit status.
 
 Example:
   rankzero audit latest --json`)
@@ -62,7 +70,7 @@ Example:
 
 function auditText(books: Audit & { fault?: string; remedy?: string }): string {
   const verdict = books.balanced ? style('green', 'balanced') : style('red', 'NOT balanced')
-  const rest = books.complete ? 'nothing pending' : 'something is pending'
+  const rest = books.complete ? 'nothing pending' : 'data is still pending'
   const ranks = books.ranks.map((one) => [
     one.rank, one.attempt, one.state,
     ...[one.logged, one.admitted, one.lost, one.pending, one.duplicates, one.refused].map(count),
@@ -73,13 +81,14 @@ function auditText(books: Audit & { fault?: string; remedy?: string }): string {
     ...[one.delivered, one.superseded, one.thinned, one.rejected, one.pending, one.resent].map(count),
   ])
   return [
-    `${style('bold', books.run)}  ${books.status ?? 'not ended'}: the books are ${verdict}, ${rest}\n`,
+    `${style('bold', books.run)}  ${books.status ?? 'not ended'}: point counts are ${verdict}, ${rest}\n`,
     ...books.fault === undefined ? [] : [`${style('red', 'fault')}  ${books.fault}; ${books.remedy}\n`],
     ...books.problems.map((problem) => `${style('red', 'problem')}  ${problem}\n`),
     ...(books.artifactProblems ?? []).map(({ message }) => `${style('red', message)}\n`),
     ...books.ranks.flatMap(({ rank, attempt, underway }) => underway === undefined ? []
-      : [`rank ${rank}, try ${attempt}: ${plural(underway, 'lost point')} ${underway === 1 ? 'was' : 'were'} `
-        + 'on the way from a device when the process was killed\n']),
+      : [`rank ${rank}, attempt ${attempt}: ${plural(underway, 'lost point')} `
+        + `${underway === 1 ? 'was' : 'were'} still being copied from a device `
+        + 'when the process was killed\n']),
     '\n',
     table(RANK_COLUMNS, ranks),
     '\n',

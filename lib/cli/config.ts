@@ -24,16 +24,17 @@ interface Shown {
 }
 
 export const configCommand = (exit: Exit): Command => bare('config')
-  .summary('shows the settings and where each comes from')
-  .description('Settings of what would be started here: flags of run come before all that is shown.')
+  .summary('Inspect the configuration')
+  .description('Inspect the settings that apply in this environment. Flags of rankzero run override them.')
   .addCommand(command('show')
-    .summary('every setting with its value')
-    .description('Shows every setting with its value, as rankzero run would have it here without flags.')
-    .option('--origin', 'with where each value comes from, and what it overrules')
-    .option('--json', 'one JSON object: settings, central, problems')
+    .summary('Show every setting and its value')
+    .description('Show every setting and the value that rankzero run would use here without flags.')
+    .option('--origin', 'Also show the source of each value and the values that it overrides')
+    .option('--json', 'Print one JSON object with the fields settings, central and problems')
     .addHelpText('after', `
-Keys are shown as where they are, and are not read. What is wrong with a file is said on stderr, and the exit
-status is 2 then; such values are ignored. Files, forms and names: docs/reference/configuration.md.
+For API keys and other credentials, only the location is shown; the value is never read. Invalid values in a
+configuration file are ignored and reported on stderr, and the exit status is then 2. File locations, formats
+and setting names are described in docs/reference/configuration.md.
 
 Example:
   rankzero config show --origin`)
@@ -74,7 +75,7 @@ function tableText(settings: readonly Shown[], origin: boolean): string {
     const shown = (each: unknown): string | null => each === null ? null
       : isKey ? referenceText(each as KeyRef) : typeof each === 'string' ? each : JSON.stringify(each)
     const others = overruled.map((other) => `${other.place} (${shown(other.value)})`)
-    const more = others.length === 0 ? '' : `, not ${others.join(', ')}`
+    const more = others.length === 0 ? '' : `, overrides ${others.join(', ')}`
     return [name, shown(value), ...origin ? [`${place}${more}`] : []]
   })
   return table(['setting', 'value', ...origin ? ['from'] : []], rows)

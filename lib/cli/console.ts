@@ -18,18 +18,22 @@ interface Flags extends Shared {
 }
 
 export const consoleCommand = (): Command => command('console')
-  .summary('what the ranks said, equal lines as one')
-  .description('Shows what the ranks of a run said, in order of time; equal lines of several ranks are one.')
-  .argument('[RUN]', 'run id, run directory, or latest', 'latest')
-  .option('--follow', 'go on until the run has ended')
-  .option('--rank <N>', 'only lines that rank N said')
-  .option('--json', 'one JSON object per line: time, ranks, stream (not for texts of the logger), line')
+  .summary('Show the output of all ranks, collapsing identical lines')
+  .description('Show the output of all ranks in chronological order, collapsing identical lines.')
+  .argument('[RUN]', 'Run ID, run directory, or latest', 'latest')
+  .option('--follow', 'Keep printing new lines until the run ends')
+  .option('--rank <N>', 'Show only lines from rank N')
+  .option('--json', 'Print one JSON object per line: time, ranks, stream (absent for run.text), line')
   .addHelpText('after', `
-It shows lines of run.text; lines that init(capture=True), in Node init({ capture: true }), took from a rank's
-stdout and stderr; and with --nproc what the ranks printed, as far as it was a line: the whole, with progress
-bars, is in console/rank-<n>.log of the run directory.
-Lines are equal when their text and stream are; the k-th occurrence in one rank meets the k-th in another, if
-they are at most ${CONSOLE_TEXT_WINDOW_MS / 1000} s apart (${CONSOLE_FOLLOW_HOLD_MS / 1000} s with --follow).
+The output includes:
+  - lines logged with run.text()
+  - stdout and stderr captured by init(capture=True), or init({ capture: true }) in Node
+  - complete lines printed by ranks that were started with --nproc; their raw output, including progress
+    bars, is in console/rank-<n>.log in the run directory
+
+Lines are collapsed if they have the same text and stream. The k-th occurrence in one rank is matched with the
+k-th in another if they are at most ${CONSOLE_TEXT_WINDOW_MS / 1000} s apart \
+(${CONSOLE_FOLLOW_HOLD_MS / 1000} s with --follow).
 
 Example:
   rankzero console latest --follow`)
@@ -47,7 +51,7 @@ Example:
 
 function rankOf(text: string): number {
   if (/^\d{1,6}$/.test(text)) return Number(text)
-  throw new RankzeroError('USAGE', `--rank is '${text}'`, 'give the number of one rank, for example --rank 3')
+  throw new RankzeroError('USAGE', `--rank is '${text}'`, 'specify a single rank, for example --rank 3')
 }
 
 interface Wanted {

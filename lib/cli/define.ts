@@ -24,7 +24,7 @@ export const dirOf = (flags: Shared): string =>
 
 export function bare(name: string): Command {
   return new Command(name).exitOverride().configureOutput({ writeErr: () => {} })
-    .helpOption('-h, --help', 'show this').showHelpAfterError(false).allowExcessArguments(false)
+    .helpOption('-h, --help', 'Show this help').showHelpAfterError(false).allowExcessArguments(false)
 }
 
 /** What commander found wrong, in our words. Null: it only showed help or the version. */
@@ -33,9 +33,9 @@ export function usageError(error: CommanderError, argv: readonly string[]): Rank
   const [first = ''] = argv
   const name = first === '' || first.startsWith('-') ? '' : ` ${first}`
   if (error.code === 'commander.help') {
-    return new RankzeroError('USAGE', 'no command given', 'rankzero --help lists the commands')
+    return new RankzeroError('USAGE', 'no command given', 'run rankzero --help to list the commands')
   }
   const text = error.message.replace(/^error: /, '').replace(/\n/g, ' ')
   const help = error.code === 'commander.unknownCommand' ? '' : name
-  return new RankzeroError('USAGE', text, `rankzero${help} --help shows the options`)
+  return new RankzeroError('USAGE', text, `run rankzero${help} --help for usage`)
 }

@@ -26,13 +26,13 @@ import { commandSources } from './options/sources.ts'
 interface Flags extends Shared { nproc: string }
 
 export const demoCommand = (exit: Exit): Command => command('demo')
-  .summary('train a small example with four workers, and show its merged result')
-  .description('Trains on images of handwritten digits, some seconds long, and shows what all ranks logged '
-    + 'as one run. It needs nothing but this installation and a directory that it may write.')
-  .option('--nproc <N>', 'how many workers', String(DEMO_WORKERS))
+  .summary('Train a small example model and show the merged metrics')
+  .description('Train a handwritten-digit classifier for a few seconds and show the metrics of all ranks '
+    + 'as one run. The demo needs only this installation and a writable directory.')
+  .option('--nproc <N>', 'Number of workers', String(DEMO_WORKERS))
   .addHelpText('after', `
-Its source is ${ownFile('examples/digits/train.js')}.
-Exit status: that of the run.
+The training script is ${ownFile('examples/digits/train.js')}.
+The exit status is that of the run.
 
 Example:
   rankzero demo --nproc 2 --dir /tmp/first`)
@@ -52,18 +52,18 @@ function workersOf(text: string): number {
   const nproc = Number(text)
   if (/^\d+$/.test(text) && nproc >= 1 && nproc <= DEMO_WORKERS_MAX) return nproc
   throw new RankzeroError('USAGE', `--nproc is '${text}'`,
-    `give a whole number from 1 to ${DEMO_WORKERS_MAX}: the example has no images for more workers`)
+    `specify an integer from 1 to ${DEMO_WORKERS_MAX}; the example dataset is too small for more workers`)
 }
 
 /** `rankzero run` trains also where no run can be written, since that matters more; here the run does. */
 function mustHaveRoom(dir: string): void {
   const { writable, free } = look('runs', dir)
-  const remedy = 'go to a directory that you may write, or name one: rankzero demo --dir DIRECTORY'
-  if (!writable) throw new RankzeroError('USAGE', `${dir} cannot be written`, remedy)
+  const remedy = 'change to a writable directory, or specify one: rankzero demo --dir DIRECTORY'
+  if (!writable) throw new RankzeroError('USAGE', `${dir} is not writable`, remedy)
   if (free >= DEMO_BYTES_MIN) return
   const [left, needed] = [free, DEMO_BYTES_MIN].map((bytes) => `${Math.floor(bytes / 2 ** 20)} MiB`)
   throw new RankzeroError('USAGE', `${dir} has only ${left} left, and the run needs ${needed}`,
-    'free some space, or name another directory: rankzero demo --dir DIRECTORY')
+    'free some space, or specify another directory: rankzero demo --dir DIRECTORY')
 }
 
 interface Trained { status: number; run: { id: string; dir: string } | null }
@@ -133,10 +133,10 @@ function nextLines(id: string, dir: string): string[] {
   const run = commandLine([dirname(dir) === usual ? id : dir])
   const { command: rankzero } = installation()
   return [
-    `  look further   ${rankzero} status ${run}`,
+    `  next steps     ${rankzero} status ${run}`,
     `                 ${rankzero} export ${run} --metric 'train/*'`,
     `                 ${rankzero} audit ${run}`,
-    `  your own       ${rankzero} run --nproc 4 -- python3 train.py`,
+    `  your script    ${rankzero} run --nproc 4 -- python3 train.py`,
   ]
 }
 
@@ -163,5 +163,5 @@ function slowestLine(points: Iterable<Point>): string[] {
   const [slowest, fastest] = [own[0], own.at(-1)]
   if (slowest === undefined || fastest === undefined || slowest === fastest) return []
   const beside = `(rank ${fastest.rank}: ${short(fastest.ms)})`
-  return [`  slowest        rank ${slowest.rank}: ${short(slowest.ms)} ms of its own a step ${beside}`]
+  return [`  slowest        rank ${slowest.rank}: ${short(slowest.ms)} ms of compute per step ${beside}`]
 }

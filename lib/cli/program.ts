@@ -18,12 +18,12 @@ export async function runProgram(argv: readonly string[], commands: readonly Sub
   }
   const program = bare('rankzero').enablePositionalOptions()
     .usage('<command> [options]')
-    .description('One experiment, every rank: metrics of N training processes, exactly once, in one session.')
-    .version(ownVersion(), '-V, --version', 'show the version')
+    .description('Log metrics from every rank of a distributed training job to one run, exactly once.')
+    .version(ownVersion(), '-V, --version', 'Show the version')
     .helpCommand(false)
     .addHelpText('after', `
-RUN is a run id, its beginning or end if no other run has the same, a run directory, or latest (the last
-started). Exit statuses are in docs/reference/errors.md.
+RUN is a run ID, a unique prefix or suffix of one, a run directory, or "latest" (the most recently started
+run). Exit statuses are listed in docs/reference/errors.md.
 
 Example:
   rankzero run --nproc 4 -- node train.js`)

@@ -19,21 +19,21 @@ interface Flags extends Shared {
 }
 
 export const relayCommand = (exit: Exit): Command => command('relay')
-  .summary('makes runs again from a Kafka topic, with backends of its own')
-  .description('Makes the runs again that backend kafka has put into a topic, and delivers them from here.')
-  .option('--topic <T>', 'topic that is read (RANKZERO_KAFKA_TOPIC, else rankzero)')
-  .option('--backend <B,...>', 'where the runs are delivered to, beside their directories')
-  .option('--partitions <N,...>', 'only these partitions, where several relays share a topic')
-  .option('--until-end', 'end when all of the topic is here and each run has ended')
+  .summary('Rebuild runs from a Kafka topic and deliver them to other backends')
+  .description('Rebuild the runs that the kafka backend wrote to a topic, and deliver them from this host.')
+  .option('--topic <T>', 'Topic to read (default: RANKZERO_KAFKA_TOPIC, or rankzero)')
+  .option('--backend <B,...>', 'Backends to deliver the runs to, in addition to their run directories')
+  .option('--partitions <N,...>', 'Read only these partitions, so that several relays can share a topic')
+  .option('--until-end', 'Exit once the whole topic has been read and every run has ended')
   .addHelpText('after', `
-RANKZERO_KAFKA_BROKERS says where Kafka is. Each run gets a directory below --dir, and all that a run has:
-status, export, audit, ui, backends. A relay may be stopped, killed and started again at any time; what came
-meanwhile waits in the topic. --dir must not be where the runs themselves are.
+Set RANKZERO_KAFKA_BROKERS to the broker addresses. Each run gets a run directory under --dir, which works
+with status, export, audit, ui and backends like any other. --dir must differ from the directory of the
+original runs. You can stop, kill and restart a relay at any time; unread messages stay in the topic.
 
-With RANKZERO_KAFKA_PARTS=2 where a run begins, its metrics are in two partitions, and two relays have half of
-them each, in directories that end in -part-1-of-2 and -part-2-of-2.
+If a run starts with RANKZERO_KAFKA_PARTS=2, its metrics are split across two partitions. Two relays then
+receive half of the metrics each, in directories that end in -part-1-of-2 and -part-2-of-2.
 
-Exit status with --until-end: 0, or 4 when a backend has not taken all (rankzero sync).
+With --until-end, the exit status is 0, or 4 if data is still pending for a backend (run rankzero sync).
 
 Example:
   rankzero relay --dir ./relayed --backend mlflow`)
@@ -42,13 +42,13 @@ Example:
     const backends = findSetting('backend', sources).value
     checkNames(backends)
     if (backends.some(isOfEntries)) {
-      throw new RankzeroError('USAGE', 'a relay cannot deliver to kafka, where its runs come from',
-        'name other backends with --backend, or RANKZERO_BACKEND')
+      throw new RankzeroError('USAGE', 'a relay cannot deliver to kafka, the backend that it reads from',
+        'select other backends with --backend or RANKZERO_BACKEND')
     }
     const settings = backendSettings(sources.env, sources.layers)
     const brokers = brokersOf((settings.kafkaBrokers ?? []).join(','))
     if (brokers.length === 0) {
-      throw new RankzeroError('USAGE', 'nothing says where Kafka is', `set ${BROKERS_VARIABLE}=HOST:9092`)
+      throw new RankzeroError('USAGE', 'no Kafka brokers are configured', `set ${BROKERS_VARIABLE}=HOST:9092`)
     }
     const { kafkaPassword: password } = await resolveKeys(sources, ['kafkaPassword'])
     const { runRelay } = await import('../relay/index.ts')
@@ -66,7 +66,7 @@ function partitionsOf(text: string | undefined): number[] | null {
   if (text === undefined) return null
   const all = text.split(',').map((one) => one.trim()).filter((one) => one !== '')
   if (all.length > 0 && all.every((one) => /^\d{1,6}$/.test(one))) return all.map(Number)
-  throw new RankzeroError('USAGE', `--partitions is '${text}'`, 'give numbers from 0, such as 0,2')
+  throw new RankzeroError('USAGE', `--partitions is '${text}'`, 'specify partition numbers, such as 0,2')
 }
 
 const signalled = (): Promise<void> => new Promise((resolve) => {

@@ -18,17 +18,19 @@ const COLUMNS = ['run', 'state', 'name', 'group', 'time', 'ranks', 'points', 'la
 const GROUP = COLUMNS.indexOf('group')
 
 export const runsCommand = (): Command => command('runs')
-  .summary('the runs of a directory, with their last values')
-  .description('Lists the runs of a directory, the newest last.')
-  .option('--metric <GLOB>', 'last values only of metrics that match; * crosses /')
-  .option('--json', 'one JSON object per run: run, dir, state, name, group, durationMs, params, metrics, …')
+  .summary('List runs with their latest metric values')
+  .description('List the runs in a directory, oldest first.')
+  .option('--metric <GLOB>', 'Show only metrics that match GLOB; * also matches /')
+  .option('--json', 'Print one JSON object per run: run, dir, state, name, group, params, metrics, …')
   .addHelpText('after', `
 Columns:
-  run     run id; other commands take its beginning or end, too, if no other run has the same
-  state   live, or how it ended; interrupted, recovering, silent: rankzero status --help says what they mean
-  name    project and name               time    how long it ran, or runs
-  ranks   world size                     points  logged by all ranks
-  group   only where a run has one
+  run     run ID; other commands also accept a unique prefix or suffix
+  state   live, the final status, or interrupted, recovering or silent (see rankzero status --help)
+  name    project and run name
+  group   run group; shown only if a run has one
+  time    duration so far
+  ranks   world size
+  points  number of points logged by all ranks
 
 Example:
   rankzero runs --metric 'val/*'`)

@@ -28,21 +28,22 @@ const more = (name: string, names: string[] = []): string[] => [...names, name]
 
 export const uiCommand = (): Command =>
   command('ui')
-    .summary('a page with the runs of a directory and their charts, live')
+    .summary('Serve a live dashboard of runs and their charts')
     .description(
-      'Serves a page for your browser: the runs of a directory and their charts, while they go on.',
+      'Serve a web dashboard that shows the runs in a directory and updates their charts live.',
     )
-    .argument('[RUN...]', 'runs that the link opens, several over each other; without any, the list of runs')
-    .option('--port <N>', 'port; if it is taken, one of the next', String(UI_PORT))
-    .option('--host <ADDRESS>', 'address to listen on', 'localhost')
-    .option('--no-token', 'answer everybody who reaches the port: all users of this machine can')
-    .option('--allow-host <NAME>', 'with --no-token: a further name that browsers call this server by', more)
-    .option('--save <FILE>', 'write the page and its data to FILE, which needs no server; -: to stdout')
+    .argument('[RUN...]', 'Runs to open, overlaid in the same charts (default: the list of runs)')
+    .option('--port <N>', 'Port to listen on; if it is in use, the next free one', String(UI_PORT))
+    .option('--host <ADDRESS>', 'Address to listen on', 'localhost')
+    .option('--no-token', 'Disable the access token; anyone who can reach the port can read the runs')
+    .option('--allow-host <NAME>', 'With --no-token, also accept this host name; repeatable', more)
+    .option('--save <FILE>', 'Save the dashboard and its data as a standalone HTML file; - for stdout')
     .addHelpText(
       'after',
       `
-It only reads. The link has a token, since other users of this machine can connect to your ports, too. It
-works through ssh -L, VS Code and the proxies of JupyterHub and Open OnDemand. Ctrl-C ends it.
+The dashboard is read-only. Its URL contains an access token because other users of this machine can connect
+to local ports. It works through ssh -L, VS Code, and the JupyterHub and Open OnDemand proxies. Press Ctrl-C
+to stop the server.
 
 Examples:
   rankzero ui latest
@@ -69,7 +70,7 @@ Examples:
       const query = served.token === '' ? '' : `?token=${served.token}`
       say(`open ${place}${query}${opened.length === 0 ? '' : linkTo(opened.map(nameOf))}`)
       if (process.env['SSH_CONNECTION'] !== undefined) {
-        say(`on your own computer, first: ssh -L ${served.port}:localhost:${served.port} THIS_HOST`)
+        say(`on your local machine, first run: ssh -L ${served.port}:localhost:${served.port} THIS_HOST`)
       }
       await Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')])
       served.close()
@@ -78,7 +79,7 @@ Examples:
 function portOf(text: string): number {
   const port = Number(text)
   if (/^\d{1,5}$/.test(text) && port < 65_536) return port
-  throw new RankzeroError('USAGE', `--port is '${text}'`, 'give a number from 0 to 65535; 0 is any free port')
+  throw new RankzeroError('USAGE', `--port is '${text}'`, 'specify 0 to 65535; 0 selects a free port')
 }
 
 /** Without `opened`, the newest runs. */
@@ -86,7 +87,7 @@ async function save(dir: string, opened: readonly FoundRun[], path: string): Pro
   const all = opened.length > 0 ? opened : listRuns(dir)
   const chosen = all.slice(-SAVED_RUNS_MAX)
   if (chosen.length < all.length) {
-    say(`the newest ${chosen.length} of ${count(all.length)} runs are saved; name others to have those`)
+    say(`saving only the newest ${chosen.length} of ${count(all.length)} runs; pass run IDs to save others`)
   }
   const sink = path === '-' ? streamSink(process.stdout) : fileSink(resolve(path))
   try {
@@ -98,7 +99,7 @@ async function save(dir: string, opened: readonly FoundRun[], path: string): Pro
     await sink.end()
     if (path !== '-') {
       const size = `${(page.length / 1e6).toFixed(1)} MB`
-      say(`${plural(chosen.length, 'run')} saved in ${path}, ${size}: any browser opens it`)
+      say(`${plural(chosen.length, 'run')} saved to ${path} (${size}); open it in any browser`)
     }
   } catch (error) {
     sink.discard()

@@ -14,17 +14,20 @@ interface Flags extends Shared {
 }
 
 export const doctorCommand = (): Command => command('doctor')
-  .summary('who am I and why; launchers, Python, shared memory, limits')
-  .description('Says which rank a process here would have and why, and what would slow or stop a run.')
-  .option('--backend <B,...>', 'ask the servers of these backends too')
-  .option('--json', 'one JSON object')
+  .summary('Diagnose rank detection and the environment')
+  .description('Show which rank a process would get here and why, and find problems that affect runs.')
+  .option('--backend <B,...>', 'Also check the connection to these backends')
+  .option('--json', 'Print one JSON object')
   .addHelpText('after', `
-It shows: rank, world size and the variables that decided; launchers and Python with their versions; limits;
-who answered where the head may be, and its clock; directories with their file systems; then findings, worst
-first: error (it will not work), warning (it costs something), info; each with what to do about it.
-With --backend comet also: server and its version, the proxy that leads there, whether the key is valid,
-workspace and project, how far the server's clock is from ours, calls left where the server tells.
-Ask it where the question is: rankzero run --nproc 2 -- rankzero doctor
+The report shows the rank, the world size and the variables that set them; launcher and Python versions;
+resource limits; whether an aggregator responds, and its clock offset; and the directories that a run uses.
+Findings follow, most severe first and each with a fix: error (runs will fail), warning (runs are degraded),
+and info.
+
+With --backend comet, it also shows the server version, the proxy, whether the API key is valid, the workspace
+and project, the server's clock offset, and the remaining rate limit if the server reports it.
+
+To see what each rank detects, start doctor with your launcher: rankzero run --nproc 2 -- rankzero doctor
 
 Example:
   rankzero doctor --json`)
@@ -42,8 +45,8 @@ type Asked = Diagnosis['head']['asked'][number]
 
 function askedText({ name, address, port, answer, head, offsetMs, why }: Asked): string {
   const where = port === 0 ? address : `${address}:${port}`
-  const what = head === null ? answer : `${answer}, which leads to ${head}`
-  const clock = offsetMs === null ? '' : `; the head's clock is ${Math.round(offsetMs)} ms from ours`
+  const what = head === null ? answer : `${answer}, which points to ${head}`
+  const clock = offsetMs === null ? '' : `; clock offset ${Math.round(offsetMs)} ms`
   return `${name}${where === '' || where === name ? '' : ` (${where})`}: ${why === '' ? what : why}${clock}`
 }
 
@@ -61,13 +64,13 @@ function pythonText(python: Diagnosis['python']): string {
   return `${version} (${path}), imports ${shown(client)}${inRun}`
 }
 
-const INSTALLED = { npm: 'by npm', pip: 'by pip', checkout: 'not, this is a checkout' }
+const INSTALLED = { npm: 'by npm', pip: 'by pip', checkout: 'source checkout' }
 
 function limitsText({ openFiles, processes, memlock, somaxconn }: Diagnosis['limits']): string {
-  const shown = (value: number | null): string => value === null ? 'any number of' : String(value)
-  const locked = memlock === null ? 'all memory' : `${Math.round(memlock / 2 ** 20)} MiB`
-  return `${shown(openFiles)} open files, ${shown(processes)} processes, ${locked} locked, `
-    + `${shown(somaxconn)} waiting connections`
+  const shown = (value: number | null): string => value === null ? 'unlimited' : String(value)
+  const locked = memlock === null ? 'unlimited' : `${Math.round(memlock / 2 ** 20)} MiB`
+  return `${shown(openFiles)} open files, ${shown(processes)} processes, ${locked} locked memory, `
+    + `${shown(somaxconn)} queued connections`
 }
 
 const COLOURS = { error: 'red', warning: 'yellow', info: 'dim' } as const
@@ -78,17 +81,18 @@ function diagnosisText(one: Diagnosis): string {
   const launchers = one.launchers.map(({ name, version }) => `${name} ${version ?? '?'}`).join(', ')
   const facts: [string, string][] = [
     ['rank', `${one.rank} of ${one.worldSize}, local rank ${one.localRank}, on ${one.node}`],
-    ['because', `${one.source}${variables === '' ? '' : `: ${variables}`}`],
-    ['meeting', `${one.meeting} (from ${one.meetingFrom})`],
-    ['versions', `rankzero ${one.versions.rankzero}, node ${one.versions.node}, ${one.native}`],
+    ['source', `${one.source}${variables === '' ? '' : `: ${variables}`}`],
+    ['job', `rendezvous ID ${one.meeting} (from ${one.meetingFrom})`],
+    ['versions', `rankzero ${one.versions.rankzero}, node ${one.versions.node}, `
+      + (one.native === 'addon' ? 'native addon' : 'JavaScript fallback')],
     ['installed', `${INSTALLED[one.installed.by]}: ${one.installed.path}`],
-    ['launched', launched === null ? 'by no launcher' : `by ${launched.name} (pid ${launched.pid})`],
+    ['launched', launched === null ? 'directly (no launcher)' : `by ${launched.name} (pid ${launched.pid})`],
     ['launchers', launchers === '' ? 'none on PATH' : launchers],
     ['python', pythonText(one.python)],
     ['limits', limitsText(one.limits)],
     ...one.head.asked.map((asked): [string, string] => ['head', askedText(asked)]),
     ...one.lockServers.map(({ server, version }): [string, string] =>
-      ['locks', `${server}: ${version === null ? 'no answer' : `etcd ${version}`}`]),
+      ['locks', `${server}: ${version === null ? 'no response' : `etcd ${version}`}`]),
     ...one.backends.map(({ name, facts }): [string, string] => [name, factsText(facts)]),
   ]
   const places = one.places.map(({ what, path, type, free, writable }) =>
@@ -96,6 +100,6 @@ function diagnosisText(one: Diagnosis): string {
   const findings = one.findings.map(({ level, what, remedy }) =>
     `${style(COLOURS[level], level.padEnd(9))}  ${what}\n${' '.repeat(11)}${remedy}\n`)
   return facts.map(([name, text]) => `${style('dim', name.padEnd(9))}  ${text}\n`).join('')
-    + `\n${table(['place', 'path', 'file system', 'room', ''], places)}\n`
+    + `\n${table(['directory', 'path', 'file system', 'space', ''], places)}\n`
     + (findings.length === 0 ? `${style('green', 'no problems found')}\n` : findings.join(''))
 }

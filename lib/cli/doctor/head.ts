@@ -68,19 +68,19 @@ export function headFindings({ explicit, candidates, asked }: HeadFacts, hasSecr
   const several = explicit !== null || candidates.length > 0
   const there = asked.some(({ offsetMs }) => offsetMs !== null)
   if (several && !there && !hasSecret) {
-    const what = 'the job may span several nodes, but this node has no run secret and cannot ask for the head'
-    const remedy = 'give all nodes the same --dir, or each a copy of one file in RANKZERO_SECRET_FILE'
+    const what = 'the job may span several nodes, but this node has no run secret to connect to an aggregator'
+    const remedy = 'use a shared --dir, or set RANKZERO_SECRET_FILE to a copy of the same file on every node'
     found.push({ level: 'warning', what, remedy })
   } else if (several && !there) {
     const why = asked.map(({ name, why, answer }) => `${name}: ${why === '' ? answer : why}`).join('; ')
-    const remedy = 'this is normal before a job; while one runs, check that names resolve and ports are open'
-    found.push({ level: 'info', what: `no head answers now (${why})`, remedy })
+    const remedy = 'this is normal before a job starts; otherwise check DNS and that the ports are open'
+    found.push({ level: 'info', what: `no aggregator is responding (${why})`, remedy })
   }
   const skewed = asked.find(({ offsetMs }) => Math.abs(offsetMs ?? 0) > CLOCK_OFFSET_MS_MAX)
   if (skewed !== undefined) {
     const ms = Math.round(skewed.offsetMs!)
-    const what = `the clock of the head is ${ms} ms from ours: times of points differ`
-    found.push({ level: 'warning', what, remedy: 'synchronise the clocks with ntp or chrony' })
+    const what = `the head node's clock is offset by ${ms} ms, so timestamps from different nodes disagree`
+    found.push({ level: 'warning', what, remedy: 'synchronize the clocks with NTP or chrony' })
   }
   return found
 }

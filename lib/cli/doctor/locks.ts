@@ -5,7 +5,7 @@ import { messageOf, RankzeroError } from '../../base/errors.ts'
 import type { Finding } from '../../backend/index.ts'
 import { uniqueName } from '../../base/temporary.ts'
 
-const OTHER = 'set RANKZERO_LOCK_DIR to a directory that only you can write in, '
+const OTHER = 'set RANKZERO_LOCK_DIR to a directory that only you can write to, '
   + 'on a file system that supports locks'
 
 /** Loaded here, as SQLite may not load, which is a finding of its own. */
@@ -18,17 +18,17 @@ export async function findLocks(
     const { findLockDir } = await import('../../lock/place.ts')
     const { dir, instead } = findLockDir(lockDirs, meeting)
     elect(dir, `doctor-${uniqueName()}`)?.release()
-    const what = `locks are in ${dir}, which other nodes do not see: ${instead}`
+    const what = `locks are in ${dir}, which other nodes cannot see: ${instead}`
     return { dir, findings: instead === null ? [] : [{ level: 'warning', what, remedy: ONLY_HERE }] }
   } catch (error) {
     const known = error instanceof RankzeroError ? error.remedy : null
-    const what = `no lock can be taken in ${first}: ${messageOf(error)}`
+    const what = `cannot acquire a lock in ${first}: ${messageOf(error)}`
     return { dir: first, findings: [{ level: 'error', what, remedy: known ?? OTHER }] }
   }
 }
 
-const ONLY_HERE = 'if runs on several nodes may have the same key, set RANKZERO_LOCK_DIR to a directory that '
-  + 'these nodes share; otherwise there is nothing to do'
+const ONLY_HERE = 'if runs on several nodes may use the same run key, set RANKZERO_LOCK_DIR to a directory '
+  + 'that those nodes share; otherwise no action is needed'
 
 export interface LockServer {
   server: string
@@ -52,9 +52,9 @@ export async function askLockServers(
   etcd.close()
   const silent = versions.flatMap(({ version }) => version instanceof Error ? [version.message] : [])
   const findings: Finding[] = why !== null
-    ? [{ level: 'error', what: `the lock servers say nothing of keys: ${why}`, remedy: NO_SERVERS }]
+    ? [{ level: 'error', what: `cannot read run keys from the lock servers: ${why}`, remedy: NO_SERVERS }]
     : silent.map((why) => {
-      const what = `a lock server is not there: ${why}`
+      const what = `a lock server is unreachable: ${why}`
       return { level: 'warning', what, remedy: ONE_LESS }
     })
   const lockServers = versions.map(({ server, version }) =>
@@ -62,6 +62,6 @@ export async function askLockServers(
   return { lockServers, findings }
 }
 
-const NO_SERVERS = 'until they do, runs with a key send nothing to trackers: check RANKZERO_LOCK_SERVERS, '
-  + 'RANKZERO_LOCK_USER and RANKZERO_LOCK_PASSWORD'
-const ONE_LESS = 'the others do its work; start it again before another one stops'
+const NO_SERVERS = 'check RANKZERO_LOCK_SERVERS, RANKZERO_LOCK_USER and RANKZERO_LOCK_PASSWORD; until the '
+  + 'servers respond, runs with a run key send nothing to trackers'
+const ONE_LESS = 'the remaining servers still have a quorum; restart it before another one fails'

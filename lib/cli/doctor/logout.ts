@@ -20,9 +20,9 @@ export function logoutFindings(
   if (isSpared || !existsSync(join(root, 'run/systemd/system')) || !removesIpc(root)) return []
   return [{
     level: 'warning',
-    what: `systemd deletes the files of ${username} in /dev/shm when ${username} logs out for the last time `
-      + '(RemoveIPC=yes), also those of jobs that no login belongs to: journals are made anew, but what full '
-      + 'ones held can be lost, and data loaders may fail',
+    what: `systemd deletes the files of ${username} in /dev/shm when the user's last login session ends `
+      + '(RemoveIPC=yes), even those of running jobs: journals are recreated, but data in full journals can '
+      + 'be lost, and data loaders may fail',
     remedy: `loginctl enable-linger ${username}, or RemoveIPC=no in /etc/systemd/logind.conf`,
   }]
 }

@@ -21,12 +21,12 @@ export function machineFindings(env: NodeJS.ProcessEnv): Finding[] {
     found.push({
       level: off ? 'info' : 'warning',
       what: (off ? 'RANKZERO_NATIVE=0' : 'the native addon does not load')
-        + ': journals are plain files, and processes are watched by their pids',
+        + ': journals are plain files, and processes are monitored by PID',
       remedy: off ? 'unset it to use the addon' : installation().addon,
     })
   }
   try {
-    if (cliOf(env) === null) throw new Error('the program rankzero was not found')
+    if (cliOf(env) === null) throw new Error('the rankzero command was not found')
   } catch (error) {
     const what = `loggers cannot start an agent: ${messageOf(error)}`
     found.push({ level: 'error', what, remedy: 'set RANKZERO_CLI to the path of rankzero' })
@@ -76,18 +76,18 @@ export function limitFindings(limits: Limits, several: boolean): Finding[] {
   const found: Finding[] = []
   const warn = (what: string, remedy: string): void => void found.push({ level: 'warning', what, remedy })
   if (openFiles !== null && openFiles < OPEN_FILES_MIN) {
-    warn(`only ${openFiles} files may be open; an aggregator of many nodes needs more`, 'ulimit -n 4096')
+    warn(`the open file limit is ${openFiles}, too low for an aggregator with many nodes`, 'ulimit -n 4096')
   }
   if (processes !== null && processes < PROCESSES_MIN) {
     warn(`only ${processes} processes and threads are allowed; trainers with data loaders need more`,
       `ulimit -u ${4 * PROCESSES_MIN}`)
   }
   if (memlock !== null && existsSync('/sys/class/infiniband')) {
-    warn(`only ${memlock} bytes may be locked, and this machine has InfiniBand, which locks its buffers`,
+    warn(`the locked memory limit is ${memlock} bytes, but InfiniBand on this machine needs to pin buffers`,
       'ulimit -l unlimited (limits.conf, or docker run --ulimit memlock=-1)')
   }
   if (several && somaxconn !== null && somaxconn < LISTEN_BACKLOG) {
-    warn(`only ${somaxconn} connections may wait at the head; agents that start together have to try again`,
+    warn(`the listen backlog is limited to ${somaxconn} connections; agents that start together must retry`,
       `sysctl net.core.somaxconn=${LISTEN_BACKLOG}`)
   }
   return found

@@ -29,10 +29,10 @@ export function placeFindings(places: readonly Place[], localRanks: number): Fin
     const option = what === 'runs' ? '--dir' : what === 'locks' ? 'RANKZERO_LOCK_DIR' : 'RANKZERO_SHM_DIR'
     if (!writable) {
       const level = what === 'journals' ? 'warning' : 'error'
-      const closed = `${path} (${what}) cannot be written`
-      found.push({ level, what: closed, remedy: `name another directory with ${option}` })
+      const closed = `${path} (${what}) is not writable`
+      found.push({ level, what: closed, remedy: `specify another directory with ${option}` })
     } else if (what !== 'journals' && REMOTE.has(type)) {
-      const local = `name a local directory with ${option}, unless several nodes must share it`
+      const local = `specify a local directory with ${option}, unless several nodes must share it`
       const lie = `${path} (${what}) is on ${type}, where locks are not reliable`
       found.push({ level: 'warning', what: lie, remedy: local })
     } else if (what === 'runs' && free < SHM_FREE_BYTES_MIN) {
@@ -46,8 +46,8 @@ export function placeFindings(places: readonly Place[], localRanks: number): Fin
     const why = type === 'tmpfs' ? `has only ${left} left` : `is ${type}, not shared memory`
     found.push({
       level: 'warning',
-      what: `${path} (journals) ${why}: log() writes to files, which takes about 1 µs a call`,
-      remedy: 'more shared memory (docker run --shm-size=2g), or another RANKZERO_SHM_DIR',
+      what: `${path} (journals) ${why}: log() writes to files, which takes about 1 µs per call`,
+      remedy: 'increase shared memory (docker run --shm-size=2g), or set RANKZERO_SHM_DIR to another tmpfs',
     })
   }
   return found
@@ -57,10 +57,10 @@ export function placeFindings(places: readonly Place[], localRanks: number): Fin
 export function waitingFindings(dir: string, env: NodeJS.ProcessEnv): Finding[] {
   const { leftovers, damaged } = findLeftovers([dir], env)
   const found: Finding[] = damaged.map((text) =>
-    ({ level: 'warning', what: `damaged: ${text}`, remedy: 'keep it for a report, or remove it' }))
+    ({ level: 'warning', what: `damaged: ${text}`, remedy: 'keep the file for a bug report, or delete it' }))
   const dead = leftovers.filter((one) => one.live === 0 && one.dir === dir)
   if (dead.length > 0) {
-    const what = `${plural(dead.length, 'ended run')} left data on this node that is not delivered yet`
+    const what = `${plural(dead.length, 'ended run')} left undelivered data on this node`
     found.push({ level: 'info', what, remedy: `rankzero sync --all --dir ${dir}` })
   }
   return found
@@ -72,7 +72,7 @@ export function lockFindings(places: readonly Place[], mountinfo = mounts()): Fi
     const option = what === 'journals' ? null : localLocksOf(mountinfo, path)
     return option === null ? [] : [{
       level: 'warning',
-      what: `${path} (${what}) is mounted with ${option}: hosts do not see each other's locks`,
+      what: `${path} (${what}) is mounted with ${option}: locks are not shared between hosts`,
       remedy: 'use it from one host only, or mount it without that option',
     }]
   })
@@ -89,8 +89,8 @@ function mounts(): string {
 /** Versions of artifacts are there for other tools, too, where their store can have a link. */
 export function storeFindings(dir: string): Finding[] {
   if (!hasRegistry(dir) || isLinked(storeOf(dir))) return []
-  const what = `${storeOf(dir)}/blobs/sha256 has no links to the store, so tools for OCI images find nothing`
-  const remedy = 'nothing, unless skopeo or oras are to read it: their file system must have links'
+  const what = `${storeOf(dir)}/blobs/sha256 is not linked to the store, so OCI tools cannot read artifacts`
+  const remedy = 'to read artifacts with skopeo or oras, use a file system that supports links'
   return [{ level: 'info', what, remedy }]
 }
 

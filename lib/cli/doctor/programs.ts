@@ -39,8 +39,8 @@ export async function findLaunchers(env: NodeJS.ProcessEnv): Promise<Program[]> 
 
 export function launcherFindings(launchers: readonly Program[]): Finding[] {
   return launchers.filter(({ version }) => version === null).map(({ name, path }) => {
-    const what = `${name} (${path}) does not say its version: it may not work here`
-    return { level: 'info', what, remedy: `if you mean to use it, try: ${name} --version` }
+    const what = `${name} (${path}) did not report its version and may not work here`
+    return { level: 'info', what, remedy: `if you plan to use it, check the output of: ${name} --version` }
   })
 }
 

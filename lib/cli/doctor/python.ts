@@ -64,14 +64,14 @@ export function pythonFindings(python: Python | null): Finding[] {
   const [major = 0, minor = 0] = version.split('.').map(Number)
   const found: Finding[] = []
   if (major < 3 || (major === 3 && minor < 8)) {
-    const what = `${path} is Python ${version}; the Python client needs 3.8`
+    const what = `${path} is Python ${version}; the Python client needs 3.8 or later`
     found.push({ level: 'warning', what, remedy: 'put a newer python3 first on PATH' })
   }
   const install = installation().client(path)
   if (client === null) {
     const what = `import rankzero fails in ${path}`
     found.push(clientInRun === null ? { level: 'warning', what, remedy: install }
-      : { level: 'info', what: `${what}, but works under rankzero run`, remedy: `without it: ${install}` })
+      : { level: 'info', what: `${what}, but works under rankzero run`, remedy: `to install it: ${install}` })
   }
   const whyPure = clientInRun?.whyPure ?? client?.whyPure
   if (whyPure !== undefined) found.push(withoutWriter(path, whyPure))
@@ -80,8 +80,8 @@ export function pythonFindings(python: Python | null): Finding[] {
 }
 
 function withoutWriter(python: string, why: string): Finding {
-  const what = `log() in ${python} is pure Python, which takes some microseconds more per call: ${why}`
-  const remedy = 'for the C writer, use CPython under rankzero run and leave RANKZERO_NATIVE unset; '
+  const what = `log() in ${python} uses the pure Python writer, a few microseconds slower per call: ${why}`
+  const remedy = 'to get the C writer, use CPython under rankzero run and leave RANKZERO_NATIVE unset; '
     + `if its file is missing or does not load, ${installation().addon}`
   return { level: 'info', what, remedy }
 }
@@ -93,12 +93,12 @@ const COMMAND_OF_PIP = 'rankzero_command'
 function differing({ path, version, format }: Client, install: string): Finding[] {
   const own = ownVersion()
   const remedy = `use the same version everywhere: ${install}`
-  const what = `Python has rankzero ${version} (${path}), this is ${own}`
+  const what = `Python has rankzero ${version} (${path}), but this command is ${own}`
   if (format !== null && format !== FORMAT && !existsSync(join(dirname(path), '..', COMMAND_OF_PIP))) {
-    const why = `it writes journals of format ${format}, this command reads format ${FORMAT}`
-    return [{ level: 'error', what: `${what}: ${why}, so nothing of its runs is delivered`, remedy }]
+    const why = `the client writes journal format ${format} and this command reads format ${FORMAT}`
+    return [{ level: 'error', what: `${what}: ${why}, so its runs cannot be delivered`, remedy }]
   }
   if (version === own) return []
-  return format === FORMAT ? [{ level: 'info', what: `${what}: they work together`, remedy }]
+  return format === FORMAT ? [{ level: 'info', what: `${what}: the versions are compatible`, remedy }]
     : [{ level: 'warning', what, remedy }]
 }

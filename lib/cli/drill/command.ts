@@ -18,19 +18,20 @@ interface Flags extends Shared {
 }
 
 export const drillCommand = (exit: Exit): Command => bare('drill')
-  .summary('kill and stop a short run of its own, and show that nothing is lost')
-  .description('Starts a short run of its own in a temporary directory, kills and stops its processes at '
-    + 'random, and compares the ledger with what the workers logged. No other run is touched.')
-  .option('--seconds <S>', 'how long the workers log', String(DRILL_SECONDS))
-  .option('--workers <N>', 'how many', String(DRILL_WORKERS))
-  .option('--seed <N>', 'the same blows again, as far as real processes allow')
-  .option('--dir <D>', 'make its directory in D, to try the file system there')
-  .option('--keep', 'leave its directory there; one that failed stays anyway')
-  .option('--json', 'one JSON object')
+  .summary('Inject faults into a test run and verify that no data is lost')
+  .description('Start a short test run in a temporary directory, kill and pause its processes at random, '
+    + 'and compare the ledger with what the workers logged. Other runs are not affected.')
+  .option('--seconds <S>', 'How long the workers log, in seconds', String(DRILL_SECONDS))
+  .option('--workers <N>', 'Number of workers', String(DRILL_WORKERS))
+  .option('--seed <N>', 'Seed for fault injection; timing may still vary')
+  .option('--dir <D>', 'Create the temporary directory in D, to test that file system')
+  .option('--keep', 'Keep the temporary directory; it is always kept after a failure')
+  .option('--json', 'Print one JSON object')
   .addHelpText('after', `
-Agent, aggregator and one worker get SIGKILL at random instants, agent and aggregator SIGSTOP besides. A
-worker writes down each step once its log() has returned. Exits with 1 when a point of these is not in the
-ledger, is there twice, or has another value; also when the run does not end, or its books do not balance.
+The agent, the aggregator and one worker receive SIGKILL at random times; the agent and the aggregator also
+receive SIGSTOP. Each worker records a step independently once log() has returned. The exit status is 1 if a
+recorded point is missing from the ledger, duplicated or altered, if the run does not end, or if the audit
+fails.
 
 Example:
   rankzero drill --seconds 60 --workers 8`)
@@ -56,21 +57,21 @@ Example:
 function wholeOf(flag: string, text: string, least: number): number {
   const value = Number(text)
   if (Number.isSafeInteger(value) && value >= least) return value
-  throw new RankzeroError('USAGE', `${flag} is '${text}'`, `give a whole number from ${least}`)
+  throw new RankzeroError('USAGE', `${flag} is '${text}'`, `specify an integer of at least ${least}`)
 }
 
 export function verdictText(one: Verdict): string {
   const verdict = one.ok ? style('green', 'exactly once') : style('red', 'NOT exactly once')
-  const kept = one.dir === null ? [] : [`its directory: ${one.dir}\n`]
+  const kept = one.dir === null ? [] : [`directory: ${one.dir}\n`]
   const wrong = one.wrong === 0 ? '' : `, ${count(one.wrong)} wrong`
   return [
     `${verdict}: ${plural(one.logged, 'point')} logged by ${plural(one.workers, 'worker')}, `
     + `${plural(one.kills, 'kill')}, ${plural(one.stops, 'stop')}: ${count(one.found - one.unwritten)} in `
-    + `the ledger, ${count(one.lost)} lost, ${count(one.doubled)} twice${wrong}; `
+    + `the ledger, ${count(one.lost)} lost, ${count(one.doubled)} duplicated${wrong}; `
     + `longest log() ${count(Math.round(one.longestMicros))} µs\n`,
     ...one.problems.map((problem) => `${style('red', 'problem')}  ${problem}\n`),
     ...one.ok ? [] : [
-      `again: rankzero drill --seed ${one.seed} --seconds ${one.seconds} --workers ${one.workers}\n`,
+      `to reproduce: rankzero drill --seed ${one.seed} --seconds ${one.seconds} --workers ${one.workers}\n`,
     ],
     ...kept,
   ].join('')

@@ -61,7 +61,7 @@ export class Oracle {
   told(rank: number, steps: Iterable<number>): void {
     for (const step of steps) {
       const { told } = this.#roomFor(rank, step)
-      if (told[step] === 1) this.#complain(`rank ${rank} says that it logged step ${step} twice`)
+      if (told[step] === 1) this.#complain(`rank ${rank} reported logging step ${step} twice`)
       told[step] = 1
     }
   }
@@ -69,13 +69,13 @@ export class Oracle {
   point(metric: string, step: number, rank: number, value: number): void {
     const number = this.#numbers.get(metric)
     if (number === undefined || !Object.is(value, valueOf(rank, step, number))) {
-      return this.#complain(`${metric} of rank ${rank} at step ${step} is ${value}`)
+      return this.#complain(`${metric} of rank ${rank} at step ${step} has the wrong value ${value}`)
     }
     const { seen } = this.#roomFor(rank, step)
     const bit = 1 << number
     if ((seen[step]! & bit) !== 0) {
       this.#doubled++
-      this.#show(`${metric} of rank ${rank} at step ${step} is there twice`)
+      this.#show(`${metric} of rank ${rank} at step ${step} is duplicated`)
     }
     seen[step]! |= bit
   }
@@ -110,7 +110,7 @@ export class Oracle {
           logged += this.#metrics
           lost += this.#metrics - came
           if (came < this.#metrics && this.#missing.length < EXAMPLES_MAX) {
-            this.#missing.push(`rank ${rank} logged step ${step}: ${came} points of it came`)
+            this.#missing.push(`rank ${rank} logged step ${step}, but ${came} of its points arrived`)
           }
         } else if (came > 0) {
           extra++
@@ -118,7 +118,7 @@ export class Oracle {
         }
       }
       const allowed = kills.get(rank) ?? 0
-      if (extra > allowed) this.#complain(`rank ${rank} never logged ${extra} steps, it had ${allowed} kills`)
+      if (extra > allowed) this.#complain(`rank ${rank} has ${extra} unlogged steps after ${allowed} kills`)
     }
     return {
       logged, found, lost, unwritten, doubled: this.#doubled, wrong: this.#wrong,

@@ -91,7 +91,7 @@ export async function drill(options: DrillOptions): Promise<Verdict> {
 async function runUnderFire(root: string, shm: string, options: DrillOptions): Promise<Struck> {
   const { workers, seconds, seed } = options
   const supervisor = begin(root, shm, options)
-  await waitFor('its workers to start', DRILL_START_MS, () =>
+  await waitFor('the workers to start', DRILL_START_MS, () =>
     supervisor.exitCode !== null || allReady(root, workers))
   const runMs = seconds * 1000
   writeGo(root, runMs)
@@ -102,7 +102,7 @@ async function runUnderFire(root: string, shm: string, options: DrillOptions): P
     const pid = victimOf(root, strike)
     if (pid !== null && await hit(pid, strike)) note(struck, strike, options.say)
   }
-  await waitFor('the end of the run', runMs + DRILL_END_MS, () =>
+  await waitFor('the run to end', runMs + DRILL_END_MS, () =>
     supervisor.exitCode !== null || supervisor.signalCode !== null)
   return struck
 }
@@ -162,8 +162,8 @@ function signal(pid: number, name: NodeJS.Signals): boolean {
 async function waitFor(what: string, ms: number, isSo: () => boolean): Promise<void> {
   for (const until = monotonicMs() + ms; !isSo(); await sleep(DRILL_POLL_MS)) {
     if (monotonicMs() > until) {
-      throw new RankzeroError('TIMEOUT', `the drill waited ${ms / 1000} s for ${what}`,
-        'look whether this machine has enough processors for so many --workers, or ask rankzero doctor')
+      throw new RankzeroError('TIMEOUT', `the drill timed out after waiting ${ms / 1000} s for ${what}`,
+        'use fewer --workers if this machine has few CPUs, or run rankzero doctor')
     }
   }
 }
@@ -188,10 +188,10 @@ async function judge(root: string, options: DrillOptions, struck: Struck): Promi
   const { examples, missing, ...compared } = oracle.compare(struck.killed)
   const counted = books.ranks.reduce((sum, { lost }) => sum + lost, 0)
   const problems = [...examples, ...missing, ...books.problems]
-  if (compared.lost > counted) problems.push(`${compared.lost} points are lost, ${counted} of them counted`)
+  if (compared.lost > counted) problems.push(`${compared.lost} points are lost, but ${counted} were reported`)
   const state = readStatus(found.dir)?.state ?? 'unknown'
   if (state !== 'ended') problems.push(`the run is ${state}, not ended`)
-  if (!books.complete) problems.push('something is pending')
+  if (!books.complete) problems.push('data is still pending')
   const times = timesOf(root)
   return {
     ok: problems.length === 0 && compared.lost === 0, problems, seed, workers, seconds,

@@ -29,16 +29,16 @@ const KINDS = ['rows', 'points', 'texts', ...COUNTS, 'runs', 'status', 'use', 'a
 
 /** What `rankzero.read` of Python starts: hidden, since its output is for programs (frames.ts). */
 export const columnsCommand = (): Command => command('columns')
-  .description('Writes a run by column, for programs: what rankzero.read() reads.')
-  .argument('[RUN]', 'run id, run directory, or latest', 'latest')
+  .description('Write a run in the internal columnar format that rankzero.read() uses.')
+  .argument('[RUN]', 'Run ID, run directory, or latest', 'latest')
   .requiredOption('--what <W>', KINDS.join(', '))
-  .option('--metric <GLOB>', 'only metrics that match; may be given again', more)
-  .option('--rank <N>', 'only points, or texts, of rank N')
-  .option('--project <P>', 'with --what use: the project of the calling run')
+  .option('--metric <GLOB>', 'Include only metrics that match GLOB; repeatable', more)
+  .option('--rank <N>', 'Include only points or texts from rank N')
+  .option('--project <P>', 'With --what use, the project of the calling run')
   .action(async (run: string, flags: Flags) => {
     const { what = '', metric } = flags
     if (!KINDS.includes(what)) {
-      throw new RankzeroError('USAGE', `--what is '${what}'`, `give one of: ${KINDS.join(', ')}`)
+      throw new RankzeroError('USAGE', `--what is '${what}'`, `specify one of: ${KINDS.join(', ')}`)
     }
     const rank = rankOf(what, flags.rank)
     if (what === 'runs') return write(await listed(dirOf(flags), metric))
@@ -75,10 +75,11 @@ const more = (glob: string, globs: string[] = []): string[] => [...globs, glob]
 function rankOf(what: string, text: string | undefined): number | null {
   if (text === undefined) return null
   if (what !== 'points' && what !== 'texts') {
-    throw new RankzeroError('USAGE', `--rank does not go with --what ${what}`, 'points and texts have a rank')
+    throw new RankzeroError('USAGE', `--rank cannot be used with --what ${what}`,
+      'use --what points or --what texts')
   }
   if (/^\d{1,6}$/.test(text)) return Number(text)
-  throw new RankzeroError('USAGE', `--rank is '${text}'`, 'give the number of one rank, for example --rank 3')
+  throw new RankzeroError('USAGE', `--rank is '${text}'`, 'specify a single rank, for example --rank 3')
 }
 
 async function listed(dir: string, globs: readonly string[] | undefined): Promise<Uint8Array[]> {

@@ -25,43 +25,52 @@ const FORMATS = ['jsonl', 'csv', 'parquet'] as const
 type Format = typeof FORMATS[number]
 
 export const exportCommand = (): Command => command('export')
-  .summary('merged rows, or every rank\'s points')
-  .description('Writes the merged rows of a run, or every rank\'s points, sorted by metric and step.')
-  .argument('[RUN]', 'run id, run directory, or latest', 'latest')
-  .option('--points', 'every rank\'s points instead of the merged rows')
-  .option('--histograms', 'histograms over all ranks, one per name and step')
-  .option('--confusions', 'confusion matrices over all ranks, one per name and step')
-  .option('--format <F>', 'jsonl, csv or parquet', 'jsonl')
-  .option('--json', 'the same as --format jsonl')
-  .option('--metric <GLOB>', 'only metrics that match; * crosses /. Without it: all but sys/')
-  .option('--out <FILE>', 'write to FILE, which appears only when it is complete; -: to stdout')
+  .summary('Export metrics as JSON Lines, CSV or Parquet')
+  .description('Export the merged rows of a run, or the points of every rank, sorted by metric and step.')
+  .argument('[RUN]', 'Run ID, run directory, or latest', 'latest')
+  .option('--points', 'Export the points of every rank instead of the merged rows')
+  .option('--histograms', 'Export histograms merged over all ranks, one per name and step')
+  .option('--confusions', 'Export confusion matrices merged over all ranks, one per name and step')
+  .option('--format <F>', 'Output format: jsonl, csv or parquet', 'jsonl')
+  .option('--json', 'Same as --format jsonl')
+  .option('--metric <GLOB>', 'Export only metrics that match GLOB; * also matches / (default: all but sys/)')
+  .option('--out <FILE>', 'Write to FILE atomically; - for stdout')
   .addHelpText('after', `
-Columns of a row:
-  metric, step         what and when            value      the declared view of it (mean unless defined)
-  count, expected      ranks with a finite value, ranks expected
-  mean, sum, std       over ranks, mean weighted; std is that of the population
-  min, max, median, p95, last                   minRank, maxRank  which rank holds them
-  nan, inf             ranks with such values   sealed, amended   closed; corrected after it was closed
-Columns of a point:
-  metric, step, rank, value, weight, time (ms since the epoch), instance, attempt,
-  superseded (a later value replaced it), rejected (why it is in no row), node (sys/ points)
-In CSV, a text that a spreadsheet would run as a formula has ' before it: take one away where you read it.
-Parquet is what pandas, polars, DuckDB and Spark read fastest, with types and nulls.
+Row columns:
+  metric, step      metric name and step
+  value             the metric's reduction over ranks (the mean, unless defined otherwise)
+  count, expected   number of ranks with a finite value, and number of ranks expected
+  mean, sum, std    weighted mean, sum and population standard deviation over ranks
+  min, max, median, p95, last
+                    other statistics over ranks
+  minRank, maxRank  ranks that logged the minimum and the maximum
+  nan, inf          number of ranks that logged NaN or infinity
+  sealed, amended   whether the row is closed, and whether it was corrected afterwards
+
+Point columns:
+  metric, step, rank, value, weight, instance, attempt
+  time              milliseconds since the Unix epoch
+  superseded        whether a later value replaced the point
+  rejected          why the point is not part of any row
+  node              the node of a sys/ point
+
+In CSV, text that a spreadsheet would evaluate as a formula is prefixed with '; strip one ' when you read it.
+Parquet preserves types and nulls, and loads fastest in pandas, Polars, DuckDB and Spark.
 
 Example:
   rankzero export latest --metric 'loss*' --format csv --out loss.csv`)
   .action(async (run: string, flags: Flags) => {
     const format = flags.json === true ? 'jsonl' : FORMATS.find((one) => one === (flags.format ?? 'jsonl'))
     if (format === undefined) {
-      throw new RankzeroError('USAGE', `--format is '${flags.format}'`, 'give jsonl, csv or parquet')
+      throw new RankzeroError('USAGE', `--format is '${flags.format}'`, 'specify jsonl, csv or parquet')
     }
     const counts = countsOf(flags)
     if (format !== 'jsonl' && counts !== null) {
-      throw new RankzeroError('USAGE', `${format} has no place for lists of counts`, 'leave out --format')
+      throw new RankzeroError('USAGE', `--${counts} cannot be exported as ${format}`, 'omit --format')
     }
     const toOut = flags.out === undefined || flags.out === '-'
     if (format === 'parquet' && toOut && process.stdout.isTTY) {
-      throw new RankzeroError('USAGE', 'a terminal cannot show Parquet', 'give a file with --out FILE')
+      throw new RankzeroError('USAGE', 'cannot write Parquet to a terminal', 'specify a file with --out FILE')
     }
     const found = findRun(dirOf(flags), run)
     const sink = toOut ? streamSink(process.stdout) : fileSink(resolve(flags.out!))
@@ -73,7 +82,8 @@ Example:
 function countsOf(flags: Flags): Counts | null {
   const [what, more] = (['points', ...COUNTS] as const).filter((one) => flags[one] === true)
   if (more !== undefined) {
-    throw new RankzeroError('USAGE', `--${what} and --${more} are given`, 'give one of them')
+    throw new RankzeroError('USAGE', `--${what} and --${more} cannot be used together`,
+      'use only one of them')
   }
   return what === 'points' ? null : what ?? null
 }

@@ -5,8 +5,8 @@ import { withoutSecrets } from '../../record/secrets.ts'
 
 /** What could not be written, whatever took it. */
 export const notWritten = (path: string | null, error: unknown): RankzeroError =>
-  new RankzeroError('OUTPUT', `${path ?? 'the output'} could not be written whole: ${messageOf(error)}`,
-    'make room, or write it somewhere else', { cause: error })
+  new RankzeroError('OUTPUT', `could not finish writing ${path ?? 'the output'}: ${messageOf(error)}`,
+    'free some disk space, or write to another location', { cause: error })
 
 /**
  * Every failure of a command, in one form: what and where, then what to do about it. A reader that has had
@@ -16,7 +16,7 @@ export function tell(error: unknown): number {
   if (error instanceof RankzeroError && error.code === 'OUTPUT' && errnoOf(error.cause) === 'EPIPE') return 0
   if (!(error instanceof RankzeroError)) {
     say(withoutSecrets(messageOf(error)))
-    say('to do: this is not expected; please report it with the text above')
+    say('to do: this error is unexpected; please report it as a bug, including the message above')
     return 1
   }
   say(`${withoutSecrets(error.message)} [${error.code}]`)

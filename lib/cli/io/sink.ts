@@ -173,7 +173,7 @@ function guard<T>(path: string, act: () => T): T {
     return act()
   } catch (error) {
     throw new RankzeroError('USAGE', `cannot write ${path}: ${messageOf(error)}`,
-      'name a file in a directory that exists and may be written', { cause: error })
+      'specify a file in an existing, writable directory', { cause: error })
   }
 }
 

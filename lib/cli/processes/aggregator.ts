@@ -120,7 +120,7 @@ async function keysOf(names: readonly KeyName[], remarks: string[]): Promise<Key
 
 /** A run that goes on is not stopped by what somebody has written in a file meanwhile. */
 const remarksOf = ({ problems, stale }: CurrentConfig, backends: readonly string[]): string[] => [
-  ...stale === null ? [] : [`the central configuration is not known to be current: ${stale}`],
+  ...stale === null ? [] : [`the central configuration may be out of date: ${stale}`],
   ...problems.filter((problem) => !isAboutUnused(problem, backends))
     .map(({ message, remedy }) => `${message}; it is ignored. ${remedy}`),
 ]

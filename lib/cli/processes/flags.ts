@@ -32,13 +32,13 @@ export function read(argv: readonly string[], texts: readonly string[], switches
   }
 }
 
-const OURS = 'this command is started by rankzero itself'
+const OURS = 'this is an internal command that only rankzero itself should start'
 
 /** It becomes part of file names. */
 export function meetingOf(flags: Flags): string {
   const value = text(flags, 'meeting')
   if (value !== null && /^[0-9a-f]{32}$/.test(value)) return value
-  throw new RankzeroError('USAGE', '--meeting is missing or is not a meeting id', OURS)
+  throw new RankzeroError('USAGE', '--meeting is missing or is not a rendezvous ID', OURS)
 }
 
 /** A run directory's name below the parent: never the parent itself, or one above. */
@@ -47,7 +47,7 @@ export function runOf(flags: Flags, name: string): string | null {
   if (value === null) return null
   const run = basename(value)
   if (!/^\.|[\u0000-\u001f\u007f]/.test(run)) return run
-  throw new RankzeroError('USAGE', `--${name} is not a run id`, OURS)
+  throw new RankzeroError('USAGE', `--${name} is not a run ID`, OURS)
 }
 
 export const text = (flags: Flags, name: string): string | null => {

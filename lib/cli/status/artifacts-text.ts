@@ -13,25 +13,25 @@ export function artifactFields(artifacts: ArtifactsStatus | undefined): [string,
   const incomplete = newest.filter(({ missing }) => missing !== undefined)
   const read = used.length > LISTED_MAX ? [...used.slice(0, LISTED_MAX), '…'] : used
   const lines = [
-    ...used.length === 0 ? [] : [`reads ${read.join(', ')}`],
+    ...used.length === 0 ? [] : [`uses ${read.join(', ')}`],
     ...references.slice(0, LISTED_MAX).map(({ uri, list, files = 0, bytes = 0, error }) => list === undefined
-      ? `${uri} is not listed${error === undefined ? '' : `: ${error}`}`
+      ? `${uri} has no file listing${error === undefined ? '' : `: ${error}`}`
       : `${uri} had ${plural(files, 'file')}, ${size(bytes)}, digest ${list.sha256.slice(0, 12)}`),
-    ...last === undefined ? [] : [`${plural(all, 'version')}, the last is ${last.name}:${last.version}`
+    ...last === undefined ? [] : [`${plural(all, 'version')}, latest ${last.name}:${last.version}`
       + `${atStep(last.step)}, ${plural(last.files, 'file')}, ${size(last.bytes)}`],
     ...incomplete.slice(-LISTED_MAX).map(({ name, version, step, missing }) =>
-      style('red', `${name}:${version}${atStep(step)} is incomplete, without ranks ${missing}`)),
+      style('red', `${name}:${version}${atStep(step)} is incomplete: no files from ranks ${missing}`)),
     ...pending.slice(0, LISTED_MAX).map((part) => part.error === undefined ? partText(part)
       : style('red', partText(part))),
-    ...pending.length > LISTED_MAX ? [`… ${pending.length - LISTED_MAX} more (--json has all)`] : [],
+    ...pending.length > LISTED_MAX ? [`… ${pending.length - LISTED_MAX} more (see --json)`] : [],
   ]
   return lines.map((line, i) => [i === 0 ? 'artifacts' : '', line])
 }
 
-const atStep = (step: number | null): string => step === null ? '' : ` of step ${count(step)}`
+const atStep = (step: number | null): string => step === null ? '' : ` at step ${count(step)}`
 
 export const partText = ({ name, step, rank, host, error }: PendingPart): string =>
-  `${name}${atStep(step)}: ${error === undefined ? `the files of rank ${rank} are still on ${host} only`
+  `${name}${atStep(step)}: ${error === undefined ? `the files of rank ${rank} are still only on ${host}`
     : `rank ${rank} on ${host}: ${error}`}`
 
 /** What may still come: a file that changed or is gone does not. */

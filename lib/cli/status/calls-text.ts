@@ -12,7 +12,7 @@ export function callFields({ calls, warning, link }: BackendStatus): [string, st
   if (calls !== undefined) {
     const { made, throttled, denied, failed, slowest } = calls
     const bad = [
-      [throttled, 'throttled (429)'], [denied, 'refused for the key (401, 403)'], [failed, 'failed'],
+      [throttled, 'rate limited (429)'], [denied, 'unauthorized (401, 403)'], [failed, 'failed'],
     ] as const
     const slow = slowest.slice(0, SLOW_SHOWN)
       .map(({ ms, call, status }) => `${call} ${duration(ms)} (${status})`)

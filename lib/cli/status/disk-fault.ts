@@ -50,7 +50,7 @@ export function openOrFault<T>(open: () => T, blocked: Blocked | null): T {
 
 function unreadable({ fault, remedy, backlog }: Omit<Blocked, 'status' | 'caveat'>): RankzeroError {
   const pending = plural(total(backlog, 'logged') - total(backlog, 'lost'), 'point')
-  return new RankzeroError('LEDGER', `${fault}; the run has no readable ledger, and up to ${pending} of this `
+  return new RankzeroError('LEDGER', `${fault}; the run has no readable ledger, and up to ${pending} on this `
     + 'node are pending', remedy)
 }
 

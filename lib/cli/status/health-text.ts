@@ -23,7 +23,7 @@ export function healthLines({ health, state }: { state: string; health?: HealthS
   const { missing, hang, stragglers, firstNaN } = health
   const lines = hang === null ? [] : [hangText(hang)]
   if (missing !== null) {
-    const how = state === 'ended' ? 'never came' : 'never came, or nothing is heard of it now'
+    const how = state === 'ended' ? 'never joined' : 'never joined, or no longer reporting'
     lines.push(`${ranksOf(missing)} missing: ${how}`)
   }
   lines.push(...cut(stragglers.map(stragglerText), 'stragglers'), ...cut(firstNaN.map(oddText), 'metrics'))
@@ -37,19 +37,19 @@ function hangText({ ranks, sinceStep, forMs, others }: NonNullable<HealthStatus[
 }
 
 function stragglerText({ rank, ratio, stepMs, lateMs }: Straggler): string {
-  const why = stepMs !== undefined ? `${duration(stepMs)} a step`
+  const why = stepMs !== undefined ? `${duration(stepMs)} per step`
     : `logs ${duration(lateMs ?? 0)} after the others`
-  return `rank ${rank} is slow: ${ratio.toFixed(1)} × the usual step (${why})`
+  return `rank ${rank} is a straggler: ${ratio.toFixed(1)} × the typical step time (${why})`
 }
 
 const oddText = ({ metric, rank, step, kind }: OddValue): string =>
-  `first ${kind} of ${metric}: rank ${rank}, step ${count(step)}`
+  `first ${kind} in ${metric}: rank ${rank}, step ${count(step)}`
 
 const ranksOf = (ranks: string): string => `rank${/[-,]/.test(ranks) ? 's' : ''} ${ranks}`
 
 function cut(lines: readonly string[], what: string): string[] {
   if (lines.length <= LISTED_MAX) return [...lines]
-  const more = `… ${count(lines.length - LISTED_MAX)} more ${what} (--json has all)`
+  const more = `… ${count(lines.length - LISTED_MAX)} more ${what} (see --json)`
   return [...lines.slice(0, LISTED_MAX), more]
 }
 
@@ -66,7 +66,7 @@ export function paramsText(params: readonly ParamStatus[], title = 'param', plur
     return `${name}  ${divergence === undefined ? text : style('yellow', text)}`
   })
   const more = params.length > LISTED_MAX
-    ? [`… ${count(params.length - LISTED_MAX)} more ${plural} (--json has all)`] : []
+    ? [`… ${count(params.length - LISTED_MAX)} more ${plural} (see --json)`] : []
   return `\n${[style('dim', `${title.padEnd(width)}  value`), ...lines, ...more].join('\n')}\n`
 }
 

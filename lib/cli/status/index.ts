@@ -19,25 +19,37 @@ interface StatusFlags extends Shared {
 }
 
 export const statusCommand = (): Command => command('status')
-  .summary('key, state, final status, ranks, lag, failures, backlog per backend')
-  .description('Shows a run, live or ended.')
-  .argument('[RUN]', 'run id, run directory, or latest', 'latest')
-  .option('--watch', 'redraw until the run has ended, as much as the terminal holds')
-  .option('--metric <GLOB>', 'only metrics that match; * crosses /')
-  .option('--json', 'one JSON object; with --watch one per line at each change')
+  .summary('Show the state, ranks, metrics and backends of a run')
+  .description('Show the state, ranks, metrics, failures and backend backlog of a live or ended run.')
+  .argument('[RUN]', 'Run ID, run directory, or latest', 'latest')
+  .option('--watch', 'Refresh until the run ends, fitting the output to the terminal')
+  .option('--metric <GLOB>', 'Show only metrics that match GLOB; * also matches /')
+  .option('--json', 'Print one JSON object; with --watch, print one line per change')
   .addHelpText('after', `
-Columns of the ranks:
-  rank      global rank                  try      which life of this rank, over restarts
-  state     live, ended, …               step     last step logged
-  logged    points that log() took       pending  of these not yet at the aggregator
-  lag       age of the last record       host     where it runs, with its pid
-Line health, only when something is wrong: ranks that have stopped while others went on, ranks that are
-  missing, stragglers (time of a step against that of the usual rank), the first NaN of a metric.
-Columns of the metrics: newest step, its value over all ranks, min and max with the rank that holds them,
-  ranks in the row of those expected; * marks a row that is not sealed yet.
-State "interrupted" means that nobody works on a run that has not ended: rankzero sync finishes it;
-  "recovering" that its aggregator is gone and somebody is there to start another; "silent" that the head is
-  on another host, and nothing was heard of it for a while. --watch waits for a run that may go on.
+Rank columns:
+  rank       global rank
+  attempt    1 for the rank's first process, incremented at each restart
+  state      live, ended, or how the process failed
+  step       last step logged
+  logged     points accepted by log()
+  pending    logged points that the aggregator has not received yet
+  lag        age of the last record
+  host, pid  where the process runs
+
+Metric columns:
+  step       latest step; * marks a row that is not sealed yet
+  value      value reduced over all ranks
+  min, max   lowest and highest value, and the rank that logged it
+  ranks      ranks that contributed to the row / ranks expected
+
+The health line appears only if there is a problem: a hang, missing ranks, stragglers (step time compared with
+the typical rank), or the first NaN of a metric.
+
+States that need attention:
+  interrupted  the run has not ended and none of its processes is alive; finish it with rankzero sync
+  recovering   the aggregator has exited, and another process of the run can restart it
+  silent       the aggregator is on another host and has not updated the status recently
+--watch keeps waiting while the run may still resume.
 
 Example:
   rankzero status latest --watch`)
@@ -71,8 +83,8 @@ export function shown(
       : statusScreen(printable, now, size, glob)
     return { status, text }
   } catch (error) {
-    const what = `the picture of run ${found.run} in ${found.dir} is damaged: ${messageOf(error)}`
-    throw new RankzeroError('DAMAGED', what, 'rankzero audit and rankzero export read the ledger itself')
+    const what = `the status file of run ${found.run} in ${found.dir} is damaged: ${messageOf(error)}`
+    throw new RankzeroError('DAMAGED', what, 'use rankzero audit or rankzero export, which read the ledger')
   }
 }
 

@@ -8,7 +8,7 @@ const LISTED_MAX = 8
 export function nodeFields(nodes: readonly NodeStatus[]): [string, string][] {
   const lines = nodes.slice(0, LISTED_MAX).map(nodeText)
   const more = nodes.length - lines.length
-  if (more > 0) lines.push(`… ${count(more)} more nodes (--json has all)`)
+  if (more > 0) lines.push(`… ${count(more)} more nodes (see --json)`)
   return lines.map((line, at) => [at === 0 ? 'nodes' : '', line])
 }
 

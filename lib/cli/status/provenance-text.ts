@@ -5,11 +5,12 @@ import { style } from '../io/output.ts'
 
 /** The first of these that a group of ranks has tells most; the others often follow from it. */
 const OTHER: readonly (readonly [fact: keyof MadeBy, words: string])[] = [
-  ['commit', 'another commit'], ['patch', 'other changes'], ['changed', 'other changes'],
-  ['untracked', 'other files that git does not know'], ['branch', 'another branch'],
-  ['python', 'another Python'], ['node', 'another Node'], ['packages', 'other packages'],
-  ['command', 'another command'], ['directory', 'another directory'], ['remote', 'another remote'],
-  ['gpus', 'other GPUs'], ['gpuDriver', 'another GPU driver'], ['os', 'another system'],
+  ['commit', 'a different commit'], ['patch', 'different uncommitted changes'],
+  ['changed', 'different uncommitted changes'], ['untracked', 'different untracked files'],
+  ['branch', 'a different branch'], ['python', 'a different Python'], ['node', 'a different Node'],
+  ['packages', 'different packages'], ['command', 'a different command'],
+  ['directory', 'a different directory'], ['remote', 'a different remote'], ['gpus', 'different GPUs'],
+  ['gpuDriver', 'a different GPU driver'], ['os', 'a different OS'],
 ]
 const COMMIT_CHARS = 7
 const VALUE_CHARS_MAX = 40
@@ -34,7 +35,7 @@ function codeText({ commit, branch, changed, untracked = [] }: Provenance): stri
   return parts.join(', ')
 }
 
-const unknownText = (untracked: readonly string[]): string => untracked.includes('./..') ? 'its folder'
+const unknownText = (untracked: readonly string[]): string => untracked.includes('./..') ? 'script directory'
   : untracked.length === 1 ? untracked[0]! : plural(untracked.length, 'file')
 
 /** Each group of ranks with what tells most of how it differs. */
@@ -52,7 +53,7 @@ function differences({ differs = [] }: Provenance): string[] {
 function othersText(others: readonly string[]): string {
   const more = others.length - LISTED_MAX
   const text = others.slice(0, LISTED_MAX).join('; ')
-  return style('yellow', more > 0 ? `${text}; ${plural(more, 'more difference')} (--json has all)` : text)
+  return style('yellow', more > 0 ? `${text}; ${plural(more, 'more difference')} (see --json)` : text)
 }
 
 function valueText(fact: keyof MadeBy, value: unknown): string {

@@ -39,7 +39,7 @@ export function statusScreen(status: ShownStatus, now: number, size: Size, glob?
   const all = Math.max(metricCount, metrics.length)
   const values = take(glob !== undefined && all === 0 ? ['', noMetric(glob)]
     : tableLines(all, 'metrics', room, (listed) => metricTable(metrics, listed),
-      glob === undefined ? '; --metric GLOB chooses' : ''))
+      glob === undefined ? '; filter with --metric GLOB' : ''))
   const more = rest.flatMap(({ lines }) => lines.length <= room ? take(lines) : [])
   return [...top, ...more, ...ranks, ...values].map((line) => `${cutLine(line, size.columns)}\n`).join('')
 }

@@ -59,7 +59,7 @@ export function fieldsOf(status: ShownStatus, now: number): Field[] {
     ...artifactFields(status.artifacts),
     ...status.backends.flatMap((backend): Field[] =>
       [['backend', backendLine(backend)], ...callFields(backend)]),
-    ...(work === '' ? [] : [['work', work] satisfies Field]),
+    ...(work === '' ? [] : [['processes', work] satisfies Field]),
     ...(status.state === 'ended' ? [] : nodeFields(status.nodes ?? [])),
     ['directory', clocks.length > 1 ? `${status.host}:${status.dir}` : status.dir],
     ...provenanceFields(status.provenance),
@@ -104,7 +104,7 @@ function timeOf({ state, startedAt, endedAt, updatedAt, processes }: ShownStatus
     return `, ran for ${duration(updatedAt - startedAt)}, ${seen}`
   }
   const isAway = processes.some(({ role, alive }) => role === 'aggregator' && alive === null)
-  return `, for ${duration(now - startedAt)}${isAway ? `, ${seen}` : ''}`
+  return `, running for ${duration(now - startedAt)}${isAway ? `, ${seen}` : ''}`
 }
 
 const filesText = (files: BackendStatus['assets'], noun: string): string =>
@@ -117,13 +117,13 @@ function backendLine(
   const more = (['rejected', 'thinned', 'resent', 'shortened'] as const)
     .filter((what) => rare[what] !== undefined)
     .map((what) => `, ${count(rare[what]!)} ${what}`).join('')
-  const age = ageMs === undefined ? '' : `, the oldest for ${duration(ageMs)}`
+  const age = ageMs === undefined ? '' : `, oldest ${duration(ageMs)}`
   const spent = use === undefined ? ''
     : `, ${count(use.used)} of ${count(use.max)} calls in ${duration(use.windowMs)}`
   const sent = versions?.pending && versions.bytes > 0 ? ` (${size(versions.bytes)} sent)` : ''
   const files = filesText(assets, 'asset') + filesText(versions, 'version') + sent
   const file = archive === undefined ? ''
-    : `; ${versions?.pending ? 'all but the versions' : 'they'} are in ${archive}`
+    : `; pending data${versions?.pending ? ', except artifact versions,' : ''} is saved in ${archive}`
   const lacks = [missing, versions?.refusal === fault ? undefined : versions?.refusal]
     .map((text) => text === undefined ? '' : `; ${style('red', text)}`).join('')
   return `${name} ${paint(state)}, ${count(pending)} pending${files}${age}${more}${spent}${file}${lacks}`
@@ -144,8 +144,8 @@ export function elsewhere(members: readonly MemberStatus[], dir: string): string
   if (there.length === 0) return null
   const records = there.reduce((sum, one) => sum + one.records, 0)
   const ledgers = [...new Set(there.map(({ ledger }) => ledger.slice(0, 8)))].join(', ')
-  return `${plural(records, 'record')} of ${plural(there.length, 'rank')} are in ledger ${ledgers} of `
-    + `another head; if its disk turns up: rankzero sync ITS_RUN_DIRECTORY --join ${dir}`
+  return `${plural(records, 'record')} of ${plural(there.length, 'rank')} are in ledger ${ledgers} on `
+    + `another head node; if you recover its disk, run: rankzero sync ITS_RUN_DIRECTORY --join ${dir}`
 }
 
 /** All nodes, and by how much their clocks differ from the head's. */
@@ -156,21 +156,21 @@ const clocksLine = (clocks: readonly ClockStatus[]): string => clocks.map(({ hos
 
 /** A run that has begun under its key goes on there. */
 const refusal = (reason: string, { run, key }: ShownStatus): string =>
-  `${style('red', reason)}; the data is in this run: rankzero sync ${run}`
-    + (key === run ? ' --key OTHER' : ', when the other one is over')
+  `${style('red', reason)}; the data is stored locally; deliver it with rankzero sync ${run}`
+    + (key === run ? ' --key OTHER' : ' after the other run ends')
 
 /** Who works on the run. That the processes of an ended run are gone is as it should be. */
 function workLine({ processes, state }: ShownStatus): string {
   const shown = processes.filter((one) => state !== 'ended' || one.alive === true)
   return shown.map(({ role, host, pid, alive }) => {
-    const life = alive === false ? ' (gone)' : alive === null ? ' (elsewhere)' : ''
+    const life = alive === false ? ' (exited)' : alive === null ? ' (remote)' : ''
     return `${role} ${pid} on ${host}${life}`
   }).join(', ')
 }
 
 const section = (text: string, all: number, listed: number, what: string): string[] => {
   if (all === 0) return []
-  return ['\n', text, all > listed ? `… ${count(all - listed)} more ${what} (--json has all)\n` : '']
+  return ['\n', text, all > listed ? `… ${count(all - listed)} more ${what} (see --json)\n` : '']
 }
 
 /** Those that need a look first: not live or ended, then the furthest behind. */
@@ -186,7 +186,7 @@ export function memberTable(
     count(member.logged), count(member.pending), member.lagMs === null ? null : duration(member.lagMs),
     member.host, member.pid,
   ])
-  return table(['rank', 'try', 'state', 'step', 'logged', 'pending', 'lag', 'host', 'pid'], rows)
+  return table(['rank', 'attempt', 'state', 'step', 'logged', 'pending', 'lag', 'host', 'pid'], rows)
 }
 
 /** An ended rank that failed says how. */

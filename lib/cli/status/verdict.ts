@@ -7,8 +7,8 @@ import type { ShownStatus } from '../../reader/live-status.ts'
 import { duration } from '../io/output.ts'
 
 const OVER: Readonly<Record<string, string>> = {
-  interrupted: 'nobody works on this run any more',
-  silent: 'nothing is heard of this run any more',
+  interrupted: 'the run was interrupted',
+  silent: 'the run has stopped reporting its status',
 }
 
 export function verdictOf(status: ShownStatus, now: number): Verdict {
@@ -30,7 +30,7 @@ export function verdictOf(status: ShownStatus, now: number): Verdict {
       ...(first !== undefined && { rank: first.rank }),
     }
   }
-  if (status.startedAt === 0) return { is: 'good', text: 'it has just begun' }
+  if (status.startedAt === 0) return { is: 'good', text: 'the run is starting' }
   const ranks = plural(status.ranks, 'rank')
   if (status.endedAt !== null) {
     const took = duration(status.endedAt - status.startedAt)
@@ -38,5 +38,5 @@ export function verdictOf(status: ShownStatus, now: number): Verdict {
   }
   const step = Math.max(-1, ...status.members.map(({ lastStep }) => lastStep ?? -1))
   const at = step < 0 ? '' : ` at step ${count(step)}`
-  return { is: 'good', text: `${ranks}${at}, for ${duration(now - status.startedAt)}` }
+  return { is: 'good', text: `${ranks}${at}, running for ${duration(now - status.startedAt)}` }
 }

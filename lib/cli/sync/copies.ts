@@ -27,7 +27,7 @@ export async function deliverRun(place: DaemonPlace, target: Target): Promise<De
   const parent = parentOf(home)
   const first = await deliver({ ...place, dir: parent },
     { ...target, parent, former: formerOf(home), runDir: home.dir })
-  if (first.state !== 'ended') return { ...first, error: first.error ?? `its run goes on in ${home.dir}` }
+  if (first.state !== 'ended') return { ...first, error: first.error ?? `the run continues in ${home.dir}` }
   try {
     follow({ run, dir: runDir }, home)
     const admitted = readStatus(runDir)?.books.admitted ?? 0
@@ -56,7 +56,7 @@ function isSame(a: string, b: string): boolean {
 export function follow(copy: FoundRun, home: FoundRun): void {
   const lock = tryLock(fencePath(copy.dir))
   if (lock === null) {
-    throw new RankzeroError('LOCK_HELD', `another process works in ${copy.dir}`, 'run sync again')
+    throw new RankzeroError('LOCK_HELD', `another process is using ${copy.dir}`, 'run rankzero sync again')
   }
   try {
     const theirs = openToRead(home.dir)
@@ -88,8 +88,8 @@ function append(ours: Ledger, theirs: Ledger, copy: FoundRun, home: FoundRun): v
     entries = []
   }
   if (isNext) return void ours.append(entries)
-  throw new RankzeroError('USAGE', `${copy.dir} is a copy of ${home.dir}, but has new records of its own`,
-    'look at each of them; nothing was changed')
+  throw new RankzeroError('USAGE', `${copy.dir} is a copy of ${home.dir}, but their records have diverged`,
+    'inspect both with rankzero status; nothing was changed')
 }
 
 function firstOf(ledger: Ledger, pos: number): Entry | undefined {

@@ -143,9 +143,9 @@ export const isDelivered = ({ state, books, backends, artifacts }: RunStatus): b
  */
 function mustBeThere(known: Endpoint | null): void {
   if (known === null || known.hostname !== hostname() || existsSync(known.dir)) return
-  throw new RankzeroError('NO_SUCH_RUN', `its run directory ${known.dir} is not there any more`,
-    'if it was moved, name it where it is now: rankzero sync DIRECTORY. If it was deleted: '
-    + `mkdir ${known.dir}, and the next sync makes a run of what is left`)
+  throw new RankzeroError('NO_SUCH_RUN', `the run directory ${known.dir} no longer exists`,
+    'if it was moved, pass its new location: rankzero sync DIRECTORY. If it was deleted, run '
+    + `mkdir ${known.dir} and sync again to create a run from the remaining data`)
 }
 
 const PARTS_TOLD_MAX = 3
@@ -172,8 +172,8 @@ const missingOf = (status: RunStatus | null): { error?: string } => {
   return lacking.length === 0 ? {} : { error: lacking.join('; ') }
 }
 
-const notTaken = (backend: string, pending: number, what: string, fault = 'see status'): string[] =>
-  pending === 0 ? [] : [`${backend} has not taken ${plural(pending, what)}: ${fault}`]
+const notTaken = (backend: string, pending: number, what: string, fault = 'see rankzero status'): string[] =>
+  pending === 0 ? [] : [`${backend} has not accepted ${plural(pending, what)}: ${fault}`]
 
 const sentOf = (status: RunStatus | null): number => (status?.backends ?? [])
   .filter(({ name }) => name !== 'local')
@@ -212,7 +212,8 @@ async function serve(
       // One that is replaying is waited for without starting further aggregators beside it.
       while (!await timeout.hasExpired() && timeout.isReplaying) await sleep(SYNC_AGAIN_MS)
       if (await timeout.hasExpired()) {
-        throw new RankzeroError('LOCK_HELD', `another process has taken meeting ${meeting}`, 'run sync again')
+        throw new RankzeroError('LOCK_HELD', `another process holds the lock for rendezvous ID ${meeting}`,
+          'run rankzero sync again')
       }
     }
   } catch (error) {

@@ -24,43 +24,46 @@ interface Flags extends Shared {
 }
 
 export const syncCommand = (exit: Exit): Command => command('sync')
-  .summary('delivers what a finished or broken run left behind')
-  .description('Delivers what a finished or broken run left behind on this node, and closes its session.')
-  .argument('[RUN...]', 'run ids, run directories, or latest (the default)')
-  .option('--all', 'every run below the directory, and what waits there without one')
-  .option('--from <DIR>', 'what waits for a run below DIR, where no file can be locked, goes to --dir')
-  .option('--key <K>', 'deliver a run whose own key was refused under this one')
-  .option('--join <DIR>', 'another run directory of the same run, from another node: its part is added')
-  .option('--json', 'one JSON object per run: run, dir, state, status, delivered, sent, pending, lost')
+  .summary('Deliver the pending data of an ended or interrupted run')
+  .description('Deliver the data that an ended or interrupted run left on this node, and finish the run.')
+  .argument('[RUN...]', 'Run IDs, run directories, or latest (the default)')
+  .option('--all', 'Sync every run in --dir, including pending data that has no run directory yet')
+  .option('--from <DIR>', 'Deliver pending data from DIR, whose file system has no locks, to --dir')
+  .option('--key <K>', 'Deliver the run under run key K, if its original key was refused')
+  .option('--join <DIR>', 'Merge in DIR, a run directory of the same run from another node')
+  .option('--json', 'Print one JSON object per run: run, dir, state, status, delivered, sent, pending, lost')
   .addHelpText('after', `
-Per run it says: its state and final status, points delivered now, points still pending, points lost.
-A point is pending until it is in the ledger, and as often as a backend has not taken it.
-A run whose processes still live is left to them. Exits with 4 when something is still pending.
-A run directory may have been renamed, moved or copied since the run was killed: of several copies one gets
-what was left, and the others are made equal to it.
+For each run, sync prints the state, the final status, and the number of points delivered by this call, still
+pending, and lost. A point counts as pending until it is in the ledger, then once for each backend that has
+not accepted it. Runs whose processes are still alive are skipped. The exit status is 4 if data is still
+pending.
 
-After the head's node is lost for good: where nodes share the run directory, sync on any of them completes the
-run. Where they share nothing, sync on each of the others makes a run directory with what waited there, under
-the same run id; status names what is elsewhere. Those parts become one where they can be reached from one
-node: the head's own directory first, if it turns up again, else any of them:
-  rankzero sync RUN_DIRECTORY --join OTHER_RUN_DIRECTORY
-(Or copy .pending/ of all nodes below one directory before the first sync.)
+The run directory may have been renamed, moved or copied since the run was killed. If there are several
+copies, one receives the pending data and the others are updated to match it.
+
+If the head node is permanently lost:
+  - With a shared run directory, run sync on any node to complete the run.
+  - Without one, run sync on each surviving node. Each creates a run directory with the same run ID and that
+    node's pending data; rankzero status reports the records that are stored elsewhere. Then make the
+    directories accessible from one node and merge them, naming the head node's first if you recovered it:
+      rankzero sync RUN_DIRECTORY --join OTHER_RUN_DIRECTORY
+    Alternatively, copy .pending/ from all nodes into one directory before the first sync.
 
 Example:
   rankzero sync --all --dir ./rankzero`)
   .action(async (names: string[], flags: Flags) => {
     if (flags.key !== undefined && names.length !== 1) {
-      throw new RankzeroError('USAGE', '--key needs one RUN', 'name the run whose key was refused')
+      throw new RankzeroError('USAGE', '--key needs one RUN', 'specify the run whose key was refused')
     }
     if (flags.all === true && names.length > 0) {
       throw new RankzeroError('USAGE', `--all and RUN ${names[0]} cannot be used together`,
-        'give one of them')
+        'use only one of them')
     }
     const dir = dirOf(flags)
     const from = flags.from === undefined ? null : resolve(flags.from)
     if (flags.join !== undefined) {
       if (names.length !== 1) {
-        throw new RankzeroError('USAGE', '--join needs one RUN', 'name the run that goes on')
+        throw new RankzeroError('USAGE', '--join needs one RUN', 'specify the run to merge into')
       }
       const { joinRuns } = await import('./join.ts')
       joinRuns(findRun(dir, names[0]), findRun(dirname(resolve(flags.join)), resolve(flags.join)))
@@ -103,7 +106,7 @@ async function targets({ dir, from, names, all, key, lockDirs }: Wanted): Promis
   const parents = [...new Set([dir, ...from === null ? [] : [from], ...others])]
   await mustAnswer(parents)
   const { leftovers, damaged } = findLeftovers(parents, process.env)
-  for (const text of damaged) say(`cannot be read, and is left as it is: ${text}`)
+  for (const text of damaged) say(`skipping an unreadable file: ${text}`)
   const target = (found: FoundRun): Target => {
     const { run, dir: runDir } = found
     const meeting = readEndpoint(runDir)?.meeting
@@ -149,7 +152,7 @@ function line(one: Delivered): string {
   const { run, meeting, delivered, sent, pending, lost, error } = one
   const toBackends = sent === 0 ? '' : ` (${count(sent)} to backends)`
   // It never got as far as books.
-  const name = run ?? `(no run yet, meeting ${meeting})`
+  const name = run ?? `(no run yet, rendezvous ID ${meeting})`
   if (one.state === 'none' && error !== undefined) return `${name}  ${error}\n`
   const books = `${plural(delivered, 'point')} delivered${toBackends}, ${count(pending)} pending, `
     + `${count(lost)} lost`

@@ -31,7 +31,7 @@ export function joinRuns(into: FoundRun, other: FoundRun): void {
     const { run, meeting = '' } = ours.meta()
     if (run !== theirs.meta()['run'] || ours.id === theirs.id) {
       throw new RankzeroError('USAGE', `${other.dir} is not another part of run ${run}`,
-        'name the run directory of the same run from another node')
+        'pass --join a run directory of the same run from another node')
     }
     const here = stateOf(ours)
     const there = stateOf(theirs)
@@ -60,7 +60,7 @@ function checkOrder(into: FoundRun, other: FoundRun, here: State, there: State):
   const earlier = there.members().some(({ instance, first }) => (here.member(instance)?.first ?? 0) > first)
   if (!earlier) return
   throw new RankzeroError('USAGE', `${other.dir} has the earlier records of this run`,
-    `join the other way round: rankzero sync ${other.dir} --join ${into.dir}`)
+    `swap the two directories: rankzero sync ${other.dir} --join ${into.dir}`)
 }
 
 class Joiner {
