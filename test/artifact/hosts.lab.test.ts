@@ -39,7 +39,7 @@ it('files stay on their host, count as pending, and complete the version when th
   expect(place.picture()!.artifacts!.pending).toEqual([{ name: 'ckpt', step: 1, rank: 1, host: 'h1' }])
   const early = await place.run(['sync'])
   expect([early.code, early.stdout])
-    .toEqual([4, expect.stringMatching(/files of rank 1 are still on h1 only/)])
+    .toEqual([4, expect.stringMatching(/files of rank 1 are still only on h1/)])
   cpSync(join(two.dirOf(1), '.assets'), join(place.dir, '.assets'), {
     recursive: true, filter: (path) => !/registry|index|oci|blobs/.test(path),
   })

@@ -47,7 +47,7 @@ it('a file of a rank is a version that the next run reads, and that run has both
   ])
   const { stdout } = await place.run(['status'])
   expect(stdout)
-    .toMatch(/^artifacts +reads net:1, s3:.*\n.* not listed: .*\n +1 version, the last is tuned:1 /m)
+    .toMatch(/^artifacts +uses net:1, s3:.*\n.* no file listing: .*\n +1 version, latest tuned:1 /m)
   const read = script(place, `import rankzero
 print(open(rankzero.init().use("tuned") + "/part/model.pt").read())`)
   expect((await place.run([PYTHON, read], envOf(place))).stdout).toBe('weights, tuned\n')

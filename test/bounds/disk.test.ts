@@ -123,7 +123,7 @@ describe.concurrent('commands on a disk that hangs', () => {
     const commands = ['status', 'export', 'audit', 'console', 'sync', 'doctor']
     const all = await Promise.all(commands.map((name) => place.run([name], env)))
     for (const done of all) {
-      expect([done.code, done.stderr]).toEqual([1, expect.stringMatching(/does not answer within 5 s/)])
+      expect([done.code, done.stderr]).toEqual([1, expect.stringMatching(/did not respond within 5 s/)])
       expectWithin(done, DISK_ANSWER_MS)
     }
     const resumed: Ended = await place.run(['run', '--resume', 'latest', '--', 'true'], env)

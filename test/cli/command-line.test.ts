@@ -135,7 +135,7 @@ describe('doctor', () => {
     expect(said.conflicts).toMatchObject([{ rank: 1, worldSize: 2 }])
     const keys = ['level', 'remedy', 'what']
     for (const finding of said.findings) expect(Object.keys(finding).sort()).toEqual(keys)
-    expect(said.findings.some(({ what }) => what.includes('says rank 1 of 2'))).toBe(true)
+    expect(said.findings.some(({ what }) => what.includes('reports rank 1 of 2'))).toBe(true)
   })
   test('names launchers with their versions, once each, and the Python with our client', () => {
     const bin = join(place, 'bin')
@@ -159,7 +159,7 @@ describe('doctor', () => {
       clientInRun: { path: '/site/rankzero/__init__.py', version: '0.0.9', format: null },
     })
     const all = said.findings.map(({ what }) => what).join('\n')
-    expect(all).toMatch(/srun .* does not say its version/)
+    expect(all).toMatch(/srun .* did not report its version/)
     expect(all).toMatch(/is Python 3\.7\.1; the Python client needs 3\.8/)
     expect(all).toMatch(/Python has rankzero 0\.0\.9 /)
     expect(said.limits.openFiles).toBeGreaterThan(0)
@@ -178,11 +178,11 @@ describe('doctor', () => {
     expect(python!.client).toBeNull()
     expect(python!.clientInRun!.path).toMatch(/lib\/python\/rankzero\/__init__\.py$/)
     expect(findings.find(({ what }) => what.includes('works under rankzero run'))?.remedy)
-      .toMatch(/^without it: \S*python3 -m pip install \S+\/lib\/python$/)
+      .toMatch(/^to install it: \S*python3 -m pip install \S+\/lib\/python$/)
   })
   test.each([
-    [1, 'info', /they work together$/],
-    [2, 'error', /writes journals of format 2, this command reads format 1, so nothing of its runs is/],
+    [1, 'info', /the versions are compatible$/],
+    [2, 'error', /writes journal format 2 and this command reads format 1, so its runs cannot be delivered/],
   ])('says whether a client of another version matters: format %i', (format, level, what) => {
     const site = join(place, `site-${format}`)
     mkdirSync(join(site, 'rankzero'), { recursive: true })
@@ -196,12 +196,12 @@ describe('doctor', () => {
   test('says which installation this is', () => {
     const root = resolve(import.meta.dirname, '../..')
     expect(doctor([], {}).installed).toEqual({ by: 'checkout', path: root })
-    expect(rankzero('doctor').out).toContain(`installed  not, this is a checkout: ${root}\n`)
+    expect(rankzero('doctor').out).toContain(`installed  source checkout: ${root}\n`)
   })
   test('finds what is wrong with the place', () => {
     const vars = { RANKZERO_NATIVE: '0', RANKZERO_SHM_DIR: join(place, 'disk') }
     const { findings } = doctor(['--dir', '/proc/nowhere'], vars)
-    expect(findings[0]).toMatchObject({ level: 'error', what: '/proc/nowhere (runs) cannot be written' })
+    expect(findings[0]).toMatchObject({ level: 'error', what: '/proc/nowhere (runs) is not writable' })
     const all = findings.map(({ what }) => what).join('\n')
     expect(all).toMatch(/RANKZERO_NATIVE=0: journals are plain files/)
     expect(all).toMatch(/disk \(journals\) is .*, not shared memory/)

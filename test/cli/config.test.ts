@@ -35,7 +35,8 @@ describe('config show', () => {
     const env = { RANKZERO_PROJECT: 'said', RANKZERO_WEBHOOK_URL: `https://x.example/${SECRET}` }
     const text = await place.run(['config', 'show', '--origin', '--config', file], env)
     expect([text.code, text.stderr]).toEqual([0, ''])
-    expect(text.stdout).toMatch(new RegExp(`^project +said +RANKZERO_PROJECT, not ${file}: project`, 'm'))
+    expect(text.stdout)
+      .toMatch(new RegExp(`^project +said +RANKZERO_PROJECT, overrides ${file}: project`, 'm'))
     expect(text.stdout).toMatch(/^webhookUrl +variable RANKZERO_WEBHOOK_URL +RANKZERO_WEBHOOK_URL$/m)
     const json = await place.run(['config', 'show', '--json', '--config', file], env)
     const { settings, central, problems } = JSON.parse(json.stdout)

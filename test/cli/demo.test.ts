@@ -61,7 +61,7 @@ describe('demo', () => {
     expect(stdout).toMatch(/^ {2}points +([\d,]+) logged, \1 merged, 0 lost$/m)
     expect(stdout).toMatch(/^ {2}status +finished, 2 ranks$/m)
     expect(stdout).toContain(`  run directory  ${dir}/`)
-    const next = /^ {2}look further +npx rankzero (status \S+)$/m.exec(stdout)![1]!
+    const next = /^ {2}next steps +npx rankzero (status \S+)$/m.exec(stdout)![1]!
     expect((await rankzero(next.split(' '))).stdout).toMatch(/state +ended, finished/)
   })
 
@@ -78,7 +78,7 @@ describe('demo', () => {
   test.each([
     [['--nproc', '0'], "--nproc is '0'", 'from 1 to 16'],
     [['--nproc', '17'], "--nproc is '17'", 'from 1 to 16'],
-    [['--dir', '/proc/nowhere'], '/proc/nowhere cannot be written', 'rankzero demo --dir DIRECTORY'],
+    [['--dir', '/proc/nowhere'], '/proc/nowhere is not writable', 'rankzero demo --dir DIRECTORY'],
   ])('%j is refused before anything starts', async (args, what, remedy) => {
     const { code, stdout, stderr } = await rankzero(['demo', ...args])
     expect([code, stdout]).toEqual([2, ''])

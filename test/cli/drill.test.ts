@@ -35,7 +35,7 @@ describe('rankzero drill', () => {
 
   test('says it in one line', () => {
     expect(verdictText(VERDICT)).toBe('exactly once: 812,340 points logged by 4 workers, 3 kills, 2 stops: '
-      + '812,340 in the ledger, 0 lost, 0 twice; longest log() 41 µs\n')
+      + '812,340 in the ledger, 0 lost, 0 duplicated; longest log() 41 µs\n')
   })
 
   test('says what is wrong, and how to have it again', () => {
@@ -46,11 +46,11 @@ describe('rankzero drill', () => {
     expect(text).toContain('812,335 in the ledger, 5 lost')
     expect(text).toContain('problem  the run is live, not ended')
     expect(text).toContain('--seed 7')
-    expect(text).toContain('its directory: /tmp/x')
+    expect(text).toContain('\ndirectory: /tmp/x')
   })
 
   test.each([
-    ['--seconds', '1', 'from 5'], ['--workers', '0', 'from 1'], ['--seed', 'x', 'from 0'],
+    ['--seconds', '1', 'at least 5'], ['--workers', '0', 'at least 1'], ['--seed', 'x', 'at least 0'],
   ])('%s %s is refused', async (flag, value, remedy) => {
     place = new Place()
     const { code, stderr } = await place.run(['drill', flag, value])

@@ -73,8 +73,8 @@ describe('what adds up over ranks', () => {
       .toEqual([{ name: 'val', step: 2, ranks: [0, 1], labels: ['a', 'b'], matrix: [[3, 3], [0, 0]] }])
   })
   test.each([
-    [['--histograms', '--format', 'csv'], 'csv has no place for lists of counts'],
-    [['--histograms', '--points'], '--points and --histograms are given'],
+    [['--histograms', '--format', 'csv'], '--histograms cannot be exported as csv'],
+    [['--histograms', '--points'], '--points and --histograms cannot be used together'],
     [['--confusions', '--metric', 'vql'], "no confusion matches 'vql': did you mean 'val'?"],
   ])('%j is told', (options, message) => {
     const { stderr } = spawnSync(process.execPath, [CLI, 'export', '--dir', dir, ...options])

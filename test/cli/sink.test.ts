@@ -78,7 +78,7 @@ describe('what is there already', () => {
     await write('/dev/null')
     expect(lstatSync('/dev/null').isCharacterDevice()).toBe(true)
     await expect(write('/dev/full')).rejects.toMatchObject({
-      code: 'OUTPUT', message: expect.stringMatching(/^\/dev\/full could not be written whole: ENOSPC/),
+      code: 'OUTPUT', message: expect.stringMatching(/^could not finish writing \/dev\/full: ENOSPC/),
     })
   })
 

@@ -51,7 +51,7 @@ describe('a run on a terminal of any size', () => {
     expect(lines.slice(0, 3).map((line) => line.split(' ')[0])).toEqual(['run', 'state', 'health'])
     expect(lines.filter((line) => line.includes(' live ')).length).toBe(8)
     expect(lines.filter((line) => /^m\d/.test(line)).length).toBe(5)
-    expect(lines.at(-1)).toBe('… 295 more metrics; --metric GLOB chooses')
+    expect(lines.at(-1)).toBe('… 295 more metrics; filter with --metric GLOB')
   })
   test('leaves room for metrics when there are many ranks', () => {
     const lines = linesOf(statusOf(100, 300), 24)

@@ -134,7 +134,7 @@ describe('status says what the aggregator cannot say of itself', () => {
     test('and has just painted: live, with the age of what we know', () => {
       write({ ...away, updatedAt: Date.now() - 500 })
       expect(lookAt(found)).toMatchObject({ state: 'live', processes: [{ alive: null }] })
-      expect(seen()).toMatch(/^state {6}live, for .*, last seen \d+ ms ago$/)
+      expect(seen()).toMatch(/^state {6}live, running for .*, last seen \d+ ms ago$/)
     })
     test('and was not heard of for a while, with its lock free: interrupted', () => {
       write({ ...away, updatedAt: Date.now() - 60_000 })
@@ -177,16 +177,16 @@ describe('for people', () => {
     const lines = text.split('\n')
     expect(lines.slice(0, 9)).toEqual([
       `run        ${RUN}  p · n`,
-      'state      live, for 3.2 s',
+      'state      live, running for 3.2 s',
       'key        k',
       'ranks      2 of 2, 2 live',
       'points     168 logged, 157 merged, 0 lost, 8 pending, 3 open',
       'backend    local live, 3 pending',
-      `work       aggregator ${process.pid} on ${host}`,
+      `processes  aggregator ${process.pid} on ${host}`,
       `directory  ${found.dir}`,
       '',
     ])
-    expect(lines[10]).toMatch(/^ {3}0 {4}1 {2}live {5}41 {6}84 {8}4 {2}250 ms {2}/)
+    expect(lines[10]).toMatch(/^ {3}0 {8}1 {2}live {5}41 {6}84 {8}4 {2}250 ms {2}/)
     expect(lines.slice(-3)).toEqual([
       'metric  step  value  min (rank)  max (rank)  ranks',
       'loss     41*    0.5  0.25 (1)    0.75 (0)    2/2',
@@ -199,8 +199,8 @@ describe('for people', () => {
     write({ members })
     const text = statusText(lookAt(found), 4200)
     expect(text).toMatch(/^ {2}30 {4}1 {2}rank-conflict/m)
-    expect(text).toMatch(/^ {3}0 {4}1 {2}live/m)
-    expect(text).toContain('… 24 more ranks (--json has all)')
+    expect(text).toMatch(/^ {3}0 {8}1 {2}live/m)
+    expect(text).toContain('… 24 more ranks (see --json)')
   })
   test('failures say who, where, how and how far', () => {
     const left = { exit: null, signal: 'SIGKILL', cause: 'pidfd', at: 4000, recovered: true }

@@ -29,7 +29,7 @@ describe.each(COMMANDS)('rankzero %s', (args) => {
   it('onto a full disk exits 1 and says why', async () => {
     const done = await shell(`rankzero ${args} > /dev/full`)
     expect([done.code, done.stdout]).toEqual([1, ''])
-    expect(done.stderr).toMatch(/^rankzero: the output could not be written whole: ENOSPC.* \[OUTPUT\]$/m)
+    expect(done.stderr).toMatch(/^rankzero: could not finish writing the output: ENOSPC.* \[OUTPUT\]$/m)
     expect(done.stderr.match(/^rankzero: to do: /gm)).toHaveLength(1)
   })
 
@@ -53,7 +53,7 @@ describe('rankzero run', () => {
 describe('export', () => {
   it.each([
     ['Loss', "did you mean 'loss'?"], ['VAL*', "did you mean 'val_loss'?"], ['los', "did you mean 'loss'?"],
-    ['speed', 'there are loss, val_loss'],
+    ['speed', 'the run has loss, val_loss'],
   ])('--metric %s says that nothing matches', async (glob, hint) => {
     const done = await place.run(['export', '--metric', glob])
     expect([done.code, done.stdout]).toEqual([0, ''])

@@ -102,7 +102,7 @@ describe('a run', () => {
     const status = place.status()
     expect(status.backends[1]!.calls).toMatchObject({ made: seen.length, throttled: 2, denied: 0, failed: 2 })
     const shown = (await place.run(['status'])).stdout
-    expect(shown).toMatch(/^calls +\d+ made, 2 throttled \(429\), 2 failed; slowest: (GET|POST) \/\S+ \d/m)
+    expect(shown).toMatch(/^calls +\d+ made, 2 rate limited \(429\), 2 failed; slowest: (GET|POST) \/\S+ \d/m)
     expect(lines.join('\n') + shown + JSON.stringify(status)).not.toContain(API_KEY)
   })
 

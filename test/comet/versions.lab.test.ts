@@ -79,7 +79,7 @@ it('keeps the versions of an offline run from gc, and refuses one that was remov
   const store = join(place.dir, '.assets')
   renameSync(store, `${store}.away`)
   const stuck = await place.run(['sync', 'latest'])
-  expect(stuck.stdout + stuck.stderr).toMatch(/not taken 2 versions: version net:1 of this run is not in/)
+  expect(stuck.stdout + stuck.stderr).toMatch(/not accepted 2 versions: version net:1 of this run is not in/)
   renameSync(`${store}.away`, store)
   const synced = await place.run(['sync', 'latest'])
   expect(synced.code).toBe(0)

@@ -208,7 +208,7 @@ os.kill(os.getpid(), 9)
   const worker = { rank: 0, logged: 20, admitted: 18, lost: 2, underway: 2, pending: 0 }
   expect(books.ranks).toContainEqual(expect.objectContaining(worker))
   const { stdout } = await place.run(['audit'])
-  expect(stdout).toContain('rank 0, try 1: 2 lost points were on the way from a device when the process was')
+  expect(stdout).toContain('rank 0, attempt 1: 2 lost points were still being copied from a device when')
 }, 240_000)
 
 it('JAX: values that are not computed yet, of buffers that the next step is given', () => {

@@ -22,7 +22,7 @@ describe('doctor while a job runs', () => {
     expect(head).toMatchObject({ explicit: null, candidates: [] })
     expect(head.asked).toMatchObject([{ name: 'meeting file', address: '127.0.0.1', answer: 'head' }])
     expect(Math.abs(head.asked[0]!.offsetMs!)).toBeLessThan(500)
-    expect(findings.filter(({ what }) => what.includes('head'))).toEqual([])
+    expect(findings.filter(({ what }) => /head|aggregator/.test(what))).toEqual([])
   })
 
   it('says that nobody can be asked without a secret, and that a candidate is no host', async () => {
@@ -40,7 +40,7 @@ describe('doctor while a job runs', () => {
     expect(findings.find(({ what }) => what.includes('has no run secret'))?.remedy).toMatch(/SECRET_FILE/)
     const lost = await doctor({ RANKZERO_SECRET_FILE: secret })
     const whats = lost.findings.map(({ what }) => what).join('\n')
-    expect(whats).toMatch(/no head answers now \(no-such-host.invalid: /)
+    expect(whats).toMatch(/no aggregator is responding \(no-such-host.invalid: /)
   })
 
   it('on another node is led by the signpost to the head; the nodes\' metrics align', async () => {

@@ -155,7 +155,7 @@ describe.concurrent('rank 0\'s node is gone for good, nothing is shared', () => 
       // The disk of the lost node turns up.
       const wrong = three.net.start(1, [process.execPath, CLI, 'sync', one, '--join', old], three.envOf(1))
       expect(await wrong.ended)
-        .toMatchObject({ code: 2, stderr: expect.stringContaining('the other way round') })
+        .toMatchObject({ code: 2, stderr: expect.stringContaining('swap the two directories') })
       await sync(1, old, '--join', one)
       await sync(1, old, '--join', one)
       three.expectPoints([2, 3, 4, 5])

@@ -29,7 +29,8 @@ describe('health from the stream', () => {
       key: 'lr', value: 0.1, divergence: [{ value: 0.1, ranks: '0-2' }, { value: 0.2, ranks: '3' }],
     })
     const text = (await place.run(['status'])).stdout
-    expect(text).toMatch(/^health +rank 2 is slow: \d+\.\d × the usual step \(\d+ ms a step\)$/m)
+    expect(text)
+      .toMatch(/^health +rank 2 is a straggler: \d+\.\d × the typical step time \(\d+ ms per step\)$/m)
     expect(text).toMatch(/^lr +0\.1 \(ranks 0-2\), 0\.2 \(rank 3\)$/m)
     expect(text).toMatch(/^batch +32$/m)
     kill(run.child.pid, 'SIGTERM')
@@ -67,6 +68,6 @@ describe('health from the stream', () => {
       firstNaN: [{ metric: 'loss', rank: 2, step: 17, kind: 'NaN' }],
     })
     const text = (await place.run(['status'])).stdout
-    expect(text).toMatch(/^health +rank 1 missing: never came\n +first NaN of loss: rank 2, step 17$/m)
+    expect(text).toMatch(/^health +rank 1 missing: never joined\n +first NaN in loss: rank 2, step 17$/m)
   })
 })

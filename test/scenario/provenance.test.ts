@@ -70,7 +70,8 @@ describe('what made a run', () => {
     expect(provenance!.differs).toEqual([
       { fact: 'commit', ranks: '2', value: commit }, { fact: 'directory', ranks: '2', value: there },
     ])
-    expect((await place.run(['status'])).stdout).toContain(`rank 2 has another commit: ${commit.slice(0, 7)}`)
+    expect((await place.run(['status'])).stdout)
+      .toContain(`rank 2 has a different commit: ${commit.slice(0, 7)}`)
   })
 
   it.each([

@@ -51,10 +51,10 @@ describe('a name that leads elsewhere', () => {
     const bad = [['--meeting', '../../x'], [...meeting, '--resume', '..'], [...meeting, '--resume', '.x']]
     for (const words of bad) {
       const { code, stderr } = await at.run(['aggregator', ...words])
-      expect([code, stderr]).toEqual([2, expect.stringMatching(/not a meeting id|not a run id/)])
+      expect([code, stderr]).toEqual([2, expect.stringMatching(/not a rendezvous ID|not a run ID/)])
     }
     const agent = await at.run(['agent', ...meeting, '--run', '..'])
-    expect([agent.code, agent.stderr]).toEqual([2, expect.stringContaining('not a run id')])
+    expect([agent.code, agent.stderr]).toEqual([2, expect.stringContaining('not a run ID')])
     expect(readdirSync(at.root)).toEqual(['home'])
   })
 

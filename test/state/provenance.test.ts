@@ -56,8 +56,8 @@ test('ranks that differ are named with what they have, live and on replay', () =
   for (const entry of desk.ledger.entries()) replayed.apply(entry)
   expect(replayed.runMetadata.provenance.view(undefined)).toEqual(viewOf(desk))
   expect(provenanceFields(viewOf(desk)!)[0]![1]).toBe('aaaaaaa on main, unchanged; '
-    + 'rank 3 has another commit: bbbbbbb; '
-    + 'ranks 8-9 have other packages: extra 1, package-7 0.9.0, package-8 mis…')
+    + 'rank 3 has a different commit: bbbbbbb; '
+    + 'ranks 8-9 have different packages: extra 1, package-7 0.9.0, package-8 mis…')
 })
 
 test('the newest life of a rank speaks for it', () => {
@@ -89,12 +89,12 @@ test.each([
   [{ commit: 'c'.repeat(40), changed: 2 }, 'ccccccc, 2 files changed'],
   [{ commit: 'c'.repeat(40), changed: 1, untracked: ['a', 'b'] },
     'ccccccc, 1 file changed, 2 files not in git'],
-  [{ commit: 'c'.repeat(40), changed: 0, untracked: ['./'] }, 'ccccccc, its folder not in git'],
+  [{ commit: 'c'.repeat(40), changed: 0, untracked: ['./'] }, 'ccccccc, script directory not in git'],
   [{ commit: 'c'.repeat(40), differs: [
     { fact: 'patch' as const, ranks: '1', value: 'x' }, { fact: 'changed' as const, ranks: '1', value: 3 },
-  ] }, 'ccccccc; rank 1 has other changes'],
+  ] }, 'ccccccc; rank 1 has different uncommitted changes'],
   [{ python: '3.8.1', differs: [{ fact: 'python' as const, ranks: '1', value: '3.9.0' }] },
-    'rank 1 has another Python: 3.9.0'],
+    'rank 1 has a different Python: 3.9.0'],
 ])('%j is said as %s', (made, line) => {
   expect(provenanceFields(made)).toEqual([['code', line]])
 })

@@ -12,5 +12,5 @@ export function noMatch(glob: string | undefined, names: readonly string[], what
   if (likely !== null) return `no ${what} matches '${glob}': did you mean '${likely}'?`
   const logged = names.filter((name) => !name.startsWith('sys/'))
   const shown = (logged.length > 0 ? logged : names).slice(0, SHOWN_NAMES).join(', ')
-  return `no ${what} matches '${glob}'; the run has ${shown}${logged.length > SHOWN_NAMES ? ', …' : ''}`
+  return `no ${what} matches '${glob}': the run has ${shown}${logged.length > SHOWN_NAMES ? ', …' : ''}`
 }
