@@ -35,7 +35,7 @@ function codeText({ commit, branch, changed, untracked = [] }: Provenance): stri
   return parts.join(', ')
 }
 
-const unknownText = (untracked: readonly string[]): string => untracked.includes('./..') ? 'script directory'
+const unknownText = (untracked: readonly string[]): string => untracked.includes('./') ? 'script directory'
   : untracked.length === 1 ? untracked[0]! : plural(untracked.length, 'file')
 
 /** Each group of ranks with what tells most of how it differs. */
