@@ -198,7 +198,7 @@ describe('for people', () => {
     members[30]!.state = 'rank-conflict'
     write({ members })
     const text = statusText(lookAt(found), 4200)
-    expect(text).toMatch(/^ {2}30 {4}1 {2}rank-conflict/m)
+    expect(text).toMatch(/^ {2}30 {8}1 {2}rank-conflict/m)
     expect(text).toMatch(/^ {3}0 {8}1 {2}live/m)
     expect(text).toContain('… 24 more ranks (see --json)')
   })
