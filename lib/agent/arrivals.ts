@@ -88,7 +88,7 @@ export class Arrivals {
     } catch (error) {
       // Renamed into sight when whole and removed when delivered: what is gone again was another agent's
       // business.
-      if (listed(path)) notes.once(`${messageOf(error)}; it is left at ${path}`)
+      if (listed(path)) notes.once(`${messageOf(error)}; the file remains at ${path}`)
     }
   }
 }

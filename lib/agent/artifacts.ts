@@ -82,7 +82,7 @@ export class Artifacts {
     void storer!.store({ parent: dir, said, rank: origin.rank, at }).then((stored) => {
       const { node: host, notes } = this.#options
       const why = 'error' in stored ? stored.error : stored.unlisted
-      if (why) notes.once(`the artifact ${said.name} is not ${said.uri ? 'listed' : 'stored'}: ${why}`)
+      if (why) notes.once(`artifact ${said.name} was not ${said.uri ? 'listed' : 'stored'}: ${why}`)
       const part = { of: instance, seq, host, read, snapshot: said.snapshot }
       if (!('later' in stored)) return this.#parts.push({ ...part, ...stored })
       // An end does not wait for a disk to get free; the head, or `sync`, tries it once more after that.

@@ -101,9 +101,9 @@ export class Drain {
     } catch (error) {
       failed?.()
       const { instance, origin, reader } = feed
-      const remedy = errnoOf(error) === 'ENOSPC' ? '; free disk space and it goes on by itself' : ''
-      this.#options.notes.once(`${instance} (rank ${origin.rank}): ${messageOf(error)}; ` +
-        `its data waits in ${reader?.path ?? 'its spool'}${remedy}`)
+      const remedy = errnoOf(error) === 'ENOSPC' ? '; free disk space to resume automatically' : ''
+      this.#options.notes.once(`${instance} (rank ${origin.rank}): ${messageOf(error)}; its data is kept in `
+        + `${reader?.path ?? 'its spool'}${remedy}`)
       return false
     }
   }
@@ -129,8 +129,8 @@ export class Drain {
     const { spool, notes } = this.#options
     const bytes = Math.min(SPOOL_PASS_BYTES, spool.room - BATCH_BYTES)
     if (bytes <= 0) {
-      notes.once(`the disk spool is at its cap (RANKZERO_SPOOL_CAP, ${spool.cap} bytes); data waits in ` +
-        'journals, and what they cannot hold is counted as lost')
+      notes.once(`the disk spool is full (RANKZERO_SPOOL_CAP, ${spool.cap} bytes); data is kept in the `
+        + 'journals, and points that do not fit are counted as lost')
       return false
     }
     return this.attempt(feed, () => feed.save(bytes, now), () => { this.#failedAt = now })

@@ -35,7 +35,7 @@ export function agentOptions(
     node: hostname(),
     storer: cli === null ? null : new Storer(cli, env),
     startHead({ meeting, wide, run: taken, adopt, apart, supervised, begunAt }) {
-      if (heads === null) throw new Error('no rankzero command was found (RANKZERO_CLI, PATH)')
+      if (heads === null) throw new Error('cannot find the rankzero command (RANKZERO_CLI, PATH)')
       const isFirst = meeting === job
       const resumed = (isFirst ? run : null) ?? taken
       heads.start(meeting, [

@@ -177,7 +177,7 @@ export class Shift {
   /** TERM: to disk first, then to the network as long as there is time. */
   term(): void {
     if (this.#termAt !== null) return
-    this.#notes.say('drains on SIGTERM')
+    this.#notes.say('received SIGTERM; draining')
     this.#termAt = this.#now()
     this.#look(this.#termAt)
     for (const feed of this.#feeds.values()) feed.stopHere()
@@ -297,7 +297,7 @@ export class Shift {
     this.#run = run
     this.#runDir = dir
     this.#notes.moveTo(dir)
-    this.#notes.say(`serves run ${run} in ${dir}, ledger ${ledger}, term ${term}`)
+    this.#notes.say(`serving run ${run} in ${dir}, ledger ${ledger}, term ${term}`)
     // Whom this run does not take belongs to another one of the same meeting, to come or gone.
     for (const { instance, accepted } of instances) {
       const feed = accepted ? this.#feeds.get(instance) : undefined
@@ -374,15 +374,16 @@ export class Shift {
     const what = `${instance} (rank ${origin.rank})`
     if (!feed.dead) return
     try {
-      if (!feed.safe) throw new Error('the disk spool did not take all of it')
+      if (!feed.safe) throw new Error('not all data could be written to the disk spool')
       const departure = settled(feed.departure, this.#deaths.departure(instance, Infinity))
       // Of another node it is not known that nothing follows.
       if (!feed.isForeign) shelf.append([], feed.facts(departure, wallMs()))
       reader?.remove()
-      this.#notes.say(`leaves ${what} in the spool; \`rankzero sync\` delivers it`)
+      this.#notes.say(`undelivered data of ${what} remains in the spool; run \`rankzero sync\` to deliver it`)
     } catch (error) {
       const where = reader?.path ?? 'the spool'
-      this.#notes.say(`leaves ${what} in ${where}: ${messageOf(error)}; \`rankzero sync\` delivers it`)
+      this.#notes.say(`undelivered data of ${what} remains in ${where}: ${messageOf(error)}; run \`rankzero `
+        + 'sync` to deliver it')
     }
   }
 

@@ -84,7 +84,8 @@ export class Aggregator {
     this.committer.flush()
     this.stop(0)
   }
-  private readonly onDeath = (error: Error): void => this.diary(`dies of ${error.stack ?? error.message}`)
+  private readonly onDeath = (error: Error): void =>
+    this.diary(`fatal error: ${error.stack ?? error.message}`)
   private stop: (status: number) => void = () => {}
   private readonly over = new Promise<number>((resolve) => { this.stop = resolve })
 
@@ -181,7 +182,7 @@ export class Aggregator {
     })
     this.versions = new Versions({ run, dir, state, clock, report, committer, session })
     if (aside !== null) {
-      report(`the ledger could not be read and is now ${aside.file}: ${aside.why}; a new one begins`)
+      report(`moved the unreadable ledger to ${aside.file}: ${aside.why}; starting a new ledger`)
       committer.push({ type: 'note', kind: 'aside', body: aside, at: this.openedAt })
     }
     const body = { term: fence.term, host: hostname(), supervised: this.options.supervised }
@@ -219,7 +220,7 @@ export class Aggregator {
     writeMeeting(this.options.lockDir, endpoint)
     if (wide !== null) showToOthers(this.options.parent, endpoint, this.diary)
     this.writeStatus()
-    this.diary(`serves run ${run} under term ${term} on port ${port}, key '${last.key}'`)
+    this.diary(`serving run ${run} under term ${term} on port ${port}, key '${last.key}'`)
     const { project, key } = last
     const [secretFile, aside] = [wide?.secretFile ?? null, this.won.aside?.file ?? null]
     const unsure = this.guard.begin(this.diary)
@@ -238,7 +239,7 @@ export class Aggregator {
   private leave(why: string): void {
     if (this.fenced) return
     this.fenced = true
-    this.diary(`leaves the run: ${why}`)
+    this.diary(`releasing the run: ${why}`)
     this.stop(1)
   }
 
@@ -314,7 +315,8 @@ export class Aggregator {
     const denied = this.ears.denied + this.intake.denied
     if (denied <= this.denied) return
     if (this.denied === 0) {
-      this.diary('a connection was closed that did not prove the run secret; status counts them')
+      this.diary(
+        'closed a connection that did not authenticate with the run secret; rankzero status shows the count')
     }
     this.denied = denied
     this.statusWriter.changed()
@@ -329,7 +331,7 @@ export class Aggregator {
     if (asked === null) return
     this.adopting = true
     this.session.adopt(unsaid(asked, this.options))
-      .catch((error) => this.diary(`cannot take the key that init() named: ${messageOf(error)}`))
+      .catch((error) => this.diary(`cannot acquire the run key passed to init(): ${messageOf(error)}`))
       .finally(() => {
         this.adopting = false
         this.writeStatus(true)
@@ -354,7 +356,7 @@ export class Aggregator {
       this.diary(`ended: ${this.session.last.status}`)
       this.stop(0)
     } catch (error) {
-      this.diary(`could not end the session: ${messageOf(error)}; rankzero sync ${this.won.run} will`)
+      this.diary(`cannot finish the run: ${messageOf(error)}; run rankzero sync ${this.won.run}`)
       this.stop(1)
     }
   }
@@ -362,8 +364,8 @@ export class Aggregator {
   private faulted(fault: string): void {
     this.fault = fault
     this.statusWriter.changed()
-    this.diary(fault === '' ? 'the ledger takes entries again'
-      : `the ledger takes nothing: ${fault}; agents keep their data`)
+    this.diary(fault === '' ? 'the ledger is writable again'
+      : `cannot write to the ledger: ${fault}; agents keep their data`)
     if (this.isAnswered || fullDiskIn(fault) === null) return
     // The start goes on when there is space again, but training must not wait for that.
     reportFailedStart(this.options, this.won, new Error(fault))

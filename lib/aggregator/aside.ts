@@ -28,7 +28,7 @@ export function openReadable(dir: string): Found {
     const other = otherRun(dir, ledger.meta())
     if (other === null) return { ledger, aside: null }
     ledger.close()
-    return { ledger: null, aside: putAside(dir, `it is of run ${other}`) }
+    return { ledger: null, aside: putAside(dir, `it belongs to run ${other}`) }
   } catch (error) {
     return { ledger: null, aside: asideFor(dir, error) }
   }

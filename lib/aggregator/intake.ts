@@ -109,8 +109,8 @@ export class Intake {
   private dispatch(frame: Frame, now: number, reply: Reply): void {
     if (frame.type === 'HELLO') return this.hello(frame.body, now, reply)
     if (frame.term !== this.served.term) {
-      const message = `term ${frame.term} is not this holder's term ${this.served.term}`
-      return reply('REFUSE', { code: 'PROTOCOL', message, remedy: 'say HELLO again' })
+      const message = `term ${frame.term} does not match the aggregator's term ${this.served.term}`
+      return reply('REFUSE', { code: 'PROTOCOL', message, remedy: 'send HELLO again' })
     }
     if (frame.type === 'BATCH') this.batch(frame.body, now, reply)
     else if (frame.type === 'SKIP') this.skip(frame.body, now, reply)
@@ -141,11 +141,11 @@ export class Intake {
   private hello(hello: Hello, now: number, reply: Reply): void {
     const { served } = this
     if (hello.meeting !== served.meeting) {
-      const message = `meeting ${hello.meeting} is not that of run ${served.run}`
+      const message = `rendezvous ID ${hello.meeting} does not belong to run ${served.run}`
       return reply('REFUSE', {
         code: 'PROTOCOL',
         message,
-        remedy: 'start the agent with the meeting id of its run',
+        remedy: 'start the agent with the rendezvous ID of its run',
       })
     }
     // Only a question: what our clock says, or whether we are the head.
@@ -189,7 +189,7 @@ export class Intake {
       instances: hello.instances.map(({ origin: { instance } }) =>
         this.state.member(instance) !== null && !refused.has(instance)
           ? { instance, acked: this.state.acked(instance), accepted: true }
-          : { instance, acked: 0, accepted: false, why: refused.get(instance) ?? 'no reason is known' },
+          : { instance, acked: 0, accepted: false, why: refused.get(instance) ?? 'unknown reason' },
       ),
     })
   }
@@ -198,13 +198,13 @@ export class Intake {
   private whyNot(origin: Origin): string | null {
     const { state, served: { run, open, state: phase } } = this
     // Also one that was to be ours, and went to another head meanwhile: what that one has is no longer there.
-    if (origin.run !== null && origin.run !== run) return `it is of run ${origin.run}, not ${run}`
+    if (origin.run !== null && origin.run !== run) return `it belongs to run ${origin.run}, not ${run}`
     const known = state.roster.get(origin.instance)
     // Of whom all is here may ask for its last answer again.
     const mayCome = known === undefined ? open() : isOver(known) || this.takes(known)
     if (!mayCome) return `run ${run} is ${phase()}`
     if (known !== undefined) return null
-    return isNextJob(state, origin) ? `it is of the job after that of run ${run}` : null
+    return isNextJob(state, origin) ? `it belongs to a later job than run ${run}` : null
   }
 
   private batch(blob: Uint8Array, now: number, reply: Reply): void {

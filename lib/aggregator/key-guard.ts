@@ -36,8 +36,8 @@ export class KeyGuard {
 
   /** The key is surely ours again (''), or it is not, and why: then what is on its way is given up. */
   changed(why: string, diary: Diary, outboxes: Outboxes | undefined): void {
-    diary(why === '' ? 'the lock servers have the key for this run: trackers are called'
-      : `trackers are not called, since another run may have the key: ${why}`)
+    diary(why === '' ? 'acquired the run key from the lock servers: delivering to trackers'
+      : `delivery to trackers is paused because another run may hold the run key: ${why}`)
     if (why === '') return
     // First, since a call that is merely aborted closes its connection, and may still arrive.
     this.gate.close()

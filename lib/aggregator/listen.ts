@@ -71,7 +71,7 @@ async function listenWide(
     const router: Router = await bindWide({ port: 0, keys, onFrame: onFrame(() => router) })
     const here = (): { hosts: string[]; port: number } => ({ hosts: ownAddresses(), port: router.port })
     const silence = announce({ meeting, keys, term, here, hosts })
-    diary(`listens for other nodes on port ${router.port}`)
+    diary(`listening for other nodes on port ${router.port}`)
     const close = (): void => {
       silence()
       router.close()
@@ -88,6 +88,6 @@ export function showToOthers(parent: string, endpoint: Endpoint, diary: Diary): 
   try {
     writeShared(parent, endpoint)
   } catch (error) {
-    diary(`no endpoint file for other nodes: ${messageOf(error)}`)
+    diary(`cannot write the endpoint file for other nodes: ${messageOf(error)}`)
   }
 }

@@ -72,7 +72,7 @@ export class Versions {
     if (!this.#options.session.isChanging) this.#commitAll(false)
     if (this.#metrics.isStale()) this.#updateMetrics()
     const { used } = this.#options.state.artifacts
-    if (now >= this.#leaseAt || used.size > this.#leased) this.#guarded('its contents are not kept', () => {
+    if (now >= this.#leaseAt || used.size > this.#leased) this.#guarded('cannot renew the gc lease', () => {
       this.#leaseAt = now + ARTIFACT_LEASE_MS / 4
       this.#leased = used.size
       this.#lease(now + ARTIFACT_LEASE_MS)
@@ -131,7 +131,7 @@ export class Versions {
     for (const due of this.#options.state.artifacts.due(isLast)) {
       const what = `${due.key} ${due.sign}`
       if (!isLast && now < (this.#tryAt.get(what) ?? -Infinity)) continue
-      this.#guarded(`the version of ${due.name} is not committed`, () => {
+      this.#guarded(`cannot commit the version of ${due.name}`, () => {
         const version = this.#commit(due, isLast)
         this.#tryAt.set(what, version === null ? now + ARTIFACT_RETRY_MS : Infinity)
         if (version !== null) this.#note('version', version)
@@ -145,7 +145,7 @@ export class Versions {
 
   /** False if the registry could not be written. */
   #updateMetrics(): boolean {
-    this.#guarded('the metrics of its versions are not stored',
+    this.#guarded("cannot store the metrics of the run's artifact versions",
       () => this.#metrics.update(this.#registry ??= openRegistry(this.#parent)))
     return this.#fault === ''
   }

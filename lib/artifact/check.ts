@@ -40,21 +40,23 @@ export async function checkRead(parent: string, run: string, read: ReferenceRead
 }
 
 async function compareRead(parent: string, { uri, list, files = 0, error }: ReferenceRead): Promise<Verdict> {
-  if (list === undefined) return unknown(`it was not listed when the run read it${error ? `: ${error}` : ''}`)
+  if (list === undefined) {
+    return unknown(`its files were not listed when the run read it${error ? `: ${error}` : ''}`)
+  }
   if (isThere(parent, list)) {
     return compare(uri, JSON.parse(readFileSync(contentPath(parent, list), 'utf8')) as ReferredFile[])
   }
   const now = JSON.stringify(await listReference(uri, { hashes: false }))
   const isSame = createHash('sha256').update(now).digest('hex') === list.sha256
   if (isSame) return { state: 'same', ...NO_FILES, same: files }
-  return { state: 'changed', ...NO_FILES, why: `its list of files, ${contentPath(parent, list)}, is missing` }
+  return { state: 'changed', ...NO_FILES, why: `its file list ${contentPath(parent, list)} is missing` }
 }
 
 async function compare(uri: string, before: readonly ReferredFile[]): Promise<Verdict> {
   const now = await listReference(uri, { hashes: before.some(({ sha256 }) => sha256 !== null) })
   const changes = changesOf(before, now)
   if (!before.every(isComparable) && now.length > 0 && changes.changed.length === 0) {
-    return unknown('it was not listed when it was logged; log it again, without size and sha256')
+    return unknown('its files were not listed when it was logged; log it again without size and sha256')
   }
   const isSame = changes.same === before.length && changes.added.length === 0
   return { state: isSame ? 'same' : 'changed', ...changes }

@@ -18,8 +18,11 @@ export interface ArtifactFile {
 /** Why a file cannot have this path in a version; null: it can. What a manifest says is checked as well. */
 export function whyNoPath(path: string): string | null {
   const isPlain = (part: string): boolean => !['', '.', '..'].includes(part)
-  if (path.includes('\\') || path.includes('\0')) return `${JSON.stringify(path)} has a \\ or a zero byte`
-  return path.split('/').every(isPlain) ? null : `${JSON.stringify(path)} is no path within a directory`
+  if (path.includes('\\') || path.includes('\0')) {
+    return `${JSON.stringify(path)} contains a backslash or a null byte`
+  }
+  return path.split('/').every(isPlain) ? null
+    : `${JSON.stringify(path)} is not a relative path inside the artifact`
 }
 
 const orderOf = (a: ArtifactFile, b: ArtifactFile): number =>
@@ -39,7 +42,7 @@ export function arranged(files: readonly ArtifactFile[]): ArtifactFile[] {
   for (const file of [...files].sort(orderOf)) {
     const why = whyNoPath(file.path) ?? whyNoContent(file)
     if (why !== null) {
-      throw new RankzeroError('USAGE', `an artifact cannot have this file: ${why}`, 'rename it')
+      throw new RankzeroError('USAGE', `invalid file in artifact: ${why}`, 'rename it')
     }
     place(taken, file)
   }

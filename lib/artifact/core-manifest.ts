@@ -135,15 +135,15 @@ function parse(blob: Uint8Array, digest: string): Record<string, unknown> {
   } catch {
     // What it is instead helps nobody.
   }
-  throw damaged(digest, 'it is no OCI manifest')
+  throw damaged(digest, 'it is not an OCI manifest')
 }
 
 const damaged = (digest: string, why: string): RankzeroError =>
-  new RankzeroError('DAMAGED', `the manifest ${digest} cannot be read: ${why}`, 'restore it from a copy')
+  new RankzeroError('DAMAGED', `cannot read manifest ${digest}: ${why}`, 'restore it from a backup')
 
 function hexOf(one: Descriptor | null, digest: string): string {
   const found = /^sha256:([0-9a-f]{64})$/.exec(String(one?.digest))
-  if (found === null) throw damaged(digest, `it names ${JSON.stringify(one?.digest)}`)
+  if (found === null) throw damaged(digest, `invalid digest ${JSON.stringify(one?.digest)}`)
   return found[1]!
 }
 

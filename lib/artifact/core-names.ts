@@ -16,18 +16,20 @@ const NUMBER = /^v?([1-9]\d{0,14})$/
 export function whyNoName(name: string): string | null {
   const shown = JSON.stringify(name.slice(0, ARTIFACT_NAME_CHARS_MAX))
   if (name.length > ARTIFACT_NAME_CHARS_MAX) {
-    return `the name ${shown}… has more than ${ARTIFACT_NAME_CHARS_MAX} characters`
+    return `the name ${shown}… is longer than ${ARTIFACT_NAME_CHARS_MAX} characters`
   }
-  if (/[:@\\\p{Cc}]/u.test(name)) return `the name ${shown} has one of : @ \\ or a control character`
+  if (/[:@\\\p{Cc}]/u.test(name)) {
+    return `the name ${shown} contains a colon, @, a backslash or a control character`
+  }
   const isPlain = (part: string): boolean => !['', '.', '..'].includes(part) && part === part.trim()
-  return name.split('/').every(isPlain) ? null : `the name ${shown} has an empty part, or "." or ".."`
+  return name.split('/').every(isPlain) ? null : `the name ${shown} has an empty, "." or ".." component`
 }
 
 /** Why a version cannot have this alias; null: it can. */
 export function whyNoAlias(alias: string): string | null {
-  if (alias === LATEST) return `"${LATEST}" is always the newest complete version`
-  if (NUMBER.test(alias)) return `"${alias}" is the number of a version`
-  return alias.includes('/') ? `the alias "${alias}" has a /` : whyNoName(alias)
+  if (alias === LATEST) return `"${LATEST}" is reserved for the newest complete version`
+  if (NUMBER.test(alias)) return `"${alias}" is a version number`
+  return alias.includes('/') ? `the alias "${alias}" contains a slash` : whyNoName(alias)
 }
 
 /** `which`: a number, or an alias. @throws RankzeroError USAGE. */
@@ -37,7 +39,7 @@ export function parseReference(reference: string): { name: string; which: number
     ? [reference, LATEST] : [reference.slice(0, colon), reference.slice(colon + 1)]
   const why = whyNoName(name) ?? (which === LATEST || NUMBER.test(which) ? null : whyNoAlias(which))
   if (why !== null) {
-    throw new RankzeroError('USAGE', `no artifact is called ${JSON.stringify(reference)}: ${why}`,
+    throw new RankzeroError('USAGE', `invalid artifact reference ${JSON.stringify(reference)}: ${why}`,
       'write NAME, NAME:VERSION or NAME:ALIAS, as in net, net:3, net:production')
   }
   const number = NUMBER.exec(which)?.[1]

@@ -79,6 +79,6 @@ export function resolveReference<Found>(
   if (matches.length <= 1) return matches[0]?.found ?? null
   const choices = matches.map(({ project }) => `${project}/${reference}`).join(' or ')
   throw new RankzeroError('USAGE',
-    `the artifact ${JSON.stringify(reference)} is ambiguous, as several projects have it: write ${choices}`,
-    'name the project in the reference, or set it with --project or RANKZERO_PROJECT')
+    `the artifact ${JSON.stringify(reference)} is ambiguous (several projects have it): use ${choices}`,
+    'include the project in the reference, or set --project or RANKZERO_PROJECT')
 }

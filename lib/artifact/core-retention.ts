@@ -68,7 +68,7 @@ function reasonsOf(versions: readonly Version[], rule: Rule | null, now: number)
   const complete = newest.filter(({ state }) => state === 'complete')
   add(complete.slice(0, 1), 'latest')
   if (rule === null) {
-    add(newest, 'no rule for its name')
+    add(newest, 'no matching rule')
     return reasons
   }
   // Its other ranks may still come.
@@ -103,9 +103,9 @@ function checkRules(versions: readonly Version[], rules: readonly Rule[]): void 
     const known = [...new Set(own.flatMap((one) => one.metricsVerified ? Object.keys(one.metrics) : []))]
     const listed = known.slice(0, METRICS_LISTED).join(', ') + (known.length > METRICS_LISTED ? ', …' : '')
     const remedy = own.some(({ metrics }) => Object.hasOwn(metrics, metric) && metrics[metric] !== null)
-      ? 'an earlier release recorded these values, and they may be of a later step: run gc beside the run '
-        + 'directories (then push, for a bucket), or use a rule without "best"'
-      : `log it with the step of the version, or correct the rule (they have: ${listed || 'no metrics'})`
+      ? 'an earlier release recorded these values, possibly at a later step: run gc where the run '
+        + 'directories are (then push, for a bucket), or use a rule without "best"'
+      : `log the metric at the version's step, or correct the rule (available: ${listed || 'no metrics'})`
     throw new RankzeroError('USAGE', `cannot evaluate the rule "${rule.text}": no version has a finite `
       + `value of ${metric} at its step, so nothing was removed`, remedy)
   }
@@ -122,7 +122,7 @@ function keepInputs(verdicts: ReadonlyMap<string, Verdict>): void {
       const input = verdicts.get(used)
       if (input === undefined || collectionOf(input.version) === collectionOf(next.version)) continue
       if (input.keep.length === 0) open.push(input)
-      input.keep.push(`${idOf(next.version)} is made from it`)
+      input.keep.push(`input of ${idOf(next.version)}`)
     }
   }
 }

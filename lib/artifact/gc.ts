@@ -98,7 +98,7 @@ const staying = (verdicts: readonly Verdict[]): Version[] =>
 function verdictsOf(file: RegistryFile, reach: Reach, options: GcOptions): Verdict[] {
   const leases = reach.leases(options)
   const needs = ({ digest }: Version): string | null =>
-    leases.has(digest) ? `${leases.get(digest)} needs it` : options.undelivered?.get(digest) ?? null
+    leases.has(digest) ? `in use by ${leases.get(digest)}` : options.undelivered?.get(digest) ?? null
   const recomputed = new Map(options.recomputed?.map((one) => [`${one.name}:${one.version}`, one.metrics]))
   const versions = versionsWhere(file, 'true').map((version) => {
     const metrics = recomputed.get(`${version.name}:${version.version}`)

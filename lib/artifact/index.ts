@@ -108,7 +108,7 @@ export async function* contentOf(parent: string, content: Content): AsyncGenerat
       const isLast = bytesRead === 0 || size >= content.size
       if (isLast && (size !== content.size || hash.digest('hex') !== content.sha256)) {
         removeStamp(storeOf(parent), content.sha256)
-        throw new Error(`${contentPath(parent, content)} is damaged: it does not have the bytes of its name`)
+        throw new Error(`${contentPath(parent, content)} is damaged: its content does not match its digest`)
       }
       // The last of it is given away only when all of it is right.
       if (bytesRead > 0) yield buffer.subarray(0, bytesRead)
@@ -141,7 +141,7 @@ function hashed(
     const after = fstatSync(file, { bigint: true })
     // Not the time of change: a file that is replaced by rename has a new one, and is whole all the same.
     if (before.mtimeNs !== after.mtimeNs || before.size !== after.size || BigInt(size) !== after.size) {
-      throw new Error(`${source} changed while it was read: log it when it is complete`)
+      throw new Error(`${source} changed while it was being read: log it after it is fully written`)
     }
     return { size, sha256: hash.digest('hex') }
   } finally {
@@ -162,7 +162,7 @@ function readAll(file: number, sizeMax: number, take: (bytes: Uint8Array) => voi
 
 function tellTooLarge(what: string, size: number, bytesMax: number): void {
   if (size <= bytesMax) return
-  throw new Error(`${what} has ${size} bytes, more than ${bytesMax}: log a reference to it`)
+  throw new Error(`${what} is ${size} bytes, over the limit of ${bytesMax}: log a reference to it instead`)
 }
 
 function writeAll(file: number, bytes: Uint8Array): void {

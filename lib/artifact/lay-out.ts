@@ -75,7 +75,8 @@ export class Staging {
     this.#unfinished = temporaryPath(this.#exists ? `${this.#real}/` : this.#real)
     // Two downloads of one process would both fill a directory, and only one could keep it.
     if (filling.has(this.#target)) {
-      throw new RankzeroError('USAGE', `${this.#target} is being filled by another call`, 'wait for it')
+      throw new RankzeroError('USAGE', `another download is writing to ${this.#target}`,
+        'wait for it to finish')
     }
     mustBeFree(this.#target)
   }
@@ -120,15 +121,16 @@ export class Staging {
       if (existsSync(path)) rmSync(path, { recursive: true, force: true })
     }
     if (cause instanceof RankzeroError) return cause
-    const why = `${this.#target} could not be written: ${messageOf(cause)}; nothing of it is there`
-    return new RankzeroError('OUTPUT', why, 'make room, or name another directory', { cause })
+    const why = `cannot write ${this.#target}: ${messageOf(cause)}; no files were kept`
+    return new RankzeroError('OUTPUT', why, 'free disk space, or choose another directory', { cause })
   }
 }
 
 function mustBeWithin({ path }: ArtifactFile): void {
   const why = whyNoPath(path)
   if (why === null) return
-  throw new RankzeroError('DAMAGED', `the version has a path that leads out of it: ${why}`, 'do not use it')
+  throw new RankzeroError('DAMAGED', `the version contains a path outside the target directory: ${why}`,
+    'do not use this version')
 }
 
 /** Also follows a link whose target does not exist yet. A loop is left for `mustBeFree` to report. */
@@ -152,8 +154,8 @@ function mustBeFree(target: string): void {
     if (errnoOf(error) === 'ENOENT') return
     what = messageOf(error)
   }
-  throw new RankzeroError('USAGE', `${target} cannot be filled: ${what}`,
-    'name a directory that is empty or not there')
+  throw new RankzeroError('USAGE', `cannot download to ${target}: ${what}`,
+    'choose a directory that is empty or does not exist')
 }
 
 function mustBeThere(parent: string, files: readonly ArtifactFile[]): void {
@@ -161,8 +163,8 @@ function mustBeThere(parent: string, files: readonly ArtifactFile[]): void {
   const [first] = missing
   if (first === undefined) return
   const more = missing.length > 1 ? ` and ${missing.length - 1} others` : ''
-  throw new RankzeroError('DAMAGED', `the content of ${first.path}${more} is not in ${parent}/.assets`,
-    `rank ${first.rank} had it: copy .assets/${first.sha256} from its node`)
+  throw new RankzeroError('DAMAGED', `the content of ${first.path}${more} is missing from ${parent}/.assets`,
+    `copy .assets/${first.sha256} from the node of rank ${first.rank}, which logged it`)
 }
 
 function copy(parent: string, content: Content, path: string, buffer: Buffer): void {
@@ -179,7 +181,7 @@ function copy(parent: string, content: Content, path: string, buffer: Buffer): v
     }
     if (size === content.size && hash.digest('hex') === content.sha256) return
     removeStamp(storeOf(parent), content.sha256)
-    throw new RankzeroError('DAMAGED', `${source} does not have the bytes of its name`, REPAIR)
+    throw new RankzeroError('DAMAGED', `the content of ${source} does not match its digest`, REPAIR)
   } finally {
     closeSync(from)
     closeSync(to)

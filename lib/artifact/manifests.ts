@@ -25,13 +25,13 @@ function unsorted(parent: string, digest: string): ArtifactFile[] {
 
 export function blobOf(parent: string, sha256: string): Buffer {
   const path = contentPath(parent, { sha256, size: 0 })
-  const remedy = 'take it from a copy of this directory: the versions that need it cannot be read till then'
+  const remedy = 'restore it from a backup; until then, versions that use it cannot be read'
   let blob: Buffer
   try {
     blob = readFileSync(path)
   } catch (cause) {
-    throw new RankzeroError('DAMAGED', `a manifest cannot be read: ${messageOf(cause)}`, remedy, { cause })
+    throw new RankzeroError('DAMAGED', `cannot read a manifest: ${messageOf(cause)}`, remedy, { cause })
   }
   if (createHash('sha256').update(blob).digest('hex') === sha256) return blob
-  throw new RankzeroError('DAMAGED', `${path} does not have the bytes of its name`, remedy)
+  throw new RankzeroError('DAMAGED', `the content of ${path} does not match its digest`, remedy)
 }

@@ -164,8 +164,10 @@ async function storeInventory(job: Job, inventory: Inventory): Promise<StoredPar
 }
 
 function whyLost(file: string, { state }: InventoryFile): string {
-  if (state === 'busy') return `${file} changed while it was copied: log it when it is complete`
-  if (state === 'copied') return `the snapshot of ${file} is damaged, and the file has changed: log it again`
+  if (state === 'busy') return `${file} changed while it was being copied: log it after it is fully written`
+  if (state === 'copied') {
+    return `the snapshot of ${file} is damaged and the file has since changed: log it again`
+  }
   return `${file} ${currentStamp(file) === null ? 'was deleted' : 'changed'} after it was logged: `
     + 'without a snapshot, leave the files unchanged until wait() returns'
 }
@@ -257,7 +259,7 @@ async function withoutPath(said: ArtifactSaid, onBytes: (count: number) => void)
   try {
     // Each run that reads a data set would hash all of it again.
     const files = await listReference(uri, { hashes: !isRead, onBytes })
-    if (files.length === 0) throw new Error(`there is no file at ${uri}`)
+    if (files.length === 0) throw new Error(`no files found at ${uri}`)
     return { files }
   } catch (error) {
     if (isRead) throw error

@@ -41,7 +41,8 @@ type Entry = Omit<ReferredFile, 'path'>
 
 const asDirectory = (name: string): string => name === '' || name.endsWith('/') ? name : `${name}/`
 const tooMany = (uri: string): Error =>
-  new Error(`${uri} has more than ${REFERENCE_FILES_MAX} files; refer to a part of it, or to its index file`)
+  new Error(
+    `${uri} has more than ${REFERENCE_FILES_MAX} files; reference a subdirectory or an index file instead`)
 
 function* localFiles(root: string, { hashes, onBytes }: ListOptions): Generator<Entry> {
   const path = fileURLToPath(root)
@@ -62,7 +63,7 @@ function* localFiles(root: string, { hashes, onBytes }: ListOptions): Generator<
 async function* objects(root: string): AsyncGenerator<Entry> {
   const [, name, key = ''] = /^s3:\/\/([^/]+)(?:\/(.*))?$/s.exec(root) ?? []
   if (name === undefined) throw new Error('only s3:// and file: references can be listed')
-  if (key.includes('?versionId=')) throw new Error('a fixed version of an object is not listed')
+  if (key.includes('?versionId=')) throw new Error('references to a specific object version cannot be listed')
   const { openBucket } = await import('../s3/index.ts')
   const bucket = openBucket(name, process.env)
   try {

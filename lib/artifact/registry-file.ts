@@ -187,7 +187,8 @@ export class RegistryFile {
     }
     const version = this.#version()
     if (version === 1 || version === SCHEMA_VERSION) return
-    const why = `${this.path} has registry version ${version}, this is ${SCHEMA_VERSION}`
+    const why =
+      `${this.path} has registry version ${version}, but this rankzero supports version ${SCHEMA_VERSION}`
     throw new RankzeroError('LEDGER', why, 'install a newer rankzero',
       { detail: { path: this.path, version } })
   }

@@ -68,7 +68,8 @@ export class Registry {
    */
   commit(version: NewVersion): Version {
     const why = whyNoName(version.name)
-    if (why !== null) throw new RankzeroError('USAGE', `no artifact can be kept: ${why}`, 'take another name')
+    if (why !== null) throw new RankzeroError('USAGE', `invalid artifact name: ${why}`,
+      'choose another name')
     const files = arranged(version.files)
     const made = this.#file.write(() => commitVersion(this.#file, version, files))
     this.#publish()
@@ -117,7 +118,8 @@ export class Registry {
   /** Moves it. @throws RankzeroError USAGE: there is no such version, or can be no such alias. */
   alias(name: string, version: number, alias: string, who: string): void {
     const why = whyNoAlias(alias)
-    if (why !== null) throw new RankzeroError('USAGE', `no version can have it: ${why}`, 'take another alias')
+    if (why !== null) throw new RankzeroError('USAGE', `invalid alias: ${why}`,
+      'choose another alias')
     this.#change({ name, version, who }, (by) => moveAlias(this.#file, by, alias))
   }
 
@@ -174,7 +176,8 @@ export class Registry {
   #change({ name, version, who }: Omit<By, 'at'>, work: (by: By) => void): void {
     this.#file.write(() => {
       if (versionsWhere(this.#file, 'name = ? AND version = ?', name, version).length === 0) {
-        throw new RankzeroError('USAGE', `there is no ${name}:${version}`, 'see rankzero artifacts list')
+        throw new RankzeroError('USAGE', `version ${name}:${version} does not exist`,
+          'see rankzero artifacts list')
       }
       work({ name, version, who, at: this.#now() })
     })

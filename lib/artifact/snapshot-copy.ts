@@ -40,8 +40,8 @@ export function requireSpace(directory: string, bytes: number, reserve: number):
   // Some FUSE file systems report no size at all.
   if (blocks === 0 || bavail * bsize >= bytes + reserve) return
   const [needed, kept, free] = [bytes, reserve, bavail * bsize].map((count) => (count / 1e6).toFixed(1))
-  throw new NoSpaceError(`not enough disk space in ${directory} `
-    + `(${needed} MB to copy, ${kept} MB to leave for training, ${free} MB free)`)
+  throw new NoSpaceError(`not enough disk space in ${directory} (${needed} MB to copy, ${kept} MB reserved `
+    + `for training, ${free} MB free)`)
 }
 
 /**
@@ -56,7 +56,8 @@ export function copyFiles(sources: readonly Source[], directory: string, sharded
     left = left.filter((index) => {
       const entry = copier.take(sources[index]!, join(directory, `${index}`))
       if (entry?.state === 'busy' && !sharded) {
-        throw new Error(`${sources[index]!.file} changed while it was copied: log it when it is complete`)
+        throw new Error(
+          `${sources[index]!.file} changed while it was being copied: log it after it is fully written`)
       }
       if (entry !== null) entries[index] = entry
       return entry === null

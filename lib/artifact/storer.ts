@@ -85,10 +85,11 @@ export class Storer {
       if (this.#child !== child) return
       this.#child = null
       const [first] = this.#asked
-      if (first !== undefined && first.tries > 1) this.#answer({ error: `its storer ${why}`, later: true })
+      if (first !== undefined && first.tries > 1) this.#answer({ error: `the storage subprocess ${why}`,
+        later: true })
       else this.#next()
     }
-    child.on('close', (exit, signal) => gone(`ended with ${signal ?? `status ${exit}`}`))
+    child.on('close', (exit, signal) => gone(`exited with ${signal ?? `status ${exit}`}`))
       .on('error', (error) => gone(`cannot be started: ${messageOf(error)}`))
     return child
   }
@@ -101,7 +102,7 @@ export async function serveStorer(): Promise<number> {
   let unsaid = 0
   const onBytes = (count: number): void => {
     // What is half stored is removed on the way out.
-    if (process.ppid !== asker) throw new Error('nobody waits for it any more')
+    if (process.ppid !== asker) throw new Error('the parent process has exited')
     unsaid += count
     if (unsaid < ARTIFACT_SIGN_BYTES) return
     unsaid = 0

@@ -22,8 +22,8 @@ export interface Content {
   sha256: string
 }
 
-export const REPAIR = 'log the original file again, which repairs every version that has it, or restore it '
-  + 'from a backup'
+export const REPAIR =
+  'log the original file again, which repairs every version that contains it, or restore it from a backup'
 
 const STAMP_BYTES_MAX = 256
 

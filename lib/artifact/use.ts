@@ -34,7 +34,7 @@ export function useVersion(parent: string, reference: string, project?: string):
   try {
     const version = registry?.find(reference, project) ?? null
     if (version === null) {
-      throw new RankzeroError('USAGE', `there is no version ${JSON.stringify(reference)} in ${parent}`,
+      throw new RankzeroError('USAGE', `version ${JSON.stringify(reference)} not found in ${parent}`,
         'see rankzero artifacts list')
     }
     const { name, digest } = version
@@ -78,8 +78,8 @@ function mustBeIntact(parent: string, name: string, rank: number, content: Conte
   if (existsSync(path)) {
     throw new RankzeroError('DAMAGED', `the content of ${name} is damaged or unreadable: ${path}`, REPAIR)
   }
-  throw new RankzeroError('DAMAGED', `the content of ${name} is not in ${parent}/.assets`,
-    `rank ${rank} had it: copy .assets/${content.sha256} from its node`)
+  throw new RankzeroError('DAMAGED', `the content of ${name} is missing from ${parent}/.assets`,
+    `copy .assets/${content.sha256} from the node of rank ${rank}, which logged it`)
 }
 
 function makeReadOnly(path: string): void {

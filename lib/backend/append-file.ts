@@ -52,7 +52,8 @@ export class AppendFile {
     const { size } = await opened.stat()
     if (size < length) {
       await opened.close()
-      throw new Error(`has ${size} bytes of the ${length} that were delivered: put it back as it was`)
+      throw new Error(
+        `has only ${size} of the ${length} bytes that were delivered: restore the original file`)
     }
     await opened.truncate(length)
     this.file = opened

@@ -76,7 +76,7 @@ export class AssetWriter implements Writer<StreamAsset> {
   get warning(): string {
     const [first, ...more] = this.aside
     if (first === undefined) return ''
-    return `${this.whereIs(first)}${more.length === 0 ? '' : `; so are ${more.length} more`}`
+    return `${this.whereIs(first)}${more.length === 0 ? '' : `; ${more.length} more are affected`}`
   }
 
   private done(): Outcome {
@@ -89,7 +89,7 @@ export class AssetWriter implements Writer<StreamAsset> {
   }
 
   private whereIs({ name, host, sha256 }: StreamAsset): string {
-    return `the content of ${name} is on ${host}, which shares no run directory with this node: copy `
-      + `.assets/${sha256} from there to ${this.parent}/.assets, then: rankzero sync`
+    return `the content of ${name} is on ${host}, which does not share the run directory with this node: `
+      + `copy .assets/${sha256} from there to ${this.parent}/.assets, then run rankzero sync`
   }
 }

@@ -9,7 +9,7 @@ const isMendable = ({ status }: Answer): boolean =>
 
 /** `now`: ms since the epoch. */
 export const webhookOutcome = (got: Answer | Failure, now: number): Outcome =>
-  outcomeOf(got, isAnswer(got) ? `the receiver answers with HTTP ${got.status}` : failureOf(got), now, {
+  outcomeOf(got, isAnswer(got) ? `the receiver responded with HTTP ${got.status}` : failureOf(got), now, {
     mendable: isMendable,
   })
 
@@ -17,5 +17,5 @@ export const webhookOutcome = (got: Answer | Failure, now: number): Outcome =>
 function failureOf(got: Failure): string {
   if (got.code === PROXY_ADDRESS) return got.message
   const remedy = remedyOf(got, 'RANKZERO_WEBHOOK_URL')
-  return `the receiver cannot be reached: ${got.code || 'no answer'}${remedy === '' ? '' : `; ${remedy}`}`
+  return `cannot reach the receiver: ${got.code || 'no response'}${remedy === '' ? '' : `; ${remedy}`}`
 }

@@ -48,7 +48,7 @@ export function createRunDirectory(dir: string): void {
     hideFromGit(dirname(dir))
   } catch (error) {
     throw new RankzeroError('LEDGER', `cannot create the run directory ${dir}: ${messageOf(error)}`,
-      'give a directory that can be written with --dir or RANKZERO_DIR', { cause: error })
+      'set --dir or RANKZERO_DIR to a writable directory', { cause: error })
   }
 }
 

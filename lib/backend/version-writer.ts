@@ -70,15 +70,15 @@ export class VersionWriter implements Writer<StreamVersion> {
       if (version?.digest !== digest) {
         const removal = registry.audit().find((one) => one.what === 'remove' && one.detail.includes(digest))
         if (removal) return refused(`it was removed by ${removal.who}; see rankzero artifacts audit`)
-        const message = `version ${reference} of this run is not in ${storeOf(parent)}. Put the run `
-          + 'directory beside the .assets that it was made with, then run rankzero sync'
+        const message = `version ${reference} of this run is not in ${storeOf(parent)}. Move the run `
+          + 'directory next to its original .assets directory, then run rankzero sync'
         return { is: 'later', stuck: true, message }
       }
       if (this.waiting?.version.digest === digest) return { version, files: this.waiting.files }
       const files = registry.files(version)
       const lost = await firstMissing(parent, files)
       return lost === null ? { version, files }
-        : refused(`the content of ${lost.path} is missing in ${storeOf(parent)}; log the files again`)
+        : refused(`the content of ${lost.path} is missing from ${storeOf(parent)}; log the files again`)
     } catch (error) {
       if (error instanceof RankzeroError && error.code === 'DAMAGED') return refused(messageOf(error))
       throw error

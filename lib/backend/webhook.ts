@@ -59,8 +59,9 @@ function whyUnusable(url: Key, secret: Key): string | null {
   const text = 'value' in url ? url.value : ''
   try {
     const { protocol, username, password } = new URL(text)
-    if (protocol !== 'http:' && protocol !== 'https:') return 'webhookUrl is neither http nor https'
-    return username === '' && password === '' ? null : 'webhookUrl has a user: receivers check the signature'
+    if (protocol !== 'http:' && protocol !== 'https:') return 'webhookUrl must use http or https'
+    return username === '' && password === '' ? null
+      : 'webhookUrl must not contain credentials: receivers should verify the signature instead'
   } catch (error) {
     return `webhookUrl is not a URL (${errnoOf(error) || messageOf(error)})`
   }

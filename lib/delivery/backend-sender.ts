@@ -132,7 +132,7 @@ export class BackendSender<Item> {
     try {
       return this.items.next().value
     } catch (error) {
-      this.options.report(`backend ${this.name} gets nothing: ${messageOf(error)}`)
+      this.options.report(`backend ${this.name} is not receiving data: ${messageOf(error)}`)
       this.readableAt = monotonicMs() + COMMIT_RETRY_MS
       this.catchUp = null
       this.items = this.route.read(this.outbox.next)
@@ -153,8 +153,8 @@ export class BackendSender<Item> {
     const { fault } = this.outbox
     if (fault === this.fault) return
     this.fault = fault
-    this.options.report(fault === '' ? `backend ${this.name} takes what comes again`
-      : `backend ${this.name}: ${fault}; what it does not take waits in the ledger`)
+    this.options.report(fault === '' ? `backend ${this.name} has recovered`
+      : `backend ${this.name}: ${fault}; undelivered data is kept in the ledger`)
   }
 
   private carryOut(effect: OutboxEffect): void {

@@ -224,7 +224,7 @@ export class Outbox {
     if (doing === 'nothing' || doing === 'commit' || now - this.#calledAt < ms) return
     out.push({ do: 'giveUp', call: this.#call })
     this.#doing = 'nothing'
-    this.#failed(doing, { is: 'unsure', message: `no answer in ${ms / 1000} s` }, now)
+    this.#failed(doing, { is: 'unsure', message: `no response within ${ms / 1000} s` }, now)
   }
 
   #advance(now: number, wall: number, out: OutboxEffect[]): void {
@@ -341,7 +341,8 @@ export class Outbox {
       const { bytes, digest } = this.#pack(parts, open.at)
       if (digest !== open.digest) {
         // Never two contents under one batch: what was stored of the first, if anything, stays.
-        const message = 'cannot be built again as the same bytes: another version of rankzero began it'
+        const message =
+          'cannot be resent with identical content: another version of rankzero started sending it'
         this.fault = message
         return this.#commit({ is: 'rejected', batch, message }, out)
       }

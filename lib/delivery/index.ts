@@ -219,7 +219,7 @@ export class Outboxes {
     const { name } = backend
     const { ledger, state, report } = this.options
     const missing = await backend.verify(sentTo(ledger, backend, state.standing(name)))
-    if (missing === null) return report(`backend ${name} has all that it took`)
+    if (missing === null) return report(`backend ${name}: verified all delivered data`)
     this.missing.set(name, missing)
     report(`backend ${name}: ${missing}`)
   }

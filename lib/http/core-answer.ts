@@ -49,16 +49,16 @@ export function remedyOf({ code, message, issuer }: Failure, variable: string): 
   const proxy = UNTUNNELED.exec(message)?.[1]
   // Some proxies ask for credentials by 407, and refuse wrong ones by 401.
   if (proxy === '407' || proxy === '401') {
-    return 'the proxy wants other credentials: HTTPS_PROXY=http://USER:PASSWORD@HOST:PORT'
+    return 'the proxy requires valid credentials: set HTTPS_PROXY=http://USER:PASSWORD@HOST:PORT'
   }
-  if (proxy !== undefined) return 'the proxy does not lead there: check HTTPS_PROXY and NO_PROXY'
+  if (proxy !== undefined) return 'the proxy did not connect to the server: check HTTPS_PROXY and NO_PROXY'
   if (isUntrusted(code)) {
     const ca = issuer === undefined ? 'the CA' : `the CA '${issuer}'`
-    return `${ca} that signed the certificate of the server, or of a proxy before it, is not known here: `
+    return `${ca} that signed the certificate of the server or proxy is not trusted: set `
       + 'NODE_EXTRA_CA_CERTS=FILE where rankzero runs'
   }
   if (/^(ENOTFOUND|EAI_|UND_ERR_CONNECT_TIMEOUT|ETIMEDOUT|EHOSTUNREACH|ENETUNREACH)/.test(code)) {
-    return `check ${variable}, DNS and firewalls, or name a proxy: HTTPS_PROXY=http://HOST:PORT`
+    return `check ${variable}, DNS and firewalls, or set a proxy: HTTPS_PROXY=http://HOST:PORT`
   }
   return ''
 }
@@ -87,5 +87,5 @@ export function skewOf(headers: Answer['headers'], from: number, to: number): nu
 }
 
 export const skewText = (skewMs: number): string =>
-  `the clock of the server is ${Math.round(Math.abs(skewMs) / 1000)} s ${skewMs > 0 ? 'ahead of' : 'behind'} `
-  + 'ours, which all times that it gets are by: synchronise both with ntp or chrony'
+  `the server's clock is ${Math.round(Math.abs(skewMs) / 1000)} s ${skewMs > 0 ? 'ahead of' : 'behind'} the `
+    + 'local clock, which is used for all timestamps: synchronize both with ntp or chrony'

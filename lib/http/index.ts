@@ -199,7 +199,7 @@ export class HttpClient {
     } catch (error) {
       if (over.signal.aborted && agent !== null) this.#retire(agent)
       if (!isLate) return await this.#failure(error, signal)
-      return { code: 'ETIMEDOUT', message: `no whole answer in ${Math.round(ms / 1000)} s` }
+      return { code: 'ETIMEDOUT', message: `no complete response within ${Math.round(ms / 1000)} s` }
     } finally {
       isOver = true
       clearTimeout(timer)

@@ -43,8 +43,8 @@ export function proxyFor(server: string | URL, env: Env): Proxy | null {
   const url = URL.canParse(text) ? new URL(text) : null
   if (url === null || url.hostname === '' || !['http:', 'https:', 'socks5:'].includes(url.protocol)) {
     const shown = value.replace(/^(.*:\/\/)?.*@/, '$1(credentials)@')
-    throw Object.assign(new Error(`${name} is '${shown}', which is not the address of a proxy: `
-      + 'write it as http://HOST:PORT'), { code: PROXY_ADDRESS })
+    throw Object.assign(new Error(`${name} is '${shown}', which is not a valid proxy address: use `
+      + 'http://HOST:PORT'), { code: PROXY_ADDRESS })
   }
   const { username, password } = url
   if (url.protocol === 'socks5:' || (username === '' && password === '')) return { uri: url.href }
@@ -135,7 +135,7 @@ export function trustOf(path: string, env: Env): ConnectionOptions {
     const own = extra.filter((file) => file !== '').map((file) => readFileSync(file))
     return { secureContext: createSecureContext({ ca: [...rootCertificates, ...own] }) }
   } catch (error) {
-    throw Object.assign(new Error(`the CAs of ${path} cannot be read: ${messageOf(error)}`),
+    throw Object.assign(new Error(`cannot read CA certificates from ${path}: ${messageOf(error)}`),
       { code: 'ERR_TLS_CA_BUNDLE' })
   }
 }

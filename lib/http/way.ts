@@ -15,8 +15,8 @@ import { dispatcherFor } from './proxy.ts'
  */
 export function orEnd<T>(signal: AbortSignal, work: Promise<T>): Promise<T> {
   const end = new Promise<never>((_, fail) => {
-    if (signal.aborted) fail(new Error('given up'))
-    signal.addEventListener('abort', () => { fail(new Error('given up')) })
+    if (signal.aborted) fail(new Error('request aborted'))
+    signal.addEventListener('abort', () => { fail(new Error('request aborted')) })
   })
   return Promise.race([end, work])
 }

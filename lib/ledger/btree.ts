@@ -99,7 +99,7 @@ export function lastOf(pages: Pages, root: number): End {
     }
     return { key, strays }
   }
-  throw new Malformed('a table of the database has no end')
+  throw new Malformed('a database table does not terminate')
 }
 
 /** Rows of a table WITHOUT ROWID. */
@@ -145,7 +145,7 @@ function payload(pages: Pages, page: Buffer, start: number, length: number, isIn
 }
 
 function slice(bytes: Buffer, start: number, length: number): Buffer {
-  if (start + length > bytes.length) throw new Malformed('a row ends outside of its page')
+  if (start + length > bytes.length) throw new Malformed('a row extends beyond its page')
   return bytes.subarray(start, start + length)
 }
 

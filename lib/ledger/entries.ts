@@ -67,7 +67,7 @@ export function* entriesOf(rows: Rows, check: Check | null, fromPos: number): Ge
     if (step.length < LEDGER_READ_ENTRIES) {
       // A cell that was zeroed has no place in the order, and no search finds it.
       const more = missing(given)
-      if (more > 0) yield damaged(next, `${more} more entries are there, but not in their place`)
+      if (more > 0) yield damaged(next, `${more} more entries exist but are out of sequence`)
       return
     }
     // Not `next`, which stays behind a gap while what follows does not pass its check.
@@ -90,7 +90,7 @@ export function passes(row: SqlRow, check: Check | null): boolean {
 function entryOf(row: SqlRow, check: Check | null): Entry {
   const [pos, at] = [Number(row['pos']), Number(row['at'])]
   const name = String(row['instance'])
-  if (!passes(row, check)) return damaged(pos, `entry ${pos} does not pass its check`)
+  if (!passes(row, check)) return damaged(pos, `entry ${pos} failed its checksum`)
   const data = row['data'] as string | Uint8Array
   if (typeof data !== 'string') {
     const [firstSeq, lastSeq] = [Number(row['first_seq']), Number(row['last_seq'])]

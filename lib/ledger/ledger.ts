@@ -66,7 +66,8 @@ const readOf = (crc: string): string => `
 export function openLedger(path: string, options: LedgerOptions = {}): Ledger {
   const readonly = options.readonly === true
   if (readonly && !existsSync(path)) {
-    throw new RankzeroError('LEDGER', `no ledger at ${path}`, 'name a run directory that holds ledger.sqlite',
+    throw new RankzeroError('LEDGER', `no ledger at ${path}`,
+      'specify a run directory that contains ledger.sqlite',
       { detail: { path, errno: 'ENOENT' } })
   }
   if (readonly && !hasReaders(path)) return new UnlockedLedger(path)
@@ -239,8 +240,9 @@ class SqliteLedger implements Ledger {
   #checkTerm(): void {
     const now = this.#term === null ? 0 : this.term()
     if (this.#term === null || now <= this.#term) return
-    const why = `${this.path} is written under term ${now}, not ${this.#term} any more`
-    throw new RankzeroError('FENCED', why, 'nothing: the process of the higher term goes on with the run',
+    const why = `${this.path} now belongs to term ${now}, not ${this.#term}`
+    throw new RankzeroError('FENCED', why,
+      'no action is needed: the aggregator with the higher term continues the run',
       { detail: { path: this.path, term: now } })
   }
 
@@ -276,7 +278,7 @@ class SqliteLedger implements Ledger {
 }
 
 function secondWriter(path: string, cause: unknown): RankzeroError {
-  return new RankzeroError('LEDGER', `another process writes ${path}: its next position is taken`,
+  return new RankzeroError('LEDGER', `another process is writing to ${path}: the next entry already exists`,
     'stop this aggregator; the other one holds the run', { cause, detail: { path } })
 }
 

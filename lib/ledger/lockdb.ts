@@ -127,8 +127,8 @@ export function mustLock(directory: string): void {
   } catch (cause) {
     if (!isNoLocks(cause)) throw cause
     throw new RankzeroError('LEDGER',
-      `no file can be locked in ${directory}: its file system has no working locks (${messageOf(cause)})`,
-      'name a directory on another file system: RANKZERO_LOCK_DIR for locks, --dir (RANKZERO_DIR) for runs',
+      `cannot lock files in ${directory}: its file system does not support locks (${messageOf(cause)})`,
+      'use a directory on another file system: RANKZERO_LOCK_DIR for locks, --dir (RANKZERO_DIR) for runs',
       { cause, detail: { path: directory, code: sqliteCode(cause), errno: 'ENOLCK' } })
   } finally {
     db?.close()
@@ -195,7 +195,8 @@ class HeldLock implements LockDb {
     if (neverHeld) return
     const read = rowOf(row)
     if (read === null) {
-      throw new RankzeroError('DAMAGED', `the lock ${path} does not pass its check`, 'it is set aside',
+      throw new RankzeroError('DAMAGED', `the lock file ${path} failed its integrity check`,
+        'no action is needed: the file is moved aside automatically',
         { detail: { path } })
     }
     this.#term = read.term

@@ -31,18 +31,20 @@ export function versionOf(path: string, { inHeader, hasTables, isLedger, inRow }
   if (KNOWN_VERSIONS.includes(inHeader)) return inHeader
   if (!isLedger) {
     if (hasTables) throw strange(path)
-    throw new RankzeroError('LEDGER', `${path} is empty`, 'nothing was acknowledged in it; sync the run',
+    throw new RankzeroError('LEDGER', `${path} is empty`,
+      'it contains no acknowledged data; run rankzero sync',
       { detail: { path } })
   }
   const said = Number(inRow() ?? 0)
   if (KNOWN_VERSIONS.includes(said)) return said
-  throw new RankzeroError('LEDGER', `${path} has ledger version ${inHeader}, this is ${SCHEMA_VERSION}`,
+  throw new RankzeroError('LEDGER',
+    `${path} has ledger version ${inHeader}, but this rankzero supports version ${SCHEMA_VERSION}`,
     'install a newer rankzero', { detail: { path, version: inHeader } })
 }
 
 export const strange = (path: string): RankzeroError => new RankzeroError(
-  'DAMAGED', `${path} has other tables than a ledger: it is something else, or damaged`,
-  'keep a copy, and move it away', { detail: { path } })
+  'DAMAGED', `${path} does not have the ledger schema: it is another database, or damaged`,
+  'back up the file and move it elsewhere', { detail: { path } })
 
 /** @throws RankzeroError DAMAGED: these are no bytes of a ledger. */
 export function idOf(path: string, meta: Readonly<Record<string, string>>): string {

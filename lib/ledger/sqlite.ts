@@ -85,7 +85,7 @@ function loadDriver(): Driver {
   } catch (cause) {
     // Node adds where it looked, line by line.
     const [first] = messageOf(cause).split('\n')
-    const why = `Node ${process.version} has no SQLite, and better-sqlite3 does not load: ${first}`
+    const why = `Node ${process.version} has no built-in SQLite, and better-sqlite3 failed to load: ${first}`
     throw new RankzeroError('LEDGER', why, installation().sqlite, { cause })
   }
 }
@@ -197,11 +197,12 @@ function isWritable(path: string): boolean {
 }
 
 const REMEDIES: [prefix: string, remedy: string][] = [
-  ['SQLITE_BUSY', 'another process uses it: wait until that one ends, or ask it'],
-  ['SQLITE_CORRUPT', 'keep a copy, check the disk, and read what is left with `sqlite3 FILE .recover`'],
-  ['SQLITE_NOTADB', 'this is not a file of rankzero: move it away'],
+  ['SQLITE_BUSY', 'another process is using the file: wait for it to finish'],
+  ['SQLITE_CORRUPT',
+    'back up the file, check the disk, and recover the remaining data with `sqlite3 FILE .recover`'],
+  ['SQLITE_NOTADB', 'this is not a rankzero file: move it elsewhere'],
   ['SQLITE_READONLY', 'give this user write permission on the file and its directory'],
-  ['SQLITE_CANTOPEN', 'check that its directory exists and may be written; if it is read-only, read a copy'],
+  ['SQLITE_CANTOPEN', 'check that its directory exists and is writable; if it is read-only, read a copy'],
 ]
 
 /**
@@ -215,7 +216,7 @@ export function storeError(what: string, path: string, cause: unknown): Rankzero
   const isUnclear = code.startsWith('SQLITE_IOERR') || code === 'SQLITE_CANTOPEN'
   const errno = code === 'SQLITE_FULL' ? 'ENOSPC' : isUnclear ? probeFullDisk(dirname(path)) : null
   if (errno !== null) {
-    const remedy = `free space on the file system of ${dirname(path)}; nothing acknowledged is lost`
+    const remedy = `free space on the file system of ${dirname(path)}; no acknowledged data is lost`
     const why = errno === 'ENOSPC' ? 'no space left on the file system' : 'disk quota exceeded'
     return new RankzeroError('LEDGER', `${what} ${path}: ${errno}, ${why}`, remedy,
       { cause, detail: { path, errno } })
@@ -223,5 +224,6 @@ export function storeError(what: string, path: string, cause: unknown): Rankzero
   const known = isDamage(code, path) && code !== 'SQLITE_NOTADB' ? 'SQLITE_CORRUPT' : code
   const remedy = REMEDIES.find(([prefix]) => known.startsWith(prefix))?.[1]
   return new RankzeroError('LEDGER', `${what} ${path}: ${messageOf(cause)}`,
-    remedy ?? 'check that the directory exists, and its disk', { cause, detail: { path, code } })
+    remedy ?? 'check that the directory exists and that its disk is healthy',
+      { cause, detail: { path, code } })
 }

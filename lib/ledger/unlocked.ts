@@ -94,7 +94,7 @@ export class UnlockedLedger {
   }
 
   #readOnly(): RankzeroError {
-    return new RankzeroError('LEDGER', `${this.path} was opened to be read only`, 'open it to be written',
+    return new RankzeroError('LEDGER', `${this.path} was opened read-only`, 'open it for writing',
       { detail: { path: this.path } })
   }
 

@@ -54,7 +54,7 @@ export class View implements Pages {
     if (before !== undefined) return before
     const at = (number - 1) * this.size
     const from = at % LEDGER_CHUNK_BYTES
-    if (number < 1 || at === LOCKED_AT) throw new Malformed(`page ${number} can hold nothing`)
+    if (number < 1 || at === LOCKED_AT) throw new Malformed(`page ${number} is invalid or reserved`)
     const page = this.#chunk((at - from) / LEDGER_CHUNK_BYTES).subarray(from, from + this.size)
     if (page.length < this.size) throw new Malformed(`page ${number} is not in the file`)
     return page
@@ -105,7 +105,8 @@ export class Viewer {
       const isOne = view.undo.id === after.undo.id && (view.undo.id !== '' || view.stamp === after.stamp)
       if (isOne && fault === null) return got as T
       if (isOne) throw fault
-      if (monotonicMs() > until) throw new ViewError('SQLITE_BUSY', 'it changes faster than it can be read')
+      if (monotonicMs() > until) throw new ViewError('SQLITE_BUSY',
+        'the file changes faster than it can be read')
     }
   }
 

@@ -40,7 +40,8 @@ export function audit(ledger: Ledger, read: (entries: number) => void = () => {}
   const books = state.books()
   const problems = books.flatMap(problemsOf)
   for (const [instance, count] of strangers) {
-    problems.push(`instance ${instance}: ${count} batches are in the ledger, but not that it joined`)
+    problems.push(
+      `instance ${instance}: the ledger has ${count} batches but no record that the instance joined`)
   }
   const { members, stream } = state.inside()
   const sent = stream === null ? { backends: [], problems: [] }
@@ -85,8 +86,9 @@ export function lessThanShown(books: Audit, picture: RunStatus | null): string[]
   if (picture === null || picture.run !== books.run) return []
   return picture.members.flatMap(({ rank, instance, admitted }) => {
     const found = books.ranks.find((one) => one.instance === instance)?.admitted ?? 0
-    return found >= admitted ? [] : [`rank ${rank} (instance ${instance}): status.json has shown ${admitted} `
-      + `points as admitted, and the ledger has ${found}: its end was lost; keep a copy and check the disk`]
+    return found >= admitted ? [] : [`rank ${rank} (instance ${instance}): status.json reported ${admitted} `
+      + `admitted points, but the ledger has ${found}: the end of the ledger was lost; back up the run and `
+      + 'check the disk']
   })
 }
 

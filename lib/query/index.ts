@@ -12,8 +12,9 @@ export function openToRead(dir: string): Ledger {
   const other = otherRun(dir, ledger.meta())
   if (other === null) return ledger
   ledger.close()
-  throw new RankzeroError('DAMAGED', `${ledger.path} is of run ${other}, and endpoint.json beside it is not`,
-    'put the files of each run back together, or remove endpoint.json to read this ledger as it is')
+  throw new RankzeroError('DAMAGED',
+    `${ledger.path} belongs to run ${other}, but endpoint.json in the same directory belongs to another run`,
+    'move each file back to its own run directory, or remove endpoint.json to read this ledger anyway')
 }
 
 /** Run of a ledger that lies in the directory of another run; a directory may be copied and renamed whole. */

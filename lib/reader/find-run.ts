@@ -91,13 +91,13 @@ function amongRuns(dir: string, run: string): FoundRun {
   if (runs.length === 0) throw noRuns(dir)
   const names = runs.slice(-3).map((one) => one.run).reverse().join(', ')
   throw new RankzeroError('NO_SUCH_RUN', `no run ${JSON.stringify(run)} in ${resolve(dir)}`,
-    `RUN is a run id, its beginning or end, a run directory or "latest"; the last ones are ${names}`)
+    `specify a run ID, its prefix or suffix, a run directory or "latest"; recent runs: ${names}`)
 }
 
 export function noRuns(dir: string): RankzeroError {
-  const what = statSync(dir, { throwIfNoEntry: false }) === undefined ? 'no directory' : 'no run in'
+  const what = statSync(dir, { throwIfNoEntry: false }) === undefined ? 'no such directory:' : 'no runs in'
   return new RankzeroError('NO_SUCH_RUN', `${what} ${resolve(dir)}`,
-    'say where the run directories are with --dir or RANKZERO_DIR')
+    'set --dir or RANKZERO_DIR to the directory that contains the runs')
 }
 
 /**
@@ -117,8 +117,8 @@ export function onlyOne<Run extends { run: string; dir?: string }>(
   const listed = names.reverse().slice(0, NAMED_MAX).join(', ')
   const more = names.length > NAMED_MAX ? `, and ${names.length - NAMED_MAX} more` : ''
   const what = `${names.length} ${isOne ? 'directories' : 'runs'} in ${where}`
-  throw new RankzeroError('USAGE', `${JSON.stringify(part)} fits ${what}: ${listed}${more}`,
-    isOne ? 'name the directory that you mean' : 'give more of the run id')
+  throw new RankzeroError('USAGE', `${JSON.stringify(part)} matches ${what}: ${listed}${more}`,
+    isOne ? 'specify the run directory' : 'specify more characters of the run ID')
 }
 
 /** Parent of the run directories that a found run lives in. */

@@ -42,12 +42,12 @@ export function lookAt(found: FoundRun, picture = readStatus(found.dir)): ShownS
   if (held === true) return { ...seen, state: status.updatedAt === 0 ? 'opening' : 'recovering' }
   const helper = processes.find(({ alive }) => alive === true) ?? livingRank(status)
   if (helper !== undefined) {
-    const remedy = `its ${helper.role} (pid ${helper.pid}) starts a new aggregator; else look with: `
-      + 'rankzero doctor'
+    const remedy = `its ${helper.role} (pid ${helper.pid}) is starting a new aggregator; if the run does not `
+      + 'recover, run: rankzero doctor'
     return { ...seen, state: 'recovering', members: membersNow(status), remedy }
   }
   if (head === null && held === null) {
-    const remedy = `if ${status.host} is gone for good: ${syncOf(found)}`
+    const remedy = `if ${status.host} is permanently down: ${syncOf(found)}`
     return { ...seen, state: 'silent', members: unheard(status, ageMs), remedy }
   }
   // An agent of another node takes over what it can reach, after a while.
@@ -87,7 +87,7 @@ function isServed(dir: string): boolean | null {
 
 function syncOf(found: FoundRun): string {
   const sync = `rankzero sync ${nameOf(found)} --dir ${parentOf(found)}`
-  return mayWrite(found.dir) ? sync : `its owner finishes it: ${sync}`
+  return mayWrite(found.dir) ? sync : `ask the run's owner to run: ${sync}`
 }
 
 /** A run whose aggregator was gone before its first picture. `fault`: why its ledger does not tell more. */

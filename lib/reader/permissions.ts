@@ -39,8 +39,9 @@ export function notReadable(path: string, dir?: string): RankzeroError {
   const shown = (mode & 0o777).toString(8)
   const open = dir === undefined ? `chmod a+rx ${at}` : `chmod a+r ${path}* ${join(dir, 'status.json')}`
   return new RankzeroError('NOT_READABLE',
-    `user ${own} may not read ${path}: ${at === path ? 'it' : at} belongs to user ${uid}, with mode ${shown}`,
-    `its owner can open it: ${open}`)
+    `user ${own} has no permission to read ${path}: ${at === path ? 'it' : at} belongs to user ${uid} and `
+      + `has mode ${shown}`,
+    `ask its owner to run: ${open}`)
 }
 
 /** What keeps us out: the path itself, or the directory above it that hides whether it is there. */

@@ -24,16 +24,17 @@ export function readMessage(header: string, value: Uint8Array): Incoming {
   const about = JSON.parse(header) as About
   const { v, is, run, part, parts, time, session } = about
   if (v !== MESSAGE_VERSION) {
-    throw new RankzeroError('PROTOCOL', `a message has version ${v}, this is ${MESSAGE_VERSION}`,
+    throw new RankzeroError('PROTOCOL',
+      `the message has version ${v}, but this relay supports version ${MESSAGE_VERSION}`,
       'install a newer rankzero')
   }
-  if (typeof run !== 'string' || !RUN.test(run)) throw new Error('its run id is none')
+  if (typeof run !== 'string' || !RUN.test(run)) throw new Error('invalid run ID')
   if (!Number.isInteger(part) || !Number.isInteger(parts) || part < 0 || part >= parts) {
-    throw new Error(`it is of part ${part} of ${parts}`)
+    throw new Error(`invalid part ${part} of ${parts}`)
   }
-  if (!Number.isFinite(time)) throw new Error('it has no time')
+  if (!Number.isFinite(time)) throw new Error('missing timestamp')
   for (const said of [session.project, session.name, session.key]) {
-    if (said !== null && typeof said !== 'string') throw new Error('it does not say what the run is called')
+    if (said !== null && typeof said !== 'string') throw new Error('invalid project, name or run key')
   }
   if (is === 'over') return { about, item: null }
   return { about, item: itemOf(about, ownOrigin(about), value, header.length + value.length) }
@@ -58,7 +59,7 @@ function itemOf(
   const hello = (first: number): HelloInstance => ({ origin, first, next: first, logged: 0, ledger: null })
   if (is === 'batch') {
     const { instance: of, firstSeq: first, lastSeq: last } = peekBatch(value)
-    if (of !== instance) throw new Error(`its batch is of ${of}`)
+    if (of !== instance) throw new Error(`the batch belongs to ${of}`)
     const known = { ...hello(first), layouts: layoutsSchema.parse(before ?? []) }
     return { is, instance, time, hello: known, bytes, first, last, data: value }
   }
@@ -75,7 +76,7 @@ function itemOf(
     const { from: first, to: last } = skip
     return { is, instance, time, hello: hello(first), bytes, first, last, body: skip }
   }
-  if (is !== 'ended') throw new Error(`nobody knows what '${is as string}' is`)
+  if (is !== 'ended') throw new Error(`unknown message type '${is as string}'`)
   const end = schemas.END.parse({ ...body, instance })
   return { is, instance, time, hello: hello(end.seq + 1), bytes, last: end.seq, body: end }
 }

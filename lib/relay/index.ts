@@ -46,7 +46,7 @@ export async function runRelay(options: RelayOptions): Promise<number> {
   const { dir } = options.place
   const office = elect(lockDirOf(dir), 'relay')
   if (office === null) {
-    throw new RankzeroError('LOCK_HELD', `another relay works in ${dir}`, 'give each its own --dir')
+    throw new RankzeroError('LOCK_HELD', `another relay is using ${dir}`, 'give each relay its own --dir')
   }
   try {
     return await new Relay(options).work()
@@ -151,11 +151,11 @@ class Relay {
   /** Null: it is nothing that we could use. */
   #read(header: string | null, value: Uint8Array, place: string): Incoming | null {
     try {
-      if (header === null) throw new Error(`it has no header ${HEADER}`)
+      if (header === null) throw new Error(`missing header ${HEADER}`)
       return readMessage(header, value)
     } catch (error) {
       if (++this.#strangers === 1) {
-        this.#options.report(`message ${place} and others like it are passed over: ${messageOf(error)}`)
+        this.#options.report(`skipping message ${place} and others with the same error: ${messageOf(error)}`)
       }
       return null
     }

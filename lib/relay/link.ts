@@ -64,7 +64,7 @@ export class Link {
     this.dir = join(place.dir, run)
     const own = readEndpoint(this.dir)?.meeting
     if (existsSync(ledgerPath(this.dir)) && own !== undefined && own !== meeting) {
-      throw new RankzeroError('USAGE', `${this.dir} is the run itself, and not what a relay has made of it`,
+      throw new RankzeroError('USAGE', `${this.dir} is the original run directory, not a relay's copy`,
         'give the relay a directory of its own with --dir')
     }
     const before = readStatus(this.dir)
@@ -97,7 +97,7 @@ export class Link {
     }
     if (this.#phase === 'opening') return
     const since = Math.min(this.#heardAt, this.window.isWaiting ? this.#movedAt : now)
-    if (now - since > ACK_STALL_MS) return this.#down('it does not answer')
+    if (now - since > ACK_STALL_MS) return this.#down('it is not responding')
     if (now - this.#beatAt >= RELAY_BEAT_MS) this.#beat(now)
     this.#pump()
     // Nothing more comes that time could go on with.
@@ -128,7 +128,7 @@ export class Link {
         await openRun(place, all, () => {}, new AbortController().signal)
         head = readMeeting(lockDir, meeting)
       }
-      if (head === null) throw new Error('it has not said where it is')
+      if (head === null) throw new Error('its address is not known yet')
       this.#connect(head.port)
     } catch (error) {
       this.#down(messageOf(error))
@@ -164,7 +164,7 @@ export class Link {
     // A head goes when all that it knows of have ended; that is told when it comes to nothing.
     if (this.#failures < 3 || why === this.#told) return
     this.#told = why
-    this.#options.report(`run ${this.#options.run} waits for its head: ${why}`)
+    this.#options.report(`run ${this.#options.run} is waiting for its aggregator: ${why}`)
   }
 
   #hear(frame: Frame): void {
@@ -199,7 +199,7 @@ export class Link {
       const said = this.window.next()
       if (said === null) return
       if (said.time - this.#time >= RELAY_TIME_MS) this.#tell(said.time)
-      if (!this.#say(said)) return this.#down('it takes nothing')
+      if (!this.#say(said)) return this.#down('it is not accepting messages')
     }
   }
 

@@ -26,7 +26,7 @@ export function parseS3Uri(uri: string): S3Address {
 }
 
 export const noBucketError = (): RankzeroError =>
-  new RankzeroError('CONFIG', 'no S3 bucket is named', 'set RANKZERO_S3_URL=s3://BUCKET/PREFIX')
+  new RankzeroError('CONFIG', 'no S3 bucket is configured', 'set RANKZERO_S3_URL=s3://BUCKET/PREFIX')
 
 /** A region becomes a part of a host name and of a header. */
 export const isRegion = (text: string): boolean => /^[\w-]{1,64}$/.test(text)
@@ -47,8 +47,8 @@ const encoded = (text: string): string =>
 export function requestPath(key: string, query: Readonly<Record<string, string>> = {}): string {
   const segments = key.split('/')
   if (segments.some((segment) => segment === '.' || segment === '..')) {
-    throw new RankzeroError('USAGE', `the S3 key ${JSON.stringify(key)} has a part "." or ".."`,
-      'write the key without that part')
+    throw new RankzeroError('USAGE', `the S3 key ${JSON.stringify(key)} contains a "." or ".." component`,
+      'remove that component from the key')
   }
   const search = Object.entries(query).map(([name, value]) => `${name}=${encoded(value)}`).join('&')
   return `${key === '' ? '' : '/'}${segments.map(encoded).join('/')}${search === '' ? '' : '?'}${search}`

@@ -27,10 +27,12 @@ export const hasStatus = (error: unknown, ...statuses: number[]): error is S3Err
 function remedyFor(got: Answer | Failure, reason: string, source: string): string {
   if (!isAnswer(got)) return remedyOf(got, 'AWS_ENDPOINT_URL') || 'check the server and AWS_ENDPOINT_URL'
   if (reason === 'NoSuchBucket') return 'create the bucket, or correct its name'
-  if (reason === 'RequestTimeTooSkewed') return 'synchronise the clock of this machine with ntp or chrony'
-  if (got.status === 507 || /Quota|StorageFull|NoSpace/.test(reason)) return 'make room on the S3 server'
+  if (reason === 'RequestTimeTooSkewed') return 'synchronize the clock of this machine with ntp or chrony'
+  if (got.status === 507 || /Quota|StorageFull|NoSpace/.test(reason)) {
+    return 'free disk space on the S3 server'
+  }
   if (got.status === 401 || got.status === 403 || reason.includes('Token')) {
-    return `check ${source}, and what the bucket allows these credentials to do`
+    return `check ${source}, and the permissions of these credentials on the bucket`
   }
   return got.status >= 500 ? 'check the log and the free disk space of the S3 server, and try again'
     : 'check the address, AWS_REGION and AWS_ENDPOINT_URL'

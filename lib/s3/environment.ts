@@ -54,7 +54,8 @@ export function accessOf(env: Env): Access {
   const ofProfile = profile.has('role_arn') ? null : keysOf((key) => profile.get(key))
   const credentials = ofEnv ?? ofProfile ?? profile.get('credential_process')
   if (credentials === undefined) {
-    throw new RankzeroError('CONFIG', `no S3 credentials are in the environment or the AWS profile "${name}"`,
+    throw new RankzeroError('CONFIG',
+      `no S3 credentials found in the environment or the AWS profile "${name}"`,
       'set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or set AWS_PROFILE to a profile that has keys or a '
       + 'credential_process')
   }
@@ -70,8 +71,9 @@ export async function credentialsOf({ credentials, source }: Access): Promise<Cr
   const found = typeof credentials === 'string' ? await runProcess(credentials, source) : credentials
   // The error of an invalid header would repeat its value.
   if (/^[ -~]+$/.test(`${found.accessKeyId}${found.sessionToken ?? ''}`)) return found
-  throw new RankzeroError('CONFIG', `the credentials of ${source} have a line break or a non-ASCII character`,
-    'copy the key id and the session token again')
+  throw new RankzeroError('CONFIG',
+    `the credentials from ${source} contain a line break or a non-ASCII character`,
+    'copy the access key ID and the session token again')
 }
 
 async function runProcess(command: string, source: string): Promise<Credentials> {
@@ -81,8 +83,8 @@ async function runProcess(command: string, source: string): Promise<Credentials>
   if (answer?.status === 0 && accessKeyId && secretAccessKey) {
     return { accessKeyId, secretAccessKey, sessionToken: token ?? undefined }
   }
-  const why = answer === null ? `gave no answer within ${KEY_COMMAND_MS / 1000} s`
-    : answer.status === 0 ? 'printed no credentials' : `ended with status ${answer.status}`
+  const why = answer === null ? `timed out after ${KEY_COMMAND_MS / 1000} s`
+    : answer.status === 0 ? 'printed no credentials' : `exited with status ${answer.status}`
   throw new RankzeroError('CONFIG', `the credential_process of ${source} ${why}`,
     'run that command in a shell to see what it needs')
 }
@@ -123,14 +125,14 @@ function readShared(env: Env, name: string, usual: string): string {
 function endpointOf(env: Env, profile: Profile): Endpoint {
   const region = variable(env, 'AWS_REGION', 'AWS_DEFAULT_REGION') ?? profile.get('region') ?? 'us-east-1'
   if (!isRegion(region)) {
-    throw new RankzeroError('CONFIG', `${JSON.stringify(region)} is not the name of an S3 region`,
+    throw new RankzeroError('CONFIG', `${JSON.stringify(region)} is not a valid S3 region`,
       'set AWS_REGION to a name such as eu-central-1')
   }
   const written = variable(env, 'AWS_ENDPOINT_URL_S3', 'AWS_ENDPOINT_URL')
     ?? profile.get('s3.endpoint_url') ?? profile.get('endpoint_url')
   if (written !== undefined && !(/^https?:\/\/[^@?#]+$/i.test(written) && URL.canParse(written))) {
     const shown = JSON.stringify(written.replace(/^(\w+:\/\/)?.*@/s, '$1(credentials)@'))
-    throw new RankzeroError('CONFIG', `${shown} is not the address of an S3 server`,
+    throw new RankzeroError('CONFIG', `${shown} is not a valid S3 endpoint`,
       'write AWS_ENDPOINT_URL, or endpoint_url in the AWS profile, as https://HOST:PORT')
   }
   const style = profile.get('s3.addressing_style') ?? 'auto'

@@ -98,7 +98,7 @@ export class Bucket {
       // The page of a web console or a proxy must not be taken for an empty bucket.
       if (!/<\/List\w+>\s*$/.test(page) || (hasMore && next.join() === position.join())) {
         throw new RankzeroError('STORAGE', `${this.connection.client.server} did not send an S3 listing`,
-          'check that AWS_ENDPOINT_URL names the S3 port of the server')
+          'check that AWS_ENDPOINT_URL points to the S3 port of the server')
       }
       yield page
       if (!hasMore) return
@@ -113,8 +113,8 @@ export class Bucket {
     if (answer === null) return null
     const { bytes, headers } = answer
     if (bytes.length <= bytesMax) return { bytes, etag: unquoted(headers['etag']) }
-    throw new RankzeroError('STORAGE', `s3://${this.name}/${key} has more than ${bytesMax} bytes`,
-      'check that the address is the right one')
+    throw new RankzeroError('STORAGE', `s3://${this.name}/${key} exceeds the limit of ${bytesMax} bytes`,
+      'check that the address is correct')
   }
 
   /**

@@ -36,7 +36,8 @@ export function versionProblem(
   const about = { name, step, failedRanks: failed.map(({ rank }) => rank) }
   if (committed !== null && committed.missing.length > 0) {
     const what = `${label(`${name}:${committed.version}`, step)} is incomplete, and "${LATEST}" skips it`
-    const message = `${what}: it lacks the files of ${ranks(committed.missing)}${cause ? `; ${cause}` : ''}`
+    const message =
+      `${what}: it is missing the files of ${ranks(committed.missing)}${cause ? `; ${cause}` : ''}`
     return { ...about, message }
   }
   if (cause === null) return null
@@ -52,10 +53,11 @@ function whyPending(open: readonly OpenCall[]): string {
   const unread = open.filter(({ isStored }) => !isStored)
   if (unread.length > 0) {
     const whose = ranks(unread.map(({ rank }) => rank))
-    return `the files of ${whose} are still to be read on ${unread[0]!.host}; rankzero sync completes it`
+    return `the files of ${whose} have not been read yet on ${unread[0]!.host}; run rankzero sync to `
+      + 'complete the version'
   }
-  return `the files of ${ranks(open.map(({ rank }) => rank))} are in the store of ${open[0]!.host} and in no `
-    + 'version; run rankzero sync, after copying .assets if that node has its own'
+  return `the files of ${ranks(open.map(({ rank }) => rank))} are stored on ${open[0]!.host} but not `
+    + 'committed to a version; run rankzero sync (copy .assets first if that node does not share it)'
 }
 
 /** Calls and aliases that were refused. Ranks and steps that repeat a refusal count once. */

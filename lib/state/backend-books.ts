@@ -70,15 +70,15 @@ export class BackendBooks {
       const { points, ...plan } = note
       const { settled, group } = account
       account.plan = { ...plan, keep: turned(plan.keep) }
-      this.settle(account, 'thinned', note.to, points, `thinned rows ${note.from}-${note.to}`)
+      this.settle(account, 'thinned', note.to, points, `downsampled rows ${note.from}-${note.to}`)
       Object.assign(account, { settled, group, plan })
     } else if (note.is === 'thinned') {
-      this.settle(account, 'thinned', note.to, note.points, `thinned rows ${note.from}-${note.to}`)
+      this.settle(account, 'thinned', note.to, note.points, `downsampled rows ${note.from}-${note.to}`)
     } else {
       const { batch } = account
       account.batch = null
       if (batch === null || batch.batch !== note.batch) {
-        account.problems.push(`batch ${note.batch} is ${note.is}, but was not begun`)
+        account.problems.push(`batch ${note.batch} is ${note.is}, but was never started`)
       } else this.settle(account, note.is, batch.to, batch.points, `batch ${batch.batch}`)
     }
     this.forget()
@@ -112,8 +112,9 @@ export class BackendBooks {
         sum.superseded += local.superseded
         sum.pending += waiting + local.pending
         if (delivered! + thinned! + rejected! + waiting === local.delivered) return
-        problems.push(`backend ${name}, instance ${instance}: delivered ${delivered} + thinned ${thinned} `
-          + `+ rejected ${rejected} + pending ${waiting} is not ${local.delivered} in closed rows`)
+        problems.push(`backend ${name}, instance ${instance}: delivered ${delivered} + downsampled `
+          + `${thinned} + rejected ${rejected} + pending ${waiting} does not equal ${local.delivered} in `
+          + 'closed rows')
       })
       backends.push(sum)
     }
@@ -137,7 +138,7 @@ export class BackendBooks {
       if (account.settled === end) account.group++
     }
     if (to >= (account.plan?.to ?? Infinity)) account.plan = null
-    if (counted !== points) account.problems.push(`${what} states ${points} points and has ${counted}`)
+    if (counted !== points) account.problems.push(`${what} declares ${points} points but contains ${counted}`)
   }
 
   private pending(account: Account, stream: RowStream): Points {

@@ -67,12 +67,13 @@ export function problemsOf(books: InstanceBooks): string[] {
     problems.push(`${who}: points missing: ${missing} of ${logged} logged`)
   }
   if (admitted + lost + pending + missing !== logged) {
-    problems.push(`${who}: logged ${logged} is not admitted ${admitted} + lost ${lost} + pending ${pending}`)
+    problems.push(
+      `${who}: logged ${logged} does not equal admitted ${admitted} + lost ${lost} + pending ${pending}`)
   }
   const sorted = local.delivered + local.superseded + local.rejected + local.pending
   if (sorted !== admitted) {
-    problems.push(`${who}: admitted ${admitted} is not delivered ${local.delivered} `
-      + `+ superseded ${local.superseded} + rejected ${local.rejected} + pending ${local.pending}`)
+    problems.push(`${who}: admitted ${admitted} does not equal delivered ${local.delivered} + superseded `
+      + `${local.superseded} + rejected ${local.rejected} + pending ${local.pending}`)
   }
   return problems
 }

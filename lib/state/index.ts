@@ -117,7 +117,7 @@ export class State {
     } catch (cause) {
       // Of a ledger that the disk has changed: what it decided cannot be known any more.
       throw new RankzeroError('DAMAGED', `entry ${entry.pos} of the ledger, ${entry.kind}, cannot be read: `
-        + messageOf(cause), 'check the disk; what comes before that entry is whole', { cause })
+        + messageOf(cause), 'check the disk; earlier entries are intact', { cause })
     }
   }
 
@@ -269,7 +269,7 @@ export class State {
   }
 
   private joined(body: Notes['joined'], at: number): void {
-    if (!(body.origin.worldSize <= WORLD_SIZE_MAX)) throw new Error('its world is too large')
+    if (!(body.origin.worldSize <= WORLD_SIZE_MAX)) throw new Error('its world size is too large')
     this.eventLog.joined(body.origin.role, at)
     const member = this.roster.join(body, at)
     if (member !== null) this.present.joined(body.origin.role, member.index)
@@ -334,7 +334,7 @@ export class State {
     try {
       return this.options.decode(entry.data)
     } catch {
-      this.damaged(`the batch of entry ${entry.pos} does not pass its check`)
+      this.damaged(`the batch in entry ${entry.pos} failed its checksum`)
       return null
     }
   }

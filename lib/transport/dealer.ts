@@ -33,7 +33,7 @@ const DATA_QUEUE_MAX = MESSAGE_FRAMES_MAX
 const PIPE_MESSAGES = 4
 
 /** A peer with another secret closes, and does not say why. */
-const NO_HANDSHAKE = 'let us not in (another run secret)'
+const NO_HANDSHAKE = 'denied access (different run secret)'
 
 /**
  * One connection, one life: zeromq's own reconnect is off, because frames lost between two connections would

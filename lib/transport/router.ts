@@ -75,7 +75,7 @@ export async function bindRouter(options: RouterOptions): Promise<Router> {
     close()
     throw new RankzeroError(
       'PROTOCOL', `cannot bind ${endpoint(host, port)}: ${messageOf(error)}`,
-      'use port 0 for any free port, or end the process that listens there', { cause: error },
+      'use port 0 for any free port, or stop the process that uses this port', { cause: error },
     )
   }
   return serve(socket, options, close)

@@ -16,7 +16,7 @@ const TEXT_BYTES_MAX = 256
 /** Kubernetes mounts a secret as root's, and gives it to the pod by its group (fsGroup). */
 const ROOT = 0
 const howTo = (path: string): string =>
-  `make one with: (umask 077; head -c 32 /dev/urandom | base64 > ${path})`
+  `create one with: (umask 077; head -c 32 /dev/urandom | base64 > ${path})`
 
 /** @throws RankzeroError USAGE: no such file, not ours, open to others, or no secret in it. */
 export function readKeys(path: string): RunKeys {
@@ -38,7 +38,7 @@ function make(path: string): void {
     linkSync(temporary, path)
   } catch (error) {
     if (errnoOf(error) === 'EEXIST') return
-    const why = `the run secret ${path} cannot be made: ${messageOf(error)}`
+    const why = `cannot create the run secret ${path}: ${messageOf(error)}`
     throw new RankzeroError('PROTOCOL', why, howTo(path), { cause: error })
   } finally {
     rmSync(temporary, { force: true })
@@ -56,15 +56,16 @@ function readOwn(path: string): string {
   try {
     const facts = fstatSync(fd)
     const { uid, mode } = facts
-    if (!facts.isFile()) throw unusable(path, 'it is not a regular file', howTo('a path of yours'))
+    if (!facts.isFile()) throw unusable(path, 'it is not a regular file', howTo('FILE'))
     const own = process.getuid?.() ?? uid
     if (uid !== own && uid !== ROOT) {
-      throw unusable(path, `it belongs to user ${uid}, not to ${own}`, howTo('a path of yours'))
+      throw unusable(path, `it belongs to user ${uid}, not to ${own}`, howTo('FILE'))
     }
     const [forbidden, right] = uid === own ? [0o077, '600'] : [0o037, '440']
     if ((mode & forbidden) !== 0) {
       const shown = (mode & 0o777).toString(8)
-      throw unusable(path, `its mode is ${shown}, so others may read or write it`, `chmod ${right} ${path}`)
+      throw unusable(path, `its mode is ${shown}, so other users can read or write it`,
+        `chmod ${right} ${path}`)
     }
     const bytes = Buffer.alloc(TEXT_BYTES_MAX)
     return textOf(bytes.subarray(0, readSync(fd, bytes, 0, TEXT_BYTES_MAX, 0)))
@@ -88,8 +89,8 @@ function secretOf(text: string, path: string): Buffer {
   const bytes = isHex ? Buffer.from(trimmed, 'hex')
     : /^[A-Za-z0-9+/]{43}=?$/.test(trimmed) ? Buffer.from(trimmed, 'base64') : Buffer.alloc(0)
   if (bytes.length === SECRET_BYTES) return bytes
-  throw unusable(path, 'it does not hold 32 bytes as hex digits or base64', howTo(path))
+  throw unusable(path, 'it does not contain 32 bytes encoded as hex or base64', howTo(path))
 }
 
 const unusable = (path: string, why: string, remedy: string): RankzeroError =>
-  new RankzeroError('USAGE', `the run secret ${path} cannot be used: ${why}`, remedy)
+  new RankzeroError('USAGE', `cannot use the run secret ${path}: ${why}`, remedy)

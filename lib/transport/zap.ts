@@ -42,7 +42,7 @@ async function answer(socket: Router): Promise<void> {
     }
   } catch (error) {
     // Closed, or libzmq went away in the middle: who is not answered is not admitted.
-    if (!socket.closed) process.emitWarning(`the handshake guard failed: ${messageOf(error)}`)
+    if (!socket.closed) process.emitWarning(`the authentication handler failed: ${messageOf(error)}`)
   }
 }
 

@@ -128,7 +128,7 @@ export class BatchBuilder implements RecordSink {
 
   /** The blob, in bytes of its own. */
   finish(): Uint8Array {
-    if (this.count === 0) throw internal('a batch without records was finished')
+    if (this.count === 0) throw internal('cannot finish an empty batch')
     const out = scratchOf(this.bytes)
     out.bytes.set(this.#head)
     out.at = HEAD_FIXED_BYTES
@@ -148,7 +148,7 @@ export class BatchBuilder implements RecordSink {
   #admit(seq: number, points: number): void {
     if (this.count === 0 && this.firstSeq === 0) this.firstSeq = seq
     if (seq !== this.firstSeq + this.count || seq < 1) {
-      throw internal(`record ${seq} of ${this.instance} came where ${this.firstSeq + this.count} was due`)
+      throw internal(`received record ${seq} of ${this.instance}, expected ${this.firstSeq + this.count}`)
     }
     if (this.count >= BATCH_RECORDS_MAX || this.points + points > BATCH_POINTS_MAX) {
       throw internal(`a batch of ${this.instance} is full: ${this.count} records, ${this.points} points`)
@@ -273,5 +273,5 @@ function doubled(from: Float64Array, least: number): Float64Array<ArrayBuffer> {
 }
 
 function internal(message: string): RankzeroError {
-  return new RankzeroError('INTERNAL', message, 'report this with the versions of rankzero on all nodes')
+  return new RankzeroError('INTERNAL', message, 'report this bug with the rankzero version of each node')
 }

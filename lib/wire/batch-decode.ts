@@ -90,11 +90,11 @@ function readBatch<G extends Group>(blob: Uint8Array, finish: Finish<G>): Batch 
     groups.push(group)
   }
   const payloads = head.payloads === 0 ? [] : readPayloads(reader, head, bases.time, seen)
-  if (reader.at !== reader.end) throw bad(`${reader.end - reader.at} bytes are left over`)
-  if (points !== head.points) throw bad(`${points} points are in it, ${head.points} were announced`)
+  if (reader.at !== reader.end) throw bad(`${reader.end - reader.at} trailing bytes`)
+  if (points !== head.points) throw bad(`it contains ${points} points but declares ${head.points}`)
   // Seqs are unique (`mark`), so the count tells whether any is missing.
   const records = groups.reduce((sum, group) => sum + group.count, payloads.length)
-  if (records !== head.records) throw bad(`${records} records are in it, ${head.records} were announced`)
+  if (records !== head.records) throw bad(`it contains ${records} records but declares ${head.records}`)
   const { instance, firstSeq, lastSeq } = head
   return { instance, firstSeq, lastSeq, points, groups, payloads }
 }
@@ -111,14 +111,14 @@ function open(blob: Uint8Array): Reader {
   const end = blob.length - CRC_BYTES
   if (end < HEAD_FIXED_BYTES || blob.length > FRAME_BYTES_MAX) throw bad(`its size is ${blob.length} bytes`)
   const reader = new Reader(blob, 0, end)
-  if (reader.view.getUint32(end, true) !== crc32(blob, 0, 0, end)) throw bad('its crc does not match')
+  if (reader.view.getUint32(end, true) !== crc32(blob, 0, 0, end)) throw bad('CRC mismatch')
   return reader
 }
 
 function readHead(reader: Reader): Parts {
   const { view, bytes } = reader
   if (view.getUint16(0, true) !== BATCH_MAGIC || bytes[2] !== BATCH_VERSION || bytes[3] !== 0) {
-    throw bad(`it does not begin as a batch of version ${BATCH_VERSION}`)
+    throw bad(`it does not start with a version ${BATCH_VERSION} batch header`)
   }
   const instance = hexOf(bytes, INSTANCE_AT, HEAD_FIXED_BYTES)
   reader.at = HEAD_FIXED_BYTES
@@ -192,12 +192,12 @@ function passValues(reader: Reader, begun: Begun, weighted: boolean): GroupOutli
 function readSeqs(
   reader: Reader, coding: number, count: number, head: Parts, seen: Uint8Array,
 ): Float64Array {
-  if (coding === Coding.raw) throw bad('seqs are not coded as numbers')
+  if (coding === Coding.raw) throw bad('sequence numbers are not encoded as numbers')
   const seqs = reader.sequence(coding, count, head.firstSeq - 1)
   for (let i = 0, last = head.firstSeq - 1; i < count; i++) {
     const seq = seqs[i]!
     if (seq <= last || seq > head.lastSeq || seen[seq - head.firstSeq] !== 0) {
-      throw bad(`seq ${seq} is out of place in ${head.firstSeq}..${head.lastSeq}`)
+      throw bad(`sequence number ${seq} is out of order or outside ${head.firstSeq}..${head.lastSeq}`)
     }
     seen[seq - head.firstSeq] = 1
     last = seq

@@ -144,7 +144,7 @@ export class Reader {
   /** Moves over `size` bytes and returns where they began. */
   take(size: number): number {
     const at = this.at
-    if (size > this.end - at) throw bad(`it ends ${size - (this.end - at)} bytes early`)
+    if (size > this.end - at) throw bad(`it is truncated by ${size - (this.end - at)} bytes`)
     this.at = at + size
     return at
   }
@@ -159,7 +159,7 @@ export class Reader {
       const byte = this.u8()
       n += (byte & 127) * scale
       if (byte < 128) {
-        if (n > max) throw bad(`${what} is ${n}, at most ${max} can be`)
+        if (n > max) throw bad(`${what} is ${n}, over the limit of ${max}`)
         return n
       }
     }
@@ -188,7 +188,7 @@ export class Reader {
       if (repeat === 0) throw bad('a run is empty')
       for (; repeat > 0; repeat--) {
         last += delta
-        if (last < 0 || last > Number.MAX_SAFE_INTEGER) throw bad(`a number runs to ${last}`)
+        if (last < 0 || last > Number.MAX_SAFE_INTEGER) throw bad(`a number is out of range: ${last}`)
         out[i++] = last
       }
     }

@@ -120,7 +120,7 @@ const skip = z.object({
   to: seq,
   points: z.record(text, whole),
   cause: text,
-}).check(z.refine((s) => s.from >= 1 && s.from <= s.to, 'from is above to'))
+}).check(z.refine((s) => s.from >= 1 && s.from <= s.to, 'from is greater than to'))
 
 const ack = z.object({
   instance: id,

@@ -5,5 +5,5 @@ import { RankzeroError } from '../base/errors.ts'
  */
 export function damaged(what: string, found: string, cause?: unknown): RankzeroError {
   return new RankzeroError('DAMAGED', `${what} is damaged: ${found}`,
-    'a frame is sent again by itself; for a file, check the disk and run `rankzero audit`', { cause })
+    'frames are resent automatically; for a file, check the disk and run `rankzero audit`', { cause })
 }

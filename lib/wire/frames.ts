@@ -67,11 +67,12 @@ export function decodeFrame(bytes: Uint8Array): Frame {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   const end = bytes.length - CRC_BYTES
   if (view.getUint32(end, true) !== crc32(bytes, 0, 0, end)) {
-    throw damaged('a frame', 'its crc does not match')
+    throw damaged('a frame', 'CRC mismatch')
   }
   const version = view.getUint8(0)
   if (version !== PROTOCOL_VERSION) {
-    throw new RankzeroError('PROTOCOL', `peer speaks protocol ${version}, this side ${PROTOCOL_VERSION}`,
+    throw new RankzeroError('PROTOCOL',
+      `the peer uses protocol ${version}, but this process uses ${PROTOCOL_VERSION}`,
       SAME_VERSION, { detail: { version } })
   }
   const code = view.getUint8(1)

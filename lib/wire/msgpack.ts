@@ -31,7 +31,7 @@ export function unpack(bytes: Uint8Array): unknown {
   try {
     return packr.unpack(bytes)
   } catch (cause) {
-    throw bad('msgpack that cannot be read', cause)
+    throw bad('invalid msgpack', cause)
   }
 }
 
@@ -53,13 +53,13 @@ function checkStructure(bytes: Uint8Array): void {
     const token = readToken(view, at)
     at = token.next
     if (at > bytes.length || token.children > bytes.length - at) {
-      throw bad(`msgpack that announces more than its ${bytes.length} bytes`)
+      throw bad(`msgpack that declares more than its ${bytes.length} bytes`)
     }
     if (token.children === 0) continue
-    if (++depth > WIRE_DEPTH_MAX) throw bad(`msgpack deeper than ${WIRE_DEPTH_MAX} levels`)
+    if (++depth > WIRE_DEPTH_MAX) throw bad(`msgpack nested deeper than ${WIRE_DEPTH_MAX} levels`)
     open[depth] = token.children
   }
-  if (at !== bytes.length) throw bad(`${bytes.length - at} bytes after its msgpack`)
+  if (at !== bytes.length) throw bad(`${bytes.length - at} trailing bytes after the msgpack value`)
 }
 
 interface Token {
@@ -82,7 +82,7 @@ const SCALAR: Record<number, number> = {
 }
 
 function readToken(view: DataView, at: number): Token {
-  if (at >= view.byteLength) throw bad('msgpack that ends early')
+  if (at >= view.byteLength) throw bad('truncated msgpack')
   const head = view.getUint8(at)
   const next = at + 1
   if (head < 0x80 || head >= 0xe0) return { next, children: 0 }
@@ -92,9 +92,9 @@ function readToken(view: DataView, at: number): Token {
   const scalar = SCALAR[head]
   if (scalar !== undefined) return { next: next + scalar, children: 0 }
   const sized = SIZED[head]
-  if (sized === undefined) throw bad(`msgpack type 0x${head.toString(16)}, which is not used`)
+  if (sized === undefined) throw bad(`unsupported msgpack type 0x${head.toString(16)}`)
   const [width, unit] = sized
-  if (next + width > view.byteLength) throw bad('msgpack that ends early')
+  if (next + width > view.byteLength) throw bad('truncated msgpack')
   const length = width === 1 ? view.getUint8(next) : width === 2 ? view.getUint16(next) : view.getUint32(next)
   if (unit === 'bytes') return { next: next + width + length, children: 0 }
   return { next: next + width, children: unit === 'items' ? length : 2 * length }

@@ -54,7 +54,7 @@ describe('agent', () => {
     expect(spools(at)).toEqual([])
     expect(readdirSync(at.options.lockDir).filter((name) => name.startsWith('agent-'))).toEqual([])
     const diary = readFileSync(join(at.options.dir, 'run-1', 'log', 'agent.log'), 'utf8')
-    expect(diary).toContain('serves run run-1')
+    expect(diary).toContain('serving run run-1')
   })
 
   test('a stream that never pauses is acknowledged, and its owner told, all the while', async () => {

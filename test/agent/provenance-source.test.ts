@@ -81,7 +81,7 @@ describe('a repository', () => {
     const digests = (at: string): string => git(at, 'hash-object', 'train.py', 'staged.py')
     expect(digests(copy)).toBe(digests(dir))
     expect(readdirSync(copy).sort()).toEqual(['.git', 'data.bin', 'staged.py', 'train.py'])
-    expect(String(patch)).toContain('# left out: data.bin: it is not text')
+    expect(String(patch)).toContain('# left out: data.bin: binary or too large')
   })
 
   test('what may be secret is named, and not kept', async () => {

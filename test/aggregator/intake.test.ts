@@ -322,7 +322,7 @@ describe('a newcomer that is of another run of the same meeting', () => {
   it('is not taken when its journal names that run', () => {
     hello([ORIGIN, other({ run: 'before' })])
     committer.flush()
-    expect(answer()).toMatchObject({ accepted: false, why: 'it is of run before, not r' })
+    expect(answer()).toMatchObject({ accepted: false, why: 'it belongs to run before, not r' })
     hello([other({ run: 'r' })])
     committer.flush()
     expect(answer()).toMatchObject({ accepted: true })
@@ -340,7 +340,7 @@ describe('a newcomer that is of another run of the same meeting', () => {
     committer.flush()
     hello([other({ launch: '3:3:b', instance: 'd'.repeat(32) })])
     committer.flush()
-    const why: unknown = expect.stringContaining('job after that of run r')
+    const why: unknown = expect.stringContaining('later job than run r')
     expect(answer()).toMatchObject({ accepted: false, why })
     // A restart by the same launcher, a node that was not there before, and who says nothing: taken.
     for (const [i, more] of [{ launch: '2:2:b' }, { launch: '3:3:c', bootId: 'c' }, {}].entries()) {

@@ -48,7 +48,7 @@ describe('the store of contents', () => {
       rmSync(storeOf(dir), { recursive: true, force: true })
       return ASSET_BYTES_MAX + 1
     } })
-    expect(failure(() => keep(dir, bytes))).toMatch(/more than .*: log a reference/)
+    expect(failure(() => keep(dir, bytes))).toMatch(/over the limit of .*: log a reference/)
   })
 
   it('has equal bytes once, whoever stores them, and gives them back', async () => {
@@ -102,7 +102,7 @@ describe('the store of contents', () => {
     execFileSync('mkfifo', [paths[0]!])
     writeFileSync(paths[2]!, '')
     truncateSync(paths[2]!, ASSET_BYTES_MAX + 1)
-    const wanted = [/fifo is not a regular/, /ENOENT|No such file/, /large has \d+ bytes, more than.*refer/]
+    const wanted = [/fifo is not a regular/, /ENOENT|No such file/, /large is \d+ bytes, over the limit.*refer/]
     const ours = paths.map((path) => failure(() => assetBody(dir, path, {})))
     const theirs = pythons(dir, paths.map((path) => `body(${JSON.stringify(path)})`).join(', ')) as string[]
     for (const [i, words] of wanted.entries()) {
@@ -145,7 +145,7 @@ except ValueError as error:
     print(error)
 writer.kill()
 `)
-    expect(said).toMatch(/model\.bin changed while it was read/)
+    expect(said).toMatch(/model\.bin changed while it was being read/)
     expect(readdirSync(storeOf(dir))).toEqual([])
   })
 })

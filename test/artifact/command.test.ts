@@ -63,15 +63,15 @@ function twoVersions(): Opened {
 describe('artifacts', () => {
   it('list, alias, tag, diff, lineage and audit say what is there', async () => {
     const { dir } = twoVersions()
-    expect((await ask(dir, 'alias', 'net:1', 'production')).out).toBe('net:production is net:1\n')
+    expect((await ask(dir, 'alias', 'net:1', 'production')).out).toBe('net:production now points to net:1\n')
     expect((await ask(dir, 'tag', 'net:production', 'by=ann', 'ok=yes')).out).toBe('net:1  by=ann, ok=yes\n')
     expect((await ask(dir, 'list', 'net')).out)
       .toMatch(/net:1 +production .*by=ann, ok=yes\nnet:2 +latest .*loss 0.5\n$/)
     expect(await json(dir, 'list'))
       .toMatchObject([{ group: 'net', versions: 2 }, { group: 'digits', versions: 1 }])
     expect((await ask(dir, 'diff', 'net:1', 'net')).out)
-      .toBe('- old  1 B\n+ new  1 B\n~ a/net.pt  3 B → 5 B\n1 file is the same\n')
-    expect((await ask(dir, 'lineage', 'digits')).out).toContain('used for\n  net:2  (run r2)\n')
+      .toBe('- old  1 B\n+ new  1 B\n~ a/net.pt  3 B → 5 B\n1 file unchanged\n')
+    expect((await ask(dir, 'lineage', 'digits')).out).toContain('used by\n  net:2  (run r2)\n')
     expect(await json(dir, 'lineage', 'net'))
       .toMatchObject([{ madeFrom: [{ what: 'digits:1' }, { what: 's3://b/c' }] }])
     expect(await json(dir, 'audit')).toMatchObject([{ what: 'alias' }, { what: 'tag' }, { detail: 'ok=yes' }])
@@ -107,8 +107,8 @@ print(json.dumps([
     const { dir } = twoVersions()
     const wrong: [string[], number, string][] = [
       [['list', 'nte'], EXIT.noSuchRun, 'there are: digits, net'],
-      [['get', 'net:7', '--out', join(dir, 'x')], EXIT.noSuchRun, 'net has the versions 1, 2'],
-      [['alias', 'net:1', 'latest'], EXIT.usage, 'always the newest'],
+      [['get', 'net:7', '--out', join(dir, 'x')], EXIT.noSuchRun, 'net has versions 1, 2'],
+      [['alias', 'net:1', 'latest'], EXIT.usage, 'reserved for the newest'],
       [['tag', 'net:1', 'ok'], EXIT.usage, 'KEY=VALUE'],
       [['gc', '--keep', 'net: lst 5'], EXIT.usage, 'none of: last 5'],
     ]
@@ -133,7 +133,7 @@ describe('a disk without working locks', () => {
     const { status, stderr } = spawnSync(process.execPath,
       [CLI, 'artifacts', 'alias', 'net:1', 'best', '--dir', dir], { encoding: 'utf8', env })
     expect(status).toBe(1)
-    expect(stderr).toMatch(/file system has no working locks.*\n.*--dir/)
+    expect(stderr).toMatch(/file system does not support locks.*\n.*--dir/)
     expect(performance.now() - begun).toBeLessThan(REGISTRY_BUSY_MS)
   })
 })
@@ -156,7 +156,7 @@ describe('get', () => {
     const { sha256 } = file('x', 'one')
     // The same size, so that only the digest tells.
     writeFileSync(join(storeOf(dir), sha256!), 'two')
-    expect((await ask(dir, 'get', 'net:1', '--out', out)).err).toContain('not have the bytes of its name')
+    expect((await ask(dir, 'get', 'net:1', '--out', out)).err).toContain('does not match its digest')
     truncateSync(join(storeOf(dir), sha256!), 1)
     expect((await ask(dir, 'get', 'net:1', '--out', out)).err).toContain('the content of a/net.pt is not in')
     expect([readdirSync(out), readdirSync(dir).filter((name) => name.endsWith('.tmp'))]).toEqual([[], []])
@@ -197,7 +197,7 @@ describe('gc', () => {
     say('live')
     expect((await ask(dir, 'gc', '--grace', '0')).err).toContain(`run ${run} lives`)
     say('ended')
-    expect((await ask(dir, 'gc', '--grace', '0')).out).toContain('5 B in 1 file of no version and no run')
+    expect((await ask(dir, 'gc', '--grace', '0')).out).toContain('5 B in 1 file not used by any version')
     expect(isThere()).toEqual([true, true])
     expect(await json(dir, 'gc', '--grace', '0', '--strays'))
       .toMatchObject([{ freed: { contents: 1, bytes: 5 } }])

@@ -77,6 +77,6 @@ it('a large file is not read again until it changes, a day passes, or a reader f
   const stamp = join(dir, '.assets', `.stamp-${content.sha256}`)
   writeFileSync(stamp, `${ino}-${size}-${mtimeNs}-${ctimeNs} ${Date.now()}`)
   expect(check()).toEqual([true, 0])
-  expect(() => layOut(dir, [{ path: 'a', rank: 0, ...content }], join(dir, 'out'))).toThrow(/not have the/)
+  expect(() => layOut(dir, [{ path: 'a', rank: 0, ...content }], join(dir, 'out'))).toThrow(/its digest/)
   expect(check()).toEqual([false, 1])
 })

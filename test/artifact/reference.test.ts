@@ -53,8 +53,8 @@ assert run.artifact("digits", {"uri": "${uri}"}, type="dataset").wait(120) == "d
   expect(artifacts.files('digits')[0])
     .toMatchObject({ path: 'data/labels', size: 3, sha256: createHash('sha256').update('old').digest('hex') })
   expect(await place.run(['artifacts', 'check'])).toMatchObject({ code: 0, stdout: `\
-digits:1  ${uri}/  same: 4 files as before
-run ${place.runs()[0]}  ${uri}  same: 4 files as before
+digits:1  ${uri}/  same: 4 files unchanged
+run ${place.runs()[0]}  ${uri}  same: 4 files unchanged
 ` })
 
   expect((await place.run(['artifacts', 'gc', '--strays', '--grace', '0'])).code).toBe(0)
@@ -63,7 +63,7 @@ run ${place.runs()[0]}  ${uri}  same: 4 files as before
   rmSync(join(data, 'train/b'))
   utimesSync(join(data, 'train/c'), 1, 1)
   expect(await place.run(['artifacts', 'check', 'digits'])).toMatchObject({ code: 1, stdout: `\
-digits:1  ${uri}/  changed: 2 files as before
+digits:1  ${uri}/  changed: 2 files unchanged
   - ${uri}/train/b
   + ${uri}/more  1 B
   ~ ${uri}/labels  3 B → 3 B

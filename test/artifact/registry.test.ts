@@ -80,9 +80,9 @@ describe('a version', () => {
     expect(registry.files(registry.commit(said(files))).map(({ path, rank }) => [path, rank]))
       .toEqual([['rank-2/rank-2/s', 2], ['rank-2/s', 0], ['rank-2/t/u', 2], ['s', 1], ['t', 1]])
     for (const path of ['../a', '/a', 'a/../../b', 'a//b', '', 'a\0']) {
-      expect(() => registry.commit(said([file(path, 'x')]))).toThrow('cannot have this file')
+      expect(() => registry.commit(said([file(path, 'x')]))).toThrow('invalid file in artifact')
     }
-    expect(() => registry.commit(said([], { name: '../x' }))).toThrow('has an empty part')
+    expect(() => registry.commit(said([], { name: '../x' }))).toThrow('has an empty, "."')
   })
 
   it('keeps references, with all that is known of them', () => {

@@ -90,7 +90,7 @@ for step, loss in enumerate([0.1, 0.9, 0.5]):
     run.artifact("net", b"%d" % step, step=step).wait(60)`)
     downgrade(place.dir, `UPDATE versions SET metrics = '{"loss":' || (1.0 / version) || '}'`)
     const gc = ['artifacts', 'gc', '--keep', 'net: best 1 min loss']
-    expect((await place.run([...gc, '--dry-run'])).stdout).toMatch(/net:1 +stays.*\n.*net:2 +would go/)
+    expect((await place.run([...gc, '--dry-run'])).stdout).toMatch(/net:1 +kept.*\n.*net:2 +would be removed/)
     expect(versionsOf(place)[0]).toMatchObject({ metrics: { loss: 1 }, metricsVerified: false })
     expect((await place.run(gc)).code).toBe(0)
     expect(metricsOf(place, 'net')).toEqual([[0, { loss: 0.1 }], [2, { loss: 0.5 }]])
@@ -121,7 +121,7 @@ describe('a best rule', () => {
   it('is refused if no version has the metric, and then no other rule removes anything', () => {
     const { registry, gc } = store({}, {}, { name: 'data' }, { name: 'data' })
     expect(() => gc('data: last 1', 'net: last 1, best 1 min los')).toThrow(expect.objectContaining({
-      message: expect.stringContaining('value of los at'), remedy: expect.stringContaining('they have: loss'),
+      message: expect.stringContaining('value of los at'), remedy: expect.stringContaining('available: loss'),
     }))
     expect(registry.list()).toHaveLength(4)
   })

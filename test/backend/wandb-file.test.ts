@@ -123,7 +123,7 @@ it('finds its end behind a record of megabytes, and says when something is missi
   expect(history()).toEqual(['0 loss', '1 long', '2 loss'])
   writeFileSync(path, 'something else, of somebody who has this file in an editor')
   const other = opened()
-  const message = expect.stringContaining('has 0 of the 3 rows') as string
+  const message = expect.stringContaining('has only 0 of the 3 rows') as string
   expect(await other.open('rows', { n: 3 })).toMatchObject({ is: 'later', message })
   await other.close()
   expect(readFileSync(`${path}.damaged`, 'utf8')).toMatch(/^something else/)

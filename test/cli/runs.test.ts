@@ -39,8 +39,8 @@ describe('RUN', () => {
     }
   })
   test.each(['latest', 'x'])('%s in a directory without runs says where it looked', (run) => {
-    expect(() => findRun(join(dir, '.pending'), run)).toThrow(`no run in ${join(dir, '.pending')}`)
-    expect(() => findRun(join(dir, 'absent'), run)).toThrow(`no directory ${join(dir, 'absent')}`)
+    expect(() => findRun(join(dir, '.pending'), run)).toThrow(`no runs in ${join(dir, '.pending')}`)
+    expect(() => findRun(join(dir, 'absent'), run)).toThrow(`no such directory: ${join(dir, 'absent')}`)
   })
   test('is the beginning or the end of a run id that no other run has', () => {
     for (const part of ['20260102', 'bbbbbb', 'b']) expect(findRun(dir, part).run).toBe(NEW)

@@ -124,7 +124,7 @@ describe('assets', () => {
       run.asset(Buffer.from('whole'), { name: 'whole' })
       run.log({ a: 1 })` })
     expect(done.code, done.stderr).toBe(0)
-    expect(done.stderr).toMatch(/asset: .*model\.bin changed while it was read.*Training goes on/)
+    expect(done.stderr).toMatch(/asset: .*model\.bin changed while it was being read.*Training goes on/)
     const [view] = await server.desk.experiments()
     expect(view!.assets.map(({ fileName }) => fileName)).toEqual(['whole'])
     expect(stored()).toEqual([digestOf('whole')])
@@ -217,7 +217,7 @@ describe('assets', () => {
       run.asset(Buffer.from('near'), { name: 'near' })
       while (!existsSync(process.env.T_STOP)) await sleep(20)
       run.log({ a: 1 })` })
-    const told = /the content of far is on .*: copy \.assets\/.* then: rankzero sync/
+    const told = /the content of far is on .*: copy \.assets\/.* then run rankzero sync/
     await seen(() => Promise.resolve(told.test(place.picture()?.backends[1]?.warning ?? '')))
     writeFileSync(stop, '')
     const done = await job.ended

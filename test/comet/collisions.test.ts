@@ -101,7 +101,7 @@ describe('one key', () => {
     const there = Object.entries(await server.desk.series(view!.key)).flatMap(([name, writes]) =>
       writes.map(({ step, value }) => String([`${name}@${step}`, value])))
     expect(there.sort()).toEqual([...points(one), ...points(two)].sort())
-    const told = new RegExp(`experiment ${view!.key} has the points of run ${one} too`)
+    const told = new RegExp(`experiment ${view!.key} also contains the points of run ${one}`)
     expect(done.stderr).toMatch(told)
     expect(place.status().backends[1]!.warning).toMatch(told)
     expect(place.status(one).backends[1]).not.toHaveProperty('warning')

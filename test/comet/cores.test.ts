@@ -77,7 +77,7 @@ describe('settings of the Comet SDK', () => {
   test('what its secret managers are asked by is no key, and is not sent', () => {
     const note = `_SECRET_-${btoa('{"type":"AWS","details":{"name":"mine"}}')}`
     const key = usableKey({ value: note })
-    expect(key).toEqual({ why: expect.stringMatching(/secret manager: give the key itself, or a command/) })
+    expect(key).toEqual({ why: expect.stringMatching(/secret manager.*API key itself, or .* command/) })
     expect(JSON.stringify(key)).not.toContain(note)
     expect(usableKey({ value: 'a_SECRET_-' })).toEqual({ value: 'a_SECRET_-' })
   })
@@ -153,7 +153,7 @@ describe('answers', () => {
       .toMatch(/; the CA 'Company CA' that signed .* NODE_EXTRA_CA_CERTS=FILE/)
     expect(said('UNABLE_TO_GET_ISSUER_CERT_LOCALLY')).toMatch(/; the CA that signed/)
     for (const code of ['ENOTFOUND', 'EAI_AGAIN', 'UND_ERR_CONNECT_TIMEOUT', 'ENETUNREACH']) {
-      expect(said(code), code).toMatch(/check COMET_URL_OVERRIDE, DNS and firewalls, or name a proxy/)
+      expect(said(code), code).toMatch(/check COMET_URL_OVERRIDE, DNS and firewalls, or set a proxy/)
     }
     expect(said('ECONNRESET')).toBe('call: no (ECONNRESET)')
   })

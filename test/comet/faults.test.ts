@@ -84,6 +84,6 @@ describe('backend comet, a server that is not well', () => {
     expect(done.code, done.stderr).toBe(0)
     const synced = await place.run(['sync', 'latest'])
     expect(synced.code, synced.stdout + synced.stderr).toBe(4)
-    expect(synced.stdout).toMatch(/read back, 5 series lack points: a has \d+ of 30 steps/)
+    expect(synced.stdout).toMatch(/found missing points in 5 series: a has \d+ of 30 steps/)
   })
 })

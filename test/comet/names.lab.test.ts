@@ -32,7 +32,7 @@ async function begin(isKnown: boolean): Promise<Started> {
   return place.start([...apart, place.root, ...run], { ...place.endless, T_RATE: '10' })
 }
 const faultOf = (): string => place.picture()?.backends[1]?.fault ?? ''
-const UNKNOWN = /(ENOTFOUND|EAI_AGAIN).*; check COMET_URL_OVERRIDE, DNS and firewalls, or name a proxy/
+const UNKNOWN = /(ENOTFOUND|EAI_AGAIN).*; check COMET_URL_OVERRIDE, DNS and firewalls, or set a proxy/
 
 async function end(job: Started): Promise<void> {
   place.stop()

@@ -31,7 +31,7 @@ describe('a proxy that wants credentials', () => {
     const not = which === 'not for this server' ? { NO_PROXY: '127.0.0.1' } : {}
     place = cometPlace(server.url, { ...NO_PROXIES, HTTP_PROXY: proxy, ...not })
     if (which === 'wrong') {
-      const why = /407.*; the proxy wants other credentials: HTTPS_PROXY=http/
+      const why = /407.*; the proxy requires valid credentials: set HTTPS_PROXY=http/
       await expectOffline(server.desk, place, why)
       expect(middle.asked.every((one) => !one.let)).toBe(true)
     } else {
@@ -58,7 +58,7 @@ describe('a CA of the company', () => {
       if (isKnown) await expectOnline(server.desk, place)
       else {
         await expectOffline(server.desk, place,
-          /the CA 'Company CA' that signed .* is not known here: NODE_EXTRA_CA_CERTS=FILE/)
+          /the CA 'Company CA' that signed .* is not trusted: set NODE_EXTRA_CA_CERTS=FILE/)
       }
       const words = front.asked.map(({ target }) => target).join()
       const told = ['HEAD / ', API_KEY, 'x-gateway: let me in'].map((word) => words.includes(word))

@@ -35,7 +35,7 @@ async function fresh(url: string, env: NodeJS.ProcessEnv): Promise<Place> {
   return place
 }
 
-const CREDENTIALS = /the proxy wants other credentials: HTTPS_PROXY=http/
+const CREDENTIALS = /the proxy requires valid credentials: set HTTPS_PROXY=http/
 
 describe('tinyproxy', () => {
   it('leads to the server', async () => {
@@ -71,7 +71,7 @@ describe('squid that breaks TLS open', () => {
     // It has seen what was said.
     expect(readFileSync(join(dir, 'access.log'), 'utf8')).toContain('/clientlib/logger/add/run')
     await expectOffline(server.desk, await fresh(url, by('user:right', origin.ca)),
-      /the CA 'Intercepting CA' that signed .* is not known here: NODE_EXTRA_CA_CERTS=FILE/)
+      /the CA 'Intercepting CA' that signed .* is not trusted: set NODE_EXTRA_CA_CERTS=FILE/)
     await expectOffline(server.desk, await fresh(url, by('user:wrong', squid.ca)), CREDENTIALS)
   })
 })

@@ -67,7 +67,7 @@ describe('a reader of the ledger', () => {
     'that fails at %j is made anew: every row comes, once and in order', async (failsAt) => {
       const { steps, said } = await deliver(10, failsAt)
       expect(steps).toEqual(all(10))
-      expect(said).toEqual(failsAt.map((n) => `backend jsonl gets nothing: row ${n} cannot be read`))
+      expect(said).toEqual(failsAt.map((n) => `backend jsonl is not receiving data: row ${n} cannot be read`))
     })
 })
 

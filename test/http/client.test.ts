@@ -71,6 +71,6 @@ it('never throws, and knows a call that was not sent', async () => {
   const got = await clientOf(server, []).call({ method: 'GET', path: '/200' })
   expect(got).toMatchObject({ code: 'ECONNREFUSED' })
   expect(webhookOutcome(got, 0)).toEqual({
-    is: 'later', message: 'the receiver cannot be reached: ECONNREFUSED',
+    is: 'later', message: 'cannot reach the receiver: ECONNREFUSED',
   })
 })

@@ -58,7 +58,7 @@ describe('the proxy of a server', () => {
   it.each(['proxy corp', 'http://', 'ftp://user:secret@p:1', 'user:secret@p:port', 'socks4://p:1'])(
     '%s is none, which is said without what is secret', (proxy) => {
       expect(() => proxyFor(HTTPS, { HTTPS_PROXY: proxy }))
-        .toThrow(/^HTTPS_PROXY is '.*', which is not the address of a proxy: write it as http:\/\/HOST:PORT$/)
+        .toThrow(/^HTTPS_PROXY is '.*', which is not a valid proxy address: use http:\/\/HOST:PORT$/)
       expect(() => proxyFor(HTTPS, { HTTPS_PROXY: proxy })).not.toThrow(/secret/)
       expect(proxyFor(HTTP, { HTTPS_PROXY: proxy })).toBeNull()
     })

@@ -65,15 +65,15 @@ describe('what SQLite does not check', () => {
   ])('is found: UPDATE %s', (change, pos) => {
     sql(`UPDATE ${change} WHERE pos = ${pos}`)
     const right = whole()
-    right[pos - 1] = damaged(pos, `entry ${pos} does not pass its check`)
+    right[pos - 1] = damaged(pos, `entry ${pos} failed its checksum`)
     expect(read()).toEqual(right)
   })
 
   it('is found when entries are gone, or come to another place', () => {
     sql('UPDATE notes SET pos = 1000 WHERE pos = 3; DELETE FROM batches')
-    expect(read()).toEqual([whole()[0], damaged(2, 'entry 1000 does not pass its check')])
+    expect(read()).toEqual([whole()[0], damaged(2, 'entry 1000 failed its checksum')])
     sql('DELETE FROM notes WHERE pos = 1')
-    expect(read()).toEqual([damaged(1, 'entry 1000 does not pass its check')])
+    expect(read()).toEqual([damaged(1, 'entry 1000 failed its checksum')])
   })
 
   it('is told as missing where it was, and the rest is read', () => {
@@ -88,7 +88,7 @@ describe('what SQLite does not check', () => {
     const at = page * 4096
     const last = bytes.readUInt16BE(at + 8 + 2 * (bytes.readUInt16BE(at + 3) - 1))
     writeFileSync(path, bytes.fill(0, at + last, at + last + 12))
-    const lost = '1 more entries are there, but not in their place'
+    const lost = '1 more entries exist but are out of sequence'
     expect(read()).toEqual([...whole().slice(0, 2), damaged(3, lost)])
   })
 
@@ -120,11 +120,11 @@ describe('damage in a ledger that is read in many steps', () => {
       if (gone.has(pos)) continue
       if (pos > next && changed.has(pos)) {
         // Its place may be what is wrong with it, so the gap is not closed by it.
-        all.push(damaged(next, `entry ${pos} does not pass its check`))
+        all.push(damaged(next, `entry ${pos} failed its checksum`))
         continue
       }
       if (pos > next) all.push(damaged(next, `entries ${next} to ${pos - 1} are missing`))
-      all.push(changed.has(pos) ? damaged(pos, `entry ${pos} does not pass its check`)
+      all.push(changed.has(pos) ? damaged(pos, `entry ${pos} failed its checksum`)
         : { pos, at: 3, type: 'note', kind: 'n', body: pos })
       next = pos + 1
     }

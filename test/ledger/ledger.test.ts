@@ -132,7 +132,7 @@ describe('one process', () => {
   it('says which file is no ledger, and that a missing one is missing', () => {
     writeFileSync(path, 'a text of somebody else, long enough to be a database'.repeat(9))
     expect(() => openLedger(path)).toThrow(expect.objectContaining({
-      code: 'LEDGER', message: expect.stringContaining(path), remedy: expect.stringMatching(/move it away/),
+      code: 'LEDGER', message: expect.stringContaining(path), remedy: expect.stringMatching(/move it elsewhere/),
     }))
     const missing = join(dir, 'missing.sqlite')
     expect(() => openLedger(missing, { readonly: true })).toThrow(expect.objectContaining({
@@ -148,7 +148,7 @@ describe('one process', () => {
     const two = openLedger(path)
     one.append([note('a', 1)])
     expect(() => two.append([note('b', 1)])).toThrow(expect.objectContaining({
-      code: 'LEDGER', message: expect.stringContaining('another process writes'),
+      code: 'LEDGER', message: expect.stringContaining('another process is writing'),
     }))
     expect([...one.entries()]).toHaveLength(1)
     two.close()

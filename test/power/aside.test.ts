@@ -40,8 +40,8 @@ test('a ledger that cannot be read is set aside, and the run goes on with a new 
   const [aside] = readdirSync(dir).filter((name) => /^ledger\.sqlite\.damaged-[\d.-]+$/.test(name))
   expect(aside).toBeDefined()
   const log = readFileSync(join(dir, 'log', 'aggregator.log'), 'utf8')
-  expect(log).toMatch(/the ledger could not be read and is now .*damaged-.*a new one begins/)
-  expect(place.status().damages).toEqual([expect.stringMatching(/set aside as .*damaged-/)])
+  expect(log).toMatch(/moved the unreadable ledger to .*damaged-.*starting a new ledger/)
+  expect(place.status().damages).toEqual([expect.stringMatching(/was moved to .*damaged-/)])
   const done = await place.run(['audit', '--json'])
   const audit = JSON.parse(done.stdout) as Audit
   expect([done.code, audit.balanced, audit.status]).toEqual([1, false, 'finished'])

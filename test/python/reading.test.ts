@@ -130,8 +130,8 @@ def why(call):
     const { said } = await ask(`${CASES}
 print(json.dumps([why(lambda: rankzero.read("resnet")), why(lambda: rankzero.runs(dir="none"))]))`)
     expect(said).toEqual([
-      ['NO_SUCH_RUN', expect.stringMatching(/^no run "resnet" in .*\/runs\. RUN is a run id, .*\.$/)],
-      ['NO_SUCH_RUN', expect.stringMatching(/^no directory .*\/none\. Say where the run directories are/)],
+      ['NO_SUCH_RUN', expect.stringMatching(/^no run "resnet" in .*\/runs\. Specify a run ID, .*\.$/)],
+      ['NO_SUCH_RUN', expect.stringMatching(/^no such directory: .*\/none\. Set --dir or RANKZERO_DIR/)],
     ])
   })
 

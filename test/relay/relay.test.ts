@@ -126,10 +126,10 @@ it('counts as lost what the topic has no more', async () => {
 it('does not touch the run itself, nor what another relay has', async () => {
   await relay(new Topic(topicOf(JOB)), 0, new Promise(() => {}))
   const other = relay(new Topic([]), 0, sleep(1500))
-  await expect(relay(new Topic([]), 0, sleep(0))).rejects.toThrow(/another relay works in/)
+  await expect(relay(new Topic([]), 0, sleep(0))).rejects.toThrow(/another relay is using/)
   await other
   // As if the run had been made here.
   const path = join(place.dir, JOB.run, 'endpoint.json')
   writeFileSync(path, JSON.stringify({ ...readEndpoint(join(place.dir, JOB.run)), meeting: 'f'.repeat(32) }))
-  await expect(relay(new Topic(topicOf(JOB)), 0, sleep(60_000))).rejects.toThrow(/is the run itself/)
+  await expect(relay(new Topic(topicOf(JOB)), 0, sleep(60_000))).rejects.toThrow(/is the original run/)
 })

@@ -52,13 +52,13 @@ describe.runIf(process.getuid?.() === 0)('another user', () => {
       for (const name of ['status', 'console', 'export', 'audit']) {
         const { code, out, err } = asNobody(name)
         expect([name, code, out]).toEqual([name, 3, ''])
-        expect(err).toContain(`user 65534 may not read ${closed}: it belongs to user 0, with mode `)
-        expect(err).toMatch(/\[NOT_READABLE\]\n.*to do: its owner can open it: chmod /)
+        expect(err).toContain(`user 65534 has no permission to read ${closed}: it belongs to user 0 and has mode `)
+        expect(err).toMatch(/\[NOT_READABLE\]\n.*to do: ask its owner to run: chmod /)
       }
     }
     chmodSync(ledger, 0o600)
     told(ledger)
-    expect(asNobody('runs').out).toMatch(/unreadable .* may not read/)
+    expect(asNobody('runs').out).toMatch(/unreadable .* has no permission to read/)
     chmodSync(dir, 0o700)
     told(dir)
     chmodSync(place.dir, 0o700)

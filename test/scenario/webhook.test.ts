@@ -137,7 +137,7 @@ describe('backend webhook', () => {
     expect(done.stderr).toMatch(/rankzero sync/)
     await until('the end', 60_000, () => place.picture()?.state === 'ended')
     expect(place.status().backends[1]).toMatchObject({
-      name: 'webhook', pending: 2, fault: 'the receiver cannot be reached: ECONNREFUSED',
+      name: 'webhook', pending: 2, fault: 'cannot reach the receiver: ECONNREFUSED',
     })
     await receive(port)
     const synced = await place.run(['sync'])

@@ -74,7 +74,7 @@ describe('the run secret', () => {
     const wrong = await at.run(['run', '--secret-file', path, '--', 'true'])
     for (const { code, stderr } of [readable, wrong]) {
       expect(code).toBe(2)
-      expect(stderr).toMatch(/the run secret .* cannot be used/)
+      expect(stderr).toMatch(/cannot use the run secret /)
       expectNowhere(formsOf(secret), [{ path: 'stderr', bytes: Buffer.from(stderr) }])
     }
   })

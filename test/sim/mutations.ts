@@ -136,7 +136,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     what: 'a journal goes although the spool did not take all', file: 'lib/agent/shift.ts',
-    find: "if (!feed.safe) throw new Error('the disk spool did not take all of it')", replace: '',
+    find: "if (!feed.safe) throw new Error('not all data could be written to the disk spool')", replace: '',
     laws: [LAST, TRIM], knobs: ['term', 'small-spool', 'kill-aggregator'],
   },
   {

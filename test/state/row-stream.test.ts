@@ -243,8 +243,8 @@ describe('the books of a backend', () => {
     ['a batch beyond the rows', (notes) => notes.forEach((note) => note.is === 'batch' && (note.to += 99)),
       /ends at row \d+, but the rows end at/],
     ['points that its rows do not have', ([first]) => first?.is === 'batch' && first.points++,
-      /states \d+ points and has \d+/],
-    ['an end without a beginning', (notes) => notes.shift(), /was not begun/],
+      /declares \d+ points but contains \d+/],
+    ['an end without a beginning', (notes) => notes.shift(), /was never started/],
   ])('do not believe %s', (_, damage, problem) => {
     const desk = withJsonl(new Desk())
     const sender = new Sender(originOf('1'.repeat(32), 0, { worldSize: 1 }))

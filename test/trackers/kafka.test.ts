@@ -102,7 +102,7 @@ it('is let in by TLS with a password, which nobody sees', async () => {
   const train = ['run', '--backend', 'kafka', '--nproc', '2', '--', process.execPath, TRAINER]
   const wrong = { ...settings, RANKZERO_KAFKA_PASSWORD: 'wrong' }
   const told = await place.run(['doctor', '--backend', 'kafka'], wrong)
-  expect(told.stdout).toMatch(/error +kafka: .* cannot be asked: .*authentication/i)
+  expect(told.stdout).toMatch(/error +kafka: cannot reach .*: .*authentication/i)
   const env = { ...settings, RANKZERO_KAFKA_PASSWORD: USER.password }
   await mustEnd(place.start(train, env))
   const plain = { ...env, RANKZERO_KAFKA_MECHANISM: 'plain' }

@@ -28,7 +28,7 @@ test('keys with special characters are written, listed, read and deleted unchang
     expect(size).toBe(Buffer.byteLength(key))
     expect(await listed(bucket, key)).toMatchObject([{ key, size, etag }])
     expect(await bucket.get(key, size)).toEqual({ bytes: Buffer.from(key), etag })
-    await expect(bucket.get(key, size - 1)).rejects.toThrow('has more than')
+    await expect(bucket.get(key, size - 1)).rejects.toThrow('exceeds the limit')
     await bucket.delete(key)
     expect([await bucket.head(key), await bucket.get(key, size)]).toEqual([null, null])
   }

@@ -88,7 +88,7 @@ test('a server with a full disk shows no version, and sync delivers when it has 
   const folder = machine.folder(THREE_PARTS)
   await machine.job(logging(folder)).ended
   const { code, stdout, stderr } = await machine.run(['sync'])
-  expect(stdout + stderr).toMatch(/make room on the S3 server|free disk space/)
+  expect(stdout + stderr).toMatch(/free disk space/)
   expect(code).toBe(4)
   await expect(lab.fetched('net')).rejects.toThrow('no artifact')
   execFileSync('mount', ['-o', 'remount,size=90m', server.data])

@@ -18,8 +18,8 @@ async function filled() {
 
 test('a version goes at once and its blobs after the grace time, and a push leaves it out', async () => {
   const { lab, machine, other, files } = await filled()
-  expect(await other.gc(...LAST, '--grace', '0', '--dry-run')).toContain('1 version would go')
-  expect(await other.gc(...LAST)).toContain('1 version gone')
+  expect(await other.gc(...LAST, '--grace', '0', '--dry-run')).toContain('1 version would be removed')
+  expect(await other.gc(...LAST)).toContain('1 version removed')
   await other.gc(...LAST)
   expect(lab.blobs()).toHaveLength(7)
   expect(await other.gc('--grace', '0.000001')).toContain('4 files freed')
@@ -73,7 +73,7 @@ test('nothing is removed while a needed manifest or the index is missing', async
   rmSync(lab.blobPath((await machine.remote.find('net')).digest))
   expect((await gc()).stderr).toContain('is missing')
   await lab.bucket.delete('team/index.json')
-  expect((await gc()).stderr).toContain('has no index.json')
+  expect((await gc()).stderr).toContain('index.json does not exist')
   expect(lab.blobs()).toHaveLength(6)
 })
 
@@ -92,8 +92,8 @@ test('projects keep their own latest, aliases and retention, also in an old inde
   await expect(machine.remote.find('net')).rejects.toThrow('ambiguous')
   const refused = await machine.run(['artifacts', 'gc', '--remote', URI, '--keep', 'net: best 1 min loss'])
   expect([refused.code, refused.stderr]).toEqual([2, expect.stringContaining('an earlier release')])
-  expect(await machine.gc(...LAST, '--project', 'b')).toContain('0 versions gone')
-  expect(await machine.gc(...LAST)).toMatch(/a\/net:1 +gone.*\n.*a\/net:2 +stays/)
+  expect(await machine.gc(...LAST, '--project', 'b')).toContain('0 versions removed')
+  expect(await machine.gc(...LAST)).toMatch(/a\/net:1 +removed.*\n.*a\/net:2 +kept/)
 })
 
 test('the bucket ranks by validation that was logged after the upload', async () => {

@@ -48,7 +48,7 @@ test('checkpoints of four ranks send each byte once, and a killed rank leaves no
   // Each later save changes one tensor of each rank.
   expect(lab.uploads.filter(({ bytes }) => bytes >= 256 * 1024)).toHaveLength(40 + 4 + 4)
   expect(await lab.fetched('ckpt')).toEqual(filesIn(join(machine.root, 'ck/300')))
-  await expect(machine.remote.push(['ckpt:4'])).rejects.toThrow('lacks the files of rank 3')
+  await expect(machine.remote.push(['ckpt:4'])).rejects.toThrow('is missing the files of rank 3')
 })
 
 test('stores that push at once keep all their versions, and the last move of an alias counts', async () => {

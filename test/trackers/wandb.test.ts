@@ -88,7 +88,7 @@ it('is read by `wandb sync`, which goes on when the run is over, and its server 
     const done = await place.run(['run', '--backend', 'wandb', '--', process.execPath, TRAINER], env)
     expect(done.code, done.stderr).toBe(0)
     const backend = place.status().backends.find(({ name }) => name === 'wandb')
-    expect(backend?.fault).toMatch(/wandb sync is at work/)
+    expect(backend?.fault).toMatch(/wandb sync is still uploading/)
     const log = join(wandbDirOf(place), 'logs', 'sync.log')
     const { run } = readWandb(wandbDirOf(place))
     const said = `setting up run ${String(run['run_id'])}`

@@ -129,7 +129,7 @@ describe('with a secret', () => {
     const { router, heard } = await echo()
     const visitor = visit(router.port, keys)
     await until('the news', () => visitor.downs.length === 1)
-    const downs = [expect.stringMatching(/let us not in|disc/)]
+    const downs = [expect.stringMatching(/denied access|disc/)]
     expect(visitor).toMatchObject({ frames: [], ups: 0, downs })
     await until('the count', () => router.denied === 1)
     const friend = visit(router.port, KEYS)

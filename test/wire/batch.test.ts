@@ -170,7 +170,7 @@ describe('a builder', () => {
     const builder = new BatchBuilder(INSTANCE)
     builder.reset(5)
     const record = (seq: number) => () => builder.payload(seq, Kind.text, 0, new Uint8Array(2))
-    expect(record(6)).toThrow(failing('INTERNAL', 'where 5 was due'))
+    expect(record(6)).toThrow(failing('INTERNAL', 'expected 5'))
     record(5)()
     expect(record(5)).toThrow(failing('INTERNAL'))
     expect([builder.firstSeq, builder.lastSeq, builder.count]).toEqual([5, 5, 1])

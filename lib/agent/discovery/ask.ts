@@ -30,7 +30,7 @@ export function ask(
       dealer?.close()
       resolve({ ...told, ms: monotonicMs() - begun })
     }
-    const timer = setTimeout(() => finish({ type: 'silent', why: 'no answer' }), CONNECT_MS)
+    const timer = setTimeout(() => finish({ type: 'silent', why: 'no response' }), CONNECT_MS)
     try {
       dealer = connectDealer({
         ...at,
@@ -39,7 +39,7 @@ export function ask(
         onFrame(bytes) {
           try {
             const told = decodeFrame(bytes)
-            finish(told.type === 'BATCH' ? { type: 'silent', why: 'an answer to another question' } : told)
+            finish(told.type === 'BATCH' ? { type: 'silent', why: 'unexpected response' } : told)
           } catch (error) {
             finish({ type: 'silent', why: messageOf(error) })
           }

@@ -28,7 +28,8 @@ export type Answer =
   | { type: 'REDIRECT'; body: Bodies['REDIRECT'] }
   | { type: 'REFUSE'; body: Bodies['REFUSE'] }
 
-const NO_HEAD = { code: 'NO_HEAD', message: 'no head is known here yet', remedy: 'ask again' }
+const NO_HEAD = { code: 'NO_HEAD', message: "the aggregator's address is not known here yet",
+  remedy: 'retry' }
 
 export class Signpost {
   readonly #meeting: string
@@ -62,7 +63,7 @@ export class Signpost {
   }
 
   #stranger(meeting: string): Answer {
-    const message = `this is the signpost of meeting ${this.#meeting}, not of ${meeting}`
-    return { type: 'REFUSE', body: { code: 'PROTOCOL', message, remedy: 'ask at the next port' } }
+    const message = `this discovery endpoint serves rendezvous ID ${this.#meeting}, not ${meeting}`
+    return { type: 'REFUSE', body: { code: 'PROTOCOL', message, remedy: 'try the next port' } }
   }
 }

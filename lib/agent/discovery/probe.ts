@@ -32,14 +32,15 @@ export async function probeHeads(
 ): Promise<Probed[]> {
   const none = (name: string, why: string): Probed =>
     ({ name, address: '', port: 0, answer: 'nothing', head: null, offsetMs: null, why })
-  if (o.secretFile === null) return o.names.map((name) => none(name, 'without a run secret none is asked'))
+  if (o.secretFile === null) return o.names.map((name) => none(name,
+    'not contacted because no run secret is set'))
   try {
     const keys = readKeys(o.secretFile)
     const asked = o.names.slice(0, CANDIDATES_MAX).map(async (name) => {
       const { host, port } = parseHost(name) ?? { host: name, port: null }
       const found = await lookupAside(host, HOST_LOOKUP_MS)
-      if (found === null) return [none(name, `no name server said within ${HOST_LOOKUP_MS / 1000} s`)]
-      if (found.length === 0) return [none(name, 'no such name')]
+      if (found === null) return [none(name, `DNS lookup timed out after ${HOST_LOOKUP_MS / 1000} s`)]
+      if (found.length === 0) return [none(name, 'host not found')]
       const addresses = found.slice(0, ADDRESSES_MAX)
       return Promise.all(addresses.map((address) => probe(name, address, port, o.meeting, keys)))
     })

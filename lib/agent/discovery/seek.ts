@@ -248,8 +248,9 @@ export class Seeker {
     this.#searchedSince ??= now
     if (secretFile !== null || now - this.#searchedSince < HEAD_SEARCH_MS) return
     notes.stayAt(join(dir, '.pending', `agent-${node}.log`))
-    notes.once('no head is known on this node, and without a run secret none is looked for on others: data '
-      + 'waits here. Give all nodes the same --dir, or each a copy of one file in RANKZERO_SECRET_FILE')
+    notes.once('no aggregator found on this node, and other nodes cannot be searched without a run secret: '
+      + 'data is kept here. Use the same --dir on all nodes, or set RANKZERO_SECRET_FILE to a copy of the '
+      + 'same file on each')
   }
 
   #secretOf({ secretFile }: Target): string {

@@ -64,13 +64,13 @@ export class SignpostHolder {
         if ((this.#state as string) === 'closed') return router.close()
         this.#router = router
         this.#state = 'bound'
-        return this.#notes.say(`signpost for other nodes on port ${router.port}`)
+        return this.#notes.say(`discovery endpoint listening on port ${router.port}`)
       } catch (error) {
         why = messageOf(error)
       }
     }
     if (this.#state === 'binding') this.#state = 'unbound'
-    this.#notes.once(`no signpost for other nodes: ${why}`)
+    this.#notes.once(`cannot start the discovery endpoint: ${why}`)
   }
 
   #answer(bytes: Buffer): Answer | null {
@@ -79,7 +79,7 @@ export class SignpostHolder {
       if (type === 'HELLO') return this.#signpost.hello(body.meeting, this.#here(), monotonicMs())
       if (type === 'REDIRECT') return this.#signpost.announced(body, term, monotonicMs())
     } catch (error) {
-      this.#notes.once(`dropped a frame at the signpost: ${messageOf(error)}`)
+      this.#notes.once(`discovery endpoint dropped a frame: ${messageOf(error)}`)
     }
     return null
   }

@@ -74,7 +74,7 @@ export class HeadKeeper {
     const adopt = this.#adopter.due(now, run, live, this.#seeker.local?.run) ? run : null
     const { proved } = this.#adopter
     if (proved !== null) {
-      this.#notes.once(`sees the lock of run ${proved} on another node: takes it over if that node is gone`)
+      this.#notes.once(`run ${proved} is locked by another node; this node will take over if that node fails`)
     }
     const mayStart = this.#mayStart || this.#seeker.isNamed
     const apart = !mayStart && adopt === null && this.#isApart(now, wanted)
@@ -86,15 +86,15 @@ export class HeadKeeper {
       return
     }
     this.#notes.say(adopt !== null
-      ? `takes run ${adopt} over: its head on another node is silent, and its lock is free`
-      : `starts an aggregator${apart ? ' for this pod alone' : ''}: none answers`)
+      ? `taking over run ${adopt}: its aggregator on another node is not responding and has released the lock`
+      : `starting an aggregator${apart ? ' for this pod only' : ''}: none is responding`)
     this.#seenAt = now
     try {
       const wide = adopt !== null || (this.#seeker.several && !apart)
       this.#start({ wide, run, adopt: adopt !== null, apart })
     } catch (error) {
-      this.#notes.once(`cannot start an aggregator: ${messageOf(error)}; ` +
-        'data waits until `rankzero sync` delivers it')
+      this.#notes.once(`cannot start an aggregator: ${messageOf(error)}; run \`rankzero sync\` to deliver `
+        + 'the data')
     }
   }
 

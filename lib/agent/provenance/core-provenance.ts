@@ -58,7 +58,7 @@ export function patchOf(
     const path = pathOf(part)
     // Without its bytes, none of the others could be applied either.
     const isText = !/^Binary files /m.test(part)
-    const why = whyNotInPatch(path, part, secrets) ?? (isText ? null : 'it is not text, or too long')
+    const why = whyNotInPatch(path, part, secrets) ?? (isText ? null : 'binary or too large')
     if (why !== null) out.push(`# left out: ${path}: ${why}\n`)
     return why === null
   })

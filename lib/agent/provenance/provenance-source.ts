@@ -72,9 +72,9 @@ const sh = (script: string, ...words: string[]): string[] =>
 /** Of the commit that a program was started from. `say`: why git refuses, for the log. */
 export async function commitOf(directory: string, say: (line: string) => void): Promise<MadeBy | null> {
   const answer = await ask(sh(COMMIT, directory), PROVENANCE_MS)
-  if (answer === null) say(`git says nothing of ${directory} in time: the commit is not recorded`)
+  if (answer === null) say(`git timed out in ${directory}: the commit is not recorded`)
   if (answer?.status === 8 && !/not a git repository/i.test(answer.stderr)) {
-    say(`git does not read ${directory}, so the commit is not recorded: ${answer.stderr.split('\n')[0]}`)
+    say(`git cannot read ${directory}, so the commit is not recorded: ${answer.stderr.split('\n')[0]}`)
   }
   if (answer === null || answer.status === 8 || answer.status === 9) return null
   const [commit = '', branch = '', remote = ''] = answer.stdout.split('\n')

@@ -128,7 +128,7 @@ export class Provenance {
     const known = this.#asked.get(what)
     const asked = known !== undefined && wallMs() - known.at < PROVENANCE_FRESH_MS ? known : {
       at: wallMs(), answer: find().catch((error: unknown) => {
-        this.#options.notes.once(`what made the run is not all known: ${messageOf(error)}`)
+        this.#options.notes.once(`the run's provenance is incomplete: ${messageOf(error)}`)
         return null
       }),
     }
@@ -150,7 +150,7 @@ export class Provenance {
       // A node that does not see the run directory tells by the name that its files are others.
       if (existsSync(this.#runDir) && !existsSync(path)) replaceFile(path, patch)
     } catch (error) {
-      this.#options.notes.once(`the patch of the run is not kept: ${messageOf(error)}`)
+      this.#options.notes.once(`cannot store the run's git patch: ${messageOf(error)}`)
     }
     return { ...facts, patch: name }
   }

@@ -103,8 +103,8 @@ export class Spool implements ShelfSpool {
       }
     }
     throw new RankzeroError(
-      'JOURNAL', `no spool directory can be made: ${messageOf(why)}`,
-      'make the run directory writable or free disk space; until then data waits in the journal',
+      'JOURNAL', `cannot create a spool directory: ${messageOf(why)}`,
+      'make the run directory writable or free disk space; until then, data is kept in the journal',
       { cause: why },
     )
   }
@@ -136,17 +136,19 @@ export class Spool implements ShelfSpool {
       files.push(file)
       for (const entry of entries) {
         const read = readEntry(instance, entry, file)
-        if (read === null) damages.push(`an entry at byte ${entry.at} of spool file ${path} is not ours`)
+        if (read === null) damages.push(`unrecognized entry at byte ${entry.at} of spool file ${path}`)
         else if ('origin' in read) head = read
         else if ('file' in read) units.push(read)
         else facts = read
       }
     }
     if (head !== null && node !== null && head.origin.node !== node) return null
-    for (const damage of damages) this.#options.notes.once(`${damage}; what is missing is counted as lost`)
+    for (const damage of damages) {
+      this.#options.notes.once(`${damage}; the missing points are counted as lost`)
+    }
     if (head === null) {
-      this.#options.notes.once(`spool files of ${instance} do not say whose they are: ${paths.join(', ')}; ` +
-        'they stay there')
+      this.#options.notes.once(`skipping spool files of ${instance} that do not identify their origin: `
+        + `${paths.join(', ')}; they were not deleted`)
       return null
     }
     const shelf = this.shelf(head.origin)

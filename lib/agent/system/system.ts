@@ -53,7 +53,7 @@ export class SystemMetrics {
     try {
       this.#sampler = new Sampler(options.env, monotonicMs())
     } catch (error) {
-      options.notes.once(`no system metrics here: ${messageOf(error)}`)
+      options.notes.once(`system metrics are unavailable on this node: ${messageOf(error)}`)
     }
   }
 

@@ -146,14 +146,15 @@ export class UplinkCore {
       return
     }
     if (this.#phase === 'connecting' && now - this.#heard > CONNECT_MS) {
-      return this.#down(`no connection in ${CONNECT_MS} ms`, now, out)
+      return this.#down(`connection timed out after ${CONNECT_MS} ms`, now, out)
     }
     if (now - this.#heard > PEER_SILENT_MS) {
-      return this.#down(`no word for ${Math.round(now - this.#heard)} ms`, now, out)
+      return this.#down(`no message received for ${Math.round(now - this.#heard)} ms`, now, out)
     }
     for (const line of this.#lines.values()) {
       const waited = Math.round(line.waited(now))
-      if (waited > ACK_STALL_MS) return this.#down(`no answer on ${line.instance} for ${waited} ms`, now, out)
+      if (waited > ACK_STALL_MS) return this.#down(`no acknowledgment for ${line.instance} in ${waited} ms`,
+        now, out)
     }
     if (this.#phase === 'asking') this.#askAgain(now, out)
   }
@@ -228,7 +229,8 @@ export class UplinkCore {
   #welcome({ body, term }: Answer, now: number, out: UplinkEffect[]): void {
     if (this.#phase === 'down' || this.#phase === 'connecting') return
     if (body.ledger === this.#ledger && term < this.#term) {
-      return this.#down(`the head answers with term ${term}, but ${this.#term} was seen`, now, out)
+      return this.#down(`the aggregator responded with stale term ${term} (latest known: ${this.#term})`,
+        now, out)
     }
     this.#phase = 'live'
     this.#refused = false
@@ -245,7 +247,7 @@ export class UplinkCore {
         out.push({ do: 'acked', instance, seq: acked }, { do: 'rewind', instance, seq: acked + 1 })
       } else {
         line.state = 'refused'
-        const remedy = 'its data stays on this node; deliver it with `rankzero sync`'
+        const remedy = 'its data remains on this node; run `rankzero sync` to deliver it'
         out.push({ do: 'refused', instance, message: why ?? 'no reason given', remedy })
       }
     }

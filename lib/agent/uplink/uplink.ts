@@ -156,8 +156,8 @@ export class Uplink {
       case 'refused':
         // A run that drains has no use for system metrics, which is as it should be.
         if (feeds.get(effect.instance ?? '')?.origin.role === 'agent') return
-        return notes.once(`the aggregator refuses ${effect.instance ?? 'this agent'}: ${effect.message}; ` +
-          (effect.remedy || 'its data stays on this node'))
+        return notes.once(`the aggregator rejected ${effect.instance ?? 'this agent'}: ${effect.message}; ` +
+          (effect.remedy || 'its data remains on this node'))
       case 'lost': return this.#lost(effect.why)
     }
   }
@@ -165,8 +165,8 @@ export class Uplink {
   /** Of the many places that are tried in vain, each is told once. */
   #lost(why: string): void {
     const { notes, seeker } = this.#options
-    if (this.#served) notes.say(`lost the aggregator: ${why}`)
-    else notes.once(`no aggregator: ${why}`)
+    if (this.#served) notes.say(`lost the connection to the aggregator: ${why}`)
+    else notes.once(`cannot reach the aggregator: ${why}`)
     this.#served = false
     if (this.#target !== null) seeker.failed(this.#target)
     // The next look names the next place; until then there is none to try.
@@ -214,11 +214,11 @@ export class Uplink {
       } else if (type === 'REFUSE') this.#do({ type: 'refuse', body })
       else if (type === 'REDIRECT') {
         this.#options.seeker.redirected(body)
-        this.#do({ type: 'down', why: `says that the head is at ${body.host}:${body.port}` })
-      } else throw new Error(`a frame ${type} is not for an agent`)
+        this.#do({ type: 'down', why: `redirected to the aggregator at ${body.host}:${body.port}` })
+      } else throw new Error(`unexpected frame type ${type} for an agent`)
       this.#options.freed()
     } catch (error) {
-      this.#options.notes.once(`dropped a frame of the aggregator: ${messageOf(error)}`)
+      this.#options.notes.once(`dropped a frame from the aggregator: ${messageOf(error)}`)
     }
   }
 

@@ -90,7 +90,7 @@ export function parseIndex(text: string, uri: string): RemoteIndex {
     // Every other content has the same remedies.
   }
   throw new RankzeroError('DAMAGED', `${uri} is damaged, or was written by another tool or a newer rankzero`,
-    'choose another prefix, restore the file from a copy, or update rankzero')
+    'choose another prefix, restore the file from a backup, or update rankzero')
 }
 
 /** Numbers from several stores are in the order of arrival, so the time decides what is the newest. */

@@ -79,8 +79,8 @@ export class RemoteStore {
   async existingIndex(): Promise<RemoteIndex> {
     const { index, etag } = await this.read()
     if (etag !== null) return index
-    throw new RankzeroError('NO_SUCH_ARTIFACT', `no artifact in ${this.uri}: it has no index.json`,
-      'check the prefix, or send versions there with rankzero artifacts push')
+    throw new RankzeroError('NO_SUCH_ARTIFACT', `no artifacts in ${this.uri}: index.json does not exist`,
+      'check the prefix, or upload versions with rankzero artifacts push')
   }
 
   /** Lets `change` edit the index, and writes it. If another writer came first, `change` runs again. */
@@ -118,8 +118,8 @@ export class RemoteStore {
 
   damaged(digest: string): RankzeroError {
     return new RankzeroError('DAMAGED',
-      `s3://${this.bucket.name}/${this.blobKey(digest)} is missing, or its bytes do not match its name`,
-      'delete that object, and run rankzero artifacts push where the version was made',
+      `s3://${this.bucket.name}/${this.blobKey(digest)} is missing or does not match its digest`,
+      'delete that object, then run rankzero artifacts push where the version was created',
       { detail: { digest } })
   }
 
@@ -133,7 +133,7 @@ export class RemoteStore {
       return error // A reader may have no right to write.
     }
     return new RankzeroError('DAMAGED', messageOf(error),
-      'run rankzero artifacts push where the version was made, which replaces that object')
+      'run rankzero artifacts push where the version was created to replace that object')
   }
 
   /** Visits these manifests and all that they name. One that is in `seen` is not read again. */

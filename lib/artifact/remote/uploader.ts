@@ -30,7 +30,7 @@ export interface UploadEvents {
 
 export const lockedError = (uri: string, until: number): RankzeroError => new RankzeroError('LOCK_HELD',
   `rankzero artifacts gc is deleting files in ${uri}`,
-  `wait for its end; if it was killed, its lock ends at ${new Date(until).toISOString()}`)
+  `wait for gc to finish; if it was killed, its lock expires at ${new Date(until).toISOString()}`)
 
 export class Uploader {
   readonly store: RemoteStore
@@ -129,12 +129,12 @@ export class Uploader {
     }
     if (whole.digest('hex') === content.sha256) return parts
     removeStamp(storeOf(this.parent), content.sha256)
-    throw unreadable(path, 'its bytes do not match its name')
+    throw unreadable(path, 'its content does not match its digest')
   }
 }
 
 const unreadable = (path: string, why: string): RankzeroError => new RankzeroError('DAMAGED',
-  `${path} cannot be sent: ${why}`, 'restore it from a copy, or from the node that has logged it')
+  `cannot upload ${path}: ${why}`, 'restore it from a backup or from the node that logged it')
 
 async function* readRange(
   path: string, start: number, length: number, onRead: (bytes: number) => void,

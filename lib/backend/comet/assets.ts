@@ -56,7 +56,7 @@ export class Uploads implements AssetSink {
     if (isPage(asset)) return this.sendPage(contentOfAsset(asset)!, signal)
     const experiment = this.experiment()
     const { handle } = experiment
-    if (handle === null) return { is: 'later', message: 'comet is not open' }
+    if (handle === null) return { is: 'later', message: 'the Comet backend is not open' }
     if (this.known === null) {
       const { outcome, got } = await experiment.send(listAssets(handle.key), 'asset/list', signal)
       if (outcome.is !== 'done' && outcome.is !== 'refused') return outcome
@@ -87,7 +87,8 @@ export class Uploads implements AssetSink {
 
 export async function pageOf(parent: string, content: Content): Promise<string | { why: string }> {
   if (content.size > COMET_PAGE_BYTES_MAX) {
-    return { why: `a page of ${content.size} bytes is more than ${COMET_PAGE_BYTES_MAX}: log it as an asset` }
+    return { why: `an HTML page of ${content.size} bytes exceeds the limit of ${COMET_PAGE_BYTES_MAX}: log `
+      + 'it as an asset' }
   }
   const parts: Uint8Array[] = []
   try {

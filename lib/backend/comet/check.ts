@@ -38,7 +38,7 @@ export async function check(options: CheckOptions): Promise<BackendCheck> {
     const keyIs = 'why' in key ? 'missing' : !isThere ? 'not asked' : await one.key()
     const { skewMs } = http.client
     if (Math.abs(skewMs ?? 0) >= HTTP_SKEW_MS) {
-      one.found('warning', skewText(skewMs!), 'synchronise the clocks with ntp or chrony')
+      one.found('warning', skewText(skewMs!), 'synchronize the clocks with ntp or chrony')
     }
     const facts = {
       server, proxy: proxy ?? 'none', version: one.version, key: keyIs, workspace: one.workspace ?? workspace,
@@ -69,9 +69,9 @@ class Check {
     const { protocol, hostname } = new URL(server)
     if ('why' in key) {
       this.found('error', key.why,
-        'set it where rankzero runs; COMMAND of `rankzero run` does not see it, so ask outside of it')
+        'set it where rankzero runs; `rankzero run` hides it from COMMAND, so run this check outside the job')
     } else if (protocol === 'http:' && !/^(localhost|127\.[\d.]+|\[::1\])$/.test(hostname)) {
-      this.found('warning', `the API key goes to ${server} unencrypted: everybody on the way can read it`,
+      this.found('warning', `the API key is sent to ${server} unencrypted and can be intercepted`,
         'use https')
     }
   }
@@ -84,23 +84,23 @@ class Check {
   async server(): Promise<boolean> {
     const { server } = this.options
     const got = await this.ask(askVersion)
-    const remedy = 'check COMET_URL_OVERRIDE, and HTTPS_PROXY if there is a proxy'
+    const remedy = 'check COMET_URL_OVERRIDE, and HTTPS_PROXY if you use a proxy'
     if (!isAnswer(got)) {
       const known = remedyOf(got, SERVER_VARIABLE)
-      this.found('error', `${server} cannot be asked: ${got.message}`, known || remedy)
+      this.found('error', `cannot reach ${server}: ${got.message}`, known || remedy)
       return false
     }
     const version = got.body?.['version']
     if (got.status !== 200 || typeof version !== 'string') {
       const said = messageOf(got, 'isAlive/ver')
-      this.found('error', `${server} does not answer as a Comet server: ${said}`, remedy)
+      this.found('error', `${server} does not respond like a Comet server: ${said}`, remedy)
       return false
     }
     this.version = version
     if (isOlder(version, VERSION_MIN)) {
       const least = VERSION_MIN.join('.')
-      this.found('error', `the server has version ${version}, and ${least} is needed`,
-        'ask its administrator for an update')
+      this.found('error', `the server has version ${version}, but ${least} or newer is required`,
+        'ask its administrator to upgrade it')
     }
     return true
   }
@@ -113,8 +113,8 @@ class Check {
       return 'valid'
     }
     if (isAnswer(got) && isDenied(got)) {
-      this.found('error', `the API key is refused: ${messageOf(got, 'workspaces')}`,
-        'take the one that the settings of your Comet account show; of this server, if there are several')
+      this.found('error', `the server rejected the API key: ${messageOf(got, 'workspaces')}`,
+        'copy the API key from your Comet account settings on this server')
       return 'refused'
     }
     this.unanswered(got, 'workspaces')
@@ -126,8 +126,9 @@ class Check {
     const { workspace, project } = this.options
     this.workspace = workspace ?? (spaces.length === 1 ? spaces[0]! : null)
     if (workspace !== null && !spaces.includes(workspace)) {
-      this.found('error', `the API key has no workspace ${workspace}; it has ${spaces.join(', ') || 'none'}`,
-        'name one of them: --workspace, or COMET_WORKSPACE')
+      this.found('error', `the API key has no access to workspace ${workspace}; available workspaces: `
+        + `${spaces.join(', ') || 'none'}`,
+        'choose one with --workspace or COMET_WORKSPACE')
     } else if (this.workspace !== null) {
       const got = await this.ask(askProjects(this.workspace))
       const found = isAnswer(got) && got.status === 200 ? got.body?.['projects'] : null
@@ -136,7 +137,7 @@ class Check {
       const isThere = found.some((one: { projectName?: unknown } | null) => one?.projectName === name)
       if (!isThere) {
         this.found('info', `workspace ${this.workspace} has no project ${name} yet`,
-          'the first run makes it; if that is wrong: --project, or COMET_PROJECT_NAME')
+          'the first run creates it; to use another project, set --project or COMET_PROJECT_NAME')
       }
     }
   }
@@ -144,16 +145,16 @@ class Check {
   private unanswered(got: Answer | Failure, what: string): void {
     const said = isAnswer(got) ? messageOf(got, what) : `${what}: ${got.message}`
     const isBusy = isAnswer(got) && got.status === 429
-    this.found('warning', isBusy ? `the calls of this API key are used up: ${said}` : said,
-      isBusy ? 'wait, or let the jobs that share it make fewer: RANKZERO_COMET_CALLS' : 'try again later')
+    this.found('warning', isBusy ? `the rate limit of this API key is exhausted: ${said}` : said,
+      isBusy ? 'wait, or lower RANKZERO_COMET_CALLS for the jobs that share the API key' : 'try again later')
   }
 
   private async ask(request: Request): Promise<Answer | Failure> {
     const got = await this.http.call(request, this.late, true)
-    if ('waitMs' in got) throw new Error('an urgent call does not wait')
+    if ('waitMs' in got) throw new Error('an urgent request was unexpectedly delayed by the rate limit')
     if (!isAnswer(got)) {
       const isLate = monotonicMs() >= this.until
-      return isLate ? { code: 'ETIMEDOUT', message: `no answer in ${COMET_CHECK_MS / 1000} s` } : got
+      return isLate ? { code: 'ETIMEDOUT', message: `no response within ${COMET_CHECK_MS / 1000} s` } : got
     }
     const left = Object.entries(got.headers).find(([name]) => /^(x-)?rate-?limit-remaining$/.test(name))?.[1]
     if (/^\d+$/.test(left ?? '')) this.callsLeft = Number(left)

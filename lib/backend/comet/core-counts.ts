@@ -54,7 +54,7 @@ function binOf(value: number): number {
 function confusionFile(confusion: Confusion, name: string): object {
   const { labels } = confusion
   if (labels.length > COMET_CLASSES_MAX) {
-    throw new Error(`${name} has ${labels.length} classes, and a page shows ${COMET_CLASSES_MAX} at most`)
+    throw new Error(`${name} has ${labels.length} classes, but Comet displays at most ${COMET_CLASSES_MAX}`)
   }
   return {
     version: 1, title: name.replace(/\.json$/, ''), labels, matrix: matrixOf(confusion),

@@ -93,7 +93,7 @@ export class Experiment {
     const told = await this.tell(signal)
     if (isOpen(told)) return told
     const { handle, picture } = this
-    if (handle === null) return { is: 'later', message: 'comet is not open' }
+    if (handle === null) return { is: 'later', message: 'the Comet backend is not open' }
     if (status !== 'finished') {
       const [failure] = picture?.failed ?? []
       const why = failure === undefined ? status : `${status}: ${failureText(failure)}`
@@ -133,8 +133,9 @@ export class Experiment {
   /** ''. */
   get warning(): string {
     const last = this.earlier.at(-1)
-    return last === undefined ? '' : `experiment ${this.key} has the points of run ${last} too, which had `
-      + 'the same key: to keep them apart give another --key, and to go on with a run say --resume RUN'
+    return last === undefined ? '' : `Comet experiment ${this.key} also contains the points of run ${last}, `
+      + 'which had the same run key: use another --key to keep runs separate, or --resume RUN to continue a '
+      + 'run'
   }
 
   facts(): Facts {
@@ -144,7 +145,7 @@ export class Experiment {
   /** experiment.json of an archive. */
   archiveHead(): string {
     const { picture, options: { workspace, tags } } = this
-    if (picture === null) throw new Error('nothing is known of the run yet')
+    if (picture === null) throw new Error("the run's metadata is not available yet")
     const all = [...new Set([...tags, ...picture.tags ?? []])]
     return experimentJson(this.key, workspace, projectOf(picture.project), all, picture)
   }
@@ -177,7 +178,7 @@ export class Experiment {
     const { apiKey } = this.options
     const { picture } = this
     if ('why' in apiKey) return { is: 'later', message: `there is no API key: ${apiKey.why}` }
-    if (picture === null) return { is: 'later', message: 'nothing is known of the run yet' }
+    if (picture === null) return { is: 'later', message: "the run's metadata is not available yet" }
     const met = await this.meeting.meet(picture, this.key)
     if ('is' in met) return met
     this.handle = met.handle

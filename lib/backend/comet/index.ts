@@ -53,9 +53,9 @@ export interface CometAccess {
 
 /** Not what the SDK would ask a secret manager by, with programs of its own. */
 export const usableKey = (key: Key): Key => 'value' in key && key.value.startsWith('_SECRET_-') ? {
-  why: 'COMET_API_KEY does not hold the key, but where the Comet SDK finds it in a secret manager: give the '
-    + 'key itself, or a command that prints it: "cometApiKey": { "command": ["program", …] } in '
-    + '~/.rankzero/config.json',
+  why: 'COMET_API_KEY holds a secret manager reference, which only the Comet SDK can resolve: set it to the '
+    + 'API key itself, or configure a command that prints the key: "cometApiKey": { "command": ["program", '
+    + '…] } in ~/.rankzero/config.json',
 } : key
 
 export function cometBackend(place: BackendPlace, dir: string, access: CometAccess): Backend {

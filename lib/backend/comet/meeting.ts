@@ -60,8 +60,8 @@ export class Meeting {
     const holder = holderOf(bodyOf(others), bodyOf(metadata), run)
     if (holder !== null) {
       steps.forget()
-      const message = `experiment ${key} is in use by run ${holder}, on a machine whose locks are not seen `
-        + 'here: give another --key, or wait until that run is over'
+      const message = `Comet experiment ${key} is in use by run ${holder} on a machine that does not share `
+        + 'locks with this one: use another --key, or wait for that run to end'
       return { is: 'later', message, afterMs: COMET_HELD_RETRY_MS }
     }
     const found = await this.send(getRun(key, wallMs()), 'logger/get/run')
@@ -92,7 +92,7 @@ function metOf(key: string, { outcome, got }: Tried, before: Omit<Met, 'handle'>
   const body = 'waitMs' in got || !isAnswer(got) ? null : got.body
   const runId = body?.['runId']
   const projectId = body?.['project_id']
-  if (typeof runId !== 'string') return { is: 'later', message: 'logger/add/run: the answer has no runId' }
+  if (typeof runId !== 'string') return { is: 'later', message: 'logger/add/run: the response has no runId' }
   const handle = { key, runId, projectId: typeof projectId === 'string' ? projectId : null }
   return { handle, ...before }
 }

@@ -29,7 +29,8 @@ export async function verify(
     if (found < least) lacking.push(`${name} has ${found} of ${count} steps`)
   }
   const [first] = lacking
-  return first === undefined ? null : `read back, ${lacking.length} series lack points: ${first}`
+  return first === undefined ? null
+    : `verification found missing points in ${lacking.length} series: ${first}`
 }
 
 async function stepsOf(

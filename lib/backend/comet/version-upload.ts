@@ -43,7 +43,7 @@ export class VersionUpload {
   /** @throws CallFailed. */
   async send(): Promise<Outcome> {
     const { experiment: { handle }, receiptFile } = this.options
-    if (handle === null) return { is: 'later', message: 'comet is not open' }
+    if (handle === null) return { is: 'later', message: 'the Comet backend is not open' }
     const there = await this.findOrMake()
     const receipt = resumed(receiptFile.found, there.id)
     receiptFile.save(receipt)
@@ -119,7 +119,7 @@ export class VersionUpload {
     if (aliases.length === 0 && hasTags) return { is: 'done' }
     const { outcome } = await this.call(setLabels(there, version, aliases), 'artifacts/version/labels')
     if (outcome.is === 'refused') {
-      const message = `version ${version.name}:${version.version} is there without its aliases and tags: `
+      const message = `version ${version.name}:${version.version} was uploaded without its aliases and tags: `
       return { is: 'done', rejected: { part: 0, message: message + outcome.message } }
     }
     receiptFile.save({ ...receipt, aliases: version.aliases })

@@ -55,7 +55,9 @@ export class Zip {
       await this.write(packed as Buffer)
     }
     await fed
-    if (entry.size > SIZE_MAX || this.at > SIZE_MAX) throw new Error('is larger than a zip may be')
+    if (entry.size > SIZE_MAX || this.at > SIZE_MAX) {
+      throw new Error('exceeds the size limit of a zip archive')
+    }
     await this.write(header(DESCRIPTOR, [[entry.crc, 4], [entry.packed, 4], [entry.size, 4]]))
     this.entries.push(entry)
   }

@@ -14,24 +14,24 @@ export async function checkKafka(
   const facts = { brokers: servers || null, topic, partitions: null as number | null }
   const { kafkaTls, kafkaUser, kafkaMechanism } = access.settings
   if (kafkaUser !== null && !kafkaTls && kafkaMechanism === 'plain') {
-    found('warning', 'the password goes to the brokers as plain text', 'set RANKZERO_KAFKA_TLS=yes')
+    found('warning', 'the password is sent to the brokers unencrypted', 'set RANKZERO_KAFKA_TLS=yes')
   }
   const brokers = brokersOf(servers)
   if (brokers.length === 0) {
-    found('error', 'nothing says where the brokers are', `set ${BROKERS_VARIABLE}=HOST:9092`)
+    found('error', 'no brokers are configured', `set ${BROKERS_VARIABLE}=HOST:9092`)
     return { name: 'kafka', facts, findings }
   }
   try {
     facts.partitions = await atMost(KAFKA_CHECK_MS, partitionsOf(brokers, topic, access))
     if (facts.partitions === null) {
-      found('info', `there is no topic ${topic} yet`, 'the first run makes it, if the brokers let it')
+      found('info', `topic ${topic} does not exist yet`, 'the first run creates it if the brokers allow that')
     } else if (facts.partitions < Number(parts)) {
-      found('error', `topic ${topic} has ${facts.partitions} partitions, and a run has ${parts} parts`,
-        'add partitions to it, or set RANKZERO_KAFKA_PARTS to less')
+      found('error', `topic ${topic} has ${facts.partitions} partitions, but a run needs ${parts}`,
+        'add partitions to the topic, or lower RANKZERO_KAFKA_PARTS')
     }
   } catch (error) {
     if (error instanceof RankzeroError) found('error', error.message, error.remedy)
-    else found('error', `${servers} cannot be asked: ${whyOf(error).message}`,
+    else found('error', `cannot reach ${servers}: ${whyOf(error).message}`,
       `check ${BROKERS_VARIABLE}, RANKZERO_KAFKA_TLS and RANKZERO_KAFKA_USER`)
   }
   return { name: 'kafka', facts, findings }
@@ -55,7 +55,7 @@ async function partitionsOf(
 async function atMost<T>(ms: number, work: Promise<T>): Promise<T> {
   let timer: NodeJS.Timeout | undefined
   const late = new Promise<never>((_, fail) => {
-    timer = setTimeout(() => { fail(new Error(`no answer in ${ms / 1000} s`)) }, ms)
+    timer = setTimeout(() => { fail(new Error(`no response within ${ms / 1000} s`)) }, ms)
   })
   try {
     return await Promise.race([work, late])

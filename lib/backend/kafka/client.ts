@@ -24,8 +24,8 @@ export async function loadKafka(): Promise<Library> {
     const library = await import('kafkajs')
     return (library as Library & { default?: Library }).default ?? library
   } catch (cause) {
-    throw new RankzeroError('USAGE', 'the client for Kafka is not installed',
-      'npm install kafkajs@2.2.4 beside rankzero; npm leaves it out with --omit=optional', { cause })
+    throw new RankzeroError('USAGE', 'the Kafka client is not installed',
+      'run npm install kafkajs@2.2.4 where rankzero is installed; --omit=optional skips it', { cause })
   }
 }
 

@@ -72,13 +72,14 @@ class Sender {
     this.close()
     const brokers = brokersOf(servers)
     if (brokers.length === 0) {
-      return stuck(`nothing says where Kafka is: set ${BROKERS_VARIABLE}=HOST:9092`)
+      return stuck(`no Kafka brokers are configured: set ${BROKERS_VARIABLE}=HOST:9092`)
     }
     try {
       const kafka = await openKafka(brokers, this.#access)
       const partitions = await partitionsOf(kafka, topic, Number(parts))
       if (partitions < Number(parts)) {
-        return stuck(`topic ${topic} has ${partitions} partitions, the run ${parts} parts: add some to it`)
+        return stuck(`topic ${topic} has ${partitions} partitions, but the run needs ${parts}: add `
+          + 'partitions to the topic')
       }
       // A topic that has grown meanwhile must not take the rest of a run elsewhere.
       const known = cursor as { partitions: number; first: number } | null
@@ -115,7 +116,7 @@ class Sender {
     } catch (error) {
       const { name, message } = whyOf(error)
       if (name === 'MESSAGE_TOO_LARGE') {
-        return stuck(`topic ${topic} does not take what is so large: raise its max.message.bytes`)
+        return stuck(`the message is too large for topic ${topic}: raise its max.message.bytes`)
       }
       this.close()
       return { is: 'unsure', message }

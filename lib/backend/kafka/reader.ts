@@ -82,8 +82,9 @@ export class TopicReader implements Source {
       } catch (error) {
         void consumer.disconnect().catch(() => {})
         const { name, message } = whyOf(error)
-        const why = name === 'UNKNOWN_TOPIC_OR_PARTITION' ? 'is not there yet' : `cannot be read: ${message}`
-        if (message !== told) report(`topic ${topic} ${why}; it is tried again`)
+        const why = name === 'UNKNOWN_TOPIC_OR_PARTITION'
+          ? 'does not exist yet' : `cannot be read: ${message}`
+        if (message !== told) report(`topic ${topic} ${why}; retrying`)
         told = message
       }
     }

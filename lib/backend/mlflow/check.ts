@@ -18,7 +18,7 @@ export async function checkMlflow(url: string, project: string, access: MlflowAc
   const experiment = dialectOf(server).experimentOf(project)
   const facts = { server: server || null, proxy: null as string | null, experiment }
   if (server === '') {
-    found('error', 'nothing says where the server is', `set ${SERVER_VARIABLE}=http://HOST:5000`)
+    found('error', 'no server is configured', `set ${SERVER_VARIABLE}=http://HOST:5000`)
     return { name: 'mlflow', facts, findings }
   }
   const client = clientOf(server, access)
@@ -28,17 +28,17 @@ export async function checkMlflow(url: string, project: string, access: MlflowAc
     facts.proxy = proxy ?? 'none'
     const { status, body } = isAnswer(got) ? got : { status: 0, body: null }
     if (!isAnswer(got)) {
-      found('error', `${server} cannot be asked: ${got.message}`, remedyOf(got, SERVER_VARIABLE)
-        || `check ${SERVER_VARIABLE}, and HTTPS_PROXY if there is a proxy`)
+      found('error', `cannot reach ${server}: ${got.message}`, remedyOf(got, SERVER_VARIABLE)
+        || `check ${SERVER_VARIABLE}, and HTTPS_PROXY if you use a proxy`)
     } else if (status === 401 || status === 403) {
-      found('error', `it lets nobody in: HTTP ${status}${said(got.text)}`,
+      found('error', `the server denied access: HTTP ${status}${said(got.text)}`,
         'set MLFLOW_TRACKING_TOKEN, or MLFLOW_TRACKING_USERNAME and MLFLOW_TRACKING_PASSWORD')
     } else if (body?.['error_code'] === 'RESOURCE_DOES_NOT_EXIST') {
-      found('info', `there is no experiment ${experiment} yet`,
-        'the first run makes it; if that is wrong: --project, or MLFLOW_EXPERIMENT_NAME')
+      found('info', `experiment ${experiment} does not exist yet`,
+        'the first run creates it; to use another one, set --project or MLFLOW_EXPERIMENT_NAME')
     } else if (body?.['experiment'] === undefined) {
-      found('error', `${server} does not answer as an MLflow server: HTTP ${status}${said(got.text)}`,
-        `check ${SERVER_VARIABLE}: it is the address that MLFLOW_TRACKING_URI has`)
+      found('error', `${server} does not respond like an MLflow server: HTTP ${status}${said(got.text)}`,
+        `set ${SERVER_VARIABLE} to the address that you use for MLFLOW_TRACKING_URI`)
     }
   } finally {
     client.close()

@@ -31,7 +31,7 @@ export class MlflowFiles implements AssetSink {
 
   async send(asset: StreamAsset, signal: AbortSignal): Promise<Outcome> {
     const { id } = this.run
-    if (id === null) return { is: 'later', message: 'mlflow is not open' }
+    if (id === null) return { is: 'later', message: 'the MLflow backend is not open' }
     const content = contentOfAsset(asset)
     if (content === null) {
       const tag = { key: nameOf(`asset ${asset.name}`), value: asset.uri ?? '' }
@@ -57,9 +57,9 @@ export class MlflowFiles implements AssetSink {
       this.beside ??= this.connectTo(new URL(server).origin)
       return (await this.run.send({ ...aside, upload }, what, signal, this.beside)).outcome
     }
-    const remedy = dialect.isDatabricks ? 'they stay in the run directory'
-      : 'start it with --artifacts-destination'
-    const message = `mlflow has its files in ${files}, which its server does not lead to: ${remedy}`
+    const remedy = dialect.isDatabricks ? 'the files remain in the run directory'
+      : 'start the server with --artifacts-destination'
+    const message = `MLflow stores artifacts in ${files}, which its server does not proxy: ${remedy}`
     return { is: 'refused', message }
   }
 

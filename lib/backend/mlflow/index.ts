@@ -46,7 +46,8 @@ export function mlflowBackend(place: BackendPlace, dir: string, access: MlflowAc
   let odd = ''
   const metricsOf = (points: readonly Point[], step: number, timestamp: number): object[] => {
     const taken = run.dialect.takesAll ? points : points.filter(([, value]) => typeof value === 'number')
-    if (taken.length < points.length) odd = 'it takes no NaN and no infinity: they stay in the run directory'
+    if (taken.length < points.length) odd =
+      'the server does not accept NaN or infinity; those values remain in the run directory'
     // `timestamp`: ms since the epoch; a part of what makes a metric one, so always the same.
     return taken.map(([name, value]) => ({ key: nameOf(name), value, timestamp, step }))
   }
@@ -137,7 +138,7 @@ function metricWriter<Item>(run: MlflowRun, encode: (item: Item) => Encoded): Wr
     open: () => run.open(),
     async write(bytes, signal) {
       const { id } = run
-      if (id === null) return { is: 'later', message: 'mlflow is not open' }
+      if (id === null) return { is: 'later', message: 'the MLflow backend is not open' }
       if (bytes.length === 0) return { is: 'done' }
       return (await run.send(logMetrics(id, Buffer.from(bytes).toString()), 'log-batch', signal)).outcome
     },

@@ -92,7 +92,7 @@ async function* firstOf(path: string, length: number): AsyncGenerator<Uint8Array
     for (let at = 0; at < length;) {
       const buffer = Buffer.allocUnsafe(Math.min(length - at, MLFLOW_OUTPUT_BATCH_BYTES))
       const { bytesRead } = await file.read(buffer, 0, buffer.length, at)
-      if (bytesRead === 0) throw new Error(`${path} is shorter than it was`)
+      if (bytesRead === 0) throw new Error(`${path} was truncated`)
       yield buffer.subarray(0, bytesRead)
       at += bytesRead
     }

@@ -113,9 +113,9 @@ export class MlflowRun {
 
   private async meet(): Promise<Outcome> {
     const { picture } = this
-    if (picture === null) return { is: 'later', message: 'nothing is known of the run yet' }
+    if (picture === null) return { is: 'later', message: "the run's metadata is not available yet" }
     if (this.client.server === '') {
-      const message = `nothing says where the MLflow server is: set ${SERVER_VARIABLE}, then: rankzero sync`
+      const message = `no MLflow server is configured: set ${SERVER_VARIABLE}, then run rankzero sync`
       return { is: 'later', stuck: true, message }
     }
     const experiment = await this.experiment(this.dialect.experimentOf(picture.project))
@@ -128,7 +128,7 @@ export class MlflowRun {
     const info = objectOf(run['info'])
     if (info['lifecycle_stage'] === 'deleted') {
       this.steps.forget()
-      const message = `run ${String(info['run_id'])} was deleted there: restore it`
+      const message = `run ${String(info['run_id'])} was deleted in MLflow: restore it`
       return { is: 'later', stuck: true, message }
     }
     const data = objectOf(run['data'])
@@ -155,7 +155,7 @@ export class MlflowRun {
       const { experiment_id: id, lifecycle_stage: stage } = objectOf(experiment)
       if (stage !== 'deleted') return String(id)
       this.steps.forget()
-      const message = `experiment ${name} was deleted there: restore it, or name another project`
+      const message = `experiment ${name} was deleted in MLflow: restore it, or choose another project`
       return { is: 'later', stuck: true, message }
     }
     if (code !== 'RESOURCE_DOES_NOT_EXIST') return outcome
@@ -163,7 +163,8 @@ export class MlflowRun {
     if (made.outcome.is === 'done') return String(bodyOf(made.got)['experiment_id'])
     // Another job was faster: it is there the next time.
     const isThere = bodyOf(made.got)['error_code'] === 'RESOURCE_ALREADY_EXISTS'
-    return isThere ? { is: 'later', message: `experiment ${name} is being made`, afterMs: 0 } : made.outcome
+    return isThere ? { is: 'later', message: `experiment ${name} is being created`,
+      afterMs: 0 } : made.outcome
   }
 
   private async make(experiment: string, { run, name, startedAt }: RunStatus): Promise<Json | Outcome> {
@@ -230,7 +231,7 @@ export class MlflowRun {
       const { got, outcome } = await this.send(logInputs(run, datasets), 'runs/log-inputs', signal)
       // Old servers do not have this call.
       if (isOpen(outcome) && !('status' in got && got.status === 404)) return outcome
-      if ('message' in outcome) this.warning = `what the run has read is not shown: ${outcome.message}`
+      if ('message' in outcome) this.warning = `could not record the run's inputs: ${outcome.message}`
       for (const reference of some) this.inputs.add(datasetNameOf(reference))
     }
     return { is: 'done' }

@@ -46,7 +46,7 @@ export class VersionUpload {
   /** @throws CallFailed. */
   async send(): Promise<Outcome> {
     const { run, version, receiptFile } = this.options
-    if (run.id === null) return { is: 'later', message: 'mlflow is not open' }
+    if (run.id === null) return { is: 'later', message: 'the MLflow backend is not open' }
     const own = { id: run.id, root: run.files }
     const isModel = version.type === 'model' && run.dialect.hasRegistry
     const found = isModel ? await this.call(findModelVersions(version)) : {}

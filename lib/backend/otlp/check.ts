@@ -45,19 +45,19 @@ function findingsOf(
   if (!isAnswer(got)) {
     const grpc = whyGrpc(address)
     if (grpc !== null) return [finding('error', grpc.what, grpc.remedy)]
-    return [finding('error', `${address} cannot be asked: ${got.message}`, remedyOf(got, SERVER_VARIABLE)
-      || `check ${SERVER_VARIABLE}, and HTTPS_PROXY if there is a proxy`)]
+    return [finding('error', `cannot reach ${address}: ${got.message}`, remedyOf(got, SERVER_VARIABLE)
+      || `check ${SERVER_VARIABLE}, and HTTPS_PROXY if you use a proxy`)]
   }
   const { status, text } = got
   if (status === 200 && got.body !== null) return []
   if (status === 401 || status === 403) {
-    return [finding('error', `${address} lets nobody in: HTTP ${status}${said(text)}`,
-      'set OTEL_EXPORTER_OTLP_HEADERS=NAME=KEY as its vendor says')]
+    return [finding('error', `${address} denied access: HTTP ${status}${said(text)}`,
+      'set OTEL_EXPORTER_OTLP_HEADERS=NAME=KEY as documented by the vendor')]
   }
   if (kind === 'logs' && (status === 404 || status === 405)) {
-    return [finding('warning', `${address} takes no logs: printed lines stay in the run directory`,
-      'give the collector a pipeline for logs, if you want them there')]
+    return [finding('warning', `${address} does not accept logs: console output remains in the run directory`,
+      'to export console output, add a logs pipeline to the collector')]
   }
-  return [finding('error', `${address} does not answer as a collector: HTTP ${status}${said(text)}`,
-    `check ${SERVER_VARIABLE}: it is the address that OTEL_EXPORTER_OTLP_ENDPOINT has`)]
+  return [finding('error', `${address} does not respond like an OTLP collector: HTTP ${status}${said(text)}`,
+    `set ${SERVER_VARIABLE} to the address that you use for OTEL_EXPORTER_OTLP_ENDPOINT`)]
 }

@@ -63,7 +63,7 @@ export class Collector {
 }
 
 const stuckBy = ({ what, remedy }: Wrong): Outcome =>
-  ({ is: 'later', stuck: true, message: `otlp: ${what}: ${remedy}, then: rankzero sync` })
+  ({ is: 'later', stuck: true, message: `otlp: ${what}: ${remedy}, then run rankzero sync` })
 
 const isMendable = ({ status }: Answer): boolean =>
   (status >= 300 && status < 400) || [401, 402, 403, 404, 405, 407].includes(status)
@@ -81,7 +81,7 @@ function rejectedOf({ body }: Answer, count: number): { rejected?: { part: numbe
   const rejected = Number(partial?.['rejectedDataPoints'] ?? partial?.['rejectedLogRecords'] ?? 0)
   if (!(rejected > 0)) return {}
   const why = String(partial?.['errorMessage'] ?? '')
-  const message = `otlp: ${rejected} of ${count} refused${why === '' ? '' : `: ${why}`}`
+  const message = `otlp: ${rejected} of ${count} rejected${why === '' ? '' : `: ${why}`}`
   return { rejected: { part: Math.min(1, rejected / count), message } }
 }
 
@@ -95,6 +95,7 @@ function headersOf(key: Key): { own: Record<string, string> } | Wrong {
     return { own: Object.fromEntries(pairs.map(([name, value]) => [name.toLowerCase(), value])) }
   }
   return {
-    what: `${HEADERS_VARIABLE} is no list of headers`, remedy: 'write NAME=VALUE,NAME=VALUE, percent-encoded',
+    what: `${HEADERS_VARIABLE} is not a valid list of headers`,
+      remedy: 'write NAME=VALUE,NAME=VALUE, percent-encoded',
   }
 }

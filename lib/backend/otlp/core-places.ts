@@ -30,7 +30,7 @@ const SET = 'set RANKZERO_OTLP_URL=http://HOST:4318'
 
 /** Why it cannot be called, in words that do not repeat a password; null: it can. */
 export function whyUnusable(address: string): Wrong | null {
-  if (address === '') return { what: 'nothing says where the OpenTelemetry collector is', remedy: SET }
+  if (address === '') return { what: 'no OpenTelemetry collector is configured', remedy: SET }
   const what = 'the address of the OpenTelemetry collector'
   if (!/^https?:\/\//i.test(address) || !URL.canParse(address)) {
     return { what: `${what} does not begin with http:// or https://`, remedy: SET }
@@ -38,7 +38,8 @@ export function whyUnusable(address: string): Wrong | null {
   const { username, password, search } = new URL(address)
   if (username === '' && password === '' && search === '') return null
   return {
-    what: `${what} has a user, a password or a query`, remedy: 'put keys into OTEL_EXPORTER_OTLP_HEADERS',
+    what: `${what} must not contain a user name, password or query string`,
+    remedy: 'put credentials in OTEL_EXPORTER_OTLP_HEADERS',
   }
 }
 
@@ -49,7 +50,7 @@ export function whyGrpc(address: string): Wrong | null {
   const { host } = url
   url.port = '4318'
   return {
-    what: `${host} is for OTLP by gRPC, and rankzero speaks HTTP, which collectors have on port 4318`,
+    what: `${host} is an OTLP/gRPC endpoint, but rankzero uses OTLP/HTTP (usually port 4318)`,
     remedy: `set RANKZERO_OTLP_URL=${url.origin}`,
   }
 }

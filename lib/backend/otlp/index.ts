@@ -43,7 +43,7 @@ export function otlpBackend(place: BackendPlace, settings: BackendSettings, acce
   let picture: RunStatus | null = null
   let origin: Origin | null = null
   const open = async (to: Collector): Promise<Outcome> => {
-    if (picture === null) return { is: 'later', message: 'nothing is known of the run yet' }
+    if (picture === null) return { is: 'later', message: "the run's metadata is not available yet" }
     // It stays, so that a run that is renamed goes on in its series.
     origin ??= originOf(place, resource ?? [], picture)
     return to.open()
@@ -74,7 +74,7 @@ export function otlpBackend(place: BackendPlace, settings: BackendSettings, acce
     use: () => ({
       fault: '', calls: metrics.client.calls.view(), link: null,
       warning: [
-        resource === null ? 'OTEL_RESOURCE_ATTRIBUTES is no list of KEY=VALUE, and left out' : '',
+        resource === null ? 'ignoring OTEL_RESOURCE_ATTRIBUTES: it is not a list of KEY=VALUE pairs' : '',
         metrics.client.warning,
       ].filter((text) => text !== '').join('; '),
     }),

@@ -49,7 +49,7 @@ export class BucketSink implements VersionSink {
         const { name, version: number } = (await pushVersions(uploader, offersOf(registry, [version])))[0]!
         if (number === version.version) return
         this.warning = `${name}:${version.version} is ${name}:${number} in ${uploader.store.uri}, because `
-          + 'another store also sends versions of that name'
+          + 'another store also uploads versions with that name'
       } finally {
         registry.close()
       }

@@ -18,10 +18,11 @@ export const imageWriter = (file: AppendFile, parent: string): Writer<StreamAsse
     const content = contentOfAsset(asset)
     if (type !== 'image' || content === null) return file.write(new Uint8Array())
     if (content.size > TENSORBOARD_IMAGE_BYTES_MAX) {
-      return { is: 'refused', message: `${name} has ${content.size} bytes: too many for a page of pictures` }
+      return { is: 'refused', message: `${name} is too large to display as an image (${content.size} bytes)` }
     }
     if (!isThere(parent, content)) {
-      return { is: 'refused', message: `the content of ${name} is on ${host}, which shares no run directory` }
+      return { is: 'refused', message: `the content of ${name} is on ${host}, which does not share the run `
+        + 'directory' }
     }
     const parts: Uint8Array[] = []
     for await (const part of contentOf(parent, content)) parts.push(part)

@@ -39,7 +39,7 @@ export function tensorboardBackend(place: BackendPlace, runDir: string): Backend
   // A run that began with a tag for each rank goes on so.
   const ranks = choice === 'all' && place['ranks'] === 'runs'
     ? new RankWriter(fileIn(), (rank) => fileIn(`rank-${rank}`)) : null
-  const cut = `ranks from ${TENSORBOARD_RANKS_MAX} on have no run of their own in TensorBoard`
+  const cut = `ranks ${TENSORBOARD_RANKS_MAX} and above get no separate TensorBoard run`
   return {
     name: 'tensorboard',
     announce() {},

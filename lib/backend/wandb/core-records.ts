@@ -161,7 +161,7 @@ export class Fields {
       const length = type === 2 ? this.varint() : type === 1 ? 8 : type === 5 ? 4 : 0
       if (type === 0) this.varint()
       this.to = this.from + length
-      if (this.to > data.length) throw new Error('ends within a field')
+      if (this.to > data.length) throw new Error('a record is truncated inside a field')
       if (type === 2) return true
     }
     return false
@@ -170,7 +170,7 @@ export class Fields {
   private varint(): number {
     for (let value = 0, unit = 1; ; unit *= 128) {
       const byte = this.data[this.from++]
-      if (byte === undefined) throw new Error('ends within a number')
+      if (byte === undefined) throw new Error('a record is truncated inside a number')
       value += (byte & 127) * unit
       if (byte < 128) return value
     }

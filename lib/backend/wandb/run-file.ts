@@ -65,7 +65,8 @@ export class RunFile {
       await this.opened()
       const [there, wanted] = [this.mark.upTo[stream] ?? 0, Number(cursor?.['n'] ?? 0)]
       if (there >= wanted) return
-      throw new Error(`has ${there} of the ${wanted} ${stream} that were delivered: put it back as it was`)
+      throw new Error(
+        `has only ${there} of the ${wanted} ${stream} that were delivered: restore the original file`)
     })
   }
 
@@ -146,7 +147,7 @@ export class RunFile {
     if (this.file !== null) return this.file
     const { path } = this
     const first = this.first()
-    if (first === null) throw new Error('nothing is known of the run yet')
+    if (first === null) throw new Error("the run's metadata is not available yet")
     const made = await mkdir(`${dirname(path)}/files`, { recursive: true })
     const file = await open(path, constants.O_RDWR | constants.O_CREAT, 0o666)
     try {

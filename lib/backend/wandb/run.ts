@@ -77,7 +77,7 @@ export class WandbRun {
   }
 
   private async finish(status: string): Promise<Outcome> {
-    if (this.picture === null) return { is: 'later', message: 'nothing is known of the run yet' }
+    if (this.picture === null) return { is: 'later', message: "the run's metadata is not available yet" }
     const picture = this.picture = { ...this.picture, status: this.picture.status ?? status }
     let newest: ReadonlyMap<string, Uint8Array> = new Map()
     const packages = requirementsOf(picture)

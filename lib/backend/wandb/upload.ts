@@ -41,7 +41,8 @@ export class Upload {
 
   /** What keeps the run from being delivered; ''. */
   get fault(): string {
-    return this.isAtWork() ? 'wandb sync is at work, and goes on by itself: rankzero sync waits for it' : ''
+    return this.isAtWork()
+      ? 'wandb sync is still uploading in the background: run rankzero sync to wait for it' : ''
   }
 
   /** To be asked again while it is at work. Nothing is done without a key, or without W&B's package. */
@@ -57,7 +58,7 @@ export class Upload {
     }
     if (this.isStarted) {
       this.isStarted = false
-      const why = this.why || this.said() || 'it ended, and said nothing'
+      const why = this.why || this.said() || 'exited without output'
       return { is: 'later', stuck: true, message: `wandb sync: ${why}` }
     }
     const { key } = this.access

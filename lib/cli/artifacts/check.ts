@@ -18,18 +18,17 @@ interface Flags extends Shared {
 const FILES_SHOWN = 20
 
 export const checkCommand = (): Command => command('check')
-  .summary('what has changed behind references')
-  .description('Lists references again, and names the files that were added (+), removed (-) or changed (~).')
+  .summary('Check referenced files for changes')
+  .description(
+    'List the files behind each reference again and report those added (+), removed (-) or changed (~).')
   .argument('[VERSION]', 'NAME, NAME:VERSION or NAME:ALIAS')
   .option(...PROJECT_OPTION)
-  .option('--run <RUN>', 'what this run has read with run.use()')
-  .option('--json', 'one JSON object per line: of, uri, state, added, removed, changed, same, why')
-  .option('--exit-zero', 'end with 0 also when a reference has changed, or cannot be checked')
-  .addHelpText('after', `
-Without VERSION and --run: versions that are the newest or have an alias, and each URI that a run has read.
-
-Example:
-  rankzero artifacts check --run latest`)
+  .option('--run <RUN>', 'Check the references that this run read with run.use()')
+  .option('--json', 'Print one JSON object per line: of, uri, state, added, removed, changed, same, why')
+  .option('--exit-zero', 'Exit 0 even if a reference has changed or cannot be checked')
+  .addHelpText('after', '\nWithout VERSION or --run, checks the newest versions, versions with an alias,\n'
+    + 'and every URI that a run has read.\n\nExample:\n'
+    + '  rankzero artifacts check --run latest')
   .action(async (version: string | undefined, flags: Flags) => {
     const dir = dirOf(flags)
     const results = await checkReferences(dir, { version, run: flags.run }, projectOf(flags))
@@ -38,7 +37,7 @@ Example:
     await new Promise((written) => process.stdout.write(lines.map((line) => `${line}\n`).join(''), written))
     const bad = results.filter(({ state }) => state !== 'same').length
     if (bad === 0 || flags.exitZero === true) return
-    const what = `${count(bad)} of ${plural(results.length, 'reference')} changed, or could not be checked`
+    const what = `${count(bad)} of ${plural(results.length, 'reference')} changed or could not be checked`
     throw new RankzeroError('CHANGED', what, 'restore the files, or log the reference again as a new version')
   })
 
@@ -50,8 +49,8 @@ function linesOf({ of, uri, state, why, added, removed, changed, same }: Checked
       `  ~ ${after.uri}  ${size(before.size ?? 0)} → ${size(after.size ?? 0)}`),
   ]
   return [
-    `${of}  ${uri}  ${state}: ${why ?? `${plural(same, 'file')} as before`}`,
+    `${of}  ${uri}  ${state}: ${why ?? `${plural(same, 'file')} unchanged`}`,
     ...files.slice(0, FILES_SHOWN),
-    ...files.length > FILES_SHOWN ? [`  … ${count(files.length - FILES_SHOWN)} more (--json has all)`] : [],
+    ...files.length > FILES_SHOWN ? [`  … ${count(files.length - FILES_SHOWN)} more (--json lists all)`] : [],
   ]
 }

@@ -35,37 +35,37 @@ const more = (one: string, all: string[] = []): string[] => [...all, one]
 const HOUR_MS = 3_600_000
 
 export const gcCommand = (): Command => command('gc')
-  .summary('removes versions that no rule keeps, and what nothing needs any more')
-  .description('Removes versions that no rule keeps. A day later, gc frees what nothing has needed since.')
-  .option('--dry-run', 'change nothing: say what would go, why the others stay, and what that frees')
-  .option('--keep <RULE>', 'in place of the setting keep; may be given again', more)
-  .option('--project <P>', 'apply the rules to this project only (default: the setting project, else all)')
-  .option('--undelivered', 'let the rules remove versions, too, that a backend has not received yet')
-  .option('--grace <H>', `hours that files stay after nothing needs them (default: ${GC_GRACE_MS / HOUR_MS})`)
-  .option('--assets-of <RUN>', 'let the assets of a run go, too, that has ended; may be given again', more)
-  .option('--strays', 'let files go, too, that belong to no version and to no run of this directory')
+  .summary('Remove old versions and unreferenced files')
+  .description('Remove versions that no retention rule keeps. A later gc deletes files that have been '
+    + 'unreferenced for a day.')
+  .option('--dry-run', 'Show what would be removed, why the rest is kept and how much space would be freed')
+  .option('--keep <RULE>', 'Apply this retention rule instead of the keep setting (repeatable)', more)
+  .option('--project <P>',
+    'Apply the rules to this project only (default: the project setting, otherwise all)')
+  .option('--undelivered', 'Allow removing versions that a backend has not received yet')
+  .option('--grace <H>', `Keep unreferenced files for this many hours (default: ${GC_GRACE_MS / HOUR_MS})`)
+  .option('--assets-of <RUN>', 'Also remove the assets of this finished run (repeatable)', more)
+  .option('--strays', 'Also remove files that belong to no version or run in this directory')
   .option(...REMOTE_OPTION)
-  .option('--json', 'one JSON object: versions, frees, freed, waiting, strays')
-  .addHelpText('after', `
-Rules, the first whose name fits decides (* fits any characters); a name without a rule keeps all:
-  'net: last 5'                  the newest complete versions
-  'net: best 3 min val/loss'     by a metric at the version's own step; or max
-  'net: younger 7d'              also min, h, w
-  'ckpt*: last 2, best 1 max acc, younger 12h'
-These stay whatever the rules say: the newest, what has an alias, what a run that lives needs, what a
-backend has yet to get, and what another version that stays was made from. Each project is counted on its
-own. 'best' keeps versions that lack the metric; if all lack it, gc fails and removes nothing.
-
-Example:
-  rankzero artifacts gc --dry-run --keep 'net: last 5'`)
+  .option('--json', 'Print one JSON object: versions, frees, freed, waiting, strays')
+  .addHelpText('after', '\nThe first rule that matches a name applies (* is a wildcard). Without a match, '
+    + 'all versions are kept.\n'
+    + "  'net: last 5'                  the newest complete versions\n"
+    + "  'net: best 3 min val/loss'     by a metric at the version's own step; min or max\n"
+    + "  'net: younger 7d'              other units: min, h, w\n"
+    + "  'ckpt*: last 2, best 1 max acc, younger 12h'\n"
+    + 'Always kept: the newest version, versions with an alias, versions that a live run uses, undelivered\n'
+    + "versions, and the inputs of kept versions. Rules apply to each project separately. 'best' keeps\n"
+    + 'versions that lack the metric; if all lack it, gc fails and removes nothing.\n\nExample:\n'
+    + "  rankzero artifacts gc --dry-run --keep 'net: last 5'")
   .action(async (flags: Flags) => {
     const [report, strays, snapshots = 0] =
       flags.remote === undefined ? inStore(flags) : await inBucket(flags)
     const hint = strays.size === 0 || flags.strays === true ? ''
-      : `${size(sum(strays))} in ${plural(strays.size, 'file')} of no version and no run here: `
-        + '--strays lets them go, too\n'
+      : `${size(sum(strays))} in ${plural(strays.size, 'file')} not used by any version or run here: remove `
+        + 'with --strays\n'
     const snapshotHint = snapshots === 0 ? ''
-      : `no run here waits for ${plural(snapshots, 'snapshot')} of run.artifact(): remove with --strays\n`
+      : `${plural(snapshots, 'snapshot')} of run.artifact() not used by any run here: remove with --strays\n`
     process.stdout.write(flags.json === true ? `${JSON.stringify(jsonOf(report, strays))}\n`
       : gcText(printableAll(report), flags.dryRun === true) + hint + snapshotHint)
   })
@@ -108,11 +108,12 @@ function act(
 
 function graceOf({ grace }: Flags, living: readonly string[]): number {
   const ms = grace === undefined ? GC_GRACE_MS : Number(grace) * HOUR_MS
-  if (!(ms >= 0)) throw new RankzeroError('USAGE', `--grace is '${grace}'`, 'give hours, as --grace 24')
+  if (!(ms >= 0)) throw new RankzeroError('USAGE', `invalid --grace '${grace}'`,
+    'specify a number of hours, such as --grace 24')
   if (ms > ASSET_SEND_MS || living.length === 0) return ms
   throw new RankzeroError('USAGE',
-    `--grace ${grace} is less than an upload may take, and run ${living[0]} lives`,
-    `wait for its end, finish it with rankzero sync, or give more than ${ASSET_SEND_MS / HOUR_MS}`)
+    `--grace ${grace} is shorter than an upload may take, and run ${living[0]} is still live`,
+    `wait for the run to end, finish it with rankzero sync, or set --grace above ${ASSET_SEND_MS / HOUR_MS}`)
 }
 
 function optionsOf(
@@ -122,7 +123,7 @@ function optionsOf(
   const forgotten = new Set((flags.assetsOf ?? []).map((run) => findRun(dir, run).run))
   const stillLives = living.find((run) => forgotten.has(run))
   if (stillLives !== undefined) {
-    throw new RankzeroError('USAGE', `run ${stillLives} has not ended, or something of it is not delivered`,
+    throw new RankzeroError('USAGE', `run ${stillLives} has not ended or has undelivered data`,
       `finish it first: rankzero sync ${stillLives}`)
   }
   const contents = (some: readonly RunAssets[]): string[] =>

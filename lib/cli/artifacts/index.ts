@@ -19,17 +19,15 @@ interface Flags extends RemoteFlags {
 }
 
 const VERSION = 'NAME, NAME:VERSION or NAME:ALIAS'
-const JSON_HELP = 'one JSON object'
+const JSON_HELP = 'Print one JSON object'
 
 export const artifactsCommand = (): Command => bare('artifacts').helpCommand(false)
-  .summary('versions of models, data sets and other files')
-  .description('Lists, gives back, names and cleans up what runs have kept with run.artifact().')
-  .addHelpText('after', `
-A version is written net (the newest complete one), net:3, or net:production (an alias).
-Where projects share a name, write PROJECT/net or give --project.
-
-Example:
-  rankzero artifacts get net:production --out ./model`)
+  .summary('Manage versioned models, datasets and other files')
+  .description('List, download, label and clean up the artifacts that runs logged with run.artifact().')
+  .addHelpText('after', '\nRefer to a version as net (the newest complete one), net:3 or net:production (an '
+    + 'alias).\n'
+    + 'If several projects use a name, write PROJECT/net or pass --project.\n\nExample:\n'
+    + '  rankzero artifacts get net:production --out ./model')
   .addCommand(listCommand())
   .addCommand(getCommand())
   .addCommand(pushCommand())
@@ -51,34 +49,32 @@ function write<T extends object>(flags: Flags, value: T, text: (printable: T) =>
 
 function getCommand(): Command {
   return command('get')
-    .summary('the files of a version as a directory')
-    .description('Copies the files of a version into DIR, each checked against its digest: all, or none.')
+    .summary('Copy the files of a version into a directory')
+    .description(
+      'Copy the files of a version into DIR and verify their digests. On failure, nothing is written.')
     .argument('<VERSION>', VERSION)
-    .requiredOption('--out <DIR>', 'directory that is empty or not there')
+    .requiredOption('--out <DIR>', 'Write to this directory, which must be empty or not exist')
     .option(...REMOTE_OPTION)
     .option(...PROJECT_OPTION)
     .option('--json', `${JSON_HELP}: name, version, digest, out, files, bytes, references`)
-    .addHelpText('after', `
-References have no bytes here; they are named on stderr.
-
-Example:
-  rankzero artifacts get net:3 --out ./model`)
+    .addHelpText('after', '\nReferenced files are not copied; they are listed on stderr.\n\nExample:\n'
+      + '  rankzero artifacts get net:3 --out ./model')
     .action(async (reference: string, flags: Flags & { out: string }) => {
       const artifacts = localOrRemote(flags)
       const { name, version, digest } = await artifacts.find(reference)
       const done = await artifacts.get(`${name}:${version}`, flags.out)
       write(flags, { name, version, digest, ...done }, ({ files, bytes, out }) =>
         `${name}:${version}  ${plural(files, 'file')}, ${size(bytes)}, in ${out}\n`)
-      for (const { path, uri } of done.references) say(`${path} is a reference, and was not copied: ${uri}`)
+      for (const { path, uri } of done.references) say(`${path} is a reference and was not copied: ${uri}`)
     })
 }
 
 function aliasCommand(): Command {
   return command('alias')
-    .summary('moves an alias to a version')
-    .description('Lets an alias point to this version, and to no other of that name.')
+    .summary('Point an alias at a version')
+    .description('Point an alias at this version, moving it from any other version of the artifact.')
     .argument('<VERSION>', VERSION)
-    .argument('<ALIAS>', 'such as production')
+    .argument('<ALIAS>', 'Alias name, such as production')
     .option(...REMOTE_OPTION)
     .option(...PROJECT_OPTION)
     .option('--json', `${JSON_HELP}: the version`)
@@ -87,13 +83,13 @@ Example:
   rankzero artifacts alias net:3 production`)
     .action(async (reference: string, alias: string, flags: Flags) => write(
       flags, await localOrRemote(flags).alias(reference, alias),
-      ({ name, version }) => `${name}:${alias} is ${name}:${version}\n`))
+      ({ name, version }) => `${name}:${alias} now points to ${name}:${version}\n`))
 }
 
 function tagCommand(): Command {
   return command('tag')
-    .summary('gives a version tags, or takes them')
-    .description('Sets tags of a version; KEY= removes one.')
+    .summary('Set or remove the tags of a version')
+    .description('Set tags on a version. KEY= removes a tag.')
     .argument('<VERSION>', VERSION)
     .argument('<KEY=VALUE...>')
     .option(...PROJECT_OPTION)
@@ -110,13 +106,13 @@ Example:
 function pairOf(tag: string): [string, string | null] {
   const at = tag.indexOf('=')
   if (at > 0) return [tag.slice(0, at), tag.slice(at + 1) || null]
-  throw new RankzeroError('USAGE', `the tag is '${tag}'`, 'write KEY=VALUE, or KEY= to remove it')
+  throw new RankzeroError('USAGE', `invalid tag '${tag}'`, 'write KEY=VALUE, or KEY= to remove it')
 }
 
 function diffCommand(): Command {
   return command('diff')
-    .summary('files that differ between two versions')
-    .description('Names the files that were added (+), removed (-) and changed (~) from A to B.')
+    .summary('Compare the files of two versions')
+    .description('List the files that were added (+), removed (-) or changed (~) from A to B.')
     .argument('<A>', VERSION)
     .argument('<B>', VERSION)
     .option(...PROJECT_OPTION)
@@ -129,8 +125,8 @@ Example:
 
 function lineageCommand(): Command {
   return command('lineage')
-    .summary('what a version was made from, and what was made from it')
-    .description('Follows what runs have said with run.use(), in both directions.')
+    .summary('Show the inputs of a version and what was derived from it')
+    .description('Show the upstream and downstream lineage that runs recorded with run.use().')
     .argument('<VERSION>', VERSION)
     .option(...PROJECT_OPTION)
     .option('--json', `${JSON_HELP}: version, madeFrom, usedBy`)
@@ -143,10 +139,10 @@ Example:
 
 function auditCommand(): Command {
   return command('audit')
-    .summary('who moved, tagged and removed what, and when')
-    .description('Lists every change of an alias or a tag, and every removal, the oldest first.')
+    .summary('Show the history of aliases, tags and removals')
+    .description('List every alias change, tag change and removal, oldest first.')
     .option(...REMOTE_OPTION)
-    .option('--json', 'one JSON object per line: at, who, what, name, version, detail')
+    .option('--json', 'Print one JSON object per line: at, who, what, name, version, detail')
     .addHelpText('after', `
 Example:
   rankzero artifacts audit --json`)

@@ -21,20 +21,17 @@ type Group = typeof GROUPS[number]
 const ASSETS = 'assets of runs'
 
 export const listCommand = (): Command => command('list')
-  .summary('names with what they store, or the versions of one')
-  .description('Lists what is stored by name, run or type; with NAME, the versions of that artifact.')
-  .argument('[NAME]', 'name of an artifact, or PROJECT/NAME')
+  .summary('List artifacts and their sizes, or the versions of one')
+  .description('List storage use by name, run or type. With NAME, list the versions of that artifact.')
+  .argument('[NAME]', 'Artifact name, or PROJECT/NAME')
   .option('--by <what>', GROUPS.join(', '), 'name')
   .option(...REMOTE_OPTION)
   .option(...PROJECT_OPTION)
-  .option('--json', 'one JSON object per line')
-  .addHelpText('after', `
-Columns:
-  stored     bytes of all that it has, equal files once
-  only here  … of those that nothing else in the list needs
-
-Example:
-  rankzero artifacts list net`)
+  .option('--json', 'Print one JSON object per line')
+  .addHelpText('after', '\nColumns:\n'
+    + '  stored     total size, counting identical files once\n'
+    + '  exclusive  size of the files that no other row uses\n\nExample:\n'
+    + '  rankzero artifacts list net')
   .action(async (name: string | undefined, flags: Flags) => {
     process.stdout.write(await (name === undefined ? listStorage(flags) : listVersions(name, flags)))
   })
@@ -66,7 +63,7 @@ async function listVersions(name: string, flags: Flags): Promise<string> {
 function groupOf(by = 'name'): Group {
   const found = GROUPS.find((one) => one === by)
   if (found !== undefined) return found
-  throw new RankzeroError('USAGE', `--by is '${by}'`, `give one of: ${GROUPS.join(', ')}`)
+  throw new RankzeroError('USAGE', `invalid --by '${by}'`, `use one of: ${GROUPS.join(', ')}`)
 }
 
 function holders(registry: Registry, dir: string, by: Group): Holder[] {

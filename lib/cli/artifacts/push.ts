@@ -7,12 +7,13 @@ import type { Pushed } from '../../reader/artifacts/remote.ts'
 import { size } from './text.ts'
 
 export const pushCommand = (): Command => command('push')
-  .summary('sends versions to an S3 bucket')
-  .description('Sends versions with their aliases and tags to an S3 bucket. No file is sent twice.')
+  .summary('Upload versions to an S3 bucket')
+  .description(
+    'Upload versions with their aliases and tags to an S3 bucket, skipping files that it already has.')
   .argument('[VERSION...]', 'NAME, NAME:VERSION or NAME:ALIAS (default: all complete versions)')
-  .option(REMOTE_OPTION[0], 's3://BUCKET/PREFIX (default: RANKZERO_S3_URL)')
+  .option(REMOTE_OPTION[0], 'Upload to s3://BUCKET/PREFIX (default: RANKZERO_S3_URL)')
   .option(...PROJECT_OPTION)
-  .option('--json', 'one JSON object: remote, versions, sent')
+  .option('--json', 'Print one JSON object: remote, versions, sent')
   .addHelpText('after', `
 Example:
   rankzero artifacts push net:production --remote s3://models/team`)

@@ -9,10 +9,10 @@ export interface RemoteFlags extends Shared {
   project?: string
 }
 
-export const REMOTE_OPTION = ['--remote <URL>', 'use s3://BUCKET/PREFIX in place of the local store'] as const
+export const REMOTE_OPTION = ['--remote <URL>', 'Use s3://BUCKET/PREFIX instead of the local store'] as const
 
 export const PROJECT_OPTION =
-  ['--project <P>', 'project of a bare NAME (default: the setting project)'] as const
+  ['--project <P>', 'Look up a bare NAME in this project (default: the project setting)'] as const
 
 export const projectOf = ({ project }: RemoteFlags): string | undefined =>
   callerProject({ ...commandSources(), flags: { project } })

@@ -49,8 +49,8 @@ export function neededBy<Item>({ run, dir }: FoundRun, read: (ledger: Ledger) =>
     }
   } catch (error) {
     if ((error as RankzeroError).detail?.['errno'] === 'ENOENT') return []
-    throw new RankzeroError('LEDGER', `it cannot be told which files run ${run} needs: ${messageOf(error)}`,
-      `nothing was removed; mend ${dir}, or move it away if nobody needs it`, { cause: error })
+    throw new RankzeroError('LEDGER', `cannot determine which files run ${run} needs: ${messageOf(error)}`,
+      `nothing was removed; repair ${dir}, or move it elsewhere if it is no longer needed`, { cause: error })
   }
 }
 

@@ -19,7 +19,7 @@ export function size(bytes: number): string {
 export const time = (ms: number): string => new Date(ms).toISOString().slice(0, 16).replace('T', ' ')
 
 export function storageText(by: string, rows: readonly Storage[]): string {
-  return table([by, 'versions', 'stored', 'only here'], rows.map(({ group, versions, bytes, own }) =>
+  return table([by, 'versions', 'stored', 'exclusive'], rows.map(({ group, versions, bytes, own }) =>
     [group, count(versions), size(bytes), size(own)]))
 }
 
@@ -31,14 +31,14 @@ export function versionsText(versions: readonly Version[], latest: ReadonlySet<s
     const values = Object.entries(one.metrics).slice(0, VALUES_SHOWN)
       .map(([name, value]) => `${name} ${brief(value)}`)
     if (values.length > 0 && !one.metricsVerified) values.push('(unverified)')
-    const state = one.state === 'complete' ? [] : [`incomplete: no part of rank ${one.missing.join(', ')}`]
+    const state = one.state === 'complete' ? [] : [`incomplete: missing rank ${one.missing.join(', ')}`]
     const tags = Object.entries(one.tags).map(([key, value]) => `${key}=${value}`)
     return [
       `${labelOf(one)}:${one.version}`, aliases.join(', ') || null, time(one.at), one.run, one.step,
       count(one.files), size(one.bytes), [...state, ...values, ...tags].join(', '),
     ]
   })
-  return table(['version', 'aliases', 'made', 'run', 'step', 'files', 'size', 'values'], rows)
+  return table(['version', 'aliases', 'created', 'run', 'step', 'files', 'size', 'values'], rows)
 }
 
 const fileText = ({ path, size: bytes, uri }: ArtifactFile): string =>
@@ -49,7 +49,7 @@ export function diffText({ added, removed, changed, same }: Diff): string {
     ...removed.map((file) => style('red', `- ${fileText(file)}`)),
     ...added.map((file) => style('green', `+ ${fileText(file)}`)),
     ...changed.map(({ before, after }) => `~ ${fileText(before)} → ${after.uri ?? size(after.size ?? 0)}`),
-    `${plural(same, 'file')} ${same === 1 ? 'is' : 'are'} the same`,
+    `${plural(same, 'file')} unchanged`,
   ].map((line) => `${line}\n`).join('')
 }
 
@@ -57,34 +57,35 @@ export function lineageText({ version, madeFrom, usedBy }: Lineage): string {
   const lines = (steps: readonly Step[], depth: number): string[] => steps.flatMap(({ what, run, further }) =>
     [`${'  '.repeat(depth)}${what}${run === null ? '' : `  (run ${run})`}`, ...lines(further, depth + 1)])
   return [
-    `${style('bold', `${version.name}:${version.version}`)}  made by run ${version.run}`,
-    'from', ...madeFrom.length === 0 ? ['  nothing that the run has said'] : lines(madeFrom, 1),
-    'used for', ...usedBy.length === 0 ? ['  nothing yet'] : lines(usedBy, 1),
+    `${style('bold', `${version.name}:${version.version}`)}  created by run ${version.run}`,
+    'inputs', ...madeFrom.length === 0 ? ['  no recorded inputs'] : lines(madeFrom, 1),
+    'used by', ...usedBy.length === 0 ? ['  no recorded uses'] : lines(usedBy, 1),
   ].map((line) => `${line}\n`).join('')
 }
 
 export function auditText(lines: readonly AuditLine[]): string {
   const rows = lines.map(({ at, who, what, name, version, detail }) =>
     [new Date(at).toISOString(), who, what, version === null ? name : `${name}:${version}`, detail])
-  return table(['time', 'who', 'what', 'version', 'detail'], rows)
+  return table(['time', 'actor', 'action', 'version', 'detail'], rows)
 }
 
 export function gcText({ verdicts, frees, freed, waiting }: GcReport, isDry: boolean): string {
   const [go, free, wait] = isDry
-    ? ['would go', 'would be free at once', 'would wait'] : ['gone', 'freed', 'wait']
+    ? ['would be removed', 'would be freed now', 'would be freed after the grace period']
+    : ['removed', 'freed', 'to be freed after the grace period']
   const labelOf = labelerOf(verdicts.map(({ version }) => version))
   const rows = verdicts.map(({ version, keep, rule }) => [
-    `${labelOf(version)}:${version.version}`, keep.length > 0 ? 'stays' : style('red', go),
+    `${labelOf(version)}:${version.version}`, keep.length > 0 ? 'kept' : style('red', go),
     size(version.bytes),
     keep.length > 0 ? keep.join(', ') : rule === null ? '--assets-of' : `rule ${rule.text}`,
   ])
   const going = verdicts.filter(({ keep }) => keep.length === 0).length
   const names = Object.entries(frees).filter(([, bytes]) => bytes > 0)
-  const until = waiting.until === null ? '' : `, and may go from ${time(waiting.until)} UTC on`
+  const until = waiting.until === null ? '' : ` (from ${time(waiting.until)} UTC)`
   return [
-    ...rows.length === 0 ? [] : [table(['version', '', 'size', 'why'], rows), '\n'],
+    ...rows.length === 0 ? [] : [table(['version', '', 'size', 'reason'], rows), '\n'],
     `${plural(going, 'version')} ${go}\n`,
-    ...names.map(([name, bytes]) => `  ${name}: ${size(bytes)} that nothing else needs\n`),
+    ...names.map(([name, bytes]) => `  ${name}: ${size(bytes)} no longer referenced\n`),
     `${size(freed.bytes)} in ${plural(freed.contents, 'file')} ${free}\n`,
     `${size(waiting.bytes)} in ${plural(waiting.contents, 'file')} ${wait}${until}\n`,
   ].join('')

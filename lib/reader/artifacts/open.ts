@@ -29,7 +29,7 @@ function within<T>(dir: string, work: (registry: Registry) => T, make = false): 
 }
 
 const noArtifacts = (dir: string): RankzeroError => new RankzeroError('NO_SUCH_ARTIFACT',
-  `no artifact in ${resolve(dir)}`, 'say where the run directories are with --dir or RANKZERO_DIR')
+  `no artifacts in ${resolve(dir)}`, 'set --dir or RANKZERO_DIR to the directory that contains the runs')
 
 /** Undefined if nothing sets a project: a name that several projects have is then ambiguous. */
 export function callerProject(sources: Sources): string | undefined {
@@ -52,8 +52,8 @@ export function versionOf(registry: Registry, reference: string, project?: strin
   const labelOf = labelerOf(everything)
   const names = [...new Set(everything.map(labelOf))]
   const name = all.every((one) => one.project === all[0]!.project) ? all.map(labelOf)[0] : all[0]!.name
-  const remedy = all.length === 0 ? `there are: ${names.slice(0, 8).join(', ') || 'none'}`
-    : `${name} has the versions ${all.slice(-8).map(({ version }) => version).join(', ')}, and the aliases `
+  const remedy = all.length === 0 ? `available artifacts: ${names.slice(0, 8).join(', ') || 'none'}`
+    : `${name} has versions ${all.slice(-8).map(({ version }) => version).join(', ')}; aliases: `
       + (all.flatMap(({ aliases }) => aliases).join(', ') || 'none')
   const what = `no artifact ${JSON.stringify(reference)} in ${registry.parent}`
   throw new RankzeroError('NO_SUCH_ARTIFACT', what, remedy)

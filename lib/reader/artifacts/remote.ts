@@ -123,7 +123,8 @@ export class RemoteArtifacts {
   /** Moves the alias in the bucket only. */
   async alias(reference: string, alias: string): Promise<Version> {
     const why = whyNoAlias(alias)
-    if (why !== null) throw new RankzeroError('USAGE', `no version can have it: ${why}`, 'take another alias')
+    if (why !== null) throw new RankzeroError('USAGE', `invalid alias: ${why}`,
+      'choose another alias')
     const { name, version } = await this.#ask((store) => store.update((index) => {
       const entry = findEntry(index, reference, store.uri, this.#project)
       moveAlias(index, entry, alias, Math.max(store.now(), movedAt(index.entries, entry, alias) + 1))
@@ -142,6 +143,6 @@ export class RemoteArtifacts {
 function mustBeComplete(found: Version): Version {
   const { name, version, missing } = found
   if (missing.length === 0) return found
-  throw new RankzeroError('USAGE', `${name}:${version} lacks the files of rank ${missing.join(', ')}`,
+  throw new RankzeroError('USAGE', `${name}:${version} is missing the files of rank ${missing.join(', ')}`,
     'push a complete version')
 }
