@@ -51,5 +51,5 @@ export const diskFaultText = ({ fault, remedy }: Pick<DiskFault, 'fault' | 'reme
 
 /** `sync` is the command that delivers the run. */
 export const fullDiskRemedy = (sync: string): string =>
-  'pending points wait on their node, and can be lost if it or its container stops. '
-  + `Free space, then run: ${sync}`
+  'pending points are stored only on their node and can be lost if the node or its container stops. '
+    + `Free some disk space, then run: ${sync}`

@@ -198,19 +198,20 @@ function readTexts(
 export function decodeHeader(bytes: Buffer, path: string): Header {
   const bad = (what: string, remedy: string): RankzeroError =>
     new RankzeroError('DAMAGED', `${path}: ${what}`, remedy)
-  const aside = 'move the file away; without its header its records cannot be attributed'
+  const aside = 'move the file elsewhere; without a valid header, its records cannot be assigned to a run'
   if (bytes.length < PAGE_BYTES || bytes.toString('latin1', 0, 8) !== MAGIC) throw bad('not a journal', aside)
   const version = bytes.readUInt32LE(HEADER.version)
   if (version !== VERSION) {
-    throw bad(`journal format ${version}, this is ${VERSION}`, 'use the rankzero version that wrote it')
+    throw bad(`unsupported journal format ${version} (this version reads format ${VERSION})`,
+      'use the rankzero version that wrote it')
   }
   const originBytes = bytes.readUInt32LE(HEADER.originBytes)
   const used = HEADER.text + originBytes + bytes.readUInt32LE(HEADER.directoriesBytes)
   if (used > bytes.length || headerCrc(bytes, used) !== bytes.readUInt32LE(HEADER.crc)) {
-    throw bad('the header fails its checksum', aside)
+    throw bad('the header checksum does not match', aside)
   }
   const texts = readTexts(bytes, HEADER.text + originBytes, used)
-  if (texts === null) throw bad('the header does not say whose it is', aside)
+  if (texts === null) throw bad('the header does not identify its run', aside)
   return {
     ...texts,
     ringBytes: bytes.readUInt32LE(HEADER.ringBytes),

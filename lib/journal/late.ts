@@ -34,8 +34,8 @@ export class LateWriter extends Writer {
     this.#say = say
     this.#answered = answered
     const remedy = error instanceof RankzeroError ? ` ${error.remedy}` : ''
-    say('no journal could be opened, so what this rank logs is lost, and counted, until one can (tried every '
-      + `${LATE_RETRY_MS / 1000} s): ${messageOf(error)}.${remedy}`)
+    say("cannot open a journal, so this rank's values are dropped and counted as lost "
+      + `(retrying every ${LATE_RETRY_MS / 1000} s): ${messageOf(error)}.${remedy}`)
   }
 
   override payload(kind: Kind, body: object, time: number): boolean {
@@ -58,7 +58,8 @@ export class LateWriter extends Writer {
 
   override close(): void {
     if (this.path === '') {
-      this.#say(`no journal could be opened: ${this.lost} values were not recorded, and nothing else.`)
+      this.#say('no journal could be opened before the run ended: '
+        + `all data of this rank was lost, including ${this.lost} values.`)
     } else if (this.#waiting.length > 0) {
       this.#say(`the journal is full: ${this.#waiting.length} parameters or texts were not recorded.`)
     }
@@ -70,8 +71,8 @@ export class LateWriter extends Writer {
     this.#lookAt = monotonicMs() + LATE_RETRY_MS
     try {
       this.move(findPlace(this.#options, (disk) => this.#answered.has(disk)))
-      this.#say(`a journal could be opened: this rank is recorded from now on; ${this.lost} values before `
-        + 'are lost, and counted.')
+      this.#say('the journal is now open and this rank is being recorded; '
+        + `${this.lost} earlier values are counted as lost.`)
     } catch {
       // The next look goes by the answers to this question.
       this.#answered.clear()

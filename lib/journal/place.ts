@@ -104,9 +104,9 @@ export function findPlace(
   }
   for (const directory of placesOf(o)) {
     try {
-      if (!isInMemory(directory) && !answers(directory)) throw new Error('its disk does not answer')
+      if (!isInMemory(directory) && !answers(directory)) throw new Error('the file system is not responding')
       own(directory, o.say)
-      if (directory === shm && !roomy(shm, ringBytes, ranks)) throw new Error('too little is free')
+      if (directory === shm && !roomy(shm, ringBytes, ranks)) throw new Error('not enough free space')
       const mapped = directory === shm && mayMap(shm, o.env) ? ringBytes : 0
       const directories = directory === shm ? [shm, ...pending] : pending
       return create(o, directory, mapped, mayUse, kept ?? { cells: NOTHING, ring: NOTHING, directories })
@@ -116,8 +116,8 @@ export function findPlace(
   }
   throw new RankzeroError(
     'JOURNAL',
-    `no directory takes a journal (${refusals.join('; ')})`,
-    'make one of them writable, or set RANKZERO_SHM_DIR or RANKZERO_DIR to a directory that is',
+    `cannot create a journal in any of these directories (${refusals.join('; ')})`,
+    'make one of them writable, or set RANKZERO_SHM_DIR or RANKZERO_DIR to a writable directory',
   )
 }
 
@@ -132,7 +132,7 @@ function own(directory: string, say: JournalOptions['say']): void {
   makeDirectory(directory)
   const why = whyNotOurs(directory)
   if (why === null) return
-  say?.(`the journal goes elsewhere: ${why}`)
+  say?.(`using another directory for the journal: ${why}`)
   throw new Error(why)
 }
 

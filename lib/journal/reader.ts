@@ -59,7 +59,8 @@ export function openReader(path: string, beside: readonly string[] = []): Journa
     fd = openOwn(path, 'r+')
   } catch (error) {
     const gone = errnoOf(error) === 'ENOENT'
-    const remedy = gone ? 'it was delivered and removed meanwhile' : 'check its owner and mode'
+    const remedy = gone ? 'no action is needed if the journal was already delivered and removed'
+      : 'check its owner and mode'
     throw new RankzeroError('JOURNAL', `${path}: ${messageOf(error)}`, remedy, { cause: error })
   }
   try {
@@ -259,7 +260,7 @@ class Reader implements JournalReader {
     const text = Buffer.from(run)
     if (text.length > RUN_BYTES_MAX) {
       const remedy = `use at most ${RUN_BYTES_MAX} bytes`
-      throw new RankzeroError('USAGE', `run id of ${text.length} bytes: ${run}`, remedy)
+      throw new RankzeroError('USAGE', `the run ID is too long (${text.length} bytes): ${run}`, remedy)
     }
     writeSync(this.#files.fd, text, 0, text.length, HEADER.run + 4)
     // The length last: a reader sees no run id or the whole one.

@@ -89,7 +89,9 @@ export class Versions {
 }
 
 function useBody(dir: string, reference: string): { body: ArtifactUse; path: string | null } {
-  if (typeof reference !== 'string') throw new Error('it must be a string, as digits:latest or s3://…')
+  if (typeof reference !== 'string') {
+    throw new Error('the reference must be a string, such as digits:latest or s3://bucket/key')
+  }
   if (isUri(reference)) {
     return { body: { use: reference }, path: reference.startsWith('file:') ? fileURLToPath(reference) : null }
   }
@@ -127,13 +129,13 @@ function placed(
       statSync(path)
     } catch (error) {
       if (errnoOf(error) !== 'ENOENT') throw error
-      throw new Error(`${name}: there is no ${path}`, { cause: error })
+      throw new Error(`${name}: ${path} does not exist`, { cause: error })
     }
     return { path }
   }
   const { uri } = (source ?? {}) as Partial<AssetReference>
   if (typeof uri === 'string') return { uri, ...referred(source, false) }
-  throw new Error(`${name}: it is not a path, bytes or { uri }`)
+  throw new Error(`${name}: the source must be a path, bytes or { uri }`)
 }
 
 /** `begun`: what was committed before is of an earlier life of the run. */

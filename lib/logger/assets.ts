@@ -21,7 +21,7 @@ export function assetBody(
   const bytes = source instanceof Uint8Array
     ? Buffer.from(source.buffer, source.byteOffset, source.length) : null
   if (!file && bytes === null && typeof (source as AssetReference | null)?.uri !== 'string') {
-    throw new Error('it is not a path, bytes or { uri }')
+    throw new Error('the source must be a path, bytes or { uri }')
   }
   const uri = file || bytes !== null ? null : (source as AssetReference).uri
   const { name = file ? basename(source) : uri === null ? 'data' : basename(uri.split(/[?#]/)[0]!) } = options
@@ -40,7 +40,7 @@ export function described({ name, type = 'asset', step = null, metadata }: {
     throw new Error(`${name}: its type must have 1 to ${ASSET_TYPE_CHARS_MAX} characters`)
   }
   if (step !== null && !(Number.isInteger(step) && step >= 0 && step <= STEP_MAX)) {
-    throw new Error(`${name}: its step must be a whole number from 0 to 2^53-1`)
+    throw new Error(`${name}: its step must be an integer from 0 to 2^53-1`)
   }
   if (metadata === undefined || metadata === null) return { name, type, step }
   const copy = plain(metadata)
@@ -57,7 +57,7 @@ export function referred(reference: AssetReference, hashes = true): Pick<Asset, 
     throw new Error(`a URI must have 1 to ${ASSET_URI_CHARS_MAX} characters`)
   }
   const isSize = size === undefined || (Number.isSafeInteger(size) && size >= 0)
-  if (!isSize) throw new Error(`${uri}: its size must be a whole number of bytes`)
+  if (!isSize) throw new Error(`${uri}: its size must be a non-negative integer (bytes)`)
   if (sha256 !== undefined && !/^[0-9a-f]{64}$/.test(sha256)) {
     throw new Error(`${uri}: its sha256 must be 64 hex digits`)
   }

@@ -116,7 +116,7 @@ function writeCounts(
     const given = options?.step
     const step = given === undefined || given === null ? null : stepOf(given)
     if (!isName(name)) throw new Error('a name must have 1 to 1,024 characters')
-    if (step === -1) throw new Error('its step must be a whole number from 0 to 2^53-1')
+    if (step === -1) throw new Error('its step must be an integer from 0 to 2^53-1')
     recorder.counts(type, name, step, make())
   } catch (error) {
     recorder.refusals.fail(type, `'${typeof name === 'string' ? name : ''}': ${messageOf(error)}`)

@@ -41,12 +41,14 @@ function named(value: unknown): string {
 function fromBins({ counts, edges }: Bins): Histogram {
   const all = [...counts, ...edges]
   if (edges.length !== counts.length + 1 || !all.every(Number.isFinite)) {
-    throw new Error('counts and edges must be finite numbers, one edge more than there are counts')
+    throw new Error('counts and edges must be finite numbers, with one more edge than counts')
   }
   if (!counts.every((count) => Number.isSafeInteger(count) && count >= 0)) {
-    throw new Error('counts must be whole numbers from 0 on')
+    throw new Error('counts must be non-negative integers')
   }
-  if (edges.some((edge, i) => i > 0 && edge < edges[i - 1]!)) throw new Error('edges must ascend')
+  if (edges.some((edge, i) => i > 0 && edge < edges[i - 1]!)) {
+    throw new Error('edges must be in ascending order')
+  }
   return histogramOfBins(counts, edges)
 }
 
@@ -59,7 +61,7 @@ export function classesToConfusion(
   const confusion = predicted === null ? fromMatrix(actual as readonly ArrayLike<number>[], names)
     : fromPairs(listOf(actual), listOf(predicted), names)
   if (jsonBytes(confusion) <= COUNTS_BYTES_MAX) return confusion
-  throw new Error('it has too many classes for a record of 1 MiB')
+  throw new Error('too many classes: the matrix exceeds the record limit of 1 MiB')
 }
 
 function listOf(classes: unknown): (number | string)[] {
@@ -68,7 +70,7 @@ function listOf(classes: unknown): (number | string)[] {
   return Array.from(classes as Iterable<unknown>, (value) => {
     const number = typeof value === 'string' ? value : numberOf(value)
     if (typeof value === 'string' || Number.isSafeInteger(number)) return number
-    throw new Error(`${named(value)} is neither the number of a class nor a word`)
+    throw new Error(`${named(value)} is neither a class index nor a class name`)
   })
 }
 
@@ -76,14 +78,16 @@ function fromPairs(
   actual: readonly (number | string)[], predicted: readonly (number | string)[], labels: string[] | null,
 ): Confusion {
   if (actual.length !== predicted.length) {
-    throw new Error(`there are ${actual.length} actual and ${predicted.length} predicted classes`)
+    throw new Error(`the lengths differ: ${actual.length} actual and ${predicted.length} predicted classes`)
   }
   const names = labels ?? [...new Set([...actual, ...predicted].map(String))].sort(inOrder)
   const places = new Map(names.map((name, place) => [name, place]))
   const placeOf = (value: number | string): number => {
     const isPlace = labels !== null && typeof value === 'number' && value >= 0 && value < names.length
     const place = isPlace ? value : places.get(String(value))
-    if (place === undefined) throw new Error(`class ${named(value)} has no label: there are ${names.length}`)
+    if (place === undefined) {
+      throw new Error(`class ${named(value)} is out of range for ${names.length} labels`)
+    }
     return place
   }
   const counts = new Map<number, number>()
@@ -97,12 +101,12 @@ function fromPairs(
 function fromMatrix(rows: readonly ArrayLike<number>[], labels: string[] | null): Confusion {
   const names = labels ?? Array.from(rows, (_, place) => String(place))
   if (names.length !== rows.length || !rows.every((row) => row.length === rows.length)) {
-    throw new Error('a matrix needs as many rows, columns and labels as there are classes')
+    throw new Error('the matrix must be square, with one label per class')
   }
   const counts = new Map<number, number>()
   rows.forEach((row, actual) => Array.from(row).forEach((count, predicted) => {
     if (!Number.isSafeInteger(count) || count < 0) {
-      throw new Error('a matrix needs whole numbers from 0 on: those that are not normalised')
+      throw new Error('the matrix must contain non-negative integer counts, not normalized values')
     }
     if (count > 0) counts.set(actual * names.length + predicted, count)
   }))

@@ -11,8 +11,8 @@ export const log: Run['log'] = (...given) => {
   if (run !== null) return run.log(...given)
   if (told) return
   told = true
-  sayLine(null, 'log() was called while no run is open: nothing is recorded. Call init() first, and end() '
-    + 'last.')
+  sayLine(null,
+    'log() was called with no active run, so nothing is recorded. Call it after init() and before end().')
 }
 
 /** As end() of the open run, if there is one. */

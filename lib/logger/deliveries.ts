@@ -88,8 +88,8 @@ function timeoutWarning(one: Delivery): string {
   const artifacts = lastArtifact === null ? '' : `\nrankzero: artifact ${lastArtifact}, and earlier ones, `
     + 'may not be stored yet; rankzero audit lists what is missing'
   return left > 0
-    ? `${left} of ${last} records were not delivered within ${timeoutMs / 1000} s. They wait in ${path}; `
-      + `an agent goes on, and rankzero sync delivers what it leaves.${artifacts}`
+    ? `${left} of ${last} records were not delivered within ${timeoutMs / 1000} s. They remain in `
+      + `${path} and the agent keeps delivering them; if it stops first, run rankzero sync.${artifacts}`
     : `the run has not ended within ${timeoutMs / 1000} s (RANKZERO_EXIT_TIMEOUT). It continues in the `
       + `background; if this container stops first, finish it with: rankzero sync --all --dir ${dir}`
 }

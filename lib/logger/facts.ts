@@ -87,11 +87,11 @@ export function withoutEndedRun(
   const run = env.RANKZERO_RUN
   // A run whose supervisor lives has not ended, and its directory need not be asked.
   if (!run || (RUN_ID.test(run) && isSupervised(env))) return env
-  const why = !RUN_ID.test(run) ? 'that is not a run id'
+  const why = !RUN_ID.test(run) ? 'that is not a valid run ID'
     : hasEnded(readAsideSync(join(dir, run, 'status.json'))) ? 'that run has ended' : null
   if (why === null) return env
-  say(`RANKZERO_RUN is '${run.slice(0, 128)}', but ${why}: it is ignored and a new run begins. `
-    + 'Unset RANKZERO_RUN.')
+  say(`RANKZERO_RUN is '${run.slice(0, 128)}', but ${why}. `
+    + 'Ignoring it and starting a new run; unset RANKZERO_RUN to avoid this warning.')
   const rest = { ...env }
   for (const name of OF_A_RUN) delete rest[name]
   return rest

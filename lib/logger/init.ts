@@ -35,8 +35,8 @@ export function init(options: InitOptions = {}): Run {
   if (open !== null) {
     if (given !== open.options && Object.keys(options ?? {}).length > 0 && !open.warned) {
       open.warned = true
-      sayLine(open.run.rank, 'init() was called again with other arguments: they are ignored, as the run is '
-        + 'open already. Call run.end() first to begin another.')
+      sayLine(open.run.rank, 'init() was called again with different arguments, '
+        + 'which are ignored because a run is already active. Call run.end() first to start a new run.')
     }
     return open.run
   }
@@ -64,8 +64,8 @@ function start(options: InitOptions): Run {
     return childOf(who, owner, options)
   }
   if (!isMainThread && options.rank === undefined) {
-    say('init() in a worker thread records nothing, as the main thread has no run. Call it there first, or '
-      + 'pass rank and worldSize.')
+    say('init() in a worker thread records nothing because the main thread has no active run. '
+      + 'Call init() in the main thread first, or pass rank and worldSize.')
     return new SilentRun({ ...identity, node: who.node }, close)
   }
   const { dir } = readSettings({}, env, () => {})
@@ -93,7 +93,7 @@ const hasItsRank = (owner: Owner, identity: Identity): boolean =>
 function childOf(who: Who, owner: Owner, options: InitOptions): Run {
   return new ChildRun({ ...owner, node: who.node }, givenConfig(options), () => {
     if (!namesAnother(who.named, owner.named)) return openChild(who, owner, options)
-    who.say('this program names another experiment than the one that started it, so it has a run of its own.')
+    who.say('this process specifies a different run than its parent process, so it logs to a separate run.')
     return begin(who, programOf(who.env, who.facts, owner, who.named), options)
   }, close)
 }
@@ -104,12 +104,13 @@ function begin(who: Who, where: Where, options: InitOptions): Run {
   if (!isFirst(where)) for (const name of OF_FIRST_RUN) delete env[name]
   const settings = readSettings(options, env, say)
   if (where.alone) {
-    say(`nothing says which run this rank of ${identity.worldSize} belongs to, so it is a run of its `
-      + 'own. Start the ranks with rankzero run, or set MASTER_ADDR and MASTER_PORT for all of them.')
+    say(`cannot determine which run this rank belongs to (world size ${identity.worldSize}), `
+      + 'so it logs to a separate run. Start the ranks with rankzero run, '
+      + 'or set MASTER_ADDR and MASTER_PORT for all of them.')
   }
   if (where.cameBefore) {
-    say('another process of this rank has logged into this run and ended it: values of the same steps '
-      + 'replace each other. To give each its own run, name them: init({ name }).')
+    say('another process with this rank already logged to this run and ended it, so values at the '
+      + 'same step overwrite each other. For separate runs, give each process a name: init({ name }).')
   }
   if (identity.source !== ARGUMENT) tellTooLarge(identity, say)
   if (identity.rank === 0 && identity.source !== ARGUMENT) tellConflicts(identity, say)
@@ -119,16 +120,18 @@ function begin(who: Who, where: Where, options: InitOptions): Run {
 function tellConflicts(identity: Identity, say: (line: string) => void): void {
   if (identity.conflicts.length === 0) return
   const others = identity.conflicts
-    .map((claim) => `${claim.variables.join(', ')} (${claim.source}) say ${claim.rank} of ${claim.worldSize}`)
-  say(`rank ${identity.rank} of ${identity.worldSize} is from ${identity.source}; ${others.join('; ')}. `
-    + 'If that is wrong, pass rank and worldSize to init(); rankzero doctor shows more.')
+    .map((claim) => `${claim.variables.join(', ')} (${claim.source}) `
+      + `indicate rank ${claim.rank} of ${claim.worldSize}`)
+  say(`using rank ${identity.rank} of ${identity.worldSize} from ${identity.source}, `
+    + `but ${others.join('; ')}. If that is wrong, pass rank and worldSize to init(); `
+    + 'run rankzero doctor for details.')
 }
 
 /** Nobody would take such a rank: the aggregator refuses it, and with it the agent of its whole node. */
 function tellTooLarge({ rejected, rank, worldSize }: Identity, say: (line: string) => void): void {
   for (const { source, why } of rejected.filter((one) => one.why.startsWith(TOO_LARGE))) {
-    say(`${source}: ${why}: ignored, so this is rank ${rank} of ${worldSize}. Correct that, or pass rank and `
-      + 'worldSize to init().')
+    say(`${source}: ${why}. These variables are ignored, so this is rank ${rank} of ${worldSize}. `
+      + 'Correct them, or pass rank and worldSize to init().')
   }
 }
 

@@ -67,8 +67,9 @@ export class AgentKeeper {
       })
     } else if (!this.#told) {
       this.#told = true
-      say(`the rankzero command was not found, so nothing is delivered now: records wait in `
-        + `${this.#journal.path}. Set RANKZERO_CLI to its path, or run rankzero sync --all later.`)
+      say('the rankzero command was not found, '
+        + `so records are not delivered and remain in ${this.#journal.path}. `
+        + 'Set RANKZERO_CLI to the path of the command, or run rankzero sync --all later.')
     }
   }
 }

@@ -173,7 +173,8 @@ function tagsOf(options: InitOptions, say: (line: string) => void): string[] {
   const given = options.tags ?? []
   const tags = plain(typeof given === 'string' ? [given] : given)
   if (isFacts({ tags }) && jsonBytes(tags) <= RECORD_BYTES_MAX / 2) return tags as string[]
-  say(`init({ tags }) is no list of up to ${TAGS_MAX} texts: they are left out. Pass an array of strings.`)
+  say(`init({ tags }) is not an array of at most ${TAGS_MAX} strings, `
+    + 'so the tags are ignored. Pass an array of strings.')
   return []
 }
 
@@ -188,14 +189,14 @@ function configOf(given: unknown, say: (line: string) => void): Record<string, u
   const reasons = new Set<string>()
   const config = plain(given, (why) => reasons.add(why))
   if (typeof config !== 'object' || config === null || Array.isArray(config)) {
-    say('init({ config }) is not an object that can be read: it is left out. Pass a plain object.')
+    say('init({ config }) is not a readable object, so the config is not logged. Pass a plain object.')
     return null
   }
   const copy = config as Record<string, unknown>
   shrink(copy, RECORD_BYTES_MAX / 2, (why) => reasons.add(why))
   if (jsonBytes(copy) > RECORD_BYTES_MAX / 2) {
-    say(`init({ config }) takes more than ${RECORD_BYTES_MAX / 2} bytes: it is left out. `
-      + 'Pass parts of it to run.params.')
+    say(`init({ config }) is larger than ${RECORD_BYTES_MAX / 2} bytes, `
+      + 'so the config is not logged. Log it in parts with run.params().')
     return null
   }
   for (const why of [...reasons].slice(0, WARNINGS_MAX)) say(placeholderWarning('init({ config })', why))

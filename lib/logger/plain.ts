@@ -25,7 +25,7 @@ export function plain(value: unknown, warn?: Warn): unknown {
     if (path.length > 0) warn?.(`'${path.join('.')}' ${why}`)
     return placeholder
   }
-  const cut = (): string => lose('[cut]', `is cut off at the limit of ${NODES_MAX} values`)
+  const cut = (): string => lose('[cut]', `is truncated at the limit of ${NODES_MAX} values`)
   const guarded = (read: () => unknown): unknown => {
     try {
       return read()
@@ -110,7 +110,7 @@ export function shrink(copy: Record<string, unknown>, bytesMax: number, warn: Wa
     if (excess <= 0 || saved <= 0) return
     copy[key] = TOO_LARGE
     excess -= saved
-    warn(`'${key}' does not fit into the ${bytesMax} bytes of a config`)
+    warn(`'${key}' exceeds the config size limit of ${bytesMax} bytes`)
   }
 }
 

@@ -28,8 +28,8 @@ export function pngOf(pixels: Pixels, warn: Warn): Buffer {
   const type = COLOUR_TYPES[channels]
   const isWhole = [width, height].every((size) => Number.isInteger(size) && size > 0)
   if (!isWhole || type === undefined || data.length !== width * height * channels) {
-    throw new Error(`pixels need a width, a height and 1, 3 or 4 channels, and data of that many numbers: `
-      + `${data.length} are no ${width} × ${height} × ${channels}`)
+    throw new Error('an image needs a width, a height, 1, 3 or 4 channels, and data of matching length: '
+      + `got ${data.length} numbers for ${width} × ${height} × ${channels}`)
   }
   const bytes = bytesOf(data, warn)
   const row = width * channels
@@ -69,7 +69,7 @@ function bytesOf(data: ArrayLike<number>, warn: Warn): ArrayLike<number> {
     if (value > most) most = value
   }
   if (!numbers.every(Number.isFinite)) {
-    warn('image: NaN or infinite values: they are drawn black, and +inf white. Training goes on.')
+    warn('image: NaN or infinite values: NaN and -inf are drawn black, and +inf white. Training continues.')
   }
   const [low, high] = rangeOf(kindOf(data, numbers), least, most)
   const span = high - low || 1
@@ -95,7 +95,7 @@ function rangeOf(kind: Kind, low: number, high: number): [number, number] {
 
 function numberOf(value: unknown): number {
   if (typeof value !== 'number' && typeof value !== 'bigint' && typeof value !== 'boolean') {
-    throw new Error(`it has a ${value === null ? 'null' : typeof value} where a number should be`)
+    throw new Error(`expected a number, got ${value === null ? 'null' : typeof value}`)
   }
   return Number(value)
 }

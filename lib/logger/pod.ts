@@ -1,8 +1,9 @@
 /** Says it when the run of a pod turns out to be its own: the agent marks the journal (core-pod.ts). */
 import { ApartMark } from '../journal/index.ts'
 
-export const OWN_RUN = 'no way to the other pods of this job was found, so this pod is a run of its own. For '
-  + 'one run of all, give the pods one volume for --dir (RANKZERO_DIR), or one secret in RANKZERO_SECRET_FILE'
+export const OWN_RUN = 'cannot find the other pods of this job, so this pod logs to a separate run. '
+  + 'To log to one run, give all pods a shared volume for --dir (RANKZERO_DIR), '
+  + 'or the same secret in RANKZERO_SECRET_FILE'
 
 export class PodNews {
   readonly #journal: { readonly path: string }

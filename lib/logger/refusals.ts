@@ -6,38 +6,45 @@ import { placeholderWarning } from './plain.ts'
 
 /** Each cause of a refusal: what is wrong with the value, and what to do. */
 const CAUSES = {
-  string: ['a string is not a number', 'Log numbers or booleans; use run.text or run.params for words.'],
-  null: ['null is not a number', 'Leave the metric out when there is no value.'],
-  undefined: ['undefined is not a number', 'Leave the metric out when there is no value.'],
-  object: ['an object or a function is not a number', 'Log its numbers as metrics of their own.'],
-  duplicate: ['the call has two values of this name', 'Rename the flat key or the nested one.'],
+  string: ['a string is not a number',
+    'Log numbers or booleans; use run.text() or run.params() for strings.'],
+  null: ['null is not a number', 'Omit the metric when it has no value.'],
+  undefined: ['undefined is not a number', 'Omit the metric when it has no value.'],
+  object: ['an object or a function is not a number', 'Log each of its numbers as a separate metric.'],
+  duplicate: ['the call has two values with this name', 'Rename the flat key or the nested one.'],
   symbol: ['a symbol is not a number', 'Log numbers or booleans.'],
-  threw: ['reading it threw an exception', 'Look at the getter or proxy that was passed to log().'],
+  threw: ['reading it threw an exception', 'Check the getter or proxy that was passed to log().'],
   name: ['a name must have 1 to 1,024 characters', 'Shorten the name of the metric.'],
-  names: ['there are too many different names', 'Put what varies into the step, not into the name.'],
+  names: ['there are too many distinct metric names',
+    'Use a fixed set of names; do not put a step or an ID in a name.'],
   values: ['log() was not given an object of metrics', 'Call run.log({ loss: 0.5 }, { step }).'],
-  step: ['a step must be a whole number from 0 to 2^53-1', 'Pass { step } as such a number.'],
-  nested: ['too many log() calls from within getters of one call', 'Do not log from a getter.'],
-  ended: ['run.end() was called before', 'Call init() again, or log before the end.'],
+  step: ['a step must be an integer from 0 to 2^53-1', 'Pass an integer in that range as { step }.'],
+  nested: ['too many nested log() calls', 'Do not log from a getter.'],
+  ended: ['the run has already ended', 'Log before run.end(), or call init() to start a new run.'],
 } as const satisfies Record<string, readonly [string, string]>
 
 /** What is told but is no value: its effect on the session is in the text. */
 const NOTES = {
-  weight: ['a weight must be a finite number above 0; it counts as 1', 'Pass { weight } as such a number.'],
-  text: ['the line cannot be written and is left out', 'Pass run.text a string.'],
-  params: ['these parameters cannot be written; left out', 'Pass run.params a plain object, below 1 MB.'],
-  define: ['the definition is left out',
-    'Pass a name, and reduce: mean, sum, min, max, last or rank0, or best: min or max.'],
-  resume: ['the rewind is left out', 'Call run.resume({ step }) with a whole number from 0 to 2^53-1.'],
-  asset: ['it is left out', 'See whether it can be read, and its name, type and metadata be written.'],
-  artifact: ['it is left out', 'Pass run.artifact a name, and a path, bytes or { uri }.'],
-  histogram: ['it is left out', 'Pass run.histogram a name and numbers.'],
-  confusion: ['it is left out', 'Pass run.confusion a name and the classes of each sample.'],
-  other: ['it is left out', 'Call run.other(key, value) with a value that JSON can say.'],
+  weight: ['a weight must be a finite number above 0; using 1 instead',
+    'Pass a positive number as { weight }.'],
+  text: ['the text cannot be serialized and was not logged', 'Pass a string to run.text().'],
+  params: ['the parameters cannot be serialized and were not logged',
+    'Pass a plain object smaller than 1 MB to run.params().'],
+  define: ['the metric definition is invalid and was ignored',
+    'Pass a metric name with reduce (mean, sum, min, max, last or rank0) or best (min or max).'],
+  resume: ['the call was ignored', 'Call run.resume({ step }) with an integer from 0 to 2^53-1.'],
+  asset: ['it was not logged',
+    'Check that the source is readable and that its name, type and metadata are valid.'],
+  artifact: ['it was not logged', 'Call run.artifact() with a name and a path, bytes or { uri }.'],
+  histogram: ['it was not logged', 'Call run.histogram() with a name and numbers.'],
+  confusion: ['it was not logged',
+    'Call run.confusion() with a name and the actual and predicted class of each sample.'],
+  other: ['it was not logged', 'Call run.other(key, value) with a JSON-serializable value.'],
   'run.summary': ['the value is not stored', 'Use a key of 1 to 1,024 characters, and a value below 1 MB.'],
-  tags: ['they are left out', 'Pass run.tags a list of up to 1,000 strings.'],
-  name: ['it is left out', 'Pass run.name a string.'],
-  full: ['the journal is full: it is left out', 'See whether an agent runs: rankzero doctor.'],
+  tags: ['the tags were not logged', 'Pass a list of at most 1,000 strings to run.tags().'],
+  name: ['it was not logged', 'Pass a string to run.name().'],
+  full: ['the journal is full, so it was not logged',
+    'Run rankzero doctor to check that the agent is running.'],
 } as const satisfies Record<string, readonly [string, string]>
 
 export type Cause = keyof typeof CAUSES
@@ -71,8 +78,8 @@ export class Refusals {
     this.#told.add(cause)
     const [what, remedy] = CAUSES[cause]
     const where = metric === '' ? 'log()' : `log() of '${short}'`
-    this.#lines.push(`${where} with ${shown(value)}: ${what}. It is refused; further such values `
-      + `are only counted. ${remedy}`)
+    this.#lines.push(`${where} with ${shown(value)}: ${what}. The value is dropped; `
+      + `further such values are counted without a warning. ${remedy}`)
   }
 
   note(note: Note, value: unknown): void {
@@ -87,7 +94,7 @@ export class Refusals {
     if (this.#told.size >= TOLD_MAX) return this.note(note, why)
     if (this.#told.has(`${note} ${why}`)) return
     this.#told.add(`${note} ${why}`)
-    this.#lines.push(`${note}: ${shorten(why, WHY_SHOWN_MAX)}; it is left out. Training goes on.`)
+    this.#lines.push(`${note}: ${shorten(why, WHY_SHOWN_MAX)}; it was not logged. Training continues.`)
   }
 
   /** Warns once about a value that was stored, but not exactly as given. */

@@ -20,7 +20,8 @@ export function readSettings(options: InitOptions, env: NodeJS.ProcessEnv, say: 
   const named = { project: find('project'), name: find('name'), key: find('key') }
   const described = { group: find('group').value, notes: find('notes').value, tags: find('tags').value }
   if (overruled.length > 0 && (env.RANKZERO_RANK ?? '0') === '0') {
-    say(`${overruled.join('; ')} from init(): under rankzero run, flags and environment decide.`)
+    say(`${overruled.join('; ')} from init(): `
+      + 'under rankzero run, flags and environment variables take precedence.')
   }
   return {
     ...named, ...described, dir: find('dir').value, exitTimeoutMs: find('exitTimeoutMs').value,

@@ -62,7 +62,7 @@ function drawn(data: Exclude<ImageSource, string | Uint8Array>, warn: Warn): Buf
   const pixels = typeof getContext === 'function' ? pixelsOf(data as Canvas) : data as Pixels | null
   if (typeof pixels?.data?.length === 'number') return pngOf(pixels, warn)
   const hint = then === undefined ? '' : ': it is a promise, so await it first'
-  throw new Error(`it is no path, no bytes and no { data, width, height }${hint}`)
+  throw new Error(`expected a path, bytes or { data, width, height }${hint}`)
 }
 
 function pixelsOf(canvas: Canvas): Pixels {
@@ -77,7 +77,7 @@ function extensionOf(source: string | Uint8Array, family: 'image' | 'audio'): st
   const kind = kindOf(first.toString('latin1'), family)
   if (kind !== null) return kind.extension
   if (typeof source === 'string') return extname(source)
-  throw new Error(`these bytes are none of ${extensionsOf(family).join(', ')}`)
+  throw new Error(`the bytes are not in a supported format (${extensionsOf(family).join(', ')})`)
 }
 
 /** Empty when it cannot be read: whoever copies it says why. */
@@ -97,10 +97,10 @@ function beginOf(path: string): Buffer {
 
 /** Samples from -1 to 1, those of the channels in turn; whole numbers of 16 bits are as they are. */
 function wavOf(data: Exclude<AudioSource, string | Uint8Array>, rate: number, channels: number): Buffer {
-  if (typeof data?.length !== 'number') throw new Error('it is no path, no bytes and no list of samples')
+  if (typeof data?.length !== 'number') throw new Error('expected a path, bytes or an array of samples')
   const isRight = [rate, channels].every((one) => Number.isInteger(one) && one > 0) && channels < 2 ** 16
   if (!isRight || data.length % channels !== 0) {
-    throw new Error(`${data.length} samples of ${channels} channels, ${rate} a second, are no sound`)
+    throw new Error(`invalid audio: ${data.length} samples, ${channels} channels, sample rate ${rate}`)
   }
   const out = Buffer.alloc(44 + 2 * data.length)
   out.write('RIFF\0\0\0\0WAVEfmt ', 'latin1')

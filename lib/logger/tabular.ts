@@ -27,7 +27,7 @@ const isList = (value: unknown): value is Iterable<unknown> =>
 function parse(data: unknown, columns: Columns): Table {
   if (typeof data === 'string') return { header: columns, rows: readFile(data) }
   if (!isObject(data) || data instanceof Promise) {
-    throw new Error('it is not an iterable of rows, an object of columns or the path of a CSV file')
+    throw new Error('expected an iterable of rows, an object of columns or the path of a CSV file')
   }
   const isRows = Symbol.iterator in data && !(data instanceof Map)
   return isRows ? fromRows([...data as Iterable<unknown>], columns) : fromColumns(data, columns)
@@ -44,7 +44,7 @@ function fieldOf(row: object, name: string): unknown {
 const recordOf = (row: object): object => row instanceof Map ? Object.fromEntries(row) as object : row
 
 function fromRows(rows: readonly unknown[], columns: Columns): Table {
-  if (!rows.every(isObject)) throw new Error('a row is an array or an object')
+  if (!rows.every(isObject)) throw new Error('each row must be an array or an object')
   const records = rows.filter((row) => !isList(row))
   if (columns === undefined && records.length > 0 && records.length < rows.length) {
     throw new Error('only some rows have column names: pass `columns`, or an object for every row')

@@ -85,7 +85,8 @@ function explicitTuple(explicit: ExplicitRank, tuples: Tuple[]): Tuple | null {
   const remedy = 'Pass rank and worldSize together, 0 <= rank < worldSize, or neither.'
   for (const [name, value] of Object.entries({ rank, worldSize, localRank })) {
     if (value === undefined ? name !== 'localRank' : !(Number.isSafeInteger(value) && value >= 0)) {
-      throw new RankzeroError('USAGE', `init({ ${name} }) is ${String(value)}: not a whole number`, remedy)
+      throw new RankzeroError('USAGE',
+        `init({ ${name} }) is ${String(value)}: not a non-negative integer`, remedy)
     }
   }
   if (worldSize! > WORLD_SIZE_MAX) {
@@ -126,7 +127,7 @@ function readTuple(launcher: Launcher, env: Env, facts: Facts): Tuple | Rejected
   const rank = launcher.rank === null ? computedRank(launcher, env, worldSize, nodeRank, local)
     : wholeNumber(env[launcher.rank])
   if (!(rank < worldSize) || (local !== null && !(local < worldSize))) {
-    return reject(`no rank below a size: ${shown}`)
+    return reject(`invalid rank or world size: ${shown}`)
   }
   if (worldSize > WORLD_SIZE_MAX) return reject(`${TOO_LARGE}: ${shown}`)
   const localWorldSize = launcher.localWorldFrom?.(env)

@@ -64,10 +64,12 @@ const isHere = (env: Env): boolean => LOOPBACK.test(env.MASTER_ADDR?.trim() ?? '
  * each host by hand, RANK is the process's; where launchers below are to start several, it is the node's.
  */
 function notOfOneProcess(env: Env): string | null {
-  if (!env.MASTER_ADDR) return 'RANK without LOCAL_RANK and MASTER_ADDR numbers a node or a pod'
+  if (!env.MASTER_ADDR) {
+    return 'RANK without LOCAL_RANK and MASTER_ADDR identifies a node or a pod, not a process'
+  }
   const name = ['PET_NPROC_PER_NODE', 'NPROC_PER_NODE'].find((one) => wholeNumber(env[one]) > 1)
   return name === undefined ? null
-    : `RANK numbers a node: ${name}=${env[name]}, so a launcher is to start the processes`
+    : `RANK identifies a node: ${name}=${env[name]} means that a launcher starts the processes`
 }
 
 /**
@@ -94,12 +96,13 @@ export const WRAPPERS: ReadonlySet<string> = new Set([
 function notOurWorker(env: Env, { ancestors }: Facts): string | null {
   const parent = wholeNumber(env.RANKZERO_PARENT_PID)
   const height = ancestors.findIndex((process) => process.pid === parent)
-  if (height < 0) return `RANKZERO_PARENT_PID=${env.RANKZERO_PARENT_PID ?? ''} is not above this process`
+  if (height < 0) return `RANKZERO_PARENT_PID=${env.RANKZERO_PARENT_PID ?? ''} `
+    + 'is not an ancestor of this process'
   const inner = ancestors.slice(0, height).find((process) => LAUNCHER_NAMES.has(process.name))
-  if (inner !== undefined) return `${inner.name} (pid ${inner.pid}) started this process anew below it`
+  if (inner !== undefined) return `a nested launcher, ${inner.name} (pid ${inner.pid}), started this process`
   const changed = (name: string): boolean => env[name] !== undefined && env[name] !== env[`RANKZERO_${name}`]
   if (!changed('RANK') && !changed('WORLD_SIZE')) return null
-  return `RANK=${env.RANK ?? ''} WORLD_SIZE=${env.WORLD_SIZE ?? ''} were set anew below it`
+  return `RANK=${env.RANK ?? ''} WORLD_SIZE=${env.WORLD_SIZE ?? ''} were set by a nested launcher`
 }
 
 /**
@@ -186,7 +189,8 @@ export const LAUNCHERS: readonly Launcher[] = [
     // Never SLURM_NTASKS: in batch and interactive shells it is what was asked for, not what runs.
     source: 'slurm',
     objection: (env) =>
-      isSlurmStep(env) ? null : 'SLURM_STEP_ID names no real step (a batch or interactive shell)',
+      isSlurmStep(env) ? null
+        : 'SLURM_STEP_ID does not identify an srun step (batch script or interactive shell)',
     rank: 'SLURM_PROCID', world: 'SLURM_STEP_NUM_TASKS', local: ['SLURM_LOCALID'],
     localWorldFrom: slurmLocalWorld, node: 'SLURM_NODEID',
   },

@@ -22,11 +22,11 @@ export function decodeText(bytes: Uint8Array): string {
   } catch {
     const before = new TextDecoder(encoding).decode(bytes).split('\ufffd', 1)[0]!
     const line = before.split(/\r\n|[\r\n]/).length
-    const why = encoding === 'utf-8' ? 'is not UTF-8, but another encoding such as Windows-1252'
-      : 'is UTF-16 and cut off'
-    throw new Error(`the text of line ${line} ${why}`)
+    const why = encoding === 'utf-8' ? 'is not valid UTF-8; it may use another encoding, such as Windows-1252'
+      : 'is truncated UTF-16'
+    throw new Error(`line ${line} ${why}`)
   }
-  if (text.includes('\0')) throw new Error('it is not a text: it has zero bytes')
+  if (text.includes('\0')) throw new Error('it is not a text file: it contains NUL bytes')
   return text
 }
 

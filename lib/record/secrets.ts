@@ -213,8 +213,8 @@ const PATCH_SECRET_CHARS_MIN = 6
  * whole file goes. `text` is the file's part of the patch.
  */
 export function whyNotInPatch(path: string, text: string, known: readonly string[] = []): string | null {
-  if (SECRET_FILE.test(path) || ENCRYPTED.test(text)) return 'such files hold secrets'
-  const why = 'a line of it may be a secret'
+  if (SECRET_FILE.test(path) || ENCRYPTED.test(text)) return 'files of this kind usually contain secrets'
+  const why = 'a line may contain a secret'
   if (withoutUnnamed(text, known) !== text) return why
   const isProgram = PROGRAM.test(path)
   for (const { value, isQuoted } of namedSecrets(text)) {

@@ -82,10 +82,10 @@ describe('the drop-in', () => {
     const keys = said.map((line) => line.split(' ').at(-1))
     expect([...new Set(keys)]).toEqual([view.key])
     for (const [what, count] of Object.entries({
-      'comet: log_embedding: embeddings are not made here': 1, 'comet: get_artifact:': 1, 'comet: step:': 1,
+      'comet: log_embedding: embeddings are not supported': 1, 'comet: get_artifact:': 1, 'comet: step:': 1,
       'comet: log_image: ': 1,
-      'comet: log_model\\(of_another_version=…\\): not known here': 1, 'asset: .*/nowhere/at/all': 1,
-      'comet: api_key': 1,
+      'comet: log_model\\(of_another_version=…\\): this argument is not supported': 1,
+      'asset: .*/nowhere/at/all': 1, 'comet: api_key': 1,
     })) {
       const lines = done.stderr.split('\n').filter((line) => new RegExp(`rank 0: ${what}`).test(line))
       expect([what, lines.length]).toEqual([what, count])

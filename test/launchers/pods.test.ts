@@ -122,9 +122,9 @@ describe.each([
     })
     const [first, second] = await Promise.all(pods)
     expect([first!.code, second!.code], second!.stderr).toEqual([0, 0])
-    expect(first!.stderr).not.toContain('run of its own')
+    expect(first!.stderr).not.toContain('logs to a separate run')
     const { stderr } = second!
-    expect(stderr.match(/run of its own.*--dir.*RANKZERO_SECRET_FILE/g), stderr).toHaveLength(1)
+    expect(stderr.match(/logs to a separate run.*--dir.*RANKZERO_SECRET_FILE/g), stderr).toHaveLength(1)
     for (const [pod, { stdout }] of [first!, second!].entries()) {
       expect(valuesOf(pod)).toEqual(Array.from({ length: Number(stdout) }, (_, step) => pod * 100 + step))
     }
@@ -176,7 +176,7 @@ it('a pod that is a run of its own stays that one when its agent and its aggrega
   place.stop()
   const { code, stderr } = await trainer.ended
   expect(code, stderr).toBe(0)
-  expect(stderr.match(/run of its own/g), stderr).toHaveLength(1)
+  expect(stderr.match(/logs to a separate run/g), stderr).toHaveLength(1)
   await until('the end of the run', 60_000, () => place.picture(runs()[0], dir)?.state === 'ended')
   expect(runs()).toHaveLength(1)
   const status = place.json(['status', 'latest', '--dir', dir, '--json'])

@@ -66,20 +66,21 @@ describe('run.histogram and run.confusion', () => {
     run.confusion!('c', 'ab', 'ab')
     expect(told()).toEqual([])
     const lines = recorder.refusals.takeLines()
-    expect(lines.map((line) => line.replace('; it is left out. Training goes on.', '')))
+    expect(lines.map((line) => line.replace('; it was not logged. Training continues.', '')))
       .toEqual([
         "histogram: 'w': 'a' is not a number", "histogram: 'w': null is not a number",
         "histogram: 'w': a value of type undefined is not a number", "histogram: 'w': gone",
-        "histogram: 'w': its step must be a whole number from 0 to 2^53-1",
-        "histogram: 'w': counts and edges must be finite numbers, one edge more than there are counts",
-        "histogram: 'w': counts must be whole numbers from 0 on", "histogram: 'w': edges must ascend",
+        "histogram: 'w': its step must be an integer from 0 to 2^53-1",
+        "histogram: 'w': counts and edges must be finite numbers, with one more edge than counts",
+        "histogram: 'w': counts must be non-negative integers",
+        "histogram: 'w': edges must be in ascending order",
         "histogram: '': a name must have 1 to 1,024 characters",
         'histogram() was called without values, so it does nothing. It takes name, values, { step }.',
-        "confusion: 'c': there are 2 actual and 1 predicted classes",
-        "confusion: 'c': a value of type object is neither the number of a class nor a word",
-        "confusion: 'c': class 2 has no label: there are 2",
-        "confusion: 'c': a matrix needs as many rows, columns and labels as there are classes",
-        "confusion: 'c': a matrix needs whole numbers from 0 on: those that are not normalised",
+        "confusion: 'c': the lengths differ: 2 actual and 1 predicted classes",
+        "confusion: 'c': a value of type object is neither a class index nor a class name",
+        "confusion: 'c': class 2 is out of range for 2 labels",
+        "confusion: 'c': the matrix must be square, with one label per class",
+        "confusion: 'c': the matrix must contain non-negative integer counts, not normalized values",
         "confusion: 'c': classes must be an array",
       ])
   })

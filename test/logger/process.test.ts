@@ -140,8 +140,8 @@ describe('a run from init to end', () => {
     expect(bodies(Kind.facts)).toEqual([{ group: 'sweep-3', notes: 'two\nlines', tags: ['typed', 'a', 'b'] }])
     expect(bodies(Kind.define)).toEqual([{ metric: 'acc', best: 'max' }])
     expect(logged()).toEqual(['acc', 'acc', 'loss'])
-    expect(err).toBe('rankzero: log() was called while no run is open: nothing is recorded. Call init() '
-      + 'first, and end() last.\n')
+    expect(err).toBe('rankzero: log() was called with no active run, so nothing is recorded. '
+      + 'Call it after init() and before end().\n')
   })
 
   it('works without the addon', async () => {
@@ -207,13 +207,13 @@ describe('one logger per rank', () => {
   it('a second init gives the open run and one warning', async () => {
     const { lines, err } = await train(['twice'])
     expect(lines).toEqual([[true, true, true, true]])
-    expect(err.match(/called again with other arguments/g)).toHaveLength(1)
+    expect(err.match(/called again with different arguments/g)).toHaveLength(1)
   })
 
   it('an ended run refuses, and init() opens a new one', async () => {
     const { lines, err } = await train(['again'])
     expect(lines).toEqual([true])
-    expect(err).toContain('run.end() was called before')
+    expect(err).toContain('the run has already ended')
     await expect.poll(logged, LATER).toEqual(['a', 'b'])
   })
 
@@ -231,7 +231,7 @@ describe('one logger per rank', () => {
 
   it('a child that names another experiment has a run of its own, which is told', async () => {
     const { err } = await train(['parent', '{"name":"train"}', '{"name":"eval"}'])
-    expect(err).toMatch(/names another experiment than the one that started it, so it has a run of its own/)
+    expect(err).toMatch(/specifies a different run than its parent process, so it logs to a separate run/)
     await expect.poll(logged, LATER).toEqual(['child', 'parent'])
     expect(bodies(Kind.open).map((body) => (body as { name: string }).name).sort()).toEqual(['eval', 'train'])
   })
@@ -279,8 +279,8 @@ describe('places and leftovers', () => {
     const places = { RANKZERO_DIR: join(blocked, 'x'), HOME: join(blocked, 'y') }
     const { code, err } = await train(['falls'], places)
     expect(code).toBe(0)
-    expect(err).toContain('no journal could be opened, so what this rank logs is lost, and counted')
-    expect(err).toContain('no journal could be opened: 1 values were not recorded')
+    expect(err).toContain("cannot open a journal, so this rank's values are dropped and counted")
+    expect(err).toMatch(/no journal could be opened .* was lost, including 1 values/)
   })
 
   describe.each(['shared memory', 'a disk'])('everything is full until %s has room again', (where) => {
@@ -314,8 +314,8 @@ describe('places and leftovers', () => {
       expect(bodies(Kind.end)).toEqual([{ exit: 0, logged: 2700, refused: 1 }])
       const steps = all.filter((line) => line.values).map((line) => line.step)
       expect(steps).toEqual(when === 'meanwhile' ? Array.from({ length: 100 }, (_, i) => 2000 + i) : [])
-      expect(err).toContain('no directory takes a journal')
-      expect(err).toContain(`${when === 'meanwhile' ? 2500 : 2700} values before are lost, and counted`)
+      expect(err).toContain('cannot create a journal in any of these directories')
+      expect(err).toContain(`${when === 'meanwhile' ? 2500 : 2700} earlier values are counted as lost`)
     }, 30_000)
   })
 
@@ -329,7 +329,7 @@ describe('places and leftovers', () => {
       const env = { RANKZERO_SHM_DIR: '/proc/nowhere', HOME: '/proc/nowhere' }
       const { code, err } = await train(['late', dir, join(dir, '.pending'), 'at the end'], env)
       expect(code, err).toBe(0)
-      expect(err).not.toContain('no journal could be opened')
+      expect(err).not.toMatch(/cannot open a journal|no journal could be opened/)
       const runtime = { node: process.versions.node, directory: process.cwd() }
       expect(bodies(Kind.open)).toEqual([{ source: 'single', project: 'p', config: { lr: 0.1 }, runtime }])
       expect(bodies(Kind.end)).toEqual([{ exit: 0, logged: 2700, refused: 1 }])

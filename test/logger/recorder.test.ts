@@ -332,7 +332,7 @@ describe('the reports', () => {
     log({ a: 1 })
     recorder.text('x')
     expect([journal.records, late]).toEqual([[], 2])
-    expect(recorder.refusals.takeLines()[0]).toContain('run.end() was called before')
+    expect(recorder.refusals.takeLines()[0]).toContain('the run has already ended')
   })
 
   it('end a process that leaves in the middle of a call', () => {

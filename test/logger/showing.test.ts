@@ -81,7 +81,7 @@ it('a Node rank and a Python rank that show the same have one file of each', asy
     const [one, other] = [script(place, IN_PYTHON), script(place, IN_NODE, 'train.mjs')]
     const each = `[ $RANKZERO_RANK = 1 ] && exec ${process.execPath} ${other}; exec ${PYTHON} ${one}`
     const done = await place.run(['run', '--nproc', '2', '--', 'sh', '-c', each], envOf(place))
-    expect([done.code, done.stderr.match(/left out|Error: /g)], done.stderr).toEqual([0, null])
+    expect([done.code, done.stderr.match(/not logged|Error: /g)], done.stderr).toEqual([0, null])
     expect(done.stderr).toMatch(/image: NaN or infinite values/)
     const { newest } = place.status().assets!
     expect(newest.map(({ name, type }) => `${type} ${name}`).sort()).toEqual([
@@ -154,13 +154,15 @@ describe('by itself', () => {
   })
 
   it.each([
-    ['image', Promise.resolve(JPEG), /await it/], ['image', {}, /no path/], ['image', null, /no path/],
-    ['image', { data: [1, 2, 3], width: 2, height: 2 }, /3 are no 2 × 2/],
-    ['image', { data: ['1'], width: 1, height: 1 }, /^asset: image odd: it has a string where/],
-    ['image', Buffer.from('pixels'), /none of png, jpg/], ['image', '/no/such/file.png', /ENOENT/],
-    ['figure', 7, /no path/],
-    ['audio', [0.5, 'x'], /sample 1 is a string/], ['audio', 7, /no list of samples/],
-    ['audio', Buffer.from('sound'), /none of wav/], ['table', [1], /a row is/], ['table', 7, /iterable/],
+    ['image', Promise.resolve(JPEG), /await it/],
+    ['image', {}, /expected a path/], ['image', null, /expected a path/],
+    ['image', { data: [1, 2, 3], width: 2, height: 2 }, /3 numbers for 2 × 2/],
+    ['image', { data: ['1'], width: 1, height: 1 }, /^asset: image odd: expected a number, got string/],
+    ['image', Buffer.from('pixels'), /format \(png, jpg/], ['image', '/no/such/file.png', /ENOENT/],
+    ['figure', 7, /expected a path/],
+    ['audio', [0.5, 'x'], /sample 1 is a string/], ['audio', 7, /an array of samples/],
+    ['audio', Buffer.from('sound'), /format \(wav/],
+    ['table', [1], /each row must/], ['table', 7, /iterable/],
     ['table', { a: [1], b: [1, 2] }, /same length/], ['table', 'scores.xlsx', /not a .csv/],
     ['table', [{ a: 1 }, [2]], /only some rows/],
   ] as const)('%s of %j is told once', (call, data, why) => {

@@ -136,8 +136,8 @@ for named in ({}, {"project": "p"}, {"name": "eval"}):
 run.log({"x": 1}, step=1)
 `)
     expect(status).toBe(0)
-    expect(stderr).toBe('rankzero: rank 0: this program names another experiment than the one that started '
-      + 'it, so it has a run of its own.\n')
+    expect(stderr).toBe('rankzero: rank 0: this process specifies a different run than its parent '
+      + 'process, so it logs to a separate run.\n')
     expect(journals.map(({ logged }) => logged)).toEqual([PARENT, ...Array(3).fill([[5, [5]]])])
     const meetings = journals.map(({ origin }) => origin.meeting)
     expect([meetings[1], meetings[2]]).toEqual([meetings[0], meetings[0]])

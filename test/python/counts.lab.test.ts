@@ -76,10 +76,10 @@ print(json.dumps([told(each) for each in odd]))
   expect(others).toEqual([
     ...[[1e200, -1e300], [1, NaN, 2], [1, 0], [2 ** 40, 7], [255], [3], [3]].map(histogramOf),
     none, none, 'ValueError: a value of type dict is not a number',
-    'ValueError: an array of type <U1 has no numbers in order',
-    'ValueError: an array of type complex128 has no numbers in order',
-    'ValueError: complex numbers have no order',
-    'ValueError: an array of type datetime64[D] has no numbers in order',
+    'ValueError: arrays of type <U1 are not supported',
+    'ValueError: arrays of type complex128 are not supported',
+    'ValueError: complex numbers are not supported',
+    'ValueError: arrays of type datetime64[D] are not supported',
     'ValueError: a value of type bytes is not a number', histogramOf([NaN]),
   ])
   const one = { ...histogramOf([1, 1]), counts: [2] }
@@ -87,8 +87,8 @@ print(json.dumps([told(each) for each in odd]))
   expect(edges![3]).toBeGreaterThanOrEqual(30)
   expect(edges![3]).toBeLessThanOrEqual(62)
   expect(odd).toEqual([
-    'ValueError: counts must be whole numbers from 0 on: numpy.histogram() without density has them',
-    'ValueError: counts and edges must be finite numbers', 'ValueError: edges must ascend',
+    'ValueError: counts must be non-negative integers: call numpy.histogram() without density=True',
+    'ValueError: counts and edges must be finite numbers', 'ValueError: edges must be in ascending order',
   ])
 })
 

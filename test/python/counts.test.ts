@@ -103,14 +103,14 @@ run.histogram("late", [1])
     expect(lines).toEqual([
       "histogram: 'words': 'a' is not a number", "histogram: 'none': None is not a number",
       "histogram: '': a name must be a str of 1 to 1,024 characters",
-      "histogram: 'step': its step must be a whole number from 0 to 2^53-1",
-      "histogram: 'odd': counts must be whole numbers from 0 on: numpy.histogram() without density has them",
+      "histogram: 'step': its step must be an integer from 0 to 2^53-1",
+      "histogram: 'odd': counts must be non-negative integers: call numpy.histogram() without density=True",
       'histogram() was called without values, so it does nothing',
-      "confusion: 'long': there are 2 actual and 1 predicted classes",
-      "confusion: 'scores': classes must have one dimension: take the argmax() of scores",
-      "confusion: 'labels': class 2 has no label: there are 2",
-      "confusion: 'matrix': a matrix needs as many rows, columns and labels as there are classes",
-      'run.end() was called before',
+      "confusion: 'long': the lengths differ: 2 actual and 1 predicted classes",
+      "confusion: 'scores': classes must be one-dimensional: pass the argmax() of the scores",
+      "confusion: 'labels': class 2 is out of range for 2 labels",
+      "confusion: 'matrix': the matrix must be square, with one label per class",
+      'the run has already ended',
     ].map((text) => expect.stringContaining(text) as string))
   })
 })

@@ -69,7 +69,7 @@ describe('how a Python worker ends', () => {
       + 'other = rankzero.init()\nassert other is not run\nother.log({"x": 3}, step=2)\n')
     expect(done.journals).toHaveLength(2)
     expect(done.journals.map(({ logged }) => logged)).toEqual([[[0, [1]]], [[2, [3]]]])
-    expect(done.stderr).toContain('run.end() was called before')
+    expect(done.stderr).toContain('the run has already ended')
   })
 })
 
@@ -78,7 +78,7 @@ describe('init()', () => {
     const done = leave(`${START}assert rankzero.init() is run\nassert rankzero.init(name="b") is run\n`
       + 'assert rankzero.init(name="c") is run')
     expect(done.journals).toHaveLength(1)
-    expect(done.stderr.match(/called again with other arguments/g)).toHaveLength(1)
+    expect(done.stderr.match(/called again with different arguments/g)).toHaveLength(1)
   })
 
   it('raises for a rank that contradicts itself, with value and remedy', () => {
@@ -122,7 +122,7 @@ describe('init()', () => {
       RANKZERO_SHM_DIR: '/proc/nowhere', RANKZERO_DIR: '/proc/nowhere', HOME: '/proc/nowhere',
     })
     expect(done.status).toBe(0)
-    expect(done.stderr).toContain('no journal could be opened, so what this rank logs is lost, and counted')
-    expect(done.stderr).toContain('no journal could be opened: 1 values were not recorded')
+    expect(done.stderr).toContain("cannot open a journal, so this rank's values are dropped and counted")
+    expect(done.stderr).toMatch(/no journal could be opened .* was lost, including 1 values/)
   })
 })

@@ -29,7 +29,8 @@ except AttributeError as error: print(error)
 print(json.dumps(config))
 `, {}, program)
   expect([status, stderr]).toEqual([0, ''])
-  expect(stdout).toBe(`the config has no 'momentum'; it has: lr, layers, batch, values, seed, items, last
+  expect(stdout).toBe(`the config has no key 'momentum'; available keys: \
+lr, layers, batch, values, seed, items, last
 {"lr": 0.2, "layers": [8, 2], "batch": 32, "values": 1, "seed": 7, "items": "x", "last": null}
 `)
   expect(bodiesOf(left!.taken, Kind.open)).toMatchObject([{ config: { lr: 0.1, layers: [8, 2] } }])
@@ -46,7 +47,7 @@ run.config.update("lr=1"); run.config.update(3)
 print(run.config)
 `)
   expect([status, stdout]).toEqual([0, '{}\n'])
-  expect(stderr).toMatch(/init\(config=\) is not a dict[^]*params 'lr=1': these parameters cannot be written/)
+  expect(stderr).toMatch(/init\(config=\) is not a readable dict[^]*params 'lr=1': the parameters cannot be/)
 })
 
 it('the summary has the last and the best value of each metric, however it was logged', () => {
@@ -72,7 +73,7 @@ run.summary["loss"] = 1
     { loss: 2, lr: 0.5, 'val/acc': 0.65, 'val/loss': 0.6, n: 1 }, { 'val/acc': 0.7, 'val/loss': 0.5 },
   ])
   expect(status).toBe(0)
-  expect(stderr).toContain('run.end() was called before')
+  expect(stderr).toContain('the run has already ended')
 })
 
 it('define() says which value is the best, and as before how ranks are shown', () => {
@@ -87,7 +88,7 @@ run.define("e", best="highest")
     { metric: 'a', reduce: 'mean' }, { metric: 'b', reduce: 'max' }, { metric: 'c', best: 'min' },
     { metric: 'd', reduce: 'sum', best: 'max' },
   ])
-  expect(stderr).toMatch(/define 'e': the definition is left out\. .* best: min or max/)
+  expect(stderr).toMatch(/define 'e': the metric definition is invalid .* best \(min or max\)/)
 })
 
 it('without a handle: the open run takes the calls, without one the first call says what to do', () => {
@@ -108,8 +109,8 @@ rankzero.end(); rankzero.end()
 print(rankzero.run, "run" in dir(rankzero))
 `)
   expect([status, stdout]).toEqual([0, 'None\nNone True\n'])
-  expect(stderr).toBe('rankzero: log() was called while no run is open: nothing is recorded. '
-    + 'Call rankzero.init() first, and rankzero.end() last.\n')
+  expect(stderr).toBe('rankzero: log() was called with no active run, so nothing is recorded. '
+    + 'Call it after rankzero.init() and before rankzero.end().\n')
   expect(journals.map(({ logged }) => logged)).toEqual([[[5, [1]], [6, [2]]], [[7, [3]]]])
 })
 

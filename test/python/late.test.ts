@@ -73,8 +73,8 @@ describe.each(['shared memory', 'a disk'])('everything is full until %s has room
     expect(left!.end).toEqual({ exit: 0, logged: 2700, refused: 1 })
     expect(left!.logged.map(([step]) => step))
       .toEqual(when === 'meanwhile' ? Array.from({ length: 100 }, (_, i) => 2000 + i) : [])
-    expect(done.stderr).toContain('no directory takes a journal')
-    expect(done.stderr).toContain(`${when === 'meanwhile' ? 2500 : 2700} values before are lost, and counted`)
+    expect(done.stderr).toContain('cannot create a journal in any of these directories')
+    expect(done.stderr).toContain(`${when === 'meanwhile' ? 2500 : 2700} earlier values are counted as lost`)
   })
 })
 
@@ -90,7 +90,7 @@ it('a worker says who it is as soon as there is room, on a disk that took the he
     T_WHEN: 'at the end',
   })
   expect(done.status, done.stderr).toBe(0)
-  expect(done.stderr).not.toContain('no journal could be opened')
+  expect(done.stderr).not.toMatch(/cannot open a journal|no journal could be opened/)
   expect(done.journals).toHaveLength(1)
   const [left] = done.journals
   expect(bodies(left!, Kind.open)).toMatchObject([{ source: 'single', project: 'p', config: { lr: 0.1 } }])

@@ -144,5 +144,5 @@ it('without pandas the message says how to get it, and what there is instead', a
 import json, rankzero
 try: rankzero.read().rows("loss").to_pandas()
 except rankzero.RankzeroError as error: print(json.dumps(str(error)))`, PYTHON))
-    .toMatch(/^pandas is not installed for \/usr\/bin\/python3.*pip install pandas, or take the columns as/)
+    .toMatch(/^pandas is not installed for \/usr\/bin\/python3.*pip install pandas, or read the columns as/)
 })

@@ -49,8 +49,8 @@ it('comet_ml: all that scripts import, and one line for what is missing', async 
   try {
     const done = await place.run(['run', '--', PYTHON, script(place, COMET)], envOf(place))
     expect(done.code, done.stderr).toBe(0)
-    expect(done.stderr.match(/comet: \w+: it is not in rankzero/g)).toEqual(
-      ['comet: integration: it is not in rankzero', 'comet: Optimizer: it is not in rankzero'])
+    expect(done.stderr.match(/comet: \w+: it is not supported/g)).toEqual(
+      ['comet: integration: it is not supported', 'comet: Optimizer: it is not supported'])
     const { name, tags, assets, counts } = place.status()
     expect([name, tags]).toEqual(['n', ['t']])
     expect(assets!.newest.map((one) => one.name).sort()).toEqual(['digits/train.py', 'picture'])
@@ -113,7 +113,7 @@ it('a run shows pictures, sounds and tables, and says once what it cannot show',
   try {
     const done = await place.run(['run', '--', PYTHON, script(place, SHOWN)], envOf(place))
     expect(done.code, done.stderr).toBe(0)
-    expect(done.stderr.match(/^rankzero: .*odd: .*said once/gm)).toHaveLength(1)
+    expect(done.stderr.match(/^rankzero: .*odd: .*shown once/gm)).toHaveLength(1)
     const files = place.status().assets!.newest.map(({ name, type, step, sha256 }) =>
       [name, type, step, readFileSync(join(place.dir, '.assets', sha256!)).subarray(0, 4).toString('latin1')])
     files.sort((a, b) => String(a[0]) < String(b[0]) ? -1 : 1)

@@ -143,10 +143,10 @@ describe('log() falls back silently, and doctor says why', () => {
     ['not with a good binary', () => undefined, null],
     ['no binary', (path) => { rmSync(path) }, /is not installed/],
     ['no stamp', (path) => { rmSync(`${path}.stamp`) }, /No such file/],
-    ['a truncated binary', (path) => { truncateSync(path, 5000) }, /is damaged/],
+    ['a truncated binary', (path) => { truncateSync(path, 5000) }, /is corrupt/],
     ['another version', (path) => { stamp(path, '0.0.1') }, /built for rankzero 0\.0\.1/],
     ['another processor', forOtherProcessor, /writer\.abi3\.so: /],
-    ['a stale build', changeClient('INTERFACE = ', 'INTERFACE = 1 + '), /from other sources/],
+    ['a stale build', changeClient('INTERFACE = ', 'INTERFACE = 1 + '), /from different sources/],
     ['objects of another size', changeClient('BYTES = 16', 'BYTES = 32'), /CPython with a GIL/],
   ])('%s', async (_, spoil, why) => {
     const root = scratch('disk')

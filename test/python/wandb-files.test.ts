@@ -42,7 +42,7 @@ print(run.dir)
   expect(assetText('.notes')).toBe('small')
   const large = place.status().assets!.newest.find(({ name }) => name === 'final.pt')!
   expect(fileURLToPath(large.uri!)).toBe(join(dir, 'final.pt'))
-  expect(stderr).toContain(`kept at ${dir}/final.pt`)
+  expect(stderr).toContain(`remains at ${dir}/final.pt`)
 })
 
 it('copies a large artifact out of a temporary directory, and survives an unusable dir', async () => {
@@ -104,5 +104,5 @@ wandb.init(config={"lr": 2})
 sb3.WandbCallback()
 assert wandb.config == {"lr": 2, "algo": "A2C"}
 `)
-  expect(stderr).not.toMatch(/said once/)
+  expect(stderr).not.toMatch(/shown once/)
 })

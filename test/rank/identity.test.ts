@@ -105,7 +105,7 @@ describe('the order of sources', () => {
     const torchrun = { ...triple(1, 2), TORCHELASTIC_RUN_ID: 'none' }
     const me = identify({ ...ours(0, 1, 50), ...torchrun }, factsOf(100, 60, 50, 1))
     expect(me).toMatchObject({ source: 'torchelastic', rank: 1, worldSize: 2 })
-    expect(me.rejected).toMatchObject([{ source: 'rankzero', why: expect.stringContaining('set anew') }])
+    expect(me.rejected).toMatchObject([{ source: 'rankzero', why: expect.stringContaining('were set') }])
     // Nothing changed the common names, but mpirun stands between us and the recorded parent.
     const below = { ...factsOf(100, 60, 50, 1), ancestors: [
       { pid: 60, start: 1, name: 'mpirun' }, { pid: 50, start: 1, name: 'node' },
@@ -244,7 +244,7 @@ describe('what must not be taken for a rank', () => {
   it('says which variables of a broken tuple it rejected', () => {
     expect(identify(triple(4, 4), alone).rejected).toEqual([{
       source: 'env', variables: ['RANK', 'WORLD_SIZE', 'LOCAL_RANK'],
-      why: 'no rank below a size: RANK=4 WORLD_SIZE=4 LOCAL_RANK=4',
+      why: 'invalid rank or world size: RANK=4 WORLD_SIZE=4 LOCAL_RANK=4',
     }])
   })
 })

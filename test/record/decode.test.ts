@@ -20,10 +20,10 @@ describe('a text is the same', () => {
 
 describe('what cannot be known is refused by name, with its line and without a word of it', () => {
   test.each([
-    ['Windows-1252', Buffer.from('{\n"key":"Z\u00fcrich"}', 'latin1'), 'line 2 is not UTF-8, but another'],
+    ['Windows-1252', Buffer.from('{\n"key":"Z\u00fcrich"}', 'latin1'), 'line 2 is not valid UTF-8; it may'],
     ['UTF-32', Buffer.from([0xff, 0xfe, 0, 0, 0x7b, 0, 0, 0]), 'UTF-32'],
-    ['half a character', Buffer.concat([Buffer.from('\ufeffab', 'utf16le'), Buffer.from('x')]), 'cut off'],
-    ['zero bytes', Buffer.from('ab\0\0'), 'zero bytes'],
+    ['half a character', Buffer.concat([Buffer.from('\ufeffab', 'utf16le'), Buffer.from('x')]), 'truncated'],
+    ['zero bytes', Buffer.from('ab\0\0'), 'NUL bytes'],
   ])('%s', (_, bytes, why) => {
     expect(() => decodeText(bytes)).toThrow(why)
     expect(() => decodeText(bytes)).not.toThrow(/rich|ab/)

@@ -39,7 +39,7 @@ describe('a file of a patch', () => {
     '.env', 'a/.env.local', 'prod.env', '.netrc', 'certs/host.pem', 'conf/secrets.yaml',
     'my_credentials.json', '.aws/config', 'id_ed25519', 'api-keys.txt',
   ])('%s stays away by its name', (path) => {
-    expect(whyNotInPatch(path, '+x')).toMatch(/such files/)
+    expect(whyNotInPatch(path, '+x')).toMatch(/files of this kind/)
   })
 
   test.each([
@@ -50,7 +50,7 @@ describe('a file of a patch', () => {
     ['a.py', `+login("hf_${'a1'.repeat(12)}")`], ['a.rst', '+git clone https://ada:pw@host/x'],
     ['a.txt', '+-----BEGIN OPENSSH PRIVATE KEY-----'], ['a.py', '+"Authorization: Bearer abcdefghijklm"'],
   ])('%s with %s stays away', (path, text) => {
-    expect(whyNotInPatch(path, text)).toMatch(/a line of it/)
+    expect(whyNotInPatch(path, text)).toMatch(/a line may contain/)
   })
 
   test('with a very long line is read once, not from each sign on', () => {

@@ -107,7 +107,7 @@ describe.concurrent('a full disk', { timeout: 180_000 }, () => {
     const logged = 2 * volume.place.steps(0)
     expect(code, stderr).toBe(0)
     expect(stderr).toMatch(named)
-    expect(stderr).toMatch(/Free space, then run: rankzero sync/)
+    expect(stderr).toMatch(/Free some disk space, then run: rankzero sync/)
 
     const { fault, books } = JSON.parse((await volume.cli('status', '--json')).stdout)
     const pending = logged - books.admitted

@@ -35,7 +35,7 @@ let viewer: Viewer
 beforeAll(async () => {
   place = new Place()
   const done = await place.run(['run', '--', PYTHON, script(place, TRAINER)], envOf(place))
-  expect([done.code, done.stderr.includes('said once')], done.stderr).toEqual([0, false])
+  expect([done.code, done.stderr.includes('shown once')], done.stderr).toEqual([0, false])
   viewer = await Viewer.open(place)
   await viewer.go(`#/run/${place.runs()[0]}`)
 })

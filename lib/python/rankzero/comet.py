@@ -73,7 +73,8 @@ class Experiment(Files):
         except RankzeroError as error:
             return self._say_once("Experiment", "%s; nothing is recorded. %s" % (error.message, error.remedy))
         if os.environ.get("RANKZERO_RUN") and api_key and not os.environ.get("COMET_API_KEY"):
-            self._say_once("api_key", "a key in code is not used here: set COMET_API_KEY for rankzero run")
+            self._say_once("api_key", "an API key in code is ignored under rankzero run: "
+                           "set COMET_API_KEY in its environment")
 
     # --- metrics and parameters
 
@@ -200,7 +201,7 @@ class Experiment(Files):
         if step is not None:
             number, _ = number_of(step)
             if number is None or number != int(number) or number < 0:
-                return self._say_once("step", "a step must be a whole number from 0, not %r" % (step,))
+                return self._say_once("step", "a step must be a non-negative integer, not %r" % (step,))
             self._step, self._is_new = int(number), True
 
     @safe

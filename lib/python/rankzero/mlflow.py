@@ -106,7 +106,7 @@ class Store(Models, Experiments, AbstractStore):  # type: ignore[misc]
         run = start.init()
         if id_of(run) != run_id:
             raise MlflowException(
-                "Run '%s' is not in this directory of runs." % run_id, RESOURCE_DOES_NOT_EXIST
+                "Run '%s' was not found in the rankzero runs directory." % run_id, RESOURCE_DOES_NOT_EXIST
             )
         return self._join(run, run_id, None).entity()
 
@@ -123,11 +123,11 @@ class Store(Models, Experiments, AbstractStore):  # type: ignore[misc]
             # Who finishes may go on, as Lightning does after fit(): the run ends with its process, or when
             # the next one begins.
             if status in ("FAILED", "KILLED") and own.prefix == "":
-                own.run._leave(sys.exc_info()[1] or Failed("MLflow was told that the run is %s" % status))
+                own.run._leave(sys.exc_info()[1] or Failed("the MLflow run ended with status %s" % status))
         return info_of(**own.info)
 
     def delete_run(self, run_id: str) -> None:
-        raise unsupported("deletes no run: remove its directory")
+        raise unsupported("does not support deleting runs: remove the run directory instead")
 
     restore_run = delete_run
 
@@ -197,7 +197,7 @@ class Store(Models, Experiments, AbstractStore):  # type: ignore[misc]
         self._writable(run_id).tags.pop(key, None)
 
     def link_traces_to_run(self, trace_ids: List[str], run_id: str) -> None:
-        raise unsupported("keeps no traces")
+        raise unsupported("does not support traces")
 
     def record_logged_model(self, run_id: str, mlflow_model: Any) -> None:
         """MLflow 2 says here which files are a model: they are assets already."""
@@ -214,7 +214,7 @@ class Store(Models, Experiments, AbstractStore):  # type: ignore[misc]
         project = None if experiment.name == DEFAULT else experiment.name
         run = start.init(project=project, name=before.info.run_name or None)
         if id_of(run) != run_id:
-            say_once("mlflow", run_id, "that run is over: what is logged now is in %s" % id_of(run))
+            say_once("mlflow", run_id, "that run has ended, so new data is logged to run %s" % id_of(run))
         return self._join(run, run_id, before)
 
     def _join(self, run: OurRun, run_id: str, before: Optional[Run]) -> Own:

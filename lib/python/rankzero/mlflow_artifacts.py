@@ -35,7 +35,8 @@ class Artifacts(ArtifactRepository):  # type: ignore[misc]
         run = start.current()
         if run is None or id_of(run) != self._run:
             raise RankzeroError(
-                "USAGE", "run %s is not open in this process" % self._run, "Log its files before it ends."
+                "USAGE", "run %s is not active in this process" % self._run,
+                "Log artifacts before the run ends."
             )
         log_copy(run, local_file, self._name(artifact_path, os.path.basename(local_file)))
 
@@ -64,7 +65,7 @@ class Artifacts(ArtifactRepository):  # type: ignore[misc]
         if asset is None or not os.path.isfile(asset["path"]):
             raise RankzeroError(
                 "NOT_FOUND",
-                "%s is not in this directory of runs" % remote_file_path,
+                "%s was not found in the rankzero runs directory" % remote_file_path,
                 "Read it on the machine where it was logged.",
             )
         shutil.copyfile(asset["path"], local_path)

@@ -137,7 +137,7 @@ class Table(Media):
             if not isinstance(cell, Media):
                 return repr(cell) if isinstance(cell, Missing) else cell
             if keep is None:
-                say_once("wandb", "Table", "files in its cells are stored only by log(), not in an artifact")
+                say_once("wandb", "Table", "media in table cells is stored only by log(), not in an artifact")
                 return None
             path = "%s/%d/%d" % (name, row, column)
             keep(path, cell)
@@ -265,7 +265,7 @@ class Run(Files):
         self._ours.text("%s: %s" % (title, text))
 
     def watch(self, *_: Any, **__: Any) -> None:
-        say_once("wandb", "watch", "gradients are not recorded: log what you need of them")
+        say_once("wandb", "watch", "gradients are not recorded: log the statistics that you need with log()")
 
     unwatch = watch
 
@@ -392,7 +392,7 @@ def _at_exit() -> None:
 
 def log(data: Mapping[str, Any], step: Optional[int] = None, commit: Optional[bool] = None, **_: Any) -> None:
     if run is None:
-        return say_once("wandb", "log()", "call wandb.init() first: nothing is recorded")
+        return say_once("wandb", "log()", "no run is active, so nothing is recorded: call wandb.init() first")
     run.log(data, step=step, commit=commit)
 
 

@@ -30,5 +30,5 @@ def whole(value: Any) -> Any:
     """The tensor of a replicated DTensor; any other value unchanged. Raises ValueError for other DTensors."""
     local = local_shard(value)
     if is_sharded(value):
-        raise ValueError("it is a sharded DTensor, of which this rank has only a part: " + FIX)
+        raise ValueError("it is a sharded DTensor, and this rank holds only one shard: " + FIX)
     return local

@@ -50,8 +50,8 @@ def other_version(cli: Optional[List[str]]) -> Optional[str]:
     if version.split(".")[:2] == __version__.split(".")[:2]:
         return None
     return (
-        "this Python client is rankzero %s (%s), but the command is %s (%s): what that does not understand "
-        "waits on disk. Install the same version in both places."
+        "version mismatch: the Python client is rankzero %s (%s), but the command is %s (%s). "
+        "Records that the command cannot read remain on disk. Install the same version of both."
         % (__version__, HERE, version, os.path.dirname(os.path.normpath(package)))
     )
 
@@ -131,6 +131,6 @@ def _argv_of(text: str) -> List[str]:
     except ValueError:
         pass  # Told below, together with arrays of something else.
     raise RankzeroError(
-        "USAGE", "RANKZERO_CLI is '%s': not a JSON array of texts" % text[:200],
+        "USAGE", "RANKZERO_CLI is '%s': not a JSON array of strings" % text[:200],
         'Set RANKZERO_CLI to the path of the rankzero command, or to an array such as ["node","/x/main.js"].',
     )

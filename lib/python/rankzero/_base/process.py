@@ -99,11 +99,11 @@ def own_directory(path: str) -> None:
     facts = os.stat(path)
     for uid in (os.lstat(path).st_uid, facts.st_uid):
         if uid != os.getuid():
-            text = "%s belongs to user %d, not to %d: it is not used"
+            text = "%s belongs to user %d, not to %d; refusing to use it"
             raise ForeignDirectory(text % (path, uid, os.getuid()))
     if facts.st_mode & OTHERS_MAY_WRITE:
         mode = stat.S_IMODE(facts.st_mode)
-        text = "%s has mode %o, so others may write in it: it is not used; chmod 700 %s"
+        text = "%s has mode %o and is writable by other users; refusing to use it. Run: chmod 700 %s"
         raise ForeignDirectory(text % (path, mode, path))
 
 

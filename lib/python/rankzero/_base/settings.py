@@ -39,28 +39,28 @@ class Settings(NamedTuple):
 def read_text(raw: Any) -> str:
     """A number is taken as it would be in quotes."""
     if isinstance(raw, bool) or not isinstance(raw, (str, int, float)):
-        raise ValueError("not a text")
+        raise ValueError("not a string")
     text = str(raw).strip()
     if text == "":
         raise ValueError("empty")
     if len(text) > TEXT_LENGTH_MAX:
         raise ValueError("longer than %d characters" % TEXT_LENGTH_MAX)
     if re.search(r"[\x00-\x1f\x7f]", text):
-        raise ValueError("it has control characters")
+        raise ValueError("it contains control characters")
     return text
 
 
 def read_notes(raw: Any) -> str:
     """As read_text, of several lines if need be."""
     if isinstance(raw, bool) or not isinstance(raw, (str, int, float)):
-        raise ValueError("not a text")
+        raise ValueError("not a string")
     text = str(raw).replace("\r\n", "\n").strip()
     if text == "":
         raise ValueError("empty")
     if len(text) > NOTES_LENGTH_MAX:
         raise ValueError("longer than %d characters" % NOTES_LENGTH_MAX)
     if re.search(r"[\x00-\x08\x0b-\x1f\x7f]", text):
-        raise ValueError("it has control characters")
+        raise ValueError("it contains control characters")
     return text
 
 
@@ -120,7 +120,7 @@ class _Finder:
             try:
                 found.append((place, read(raw)))
             except ValueError as error:
-                self._say("%s is %s: %s; ignored. Give it as %s, or leave it out."
+                self._say("%s is %s: %s; ignored. Specify it as %s, or omit it."
                           % (place, repr(raw)[:200], error, form))
         if len(found) == 2 and self._launched and found[0][1] != found[1][1]:
             places = (name, _short(found[0][1]), found[0][0], _short(found[1][1]))
@@ -150,7 +150,7 @@ def read_settings(code: Dict[str, Any], env: Env, say: Callable[[str], None]) ->
         key=finder.find("key", ("RANKZERO_KEY", "COMET_EXPERIMENT_KEY"), read_text, "text"),
         group=finder.find("group", ("RANKZERO_GROUP",), read_text, "text"),
         notes=finder.find("notes", ("RANKZERO_NOTES",), read_notes, "text"),
-        tags=finder.find("tags", tags, read_list, "names, separated by commas") or [],
+        tags=finder.find("tags", tags, read_list, "comma-separated names") or [],
         dir=_shared_directory(directory, say),
         exit_timeout_ms=EXIT_TIMEOUT_MS if exit_timeout is None else exit_timeout,
         overflow_cap=OVERFLOW_CAP_BYTES if cap is None else cap,

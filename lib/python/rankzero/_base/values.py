@@ -258,7 +258,7 @@ class _Plain:
         return copies
 
     def _cut(self) -> str:
-        return self._lose("[cut]", "is cut off at the limit of %d values" % NODES_MAX)
+        return self._lose("[cut]", "is truncated at the limit of %d values" % NODES_MAX)
 
 
 def _set_order(item: Any) -> Tuple[bool, Any]:

@@ -22,7 +22,8 @@ def is_too_large(source: Any) -> bool:
 def log_reference(run: Run, path: str, name: str, kind: str = "asset") -> None:
     """Records where the file is, and warns that trackers do not get its content."""
     run.asset({"uri": Path(path).absolute().as_uri(), "size": os.path.getsize(path)}, name=name, type=kind)
-    say_once("asset", name, "it is over 2 GiB, so the run has only a reference. The file is kept at " + path)
+    say_once("asset", name,
+             "the file is larger than 2 GiB, so only a reference is logged. The file remains at " + path)
 
 
 def log_copy(run: Run, source: Any, name: str, kind: str = "asset") -> None:

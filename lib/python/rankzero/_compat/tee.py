@@ -98,7 +98,7 @@ def _after(owner: Any, name: str, more: Any) -> None:
         try:
             more(*args, **kwargs)
         except Exception as error:
-            say_once("beside the tracker", getattr(call, "__name__", "a call"), str(error))
+            say_once("mirroring to rankzero", getattr(call, "__name__", "a call"), str(error))
         return answer
 
     replace(owner, name, both)

@@ -51,8 +51,8 @@ class LateJournal(Journal):
         self._look_at = monotonic() + LATE_RETRY_MS / 1000
         self._looking = Lock()
         self._found: Optional[Place] = None
-        self._say("no journal could be opened, so what this rank logs is lost, and counted, until one can "
-                  "(tried every %g s): %s" % (LATE_RETRY_MS / 1000, error))
+        self._say("cannot open a journal, so this rank's values are dropped and counted "
+                  "as lost (retrying every %g s): %s" % (LATE_RETRY_MS / 1000, error))
 
     def look(self, last: bool = False) -> None:
         if self.path or self._closed or self._found is not None:
@@ -89,8 +89,8 @@ class LateJournal(Journal):
     def tick(self) -> None:
         if not self._closed and self._found is not None and not self.path:
             self.move(self._found)
-            self._say("a journal could be opened: this rank is recorded from now on; %d values before are "
-                      "lost, and counted." % self.lost)
+            self._say("the journal is now open and this rank is being recorded; "
+                      "%d earlier values are counted as lost." % self.lost)
         while self.path and self._waiting and super().payload(*self._waiting[0]):
             self._waiting.pop(0)
         super().tick()
@@ -98,7 +98,8 @@ class LateJournal(Journal):
     def close(self) -> None:
         if not self._closed and not self.path:
             self._say(
-                "no journal could be opened: %d values were not recorded, and nothing else." % self.lost
+                "no journal could be opened before the run ended: "
+                "all data of this rank was lost, including %d values." % self.lost
             )
         elif not self._closed and self._waiting:
             self._say("the journal is full: %d parameters or texts were not recorded." % len(self._waiting))

@@ -131,10 +131,10 @@ def find_place(
     for directory in [shm] + pending:
         try:
             if not is_in_memory(directory) and not answers(directory):
-                raise OSError("its disk does not answer")
+                raise OSError("the file system is not responding")
             _own(directory, o.say)
             if directory == shm and not _is_roomy(shm, wanted, ranks):
-                raise OSError("too little is free")
+                raise OSError("not enough free space")
             ring_bytes = wanted if directory == shm and _may_map(shm, o.env) else 0
             directories = [shm] + pending if directory == shm else pending
             kept_or_new = kept or Kept(b"", b"", directories)
@@ -142,8 +142,8 @@ def find_place(
         except OSError as error:
             refusals.append("%s: %s" % (directory, error))
     raise RankzeroError(
-        "JOURNAL", "no directory takes a journal (%s)" % "; ".join(refusals),
-        "Make one of them writable, or set RANKZERO_SHM_DIR or RANKZERO_DIR to a directory that is.",
+        "JOURNAL", "cannot create a journal in any of these directories (%s)" % "; ".join(refusals),
+        "Make one of them writable, or set RANKZERO_SHM_DIR or RANKZERO_DIR to a writable directory.",
     )
 
 
@@ -168,7 +168,7 @@ def _own(directory: str, say: Callable[[str], None]) -> None:
     try:
         own_directory(directory)
     except ForeignDirectory as error:
-        say("the journal goes elsewhere: %s" % error)
+        say("using another directory for the journal: %s" % error)
         raise
 
 

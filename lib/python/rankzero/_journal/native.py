@@ -35,7 +35,7 @@ def _check(path: str) -> None:
     with open(path, "rb") as binary, open(path + ".stamp", "rb") as stamp:
         version, _, checksum = stamp.read().partition(b" ")
         if checksum.strip() != b"%d" % crc32(binary.read()):
-            raise ImportError("%s is damaged: its checksum differs from its stamp" % path)
+            raise ImportError("%s is corrupt: its checksum does not match the recorded one" % path)
     if version != __version__.encode():
         raise ImportError("%s was built for rankzero %s" % (path, version.decode()))
 
@@ -51,7 +51,7 @@ def _load() -> Any:
     loader = ExtensionFileLoader("rankzero._writer", path)
     module = loader.create_module(ModuleSpec(loader.name, loader, origin=path))
     if module.INTERFACE != INTERFACE:
-        raise ImportError("%s was built from other sources than this client" % path)
+        raise ImportError("%s was built from different sources than this client" % path)
     return module
 
 

@@ -101,8 +101,9 @@ class AgentKeeper:
         elif not self._told:
             self._told = True
             say(
-                "the rankzero command was not found, so nothing is delivered now: records wait in %s. Set "
-                "RANKZERO_CLI to its path, or run rankzero sync --all later." % self._journal.path
+                "the rankzero command was not found, so records are not delivered and remain in %s. "
+                "Set RANKZERO_CLI to the path of the command, "
+                "or run rankzero sync --all later." % self._journal.path
             )
 
 

@@ -83,7 +83,8 @@ class Capture:
             try:
                 self._taps.append(Tap(stream, name, take))
             except AttributeError:
-                take("rankzero cannot see what is written here: a %s keeps its write()" % type(stream), name)
+                take("rankzero cannot capture this stream: write() of %s cannot be replaced"
+                     % type(stream), name)
 
     def close(self) -> None:
         for tap in self._taps:

@@ -24,7 +24,7 @@ class Config(Dict[str, Any]):
             return self[name]
         except KeyError:
             has = ", ".join(self) or "nothing"
-            raise AttributeError("the config has no '%s'; it has: %s" % (name, has)) from None
+            raise AttributeError("the config has no key '%s'; available keys: %s" % (name, has)) from None
 
     def __setattr__(self, name: str, value: Any) -> None:
         self[name] = value

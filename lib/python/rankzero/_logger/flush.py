@@ -74,8 +74,9 @@ class Delivery(NamedTuple):
     def _timeout_warning(self) -> str:
         left = self.left()
         if left > 0:
-            return ("%d of %d records were not delivered within %g s. They wait in %s; an agent goes on, and "
-                    "rankzero sync delivers what it leaves." % (left, self.last, self.timeout_s, self.path))
+            return ("%d of %d records were not delivered within %g s. "
+                    "They remain in %s and the agent keeps delivering them; "
+                    "if it stops first, run rankzero sync." % (left, self.last, self.timeout_s, self.path))
         return ("the run has not ended within %g s (RANKZERO_EXIT_TIMEOUT). It continues in the background; "
                 "if this container stops first, finish it with: rankzero sync --all --dir %s"
                 % (self.timeout_s, self.dir))

@@ -6,8 +6,8 @@ from .._base.format import APART_AT
 from .._journal.writer import Journal
 
 OWN_RUN = (
-    "no way to the other pods of this job was found, so this pod is a run of its own. For one run of all, "
-    "give the pods one volume for --dir (RANKZERO_DIR), or one secret in RANKZERO_SECRET_FILE"
+    "cannot find the other pods of this job, so this pod logs to a separate run. To log to one run, "
+    "give all pods a shared volume for --dir (RANKZERO_DIR), or the same secret in RANKZERO_SECRET_FILE"
 )
 
 

@@ -5,45 +5,54 @@ Nothing here writes anywhere: the logger's thread and its end take the record an
 from typing import Any, Dict, List, Optional, Sequence, Set, Tuple
 
 CAUSES = {
-    "string": ("a string is not a number", "Log numbers or booleans; use run.text or run.params for words."),
-    "null": ("None is not a number", "Leave the metric out when there is no value."),
-    "object": ("it is neither a number nor a scalar", "Log its numbers as metrics of their own."),
+    "string": ("a string is not a number",
+               "Log numbers or booleans; use run.text() or run.params() for strings."),
+    "null": ("None is not a number", "Omit the metric when it has no value."),
+    "object": ("it is neither a number nor a scalar", "Log each of its numbers as a separate metric."),
     "partial": ("this rank holds only a part of the DTensor's value",
                 "Call full_tensor() on it on every rank, and log the result."),
-    "duplicate": ("the call has two values of this name", "Rename the flat key or the nested one."),
-    "device": ("its device failed before the value was there", "Look for the first error of the device."),
-    "threw": ("reading it raised an exception", "Look at the value that was passed to log()."),
+    "duplicate": ("the call has two values with this name", "Rename the flat key or the nested one."),
+    "device": ("the device failed before the value was computed",
+               "Check the output for the first device error."),
+    "threw": ("reading it raised an exception", "Check the value that was passed to log()."),
     "name": ("a name must be a str of 1 to 1,024 characters", "Shorten the name of the metric."),
-    "names": ("there are too many different names", "Put what varies into the step, not into the name."),
+    "names": ("there are too many distinct metric names",
+              "Use a fixed set of names; do not put a step or an ID in a name."),
     "values": ("log() was not given a dict of metrics", "Call run.log({'loss': 0.5}, step=step)."),
-    "step": ("a step must be a whole number from 0 to 2^53-1", "Pass step= as such a number."),
-    "nested": ("too many log() calls from within one call", "Do not log from item() or __del__."),
-    "ended": ("run.end() was called before", "Call init() again, or log before the end."),
+    "step": ("a step must be an integer from 0 to 2^53-1", "Pass an integer in that range as step=."),
+    "nested": ("too many nested log() calls", "Do not log from item() or __del__."),
+    "ended": ("the run has already ended", "Log before run.end(), or call init() to start a new run."),
 }
 """Each cause of a refusal: what is wrong with the value, and what to do."""
 
 NOTES = {
-    "weight": ("a weight must be a finite number above 0; it counts as 1", "Pass weight= as such a number."),
-    "partial weight": ("this rank holds only a part of the DTensor's value; the weight counts as 1",
+    "weight": ("a weight must be a finite number above 0; using 1 instead",
+               "Pass a positive number as weight=."),
+    "partial weight": ("this rank holds only a part of the DTensor's value; using a weight of 1 instead",
                        "Pass weight=weight.to_local(), or a number."),
     "torch/grad_norm": ("clip_grad_norm_ returned a partial DTensor, so it is not logged automatically",
                         "Call full_tensor() on the norm on every rank, and log the result."),
     "run.summary": ("the value is not stored", "Use a str as the key, and a value below 1 MB."),
-    "text": ("the line cannot be written and is left out", "Pass run.text a str."),
-    "params": ("these parameters cannot be written; left out", "Pass run.params a dict, below 1 MB."),
-    "define": ("the definition is left out",
-               "Pass a name, and reduce: mean, sum, min, max, last or rank0, or best: min or max."),
-    "summary": ("it lacks what a device still computes", "Look for the first error of the device."),
-    "resume": ("the rewind is left out", "Call run.resume(step=) with a whole number from 0 to 2^53-1."),
-    "asset": ("it is left out", "See whether it can be read, and its name, type and metadata be written."),
-    "artifact": ("it is left out", "Pass run.artifact a name, and a path, bytes or {'uri': ...}."),
-    "use": ("it is left out", "Pass run.use a version, as digits:latest, or a URI."),
-    "histogram": ("it is left out", "Pass run.histogram a name and numbers."),
-    "confusion": ("it is left out", "Pass run.confusion a name and the classes of each sample."),
-    "other": ("it is left out", "Call run.other(key, value) with a value that JSON can say."),
-    "tags": ("they are left out", "Pass run.tags a list of up to 1,000 strings."),
-    "name": ("it is left out", "Pass run.name a str."),
-    "full": ("the journal is full: it is left out", "See whether an agent runs: rankzero doctor."),
+    "text": ("the text cannot be serialized and was not logged", "Pass a str to run.text()."),
+    "params": ("the parameters cannot be serialized and were not logged",
+               "Pass a dict smaller than 1 MB to run.params()."),
+    "define": ("the metric definition is invalid and was ignored",
+               "Pass a metric name with reduce (mean, sum, min, max, last or rank0) or best (min or max)."),
+    "summary": ("values that the device is still computing are missing",
+                "Check the output for the first device error."),
+    "resume": ("the call was ignored", "Call run.resume(step=) with an integer from 0 to 2^53-1."),
+    "asset": ("it was not logged",
+              "Check that the source is readable and that its name, type and metadata are valid."),
+    "artifact": ("it was not logged", "Call run.artifact() with a name and a path, bytes or {'uri': ...}."),
+    "use": ("it was not logged", "Call run.use() with a version, such as digits:latest, or a URI."),
+    "histogram": ("it was not logged", "Call run.histogram() with a name and numbers."),
+    "confusion": ("it was not logged",
+                  "Call run.confusion() with a name and the actual and predicted class of each sample."),
+    "other": ("it was not logged", "Call run.other(key, value) with a JSON-serializable value."),
+    "tags": ("the tags were not logged", "Pass a list of at most 1,000 strings to run.tags()."),
+    "name": ("it was not logged", "Pass a str to run.name()."),
+    "full": ("the journal is full, so it was not logged",
+             "Run rankzero doctor to check that the agent is running."),
 }
 """What is told but is no value: its effect on the session is in the text."""
 
@@ -77,7 +86,7 @@ class Refusals:
         what, remedy = CAUSES[cause]
         where = "log()" if metric == "" else "log() of '%s'" % short
         self._lines.append(
-            "%s with %s: %s. It is refused; further such values are only counted. %s"
+            "%s with %s: %s. The value is dropped; further such values are counted without a warning. %s"
             % (where, _shown(value), what, remedy)
         )
 
@@ -94,7 +103,7 @@ class Refusals:
             return self.note(note, why)
         if note + why not in self._told:
             self._told.add(note + why)
-            self._lines.append("%s: %s; it is left out. Training goes on."
+            self._lines.append("%s: %s; it was not logged. Training continues."
                                % (note, _shorten(why, WHY_SHOWN_MAX)))
 
     def placeholder(self, call: str, why: str) -> None:

@@ -108,7 +108,7 @@ class Summary(Mapping[str, Any]):
 
     def __getattr__(self, name: str) -> Any:
         if name.startswith("_") or name not in self:
-            raise AttributeError("the summary has no '%s'" % name)
+            raise AttributeError("the summary has no key '%s'" % name)
         return self[name]
 
     def update(self, values: Any = (), /, **more: Any) -> None:

@@ -41,7 +41,7 @@ def asset_body(
         last = os.path.basename(uri.split("?")[0].split("#")[0])
         about = described(name or last, kind, step, metadata)
         return {**about, **referred(uri, source.get("size"), source.get("sha256")), "uri": uri}
-    raise ValueError("it is not a path, bytes or {'uri': …}")
+    raise ValueError("the source must be a path, bytes or {'uri': …}")
 
 
 def described(name: str, kind: str, step: Any, metadata: Any) -> Dict[str, Any]:
@@ -51,7 +51,7 @@ def described(name: str, kind: str, step: Any, metadata: Any) -> Dict[str, Any]:
         raise ValueError("%s: its type must have 1 to %d characters" % (name, ASSET_TYPE_CHARS_MAX))
     number = None if step is None else step_of(step)
     if step is not None and number is None:
-        raise ValueError("%s: its step must be a whole number from 0 to 2^53-1" % name)
+        raise ValueError("%s: its step must be an integer from 0 to 2^53-1" % name)
     body: Dict[str, Any] = {"name": name, "type": kind, "step": number}
     if metadata is not None:
         copy = plain(metadata)
@@ -71,7 +71,7 @@ def referred(uri: str, size: Any, sha256: Any, hashes: bool = True) -> Content:
             return _hashed(path_of(uri), lambda _: None)
         os.stat(path_of(uri))
     if size is not None and step_of(size) is None:
-        raise ValueError("%s: its size must be a whole number of bytes" % uri)
+        raise ValueError("%s: its size must be a non-negative integer (bytes)" % uri)
     if sha256 is not None and (not isinstance(sha256, str) or len(sha256) != 64 or set(sha256) - HEX):
         raise ValueError("%s: its sha256 must be 64 hex digits" % uri)
     return {"size": size, "sha256": sha256}
@@ -160,7 +160,7 @@ def _hashed(source: Any, take: Callable[[bytes], None]) -> Content:
         after = os.fstat(file)
         # Not the time of change: a file that is replaced by rename has a new one, and is whole all the same.
         if _version(before) != _version(after) or size != after.st_size:
-            raise ValueError("%s changed while it was read: log it when it is complete" % source)
+            raise ValueError("%s changed while it was being read: log it after it is fully written" % source)
         return {"size": size, "sha256": digest.hexdigest()}
     finally:
         os.close(file)
@@ -172,7 +172,7 @@ def _version(facts: os.stat_result) -> Tuple[int, int]:
 
 def _tell_too_large(what: str, size: int) -> None:
     if size > ASSET_BYTES_MAX:
-        raise ValueError("%s has %d bytes, more than %d: log a reference to it"
+        raise ValueError("%s is %d bytes, over the limit of %d: log a reference to it instead"
                          % (what, size, ASSET_BYTES_MAX))
 
 

@@ -18,7 +18,7 @@ def confusion_of(actual: Any, predicted: Any, labels: Optional[Sequence[Any]]) -
         return _of_matrix([_list_of(row) for row in _list_of(actual)], names)
     rows, columns = _list_of(actual), _list_of(predicted)
     if len(rows) != len(columns):
-        raise ValueError("there are %d actual and %d predicted classes" % (len(rows), len(columns)))
+        raise ValueError("the lengths differ: %d actual and %d predicted classes" % (len(rows), len(columns)))
     pairs: Dict[Tuple[Any, Any], int] = Counter(zip(rows, columns))
     found: Dict[Any, Class] = {value: _class_of(value) for pair in pairs for value in pair}
     if names is None:
@@ -35,10 +35,10 @@ def confusion_of(actual: Any, predicted: Any, labels: Optional[Sequence[Any]]) -
 def _of_matrix(rows: List[List[Any]], names: Optional[List[str]]) -> Dict[str, Any]:
     names = [str(place) for place in range(len(rows))] if names is None else names
     if any(len(row) != len(rows) for row in rows) or len(names) != len(rows):
-        raise ValueError("a matrix needs as many rows, columns and labels as there are classes")
+        raise ValueError("the matrix must be square, with one label per class")
     cells = [(a, b, step_of(count)) for a, row in enumerate(rows) for b, count in enumerate(row)]
     if any(count is None for _, _, count in cells):
-        raise ValueError("a matrix needs whole numbers from 0 on: those that are not normalised")
+        raise ValueError("the matrix must contain non-negative integer counts, not normalized values")
     return _confusion(names, [(a, b, count) for a, b, count in cells if count])
 
 
@@ -50,7 +50,7 @@ def _list_of(values: Any) -> List[Any]:
     for method in ("detach", "cpu", "tolist"):
         values = getattr(values, method)() if hasattr(values, method) else values
     if isinstance(values, (str, bytes)) or not hasattr(values, "__iter__"):
-        raise ValueError("classes must be a list, an array or a tensor with one dimension")
+        raise ValueError("classes must be a one-dimensional list, array or tensor")
     return [tuple(each) if isinstance(each, list) else each for each in values]
 
 
@@ -58,10 +58,10 @@ def _class_of(value: Any) -> Class:
     if isinstance(value, str):
         return value
     if isinstance(value, tuple):
-        raise ValueError("classes must have one dimension: take the argmax() of scores")
+        raise ValueError("classes must be one-dimensional: pass the argmax() of the scores")
     number = None if value is None else int(value)
     if number is None or number != value:
-        raise ValueError("%.40r is neither the number of a class nor a word" % (value,))
+        raise ValueError("%.40r is neither a class index nor a class name" % (value,))
     return number
 
 
@@ -72,5 +72,5 @@ def _places_in(names: List[str]) -> Dict[str, int]:
 def _place_of(value: Class, places: Dict[str, int], count: int) -> int:
     place = value if isinstance(value, int) and 0 <= value < count else places.get(str(value))
     if place is None:
-        raise ValueError("class %.40r has no label: there are %d" % (value, count))
+        raise ValueError("class %.40r is out of range for %d labels" % (value, count))
     return place

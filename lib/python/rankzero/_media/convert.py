@@ -64,7 +64,7 @@ def figure_of(figure: Any, format: str) -> Tuple[bytes, str]:
     if figure is None:
         pyplot = sys.modules.get("matplotlib.pyplot")
         if pyplot is None:
-            raise ValueError("no figure is given, and matplotlib is not in use")
+            raise ValueError("no figure was passed, and matplotlib is not imported")
         figure = pyplot.gcf()
     if hasattr(figure, "gcf"):
         figure = figure.gcf()
@@ -73,7 +73,7 @@ def figure_of(figure: Any, format: str) -> Tuple[bytes, str]:
         return _drawn(figure, extension), extension
     if hasattr(figure, "to_image"):
         return bytes(figure.to_image(format=extension)), extension
-    raise ValueError("it is not a figure of matplotlib or plotly")
+    raise ValueError("expected a matplotlib or plotly figure")
 
 
 def _drawn(figure: Any, format: str) -> bytes:

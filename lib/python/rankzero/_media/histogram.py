@@ -149,7 +149,7 @@ def _array_of(values: Any) -> Optional[Tuple[Any, Any]]:
         if is_sharded(values):
             say_once("histogram", "sharded DTensor", SHARD_WARNING)
         if local.is_complex():
-            raise ValueError("complex numbers have no order")
+            raise ValueError("complex numbers are not supported")
         # Others have no doubles, or count each step of it as a program of its own.
         return torch, (local if local.device.type in ("cpu", "cuda") else local.cpu()).reshape(-1)
     if numpy is None or not hasattr(values, "__array__"):
@@ -158,7 +158,7 @@ def _array_of(values: Any) -> Optional[Tuple[Any, Any]]:
         values = values.astype(float).filled(math.nan)
     array = numpy.asarray(values)
     if array.dtype.kind in "cmMSU":
-        raise ValueError("an array of type %s has no numbers in order" % array.dtype)
+        raise ValueError("arrays of type %s are not supported" % array.dtype)
     return (numpy, array.reshape(-1)) if array.dtype != object else None
 
 
@@ -240,7 +240,8 @@ def _precomputed(values: Any) -> Optional[Bins]:
             _length(edges) == size + 1 for edges, size in zip(axes, counts_shape)
         ):
             if len(axes) > 1:
-                raise ValueError("it is a histogram of %d dimensions: log one of each" % len(axes))
+                raise ValueError("the histogram has %d dimensions: log one histogram per dimension"
+                                 % len(axes))
             return Bins(values[0], axes[0])
     # pyplot.hist() also returns what it has drawn.
     is_drawn = len(values) == 3 and type(values[2]).__name__ == "BarContainer"
@@ -266,9 +267,9 @@ def _of_bins(counts: Sequence[float], edges: Sequence[float]) -> Part:
     if len(edges) != len(counts) + 1:
         raise ValueError("%d counts need %d edges, not %d" % (len(counts), len(counts) + 1, len(edges)))
     if any(count < 0 or count != int(count) for count in counts):
-        raise ValueError("counts must be whole numbers from 0 on: numpy.histogram() without density has them")
+        raise ValueError("counts must be non-negative integers: call numpy.histogram() without density=True")
     if any(low > high for low, high in zip(edges, edges[1:])):
-        raise ValueError("edges must ascend")
+        raise ValueError("edges must be in ascending order")
     bins = [(int(count), low, high) for count, low, high in zip(counts, edges, edges[1:]) if count > 0]
     if not bins:
         return Part()

@@ -79,7 +79,8 @@ def _extension_of(source: Any, signs: Sequence[Tuple[str, bytes]]) -> str:
             return extension
     if is_path:
         return os.path.splitext(os.fsdecode(source))[1]
-    raise ValueError("these bytes are none of %s" % ", ".join(extension[1:] for extension, _ in signs))
+    raise ValueError("the bytes are not in a supported format (%s)"
+                     % ", ".join(extension[1:] for extension, _ in signs))
 
 
 def _begin_of(path: Any) -> bytes:

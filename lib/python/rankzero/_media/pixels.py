@@ -85,7 +85,7 @@ def _range_of(kind: str, low: float, high: float) -> Range:
 
 
 def _warn_not_finite() -> None:
-    say_once("image", "NaN or infinite values", "they are drawn black, and +inf white")
+    say_once("image", "NaN or infinite values", "NaN and -inf are drawn black, and +inf white")
 
 
 def _grid(count: int) -> Tuple[int, int]:

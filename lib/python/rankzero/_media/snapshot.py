@@ -70,8 +70,8 @@ def take_snapshot(
                 _write_inventory(directory, inventory_of(copy_files(sources, directory, sharded)))
                 return {"snapshot": snapshot, **fields}
             except OSError as error:
-                warn('no snapshot of %s was taken: %s. Falling back to policy "immutable": do not change or '
-                     "delete the files until wait() returns, or there will be no version" % (path, error))
+                warn('cannot take a snapshot of %s: %s. Falling back to policy "immutable": do not change '
+                     "or delete the files until wait() returns, or no version is created" % (path, error))
                 shutil.rmtree(directory, ignore_errors=True)
                 _make_directory(store, directory)
         listed = inventory_of([source.entry for source in sources])
@@ -173,7 +173,7 @@ def _report(path: str, skipped: Skipped, has_files: bool, warn: Callable[[str], 
         text += ", and %d more" % (len(skipped) - 3)
     if not has_files:
         raise ValueError("%s has no file that can be stored: %s" % (path, text))
-    warn("the version leaves out entries of %s: %s" % (path, text))
+    warn("skipped entries of %s: %s" % (path, text))
     return {"skipped": {"count": len(skipped), "entries": dict(first)}}
 
 

@@ -63,7 +63,7 @@ def copy_files(sources: Sequence[Source], directory: str, sharded: bool) -> List
             if entry is None:
                 continue  # Another rank is copying it. Going on with the next file shares the work.
             if entry["state"] == "busy" and not sharded:
-                raise ValueError("%s changed while it was copied: log it when it is complete"
+                raise ValueError("%s changed while it was being copied: log it after it is fully written"
                                  % sources[index].file)
             entries[index] = entry
         left = [index for index in left if index not in entries]
@@ -198,7 +198,7 @@ class _Copier:
         # Some FUSE file systems report no size at all.
         if disk.f_blocks > 0 and free < size + self._reserve:
             raise OSError(
-                "not enough disk space in %s (%.1f MB to copy, %.1f MB to leave for training, %.1f MB free)"
+                "not enough disk space in %s (%.1f MB to copy, %.1f MB reserved for training, %.1f MB free)"
                 % (self._snapshots, size / 1e6, self._reserve / 1e6, free / 1e6))
         self._is_checked, self._unchecked = True, 0
 

@@ -101,7 +101,7 @@ def _explicit_tuple(explicit: Explicit, tuples: List[Claim]) -> Optional[Claim]:
     for name, value in zip(Explicit._fields, explicit):
         number = _index(value)
         if number is None and not (value is None and name == "local_rank"):
-            message = "init(%s=) is %s: not a whole number" % (name, repr(value)[:200])
+            message = "init(%s=) is %s: not a non-negative integer" % (name, repr(value)[:200])
             raise RankzeroError("USAGE", message, remedy)
         numbers.append(number)
     rank, world, local = numbers
@@ -152,7 +152,7 @@ def _read_tuple(launcher: Launcher, env: Env, facts: Facts) -> Union[Claim, Reje
     is_local_wrong = local_name is not None and not _below(local, world)
     shown = " ".join("%s=%s" % (name, env.get(name, "")) for name in variables)
     if rank is None or world is None or rank >= world or is_local_wrong:
-        return Rejected(launcher.source, variables, "no rank below a size: " + shown)
+        return Rejected(launcher.source, variables, "invalid rank or world size: " + shown)
     if world > WORLD_SIZE_MAX:
         return Rejected(launcher.source, variables, "%s: %s" % (TOO_LARGE, shown))
     local_world = launcher.local_world_from(env) if launcher.local_world_from is not None else None

@@ -82,11 +82,11 @@ def _is_here(env: Env) -> bool:
 
 def _not_of_one_process(env: Env, _: Facts) -> Optional[str]:
     if not env.get("MASTER_ADDR"):
-        return "RANK without LOCAL_RANK and MASTER_ADDR numbers a node or a pod"
+        return "RANK without LOCAL_RANK and MASTER_ADDR identifies a node or a pod, not a process"
     for name in ("PET_NPROC_PER_NODE", "NPROC_PER_NODE"):
         if (whole_number(env.get(name)) or 0) > 1:
             shown = (name, env[name])
-            return "RANK numbers a node: %s=%s, so a launcher is to start the processes" % shown
+            return "RANK identifies a node: %s=%s means that a launcher starts the processes" % shown
     return None
 
 
@@ -98,14 +98,15 @@ def _not_our_worker(env: Env, facts: Facts) -> Optional[str]:
     parent = whole_number(env.get("RANKZERO_PARENT_PID"))
     pids = [process.pid for process in facts.ancestors]
     if parent not in pids:
-        return "RANKZERO_PARENT_PID=%s is not above this process" % env.get("RANKZERO_PARENT_PID", "")
+        return ("RANKZERO_PARENT_PID=%s is not an ancestor of this process"
+                % env.get("RANKZERO_PARENT_PID", ""))
     for process in facts.ancestors[:pids.index(parent)]:
         if process.name in LAUNCHER_NAMES:
-            return "%s (pid %d) started this process anew below it" % (process.name, process.pid)
+            return "a nested launcher, %s (pid %d), started this process" % (process.name, process.pid)
     for name in ("RANK", "WORLD_SIZE"):
         if name in env and env[name] != env.get("RANKZERO_" + name):
             shown = (env.get("RANK", ""), env.get("WORLD_SIZE", ""))
-            return "RANK=%s WORLD_SIZE=%s were set anew below it" % shown
+            return "RANK=%s WORLD_SIZE=%s were set by a nested launcher" % shown
     return None
 
 
@@ -167,7 +168,8 @@ LAUNCHERS: Tuple[Launcher, ...] = (
         "slurm", "SLURM_PROCID", "SLURM_STEP_NUM_TASKS", ("SLURM_LOCALID",),
         local_world_from=_slurm_local_world, node="SLURM_NODEID",
         objection=lambda env, _: (
-            None if is_slurm_step(env) else "SLURM_STEP_ID names no real step (a batch or interactive shell)"
+            None if is_slurm_step(env)
+            else "SLURM_STEP_ID does not identify an srun step (batch script or interactive shell)"
         ),
     ),
     Launcher(

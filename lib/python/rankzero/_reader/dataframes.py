@@ -62,5 +62,5 @@ def library(name: str) -> Any:
             raise
     raise RankzeroError(
         "NOT_FOUND", "%s is not installed for %s" % (name, sys.executable),
-        "Install it with pip install %s, or take the columns as lists: rows['value']" % name,
+        "Install it with pip install %s, or read the columns as lists: rows['value']" % name,
     )

@@ -68,7 +68,7 @@ def ask_table(arguments: List[str]) -> Table:
 
 def _ask(arguments: List[str]) -> Iterator[Frame]:
     """All frames but the last, which only says that it is the last."""
-    argv = [*command_of("reads a run"), "columns", *map(encodable, arguments)]
+    argv = [*command_of("read runs"), "columns", *map(encodable, arguments)]
     said: List[bytes] = []
     is_whole = False
     with _start(argv) as process:
@@ -96,7 +96,7 @@ def command_of(what: str) -> List[str]:
     cli = cli_of(os.environ)
     if cli is None:
         raise RankzeroError(
-            "NOT_FOUND", "the rankzero command was not found, and it is what %s" % what,
+            "NOT_FOUND", "the rankzero command was not found; it is required to %s" % what,
             "Put it on PATH, or set RANKZERO_CLI to its path.",
         )
     return cli
@@ -127,8 +127,8 @@ def judge(argv: List[str], status: int, is_whole: bool, said: str) -> None:
     failure = FAILURE.search(said)
     if failure is None:
         raise RankzeroError(
-            "PROTOCOL", "%s ended with status %d before all was read" % (" ".join(argv), status),
-            said.strip() or "Read again; if that does not help, type the command to see what is wrong.",
+            "PROTOCOL", "%s exited with status %d before all data was read" % (" ".join(argv), status),
+            said.strip() or "Try again; if it still fails, run that command in a terminal to see the error.",
         )
     message, code, remedy = failure.groups("")
     if code == "USAGE" and message.startswith(("unknown ", "--what is ")):

@@ -96,9 +96,10 @@ class Artifacts:
     def _ask(self, words: Sequence[str]) -> List[Dict[str, Any]]:
         name, *more = words
         if self._remote and name not in ("push", "list", "get", "alias", "gc", "audit"):
-            raise RankzeroError("USAGE", "%s() does not work on a bucket" % name, "Call it without remote().")
+            raise RankzeroError("USAGE",
+                                "%s() is not supported on a remote store" % name, "Call it without remote().")
         more = self._remote + ([] if name == "audit" else self._project) + more
-        argv = [*command_of("keeps the versions"), "artifacts", name, "--json", *self._below, *more]
+        argv = [*command_of("manage artifact versions"), "artifacts", name, "--json", *self._below, *more]
         try:
             done = subprocess.run(argv, stdin=subprocess.DEVNULL, capture_output=True, check=False)
         except OSError as error:

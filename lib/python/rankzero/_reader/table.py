@@ -45,7 +45,7 @@ class Table:
             return [self[at] for at in range(*key.indices(self._rows))]
         at = key + self._rows if key < 0 else key
         if not 0 <= at < self._rows:
-            raise IndexError("there is no row %d: the table has %d" % (key, self._rows))
+            raise IndexError("row %d is out of range: the table has %d rows" % (key, self._rows))
         return {name: column.part(at, at + 1)[0] for name, column in self._columns.items()}
 
     def __iter__(self) -> Iterator[Dict[str, Any]]:
@@ -63,8 +63,8 @@ class Table:
         if column.type in ("f64", "i32"):
             return memoryview(column.numbers)
         raise RankzeroError(
-            "USAGE", "column '%s' has texts, which are no buffer" % name,
-            "Take them as a list: table['%s']." % name,
+            "USAGE", "column '%s' contains strings and cannot be returned as a buffer" % name,
+            "Read it as a list: table['%s']." % name,
         )
 
     def to_pandas(self) -> Any:
@@ -82,7 +82,7 @@ class Table:
     def _column(self, name: str) -> Column:
         found = self._columns.get(name)
         if found is None:
-            raise KeyError("no column '%s': there are %s" % (name, ", ".join(self._columns)))
+            raise KeyError("no column '%s'; available columns: %s" % (name, ", ".join(self._columns)))
         return found
 
     def __repr__(self) -> str:

@@ -30,7 +30,8 @@ def safe(method: F) -> F:
             unknown = [] if takes_all else [name for name in kwargs if name not in parameters]
             for name in unknown:
                 kwargs.pop(name)
-                self._say_once("%s(%s=…)" % (method.__name__, name), "not known here, and ignored")
+                self._say_once("%s(%s=…)" % (method.__name__, name),
+                               "this argument is not supported and is ignored")
             return method(self, *args, **kwargs)
         except Exception as error:
             if is_foreign(error):
@@ -64,7 +65,7 @@ class Files:
                 return
             self._told.add(what)
         rank = getattr(self._run, "rank", None)
-        say_line(rank, "comet: %s: %s. Training goes on; this is said once." % (what, why))
+        say_line(rank, "comet: %s: %s. Training continues; this warning is shown once." % (what, why))
 
     def _asset(
         self, source: Any, name: Optional[str] = None, type: str = "asset", step: Optional[int] = None,
@@ -91,7 +92,8 @@ class Files:
     ) -> Dict[str, str]:
         """Of all ranks there is one; as with metrics, the context is a part of its name."""
         if metadata:
-            self._say_once("%s(metadata=…)" % call, "it would differ by rank, and is ignored")
+            self._say_once("%s(metadata=…)" % call,
+                           "metadata is ignored because it could differ between ranks")
         name = "%s_%s" % (self._context, name) if self._context else name
         answer = self._answer(name, step)
         if step is not None:
@@ -300,7 +302,7 @@ class Files:
     ) -> Any:
         content = made.content_of(audio_data)
         if not isinstance(content, (str, bytes, os.PathLike)):
-            raise TypeError("samples are not taken: write a file, and log its path")
+            raise TypeError("raw samples are not supported: write an audio file and log its path")
         return self._asset(content, file_name, "audio", step, metadata)
 
     @safe

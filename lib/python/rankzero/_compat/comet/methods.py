@@ -8,97 +8,100 @@ SDK = "3.58.8"
 
 SAME, DIFFERENT, MISSING = "same", "different", "missing"
 
-_NO_SERVER = "ranks talk to no server: look at the experiment in Comet"
-_NO_ARTIFACTS = "there are no artifacts here: log the files as assets, or a reference to them"
-_NO_MODELS = "the model registry is not written from ranks: register the model of the experiment in Comet"
-_NO_AUTO = "nothing is logged by itself: log what you want to see"
+_NO_SERVER = "ranks do not connect to Comet: open the run in the Comet UI"
+_NO_ARTIFACTS = "Comet artifacts cannot be downloaded: `run.use()` reads rankzero's artifact versions"
+_NO_MODELS = "ranks do not connect to Comet: register the model in the Comet UI"
+_PACKAGES = "rankzero records the installed Python packages automatically"
+_LOCAL_ID = "the returned asset ID is not Comet's"
 
 METHODS: Dict[str, Tuple[str, str]] = {
     "add_tag": (SAME, ""),
     "add_tags": (SAME, ""),
-    "clean": (MISSING, "rankzero ends the experiment by itself"),
-    "context_manager": (DIFFERENT, "it is a part of the name: `train_loss`; nested ones do not add up"),
-    "create_confusion_matrix": (DIFFERENT, "without examples and images"),
-    "create_embedding_image": (MISSING, "embeddings are not made here"),
+    "clean": (MISSING, "rankzero ends the run automatically"),
+    "context_manager": (DIFFERENT, "prefixes names, as in `train_loss`; only the innermost context applies"),
+    "create_confusion_matrix": (DIFFERENT, "examples and images are ignored"),
+    "create_embedding_image": (MISSING, "embeddings are not supported"),
     "create_symlink": (MISSING, _NO_SERVER),
-    "disable_mp": (MISSING, "ranks share no monkey patches: there is nothing to disable"),
+    "disable_mp": (MISSING, "not needed: Comet's monkey patches are never installed"),
     "display": (MISSING, _NO_SERVER),
     "display_project": (MISSING, _NO_SERVER),
-    "end": (DIFFERENT, "ends this rank; the experiment ends when all ranks have"),
-    "flush": (DIFFERENT, "does nothing: what a call returned from is safe already"),
+    "end": (DIFFERENT, "ends this rank; the run ends when all ranks have ended"),
+    "flush": (DIFFERENT, "does nothing: data is in the journal once a logging call returns"),
     "get_artifact": (MISSING, _NO_ARTIFACTS),
-    "get_callback": (DIFFERENT, "for Keras and transformers: logs what these log"),
-    "get_hf_dataset": (MISSING, _NO_ARTIFACTS),
-    "get_keras_callback": (DIFFERENT, "as get_callback"),
-    "get_key": (DIFFERENT, "the same on all ranks; waits up to 5 s for the head, then None"),
-    "get_metric": (DIFFERENT, "the last value that this rank has logged"),
-    "get_name": (DIFFERENT, "what this rank has set"),
-    "get_other": (DIFFERENT, "what this rank has logged"),
-    "get_parameter": (DIFFERENT, "what this rank has logged"),
-    "get_tags": (DIFFERENT, "those of this rank"),
-    "log_artifact": (DIFFERENT, "its files are assets, under the name of the artifact"),
-    "log_asset": (DIFFERENT, "the id is ours; takes as long as a copy; equal files of several ranks are one"),
-    "log_asset_data": (DIFFERENT, "the id in its result is ours"),
-    "log_asset_folder": (DIFFERENT, "returns None; names begin with the folder's"),
-    "log_audio": (DIFFERENT, "files only, no samples"),
-    "log_code": (DIFFERENT, "only what it is given, nothing by itself"),
-    "log_confusion_matrix": (DIFFERENT, "merged over ranks; its title is the file name; without examples"),
-    "log_current_epoch": (DIFFERENT, "as set_epoch"),
-    "log_curve": (DIFFERENT, "the id in its result is ours"),
-    "log_dataframe_profile": (MISSING, "profiles are not made here: log_table takes the data"),
+    "get_callback": (DIFFERENT, "returns rankzero's callback for `keras` or `transformers`"),
+    "get_hf_dataset": (MISSING, "not supported: load the dataset with the `datasets` library"),
+    "get_keras_callback": (DIFFERENT, 'same as `get_callback("keras")`'),
+    "get_key": (DIFFERENT, "the same on all ranks; None if the aggregator is not ready within 5 s"),
+    "get_metric": (DIFFERENT, "returns the last value logged by this rank"),
+    "get_name": (DIFFERENT, "returns the name set by this rank"),
+    "get_other": (DIFFERENT, "returns the value logged by this rank"),
+    "get_parameter": (DIFFERENT, "returns the value logged by this rank"),
+    "get_tags": (DIFFERENT, "returns the tags added by this rank"),
+    "log_artifact": (DIFFERENT, "stores the files as unversioned assets; use `run.artifact()` for versions"),
+    "log_asset": (DIFFERENT, "blocks while the file is copied; identical files are stored once"),
+    "log_asset_data": (DIFFERENT, _LOCAL_ID),
+    "log_asset_folder": (DIFFERENT, "returns None; asset names start with the folder name"),
+    "log_audio": (DIFFERENT, "accepts files, not raw samples"),
+    "log_code": (DIFFERENT, "logs only the file, folder or code that you pass"),
+    "log_confusion_matrix": (DIFFERENT, "merged across ranks; titled by `file_name`; no examples"),
+    "log_current_epoch": (DIFFERENT, "same as `set_epoch`"),
+    "log_curve": (DIFFERENT, _LOCAL_ID),
+    "log_dataframe_profile": (MISSING, "profiles are not supported: log the data with `log_table`"),
     "log_dataset_hash": (SAME, ""),
     "log_dataset_info": (SAME, ""),
-    "log_dependency": (MISSING, "log it with log_other"),
-    "log_embedding": (MISSING, "embeddings are not made here"),
-    "log_epoch_end": (DIFFERENT, "as set_step and set_epoch"),
-    "log_figure": (DIFFERENT, "of matplotlib and plotly; the id in its result is ours"),
-    "log_histogram_3d": (DIFFERENT, "merged over ranks, in 128 equal bins at most; the id is ours"),
-    "log_html": (DIFFERENT, "one page of the experiment: that of the rank that logged last"),
-    "log_html_url": (DIFFERENT, "as log_html"),
-    "log_image": (DIFFERENT, "arrays, tensors, PIL, files; no annotations or scale; the id is ours"),
-    "log_metric": (DIFFERENT, "merged over ranks; numbers only; the epoch is a metric of its own"),
-    "log_metrics": (DIFFERENT, "as log_metric; a prefix is a part of the name"),
-    "log_model": (DIFFERENT, "the id in its result is ours; equal files of several ranks are one"),
-    "log_notebook": (DIFFERENT, "the file as it is; the id in its result is ours"),
-    "log_optimization": (MISSING, "log the parameters and the metric"),
-    "log_other": (DIFFERENT, "ranks that differ are shown with their values"),
-    "log_others": (DIFFERENT, "as log_other"),
-    "log_parameter": (DIFFERENT, "ranks that differ are shown with their values; without a step"),
-    "log_parameters": (DIFFERENT, "as log_parameter; nested ones become `outer/inner`"),
-    "log_points_3d": (MISSING, "log a file of points as an asset"),
-    "log_remote_asset": (DIFFERENT, "the id in its result is ours"),
-    "log_remote_model": (DIFFERENT, "one URI as it is, not what is below it"),
-    "log_system_info": (DIFFERENT, "as log_other, under `system/…`"),
-    "log_table": (DIFFERENT, "CSV, or TSV by its name; the id in its result is ours"),
-    "log_tensorboard_folder": (DIFFERENT, "as log_asset_folder"),
-    "log_tensorflow_folder": (DIFFERENT, "as log_asset_folder"),
-    "log_text": (DIFFERENT, "a text sample, as in Comet; the id in its result is ours"),
-    "log_video": (DIFFERENT, "files only; the id in its result is ours"),
-    "register_callback": (MISSING, "there are no callbacks"),
+    "log_dependency": (MISSING, _PACKAGES),
+    "log_embedding": (MISSING, "embeddings are not supported"),
+    "log_epoch_end": (DIFFERENT, "calls `set_step` and `set_epoch`"),
+    "log_figure": (DIFFERENT, "accepts matplotlib and plotly figures"),
+    "log_histogram_3d": (DIFFERENT, "merged across ranks, in at most 128 equal-width bins"),
+    "log_html": (DIFFERENT, "one HTML page per run, from the rank that logged last"),
+    "log_html_url": (DIFFERENT, "see `log_html`"),
+    "log_image": (DIFFERENT, "accepts arrays, tensors, PIL images and files; no annotations or scaling"),
+    "log_metric": (DIFFERENT, "merged across ranks; numbers only; the epoch is a separate metric"),
+    "log_metrics": (DIFFERENT, "see `log_metric`; `prefix` becomes part of the name"),
+    "log_model": (DIFFERENT, "identical files from several ranks are stored once"),
+    "log_notebook": (DIFFERENT, "stores the file unchanged"),
+    "log_optimization": (MISSING, "not supported: use `log_parameters` and `log_metric`"),
+    "log_other": (DIFFERENT, "values that differ between ranks are shown per rank"),
+    "log_others": (DIFFERENT, "see `log_other`"),
+    "log_parameter": (DIFFERENT, "values that differ between ranks are shown per rank; no step is stored"),
+    "log_parameters": (DIFFERENT, "see `log_parameter`; nested keys become `outer/inner`"),
+    "log_points_3d": (MISSING, "not supported: save the points to a file and use `log_asset`"),
+    "log_remote_asset": (DIFFERENT, _LOCAL_ID),
+    "log_remote_model": (DIFFERENT, "records the URI only, without listing the objects under it"),
+    "log_system_info": (DIFFERENT, "calls `log_other` with the key prefix `system/`"),
+    "log_table": (DIFFERENT, "writes CSV or TSV, depending on the file extension"),
+    "log_tensorboard_folder": (DIFFERENT, "see `log_asset_folder`"),
+    "log_tensorflow_folder": (DIFFERENT, "see `log_asset_folder`"),
+    "log_text": (DIFFERENT, _LOCAL_ID),
+    "log_video": (DIFFERENT, "accepts files only"),
+    "register_callback": (MISSING, "callbacks are not supported"),
     "register_model": (MISSING, _NO_MODELS),
-    "send_notification": (MISSING, "no notification is sent from a rank"),
-    "set_cmd_args": (MISSING, "log the arguments with log_parameters"),
-    "set_code": (DIFFERENT, "as log_code"),
-    "set_epoch": (DIFFERENT, "its change is the metric `epoch`"),
-    "set_filename": (MISSING, "log it with log_other"),
-    "set_model_graph": (DIFFERENT, "its text as the asset `model-graph.txt`"),
-    "set_name": (DIFFERENT, "that of the lowest rank that sets one"),
-    "set_offline_zip_uploader": (MISSING, "rankzero sync delivers the archive"),
-    "set_os_packages": (MISSING, _NO_AUTO),
-    "set_pip_packages": (MISSING, _NO_AUTO),
-    "set_step": (DIFFERENT, "of the next value; later ones of the same metric go on from there"),
-    "stop_early": (MISSING, "no server tells a rank to stop"),
-    "test": (DIFFERENT, "as context_manager"),
-    "train": (DIFFERENT, "as context_manager"),
-    "unregister_callback": (MISSING, "there are no callbacks"),
-    "url": (DIFFERENT, "None: " + _NO_SERVER),
-    "validate": (DIFFERENT, "as context_manager"),
+    "send_notification": (MISSING, "notifications are not supported"),
+    "set_cmd_args": (MISSING, "rankzero records the command line automatically"),
+    "set_code": (DIFFERENT, "same as `log_code`"),
+    "set_epoch": (DIFFERENT, "logs the metric `epoch` when the value changes"),
+    "set_filename": (MISSING, "not supported: use `log_other`"),
+    "set_model_graph": (DIFFERENT, "stores the graph as text in the asset `model-graph.txt`"),
+    "set_name": (DIFFERENT, "if ranks set different names, the lowest rank wins"),
+    "set_offline_zip_uploader": (MISSING, "not supported: upload the archive with `rankzero sync`"),
+    "set_os_packages": (MISSING, "operating system packages are not recorded: use `log_other`"),
+    "set_pip_packages": (MISSING, _PACKAGES),
+    "set_step": (DIFFERENT, "applies to the next metrics; later values of a metric count up from it"),
+    "stop_early": (MISSING, "not supported: ranks receive no stop requests from Comet"),
+    "test": (DIFFERENT, "see `context_manager`"),
+    "train": (DIFFERENT, "see `context_manager`"),
+    "unregister_callback": (MISSING, "callbacks are not supported"),
+    "url": (DIFFERENT, "always None; " + _NO_SERVER),
+    "validate": (DIFFERENT, "see `context_manager`"),
 }
 
-PAGE = """# From comet_ml to rankzero
+PAGE = """# comet_ml compatibility
 
-This page is made of `_compat/comet/methods.py`. A test compares it with `comet_ml` %(sdk)s, so that no
-public method is left out.
+<!-- Generated from lib/python/rankzero/_compat/comet/methods.py. -->
+
+`rankzero.comet` is a drop-in replacement for `comet_ml`. This page lists every public method of
+`comet_ml.Experiment` %(sdk)s and how the drop-in differs.
 
 ```python
 from rankzero.comet import Experiment        # instead of: from comet_ml import Experiment
@@ -106,27 +109,35 @@ from rankzero.comet import Experiment        # instead of: from comet_ml import 
 
     COMET_API_KEY=… rankzero run --backend comet --nproc 8 -- python train.py
 
-1. Call it on every rank, as if there were one rank only. There is one experiment.
-2. Take `if rank == 0:` away, so that every rank is seen.
-3. Put the API key into the environment of `rankzero run`, not into the code. Only without `rankzero run` does
-   `api_key=` count: then the first rank of the node starts what is needed.
+1. Create an `Experiment` on every rank. All ranks log to one run, which becomes one Comet experiment.
+2. Remove `if rank == 0:` guards, so that the metrics of every rank are recorded.
+3. Set `COMET_API_KEY` in the environment of `rankzero run`. The `api_key=` argument applies only without
+   `rankzero run`, when the first rank of each node starts the background processes.
 
-What is not supported says so once on stderr and goes on. Nothing raises an error into training.
+An unsupported call prints one warning on stderr and does nothing. It does not raise an exception.
 
-- **`Experiment`**: keywords that turn automatic logging on or off are ignored, as there is none.
-  `auto_output_logging` counts: what a rank prints is logged, unless it is None or False. A new one ends the
-  one before it in the same process.
-- **`OfflineExperiment`**, or `COMET_START_ONLINE=0`, leaves an archive in the run directory, for
-  `rankzero sync` or `comet upload`. Under `rankzero run`, its flag `--offline` and its environment decide.
-- **`start()`** takes all modes as get_or_create. Of two jobs at once with one key, the second is refused. A
-  job that comes when the first has ended goes on in its experiment. stderr says so, and the experiment
-  keeps it under `rankzero earlier runs`.
+## Creating an experiment
 
-| method | here | what is to know |
+- **`Experiment`** ends the previous experiment of the same process. It captures console output unless
+  `auto_output_logging` is None or False, and ignores Comet's other automatic logging arguments. rankzero
+  still logs [PyTorch metrics](../guide/frameworks/pytorch.md), system metrics, the git commit and the
+  installed packages; [settings](settings.md) turn these off.
+- **`OfflineExperiment`**, or `COMET_START_ONLINE=0`, writes an archive to the run directory. Upload it with
+  `rankzero sync` or `comet upload`. Under `rankzero run`, `--offline` and the environment take precedence.
+- **`start()`** treats every mode as `get_or_create`, except that `create` ends the running experiment of the
+  process. If two concurrent jobs use the same experiment key, the second is refused. A job that starts after
+  the first has ended continues its experiment, prints a notice, and lists the previous runs in Comet under
+  `rankzero earlier runs`.
+
+## Methods
+
+Asset and image IDs returned by the `log_*` methods are generated locally and do not match Comet's IDs.
+
+| Method | Support | Notes |
 |---|---|---|
 %(rows)s
 
-%(counts)s.
+Total: %(counts)s.
 """
 
 

@@ -56,5 +56,6 @@ class API(Missing):
     """Reads what is in Comet; a rank talks to no server."""
 
     def __init__(self, *_: Any, **__: Any) -> None:
-        say_once("comet", "API", "a rank talks to no server: use comet_ml for that, beside the training")
+        say_once("comet", "API", "not supported, because ranks do not connect to Comet: "
+                 "use comet_ml.API in a separate script")
         super().__init__("comet.API")

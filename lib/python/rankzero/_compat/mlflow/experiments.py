@@ -55,7 +55,8 @@ class Experiments:
         found = self._find(str(experiment_id))
         if found is None:
             raise MlflowException(
-                "Experiment '%s' is not in this directory of runs." % experiment_id, RESOURCE_DOES_NOT_EXIST
+                "Experiment '%s' was not found in the rankzero runs directory."
+                % experiment_id, RESOURCE_DOES_NOT_EXIST
             )
         return _entity(str(experiment_id), found)
 
@@ -93,12 +94,12 @@ class Experiments:
         self._keep(str(experiment_id), found._replace(tags=left))
 
     def delete_experiment(self, experiment_id: str) -> None:
-        raise unsupported("deletes no experiment: remove the directories of its runs")
+        raise unsupported("does not support deleting experiments: remove the run directories instead")
 
     restore_experiment = delete_experiment
 
     def rename_experiment(self, experiment_id: str, new_name: str) -> None:
-        raise unsupported("renames no experiment")
+        raise unsupported("does not support renaming experiments")
 
     def _find(self, key: str) -> Optional[Found]:
         found = self._experiments.get(key) or _read(key) or _of_runs().get(key)
@@ -123,7 +124,7 @@ def now() -> int:
 
 
 def unsupported(what: str) -> RankzeroError:
-    return RankzeroError("USAGE", "rankzero %s" % what, "Use an MLflow server for that.")
+    return RankzeroError("USAGE", "rankzero %s" % what, "Use an MLflow server for this operation.")
 
 
 def _folder() -> str:

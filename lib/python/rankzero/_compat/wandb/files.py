@@ -67,7 +67,7 @@ class Files:
             os.makedirs(self._folder, exist_ok=True)
         except OSError as error:
             self._folder = _fallback_directory(self._ours.dir)
-            why = "%s. Files go to %s; set WANDB_DIR to choose a directory" % (error, self._folder)
+            why = "%s. Files are written to %s; set WANDB_DIR to choose a directory" % (error, self._folder)
             say_once("wandb", "run.dir", why)
         return self._folder
 

@@ -36,7 +36,7 @@ def run_trials(key: str, function: Optional[Callable[[], Any]], count: Optional[
     """Yields the parameters of each trial before its function is called. What one raises ends that trial."""
     config = _sweeps.get(key)
     if config is None or function is None:
-        return say_once("wandb", "agent", "it needs a sweep of this process, and a function")
+        return say_once("wandb", "agent", "it requires a function and a sweep created in this process")
     for trial in islice(_trials(config, key), COUNT if count is None else count):
         yield trial
         try:
@@ -54,7 +54,8 @@ def _trials(config: Mapping[str, Any], key: str) -> Iterator[Trial]:
             yield dict(zip(parameters, values))
         return
     if method != "random":
-        say_once("wandb", "method: %s" % method, "the server of wandb would choose; values are random here")
+        say_once("wandb", "method: %s" % method,
+                 "this search method requires the W&B server; using random search instead")
     chance = random.Random(key)
     while True:
         yield {name: _draw(one, chance) for name, one in parameters.items()}
