@@ -31,7 +31,7 @@ it('files stay on their host, count as pending, and complete the version when th
     T_ROOT: place.root,
   }))
   expect(await Promise.all(ranks.map(({ ended }) => ended))).toMatchObject([
-    { code: 0, stderr: expect.stringMatching(/ckpt:1 .* is incomplete.* in the store of h1/) },
+    { code: 0, stderr: expect.stringMatching(/ckpt:1 .* is incomplete.* stored on h1/) },
     { code: 0, stderr: '' },
   ])
   await until('the end of the run', 60_000, () => place.picture()?.state === 'ended')

@@ -39,7 +39,7 @@ it('a file of a rank is a version that the next run reads, and that run has both
   expect([done.code, done.stdout, done.stderr]).toEqual([0, 'net:1\nnet:1\n', ''])
   const next = await place.run([process.execPath, script(place, NEXT, 'next.mjs')])
   expect([next.code, next.stdout]).toEqual([0, 'tuned:1\n'])
-  expect(next.stderr).toMatch(/^rankzero: rank 0: artifact: there is no version "net:17" in .*\n$/)
+  expect(next.stderr).toMatch(/^rankzero: rank 0: artifact: version "net:17" not found in .*\n$/)
   const [first, second] = place.runs()
   expect(versionsOf(place)).toMatchObject([
     { name: 'net', state: 'complete', type: 'model', step: 7, run: first, metadata: { epoch: 3 }, bytes: 7 },

@@ -71,7 +71,7 @@ describe('a wrong call exits 2 and says what and what to do', () => {
   test.each(readers)('%s of a run that is not there exits 3', (name) => {
     const { code, err } = rankzero(name, '--dir', join(place, 'none'))
     expect(code).toBe(3)
-    expect(err).toContain(`no directory ${join(place, 'none')} [NO_SUCH_RUN]`)
+    expect(err).toContain(`no such directory: ${join(place, 'none')} [NO_SUCH_RUN]`)
   })
 })
 

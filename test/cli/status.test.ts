@@ -121,7 +121,7 @@ describe('status says what the aggregator cannot say of itself', () => {
     write({ processes: [supervisor, { role: 'aggregator', host, pid: dead, procStart: 0 }] })
     expect(lookAt(found)).toMatchObject({
       state: 'recovering',
-      remedy: expect.stringContaining(`its supervisor (pid ${process.pid}) starts a new aggregator`),
+      remedy: expect.stringContaining(`its supervisor (pid ${process.pid}) is starting a new aggregator`),
     })
   })
 

@@ -123,7 +123,7 @@ describe('a run', () => {
     const done = await place.run(train(1), { T_STEPS: '60', T_RATE: '30' })
     expect(done.code, done.stderr).toBe(0)
     await expectWhole(server.desk, place)
-    const skewed = /the clock of the server is 3(599|600|601) s ahead of ours/
+    const skewed = /the server's clock is 3(599|600|601) s ahead of the local clock/
     expect(place.status().backends[1]!.warning).toMatch(skewed)
     expect((await place.run(['status'])).stdout).toMatch(skewed)
     const dir = join(place.dir, place.runs().at(-1)!)

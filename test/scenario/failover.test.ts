@@ -17,7 +17,7 @@ const seen = (place: Place): Partial<RunStatus> => place.picture() ?? {}
 async function proved(two: TwoHosts): Promise<void> {
   const log = join(two.place.dir, two.place.runs()[0]!, 'log', 'agent.log')
   await until('a lock that is seen from the other node', 60_000, () =>
-    existsSync(log) && readFileSync(log, 'utf8').includes('sees the lock of run'))
+    existsSync(log) && readFileSync(log, 'utf8').includes('is locked by another node'))
 }
 
 /** A server that frees the lock of the run frees the ledger's too; here a stopped commit would keep it. */
@@ -192,7 +192,7 @@ describe.concurrent('an aggregator that lost its lock while it was stopped', () 
       const done = await job.ended
       expect(done.code, done.stderr).toBe(0)
       expect((await heir.ended).code).toBe(0)
-      expect(readFileSync(join(dir, 'log', 'aggregator.log'), 'utf8')).toContain(`[${zombie}] leaves the run`)
+      expect(readFileSync(join(dir, 'log', 'aggregator.log'), 'utf8')).toContain(`[${zombie}] releasing the run`)
       expect(place.status()).toMatchObject({ state: 'ended', status: 'finished', term: 2 })
       expect(place.points()).toHaveLength(2 * (place.steps(0) + place.steps(1)))
       expect(place.audit()).toMatchObject({ balanced: true, complete: true })
