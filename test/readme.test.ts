@@ -166,14 +166,14 @@ describe('what README and guide show is what comes out', () => {
 describe('what README and guide say is what the code says', () => {
   const seconds = (ms: number): string => `${ms / 1000} s`
   const [MiB, GiB] = [2 ** 20, 2 ** 30]
+  const UNSENT_MS = 250
   const phrases = [
-    `${limits.RING_BYTES / MiB} MiB in its ring`,
+    `${limits.RING_BYTES / MiB} MiB in shared memory`,
     `${limits.OVERFLOW_CAP_BYTES / MiB} MiB in overflow files`,
     `${limits.SPOOL_CAP_BYTES / GiB} GiB in its spool`,
     `waits at most ${seconds(limits.EXIT_TIMEOUT_MS)} (\`--exit-timeout\`) after your command`,
-    `exit waits at most ${seconds(limits.EXIT_TIMEOUT_MS)} for deliveries`,
-    `waits for them, once, for ${seconds(limits.ID_WAIT_MS)} at most`,
-    `It searches for ${seconds(limits.JOIN_TIMEOUT_MS)}`,
+    `waits for them once, for at most ${seconds(limits.ID_WAIT_MS)}`,
+    `normally the last ${UNSENT_MS} ms, or up to 1 s in jobs of more than 800 ranks`,
     `SIGTERM and, ${seconds(limits.STOP_GRACE_MS)} later, SIGKILL`,
   ]
 
@@ -182,7 +182,11 @@ describe('what README and guide say is what the code says', () => {
   test('no other number with a unit is in it', () => {
     const rest = phrases.reduce((text, phrase) => text.replaceAll(phrase, ''), prose)
     expect(rest.match(/\d+ (s|ms|[KMG]iB|[KMG]B)\b/g)).toBeNull()
-    expect(limits.DRAIN_INTERVAL_MS + limits.COMMIT_INTERVAL_MS).toBeLessThan(250)
+    expect(limits.DRAIN_INTERVAL_MS + limits.COMMIT_INTERVAL_MS).toBeLessThan(UNSENT_MS)
+  })
+
+  test('the reference states how long a pod searches for its job', () => {
+    expect(fromRoot('docs/reference/ranks.md')).toContain(`searches for ${seconds(limits.JOIN_TIMEOUT_MS)}`)
   })
 
   test('the Node version is that of package.json', () => {
