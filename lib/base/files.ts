@@ -21,12 +21,14 @@ export function whyNotOurs(path: string): string | null {
     if (named === undefined) return null
     const facts = named.isDirectory() ? named : statSync(path)
     for (const { uid } of [named, facts]) {
-      if (uid !== ownUid(uid)) return `${path} belongs to user ${uid}, not to ${ownUid(uid)}: it is not used`
+      if (uid === ownUid(uid)) continue
+      return `${path} belongs to user ${uid}, not to ${ownUid(uid)}; refusing to use it`
     }
     if (!facts.isDirectory()) return `${path} is not a directory`
     if ((facts.mode & OTHERS_MAY_WRITE) === 0) return null
     const shown = (facts.mode & 0o777).toString(8)
-    return `${path} has mode ${shown}, so others may write in it: it is not used; chmod 700 ${path}`
+    return `${path} has mode ${shown} and is writable by other users; refusing to use it. `
+      + `Run: chmod 700 ${path}`
   } catch (error) {
     return errnoOf(error) === 'ENOENT' ? null : messageOf(error)
   }

@@ -27,7 +27,7 @@ export interface Installation extends Words {
   path: string
 }
 
-const NEWER_NODE = 'use Node 22.13 or newer, which has SQLite'
+const NEWER_NODE = 'use Node 22.13 or newer, which includes SQLite'
 const INSTALL_NODE = 'install Node 20.19, 22 or 24'
 
 export function installation(path = ownFile('.')): Installation {
@@ -52,8 +52,8 @@ function ofPip(version: string): Words {
   const node = 'unset RANKZERO_NODE, or set it to the path of Node 22.13 or newer'
   return {
     command: 'rankzero', node, sqlite: node,
-    addon: 'install a C compiler, then install rankzero again from its checkout',
-    zeromq: 'install rankzero again from where you had it, with: pip install --force-reinstall',
+    addon: 'install a C compiler, then reinstall rankzero from its checkout',
+    zeromq: 'reinstall rankzero from the same source with: pip install --force-reinstall',
     client: (python) => `${inShell(python)} -m pip install rankzero==${version}`,
   }
 }

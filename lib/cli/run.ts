@@ -20,35 +20,42 @@ import { addSettings, typedSettings } from './options/setting-options.ts'
 import { commandSources } from './options/sources.ts'
 
 export const runSubcommand = (exit: Exit): Command => addSettings(command('run'))
-  .summary('run COMMAND under one session; its exit status is COMMAND\'s')
-  .description('Runs COMMAND, or N workers of it, under one session: put it before what you already type.')
+  .summary('run a training command and collect the logs of all its ranks in one run')
+  .description('Run COMMAND, or N copies of it, and collect what all ranks log in one run.')
   .usage('[options] -- COMMAND...')
   .passThroughOptions()
-  .argument('<COMMAND...>', 'the command with its arguments')
+  .argument('<COMMAND...>', 'the training command and its arguments')
   .addHelpText('after', `
-Each option has a variable RANKZERO_<OPTION>, for example RANKZERO_EXIT_TIMEOUT. The first line on stderr is
-"rankzero: run <id> <directory>"; when COMMAND is done, the first failure and what is still pending follow.
+Every option can also be set with a variable RANKZERO_<OPTION>, for example RANKZERO_EXIT_TIMEOUT.
+The first line on stderr is "rankzero: run <id> <directory>". After COMMAND exits, rankzero reports
+the first failure and any pending data.
 
-With --nproc, a line that several ranks print within ${CONSOLE_HOLD_MS} ms is shown once, as "ranks 0–7: …"
-(--console collapse; prefix: each line with its rank, at once; raw: the ranks have our terminal). All that
-they printed is in console/rank-<n>.log of the run directory; rankzero console shows it again. The ranks see
-pipes, with PYTHONUNBUFFERED=1 for Python. Output that nobody takes for ${CONSOLE_STALL_MS / 1000} s stops
-them no longer: some of it is left out on the terminal, which says so. What a rank leaves running loses its
-pipe when the last rank has ended.
+Launchers:
+  Put rankzero run in front of the launcher: on each node for torchrun, once for srun, mpirun or
+  horovodrun. It also works inside a launcher (srun rankzero run -- python train.py); the supervisors
+  of one job share one run.
 
-Put it where the launcher is typed, torchrun on each node, srun, mpirun or horovodrun once, or in front of
-what a launcher starts (srun rankzero run -- python train.py): the supervisors of one job share one run.
-A process that ends its run and calls init() again begins the next run, on all ranks: each is named on stderr,
-with a directory and a status of its own. --name and --key are those of the first, the rest holds for all.
-Child processes log into their parent's run, or, if they name another experiment, into one of their own.
-After COMMAND it waits for the end of all runs, whatever hangs at most --exit-timeout
-(${EXIT_TIMEOUT_MS / 1000} s, 0: not at all): what is not delivered then is named on stderr and not lost.
-How long each other wait may last is in docs/reference/bounds.md.
-INT and TERM are sent on as TERM to the launcher, or to the step of srun; not what a terminal or a launcher
-above us sends to all by itself.
+Output with --nproc:
+  A line that several ranks print within ${CONSOLE_HOLD_MS} ms is shown once, as "ranks 0–7: …". The full
+  output is saved to console/rank-<n>.log in the run directory; view it with rankzero console. Except
+  with --console raw, ranks write to pipes, with PYTHONUNBUFFERED=1, which close when the last rank
+  exits. If the terminal blocks for ${CONSOLE_STALL_MS / 1000} s, output is skipped there, with a notice, so
+  that training continues.
 
-Exit status: that of COMMAND, 128+n for signal n; before it starts: 2 usage, 75 the key is held,
-126 COMMAND cannot be executed, 127 it was not found.
+Several runs:
+  Calling init() after end() starts the next run on all ranks, with its own directory, status and line
+  on stderr. --name and --key apply to the first run, other options to all. Child processes log to
+  their parent's run, unless they pass a different project, name or key.
+
+Shutdown:
+  After COMMAND exits, rankzero waits up to --exit-timeout (${EXIT_TIMEOUT_MS / 1000} s; 0 disables the wait)
+  for all runs to end. Undelivered data is kept and reported on stderr. Other timeouts are listed in
+  docs/reference/bounds.md. SIGINT and SIGTERM are forwarded as SIGTERM to the launcher or the srun
+  step, unless a terminal or an outer launcher has already sent them to every process.
+
+Exit status:
+  That of COMMAND, or 128+n for signal n. Before COMMAND starts: 2 for a usage error, 75 if the run key
+  is held, 126 if COMMAND cannot be executed, 127 if it was not found.
 
 Example:
   rankzero run --nproc 4 --project digits -- node train.js --epochs 3`)
@@ -65,8 +72,8 @@ const TAKEN = ['wandb', 'tensorboard']
 function checkTaken(names: readonly string[]): void {
   const odd = names.find((name) => !TAKEN.includes(name.replace(/\+$/, '')))
   if (odd === undefined) return
-  throw new RankzeroError('USAGE', `--take is '${odd}', which cannot be taken over`,
-    `give ${TAKEN.join(' or ')}; MLflow needs only MLFLOW_TRACKING_URI=rankzero://`)
+  throw new RankzeroError('USAGE', `--take is '${odd}', which cannot be intercepted`,
+    `use ${TAKEN.join(' or ')}; for MLflow, set MLFLOW_TRACKING_URI=rankzero://`)
 }
 
 /** Everything that can be wrong with the call is found here, before anything starts. */
@@ -142,9 +149,9 @@ function consoleOf(
   if (nproc !== null) return value ?? 'collapse'
   if (value !== null && value !== 'raw' && origin.from === 'flag') {
     throw new RankzeroError('USAGE',
-      `--console ${value} needs --nproc: without it COMMAND keeps its terminal`,
-      'leave --console out, and have each rank send its lines: init(capture=True), in Node '
-      + 'init({ capture: true }); rankzero console shows them collapsed')
+      `--console ${value} needs --nproc: without it, COMMAND writes directly to the terminal`,
+      'remove --console and capture the output of each rank with init(capture=True), '
+      + 'or init({ capture: true }) in Node; then view it with rankzero console')
   }
   return 'raw'
 }

@@ -41,7 +41,7 @@ export async function currentConfig(env: Env, freshMs = 0): Promise<CurrentConfi
     const why = messageOf(error)
     if (central.copy === null) {
       config.problems.push(new RankzeroError('CONFIG', `the central configuration ${central.url}: ${why}`,
-        'correct RANKZERO_CONFIG_URL, or unset it; there is no earlier copy to use instead'))
+        'correct RANKZERO_CONFIG_URL, or unset it; no cached copy is available'))
     } else keep(env, { ...central.copy, askedAt: wallMs() })
     return { ...config, stale: why }
   }
@@ -50,7 +50,7 @@ export async function currentConfig(env: Env, freshMs = 0): Promise<CurrentConfi
 async function ask({ url, copy, pins }: Central, env: Env): Promise<Copy> {
   const { protocol, hostname } = new URL(url)
   if (protocol !== 'https:' && !/^(localhost|127(\.\d+){3}|\[::1\])$/.test(hostname)) {
-    throw new Error('http is allowed for this host only: use https')
+    throw new Error('http is allowed only for localhost; use https')
   }
   const { HttpClient } = await import('../http/index.ts')
   const client = new HttpClient({ server: url, env })
@@ -59,9 +59,9 @@ async function ask({ url, copy, pins }: Central, env: Env): Promise<Copy> {
     path: string, bytesMax: number, headers: Record<string, string>,
   ): Promise<WholeAnswer> => {
     const got = await client.call({ method: 'GET', path, headers, bytesMax: bytesMax + 1 }, signal)
-    if (signal.aborted) throw new Error(`no answer within ${CONFIG_FETCH_MS / 1000} s`)
+    if (signal.aborted) throw new Error(`no response within ${CONFIG_FETCH_MS / 1000} s`)
     if (!isAnswer(got)) throw new Error(got.message)
-    if (got.bytes.length > bytesMax) throw new Error(`${url}${path} has more than ${bytesMax} bytes`)
+    if (got.bytes.length > bytesMax) throw new Error(`${url}${path} is larger than ${bytesMax} bytes`)
     return got
   }
   try {

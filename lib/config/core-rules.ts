@@ -20,7 +20,7 @@ const UNIT_MS: Record<string, number> = { s: 1000, min: 60_000, h: 3_600_000, d:
 export function parseRule(text: string): Rule {
   const colon = text.indexOf(':')
   const names = text.slice(0, colon).trim()
-  if (colon < 0 || names === '') throw new Error('has no name before a colon')
+  if (colon < 0 || names === '') throw new Error('must start with an artifact name and a colon')
   const rule: Rule = { text: text.trim(), names: globToRegExp(names), last: 0, best: [], younger: 0 }
   for (const term of text.slice(colon + 1).split(',').map((part) => part.trim())) addTerm(rule, term)
   return rule
@@ -35,8 +35,8 @@ function addTerm(rule: Rule, term: string): void {
     rule.best.push({ count: Number(count), order: order === 'min' ? 'min' : 'max', metric })
   } else if (age !== undefined) rule.younger = Number(age) * UNIT_MS[unit!]!
   else if (term !== 'aliases') {
-    throw new Error(`has ${JSON.stringify(term)}, which is none of: last 5 · best 3 min val/loss · `
-      + 'younger 7d · aliases')
+    throw new Error(`has the unknown term ${JSON.stringify(term)}; valid examples: `
+      + 'last 5 · best 3 min val/loss · younger 7d · aliases')
   }
 }
 

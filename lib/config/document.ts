@@ -70,11 +70,12 @@ function nameOf(key: string, place: Place): SettingName {
     const near = nearest(key.replace(/_?ms$/i, ''), NAMES.keys())
     const meant = near === null ? '' : `. Did you mean ${near}?`
     throw new RankzeroError('CONFIG', `${within(place, key)} is not a setting${meant}`,
-      'correct it, or leave it out; rankzero config show lists all settings')
+      'correct or remove it; rankzero config show lists all settings')
   }
   if (name !== 'config' && !(settingOf(name).own && place.from === 'url')) return name
-  throw new RankzeroError('CONFIG', `${within(place, key)}: a configuration file cannot name another one`,
-    'leave it out, and give it by flag or variable')
+  throw new RankzeroError('CONFIG',
+    `${within(place, key)}: a configuration file cannot refer to another configuration`,
+    'remove it, and set it with a flag or an environment variable')
 }
 
 function valueOf(name: SettingName, raw: unknown, place: Place): unknown {
@@ -86,8 +87,8 @@ function valueOf(name: SettingName, raw: unknown, place: Place): unknown {
   }
   if (isKey(name) && typeof raw === 'string') {
     if (place.from === 'url') {
-      return refuse({ why: 'a central configuration must not hold a key',
-        remedy: 'say where it is: { "env": "NAME" }, { "file": "path" } or { "command": ["program"] }' })
+      return refuse({ why: 'a central configuration must not contain secrets',
+        remedy: 'use a reference: { "env": "NAME" }, { "file": "path" } or { "command": ["program"] }' })
     }
     return place.exposed === null ? { file: place.place, at: key } : refuse(place.exposed)
   }

@@ -100,8 +100,8 @@ export function invalidValue(
   const why = cause instanceof Error ? cause.message : String(cause)
   const code = from === 'file' || from === 'url' ? 'CONFIG' : 'USAGE'
   const { form } = settingOf(name).kind
-  const remedy = `Give ${place} as ${form}, or leave it out (default: ${shownDefault(name)}).`
-  const seen = isKey(name) ? 'not a reference to a key' : shown(withoutSecrets(raw))
+  const remedy = `Correct ${place} (expected: ${form}), or remove it (default: ${shownDefault(name)}).`
+  const seen = isKey(name) ? 'not a secret reference' : shown(withoutSecrets(raw))
   const detail = { setting: name, from }
   return new RankzeroError(code, `${place} is ${seen}: ${withoutSecrets(why)}`, remedy, { detail })
 }

@@ -4,13 +4,13 @@
  */
 
 const FAULTS: readonly (readonly [form: RegExp, what: string])[] = [
-  [/```/, 'the marks around it (```) are of Markdown, not of JSON'],
-  [/\/[/*]|#/, 'JSON has no comments'],
-  [/['‘’“”„«»`]/, 'JSON has names and texts in straight double quotes: "project"'],
-  [/,(?=\s*[}\]])/, 'a comma too many'],
-  [/"\s*\n\s*"/, 'a comma is missing at the end'],
-  [/[{,]\s*[\w$]+\s*:/, 'JSON has names in double quotes: "project"'],
-  [/:\s*(?!true|false|null)[A-Za-z]/, 'JSON has true, false, null, numbers, and texts in double quotes'],
+  [/```/, 'remove the Markdown code fence (```)'],
+  [/\/[/*]|#/, 'JSON does not allow comments'],
+  [/['‘’“”„«»`]/, 'keys and strings need straight double quotes: "project"'],
+  [/,(?=\s*[}\]])/, 'remove the trailing comma'],
+  [/"\s*\n\s*"/, 'a comma is missing at the end of the line'],
+  [/[{,]\s*[\w$]+\s*:/, 'keys need double quotes: "project"'],
+  [/:\s*(?!true|false|null)[A-Za-z]/, 'values must be true, false, null, numbers or double-quoted strings'],
 ]
 
 /** @throws Error whose message completes "<place>: …". */
@@ -19,7 +19,7 @@ export function readObject(text: string): object {
   try {
     value = JSON.parse(text)
   } catch (error) {
-    throw new Error(text.trim() === '' ? 'it is empty, not a JSON object' : whatIsWrong(text, error))
+    throw new Error(text.trim() === '' ? 'it is empty; expected a JSON object' : whatIsWrong(text, error))
   }
   if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value
   throw new Error('it is not a JSON object')
@@ -34,8 +34,8 @@ function whatIsWrong(text: string, error: unknown): string {
   }).sort((a, b) => a.at - b.at)
   const [first] = faults
   if (first !== undefined) {
-    return `it is not JSON: line ${bare.slice(0, first.at).split('\n').length}: ${first.what}`
+    return `invalid JSON: line ${bare.slice(0, first.at).split('\n').length}: ${first.what}`
   }
   const at = / at position \d+.*| \(line \d+.*/.exec(String(error))?.[0] ?? ''
-  return `it is not JSON${at}`
+  return `invalid JSON${at}`
 }

@@ -28,7 +28,7 @@ export type Keys = Readonly<Record<KeyName, Key>>
 /** Of these names; nothing is done for others. Never throws. A command has KEY_COMMAND_MS. */
 export async function resolveKeys(sources: Sources, names: readonly KeyName[]): Promise<Keys> {
   const found = await Promise.all(KEY_NAMES.map(async (name) => {
-    const key = names.includes(name) ? await keyOf(name, sources) : { why: `${name} was not asked for` }
+    const key = names.includes(name) ? await keyOf(name, sources) : { why: `${name} was not requested` }
     return [name, key] as const
   }))
   return Object.fromEntries(found) as Record<KeyName, Key>
@@ -41,7 +41,7 @@ async function keyOf(name: KeyName, sources: Sources): Promise<Key> {
   const [variable] = settingOf(name).env
   if (ref === null && settingOf(name).optional) return { value: '' }
   if (ref === null) {
-    return { why: `${variable} is not set where rankzero runs, and no configuration says where the key is` }
+    return { why: `${variable} is not set in the environment of rankzero or in any configuration file` }
   }
   try {
     const value = (await take(name, ref, sources.env)).trim()
@@ -56,7 +56,7 @@ async function keyOf(name: KeyName, sources: Sources): Promise<Key> {
 async function take(name: KeyName, ref: KeyRef, env: Env): Promise<string> {
   if ('env' in ref) {
     const value = env[ref.env]
-    if (!value) throw new Error('it is not set where rankzero runs')
+    if (!value) throw new Error('it is not set in the environment of rankzero')
     return value
   }
   if ('file' in ref) {
@@ -69,8 +69,8 @@ async function take(name: KeyName, ref: KeyRef, env: Env): Promise<string> {
     return String((readObject(text) as Record<string, unknown>)[ref.at] ?? '')
   }
   const answer = await ask(ref.command, KEY_COMMAND_MS)
-  if (answer === null) throw new Error(`no answer within ${KEY_COMMAND_MS / 1000} s`)
-  if (answer.status !== 0) throw new Error(`it exits with ${answer.status}`)
+  if (answer === null) throw new Error(`timed out after ${KEY_COMMAND_MS / 1000} s`)
+  if (answer.status !== 0) throw new Error(`it exited with status ${answer.status}`)
   return answer.stdout
 }
 
@@ -78,8 +78,8 @@ async function take(name: KeyName, ref: KeyRef, env: Env): Promise<string> {
 export function checkKey(name: KeyName, sources: Sources, needed: boolean): void {
   const { value: ref, origin: { place } } = findSetting(name, sources)
   if (ref === null && needed) {
-    throw new RankzeroError('CONFIG', `${name} is needed, and nothing says where it is`,
-      `set ${settingOf(name).env[0]}, or name it in the configuration file (docs/reference/configuration.md)`)
+    throw new RankzeroError('CONFIG', `${name} is required but not set`,
+      `set ${settingOf(name).env[0]}, or add it to the configuration file (docs/reference/configuration.md)`)
   }
   if (ref === null || 'command' in ref) return
   const refuse = (why: string, remedy: string): never => {
@@ -87,10 +87,10 @@ export function checkKey(name: KeyName, sources: Sources, needed: boolean): void
   }
   if ('env' in ref) {
     return sources.env[ref.env] ? undefined
-      : refuse(`the variable ${ref.env} is not set`, `set it to the key, or correct ${place}`)
+      : refuse(`the variable ${ref.env} is not set`, `set the variable, or correct ${place}`)
   }
   if (statSync(ref.file, { throwIfNoEntry: false })?.isFile() !== true) {
-    refuse(`${ref.file} is not a file`, `put the key there, or correct ${place}`)
+    refuse(`${ref.file} is not a file`, `save the secret in that file, or correct ${place}`)
   }
   const exposed = ref.at === undefined ? null : exposureOf(ref.file)
   if (exposed !== null) refuse(exposed.why, exposed.remedy)

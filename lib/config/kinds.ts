@@ -74,7 +74,7 @@ const kind = <T>(of: Kind<T>) => <Default extends T | null>(entry: Entry<Default
   ({ ...entry, kind: of }) as unknown as Setting<Of<T, Default>>
 
 export const text = kind<string>({ type: 'text', form: 'text', read: readText })
-export const notes = kind<string>({ type: 'text', form: 'text, also of several lines', read: readNotes })
+export const notes = kind<string>({ type: 'text', form: 'multiline text', read: readNotes })
 /** Of a variable that other programs have, too: whoever needs it says what is wrong with it. */
 export const foreign = kind<string>({
   type: 'text', form: 'text', read: (raw) => withoutSecrets(String(raw)),
@@ -82,21 +82,21 @@ export const foreign = kind<string>({
 export const path = kind<string>({ type: 'path', form: 'path', read: readPath })
 export const url = kind<string>({ type: 'text', form: 'URL', read: readUrl })
 /** … or '', where MLflow would write to files or a database by itself. */
-export const server = kind<string>({ type: 'text', form: 'URL of a server', read: readServer })
+export const server = kind<string>({ type: 'text', form: 'server URL', read: readServer })
 export const bucket = kind<string>({ type: 'text', form: '`s3://BUCKET/PREFIX`', read: readBucket })
 export const host = kind<string>({ type: 'text', form: 'host or host:port', read: readHost })
-export const run = kind<string>({ type: 'text', form: 'run id or directory', read: readText })
-export const header = kind<string>({ type: 'text', form: 'name of an HTTP header', read: readHeaderName })
+export const run = kind<string>({ type: 'text', form: 'run ID or directory', read: readText })
+export const header = kind<string>({ type: 'text', form: 'HTTP header name', read: readHeaderName })
 export const digest = kind<string>({ type: 'text', form: '64 hex digits', read: readSha256 })
 export const publicKey = kind<string>({ type: 'text', form: 'Ed25519 public key, base64', read: readText })
 export const names = kind<string[]>({
-  type: 'texts', form: 'names, separated by commas', read: readList, show: (all) => all.join(',') || 'none',
+  type: 'texts', form: 'comma-separated names', read: readList, show: (all) => all.join(',') || 'none',
 })
 export const servers = kind<string[]>({
-  type: 'texts', form: 'URLs, separated by commas', read: readUrls, show: (all) => all.join(',') || 'none',
+  type: 'texts', form: 'comma-separated URLs', read: readUrls, show: (all) => all.join(',') || 'none',
 })
 export const rules = kind<string[]>({
-  type: 'texts', form: 'rules, separated by ;, as `net: last 5, best 3 min val/loss, younger 7d`',
+  type: 'texts', form: 'semicolon-separated rules, such as `net: last 5, best 3 min val/loss, younger 7d`',
   read: readRules, show: (all) => all.join('; ') || 'none',
 })
 export const count = kind<number>({ type: 'count', form: 'number', read: readCount })
@@ -116,10 +116,10 @@ export const bytes = kind<number>({
   type: 'bytes', form: 'bytes', read: readBytes, show: (size) => `${size / 2 ** 20}MiB`,
 })
 export const rate = kind<Rate>({
-  type: 'rate', form: 'number per seconds, as `15000/3600`', read: readRate,
+  type: 'rate', form: 'count/seconds, such as `15000/3600`', read: readRate,
   write: ({ max, windowMs }) => `${max}/${windowMs / 1000}`,
 })
 /** Its variable holds the key itself; the value is a reference to it. */
-export const key = kind<KeyRef>({ type: 'key', form: 'reference to a key', read: readReference })
+export const key = kind<KeyRef>({ type: 'key', form: 'secret reference', read: readReference })
 export const choice = <T extends string>(...all: readonly T[]) =>
   kind<T>({ type: all, form: all.join(', '), read: (raw) => readChoice(raw, all) })

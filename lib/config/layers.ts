@@ -69,8 +69,8 @@ function readCentral({ url, pins }: Central, { body }: Copy): Document {
   try {
     return readDocument(decodeText(body), {
       from: 'url', place: url, base: null, exposed: null, mayRun: isSure || {
-        why: 'a server must not start programs here',
-        remedy: 'pin the document (configSha256) or have it signed (configPublicKey)',
+        why: 'an unverified central configuration cannot run commands',
+        remedy: 'pin the document (configSha256) or sign it (configPublicKey)',
       },
     })
   } catch (error) {
@@ -100,8 +100,8 @@ function readOwnFile(path: string): Document {
   try {
     read = readFile(path)
   } catch (error) {
-    return unusable('file', path, `it cannot be read: ${messageOf(error)}`,
-      'name the configuration file with --config or RANKZERO_CONFIG')
+    return unusable('file', path, `cannot read the file: ${messageOf(error)}`,
+      'specify a readable configuration file with --config or RANKZERO_CONFIG')
   }
   return parse(read, readDocument)
 }
@@ -138,7 +138,7 @@ function parse(
   try {
     return read(decodeText(bytes), place)
   } catch (error) {
-    return unusable('file', place.place, messageOf(error), 'save it as UTF-8, or leave it out')
+    return unusable('file', place.place, messageOf(error), 'save it as UTF-8, or remove it')
   }
 }
 
@@ -152,11 +152,11 @@ function readFile(path: string): { bytes: Buffer; place: Place } {
   const own = process.getuid?.() ?? uid
   const mayRun = (mode & OTHERS_MAY_WRITE) !== 0
     ? {
-      why: `others can write to it (mode ${shown}), so it may not start programs`,
+      why: `the file is writable by other users (mode ${shown}), so it cannot run commands`,
       remedy: `chmod go-w ${path}`,
     }
     : uid === own || uid === 0 ? true as const
-      : { why: `it belongs to user ${uid}, so it may not start programs`, remedy: 'use a file of your own' }
+      : { why: `the file belongs to user ${uid}, so it cannot run commands`, remedy: 'use a file you own' }
   const exposed = exposureOf(path)
   return { bytes, place: { from: 'file', place: path, base: dirname(path), exposed, mayRun } }
 }
@@ -167,8 +167,8 @@ export function exposureOf(path: string): Place['exposed'] {
   if ((mode & OTHERS_MAY_READ) === 0) return null
   const shown = (mode & 0o777).toString(8)
   return {
-    why: `it holds a key, and others can read the file (mode ${shown})`,
-    remedy: `chmod 600 ${path}, or say where the key is: { "env": "NAME" }, { "file": "path" }`,
+    why: `the file contains a secret and is readable by other users (mode ${shown})`,
+    remedy: `chmod 600 ${path}, or use a reference: { "env": "NAME" }, { "file": "path" }`,
   }
 }
 

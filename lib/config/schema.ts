@@ -69,6 +69,6 @@ export function checkSettings(values: unknown): Settings {
   const parsed = SettingsSchema.safeParse(values)
   if (parsed.success) return parsed.data
   const fields = parsed.error.issues.map((issue) => `${issue.path.join('.') || 'settings'}: ${issue.message}`)
-  throw new RankzeroError('USAGE', `settings cannot be used: ${fields.join('; ')}`,
+  throw new RankzeroError('USAGE', `invalid settings: ${fields.join('; ')}`,
     'Run the same version of rankzero everywhere; rankzero doctor shows where each setting comes from.')
 }

@@ -7,170 +7,165 @@ import {
 
 /** What backends get, too. */
 const OF_COMET = {
-  cometApiKey: key({ env: ['COMET_API_KEY'], initial: null, help: 'API key of backend comet' }),
+  cometApiKey: key({ env: ['COMET_API_KEY'], initial: null, help: 'Comet API key' }),
   cometUrl: url({
     env: ['RANKZERO_COMET_URL', 'COMET_URL_OVERRIDE'], initial: null,
-    shown: 'what COMET_API_KEY names, else https://www.comet.com',
-    help: 'server of backend comet, with or without `/clientlib/`',
+    shown: 'the server encoded in COMET_API_KEY, else https://www.comet.com',
+    help: 'Comet server URL, with or without `/clientlib/`',
   }),
   workspace: text({
     flag: '--workspace <W>', env: ['RANKZERO_WORKSPACE', 'COMET_WORKSPACE'], initial: null, handOn: ['flag'],
-    shown: 'the default one of the API key', help: 'Comet workspace of the project',
-  }),
-  tags: names({
-    flag: '--tags <T,...>', env: ['RANKZERO_TAGS', 'COMET_START_EXPERIMENT_TAGS'], initial: [],
-    handOn: ['flag', 'file'], help: 'tags of the experiment',
-    more: 'Those of `init` and `run.tags` are added',
-  }),
-  rankSeries: choice('none', 'outliers', 'all')({
-    flag: '--rank-series <which>', env: ['RANKZERO_RANK_SERIES'], initial: 'none', handOn: ['flag'],
-    help: 'ranks with series of their own in trackers: none, outliers (lowest, highest, not finite) or all',
-    more: 'Such a series is `<metric>/rank/<n>`; with all, TensorBoard has a run for each rank',
+    shown: 'the default workspace of the API key', help: 'set the Comet workspace',
   }),
   offline: flag({
     flag: '--offline', env: ['RANKZERO_OFFLINE'], initial: false, handOn: ['flag'],
-    help: 'call no Comet server: write an archive, which sync or comet upload delivers',
+    help: 'write a Comet offline archive instead of contacting the server; '
+      + 'upload it with rankzero sync or comet upload',
   }),
   cometStartOnline: flag({
     env: ['COMET_START_ONLINE'], initial: true,
-    help: 'as the Comet SDK has it: no means offline, where `offline` says nothing',
+    help: 'as in the Comet SDK, `no` selects offline mode unless `offline` is set',
   }),
   cometHeaderName: header({
     env: ['COMET_ALLOW_HEADER_NAME'], initial: null,
-    help: 'header that a gateway before the Comet server wants, with cometHeaderValue',
+    help: 'name of an extra HTTP header required by a gateway in front of the Comet server',
   }),
   cometHeaderValue: key({
     env: ['COMET_ALLOW_HEADER_VALUE'], initial: null, optional: true,
-    help: 'value of the header cometHeaderName',
-  }),
-  caBundle: path({
-    env: ['RANKZERO_CA_BUNDLE', 'COMET_INCLUDE_CUSTOM_CA_BUNDLE'], initial: null,
-    help: 'file or directory of CAs (PEM) that backends and lockServers trust too',
+    help: 'value of the header named by `cometHeaderName`',
   }),
   cometCalls: rate({
-    env: ['RANKZERO_COMET_CALLS'], initial: COMET_CALLS, help: 'calls of the whole job to Comet',
+    env: ['RANKZERO_COMET_CALLS'], initial: COMET_CALLS,
+    help: 'rate limit for Comet requests, across the whole job',
   }),
   cometMetrics: rate({
-    env: ['RANKZERO_COMET_METRICS'], initial: COMET_METRICS, help: 'metric values of the whole job to Comet',
+    env: ['RANKZERO_COMET_METRICS'], initial: COMET_METRICS,
+    help: 'rate limit for metric values, across the whole job',
   }),
   cometParameters: rate({
     env: ['RANKZERO_COMET_PARAMETERS'], initial: COMET_PARAMETERS,
-    help: 'parameters of the whole job to Comet',
+    help: 'rate limit for hyperparameters, across the whole job',
   }),
   cometOutput: rate({
-    env: ['RANKZERO_COMET_OUTPUT'], initial: COMET_OUTPUT, help: 'lines of output of the whole job to Comet',
+    env: ['RANKZERO_COMET_OUTPUT'], initial: COMET_OUTPUT,
+    help: 'rate limit for console lines, across the whole job',
   }),
   cometOther: rate({
-    env: ['RANKZERO_COMET_OTHER'], initial: COMET_OTHER, help: 'everything else of the whole job to Comet',
+    env: ['RANKZERO_COMET_OTHER'], initial: COMET_OTHER,
+    help: 'rate limit for all other data, across the whole job',
   }),
   cometPoints: count({
     env: ['RANKZERO_COMET_POINTS'], initial: COMET_SERIES_POINTS,
-    help: 'points of one series in Comet; what a metric has beyond is thinned more and more',
+    help: 'point limit for each Comet series; longer series are progressively downsampled',
   }),
 }
 
 const OF_MLFLOW = {
   mlflowUrl: server({
     env: ['RANKZERO_MLFLOW_URL', 'MLFLOW_TRACKING_URI'], initial: null,
-    help: 'server of backend mlflow, such as http://HOST:5000',
-    more: 'MLFLOW_TRACKING_URI counts where it names a server. A variable may include `user:password@`',
+    help: 'MLflow tracking server, such as http://HOST:5000',
+    more: '`MLFLOW_TRACKING_URI` is used only if it names a server. '
+      + 'Either variable may include `user:password@`',
     fromVariable: (uri) => uri.replace(/^(\s*https?:\/\/)[^/?#]*@/i, '$1'),
   }),
   mlflowToken: key({
-    env: ['MLFLOW_TRACKING_TOKEN'], initial: null, optional: true, help: 'token of backend mlflow',
+    env: ['MLFLOW_TRACKING_TOKEN'], initial: null, optional: true, help: 'MLflow bearer token',
   }),
-  mlflowUser: text({ env: ['MLFLOW_TRACKING_USERNAME'], initial: null, help: 'user of backend mlflow' }),
+  mlflowUser: text({ env: ['MLFLOW_TRACKING_USERNAME'], initial: null, help: 'MLflow user name' }),
   mlflowPassword: key({
-    env: ['MLFLOW_TRACKING_PASSWORD'], initial: null, optional: true, help: 'password of mlflowUser',
+    env: ['MLFLOW_TRACKING_PASSWORD'], initial: null, optional: true, help: 'MLflow password',
   }),
   databricksHost: text({
     env: ['DATABRICKS_HOST'], initial: null,
-    help: 'workspace of Databricks, where nothing else says the server',
+    help: 'Databricks workspace, used if no other setting names an MLflow server',
   }),
   databricksToken: key({
     env: ['DATABRICKS_TOKEN'], initial: null, optional: true, shared: true,
-    help: 'token of a workspace of Databricks',
+    help: 'Databricks access token',
   }),
 }
 
 const OF_WANDB = {
   wandbDir: path({
     env: ['RANKZERO_WANDB_DIR'], initial: null, shown: 'the run directory',
-    help: 'where backend wandb has its folder `wandb`, with a run directory of W&B per run',
+    help: 'parent of the `wandb` directory, in which the wandb backend writes one W&B run directory per run',
   }),
   wandbApiKey: key({
     env: ['WANDB_API_KEY'], initial: null, optional: true, shared: true,
-    help: 'API key that backend wandb uploads with',
+    help: 'W&B API key used for uploads',
   }),
   wandbEntity: text({
-    env: ['WANDB_ENTITY'], initial: null, shown: 'the default one of the API key',
-    help: 'user or team of W&B whose project it is',
+    env: ['WANDB_ENTITY'], initial: null, shown: 'the default entity of the API key',
+    help: 'W&B user or team that owns the project',
   }),
   wandbProject: text({
     env: ['WANDB_PROJECT'], initial: null, shown: 'uncategorized',
-    help: 'project of W&B for runs that nothing else gives a project',
+    help: 'W&B project for runs that have no project set',
   }),
   wandbUrl: server({
-    env: ['WANDB_BASE_URL'], initial: null, shown: 'https://api.wandb.ai', help: 'server of backend wandb',
+    env: ['WANDB_BASE_URL'], initial: null, shown: 'https://api.wandb.ai', help: 'W&B server URL',
   }),
 }
 
 /** Those of OpenTelemetry are for all programs: one that we cannot use stops no run. */
 const OF_OTLP = {
   otlpUrl: foreign({
-    env: ['RANKZERO_OTLP_URL'], initial: null, help: 'OpenTelemetry collector, such as http://HOST:4318',
-    more: 'It counts alone, whatever OpenTelemetry\'s own variables say of addresses',
+    env: ['RANKZERO_OTLP_URL'], initial: null, help: 'OpenTelemetry collector URL, such as http://HOST:4318',
+    more: 'Overrides all `OTEL_*` endpoint variables',
   }),
   otlpEndpoint: foreign({
-    env: ['OTEL_EXPORTER_OTLP_ENDPOINT'], initial: null, help: 'the same by OpenTelemetry\'s own name',
+    env: ['OTEL_EXPORTER_OTLP_ENDPOINT'], initial: null,
+    help: 'collector base URL, used if `otlpUrl` is not set',
   }),
   otlpMetricsEndpoint: foreign({
-    env: ['OTEL_EXPORTER_OTLP_METRICS_ENDPOINT'], initial: null, help: 'whole address for metrics',
+    env: ['OTEL_EXPORTER_OTLP_METRICS_ENDPOINT'], initial: null, help: 'full URL for metrics',
   }),
   otlpLogsEndpoint: foreign({
-    env: ['OTEL_EXPORTER_OTLP_LOGS_ENDPOINT'], initial: null, help: 'whole address for logs',
+    env: ['OTEL_EXPORTER_OTLP_LOGS_ENDPOINT'], initial: null, help: 'full URL for logs',
   }),
   otlpHeaders: key({
     env: ['OTEL_EXPORTER_OTLP_HEADERS'], initial: null, optional: true, shared: true,
-    help: 'headers of each call, such as `api-key=…`, separated by commas, percent-encoded',
+    help: 'request headers such as `api-key=…`, comma-separated and percent-encoded',
   }),
   otlpService: foreign({
-    env: ['OTEL_SERVICE_NAME'], initial: null, shown: 'rankzero', help: '`service.name` of the run',
+    env: ['OTEL_SERVICE_NAME'], initial: null, shown: 'rankzero', help: '`service.name` attribute of the run',
   }),
   otlpResource: foreign({
     env: ['OTEL_RESOURCE_ATTRIBUTES'], initial: null,
-    help: 'attributes of the run, `key=value`, separated by commas, percent-encoded',
+    help: 'resource attributes as `key=value` pairs, comma-separated and percent-encoded',
   }),
 }
 
 const OF_KAFKA = {
   kafkaBrokers: names({
     env: ['RANKZERO_KAFKA_BROKERS', 'KAFKA_BOOTSTRAP_SERVERS'], initial: null,
-    help: 'brokers of backend kafka and of relay, as HOST:9092',
+    help: 'brokers for the kafka backend and `rankzero relay`, as HOST:9092',
   }),
   kafkaTopic: text({
-    env: ['RANKZERO_KAFKA_TOPIC'], initial: 'rankzero', help: 'topic of backend kafka and of relay',
+    env: ['RANKZERO_KAFKA_TOPIC'], initial: 'rankzero',
+    help: 'topic for the kafka backend and `rankzero relay`',
   }),
   kafkaParts: count({
     env: ['RANKZERO_KAFKA_PARTS'], initial: 1,
-    help: 'parts that a run is divided into by metric, each for a partition, so that several relays share it',
+    help: 'number of partitions to split a run across, by metric, so that several relays can share the load',
   }),
-  kafkaTls: flag({ env: ['RANKZERO_KAFKA_TLS'], initial: false, help: 'reach the brokers by TLS' }),
+  kafkaTls: flag({ env: ['RANKZERO_KAFKA_TLS'], initial: false, help: 'connect to the brokers over TLS' }),
   kafkaUser: text({
-    env: ['RANKZERO_KAFKA_USER'], initial: null, help: 'user that logs in to the brokers (SASL)',
+    env: ['RANKZERO_KAFKA_USER'], initial: null, help: 'SASL user name',
   }),
   kafkaMechanism: choice('plain', 'scram-sha-256', 'scram-sha-512')({
-    env: ['RANKZERO_KAFKA_MECHANISM'], initial: 'plain', help: 'how kafkaUser logs in',
+    env: ['RANKZERO_KAFKA_MECHANISM'], initial: 'plain', help: 'SASL mechanism',
   }),
   kafkaPassword: key({
-    env: ['RANKZERO_KAFKA_PASSWORD'], initial: null, optional: true, help: 'password of kafkaUser',
+    env: ['RANKZERO_KAFKA_PASSWORD'], initial: null, optional: true, help: 'SASL password',
   }),
 }
 
 const OF_S3 = {
   s3Url: bucket({
-    env: ['RANKZERO_S3_URL'], initial: null, help: 'bucket of backend s3 and of `rankzero artifacts push`',
-    more: 'Credentials, region and server come from the variables and files of the AWS CLI',
+    env: ['RANKZERO_S3_URL'], initial: null,
+    help: 'bucket and prefix for the s3 backend and `rankzero artifacts push`',
+    more: 'Credentials, region and endpoint come from the AWS CLI variables and configuration files',
   }),
 }
 

@@ -20,139 +20,148 @@ import { OF_TRACKERS, TRACKERS } from './settings-trackers.ts'
 const OF_RUN = {
   project: text({
     flag: '--project <P>', env: ['RANKZERO_PROJECT', 'COMET_PROJECT_NAME', 'MLFLOW_EXPERIMENT_NAME'],
-    code: true, initial: 'default', help: 'project of the experiment',
-    more: 'Together with the key it names what one run may hold',
+    code: true, initial: 'default', help: 'set the project that the run belongs to',
+    more: 'A run key is unique within its project',
   }),
   name: text({
     flag: '--name <N>', env: ['RANKZERO_NAME', 'COMET_START_EXPERIMENT_NAME'], code: true, initial: null,
-    help: 'name of the experiment; without one, the run id',
+    help: 'set the display name of the run; defaults to the run ID',
   }),
   key: text({
     flag: '--key <K>', env: ['RANKZERO_KEY', 'COMET_EXPERIMENT_KEY'], code: true, initial: null,
-    help: 'experiment key, held by one run at a time; without one, it is generated',
+    help: 'set the run key, which only one run can hold at a time; generated if omitted',
   }),
   group: text({
     flag: '--group <G>', env: ['RANKZERO_GROUP'], code: true, initial: null, handOn: ['flag', 'file'],
-    help: 'group of runs that this one belongs to, such as a sweep',
+    help: 'add the run to a group, such as a sweep',
+  }),
+  tags: names({
+    flag: '--tags <T,...>', env: ['RANKZERO_TAGS', 'COMET_START_EXPERIMENT_TAGS'], initial: [],
+    handOn: ['flag', 'file'], help: 'tag the run',
+    more: 'Tags from `init()` and `run.tags()` are added to these',
   }),
   notes: notes({
     flag: '--notes <TEXT>', env: ['RANKZERO_NOTES'], code: true, initial: null, handOn: ['flag', 'file'],
-    help: 'what the run is about, for people',
+    help: 'describe the run in free text',
   }),
   onCollision: choice('fail', 'wait', 'rename')({
     flag: '--on-collision <how>', env: ['RANKZERO_ON_COLLISION'], initial: 'fail',
-    help: 'what to do when another run holds the key: fail, wait or rename',
+    help: 'choose what happens if another run holds the run key: fail, wait or rename',
   }),
   dir: path({
     flag: '--dir <D>', env: ['RANKZERO_DIR'], initial: (cwd) => join(cwd, 'rankzero'), shown: './rankzero',
-    help: 'parent of the run directories',
+    help: 'set the directory that contains the runs',
   }),
   resume: run({
     flag: '--resume <RUN>', env: ['RANKZERO_RESUME'], initial: null,
-    help: 'run to go on with, instead of a new one',
+    help: 'resume this run instead of starting a new one',
   }),
 }
 
 const OF_COMMAND = {
   nproc: count({
     flag: '--nproc <N>', env: ['RANKZERO_NPROC'], initial: null,
-    help: 'start COMMAND N times, as ranks 0 to N-1',
+    help: 'start N copies of COMMAND, as ranks 0 to N-1',
   }),
   console: choice('collapse', 'prefix', 'raw')({
     flag: '--console <how>', env: ['RANKZERO_CONSOLE'], initial: null,
     shown: 'collapse with --nproc, else raw',
-    help: 'with --nproc, show equal lines of several ranks as one (collapse), each line with its rank '
-      + '(prefix), or output as it comes (raw)',
+    help: 'with --nproc, show identical lines from several ranks once (collapse), '
+      + 'prefix each line with its rank (prefix), or pass output through (raw)',
   }),
   onFailure: choice('stop', 'continue')({
     flag: '--on-failure <how>', env: ['RANKZERO_ON_FAILURE'], initial: 'stop',
-    help: 'with --nproc, when a worker fails: stop the others, or continue',
+    help: 'with --nproc, choose what happens to the other ranks when one fails: stop or continue',
   }),
   exitTimeoutMs: seconds({
     flag: '--exit-timeout <S>', env: ['RANKZERO_EXIT_TIMEOUT'], initial: EXIT_TIMEOUT_MS, handOn: ['file'],
-    help: 'seconds that an exit may wait for what is not delivered yet',
+    help: 'wait up to this many seconds at exit for pending data to be delivered',
   }),
   forwardSignals: flag({
-    flag: '--forward-signals', env: ['RANKZERO_FORWARD_SIGNALS'], initial: null, shown: 'as COMMAND needs',
-    help: 'send INT and TERM on to COMMAND, whoever else got them', no: 'never send them on',
+    flag: '--forward-signals', env: ['RANKZERO_FORWARD_SIGNALS'], initial: null, shown: 'automatic',
+    help: 'always forward SIGINT and SIGTERM to COMMAND, even if it also receives them directly',
+    no: 'never forward SIGINT and SIGTERM to COMMAND',
   }),
   passKeys: flag({
     flag: '--pass-keys', env: ['RANKZERO_PASS_KEYS'], initial: false,
-    help: 'leave variables that hold API keys in the environment of COMMAND',
+    help: 'keep API key variables in the environment of COMMAND',
   }),
   pythonPath: flag({
     flag: '--no-python-path', env: ['RANKZERO_PYTHON_PATH'], initial: true,
-    help: 'append our Python client to PYTHONPATH of COMMAND',
-    no: 'do not append our Python client to PYTHONPATH of COMMAND',
+    help: 'append the bundled Python client to PYTHONPATH for COMMAND',
+    no: 'do not append the bundled Python client to PYTHONPATH',
   }),
   autoLog: flag({
     flag: '--no-auto-log', env: ['RANKZERO_AUTO_LOG'], initial: true, handOn: ['flag', 'file'],
-    help: 'log what PyTorch tells by itself, as torch/…: times of a step, learning rate, gradient norm',
-    no: 'do not log what PyTorch tells by itself, as torch/…',
+    help: 'log PyTorch step times, learning rate and gradient norm automatically, as torch/*',
+    no: 'disable automatic logging of PyTorch metrics (torch/*)',
   }),
   take: names({
     flag: '--take <T,...>', env: ['RANKZERO_TAKE'], initial: [], handOn: ['flag', 'file'],
-    help: 'log what COMMAND says to these trackers, wandb or tensorboard, without a change of its code; with '
-      + 'a + behind a name that tracker gets it, too',
+    help: 'intercept wandb or tensorboard calls and log them to this run, without code changes; '
+      + 'append + to a name to keep logging to that tracker too',
   }),
 }
 
 const OF_NODES = {
   head: host({
-    flag: '--head <HOST>', env: ['RANKZERO_HEAD'], initial: null, shown: 'found', handOn: ['flag', 'file'],
-    help: 'host, or host:port, of the head, where other nodes cannot find it otherwise',
+    flag: '--head <HOST>', env: ['RANKZERO_HEAD'], initial: null, shown: 'discovered automatically',
+    handOn: ['flag', 'file'],
+    help: 'set the host or host:port of the head node, if other nodes cannot discover it',
   }),
   secretFile: path({
     flag: '--secret-file <FILE>', env: ['RANKZERO_SECRET_FILE'], initial: null, shown: 'in the run directory',
     handOn: ['flag', 'file'],
-    help: 'file of mode 0600 with the run secret; needed on each node if nodes share no run directory',
+    help: 'read the run secret from this file (mode 0600); '
+      + 'required on every node if the nodes do not share the run directory',
   }),
   systemMetrics: interval({
     flag: '--system-metrics [S]', env: ['RANKZERO_SYSTEM_METRICS'], initial: SYSTEM_INTERVAL_MS,
     handOn: ['flag'],
-    help: 'sample CPU, memory, network, disk and GPU of each node every S seconds, into metrics sys/…',
-    no: 'do not sample the nodes',
+    help: 'sample CPU, memory, network, disk and GPU usage on each node every S seconds, as sys/*',
+    no: 'disable system metrics',
   }),
   provenance: flag({
     flag: '--no-provenance', env: ['RANKZERO_PROVENANCE'], initial: true, handOn: ['flag', 'file'],
-    help: 'keep with the run what made it: command, git commit and changes, packages, GPUs',
-    no: 'do not keep with the run what made it: command, git commit and changes, packages, GPUs',
+    help: 'record provenance: command, git commit and diff, packages and GPUs',
+    no: 'do not record provenance (command, git commit and diff, packages and GPUs)',
   }),
   lockDir: path({
     env: ['RANKZERO_LOCK_DIR'], initial: () => usualLockDirs()[0]!, shown: '~/.rankzero/locks',
-    help: 'directory of the locks; runs exclude each other as far as they share it',
-    more: 'Where the home directory takes none: one of this node in /tmp, else in /dev/shm',
+    help: 'directory for run key locks; collisions are detected between runs that share it',
+    more: 'If the home directory cannot hold locks, a node-local directory in /tmp or else /dev/shm is used',
   }),
   lockServers: servers({
     env: ['RANKZERO_LOCK_SERVERS'], initial: [],
-    help: 'client URLs of etcd: runs on hosts that share no lock directory exclude each other by it',
-    more: 'A run keeps to those that it began with, unless others are set, or `none`',
+    help: 'etcd client URLs, used to lock run keys across hosts that do not share a lock directory',
+    more: 'A run keeps the servers it started with, unless you set others or `none`',
   }),
   lockUser: text({
-    env: ['RANKZERO_LOCK_USER'], initial: null, help: 'user of lockServers, if etcd has users',
+    env: ['RANKZERO_LOCK_USER'], initial: null, help: 'etcd user name, if authentication is enabled',
   }),
   lockPassword: key({
-    env: ['RANKZERO_LOCK_PASSWORD'], initial: null, optional: true, help: 'password of lockUser',
+    env: ['RANKZERO_LOCK_PASSWORD'], initial: null, optional: true, help: 'etcd password',
   }),
   shmDir: path({
     env: ['RANKZERO_SHM_DIR'], initial: null, shown: '/dev/shm/rankzero-UID', handOn: ['file'],
-    help: 'directory of the journals, in shared memory',
+    help: 'shared-memory directory for journals',
   }),
   overflowCap: bytes({
     env: ['RANKZERO_OVERFLOW_CAP'], initial: OVERFLOW_CAP_BYTES, handOn: ['file'],
-    help: 'per rank: what may wait in overflow segments before loss is counted',
+    help: 'maximum size of the journal overflow segments of each rank; '
+      + 'further points are dropped and counted as lost',
   }),
   spoolCap: bytes({
     env: ['RANKZERO_SPOOL_CAP'], initial: SPOOL_CAP_BYTES,
-    help: 'per node: what the agent may spool to disk before loss is counted',
+    help: 'maximum size of the disk spool of each node; further points are dropped and counted as lost',
   }),
   sealAfterMs: seconds({
     env: ['RANKZERO_SEAL_AFTER'], initial: SEAL_AFTER_MS,
-    help: 'a row waits this long for ranks that never logged its metric',
+    help: 'how long a row waits for ranks that have never logged its metric',
   }),
   joinTimeoutMs: seconds({
     env: ['RANKZERO_JOIN_TIMEOUT'], initial: JOIN_TIMEOUT_MS,
-    help: 'rows wait this long for ranks that have not joined',
+    help: 'how long rows wait for ranks that have not joined the run',
   }),
 }
 
@@ -160,53 +169,62 @@ const OF_NODES = {
 const OF_BACKENDS = {
   backend: names({
     flag: '--backend <B,...>', env: ['RANKZERO_BACKEND'], initial: ['local'], handOn: ['flag'],
-    help: 'where the session is delivered to',
+    help: 'send the run to these backends',
+  }),
+  rankSeries: choice('none', 'outliers', 'all')({
+    flag: '--rank-series <which>', env: ['RANKZERO_RANK_SERIES'], initial: 'none', handOn: ['flag'],
+    help: 'send per-rank series to trackers: none, outliers (lowest, highest and non-finite ranks) or all',
+    more: 'Each is named `<metric>/rank/<n>`. With `all`, TensorBoard gets one run per rank',
+  }),
+  caBundle: path({
+    env: ['RANKZERO_CA_BUNDLE', 'COMET_INCLUDE_CUSTOM_CA_BUNDLE'], initial: null,
+    help: 'PEM file or directory of additional CA certificates to trust for backends and etcd',
   }),
   debug: flag({
     flag: '--debug', env: ['RANKZERO_DEBUG'], initial: false, handOn: ['flag', 'file'],
-    help: 'log each HTTP call of a backend in requests.log of the run directory, without keys',
+    help: 'log backend HTTP requests to requests.log in the run directory, with credentials removed',
   }),
   jsonlDir: path({
-    env: ['RANKZERO_JSONL_DIR'], initial: null, shown: 'the run directory, as rows.jsonl',
-    help: 'directory of the files of backend jsonl, `<run id>.jsonl` each',
+    env: ['RANKZERO_JSONL_DIR'], initial: null, shown: 'rows.jsonl in the run directory',
+    help: 'output directory of the jsonl backend, with one `<run id>.jsonl` file per run',
   }),
   tensorboardDir: path({
     env: ['RANKZERO_TENSORBOARD_DIR'], initial: null, shown: 'the run directory',
-    help: 'directory of the event files of backend tensorboard, a folder per run',
+    help: 'output directory of the tensorboard backend, with one subdirectory per run',
   }),
   webhookUrl: key({
     env: ['RANKZERO_WEBHOOK_URL'], initial: null,
-    help: 'where backend webhook posts to; may hold a token, so it is kept as a key is',
+    help: 'URL that the webhook backend posts to; treated as a secret because it may contain a token',
   }),
   webhookSecret: key({
-    env: ['RANKZERO_WEBHOOK_SECRET'], initial: null, help: 'what backend webhook signs with',
+    env: ['RANKZERO_WEBHOOK_SECRET'], initial: null, help: 'secret used to sign webhook requests',
   }),
 }
 
 const OF_ARTIFACTS = {
   keep: rules({
     env: ['RANKZERO_KEEP'], initial: [],
-    help: 'which versions of artifacts `rankzero artifacts gc` keeps, by name',
-    more: 'The first rule that fits a name decides; a name without a rule keeps all',
+    help: 'retention rules that select the artifact versions `rankzero artifacts gc` keeps',
+    more: 'The first rule that matches an artifact name applies. If none matches, all versions are kept',
   }),
 }
 
 const OF_CONFIGURATION = {
   config: path({
     flag: '--config <FILE>', env: ['RANKZERO_CONFIG'], own: true, initial: null,
-    shown: '~/.rankzero/config.json, if it is there', help: 'configuration file',
+    shown: '~/.rankzero/config.json, if it exists', help: 'read settings from this configuration file',
   }),
   configUrl: url({
     env: ['RANKZERO_CONFIG_URL'], own: true, initial: null,
-    help: 'central configuration: https, or http of this host',
+    help: 'URL of the central configuration; must be https, except on localhost',
   }),
   configSha256: digest({
     env: ['RANKZERO_CONFIG_SHA256'], own: true, initial: null,
-    help: 'digest that the central configuration must have',
+    help: 'required SHA-256 digest of the central configuration',
   }),
   configPublicKey: publicKey({
     env: ['RANKZERO_CONFIG_PUBLIC_KEY'], own: true, initial: null,
-    help: 'who must have signed the central configuration',
+    help: 'public key used to verify the signature of the central configuration',
   }),
 }
 
@@ -226,6 +244,6 @@ export type Settings = {
 }
 export const SETTING_NAMES = Object.keys(SETTINGS) as SettingName[]
 
-export type BackendSettings = Pick<Settings, keyof typeof OF_BACKENDS | keyof typeof OF_TRACKERS>
-export const BACKEND_SETTINGS =
-  Object.keys({ ...OF_BACKENDS, ...OF_TRACKERS }) as (keyof BackendSettings)[]
+const FOR_BACKENDS = { tags: OF_RUN.tags, ...OF_BACKENDS, ...OF_TRACKERS }
+export type BackendSettings = Pick<Settings, keyof typeof FOR_BACKENDS>
+export const BACKEND_SETTINGS = Object.keys(FOR_BACKENDS) as (keyof BackendSettings)[]

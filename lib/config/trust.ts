@@ -13,17 +13,17 @@ export interface Pins {
 export function whyNotTrusted(body: Buffer, signature: Buffer | null, pins: Pins): string | null {
   const { sha256, publicKey } = pins
   const digest = createHash('sha256').update(body).digest('hex')
-  if (sha256 !== null && digest !== sha256) return `its sha256 is ${digest}, and configSha256 is ${sha256}`
+  if (sha256 !== null && digest !== sha256) return `its sha256 is ${digest}, but configSha256 is ${sha256}`
   if (publicKey === null) return null
   if (signature === null) return 'it is not signed'
   let key: KeyObject
   try {
     key = keyOf(Buffer.from(publicKey, 'base64'))
   } catch (error) {
-    return `configPublicKey cannot be used: ${messageOf(error)}`
+    return `configPublicKey is invalid: ${messageOf(error)}`
   }
   const bytes = signature.length === 64 ? signature : Buffer.from(signature.toString(), 'base64')
-  return verify(null, body, key, bytes) ? null : 'its signature is not of configPublicKey'
+  return verify(null, body, key, bytes) ? null : 'its signature does not match configPublicKey'
 }
 
 /** What comes before the 32 bytes of an Ed25519 key in DER (RFC 8410). */

@@ -17,22 +17,22 @@ const NPROC_MAX = 65_536
 
 /** A number in a file is taken as it would be in quotes: `"name": 42`. */
 export function readText(raw: unknown): string {
-  if (typeof raw !== 'string' && !Number.isFinite(raw)) throw new Error('not a text')
+  if (typeof raw !== 'string' && !Number.isFinite(raw)) throw new Error('not a string')
   const text = String(raw).trim()
   if (text === '') throw new Error('empty')
   if (text.length > TEXT_LENGTH_MAX) throw new Error(`longer than ${TEXT_LENGTH_MAX} characters`)
   // They would break one-line messages and file names.
-  if (/[\u0000-\u001f\u007f]/.test(text)) throw new Error('it has control characters')
+  if (/[\u0000-\u001f\u007f]/.test(text)) throw new Error('it contains control characters')
   return text
 }
 
 /** As readText, of several lines if need be. */
 export function readNotes(raw: unknown): string {
-  if (typeof raw !== 'string' && !Number.isFinite(raw)) throw new Error('not a text')
+  if (typeof raw !== 'string' && !Number.isFinite(raw)) throw new Error('not a string')
   const text = String(raw).replaceAll('\r\n', '\n').trim()
   if (text === '') throw new Error('empty')
   if (text.length > NOTES_LENGTH_MAX) throw new Error(`longer than ${NOTES_LENGTH_MAX} characters`)
-  if (/[\u0000-\u0008\u000b-\u001f\u007f]/.test(text)) throw new Error('it has control characters')
+  if (/[\u0000-\u0008\u000b-\u001f\u007f]/.test(text)) throw new Error('it contains control characters')
   return text
 }
 
@@ -40,20 +40,20 @@ export function readPath(raw: unknown, cwd: string): string {
   const text = readText(raw)
   if (text !== '~' && !text.startsWith('~/')) return resolve(cwd, text)
   const home = homeDirectory()
-  if (home === null) throw new Error('there is no home directory for ~')
+  if (home === null) throw new Error('cannot expand ~ without a home directory')
   return join(home, text.slice(1))
 }
 
 export function readHost(raw: unknown): string {
   const text = readText(raw)
-  if (parseHost(text) === null) throw new Error('not a host name or an address, with or without a port')
+  if (parseHost(text) === null) throw new Error('not a host name or IP address with an optional port')
   return text
 }
 
 export function readList(raw: unknown): string[] {
   const parts = Array.isArray(raw) ? raw.map(readText) : readText(raw).split(',').map((part) => part.trim())
   const names = [...new Set(parts.filter((part) => part !== ''))]
-  if (names.length === 0) throw new Error('it has no names')
+  if (names.length === 0) throw new Error('the list is empty')
   return names
 }
 
@@ -64,7 +64,7 @@ export function readUrl(raw: unknown): string {
   const { protocol, username, password, search } = new URL(text)
   if (protocol !== 'http:' && protocol !== 'https:') throw new Error('it must begin with http:// or https://')
   if (username !== '' || password !== '' || search !== '') {
-    throw new Error('it must not have a user, a password or a query')
+    throw new Error('it must not contain a user name, password or query string')
   }
   return text
 }
@@ -89,7 +89,7 @@ export const readServer = (raw: unknown): string => /^https?:/i.test(readText(ra
 
 export function readHeaderName(raw: unknown): string {
   const text = readText(raw)
-  if (!/^[\w!#$%&'*+.^`|~-]+$/.test(text)) throw new Error('not the name of an HTTP header')
+  if (!/^[\w!#$%&'*+.^`|~-]+$/.test(text)) throw new Error('not a valid HTTP header name')
   return text
 }
 
@@ -127,13 +127,13 @@ export function readRate(raw: unknown): { max: number; windowMs: number } {
   const [, max, seconds] = /^(\d+)\s*\/\s*(\d+(?:\.\d+)?)\s*s?$/i.exec(readText(raw)) ?? []
   const rate = { max: Number(max), windowMs: Math.round(Number(seconds) * 1000) }
   if (rate.max >= 1 && rate.windowMs >= 1 && rate.windowMs <= TIMER_MS_MAX) return rate
-  throw new Error('not a number per seconds such as 15000/3600')
+  throw new Error('not a rate in count/seconds, such as 15000/3600')
 }
 
 export function readChoice<T extends string>(raw: unknown, all: readonly T[]): T {
   const word = String(raw).trim().toLowerCase()
   const choice = all.find((each) => each === word)
-  if (choice === undefined) throw new Error('not one of them')
+  if (choice === undefined) throw new Error('not a valid choice')
   return choice
 }
 

@@ -77,7 +77,7 @@ export interface Daemon {
 export function ownCli(env: Env): string[] {
   const cli = cliOf(env)
   if (cli !== null) return cli
-  throw new RankzeroError('USAGE', 'the program rankzero was not found', 'set RANKZERO_CLI to its path')
+  throw new RankzeroError('USAGE', 'the rankzero executable was not found', 'set RANKZERO_CLI to its path')
 }
 
 /** Starts `cli + args` as a daemon; returns at once. Never throws. */
@@ -132,14 +132,14 @@ function parseLine(line: string): ReadyLine {
   try {
     return JSON.parse(line) as ReadyLine
   } catch {
-    return { error: notStarted(`it wrote '${line.slice(0, 200)}'`) }
+    return { error: notStarted(`unexpected output '${line.slice(0, 200)}'`) }
   }
 }
 
 function notStarted(why: string): NonNullable<ReadyLine['error']> {
   return {
     code: 'INTERNAL', message: `a daemon could not be started: ${why}`,
-    remedy: 'Look at /bin/sh, RANKZERO_CLI and the limit on processes (ulimit -u), or ask rankzero doctor.',
+    remedy: 'Check /bin/sh, RANKZERO_CLI and the process limit (ulimit -u), or run rankzero doctor.',
   }
 }
 
@@ -177,7 +177,7 @@ function argvOf(json: string): string[] {
   } catch {
     // Told below, together with arrays of something else.
   }
-  throw new RankzeroError('USAGE', `RANKZERO_CLI is '${json.slice(0, 200)}': not a JSON array of texts`,
+  throw new RankzeroError('USAGE', `RANKZERO_CLI is '${json.slice(0, 200)}': not a JSON array of strings`,
     'Set RANKZERO_CLI to the path of the rankzero command, or to an array such as ["node","/x/main.js"].')
 }
 

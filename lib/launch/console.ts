@@ -256,9 +256,9 @@ export class Console {
   }
 
   private standard(stream: NodeJS.WriteStream & { fd: number }): Outlet {
-    const where = this.dir === null ? '' : `; all of it is in ${this.dir}`
+    const where = this.dir === null ? '' : `; the full output is in ${this.dir}`
     const gap = (bytes: number): string =>
-      `\nrankzero: ${count(bytes)} bytes are left out here, as they were not taken in time${where}\n`
+      `\nrankzero: ${count(bytes)} bytes of output skipped because the reader was too slow${where}\n`
     return this.outlet(standardOutlet(stream, { onRoom: () => this.goOn(), gap }))
   }
 
@@ -267,8 +267,8 @@ export class Console {
     const path = join(this.dir, name)
     const file = fileOutlet(path, {
       onRoom: () => this.goOn(),
-      onFailure: (error) => say(`${path} is not complete: ${error.message}`),
-      gap: (bytes) => `\n[rankzero: ${count(bytes)} bytes are left out here: the disk was too slow]\n`,
+      onFailure: (error) => say(`${path} is incomplete: ${error.message}`),
+      gap: (bytes) => `\n[rankzero: ${count(bytes)} bytes of output dropped because the disk was too slow]\n`,
     }, options)
     this.files.push(file)
     return this.outlet(file.outlet)
@@ -304,7 +304,7 @@ export async function consoleDir(runDir: string | null): Promise<string | null> 
   const path = join(runDir, 'console')
   const made = await ask(['sh', '-c', '[ -d "$1" ] || mkdir -- "$1"', 'rankzero', path], DISK_ANSWER_MS)
   if (made?.status === 0) return path
-  const why = made === null ? 'the disk does not answer' : made.stderr.trim()
-  say(`the output of the ranks is only shown, not kept in ${path}: ${why}`)
+  const why = made === null ? 'the disk is not responding' : made.stderr.trim()
+  say(`cannot save console output to ${path}: ${why}; it is only displayed`)
   return null
 }

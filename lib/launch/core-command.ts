@@ -123,15 +123,15 @@ function hostAndPort(text: string, port: string): [string, string] {
 export function remoteHint(call: LauncherCall | null, inAllocation: boolean): string | null {
   if (call === null) return null
   if (call.name === 'srun' && valuesOf(call.args, ['--export']).some((list) => !/\bALL\b/.test(list))) {
-    return 'srun --export without ALL leaves our variables (and PATH) out: write --export=ALL,NAME=VALUE'
+    return 'srun --export without ALL drops PATH and the RANKZERO_* variables; use --export=ALL,NAME=VALUE'
   }
   if (call.name === 'deepspeed' && namesHosts(call.args)) {
-    return 'deepspeed passes no RANKZERO_* variables to other hosts: write RANKZERO_RUN, RANKZERO_MEETING, '
-      + 'RANKZERO_DIR and RANKZERO_SECRET_FILE as NAME=VALUE into .deepspeed_env'
+    return 'deepspeed does not pass RANKZERO_* variables to other hosts; add RANKZERO_RUN, RANKZERO_MEETING, '
+      + 'RANKZERO_DIR and RANKZERO_SECRET_FILE as NAME=VALUE to .deepspeed_env'
   }
   const passes = inAllocation || call.args.some((word) => word.includes('RANKZERO_RUN'))
   if (!MPI.has(call.name) || passes || !namesHosts(call.args)) return null
-  return `mpirun passes the environment to ranks of this host only; for the others add: `
+  return `mpirun passes the environment only to ranks on this host; for other hosts, add: `
     + ['RANKZERO_RUN', 'RANKZERO_MEETING', 'RANKZERO_DIR', 'RANKZERO_SECRET_FILE', 'PYTHONPATH']
       .map((name) => `-x ${name}`).join(' ')
 }

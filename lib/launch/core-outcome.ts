@@ -62,13 +62,13 @@ export function whoFailed(failed: Failed): string {
 
 /** Of a run that was ended from outside, or went on to its end all the same. */
 export const whoStopped = ({ signal, host, by }: StopStatus): string =>
-  `${by === undefined ? '' : `${by}: `}${signal} came on ${host}`
+  `${by === undefined ? '' : `${by}: `}${signal} received on ${host}`
 
 function howItLeft({ exit, signal, error, cause }: Failed): string {
   if (cause === 'node-lost') return 'was lost with its node'
   if (signal !== null) return `was killed by ${signal}`
   const thrown = error === undefined ? '' : ` (${error.type}: ${firstLine(error.message)})`
-  return exit === null ? `left with no known status${thrown}` : `exited with status ${exit}${thrown}`
+  return exit === null ? `exited with an unknown status${thrown}` : `exited with status ${exit}${thrown}`
 }
 
 const firstLine = (text: string): string => text.split('\n', 1)[0]!.slice(0, 200)

@@ -15,7 +15,7 @@ export function brokenScript(
   if (program === '' || (marked && /\b(ba|da|k|z)?sh\b/.test(line))) return null
   if (marked) {
     return {
-      why: 'it begins with a byte-order mark, so its first line does not count',
+      why: 'it begins with a byte-order mark, so its #! line is ignored',
       remedy: `save it as UTF-8 without one: sed -i '1s/^\\xEF\\xBB\\xBF//' ${path}`,
     }
   }
@@ -23,7 +23,7 @@ export function brokenScript(
   // What takes it for an option may know better: perl does.
   if (program.endsWith('\r') || (byEnv && rest.endsWith('\r'))) {
     return {
-      why: 'it has Windows line ends, so its interpreter is not found',
+      why: 'it has Windows line endings, so its interpreter is not found',
       remedy: `sed -i 's/\\r$//' ${path}`,
     }
   }
@@ -31,7 +31,7 @@ export function brokenScript(
   const missing = [program, ...(/^[^-=][^=]*$/.test(wanted) ? [wanted] : [])].find((name) => !isThere(name))
   if (missing === undefined) return null
   return {
-    why: `its interpreter ${missing} is not there`,
-    remedy: `install ${missing}, or name another one in the first line of ${path}`,
+    why: `its interpreter ${missing} does not exist`,
+    remedy: `install ${missing}, or change the #! line of ${path}`,
   }
 }

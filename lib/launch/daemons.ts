@@ -55,14 +55,15 @@ export async function openRun(
   try {
     for (let limited = true; ; ) {
       const next = await Promise.race([lines.next(), aborted, ...(limited ? [timeLimit()] : [])])
-      if (next === null) throw new RankzeroError('TIMEOUT', 'stopped before it was open', 'start it again')
+      if (next === null) throw new RankzeroError('TIMEOUT', 'stopped before the run was opened',
+        'run the command again')
       if (next.done === true) throw silent('it exited before it was ready', place.dir)
       const line = next.value
       if (line.replaying === undefined) display.clear()
       else display.show(line.replaying as ReplayProgress)
       if (line.ready !== undefined) {
         const opened = line.ready as unknown as Opened
-        if (opened.aside) say(`the ledger could not be read and is kept as ${opened.aside}; a new one begins`)
+        if (opened.aside) say(`the ledger is unreadable and was moved to ${opened.aside}; starting a new one`)
         return opened
       }
       if (line.taken === true) return null
@@ -85,13 +86,13 @@ function startAggregator(place: DaemonPlace, args: readonly string[]): AsyncIter
 
 function timeLimit(): Promise<never> {
   return new Promise((_, reject) => {
-    const late = (): void => reject(silent(`it said nothing within ${DAEMON_READY_MS / 1000} s`, 'this host'))
+    const late = (): void => reject(silent(`no response within ${DAEMON_READY_MS / 1000} s`, 'this host'))
     setTimeout(late, DAEMON_READY_MS).unref()
   })
 }
 
 const silent = (what: string, where: string): RankzeroError => new RankzeroError(
-  'INTERNAL', `the aggregator did not start: ${what}`, `rankzero doctor tells what is wrong with ${where}`)
+  'INTERNAL', `the aggregator did not start: ${what}`, `run rankzero doctor to check ${where}`)
 
 function asError(error: NonNullable<ReadyLine['error']>): RankzeroError {
   const code = error.code in ERRORS ? error.code as ErrorCode : 'INTERNAL'

@@ -41,7 +41,7 @@ export async function awaitEnd(
       isTold ||= tellAgent(status)
       const points = plural(status?.books.pending ?? 0, 'point')
       const time = timeOf(timeoutMs - left(), timeoutMs)
-      const what = seen === null ? 'its disk does not answer' : status?.state ?? 'no answer yet'
+      const what = seen === null ? 'disk not responding' : status?.state ?? 'no response yet'
       line.show(`rankzero: delivering (${what}, ${points} pending), ${time}`)
       await sleep(END_POLL_MS)
     }
@@ -99,7 +99,7 @@ export async function awaitDelivered(
         if (left === 0) return ours(spooled(o, dirs ?? []))
       }
       if (waited >= timeoutMs) return left
-      const what = left === null ? 'a disk does not answer' : `${plural(left, 'journal')} of this node`
+      const what = left === null ? 'disk not responding' : `${plural(left, 'journal')} on this node`
       line.show(`rankzero: delivering (${what}), ${timeOf(waited, timeoutMs)}`)
       await sleep(END_POLL_MS)
     }
@@ -158,13 +158,13 @@ function spooled({ meeting }: Waiting, dirs: readonly string[]): string[] {
 export function reportLeft(left: number | null, run: string | null, dir: string): void {
   if (left === 0) return
   if (left === null) {
-    return say(`the disk of ${join(dir, '.pending')} does not answer, and data of this node may wait there; `
-      + `deliver it later with: rankzero sync ${run ?? '--all'} --dir ${dir}`)
+    return say(`the disk of ${join(dir, '.pending')} is not responding and may hold pending data `
+      + `from this node; deliver it later with: rankzero sync ${run ?? '--all'} --dir ${dir}`)
   }
   const place = { run, dir: join(dir, run ?? ''), meeting: null }
   const full = disksAnswer(dir) ? findFullDisk(place, null) : null
   if (full !== null) say(full.fault)
-  say(`what ${plural(left, 'rank')} of this node logged is not delivered yet: it waits here; `
+  say(`data from ${plural(left, 'rank')} is still pending on this node; `
     + `deliver it with: rankzero sync ${run ?? '--all'} --dir ${dir}`)
 }
 
@@ -186,7 +186,7 @@ function howItStopped(signal: string, { status, exits }: Told): string {
   const by = status?.stopped?.by
   if (by !== undefined) return `ended by ${signal} (${by})`
   const wentOn = status?.status === 'finished' && !exits.some(isFailure)
-  return wentOn ? `${signal} came, and all ranks left with 0` : `ended by ${signal}`
+  return wentOn ? `received ${signal}; all ranks exited with status 0` : `ended by ${signal}`
 }
 
 /**
@@ -203,14 +203,15 @@ export function report(told: Told): void {
   if (fullDisk.length > 0) {
     fullDisk.forEach(say)
   } else if (status === null) {
-    say(`nothing is delivered yet: what run ${run} logged is pending on this node; deliver it with: ${sync}`)
+    say(`nothing has been delivered yet: the data of run ${run} is pending on this node; `
+      + `deliver it with: ${sync}`)
   } else if (status.state !== 'ended') {
     const live = status.members.filter((member) => member.state === 'live').length
-    const who = live > 0 ? `, ${plural(live, 'rank')} not gone yet` : ''
+    const who = live > 0 ? `, ${plural(live, 'rank')} still running` : ''
     const others = status.backends.filter(({ name }) => name !== 'local')
     const behind = backlog(others).map((part) => `, ${part}`).join('')
     const what = `state ${status.state}, ${plural(status.books.pending, 'point')} pending${behind}${who}`
-    say(`run ${run} has not ended yet (${what}); to deliver what is left after that: ${sync}`)
+    say(`run ${run} has not ended yet (${what}); once it ends, deliver the rest with: ${sync}`)
   } else {
     const parts = backlog(status.backends)
     if (status.books.pending > 0) parts.unshift(plural(status.books.pending, 'point'))
@@ -223,9 +224,9 @@ export function report(told: Told): void {
   artifactReport(run, status?.artifactProblems).forEach(say)
   if (status !== null && status.books.lost > 0) {
     const audit = `rankzero audit ${run} --dir ${dir}`
-    say(`${plural(status.books.lost, 'point')} lost; to see by which ranks: ${audit}`)
+    say(`${plural(status.books.lost, 'point')} lost; for counts by rank, run: ${audit}`)
   }
-  if (process.stderr.isTTY && status !== null) say(`see its charts: rankzero ui ${run} --dir ${dir}`)
+  if (process.stderr.isTTY && status !== null) say(`open the dashboard with: rankzero ui ${run} --dir ${dir}`)
 }
 
 /** Whether the directories with a run's files and spool can be read without hanging. */

@@ -187,7 +187,7 @@ export class Job {
       if (this.run.guest) await this.delivered(until)
       if (!this.run.guest || this.isApart) await this.ended(exits, until)
     } catch (error) {
-      say(`COMMAND has ended, but its session has not: ${messageOf(error)}; end it with: `
+      say(`COMMAND exited, but the run could not be ended: ${messageOf(error)}; finish it with: `
         + `rankzero sync ${this.named ?? '--all'}`)
     } finally {
       clearInterval(this.naming)
@@ -217,7 +217,7 @@ export class Job {
     }
     const nameless = later.filter((one) => one.run === null).length
     if (nameless > 0) {
-      say(`nothing is delivered yet of ${plural(nameless, 'further run')}: it waits on this node; deliver it `
+      say(`the data of ${plural(nameless, 'later run')} is still pending on this node; deliver it `
         + `with: rankzero sync --all --dir ${dir}`)
     }
   }
@@ -281,7 +281,7 @@ export class Job {
     try {
       return this.logOf(this.run.meeting)
     } catch (error) {
-      say(`exit statuses of this run are not recorded: ${messageOf(error)}`)
+      say(`cannot record the exit statuses of this run: ${messageOf(error)}`)
       return null
     }
   }

@@ -107,14 +107,14 @@ async function openHere(args: readonly string[], here: Here): Promise<Run> {
     if (own !== null) {
       say(`run ${own.run} ${own.dir}`)
       if (key !== null && own.locks?.instead) {
-        say(`key ${own.key} is guarded on this node only: locks are in ${own.locks.dir}, since `
-          + `${own.locks.instead}; RANKZERO_LOCK_DIR names another directory`)
+        say(`key ${own.key} is locked on this node only: locks are in ${own.locks.dir} because `
+          + `${own.locks.instead}; set RANKZERO_LOCK_DIR to use another directory`)
       }
       if (own.unsure) {
-        say(`trackers get nothing until it is sure that no other run has key ${own.key}: ${own.unsure}`)
+        say(`delivery to trackers is paused until the lock on key ${own.key} is confirmed: ${own.unsure}`)
       }
       if (key !== null && own.key !== key) {
-        say(`key ${key} is held by another run, so this run has ${own.key}`)
+        say(`key ${key} is held by another run, so this run uses ${own.key}`)
       }
       // Ranks on other hosts cannot know from a launcher's variables that the head is where it was started.
       const head = part.kind === 'new' && part.wide ? hostname() : null
@@ -136,8 +136,9 @@ async function openHere(args: readonly string[], here: Here): Promise<Run> {
 }
 
 const stillLive = (run: string, pid: number | null): RankzeroError => new RankzeroError(
-  'LOCK_HELD', `run ${run} is live: ${pid === null ? 'another process' : `process ${pid}`} serves it`,
-  'wait until it has ended, or leave out --resume')
+  'LOCK_HELD',
+  `run ${run} is still running: ${pid === null ? 'another process' : `process ${pid}`} is its aggregator`,
+  'wait for it to end, or remove --resume')
 
 /** The live run of a meeting on this host. Null: it is over, or nobody said within the time. */
 async function servedBy(
@@ -182,9 +183,9 @@ const runMeeting = (run: string): string => meetingOfRun(run, process.getuid?.()
 function unopened(dir: string, part: Part, run: string | null, error: unknown): Run {
   const lockless = isLockless(error, dir)
   if (run !== null) say(`run ${run} ${join(dir, run)}`)
-  say(`the session could not be opened: ${messageOf(error)}`)
+  say(`the run could not be opened: ${messageOf(error)}`)
   if (error instanceof RankzeroError) say(`to do: ${error.remedy}`)
-  say('COMMAND runs all the same; what it logs waits on this node. Deliver it with: '
+  say('running COMMAND anyway; its data stays pending on this node. Deliver it with: '
     + syncCall(run, dir, lockless))
   const meeting = part.kind === 'join' ? part.meeting : runMeeting(run ?? '')
   if (run === null || part.kind === 'join') return { ...AS_GUEST, run, meeting }

@@ -159,7 +159,8 @@ export function fileOutlet(
   const outlet = new Outlet((bytes, done) => {
     pipe.write(bytes, (error) => error == null ? done(null, bytes.length) : setImmediate(() => fail()))
   }, events)
-  const fail = (): void => outlet.fail(new Error(said.trim().split('\n').at(-1) ?? 'its writer is gone'))
+  const fail = (): void =>
+    outlet.fail(new Error(said.trim().split('\n').at(-1) ?? 'the writer process exited'))
   child.on('error', (error) => {
     over = true
     outlet.fail(error)

@@ -18,7 +18,7 @@ export function whyNotRunnable([file = '', ...rest]: readonly string[], env: Env
   const program = found.find(isExecutable)
   if (program === undefined) {
     return new RankzeroError('NOT_EXECUTABLE', `COMMAND ${found[0]} cannot be executed`,
-      `chmod +x ${found[0]}, or name its interpreter: rankzero run -- ${interpreterOf(file)} ${file}`)
+      `chmod +x ${found[0]}, or run it with its interpreter: rankzero run -- ${interpreterOf(file)} ${file}`)
   }
   const isThere = (name: string): boolean => placesOf(name, env).some(isExecutable)
   const broken = brokenScript(firstBytes(program), program, isThere)
@@ -32,21 +32,21 @@ export function whyNotStarted(command: readonly string[], env: Env, error: unkno
   const known = whyNotRunnable(command, env)
   if (known !== null) return known
   const [why, remedy] = CAUSES[errnoOf(error)]
-    ?? [messageOf(error), 'run COMMAND without rankzero: it says more']
+    ?? [messageOf(error), 'run COMMAND without rankzero to see the full error']
   const code = errnoOf(error) === 'ENOENT' ? 'NOT_FOUND' : 'NOT_EXECUTABLE'
   return new RankzeroError(code, `COMMAND ${command[0]} cannot be started: ${why}`, remedy, { cause: error })
 }
 
 const CAUSES: Record<string, [why: string, remedy: string]> = {
-  ENOENT: ['the loader that it was built for is not on this machine, or the working directory is gone',
-    'ldd shows what a program needs; a program for musl or another distribution must be built again here'],
-  ENOEXEC: ['it was built for another kind of processor',
-    'the command file shows which one: install one for this machine'],
-  E2BIG: ['its arguments and environment are larger than the system takes',
-    'hand long lists over in a file, and look at env | wc -c'],
-  EAGAIN: ['the limit on processes is reached', 'raise ulimit -u, or start fewer'],
-  ENOMEM: ['there is not enough memory for another process', 'start fewer, or ask for more memory'],
-  ETXTBSY: ['another process is writing it now', 'try again when it is complete'],
+  ENOENT: ['its dynamic loader is missing, or the working directory no longer exists',
+    'check it with ldd; rebuild it here if it was built for musl or another distribution'],
+  ENOEXEC: ['it was built for a different CPU architecture',
+    'check it with the file command, and install a build for this machine'],
+  E2BIG: ['its arguments and environment exceed the system size limit',
+    'pass long lists in a file, and check the size of the environment with env | wc -c'],
+  EAGAIN: ['the process limit was reached', 'raise ulimit -u, or start fewer processes'],
+  ENOMEM: ['there is not enough memory for another process', 'start fewer processes, or request more memory'],
+  ETXTBSY: ['another process is writing to it', 'try again when the write has finished'],
 }
 
 const placesOf = (file: string, env: Env): string[] => file.includes('/') ? [file]
@@ -57,19 +57,19 @@ function notFound(file: string, rest: readonly string[], env: Env): RankzeroErro
   const isThere = (name: string): boolean => placesOf(name, env).some(isFile)
   const [first = '', ...more] = file.trim().split(/\s+/)
   if (more.length > 0 && isThere(first)) {
-    const [what, words] = /[|&;<>$`()*]/.test(file) ? ['give it to a shell', commandLine(['sh', '-c', file])]
-      : ['leave out the quotes around it', file]
-    return new RankzeroError('NOT_FOUND', `COMMAND ${shown} is one word, quoted as a whole`,
+    const [what, words] = /[|&;<>$`()*]/.test(file) ? ['run it in a shell', commandLine(['sh', '-c', file])]
+      : ['remove the quotes around it', file]
+    return new RankzeroError('NOT_FOUND', `COMMAND ${shown} is quoted as a single argument`,
       `${what}: rankzero run -- ${[words, commandLine(rest)].join(' ').trimEnd()}`)
   }
   if (isDirectory(file)) {
-    return new RankzeroError('NOT_FOUND', `COMMAND ${shown} is a directory`, 'name the program in it')
+    return new RankzeroError('NOT_FOUND', `COMMAND ${shown} is a directory`, 'specify a program inside it')
   }
   const where = file.includes('/') ? '' : ' in PATH'
   const isHere = where !== '' && file !== '' && isFile(file)
   return new RankzeroError('NOT_FOUND', `COMMAND ${shown} was not found${where}`,
-    isHere ? `it is in this directory: rankzero run -- ${interpreterOf(file)} ${file}`
-      : 'check its spelling; everything after -- is the command with its arguments')
+    isHere ? `it is in the current directory; use: rankzero run -- ${interpreterOf(file)} ${file}`
+      : 'check its spelling; everything after -- is the command and its arguments')
 }
 
 const INTERPRETERS: Record<string, string> = {

@@ -134,7 +134,7 @@ export class Runs {
       this.later.set(meeting, run)
       return run
     } catch (error) {
-      say(`exit statuses of a further run are not recorded: ${messageOf(error)}`)
+      say(`cannot record the exit statuses of a later run: ${messageOf(error)}`)
       return null
     }
   }

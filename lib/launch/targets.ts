@@ -26,8 +26,8 @@ async function stopStep({ pid }: Target, env: NodeJS.ProcessEnv): Promise<void> 
     if (step === null) return term(pid)
     await run('scancel', ['--signal=TERM', step], options)
   } catch (error) {
-    say(`Slurm did not take the signal for the step of srun (${messageOf(error).split('\n')[0]}): `
-      + 'srun gets it, and kills its tasks')
+    say(`cannot signal the Slurm job step (${messageOf(error).split('\n')[0]}): `
+      + 'signaling srun instead, which kills its tasks')
     term(pid)
   }
 }

@@ -24,13 +24,13 @@ export function makeLockDir(path: string): void {
   try {
     makeDirectory(path, 0o700)
   } catch (cause) {
-    throw new RankzeroError('LEDGER', `there can be no lock directory ${path}: ${messageOf(cause)}`,
-      'set RANKZERO_LOCK_DIR to a directory that only you can write in', { cause, detail: { path } })
+    throw new RankzeroError('LEDGER', `cannot create the lock directory ${path}: ${messageOf(cause)}`,
+      'set RANKZERO_LOCK_DIR to a directory that only you can write to', { cause, detail: { path } })
   }
   const why = whyNotOurs(path)
   if (why === null) return
   throw new RankzeroError('USAGE', `the lock directory ${why}`,
-    'give RANKZERO_LOCK_DIR a directory that only you can write in')
+    'set RANKZERO_LOCK_DIR to a directory that only you can write to')
 }
 
 /**

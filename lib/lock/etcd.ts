@@ -129,7 +129,7 @@ export class Etcd {
 
   async #post(path: string, body: Body): Promise<Body> {
     const { signal } = this.#limit()
-    let why = 'they are not asked any more'
+    let why = 'the etcd client is closed'
     for (let tries = 0; tries < this.#clients.length && !signal.aborted && !this.#isClosed; tries++) {
       const client = this.#clients[this.#at % this.#clients.length]!
       const got = await this.#authorized(client, path, body, signal)
@@ -170,9 +170,10 @@ export class Etcd {
     if (isAnswer(got)) {
       const said = String(got.body?.['message'] ?? messageOf(got.body?.['error'] ?? ''))
       const remedy = /user name is empty/.test(said) ? ' (set RANKZERO_LOCK_USER)' : ''
-      return `${server}: HTTP ${got.status}: ${said || 'that is no answer of etcd 3.4 or later'}${remedy}`
+      return `${server}: HTTP ${got.status}: `
+        + `${said || 'unexpected response; etcd 3.4 or later is required'}${remedy}`
     }
-    if (signal.aborted) return `${server}: no answer`
+    if (signal.aborted) return `${server}: no response`
     const remedy = remedyOf(got, 'RANKZERO_LOCK_SERVERS')
     return `${server}: ${got.message}${remedy === '' ? '' : `; ${remedy}`}`
   }

@@ -240,7 +240,7 @@ export function collision(project: string, key: string, holder: Holder): Rankzer
   const since = new Date(holder.since).toISOString()
   return new RankzeroError(
     'COLLISION',
-    `experiment key '${key}' (project '${project}') is held by run ${holder.run} on host ${holder.host}, ` +
+    `run key '${key}' (project '${project}') is held by run ${holder.run} on host ${holder.host}, ` +
       `pid ${holder.pid}, since ${since}, run directory ${holder.dir}`,
     'wait for that run to end, choose another --key, or use --on-collision wait or --on-collision rename',
     { detail: { holder } },

@@ -108,7 +108,7 @@ export class Lease {
     const { call } = effect
     const work = effect.do === 'take' ? this.#take() : this.#beat()
     void work.catch((error: unknown): LeaseAnswer<Holder> => {
-      this.#why = `the lock servers do not answer: ${messageOf(error)}`
+      this.#why = `the lock servers are not responding: ${messageOf(error)}`
       return { is: 'silent' }
     }).then((answer) => {
       if (answer.is === 'held') this.#why = WHY
@@ -137,7 +137,7 @@ export class Lease {
     const { run, host } = other.holder
     // Its head was on another node, and nothing but the end of its lease proves that it is gone.
     const isEarlier = run === this.#options.holder.run && this.revision === 0
-    this.#why = `run ${run} on host ${host} has the key`
+    this.#why = `run ${run} on host ${host} holds the key`
     return isEarlier ? { is: 'silent' } : { is: 'taken', holder: other.holder }
   }
 
@@ -146,7 +146,7 @@ export class Lease {
     const ttlMs = await servers.renew(this.#lease!)
     const isOurs = ttlMs !== null && await servers.isUnchanged(names, `${this.revision}`)
     if (isOurs) return { is: 'held', ttlMs }
-    this.#why = 'the lease of the key was over'
+    this.#why = 'the lease on the key expired'
     return { is: 'gone' }
   }
 }

@@ -42,7 +42,8 @@ export function findLockDir(dirs: readonly string[], meeting: string): LockPlace
   // What a run left behind is found again where it is.
   const inOrder = [...dirs.filter((_, i) => known[i] !== null), ...dirs.filter((_, i) => known[i] === null)]
   const dir = served ?? inOrder.find(works) ?? first
-  return { dir, instead: dir === first ? null : whys.get(first) ?? whyUnusable(first) ?? 'the run is here' }
+  return { dir, instead: dir === first ? null : whys.get(first) ?? whyUnusable(first) ?? 'the run already '
+    + 'uses that directory' }
 }
 
 /** Tried for real; null: it works. */

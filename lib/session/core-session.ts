@@ -27,8 +27,8 @@ export function checkTransition(from: SessionState, to: SessionState): void {
   if (NEXT[from].includes(to)) return
   throw new RankzeroError(
     'INTERNAL',
-    `session cannot go from ${from} to ${to}`,
-    'report this with the run directory',
+    `invalid run state transition from ${from} to ${to}`,
+    'report this bug and include the run directory',
   )
 }
 

@@ -6,36 +6,42 @@ import { SECTIONS, type SettingName } from '../../lib/config/settings.ts'
  * Variables that are not settings: `rankzero run` sets them for its children, or they choose a part of ours.
  */
 const VARIABLES: readonly (readonly [string, string])[] = [
-  ['RANKZERO_RUN', 'Run id. Processes that have it belong to that run'],
-  ['RANKZERO_MEETING', 'Where the processes of one run find each other (32 hex digits); before RANKZERO_RUN'],
-  ['RANKZERO_CLI', 'How to start an agent: a JSON array of arguments, or the path of the rankzero command'],
-  ['RANKZERO_NODE', 'After pip install: another Node for the command, by its path or its name on PATH'],
-  ['RANKZERO_SUPERVISOR', 'Supervisor of this node (pid:start time:boot id); while it lives, no exit waits'],
-  ['RANKZERO_RANK', 'Global rank; with RANKZERO_WORLD_SIZE, RANKZERO_LOCAL_RANK, RANKZERO_LOCAL_WORLD_SIZE'],
-  ['RANKZERO_PARENT_PID', 'Who set RANKZERO_RANK; they count only below that process'],
-  ['RANKZERO_OWNER', 'Set by init(): which process logs for this rank; its children log into its run'],
-  ['RANKZERO_WORKDIR', 'Where a run was started: its daemons read `.env` and `.comet.config` there'],
-  ['RANKZERO_NATIVE', '0: do without the native addon and the C writer for Python'],
+  ['RANKZERO_RUN', 'Run ID. Processes with this variable log to that run'],
+  ['RANKZERO_MEETING', 'Rendezvous ID of the run (32 hex digits). Takes precedence over `RANKZERO_RUN`'],
+  ['RANKZERO_CLI', 'Path of the rankzero command that starts the agent, or a JSON array of arguments'],
+  ['RANKZERO_NODE', 'For pip installs, the Node executable to use: a path, or a name on `PATH`'],
+  ['RANKZERO_SUPERVISOR', 'Supervisor of this node (pid:start time:boot ID). While it runs, '
+    + 'ranks exit without waiting for delivery'],
+  ['RANKZERO_RANK', 'Global rank. Set together with `RANKZERO_WORLD_SIZE`, '
+    + '`RANKZERO_LOCAL_RANK` and `RANKZERO_LOCAL_WORLD_SIZE`'],
+  ['RANKZERO_PARENT_PID', 'Process that set the rank variables. They apply only to its descendants'],
+  ['RANKZERO_OWNER', 'Set by `init()` to the process that owns this rank. Its children log to its run'],
+  ['RANKZERO_WORKDIR', 'Directory where the run started. Daemons read `.env` and `.comet.config` from it'],
+  ['RANKZERO_NATIVE', 'Set to `0` to disable the native addon and the Python C writer'],
 ]
 
 export function settingsPage(): string {
   return [
     '# Settings',
     '',
-    'This file is generated from `lib/config/settings.ts`; a test holds them equal. The first source that',
-    'has a value decides: code (`init`), flags of `rankzero run`, environment, configuration file, central',
-    'configuration, default ([Configuration](configuration.md) says more). Below `rankzero run`, flags and',
-    'environment come before code for project, name, key, group, notes and dir. In a file a setting has the',
-    'name of the first column. Sizes are bytes, or `4MiB` (binary) or `4MB` (decimal); seconds may have a',
-    'fraction. An empty variable counts as not set. A variable of a key holds the key, a file a reference to',
-    'it.',
+    'Generated from `lib/config/settings.ts`. Each setting comes from the first source that has a value:',
+    '`init()` arguments, `rankzero run` flags, environment variables, the configuration file, the central',
+    'configuration, then the default. Under `rankzero run`, flags and environment variables override',
+    '`init()` for project, name, key, group, notes and dir. See [Configuration](configuration.md).',
+    '',
+    '- In a configuration file, use the name in the first column.',
+    '- Sizes are in bytes, or have a unit such as `4MiB` (binary) or `4MB` (decimal).',
+    '- Seconds can be fractional.',
+    '- An empty environment variable counts as unset.',
+    '- For a secret, the environment variable holds the value and a configuration file holds a reference.',
     ...Object.entries(SECTIONS).flatMap(([title, section]) => [
       '', `## ${title}`, '',
-      '| setting | flag | environment | code | form | default | meaning |',
+      '| Setting | Flag | Environment variable | `init()` | Format | Default | Description |',
       '|---|---|---|---|---|---|---|',
       ...Object.keys(section).map((name) => rowOf(name as SettingName)),
     ]),
-    '', '## Other variables', '', '| variable | meaning |', '|---|---|',
+    '', '## Other variables', '', 'rankzero sets most of these itself, for the processes it starts.', '',
+    '| Variable | Description |', '|---|---|',
     ...VARIABLES.map(([variable, about]) => `| \`${variable}\` | ${about} |`),
     '',
   ].join('\n')

@@ -5,6 +5,6 @@ import { RankzeroError } from '../../base/errors.ts'
 export function checkNames(backends: readonly string[]): void {
   const unknown = backends.find((name) => !BACKENDS.includes(name))
   if (unknown === undefined) return
-  throw new RankzeroError('USAGE', `there is no backend '${unknown}'`,
-    `give one or more of: ${BACKENDS.join(', ')}`)
+  throw new RankzeroError('USAGE', `unknown backend '${unknown}'`,
+    `use one or more of: ${BACKENDS.join(', ')}`)
 }

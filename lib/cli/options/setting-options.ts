@@ -10,7 +10,7 @@ export const SHARED = ['dir', 'config'] as const satisfies SettingName[]
 export function addShared(command: Command): Command {
   for (const name of SHARED) {
     const { flag, help, env } = settingOf(name)
-    command.option(flag!, `${help} (${env[0]}, else ${shownDefault(name).replace(/,.*/, '')})`)
+    command.option(flag!, `${help} (env: ${env[0]}, default: ${shownDefault(name).replace(/,.*/, '')})`)
   }
   return command
 }

@@ -39,7 +39,7 @@ export async function readSources(command: Command): Promise<void> {
   const home = env['HOME'] ?? ''
   if (home !== '' && (await silentOf([home])).length > 0) {
     if (command.name() !== 'run') await mustAnswer([home])
-    say(`${home} does not answer within ${DISK_ANSWER_MS / 1000} s: the configuration in it is ignored`)
+    say(`${home} did not respond within ${DISK_ANSWER_MS / 1000} s; ignoring the configuration files in it`)
     return
   }
   // Loaded where it is used: most commands ask nobody.
@@ -51,7 +51,7 @@ export async function readSources(command: Command): Promise<void> {
   const { central, stale, problems } = config
   if (stale !== null && central?.copy) {
     const seen = new Date(central.copy.at).toISOString()
-    say(`the central configuration ${central.url}: ${stale}; the copy of ${seen} is used`)
+    say(`the central configuration ${central.url}: ${stale}; using the cached copy from ${seen}`)
   }
   if (problems.length === 0 || PATIENT.has(command.name())) return
   const { backend } = command.opts<{ backend?: unknown }>()
