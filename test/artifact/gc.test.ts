@@ -58,7 +58,7 @@ describe('a rule', () => {
 
   it.each(['last 5', ': last 5', 'net: lst 5', 'net: last 0', 'net: best 3 loss', 'net: younger 3m', 'net:'])(
     'is refused as %j', (text) => {
-      expect(() => parseRule(text)).toThrow(/has (no name|".*", which is none of)/)
+      expect(() => parseRule(text)).toThrow(/must start with an artifact name|has the unknown term ".*"/)
     })
 
   it('keeps what a version that stays was made from, but no chain of checkpoints', () => {

@@ -68,7 +68,7 @@ describe('an aggregator that is stopped', () => {
     const env = { RANKZERO_CLI: stoppedAggregator(), T_STEPS: '20' }
     const done = await place.run(['run', '--', ...NODE_TRAINER], env)
     expect(done.code, done.stderr).toBe(0)
-    expect(done.stderr).toMatch(/it said nothing within/)
+    expect(done.stderr).toMatch(/did not start: no response within/)
     expectWithin(done, DAEMON_READY_MS + EXIT_MS)
   })
 

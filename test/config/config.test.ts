@@ -168,7 +168,7 @@ describe('a key', () => {
     const sources = { env, layers: read().layers }
     expect(() => checkKey('cometApiKey', sources, false)).toThrow(/NOT_THERE is not set/)
     expect(() => checkKey('webhookUrl', sources, false)).toThrow(/is not a file/)
-    expect(() => checkKey('webhookSecret', sources, true)).toThrow(/webhookSecret is needed/)
+    expect(() => checkKey('webhookSecret', sources, true)).toThrow(/webhookSecret is required/)
     expect(() => checkKey('webhookSecret', sources, false)).not.toThrow()
   })
 })
@@ -316,7 +316,7 @@ describe('the central document', () => {
   it('is not waited for without end, and without a copy it is an error', async () => {
     pages['/c.json'] = null
     const config = await currentConfig(env)
-    expect(config).toMatchObject({ stale: 'no answer within 5 s', problems: [{ code: 'CONFIG' }] })
+    expect(config).toMatchObject({ stale: 'no response within 5 s', problems: [{ code: 'CONFIG' }] })
     expect(config.problems[0]!.message).toContain(env['RANKZERO_CONFIG_URL'])
   }, 20_000)
 
@@ -329,8 +329,8 @@ describe('the central document', () => {
     page({ cometApiKey: SECRET, secretFile: 'here', webhookUrl: { file: 'here' }, configUrl: 'http://x/' })
     const { problems } = await currentConfig(env)
     expect(problems.map(({ message }) => message.slice(env['RANKZERO_CONFIG_URL']!.length))).toEqual([
-      expect.stringContaining('must not hold a key'), expect.stringContaining('absolute'),
-      expect.stringContaining('absolute'), expect.stringContaining('cannot name another'),
+      expect.stringContaining('must not contain secrets'), expect.stringContaining('absolute'),
+      expect.stringContaining('absolute'), expect.stringContaining('cannot refer to another'),
     ])
     expect(JSON.stringify(problems.map(({ message, remedy }) => [message, remedy]))).not.toContain(SECRET)
   })
@@ -372,7 +372,7 @@ describe('the central document', () => {
     pages['/c.json.sig'] = { body: other.toString('base64') }
     const config = await currentConfig(env)
     expect(found('project', config).value).toBe('signed')
-    expect(config.stale).toContain('not of configPublicKey')
+    expect(config.stale).toContain('does not match configPublicKey')
     delete pages['/c.json.sig']
     expect((await currentConfig(env)).stale).toContain('.sig')
     env['RANKZERO_CONFIG_PUBLIC_KEY'] = 'nonsense'

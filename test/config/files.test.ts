@@ -74,13 +74,13 @@ describe('a file in Windows-1252', () => {
 
 describe('our configuration', () => {
   it.each([
-    ['{ // mine\n"project": "p" }', 'line 1: JSON has no comments'],
-    ['{\n"project": "a // b",\n}', 'line 2: a comma too many'],
+    ['{ // mine\n"project": "p" }', 'line 1: JSON does not allow comments'],
+    ['{\n"project": "a // b",\n}', 'line 2: remove the trailing comma'],
     ['{\n"project": "p"\n"name": "n" }', 'line 2: a comma is missing'],
-    ["{\n\n'project': 'p' }", 'line 3: JSON has names and texts in straight double quotes'],
-    ['{ “project”: “p” }', 'line 1: JSON has names and texts in straight double quotes'],
-    ['{ project: "p" }', 'line 1: JSON has names in double quotes'],
-    ['{ "offline": True }', 'line 1: JSON has true'], ['', 'it is empty'],
+    ["{\n\n'project': 'p' }", 'line 3: keys and strings need straight double quotes'],
+    ['{ “project”: “p” }', 'line 1: keys and strings need straight double quotes'],
+    ['{ project: "p" }', 'line 1: keys need double quotes'],
+    ['{ "offline": True }', 'line 1: values must be true'], ['', 'it is empty'],
   ])('%j: the error says what is wrong, and where', (text, what) => {
     env['RANKZERO_CONFIG'] = write('c.json', text)
     expect(problems()).toEqual([expect.stringContaining(what)])

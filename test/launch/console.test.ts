@@ -167,7 +167,7 @@ sys.stdout.buffer.write(b'\\xa2\\nend \\xe6')`
     await until('the link', 5000, () => existsSync(join(consoleDir(), 'rank-0.log')))
     const done = await run(2, shell('echo a; sleep 0.2; echo b'))
     expect([done.code, whoSaid(done.stdout)]).toEqual([0, { a: [0, 1], b: [0, 1] }])
-    expect(done.stderr.match(/rank-0.log is not complete: .*No space left/g)).toHaveLength(1)
+    expect(done.stderr.match(/rank-0.log is incomplete: .*No space left/g)).toHaveLength(1)
     expect(logOf(1).toString()).toBe('a\nb\n')
   })
 })
@@ -323,7 +323,7 @@ process.stdout.write('end\\n')`
     let out = ''
     child.stdout.on('data', (text) => { out += text })
     expect(await new Promise((resolve) => child.on('close', resolve))).toBe(0)
-    const gap = /\nrankzero: [\d,]+ bytes are left out here, .*; all of it is in (.*)\n/.exec(out)
+    const gap = /\nrankzero: [\d,]+ bytes of output skipped .*; the full output is in (.*)\n/.exec(out)
     expect(gap?.[1]).toBe(consoleDir())
   })
 })

@@ -41,21 +41,22 @@ describe('COMMAND is looked for before anything starts', () => {
 
   test('quoted as a whole', () => {
     expect(whyNotRunnable(['tool --lr 1'], { PATH })).toMatchObject({
-      message: 'COMMAND "tool --lr 1" is one word, quoted as a whole',
-      remedy: 'leave out the quotes around it: rankzero run -- tool --lr 1',
+      message: 'COMMAND "tool --lr 1" is quoted as a single argument',
+      remedy: 'remove the quotes around it: rankzero run -- tool --lr 1',
     })
     expect(whyNotRunnable(["cd x && tool 'a'", 'b c'], { PATH: `${PATH}` })?.remedy).toBeDefined()
     expect(whyNotRunnable(["tool > 'a'", 'b c'], { PATH })?.remedy)
-      .toBe("give it to a shell: rankzero run -- sh -c 'tool > '\\''a'\\''' 'b c'")
+      .toBe("run it in a shell: rankzero run -- sh -c 'tool > '\\''a'\\''' 'b c'")
   })
 })
 
 describe('a script', () => {
   test.each([
-    ['with Windows line ends', '#!/bin/bash\r\necho\r\n', /Windows line ends/, /sed -i 's\/\\r\$\/\/' /],
-    ['… found by env', '#!/usr/bin/env sh\r\n', /Windows line ends/, /sed/],
-    ['without its interpreter', '#!/opt/none/python3 -u\n', /interpreter \/opt\/none\/python3 is/, /install/],
-    ['… found by env', '#!/usr/bin/env no-such-python\n', /interpreter no-such-python is/, /install/],
+    ['with Windows line ends', '#!/bin/bash\r\necho\r\n', /Windows line endings/, /sed -i 's\/\\r\$\/\/' /],
+    ['… found by env', '#!/usr/bin/env sh\r\n', /Windows line endings/, /sed/],
+    ['without its interpreter', '#!/opt/none/python3 -u\n', /interpreter \/opt\/none\/python3 does not/,
+      /install/],
+    ['… found by env', '#!/usr/bin/env no-such-python\n', /interpreter no-such-python does not/, /install/],
     ['with a byte-order mark', '\ufeff#!/usr/bin/env python3\n', /byte-order mark/, /sed/],
   ])('%s', (_, text, why, remedy) => {
     const error = whyNotRunnable([file('script', text)], { PATH })
@@ -94,7 +95,7 @@ describe('what the system refuses', () => {
     writeFileSync(join(room.root, 'bin', 'foreign'), program, { mode: 0o755 })
     const done = await room.run(['run', '--', './bin/foreign'])
     expect(done.code).toBe(127)
-    expect(done.stderr).toMatch(/^rankzero: COMMAND \.\/bin\/foreign cannot be started: the loader /m)
+    expect(done.stderr).toMatch(/^rankzero: COMMAND \.\/bin\/foreign cannot be started: its dynamic loader /m)
     expect(done.stderr).toMatch(/^rankzero: to do: ldd /m)
   })
 

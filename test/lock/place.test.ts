@@ -104,7 +104,7 @@ describe('a run whose user has no home to write in', () => {
     user.place.stop()
     const { stderr } = await first.ended
     expect(stderr.match(/RANKZERO_LOCK_DIR/g), stderr).toHaveLength(1)
-    expect(stderr).toMatch(/key k is guarded on this node only/)
+    expect(stderr).toMatch(/key k is locked on this node only/)
   })
 
   it('is told by doctor where its locks are and why', async () => {

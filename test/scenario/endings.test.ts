@@ -50,8 +50,8 @@ it('a signal that ends the training early, and lets the script come to its end',
   job.child.kill('SIGINT')
   const { code, stderr } = await job.ended
   expect(code, stderr).toBe(0)
-  expect(stderr).toContain('SIGINT came, and all ranks left with 0')
+  expect(stderr).toContain('received SIGINT; all ranks exited with status 0')
   expect(place.points()).toHaveLength(4)
   expect(place.picture()).toMatchObject({ status: 'finished', failed: [], stopped: { signal: 'SIGINT' } })
-  expect((await place.run(['status'])).stdout).toMatch(/stopped +SIGINT came on /)
+  expect((await place.run(['status'])).stdout).toMatch(/stopped +SIGINT received on /)
 })

@@ -39,7 +39,7 @@ describe('a directory is used only when', () => {
     expect(whyNotOurs(join(dir, 'none'))).toBe(null)
     for (const mode of [0o777, 0o770, 0o702]) {
       chmodSync(dir, mode)
-      expect(whyNotOurs(dir), mode.toString(8)).toMatch(/others may write in it.*chmod 700/)
+      expect(whyNotOurs(dir), mode.toString(8)).toMatch(/writable by other users.*chmod 700/)
     }
     chmodSync(dir, 0o755)
     expect(whyNotOurs(dir)).toBe(null)
@@ -198,7 +198,7 @@ describe.each([
     const job = await at.run(['run', '--', ...argv], env)
     expect(job.code, job.stderr).toBe(0)
     const told = job.stderr.split('\n').filter((line) => line.includes('the journal goes elsewhere'))
-    const why = /belongs to user 65534, not to 0: it is not used/
+    const why = /belongs to user 65534, not to 0; refusing to use it/
     expect(told, job.stderr).toEqual([expect.stringMatching(why)])
     expect(readdirSync(at.shm)).toEqual(before)
     expect(at.status(), language).toMatchObject({ status: 'finished' })
