@@ -67,7 +67,7 @@ describe('config show', () => {
     const shown = await place.run(['config', 'show', '--config', file])
     expect(shown.code).toBe(2)
     expect(shown.stdout).toMatch(/^project +good$/m)
-    expect(shown.stderr).toMatch(/sealAfter is 'soon': .* \[CONFIG\]\nrankzero: to do: Give /)
+    expect(shown.stderr).toMatch(/sealAfter is 'soon': .* \[CONFIG\]\nrankzero: to do: Correct /)
     const { findings } = place.json<{ findings: { level: string; what: string }[] }>(
       ['doctor', '--json', '--config', file])
     const found = findings.filter(({ what }) => what.includes("sealAfter is 'soon'"))
@@ -138,10 +138,10 @@ describe('run', () => {
     const done = await place.run(argv, { ...env, MY_HOOK: 'http://127.0.0.1:9/' })
     expect(done.code, done.stderr).toBe(0)
     await until('the end', 60_000, () => place.picture()?.state === 'ended')
-    const why = 'webhookSecret, command sh …: it exits with 5'
+    const why = 'webhookSecret, command sh …: it exited with status 5'
     const [, webhook, comet] = place.picture()!.backends
     expect(webhook).toMatchObject({ name: 'webhook', pending: 2, fault: why })
-    const fault = 'there is no API key: cometApiKey, command sh …: it exits with 5'
+    const fault = 'there is no API key: cometApiKey, command sh …: it exited with status 5'
     expect(comet).toMatchObject({ name: 'comet', pending: 1, fault })
     const log = readFileSync(join(place.dir, place.runs()[0]!, 'log', 'aggregator.log'), 'utf8')
     expect(log).toContain(why)

@@ -68,7 +68,7 @@ describe('the configuration file', () => {
       { code: 'CONFIG', message: `${path}: projekt is not a setting. Did you mean project?`,
         remedy: expect.stringContaining('config show') },
       { code: 'CONFIG', message: expect.stringContaining(`${path}: sealAfter is 'soon': `),
-        remedy: expect.stringContaining('as seconds') },
+        remedy: expect.stringContaining('expected: seconds') },
       { code: 'CONFIG', message: expect.stringContaining(`${path}: cometCalls is 5: `),
         remedy: expect.stringContaining('15000/3600') },
       { code: 'CONFIG', message: expect.stringContaining(`${path}: config: `),
@@ -87,7 +87,7 @@ describe('the configuration file', () => {
     const path = write('c.json', text)
     const [problem] = problems()
     expect(problem!.code).toBe('CONFIG')
-    expect(problem!.message).toMatch(new RegExp(`^${path}: it is .*not `))
+    expect(problem!.message).toMatch(new RegExp(`^${path}: (invalid JSON|it is .*a JSON object)`))
     expect(JSON.stringify(problem)).not.toContain(SECRET)
   })
 
@@ -145,8 +145,8 @@ describe('a key', () => {
   it.each([
     [{ env: 'NOT_THERE' }, /NOT_THERE.* not set/], [{ file: 'no-file' }, /no-file/],
     [{ file: 'empty' }, /empty/], [{ file: 'two' }, /more than one line/],
-    [{ command: ['sh', '-c', `echo ${SECRET} >&2; exit 3`] }, /exits with 3/],
-    [{ command: ['/no/such/program', SECRET] }, /exits with 127/],
+    [{ command: ['sh', '-c', `echo ${SECRET} >&2; exit 3`] }, /exited with status 3/],
+    [{ command: ['/no/such/program', SECRET] }, /exited with status 127/],
   ])('%j: says why it is not there, without it', async (cometApiKey, why) => {
     write('empty', ' \n')
     write('two', `${SECRET}\n${SECRET}`)

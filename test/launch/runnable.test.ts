@@ -96,7 +96,7 @@ describe('what the system refuses', () => {
     const done = await room.run(['run', '--', './bin/foreign'])
     expect(done.code).toBe(127)
     expect(done.stderr).toMatch(/^rankzero: COMMAND \.\/bin\/foreign cannot be started: its dynamic loader /m)
-    expect(done.stderr).toMatch(/^rankzero: to do: ldd /m)
+    expect(done.stderr).toMatch(/^rankzero: to do: check it with ldd/m)
   })
 
   test.each([['E2BIG', 126], ['EAGAIN', 126], ['ENOENT', 127], ['EWHATEVER', 126]])('%s', (code, exit) => {
