@@ -121,7 +121,7 @@ export class Answers {
     if (pathname === '/api/artifacts') return json(await this.#artifacts.answer(artifactsAsked(asked)))
     const id = asked.get('run') ?? ''
     const run = this.#data.find(id)
-    if (run === undefined) return this.#say(request, response, 404, `there is no run ${id}`)
+    if (run === undefined) return this.#say(request, response, 404, `run ${id} not found`)
     switch (pathname) {
       case '/api/status':
         return json(await this.#data.status(run))
@@ -138,7 +138,7 @@ export class Answers {
       case '/api/asset':
         return await this.#asset(request, response, run, asked.get('sha256') ?? '')
       default:
-        return this.#say(request, response, 404, 'there is nothing here')
+        return this.#say(request, response, 404, 'not found')
     }
   }
 
@@ -165,7 +165,7 @@ export class Answers {
     sha256: string,
   ): Promise<void> {
     const asset = await this.#data.asset(run, sha256)
-    if (asset === null) return this.#say(request, response, 404, 'this file is not here')
+    if (asset === null) return this.#say(request, response, 404, 'asset not found on this machine')
     const name = encodeURIComponent(asset.name.split('/').at(-1)!)
     // Who listens to a sound goes back and forth in it.
     const [, from = '', to = ''] = /^bytes=(\d+)-(\d*)$/.exec(request.headers.range ?? '') ?? []

@@ -35,14 +35,14 @@ export interface Refusal {
 /** Null: it may be answered. */
 export function whyNot(asked: Asked, { hasToken, hosts }: Rules): Refusal | null {
   const { method, path, host, site, mode, isKnown } = asked
-  if (method !== 'GET' && method !== 'HEAD') return { status: 405, why: 'this server only reads' }
-  if (site === 'cross-site' && mode !== 'navigate') return { status: 403, why: 'another website asks' }
+  if (method !== 'GET' && method !== 'HEAD') return { status: 405, why: 'the dashboard is read-only' }
+  if (site === 'cross-site' && mode !== 'navigate') return { status: 403, why: 'cross-site request refused' }
   if (!hasToken && !hosts.includes(nameOf(host))) {
-    const why = `this server does not go by the name ${nameOf(host)}: allow it with --allow-host`
+    const why = `host name ${nameOf(host)} is not allowed; add it with --allow-host`
     return { status: 403, why }
   }
   if (hasToken && !isKnown && path.startsWith('/api/')) {
-    return { status: 403, why: 'the token is missing: open the link that rankzero ui has printed' }
+    return { status: 403, why: 'missing or invalid token; open the link printed by rankzero ui' }
   }
   return null
 }

@@ -27,11 +27,11 @@ export function momentsOf(status: RunStatus, joins: ReadonlyMap<string, Join>): 
     const ranks = [...new Set(members.map(({ rank }) => rank))].sort((a, b) => a - b)
     const who = `rank${ranks.length > 1 ? 's' : ''} ${rankText(ranks)}`
     const isAgain = members[0]!.attempt > 1
-    return { at, is: isAgain ? 'again' : 'begin', text: `${who} began${isAgain ? ' again' : ''}` }
+    return { at, is: isAgain ? 'again' : 'begin', text: `${who} ${isAgain ? 'restarted' : 'started'}` }
   })
   for (const failure of status.failed) moments.push({ at: failure.at, is: 'bad', text: whoFailed(failure) })
   const { stopped, endedAt } = status
   if (stopped !== undefined) moments.push({ at: stopped.at, is: 'odd', text: whoStopped(stopped) })
-  if (endedAt !== null) moments.push({ at: endedAt, is: 'end', text: `the run ended: ${status.status}` })
+  if (endedAt !== null) moments.push({ at: endedAt, is: 'end', text: `run ended: ${status.status}` })
   return moments.sort((a, b) => a.at - b.at)
 }

@@ -60,7 +60,7 @@ async function listen(server: Server, host: string, first: number): Promise<numb
     } catch (error) {
       if (errnoOf(error) === 'EADDRINUSE' && port < first + UI_PORTS_TRIED) continue
       throw new RankzeroError('USAGE', `cannot listen on ${host}, port ${port}: ${messageOf(error)}`,
-        'name another port with --port, or an address of this machine with --host')
+        'choose another port with --port, or a local address with --host')
     }
   }
 }

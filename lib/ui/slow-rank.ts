@@ -34,6 +34,7 @@ async function verdictOf({ health, metrics, members, verdict }: FullStatus, mapO
   const slowest = slowestOf(await mapOf(metric, basis))
   if (slowest === null) return verdict
   const { rank, ratio, from } = slowest
-  const text = `rank ${rank} on ${hostOf(rank)} takes ${ratio.toFixed(1)} × the usual ${metric}${since(from)}`
+  const text =
+    `rank ${rank} on ${hostOf(rank)} takes ${ratio.toFixed(1)} × the median ${metric}${since(from)}`
   return { is: 'odd', text, rank }
 }

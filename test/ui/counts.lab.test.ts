@@ -54,7 +54,7 @@ const stepOf = async (chart: Locator): Promise<number> => {
 
 it('shows the values of all ranks over the steps, and follows the run', async () => {
   const chart = viewer.chart('grads')
-  await expect.poll(() => chart.locator('h3').textContent()).toContain('200 values of 2 ranks')
+  await expect.poll(() => chart.locator('h3').textContent()).toContain('200 values from 2 ranks')
   const before = await stepOf(chart)
   await expect.poll(() => stepOf(chart)).toBeGreaterThan(before)
   // Rank 0 has 0 to 1, rank 1 has 10 to 11: two stripes, and nothing between them.

@@ -57,7 +57,7 @@ it('shows a run in all its parts, and lets one zoom', async () => {
   await page.mouse.down()
   await page.mouse.move(box.x + 0.6 * box.width, box.y + 50)
   await page.mouse.up()
-  await page.getByRole('button', { name: 'all steps' }).waitFor()
+  await page.getByRole('button', { name: 'reset zoom' }).waitFor()
   await page.getByRole('button', { name: 'ranks', exact: true }).click()
   await page.getByRole('img', { name: 'time/own_ms of 2 ranks' }).waitFor()
   await page.getByRole('button', { name: 'console', exact: true }).click()
@@ -105,7 +105,7 @@ for step in range(400):
   await page.goto(pathToFileURL(path).href)
   await expect
     .poll(() => page.locator('.heading .verdict').textContent())
-    .toMatch(/^rank 2 on \S+ takes 1\.8 × the usual time\/own_ms since step (19|20)\d/)
+    .toMatch(/^rank 2 on \S+ takes 1\.8 × the median time\/own_ms since step (19|20)\d/)
 })
 
 it('asked nobody for anything, and had no error', () => {

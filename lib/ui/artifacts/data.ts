@@ -92,7 +92,7 @@ export class ArtifactData {
     const { name, projects } = scopeOf(asked.of, catalog.lookup)
     const isOwn = (entry?: Entry): boolean => entry?.name === name && projects.includes(entry.project)
     const entries = catalog.versions.filter(isOwn)
-    if (entries.length === 0) return { problem: `There is no artifact named ${asked.of} here.` }
+    if (entries.length === 0) return { problem: `Artifact ${asked.of} was not found.` }
     const changes = catalog.history.filter(({ subject }) => isOwn(catalog.entries.get(subject)))
     return { versions: await this.#rows(entries, asked), history: historyOf(changes, asked) }
   }
@@ -101,16 +101,16 @@ export class ArtifactData {
     catalog: Catalog, asked: ArtifactsAsked, hasFiles: boolean,
   ): Promise<VersionDetails | Problem> {
     const entry = resolveReference(asked.of, catalog.lookup)
-    if (entry === null) return { problem: `There is no version ${asked.of} here.` }
+    if (entry === null) return { problem: `Version ${asked.of} was not found.` }
     const { id, name, digest, isRemoved } = entry
-    if (isRemoved) return { problem: `${id} was removed by gc. The history of ${name} says when and why.` }
+    if (isRemoved) return { problem: `${id} was removed by gc. See the history of ${name} for details.` }
     const [values] = await this.#store.registry.valuesOf([entry])
     const changes = catalog.history.filter(({ subject, what, detail }) =>
       subject === id || (what === 'alias' && detail.endsWith(`, before ${id}`)))
     return {
       ...rowOf(entry), ...values!, digest, history: historyOf(changes, FIRST_PAGE),
       lineage: (await this.#lineagesOf(catalog)).graphOf(entry),
-      listed: hasFiles ? this.#files(digest, asked) : { problem: 'This page was saved without these files.' },
+      listed: hasFiles ? this.#files(digest, asked) : { problem: 'This report omits the file list.' },
     }
   }
 
@@ -134,9 +134,9 @@ export class ArtifactData {
 
   async #run(catalog: Catalog, asked: ArtifactsAsked): Promise<ArtifactAnswers['run'] | Problem> {
     const dir = this.#source.list().find(({ id }) => id === asked.of)?.dir
-    if (dir === undefined) return { problem: `There is no run ${asked.of} here.` }
+    if (dir === undefined) return { problem: `Run ${asked.of} was not found.` }
     if (!this.#isInStore(dir)) {
-      return { problem: 'This run is in another directory. Open that one with rankzero ui --dir.' }
+      return { problem: 'This run is in another directory. Open it with rankzero ui --dir.' }
     }
     const [facts] = await this.#store.runs.factsOf([dir])
     const { run = asked.of, used = [] } = facts ?? {}

@@ -10,7 +10,7 @@ export class Pace {
   async pause(): Promise<void> {
     if (monotonicMs() - this.#begun < UI_SLICE_MS) return
     await new Promise(setImmediate)
-    if (this.#isStopped) throw new Error('rankzero ui has ended')
+    if (this.#isStopped) throw new Error('the dashboard server has stopped')
     this.#begun = monotonicMs()
   }
 

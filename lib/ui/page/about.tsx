@@ -39,7 +39,7 @@ export function About({ runs, status }: { runs: readonly RunLine[]; status: RunS
           ),
       )}
       <Table
-        title="parameter"
+        title="hyperparameter"
         runs={runs}
         rows={differences(runs).map(({ key, values, differs }) => ({
           name: key,
@@ -76,7 +76,7 @@ function Assets({ run, assets }: { run: string; assets: Listed }): JSX.Element {
       <table class="table">
         <thead>
           <tr>
-            <th>file</th>
+            <th>asset</th>
             <th>type</th>
             <th>step</th>
             <th>rank</th>

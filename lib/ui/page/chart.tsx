@@ -129,7 +129,7 @@ function Values({
       <small>
         step {count(Math.floor(step[at]!))}
         {ranks[at]! < expected[at]! && ` · ${ranks[at]} of ${expected[at]} ranks`}
-        {odd[at]! > 0 && <em> · {odd[at]} not finite</em>}
+        {odd[at]! > 0 && <em> · {odd[at]} NaN or Inf</em>}
         {first !== undefined && (
           <em>
             {' '}

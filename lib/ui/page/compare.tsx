@@ -17,7 +17,7 @@ export function Compare({ runs }: { runs: readonly RunLine[] }): JSX.Element {
         <thead>
           <tr>
             <th>run</th>
-            <th>time</th>
+            <th>duration</th>
             {params.slice(0, PARAMS_SHOWN).map(({ key }) => (
               <th key={key}>{key}</th>
             ))}

@@ -92,7 +92,7 @@ export function Console({ run }: { run: string }): JSX.Element {
           {found < total && ` of ${count(total)}`}
           {isPart && ' …'}
         </span>
-        {isCut && <span class="legend">there are more: rankzero console {run} shows them</span>}
+        {isCut && <span class="legend">truncated; run rankzero console {run} for all lines</span>}
         {rank !== null && (
           <button type="button" class="sorted" onClick={() => go({ rank: null })}>
             only rank {rank} ✕
@@ -106,10 +106,10 @@ export function Console({ run }: { run: string }): JSX.Element {
       </div>
       {total === 0 && !isPart && (
         <p class="none">
-          No rank has said anything: run.text(…), init(capture=True) or --nproc bring lines here.
+          No console output. To record it, use init(capture=True), run.text(…) or rankzero run --nproc.
         </p>
       )}
-      <div class="said" ref={box} onScroll={scroll} tabIndex={0} role="log" aria-label="what the ranks said">
+      <div class="said" ref={box} onScroll={scroll} tabIndex={0} role="log" aria-label="console output">
         <div style={{ height: `${Math.max(height, lines.length * LINE_PX)}px` }}>
           <div style={{ transform: `translateY(${top}px)` }}>
             {lines.map(({ time, step: at, ranks, stream, line }, place) => (

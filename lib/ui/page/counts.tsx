@@ -23,7 +23,7 @@ export const Counts = ({ run, of }: Of): JSX.Element =>
   of.type === 'histogram' ? <Histogram run={run} of={of} /> : <Confusion run={run} of={of} />
 
 const LeftOut = ({ width }: { width: number }): JSX.Element | null =>
-  width > 1 ? <span>of each {count(width)} steps the first is shown</span> : null
+  width > 1 ? <span>showing 1 of every {count(width)} steps</span> : null
 
 /** Of the last that is not beyond `step`; of the first, if all are. */
 const placeAt = (all: readonly ShownHistogram[], step: number | null): number =>
@@ -131,8 +131,8 @@ function Heat({
 function Facts({ one: { step, ranks, counts, nan, inf } }: { one: ShownHistogram }): JSX.Element {
   return (
     <small>
-      step {count(step)} · {count(sumOf(counts))} values of {ranks} {ranks === 1 ? 'rank' : 'ranks'}
-      {nan + inf > 0 && <em> · {count(nan + inf)} not finite</em>}
+      step {count(step)} · {count(sumOf(counts))} values from {ranks} {ranks === 1 ? 'rank' : 'ranks'}
+      {nan + inf > 0 && <em> · {count(nan + inf)} NaN or Inf</em>}
     </small>
   )
 }
@@ -169,7 +169,7 @@ function Right({ one: { step, ranks, matrix, right } }: { one: ShownConfusion })
   const total = sumOf(matrix.map(sumOf))
   return (
     <small>
-      step {count(step)} · {share(right, total)} right of {count(total)} of {ranks}{' '}
+      step {count(step)} · {share(right, total)} accuracy · {count(total)} samples from {ranks}{' '}
       {ranks === 1 ? 'rank' : 'ranks'}
     </small>
   )

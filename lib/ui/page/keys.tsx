@@ -8,15 +8,15 @@ export const SMOOTHINGS = [0, 0.6, 0.9, 0.97]
 const KEYS: readonly (readonly [string, string])[] = [
   ['/', 'filter runs, metrics or lines'],
   ['j k', 'next and previous run'],
-  ['space', 'choose a run'],
-  ['enter', 'open it'],
-  ['c', 'compare those that are chosen'],
-  ['← →', 'move along a chart'],
-  ['l', 'logarithmic'],
-  ['s', 'smoother'],
-  ['f', 'all steps, and follow'],
-  ['esc', 'back'],
-  ['?', 'this list'],
+  ['space', 'select a run'],
+  ['enter', 'open the run'],
+  ['c', 'compare the selected runs'],
+  ['← →', 'move the chart cursor'],
+  ['l', 'toggle log scale'],
+  ['s', 'change smoothing'],
+  ['f', 'reset zoom and follow new steps'],
+  ['esc', 'go back'],
+  ['?', 'show these shortcuts'],
 ]
 const isOpen = signal(false)
 
@@ -53,7 +53,7 @@ export function Keys(): JSX.Element | null {
   }, [])
   if (!isOpen.value) return null
   return (
-    <div class="keys" role="dialog" aria-label="keys">
+    <div class="keys" role="dialog" aria-label="keyboard shortcuts">
       <dl>
         {KEYS.map(([key, what]) => (
           <div key={key}>

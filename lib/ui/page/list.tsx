@@ -48,16 +48,16 @@ export function List(): JSX.Element {
         <b>{count(lines.length)}</b> {lines.length === 1 ? 'run' : 'runs'}
         {lines.length < all.value.length && ` of ${count(all.value.length)}`}
         <button type="button" disabled={chosen.length < 1} onClick={() => go({ runs: chosen, filter: '' })}>
-          {chosen.length < 2 ? 'choose runs to compare them' : `compare ${chosen.length} runs`}
+          {chosen.length < 2 ? 'select runs to compare' : `compare ${chosen.length} runs`}
         </button>
         {lines.length > 1 && lines.length <= COMPARED_MAX && chosen.length < lines.length && (
           <button type="button" onClick={() => go({ chosen: lines.map(({ id }) => id) })}>
-            choose all {lines.length}
+            select all {lines.length}
           </button>
         )}
         {chosen.length > 0 && (
           <button type="button" onClick={() => go({ chosen: [] })}>
-            choose none
+            clear selection
           </button>
         )}
       </div>
@@ -116,9 +116,9 @@ function choose(id: string): void {
 const COLUMNS = [
   ['state', ''],
   ['name', 'run'],
-  ['verdict', 'how it is'],
+  ['verdict', 'status'],
   ['startedAt', 'started'],
-  ['durationMs', 'time'],
+  ['durationMs', 'duration'],
   ['ranks', 'ranks'],
   ['points', 'points'],
 ] as const
@@ -158,7 +158,7 @@ function Line({ run, isChosen, isHere }: { run: RunLine; isChosen: boolean; isHe
   }
   return (
     <div class={isHere ? 'line here' : 'line'} role="row" aria-selected={isChosen}>
-      <input type="checkbox" checked={isChosen} onChange={() => choose(id)} aria-label={`choose ${id}`} />
+      <input type="checkbox" checked={isChosen} onChange={() => choose(id)} aria-label={`select ${id}`} />
       <span class={`sign ${kind}`} title={run.status ?? run.state}>
         {text}
       </span>

@@ -34,12 +34,12 @@ export function MapOfRanks({ run, status }: { run: string; status: FullStatus })
     <section class="map">
       <div class="bar">
         <select
-          aria-label="what is shown"
+          aria-label="heatmap metric"
           value={basis === 'late' ? 'late' : `${METRIC}${metric}`}
           disabled={client.isSaved}
           onChange={(event) => go({ map: event.currentTarget.value })}
         >
-          <option value="late">lateness</option>
+          <option value="late">step delay</option>
           {names.map((name) => (
             <option key={name} value={`${METRIC}${name}`}>
               {name}
@@ -61,15 +61,15 @@ export function MapOfRanks({ run, status }: { run: string; status: FullStatus })
           {
             {
               value: 'value',
-              ratio: 'times the usual rank of the same step',
-              late: 'how much later than the usual rank it logs a step',
+              ratio: 'ratio to the median rank at the same step',
+              late: 'delay in logging a step, relative to the median rank',
             }[basis]
           }
         </span>
       </div>
       {map.value !== null
         && (map.value.ranks.length === 0 ? (
-          <p class="none">No rank has logged this.</p>
+          <p class="none">No rank has logged this metric.</p>
         ) : (
           <Cells map={map.value} order={order} basis={basis} unit={unit} status={status} />
         ))}
@@ -112,7 +112,7 @@ function Cells({
     const at = Math.max(0, Math.min(steps.length - 1, Math.floor(across * steps.length)))
     const value = cells[row * steps.length + at]!
     const [rank, step] = [ranks[row]!, steps[at]!]
-    const shown = Number.isNaN(value) ? 'nothing' : `${brief(value)}${unit}`
+    const shown = Number.isNaN(value) ? 'no value' : `${brief(value)}${unit}`
     return { rank, step, text: `rank ${rank} on ${hostOf(rank)}, step ${count(step)}: ${shown}` }
   }
   const highest = useMemo(() => orderOf(map, 'highest', hostOf)[0]!, [map])
@@ -152,10 +152,10 @@ function Leads({ rank, step }: Place): JSX.Element {
   return (
     <>
       <button type="button" onClick={() => go({ rank, tab: 'charts' })}>
-        curves of rank {rank}
+        charts of rank {rank}
       </button>
       <button type="button" onClick={() => go({ rank, step, tab: 'console', filter: '' })}>
-        what it said at step {count(step)}
+        output at step {count(step)}
       </button>
     </>
   )

@@ -6,7 +6,7 @@ import { MapOfRanks } from './rank-map.tsx'
 import { client, go } from './store.ts'
 import { count, duration } from './words.ts'
 
-const COLUMNS = ['rank', 'try', 'host', 'pid', 'state', 'last step', 'logged', 'lost', 'behind', '']
+const COLUMNS = ['rank', 'attempt', 'host', 'pid', 'state', 'last step', 'logged', 'lost', 'lag', '']
 /** Rows of the table: of more ranks, those with something to say come first. */
 const ROWS_MAX = 256
 
@@ -56,7 +56,7 @@ function Member({
     failure !== undefined
       ? howItEnded(failure)
       : ratio !== undefined
-        ? `${ratio.toFixed(1)} × the usual step`
+        ? `${ratio.toFixed(1)} × the median step time`
         : ''
   return (
     <tr class={failure ? 'bad' : ratio ? 'odd' : ''}>
@@ -64,7 +64,7 @@ function Member({
         {client.isSaved ? (
           rank
         ) : (
-          <button type="button" title="its curves" onClick={() => go({ rank, tab: 'charts' })}>
+          <button type="button" title="show charts of this rank" onClick={() => go({ rank, tab: 'charts' })}>
             {rank}
           </button>
         )}

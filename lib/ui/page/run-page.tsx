@@ -45,7 +45,7 @@ export function RunPage({ ids }: { ids: readonly string[] }): JSX.Element {
         ))
       )}
       {runs.value.size > 0 && opened.value.length === 0 && (
-        <p class="problem">There is no run {ids.join(', ')} here.</p>
+        <p class="problem">Run {ids.join(', ')} was not found in this directory.</p>
       )}
       {status.value !== null && <Strip status={status.value} rows={rows} />}
       <nav class="bar">
@@ -114,11 +114,11 @@ function AboutRank({ rank }: { rank: number }): JSX.Element {
   return (
     <span class="leads">
       <button type="button" onClick={() => go({ tab: 'console', rank, step: null, filter: '' })}>
-        what rank {rank} said
+        output of rank {rank}
       </button>
       {!client.isSaved && (
         <button type="button" onClick={() => go({ tab: 'charts', rank, filter: '' })}>
-          its curves
+          charts of rank {rank}
         </button>
       )}
     </span>
@@ -137,19 +137,19 @@ function Controls(): JSX.Element {
       )}
       {(from !== null || to !== null) && (
         <button type="button" class="sorted" onClick={() => go({ from: null, to: null })}>
-          all steps
+          reset zoom
         </button>
       )}
       <select
-        aria-label="what charts go by"
+        aria-label="x-axis"
         value={x}
         onChange={(event) => go({ x: event.currentTarget.value })}
       >
-        <option value="step">by step</option>
-        <option value="time">by time</option>
+        <option value="step">x: step</option>
+        <option value="time">x: time</option>
         {metrics.map((name) => (
           <option key={name} value={name}>
-            by {name}
+            x: {name}
           </option>
         ))}
       </select>
@@ -159,14 +159,14 @@ function Controls(): JSX.Element {
         aria-pressed={isLog}
         onClick={() => go({ isLog: !isLog })}
       >
-        log
+        log scale
       </button>
       <button
         type="button"
         class={smooth > 0 ? 'sorted' : ''}
         onClick={() => go({ smooth: smoother(smooth) })}
       >
-        {smooth === 0 ? 'not smoothed' : `smoothed ${smooth}`}
+        {smooth === 0 ? 'smoothing: off' : `smoothing: ${smooth}`}
       </button>
     </span>
   )
@@ -215,8 +215,8 @@ function Charts({
     return (
       <p class="none">
         {names.length + counts.length + shelves.length > 0
-          ? 'No metric has this in its name.'
-          : 'There is nothing yet.'}
+          ? 'No metric matches the filter.'
+          : 'No metrics have been logged yet.'}
       </p>
     )
   return (
@@ -226,7 +226,7 @@ function Charts({
       ))}
       {more.slice(0, MORE_SHOWN).map(({ chart }) => chart)}
       {more.length > MORE_SHOWN && (
-        <p class="legend">and {count(more.length - MORE_SHOWN)} more: the filter finds them</p>
+        <p class="legend">and {count(more.length - MORE_SHOWN)} more; use the filter to find them</p>
       )}
     </div>
   )

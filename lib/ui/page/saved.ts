@@ -18,7 +18,7 @@ export function saved(): Client {
     return new Map(all.map((one) => [seriesKey(one), one]))
   })
   const known = <Value>(value: Value | undefined): Value => {
-    if (value === undefined) throw new Error('this run is not in the saved page')
+    if (value === undefined) throw new Error('This report does not include the run.')
     return value
   }
   let artifacts: SavedFacts['artifacts'] = {}
@@ -27,7 +27,7 @@ export function saved(): Client {
     async artifacts<Show extends keyof ArtifactAnswers>(asked: ArtifactsAsked<Show>) {
       artifacts = (await facts()).artifacts
       const found = artifacts[artifactsKey(asked)] as ArtifactAnswers[Show] | Problem | undefined
-      return found ?? { problem: 'This saved page has only the newest versions that its runs made or read.' }
+      return found ?? { problem: 'This report includes only the newest versions that its runs used.' }
     },
     hasArtifact: (of) => artifactsKey({ show: 'version', of }) in artifacts,
     runs: async () => (await facts()).runs,

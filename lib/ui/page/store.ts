@@ -83,7 +83,7 @@ async function look(): Promise<void> {
     problem.value = ''
   } catch (error) {
     problem.value = error instanceof TypeError
-      ? 'rankzero ui does not answer: was it ended? Type it again, and open its new link.'
+      ? 'Cannot reach the dashboard server. Restart rankzero ui and open the link that it prints.'
       : error instanceof Error ? error.message : String(error)
   }
   news.value++

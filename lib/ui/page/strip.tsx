@@ -27,8 +27,8 @@ export function Strip({ status, rows }: { status: FullStatus; rows: Rows }): JSX
   const parts = coverageOf(rows, common, begin, end)
   const least = Math.min(1, ...parts.filter((part) => part !== null))
   return (
-    <div class="strip" aria-label="what happened, in order of time">
-      <div class="coverage" title={least < 1 ? 'darker: fewer ranks logged' : 'all ranks logged'}>
+    <div class="strip" aria-label="run timeline">
+      <div class="coverage" title={least < 1 ? 'darker: some ranks did not log' : 'all ranks logged'}>
         {parts.map((part, at) => (
           <i
             key={at}

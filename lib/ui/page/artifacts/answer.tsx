@@ -29,6 +29,6 @@ export function Answer<Show extends keyof ArtifactAnswers>({ show, of, children 
       stop()
     }
   }, [filter, page])
-  if (answer === null) return <p class="legend">Reading the registry…</p>
+  if (answer === null) return <p class="legend">Loading artifacts…</p>
   return 'problem' in answer ? <p class="problem">{answer.problem}</p> : children(answer)
 }

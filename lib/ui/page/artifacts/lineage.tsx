@@ -20,9 +20,9 @@ export function Lineage(graph: Graph): JSX.Element {
   const placed = graph.nodes.map((node, i) => ({ node, isOpen: i === 0, ...corners[i]! }))
     .sort((a, b) => a.x - b.x || a.y - b.y)
   const note = graph.isCut
-    ? <>the nearest and newest; <code>rankzero artifacts lineage</code> lists all versions</>
+    ? <>showing the nearest and newest versions; <code>rankzero artifacts lineage</code> lists all</>
     : graph.edges.length === 0
-      && <>nothing is recorded; runs record what they read with <code>run.use</code></>
+      && <>no lineage recorded; declare a run's inputs with <code>run.use</code></>
   return (
     <Section title="Lineage" note={note}>
       <div class="chart scrolls" ref={frame}>
@@ -49,7 +49,7 @@ export function Lineage(graph: Graph): JSX.Element {
 
 function NodeText({ id, kind, type, run, folded }: GraphNode): JSX.Element {
   if (run === null) return <><small>external</small><b>{id}</b></>
-  if (kind === 'run') return <><small>read by run</small><b><RunLink run={run} /></b></>
+  if (kind === 'run') return <><small>used by run</small><b><RunLink run={run} /></b></>
   return (
     <>
       <small>

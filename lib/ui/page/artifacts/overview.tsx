@@ -28,7 +28,7 @@ const NAMES: Column<NameRow>[] = [
       {aliases.length > LISTED_MAX && `and ${count(aliases.length - LISTED_MAX)} more`}
     </span>
   )],
-  ['newest', ({ at }) => dateTime(at), 'short'],
+  ['updated', ({ at }) => dateTime(at), 'short'],
   ['versions', ({ versions }) => count(versions), 'number'],
   ['incomplete', ({ incomplete }) => incomplete === 0 ? '–' : <em>⚠ {count(incomplete)}</em>, 'number'],
 ]
@@ -40,7 +40,7 @@ export function OverviewPage({ names, history, storage }: Overview): JSX.Element
   return (
     <>
       {view.value.filter === ''
-        && (storage === null ? <p class="legend">Counting the stored bytes…</p> : <Stored {...storage} />)}
+        && (storage === null ? <p class="legend">Calculating storage usage…</p> : <Stored {...storage} />)}
       <Section title="Names" note={<Pager {...names} />}><Table rows={names.rows} columns={NAMES} /></Section>
       <History {...history} />
     </>
@@ -51,13 +51,13 @@ function Stored({ stored, logged, waiting, unreadable, growth, by }: StorageRepo
   return (
     <>
       <p class="summary">
-        {size(stored)} are stored for {size(logged)} that runs have logged.
-        {waiting > 0 && ` A later gc frees ${size(waiting)} that nothing needs.`}
+        {size(stored)} stored, {size(logged)} logged.
+        {waiting > 0 && ` A later gc will free ${size(waiting)} of unreferenced files.`}
       </p>
       {unreadable.length > 0 && (
         <p class="problem">
           The files of {unreadable.slice(0, LISTED_MAX).join(', ')}
-          {unreadable.length > LISTED_MAX && ' and others'} are not counted: their lists cannot be read.
+          {unreadable.length > LISTED_MAX && ' and others'} are not counted: their manifests cannot be read.
         </p>
       )}
       <GrowthCharts {...growth} />
@@ -73,9 +73,9 @@ function Shares({ by, groups }: { by: Grouping; groups: Storage[] }): JSX.Elemen
     return by === 'name' && group !== RUN_ASSETS ? <ArtifactLink to={group} /> : group
   }
   const columns: Column<Storage>[] = [
-    [groups.length < ARTIFACT_ROWS_SHOWN ? `by ${by}` : `by ${by}, the largest`, labelOf, 'short'],
+    [groups.length < ARTIFACT_ROWS_SHOWN ? `by ${by}` : `by ${by} (largest)`, labelOf, 'short'],
     ['', ({ bytes, own }) => (
-      <span class="share" title="The solid part is needed by no other row.">
+      <span class="share" title="The solid part is not shared with any other row.">
         <i style={{ width: widthOf(own) }} /><i style={{ width: widthOf(bytes - own) }} />
       </span>
     )],

@@ -32,14 +32,14 @@ export function ArtifactsPage({ of }: { of: string }): JSX.Element {
 }
 
 const INPUTS: Column<Input>[] = [
-  ['version or address', ({ id, kind }) =>
+  ['version or URI', ({ id, kind }) =>
     kind === 'version' ? <ArtifactLink to={id} /> : <>{id} <small>{kind}</small></>],
 ]
 const PENDING: Column<PendingPart>[] = [
   ['name', ({ name }) => name, 'short'],
   ['step', ({ step }) => brief(step), 'number'],
   ['rank', ({ rank }) => rank, 'number'],
-  ['why', ({ host, error }) => error === undefined ? `The files are only on ${host}.` : <em>{error}</em>],
+  ['reason', ({ host, error }) => error === undefined ? `The files are only on ${host}.` : <em>{error}</em>],
 ]
 
 export const RunArtifacts = ({ run, pending }: { run: string; pending: PendingPart[] }): JSX.Element => (
@@ -48,8 +48,8 @@ export const RunArtifacts = ({ run, pending }: { run: string; pending: PendingPa
     <Answer show="run" of={run}>
       {({ made, read }) => (
         <>
-          <Section title="Read"><Table rows={read} columns={INPUTS} /></Section>
-          <Versions title="Made" versions={made} />
+          <Section title="Inputs"><Table rows={read} columns={INPUTS} /></Section>
+          <Versions title="Outputs" versions={made} />
         </>
       )}
     </Answer>

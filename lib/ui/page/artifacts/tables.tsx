@@ -46,7 +46,7 @@ export const Section = ({ title, note, children }: SectionProps): JSX.Element =>
 
 export function Pager({ rows, page, total }: Paged<unknown>): JSX.Element {
   if (rows.length === total) return <>{count(total)}</>
-  if (client.isSaved) return <>{count(rows.length)} of {count(total)} are in this saved page</>
+  if (client.isSaved) return <>{count(rows.length)} of {count(total)} included in this report</>
   const first = page * ARTIFACT_ROWS_SHOWN
   const last = first + rows.length
   return (
@@ -77,7 +77,7 @@ export function Versions({ title, versions }: { title: string; versions: Paged<V
     ...new Set(versions.rows.map(({ project }) => project)).size > 1 ? byProject : [],
     ['aliases and tags', (row) => <Labels {...row} />],
     ['run', ({ run }) => <RunLink run={run} />, 'short'],
-    ['made', ({ at }) => dateTime(at), 'short'],
+    ['created', ({ at }) => dateTime(at), 'short'],
     ['step', ({ step }) => step === null ? '–' : count(step), 'number'],
     ...names.map((name): Column<VersionRow> =>
       [name, ({ metrics }) => brief(Object.hasOwn(metrics, name) ? metrics[name] : null), 'number']),
@@ -92,9 +92,9 @@ export function Versions({ title, versions }: { title: string; versions: Paged<V
 }
 
 const CHANGES: Column<Change>[] = [
-  ['when', ({ at }) => dateTime(at), 'short'],
-  ['who', ({ who }) => who.startsWith('run ') ? <>run <RunLink run={who.slice('run '.length)} /></> : who],
-  ['what', ({ what }) => what, 'short'],
+  ['time', ({ at }) => dateTime(at), 'short'],
+  ['actor', ({ who }) => who.startsWith('run ') ? <>run <RunLink run={who.slice('run '.length)} /></> : who],
+  ['action', ({ what }) => what, 'short'],
   ['version', ({ subject, isVersion }) => isVersion ? <ArtifactLink to={subject} /> : subject, 'short'],
   ['detail', ({ detail }) => <span title={detail}>{detail.replace(/(sha256:\w{12})\w{52}/, '$1…')}</span>],
 ]

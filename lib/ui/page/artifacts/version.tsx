@@ -29,7 +29,7 @@ export function VersionPage(version: VersionDetails): JSX.Element {
     <>
       <p class="summary"><b>{id}</b> <Labels {...version} /></p>
       <p class="legend">
-        {type} · {size(bytes)} · made {dateTime(at)} by run <RunLink run={run} />
+        {type} · {size(bytes)} · created {dateTime(at)} by run <RunLink run={run} />
         {step !== null && ` at step ${count(step)}`} · manifest {digestOf(digest)}
         {` · project ${version.project}`}
         {!version.metricsVerified && ' · metrics from an earlier release, possibly of a later step'}
