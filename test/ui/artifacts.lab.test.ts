@@ -27,8 +27,8 @@ def save(name, step, files, **more):
         (folder / path).write_text(text)
     assert run.artifact(name, folder, step=step, **more).wait()
 run.use("hdfs://data/raw")
-for step in (0, 1):
-    run.log({"loss": 0.25}, step=step)
+for step in range(4):
+    run.log({"loss": 1 - step / 4}, step=step)
 run.asset(__file__)
 save("digits", 0, {"%02d.txt" % n: "7" for n in range(60)}, type="dataset")
 run.use("digits")
