@@ -12,7 +12,7 @@ const found = (path: string): string[] =>
     .map(({ what }) => what)
 
 it('names the option, of the mount that the directory is on', () => {
-  expect(found('/old data/runs')).toEqual([expect.stringContaining('is mounted with nolock: hosts')])
+  expect(found('/old data/runs')).toEqual([expect.stringContaining('is mounted with nolock: locks')])
   expect(found('/data/lustre')).toEqual([expect.stringContaining('localflock')])
   for (const path of ['/data', '/data/lustre2', '/home', '/old']) expect(found(path)).toEqual([])
 })
