@@ -1,0 +1,48 @@
+/** Generates docs/reference/cli.md from the `--help` output of the built CLI. */
+import { execFile } from 'node:child_process'
+import { resolve } from 'node:path'
+import { promisify } from 'node:util'
+import { CLI } from '../scenario/harness.ts'
+
+const ROOT = resolve(import.meta.dirname, '../..')
+
+export interface Help {
+  /** The words after `rankzero`; empty for the top level. */
+  path: string[]
+  text: string
+}
+
+/** Returns the help of a command, followed by that of every subcommand it lists, depth first. */
+export async function collectHelp(path: string[] = []): Promise<Help[]> {
+  // An empty environment keeps the caller's settings and colors out of the page.
+  const { stdout } = await promisify(execFile)(process.execPath, [CLI, ...path, '--help'], { env: {} })
+  const listing = /^Commands:\n((?: .*\n)+)/m.exec(stdout)?.[1] ?? ''
+  const names = [...listing.matchAll(/^ {2}([\w-]+)/gm)].map((match) => match[1]!)
+  const all = [{ path, text: stdout.replaceAll(ROOT, '<installation>').trimEnd() }]
+  for (const name of names) {
+    if (name !== 'help') all.push(...(await collectHelp([...path, name])))
+  }
+  return all
+}
+
+export function cliPage(all: readonly Help[]): string {
+  const commands = all.filter(({ path }) => path.length === 1).map(({ path }) => path[0]!)
+  return [
+    '# Command line',
+    '',
+    'This page is generated from the output of `--help`. To update it, run `npx vitest run test/reference -u`.',
+    '[Settings](settings.md) lists the matching environment variables and defaults, and [Errors](errors.md)',
+    'lists the exit statuses.',
+    '',
+    commands.map((name) => `[${name}](#rankzero-${name})`).join(' · '),
+    '',
+    ...all.flatMap(({ path, text }) => [
+      `${path.length > 1 ? '###' : '##'} ${['rankzero', ...path].join(' ')}`,
+      '',
+      '```text',
+      text,
+      '```',
+      '',
+    ]),
+  ].join('\n')
+}
