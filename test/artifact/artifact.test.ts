@@ -102,8 +102,9 @@ describe('the store of contents', () => {
     execFileSync('mkfifo', [paths[0]!])
     writeFileSync(paths[2]!, '')
     truncateSync(paths[2]!, ASSET_BYTES_MAX + 1)
-    const wanted = [/fifo is not a regular/, /ENOENT|No such file/, /large is \d+ bytes,
-      over the limit.*refer/]
+    const wanted = [
+      /fifo is not a regular/, /ENOENT|No such file/, /large is \d+ bytes, over the limit.*refer/,
+    ]
     const ours = paths.map((path) => failure(() => assetBody(dir, path, {})))
     const theirs = pythons(dir, paths.map((path) => `body(${JSON.stringify(path)})`).join(', ')) as string[]
     for (const [i, words] of wanted.entries()) {
@@ -125,7 +126,7 @@ describe('the store of contents', () => {
       const dir = scratch('disk')
       make(storeOf(dir))
       expect(failure(() => keep(dir, Buffer.from('a')))).toMatch(/writable by other users/)
-      expect(pythons(dir, 'body(b"a")')).toEqual([expect.stringMatching(/others may write/)])
+      expect(pythons(dir, 'body(b"a")')).toEqual([expect.stringMatching(/writable by other users/)])
     }
   })
 

@@ -22,7 +22,7 @@ run.artifact('net', Buffer.from('weights'), { aliases: ['v2'] })
 `
 
 function expectReport(text: string): void {
-  expect(text).toMatch(/artifact gone \(step 3\) was not stored: .*there is no .*nowhere.pt/)
+  expect(text).toMatch(/artifact gone \(step 3\) was not stored: .*nowhere.pt does not exist/)
   expect(text).toContain('artifact net did not get the alias "v2"')
 }
 

@@ -96,8 +96,8 @@ describe.concurrent('a disk that hangs and is all there is, so that there is no 
       }
       const done = await place.run(argv, { ...everything(disk.path), ...own })
       expect(done.code, done.stderr).toBe(0)
-      expect(done.stderr).toContain('disk not responding')
-      expect(done.stderr).toContain('no journal could be opened: 60 values were not recorded')
+      expect(done.stderr).toContain('the file system is not responding')
+      expect(done.stderr).toMatch(/no journal could be opened .* was lost, including 60 values/)
       expectWithin(done, 3 * DISK_ANSWER_MS + 6000)
     }))
 })

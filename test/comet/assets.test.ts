@@ -46,7 +46,7 @@ describe('assets', () => {
     const flags = ['--tags', 'a', '--group', 'sweep-3', '--notes', 'why: \nfor fun', '--exit-timeout', '120']
     const done = await place.run(script(2, ...flags), { T_CODE: CODE, T_FILE: file })
     expect(done.code, done.stderr).toBe(0)
-    expect(done.stderr).toMatch(/asset: .*\/nowhere\/at\/all.*left out/)
+    expect(done.stderr).toMatch(/asset: .*\/nowhere\/at\/all.*not logged/)
     const [view] = await server.desk.experiments()
     const assets = Object.fromEntries(view!.assets.map((asset) => [asset.fileName, asset]))
     expect(assets).toMatchObject({
@@ -124,7 +124,7 @@ describe('assets', () => {
       run.asset(Buffer.from('whole'), { name: 'whole' })
       run.log({ a: 1 })` })
     expect(done.code, done.stderr).toBe(0)
-    expect(done.stderr).toMatch(/asset: .*model\.bin changed while it was being read.*Training goes on/)
+    expect(done.stderr).toMatch(/asset: .*model\.bin changed while it was being read.*Training continues/)
     const [view] = await server.desk.experiments()
     expect(view!.assets.map(({ fileName }) => fileName)).toEqual(['whole'])
     expect(stored()).toEqual([digestOf('whole')])

@@ -58,12 +58,12 @@ describe('a file in Windows-1252', () => {
     write('.env', bytes('COMET_PROJECT_NAME=Genève\n'))
     write('hook', bytes('schlüssel'))
     expect(problems()).toEqual(['c.json', '.env', 'c.ini'].map((name) =>
-      expect.stringMatching(new RegExp(`/${name}: the text of line [12] is not UTF-8`))))
+      expect.stringMatching(new RegExp(`/${name}: line [12] is not valid UTF-8`))))
     const cometApiKey = { value: { file: join(root, 'hook') }, place: 'x' }
     const values = new Map([['cometApiKey', cometApiKey] as const])
     const layers = [{ from: 'file', place: 'x', values }] as const
     const { cometApiKey: key } = await resolveKeys({ env, layers }, ['cometApiKey'])
-    expect(key).toMatchObject({ why: expect.stringContaining('line 1 is not UTF-8') })
+    expect(key).toMatchObject({ why: expect.stringContaining('line 1 is not valid UTF-8') })
   })
 
   it('that is a .env for other programs stops nobody', () => {

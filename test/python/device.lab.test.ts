@@ -102,7 +102,7 @@ run.log({"lr": 0.25}, step=3)
     expect(left!.logged).toEqual([[0, [0, 0.5]], [1, [0.5]], [2, [0.5]], [3, [0.25]]])
     expect(left!.refused).toEqual({ device: 2 })
     expect(left!.end).toMatchObject({ exit: 0, logged: 5, refused: 2 })
-    expect(stderr.match(/its device failed before the value was there/g)).toHaveLength(1)
+    expect(stderr.match(/the device failed before the value was computed/g)).toHaveLength(1)
   })
 
   it('that hangs does not keep the process: its values are lost, and counted', () => {

@@ -64,7 +64,7 @@ describe('a name that leads elsewhere', () => {
     const env = { ...run, RANKZERO_RUN: '../../../tmp/evil' }
     const { code, stderr } = await at.run([process.execPath, TRAINER], env)
     expect(code, stderr).toBe(0)
-    expect(stderr).toContain('that is not a run id')
+    expect(stderr).toContain('that is not a valid run ID')
     expect(at.runs()).toHaveLength(1)
   })
 })
