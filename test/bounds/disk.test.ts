@@ -127,7 +127,7 @@ describe.concurrent('commands on a disk that hangs', () => {
       expectWithin(done, DISK_ANSWER_MS)
     }
     const resumed: Ended = await place.run(['run', '--resume', 'latest', '--', 'true'], env)
-    expect([resumed.code, resumed.stderr]).toEqual([1, expect.stringMatching(/does not answer/)])
+    expect([resumed.code, resumed.stderr]).toEqual([1, expect.stringMatching(/did not respond/)])
     expectWithin(resumed, DISK_ANSWER_MS)
   }))
 })
