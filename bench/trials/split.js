@@ -1,4 +1,4 @@
-// What docs/contributing/scale.md plans, as a model: K aggregators that share the metrics, fed by agents that
+// A load model (docs/contributing/scale.md): K aggregators that share the metrics, fed by agents that
 // send each rank's batch once per so many seconds. It measures only the size of batches: a, b, c, d are what
 // one aggregator was measured to cost. One server each, first in first out, without Kafka's and the disk's
 // time. Shown is the fullest one, with the shortest batches that keep it below the goal. Ends with JSON.

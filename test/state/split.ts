@@ -1,5 +1,5 @@
 /**
- * The plan of docs/contributing/scale.md, as far as it is a matter of records: what an agent would send to
+ * A split by metric (docs/contributing/scale.md), at the level of records: what an agent would send to
  * each of K aggregators, and K desks that get it.
  */
 import { createHash } from 'node:crypto'
