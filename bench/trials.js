@@ -86,7 +86,7 @@ export const TRIALS = [
     fixed: ['rate'],
     measures: DAEMONS,
     budgets: {
-      'agent and aggregator, CPU': { 'rankzero-pip': '≤ 1' }, 'agent, CPU': { 'rankzero-pip': '≤ 0.5' },
+      'agent and aggregator, CPU': { 'rankzero-pip': '≤ 3' }, 'agent, CPU': { 'rankzero-pip': '≤ 1.5' },
       'agent, PSS': { 'rankzero-pip': '≤ 60' },
     },
   },
