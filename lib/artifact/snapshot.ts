@@ -102,7 +102,7 @@ function listFiles(path: string, options: SnapshotOptions): Skipped & { found: F
   const text = first.slice(0, 3).map(([name, reason]) => `${JSON.stringify(name)} ${reason}`).join(', ')
     + (skipped.length > 3 ? `, and ${skipped.length - 3} more` : '')
   if (found.length === 0) throw new Error(`${path} has no file that can be stored: ${text}`)
-  options.warn(`the version leaves out entries of ${path}: ${text}`)
+  options.warn(`skipped entries of ${path}: ${text}`)
   return { found, sharded, skipped: { count: skipped.length, entries: Object.fromEntries(first) } }
 }
 
