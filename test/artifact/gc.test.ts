@@ -45,7 +45,7 @@ describe('a rule', () => {
     const rules = ['net: last 1, best 1 min loss, younger 2.5h']
     expect(shown(gc(rules))).toEqual([
       'net:1 best 1 min loss', 'net:2 alias production', 'net:3 goes', 'net:4 young',
-      'net:5 latest, last 1, young', 'other:1 latest, no rule for its name',
+      'net:5 latest, last 1, young', 'other:1 latest, no matching rule',
     ])
     expect(registry.list({ name: 'net' }).map(({ version }) => version)).toEqual([1, 2, 4, 5])
     // Numbers are never given again, and what the run says again does not bring it back.
@@ -67,7 +67,7 @@ describe('a rule', () => {
     registry.commit(said([file('a', '1')], { step: 1 }))
     registry.commit(said([file('a', '2')], { step: 2, used: ['net:1', 'digits:1', 's3://b/c:2'] }))
     expect(shown(gc(['*: last 1']))).toEqual([
-      'digits:1 net:2 is made from it', 'digits:2 goes', 'digits:3 latest, last 1', 'net:1 goes',
+      'digits:1 input of net:2', 'digits:2 goes', 'digits:3 latest, last 1', 'net:1 goes',
       'net:2 latest, last 1',
     ])
   })

@@ -141,7 +141,7 @@ describe.each(['ENOLCK', 'ENOSYS'] as const)('a file system that says %s', (name
     const named = join(user.place.root, 'named')
     const env = { ...without(user, named), RANKZERO_LOCK_DIR: named }
     const done = await user.run(['run', '--exit-timeout', '1', '--', ...NODE], { ...env, ...STEPS })
-    expect([done.code, done.stderr]).toEqual([0, expect.stringContaining(`locked in ${named}`)])
+    expect([done.code, done.stderr]).toEqual([0, expect.stringContaining(`lock files in ${named}`)])
     expect(done.stderr.match(/RANKZERO_LOCK_DIR/g), done.stderr).toHaveLength(1)
     expect(user.dirs.filter((dir) => existsSync(dir))).toEqual([])
     const cure = /deliver it with: rankzero (.*)/.exec(done.stderr)![1]!.split(' ')
@@ -163,7 +163,7 @@ describe.each(['ENOLCK', 'ENOSYS'] as const)('a file system that says %s', (name
     const user = new User()
     const env = without(user, user.place.dir)
     const done = await user.run(['run', '--exit-timeout', '1', '--', ...NODE], { ...env, ...STEPS })
-    expect([done.code, done.stderr]).toEqual([0, expect.stringContaining(`locked in ${user.place.dir}`)])
+    expect([done.code, done.stderr]).toEqual([0, expect.stringContaining(`lock files in ${user.place.dir}`)])
     expect(await cure(user, done.stderr, env)).toBe(20)
   })
 
@@ -174,7 +174,7 @@ describe.each(['ENOLCK', 'ENOSYS'] as const)('a file system that says %s', (name
     expect(done.code, done.stderr).toBe(0)
     await until('no agent', 60_000, () => user.place.processes('agent').length === 0)
     const tried = await user.run(['sync'], env)
-    expect([tried.code, tried.stdout]).toEqual([4, expect.stringContaining(`locked in ${user.place.dir}`)])
+    expect([tried.code, tried.stdout]).toEqual([4, expect.stringContaining(`lock files in ${user.place.dir}`)])
     expect(await cure(user, tried.stderr, env)).toBe(20)
   })
 })

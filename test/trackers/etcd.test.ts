@@ -111,7 +111,7 @@ describe('one key on two machines', () => {
     expect(refused.code, refused.stderr).toBe(75)
     await end(a!, job)
     await expectAll(KEY, a!)
-    expect(said(a!)).not.toContain('trackers are not called')
+    expect(said(a!)).not.toContain('delivery to trackers is paused')
   })
 
   it('a run that begins without etcd sends nothing until it answers, and then all', async () => {
@@ -164,12 +164,12 @@ describe('one key on two machines', () => {
   it('a run that is cut off from etcd stops sending, and goes on if nobody took the key', async () => {
     const job = await running(a!)
     for (const line of lines) line.set({ mute: 'both' })
-    await until('silence', 30_000, () => said(a!).includes('trackers are not called'))
+    await until('silence', 30_000, () => said(a!).includes('delivery to trackers is paused'))
     const before = await heard(0)
     await sleep(CUT_MS)
     expect(await heard(0)).toHaveLength(before.length)
     for (const line of lines) line.set({})
-    await until('the key again', 30_000, () => said(a!).includes('trackers are called'))
+    await until('the key again', 30_000, () => said(a!).includes('delivering to trackers'))
     await end(a!, job)
     await expectAll(KEY, a!)
   })
