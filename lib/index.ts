@@ -1,4 +1,4 @@
-/** rankzero: one experiment, every rank. The only public door. */
+/** Entry point of `rankzero`: the logging API. See docs/reference/node-api.md. */
 export { EXIT, ERRORS, RankzeroError, type ErrorCode } from './base/errors.ts'
 export {
   currentRun, end, init, log, type Artifact, type ArtifactOptions, type AssetOptions, type AssetReference,

@@ -1,9 +1,6 @@
 /**
- * rankzero/read: the door for reading runs, live or ended.
- *
- * In: a run and a directory, as the command line takes them. Out: what the run has told so far, as objects or
- * by column; versions of artifacts. Invariants: each call tells the present state; nothing of a run is
- * written, and no trainer waits for a reader.
+ * Entry point of `rankzero/read`: reads live and finished runs, and their artifacts. Reading never modifies a
+ * run or blocks training. See docs/reference/node-api.md.
  */
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -36,37 +33,59 @@ export { RankzeroError } from './base/errors.ts'
 export type { MergedHistogram } from './query/counts.ts'
 export type { Selection } from './query/selection.ts'
 
-/** Values of one metric and step, merged over ranks; null where there is none. */
+/**
+ * One metric at one step, merged across ranks, with `metric`, `step`, `value` and statistics such as `mean`,
+ * `min` and `max`. Missing statistics are null. All fields are described in docs/reference/rows.md.
+ */
 export type MergedRow = InNumbers<Row>
-/** A value as a rank logged it. */
+/**
+ * One value logged by one rank, with `metric`, `step`, `rank`, `value`, `weight`, `time` (ms since the
+ * epoch), `instance` and `attempt`, and the fields below.
+ */
 export type LoggedPoint = InNumbers<Omit<Point, 'superseded' | 'rejected' | 'node'>> & {
-  /** A later value of the same rank and step replaced it. */
+  /** Whether a later value from the same rank and step replaced this one. */
   superseded: boolean
-  /** Why it is in no row. */
+  /** Why the point was excluded from the merged rows, or null. */
   rejected: string | null
-  /** Of `sys/` points. */
+  /** The node that a `sys/` point was sampled on, or null. */
   node: string | null
 }
 
-/** How often samples of one class (a row) were taken for another (a column), over all ranks. */
-export type ConfusionMatrix = Omit<MergedConfusion, 'cells'> & { matrix: number[][] }
+/** A confusion matrix merged across ranks, with `name`, `step`, `ranks` and `labels`. */
+export type ConfusionMatrix = Omit<MergedConfusion, 'cells'> & {
+  /** `matrix[i][j]` counts the samples of class `i` that were predicted as class `j`. */
+  matrix: number[][]
+}
 
-/** A name, a glob (`*` matches any characters), or several; default: all but `sys/*`, which nodes measure. */
+/**
+ * A name, a pattern (`*` matches any characters), or a list of them. If omitted, everything except the system
+ * metrics (`sys/*`) is selected.
+ */
 export type Metrics = string | readonly string[]
 
+/** Options of `read()` and `runs()`. */
 export interface ReadOptions {
-  /** Parent of the run directories; default: RANKZERO_DIR, a configuration file, `./rankzero`. */
+  /**
+   * Directory that contains the runs. Defaults to `RANKZERO_DIR`, then the configuration file, then
+   * `./rankzero`.
+   */
   dir?: string
 }
 
 /**
- * A run by its id, the beginning or end of that, its directory, or `latest`.
- * @throws RankzeroError NO_SUCH_RUN, USAGE (several fit), NOT_READABLE.
+ * Opens a live or finished run for reading.
+ * @param run A run ID, a unique prefix or suffix of one, a run directory, or `latest`.
+ * @param options Where to look for the run.
+ * @throws RankzeroError `NO_SUCH_RUN`, `NOT_READABLE`, or `USAGE` if several runs match.
  */
 export const read = (run = 'latest', options: ReadOptions = {}): RunReader =>
   new RunReader(findRun(dirOf(options), run))
 
-/** All runs of a directory, the newest last. @throws RankzeroError NO_SUCH_RUN, NOT_READABLE. */
+/**
+ * Lists all runs, oldest first.
+ * @param options Where to look for runs.
+ * @throws RankzeroError `NO_SUCH_RUN` if there are none, or `NOT_READABLE`.
+ */
 export function runs(options: ReadOptions = {}): RunReader[] {
   const dir = dirOf(options)
   const found = listRuns(dir)
@@ -74,12 +93,19 @@ export function runs(options: ReadOptions = {}): RunReader[] {
   return found.map((one) => new RunReader(one))
 }
 
+/** Options of `artifacts()`, in addition to `dir`. */
 export interface ArtifactsOptions extends ReadOptions {
-  /** The project in which a bare name is looked up first; default: that of the open run, else the setting. */
+  /**
+   * Project to search first for unqualified names. Defaults to the project of the open run, then the
+   * `project` setting.
+   */
   project?: string
 }
 
-/** The versions of a directory. */
+/**
+ * Opens the local artifact store.
+ * @param options The directory and the default project.
+ */
 export function artifacts(options: ArtifactsOptions = {}): Artifacts {
   const { env } = process
   const project = options.project ?? openProject() ?? callerProject({ env, layers: readConfig(env).layers })
@@ -91,9 +117,9 @@ function dirOf({ dir }: ReadOptions): string {
   return findSetting('dir', { env, layers: readConfig(env).layers, flags: { dir } }).value
 }
 
-/** One run, as far as it has told. */
+/** A read-only view of a run, returned by `read()` and `runs()`. Every access reads the current state. */
 export class RunReader {
-  /** Run id. */
+  /** Run ID. */
   readonly id: string
   /** Run directory. */
   readonly dir: string
@@ -103,7 +129,10 @@ export class RunReader {
     this.dir = dir
   }
 
-  /** What `rankzero status --json` prints, with all metrics. @throws RankzeroError LEDGER, DAMAGED. */
+  /**
+   * The output of `rankzero status --json`, with all metrics. Throws `LEDGER` or `DAMAGED` if the run cannot
+   * be read.
+   */
   get status(): ShownStatus {
     const found = { run: this.id, dir: this.dir }
     const written = readStatus(this.dir)
@@ -114,12 +143,15 @@ export class RunReader {
     return lookAt(found, written === null ? read : { ...written, metrics: read.metrics })
   }
 
-  /** Values by name. Where ranks disagree it is the value of most; `status.params` has all. */
+  /**
+   * Hyperparameters by name. If ranks disagree, this has the most common value and `status.params` has all of
+   * them.
+   */
   get params(): Record<string, unknown> {
     return Object.fromEntries(this.status.params.map(({ key, value }) => [key, value]))
   }
 
-  /** The last value of each metric, and what was assigned to `run.summary`, which takes precedence. */
+  /** The last value of each metric, overridden by values assigned to `run.summary`. */
   get summary(): Record<string, unknown> {
     const { metrics, summary = [] } = this.status
     return Object.fromEntries([
@@ -128,15 +160,17 @@ export class RunReader {
     ]) as Record<string, unknown>
   }
 
-  /** For people: what `init` and `rankzero run` were given. */
+  /** Tags of the run. */
   get tags(): string[] {
     return this.status.tags ?? []
   }
 
+  /** Group of the run, or null. */
   get group(): string | null {
     return this.status.group ?? null
   }
 
+  /** Description of the run, or null. */
   get notes(): string | null {
     return this.status.notes ?? null
   }
@@ -146,7 +180,7 @@ export class RunReader {
     return this.status.metrics.map(({ metric }) => metric)
   }
 
-  /** The newest, each with the path of its content; null: that is on another host, or is a reference. */
+  /** The most recent assets. `path` is the local file, or null for a reference or a file on another host. */
   get assets(): (AssetStatus & { path: string | null })[] {
     return (this.status.assets?.newest ?? []).map((asset) => {
       const path = join(dirname(this.dir), '.assets', asset.sha256 ?? '')
@@ -154,27 +188,44 @@ export class RunReader {
     })
   }
 
-  /** Merged over ranks: a row per metric and step, sorted by both. */
+  /**
+   * Selects rows merged across ranks, sorted by metric and step.
+   * @param metric The metrics to include.
+   */
   rows(metric?: Metrics): Selection<MergedRow> {
     return this.#select((ledger) => rowTables(ledger, optionsFor(metric)))
   }
 
-  /** Every value that a rank has logged, sorted by metric, step and rank. */
+  /**
+   * Selects the individual values that ranks logged, sorted by metric, step and rank.
+   * @param metric The metrics to include.
+   * @param options.rank Include only this rank.
+   */
   points(metric?: Metrics, { rank = null }: { rank?: number | null } = {}): Selection<LoggedPoint> {
     return this.#select((ledger) => pointTables(ledger, { ...optionsFor(metric), rank }))
   }
 
-  /** Lines that ranks have logged, in order of arrival; `time` says when, in ms since the epoch. */
+  /**
+   * Selects logged lines in order of arrival. Each has `rank`, `line`, `time` (ms since the epoch) and
+   * `stream` (`stdout`, `stderr`, or null for `run.text()`).
+   * @param options.rank Include only this rank.
+   */
   texts({ rank = null }: { rank?: number | null } = {}): Selection<TextRecord> {
     return this.#select((ledger) => textTables(ledger, rank))
   }
 
-  /** Of `run.histogram`, merged over ranks: one per name and step, sorted by both. */
+  /**
+   * Iterates over histograms merged across ranks, sorted by name and step.
+   * @param name The histograms to include.
+   */
   histograms(name?: Metrics): Iterable<MergedHistogram> {
     return this.#each((ledger) => histogramsOf(ledger, { name }))
   }
 
-  /** Of `run.confusion`, merged over ranks: one per name and step, sorted by both. */
+  /**
+   * Iterates over confusion matrices merged across ranks, sorted by name and step.
+   * @param name The matrices to include.
+   */
   confusions(name?: Metrics): Iterable<ConfusionMatrix> {
     return this.#each(function* (ledger) {
       for (const { cells, labels, ...all } of confusionsOf(ledger, { name })) {

@@ -4,14 +4,19 @@
 import { createHash } from 'node:crypto'
 import { RankzeroError } from '../base/errors.ts'
 
-/** A file, or a reference (`uri`), of which size and digest may be known. */
+/** A file in an artifact version. */
 export interface ArtifactFile {
-  /** Relative, with `/`. */
+  /** Relative path, with `/` as the separator. */
   path: string
+  /** Size in bytes, or null if unknown. */
   size: number | null
+  /** SHA-256 digest, or null if unknown. */
   sha256: string | null
+  /** Rank that logged the file. */
   rank: number
+  /** Location of the data, if the file is a reference. */
   uri?: string
+  /** ETag of the referenced object, if it has one. */
   etag?: string
 }
 

@@ -21,29 +21,43 @@ export interface NewVersion {
   files: readonly ArtifactFile[]
 }
 
-/** `aliases`: those that point to it now; `latest` is not among them. */
+/**
+ * An artifact version. It also has `name`, `project`, `type`, `run`, `key`, `step`, `aliases`, `metadata`,
+ * `metrics` (the run's values at `step`), `missing` (ranks whose files never arrived), `used` (the run's
+ * inputs) and `at` (ms since the epoch).
+ */
 export interface Version extends Omit<NewVersion, 'files'> {
+  /** Version number. */
   version: number
-  /** Of its manifest, 64 hex digits. */
+  /** SHA-256 digest of the manifest, as 64 hex digits. */
   digest: string
+  /** Number of files. */
   files: number
-  /** Of its files, references not counted. */
+  /** Total size of the files, excluding references. */
   bytes: number
+  /** `incomplete` if the files of some ranks are missing. */
   state: 'complete' | 'incomplete'
+  /** Tags, as key-value pairs. */
   tags: Record<string, string>
-  /** False if an earlier release recorded `metrics`: they may be of a later step. */
+  /** False if an earlier release recorded `metrics`, which may then be from a later step. */
   metricsVerified: boolean
 }
 
 /** Applies only to the run and step that first logged the version. */
 export type MetricsUpdate = Pick<Version, 'name' | 'version' | 'run' | 'step' | 'metrics'>
 
-/** Who did what, and when (ms since the epoch). */
+/** An entry in the audit log of an artifact store. */
 export interface AuditLine {
+  /** Time, in ms since the epoch. */
   at: number
+  /** Who made the change. */
   who: string
+  /** The action, such as `remove`. */
   what: string
+  /** Artifact name. */
   name: string
+  /** Version number, or null if the change is not about one version. */
   version: number | null
+  /** Details of the action. */
   detail: string
 }

@@ -2,6 +2,7 @@
  * Every error of rankzero: one table of codes with its exit status and whether trying again can help.
  * A message names the value and the place; `remedy` says what to do. Match on `code`, never on text.
  */
+/** Exit statuses of the command line, by name. They are listed in docs/reference/errors.md. */
 export const EXIT = {
   ok: 0,
   unbalanced: 1,
@@ -13,6 +14,7 @@ export const EXIT = {
   notFound: 127,
 } as const
 
+/** The `exit` status and `meaning` of each error code. */
 export const ERRORS = {
   USAGE: { exit: EXIT.usage, meaning: 'an option, argument or variable has an invalid value' },
   CONFIG: {
@@ -40,12 +42,16 @@ export const ERRORS = {
   INTERNAL: { exit: 1, meaning: 'an unexpected internal error occurred; please report it' },
 } as const
 
+/** An error code, such as `NO_SUCH_RUN`. */
 export type ErrorCode = keyof typeof ERRORS
 
+/** The error that rankzero throws. Match on `code`, because the message text can change. */
 export class RankzeroError extends Error {
+  /** Stable error code. */
   readonly code: ErrorCode
+  /** Suggested fix. */
   readonly remedy: string
-  /** Facts for machines, e.g. the holder of a key. Never holds a secret. */
+  /** Machine-readable details, such as the holder of a run key. Never contains secrets. */
   readonly detail: Record<string, unknown>
 
   constructor(
@@ -61,6 +67,7 @@ export class RankzeroError extends Error {
     this.detail = options.detail ?? {}
   }
 
+  /** Exit status that the command line uses for this error. */
   get exit(): number {
     return ERRORS[this.code].exit
   }

@@ -5,7 +5,7 @@ import { sayLine } from './worker-run.ts'
 
 let told = false
 
-/** As log() of the open run. Without one it says once what to do. */
+/** Calls `log()` on the open run, with the same arguments. If none is open, warns once and logs nothing. */
 export const log: Run['log'] = (...given) => {
   const run = currentRun()
   if (run !== null) return run.log(...given)
@@ -15,5 +15,5 @@ export const log: Run['log'] = (...given) => {
     'log() was called with no active run, so nothing is recorded. Call it after init() and before end().')
 }
 
-/** As end() of the open run, if there is one. */
+/** Calls `end()` on the open run, if there is one. */
 export const end: Run['end'] = () => currentRun()?.end() ?? Promise.resolve()

@@ -23,12 +23,13 @@ import { sayLine } from './worker-run.ts'
 let open: { run: Run; options: string; warned: boolean } | null = null
 
 /**
- * The open run of this process, or a new one: after `end()`, the next init() begins the next run. In a child
- * process or a thread of one that logs it is the parent's run; one that names another project, name or key
- * has a run of its own. Synchronous. When no directory takes its journal, that is told on stderr, values are
- * counted as lost, and every 2 s it is tried again.
- * @throws RankzeroError USAGE when rank, worldSize and localRank contradict each other, or worldSize is above
- * 2^20.
+ * Starts a run, or returns the open run of this process. After `end()`, it starts the next run. A child
+ * process or worker thread joins its parent's run, unless it passes a different project, name or key. If no
+ * journal can be created, `init()` warns on stderr, counts logged values as lost, and retries every 2 s.
+ * @param options Run metadata and rank overrides. Ignored, with a warning, if a run is open with different
+ *   options.
+ * @throws RankzeroError `USAGE` if `rank`, `worldSize` and `localRank` are inconsistent, or `worldSize`
+ *   exceeds 2^20.
  */
 export function init(options: InitOptions = {}): Run {
   const given = JSON.stringify(safely(() => plain(options))) ?? ''
@@ -47,7 +48,7 @@ export function init(options: InitOptions = {}): Run {
 
 const close = (): void => { open = null }
 
-/** The open run of this process; null: there is none. */
+/** Returns the open run of this process, or null if there is none. */
 export const currentRun = (): Run | null => open?.run ?? null
 
 function start(options: InitOptions): Run {

@@ -6,9 +6,9 @@
  */
 import { globToRegExp, type Best } from '../record/index.ts'
 
-/** `run.summary['test/acc'] = 0.93` stores a result with the run: anything that JSON can hold. */
+/** Results of the run. `run.summary['test/acc'] = 0.93` stores any JSON-serializable value. */
 export interface Summary {
-  /** By metric. */
+  /** Best value that this process has logged for each metric that has a `best` in `run.define()`. */
   best: Record<string, number>
   [key: string]: unknown
 }

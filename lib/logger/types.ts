@@ -3,214 +3,319 @@ import type { Best, Reduce } from '../record/index.ts'
 import type { Summary } from './summary.ts'
 
 /**
- * Metrics of one call: numbers, booleans as 0 and 1, a BigInt as the nearest number. Anything else is
- * counted, told once, and left out. The metrics of a nested object are named `outer/inner`.
+ * Metric values by name. Booleans are logged as 0 and 1, and a BigInt as the nearest number. Nested objects
+ * produce names such as `outer/inner`. Any other value is skipped and counted, with one warning.
  */
 export type Values = { readonly [name: string]: number | bigint | boolean | Values }
 
+/** Options of `log()`. */
 export interface LogOptions {
   /**
-   * Training step, a whole number 0..2^53-1; other steps void the call. Without it the call belongs to the
-   * current step, that of the last call; where one of its metrics has a value there already, the next step
-   * begins. The first step is 0, or that of resume().
+   * Training step, an integer from 0 to 2^53-1. A call with an invalid step is dropped. Defaults to the step
+   * of the previous call, or the next step if one of these metrics already has a value there. The first step
+   * is 0, or the step passed to `resume()`.
    */
   step?: number
   /**
-   * Weight of these values in the mean over ranks, e.g. samples of this batch; finite and > 0, else it counts
-   * as 1.
+   * Weight of these values in the mean across ranks, such as the batch size. Defaults to 1, which is also
+   * used if the weight is not finite and positive.
    */
   weight?: number
 }
 
+/**
+ * Options of `init()`. Under `rankzero run`, flags and environment variables override `project`, `name`,
+ * `key`, `group` and `notes`.
+ */
 export interface InitOptions {
+  /** Project of the run. Defaults to `RANKZERO_PROJECT`, or `default`. */
   project?: string
+  /** Display name of the run. Defaults to `RANKZERO_NAME`, or the run ID. */
   name?: string
-  /** Experiment key; one run at a time holds it. */
+  /**
+   * Run key, which only one run in a project can hold at a time. Defaults to `RANKZERO_KEY`, or a generated
+   * key.
+   */
   key?: string
-  /** Hyperparameters: anything that JSON can say. */
+  /** Hyperparameters, as JSON-serializable values. */
   config?: Readonly<Record<string, unknown>>
-  /** For people who look for the run; `run.tags` adds more. */
+  /** Tags of the run. Add more with `run.tags()`. */
   tags?: readonly string[]
-  /** Group of runs that it belongs to, such as a sweep. */
+  /** Group that the run belongs to, such as a sweep. */
   group?: string
-  /** What the run is about. */
+  /** Free-text description of the run. */
   notes?: string
-  /** Whether lines that this process prints become texts as well; `rankzero console` shows them. */
+  /** Record the stdout and stderr of this process, for `rankzero console`. Defaults to false. */
   capture?: boolean
-  /** Global rank, 0 <= rank < worldSize; default: what the launcher says (`rankzero doctor` shows which). */
+  /**
+   * Global rank, from 0 to `worldSize - 1`. Detected from the launcher by default; `rankzero doctor` shows
+   * the result.
+   */
   rank?: number
-  /** At most 2^20. */
+  /** Number of ranks, at most 2^20. Detected from the launcher by default. */
   worldSize?: number
+  /** Rank within this node. Detected from the launcher by default. */
   localRank?: number
 }
 
-/** What an asset is: bytes of a file (its path), bytes, or a reference to what is elsewhere. */
+/** A path, the content as bytes, or a reference to data stored elsewhere. */
 export type AssetSource = string | Uint8Array | AssetReference
 
-/** Only the URI is logged. Of a `file:` URI, size and digest are read when they are not given. */
+/**
+ * A reference to external data, which is not copied. For a `file:` URI, a missing size or digest is computed
+ * from the file.
+ */
 export interface AssetReference {
+  /** Location of the data. */
   uri: string
-  /** Bytes. */
+  /** Size in bytes. */
   size?: number
-  /** 64 lower-case hex digits. */
+  /** SHA-256 digest, as 64 lower-case hex digits. */
   sha256?: string
 }
 
+/** Options of `run.asset()`. */
 export interface AssetOptions {
-  /** Default: the file's name, or the last part of the URI. */
+  /** Asset name. Defaults to the file name, or the last part of the URI. */
   name?: string
-  /** What it is to the tracker: `asset` (default), `image`, `model-element`, … */
+  /** Asset type passed to trackers, such as `asset` (default), `image` or `model-element`. */
   type?: string
-  /** Default: the current step, if log() was called. */
+  /** Training step. Defaults to the current step, if `log()` has been called. */
   step?: number
-  /** Anything that JSON can say. */
+  /** JSON-serializable metadata. */
   metadata?: Readonly<Record<string, unknown>>
 }
 
+/** Options of `run.artifact()`. */
 export interface ArtifactOptions {
-  /** `model` (default), `dataset`, … */
+  /** Artifact type, such as `model` (default) or `dataset`. */
   type?: string
-  /** Ranks that say the same name and step mean the same version. */
+  /** Training step. Ranks that log the same name and step contribute to the same version. */
   step?: number
-  /** Names that point to this version from now on. */
+  /** Aliases to point at this version. */
   aliases?: readonly string[]
-  /** Anything that JSON can say. */
+  /** JSON-serializable metadata. */
   metadata?: Readonly<Record<string, unknown>>
-  /** Every rank gives a part. Default: the files tell, as sharded checkpoints do. */
+  /** Whether every rank contributes a shard. Inferred from the files by default. */
   sharded?: boolean
   /**
-   * `mutable` (default) takes a snapshot, so the files may change as soon as the call returns. `immutable`
-   * copies nothing in the call: a file that changes before it is stored is reported and makes no version.
+   * `mutable` (default) takes a snapshot, so the files can change as soon as the call returns. `immutable`
+   * skips the snapshot; if a file changes before it is stored, this is reported and no version is created.
    */
   policy?: 'mutable' | 'immutable'
 }
 
-/** A version that is on its way. */
+/** Handle to an artifact version that is being stored in the background. */
 export interface Artifact {
   /**
-   * Until it is a version, which it gives as `name:3`; null: not within `timeoutMs` (default: for ever), or
-   * not at all. A node that does not see the run directory never knows.
+   * Waits until the version is stored.
+   * @param timeoutMs Maximum wait in milliseconds. Unlimited by default.
+   * @returns The version, such as `name:3`, or null on timeout or failure. A node without access to the run
+   *   directory cannot learn the version.
    */
   wait(timeoutMs?: number): Promise<string | null>
 }
 
-/** A picture row by row, as `ImageData` has it. The range of the values is inferred. */
+/** An image in row-major order, like `ImageData`. */
 export interface Pixels {
+  /** Pixel values, with channels interleaved. The value range is inferred. */
   data: ArrayLike<number>
+  /** Width in pixels. */
   width: number
+  /** Height in pixels. */
   height: number
-  /** 1 (grey), 3 (RGB) or 4 (RGBA); default: as many as `data` has. */
+  /** 1 (grayscale), 3 (RGB) or 4 (RGBA). Inferred from the length of `data` by default. */
   channels?: number
 }
 
-/** Of a browser or of any library that has them for Node. */
+/** A browser canvas, or a compatible one from a Node library. */
 export interface Canvas {
+  /** Width in pixels. */
   width: number
+  /** Height in pixels. */
   height: number
+  /**
+   * Returns the context that the pixels are read from.
+   * @param kind Always `2d`.
+   */
   getContext(kind: '2d'): unknown
 }
 
-/** A path, an encoded picture (bytes, SVG text or a `data:` link), or pixels. */
+/** A path, an encoded image (bytes, SVG text or a `data:` URL), raw pixels or a canvas. */
 export type ImageSource = string | Uint8Array | Pixels | Canvas
 
 /**
- * A path, an encoded sound, or samples: whole numbers in an Int16Array, else from -1 to 1. With several
- * channels, their samples in turn.
+ * A path, encoded audio, or samples: integers in an `Int16Array`, otherwise floats from -1 to 1. Channels are
+ * interleaved.
  */
 export type AudioSource = string | Uint8Array | Int16Array | ArrayLike<number>
 
-/** Rows, each an array or an object; an object of columns; or the path of a CSV or TSV file. */
+/** Rows as arrays or objects, an object of columns, or the path of a CSV or TSV file. */
 export type TableSource = Iterable<readonly unknown[] | object> | Readonly<Record<string, unknown>> | string
 
-/** Also nested: a histogram is of all of them. */
+/** Values for a histogram. Nested iterables are flattened. */
 export type Numbers = Iterable<number | bigint | boolean | Numbers>
 
-/** A histogram that has been made: one edge more than there are counts. */
+/** A precomputed histogram. */
 export interface Bins {
+  /** Number of values in each bin. */
   counts: readonly number[]
+  /** Bin edges, one more than there are counts. */
   edges: readonly number[]
 }
 
-/** The class of each sample, as a number or a word. */
+/** The class of each sample, as a number or a name. */
 export type Classes = Iterable<number | bigint | boolean | string>
 
-/** The session as one worker sees it. No method throws, none waits for another process but `end`. */
+/**
+ * This process's handle to the run, returned by `init()`. Its methods never throw or wait for other ranks;
+ * problems are reported on stderr.
+ */
 export interface Run {
+  /** Global rank of this process. */
   readonly rank: number
+  /** Number of ranks. */
   readonly worldSize: number
+  /** Rank within this node. */
   readonly localRank: number
-  /** Host name. */
+  /** Host name of this node. */
   readonly node: string
-  /** Run id; null until it is known here. */
+  /** Run ID, or null until this process has received it. */
   readonly id: string | null
-  /** Run directory, on the node of the head; null until it is known here. */
+  /** Run directory on the head node, or null until this process has received it. */
   readonly dir: string | null
-  /** What init() was given as `config`. */
+  /** The `config` passed to `init()`. */
   readonly config: Readonly<Record<string, unknown>>
-  /** Of what this process has logged so far. Assign to it to store a result with the run. */
+  /** Summary of what this process has logged. Assign to a key to store a result with the run. */
   readonly summary: Summary
   /**
-   * Logs one value per metric. What it returned from survives the death of this process. A number in place of
-   * the options is the step.
+   * Logs metrics. Once the call returns, the values survive a crash of this process.
+   * @param values One value per metric.
+   * @param options Step and weight, or just the step.
    */
   log(values: Values, options?: LogOptions | number): void
-  /** Parameters of the experiment; ranks that agree are shown as one. */
+  /**
+   * Logs hyperparameters. Identical values from several ranks are shown once.
+   * @param values JSON-serializable values by name.
+   */
   params(values: Readonly<Record<string, unknown>>): void
-  /** One line of text; over about 1 MiB it is cut and marked. */
+  /**
+   * Logs a line of text.
+   * @param line The text. Beyond about 1 MiB it is truncated and marked as such.
+   */
   text(line: string): void
   /**
-   * A file, or other bytes, of the experiment. Takes as long as a copy of it, and then it is safe here; what
-   * cannot be read, or changes meanwhile, is told on stderr. Equal ones of several ranks are one.
+   * Attaches a file to the run. The call blocks while the content is copied, and warns if the file is
+   * unreadable or changes during the copy. Identical assets from several ranks are stored once.
+   * @param source A path, bytes or a reference.
+   * @param options Name, type, step and metadata.
    */
   asset(source: AssetSource, options?: AssetOptions): void
   /**
-   * A version of a model, a dataset or a checkpoint, from this rank or from all of them: a file, a
-   * directory, bytes, or a reference. The call takes a snapshot of the files, so they may be overwritten or
-   * deleted once it returns. Another process hashes and stores them.
+   * Logs a version of a model, dataset or checkpoint, from one rank or from all. By default the call takes a
+   * snapshot, so the files can be overwritten or deleted once it returns. Another process hashes and stores
+   * them.
+   * @param name Artifact name.
+   * @param path A file, a directory, bytes or a reference.
+   * @param options Type, step, aliases, metadata, sharding and snapshot policy.
    */
   artifact(name: string, path: AssetSource, options?: ArtifactOptions): Artifact
   /**
-   * Says what this run reads: a version, as `digits:latest`, or a URI. Gives the directory with its files,
-   * which are links into the store and can only be read; null: there is none here, and why is told on stderr.
+   * Records an input of this run, for lineage.
+   * @param reference An artifact version, such as `digits:latest`, or a URI.
+   * @returns A directory of read-only links to the files, or null, with a warning, if they are not available
+   *   on this node.
    */
   use(reference: string): string | null
-  /** A picture. Its name gets the extension of what it is. `step`, here and below: default as for `asset`. */
+  /**
+   * Logs an image.
+   * @param name Asset name. The extension of the image format is added.
+   * @param data The image.
+   * @param options.step Training step. Defaults to the current step.
+   * @param options.caption Caption of the image.
+   */
   image(name: string, data: ImageSource, options?: { step?: number; caption?: string }): void
-  /** A chart: SVG as text, HTML as a page that one can move, or whatever `image` takes. */
+  /**
+   * Logs a chart.
+   * @param name Asset name.
+   * @param figure SVG text, interactive HTML, or anything that `image()` accepts.
+   * @param options.step Training step. Defaults to the current step.
+   */
   figure(name: string, figure: ImageSource, options?: { step?: number }): void
-  /** `rate`: samples a second, 44,100 by default. `channels`: 1 by default. */
+  /**
+   * Logs an audio clip.
+   * @param name Asset name.
+   * @param data The audio.
+   * @param options.rate Sample rate in Hz. Defaults to 44,100.
+   * @param options.step Training step. Defaults to the current step.
+   * @param options.channels Number of channels. Defaults to 1.
+   */
   audio(name: string, data: AudioSource, options?: { rate?: number; step?: number; channels?: number }): void
-  /** As CSV. `columns`: names of the columns; of objects, which ones, by default all. */
+  /**
+   * Logs a table as CSV.
+   * @param name Asset name.
+   * @param data The rows or columns.
+   * @param options.columns Column names. If the rows are objects, selects the keys to include; all by
+   *   default.
+   * @param options.step Training step. Defaults to the current step.
+   */
   table(name: string, data: TableSource, options?: { columns?: readonly string[]; step?: number }): void
-  /** How values are distributed; those of all ranks are one histogram per step. `step`: as in log(). */
+  /**
+   * Logs a distribution. The values of all ranks are merged into one histogram per step.
+   * @param name Histogram name.
+   * @param values Raw values, or precomputed bins.
+   * @param options.step Training step, as in `log()`. You can also pass the step in place of `options`.
+   */
   histogram(name: string, values: Numbers | Bins, options?: { step?: number } | number): void
   /**
-   * Which classes are taken for which; those of all ranks are one matrix per step. Where `predicted` is
-   * null, `actual` is a matrix whose rows are the actual classes. `labels`: names of the classes 0, 1, …;
-   * default is the classes themselves. `step`: as in log().
+   * Logs a confusion matrix. The counts of all ranks are merged into one matrix per step.
+   * @param name Matrix name.
+   * @param actual The true class of each sample, or a precomputed matrix with one row per true class.
+   * @param predicted The predicted class of each sample, or null if `actual` is a matrix.
+   * @param options.labels Names of the classes 0, 1 and so on. Defaults to the class values.
+   * @param options.step Training step, as in `log()`.
    */
   confusion(
     name: string, actual: Classes | readonly ArrayLike<number>[], predicted: Classes | null,
     options?: { labels?: readonly string[]; step?: number },
   ): void
-  /** The page of the experiment: the newest one holds. */
+  /**
+   * Sets the HTML report of the run, replacing any earlier one.
+   * @param text The HTML.
+   */
   html(text: string): void
-  /** A fact of the experiment that is no parameter; ranks that agree are shown as one. */
+  /**
+   * Logs metadata that is not a hyperparameter. Identical values from several ranks are shown once.
+   * @param key Name of the entry.
+   * @param value A JSON-serializable value.
+   */
   other(key: string, value: unknown): void
+  /**
+   * Adds tags to the run.
+   * @param tags The tags to add.
+   */
   tags(tags: readonly string[]): void
-  /** Names the experiment; flags and variables do not overrule it. */
+  /**
+   * Renames the run, overriding flags and environment variables.
+   * @param text The new display name.
+   */
   name(text: string): void
   /**
-   * How a metric (`*` matches any characters) is shown over ranks, and which of its values from now on is the
-   * best.
+   * Configures how a metric is aggregated.
+   * @param metric Metric name or pattern, in which `*` matches any characters.
+   * @param options.reduce Reduction across ranks. Defaults to `mean`.
+   * @param options.best Track the lowest or highest value from now on.
    */
   define(metric: string, options: { reduce?: Reduce; best?: Best }): void
-  /** Declares once that training went back to `step`, which is the current one from then on. */
+  /**
+   * Declares that training has rolled back, for example after loading a checkpoint. Call it once.
+   * @param options.step The step to continue from, which becomes the current step.
+   */
   resume(options: { step: number }): void
   /**
-   * Says that this worker is done with the run; the next init() begins another. Waits for nobody: what is not
-   * safe at the aggregator yet is waited for when the process exits, for at most the exit timeout
-   * (RANKZERO_EXIT_TIMEOUT, 10 s); under `rankzero run` the supervisor waits for it.
+   * Ends the run for this process; the next `init()` starts a new run. It does not wait for delivery.
+   * Instead, the process waits at exit for the aggregator to store any pending data, for up to
+   * `RANKZERO_EXIT_TIMEOUT`. Under `rankzero run`, the supervisor waits in its place.
    */
   end(): Promise<void>
 }

@@ -137,8 +137,13 @@ export class CountsReader {
   }
 }
 
-/** Numbers of values over all ranks, in bins whose edges are one more than there are counts. */
-export type MergedHistogram = { name: string } & OfStep & Omit<Histogram, 'e' | 'first'> & { edges: number[] }
+/** A histogram merged across ranks, with `step`, `ranks`, `counts`, `nan`, `inf` and the fields below. */
+export type MergedHistogram = OfStep & Omit<Histogram, 'e' | 'first'> & {
+  /** Histogram name. */
+  name: string
+  /** Bin edges, one more than there are counts. */
+  edges: number[]
+}
 export type MergedConfusion = { name: string } & StepConfusion
 
 export interface CountsOptions {

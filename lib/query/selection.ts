@@ -13,7 +13,7 @@ export type ColumnsOf<One> = {
 
 const asItIs = (value: number): number => value
 
-/** A part of a run. It is read anew each time that it is gone through, so a live run tells more. */
+/** A lazy query result. Each iteration reads the run again, so it includes new data from a live run. */
 export class Selection<One extends object> implements Iterable<One> {
   readonly #read: () => Iterable<Table>
 
@@ -21,12 +21,15 @@ export class Selection<One extends object> implements Iterable<One> {
     this.#read = read
   }
 
-  /** An object per row, in memory that does not grow with the run. */
+  /** Yields one object per row, in constant memory. */
   * [Symbol.iterator](): Generator<One, void, undefined> {
     for (const table of this.#read()) yield* objectsOf(table, asItIs) as Iterable<One>
   }
 
-  /** All of it in memory, by column. */
+  /**
+   * Loads all rows into memory, as one array per column. Numbers are a `Float64Array` with NaN for null,
+   * booleans a `Uint8Array`, and strings a plain array.
+   */
   columns(): ColumnsOf<One> {
     const tables = [...this.#read()]
     const length = tables.reduce((sum, table) => sum + table.length, 0)

@@ -44,10 +44,14 @@ export type Kind = (typeof Kind)[keyof typeof Kind]
 /** Readers pass on what they do not know, up to this kind: a later version's. */
 export const KIND_MAX = 63
 
+/**
+ * How the values of all ranks at one step are combined. `last` is the value of the highest rank, and `rank0`
+ * that of rank 0.
+ */
 export type Reduce = 'mean' | 'sum' | 'min' | 'max' | 'last' | 'rank0'
 export const REDUCES: readonly Reduce[] = ['mean', 'sum', 'min', 'max', 'last', 'rank0']
 
-/** Which value of a metric is its best. */
+/** Whether the lowest or the highest value of a metric is the best. */
 export type Best = 'min' | 'max'
 export const BESTS: readonly Best[] = ['min', 'max']
 

@@ -150,7 +150,7 @@ describe('rankzero run before torchrun of each node', () => {
     expectWhole(place.runs()[1]!, 2)
     // What the killed job left waits for sync: no head comes back for it, and nobody of the next one says so.
     expect(place.status(place.runs()[1]).term).toBe(1)
-    for (const one of next) expect(one.stderr()).not.toContain('not delivered')
+    for (const one of next) expect(one.stderr()).not.toMatch(/not delivered|still pending/)
   })
 })
 

@@ -16,12 +16,15 @@ import { HttpClient } from '../../http/index.ts'
 import { noBucketError } from '../../s3/core-address.ts'
 import { versionOf, withRegistry } from './open.ts'
 
+/** The result of `push()`. */
 export interface Pushed {
-  /** The address of the bucket. */
+  /** URL of the bucket. */
   remote: string
-  /** `remoteVersion` differs from `version` where another store had taken that number. */
+  /**
+   * The pushed versions. `remoteVersion` differs from `version` if another store already used that number.
+   */
   versions: { name: string; version: number; remoteVersion: number }[]
-  /** The blobs and bytes that the bucket did not have yet. */
+  /** Number of blobs and bytes uploaded, excluding those already in the bucket. */
   sent: { contents: number; bytes: number }
 }
 
@@ -42,8 +45,9 @@ export async function withRemote<T>(
 }
 
 /**
- * The versions in an S3 bucket. Only `push` needs a local store. Calls reject with RankzeroError CONFIG
- * without credentials, STORAGE if the server fails, and otherwise as those of a local store throw.
+ * An artifact store in an S3 bucket, returned by `artifacts().remote()`. Only `push()` needs a local store.
+ * Methods reject with `CONFIG` if credentials are missing, `STORAGE` if the server fails, and otherwise with
+ * the same errors as `Artifacts`.
  */
 export class RemoteArtifacts {
   readonly #dir: string
@@ -58,8 +62,11 @@ export class RemoteArtifacts {
   }
 
   /**
-   * Sends these local versions with their aliases and tags. Without references, it sends all complete
-   * versions except those that gc has removed from the bucket.
+   * Uploads local versions with their aliases and tags.
+   * @param references The versions to upload. Defaults to all complete versions, except those that gc removed
+   *   from the bucket.
+   * @param events Callbacks: `onProgress(bytes)` reports progress, and `onLocked(error)` is called if gc has
+   *   locked the bucket. The upload then waits, unless the callback throws.
    */
   push(references: readonly string[] = [], events: UploadEvents = {}): Promise<Pushed> {
     return this.#ask(async (store) => {
@@ -77,7 +84,12 @@ export class RemoteArtifacts {
     })
   }
 
-  /** By name and number. */
+  /**
+   * Lists versions, sorted by name and version number.
+   * @param options.name Include only this artifact.
+   * @param options.run Include only versions logged by this run ID.
+   * @param options.type Include only this artifact type.
+   */
   list({ name, run, type }: { name?: string; run?: string; type?: string } = {}): Promise<Version[]> {
     return this.#ask(async (store) => {
       const index = await store.existingIndex()
@@ -89,7 +101,10 @@ export class RemoteArtifacts {
     })
   }
 
-  /** The bytes that each name, run or type needs, the largest first. */
+  /**
+   * Reports storage use in bytes, largest first.
+   * @param by The field to group versions by.
+   */
   async storage(by: 'name' | 'run' | 'type' = 'name'): Promise<Storage[]> {
     const groups = new Map<string, string[]>()
     for (const version of await this.list()) {
@@ -105,6 +120,10 @@ export class RemoteArtifacts {
     })
   }
 
+  /**
+   * Returns the version that a reference resolves to.
+   * @param reference The version to look up.
+   */
   find(reference: string): Promise<Version> {
     return this.#ask(async (store) => {
       const index = await store.existingIndex()
@@ -112,7 +131,11 @@ export class RemoteArtifacts {
     })
   }
 
-  /** Downloads the files into a directory that is empty or not there, each checked: all of them, or none. */
+  /**
+   * Downloads the files of a version and verifies their digests. Either all files are written or none.
+   * @param reference The version to download.
+   * @param out Destination directory, which must be empty or not exist.
+   */
   get(reference: string, out: string): Promise<LaidOut> {
     return this.#ask(async (store) => {
       const { manifest } = findEntry(await store.existingIndex(), reference, store.uri, this.#project)
@@ -120,7 +143,11 @@ export class RemoteArtifacts {
     })
   }
 
-  /** Moves the alias in the bucket only. */
+  /**
+   * Points an alias at a version, in the bucket only.
+   * @param reference The target version.
+   * @param alias The alias to create or move.
+   */
   async alias(reference: string, alias: string): Promise<Version> {
     const why = whyNoAlias(alias)
     if (why !== null) throw new RankzeroError('USAGE', `invalid alias: ${why}`,
@@ -133,7 +160,7 @@ export class RemoteArtifacts {
     return this.find(`${name}:${version}`)
   }
 
-  /** The versions that gc has removed from the bucket, the oldest removal first. */
+  /** Lists the versions that gc removed from the bucket, oldest removal first. */
   audit(): Promise<AuditLine[]> {
     return this.#ask(async (store) => (await store.existingIndex()).removed.map(({ digest, why, ...line }) =>
       ({ ...line, what: 'remove', detail: `sha256:${digest}, by "${why}"` })))
