@@ -106,7 +106,7 @@ print(json.dumps([
   it('what is not there, or cannot be, has its exit status', async () => {
     const { dir } = twoVersions()
     const wrong: [string[], number, string][] = [
-      [['list', 'nte'], EXIT.noSuchRun, 'there are: digits, net'],
+      [['list', 'nte'], EXIT.noSuchRun, 'available artifacts: digits, net'],
       [['get', 'net:7', '--out', join(dir, 'x')], EXIT.noSuchRun, 'net has versions 1, 2'],
       [['alias', 'net:1', 'latest'], EXIT.usage, 'reserved for the newest'],
       [['tag', 'net:1', 'ok'], EXIT.usage, 'KEY=VALUE'],
@@ -158,7 +158,7 @@ describe('get', () => {
     writeFileSync(join(storeOf(dir), sha256!), 'two')
     expect((await ask(dir, 'get', 'net:1', '--out', out)).err).toContain('does not match its digest')
     truncateSync(join(storeOf(dir), sha256!), 1)
-    expect((await ask(dir, 'get', 'net:1', '--out', out)).err).toContain('the content of a/net.pt is not in')
+    expect((await ask(dir, 'get', 'net:1', '--out', out)).err).toContain('the content of a/net.pt is missing')
     expect([readdirSync(out), readdirSync(dir).filter((name) => name.endsWith('.tmp'))]).toEqual([[], []])
   })
 })
@@ -195,7 +195,7 @@ describe('gc', () => {
     }
     createRunDirectory(join(dir, run))
     say('live')
-    expect((await ask(dir, 'gc', '--grace', '0')).err).toContain(`run ${run} lives`)
+    expect((await ask(dir, 'gc', '--grace', '0')).err).toContain(`run ${run} is still live`)
     say('ended')
     expect((await ask(dir, 'gc', '--grace', '0')).out).toContain('5 B in 1 file not used by any version')
     expect(isThere()).toEqual([true, true])

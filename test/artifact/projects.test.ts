@@ -38,7 +38,7 @@ it("resolves a bare name in the caller's project, else in the only one that has 
   expect(numbers(undefined, 'net:2', 'net:production', '/Users/ann@lab:x/deep/data:1', 'c/net'))
     .toEqual([2, 1, 1, null])
   for (const project of [undefined, 'c']) {
-    expect(() => artifacts({ dir, project }).find('net:best')).toThrow('write a/net:best or b/net:best')
+    expect(() => artifacts({ dir, project }).find('net:best')).toThrow('use a/net:best or b/net:best')
   }
   expect(artifacts({ dir, project: 'a' }).list({ name: 'net' }).map(({ version }) => version)).toEqual([1, 2])
   expect(artifacts({ dir, project: 'b' }).alias('net', 'best')).toMatchObject({ version: 4 })

@@ -47,7 +47,7 @@ describe('RUN', () => {
     expect(findRun(dir, 'aaa').run).toBe(OLD)
     expect(() => findRun(dir, '0101')).toThrow(expect.objectContaining({ code: 'NO_SUCH_RUN' }))
     expect(() => findRun(dir, '2026')).toThrow(expect.objectContaining({
-      code: 'USAGE', message: `"2026" fits 2 runs in ${dir}: ${NEW}, ${OLD}`,
+      code: 'USAGE', message: `"2026" matches 2 runs in ${dir}: ${NEW}, ${OLD}`,
     }))
   })
 })
@@ -77,6 +77,7 @@ describe('a run whose directory has another name', () => {
     const run = '20251231-000000-cccccc'
     endpoint('one', run)
     endpoint('two', run)
-    expect(() => findRun(dir, 'cccc')).toThrow(`"cccc" fits 2 directories in ${dir}: ${dir}/two, ${dir}/one`)
+    expect(() => findRun(dir, 'cccc'))
+      .toThrow(`"cccc" matches 2 directories in ${dir}: ${dir}/two, ${dir}/one`)
   })
 })

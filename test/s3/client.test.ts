@@ -53,7 +53,7 @@ test.each([
   [{ ...KEYS, AWS_PROFILE: 'absent' }, 'profile "absent"'],
   [{ AWS_PROFILE: 'failing' }, 'status 3'],
   [{ ...KEYS, AWS_REGION: 'a/b' }, 'S3 region'],
-  [{ ...KEYS, AWS_ENDPOINT_URL: 'http://me:hidden@127.0.0.1' }, 'S3 server'],
+  [{ ...KEYS, AWS_ENDPOINT_URL: 'http://me:hidden@127.0.0.1' }, 'S3 endpoint'],
   [{ ...KEYS, AWS_SESSION_TOKEN: 'hidden\nhidden' }, 'line break'],
 ])('%o is refused without showing a secret', async (env, text) => {
   const read = async () => credentialsOf(accessOf({ HOME: home(), ...env }))

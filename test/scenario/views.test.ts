@@ -153,7 +153,7 @@ it('a directory lists its runs, and part of an id is enough for each command', a
   for (const name of ['console', 'sync']) {
     expect((await place.run([name, one!.slice(-6)])).code, name).toBe(0)
     const { code, stderr } = await place.run([name, one!.slice(0, 8)])
-    const why = `fits 2 runs in ${place.dir}: ${two}, ${one}`
+    const why = `matches 2 runs in ${place.dir}: ${two}, ${one}`
     expect([code, stderr]).toEqual([2, expect.stringContaining(why)])
   }
   expect(existsSync(join(place.dir, one!.slice(-6)))).toBe(false)
