@@ -92,7 +92,7 @@ export async function changesOf(directory: string): Promise<{ facts: MadeBy; pat
   const untracked = answer.stdout.slice(0, at).split('\n').filter((name) => name !== '')
   const { changed, patch } = patchOf(Buffer.from(answer.stdout.slice(at), 'base64'), secretsOf(process.env))
   // Of folders only that of the program counts: others hold data and results.
-  const beside = untracked.filter((name) => !name.endsWith('/') || name === './..')
+  const beside = untracked.filter((name) => !name.endsWith('/') || name === './')
   return {
     patch, facts: {
       ...changed === null ? {} : { changed },
