@@ -56,8 +56,9 @@ describe('doctor --backend comet', () => {
     const { facts, said } = await ask({ COMET_WORKSPACE: 'none' })
     expect(facts).toMatchObject({ key: 'valid', version: '1.2.9' })
     expect(said).toEqual([
-      expect.stringMatching(/^error comet: the server has version 1\.2\.9, but 1\.2\.78 or newer is required/),
-      expect.stringMatching(/^error comet: the API key has no access to workspace none; .*: ws: .*COMET_WORKSPACE/),
+      expect.stringMatching(/^error comet: the server has version 1\.2\.9, but 1\.2\.78 or newer/),
+      expect.stringMatching(
+        /^error comet: the API key has no access to workspace none; .*: ws: .*COMET_WORKSPACE/),
       expect.stringMatching(/^warning comet: the server's clock is \d+ s behind the local.*: .*chrony$/),
     ])
     await server.desk.set({ dateSkewMs: 0, version: '4.40.0' })
@@ -66,7 +67,8 @@ describe('doctor --backend comet', () => {
     await server.desk.set({ keys: ['anotherKey0000000000000001'] })
     const refused = await ask()
     expect(refused.facts).toMatchObject({ key: 'refused' })
-    expect(refused.said).toEqual([expect.stringMatching(/^error comet: the server rejected the API key: .*401/)])
+    expect(refused.said)
+      .toEqual([expect.stringMatching(/^error comet: the server rejected the API key: .*401/)])
   })
 
   it('tells of calls that are left, or used up', async () => {
@@ -78,7 +80,8 @@ describe('doctor --backend comet', () => {
     await server.desk.set({ faults: [{ match: 'v2/workspaces', kind: 'answer', status: 429 }] })
     const { facts, said } = await ask()
     expect(facts).toMatchObject({ key: 'not asked' })
-    expect(said).toEqual([expect.stringMatching(/^warning comet: the rate limit of this API key is exhausted: /)])
+    expect(said)
+      .toEqual([expect.stringMatching(/^warning comet: the rate limit of this API key is exhausted: /)])
   })
 
   it('comes to an end when nobody answers, or somebody else does', async () => {
@@ -101,7 +104,8 @@ describe('doctor --backend comet', () => {
     expect((await ask(through('right'))).facts).toMatchObject({ proxy: at, key: 'valid' })
     const { facts, said } = await ask(through('wrong'))
     expect(facts).toMatchObject({ proxy: at, version: null })
-    expect(said).toEqual([expect.stringMatching(/^error .*407.*: the proxy requires valid credentials: set HTTPS/)])
+    expect(said)
+      .toEqual([expect.stringMatching(/^error .*407.*: the proxy requires valid credentials: set HTTPS/)])
     expect(said.join()).not.toContain('wrong')
   })
 })

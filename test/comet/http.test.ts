@@ -51,7 +51,9 @@ describe('a call', () => {
     const by = { HTTP_PROXY: `http://127.0.0.1:${proxyPort}`, NO_PROXY: '127.0.0.1' }
     Object.assign(process.env, NO_PROXIES, by)
     const tunnelled = httpOf('http://comet.example')
-    const late = { code: 'ETIMEDOUT', message: expect.stringMatching(/^no complete response within \d+ s$/) as string }
+    const late = {
+      code: 'ETIMEDOUT', message: expect.stringMatching(/^no complete response within \d+ s$/) as string,
+    }
     expect(await Promise.all([
       httpOf(`http://127.0.0.1:${dropsPort}`).call(askVersion, null), tunnelled.call(askVersion, null),
     ])).toEqual([late, late])

@@ -132,7 +132,8 @@ describe('one process', () => {
   it('says which file is no ledger, and that a missing one is missing', () => {
     writeFileSync(path, 'a text of somebody else, long enough to be a database'.repeat(9))
     expect(() => openLedger(path)).toThrow(expect.objectContaining({
-      code: 'LEDGER', message: expect.stringContaining(path), remedy: expect.stringMatching(/move it elsewhere/),
+      code: 'LEDGER', message: expect.stringContaining(path),
+      remedy: expect.stringMatching(/move it elsewhere/),
     }))
     const missing = join(dir, 'missing.sqlite')
     expect(() => openLedger(missing, { readonly: true })).toThrow(expect.objectContaining({

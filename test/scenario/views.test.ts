@@ -52,7 +52,8 @@ describe.runIf(process.getuid?.() === 0)('another user', () => {
       for (const name of ['status', 'console', 'export', 'audit']) {
         const { code, out, err } = asNobody(name)
         expect([name, code, out]).toEqual([name, 3, ''])
-        expect(err).toContain(`user 65534 has no permission to read ${closed}: it belongs to user 0 and has mode `)
+        expect(err)
+          .toContain(`user 65534 has no permission to read ${closed}: it belongs to user 0 and has mode `)
         expect(err).toMatch(/\[NOT_READABLE\]\n.*to do: ask its owner to run: chmod /)
       }
     }
