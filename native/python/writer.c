@@ -1,6 +1,6 @@
 /*
  * The usual call of run.log() in Python: a dict of plain numbers with known names, and room in the ring.
- * Every other call goes unchanged to Recorder._log, the pure twin, which writes the same bytes.
+ * Every other call goes unchanged to WorkerRun._log, the pure twin, which writes the same bytes.
  *
  * The numbers that both twins change are fields of the base classes below, so there is one copy of each.
  * No lock is taken: write_record() holds the GIL and runs no Python code, so no thread, signal handler or

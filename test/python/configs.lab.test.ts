@@ -55,12 +55,12 @@ os.wait()
 run = rankzero.init(rank=0, world_size=1)
 run.log({"part": part, "shards": shards, "whole": whole}, step=0, weight=part)
 run.summary["sum"] = part
-while torch.nn.utils.clip_grad_norm_ is before or run._auto is None: time.sleep(0.05)
+while torch.nn.utils.clip_grad_norm_ is before or run._lifecycle.autolog is None: time.sleep(0.05)
 for each in (before, torch.nn.utils.clip_grad_norm_):
     assert pickle.loads(pickle.dumps(each)) is each and inspect.signature(each) == inspect.signature(before)
 optimizer = torch.optim.SGD([torch.nn.Parameter(torch.ones(1))], lr=0.5)
 for _ in range(3):
-    run._auto._norm = norm  # As clip_grad_norm_ of PyTorch 2.9 returns it under FSDP2.
+    run._lifecycle.autolog._norm = norm  # As clip_grad_norm_ of PyTorch 2.9 returns it under FSDP2.
     optimizer.step()
 `, { GLOO_SOCKET_IFNAME: 'lo', OMP_NUM_THREADS: '1' }, VENV_PYTHON)
   expect(status, stderr).toBe(0)

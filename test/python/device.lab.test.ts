@@ -169,7 +169,7 @@ weights[0].grad = torch.ones(1)
 optimizer = torch.optim.SGD(weights, lr=0.1)
 import rankzero, time
 run = rankzero.init()
-while run._auto is None: time.sleep(0.01)
+while run._lifecycle.autolog is None: time.sleep(0.01)
 optimizer.param_groups[0]["lr"] = rate = slow.tensor(0.5)
 for step in range(4):
     torch.nn.utils.clip_grad_norm_(step)
@@ -227,7 +227,7 @@ late = 0
 for step in range(20):
     state = train(state, x)
     run.log(state, step=step)
-    late += len(run._underway)
+    late += len(run._pending.calls)
 print(late > 0)
 @jax.jit
 def traced(x):

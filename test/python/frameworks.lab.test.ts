@@ -111,7 +111,7 @@ it('TensorBoard, taken over from a script that nobody changed', async () => {
 const BY_ITSELF = `
 import loop, rankzero, torch
 run = rankzero.init()
-while run._auto is None: pass                        # its thread looks at once
+while run._lifecycle.autolog is None: pass                        # its thread looks at once
 loader = iter(torch.utils.data.DataLoader(list(range(100))))
 for step, loss, _ in loop.train(0, 1, steps=40):
     next(loader)

@@ -23,7 +23,7 @@ ${FORKS[each.how]}
 import rankzero
 run = rankzero.init()
 # A fork from C cannot survive another thread that is waiting for the GIL.
-run._stop.set(); run._thread.join()
+run._lifecycle._stop.set(); run._lifecycle._thread.join()
 ready, go = os.pipe()
 for step in range(3): run.log({"loss": step}, step=step)
 pid = fork()

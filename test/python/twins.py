@@ -14,15 +14,16 @@ from pathlib import Path
 from rankzero._base.format import AGENT_COPY, EPOCH, HEAD, OVERFLOW_DONE, TAIL
 from rankzero._journal import writer as journal_module
 from rankzero._journal.files import JournalOptions, find_place
-from rankzero._logger.recorder import Recorder
+from rankzero._logger.lifecycle import RunFacts
 from rankzero._logger.summary import Summary
+from rankzero._logger.worker_run import WorkerRun
 
 ORIGIN = {"instance": "ab" * 16, "dir": sys.argv[1]}
 TIME_AT = 28
 """In layout.last."""
 
 
-class Counting(Recorder):
+class Counting(WorkerRun):
     handed_over = 0
 
     def _log(self, *args, **kwargs):
@@ -51,7 +52,9 @@ def files():
 def play(case):
     env = {"RANKZERO_SHM_DIR": os.path.join(sys.argv[1], "shm")}
     journal = journal_module.Journal(find_place(JournalOptions(ORIGIN, env, 8192, 1, case["ring"])))
-    run = Counting(journal, sys.argv[1])
+    facts = RunFacts(0, 1, 0, "node", sys.argv[1], None, {}, {}, 0, False, lambda: True, lambda exit: None)
+    # Its lifecycle is not started, so no thread writes between the statements.
+    run = Counting(facts, journal, None)
     scope = {"run": run, "Scalar": Scalar, "drain": lambda: drain(journal)}
     times, states, in_c = [], [], 0
     for i, statement in enumerate(case["statements"]):
@@ -70,7 +73,7 @@ def play(case):
         ring = hashlib.sha256(Path(journal.path).read_bytes()).hexdigest()
         states.append(repr((statement, ring, run._step, summary, summary.best)))
     journal_module.time_ns = lambda: 0
-    run._write_end(0, None)
+    run._lifecycle.write_end(0, None)
     journal.close()
     for path in files():
         states.append(path.name + " " + hashlib.sha256(path.read_bytes()).hexdigest())

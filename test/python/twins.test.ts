@@ -42,8 +42,9 @@ const statement = fc.oneof(
   fc.nat(30).map((to) => `run.resume(${to})`),
   fc.constant("run.log({'w%d' % i: i for i in range(100)})"),
   mostly(
-    fc.constantFrom('drain()', 'run._report()', "run.text('t' * 900)"), 8,
-    "run.define('b', best='max')", 'run._write_end(0, None)', 'run.log()', "run.log(values={'a': 1})",
+    fc.constantFrom('drain()', 'run._lifecycle.report()', "run.text('t' * 900)"), 8,
+    "run.define('b', best='max')", 'run._lifecycle.write_end(0, None)', 'run.log()',
+    "run.log(values={'a': 1})",
   ),
 )
 const aCase = fc.record({
@@ -72,7 +73,7 @@ it.each(PYTHONS)('both twins write the same bytes for the same calls (%s)', (pro
 it.each(PYTHONS)('the C writer shows its signature and docstring, and leaks nothing (%s)', (program) => {
   const { stdout, stderr } = leave(`import gc, inspect, sys, rankzero
 run = rankzero.init()
-run._stop.set(); run._thread.join()
+run._lifecycle._stop.set(); run._lifecycle._thread.join()
 print(inspect.isbuiltin(run.log), inspect.signature(run.log), inspect.getdoc(run.log)[:25])
 class Stop:
     def item(self): raise KeyboardInterrupt

@@ -15,7 +15,7 @@ from ._base.values import number_of
 from ._compat.shims import missing, say_once
 from ._compat.tee import join
 from ._logger import start
-from ._logger.attachments import Beside
+from ._logger.worker_run import WorkerRun
 from ._media import media
 from ._media.histogram import Bins
 
@@ -41,9 +41,9 @@ class SummaryWriter:
 
     def add_scalar(self, tag: str, scalar_value: Any, global_step: Any = None, *_: Any, **__: Any) -> None:
         run = self._run
-        before = run._step if isinstance(run, Beside) and OF_ANOTHER_AXIS in tag else None
+        before = run._step if isinstance(run, WorkerRun) and OF_ANOTHER_AXIS in tag else None
         run.log({self._before + tag: scalar_value}, step=_step(global_step))
-        if isinstance(run, Beside) and before is not None:
+        if isinstance(run, WorkerRun) and before is not None:
             run._step = before
 
     def add_scalars(

@@ -2,8 +2,8 @@
 import types
 from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Sequence, Tuple, Type, TypeVar
 
+from ._base.messages import say_once
 from ._logger.config import Config
-from ._logger.showing import Showing
 from ._logger.summary import Summary
 from ._logger.versions import NONE, Artifact
 
@@ -12,7 +12,7 @@ REDUCES = ("mean", "sum", "min", "max", "last", "rank0")
 R = TypeVar("R", bound="Run")
 
 
-class Run(Showing):
+class Run:
     """The session as one worker sees it.
 
     No method but `end` waits for another process, and none raises because of what it is given. All may be
@@ -97,6 +97,52 @@ class Run(Showing):
         """
         raise NotImplementedError
 
+    def image(self, name: str, data: Any, step: Optional[int] = None, caption: Optional[str] = None) -> None:
+        """Logs an image.
+
+        Args:
+            name: The name of the asset; the file extension is added.
+            data: A path, a Pillow image, a figure, or an array or tensor of shape (H, W), (C, H, W) or
+                (H, W, C) with 1, 3 or 4 channels. A batch becomes a grid. The value range is inferred.
+            step: The step; by default the current one.
+            caption: Text that is shown with the image.
+        """
+        from ._media import media
+
+        about = None if caption is None else {"caption": caption}
+        self._show(name, ".png", "image", lambda: media.image_of(data), step, about)
+
+    def figure(self, name: str, figure: Any, step: Optional[int] = None) -> None:
+        """Of matplotlib, as a picture; of plotly, as a page that one can move. Also SVG or HTML as text."""
+        from ._media import media
+
+        if media.is_page(figure):
+            self._show(name, ".html", "html", lambda: media.page_of(figure), step)
+        else:
+            self.image(name, figure, step)
+
+    def audio(self, name: str, data: Any, rate: int = 44_100, step: Optional[int] = None) -> None:
+        """A path, or samples: of 16 bits, or from -1 to 1. `rate`: samples a second."""
+        from ._media import media
+
+        self._show(name, ".wav", "audio", lambda: media.audio_of(data, rate), step)
+
+    def table(
+        self, name: str, data: Any, columns: Optional[Sequence[Any]] = None, step: Optional[int] = None
+    ) -> None:
+        """Logs a table as CSV.
+
+        Args:
+            name: The name of the asset; `.csv` is added.
+            data: A data frame or Series (with its index), rows, a dict per row, a dict of columns, or the
+                path of a CSV or TSV file.
+            columns: The names of the columns of rows, or the keys to take from dicts.
+            step: The step; by default the current one.
+        """
+        from ._media import media
+
+        self._show(name, ".csv", "table", lambda: media.table_of(data, columns), step)
+
     def artifact(
         self, name: str, path: Any, type: str = "model", step: Optional[int] = None,
         aliases: Iterable[str] = (), metadata: Optional[Mapping[str, Any]] = None,
@@ -179,6 +225,19 @@ class Run(Showing):
         """
         raise NotImplementedError
 
+    def _show(
+        self, name: str, suffix: str, kind: str, make: Callable[[], Any], step: Optional[int],
+        about: Any = None,
+    ) -> None:
+        from ._media.media import named
+
+        try:
+            source = make()
+            full = named(str(name), source, kind, suffix)
+            self.asset(source, name=full, type=kind, step=step, metadata=about)
+        except Exception as error:
+            say_once("rankzero", str(name), "%s: %s" % (type(error).__name__, error))
+
     def _leave(self, error: Optional[BaseException]) -> None:
         self.end()
 
@@ -215,18 +274,13 @@ class Run(Showing):
     ) -> None:
         self._leave(error)
 
-    # A run belongs to its process: copies within it are itself; a child that gets one has its own view of it.
+    # Within a process, a copy of a run is the run itself. _logger/start.py defines how a run is pickled.
 
     def __copy__(self: R) -> R:
         return self
 
     def __deepcopy__(self: R, memo: Dict[int, Any]) -> R:
         return self
-
-    def __reduce__(self) -> Any:
-        from ._logger.start import in_child  # It makes runs, and stands above this.
-
-        return in_child, (self.rank, self.world_size, self.local_rank, self.node)
 
 
 class SilentRun(Run):

@@ -1,24 +1,10 @@
 """What the stand-ins for other trackers share: what is missing says so once, and never stops training."""
 import os
-import threading
 from contextlib import contextmanager
 from types import FunctionType
-from typing import Any, Iterator, Mapping, Optional, Set
+from typing import Any, Iterator, Mapping, Optional
 
-from .._logger import start
-from .._logger.worker_run import say_line
-
-_told: Set[str] = set()
-_lock = threading.Lock()
-
-
-def say_once(tracker: str, what: str, why: str) -> None:
-    with _lock:
-        if (tracker + what) in _told:
-            return
-        _told.add(tracker + what)
-    line = "%s: %s: %s. Training goes on; this is said once." % (tracker, what, why)
-    say_line(getattr(start.current(), "rank", None), line)
+from .._base.messages import say_once as say_once
 
 
 class Missing:

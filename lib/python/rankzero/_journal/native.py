@@ -6,7 +6,7 @@ prints nothing: `rankzero doctor` shows WHY_PURE.
 import os
 import sys
 from importlib.machinery import ExtensionFileLoader, ModuleSpec
-from typing import TYPE_CHECKING, Any, Tuple
+from typing import TYPE_CHECKING, Any, Callable, Dict, List, Tuple
 from zlib import crc32
 
 from .. import __version__
@@ -77,7 +77,13 @@ if TYPE_CHECKING or writer is None:
     class RunState:
         """The C writer takes no lock. While either flag is set, it hands calls to Python, which takes it."""
 
+        _journal: Any
+        _known: Dict[Tuple[str, ...], Any]
+        """The shapes that the fast paths of log() may write."""
+        _nested: List[Callable[[], None]]
+        """Calls that arrived during another call, and that it has yet to write."""
         _step: int
+        """The step of the last log(), or of a resume() since then. -1 before the first."""
         _busy: bool
         """A call is being written. Shapes, layouts and the ring may change only while it is set."""
         _exclusive: bool

@@ -8,7 +8,7 @@ LOG_TAKES = ("values", "step", "weight")
 
 
 def forgiving(call: C) -> C:
-    """Makes a method take any arguments; its object tells of the odd ones (`_misused`)."""
+    """Makes a method take any arguments; the `_recorder` of its object warns about the odd ones."""
     code = call.__code__
     takes = code.co_varnames[1:code.co_argcount]
     required = len(takes) - len(call.__defaults__ or ())
@@ -19,7 +19,7 @@ def forgiving(call: C) -> C:
             named, odd = sort_out(takes, given, named)
             missing = [name for name in takes[:required] if name not in named]
             if odd or missing:
-                self._misused(call.__name__, takes, odd, missing)
+                self._recorder.misused(call.__name__, takes, odd, missing)
             if missing:
                 return None
             given = ()

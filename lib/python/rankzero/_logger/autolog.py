@@ -13,12 +13,12 @@ from time import perf_counter
 from typing import Any, Callable, Dict, Optional
 from weakref import ref
 
+from .._base import active_run
 from .._base.patches import replace
 from .._base.values import replicated_tensor
 from .._journal import forks
-from . import start
 from .device import never_free, without_stop
-from .worker_run import WorkerRun
+from .recorder import Recorder
 
 OPTIMIZERS = "torch.optim.optimizer"
 MEMORY_EVERY_S = 10.0
@@ -94,16 +94,16 @@ class Auto:
             self._ended = 0.0
         if not forks.unforked[0]:
             forks.check()
-        opened = start._open
-        run: Any = None if opened is None else opened.run
-        if run is None or getattr(run, "_auto", None) is not self:
+        run = active_run.opened
+        lifecycle = getattr(run, "_lifecycle", None)
+        if lifecycle is None or lifecycle.autolog is not self:
             return
         if run is not self._run:
             self._run, self._waiting, self._ended, self._last = run, {}, 0.0, -1
         now = perf_counter()
         try:
             if self._waiting:
-                self.flush(run)
+                self.flush(run._recorder)
             if self._ended:
                 rate = optimizer.param_groups[0]["lr"]
                 self._waiting = values = {
@@ -122,7 +122,7 @@ class Auto:
     def _add_seldom(self, values: Dict[str, Any], now: float) -> None:
         norm, self._norm = self._norm, None
         if hasattr(norm, "placements") and replicated_tensor(norm) is None:
-            self._run._refusals.note("torch/grad_norm", norm)
+            self._run._recorder.refusals.note("torch/grad_norm", norm)
             norm = None
         number = None if norm is None else without_stop(norm)
         if number is not None:
@@ -138,12 +138,13 @@ class Auto:
             never_free(self._waiting)
             self._waiting = {}
 
-    def flush(self, run: WorkerRun) -> None:
+    def flush(self, recorder: Recorder) -> None:
         """The step is that of the script's last call; if it has not logged since, the one after the last."""
         values, self._waiting = self._waiting, {}
         if not values:
             return
-        with run._lock:
+        run: Any = recorder.state
+        with recorder.lock:
             try:
                 run._exclusive = True
                 before = run._step

@@ -5,9 +5,9 @@ call says what to do, and the others are silent.
 """
 from typing import Any, Optional
 
+from .._base.messages import say_line
 from ..types import Run
 from . import start
-from .worker_run import say_line
 
 _told = False
 

@@ -20,7 +20,8 @@ from .._base.patches import replace
 from .._journal import forks
 from ..types import Run
 from . import flush, sigterm
-from .worker_run import WorkerRun, exit_of
+from .lifecycle import exit_of
+from .worker_run import WorkerRun
 
 AFTER_CHILDREN = -1
 """multiprocessing runs finalizers with a negative priority after it has joined its children."""
@@ -61,7 +62,7 @@ def _install() -> None:
 def _at_exit() -> None:
     forks.check()
     if _run is not None:
-        _run._finish(at_exit=True)
+        _run._lifecycle.finish(at_exit=True)
     _wait_after_children()
 
 
@@ -83,14 +84,14 @@ def _wait() -> None:
 def _watch_sigterm(run: WorkerRun) -> None:
     """Only where something follows up with SIGKILL: the handler needs the GIL, which a C call may keep."""
     is_launched = run.world_size > 1 and not flush.will_restart()
-    if (is_launched or sigterm.is_container_command()) and not run._facts.is_supervised():
+    if (is_launched or sigterm.is_container_command()) and not run._lifecycle.facts.is_supervised():
         sigterm.install(_on_sigterm)
 
 
 def _on_sigterm() -> None:
     begun, run = monotonic(), _run
     if run is not None:
-        run._terminate()
+        run._lifecycle.terminate()
     flush.wait_for_all(monotonic() - begun)
 
 
@@ -99,7 +100,7 @@ def _in_child() -> None:
     run, _run = _run, None
     flush.forget()
     if run is not None:
-        run._silence()
+        run._lifecycle.detach()
     heir = _on_fork(run) if _on_fork is not None else None
     if run is not None:
         run._heir = heir
@@ -128,7 +129,7 @@ def _chain_excepthook() -> None:
 
     def excepthook(kind: Any, error: Any, traceback: Any) -> None:
         if _run is not None and isinstance(error, BaseException):
-            _run._note(exit_of(error), error)
+            _run._lifecycle.note(exit_of(error), error)
         before(kind, error, traceback)
 
     replace(sys, "excepthook", excepthook)
@@ -139,7 +140,7 @@ def _chain_threading_excepthook() -> None:
 
     def excepthook(args: Any) -> None:
         if _run is not None and args.exc_value is not None and not isinstance(args.exc_value, SystemExit):
-            _run._note(None, args.exc_value)
+            _run._lifecycle.note(None, args.exc_value)
         before(args)
 
     replace(threading, "excepthook", excepthook)
@@ -170,4 +171,4 @@ def _note_exit(status: Any) -> None:
         return
     code = exit_of(SystemExit(status))
     error = sys.exc_info()[1] if code != 0 else None
-    _run._note(code, None if error is _run._handled_before else error)
+    _run._lifecycle.note(code, None if error is _run._lifecycle.handled_before else error)

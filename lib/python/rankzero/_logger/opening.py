@@ -28,9 +28,10 @@ from .._rank.supervisor_env import is_supervised
 from ..errors import RankzeroError
 from . import exit_hooks
 from .agent import AgentKeeper, KeeperOptions
+from .lifecycle import RunFacts
 from .provenance import runtime
 from .refusals import TOLD_MAX, placeholder_warning
-from .worker_run import RunFacts, WorkerRun
+from .worker_run import WorkerRun
 
 Say = Callable[[str], None]
 
@@ -95,7 +96,8 @@ def open_worker(
         identity.rank, identity.world_size, identity.local_rank, node, settings.dir, run, body, described,
         settings.exit_timeout_ms, identity.launcher == TORCH_ENV,
         lambda: supervised and is_supervised(env), leave,
-    ), journal, keeper, bool(options["capture"]))
+    ), journal, keeper)
+    opened._lifecycle.start(bool(options["capture"]))
     exit_hooks.watch(opened)
     return opened
 
@@ -127,7 +129,8 @@ def open_child(who: Who, owner: Owner, options: Mapping[str, Any]) -> WorkerRun:
         owner.rank, owner.world_size, owner.local_rank, node, directory, None, body,
         {"tags": tags} if tags else {}, EXIT_TIMEOUT_MS, False, lambda: True,
         lambda exit: exit_hooks.watch(None),
-    ), journal, keeper, False)
+    ), journal, keeper)
+    opened._lifecycle.start(capture=False)
     exit_hooks.watch(opened)
     return opened
 

@@ -1,23 +1,22 @@
-"""Calls of log() with numbers that a device still computes: their records follow when these are there.
+"""Calls of log() whose values a device is still computing. Their records are written when the values arrive.
 
-In: calls whose names and step are decided. Out: records. Invariants: what is on its way is of one step, and
-of no metric twice; a call of another step, or of one of its metrics, is written after it, so each metric
-keeps the order of its calls. The header of the journal says how many points are on their way: whoever finds
-it after a kill counts them as lost.
+All pending calls have the same step and no metric in common. A call with another step, or with one of their
+metrics, is written after them, so each metric keeps the order of its calls. The journal's header has the
+number of pending points, which count as lost if the process is killed.
 """
 from time import monotonic, sleep
 from typing import Any, Dict, List, Optional, Sequence, Set, Tuple
 
 from .._base.interrupts import is_foreign
 from .._base.limits import EXIT_POLL_MS
-from .._journal.writer import Journal, now_ms
-from .calls import Calls
+from .._journal.writer import now_ms
 from .device import Arriving, never_free
+from .recorder import Recorder
 from .shapes import Shape, Shapes
 
-FOR_EVER = float("inf")
+FOREVER = float("inf")
 CALLS_MAX = 32
-"""On their way at a time: each call looks at those before it, and a script may make one per parameter."""
+"""Pending at a time. Each call inspects the earlier ones, and a script may make one call per parameter."""
 
 
 class Call:
@@ -32,70 +31,122 @@ class Call:
         self.weight = weight
         self.time = now_ms()
         self.begun: Dict[int, int] = {}
-        """Points in the journal before each of its records: one that a signal interrupted is not repeated."""
+        """Points in the journal before each of its records, so that none is repeated after a signal."""
 
 
-class Underway(Calls):
-    _shapes: Shapes
-    _known: Dict[Any, Shape]
-    """What the fast road of log() knows: nothing, while something is on its way."""
-    _has_device = False
-    """Something was on its way once: the thread looks more often."""
-    _wait_until = FOR_EVER
-    """At the end the wait for a device is bounded: one that hangs must not keep the process."""
+class PendingValues:
+    """While calls are pending, the run's `_known` is empty, which turns off the fast paths of log()."""
 
-    def __init__(self, journal: Journal, directory: str) -> None:
-        super().__init__(journal, directory)
-        self._underway: List[Call] = []
+    def __init__(self, recorder: Recorder, shapes: Shapes) -> None:
+        self._recorder = recorder
+        self._journal = recorder.journal
+        self._shapes = shapes
+        self.calls: List[Call] = []
+        self.was_used = False
+        """Once true, the background thread polls more often."""
+        self.deadline = FOREVER
+        """Set at the end of the run, so that a device that hangs cannot keep the process alive."""
 
-    def _hold(self, call: Call) -> None:
-        self._has_device = True
-        self._known = {}
-        self._underway.append(call)
+    def hold(self, call: Call) -> None:
+        self.was_used = True
+        self._recorder.state._known = {}
+        self.calls.append(call)
         self._promise()
-        if self._has_arrived():
-            self._settle()
+        if self.have_arrived():
+            self.settle()
 
-    def _has_arrived(self) -> bool:
+    def have_arrived(self) -> bool:
         return all(
-            number.is_there() for call in list(self._underway) for number in call.numbers
+            number.is_there() for call in list(self.calls) for number in call.numbers
             if isinstance(number, Arriving)
         )
 
-    def _make_way(self, names: Sequence[str], step: int) -> None:
-        """For a call that may come before what is on its way, if that is of the same step: a second log()."""
+    def make_way(self, names: Sequence[str], step: int) -> None:
+        """Writes the pending calls, unless the new call has the same step and may overtake them."""
         taken: Set[str] = set()
-        for call in self._underway:
+        for call in self.calls:
             taken.update(call.names)
-            # One that a signal has interrupted is to be written before all else.
+            # A call that a signal interrupted must be written before anything else.
             if call.step != step or call.begun:
-                return self._settle()
-        if len(self._underway) >= CALLS_MAX or not taken.isdisjoint(names) or self._has_arrived():
-            return self._settle()
-        # Before it is written, so that no kill finds less promised than is on its way.
+                return self.settle()
+        if len(self.calls) >= CALLS_MAX or not taken.isdisjoint(names) or self.have_arrived():
+            return self.settle()
+        # Before the write, so that after a kill the header never understates what was pending.
         self._promise(len(names))
 
-    def _promise(self, more: int = 0) -> None:
-        self._journal.promise(more + sum(len(call.numbers) for call in self._underway))
-
-    def _settle(self, until: float = FOR_EVER) -> None:
-        """Writes what is on its way. It waits for the device, until then (monotonic)."""
-        while self._underway:
-            call = self._underway[0]
+    def settle(self, until: float = FOREVER) -> None:
+        """Writes the pending calls, waiting for the device until the monotonic time `until`."""
+        while self.calls:
+            call = self.calls[0]
             try:
                 self._read(call, until)
                 if call.numbers:
                     shape = self._shapes.of(tuple(call.names))
-                    self._write(shape, call.numbers, call.step, call.weight, call)
+                    self.write(shape, call.numbers, call.step, call.weight, call)
             except Exception as error:
                 if is_foreign(error):
                     raise
-                # No fault of ours may stand before all that follows.
+                # A bug of ours must not block all later calls.
                 self._journal.recover()
                 for name in call.names:
-                    self._refuse("threw", name, None)
-            self._underway.pop(0)
-        self._known = self._shapes.single
+                    self._recorder.refuse("threw", name, None)
+            self.calls.pop(0)
+        self._recorder.state._known = self._shapes.single
+
+    def flush(self) -> None:
+        """`settle` for callers that do not hold the lock, such as `run.summary`."""
+        def write() -> bool:
+            self.settle()
+            return True
+
+        if self.calls:
+            self._recorder.submit("summary", None, write)
+
+    def write(
+        self, shape: Shape, numbers: List[float], step: int, weight: Optional[float],
+        call: Optional[Call] = None,
+    ) -> None:
+        """Writes one record per layout. `call` is given if the values were pending."""
+        if shape.best is not None:
+            self._shapes.bests.take(shape.best, numbers)
+        journal = self._journal
+        at = 0
+        for layout in shape.layouts:
+            part = numbers[at:at + layout.count]
+            if call is not None:
+                if journal.logged != call.begun.setdefault(at, journal.logged):
+                    at += layout.count
+                    continue
+                done = journal.put_late(layout, step, weight, part, call.time)
+            elif weight is None:
+                done = journal.put(layout, step, part)
+            else:
+                done = journal.put_weighted(layout, step, weight, part)
+            at += layout.count
+            if not done:
+                journal.drop(layout)
+
+    def await_device(self) -> None:
+        """Waits until `deadline`, without the lock. An interruption cancels any further wait."""
+        try:
+            for call in list(self.calls):
+                for number in call.numbers:
+                    while isinstance(number, Arriving) and not number.is_over():
+                        if monotonic() >= self.deadline:
+                            return
+                        sleep(EXIT_POLL_MS / 1000)
+        except BaseException:
+            self.deadline = 0.0
+            raise
+
+    def detach(self) -> None:
+        """Called in a forked child: the parent writes these calls."""
+        if self.calls:
+            never_free(self.calls)
+            self.calls = []
+
+    def _promise(self, more: int = 0) -> None:
+        self._journal.promise(more + sum(len(call.numbers) for call in self.calls))
 
     def _read(self, call: Call, until: float) -> None:
         names: List[str] = []
@@ -117,56 +168,4 @@ class Underway(Calls):
         if unfinished:
             self._journal.lose(unfinished, "device")
         for each in refused:
-            self._refuse(*each)
-
-    def _write(
-        self, shape: Shape, numbers: List[float], step: int, weight: Optional[float],
-        call: Optional[Call] = None,
-    ) -> None:
-        """`call`: it was on its way until now."""
-        if shape.best is not None:
-            self._shapes.bests.take(shape.best, numbers)
-        journal = self._journal
-        at = 0
-        for layout in shape.layouts:
-            part = numbers[at:at + layout.count]
-            if call is not None:
-                if journal.logged != call.begun.setdefault(at, journal.logged):
-                    at += layout.count
-                    continue
-                done = journal.put_late(layout, step, weight, part, call.time)
-            elif weight is None:
-                done = journal.put(layout, step, part)
-            else:
-                done = journal.put_weighted(layout, step, weight, part)
-            at += layout.count
-            if not done:
-                journal.drop(layout)
-
-    def _arrive(self) -> None:
-        """For who asks for the last values."""
-        def write() -> bool:
-            self._settle()
-            return True
-
-        if self._underway:
-            self._between("summary", None, write)
-
-    def _await_device(self) -> None:
-        """Before the end, and without the lock. Whoever interrupts it does not want to wait."""
-        try:
-            for call in list(self._underway):
-                for number in call.numbers:
-                    while isinstance(number, Arriving) and not number.is_over():
-                        if monotonic() >= self._wait_until:
-                            return
-                        sleep(EXIT_POLL_MS / 1000)
-        except BaseException:
-            self._wait_until = 0.0
-            raise
-
-    def _leave_underway(self) -> None:
-        """In a forked child: it is for the parent to write."""
-        if self._underway:
-            never_free(self._underway)
-            self._underway = []
+            self._recorder.refuse(*each)

@@ -3,14 +3,17 @@
 After `end()`, init() begins the next run (job.py). A child that inherited its parent's rank logs into its
 parent's run, or, if it names an experiment of its own, into one of its own (child.py).
 """
+import copyreg
 import json
 import os
 import re
 import sys
 import threading
-from typing import Any, Callable, Dict, Mapping, NamedTuple, Optional, Sequence
+from typing import Any, Dict, Mapping, Optional, Sequence
 
+from .._base import active_run
 from .._base.bounded_io import read_aside
+from .._base.messages import say_line
 from .._base.process import read_facts
 from .._base.settings import read_settings
 from .._base.texts import as_utf8
@@ -31,24 +34,17 @@ from .agent import NATIVE_VARIABLES
 from .child import ChildRun
 from .config import Config
 from .opening import Say, Who, open_child, open_worker
-from .worker_run import say_line
+from .worker_run import WorkerRun
 
 OF_A_RUN = ("RANKZERO_RUN", "RANKZERO_MEETING", "RANKZERO_SUPERVISOR", "RANKZERO_HEAD")
 """What a supervisor tells its children of its run: void together."""
 NAMED = ("project", "name", "key", "group", "notes")
 """What init() may be given, and the launch may say otherwise."""
 
-
-class _Open(NamedTuple):
-    run: Run
-    options: str
-
-
-_open: Optional[_Open] = None
+_options = ""
+"""The arguments with which the open run was started, as JSON."""
 _warned = False
 _opening = threading.RLock()
-_heir: Optional[ChildRun] = None
-"""In a child process: its view of its parent's run."""
 
 
 def init(
@@ -79,7 +75,7 @@ def init(
     2^20. When no directory takes its journal, that is told on stderr, values are counted as lost, and every
     2 s it is tried again.
     """
-    global _open, _warned
+    global _options, _warned
     options: Dict[str, Any] = {
         "project": project, "name": name, "config": config, "key": key, "rank": rank,
         "world_size": world_size, "local_rank": local_rank, "capture": capture, "tags": tags, "group": group,
@@ -88,16 +84,17 @@ def init(
     given = _given(options)
     forks.check()
     with _opening:
-        if _open is not None:
-            if given not in (_open.options, _given({})) and not _warned:
+        run: Optional[Run] = active_run.opened
+        if run is not None:
+            if given not in (_options, _given({})) and not _warned:
                 _warned = True
-                say_line(_open.run.rank, "init() was called again with other arguments: they are ignored, as "
+                say_line(run.rank, "init() was called again with other arguments: they are ignored, as "
                          "the run is open already. Call run.end() first to begin another.")
-            return _open.run
+            return run
         run = _start(options)
         if config is not None:
             run._config = Config(config, run.params)
-        _open, _warned = _Open(run, given), False
+        _options, _warned, active_run.opened = given, False, run
         exit_hooks.at_fork(_forget)
         return run
 
@@ -105,20 +102,30 @@ def init(
 def current() -> Optional[Run]:
     """The open run of this process, or of its parent if that forked it; None: there is none."""
     forks.check()
-    return _heir if _open is None else _open.run
+    run: Optional[Run] = active_run.get()
+    return run
 
 
 def in_child(rank: int, world_size: int, local_rank: int, node: str) -> Run:
     """A run that was sent to another process: there it is the child's view of it, if that is a child."""
     forks.check()
     with _opening:
-        if _open is not None:
-            return _open.run
+        run: Optional[Run] = active_run.opened
+        if run is not None:
+            return run
         who = _who({}, Explicit())
         owner = parse_owner(who.env, who.facts)
         if owner is None or owner.pid == who.facts.pid:
             return SilentRun(rank, world_size, local_rank, node)
         return _child_of(who, owner, {})
+
+
+def _pickled(run: Run) -> Any:
+    return in_child, (run.rank, run.world_size, run.local_rank, run.node)
+
+
+for _kind in (WorkerRun, ChildRun, SilentRun):
+    copyreg.pickle(_kind, _pickled)
 
 
 def _given(options: Dict[str, Any]) -> str:
@@ -129,16 +136,15 @@ def _given(options: Dict[str, Any]) -> str:
 
 
 def _close() -> None:
-    global _open, _heir
-    _open = _heir = None
+    active_run.opened = active_run.inherited = None
     exit_hooks.watch(None)
 
 
 def _forget(run: Optional[Run]) -> Optional[Run]:
     """In a forked child, where another thread may have been opening: its view of its parent's run."""
-    global _open, _opening, _heir
+    global _opening
     _opening = threading.RLock()
-    _open = None
+    active_run.opened = None
     select_run.forget()
     parent = os.getppid()
 
@@ -148,10 +154,12 @@ def _forget(run: Optional[Run]) -> Optional[Run]:
         owner = parse_owner(who.env, who.facts._replace(pid=parent))
         return SilentRun(0, 1, 0, "") if owner is None else open_child(who, owner, {})
 
+    heir: Optional[Run] = active_run.inherited
     if run is not None:
-        _heir = ChildRun(run.rank, run.world_size, run.local_rank, run.node, begin, _close)
-        _heir._parent, _heir._config = run, Config(run._config, _heir.params)
-    return _heir
+        heir = ChildRun(run.rank, run.world_size, run.local_rank, run.node, begin, _close)
+        heir._parent, heir._config = run, Config(run._config, heir.params)
+        active_run.inherited = heir
+    return heir
 
 
 def _start(options: Dict[str, Any]) -> Run:
@@ -199,10 +207,10 @@ def _has_its_rank(owner: Owner, identity: Identity) -> bool:
 
 def _child_of(who: Who, owner: Owner, options: Mapping[str, Any]) -> Run:
     """Opens nothing before it logs: a data loader imports the program again, and calls init(), too."""
-    global _heir
+    heir: Optional[Run] = active_run.inherited
     is_parents = not names_another(who.named, owner.named)
-    if is_parents and _heir is not None:
-        return _heir
+    if is_parents and heir is not None:
+        return heir
 
     def begin() -> Run:
         # A fork may have come since.
@@ -215,7 +223,7 @@ def _child_of(who: Who, owner: Owner, options: Mapping[str, Any]) -> Run:
 
     child = ChildRun(owner.rank, owner.world_size, owner.local_rank, who.node, begin, _close)
     if is_parents:
-        _heir = child
+        active_run.inherited = child
     return child
 
 

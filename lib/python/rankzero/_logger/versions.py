@@ -7,16 +7,12 @@ import json
 import os
 import re
 from time import monotonic, sleep
-from typing import TYPE_CHECKING, Any, Callable, Dict, Iterable, Mapping, Optional, Tuple
+from typing import Any, Callable, Dict, Iterable, Mapping, Optional, Tuple
 
 from .._base.limits import ARTIFACT_ERROR_CHARS_MAX, ARTIFACT_NAME_CHARS_MAX, ARTIFACT_WAIT_MS
-from .._base.texts import as_native
-from .._media.assets import described, keep, path_of, referred
-
-if TYPE_CHECKING:
-    from ..types import Run
-from .._base.texts import as_utf8
+from .._base.texts import as_native, as_utf8
 from .._base.values import step_of
+from .._media.assets import described, keep, path_of, referred
 
 URI = re.compile(r"[a-zA-Z][a-zA-Z0-9+.-]*:/")
 ODD = re.compile(r"[:@\\\x00-\x1f\x7f-\x9f]")
@@ -119,7 +115,9 @@ def failed_body(name: Any, step: Any, error: str) -> Optional[Dict[str, Any]]:
     return {"failed": {"name": name[:ARTIFACT_NAME_CHARS_MAX], "step": number, "error": error}}
 
 
-def use_body(run: "Run", directory: str, reference: Any) -> Tuple[Dict[str, Any], Optional[str]]:
+def use_body(
+    project_of: Callable[[], Optional[str]], directory: str, reference: Any
+) -> Tuple[Dict[str, Any], Optional[str]]:
     """Which version that is now, and where its files are; of a URI, where this machine has them."""
     if not isinstance(reference, str):
         raise ValueError("a reference must be a str, as digits:latest or s3://bucket/key")
@@ -127,9 +125,8 @@ def use_body(run: "Run", directory: str, reference: Any) -> Tuple[Dict[str, Any]
         path = path_of(reference) if reference.startswith("file:") else None
         return {"use": reference}, path
     from .._reader.frames import ask_json  # Trainers start without it.
-    from .projects import project_of
 
-    project = project_of(run)
+    project = project_of()
     scope = [] if project is None else ["--project=%s" % as_native(project)]
     found = ask_json(["--what", "use", "--dir", directory, *scope, "--", as_native(reference)])
     body = {"use": reference, "version": found["version"], "digest": found["digest"]}

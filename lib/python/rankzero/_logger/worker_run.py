@@ -1,171 +1,103 @@
-"""The life of a run in a worker: its thread, its end, the wait for what is not delivered yet.
+"""The implementation of `Run` that writes to a journal.
 
-In: a journal, who we are, who looks after the agent. Out: the public Run. Invariants: the thread never keeps
-the process alive; no signal but SIGTERM is handled (sigterm.py), and the agent finds a killed worker's tail
-in the journal; end() waits for nobody but a device that still computes the last values, the exit of the
-process for the exit timeout at most, and not under a live supervisor. In a forked child all calls go to the
-child's own view of the run (`_heir`).
+log() is here, because the C writer is a method of the run and shares fields with it (`RunState`). Everything
+else is delegated:
+
+- `Recorder` serializes writes across threads, signal handlers and nested calls, and counts refused values.
+- `PendingValues` holds values that a device is still computing.
+- `Attachments` records parameters, text, files, histograms and metadata.
+- `Lifecycle` runs the background thread and ends the run.
+
+No method waits for another process or raises because of its arguments. In a forked child, every call goes to
+the child's own view of the run (`_heir`).
 """
 import functools
 import os
-import signal
-import sys
-import threading
 from time import monotonic, sleep
-from typing import Any, Callable, Dict, NamedTuple, Optional, TypeVar, cast
+from typing import (
+    TYPE_CHECKING,
+    Any,
+    Callable,
+    Dict,
+    Iterable,
+    List,
+    Mapping,
+    Optional,
+    Sequence,
+    Tuple,
+    TypeVar,
+    cast,
+)
 
 from .._base.format import Kind
-from .._base.limits import EXIT_POLL_MS, ID_WAIT_MS, LOGGER_TICK_MS
+from .._base.limits import EXIT_POLL_MS, ID_WAIT_MS, STEP_MAX
+from .._base.values import is_name, items_of, number_of, step_of
 from .._journal import forks
-from .._journal.writer import Journal, now_ms
-from ..types import Run
-from . import sigterm
+from .._journal.forks import unforked
+from .._journal.layouts import Layout
+from .._journal.native import RunState, writer
+from .._journal.writer import Journal
+from ..types import REDUCES, Run
 from .agent import AgentKeeper
-from .capture import Capture
-from .flush import Delivery, wait_later
-from .pending_values import FOR_EVER
-from .pod import PodNews
-from .recorder import Recorder
-from .summary import Summary
+from .arguments import LOG_TAKES, forgiving, sort_out
+from .attachments import Attachments
+from .device import Arriving, begin
+from .lifecycle import Lifecycle, RunFacts
+from .pending_values import Call, PendingValues
+from .recorder import Recorder, sets_busy
+from .shapes import Shapes
+from .steps import next_step, take
+from .summary import BESTS, Summary
+from .versions import Artifact
 
-MESSAGE_LENGTH_MAX = 2000
-LOOKS_AT_DEVICE = 4
-"""A second: as often as the agent reads the journal."""
-
-
-class RunFacts(NamedTuple):
-    rank: int
-    world_size: int
-    local_rank: int
-    node: str
-    dir: str
-    """Parent of the run directories."""
-    run: Optional[str]
-    """From the environment; the agent may tell it later."""
-    open: Dict[str, Any]
-    """The first record."""
-    described: Dict[str, Any]
-    """Group, notes and tags, in a record of their own; {}: there are none."""
-    exit_timeout_ms: int
-    is_pod: bool
-    """No launcher started the ranks (Origin.pod)."""
-    is_supervised: Callable[[], bool]
-    """Whether a live supervisor waits for us, so that we need not."""
-    on_end: Callable[[int], None]
-    """Called once, when the run is over for this process, with its exit status."""
+Method = TypeVar("Method", bound=Callable[..., Any])
 
 
-def say_line(rank: Optional[int], line: str) -> None:
-    """One line on stderr, past sys.stderr; a closed or full stderr is not our user's problem."""
-    who = "" if rank is None else "rank %d: " % rank
-    try:
-        os.write(2, ("rankzero: %s%s\n" % (who, line)).encode("utf-8", "replace"))
-    except OSError:
-        pass  # Nowhere left to say it.
-
-
-def describe(error: BaseException) -> Dict[str, str]:
-    """Type and message of an exception; looking at it may raise."""
-    try:
-        message = str(error)
-    except Exception:
-        message = ""
-    return {"type": type(error).__name__[:200], "message": message[:MESSAGE_LENGTH_MAX]}
-
-
-def exit_of(error: Optional[BaseException]) -> int:
-    """The exit status that a process gets from an exception which nobody catches."""
-    if error is None:
-        return 0
-    if isinstance(error, KeyboardInterrupt):
-        return 130
-    if not isinstance(error, SystemExit):
-        return 1
-    if error.code is None:
-        return 0
-    return error.code & 255 if isinstance(error.code, int) else 1
-
-
-def _is_running() -> bool:
-    """Whether the main module is still running below this call; in exit handlers it is not."""
-    frame = sys._getframe()
-    while frame.f_back is not None:
-        frame = frame.f_back
-    return frame.f_code.co_name == "<module>"
-
-
-Call = TypeVar("Call", bound=Callable[..., Any])
-
-
-def _or_heir(call: Call) -> Call:
-    """The call of a run that a fork took along goes to the child's own view of it."""
-    @functools.wraps(call)
-    def either(self: "WorkerRun", /, *args: Any, **kwargs: Any) -> Any:
+def _fork_aware(method: Method) -> Method:
+    """In a forked child, redirects the call to the child's view of the run."""
+    @functools.wraps(method)
+    def call(self: "WorkerRun", /, *args: Any, **kwargs: Any) -> Any:
         forks.check()
         if self._heir is None:
-            return call(self, *args, **kwargs)
-        return getattr(self._heir, call.__name__)(*args, **kwargs)
+            return method(self, *args, **kwargs)
+        return getattr(self._heir, method.__name__)(*args, **kwargs)
 
-    return cast(Call, either)
+    return cast(Method, call)
 
 
-class WorkerRun(Recorder):
-    _auto: Any = None
-    """What a loop of PyTorch tells by itself."""
+def _public(method: Method) -> Method:
+    """Makes a method fork-aware, and makes it warn about wrong arguments instead of raising."""
+    return _fork_aware(forgiving(method))
+
+
+class WorkerRun(Run, RunState):
     _heir: Optional[Run] = None
-    """Of a forked child; log() asks for it in `_log_elsewhere`, so that it costs nobody else anything."""
+    """Set in a forked child. log() looks at it only on its slow path."""
 
-    params = _or_heir(Recorder.params)
-    text = _or_heir(Recorder.text)
-    asset = _or_heir(Recorder.asset)
-    artifact = _or_heir(Recorder.artifact)
-    use = _or_heir(Recorder.use)
-    histogram = _or_heir(Recorder.histogram)
-    confusion = _or_heir(Recorder.confusion)
-    html = _or_heir(Recorder.html)
-    other = _or_heir(Recorder.other)
-    tags = _or_heir(Recorder.tags)
-    name = _or_heir(Recorder.name)
-    define = _or_heir(Recorder.define)
-    resume = _or_heir(Recorder.resume)
-    _assign = _or_heir(Recorder._assign)
-
-    def __init__(self, facts: RunFacts, journal: Journal, keeper: AgentKeeper, capture: bool) -> None:
-        super().__init__(journal, facts.dir)
-        self._begin = [(Kind.open, facts.open)]
-        if facts.described:
-            self._begin.append((Kind.facts, facts.described))
-        self._write_report()
+    def __init__(self, facts: RunFacts, journal: Journal, keeper: AgentKeeper) -> None:
         self.rank = facts.rank
         self.world_size = facts.world_size
         self.local_rank = facts.local_rank
         self.node = facts.node
+        self._dir = facts.dir
         self._named = tuple((what, facts.open[what]) for what in ("project", "name") if what in facts.open)
-        self._facts = facts
-        self._keeper = keeper
         self._may_wait = True
-        """For the run id, once: a loop that reads it is not held up at each turn."""
-        self._pid = os.getpid()
-        self._exit: Optional[int] = None
-        """As a hook saw it: the status that this process is about to leave with."""
-        self._error: Optional[Dict[str, str]] = None
-        # What is being handled around init() says nothing about the end: `except ImportError: train()`.
-        self._handled_before = sys.exc_info()[1]
-        self._ending = False
-        self._stop = threading.Event()
-        # A supervisor says it in our place.
-        self._pod = PodNews(journal, self._say) if facts.is_pod and not facts.is_supervised() else None
-        self._capture = Capture(self._stream) if capture else None
-        self._thread = threading.Thread(target=self._live, name="rankzero", daemon=True)
-        forks.start_thread(self._thread.start)
+        """`id` waits only once, so that a loop that reads it is not held up at each turn."""
+        self._step = -1
+        self._layouts: List[Layout] = []
+        self._shapes = shapes = Shapes(self._add_layout)
+        self._known = shapes.single
+        self._recorder = recorder = Recorder(self, journal, facts.rank)
+        self._pending = PendingValues(recorder, shapes)
+        self._attachments = Attachments(recorder, facts.dir)
+        self._lifecycle = Lifecycle(facts, keeper, recorder, shapes, self._pending, self._attachments)
 
     @property
     def id(self) -> Optional[str]:
         until = monotonic() + ID_WAIT_MS / 1000
         while self._known_id() is None and self._may_wait:
-            is_over = self._ended or self._silent or monotonic() > until
-            # No command: nobody will ever tell it.
-            if is_over or not self._keeper.can_deliver:
+            # Without the rankzero command, no agent will ever report the ID.
+            if not self._recorder.is_open or monotonic() > until or not self._lifecycle.keeper.can_deliver:
                 self._may_wait = False
             else:
                 sleep(EXIT_POLL_MS / 1000)
@@ -174,168 +106,255 @@ class WorkerRun(Recorder):
     @property
     def dir(self) -> Optional[str]:
         run = self.id
-        return None if run is None else os.path.join(self._facts.dir, run)
+        return None if run is None else os.path.join(self._dir, run)
 
     @property
     def summary(self) -> Summary:
         forks.check()
         if self._heir is not None:
             return self._heir.summary
-        return Summary(self._layouts, self._shapes.bests, self._arrive, self._assigned, self._assign)
+        assigned = self._attachments.assigned
+        return Summary(self._layouts, self._shapes.bests, self._pending.flush, assigned, self._assign)
 
-    def _known_id(self) -> Optional[str]:
-        return self._journal.run_id() or self._facts.run
+    # --- metrics
 
-    def _state(self) -> str:
-        return "ended" if self._ended else "live" if self._heir is None else self._heir._state()
+    @sets_busy
+    def log(
+        self, values: Optional[Mapping[str, Any]] = None, /, *more: Any, step: Optional[int] = None,
+        weight: Optional[float] = None, **odd: Any
+    ) -> None:
+        # The signature accepts any arguments, so that no call raises a TypeError.
+        if not unforked[0]:
+            forks.check()
+        recorder = self._recorder
+        with recorder.lock:
+            if self._busy:
+                call = functools.partial(self._log_any, values, more, step, weight, odd)
+                return recorder.nest(call, values)
+            self._busy = True
+            try:
+                if len(more) == 1 and step is None:
+                    step, more = more[0], ()
+                # The fast path: a dict with known names and plain numbers, and a plain step or none.
+                if type(values) is dict and weight is None and not more and not odd:
+                    shape = self._known.get(tuple(values))
+                    if shape is not None and (step is None or (type(step) is int and 0 <= step <= STEP_MAX)):
+                        numbers = values.values()
+                        for number in numbers:
+                            kind = number.__class__
+                            if kind is float or (kind is int and -STEP_MAX <= number <= STEP_MAX):
+                                continue
+                            if kind is not bool:
+                                break
+                        else:
+                            if step is None:
+                                step = next_step(shape.spans, self._step)
+                            else:
+                                take(shape.spans, step)
+                            self._step = step
+                            if shape.best is not None:
+                                self._shapes.bests.take(shape.best, tuple(numbers))
+                            if not self._journal.put(shape.layout, step, numbers):
+                                self._journal.drop(shape.layout)
+                            return None
+                self._log_any(values, more, step, weight, odd)
+            except BaseException as error:
+                recorder.recover(error, values)
+            finally:
+                try:
+                    if self._nested:
+                        recorder.run_nested()
+                finally:
+                    self._busy = False
 
-    def _log_elsewhere(self, *args: Any, **kwargs: Any) -> None:
-        if self._heir is not None:
-            self._heir.log(*args, **kwargs)
+    _log = log
+    """The C writer handles the usual call itself, and passes all others to this."""
+    if not TYPE_CHECKING and writer is not None:
+        log = writer.RunState.log
 
-    @_or_heir
+    def _log_any(self, values: Any, more: Sequence[Any], step: Any, weight: Any, odd: Dict[str, Any]) -> None:
+        """The slow path: checks each value, and writes as many records as the call needs."""
+        recorder = self._recorder
+        if recorder.detached:
+            if self._heir is not None:
+                self._heir.log(values, *more, step=step, weight=weight, **odd)
+            return None
+        if more or odd:
+            values, step, weight = self._bind(values, more, step, weight, odd)
+        if recorder.ended:
+            return recorder.refuse_late(values)
+        items = items_of(values)
+        if items is None:
+            return recorder.refuse("values", "", values)
+        if step is not None:
+            number = step_of(step)
+            if number is None:
+                return recorder.refuse_each("step", items, step)
+            self._step = step = number
+        if weight is not None:
+            weight = self._weight_of(weight)
+        names: List[str] = []
+        numbers: List[Any] = []
+        waits = False
+        for name, value in items:
+            taken, cause = begin(value)
+            if taken is None:
+                recorder.refuse(cause, name, value)
+            elif not is_name(name):
+                recorder.refuse("name", name, value)
+            elif not self._shapes.admit(name):
+                recorder.refuse("names", name, value)
+            else:
+                names.append(name)
+                numbers.append(taken)
+                waits = waits or isinstance(taken, Arriving)
+        if names:
+            self._put(names, numbers, step, weight, waits)
+
+    def _bind(
+        self, values: Any, more: Sequence[Any], step: Any, weight: Any, odd: Mapping[str, Any]
+    ) -> Tuple[Any, Any, Any]:
+        """Returns values, step and weight of a call with unusual or surplus arguments."""
+        named = dict(odd)
+        if values is None:
+            values = named.pop("values", None)
+        named.update({name: each for name, each in (("step", step), ("weight", weight)) if each is not None})
+        taken, unknown = sort_out(LOG_TAKES, [values, *more], named)
+        if unknown:
+            self._recorder.misused("log", LOG_TAKES, unknown)
+        return taken["values"], taken.get("step"), taken.get("weight")
+
+    def _weight_of(self, weight: Any) -> float:
+        number, cause = number_of(weight)
+        if number is not None and 0 < number < float("inf"):
+            return float(number)
+        self._recorder.refusals.note("partial weight" if cause == "partial" else "weight", weight)
+        return 1.0
+
+    def _put(
+        self, names: List[str], numbers: List[Any], step: Optional[int], weight: Optional[float], waits: bool
+    ) -> None:
+        shape = self._shapes.of(tuple(names))
+        if step is None:
+            self._step = step = next_step(shape.spans, self._step)
+        else:
+            take(shape.spans, step)
+        if self._known is not self._shapes.single:
+            self._pending.make_way(names, step)
+        if waits:
+            self._pending.hold(Call(names, numbers, step, weight))
+        else:
+            self._pending.write(shape, numbers, step, weight)
+
+    def _add_layout(self, layout: Layout) -> None:
+        self._layouts.append(layout)
+        self._journal.define(layout)
+
+    @_public
+    def define(self, metric: str, reduce: Optional[str] = None, best: Optional[str] = None) -> None:
+        def write() -> bool:
+            body = {"metric": metric, "reduce": reduce or (None if best else "mean"), "best": best or None}
+            if not is_name(metric) or body["reduce"] not in (None, *REDUCES) or best not in (None, *BESTS):
+                return False
+            self._pending.settle()
+            if best is not None:
+                self._shapes.define_best(metric, best)
+            given = {name: each for name, each in body.items() if each is not None}
+            return self._recorder.payload(Kind.define, given)
+
+        self._recorder.submit("define", metric, write)
+
+    @_public
+    def resume(self, step: int) -> None:
+        def write() -> bool:
+            number = step_of(step)
+            if number is None:
+                return False
+            self._pending.settle()
+            self._step = number
+            self._shapes.steps.rewind(number)
+            self._attachments.steps.rewind(number)
+            return self._recorder.payload(Kind.resume, {"step": number})
+
+        self._recorder.submit("resume", step, write)
+
+    # --- everything else
+
+    @_public
+    def params(self, values: Mapping[str, Any]) -> None:
+        self._attachments.params(values)
+
+    @_public
+    def text(self, line: str) -> None:
+        self._attachments.text(line)
+
+    @_public
+    def asset(
+        self, source: Any, name: Optional[str] = None, type: str = "asset", step: Optional[int] = None,
+        metadata: Optional[Mapping[str, Any]] = None,
+    ) -> None:
+        self._attachments.asset(source, name, type, step, metadata)
+
+    @_public
+    def artifact(
+        self, name: str = "", path: Any = None, type: str = "model", step: Optional[int] = None,
+        aliases: Iterable[str] = (), metadata: Optional[Mapping[str, Any]] = None,
+        sharded: Optional[bool] = None, policy: str = "mutable",
+    ) -> Artifact:
+        return self._attachments.artifact(
+            name, path, type, step, aliases, metadata, sharded, policy, lambda: self.dir
+        )
+
+    @_public
+    def use(self, reference: str = "") -> Optional[str]:
+        from .projects import project_of
+
+        return self._attachments.use(reference, lambda: project_of(self))
+
+    @_public
+    def histogram(self, name: str, values: Any, step: Optional[int] = None) -> None:
+        from .._media.histogram import histogram_of
+
+        self._attachments.counts("histogram", name, step, lambda: histogram_of(values))
+
+    @_public
+    def confusion(
+        self, name: str, actual: Any, predicted: Any = None, labels: Optional[Sequence[Any]] = None,
+        step: Optional[int] = None,
+    ) -> None:
+        from .._media.confusion import confusion_of
+
+        self._attachments.counts("confusion", name, step, lambda: confusion_of(actual, predicted, labels))
+
+    @_public
+    def html(self, text: str) -> None:
+        self.asset(text.encode("utf-8", "replace") if isinstance(text, str) else None, "html", "html")
+
+    @_public
+    def other(self, key: str, value: Any) -> None:
+        self._attachments.facts("other", lambda: {"others": {key: value}})
+
+    @_public
+    def tags(self, tags: Iterable[str]) -> None:
+        self._attachments.facts("tags", lambda: {"tags": [tags] if isinstance(tags, str) else list(tags)})
+
+    @_public
+    def name(self, text: str) -> None:
+        self._attachments.facts("name", lambda: {"name": text})
+
+    @_fork_aware
     def end(self) -> None:
-        """See Run. With an exception on its way (`finally: run.end()`) the status is failed."""
-        error = sys.exc_info()[1]
-        if error is self._handled_before or isinstance(error, KeyboardInterrupt):
-            error = None
-        if error is None and _is_running():
-            # A sys.exit() that was called before has been caught: the program goes on.
-            self._exit = None
-        self._leave(error)
+        self._lifecycle.end()
 
-    # --- how it ends, from _logger/exit_hooks.py
-
-    def _note(self, exit: Optional[int], error: Optional[BaseException]) -> None:
-        """What a hook saw. An exception in a thread (exit None) leaves the status of the process open."""
-        if exit is not None:
-            self._exit = exit
-        if error is not None:
-            self._error = describe(error)
+    @_fork_aware
+    def _assign(self, key: str, value: Any) -> None:
+        self._attachments.assign(key, value)
 
     def _leave(self, error: Optional[BaseException]) -> None:
-        """Ends with the exception that is on its way; one that a sys.exit(1) stands for tells more."""
-        exit = exit_of(error)
-        if exit != 0 and error is not None:
-            cause = error.__context__ if isinstance(error, SystemExit) else error
-            self._note(exit, cause)
-        self._finish()
+        self._lifecycle.leave(error)
 
-    def _finish(self, at_exit: bool = False) -> None:
-        """Idempotent; from any thread, and in the middle of any call: then that call writes the end.
+    def _known_id(self) -> Optional[str]:
+        return self._journal.run_id() or self._lifecycle.facts.run
 
-        At exit no call of this thread is on its way any more, whatever an exception may have left.
-        """
-        if self._silent or os.getpid() != self._pid:
-            return
-        if self._auto is not None and not self._ending:
-            self._auto.flush(self)
-        self._journal.look(last=True)
-        if self._wait_until == FOR_EVER:
-            self._wait_until = monotonic() + self._facts.exit_timeout_ms / 1000
-        try:
-            self._await_device()
-        except BaseException:
-            if not at_exit:
-                raise
-        with self._lock:
-            if self._busy and not at_exit and self._is_nested():
-                return self._nested.append(self._finish_now)
-            if self._ending:
-                return
-            self._say_end()
-        self._leave_journal()
-
-    def _terminate(self) -> None:
-        """After SIGTERM. The lock is never released: a log() that returned after the end would be lost."""
-        if self._lock.acquire(timeout=self._facts.exit_timeout_ms / 1000 / 2):
-            # The device may be blocked in a collective with a rank that is gone.
-            self._wait_until = min(self._wait_until, monotonic() + LOGGER_TICK_MS / 1000)
-            self._finish(at_exit=True)
-
-    def _finish_now(self) -> None:
-        if not self._ending:
-            self._say_end()
-            self._leave_journal()
-
-    def _say_end(self) -> None:
-        self._ending = True
-        self._stop.set()
-        if self._capture is not None:
-            self._capture.close()
-        if sigterm.is_received():
-            self._exit = 128 + signal.SIGTERM
-            return self._write_end(self._exit, None, "SIGTERM")
-        exit = 0 if self._exit is None else self._exit
-        if exit == 0 and self._error is not None:
-            exit = 1
-        self._write_end(exit, self._error if exit != 0 else None)
-
-    def _leave_journal(self) -> None:
-        """Not within the lock: a log() of another thread, late as it is, waits for nobody."""
-        self._tell()
-        journal = self._journal
-        last = journal.seq()
-        if self._pod is not None:
-            self._pod.look()
-        if journal.path and not self._facts.is_supervised():
-            wait_later(Delivery(
-                journal.path, last, self._keeper, self._facts.exit_timeout_ms / 1000, self._say, self._pod,
-                self.local_rank == 0, self._facts.dir, self._last_artifact,
-            ), self._exit or 0)
-        elif self._pod is not None:
-            self._pod.end()
-        with self._lock:
-            journal.close()
-        self._facts.on_end(0 if self._exit is None else self._exit)
-
-    def _say(self, line: str) -> None:
-        say_line(self.rank, line)
-
-    # --- its thread
-
-    def _live(self) -> None:
-        """Looks after the agent at once and then every second; none of it is in log()."""
-        while not self._silent and not self._ending:
-            try:
-                self._keeper.look(now_ms())
-                self._look_at_training()
-                if self._pause():
-                    return
-                self._journal.look()
-                self._report()
-                self._tell()
-                if self._pod is not None and not self._ending:
-                    self._pod.look()
-            except Exception as error:
-                say_line(self.rank, "its thread failed and goes on: %r" % error)
-
-    def _pause(self) -> bool:
-        """A second, in which what comes from a device is written soon after. True: the run is over."""
-        parts = LOOKS_AT_DEVICE if self._has_device else 1
-        for _ in range(parts):
-            if self._stop.wait(LOGGER_TICK_MS / 1000 / parts):
-                return True
-            if self._underway and self._has_arrived():
-                self._report()
-        return False
-
-    def _look_at_training(self) -> None:
-        if "torch" in sys.modules:
-            from . import autolog  # Most of it is of no use without torch.
-
-            self._auto = autolog.look()
-
-    def _tell(self) -> None:
-        for line in self._told():
-            say_line(self.rank, line)
-
-    def _on_late(self) -> None:
-        self._tell()
-
-    def _silence(self) -> None:
-        if self._capture is not None:
-            self._capture.forget()
-        if self._auto is not None:
-            self._auto.leave()
-        super()._silence()
+    def _state(self) -> str:
+        return "ended" if self._recorder.ended else "live" if self._heir is None else self._heir._state()

@@ -11,7 +11,7 @@ from typing import Any, Dict, Iterator, List, NamedTuple, Optional, Sequence, Tu
 from .._base.dtensor import is_dtensor, is_sharded, local_shard, whole
 from .._base.limits import HISTOGRAM_BINS_MAX
 from .._base.values import number_of
-from .._compat.shims import say_once
+from .._base.messages import say_once
 
 PIECE = 1 << 18
 """Values that are counted at a time: 2 MiB as doubles, which a cache holds."""

@@ -8,7 +8,7 @@ import sys
 from typing import Any, List, NamedTuple, Optional, Sequence, Tuple
 
 from .._base.dtensor import whole
-from .._compat.shims import say_once
+from .._base.messages import say_once
 
 CHANNELS = (1, 3, 4)
 GRID_COLUMNS = 8

@@ -1,0 +1,29 @@
+"""Warnings on stderr."""
+
+import os
+import threading
+from typing import Optional, Set
+
+from . import active_run
+
+_told: Set[str] = set()
+_lock = threading.Lock()
+
+
+def say_line(rank: Optional[int], line: str) -> None:
+    """Writes one line to file descriptor 2, bypassing `sys.stderr`, which may be captured."""
+    who = "" if rank is None else "rank %d: " % rank
+    try:  # noqa: SIM105 (importing contextlib would slow down start-up)
+        os.write(2, ("rankzero: %s%s\n" % (who, line)).encode("utf-8", "replace"))
+    except OSError:
+        pass  # A closed or full stderr must not stop training.
+
+
+def say_once(tracker: str, what: str, why: str) -> None:
+    """Warns once per process about the call or value `what`."""
+    with _lock:
+        if (tracker + what) in _told:
+            return
+        _told.add(tracker + what)
+    line = "%s: %s: %s. Training continues; this warning is shown once." % (tracker, what, why)
+    say_line(getattr(active_run.get(), "rank", None), line)
