@@ -120,7 +120,7 @@ for step, loss, _ in loop.train(0, 1, steps=40):
     if step % 10 == 0: run.log({"at": step}, step=1000 + step)
 run.end()
 second = rankzero.init()
-while second._auto is None: pass
+while second._lifecycle.autolog is None: pass
 for step, loss, _ in loop.train(0, 1, steps=5): second.log({"loss": loss}, step=step)
 `
 

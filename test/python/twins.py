@@ -55,6 +55,7 @@ def play(case):
     facts = RunFacts(0, 1, 0, "node", sys.argv[1], None, {}, {}, 0, False, lambda: True, lambda exit: None)
     # Its lifecycle is not started, so no thread writes between the statements.
     run = Counting(facts, journal, None)
+    run._recorder.print_warnings = lambda: None
     scope = {"run": run, "Scalar": Scalar, "drain": lambda: drain(journal)}
     times, states, in_c = [], [], 0
     for i, statement in enumerate(case["statements"]):

@@ -9,6 +9,7 @@ next. Nested dicts become names with a `/`.
 
 import atexit
 import os
+import sys
 from functools import partial
 from typing import Any, Callable, Dict, Mapping, Optional, Sequence, Tuple
 
@@ -409,9 +410,9 @@ def login(*_: Any, **__: Any) -> bool:
 def __getattr__(name: str) -> Any:
     """Calls of the open run, such as watch() and save(): they do nothing where there is none."""
     if name == "integration":
-        from ._wandb_submodules import submodule
+        from ._compat.wandb.submodules import submodule
 
-        return submodule("wandb.integration")
+        return submodule("wandb.integration", sys.modules[__name__])
     if name.startswith("_") or not hasattr(Run, name):
         return missing("wandb", name)
     return (lambda *_, **__: None) if run is None else getattr(run, name)

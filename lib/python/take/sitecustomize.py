@@ -34,7 +34,8 @@ class Taker(importlib.abc.MetaPathFinder, importlib.abc.Loader):
     def exec_module(self, module):
         name = module.__name__
         if name.startswith("wandb."):
-            return importlib.import_module("rankzero._wandb_submodules").fill(module)
+            ours = importlib.import_module("rankzero.wandb")
+            return importlib.import_module("rankzero._compat.wandb.submodules").fill(module, ours)
         self._busy = True
         try:
             ours = importlib.import_module("rankzero.%s" % self._tracker)

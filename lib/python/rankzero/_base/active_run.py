@@ -1,4 +1,4 @@
-"""The active run of this process. Only _logger/start.py sets it; it is here so that all layers can read it."""
+"""The active run of this process. Only _logger/start.py sets it; every layer may read it."""
 
 from typing import Any
 

@@ -147,11 +147,11 @@ class Attachments:
             if not is_name(name):
                 raise ValueError("a name must be a str of 1 to 1,024 characters")
             if step is not None and number is None:
-                raise ValueError("its step must be a whole number from 0 to 2^53-1")
+                raise ValueError("its step must be an integer from 0 to 2^53-1")
             if recorder.is_open:
                 counts = make()
                 if len(json_bytes(counts)) > PAYLOAD_BYTES_MAX - NAME_BYTES_MAX:
-                    raise ValueError("it has too many classes for a record of 1 MiB")
+                    raise ValueError("too many classes: the matrix exceeds the record limit of 1 MiB")
         except Exception as error:
             self._fail(what, error, name)
             return

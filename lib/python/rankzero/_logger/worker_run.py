@@ -176,8 +176,9 @@ class WorkerRun(Run, RunState):
         """The slow path: checks each value, and writes as many records as the call needs."""
         recorder = self._recorder
         if recorder.detached:
-            if self._heir is not None:
-                self._heir.log(values, *more, step=step, weight=weight, **odd)
+            heir: Any = self._heir
+            if heir is not None:
+                heir.log(values, *more, step=step, weight=weight, **odd)
             return None
         if more or odd:
             values, step, weight = self._bind(values, more, step, weight, odd)

@@ -10,8 +10,8 @@ from typing import Any, Dict, Iterator, List, NamedTuple, Optional, Sequence, Tu
 
 from .._base.dtensor import is_dtensor, is_sharded, local_shard, whole
 from .._base.limits import HISTOGRAM_BINS_MAX
-from .._base.values import number_of
 from .._base.messages import say_once
+from .._base.values import number_of
 
 PIECE = 1 << 18
 """Values that are counted at a time: 2 MiB as doubles, which a cache holds."""

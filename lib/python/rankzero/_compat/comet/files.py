@@ -7,7 +7,7 @@ import threading
 from typing import Any, Callable, Dict, List, Optional, Sequence, Set, TypeVar, cast
 
 from ..._base.interrupts import is_foreign
-from ..._logger.worker_run import say_line
+from ..._base.messages import say_line
 from ..._media import convert as made
 from ...types import Run
 from .names import ConfusionMatrix

@@ -1,7 +1,7 @@
 """What scripts and frameworks import from below wandb, for `rankzero run --take wandb`:
 `from wandb.integration.keras import WandbMetricsLogger`.
 
-In: modules that are being imported. Out: wandb's own integrations (_compat/wandb/integrations.py), and what
+In: modules that are being imported. Out: wandb's own integrations (integrations.py), and what
 rankzero.wandb has. Invariant: no import fails; what is missing says so when it is called.
 """
 
@@ -10,17 +10,16 @@ from importlib import import_module
 from types import ModuleType
 from typing import Any, Dict
 
-from . import wandb
-from ._compat.shims import Missing, missing
-from ._compat.wandb.integrations import FRAMEWORKS, fallback_callback, framework_of, load_installed
-from ._compat.wandb.names import Error, errors, telemetry, util
+from ..shims import Missing, missing
+from .integrations import FRAMEWORKS, fallback_callback, framework_of, load_installed
+from .names import Error, errors, telemetry, util
 
 SOME: Dict[str, Any] = {"errors": errors, "telemetry": telemetry, "util": util}
 """Modules with contents of their own; whoever imports one puts it into the place of ours."""
 
 
-def fill(module: ModuleType) -> None:
-    """`module`: a new one, whose name begins with `wandb.`."""
+def fill(module: ModuleType, wandb: ModuleType) -> None:
+    """`module`: a new one, whose name begins with `wandb.`. `wandb`: the module rankzero.wandb."""
     if sys.modules.get(module.__name__) is module and load_installed(module):
         return
     path = module.__name__
@@ -32,7 +31,7 @@ def fill(module: ModuleType) -> None:
         if name == "telemetry":
             return telemetry
         if last == "integration" and name in FRAMEWORKS:
-            return submodule("%s.%s" % (path, name))
+            return submodule("%s.%s" % (path, name), wandb)
         callback = fallback_callback(framework_of(path), name)
         if callback is not None:
             return callback
@@ -48,12 +47,12 @@ def fill(module: ModuleType) -> None:
     vars(module).update(__path__=[], __getattr__=get)
 
 
-def submodule(name: str) -> ModuleType:
+def submodule(name: str, wandb: ModuleType) -> ModuleType:
     """The module `name` below wandb, for scripts that reach it as an attribute."""
     if sys.modules.get("wandb") is wandb:
         return import_module(name)
     module = ModuleType(name)
-    fill(module)
+    fill(module, wandb)
     return module
 
 
