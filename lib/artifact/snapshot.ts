@@ -70,8 +70,8 @@ export function takeSnapshot(path: string, options: SnapshotOptions): Snapshot {
         return { snapshot: id, ...skipped }
       } catch (error) {
         if (!(error instanceof NoSpaceError) && errnoOf(error) === '') throw error
-        warn(`no snapshot of ${path} was taken: ${messageOf(error)}. Falling back to policy "immutable": `
-          + 'do not change or delete the files until wait() returns, or there will be no version')
+        warn(`cannot take a snapshot of ${path}: ${messageOf(error)}. Falling back to policy "immutable": `
+          + 'do not change or delete the files until wait() returns, or no version is created')
         removeQuietly(directory)
         makeDirectory(parent, directory)
       }

@@ -36,14 +36,14 @@ class Missing:
         return False
 
     def __repr__(self) -> str:
-        return "<%s: not in rankzero>" % self._name
+        return "<%s: not supported by rankzero>" % self._name
 
 
 def missing(tracker: str, name: str) -> Missing:
     """For `__getattr__` of a stand-in."""
     if name.startswith("__"):
         raise AttributeError(name)
-    say_once(tracker, name, "it is not in rankzero, and does nothing")
+    say_once(tracker, name, "it is not supported by rankzero and does nothing")
     return Missing("%s.%s" % (tracker, name))
 
 

@@ -23,8 +23,8 @@ def log(*given: Any, **named: Any) -> None:
         return run.log(*given, **named)
     if not _told:
         _told = True
-        say_line(None, "log() was called while no run is open: nothing is recorded. Call rankzero.init() "
-                 "first, and rankzero.end() last.")
+        say_line(None, "log() was called with no active run, so nothing is recorded. "
+                 "Call it after rankzero.init() and before rankzero.end().")
 
 
 def end() -> None:

@@ -181,7 +181,7 @@ def _config_of(config: Any, say: Say) -> Optional[Dict[str, Any]]:
     reasons: List[str] = []
     copy = plain(config, reasons.append)
     if not isinstance(copy, dict):
-        say("init(config=) is not a dict that can be read: it is left out. Pass a dict.")
+        say("init(config=) is not a readable dict, so the config is not logged. Pass a dict.")
         return None
     excess = len(json_bytes(copy)) - CONFIG_BYTES_MAX
     if excess > 0:
@@ -191,9 +191,10 @@ def _config_of(config: Any, say: Say) -> Optional[Dict[str, Any]]:
             if excess > 0 and saved > 0:
                 copy[name] = TOO_LARGE
                 excess -= saved
-                reasons.append("'%s' does not fit into the %d bytes of a config" % (name, CONFIG_BYTES_MAX))
+                reasons.append("'%s' exceeds the config size limit of %d bytes" % (name, CONFIG_BYTES_MAX))
     if excess > 0:
-        say("init(config=) takes more than %d bytes: it is left out. Pass parts of it to run.params."
+        say("init(config=) is larger than %d bytes, so the config is not logged. "
+            "Log it in parts with run.params()."
             % CONFIG_BYTES_MAX)
         return None
     for why in list(dict.fromkeys(reasons))[:TOLD_MAX]:
@@ -212,5 +213,6 @@ def _tags_of(given: Any, say: Say) -> List[str]:
     tags = plain([] if given is None else [given] if isinstance(given, str) else given)
     if isinstance(tags, list) and is_facts({"tags": tags}) and len(json_bytes(tags)) <= RECORD_BYTES_MAX // 2:
         return tags
-    say("init(tags=) is no list of up to %d texts: they are left out. Pass a list of str." % TAGS_MAX)
+    say("init(tags=) is not a list of at most %d strings, so the tags are ignored. Pass a list of str."
+        % TAGS_MAX)
     return []

@@ -88,8 +88,8 @@ def init(
         if run is not None:
             if given not in (_options, _given({})) and not _warned:
                 _warned = True
-                say_line(run.rank, "init() was called again with other arguments: they are ignored, as "
-                         "the run is open already. Call run.end() first to begin another.")
+                say_line(run.rank, "init() was called again with different arguments, which are ignored "
+                         "because a run is already active. Call run.end() first to start a new run.")
             return run
         run = _start(options)
         if config is not None:
@@ -217,8 +217,8 @@ def _child_of(who: Who, owner: Owner, options: Mapping[str, Any]) -> Run:
         me = who if who.facts.pid == os.getpid() else _who(options, Explicit())
         if is_parents:
             return open_child(me, owner, options)
-        me.say("this program names another experiment than the one that started it, so it has a run of its "
-                "own.")
+        me.say("this process specifies a different run than its parent process, "
+               "so it logs to a separate run.")
         return _begin(me, select_run.program_of(me.env, me.facts, owner, me.named), options)
 
     child = ChildRun(owner.rank, owner.world_size, owner.local_rank, who.node, begin, _close)
@@ -233,14 +233,15 @@ def _begin(who: Who, place: select_run.Where, options: Mapping[str, Any]) -> Run
         env = {name: value for name, value in env.items() if name not in select_run.OF_FIRST_RUN}
     settings = read_settings({name: options[name] for name in NAMED}, env, say)
     if settings.overruled and env.get("RANKZERO_RANK", "0") == "0":
-        say("%s from init(): under rankzero run, flags and environment decide."
+        say("%s from init(): under rankzero run, flags and environment variables take precedence."
             % "; ".join(settings.overruled))
     if place.alone:
-        say("nothing says which run this rank of %d belongs to, so it is a run of its own. Start the ranks "
-            "with rankzero run, or set MASTER_ADDR and MASTER_PORT for all of them." % identity.world_size)
+        say("cannot determine which run this rank belongs to (world size %d), "
+            "so it logs to a separate run. Start the ranks with rankzero run, "
+            "or set MASTER_ADDR and MASTER_PORT for all of them." % identity.world_size)
     if place.came_before:
-        say("another process of this rank has logged into this run and ended it: values of the same steps "
-            "replace each other. To give each its own run, name them: init(name=…).")
+        say("another process with this rank already logged to this run and ended it, so values at the "
+            "same step overwrite each other. For separate runs, give each process a name: init(name=…).")
     if identity.source != ARGUMENT:
         _tell_too_large(identity, say)
     if identity.rank == 0 and identity.source != ARGUMENT:
@@ -259,14 +260,15 @@ def _forget_ended_run(env: Dict[str, str], directory: str, say: Say) -> None:
     if not run:
         return
     if re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9._-]{0,127}", run) is None:
-        why = "that is not a run id"
+        why = "that is not a valid run ID"
     elif is_supervised(env):
         return  # It has not ended, and its directory need not be asked.
     elif _has_ended(os.path.join(directory, run, "status.json")):
         why = "that run has ended"
     else:
         return
-    say("RANKZERO_RUN is '%s', but %s: it is ignored and a new run begins. Unset RANKZERO_RUN."
+    say("RANKZERO_RUN is '%s', but %s. Ignoring it and starting a new run; "
+        "unset RANKZERO_RUN to avoid this warning."
         % (run[:128], why))
     for name in OF_A_RUN:
         env.pop(name, None)
@@ -284,16 +286,18 @@ def _tell_conflicts(identity: Identity, say: Say) -> None:
     if not identity.conflicts:
         return
     others = "; ".join(
-        "%s (%s) say %d of %d" % (", ".join(claim.variables), claim.source, claim.rank, claim.world_size)
+        "%s (%s) indicate rank %d of %d"
+        % (", ".join(claim.variables), claim.source, claim.rank, claim.world_size)
         for claim in identity.conflicts
     )
-    say("rank %d of %d is from %s; %s. If that is wrong, pass rank and world_size to init(); rankzero doctor "
-        "shows more." % (identity.rank, identity.world_size, identity.source, others))
+    say("using rank %d of %d from %s, but %s. If that is wrong, pass rank and world_size to init(); "
+        "run rankzero doctor for details." % (identity.rank, identity.world_size, identity.source, others))
 
 
 def _tell_too_large(identity: Identity, say: Say) -> None:
     """Nobody would take such a rank: the aggregator refuses it, and with it the agent of its whole node."""
     for rejected in identity.rejected:
         if rejected.why.startswith(TOO_LARGE):
-            say("%s: %s: ignored, so this is rank %d of %d. Correct that, or pass rank and world_size to "
-                "init()." % (rejected.source, rejected.why, identity.rank, identity.world_size))
+            say("%s: %s. These variables are ignored, so this is rank %d of %d. "
+                "Correct them, or pass rank and world_size to init()."
+                % (rejected.source, rejected.why, identity.rank, identity.world_size))

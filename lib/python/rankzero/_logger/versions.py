@@ -81,7 +81,8 @@ def why_no_name(name: Any) -> Optional[str]:
         return "its name must have 1 to %d characters" % ARTIFACT_NAME_CHARS_MAX
     parts = name.split("/")
     if ODD.search(name) or any(part in ("", ".", "..") or part != part.strip() for part in parts):
-        return "the name %r has one of : @ \\ or a control character, or an empty part, or . or .." % name
+        return ("invalid name %r: it must not contain a colon, @, a backslash or a control character, "
+                "and no path segment may be empty, . or .." % name)
     return None
 
 
@@ -120,7 +121,7 @@ def use_body(
 ) -> Tuple[Dict[str, Any], Optional[str]]:
     """Which version that is now, and where its files are; of a URI, where this machine has them."""
     if not isinstance(reference, str):
-        raise ValueError("a reference must be a str, as digits:latest or s3://bucket/key")
+        raise ValueError("the reference must be a str, such as digits:latest or s3://bucket/key")
     if URI.match(reference):
         path = path_of(reference) if reference.startswith("file:") else None
         return {"use": reference}, path
@@ -139,9 +140,9 @@ def _placed(directory: str, name: str, source: Any) -> Dict[str, Any]:
     if isinstance(source, (str, os.PathLike)):
         path = os.path.abspath(os.fsdecode(source))
         if not os.path.exists(path):
-            raise ValueError("%s: there is no %s" % (name, path))
+            raise ValueError("%s: %s does not exist" % (name, path))
         return {"path": path}
     if isinstance(source, Mapping) and isinstance(source.get("uri"), str):
         uri = source["uri"]
         return {"uri": uri, **referred(uri, source.get("size"), source.get("sha256"), hashes=False)}
-    raise ValueError("%s: it is not a path, bytes or {'uri': …}" % name)
+    raise ValueError("%s: the source must be a path, bytes or {'uri': …}" % name)
