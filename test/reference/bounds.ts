@@ -251,8 +251,8 @@ export function boundsPage(): string {
     'command. A row that begins with `…` is a case of the row above.',
     '',
     'Names that begin with `RANKZERO_` are [settings](settings.md); the others are constants in the source.',
-    'A process cannot interrupt its own read of a hung disk, so rankzero probes disks in a subprocess that it',
-    'can abandon.',
+    'A process cannot interrupt its own read of a hung disk, so rankzero probes disks in a subprocess that',
+    'it can abandon.',
     ...PARTS.flatMap(({ title, rows }) => [
       '',
       `## ${title}`,
