@@ -110,7 +110,7 @@ print(json.dumps([
       [['get', 'net:7', '--out', join(dir, 'x')], EXIT.noSuchRun, 'net has versions 1, 2'],
       [['alias', 'net:1', 'latest'], EXIT.usage, 'reserved for the newest'],
       [['tag', 'net:1', 'ok'], EXIT.usage, 'KEY=VALUE'],
-      [['gc', '--keep', 'net: lst 5'], EXIT.usage, 'none of: last 5'],
+      [['gc', '--keep', 'net: lst 5'], EXIT.usage, 'valid examples: last 5'],
     ]
     for (const [words, status, why] of wrong) {
       const done = await ask(dir, ...words)

@@ -75,7 +75,8 @@ describe('an audit', () => {
     const edited = new MemoryLedger()
     edited.list.push(...desk.ledger.list.filter((entry) =>
       entry.type === 'batch' || (entry.body as { origin?: { rank: number } }).origin?.rank !== 1))
-    expect(audit(edited).problems.join()).toContain(`instance ${list[1].instance}: 4 batches`)
+    expect(audit(edited).problems.join())
+      .toContain(`instance ${list[1].instance}: the ledger has 4 batches`)
   })
 
   test('books what the owner lost and what an agent skipped, and still balances', () => {
