@@ -20,11 +20,11 @@ import { addSettings, typedSettings } from './options/setting-options.ts'
 import { commandSources } from './options/sources.ts'
 
 export const runSubcommand = (exit: Exit): Command => addSettings(command('run'))
-  .summary('run a training command and collect the logs of all its ranks in one run')
+  .summary('Run a training command and collect the logs of all its ranks in one run')
   .description('Run COMMAND, or N copies of it, and collect what all ranks log in one run.')
   .usage('[options] -- COMMAND...')
   .passThroughOptions()
-  .argument('<COMMAND...>', 'the training command and its arguments')
+  .argument('<COMMAND...>', 'The training command and its arguments')
   .addHelpText('after', `
 Every option can also be set with a variable RANKZERO_<OPTION>, for example RANKZERO_EXIT_TIMEOUT.
 The first line on stderr is "rankzero: run <id> <directory>". After COMMAND exits, rankzero reports

@@ -6,11 +6,14 @@ import { SECTIONS, SETTING_NAMES, type SettingName } from '../../config/settings
 /** Every command has them. */
 export const SHARED = ['dir', 'config'] as const satisfies SettingName[]
 
+const capitalized = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1)
+
 /** With the variable that says the same. */
 export function addShared(command: Command): Command {
   for (const name of SHARED) {
     const { flag, help, env } = settingOf(name)
-    command.option(flag!, `${help} (env: ${env[0]}, default: ${shownDefault(name).replace(/,.*/, '')})`)
+    const usual = shownDefault(name).replace(/,.*/, '')
+    command.option(flag!, `${capitalized(help)} (env: ${env[0]}, default: ${usual})`)
   }
   return command
 }
@@ -29,12 +32,13 @@ export function addSettings(command: Command): Command {
 function optionsOf(name: SettingName): Option[] {
   const { flag, no, help, shown } = settingOf(name)
   if (flag === undefined) return []
-  if (flag.startsWith('--no-')) return [new Option(flag, no)]
+  if (flag.startsWith('--no-')) return [new Option(flag, capitalized(no ?? help))]
   // What depends on other things is told by the page of settings.
   const usual = shown === undefined ? shownDefault(name) : 'none'
   const told = ['none', 'no'].includes(usual) ? '' : ` (default: ${usual})`
-  const more = no === undefined ? [] : [new Option(flag.replace(/^--([\w-]+).*/, '--no-$1'), no)]
-  return [new Option(flag, `${help}${told}`), ...more]
+  const negated = flag.replace(/^--([\w-]+).*/, '--no-$1')
+  const more = no === undefined ? [] : [new Option(negated, capitalized(no))]
+  return [new Option(flag, `${capitalized(help)}${told}`), ...more]
 }
 
 /** What was typed, by the names of settings; commander has a value for options that were not, too. */
