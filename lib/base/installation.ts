@@ -34,7 +34,7 @@ export function installation(path = ownFile('.')): Installation {
   const { version, installedBy } = manifestIn(path)
   if (installedBy === 'pip') return { by: 'pip', path, ...ofPip(version) }
   // Sources are in no package.
-  if (existsSync(join(path, 'lib', 'base', 'package.ts'))) return { by: 'checkout', path, ...ofCheckout(path) }
+  if (existsSync(join(path, 'lib/base/package.ts'))) return { by: 'checkout', path, ...ofCheckout(path) }
   return { by: 'npm', path, ...ofNpm(path) }
 }
 

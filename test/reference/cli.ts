@@ -30,7 +30,7 @@ export function cliPage(all: readonly Help[]): string {
   return [
     '# Command line',
     '',
-    'This page is generated from the output of `--help`. To update it, run `npx vitest run test/reference -u`.',
+    'This page is generated from `--help` output. To update it, run `npx vitest run test/reference -u`.',
     '[Settings](settings.md) lists the matching environment variables and defaults, and [Errors](errors.md)',
     'lists the exit statuses.',
     '',
