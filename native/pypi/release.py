@@ -77,7 +77,7 @@ def versions(root: str) -> Dict[str, str]:
         with open(os.path.join(root, path), encoding="utf-8") as file:
             return file.read()
 
-    client = "lib/python/rankzero/__init__.py"
+    client = "lib/python/rankzero/_base/version.py"
     match = re.search(r'^__version__ = "(.*)"$', read(client), re.MULTILINE)
     return {
         "package-lock.json": json.loads(read("package-lock.json"))["packages"][""]["version"],

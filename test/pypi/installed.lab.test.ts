@@ -149,7 +149,7 @@ it('a client of another version is told apart, and what it logs arrives', async 
   begin()
   stop()
   execFileSync('cp', ['-r', join(site, 'rankzero'), place.root])
-  const init = join(place.root, 'rankzero/__init__.py')
+  const init = join(place.root, 'rankzero/_base/version.py')
   writeFileSync(init, readFileSync(init, 'utf8').replace(/^__version__ = .*$/m, '__version__ = "99.1.0"'))
   const ended = await start(['rankzero', 'run', '--', 'python', 'train.py'], { PYTHONPATH: place.root }).ended
   expect(ended.stderr).toMatch(/the Python client is rankzero 99\.1\.0 .*, but the command is 0\./)

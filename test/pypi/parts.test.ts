@@ -23,7 +23,7 @@ describe('a release', () => {
     const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as { version: string }
     const code = `from pypi.release import ROOT, versions\nprint(json.dumps(versions(ROOT)))`
     const versions = python<Record<string, string>>([NATIVE], code)
-    expect(Object.keys(versions)).toContain('lib/python/rankzero/__init__.py')
+    expect(Object.keys(versions)).toContain('lib/python/rankzero/_base/version.py')
     expect(new Set(Object.values(versions))).toEqual(new Set([version]))
   })
 
@@ -40,12 +40,12 @@ describe('a release', () => {
     const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { version: string }
     git(root, 'tag', `v${version}`)
     expect(check()).toEqual([0, ''])
-    const client = join(root, 'lib/python/rankzero/__init__.py')
+    const client = join(root, 'lib/python/rankzero/_base/version.py')
     writeFileSync(client, readFileSync(client, 'utf8').replace(`"${version}"`, '"9.9.9"'))
     const [status, said] = check()
     expect(status).toBe(1)
-    expect(said).toContain(`__init__.py has version 9.9.9, package.json has ${version}`)
-    expect(said).toMatch(/changes that are not committed: M lib.python.rankzero.__init__\.py/)
+    expect(said).toContain(`version.py has version 9.9.9, package.json has ${version}`)
+    expect(said).toMatch(/changes that are not committed: M lib.python.rankzero._base.version\.py/)
   })
 })
 

@@ -1,22 +1,20 @@
-"""One experiment, every rank: the Python client of rankzero. Standard library only.
+"""The Python client of rankzero, a metrics logger for distributed training.
 
     import rankzero
     run = rankzero.init(project="digits", config={"lr": 0.1})
     run.log({"loss": loss}, step=step)
     run.end()
 
-`rankzero.log()`, `rankzero.end()` and `rankzero.run` are those of the open run, wherever it was begun.
+`rankzero.log()`, `rankzero.end()` and `rankzero.run` refer to the active run of this process.
 
-In: what every worker process logs. Out: a journal in shared memory (docs/reference/journal.md), which the
-node's agent delivers. Invariants: log() waits for no other process and raises nothing because of what it
-is given; what it returned from survives the death of this process. It opens no socket.
+Each process writes to a journal in shared memory, which the node's agent delivers. The client uses only the
+standard library and opens no socket.
 """
-__version__ = "0.1.0"
-
 import sys
 from types import ModuleType
 from typing import TYPE_CHECKING, Any, List, Mapping, Optional, Union
 
+from ._base.version import __version__ as __version__
 from ._logger import current, start as _start
 from ._logger.start import init
 from .errors import RankzeroError
@@ -31,7 +29,7 @@ if TYPE_CHECKING:
 __all__ = ["RankzeroError", "Run", "artifacts", "end", "init", "log", "read", "runs"]
 
 run: Optional[Run]
-"""The open run of this process; None before init() and after its end."""
+"""The active run of this process, or None before `init()` and after `end()`."""
 
 
 def __getattr__(name: str) -> Any:
@@ -41,34 +39,43 @@ def __getattr__(name: str) -> Any:
 
 
 def __dir__() -> List[str]:
-    return sorted({*globals(), "run"})
+    return sorted([*__all__, "run", *(name for name in globals() if name.startswith("__"))])
 
 
 def log(
     values: Optional[Mapping[str, Any]] = None, /, *more: Any, step: Optional[int] = None,
     weight: Optional[float] = None, **odd: Any
 ) -> None:
-    """Logs into the open run, as its log() does. Without one it says once what to do, and raises nothing."""
+    """Logs metrics to the active run, like `Run.log`. Without an active run, it warns once and does nothing.
+
+    Args:
+        values: Metric names and their values.
+        *more: `step` and `weight`, if they are passed by position.
+        step: The training step. Inferred by default.
+        weight: The weight of these values in the mean over ranks.
+        **odd: Unknown arguments, which are ignored with a warning.
+    """
     current.log(values, *more, step=step, weight=weight, **odd)
 
 
 def end() -> None:
-    """Ends the open run, if there is one: see Run.end."""
+    """Ends the active run, if there is one, like `Run.end`."""
     current.end()
 
 
-# What reads is imported when somebody reads: trainers start without it.
+# The readers are imported lazily, so that training scripts start without them.
 
 def read(
     run: Union[str, "os.PathLike[str]"] = "latest", dir: Optional[Union[str, "os.PathLike[str]"]] = None
 ) -> "RunReader":
-    """What a run has told so far, live or ended.
+    """Opens a live or finished run for reading.
 
-    `run`: run id, its beginning or end if no other run has the same, a run directory, or `latest`. `dir`:
-    parent of the run directories; default is RANKZERO_DIR, else ./rankzero.
+    Args:
+        run: A run ID, a unique prefix or suffix of one, a run directory, or `latest`.
+        dir: The parent of the run directories. Defaults to `RANKZERO_DIR`, or else `./rankzero`.
 
-    Raises RankzeroError when there is no such run, when this user may not read it, and when the rankzero
-    command, which reads it, is not found.
+    Raises:
+        RankzeroError: The run does not exist or is not readable, or the `rankzero` command is not found.
     """
     from .reading import read_run
 
@@ -76,7 +83,14 @@ def read(
 
 
 def runs(dir: Optional[Union[str, "os.PathLike[str]"]] = None) -> "Runs":
-    """The runs below `dir`, the newest last. Raises RankzeroError as read() does; of no runs, too."""
+    """Lists the runs in a directory, oldest first.
+
+    Args:
+        dir: The parent of the run directories. Defaults to `RANKZERO_DIR`, or else `./rankzero`.
+
+    Raises:
+        RankzeroError: There are no runs, they are not readable, or the `rankzero` command is not found.
+    """
     from .reading import list_runs
 
     return list_runs(dir)
@@ -85,11 +99,12 @@ def runs(dir: Optional[Union[str, "os.PathLike[str]"]] = None) -> "Runs":
 def artifacts(
     dir: Optional[Union[str, "os.PathLike[str]"]] = None, project: Optional[str] = None
 ) -> "Artifacts":
-    """Versions of models and data sets: `artifacts().get("net:production", "model")`.
+    """Opens the artifact registry: `artifacts().get("net:production", "model")`.
 
-    `dir`: parent of the run directories; default is RANKZERO_DIR, else ./rankzero. `project`: where a bare
-    name is looked up first, and the only project that `gc` cleans; default is that of the open run, else the
-    setting `project`.
+    Args:
+        dir: The parent of the run directories. Defaults to `RANKZERO_DIR`, or else `./rankzero`.
+        project: The project in which unqualified names are looked up first, and the only one that `gc`
+            cleans. Defaults to the project of the active run, or else the `project` setting.
     """
     from ._logger.projects import project_of
     from ._reader.registry import Artifacts
@@ -109,5 +124,6 @@ def _former_module(name: str) -> Any:
 # replace the function above; one that is in sys.modules already does not.
 sys.modules[__name__ + ".artifacts"] = ModuleType(__name__ + ".artifacts")
 vars(sys.modules[__name__ + ".artifacts"])["__getattr__"] = _former_module
-# Checkpoints of earlier versions unpickle their run through `rankzero.start.in_child`.
+# Pickled runs, in checkpoints for example, name `rankzero.start.in_child`. That name must never change.
+_start.in_child.__module__ = __name__ + ".start"
 sys.modules[__name__ + ".start"] = _start

@@ -8,6 +8,7 @@ from importlib.util import find_spec, module_from_spec, spec_from_file_location
 from typing import List, Mapping, Optional
 
 from ..errors import RankzeroError
+from .version import __version__
 
 HERE = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 INSTALLED = "rankzero_command"
@@ -39,8 +40,6 @@ def other_version(cli: Optional[List[str]]) -> Optional[str]:
 
     Versions that differ in their last number understand each other.
     """
-    from .. import __version__
-
     package = os.path.join(os.path.dirname(cli[-1]), "..", "..", "package.json") if cli else ""
     try:
         with open(package, encoding="utf-8") as file:

@@ -9,7 +9,7 @@ from importlib.machinery import ExtensionFileLoader, ModuleSpec
 from typing import TYPE_CHECKING, Any, Callable, Dict, List, Tuple
 from zlib import crc32
 
-from .. import __version__
+from .._base.version import __version__
 
 INTERFACE = 2
 """As in writer.c. It tells a stale binary in a checkout, where the version stays the same."""
