@@ -16,7 +16,15 @@ __all__ = ["RankzeroTracker"]
 
 
 class RankzeroTracker(GeneralTracker):  # type: ignore[misc]
-    """`project` and `init`: what rankzero.init() takes."""
+    """A tracker for Hugging Face Accelerate: `Accelerator(log_with=RankzeroTracker("digits"))`.
+
+    Accelerate calls trackers on the main process only. The run is active on every rank, so use
+    `rankzero.log()` for per-rank values.
+
+    Args:
+        project: The project that the run belongs to.
+        **init: Further arguments for `rankzero.init()`.
+    """
 
     name = "rankzero"
     requires_logging_directory = False

@@ -1,8 +1,14 @@
-"""The one exception that init() raises."""
+"""The exception that `init()` and the readers raise."""
 
 
 class RankzeroError(ValueError):
-    """A mistake of the caller: what is wrong (value and place), and what to do about it."""
+    """An error with a code and a suggested fix. A subclass of `ValueError`.
+
+    Attributes:
+        code: The error code, such as `USAGE` or `NOT_FOUND`.
+        message: What failed.
+        remedy: How to fix it.
+    """
 
     def __init__(self, code: str, message: str, remedy: str) -> None:
         super().__init__("%s. %s" % (message, remedy))

@@ -15,7 +15,14 @@ __all__ = ["RankzeroCallback"]
 
 
 class RankzeroCallback(keras.callbacks.Callback):  # type: ignore[misc]
-    """`batches`: whether each batch is logged, too. `init`: what rankzero.init() takes."""
+    """A callback for Keras 3: `model.fit(..., callbacks=[RankzeroCallback(project="digits")])`.
+
+    It logs the running means of Keras after each batch, and the results of each epoch as `epoch/...`.
+
+    Args:
+        batches: Whether to log after each batch as well as after each epoch.
+        **init: Arguments for `rankzero.init()`, such as `project` and `name`.
+    """
 
     async_safe = True
     """Else each batch would wait for the device."""

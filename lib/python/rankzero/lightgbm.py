@@ -11,7 +11,13 @@ OF_NETWORK = ("local_listen_port", "machines", "num_machines", "time_out")
 
 
 def log_evaluation(**init: Any) -> Callable[[Any], None]:
-    """`init`: what rankzero.init() takes. Each worker has the metrics of its own data: all log."""
+    """Returns a callback for LightGBM: `lgb.train(..., callbacks=[log_evaluation()])`.
+
+    Each worker logs the metrics of its own data.
+
+    Args:
+        **init: Arguments for `rankzero.init()`, such as `project` and `name`.
+    """
 
     def log(env: Any) -> None:
         # Of `cv`, too: (data, metric, value, whether higher is better, deviation).

@@ -20,7 +20,13 @@ __all__ = ["RankzeroLogger"]
 
 
 class RankzeroLogger(Logger):  # type: ignore[misc]
-    """`init`: what rankzero.init() takes: project, name, tags, config …"""
+    """A logger for Lightning: `Trainer(logger=RankzeroLogger(project="digits"))`.
+
+    Every rank logs its own values, so `sync_dist` is not needed. `logger.experiment` is the `Run`.
+
+    Args:
+        **init: Arguments for `rankzero.init()`, such as `project` and `name`.
+    """
 
     def __init__(self, **init: Any) -> None:
         super().__init__()

@@ -1,8 +1,4 @@
-"""Reads runs, live or ended, through the command line of rankzero.
-
-In: a run and a directory, as the command line takes them. Out: what the run has told so far. Invariants: each
-call tells the present state; nothing is written, and no trainer waits for a reader.
-"""
+"""Reads live or finished runs through the `rankzero` command. Readers never write or block training."""
 import json
 import os
 from math import inf
@@ -31,19 +27,22 @@ COLUMNS_SHOWN = ("run", "state", "project", "name", "group", "ranks", "points", 
 
 
 class RunReader:
-    """One run, as far as it has told: read() and runs() make it."""
+    """A live or finished run, from `read()` or `runs()`. Each call returns current data.
+
+    Attributes:
+        id: The run ID.
+        dir: The run directory.
+    """
 
     def __init__(self, status: Dict[str, Any], read_at: float) -> None:
         self.id: str = status["run"]
-        """Run id."""
         self.dir: str = as_native(status["dir"])
-        """Run directory."""
         self._status = status
         self._read_at = read_at
 
     @property
     def status(self) -> Dict[str, Any]:
-        """What `rankzero status --json` prints: `state`, `status`, `ranks`, `failed`, …"""
+        """The output of `rankzero status --json`, with `state`, `status`, `ranks`, `failed` and more."""
         if monotonic() - self._read_at > STATUS_FRESH_S:
             self._status = ask_json(["--what", "status", "--", self.dir])
             self._read_at = monotonic()
@@ -51,12 +50,12 @@ class RunReader:
 
     @property
     def params(self) -> Dict[str, Any]:
-        """Values by name. Where ranks disagree it is the value of most; `status["params"]` has all."""
+        """The hyperparameters. Where ranks disagree, the most common value; `status["params"]` has all."""
         return {each["key"]: each["value"] for each in self.status["params"]}
 
     @property
     def metrics(self) -> List[str]:
-        """Names of the metrics."""
+        """The names of the metrics."""
         return [each["metric"] for each in self.status["metrics"]]
 
     @property
@@ -68,21 +67,25 @@ class RunReader:
 
     @property
     def group(self) -> Optional[str]:
-        """Group of runs that it belongs to, such as a sweep."""
+        """The group of the run, such as a sweep."""
         return self.status.get("group")
 
     @property
     def notes(self) -> Optional[str]:
+        """The description of the run."""
         return self.status.get("notes")
 
     @property
     def tags(self) -> List[str]:
+        """The tags of the run."""
         return list(self.status.get("tags") or [])
 
     @property
     def assets(self) -> List[Dict[str, Any]]:
-        """The newest 1,000, each with `name`, `type`, `step`, `size` (bytes), `sha256`, `uri` of a reference,
-        `host` and `rank` of who logged it first, and `path` of its content; None: that is on another host.
+        """The newest 1,000 assets.
+
+        Each has `name`, `type`, `step`, `size` in bytes, `sha256`, `uri` (for a reference), the `host` and
+        `rank` that logged it first, and its local `path`, which is None if the content is on another host.
         """
         newest = self.status.get("assets", {"newest": []})["newest"]
         return [{**asset, "path": self._path_of(asset["sha256"])} for asset in newest]
@@ -92,27 +95,46 @@ class RunReader:
         return path if sha256 and os.path.exists(path) else None
 
     def rows(self, metric: Optional[Metrics] = None) -> Table:
-        """Values merged over ranks, a row per metric and step, sorted by both.
+        """Returns one row of statistics over ranks per metric and step, sorted by both.
 
-        `metric`: default is all but `sys/*`, which the agents measure.
+        Args:
+            metric: A name, a glob in which `*` matches any characters, or a list of them.
+                Defaults to all but the system metrics, `sys/*`.
         """
         return ask_table(["--what", "rows", *_options(metric), "--", self.dir])
 
     def points(self, metric: Optional[Metrics] = None, rank: Optional[int] = None) -> Table:
-        """Every value that a rank has logged, sorted by metric, step and rank. `rank`: default is all."""
+        """Returns the values of individual ranks, sorted by metric, step and rank.
+
+        Args:
+            metric: The metrics, as in `rows`.
+            rank: Only this rank. Defaults to all ranks.
+        """
         return ask_table(["--what", "points", *_options(metric), *_of_rank(rank), "--", self.dir])
 
     def texts(self, rank: Optional[int] = None) -> Table:
-        """Lines that ranks have logged, as they arrived; `time` says when they were logged."""
+        """Returns the logged lines of text in order of arrival. The column `time` is when they were logged.
+
+        Args:
+            rank: Only this rank. Defaults to all ranks.
+        """
         return ask_table(["--what", "texts", *_of_rank(rank), "--", self.dir])
 
     def histograms(self, name: Optional[Metrics] = None) -> List[Histogram]:
-        """What run.histogram() was given, merged over ranks: one per name and step, sorted by both."""
+        """Returns one histogram per name and step, merged over ranks and sorted by both.
+
+        Args:
+            name: A name, a glob, or a list of them. Defaults to all.
+        """
         return [Histogram(**each) for each in ask_each(
             ["--what", "histograms", *_options(name), "--", self.dir])]
 
     def confusions(self, name: Optional[Metrics] = None) -> List[Confusion]:
-        """What run.confusion() was given, merged over ranks: one per name and step, sorted by both."""
+        """Returns one confusion matrix per name and step, merged over ranks and sorted by both.
+
+        Args:
+            name: A name, a glob, or a list of them. Defaults to all.
+        """
         return [Confusion(**each) for each in ask_each(
             ["--what", "confusions", *_options(name), "--", self.dir])]
 
@@ -125,7 +147,7 @@ class RunReader:
 
 
 class Runs(List[RunReader]):
-    """The runs of a directory, the newest last; as a data frame they have a row each."""
+    """A list of `RunReader`, oldest first. `runs()` returns it."""
 
     def __init__(self, summaries: List[Dict[str, Any]]) -> None:
         # A summary is less than a status.
@@ -138,15 +160,16 @@ class Runs(List[RunReader]):
                                          for summary in self._summaries])
 
     def to_pandas(self) -> Any:
-        """Columns are `run`, `state`, `status`, `project`, `name`, `group`, `ranks`, `startedAt` (ms since
-        1970), `durationMs`, each parameter as `params.lr`, the last value of each metric as `metrics.loss`,
-        the best one as `best.loss` where define() said what is best, and each value that was assigned to
-        `run.summary` as `summary.test/acc`.
+        """Returns a `pandas.DataFrame` with one row per run.
+
+        The columns are `run`, `state`, `status`, `project`, `name`, `group`, `ranks`, `startedAt` (Unix time
+        in ms) and `durationMs`, then hyperparameters (`params.lr`), last values (`metrics.loss`), best values
+        (`best.loss`) and values assigned to `run.summary` (`summary.test/acc`).
         """
         return library("pandas").DataFrame(list(map(_facts, self._summaries)))
 
     def to_polars(self) -> Any:
-        """The same columns as to_pandas()."""
+        """Returns a `polars.DataFrame` with the same columns as `to_pandas`."""
         rows = list(map(_facts, self._summaries))
         return library("polars").DataFrame(rows, infer_schema_length=None, strict=False)
 

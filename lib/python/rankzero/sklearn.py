@@ -15,7 +15,14 @@ __all__ = ["RankzeroCallback"]
 
 
 class RankzeroCallback:
-    """`init`: what rankzero.init() takes. `depth`: how far into the estimators inside; None: all."""
+    """A callback for scikit-learn 1.9: `search.set_callbacks(RankzeroCallback(project="digits"))`.
+
+    A search logs its results when it finishes, with one step per candidate.
+
+    Args:
+        depth: How many levels of nested estimators receive the callback. Defaults to all.
+        **init: Arguments for `rankzero.init()`, such as `project` and `name`.
+    """
 
     def __init__(self, depth: Optional[int] = None, **init: Any) -> None:
         self.max_propagation_depth = depth

@@ -19,7 +19,14 @@ LAST = ("train_runtime", "train_samples_per_second", "train_steps_per_second", "
 
 
 class RankzeroCallback(TrainerCallback):  # type: ignore[misc]
-    """`init`: what rankzero.init() takes. The name is `run_name` of the arguments, where they have one."""
+    """A callback for Transformers and TRL: `Trainer(callbacks=[RankzeroCallback()])`.
+
+    Values that the trainer has already reduced, such as the loss, are logged once; every rank logs its step
+    time. The run's name defaults to `run_name` of the training arguments.
+
+    Args:
+        **init: Arguments for `rankzero.init()`, such as `project` and `name`.
+    """
 
     def __init__(self, **init: Any) -> None:
         self._init = init

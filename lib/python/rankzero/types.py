@@ -1,4 +1,4 @@
-"""The public face of a run: what init() returns, with rules that hold for every kind of it."""
+"""The interface of a run. `_logger/worker_run.py` implements it."""
 import types
 from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Sequence, Tuple, Type, TypeVar
 
@@ -13,18 +13,23 @@ R = TypeVar("R", bound="Run")
 
 
 class Run:
-    """The session as one worker sees it.
+    """A run, as seen by one process. `init()` returns it, and a `with` block ends it on exit.
 
-    No method but `end` waits for another process, and none raises because of what it is given. All may be
-    called from any thread and from signal handlers. What a child process logs with the run of its parent is
-    of that run, and of the parent's rank.
+    Methods do not wait for other ranks, and warn on stderr instead of raising when an argument is invalid.
+    They are safe to call from any thread and from signal handlers. What a child process logs with its
+    parent's run counts for the parent's rank.
+
+    Attributes:
+        rank: The global rank of this process.
+        world_size: The number of ranks.
+        local_rank: The rank within this node.
+        node: The host name.
     """
 
     rank: int
     world_size: int
     local_rank: int
     node: str
-    """Host name."""
 
     _config: Optional[Config] = None
     _named: Tuple[Tuple[str, str], ...] = ()
@@ -32,68 +37,81 @@ class Run:
 
     @property
     def id(self) -> Optional[str]:
-        """Run id. Without `rankzero run` it is known about a second after init(): the first reading waits for
-        it, for 10 s at most. None: it is not known here.
+        """The run ID, or None if this process cannot learn it.
+
+        Without `rankzero run`, it is assigned about a second after `init()`. The first access waits for it,
+        for at most 10 s.
         """
         return self._known_id()
 
     @property
     def dir(self) -> Optional[str]:
-        """Run directory, on the node of the head. It is known when `id` is."""
+        """The run directory on the head node. Known when `id` is."""
         return None
 
     @property
     def config(self) -> Config:
-        """What init() was given as `config`; what is set in it is logged as parameters."""
+        """The `config` passed to `init()`. Values assigned to it are logged as hyperparameters."""
         if self._config is None:
             self._config = Config(None, self.params)
         return self._config
 
     @property
     def summary(self) -> Summary:
-        """The last value of each metric that this process logged, and in `best` the best ones.
-
-        `run.summary["test/acc"] = 0.93` stores a result with the run: anything that JSON can hold.
-        """
+        """The last value of each metric that this process logged. Assign to it to store a result."""
         return Summary()
 
     def log(
         self, values: Mapping[str, Any], step: Optional[int] = None, weight: Optional[float] = None
     ) -> None:
-        """Logs one value per metric; what it returned from survives the death of this process.
+        """Logs one value per metric. Once the call returns, the values survive a crash of this process.
 
-        `values`: numbers, booleans (0 and 1), and scalar arrays or tensors (anything with `item()`); others
-        are counted, told once and left out. `step`: training step, 0 to 2^53-1. Without it the call belongs
-        to the current step, that of the last call; where one of its metrics has a value there already, the
-        next step begins. The first step is 0, or that of `resume`. `weight`: of these values in the mean over
-        ranks, e.g. the samples of this batch. Other arguments are ignored and told once.
+        A PyTorch tensor on a GPU or a JAX array is recorded without waiting for the device, and is safe once
+        it has arrived. Values that are not numbers, and partial DTensors, are dropped, counted and reported
+        once. Unknown arguments are ignored with a warning.
 
-        Nested dicts are flattened: `{"val": {"loss": 1}}` logs `val/loss`. A tensor of PyTorch on a GPU and
-        an array of JAX are logged as they are now, and not waited for. A partial DTensor is refused.
+        Args:
+            values: Metric names and their values: numbers, booleans, or scalar arrays and tensors. Nested
+                dicts are flattened: `{"val": {"loss": 1}}` logs `val/loss`.
+            step: The training step, from 0 to 2^53-1. By default, the step of the previous call, or the next
+                step if one of these metrics already has a value there. The first step is 0, or the one
+                passed to `resume`.
+            weight: The weight of these values in the mean over ranks, such as the batch size. Defaults to 1.
         """
         raise NotImplementedError
 
     def params(self, values: Mapping[str, Any]) -> None:
-        """Parameters of the experiment; ranks that agree are shown as one."""
+        """Logs hyperparameters. Values on which the ranks agree are shown once.
+
+        Args:
+            values: Names and values, in any form that `init(config=)` accepts.
+        """
         raise NotImplementedError
 
     def text(self, line: str) -> None:
-        """One line of text; over about 1 MiB it is cut and marked."""
+        """Logs one line of text.
+
+        Args:
+            line: The text. Beyond about 1 MiB it is truncated and marked as such.
+        """
         raise NotImplementedError
 
     def asset(
         self, source: Any, name: Optional[str] = None, type: str = "asset", step: Optional[int] = None,
         metadata: Optional[Mapping[str, Any]] = None,
     ) -> None:
-        """A file, or other bytes, of the experiment.
+        """Attaches a file to the run. For versioned files, use `artifact`.
 
-        `source`: a path (str, os.PathLike), bytes, or a reference to what is elsewhere: a dict with `uri`,
-        and `size` (bytes) and `sha256` (hex) if they are known; of a `file:` URI they are read. `name`:
-        default is the file's, or the last part of the URI. `type`: to the tracker: `image`, `model-element` …
-        `step`: default is the current one, if log() was called. `metadata`: anything that JSON can say.
+        The file is copied before the call returns. If it is unreadable or changes during the copy, a warning
+        is printed. Identical assets from several ranks are stored once.
 
-        Takes as long as a copy of the file, and then it is safe here; what cannot be read, or changes
-        meanwhile, is told on stderr. Equal ones of several ranks are one.
+        Args:
+            source: A path, bytes, or a reference to external data: a dict with `uri`, and optionally `size`
+                in bytes and `sha256` in hex. For a `file:` URI, both are read from the file.
+            name: The name of the asset. Defaults to the file name, or the last part of the URI.
+            type: The asset type that trackers receive, such as `image` or `model-element`.
+            step: The training step. Defaults to the current step, if there is one.
+            metadata: Any JSON-serializable mapping.
         """
         raise NotImplementedError
 
@@ -101,10 +119,10 @@ class Run:
         """Logs an image.
 
         Args:
-            name: The name of the asset; the file extension is added.
+            name: The name of the asset. The file extension is added.
             data: A path, a Pillow image, a figure, or an array or tensor of shape (H, W), (C, H, W) or
                 (H, W, C) with 1, 3 or 4 channels. A batch becomes a grid. The value range is inferred.
-            step: The step; by default the current one.
+            step: The training step. Defaults to the current step.
             caption: Text that is shown with the image.
         """
         from ._media import media
@@ -113,7 +131,13 @@ class Run:
         self._show(name, ".png", "image", lambda: media.image_of(data), step, about)
 
     def figure(self, name: str, figure: Any, step: Optional[int] = None) -> None:
-        """Of matplotlib, as a picture; of plotly, as a page that one can move. Also SVG or HTML as text."""
+        """Logs a Matplotlib figure as an image, or a Plotly figure as an interactive HTML page.
+
+        Args:
+            name: The name of the asset. The file extension is added.
+            figure: The figure, or a string of SVG or HTML.
+            step: The training step. Defaults to the current step.
+        """
         from ._media import media
 
         if media.is_page(figure):
@@ -122,7 +146,14 @@ class Run:
             self.image(name, figure, step)
 
     def audio(self, name: str, data: Any, rate: int = 44_100, step: Optional[int] = None) -> None:
-        """A path, or samples: of 16 bits, or from -1 to 1. `rate`: samples a second."""
+        """Logs an audio clip.
+
+        Args:
+            name: The name of the asset. The file extension is added.
+            data: A path, or samples as 16-bit integers or as floats from -1 to 1.
+            rate: The sample rate in Hz.
+            step: The training step. Defaults to the current step.
+        """
         from ._media import media
 
         self._show(name, ".wav", "audio", lambda: media.audio_of(data, rate), step)
@@ -133,11 +164,11 @@ class Run:
         """Logs a table as CSV.
 
         Args:
-            name: The name of the asset; `.csv` is added.
+            name: The name of the asset. `.csv` is added.
             data: A data frame or Series (with its index), rows, a dict per row, a dict of columns, or the
                 path of a CSV or TSV file.
-            columns: The names of the columns of rows, or the keys to take from dicts.
-            step: The step; by default the current one.
+            columns: The column names for rows, or the keys to take from dicts.
+            step: The training step. Defaults to the current step.
         """
         from ._media import media
 
@@ -148,33 +179,50 @@ class Run:
         aliases: Iterable[str] = (), metadata: Optional[Mapping[str, Any]] = None,
         sharded: Optional[bool] = None, policy: str = "mutable",
     ) -> Artifact:
-        """A version of a model, a dataset or a checkpoint, from this rank or from all of them.
+        """Logs a new version of a model, dataset or checkpoint, from one rank or from all.
 
-        `path`: a file or a directory; also bytes, or a reference: a dict with `uri`, and `size` and `sha256`
-        if they are known. `step`: ranks that say the same name and step mean the same version. `aliases`:
-        names that point to it from now on. `sharded`: every rank gives a part; unset, the files tell, as
-        those of torch.distributed.checkpoint and DeepSpeed do.
+        Another process hashes and stores the files in the background.
 
-        `policy`: "mutable" takes a snapshot, so the files may be overwritten or deleted once the call
-        returns. "immutable" copies nothing in the call: a file that changes before it is stored is reported
-        and makes no version. Another process hashes and stores the files; `wait()` of the result tells when.
+        Args:
+            name: The name of the artifact. Its versions are addressed as `name:3`.
+            path: A file, a directory, bytes, or a reference: a dict with `uri`, and optionally `size` and
+                `sha256`.
+            type: The kind of artifact, such as `model` or `dataset`.
+            step: The training step. Ranks that pass the same name and step contribute to the same version.
+            aliases: Aliases to move to this version, such as `best`.
+            metadata: Any JSON-serializable mapping.
+            sharded: Whether every rank contributes a part. By default it is detected from the files, as for
+                `torch.distributed.checkpoint` and DeepSpeed.
+            policy: `"mutable"` takes a snapshot, so the files may be overwritten or deleted once the call
+                returns. `"immutable"` copies nothing during the call; a file that changes before it is stored
+                is reported, and no version is created.
+
+        Returns:
+            A handle whose `wait()` blocks until the version is stored.
         """
         raise NotImplementedError
 
     def use(self, reference: str) -> Optional[str]:
-        """Says what this run reads, and gives the directory with the files of a version.
+        """Records that this run reads an artifact version or a URI, and returns its local path.
 
-        `reference`: a version, as `digits:latest`, `digits:3` or `digits`, or a URI. The files are links
-        into the store, and can only be read. None: there is no such version, which is told on stderr, or the
-        URI is of another machine.
+        Args:
+            reference: A version, such as `digits`, `digits:3` or `digits:latest`, or a URI.
+
+        Returns:
+            A directory of read-only links into the store, or the path of a `file:` URI. None for a remote
+            URI, or, with a warning, if the version does not exist.
         """
         raise NotImplementedError
 
     def histogram(self, name: str, values: Any, step: Optional[int] = None) -> None:
-        """How values are distributed; those of all ranks are one histogram per step.
+        """Logs a histogram. The histograms of all ranks are merged into one per step.
 
-        `values`: a list, an array or a tensor, also several of them; or counts and edges, as
-        numpy.histogram() returns them. `step`: as in log(). Takes as long as the counting does.
+        The values are counted during the call.
+
+        Args:
+            name: The name of the histogram.
+            values: A list, array or tensor, several of them, or the `(counts, edges)` of `numpy.histogram`.
+            step: The training step, inferred as in `log`.
         """
         raise NotImplementedError
 
@@ -182,46 +230,75 @@ class Run:
         self, name: str, actual: Any, predicted: Any = None, labels: Optional[Sequence[Any]] = None,
         step: Optional[int] = None,
     ) -> None:
-        """Which classes are taken for which; those of all ranks are one matrix per step.
+        """Logs a confusion matrix. The matrices of all ranks are summed into one per step.
 
-        `actual`, `predicted`: the class of each sample, as a number or a word. Without `predicted`, `actual`
-        is a matrix whose rows are the actual classes. `labels`: names of the classes 0, 1, …; default is the
-        classes themselves. `step`: as in log().
+        Args:
+            name: The name of the matrix.
+            actual: The true class of each sample, as a number or a string. Without `predicted`, a matrix with
+                one row per true class.
+            predicted: The predicted class of each sample.
+            labels: Display names for the classes 0, 1 and so on. Defaults to the classes themselves.
+            step: The training step, inferred as in `log`.
         """
         raise NotImplementedError
 
     def html(self, text: str) -> None:
-        """The page of the experiment: the newest one holds."""
+        """Sets the HTML page of the run, replacing any earlier one.
+
+        Args:
+            text: The HTML source.
+        """
         raise NotImplementedError
 
     def other(self, key: str, value: Any) -> None:
-        """A fact of the experiment that is no parameter; ranks that agree are shown as one."""
+        """Logs metadata that is not a hyperparameter. Values on which the ranks agree are shown once.
+
+        Args:
+            key: The name of the entry.
+            value: Any JSON-serializable value.
+        """
         raise NotImplementedError
 
     def tags(self, tags: Iterable[str]) -> None:
+        """Adds tags to the run.
+
+        Args:
+            tags: The tags, or a single tag.
+        """
         raise NotImplementedError
 
     def name(self, text: str) -> None:
-        """Names the experiment; flags and variables do not overrule it."""
+        """Renames the run. This overrides flags and environment variables.
+
+        Args:
+            text: The new name.
+        """
         raise NotImplementedError
 
     def define(self, metric: str, reduce: Optional[str] = None, best: Optional[str] = None) -> None:
-        """How a metric is shown; in its name `*` matches any characters.
+        """Sets how a metric is reduced over ranks, and which of its values is the best.
 
-        `reduce`: over ranks, one of REDUCES; `mean` where nothing is said. `best`: `max` or `min`, which of
-        its values from now on is the best one: see `summary`.
+        Args:
+            metric: The name of the metric. `*` matches any characters.
+            reduce: `mean` (the default), `sum`, `min`, `max`, `last` or `rank0`.
+            best: `min` or `max`. The best value from this call on is kept in `run.summary.best`.
         """
         raise NotImplementedError
 
     def resume(self, step: int) -> None:
-        """Declares once that training went back to `step`, which is the current one from then on."""
+        """Declares that training restarts from an earlier step, for example after loading a checkpoint.
+
+        Args:
+            step: The step from which training continues. It becomes the current step.
+        """
         raise NotImplementedError
 
     def end(self) -> None:
-        """Says that this worker is done with the run; the next init() begins another.
+        """Ends the run for this process. The next `init()` starts a new run.
 
-        Returns at once. What is not safe at the aggregator yet is waited for when the process exits, for at
-        most the exit timeout (RANKZERO_EXIT_TIMEOUT, 10 s); under `rankzero run` the supervisor waits for it.
+        It does not wait for delivery. At exit, the process waits up to `RANKZERO_EXIT_TIMEOUT` (10 s) for
+        undelivered data; under `rankzero run`, the supervisor waits instead. If an exception is propagating,
+        as in a `finally` block, the run is marked as failed.
         """
         raise NotImplementedError
 
@@ -284,7 +361,7 @@ class Run:
 
 
 class SilentRun(Run):
-    """A run that records nothing: in children of a worker, or on Windows."""
+    """A run that records nothing: on Windows, or unpickled in a process that has no logging parent."""
 
     def __init__(
         self, rank: int, world_size: int, local_rank: int, node: str,

@@ -11,7 +11,14 @@ __all__ = ["RankzeroCallback"]
 
 
 class RankzeroCallback(xgboost.callback.TrainingCallback):  # type: ignore[misc]
-    """`init`: what rankzero.init() takes. Workers get copies of it, so it holds no run."""
+    """A callback for XGBoost: `xgb.train(..., callbacks=[RankzeroCallback()])`.
+
+    All workers have the same metrics, so only the first one logs them. Workers get copies of the callback,
+    so it holds no run.
+
+    Args:
+        **init: Arguments for `rankzero.init()`, such as `project` and `name`.
+    """
 
     def __init__(self, **init: Any) -> None:
         super().__init__()

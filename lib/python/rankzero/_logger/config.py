@@ -6,10 +6,10 @@ from .._base.interrupts import is_foreign
 
 
 class Config(Dict[str, Any]):
-    """What init() was given as `config`: `run.config["lr"]`, or `run.config.lr`.
+    """The hyperparameters of a run: a dict that also allows attribute access, as in `run.config.lr`.
 
-    What is set here, or updated, is logged as a parameter of the run. Values are those that were given, not
-    copies: a change within one of them is not seen.
+    Assigning a key logs it as a hyperparameter. Values are not copied, and changes inside a value are not
+    logged. It is pickled as a plain dict.
     """
 
     __slots__ = ("_log",)
@@ -36,7 +36,13 @@ class Config(Dict[str, Any]):
     def update(
         self, values: Any = None, /, allow_val_change: Optional[bool] = None, **more: Any
     ) -> None:
-        """Logs these parameters; each takes the place of the one that had its name."""
+        """Sets and logs several hyperparameters, replacing existing ones.
+
+        Args:
+            values: Names and values, in any form that `init(config=)` accepts.
+            allow_val_change: Ignored; accepted for compatibility with W&B. Changes are always allowed.
+            **more: Further hyperparameters.
+        """
         named = {**_named(values), **more}
         super().update(named)
         # What has no names is told as such.
@@ -44,12 +50,22 @@ class Config(Dict[str, Any]):
             self._log(named or values)
 
     def setdefault(self, name: str, value: Any = None) -> Any:
+        """Sets and logs a hyperparameter unless it exists, and returns its value.
+
+        Args:
+            name: The name of the hyperparameter.
+            value: Its default value.
+        """
         if name not in self:
             self[name] = value
         return self[name]
 
     def setdefaults(self, values: Any) -> None:
-        """Logs those of `values` whose names are not set yet, like `wandb.config.setdefaults`."""
+        """Sets and logs the hyperparameters that do not exist yet, like `wandb.config.setdefaults`.
+
+        Args:
+            values: Names and default values.
+        """
         unset = {name: value for name, value in _named(values).items() if name not in self}
         if unset:
             self.update(unset)

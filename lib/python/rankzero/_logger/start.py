@@ -60,20 +60,34 @@ def init(
     group: Optional[str] = None,
     notes: Optional[str] = None,
 ) -> Run:
-    """The open run of this process, or a new one: after `end()`, the next init() begins the next run.
+    """Starts a run, or returns the active one. Call it on every rank.
 
-    `config`: hyperparameters, as a mapping, OmegaConf config, dataclass, pydantic model, attrs object or
-    namespace. `key`: experiment key, held by one run at a time.
-    `rank`, `world_size` and `local_rank`: default is what the launcher says (`rankzero doctor` shows which).
-    `capture`: what sys.stdout and sys.stderr print is also kept as text of the run. `tags`, `group` (of runs,
-    such as a sweep) and `notes` are for people who look for the run.
+    After `end()`, the next call starts a new run. Under `rankzero run`, flags and environment variables
+    override `project`, `name`, `key`, `group` and `notes`; otherwise these arguments win.
 
-    In a child process of one that logs it is the parent's run, and what the child logs is of the parent's
-    rank; a child that names another project, name or key has a run of its own.
+    In a child process, such as a data loader worker, it returns the parent's run, and values count for the
+    parent's rank. A child that passes a different `project`, `name` or `key` gets its own run.
 
-    Raises RankzeroError when rank, world_size and local_rank contradict each other, or world_size is above
-    2^20. When no directory takes its journal, that is told on stderr, values are counted as lost, and every
-    2 s it is tried again.
+    If no directory can hold the journal, it warns, counts values as lost, and retries every 2 s.
+
+    Args:
+        project: The project that the run belongs to. Defaults to `RANKZERO_PROJECT`.
+        name: The display name of the run. Defaults to `RANKZERO_NAME`.
+        config: Hyperparameters, as a mapping, dataclass, OmegaConf config, pydantic model, attrs object or
+            `argparse.Namespace`. Available afterwards as `run.config`.
+        key: The run key, which only one run in a project can hold at a time. Defaults to `RANKZERO_KEY`,
+            or a generated key.
+        rank: The global rank of this process. Detected from the launcher by default; `rankzero doctor`
+            shows the result.
+        world_size: The number of ranks. Detected by default.
+        local_rank: The rank within this node. Detected by default.
+        capture: Whether to also record the output of `sys.stdout` and `sys.stderr` as text.
+        tags: Labels for finding the run, in addition to those in `RANKZERO_TAGS`.
+        group: A name shared by related runs, such as a sweep. Defaults to `RANKZERO_GROUP`.
+        notes: A free-text description. Defaults to `RANKZERO_NOTES`.
+
+    Raises:
+        RankzeroError: `rank`, `world_size` and `local_rank` are inconsistent, or `world_size` exceeds 2^20.
     """
     global _options, _warned
     options: Dict[str, Any] = {

@@ -112,19 +112,29 @@ class Summary(Mapping[str, Any]):
         return self[name]
 
     def update(self, values: Any = (), /, **more: Any) -> None:
-        """Assigns each entry of `values` (a mapping, or pairs) and each keyword argument."""
+        """Stores several results with the run.
+
+        Args:
+            values: A mapping, or pairs of key and JSON-serializable value.
+            **more: Further results.
+        """
         for key, value in dict(values, **more).items():
             self[key] = value
 
     def setdefault(self, key: str, value: Any = None) -> Any:
-        """Assigns `value` unless the summary has `key`, and returns the value of `key`."""
+        """Stores a result unless the key exists, and returns the value of the key.
+
+        Args:
+            key: The name of the result.
+            value: Its default value.
+        """
         if key not in self:
             self[key] = value
         return self.get(key, value)
 
     @property
     def best(self) -> Dict[str, float]:
-        """The best value of each metric of which `run.define(metric, best=…)` said what that is."""
+        """The best value that this process logged, for each metric with `run.define(metric, best=...)`."""
         self._arrive()
         return {} if self._bests is None else dict(self._bests.values)
 

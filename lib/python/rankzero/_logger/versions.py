@@ -19,7 +19,12 @@ ODD = re.compile(r"[:@\\\x00-\x1f\x7f-\x9f]")
 
 
 class Artifact:
-    """A version that is on its way."""
+    """A handle to an artifact version that is being stored. `Run.artifact` returns it.
+
+    Attributes:
+        name: The name of the artifact.
+        step: The step that was passed, or None.
+    """
 
     def __init__(
         self, look: Callable[[], Optional[str]], name: str, step: Optional[int], call: int, since: float,
@@ -31,10 +36,14 @@ class Artifact:
         self._since = since
 
     def wait(self, timeout: Optional[float] = None) -> Optional[str]:
-        """Until it is a version, which is returned as `name:3`; None: not in time, or not at all.
+        """Blocks until the version is stored. `rankzero status` shows what is still missing.
 
-        `timeout`: in seconds; default is for ever. `rankzero status` says what is missing. On a node that
-        does not see the run directory nobody knows it, and this takes its whole time: give one there.
+        Args:
+            timeout: Seconds to wait; unlimited by default. Always pass one on a node that cannot see the run
+                directory, where the call never learns the result.
+
+        Returns:
+            The version as `name:3`, or None on timeout or failure.
         """
         until = None if timeout is None else monotonic() + timeout
         while True:

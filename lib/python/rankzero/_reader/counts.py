@@ -3,38 +3,55 @@ from typing import List, NamedTuple, Optional
 
 
 class Histogram(NamedTuple):
-    """`counts` and `edges` are what numpy.histogram() returns, and pyplot.stairs() draws."""
+    """A histogram, merged over ranks. Draw it with `pyplot.stairs(h.counts, h.edges)`.
+
+    Attributes:
+        name: The name of the histogram.
+        step: The training step.
+        ranks: The ranks that contributed.
+        counts: The number of values in each bin.
+        edges: The bin edges, one more than there are bins.
+        nan: The number of NaN values, which are in no bin.
+        inf: The number of infinite values, which are in no bin.
+        min: The smallest finite value, or None if there is none.
+        max: The largest finite value, or None if there is none.
+        sum: The sum of the values.
+        squares: The sum of their squares.
+    """
 
     name: str
     step: int
     ranks: List[int]
-    """Whose values are in it."""
     counts: List[int]
     edges: List[float]
-    """One more than there are counts."""
     nan: int
     inf: int
-    """Values that are in no bin."""
     min: Optional[float]
     max: Optional[float]
-    """None: no value was finite."""
     sum: float
     squares: float
-    """Sum of the squares."""
 
 
 class Confusion(NamedTuple):
+    """A confusion matrix, merged over ranks.
+
+    Attributes:
+        name: The name of the matrix.
+        step: The training step.
+        ranks: The ranks that contributed.
+        labels: The names of the classes.
+        cells: A flat list of triples: true class, predicted class (indexes into `labels`) and count.
+    """
+
     name: str
     step: int
     ranks: List[int]
-    """Whose samples are in it."""
     labels: List[str]
     cells: List[int]
-    """Threes: the actual class, the predicted one (places in `labels`), and how often."""
 
     @property
     def matrix(self) -> List[List[int]]:
-        """A row per actual class, a column per predicted one."""
+        """The dense matrix, with one row per true class and one column per predicted class."""
         rows = [[0] * len(self.labels) for _ in self.labels]
         for actual, predicted, count in zip(*(self.cells[at::3] for at in range(3))):
             rows[actual][predicted] = count

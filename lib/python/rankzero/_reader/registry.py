@@ -19,7 +19,11 @@ Version = Dict[str, Any]
 
 
 class Artifacts:
-    """The versions of a directory: artifacts() makes it. Calls raise RankzeroError as read() does."""
+    """The artifact registry, from `artifacts()`. Methods raise `RankzeroError` on failure.
+
+    A version is written as `net` (the newest complete one), `net:3` or `net:production`. Results are what
+    `rankzero artifacts --json` prints.
+    """
 
     def __init__(self, dir: Optional[Path], project: Optional[str] = None) -> None:
         self._project = [] if project is None else ["--project=%s" % project]
@@ -27,61 +31,109 @@ class Artifacts:
         self._remote: List[str] = []
 
     def list(self, name: Optional[str] = None, by: str = "name") -> List[Dict[str, Any]]:
-        """The versions of an artifact. Without a name: what is stored `by` name, run or type, in bytes."""
+        """Lists the versions of an artifact or, without a name, the storage used in bytes.
+
+        Args:
+            name: The name of the artifact.
+            by: Without a name, how to group the storage: `name`, `run` or `type`.
+        """
         return self._all("list", "--by=%s" % by, *([] if name is None else ["--", name]))
 
     def get(self, version: str, out: Path) -> str:
-        """Copies its files into a directory that is empty or not there: all, or none. Returns its path."""
+        """Copies the files of a version, all or none, and returns the absolute path of `out`.
+
+        Args:
+            version: The version.
+            out: A directory that is empty or does not exist.
+        """
         place = os.path.abspath(os.path.expanduser(os.fspath(out)))
         path: str = self._one("get", "--out", place, "--", version)["out"]
         return as_native(path)
 
     def alias(self, version: str, alias: str) -> Version:
-        """Moves the alias to this version."""
+        """Points an alias at a version, and returns the version.
+
+        Args:
+            version: The version.
+            alias: The alias to create or move.
+        """
         return self._one("alias", "--", version, alias)
 
     def tag(self, version: str, tags: Mapping[str, Optional[str]]) -> Version:
-        """None removes a tag."""
+        """Sets tags on a version, and returns the version.
+
+        Args:
+            version: The version.
+            tags: Keys and values. None removes a tag.
+        """
         return self._one("tag", "--", version, *("%s=%s" % (key, value or "") for key, value in tags.items()))
 
     def diff(self, before: str, after: str) -> Dict[str, Any]:
-        """Files that were `added`, `removed` and `changed`, and how many are the `same`."""
+        """Returns the files that were `added`, `removed` and `changed`, and how many are the `same`.
+
+        Args:
+            before: The earlier version.
+            after: The later version.
+        """
         return self._one("diff", "--", before, after)
 
     def check(self, version: Optional[str] = None, run: Optional[str] = None) -> List[Dict[str, Any]]:
-        """Lists again the references of a version, or what a run has read, or else all that are current.
+        """Checks whether referenced external data has changed. By default, checks all current references.
 
-        Each has a `state` (same, changed or unknown), and files that were `added`, `removed` and `changed`.
+        Args:
+            version: Check only the references of this version.
+            run: Check only the references that this run has read.
+
+        Returns:
+            For each reference, its `state` (`same`, `changed` or `unknown`) and the files that were `added`,
+            `removed` and `changed`.
         """
         of_run = [] if run is None else ["--run=%s" % run]
         return self._all("check", "--exit-zero", *of_run, *([] if version is None else ["--", version]))
 
     def lineage(self, version: str) -> Dict[str, Any]:
-        """What it is `madeFrom`, and what it was `usedBy`."""
+        """Returns what a version was `madeFrom` and what it was `usedBy`.
+
+        Args:
+            version: The version.
+        """
         return self._one("lineage", "--", version)
 
     def gc(self, keep: Optional[Sequence[str]] = None, dry_run: bool = False) -> Dict[str, Any]:
-        """Removes versions that no rule keeps, such as `net: last 5`. Default is the setting `keep`."""
+        """Deletes the versions that no retention rule keeps.
+
+        Args:
+            keep: Retention rules, such as `net: last 5`. Defaults to the `keep` setting.
+            dry_run: Only report what would be deleted.
+        """
         rules = [] if keep is None else ["--keep=%s" % rule for rule in keep]
         return self._one("gc", *rules, *(["--dry-run"] if dry_run else []))
 
     def audit(self) -> List[Dict[str, Any]]:
-        """Who moved, tagged and removed what, and when."""
+        """Returns the audit log: who moved aliases, set tags and deleted versions, and when."""
         return self._all("audit")
 
     def remote(self, url: str) -> "Artifacts":
-        """The versions in `s3://bucket/prefix`, for push, list, get, alias, gc and audit.
+        """Returns the registry in a bucket, which supports `push`, `list`, `get`, `alias`, `gc` and `audit`.
 
-        Calls raise RankzeroError CONFIG without AWS credentials, and STORAGE if the server fails.
+        Its methods raise `RankzeroError` with the code `CONFIG` without AWS credentials, and `STORAGE` if the
+        server fails.
+
+        Args:
+            url: The location, as `s3://bucket/prefix`.
         """
         other = copy.copy(self)
         other._remote = ["--remote=%s" % url]
         return other
 
     def push(self, *versions: str) -> Dict[str, Any]:
-        """Sends these versions, or all, to the bucket of remote(), else to that of RANKZERO_S3_URL.
+        """Uploads versions to the bucket of `remote()`, or else to `RANKZERO_S3_URL`.
 
-        Returns `versions` with their numbers in the bucket, and the blobs and bytes that were `sent`.
+        Args:
+            *versions: The versions to upload. Defaults to all.
+
+        Returns:
+            The `versions` with their numbers in the bucket, and the blobs and bytes that were `sent`.
         """
         return self._one("push", "--", *versions)
 

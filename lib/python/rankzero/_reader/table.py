@@ -12,7 +12,10 @@ CELL_SHOWN = 40
 
 
 class Table:
-    """`table["value"]` is a column, `table[0]` a row; it iterates as rows, each a dict."""
+    """A query result. `table["value"]` is a column, `table[0]` is a row, and iteration yields dicts.
+
+    The list of a column is cached, so copy it before changing it.
+    """
 
     def __init__(self, columns: List[Column], rows: int) -> None:
         self._columns = {column.name: column for column in columns}
@@ -20,7 +23,7 @@ class Table:
 
     @property
     def columns(self) -> List[str]:
-        """Names of the columns."""
+        """The names of the columns."""
         return list(self._columns)
 
     def __len__(self) -> int:
@@ -54,10 +57,15 @@ class Table:
             yield dict(zip(names, values))
 
     def buffer(self, name: str) -> memoryview:
-        """The numbers of a column as they lie in memory, float64 or int32, which NumPy takes without a copy:
-        `numpy.asarray(table.buffer("value"))`. What is null is NaN, or -1 where the numbers are whole.
+        """Returns a numeric column without copying it: `numpy.asarray(table.buffer("value"))`.
 
-        Raises RankzeroError for a column of texts.
+        The type is float64, with NaN for null, or int32, with -1 for null.
+
+        Args:
+            name: The name of the column.
+
+        Raises:
+            RankzeroError: The column contains strings.
         """
         column = self._column(name)
         if column.type in ("f64", "i32"):
@@ -68,13 +76,13 @@ class Table:
         )
 
     def to_pandas(self) -> Any:
-        """A pandas.DataFrame. Raises RankzeroError where pandas is not installed."""
+        """Returns a `pandas.DataFrame`. Raises `RankzeroError` if pandas is not installed."""
         from .dataframes import to_pandas
 
         return to_pandas(list(self._columns.values()))
 
     def to_polars(self) -> Any:
-        """A polars.DataFrame. Raises RankzeroError where polars is not installed."""
+        """Returns a `polars.DataFrame`. Raises `RankzeroError` if Polars is not installed."""
         from .dataframes import to_polars
 
         return to_polars(list(self._columns.values()))
