@@ -189,8 +189,8 @@ export function nodeApiPage(): string {
     return [`## \`${module}\``, `\`\`\`js\n${example}\n\`\`\``, ...blocks]
   })
   const intro =
-    'Generated from the JSDoc in `lib/`. Use `rankzero` to log from a training process, and `rankzero/read`\n' +
-    'to read runs and artifacts. Both are ES modules with TypeScript declarations. Environment variables and\n' +
-    'flags are listed in [Settings](settings.md), and error codes in [Errors](errors.md).'
+    'Generated from the JSDoc in `lib/`. Use `rankzero` to log from a training process, and\n' +
+    '`rankzero/read` to read runs and artifacts. Both are ES modules with TypeScript declarations.\n' +
+    'See also [Settings](settings.md) for flags and variables, and [Errors](errors.md) for error codes.'
   return `${['# Node API', intro, ...sections].join('\n\n')}\n`
 }

@@ -197,7 +197,8 @@ describe.each([
     const env = { T_METRICS: '1', T_STEPS: '5', T_RATE: '100', PYTHONPATH: python }
     const job = await at.run(['run', '--', ...argv], env)
     expect(job.code, job.stderr).toBe(0)
-    const told = job.stderr.split('\n').filter((line) => line.includes('using another directory for the journal'))
+    const told = job.stderr.split('\n')
+      .filter((line) => line.includes('using another directory for the journal'))
     const why = /belongs to user 65534, not to 0; refusing to use it/
     expect(told, job.stderr).toEqual([expect.stringMatching(why)])
     expect(readdirSync(at.shm)).toEqual(before)
