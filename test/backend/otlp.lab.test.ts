@@ -83,7 +83,8 @@ time.sleep(2)`)
   ])
   expect(place.audit()).toMatchObject({ balanced: true, complete: true })
   const backend = place.status().backends.find(({ name }) => name === 'otlp')!
-  expect(backend).toMatchObject({ pending: 0, fault: expect.stringMatching(/^otlp: \d+ of \d+ rejected: no/) })
+  expect(backend)
+    .toMatchObject({ pending: 0, fault: expect.stringMatching(/^otlp: \d+ of \d+ rejected: no/) })
   expect(backend.rejected).toBeGreaterThan(0)
   // The key is in requests only.
   const { stdout } = spawnSync('grep', ['-rlE', 'of 2 parts|of%202', place.root], { encoding: 'utf8' })
