@@ -156,7 +156,8 @@ console.log(await init().artifact('net', 'ckpt').wait(120_000))`, 'train.mjs')],
   ]
   const ended = await Promise.all(programs.map((argv) => container('pod', [...limited, ...argv], small)))
   for (const { stdout, stderr } of ended) {
-    expect(stderr).toMatch(/take a snapshot of .* not enough disk space .* Falling back to policy "immutable"/)
+    expect(stderr)
+      .toMatch(/take a snapshot of .* not enough disk space .* Falling back to policy "immutable"/)
     expect(stderr).toContain('"private" cannot be read (EACCES)')
     expect(stdout).toContain('net:1')
   }
