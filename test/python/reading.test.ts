@@ -147,7 +147,8 @@ print(json.dumps([why(lambda: rankzero.read("resnet")), why(lambda: rankzero.run
     const { said } = await ask(`${CASES}
 run = rankzero.read()
 print(json.dumps(why(run.rows)))`, { RANKZERO_CLI: through('head -c 500000') })
-    expect(said).toEqual(['PROTOCOL', expect.stringContaining('exited with status 0 before all data was read')])
+    expect(said)
+      .toEqual(['PROTOCOL', expect.stringContaining('exited with status 0 before all data was read')])
   })
 
   it('a command that is older than the client is named', async () => {

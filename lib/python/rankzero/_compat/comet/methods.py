@@ -120,8 +120,8 @@ An unsupported call prints one warning on stderr and does nothing. It does not r
 
 - **`Experiment`** ends the previous experiment of the same process. It captures console output unless
   `auto_output_logging` is None or False, and ignores Comet's other automatic logging arguments. rankzero
-  still logs [PyTorch metrics](../guide/frameworks/pytorch.md), system metrics, the git commit and the
-  installed packages; [settings](settings.md) turn these off.
+  still logs PyTorch metrics (`torch/*`), system metrics, the git commit and the
+  installed packages; `--no-auto-log`, `--system-metrics no` and `--no-provenance` turn these off.
 - **`OfflineExperiment`**, or `COMET_START_ONLINE=0`, writes an archive to the run directory. Upload it with
   `rankzero sync` or `comet upload`. Under `rankzero run`, `--offline` and the environment take precedence.
 - **`start()`** treats every mode as `get_or_create`, except that `create` ends the running experiment of the
