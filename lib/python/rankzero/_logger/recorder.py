@@ -124,7 +124,7 @@ class Recorder:
     def is_nested(self) -> bool:
         """Whether an outer call on the stack has set `_busy`.
 
-        If not, an exception left the flag set: before Python 3.10, a signal can raise between any two opcodes.
+        If not, an exception left the flag set: before Python 3.10, a signal can raise between any opcodes.
         """
         frame = sys._getframe(2).f_back
         while frame is not None:
