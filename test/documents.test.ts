@@ -47,8 +47,10 @@ describe('documents', () => {
     const sources = filesOf(['lib', 'native', 'examples', 'bench', 'test'], /\.(ts|js|py|c|h)$/)
       // They are about pages, and make some up.
       .filter((path) => !/^test\/(documents\.test|reference\/)/.test(path))
+    // A Markdown link belongs to a generated page, and is checked there.
+    const withoutLinks = (path: string): string => read(path).replace(/\]\([^)\s]+\)/g, '')
     const cited = sources.flatMap((path) =>
-      [...read(path).matchAll(/(?<![\w.*/-])[\w./-]*\w\.md\b/g)].map(([name]) => ({ path, name })))
+      [...withoutLinks(path).matchAll(/(?<![\w.*/-])[\w./-]*\w\.md\b/g)].map(([name]) => ({ path, name })))
     expect(cited.length).toBeGreaterThan(10)
     const isThere = ({ path, name }: { path: string; name: string }): boolean =>
       [name, join(dirname(path), name)].some((one) => existsSync(join(ROOT, one)))

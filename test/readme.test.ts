@@ -166,14 +166,13 @@ describe('what README and guide show is what comes out', () => {
 describe('what README and guide say is what the code says', () => {
   const seconds = (ms: number): string => `${ms / 1000} s`
   const [MiB, GiB] = [2 ** 20, 2 ** 30]
-  const UNSENT_MS = 250
   const phrases = [
     `${limits.RING_BYTES / MiB} MiB in shared memory`,
     `${limits.OVERFLOW_CAP_BYTES / MiB} MiB in overflow files`,
     `${limits.SPOOL_CAP_BYTES / GiB} GiB in its spool`,
     `waits at most ${seconds(limits.EXIT_TIMEOUT_MS)} (\`--exit-timeout\`) after your command`,
     `waits for them once, for at most ${seconds(limits.ID_WAIT_MS)}`,
-    `normally the last ${UNSENT_MS} ms, or up to 1 s in jobs of more than 800 ranks`,
+    `normally the last ${limits.DRAIN_INTERVAL_MS} ms, or up to 1 s in jobs of over about 1,000 ranks`,
     `SIGTERM and, ${seconds(limits.STOP_GRACE_MS)} later, SIGKILL`,
   ]
 
@@ -182,7 +181,7 @@ describe('what README and guide say is what the code says', () => {
   test('no other number with a unit is in it', () => {
     const rest = phrases.reduce((text, phrase) => text.replaceAll(phrase, ''), prose)
     expect(rest.match(/\d+ (s|ms|[KMG]iB|[KMG]B)\b/g)).toBeNull()
-    expect(limits.DRAIN_INTERVAL_MS + limits.COMMIT_INTERVAL_MS).toBeLessThan(UNSENT_MS)
+    expect(limits.DRAIN_INTERVAL_MS + limits.COMMIT_INTERVAL_MS).toBeLessThan(250)
   })
 
   test('the reference states how long a pod searches for its job', () => {

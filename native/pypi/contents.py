@@ -85,7 +85,7 @@ class Build:
 
 def describe(root: str, license: str, licenses: Dict[str, bytes]) -> Distribution:
     headers = [
-        ("Summary", "One experiment, every rank: a metrics logger for distributed training"),
+        ("Summary", "Experiment logging for distributed training: every rank logs, and you get one run"),
         ("License-Expression", license),
         ("Requires-Python", ">=3.8"),
         ("Requires-Dist", NODE),
