@@ -12,7 +12,7 @@ from typing import Any, Callable, Dict, Iterable, Optional
 
 from .interrupts import is_foreign
 
-ADDRESS = re.compile(r" at 0x[0-9a-fA-F]+")
+ADDRESS = r" at 0x[0-9a-fA-F]+"
 REASON_LENGTH_MAX = 200
 
 
@@ -107,6 +107,6 @@ def stable_text(value: Any, to_text: Callable[[Any], str] = str) -> str:
     else:
         text = to_text(value)
         # A path or URL may look like an address; only a repr in angle brackets has one.
-        text = ADDRESS.sub("", text) if "<" in text else text
+        text = re.sub(ADDRESS, "", text) if "<" in text else text
     # multiprocessing imports the main module under this name in spawned ranks.
     return text.replace("__mp_main__", "__main__")

@@ -10,7 +10,7 @@ import signal
 import sys
 import threading
 from time import monotonic
-from typing import Any, Callable, Dict, List, NamedTuple, Optional, Tuple
+from typing import TYPE_CHECKING, Any, Callable, Dict, List, NamedTuple, Optional, Tuple
 
 from .._base.format import Kind
 from .._base.limits import LOGGER_TICK_MS
@@ -21,12 +21,14 @@ from .._journal.writer import now_ms
 from . import sigterm
 from .agent import AgentKeeper
 from .attachments import Attachments
-from .capture import Capture
 from .flush import Delivery, wait_later
 from .pending_values import FOREVER, PendingValues
 from .pod import PodNews
 from .recorder import Recorder, sets_busy
 from .shapes import Shapes
+
+if TYPE_CHECKING:
+    from .capture import Capture
 
 MESSAGE_LENGTH_MAX = 2000
 DEVICE_POLLS_PER_TICK = 4
@@ -129,6 +131,8 @@ class Lifecycle:
         if facts.is_pod and not facts.is_supervised():
             self._pod = PodNews(self._journal, self._say)
         if capture:
+            from .capture import Capture  # Lazy, since few runs use it.
+
             self._capture = Capture(self._write_output)
         forks.start_thread(self._thread.start)
 

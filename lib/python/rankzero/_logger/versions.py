@@ -14,8 +14,9 @@ from .._base.texts import as_native, as_utf8
 from .._base.values import step_of
 from .._media.assets import described, keep, path_of, referred
 
-URI = re.compile(r"[a-zA-Z][a-zA-Z0-9+.-]*:/")
-ODD = re.compile(r"[:@\\\x00-\x1f\x7f-\x9f]")
+# Compiled on first use, to keep `import rankzero` fast.
+URI = r"[a-zA-Z][a-zA-Z0-9+.-]*:/"
+ODD = r"[:@\\\x00-\x1f\x7f-\x9f]"
 
 
 class Artifact:
@@ -89,7 +90,7 @@ def why_no_name(name: Any) -> Optional[str]:
     if not isinstance(name, str) or not 0 < len(name) <= ARTIFACT_NAME_CHARS_MAX:
         return "its name must have 1 to %d characters" % ARTIFACT_NAME_CHARS_MAX
     parts = name.split("/")
-    if ODD.search(name) or any(part in ("", ".", "..") or part != part.strip() for part in parts):
+    if re.search(ODD, name) or any(part in ("", ".", "..") or part != part.strip() for part in parts):
         return ("invalid name %r: it must not contain a colon, @, a backslash or a control character, "
                 "and no path segment may be empty, . or .." % name)
     return None
@@ -131,7 +132,7 @@ def use_body(
     """Which version that is now, and where its files are; of a URI, where this machine has them."""
     if not isinstance(reference, str):
         raise ValueError("the reference must be a str, such as digits:latest or s3://bucket/key")
-    if URI.match(reference):
+    if re.match(URI, reference):
         path = path_of(reference) if reference.startswith("file:") else None
         return {"use": reference}, path
     from .._reader.frames import ask_json  # Trainers start without it.
