@@ -149,10 +149,12 @@ run.log({"x": 1}, step=1)
   it('a fork from a handler in the middle of log(), and from another thread', () => {
     const { journals, status } = leave(`import signal, threading${START}
 children = []
-left = 20
+left, forking = 20, False
 def handler(*_):
-    global left  # The next signal may come before the fork has returned.
-    if left == 0: return
+    # The next signal may come during the fork, in a callback where Python would ignore the SystemExit.
+    global left, forking
+    if left == 0 or forking: return
+    forking = True
     left -= 1
     pid = os.fork()
     if pid == 0:
@@ -160,6 +162,7 @@ def handler(*_):
         run.log({"x": 99}, step=99)
         raise SystemExit(0)
     children.append(pid)
+    forking = False
 signal.signal(signal.SIGALRM, handler)
 signal.setitimer(signal.ITIMER_REAL, 0.001, 0.002)
 step = 1
