@@ -157,7 +157,7 @@ const OF_NODES = {
   }),
   sealAfterMs: seconds({
     env: ['RANKZERO_SEAL_AFTER'], initial: SEAL_AFTER_MS,
-    help: 'how long a row waits for ranks that have never logged its metric',
+    help: 'how long a row waits for missing ranks before it closes',
   }),
   joinTimeoutMs: seconds({
     env: ['RANKZERO_JOIN_TIMEOUT'], initial: JOIN_TIMEOUT_MS,

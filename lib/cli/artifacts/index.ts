@@ -91,7 +91,7 @@ function tagCommand(): Command {
     .summary('Set or remove the tags of a version')
     .description('Set tags on a version. KEY= removes a tag.')
     .argument('<VERSION>', VERSION)
-    .argument('<KEY=VALUE...>')
+    .argument('<KEY=VALUE...>', 'Tags to set or remove')
     .option(...PROJECT_OPTION)
     .option('--json', `${JSON_HELP}: the version`)
     .addHelpText('after', `
