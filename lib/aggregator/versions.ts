@@ -129,7 +129,7 @@ export class Versions {
   #commitAll(isLast: boolean): void {
     const now = this.#options.clock()
     for (const due of this.#options.state.artifacts.due(isLast)) {
-      const what = `${due.key} ${due.sign}`
+      const what = `${due.key} ${due.sign} ${JSON.stringify(due.aliases)}`
       if (!isLast && now < (this.#tryAt.get(what) ?? -Infinity)) continue
       this.#guarded(`cannot commit the version of ${due.name}`, () => {
         const version = this.#commit(due, isLast)
@@ -180,7 +180,7 @@ export class Versions {
   /** Null: its files are on other nodes, and more may come. */
   #commit(due: DueVersion, isLast: boolean): CommittedVersion | null {
     const { run, session: { last: { project, key: experiment } }, state } = this.#options
-    const { key, sign, lists, name, type, step, call, aliases, metadata, at } = due
+    const { key, sign, lists, name, type, step, call, repeat, aliases, metadata, at } = due
     const found = due.parts.map(({ rank, part }) =>
       ({ rank, part, files: this.#filesOf(rank, part.list!, part.host) }))
     const away = found.filter(({ files }) => files === null).map(({ rank }) => rank)
@@ -199,7 +199,9 @@ export class Versions {
     return {
       // When what is away has come, it is made anew.
       key, sign: away.length === 0 ? sign : `${sign} without ${away.join()}`,
-      name, version: version.version, step, at, missing, files, bytes, ...lists && { lists },
+      name, version: version.version, step, at, files, bytes, ...lists && { lists }, ...repeat && { repeat },
+      // One rank can repeat its call alone, to add an alias to a version that is complete.
+      missing: repeat ? [...version.missing] : missing,
       ...call !== undefined && { call }, digest, ...aliases.length > 0 && { aliases },
     }
   }

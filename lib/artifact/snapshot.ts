@@ -43,12 +43,13 @@ export interface SnapshotOptions {
 }
 
 type Skipped = Pick<ArtifactSaid, 'skipped'>
-export type Snapshot = Skipped & Pick<ArtifactSaid, 'snapshot' | 'inventory'>
+export type Snapshot = Skipped & Pick<ArtifactSaid, 'snapshot' | 'inventory' | 'sharded'>
 
 /** Returns the fields for the record. @throws Error if the files cannot make a version. */
 export function takeSnapshot(path: string, options: SnapshotOptions): Snapshot {
   const { parent, owner, copy, warn } = options
   const { found, sharded, ...skipped } = listFiles(path, options)
+  const fields = { ...skipped, ...sharded && { sharded } }
   const id = `${owner.instance}-${randomBytes(6).toString('hex')}`
   const directory = join(snapshotsOf(parent), id)
   const device = makeDirectory(parent, directory)
@@ -67,7 +68,7 @@ export function takeSnapshot(path: string, options: SnapshotOptions): Snapshot {
     if (copy) {
       try {
         writeInventory(directory, inventoryOf(copyFiles(sources, directory, sharded)))
-        return { snapshot: id, ...skipped }
+        return { snapshot: id, ...fields }
       } catch (error) {
         if (!(error instanceof NoSpaceError) && errnoOf(error) === '') throw error
         warn(`cannot take a snapshot of ${path}: ${messageOf(error)}. Falling back to policy "immutable": `
@@ -76,7 +77,7 @@ export function takeSnapshot(path: string, options: SnapshotOptions): Snapshot {
         makeDirectory(parent, directory)
       }
     }
-    return { ...saveInventory(directory, id, listed), ...skipped }
+    return { ...saveInventory(directory, id, listed), ...fields }
   } catch (error) {
     removeQuietly(directory)
     throw error

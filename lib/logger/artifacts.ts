@@ -24,6 +24,9 @@ import type { Artifact, ArtifactOptions, AssetReference, AssetSource } from './t
 /** Of a call that says nothing. */
 export const NONE: Artifact = { wait: async () => null }
 
+const UNKNOWN_STEP = 'it was first saved before any run.log(), so its step is unknown and its versions get '
+  + 'no metrics. Pass step to run.artifact()'
+
 export class Versions {
   readonly #recorder: Recorder
   readonly #dir: string
@@ -32,6 +35,10 @@ export class Versions {
   readonly #begun = wallMs()
   /** How often each name was said without a step. */
   readonly #said = new Map<string, number>()
+  /** How often each name was logged at each step. */
+  readonly #repeats = new Map<string, number>()
+  /** Names that were logged without a step before any `log()`, so their metrics may follow each save. */
+  readonly #savedFirst = new Set<string>()
 
   /** `dir`: parent of the run directories, whose store takes bytes. `runDir`: once it is known. */
   constructor(recorder: Recorder, dir: string, runDir: () => string | null, owner: Owner) {
@@ -71,10 +78,12 @@ export class Versions {
         warn: (message) => this.#recorder.refusals.warn(`artifact ${name}: ${message}`),
       }))
     }
-    if (body.step !== null) return body
-    const call = this.#said.get(name) ?? 0
-    this.#said.set(name, call + 1)
-    return { ...body, call, ...current !== null && { current } }
+    if (body.step !== null) return { ...body, repeat: countUp(this.#repeats, `${name}:${body.step}`) }
+    const said = { ...body, call: countUp(this.#said, name), repeat: 0 }
+    if (current === null) this.#savedFirst.add(name)
+    else if (!this.#savedFirst.has(name)) return { ...said, current }
+    else this.#recorder.refusals.warn(`artifact ${name}: ${UNKNOWN_STEP}`)
+    return said
   }
 
   use(reference: string): string | null {
@@ -86,6 +95,13 @@ export class Versions {
     })
     return path
   }
+}
+
+/** Returns the count before this call. */
+function countUp(counts: Map<string, number>, key: string): number {
+  const count = counts.get(key) ?? 0
+  counts.set(key, count + 1)
+  return count
 }
 
 function useBody(dir: string, reference: string): { body: ArtifactUse; path: string | null } {
@@ -140,10 +156,11 @@ function placed(
 
 /** `begun`: what was committed before is of an earlier life of the run. */
 function artifactOf(
-  { name, step, call }: ArtifactSaid, runDir: () => string | null, begun: number,
+  { name, step, call, repeat, sharded }: ArtifactSaid, runDir: () => string | null, begun: number,
 ): Artifact {
-  const isIt = (one: VersionStatus | PendingPart): boolean =>
-    one.name === name && (step === null ? one.call === call : one.step === step)
+  // A sharded call that only this rank repeats is not committed before the run ends.
+  const isIt = (one: VersionStatus | PendingPart): boolean => one.name === name
+    && (step === null ? one.call === call : one.step === step && (sharded || (one.repeat ?? 0) === repeat))
   /** Null: not yet; '': never. */
   const find = async (): Promise<string | null> => {
     try {

@@ -46,7 +46,9 @@ export interface ArtifactSaid {
   step: number | null
   /** How often this process had said that name before, without a step. */
   call: number
-  /** The current step then, to be shown. */
+  /** How often this process had logged that name at that step before. Earlier releases wrote none. */
+  repeat?: number
+  /** Without a step: that of the last `log()`, unless the script may log a step's metrics after saving. */
   current?: number
   aliases?: string[]
   metadata?: Record<string, unknown>
@@ -128,6 +130,8 @@ export interface CommittedVersion {
   step: number | null
   /** Without a step of its own: how often its name had been said before. */
   call?: number
+  /** As in its calls; absent: 0. */
+  repeat?: number
   /** When it was last said, ms. */
   at: number
   missing: number[]

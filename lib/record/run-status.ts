@@ -164,6 +164,8 @@ export interface VersionStatus {
   at: number
   /** Without a step: how often its name had been said before. */
   call?: number
+  /** How often its name had been logged at its step before; absent: 0. */
+  repeat?: number
   /** Ranks whose part never came; absent: it is complete. */
   missing?: string
 }
@@ -173,6 +175,7 @@ export interface PendingPart {
   step: number | null
   /** As of a version. */
   call?: number
+  repeat?: number
   rank: number
   host: string
   /** What is wrong with its files. */

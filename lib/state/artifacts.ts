@@ -2,9 +2,9 @@
  * Versions of artifacts, as ranks say them and agents store them: what is whole, and who is missing. Pure.
  *
  * In: records `artifact`, and the notes of what was committed. Out: versions that are to be committed now.
- * Invariants: ranks mean the same version by its name and step, or without a step by how often each has said
- * the name; a version of every rank is whole when each has given its part; parts of ranks that began anew are
- * never mixed with parts from before, and a whole version is never replaced by one that is not.
+ * Invariants: ranks mean the same version by its name, its step and how often each has logged those before;
+ * a version of every rank is whole when each has given its part; parts of ranks that began anew are never
+ * mixed with parts from before, and a whole version is never replaced by one that is not.
  */
 import { ARTIFACTS_SHOWN_MAX, ARTIFACT_SKIPPED_MAX } from '../artifact/limits.ts'
 import { sha256 } from '../rank/sha256.ts'
@@ -35,7 +35,7 @@ interface Group {
 }
 
 export interface DueVersion extends Pick<
-  CommittedVersion, 'key' | 'sign' | 'lists' | 'name' | 'step' | 'call' | 'at'
+  CommittedVersion, 'key' | 'sign' | 'lists' | 'name' | 'step' | 'call' | 'repeat' | 'at'
 > {
   type: string
   aliases: string[]
@@ -107,7 +107,8 @@ export class Artifacts {
       if (!version.missing.includes(rank)) this.faults.delete(idOf(member.instance, seq))
     }
     if (version.missing.length > 0) return
-    this.close(group)
+    // Another rank's call may have arrived since the version was due.
+    if (version.lists === undefined || this.isCovered(freshOf(group), version)) this.close(group)
     const { name, digest, aliases = [], step, at: time } = version
     if (digest === undefined) return
     this.complete.push({ name, version: version.version, digest, aliases, step, time })
@@ -168,8 +169,9 @@ export class Artifacts {
 
   private said(piece: Piece): void {
     this.refusals.aliases(piece.rank, piece.said)
-    const { name, step, call } = piece.said
-    const key = JSON.stringify([name, step ?? `${attemptOf(piece.member)}.${call}`])
+    const { name, step, call, repeat } = piece.said
+    const when = step ?? `${attemptOf(piece.member)}.${call}`
+    const key = JSON.stringify([name, when, ...repeat ? [repeat] : []])
     const group = this.groups.get(key) ?? { key, pieces: new Map<number, Piece>(), committed: null }
     this.groups.set(key, group)
     group.pieces.set(piece.rank, piece)
@@ -181,13 +183,18 @@ export class Artifacts {
   /** Ranks that say the same files as the first of them, after it was committed. */
   private addsNothing(group: Group | undefined): void {
     if (group?.committed?.lists === undefined) return
-    const { lists, at } = group.committed
+    const { at } = group.committed
     const pieces = [...group.pieces.values()]
-    const parts = pieces.map((piece) => this.partOf(piece)?.list?.sha256)
-    if (!parts.every((list) => list !== undefined && lists.includes(list))) return
+    if (!this.isCovered(pieces, group.committed)) return
     // A rank waits for a version that was said after its own start.
     group.committed = { ...group.committed, at: Math.max(at, ...pieces.map(({ time }) => time)) }
     this.close(group)
+  }
+
+  /** Whether an unsharded version has the files and aliases of these calls. */
+  private isCovered(pieces: readonly Piece[], version: CommittedVersion): boolean {
+    return !addsAlias(pieces, version)
+      && pieces.every((piece) => version.lists!.includes(this.partOf(piece)?.list?.sha256 ?? ''))
   }
 
   /** A long run has many versions: of a whole one only what was made of it is kept. */
@@ -219,7 +226,7 @@ export class Artifacts {
       : pieces.map(({ rank }) => rank).filter((rank) => !there.has(rank))
     const sign = signOf(whole, missing)
     const { committed } = group
-    if (whole.length === 0 || committed?.sign === sign) return null
+    if (whole.length === 0 || (committed?.sign === sign && !addsAlias(pieces, committed))) return null
     const lists = isSharded ? undefined : [...new Set(whole.map(({ part }) => part.list!.sha256))]
     if (missing.length > 0 && committed?.missing.length === 0) return null
     const said = new Set(pieces.map(({ rank }) => rank))
@@ -243,18 +250,24 @@ export class Artifacts {
       const part = this.partOf(piece)
       const isDone = part?.list !== undefined && committed !== null && !committed.missing.includes(piece.rank)
       if (isDone) return []
-      const { said: { name, step, call }, rank, member: { origin } } = piece
+      const { said: { name, step, call, repeat }, rank, member: { origin } } = piece
       return [{
-        name, step, ...step === null && { call }, rank, host: origin.node,
+        name, step, ...step === null && { call }, ...repeat && { repeat }, rank, host: origin.node,
         ...part?.error === undefined ? {} : { error: part.error },
       }]
     })
   }
 }
 
-function shownOf({ name, version, step, call, at, missing, files, bytes }: CommittedVersion): VersionStatus {
+/** Ignores the calls of earlier releases: replaying them could move an alias back to an older version. */
+const addsAlias = (pieces: readonly Piece[], { aliases = [] }: CommittedVersion): boolean =>
+  pieces.flatMap(({ said }) => said.repeat === undefined ? [] : said.aliases ?? [])
+    .some((alias) => !aliases.includes(alias))
+
+function shownOf(committed: CommittedVersion): VersionStatus {
+  const { name, version, step, call, repeat, at, missing, files, bytes } = committed
   return {
-    name, version, step, ...call !== undefined && { call }, at, files, bytes,
+    name, version, step, ...call !== undefined && { call }, ...repeat && { repeat }, at, files, bytes,
     ...missing.length === 0 ? {} : { missing: rankText(missing) },
   }
 }
@@ -270,13 +283,13 @@ function freshOf({ pieces }: Group): Piece[] {
 const isNewest = (member: Member, { lives }: Rank): boolean =>
   isChild(member) || lives.findLast((life) => !isChild(life)) === member
 
-type Described = Pick<DueVersion, 'name' | 'type' | 'step' | 'call' | 'aliases' | 'metadata' | 'at'>
+type Described = Omit<DueVersion, 'key' | 'sign' | 'lists' | 'missing' | 'parts'>
 
 function describe(pieces: readonly Piece[]): Described {
-  const { name, type, step, call } = pieces[0]!.said
+  const { name, type, step, call, repeat } = pieces[0]!.said
   const current = pieces.find(({ said }) => said.current !== undefined)?.said.current ?? null
   return {
-    name, type, step: step ?? current, ...step === null && { call },
+    name, type, step: step ?? current, ...step === null && { call }, ...repeat && { repeat },
     aliases: [...new Set(pieces.flatMap(({ said }) => said.aliases ?? []))],
     metadata: {
       ...pieces.find(({ said }) => said.metadata !== undefined)?.said.metadata, ...skippedBy(pieces),

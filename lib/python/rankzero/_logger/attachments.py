@@ -3,7 +3,7 @@
 Slow work, such as copying files and counting values, happens outside the lock that log() needs.
 """
 from functools import partial
-from typing import Any, Callable, Dict, Iterable, Mapping, Optional
+from typing import Any, Callable, Dict, Iterable, Mapping, Optional, Set, Tuple
 
 from .._base.format import Kind, json_bytes
 from .._base.interrupts import is_foreign
@@ -18,6 +18,8 @@ from .versions import NONE, Artifact, artifact_body, failed_body, use_body
 
 NAME_BYTES_MAX = 12 * NAME_CODEPOINTS_MAX + 100
 """The size of a name in JSON, with a step."""
+UNKNOWN_STEP = ("it was first saved before any run.log(), so its step is unknown and its versions get "
+                "no metrics. Pass step to run.artifact()")
 
 
 class Attachments:
@@ -26,8 +28,10 @@ class Attachments:
         self._recorder = recorder
         self._dir = directory
         self._began = now_ms()
-        self._versions: Dict[str, int] = {}
-        """How often each artifact was logged without a step."""
+        self._calls: Dict[Tuple[str, Optional[int]], int] = {}
+        """How often each artifact was logged at each step, or without one."""
+        self._saved_first: Set[str] = set()
+        """Artifacts logged without a step before any log(), so their metrics may follow each save."""
         self.steps = Steps()
         """The steps of histograms and confusion matrices, whose names may equal those of metrics."""
         self.assigned: Dict[str, Any] = {}
@@ -120,14 +124,11 @@ class Attachments:
             return NONE
         with recorder.lock:
             self.last_artifact = name
-            call = self._versions.get(name, 0)
-            if body["step"] is None:
-                self._versions[name] = call + 1
-                if recorder.state._step >= 0:
-                    body["current"] = recorder.state._step
-            body["call"] = call
+            self._number_call(name, body)
         self._submit("artifact", Kind.artifact, body)
-        return Artifact(run_dir, name, body["step"], call, self._began)
+        # A sharded call that only this rank repeats is not committed before the run ends.
+        repeat = None if body.get("sharded") else body["repeat"]
+        return Artifact(run_dir, name, body["step"], body["call"], self._began, repeat)
 
     def use(self, reference: str, project: Callable[[], Optional[str]]) -> Optional[str]:
         try:
@@ -166,6 +167,22 @@ class Attachments:
             return recorder.payload(Kind.counts, {"name": name, "step": state._step, what: counts})
 
         recorder.submit(what, None, write)
+
+    def _number_call(self, name: str, body: Dict[str, Any]) -> None:
+        """Adds the fields that match the calls of different ranks, and the default step."""
+        step, current = body["step"], self._recorder.state._step
+        count = self._calls.get((name, step), 0)
+        self._calls[name, step] = count + 1
+        if step is not None:
+            body.update(call=0, repeat=count)
+            return
+        body.update(call=count, repeat=0)
+        if current < 0:
+            self._saved_first.add(name)
+        elif name in self._saved_first:
+            self._recorder.refusals.warn("artifact %s: %s" % (name, UNKNOWN_STEP))
+        else:
+            body["current"] = current
 
     def _snapshot(self, name: str, path: str, sharded: Optional[bool], copy: bool) -> Dict[str, Any]:
         from .._media.snapshot import take_snapshot  # Lazy, for a fast start-up.

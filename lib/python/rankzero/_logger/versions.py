@@ -29,12 +29,14 @@ class Artifact:
 
     def __init__(
         self, look: Callable[[], Optional[str]], name: str, step: Optional[int], call: int, since: float,
+        repeat: Optional[int] = None,
     ) -> None:
         self.name = name
         self.step = step
         self._look = look
         self._call = call
         self._since = since
+        self._repeat = repeat
 
     def wait(self, timeout: Optional[float] = None) -> Optional[str]:
         """Blocks until the version is stored. `rankzero status` shows what is still missing.
@@ -75,7 +77,9 @@ class Artifact:
     def _is_it(self, one: Mapping[str, Any]) -> bool:
         if one["name"] != self.name:
             return False
-        return one["step"] == self.step if self.step is not None else one.get("call") == self._call
+        if self.step is None:
+            return one.get("call") == self._call
+        return one["step"] == self.step and self._repeat in (None, one.get("repeat", 0))
 
     def __repr__(self) -> str:
         return "<rankzero artifact %s%s>" % (self.name, "" if self.step is None else ", step %d" % self.step)

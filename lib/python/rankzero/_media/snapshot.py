@@ -45,6 +45,8 @@ def take_snapshot(
     store = os.path.join(parent, ".assets")
     found, sharded, skipped = _list_files(path, store, rank, sharded)
     fields = _report(path, skipped, bool(found), warn)
+    if sharded:
+        fields["sharded"] = True
     snapshot = "%s-%s" % (instance, os.urandom(6).hex())
     directory = os.path.join(store, "snapshots", snapshot)
     device, boot = _make_directory(store, directory), boot_id()
