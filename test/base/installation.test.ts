@@ -42,7 +42,7 @@ test('by pip: nothing of npm, which need not be there', () => {
 
 test('from a checkout', () => {
   const one = installation()
-  const path = resolve(import.meta.dirname, '..')
+  const path = resolve(import.meta.dirname, '../..')
   expect(one).toMatchObject({ by: 'checkout', path, command: 'npx rankzero' })
   expect(one.addon).toContain(`node ${path}/native/install.js`)
 })

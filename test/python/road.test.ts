@@ -53,7 +53,7 @@ describe('a Python trainer, end to end', () => {
     place = new Place()
     const check = "assert not {'subprocess', 'hashlib'} & set(sys.modules)"
     // Its thread is kept from starting an agent, as it would on a machine where that of the run is late.
-    const patient = 'import sys, rankzero._logger.opening\nrankzero.opening.BEAT_STALE_MS = 10**9'
+    const patient = 'import sys, rankzero._logger.opening\nrankzero._logger.opening.BEAT_STALE_MS = 10**9'
     const path = script(place, `${patient}\nrankzero.init(project='p').log({'m': 1})\n${check}`)
     const done = await place.run(['run', '--nproc', '1', '--', PYTHON, '-S', path], envOf(place))
     expect(done.code, done.stderr).toBe(0)
