@@ -55,3 +55,34 @@ print(sys.exit.__name__, inspect.signature(sys.exit))
 `)
   expect(stdout, stderr).toBe('exit (status=None, /)\n')
 })
+
+it('SIGTERM during a fork is handled, also when a native thread receives it', () => {
+  const { stdout, stderr } = leave(`
+import ctypes, os, signal, time
+libc = ctypes.CDLL(None)
+def trainer():
+    libc.pthread_create(ctypes.byref(ctypes.c_ulong()), None, libc.sleep, ctypes.c_void_p(100))
+    os.register_at_fork(before=lambda: (os.kill(os.getpid(), signal.SIGTERM), time.sleep(10)))
+    from rankzero._logger import sigterm
+    sigterm.install(lambda: print("ended", flush=True))
+    os.fork()
+    os._exit(0)
+pid = os.fork() or trainer()
+print(os.WTERMSIG(os.waitpid(pid, 0)[1]))
+`)
+  expect(stdout, stderr).toBe('ended\n15\n')
+})
+
+it('faulthandler, registered by the program for SIGTERM, stays in the parent and in a forked child', () => {
+  const { stdout, stderr } = leave(`
+import faulthandler, os, signal
+from rankzero._logger import sigterm
+sigterm.install(lambda: None)
+faulthandler.register(signal.SIGTERM, all_threads=False)
+pid = os.fork()
+if pid: os.waitpid(pid, 0)
+signal.raise_signal(signal.SIGTERM)
+print("alive")
+`)
+  expect([stdout, stderr.match(/most recent call first/g)?.length]).toEqual(['alive\nalive\n', 2])
+})

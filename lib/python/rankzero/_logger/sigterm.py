@@ -24,6 +24,19 @@ _forking = threading.local()
 _has_fork_hooks = False
 
 
+class _Output:
+    """The pipe as a file. Only faulthandler keeps it alive, until the program registers its own file."""
+
+    def __init__(self, fd: int) -> None:
+        self._fd = fd
+
+    def fileno(self) -> int:
+        return self._fd
+
+
+_output: Callable[[], Optional[_Output]] = lambda: None  # noqa: E731
+
+
 def is_container_command() -> bool:
     """PID 1, or the child of a container's init such as tini."""
     return os.getpid() == 1 or (os.getppid() == 1 and pid_namespace() not in (0, HOST_PID_NAMESPACE))
@@ -31,9 +44,11 @@ def is_container_command() -> bool:
 
 def install(end_runs: Callable[[], None]) -> None:
     """On SIGTERM, calls `end_runs` in a thread and terminates. Does nothing if the signal has a handler."""
-    global _pipe, _has_fork_hooks
+    global _pipe, _output, _has_fork_hooks
     if _pipe is not None or not _has_default_action():
         return
+    import weakref  # Lazy, since most processes install no handler.
+
     try:
         _pipe = os.pipe2(os.O_CLOEXEC | os.O_NONBLOCK)
         thread = threading.Thread(target=_watch, args=(end_runs,), name="rankzero-sigterm", daemon=True)
@@ -42,7 +57,9 @@ def install(end_runs: Callable[[], None]) -> None:
             _has_fork_hooks = True
             forks.on_fork(_in_child)
             os.register_at_fork(before=_before_fork, after_in_parent=_after_fork, after_in_child=_after_fork)
-        faulthandler.register(signal.SIGTERM, file=_pipe[1], all_threads=False)
+        output = _Output(_pipe[1])
+        _output = weakref.ref(output)
+        _register(all_threads=False)
     except (OSError, RuntimeError):
         pass  # No descriptor or thread is left: SIGTERM keeps its default action.
 
@@ -62,6 +79,13 @@ def terminate() -> None:
     os.kill(os.getpid(), signal.SIGTERM)
     # The kernel discards signals that PID 1 does not handle.
     os._exit(128 + signal.SIGTERM)
+
+
+def _register(all_threads: bool) -> None:
+    """After the first call this only sets the option: a handler that the program has set since stays."""
+    output = _output()
+    if output is not None:
+        faulthandler.register(signal.SIGTERM, file=output, all_threads=all_threads)
 
 
 def _watch(end_runs: Callable[[], None]) -> None:
@@ -84,12 +108,16 @@ def _has_default_action() -> bool:
 
 def _before_fork() -> None:
     """Until the child has dropped the handler, a SIGTERM for it would end the parent."""
+    # Meanwhile the signal may go to a native thread (OpenMP, NCCL), which has no traceback of its own to
+    # write. Reading the stacks of other threads is safe only here, where fork() holds the GIL.
+    _register(all_threads=True)
     _forking.was_blocked = signal.SIGTERM in signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
 
 
 def _after_fork() -> None:
     if not getattr(_forking, "was_blocked", True):
         signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGTERM])
+    _register(all_threads=False)
 
 
 def _in_child() -> None:
@@ -98,8 +126,9 @@ def _in_child() -> None:
     if pipe is None:
         return
     handler = signal.getsignal(signal.SIGTERM)
-    # This restores the default action, also over a handler that the program has set since.
-    faulthandler.unregister(signal.SIGTERM)
+    if _output() is not None:
+        # This restores the default action, also over a handler that the program has set since.
+        faulthandler.unregister(signal.SIGTERM)
     with suppress(OSError, ValueError):
         if handler is not None and handler != signal.SIG_DFL:
             signal.signal(signal.SIGTERM, handler)
