@@ -12,9 +12,15 @@ export const Evidence = { none: 0, long: 1, opaque: 2, random: 3, never: 4 } as 
 export type Evidence = (typeof Evidence)[keyof typeof Evidence]
 
 /** The last word of every name that can hold a secret, as the source of a regular expression. */
-export const LAST_WORD = '(?:token|key(?:[-_]?id)?|secret|pass(?:word|wd|phrase)?|pwd|credential|cookie'
+const LAST_WORD = '(?:token|key(?:[-_]?id)?|secret|pass(?:word|wd|phrase)?|pwd|credential|cookie'
   + '|auth(?:orization)?|sig(?:nature)?|login)s?'
 const ENDS_IN_LAST_WORD = new RegExp(`${LAST_WORD}$`, 'i')
+
+/** What may follow that word to tell several credentials apart: `API_KEY_2`, `HF_TOKEN_WRITE`. */
+const VARIANT = '(?:[-_]?\\d{1,3}|[-_](?:backup|base|dev|new|old|prod|production|read|ro|rw|staging|test|value'
+  + '|write))'
+const ENDS_IN_VARIANT = new RegExp(`${VARIANT}$`, 'i')
+export const NAME_ENDING = `${LAST_WORD}${VARIANT}?`
 
 /** Only the end of a name decides, which bounds the work for each name. */
 export const NAME_CHARS_MAX = 64
@@ -32,11 +38,17 @@ const AMBIGUOUS_QUALIFIER = /(?:^| )(?:app|bot|ci|client|db|login|refresh|sessio
 const VOCABULARY_QUALIFIER = new RegExp('(?:^| )(?:added|audio|begin|blank|boi|bos|class|cls|delimiter|end'
   + '|eod|eoi|eol|eom|eos|eot|first|image|img|initializer|instance|lang|last|mask|max|min|modifier|new|next'
   + '|n|num|oov|pad|padding|per|placeholder|prefix|prompt|sep|separator|sos|special|start|stop|suffix|think'
-  + '|tik|unk|unknown|video|vision)$')
+  + '|tik|unk|unknown|video|vision|answer|assistant|concept|control|decoder|drop|fill|global|human|language'
+  + '|negative|patch|pool|pooling|positive|query|readout|register|space|target|trigger|word)$')
 
 /** How much evidence a value under this name needs. Nested names are joined: `wandb.key`. */
 export function evidenceFor(name: string): Evidence {
   const tail = name.slice(-NAME_CHARS_MAX)
+  const stem = tail.replace(ENDS_IN_VARIANT, '')
+  return Math.max(evidenceForStem(stem), stem === tail ? Evidence.none : Evidence.opaque) as Evidence
+}
+
+function evidenceForStem(tail: string): Evidence {
   const match = ENDS_IN_LAST_WORD.exec(tail)
   if (match === null) return Evidence.never
   const before = tail.slice(0, match.index)
@@ -51,6 +63,10 @@ export function evidenceFor(name: string): Evidence {
     case 'key':
       if (qualifier === '' || AMBIGUOUS_QUALIFIER.test(qualifier)) return Evidence.opaque
       return isQualified ? Evidence.none : Evidence.random
+    case 'keys': case 'tokens':
+      // `tracking_keys` lists metrics, and `api_tokens` may be a count.
+      if (/(?:api|access|secret|private)keys$/i.test(qualifier + match[0])) return Evidence.none
+      return isQualified ? Evidence.opaque : Evidence.never
     case 'pass':
       return isQualified ? Evidence.none : isBare ? Evidence.long : Evidence.random
     case 'auth': case 'cookie': case 'login':
@@ -96,7 +112,8 @@ export function isSecretValue(text: string, evidence: Evidence): boolean {
 /** The credentials in an environment that are distinctive enough to be recognized without their names. */
 export function secretsOf(env: Readonly<Record<string, string | undefined>>): string[] {
   const values = Object.entries(env).flatMap(([name, value = '']) => {
-    const isSecret = evidenceFor(name) <= Evidence.long && isSecretValue(value, Evidence.opaque)
+    const stem = name.replace(ENDS_IN_VARIANT, '')
+    const isSecret = evidenceFor(stem) <= Evidence.long && isSecretValue(value, Evidence.opaque)
     return isSecret && !value.startsWith('/') ? [value] : []
   })
   // Longest first, since one may contain another.

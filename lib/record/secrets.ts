@@ -6,7 +6,7 @@
  * input: every pattern starts at a fixed word and reads a bounded distance, unless it consumes what it reads.
  */
 import {
-  Evidence, evidenceFor, HIDDEN, isSecretValue, LAST_WORD, NAME_CHARS_MAX, VALUE_CHARS_MAX,
+  Evidence, evidenceFor, HIDDEN, isSecretValue, NAME_CHARS_MAX, NAME_ENDING, VALUE_CHARS_MAX,
 } from './secret-names.ts'
 
 /** Formats that issuers give their keys so that scanners find them. */
@@ -29,13 +29,14 @@ const UNNAMED = [
   /(\b(?:bearer|basic) {1,4})(?=[\w.~+/-]{0,64}[\d=]|[a-z]{24})[\w.~+/=-]{12,}/gi,
   /(authorization[\\"':= ]{1,8}(?:apikey|basic|bearer|token) )[\w.~+/=-]+/gi,
   /(\b(?:curl|wget) [^\n;|]{0,200}?(?<= )(?:-u|--user)[ =]["']?)[^\s:"']{1,64}:[^\s"'$]+/g,
+  /(\b(?:sshpass|(?:docker|podman) login[^\n;|&]{0,200}?) -p {1,4}["']?)[^\s"'$;&|]+/g,
   new RegExp(`()(?<![\\w-])(?:${KEY_FORMATS.join('|')})`, 'g'),
 ]
 
 /** Help texts show where a login goes. */
 const EXAMPLE_LOGIN = '://USER:PASSWORD'
 
-const NAME_END = new RegExp(`${LAST_WORD}(?![\\w-])`, 'gi')
+const NAME_END = new RegExp(`${NAME_ENDING}(?![\\w-])`, 'gi')
 /** Reads a name backwards from its end, with the word before it in `API key: …` and `login(key=…)`. */
 const WHOLE_NAME = /(?<=((?:\b(?:api|access|secret|auth) |login\()?[\w.-]*))/iy
 
@@ -47,8 +48,8 @@ const SEPARATORS: readonly (readonly [RegExp, Evidence])[] = [
   // A Kubernetes variable, in YAML or in a patch of it.
   [/^["']?\r?\n[-+ ] *value: */, Evidence.long],
   [/^["'],(?: *\w+=[\w.]+,)* *default=/, Evidence.long],
-  // setdefault("NAME", "value"), login("value"), `wandb login value`, "invalid token value"
-  [/^(?:\\?["'], *(?=\\?["'])|\((?=["'])| +(?:--[a-z-]+ +)*)/, Evidence.opaque],
+  // setdefault("NAME", "value"), login("value"), `wandb login value`, "invalid token value", a table
+  [/^(?:\\?["'], *(?=\\?["'])|\((?=["'])| +(?:(?:--[a-z-]+|\.{3,}|\|) +)*)/, Evidence.opaque],
 ]
 /** `--flag value`, also across a continued line or in a printed list of arguments. */
 const AFTER_FLAG = /^(?:(?:[ \t]|\\\r?\n[-+]?(?=\s))+|\\?["'], *(?=\\?["']))(?![ \t]|\\?["']?--?[a-z])/i
@@ -57,6 +58,8 @@ const VALUE_END = /(?<!\\)\s|\\?["'`]|[;&|]|[,)}\]](?=[\s,;)}\]"']|$|[\w.-]{1,40
 const QUOTE_END: Readonly<Record<string, RegExp>> = {
   '"': /(?<!\\)"|\n/g, '\'': /['\n]/g, '\\"': /\\"|\n/g, '\\\'': /\\'|\n/g,
 }
+const COLOR = /\u001B\[[\d;]{0,40}m/g
+const MEASUREMENT = /^-?(?:[\d.]{1,15}(?:e[-+]?\d{1,3})?(?:[mnu]?s|%)?|nan|inf)$/i
 
 interface NamedSecret {
   start: number
@@ -67,13 +70,13 @@ interface NamedSecret {
 
 /** The value that starts at `start`, with its quotes. */
 function valueAt(text: string, start: number): NamedSecret {
-  const quote = /^\\?["']/.exec(text.slice(start, start + 2))?.[0] ?? ''
+  const [opening = '', quote = ''] = /^b?(\\?["'])/.exec(text.slice(start, start + 3)) ?? []
   const pattern = QUOTE_END[quote] ?? VALUE_END
-  pattern.lastIndex = start + quote.length
+  pattern.lastIndex = start + opening.length
   const match = pattern.exec(text)
   const stop = match?.index ?? text.length
   const end = quote !== '' && match?.[0] === quote ? stop + quote.length : stop
-  return { start, end, value: text.slice(start + quote.length, stop), isQuoted: quote !== '' }
+  return { start, end, value: text.slice(start + opening.length, stop), isQuoted: quote !== '' }
 }
 
 /** Where the secret that follows a name starts, counted from the end of the name; -1 if there is none. */
@@ -95,7 +98,7 @@ function secretAfter(before: string, after: string): number {
     if (isProse || /^token$/i.test(name)) evidence = Evidence.opaque
   }
   // `ms/token=12.5` is a measurement, and `PWD=/home/me` a directory.
-  if (/^token$/i.test(name) && /^[\d.]{1,15}$/.test(value)) return -1
+  if (/^token$/i.test(name) && MEASUREMENT.test(value)) return -1
   if (/^(?:OLD)?PWD$/.test(name) && value.startsWith('/')) return -1
   if ((!isQuoted && /^[[{]/.test(value)) || value.includes(EXAMPLE_LOGIN)) return -1
   return isSecretValue(value, Math.max(evidence, least) as Evidence) ? start : -1
@@ -128,7 +131,7 @@ function withoutUnnamed(text: string, known: readonly string[]): string {
   return result
 }
 
-function textWithoutSecrets(original: string, known: readonly string[]): string {
+function plainWithoutSecrets(original: string, known: readonly string[]): string {
   if (!HINT.test(original) && !known.some((secret) => original.includes(secret))) return original
   const text = withoutUnnamed(original, known)
   let result = ''
@@ -138,6 +141,15 @@ function textWithoutSecrets(original: string, known: readonly string[]): string 
     done = end
   }
   return result + text.slice(done)
+}
+
+/** Color codes may stand between a name and its value, so a line with a secret loses its colors. */
+function textWithoutSecrets(original: string, known: readonly string[]): string {
+  const text = !original.includes('\u001B') ? original : original.replace(/[^\r\n]+/g, (line) => {
+    const plain = line.replace(COLOR, '')
+    return plain === line || plainWithoutSecrets(plain, known) === plain ? line : plain
+  })
+  return plainWithoutSecrets(text, known)
 }
 
 /** One item of a list, which may be a command line: `--token X`, `--token=X`, `TOKEN=X`. */
@@ -154,6 +166,12 @@ function wordWithoutSecrets(word: string, previous: unknown, known: readonly str
   return isAssigned ? `${name}=${HIDDEN}` : textWithoutSecrets(word, known)
 }
 
+/** `token: { hf: … }` holds credentials, but `token: { type: 'bpe' }` does not. */
+function evidenceBelow(name: string): Evidence {
+  if (/(?:credentials?|secrets|passwords|api[-_]?keys)$/i.test(name)) return Evidence.none
+  return evidenceFor(name) === Evidence.none || /\.tokens$/i.test(name) ? Evidence.opaque : Evidence.never
+}
+
 /** `inherited`: the evidence that an enclosing name asks for, as `credentials` does for all below it. */
 function redact(value: unknown, name: string, inherited: Evidence, known: readonly string[]): unknown {
   const evidence = Math.min(evidenceFor(name), inherited) as Evidence
@@ -166,7 +184,7 @@ function redact(value: unknown, name: string, inherited: Evidence, known: readon
     return value.map((item: unknown, at) => typeof item === 'string' && !isSecretValue(item, evidence)
       ? wordWithoutSecrets(item, value[at - 1], known) : redact(item, name, inherited, known))
   }
-  const below = /(?:credentials?|secrets|passwords|api[-_]?keys)$/i.test(name) ? Evidence.none : inherited
+  const below = Math.min(inherited, evidenceBelow(name)) as Evidence
   const fields = value as Record<string, unknown>
   // `{ name: 'HF_TOKEN', value: … }`, as Kubernetes has it; `{ api_key: { value: … } }`, as W&B has it.
   const label = [fields['name'], fields['key'], name].find((each) => typeof each === 'string') as string

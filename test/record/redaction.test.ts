@@ -20,6 +20,8 @@ describe('a text', () => {
     'https://host/f?key=%', 'https://host/#access_token=%', 'AccountName=a;AccountKey=%;Suffix=b',
     'net @ git+https://%@host/net.git', 'AWS_ACCESS_KEY_ID=%', 'db_pass: %',
     'https://hooks.slack.com/services/%',
+    'HF_TOKEN_WRITE=% python train.py', 'train --api-key2 %', 'docker login -u ada -p % nvcr.io',
+    'sshpass -p % ssh -p 22 host', '  wandb_api_key ........ %', '| api_key | % |',
   ])('%s loses its secret and nothing else', (form) => {
     const secret = form.startsWith('curl -s') ? `ada:${SECRET}` : SECRET
     const redacted = withoutSecrets(form.replace('%', secret))
@@ -32,6 +34,7 @@ describe('a text', () => {
     '{\\"api_key\\": \\"%\\"}',
     'https://ada:p@%@host/x', 's3://AKID:ab/%@bucket/x', 'redis://:%@db', '--password a\\ %', 'password: "%',
     '-----BEGIN RSA PRIVATE KEY-----\n%\n-----END RSA PRIVATE KEY-----', `sk-proj-a_b-%`,
+    'api_key=b\'%\'', '\u001B[33mapi_key\u001B[0m=\u001B[32m%\u001B[0m', '\u001B[32mhf_%',
   ])('%s loses its secret', (form) => {
     const redacted = withoutSecrets(form.replace('%', SECRET))
     expect(redacted).not.toContain(SECRET)
@@ -49,6 +52,8 @@ describe('a text', () => {
     'used as HTTP bearer authorization', 'newline_token = "|NEWLINE|"',
     'file /run/secret: ENOENT: no such file', 'other credentials: HTTPS_PROXY=http://USER:PASSWORD@HOST',
     'Missing key model.layers.0.self_attn.weight', 'GOOGLE_APPLICATION_CREDENTIALS=/etc/gcp/key.json',
+    'loss/token=1.2e-05 time/token=12ms ppl/token=nan', 'api_tokens: 1234', 'pass_1=0.5 token_2=cat',
+    '\u001B[33mmax_tokens\u001B[0m=\u001B[32m5\u001B[0m', 'sshpass -e ssh -p 22 host',
   ])('%s stays', (text) => {
     expect(withoutSecrets(text)).toBe(text)
   })
@@ -56,13 +61,14 @@ describe('a text', () => {
   test('loses the credentials of the environment wherever they are', () => {
     const env = { WANDB_API_KEY: HEX, DB_PASSWORD: 'postgres', GIT_COMMIT: `f${HEX}`, PWD: `/tmp/${HEX}` }
     expect(withoutSecrets(['train', HEX, 'postgres'], secretsOf(env))).toEqual(['train', '***', 'postgres'])
+    expect(secretsOf({ OPENAI_API_KEY_2: HEX, CACHE_KEY_2: `f${HEX}` })).toEqual([HEX])
   })
 
   // Quadratic time would exceed the timeout of a test at this size.
   test.each([
     'token=', 'key=a', 'key:"', '--key ', 'token ', 'https://a', 'a://b:', 'x://a:b/', 'curl ', 'sk-',
     ' sk-a',
-    'eyJ', 'basic ', '-----BEGIN PRIVATE KEY', 'a', ' ', 'key=,', '1',
+    'eyJ', 'basic ', '-----BEGIN PRIVATE KEY', 'a', ' ', 'key=,', '1', '\u001B[1', 'docker login ',
   ])('of %j repeated is read in linear time', (unit) => {
     const text = `token https://${unit.repeat(200_000 / unit.length)}`
     expect(withoutSecrets(`${text}\n`)).toMatch(/^token https:/)
@@ -78,6 +84,7 @@ describe('a configuration', () => {
       shell: ['bash', '-c', `HF_TOKEN=${secret} python train.py`], credentials: { s3: { id: secret } },
       env: [{ name: 'HF_TOKEN', value: secret }, ['WANDB_API_KEY', secret]], service_token: secret,
       weights: { [`https://${secret}@host/a`]: 1 }, api_key: { value: secret },
+      openai_api_key_prod: secret, tokens: { hf: secret }, password: { db: secret, length: 'short' },
     })
     expect(withoutSecrets(config(SECRET))).toEqual(config('***'))
     expect(withoutSecrets({ password: 123_456, api_key: 'a' })).toEqual({ password: '***', api_key: '***' })
@@ -92,6 +99,8 @@ describe('a configuration', () => {
       hf_token: null, api_key: '', key: 'baseline', monitor_key: 'val/loss', client_key: 'client_id',
       token: 5,
       columns: ['password', 'email'], forward_pass: 'chunked', monkey: 'capuchin', secret_file: '/run/secret',
+      tracking_keys: ['loss'], wandb: { keys: ['loss'] }, pooling_token: 'cls_token', cache_key_2: HEX,
+      trigger_token: 'sks_person', tokens: { kind: 'sentencepiece' },
     }
     expect(withoutSecrets(config)).toEqual(config)
   })
