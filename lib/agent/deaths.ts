@@ -11,6 +11,7 @@ import { constants } from 'node:os'
 import { bootId, pidNamespace, procStart } from '../journal/process.ts'
 import { DEATH_INFO_WAIT_MS } from './limits.ts'
 import { native } from '../base/native.ts'
+import { parseProcStat } from '../base/proc-stat.ts'
 import type { Departure, InstanceId, Origin } from '../record/index.ts'
 import { withErrorFile } from './error-file.ts'
 import type { Feed } from './feed.ts'
@@ -102,15 +103,15 @@ function fromPidfd(pidfd: number): Departure | null {
 
 /** A dead process that nobody reaped still has its status in the last field of /proc/<pid>/stat. */
 function fromZombie({ pid, procStart: start }: Origin): Departure | null {
-  let stat: string
+  let text: string
   try {
-    stat = readFileSync(`/proc/${pid}/stat`, 'latin1')
+    text = readFileSync(`/proc/${pid}/stat`, 'latin1')
   } catch {
     return null
   }
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).trim().split(' ')
-  if (fields[0] !== 'Z' || Number(fields[19]) !== start) return null
-  const code = Number(fields.at(-1))
+  const stat = parseProcStat(text)
+  if (stat?.state !== 'Z' || stat.start !== start) return null
+  const code = stat.waitStatus
   const signal = code & 0x7f
   return { exit: signal === 0 ? code >> 8 : null, signal: SIGNALS.get(signal) ?? null, cause: 'pidfd' }
 }

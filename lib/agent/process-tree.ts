@@ -1,11 +1,10 @@
 /** Looks in /proc for the processes around a rank. Without /proc nothing is found. */
 import { readdirSync, readFileSync } from 'node:fs'
+import { parseProcStat, type ProcStat } from '../base/proc-stat.ts'
 import { LAUNCHER_NAMES, WRAPPERS } from '../rank/index.ts'
 
 /** Children of a Python process that are not workers. */
 const MULTIPROCESSING_HELPER = /multiprocessing\.resource_tracker/
-
-interface Stat { name: string; parent: number; isZombie: boolean }
 
 function read(pid: number, file: string): string {
   try {
@@ -15,14 +14,7 @@ function read(pid: number, file: string): string {
   }
 }
 
-function statOf(pid: number): Stat | null {
-  const text = read(pid, 'stat')
-  // The name may contain spaces and parentheses.
-  const close = text.lastIndexOf(')')
-  if (close < 0) return null
-  const [state, parent] = text.slice(close + 2).split(' ')
-  return { name: text.slice(text.indexOf('(') + 1, close), parent: Number(parent), isZombie: state === 'Z' }
-}
+const statOf = (pid: number): ProcStat | null => parseProcStat(read(pid, 'stat'))
 
 export const parentOf = (pid: number): number | null => statOf(pid)?.parent ?? null
 
@@ -53,7 +45,7 @@ export function hasOtherWorkers(launcher: number, exiting: ReadonlySet<number>):
   const pids = readdirSync('/proc').map(Number).filter((pid) => pid > 0 && !exiting.has(pid))
   return pids.some((pid) => {
     const stat = statOf(pid)
-    if (stat?.parent !== launcher || stat.isZombie) return false
+    if (stat?.parent !== launcher || stat.state === 'Z') return false
     const command = read(pid, 'cmdline')
     return !MULTIPROCESSING_HELPER.test(command) && !/\0(?:agent|aggregator)\0--meeting\0/.test(command)
   })

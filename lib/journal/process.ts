@@ -8,11 +8,12 @@ import { mkdirSync, readFileSync, statSync, unlinkSync, writeSync } from 'node:f
 import { hostname } from 'node:os'
 import { dirname, join } from 'node:path'
 import { errnoOf } from '../base/errors.ts'
+import { parseProcStat, type ProcStat } from '../base/proc-stat.ts'
 import type { Origin } from '../record/index.ts'
 
 /** Field 22 of /proc/<pid>/stat, clock ticks since boot; 0 when unknown. */
 export function procStart(pid: number): number {
-  return Number(statOf(pid)[19]) || 0
+  return statOf(pid)?.start ?? 0
 }
 
 /** Inode of our pid namespace, 0 when unknown. */
@@ -27,13 +28,11 @@ function namespaceInode(kind: string): number {
   }
 }
 
-/** Fields of /proc/<pid>/stat from the third (state) on; the second may hold spaces and brackets. */
-function statOf(pid: number): string[] {
+function statOf(pid: number): ProcStat | null {
   try {
-    const stat = readFileSync(`/proc/${pid}/stat`, 'latin1')
-    return stat.slice(stat.lastIndexOf(')') + 2).split(' ')
+    return parseProcStat(readFileSync(`/proc/${pid}/stat`, 'latin1'))
   } catch {
-    return []
+    return null
   }
 }
 
@@ -51,8 +50,8 @@ export function livesAs(origin: Origin): boolean {
   if (origin.bootId !== '' && origin.bootId !== bootId()) return origin.node !== hostname()
   if (origin.pidns !== 0 && origin.pidns !== pidNamespace()) return true
   const stat = statOf(origin.pid)
-  if (stat.length === 0 || stat[0] === 'Z') return false
-  return origin.procStart === 0 || Number(stat[19]) === origin.procStart
+  if (stat === null || stat.state === 'Z') return false
+  return origin.procStart === 0 || stat.start === origin.procStart
 }
 
 /** `<file>.<pidns>-<pid>-<start>.tmp`: half made by a process that can be recognised. */

@@ -1,26 +1,12 @@
 import { constants, readFileSync, readlinkSync } from 'node:fs'
 import { hostname } from 'node:os'
+import { parseProcStat, type ProcStat } from '../base/proc-stat.ts'
 import type { ProcessStatus } from '../record/run-status.ts'
 
-interface Stat {
-  state: string
-  group: number
-  /** Device number of the controlling terminal, 0 without one. */
-  terminal: number
-  foregroundGroup: number
-  start: number
-}
-
-/** /proc/<pid>/stat; null without such a process, or without /proc. The name may hold parentheses. */
-function stat(pid: number | 'self'): Stat | null {
+/** Null without such a process, or without /proc. */
+function stat(pid: number | 'self'): ProcStat | null {
   try {
-    const text = readFileSync(`/proc/${pid}/stat`, 'latin1')
-    const fields = text.slice(text.lastIndexOf(')') + 2).split(' ')
-    const [state = '', , group = 0, , terminal = 0, foregroundGroup = -1] = fields
-    return {
-      state, group: Number(group), terminal: Number(terminal), foregroundGroup: Number(foregroundGroup),
-      start: Number(fields[19] ?? 0),
-    }
+    return parseProcStat(readFileSync(`/proc/${pid}/stat`, 'latin1'))
   } catch {
     return null
   }

@@ -4,6 +4,7 @@ import { hostname } from 'node:os'
 import { promisify } from 'node:util'
 import { SLURM_ANSWER_MS } from './limits.ts'
 import { messageOf } from '../base/errors.ts'
+import { parseProcStat } from '../base/proc-stat.ts'
 import { stepOf, targetsOf, type ProcessNode, type Target } from './core-targets.ts'
 import { say } from '../base/terminal.ts'
 
@@ -47,13 +48,10 @@ function treeOf(root: number): ProcessNode {
   for (const entry of list('/proc')) {
     const pid = Number(entry)
     if (!Number.isSafeInteger(pid)) continue
-    const stat = text(`/proc/${pid}/stat`)
-    const close = stat.lastIndexOf(')')
-    if (close < 0) continue
-    const [state = '', parent = ''] = stat.slice(close + 2).split(' ')
-    if (state === 'Z') continue
-    names.set(pid, stat.slice(stat.indexOf('(') + 1, close))
-    children.set(Number(parent), [...children.get(Number(parent)) ?? [], pid])
+    const stat = parseProcStat(text(`/proc/${pid}/stat`))
+    if (stat === null || stat.state === 'Z') continue
+    names.set(pid, stat.name)
+    children.set(stat.parent, [...children.get(stat.parent) ?? [], pid])
   }
   const node = (pid: number): ProcessNode => ({
     pid, name: names.get(pid) ?? '', args: text(`/proc/${pid}/cmdline`).split('\0').slice(1, -1),

@@ -4,6 +4,7 @@
  */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { parseProcStat } from '../base/proc-stat.ts'
 import { readAsideSync } from '../base/subprocess.ts'
 import { bootId, networkNamespace, pidNamespace, procStart } from '../journal/index.ts'
 import type { Env, Facts, ProcessFact } from '../rank/index.ts'
@@ -27,21 +28,11 @@ export function readFacts(): Facts {
 function ancestors(): ProcessFact[] {
   const found: ProcessFact[] = []
   for (let pid = process.ppid; pid > 0 && found.length < ANCESTORS_MAX;) {
-    const stat = statOf(pid)
+    const stat = parseProcStat(contentOf(`/proc/${pid}/stat`))
     found.push({ pid, start: stat?.start ?? 0, name: stat?.name ?? '' })
     pid = stat?.parent ?? 0
   }
   return found
-}
-
-function statOf(pid: number): { name: string; parent: number; start: number } | null {
-  const text = contentOf(`/proc/${pid}/stat`)
-  const close = text.lastIndexOf(')')
-  if (close < 0) return null
-  // After the name, which may hold anything: state, parent, … and the start time as field 22.
-  const fields = text.slice(close + 2).split(' ')
-  const name = text.slice(text.indexOf('(') + 1, close)
-  return { name, parent: Number(fields[1]), start: Number(fields[19]) }
 }
 
 /**

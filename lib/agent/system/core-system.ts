@@ -3,6 +3,7 @@
  *
  * In: the texts. Out: readings, and values in the order of their names. A number that is not there is 0.
  */
+import { parseProcStat } from '../../base/proc-stat.ts'
 
 /** Totals since boot, and levels, of one node. Bytes; `at` in ms. */
 export interface NodeReading {
@@ -102,10 +103,9 @@ export function diskOf(
 }
 
 /** Of /proc/<pid>/stat; null when it is another process by now. */
-export function ticksOf(stat: string, procStart: number | null): number | null {
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
-  if (procStart !== null && Number(fields[19]) !== procStart) return null
-  return [11, 12, 13, 14].reduce((sum, field) => sum + (Number(fields[field]) || 0), 0)
+export function ticksOf(text: string, procStart: number | null): number | null {
+  const stat = parseProcStat(text)
+  return procStart !== null && stat?.start !== procStart ? null : stat?.cpuTicks ?? 0
 }
 
 export const rssOf = (status: string): number => 1024 * Number(/^VmRSS:\s+(\d+) kB/m.exec(status)?.[1] ?? 0)
