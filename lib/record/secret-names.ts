@@ -17,8 +17,8 @@ const LAST_WORD = '(?:token|key(?:[-_]?id)?|secret|pass(?:word|wd|phrase)?|pwd|c
 const ENDS_IN_LAST_WORD = new RegExp(`${LAST_WORD}$`, 'i')
 
 /** What may follow that word to tell several credentials apart: `API_KEY_2`, `HF_TOKEN_WRITE`. */
-const VARIANT = '(?:[-_]?\\d{1,3}|[-_](?:backup|base|dev|new|old|prod|production|read|ro|rw|staging|test|value'
-  + '|write))'
+const VARIANT = '(?:[-_]?\\d{1,3}|[-_](?:backup|base|dev|new|old|prod|production|read|ro|rw|staging|test'
+  + '|value|write))'
 const ENDS_IN_VARIANT = new RegExp(`${VARIANT}$`, 'i')
 export const NAME_ENDING = `${LAST_WORD}${VARIANT}?`
 
