@@ -69,3 +69,13 @@ run.log({"c": cycle, "c/a": 4}, step=7)
   expect(left!.refused).toEqual({ string: 2, object: 1, duplicate: 1 })
   expect(stderr).toContain("log() of 'val/name'")
 })
+
+it('keys with the same text stay apart, and a UserString is text', () => {
+  const { journals: [left] } = leave(`
+import collections, rankzero
+run = rankzero.init(config={"lr": {object(): 0.1, object(): 0.2}, "name": collections.UserString("net")})
+run.config.update({1: "a", "1": "b"})
+`)
+  expect(configOf(left!)).toEqual({ lr: { '<object object>': 0.1, '<object object> (2)': 0.2 }, name: 'net' })
+  expect(bodiesOf(left!, Kind.params)).toEqual([{ params: { 1: 'a', '1 (2)': 'b' } }])
+})

@@ -91,6 +91,17 @@ def _attribute_names(value: Any) -> Optional[Iterable[str]]:
     return None
 
 
+def with_text_keys(fields: Dict[Any, Any]) -> Dict[str, Any]:
+    """Different keys with the same text, such as two modules or `1` and `"1"`, are numbered."""
+    named: Dict[str, Any] = {}
+    for key, value in fields.items():
+        name = stable_text(key)
+        while name in named:
+            name = "%s (%d)" % (name, len(named) + 1)
+        named[name] = value
+    return named
+
+
 def stable_text(value: Any, to_text: Callable[[Any], str] = str) -> str:
     """`to_text(value)` without what differs between processes: addresses, set order, the main module."""
     if isinstance(value, (str, bytes)):

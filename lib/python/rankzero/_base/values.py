@@ -1,9 +1,9 @@
 """Total conversions of whatever a user passes into numbers and JSON. Code of a value may run, and raise."""
 import math
-from collections import abc
+from collections import UserString, abc
 from typing import Any, Callable, Dict, List, Optional, Set, Tuple
 
-from .fields import Unreadable, fields_of, read_item, stable_text, unreadable
+from .fields import Unreadable, fields_of, read_item, stable_text, unreadable, with_text_keys
 from .format import json_bytes
 from .interrupts import is_foreign
 from .limits import NAME_CODEPOINTS_MAX, STEP_MAX, TEXT_BYTES_MAX
@@ -221,13 +221,11 @@ class _Plain:
                 return self._lose("[partial]", "is a partial or sharded DTensor (call full_tensor() first)")
         fields = fields_of(value)
         if fields is not None:
-            return {
-                name: self._copy_entry(name, each, depth)
-                for name, each in zip(map(stable_text, fields), fields.values())
-            }
+            named = with_text_keys(fields)
+            return {name: self._copy_entry(name, each, depth) for name, each in named.items()}
         if isinstance(value, abc.Set):
             return sorted(self._copy_items(list(value), depth), key=_set_order)
-        if isinstance(value, abc.Sequence) and not isinstance(value, (range, memoryview)):
+        if isinstance(value, abc.Sequence) and not isinstance(value, (range, memoryview, UserString)):
             return self._copy_items(value, depth)
         if _is_time(value):
             return self.copy(value.astype(str).tolist(), depth)

@@ -1,7 +1,7 @@
 """The parameters of a run, to read and to add to: `run.config`."""
 from typing import Any, Callable, Dict, Mapping, Optional, Union
 
-from .._base.fields import fields_of, stable_text
+from .._base.fields import fields_of, with_text_keys
 from .._base.interrupts import is_foreign
 
 
@@ -87,7 +87,7 @@ def _named(given: Union[Mapping[str, Any], Any]) -> Dict[str, Any]:
     try:
         fields = fields_of(given)
         pairs = dict(given or ()) if fields is None else fields
-        return {stable_text(name): value for name, value in pairs.items()}
+        return with_text_keys(pairs)
     except Exception as error:
         if is_foreign(error):
             raise
