@@ -3,6 +3,7 @@ import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'vitest'
 import { ledgerPath } from '../../lib/backend/local.ts'
+import { sleepSync } from '../../lib/base/clock.ts'
 import { openLedger } from '../../lib/ledger/index.ts'
 import { DAEMON_READY_MS } from '../../lib/launch/limits.ts'
 import { KEY_FREE_MS } from '../../lib/lock/limits.ts'
@@ -13,6 +14,7 @@ const TRAIN = ['--', process.execPath, TRAINER]
 const POINTS = 200
 /** About two seconds of replay. */
 const PADDING = 400_000
+const CHUNK = 5000
 
 function newPlace({ onTestFinished }: TestContext): Place {
   const place = new Place()
@@ -27,9 +29,13 @@ async function finishedRun(place: Place): Promise<string> {
 }
 
 /** Appends notes that change nothing but the length of the replay. */
-function lengthen(place: Place, run: string): void {
+async function lengthen(place: Place, run: string): Promise<void> {
   const ledger = openLedger(ledgerPath(join(place.dir, run)))
-  ledger.append(Array.from({ length: PADDING }, () => ({ type: 'note', kind: 'padding', at: 1, body: {} })))
+  for (let done = 0; done < PADDING; done += CHUNK) {
+    ledger.append(Array.from({ length: CHUNK }, () => ({ type: 'note', kind: 'padding', at: 1, body: {} })))
+    // A concurrent test would miss its whole replay while the event loop is blocked.
+    await sleep(0)
+  }
   ledger.close()
 }
 
@@ -43,12 +49,17 @@ async function slowDown(place: Place, pausesMs: number[], whileStopped = async (
   const pid = await place.one('aggregator')
   let last: number | undefined
   for (const [i, ms] of pausesMs.entries()) {
-    last = await until('replay progress', 60_000, () => replayed(place) !== last && replayed(place))
-    kill(pid, 'SIGSTOP')
+    // In short, synchronous slices, so that the replay cannot end unobserved.
+    last = await until('replay progress', 60_000, () => {
+      kill(pid, 'SIGCONT')
+      sleepSync(100)
+      kill(pid, 'SIGSTOP')
+      return replayed(place) !== last && replayed(place)
+    })
     await sleep(ms)
     if (i === pausesMs.length - 1) await whileStopped()
-    kill(pid, 'SIGCONT')
   }
+  kill(pid, 'SIGCONT')
 }
 
 /** A program in place of rankzero whose aggregators exit at once. */
@@ -66,7 +77,7 @@ describe.concurrent('an aggregator that is slow to start, or fails to', { timeou
   it('run --resume waits for a long replay and shows its progress', async (context) => {
     const [place, { expect }] = [newPlace(context), context]
     const run = await finishedRun(place)
-    lengthen(place, run)
+    await lengthen(place, run)
     const job = place.start(['run', '--resume', run, '--exit-timeout', '60', ...TRAIN])
     await slowDown(place, PAST_TIMEOUT)
     const { code, stderr } = await job.ended
@@ -84,7 +95,7 @@ describe.concurrent('an aggregator that is slow to start, or fails to', { timeou
     await until('all to be killed', 60_000, () => place.processes().map((pid) => kill(pid)).length === 0)
     await job.ended
     const run = place.runs()[0]!
-    lengthen(place, run)
+    await lengthen(place, run)
     const sync = place.start(['sync', run, '--json'])
     expect(PAST_TIMEOUT[0]).toBeGreaterThan(KEY_FREE_MS)
     await slowDown(place, PAST_TIMEOUT, async () => {

@@ -108,7 +108,7 @@ describe('values that are no numbers', () => {
       1,
       `
       let thrown = 0
-      const nested = { nested: { deep: 1 } }
+      const nested = { nested: { deep: 'text' } }
       const values = ['text', null, undefined, new Date(), nested, [1, 2], () => 1, Symbol('x')]
       for (let round = 0; round < 3; round++) for (const bad of values) {
         try { run.log({ bad, good: 1 }, { step: round }) } catch { thrown++ }
