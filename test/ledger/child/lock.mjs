@@ -6,11 +6,11 @@ const [dist, path] = process.argv.slice(2)
 const { tryLock } = await import(`${dist}/ledger/lockdb.js`)
 let lock = null
 
-/** Takes and releases for `ms`; nobody else may be inside at the same time. */
+/** Takes and releases for `ms`, and six times even on a stalled disk; no two may be inside at once. */
 function contend(ms) {
   let held = 0
   let overlaps = 0
-  for (const end = Date.now() + ms; Date.now() < end;) {
+  for (const end = Date.now() + ms; Date.now() < end || held < 6;) {
     const got = tryLock(path)
     if (got === null) continue
     held++
