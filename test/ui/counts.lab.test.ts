@@ -23,6 +23,9 @@ def show(step):
 for step in range(0, 1000, 10): show(step)
 while not os.path.exists("end"):
     step += 10
+    # A barrier: if one rank stayed ahead, the newest step would never have the values of both.
+    open("at-%d-%d" % (run.rank, step), "w").close()
+    while not (os.path.exists("at-%d-%d" % (1 - run.rank, step)) or os.path.exists("end")): time.sleep(0.01)
     show(step)
     time.sleep(0.3)
 `
