@@ -112,12 +112,15 @@ it('does not touch what somebody has zoomed into, while the run goes on', async 
   const chart = viewer.chart('train/loss')
   await viewer.go(`#/run/${last}?q=loss&from=10000&to=14000`)
   await expect.poll(async () => (await drawnWithin(chart, 0.2, 0.6)).length).toBeGreaterThan(0)
-  const before = await pixelsOf(chart)
   let answers = 0
   const count = (response: { url(): string }): void => {
     if (response.url().includes('api/series')) answers++
   }
   viewer.page.on('response', count)
+  // Until the response for the new range arrives, the chart shows the previous view's buckets.
+  await expect.poll(() => answers).toBeGreaterThan(1)
+  const before = await pixelsOf(chart)
+  answers = 0
   await expect.poll(() => answers).toBeGreaterThan(4)
   viewer.page.off('response', count)
   expect(await pixelsOf(chart)).toBe(before)
