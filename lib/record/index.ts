@@ -195,7 +195,18 @@ export interface Origin {
   pod?: true
   /** Of a run that a pod has to itself: its rank in the job. `rank` counts those of the run. */
   jobRank?: number
+  /** The `role` option, such as `rollout`. Absent for the default role. `rank` counts within the role. */
+  jobRole?: string
+  /** `rank="auto"`: the process reports rank 0 of 1, and the aggregator assigns its rank when it joins. */
+  pool?: true
+  /** Dimension names and sizes in row-major order; the product of the sizes is `worldSize`. */
+  mesh?: Mesh
 }
+
+export type Mesh = [name: string, size: number][]
+
+/** The role of a process that names none. */
+export const DEFAULT_ROLE = 'default'
 
 /** How an instance left, as far as known. `cause` names who knew. */
 export interface Departure {

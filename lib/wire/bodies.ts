@@ -43,6 +43,9 @@ export const originSchema: z.ZodMiniType<Origin> = z.object({
   candidates: z.optional(z.array(text)),
   pod: z.optional(z.literal(true)),
   jobRank: z.optional(whole),
+  jobRole: z.optional(z.string()),
+  pool: z.optional(z.literal(true)),
+  mesh: z.optional(z.array(z.tuple([z.string(), whole]))),
 })
 
 const departureSchema = z.object({
