@@ -17,7 +17,7 @@ import type { TextRecord } from './texts.ts'
 const ROW = {
   metric: 'dict', step: 'f64', value: 'number', count: 'i32', expected: 'i32', mean: 'f64', min: 'f64',
   max: 'f64', minRank: 'i32', maxRank: 'i32', std: 'f64', sum: 'f64', median: 'f64', p95: 'f64', last: 'f64',
-  nan: 'i32', inf: 'i32', sealed: 'bool', amended: 'bool',
+  nan: 'i32', inf: 'i32', sealed: 'bool', amended: 'bool', role: 'dict',
 } as const
 
 /** What the rows of all metrics of a family share. */
@@ -47,6 +47,7 @@ export class Rows extends Builder<typeof ROW> {
     const name = this.place('metric', metric.name)
     const count = Math.min(steps.length - row, this.room - length)
     cells.metric.fill(name, length, length + count)
+    cells.role.fill(this.place('role', metric.role), length, length + count)
     cells.expected.fill(expected, length, length + count)
     cells.step.set(steps.subarray(row, row + count), length)
     cells.sealed.set(sealed.subarray(row, row + count), length)
@@ -131,7 +132,7 @@ export const SPARSE: ReadonlySet<string> = new Set(['superseded', 'rejected', 'n
 
 const POINT = {
   metric: 'dict', step: 'f64', rank: 'i32', value: 'number', weight: 'f64', time: 'f64', instance: 'dict',
-  attempt: 'i32', superseded: 'bool', rejected: 'dict', node: 'dict',
+  attempt: 'i32', superseded: 'bool', rejected: 'dict', node: 'dict', role: 'dict',
 } as const
 
 export interface PointPlan {
@@ -157,6 +158,7 @@ export class Points extends Builder<typeof POINT> {
       node: this.place('node', member.origin.role === 'agent' ? member.origin.node : null),
     }))
     const name = this.place('metric', metric.name)
+    const role = this.place('role', metric.role)
     let to = this.length
     for (; entry < rows.length && to < this.room; entry++) {
       const one = of[entry]!
@@ -165,6 +167,7 @@ export class Points extends Builder<typeof POINT> {
       if (rank !== null && origin.rank !== rank) continue
       const { times, weights } = records[one]!
       cells.metric[to] = name
+      cells.role[to] = role
       cells.step[to] = steps[rows[entry]!]!
       cells.rank[to] = origin.rank
       cells.value[to] = columns[one]![place]!

@@ -11,6 +11,7 @@ import { EXPORT_BYTES_MAX } from './limits.ts'
 import { globToRegExp } from '../record/index.ts'
 import type { Metrics } from '../state/metrics.ts'
 import type { Member, Metric, Shape } from '../state/model.ts'
+import { compareRoles } from '../state/roles.ts'
 import { damagesOf } from './damages.ts'
 import { Collector, RECORD_BYTES, VALUE_BYTES, type RecordCounts } from './core-records.ts'
 import { collect, newState, outlined, type Known } from './reading.ts'
@@ -18,6 +19,8 @@ import { collect, newState, outlined, type Known } from './reading.ts'
 export interface ReadOptions {
   /** Globs, any of which may match; without one: everything but `sys/`. */
   metric?: string | readonly string[]
+  /** Only metrics of this role. */
+  role?: string
   /** Memory for records, bytes. */
   bytesMax?: number
   /** Rows of one table at most. */
@@ -124,12 +127,12 @@ export function entriesOf(history: History, options: ReadOptions): number {
   return shapes.reduce((sum, shape) => sum + countOf(history, shape), 0)
 }
 
-/** By name. */
-function wantedOf({ metrics, systems }: History, { metric, unmatched }: ReadOptions): Metric[] {
+/** By name, then role. */
+function wantedOf({ metrics, systems }: History, { metric, role, unmatched }: ReadOptions): Metric[] {
   const globs = metric === undefined ? null : [metric].flat().map(globToRegExp)
-  const all = [...metrics.list, ...systems.list]
+  const all = [...metrics.list, ...systems.list].filter((one) => role === undefined || one.role === role)
   const wanted = all.filter(({ name }) =>
     globs === null ? !name.startsWith('sys/') : globs.some((glob) => glob.test(name)))
   if (wanted.length === 0) unmatched?.(all.map(({ name }) => name))
-  return wanted.sort((a, b) => (a.name < b.name ? -1 : 1))
+  return wanted.sort((a, b) => (a.name === b.name ? compareRoles(a.role, b.role) : a.name < b.name ? -1 : 1))
 }

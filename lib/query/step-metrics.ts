@@ -42,7 +42,7 @@ export class StepMetrics {
   of(save: Save): Record<string, number> {
     const [step, { saves, rewinds }] = [this.#step, this.#state.savedSteps]
     const siblings = [...new Set([...saves.get(step) ?? [], save])].filter(({ name }) => name === save.name)
-    const passes = new Map([...this.#state.roster.ranks.values()].map((rank) =>
+    const passes = new Map(this.#state.roster.ranks.map((rank) =>
       [rank, new Passes(rank, rewinds, step, save, siblings)]))
     const values: [string, number][] = []
     for (const [metric, byRank] of [...this.#records].sort(([a], [b]) => a.id - b.id)) {

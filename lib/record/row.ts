@@ -19,6 +19,7 @@ export interface Row {
   inf: number
   sealed: boolean
   amended: boolean
+  role: string
 }
 
 /** From here on whole numbers have an exponent. Below, they are written as they always were. */

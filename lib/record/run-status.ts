@@ -250,6 +250,8 @@ export interface NodeStatus {
 
 export interface MetricStatus {
   metric: string
+  /** Absent in files of earlier versions: the default role. */
+  role?: string
   step: number
   value: JsonNumber
   min: JsonNumber

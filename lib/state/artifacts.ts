@@ -15,7 +15,7 @@ import {
 import type { ArtifactsStatus, PendingPart, VersionStatus } from '../record/run-status.ts'
 import { Refusals, versionProblem } from './artifact-problems.ts'
 import { attemptOf, isChild, type Members } from './members.ts'
-import type { Member, Rank } from './model.ts'
+import type { Member, Rank, Role } from './model.ts'
 import { rankText } from './params.ts'
 
 /** What one rank has said of a version. */
@@ -230,18 +230,13 @@ export class Artifacts {
     const lists = isSharded ? undefined : [...new Set(whole.map(({ part }) => part.list!.sha256))]
     if (missing.length > 0 && committed?.missing.length === 0) return null
     const said = new Set(pieces.map(({ rank }) => rank))
-    if (!isLast && missing.some((rank) => !said.has(rank) && this.mayStillSay(rank))) return null
+    if (!isLast && missing.some((rank) => !said.has(rank) && mayStillSay(first.member.rank!.role, rank))) return null
     return { ...describe(pieces), key: group.key, sign, missing, parts: whole, ...lists && { lists } }
   }
 
   private ranksOf(pieces: readonly Piece[]): number[] {
     const world = Math.max(...pieces.map(({ member, rank }) => Math.max(member.origin.worldSize, rank + 1)))
     return Array.from({ length: world }, (_, rank) => rank)
-  }
-
-  private mayStillSay(rank: number): boolean {
-    const known = this.members.ranks.get(rank)
-    return known === undefined || known.lives.some(({ ended }) => ended === null)
   }
 
   private pendingOf(group: Group): PendingPart[] {
@@ -257,6 +252,11 @@ export class Artifacts {
       }]
     })
   }
+}
+
+function mayStillSay(role: Role, rank: number): boolean {
+  const known = role.ranks.get(rank)
+  return known === undefined || known.lives.some(({ ended }) => ended === null)
 }
 
 /** Ignores the calls of earlier releases: replaying them could move an alias back to an older version. */

@@ -201,9 +201,11 @@ const isOnItsWay = ({ soft, admitted }: Member): boolean =>
 /** Ranks that never came, and live ones of whose agent nothing was heard for as long. */
 function missingOf({ members, now, woke, joinTimeoutMs, over }: HealthFacts): string | null {
   const missing: number[] = []
-  const waited = over || now - Math.max(members.firstJoinAt, woke) >= joinTimeoutMs
+  const [role] = members.mainRoles()
+  if (role === undefined) return null
+  const waited = over || now - Math.max(role.firstJoinAt, woke) >= joinTimeoutMs
   for (let rank = 0; rank < members.worldSize(); rank++) {
-    const known = members.ranks.get(rank)
+    const known = role.ranks.get(rank)
     if (known === undefined) {
       if (waited) missing.push(rank)
       continue

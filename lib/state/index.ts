@@ -24,6 +24,7 @@ import { isOver, type Member } from './model.ts'
 import { keepNewest } from './newest.ts'
 import { Params } from './params.ts'
 import { jsonOf, sumOf } from './payload.ts'
+import { PoolRanks, roleOf } from './roles.ts'
 import { RowStream, type TakeRows } from './row-stream.ts'
 import { RunMetadata } from './run-metadata.ts'
 import { SavedSteps } from './saved-steps.ts'
@@ -96,6 +97,7 @@ export class State {
   private readonly merge: Merge
   private readonly collapsed = new Params()
   private readonly wellbeing = new Health()
+  private readonly poolRanks = new PoolRanks(this.roster.roles)
   private readonly systems = new Systems()
   private readonly stream: RowStream | null
   /** When this aggregator first listened: no wait counts the time that it was not there. */
@@ -136,6 +138,7 @@ export class State {
       case 'session':
         this.session = { ...this.session, ...this.eventLog.session(body as Notes['session']) }
         if (this.session['state'] === 'ended') this.present.ended()
+        this.roster.hasEnded ||= this.session['state'] === 'ended'
         return
       case 'aside': this.aside.push(body); return
       case 'part': return this.artifacts.stored(body)
@@ -164,7 +167,7 @@ export class State {
       return []
     }
     const { ledgerBefore = null, offset = 0, ...more } = known
-    const body = { origin, first, ledgerBefore, offset, ...more }
+    const body = { origin, first, ledgerBefore, offset, ...more, ...this.poolRanks.assign(origin) }
     return [{ type: 'note', at: now, kind: 'joined', body }]
   }
 
@@ -373,8 +376,10 @@ export class State {
 
   private layout(member: Member, seq: number, { id, names }: Record<string, unknown>): void {
     if (typeof id !== 'number' || !Array.isArray(names) || member.layouts.has(id)) return
-    const catalogue = member.origin.role === 'agent' ? this.systems.metrics : this.catalogue
-    member.layouts.set(id, { shape: catalogue.shape(names.map(String), member.origin.worldSize), from: seq })
+    const { origin } = member
+    const shape = origin.role === 'agent' ? this.systems.metrics.shape(names.map(String), origin.worldSize)
+      : this.catalogue.shape(names.map(String), origin.worldSize, roleOf(origin))
+    member.layouts.set(id, { shape, from: seq })
   }
 
   private skip({ instance, from, to, points }: Notes['skip']): void {

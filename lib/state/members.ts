@@ -17,19 +17,26 @@
  */
 import { CLOCK_UNKNOWN_MS } from '../agent/limits.ts'
 import { HEIR_AFTER_MS, RANK_OVERLAP_MS } from './limits.ts'
-import type { Origin } from '../record/index.ts'
-import { isOlder, type Clock, type Member, type Rank } from './model.ts'
+import { DEFAULT_ROLE, type Origin } from '../record/index.ts'
+import { isOlder, type Clock, type Member, type Rank, type Role } from './model.ts'
+import { compareRanks, mainRoles, newRole, roleOf, worldSizeOf } from './roles.ts'
 import type { BeatFacts, NoteDraft, Notes } from './types.ts'
 
 export class Members {
   readonly list: Member[] = []
-  readonly ranks = new Map<number, Rank>()
+  /** Of workers, in order of joining. */
+  readonly roles = new Map<string, Role>()
+  /** Of all roles, by `Rank.index`. */
+  readonly ranks: Rank[] = []
   /** Seats of agents' own instances, by host name. */
   private readonly nodes = new Map<string, Rank>()
-  firstJoinAt = Infinity
+  private readonly system = newRole(DEFAULT_ROLE, false)
   private readonly byInstance = new Map<string, Member>()
   private ordered: Rank[] | null = null
-  private newest: Member | null = null
+  /** The `--role` of the supervisor that created the run. */
+  private namedRole: string | null = null
+  /** The run has ended at least once, so whoever joins now did not create it. */
+  hasEnded = false
   /** Per boot of a node: lives that share a clock must share its correction. */
   private readonly clocks = new Map<string, Clock>()
   private host: string | null = null
@@ -59,7 +66,8 @@ export class Members {
   join(body: Notes['joined'], at: number): Member | null {
     const { origin } = body
     if (this.byInstance.has(origin.instance)) return null
-    const rank = origin.role === 'worker' ? this.rank(origin.rank) : null
+    const rank = origin.role === 'worker' ? this.rank(body) : null
+    if (origin.role === 'supervisor' && this.isOriginal(origin)) this.namedRole ??= origin.jobRole ?? null
     const seat = origin.role === 'agent' ? this.node(origin) : rank
     const member = newMember(this.list.length, body, at, this.clock(body), rank, seat)
     member.clock.members.push(member)
@@ -69,8 +77,12 @@ export class Members {
       if (seat !== null) insert(seat, member)
       return member
     }
-    this.firstJoinAt = Math.min(this.firstJoinAt, at)
-    if (this.newest === null || isOlder(this.newest, member)) this.newest = member
+    const { role } = rank
+    if (rank.isPool) member.origin = { ...origin, rank: rank.rank }
+    else {
+      role.firstJoinAt = Math.min(role.firstJoinAt, at)
+      if (role.newest === null || isOlder(role.newest, member)) role.newest = member
+    }
     enter(rank, member)
     return member
   }
@@ -83,9 +95,9 @@ export class Members {
     member.soft = { alive, logged, lost, backlog, at: now, sentAt: told }
   }
 
-  /** In order of rank. */
+  /** In order of role and rank. */
   ranksInOrder(): readonly Rank[] {
-    this.ordered ??= [...this.ranks.values()].sort((a, b) => a.rank - b.rank)
+    this.ordered ??= this.ranks.toSorted(compareRanks)
     return this.ordered
   }
 
@@ -95,9 +107,20 @@ export class Members {
     return [...this.ranksInOrder(), ...nodes.map(([, node]) => node)]
   }
 
-  /** That of the newest life: an elastic job may have grown or shrunk. */
+  /** The roles that decide the run's status and world size; usually one. */
+  mainRoles(): Role[] {
+    return mainRoles([...this.roles.values()], this.namedRole)
+  }
+
+  /** Whether the process belongs to a main role. A supervisor without `--role` does, unless one was named. */
+  isMain(origin: Origin, main = this.mainRoles()): boolean {
+    if (origin.role !== 'worker' && (origin.jobRole ?? null) === this.namedRole) return true
+    return main.some(({ name }) => name === roleOf(origin))
+  }
+
+  /** The current one of the main role; the largest, if there are several. */
   worldSize(): number {
-    return this.newest?.origin.worldSize ?? 0
+    return Math.max(0, ...this.mainRoles().map(worldSizeOf))
   }
 
   /**
@@ -105,7 +128,7 @@ export class Members {
    */
   verdicts(now: number, woke: number, final: boolean): NoteDraft[] {
     const notes: NoteDraft[] = []
-    for (const rank of this.ranks.values()) {
+    for (const rank of this.ranks) {
       if (rank.lives.length < 2) continue
       const accepted = rank.lives.filter((life) => isAccepted(life) && !isChild(life))
       for (const suspect of rank.lives) {
@@ -128,11 +151,27 @@ export class Members {
     return notes
   }
 
-  private rank(number: number): Rank {
-    const known = this.ranks.get(number)
-    if (known !== undefined) return known
-    const rank = newRank(number, this.ranks.size)
-    this.ranks.set(number, rank)
+  private isOriginal(_origin: Origin): boolean {
+    return !this.hasEnded
+  }
+
+  private rank({ origin, rank: assigned }: Notes['joined']): Rank {
+    const name = roleOf(origin)
+    const role = this.roles.get(name) ?? newRole(name, false)
+    this.roles.set(name, role)
+    role.isOriginal ||= this.isOriginal(origin)
+    const parent = origin.shared === true ? this.byInstance.get(origin.parent ?? '')?.rank : null
+    if (parent?.isPool === true && parent.role === role) return parent
+    const isPool = origin.pool === true
+    const isFree = assigned !== undefined && !role.ranks.has(assigned)
+    const number = !isPool ? origin.rank : isFree ? assigned : role.nextPoolRank
+    role.nextPoolRank = Math.max(role.nextPoolRank, number + 1, isPool ? 0 : origin.worldSize)
+    const known = role.ranks.get(number)
+    if (known !== undefined && !known.isPool) return known
+    if (known !== undefined) renumber(known)
+    const rank = newRank(role, number, this.ranks.length, isPool)
+    role.ranks.set(number, rank)
+    this.ranks.push(rank)
     this.ordered = null
     return rank
   }
@@ -146,14 +185,22 @@ export class Members {
   }
 
   private node({ node, rank }: Origin): Rank {
-    const known = this.nodes.get(node) ?? newRank(rank, this.nodes.size)
+    const known = this.nodes.get(node) ?? newRank(this.system, rank, this.nodes.size, false)
     this.nodes.set(node, known)
     return known
   }
 }
 
-const newRank = (rank: number, index: number): Rank =>
-  ({ rank, index, lives: [], current: null, slots: new Map() })
+const newRank = (role: Role, rank: number, index: number, isPool: boolean): Rank =>
+  ({ role, rank, isPool, index, lives: [], current: null, slots: new Map() })
+
+/** A fixed rank joined after a pool process of its role had been given its number. */
+function renumber(rank: Rank): void {
+  rank.rank = rank.role.nextPoolRank++
+  rank.role.ranks.set(rank.rank, rank)
+  for (const member of rank.lives) member.origin = { ...member.origin, rank: rank.rank }
+  for (const shape of rank.slots.keys()) shape.ordered = null
+}
 
 export const attemptOf = (member: Member): number => (member.seat?.lives.indexOf(member) ?? 0) + 1
 

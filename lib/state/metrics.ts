@@ -7,11 +7,20 @@
  * only split.
  */
 import { SNAPSHOT_METRICS_MAX, SNAPSHOT_METRICS_MIN, SNAPSHOT_VALUES_MAX } from './limits.ts'
-import { BESTS, REDUCES, type Best, type Reduce } from '../record/index.ts'
+import { BESTS, DEFAULT_ROLE, REDUCES, type Best, type Reduce } from '../record/index.ts'
 import { BlockTable } from './block-table.ts'
 import { Declared } from './declared.ts'
 import type { Family, Member, Metric, Shape } from './model.ts'
+import { roleOf } from './roles.ts'
 import { StepSet } from './steps.ts'
+
+/** The metrics of one role, and what its ranks declared about them. */
+interface Scope {
+  byName: Map<string, Metric>
+  byNames: Map<string, Shape>
+  reduces: Declared<Reduce>
+  bests: Declared<Best>
+}
 
 export class Metrics {
   /** How many keep their newest row. Null: as many as status.json has room for. */
@@ -19,26 +28,26 @@ export class Metrics {
   readonly list: Metric[] = []
   readonly families = new Set<Family>()
   readonly shapes: Shape[] = []
-  private readonly byName = new Map<string, Metric>()
-  private readonly byNames = new Map<string, Shape>()
-  private readonly reduces = new Declared<Reduce>()
-  private readonly bests = new Declared<Best>()
+  private readonly scopes = new Map<string, Scope>()
+  private readonly firsts = new Map<string, Metric>()
   /** Some metric has one, or will. */
   hasBests = false
 
-  get(name: string): Metric | undefined {
-    return this.byName.get(name)
+  /** Without a role: the metric of the role that was first to use the name. */
+  get(name: string, role?: string): Metric | undefined {
+    return role === undefined ? this.firsts.get(name) : this.scopes.get(role)?.byName.get(name)
   }
 
-  /** The shape of these names in this order; equal lists of different instances share it. */
-  shape(names: readonly string[], worldSize = 1): Shape {
+  /** The shape of these names in this order; equal lists of instances of one role share it. */
+  shape(names: readonly string[], worldSize = 1, role = DEFAULT_ROLE): Shape {
+    const { byName, byNames } = this.scope(role)
     const key = JSON.stringify(names)
-    const known = this.byNames.get(key)
+    const known = byNames.get(key)
     if (known !== undefined) return known
-    const fresh = newFamily()
+    const fresh = newFamily(role)
     const shownMax = this.shownMax
       ?? Math.min(SNAPSHOT_METRICS_MAX, Math.max(SNAPSHOT_METRICS_MIN, SNAPSHOT_VALUES_MAX / worldSize))
-    const metrics = names.map((name) => this.byName.get(name) ?? this.add(name, fresh, shownMax))
+    const metrics = names.map((name) => byName.get(name) ?? this.add(name, fresh, shownMax))
     if (fresh.metrics.length > 0) this.families.add(fresh)
     const shape: Shape = {
       metrics, column: new Map(metrics.map((metric, column) => [metric, column])), families: [],
@@ -51,7 +60,7 @@ export class Metrics {
       else part.push(metric)
     }
     for (const [family, part] of touched) join(this.split(family, part), shape)
-    this.byNames.set(key, shape)
+    byNames.set(key, shape)
     this.shapes.push(shape)
     return shape
   }
@@ -59,7 +68,7 @@ export class Metrics {
   /** The family of exactly these metrics of one family: itself, or a part cut off. */
   split(family: Family, part: readonly Metric[]): Family {
     if (part.length === family.metrics.length) return family
-    const cut = newFamily()
+    const cut = newFamily(family.role)
     const members = new Set(part)
     cut.metrics = family.metrics.filter((metric) => members.has(metric))
     family.metrics = family.metrics.filter((metric) => !members.has(metric))
@@ -78,9 +87,10 @@ export class Metrics {
   /** `reduce`, `best`: of a `define` record; what is not known is left out. */
   declare(member: Member, seq: number, { metric: glob, reduce, best }: Record<string, unknown>): void {
     if (typeof glob !== 'string') return
+    const { reduces, bests } = this.scope(roleOf(member.origin))
     const isView = REDUCES.includes(reduce as Reduce)
-      && this.reduces.declare(member, seq, glob, reduce as Reduce)
-    const isBest = BESTS.includes(best as Best) && this.bests.declare(member, seq, glob, best as Best)
+      && reduces.declare(member, seq, glob, reduce as Reduce)
+    const isBest = BESTS.includes(best as Best) && bests.declare(member, seq, glob, best as Best)
     if (!isView && !isBest) return
     this.hasBests ||= isBest
     for (const metric of this.list) {
@@ -96,31 +106,39 @@ export class Metrics {
 
   /** The declared view of a metric; mean when nobody said any. */
   viewOf(metric: Metric): Reduce {
-    metric.reduce ??= this.reduces.of(metric.name) ?? 'mean'
+    metric.reduce ??= this.scope(metric.role).reduces.of(metric.name) ?? 'mean'
     return metric.reduce
   }
 
   /** Which of its rows is the best; null: nobody asked. */
   bestOf(metric: Metric): Best | null {
-    if (metric.how === undefined) metric.how = this.bests.of(metric.name)
+    if (metric.how === undefined) metric.how = this.scope(metric.role).bests.of(metric.name)
     return metric.how
+  }
+
+  private scope(role: string): Scope {
+    const scope = this.scopes.get(role)
+      ?? { byName: new Map(), byNames: new Map(), reduces: new Declared(), bests: new Declared() }
+    this.scopes.set(role, scope)
+    return scope
   }
 
   private add(name: string, family: Family, shownMax: number): Metric {
     const id = this.list.length
     const metric: Metric = {
-      id, name, family, newest: null, shown: id < shownMax, reduce: null,
+      id, name, role: family.role, family, newest: null, shown: id < shownMax, reduce: null,
       how: undefined, best: null,
     }
     family.metrics.push(metric)
     this.list.push(metric)
-    this.byName.set(name, metric)
+    this.scope(family.role).byName.set(name, metric)
+    if (!this.firsts.has(name)) this.firsts.set(name, metric)
     return metric
   }
 }
 
-function newFamily(): Family {
-  return { metrics: [], shapes: [], sealed: new StepSet(), amended: new StepSet(), firstAt: Infinity }
+function newFamily(role: string): Family {
+  return { role, metrics: [], shapes: [], sealed: new StepSet(), amended: new StepSet(), firstAt: Infinity }
 }
 
 function join(family: Family, shape: Shape): void {

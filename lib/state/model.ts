@@ -19,6 +19,8 @@ export interface Metric {
   /** Order of first appearance in the ledger; seal notes name metrics by it. */
   id: number
   name: string
+  /** A metric is identified by role and name. */
+  role: string
   family: Family
   /** Values of the highest sealed row, for status … */
   newest: Newest | null
@@ -38,6 +40,8 @@ export interface Newest extends Pick<Sample, 'n' | 'ranks' | 'values' | 'weights
 }
 
 export interface Family {
+  /** Of all its metrics and shapes. */
+  role: string
   metrics: Metric[]
   shapes: Shape[]
   sealed: StepSet
@@ -94,9 +98,25 @@ export const HOLDER = 0
 export const SEQ = 1
 export const WEIGHT = 2
 
+/** A group of processes with its own rank numbers, world size and steps. */
+export interface Role {
+  name: string
+  ranks: Map<number, Rank>
+  /** Its newest process that is in no pool; null: the role is only a pool. */
+  newest: Member | null
+  firstJoinAt: number
+  /** Above every rank number and world size that the role has had. */
+  nextPoolRank: number
+  /** The job that created the run started it. */
+  isOriginal: boolean
+}
+
 export interface Rank {
+  role: Role
   rank: number
-  /** Dense, in order of joining. */
+  /** Of one pool process, which may leave at any time. */
+  isPool: boolean
+  /** Dense over all roles, in order of joining. */
   index: number
   /** In order of start; the place, from 1, is the attempt. */
   lives: Member[]
@@ -121,6 +141,7 @@ export interface Held {
 export interface Member {
   index: number
   instance: string
+  /** Of a pool process, `rank` is the assigned one. */
   origin: Origin
   /** null for a supervisor and for an agent's own instance. */
   rank: Rank | null

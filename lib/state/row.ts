@@ -15,7 +15,7 @@ export function rowOf(
   return {
     metric: name, step, value: value === null ? null : jsonNumber(value), count: stats.count,
     expected: expectedOf(family), ...figures(stats, sample), nan: stats.nan, inf: stats.inf,
-    sealed: marks.sealed, amended: marks.amended,
+    sealed: marks.sealed, amended: marks.amended, role: metric.role,
   }
 }
 

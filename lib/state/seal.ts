@@ -11,7 +11,8 @@ import { SEAL_BACKLOG_MS } from '../base/limits.ts'
 import { forOpenBlocks, openFamilies } from './blocks.ts'
 import type { Members } from './members.ts'
 import type { Metrics } from './metrics.ts'
-import type { Block, Family, Metric, Rank } from './model.ts'
+import type { Block, Family, Metric, Rank, Role } from './model.ts'
+import { worldSizeOf } from './roles.ts'
 import { StepSet, type Run } from './steps.ts'
 import type { NoteDraft, SealBody, SealedBy, StateOptions } from './types.ts'
 
@@ -30,13 +31,10 @@ export interface SealFacts {
 export function sealsDue(facts: SealFacts): NoteDraft[] {
   const chosen: Chosen = new Map()
   const { members, options, now, woke } = facts
-  const joined = [...members.ranks.keys()].filter((rank) => rank < members.worldSize()).length
-  const joinBy = Math.max(members.firstJoinAt, woke) + options.joinTimeoutMs
-  const joining = joined < members.worldSize() && now < joinBy
-  let live = 0
-  for (const rank of members.ranks.values()) if (rank.current !== null) live++
+  const roles = new Map([...members.roles].map(([name, role]) => [name, attendanceOf(role, facts)]))
   for (const family of facts.metrics.families) {
     if (family.shapes.every((shape) => shape.blocks.size === 0)) continue
+    const { joining, live } = roles.get(family.role)!
     const standing = standingOf(family)
     const newcomers = live > standing.live && now < Math.max(family.firstAt, woke) + options.sealAfterMs
     const reached = joining || newcomers ? -1 : standing.progress
@@ -47,6 +45,18 @@ export function sealsDue(facts: SealFacts): NoteDraft[] {
   }
   if (facts.openBytes > options.openRowsBytesMax) relieve(chosen, facts)
   return [...chosen].map(([by, rows]) => ({ type: 'note', at: now, kind: 'seal', body: encode(by, rows) }))
+}
+
+/** How many ranks of a role are live, and whether its rows still wait for some to join. */
+function attendanceOf(role: Role, { options, now, woke }: SealFacts): { live: number; joining: boolean } {
+  const worldSize = worldSizeOf(role)
+  let [live, joined] = [0, 0]
+  for (const { rank, current, isPool } of role.ranks.values()) {
+    if (current !== null) live++
+    if (!isPool && rank < worldSize) joined++
+  }
+  const joinBy = Math.max(role.firstJoinAt, woke) + options.joinTimeoutMs
+  return { live, joining: joined < worldSize && now < joinBy }
 }
 
 /** Every open row. */

@@ -73,6 +73,8 @@ export interface JoinedBody {
   ledgerBefore: string | null
   offset: number
   blur?: number
+  /** Assigned to a pool process. */
+  rank?: number
   /** Defined below `first`. */
   layouts?: { id: number; names: string[] }[]
 }
@@ -154,6 +156,8 @@ export interface MemberView {
 /** The books of one instance, all in points but `refused` (values). */
 export interface InstanceBooks {
   instance: InstanceId
+  /** Absent for the default role. */
+  role?: string
   rank: number
   attempt: number
   state: MemberState
@@ -185,6 +189,7 @@ export interface EventView {
 
 export interface Point {
   metric: string
+  role: string
   step: number
   rank: number
   value: number | string

@@ -21,7 +21,7 @@ export function memberView(member: Member): MemberView {
   }
 }
 
-type Shown = Omit<MetricStatus, 'metric' | 'expected' | 'sealed' | 'best'>
+type Shown = Omit<MetricStatus, 'metric' | 'role' | 'expected' | 'sealed' | 'best'>
 
 function shownOf(step: number, sample: Sample, view: Reduce): Shown {
   const stats = reduce(sample)
@@ -41,7 +41,7 @@ export function metricView(metric: Metric, merge: Merge, metrics: Metrics): Metr
   if (!sealed && step < 0) return null
   const sample = sealed ? merge.sampleOf(newest) : merge.column(metric, step)
   const shown = shownOf(sealed ? newest.step : step, sample, metrics.viewOf(metric))
-  return { metric: name, ...shown, expected: expectedOf(family), sealed, ...bestView(metric) }
+  return { metric: name, role: metric.role, ...shown, expected: expectedOf(family), sealed, ...bestView(metric) }
 }
 
 /** Ranks that ever logged the family. */
