@@ -5,6 +5,7 @@
  * In: COMMAND's words, the environment (torchrun reads its options from PET_* too). Out: facts, or null.
  */
 import type { Env } from '../rank/index.ts'
+import { shellCommands, UNKNOWN, type ShellCommand } from './core-shell.ts'
 
 /** May stand before the launcher's own name. */
 const BEFORE = new Set([
@@ -94,6 +95,33 @@ export function torchNodes(args: readonly string[], env: Env): TorchNodes | null
     endpoint: OWN_BACKENDS.has(backend) ? { host, port } : null,
     nodeRank: backend === 'static' ? nodeRank : told,
   }
+}
+
+/** Whether COMMAND calls a launcher, directly or as torchrun inside `bash -c`. */
+export const callsLauncher = (command: readonly string[], env: Env): boolean =>
+  launcherOf(command) !== null || torchrunsInShell(command, env).length > 0
+
+const torchrunsInShell = (command: readonly string[], env: Env): ShellCommand[] =>
+  shellCommands(command, env, (words) => launcherOf(words)?.name === 'torchrun')
+
+/**
+ * The multi-node torchrun that COMMAND calls, directly or inside `bash -c`. If the call cannot be read, as in
+ * a script file, and `byEnv` is set, the PET_* variables that Kubeflow sets for torchrun decide alone.
+ */
+export function torchNodesOf(command: readonly string[], env: Env, byEnv: boolean): TorchNodes | null {
+  const call = launcherOf(command)
+  if (call?.name === 'torchrun') return torchNodes(call.args, env)
+  if (startsRemote(call)) return null
+  // Several calls may be several nodes on this host, which need no other supervisor.
+  const [only, ...others] = call === null ? torchrunsInShell(command, env) : []
+  if (only !== undefined && others.length === 0) {
+    const { args } = launcherOf(only.words)!
+    const nodes = torchNodes(args, only.env)
+    const rendezvous = nodes === null ? [torchOptions(args).get('nnodes')]
+      : [nodes.runId, nodes.endpoint?.host, nodes.endpoint?.port]
+    if (!rendezvous.some((part) => part?.includes(UNKNOWN))) return nodes
+  }
+  return byEnv && (env.PET_MASTER_ADDR || env.PET_RDZV_ENDPOINT) ? torchNodes([], env) : null
 }
 
 /** Options before the script, `--nnodes=2`, `--nnodes 2` and `--rdzv_id x` alike; the last one counts. */

@@ -7,9 +7,9 @@
  * supervisors of one host take themselves for the head.
  */
 import {
-  masterAddress, meetingAt, meetingId, parseHost, TORCH_ENV, type Env, type Facts, type Identity,
+  isPodSource, masterAddress, meetingAt, meetingId, parseHost, type Env, type Facts, type Identity,
 } from '../rank/index.ts'
-import { launcherOf, startsRemote, torchNodes } from './core-command.ts'
+import { callsLauncher, launcherOf, startsRemote, torchNodesOf, type TorchNodes } from './core-command.ts'
 
 /** Where the head is: `here`; `away`, unnamed; or on a host that may be ours. */
 export type HeadPlace = 'here' | 'away' | { host: string }
@@ -48,10 +48,11 @@ export function partOf({ env, facts, identity, command, nproc, supervised }: Par
   if (nproc !== null) return { kind: 'new', wide: false }
   const named = Boolean(env.RANKZERO_RUN || env.RANKZERO_MEETING)
   const call = launcherOf(command)
-  const torch = call?.name === 'torchrun' ? torchNodes(call.args, env) : null
   // RANK alone numbers the node where COMMAND starts the processes of its own.
-  const isNodes = identity.source === TORCH_ENV && call !== null
+  const isNodes = isPodSource(identity.source) && callsLauncher(command, env)
   const tasks = identity.worldSize > 1 && !isNodes
+  // Below another launcher or supervisor, PET_* variables are inherited and say nothing about COMMAND.
+  const torch = torchNodesOf(command, env, !tasks && !supervised && identity.source !== 'torchelastic')
   if (!tasks && torch === null && (!named || supervised)) {
     const nodes = Number(env.SLURM_JOB_NUM_NODES ?? env.SLURM_NNODES ?? 1)
     return { kind: 'new', wide: nodes > 1 || startsRemote(call) }
@@ -78,7 +79,7 @@ interface HeadFacts {
   above: boolean
   /** Among the launcher's tasks. */
   rank: number | null
-  torch: ReturnType<typeof torchNodes>
+  torch: TorchNodes | null
 }
 
 function headOf({ env, above, rank, torch }: HeadFacts): HeadPlace {

@@ -6,7 +6,7 @@ import {
 } from '../journal/index.ts'
 import { LOGGER_TICK_MS } from '../logger/limits.ts'
 import { SUPERVISOR_RING_BYTES } from './limits.ts'
-import { headCandidates, TORCH_ENV, type Identity } from '../rank/index.ts'
+import { headCandidates, isPodSource, type Identity } from '../rank/index.ts'
 import { Kind, type SupervisorEvent } from '../record/index.ts'
 
 /** As the launcher above us gave them; it is named where COMMAND is one of its ranks. */
@@ -52,7 +52,7 @@ export class EventLog {
         startedAt: now, dir: o.dir, cli: JSON.stringify(o.cli),
         ...(o.launch === null ? {} : { launch: o.launch }),
         ...(o.guest ? { guest: true as const } : {}), supervisors: o.supervisors,
-        ...(o.sizes.launcher === TORCH_ENV ? { pod: true as const } : {}),
+        ...(isPodSource(o.sizes.launcher) ? { pod: true as const } : {}),
         ...headCandidates(o.head === null ? o.env : { ...o.env, RANKZERO_HEAD: o.head }, o.sizes),
       },
       env: o.env, overflowCap: o.overflowCap, localWorldSize: o.nproc ?? 1, ringBytes: SUPERVISOR_RING_BYTES,

@@ -13,7 +13,7 @@
 import { constants } from 'node:os'
 import { isSupervised, readFacts, withoutEndedRun } from '../logger/facts.ts'
 import { identify } from '../rank/index.ts'
-import { launcherOf } from './core-command.ts'
+import { callsLauncher } from './core-command.ts'
 import { statusOf } from './core-outcome.ts'
 import { partOf, type Part } from './core-part.ts'
 import type { DaemonPlace } from './daemons.ts'
@@ -80,7 +80,7 @@ async function placeOf(options: SuperviseOptions): Promise<{ part: Part; among: 
   if (part.kind === 'new') return { part, among: { task: null, supervisors: 1, again, sizes: alone } }
   const { head, supervisors } = part
   const here = typeof head === 'object' && await namesThisHost(head.host)
-  const isTask = identity.worldSize > 1 && launcherOf(command) === null
+  const isTask = identity.worldSize > 1 && !callsLauncher(command, env)
   const { worldSize, localWorldSize } = identity
   return {
     part: here ? { ...part, head: 'here' } : part,

@@ -8,7 +8,7 @@ import { EXIT_TIMEOUT_MS, OVERFLOW_CAP_BYTES } from '../base/limits.ts'
 import { CHILD_RING_BYTES, RECORD_BYTES_MAX } from '../journal/limits.ts'
 import { AGENT_PATIENCE_MS, BEAT_STALE_MS } from './limits.ts'
 import {
-  formatOwner, headCandidates, TORCH_ENV, type Facts, type Identity, type Owner,
+  formatOwner, headCandidates, isPodSource, type Facts, type Identity, type Owner,
 } from '../rank/index.ts'
 import type { Bodies, Origin } from '../record/index.ts'
 import { cliOf } from '../daemon/spawn.ts'
@@ -43,7 +43,7 @@ export function openWorker(
   const { job, meeting, nth } = where
   const run = isFirst(where) ? env.RANKZERO_RUN || null : null
   const cli = findCli(env, say)
-  const isPod = identity.launcher === TORCH_ENV
+  const isPod = isPodSource(identity.launcher)
   const origin: Origin = {
     ...originOf(who, settings.dir, cli), meeting, run, rank, worldSize, localRank, localWorldSize,
     ...traces(env, where), ...headCandidates(env, identity), ...isPod ? { pod: true as const } : {},

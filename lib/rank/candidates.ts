@@ -2,7 +2,7 @@
  * Where the head of a job may be, as far as the environment of a worker tells. Pure: names only, nobody is
  * asked. Whoever finds nothing here meets its head on its own node.
  */
-import { LOOPBACK } from './launchers.ts'
+import { jaxCoordinator, LOOPBACK } from './launchers.ts'
 import type { Env, Identity } from './types.ts'
 
 export interface HeadCandidates {
@@ -25,7 +25,9 @@ export function headCandidates(env: Env, { worldSize, localWorldSize }: Tuple): 
   if (head && parseHost(head) !== null) found.head = head
   const several = localWorldSize === null ? worldSize > 1 : worldSize > localWorldSize
   if (!several) return found
-  const names = [env.MASTER_ADDR?.trim() ?? '', firstHost(env.SLURM_STEP_NODELIST?.trim() ?? '')]
+  const names = [
+    env.MASTER_ADDR?.trim() ?? '', firstHost(env.SLURM_STEP_NODELIST?.trim() ?? ''), jaxCoordinator(env)[0],
+  ]
   // A loopback address names every node's own self.
   const useful = names.filter((name) => HOST.test(name) && !LOOPBACK.test(name))
   if (useful.length > 0) found.candidates = [...new Set(useful)]

@@ -14,7 +14,7 @@ import { LAUNCHERS, TRIPLE, wholeNumber, type Launcher } from './launchers.ts'
 import type { Env, Facts, Identity } from './types.ts'
 
 export { firstHost, headCandidates, parseHost, type HeadCandidates, type HostPort } from './candidates.ts'
-export { LAUNCHER_NAMES, NODE_LEVEL, TORCH_ENV, wholeNumber, WRAPPERS } from './launchers.ts'
+export { isPodSource, LAUNCHER_NAMES, NODE_LEVEL, wholeNumber, WRAPPERS } from './launchers.ts'
 export type { Claim, Env, Facts, Identity, ProcessFact } from './types.ts'
 export {
   isAlone, launchedBy, masterAddress, meetingAt, meetingId, meetingOfRun, type Meeting,

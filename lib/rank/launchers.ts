@@ -59,6 +59,13 @@ const fluxLocalWorld = (env: Env): number | null =>
 export const LOOPBACK = /^(127(\.\d{1,3}){3}|localhost|::1|0\.0\.0\.0|::)$/i
 const isHere = (env: Env): boolean => LOOPBACK.test(env.MASTER_ADDR?.trim() ?? '')
 
+/** Host and port of JAX_COORDINATOR_ADDRESS, which is `host:port` or `[v6]:port`; empty if it is neither. */
+export function jaxCoordinator(env: Env): [host: string, port: string] {
+  const match = /^\[?([^[\]\s]+)\]?:(\d{1,5})$/.exec(env.JAX_COORDINATOR_ADDRESS?.trim() ?? '')
+  return [match?.[1] ?? '', match?.[2] ?? '']
+}
+const isJaxHere = (env: Env): boolean => LOOPBACK.test(jaxCoordinator(env)[0])
+
 /**
  * What torch's `env://` needs, without LOCAL_RANK. With `python train.py` in each pod of a PyTorchJob, or on
  * each host by hand, RANK is the process's; where launchers below are to start several, it is the node's.
@@ -112,6 +119,10 @@ function notOurWorker(env: Env, { ancestors }: Facts): string | null {
 export const TRIPLE = 'env'
 /** RANK, WORLD_SIZE and MASTER_ADDR alone: the weakest claim, which a launcher below makes the node's. */
 export const TORCH_ENV = 'torch-env'
+/** The variables that Kubeflow Trainer's JAX runtime sets in each pod. */
+export const JAX_ENV = 'jax-env'
+/** Whether an operator gave each pod its rank, so that no launcher outlives the process. */
+export const isPodSource = (source: string | undefined): boolean => source === TORCH_ENV || source === JAX_ENV
 
 export const LAUNCHERS: readonly Launcher[] = [
   {
@@ -200,10 +211,17 @@ export const LAUNCHERS: readonly Launcher[] = [
     localFrom: (env) => isHere(env) ? null : 0,
     localWorldFrom: (env) => isHere(env) ? wholeNumber(env.WORLD_SIZE) : null,
   },
+  {
+    source: JAX_ENV, when: (env) => env.LOCAL_RANK === undefined,
+    objection: (env) =>
+      jaxCoordinator(env)[0] ? null : 'JAX_COORDINATOR_ADDRESS is not set to host:port',
+    rank: 'JAX_PROCESS_ID', world: 'JAX_NUM_PROCESSES', local: [],
+    localFrom: (env) => isJaxHere(env) ? null : 0,
+    localWorldFrom: (env) => isJaxHere(env) ? wholeNumber(env.JAX_NUM_PROCESSES) : null,
+  },
 ]
 
 /** Say something about the node or the pod, never about the process; `doctor` shows them as such. */
 export const NODE_LEVEL: readonly string[] = [
-  'PET_NODE_RANK', 'JOB_COMPLETION_INDEX', 'TF_CONFIG', 'CLUSTER_SPEC', 'JAX_PROCESS_ID', 'SM_CURRENT_HOST',
-  'LWS_WORKER_INDEX',
+  'PET_NODE_RANK', 'JOB_COMPLETION_INDEX', 'TF_CONFIG', 'CLUSTER_SPEC', 'SM_CURRENT_HOST', 'LWS_WORKER_INDEX',
 ]

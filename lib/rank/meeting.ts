@@ -3,7 +3,9 @@
  * names one (docs/reference/ranks.md). 32 hex digits of sha256 over kind, launcher, value and uid, so that
  * two users never meet.
  */
-import { isSlurmStep, LAUNCHER_NAMES, LAUNCHERS, LOOPBACK, WRAPPERS } from './launchers.ts'
+import {
+  isSlurmStep, JAX_ENV, jaxCoordinator, LAUNCHER_NAMES, LAUNCHERS, LOOPBACK, WRAPPERS,
+} from './launchers.ts'
 import { parseOwner } from './owner.ts'
 import { sha256 } from './sha256.ts'
 import type { Env, Facts, Identity, ProcessFact } from './types.ts'
@@ -70,8 +72,9 @@ function meetingValue(env: Env, facts: Facts, identity: Identity): [MeetingSourc
   }
   if (identity.worldSize === 1) return ['alone', alone]
 
-  const master = env.MASTER_ADDR && env.MASTER_PORT
-    ? masterAddress(env.MASTER_ADDR, env.MASTER_PORT, facts) : null
+  const [host, port] = identity.launcher === JAX_ENV ? jaxCoordinator(env)
+    : [env.MASTER_ADDR, env.MASTER_PORT]
+  const master = host && port ? masterAddress(host, port, facts) : null
   const oneNode = identity.localWorldSize === identity.worldSize
     || (identity.localWorldSize === null && master === null)
   const launcher = oneNode ? launcherAbove(facts) : null

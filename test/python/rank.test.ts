@@ -93,7 +93,8 @@ const NUMBERED = [
   'JSM_NAMESPACE_LOCAL_RANK', 'PALS_RANKID', 'PMI_RANK', 'PMI_SIZE', 'PMI_LOCAL_RANK', 'PMI_LOCAL_SIZE',
   'PALS_LOCAL_RANKID', 'PALS_NODEID', 'MV2_COMM_WORLD_RANK', 'MV2_COMM_WORLD_SIZE', 'MPI_LOCALRANKID',
   'MPI_LOCALNRANKS', 'FLUX_TASK_RANK', 'FLUX_JOB_SIZE', 'FLUX_TASK_LOCAL_ID', 'SLURM_PROCID',
-  'SLURM_STEP_NUM_TASKS', 'SLURM_LOCALID', 'SLURM_NODEID', 'SLURM_NNODES',
+  'SLURM_STEP_NUM_TASKS', 'SLURM_LOCALID', 'SLURM_NODEID', 'SLURM_NNODES', 'JAX_PROCESS_ID',
+  'JAX_NUM_PROCESSES',
 ]
 const NAMED: Record<string, string[]> = {
   SLURM_STEP_ID: ['0', '7', '4294967290', 'x'], SLURM_JOB_ID: ['9', ''],
@@ -104,12 +105,15 @@ const NAMED: Record<string, string[]> = {
   HOROVOD_GLOO_RENDEZVOUS_ADDR: ['h', ''], HOROVOD_GLOO_RENDEZVOUS_PORT: ['1'],
   FLUX_JOB_NNODES: ['1', '2', ''], PET_NPROC_PER_NODE: ['auto', '1', '8'], NPROC_PER_NODE: ['2', ''],
   MASTER_ADDR: ['h0', 'localhost', '127.0.0.1', '::1', 'ä', ''], MASTER_PORT: ['29500', ''],
+  JAX_COORDINATOR_ADDRESS: ['h1:29500', 'localhost:1', '[::1]:1', 'h1', ''],
   RANKZERO_RUN: ['r1', ''], RANKZERO_MEETING: ['0123456789abcdef0123456789abcdef', 'short'],
   RANKZERO_HEAD: ['h:1', 'h', 'h:0', '[::1]:5', 'fe80::1', 'a b', ' h '],
   RANKZERO_OWNER: ['50:0:2:0:ffff', '100:1:4:1:ee', '50:4:4:0:x', '50', ''],
 }
 const NAMES = ['bash', 'mpirun', 'pt_elastic', 'node', 'sshd', 'tmux: server', 'slurmstepd', 'env', 'python']
-const SETS = ['RANK|WORLD_SIZE|LOCAL', 'OMPI', 'SLURM', 'PMI', 'HOROVOD', 'RANKZERO', 'MASTER', 'FLUX|PALS']
+const SETS = [
+  'RANK|WORLD_SIZE|LOCAL', 'OMPI', 'SLURM', 'PMI', 'HOROVOD', 'RANKZERO', 'MASTER', 'FLUX|PALS', 'JAX',
+]
 
 /** Whole families with plausible numbers, a few strays, and any processes above. */
 function randomCase(next: () => number): Case {

@@ -20,7 +20,7 @@ from .._journal.writer import now_ms
 from .._media.assets import is_facts
 from .._rank import select_run
 from .._rank.detect import Identity, Owner, format_owner
-from .._rank.launchers import TORCH_ENV
+from .._rank.launchers import POD_SOURCES
 from .._rank.owner import leave_mark
 from .._rank.rendezvous import head_candidates
 from .._rank.select_run import Where
@@ -65,7 +65,7 @@ def open_worker(
         "worldSize": identity.world_size, "localRank": identity.local_rank,
         "localWorldSize": identity.local_world_size, **_traces(env, place),
         **head_candidates(env, identity.world_size, identity.local_world_size),
-        **({"pod": True} if identity.launcher == TORCH_ENV else {}),
+        **({"pod": True} if identity.launcher in POD_SOURCES else {}),
     }
     local_world = identity.local_world_size or identity.world_size
     journal = open_journal(JournalOptions(origin, env, settings.overflow_cap, local_world, RING_BYTES, say))
@@ -94,7 +94,7 @@ def open_worker(
     described = _described(settings, options["tags"], say)
     opened = WorkerRun(RunFacts(
         identity.rank, identity.world_size, identity.local_rank, node, settings.dir, run, body, described,
-        settings.exit_timeout_ms, identity.launcher == TORCH_ENV,
+        settings.exit_timeout_ms, identity.launcher in POD_SOURCES,
         lambda: supervised and is_supervised(env), leave,
     ), journal, keeper)
     opened._lifecycle.start(bool(options["capture"]))

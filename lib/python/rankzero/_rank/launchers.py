@@ -16,6 +16,10 @@ TRIPLE = "env"
 """The bare triple RANK, WORLD_SIZE, LOCAL_RANK: see identify() for its rule."""
 TORCH_ENV = "torch-env"
 """RANK, WORLD_SIZE and MASTER_ADDR alone: the weakest claim, which a launcher below makes the node's."""
+JAX_ENV = "jax-env"
+"""The variables that Kubeflow Trainer's JAX runtime sets in each pod."""
+POD_SOURCES = (TORCH_ENV, JAX_ENV)
+"""An operator gave each pod its rank, so that no launcher outlives the process."""
 LOOPBACK = r"(?i)(127(\.[0-9]{1,3}){3}|localhost|::1|0\.0\.0\.0|::)"
 """Names of every node for itself."""
 LAUNCHER_NAMES = frozenset((
@@ -78,6 +82,16 @@ def _flux_local_world(env: Env) -> Optional[int]:
 
 def _is_here(env: Env) -> bool:
     return re.fullmatch(LOOPBACK, env.get("MASTER_ADDR", "").strip()) is not None
+
+
+def jax_coordinator(env: Env) -> Tuple[str, str]:
+    """Host and port of JAX_COORDINATOR_ADDRESS, which is `host:port` or `[v6]:port`; else both empty."""
+    match = re.fullmatch(r"\[?([^\[\]\s]+)\]?:([0-9]{1,5})", env.get("JAX_COORDINATOR_ADDRESS", "").strip())
+    return ("", "") if match is None else (match.group(1), match.group(2))
+
+
+def _is_jax_here(env: Env) -> bool:
+    return re.fullmatch(LOOPBACK, jax_coordinator(env)[0]) is not None
 
 
 def _not_of_one_process(env: Env, _: Facts) -> Optional[str]:
@@ -176,5 +190,15 @@ LAUNCHERS: Tuple[Launcher, ...] = (
         TORCH_ENV, "RANK", "WORLD_SIZE", (), when=lambda env: "LOCAL_RANK" not in env,
         objection=_not_of_one_process, local_from=lambda env: None if _is_here(env) else 0,
         local_world_from=lambda env: whole_number(env.get("WORLD_SIZE")) if _is_here(env) else None,
+    ),
+    Launcher(
+        JAX_ENV, "JAX_PROCESS_ID", "JAX_NUM_PROCESSES", (), when=lambda env: "LOCAL_RANK" not in env,
+        objection=lambda env, _: (
+            None if jax_coordinator(env)[0] else "JAX_COORDINATOR_ADDRESS is not set to host:port"
+        ),
+        local_from=lambda env: None if _is_jax_here(env) else 0,
+        local_world_from=lambda env: (
+            whole_number(env.get("JAX_NUM_PROCESSES")) if _is_jax_here(env) else None
+        ),
     ),
 )

@@ -9,7 +9,7 @@ from typing import Any, Dict, List, NamedTuple, Optional, Tuple
 from .._base.digest import digest_of
 from .._base.process import Facts, ProcessFact
 from .detect import Identity, parse_owner
-from .launchers import LAUNCHER_NAMES, LAUNCHERS, LOOPBACK, Env, is_slurm_step
+from .launchers import JAX_ENV, LAUNCHER_NAMES, LAUNCHERS, LOOPBACK, Env, is_slurm_step, jax_coordinator
 
 WRAPPERS = frozenset((
     "sh", "bash", "dash", "zsh", "fish", "ksh", "csh", "tcsh", "busybox", "env", "timeout", "nohup", "nice",
@@ -67,6 +67,8 @@ def _meeting_value(env: Env, facts: Facts, identity: Identity) -> Tuple[str, str
         return alone
 
     address, port = env.get("MASTER_ADDR"), env.get("MASTER_PORT")
+    if identity.launcher == JAX_ENV:
+        address, port = jax_coordinator(env)
     master = _master_address(address, port, facts) if address and port else None
     local = identity.local_world_size
     one_node = local == identity.world_size or (local is None and master is None)
@@ -143,7 +145,7 @@ def head_candidates(env: Env, world_size: int, local_world_size: Optional[int]) 
         return found
     names = (env.get("MASTER_ADDR", "").strip(), first_host(env.get("SLURM_STEP_NODELIST", "").strip()))
     useful: List[str] = []
-    for name in names:
+    for name in (*names, jax_coordinator(env)[0]):
         # A loopback address names every node's own self.
         if re.fullmatch(HOST, name) and not re.fullmatch(LOOPBACK, name) and name not in useful:
             useful.append(name)
