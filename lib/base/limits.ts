@@ -26,3 +26,5 @@ export const TEMPORARY_IDLE_MS = 24 * 3_600_000
 /** Points that Comet keeps of one series, and the most bytes that it answers with when asked for them. */
 export const COMET_SERIES_POINTS = 15_000
 export const COMET_SERIES_BYTES_MAX = 16 * MiB
+/** Longest role name. It becomes a part of metric names in trackers, which limit their length. */
+export const ROLE_CHARS_MAX = 64

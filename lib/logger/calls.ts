@@ -14,7 +14,7 @@ import type { Run } from './types.ts'
 import { isName, stepOf } from './values.ts'
 
 type Calls = Omit<
-  Run, 'rank' | 'worldSize' | 'localRank' | 'node' | 'id' | 'dir' | 'config' | 'summary' | 'end'
+  Run, 'role' | 'rank' | 'worldSize' | 'localRank' | 'node' | 'id' | 'dir' | 'config' | 'summary' | 'end'
 >
 
 /** What a call takes: first its arguments, all needed, then the names of its options. */

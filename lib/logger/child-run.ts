@@ -2,6 +2,7 @@
  * The parent's run as a child process or a thread sees it, or a run that may never be: opened by its first
  * record. A child that only imports the program again costs nothing and opens nothing.
  */
+import { DEFAULT_ROLE } from '../record/index.ts'
 import { assignable } from './summary.ts'
 import type { Run } from './types.ts'
 
@@ -10,6 +11,7 @@ export class ChildRun implements Run {
   readonly worldSize: number
   readonly localRank: number
   readonly node: string
+  readonly role: string
   readonly config: Run['config']
   readonly log: Run['log'] = (...args) => this.#opened().log(...args)
   readonly params: Run['params'] = (...args) => this.#opened().params(...args)
@@ -35,14 +37,15 @@ export class ChildRun implements Run {
 
   /** `begin` opens the run that takes the records; it is called once at most. */
   constructor(
-    who: { rank: number; worldSize: number; localRank: number; node: string }, config: Run['config'],
-    begin: () => Run, onEnd: () => void,
+    who: { rank: number; worldSize: number; localRank: number; node: string; role?: string },
+    config: Run['config'], begin: () => Run, onEnd: () => void,
   ) {
     this.config = config
     this.rank = who.rank
     this.worldSize = who.worldSize
     this.localRank = who.localRank
     this.node = who.node
+    this.role = who.role ?? DEFAULT_ROLE
     this.#begin = begin
     this.end = async () => {
       onEnd()

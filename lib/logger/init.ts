@@ -7,13 +7,15 @@
 import { hostname } from 'node:os'
 import { isMainThread } from 'node:worker_threads'
 import {
-  ARGUMENT, identify, isOwnedTuple, namedOf, namesAnother, parseOwner, SINGLE, TOO_LARGE, type Identity,
-  type Owner,
+  ARGUMENT, identify, isOwnedTuple, isPool, isSeparateFrom, namedOf, namesAnother, namesAnotherKey,
+  parseOwner, roleOf, SINGLE, TOO_LARGE, type Identity, type Owner,
 } from '../rank/index.ts'
+import { DEFAULT_ROLE } from '../record/index.ts'
 import { ChildRun } from './child-run.ts'
 import { readFacts, withoutEndedRun, withSupervisorAbove } from './facts.ts'
 import { givenConfig, openChild, openWorker, type Who } from './opening.ts'
 import { plain } from './plain.ts'
+import { resumeRequest } from './resuming.ts'
 import { readSettings } from './settings.ts'
 import { SilentRun } from './silent-run.ts'
 import type { InitOptions, Run } from './types.ts'
@@ -28,8 +30,8 @@ let open: { run: Run; options: string; warned: boolean } | null = null
  * journal can be created, `init()` warns on stderr, counts logged values as lost, and retries every 2 s.
  * @param options Run metadata and rank overrides. Ignored, with a warning, if a run is open with different
  *   options.
- * @throws RankzeroError `USAGE` if `rank`, `worldSize` and `localRank` are inconsistent, or `worldSize`
- *   exceeds 2^20.
+ * @throws RankzeroError `USAGE` if `rank`, `worldSize` and `localRank` are inconsistent, `worldSize`
+ *   exceeds 2^20, `role` is not a valid name, or `resume` cannot be satisfied.
  */
 export function init(options: InitOptions = {}): Run {
   const given = JSON.stringify(safely(() => plain(options))) ?? ''
@@ -61,24 +63,40 @@ function start(options: InitOptions): Run {
   const above = parseOwner(env, facts)
   // In the main thread our own mark is of a run that is over.
   const owner = above !== null && (above.pid !== facts.pid || !isMainThread) ? above : null
-  if (owner !== null && (hasItsRank(owner, identity) || (!isMainThread && options.rank === undefined))) {
+  const isPlainThread = !isMainThread && options.rank === undefined
+  if (owner !== null && isSeparateFrom(owner, identity)) {
+    if (namesAnotherKey(who.named, owner.named)) {
+      return begin(who, programOf(env, facts, owner, who.named), options)
+    }
+  } else if (owner !== null && (hasItsRank(owner, identity) || isPlainThread)) {
     return childOf(who, owner, options)
-  }
-  if (!isMainThread && options.rank === undefined) {
+  } else if (isPlainThread) {
     say('init() in a worker thread records nothing because the main thread has no active run. '
       + 'Call init() in the main thread first, or pass rank and worldSize.')
     return new SilentRun({ ...identity, node: who.node }, close)
   }
   const { dir } = readSettings({}, env, () => {})
   const me = { ...who, env: withoutEndedRun(env, dir, say) }
-  return begin(me, whereTo(me.env, facts, identity, who.named, owner), options)
+  return begin(me, whereTo(me.env, facts, identity, who.named, owner, sharedKey(me, options)), options)
+}
+
+/** What unrelated processes of a role or pool have in common: directory, project and run key. */
+function sharedKey({ env, identity }: Who, options: InitOptions): string | null {
+  if (!identity.role && !identity.pool) return null
+  const { dir, project, key } = readSettings(options, env, () => {})
+  return key.value === null ? null : [dir, project.value, key.value].join('\0')
 }
 
 function whoAmI(options: InitOptions): Who {
   const facts = readFacts()
   const env = withSupervisorAbove({ ...process.env }, facts)
   const { rank, worldSize, localRank } = options
-  const identity = identify(env, facts, { rank, worldSize, localRank })
+  const pool = isPool(options)
+  const role = roleOf(options.role, env, parseOwner(env, facts))
+  const explicit = rank === 'auto' ? { rank: 0, worldSize: 1 } : { rank, worldSize, localRank }
+  const identity: Identity = {
+    ...identify(env, facts, explicit), ...role && role !== DEFAULT_ROLE && { role }, ...pool && { pool },
+  }
   const say = (line: string): void => sayLine(identity.rank, line)
   return { env, facts, identity, node: hostname(), named: namedOf(options), say }
 }
@@ -115,7 +133,8 @@ function begin(who: Who, where: Where, options: InitOptions): Run {
   }
   if (identity.source !== ARGUMENT) tellTooLarge(identity, say)
   if (identity.rank === 0 && identity.source !== ARGUMENT) tellConflicts(identity, say)
-  return openWorker({ ...who, env }, where, settings, options, close)
+  const request = resumeRequest(options, env, settings, identity.pool === true)
+  return openWorker({ ...who, env }, where, settings, options, request, close)
 }
 
 function tellConflicts(identity: Identity, say: (line: string) => void): void {

@@ -18,6 +18,7 @@ import { AgentKeeper } from './keeper.ts'
 import { jsonBytes, placeholderWarning, plain, shrink } from './plain.ts'
 import { runtimeOf } from './provenance.ts'
 import { setOpenRun } from './project.ts'
+import type { ResumeRequest } from './resuming.ts'
 import type { NamedSettings } from './settings.ts'
 import type { InitOptions } from './types.ts'
 import { warmUp } from './warm-up.ts'
@@ -36,10 +37,11 @@ export interface Who {
 }
 
 export function openWorker(
-  who: Who, where: Where, settings: NamedSettings, options: InitOptions, onEnd: () => void,
+  who: Who, where: Where, settings: NamedSettings, options: InitOptions, request: ResumeRequest,
+  onEnd: () => void,
 ): WorkerRun {
   const { env, facts, identity, node, named, say } = who
-  const { rank, worldSize, localRank, localWorldSize } = identity
+  const { rank, worldSize, localRank, localWorldSize, role, pool } = identity
   const { job, meeting, nth } = where
   const run = isFirst(where) ? env.RANKZERO_RUN || null : null
   const cli = findCli(env, say)
@@ -47,13 +49,14 @@ export function openWorker(
   const origin: Origin = {
     ...originOf(who, settings.dir, cli), meeting, run, rank, worldSize, localRank, localWorldSize,
     ...traces(env, where), ...headCandidates(env, identity), ...isPod ? { pod: true as const } : {},
+    ...role && { jobRole: role }, ...pool && { pool },
   }
   const { overflowCap } = settings
   const journal = openJournal({ origin, env, overflowCap, localWorldSize: localWorldSize ?? worldSize, say })
   const before = process.env.RANKZERO_OWNER
   process.env.RANKZERO_OWNER = formatOwner({
     pid: facts.pid, rank, worldSize, localRank, meeting, instance: origin.instance, job, named,
-    dir: settings.dir,
+    dir: settings.dir, role, pool,
   })
   tellRun(where, identity, named, null)
   warmUp()
@@ -61,13 +64,14 @@ export function openWorker(
   const supervised = isSupervised(env)
   // The supervisor starts one itself; else local rank 0 does, the others only if it does not come to log. The
   // agent that served our last run finds this one by itself.
-  const patience = supervised ? BEAT_STALE_MS : localRank > 0 || nth > 0 ? AGENT_PATIENCE_MS : 0
+  const hasParent = where.parent !== null && Boolean(pool || role)
+  const patience = supervised ? BEAT_STALE_MS : localRank > 0 || nth > 0 || hasParent ? AGENT_PATIENCE_MS : 0
   const keeper = new AgentKeeper(journal, {
     cli, meeting: job, run, dir: settings.dir, env, firstStartAt: wallMs() + patience, say,
   })
   const opened = new WorkerRun({
-    rank, worldSize, localRank, node, dir: settings.dir, run,
-    open: { ...openBody(identity, settings, options, say), ...runtime && { runtime } },
+    rank, worldSize, localRank, role, node, dir: settings.dir, run,
+    open: { ...openBody(identity, settings, options, say), ...request, ...runtime && { runtime } },
     described: describedBy(settings, options, say),
     config: givenConfig(options), exitTimeoutMs: settings.exitTimeoutMs, isPod,
     capture: options.capture === true, isSupervised: () => supervised && isSupervised(env),
@@ -89,11 +93,13 @@ export function openWorker(
 export function openChild(who: Who, owner: Owner, options: InitOptions): WorkerRun {
   const { env, node, say } = who
   const cli = findCli(env, say)
-  const { rank, worldSize, localRank, meeting, instance } = owner
+  const { rank, worldSize, localRank, meeting, instance, role, pool } = owner
   const dir = owner.dir || pathOf(env.RANKZERO_DIR || 'rankzero')
   const job = owner.job || meeting
   const origin: Origin = {
-    ...originOf(who, dir, cli), meeting, run: null, rank, worldSize, localRank, shared: true,
+    ...originOf(who, dir, cli), meeting, run: null, rank, worldSize, localRank, ...role && { jobRole: role },
+    // A pool has no fixed ranks to share, so the child of a pool process is one more member.
+    ...pool ? { pool } : { shared: true },
     ...job === meeting ? {} : { job }, ...instance === '' ? {} : { parent: instance },
     ...isSupervised(env) ? { launch: env.RANKZERO_SUPERVISOR } : {},
   }
@@ -106,7 +112,7 @@ export function openChild(who: Who, owner: Owner, options: InitOptions): WorkerR
   const own = configOf(options.config ?? {}, () => {})
   const tags = tagsOf(options, say)
   const opened = new WorkerRun({
-    rank, worldSize, localRank, node, dir, run: null, exitTimeoutMs: EXIT_TIMEOUT_MS, capture: false,
+    rank, worldSize, localRank, role, node, dir, run: null, exitTimeoutMs: EXIT_TIMEOUT_MS, capture: false,
     open: { source: 'child', ...own && { config: own } }, described: tags.length > 0 ? { tags } : {},
     config: givenConfig(options), isSupervised: () => true, onEnd: () => {},
     isPod: false,

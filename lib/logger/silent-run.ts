@@ -1,4 +1,5 @@
 /** A run that records nothing: in children of a worker, in its threads, on Windows. */
+import { DEFAULT_ROLE } from '../record/index.ts'
 import { NONE } from './artifacts.ts'
 import type { Run } from './types.ts'
 
@@ -7,6 +8,7 @@ export class SilentRun implements Run {
   readonly worldSize: number
   readonly localRank: number
   readonly node: string
+  readonly role: string
   readonly id = null
   readonly dir = null
   readonly config = {}
@@ -31,11 +33,15 @@ export class SilentRun implements Run {
   readonly resume: Run['resume'] = () => {}
   readonly end: Run['end']
 
-  constructor(who: { rank: number; worldSize: number; localRank: number; node: string }, onEnd: () => void) {
+  constructor(
+    who: { rank: number; worldSize: number; localRank: number; node: string; role?: string },
+    onEnd: () => void,
+  ) {
     this.rank = who.rank
     this.worldSize = who.worldSize
     this.localRank = who.localRank
     this.node = who.node
+    this.role = who.role ?? DEFAULT_ROLE
     let ended = false
     this.end = () => {
       if (!ended) onEnd()

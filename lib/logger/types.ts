@@ -48,14 +48,28 @@ export interface InitOptions {
   /** Record the stdout and stderr of this process, for `rankzero console`. Defaults to false. */
   capture?: boolean
   /**
-   * Global rank, from 0 to `worldSize - 1`. Detected from the launcher by default; `rankzero doctor` shows
-   * the result.
+   * Rank within the role, from 0 to `worldSize - 1`. Detected from the launcher by default; `rankzero doctor`
+   * shows the result. With `'auto'`, the process joins a pool of workers that come and go.
    */
-  rank?: number
-  /** Number of ranks, at most 2^20. Detected from the launcher by default. */
+  rank?: number | 'auto'
+  /** Number of ranks in the role, at most 2^20. Detected from the launcher by default. */
   worldSize?: number
   /** Rank within this node. Detected from the launcher by default. */
   localRank?: number
+  /**
+   * Group of processes that this one belongs to, such as `rollout` or `eval`. Each role has its own ranks,
+   * world size and steps. Defaults to `RANKZERO_ROLE`, the parent's role, or `default`.
+   */
+  role?: string
+  /**
+   * What to do if a run with this `key` exists: `allow` continues it or creates it, `must` continues it or
+   * throws, and `never` throws if it exists. Defaults to `RANKZERO_RESUME`.
+   */
+  resume?: 'allow' | 'must' | 'never'
+  /** ID, key or name of a run whose history the new run starts with. */
+  forkFrom?: string
+  /** First step that is not copied from `forkFrom`. */
+  forkStep?: number
 }
 
 /** A path, the content as bytes, or a reference to data stored elsewhere. */
@@ -172,7 +186,9 @@ export type Classes = Iterable<number | bigint | boolean | string>
  * problems are reported on stderr.
  */
 export interface Run {
-  /** Global rank of this process. */
+  /** Role of this process, or `default`. */
+  readonly role: string
+  /** Rank of this process within its role. With `rank: 'auto'`, it is always 0. */
   readonly rank: number
   /** Number of ranks. */
   readonly worldSize: number

@@ -1,15 +1,16 @@
 /** Which run this process begins, and what it tells the others of its node (rank/job.ts has the rules). */
 import { addJobRun, jobRunsPath, readJobRuns } from '../journal/job-runs.ts'
 import {
-  cameBefore, firstOf, isAlone, isOwnProgram, laterMeeting, launchedBy, meetingId, programBase, programRun,
-  SINGLE,
+  cameBefore, firstOf, identify, isAlone, isOwnProgram, isSeparateFrom, laterMeeting, launchedBy, meetingId,
+  meetingOfRole, newestOf, programBase, programRun, SINGLE,
   type Env, type Facts, type Identity, type JobRun, type Meeting, type Owner,
 } from '../rank/index.ts'
+import { DEFAULT_ROLE } from '../record/index.ts'
 import { isSupervised } from './facts.ts'
 
 /** They name the first run of a job; later ones are named by code. */
 export const OF_FIRST_RUN = [
-  'RANKZERO_NAME', 'COMET_START_EXPERIMENT_NAME', 'RANKZERO_KEY', 'COMET_EXPERIMENT_KEY',
+  'RANKZERO_NAME', 'COMET_START_EXPERIMENT_NAME', 'RANKZERO_KEY', 'COMET_EXPERIMENT_KEY', 'RANKZERO_RESUME',
 ] as const
 
 /** Runs that this process has begun, by base. */
@@ -37,41 +38,46 @@ export interface Where {
 /** The job's first run: flags and variables name it. */
 export const isFirst = ({ meeting, job }: Where): boolean => meeting === job
 
-/** `owner`: the logger above us, if there is one, and we have a rank of our own. */
+/** `owner`: the logger above us, if we have a rank of our own. `key`: see `meetingOfRole`. */
 export function whereTo(
-  env: Env, facts: Facts, identity: Identity, named: string, owner: Owner | null,
+  env: Env, facts: Facts, identity: Identity, named: string, owner: Owner | null, key: string | null = null,
 ): Where {
-  const meeting = meetingOf(env, facts, identity, owner)
+  const meeting = meetingOf(env, facts, identity, owner, key)
   const job = owner !== null && meeting.from === 'owner' ? owner.job || owner.meeting : meeting.meeting
   const launch = isSupervised(env) ? env.RANKZERO_SUPERVISOR ?? null : launchedBy(meeting, facts)
   const path = meeting.from === 'alone' ? null : jobRunsPath(env, job)
   let base = meeting.meeting
   let begun: JobRun[] = []
   if (path !== null) {
-    const { rank, worldSize: world, source } = identity
-    const mine = { base, nth: 0, meeting: '', rank, world, pid: facts.pid, launch: launch ?? '', named }
+    const { rank, worldSize: world, source, role = DEFAULT_ROLE, pool } = identity
+    const mine = { base, nth: 0, meeting: '', rank, world, pid: facts.pid, launch: launch ?? '', named, role }
     // The first line decides whose name the run has, also when several begin at once.
     if (source === SINGLE) addJobRun(path, mine)
-    begun = readJobRuns(path, launch ?? '')
+    begun = readJobRuns(path, launch ?? '').filter((one) => pool || (one.role ?? DEFAULT_ROLE) === role)
     if (source === SINGLE && isOwnProgram(begun, base, named)) base = programBase(job, named)
   }
   const parent = owner?.instance || null
   const restarted = (env.TORCHELASTIC_RESTART_COUNT ?? '0') !== '0'
   const me = { rank: identity.rank, pid: facts.pid, restarted }
-  const known = counts.get(base) ?? (base === meeting.meeting ? undefined : programRun(begun, base, me))
+  const known = identity.pool ? newestOf(begun, base)
+    : counts.get(base) ?? (base === meeting.meeting ? undefined : programRun(begun, base, me))
   const { nth, again } = known === undefined ? firstOf(begun, base, me) : { nth: known, again: false }
   const own = laterMeeting(base, nth)
   return {
     job, base, nth, meeting: own, parent, launch, path, alone: isAlone(meeting, identity), again,
-    cameBefore: cameBefore(begun, own, me),
+    cameBefore: !identity.pool && cameBefore(begun, own, me),
   }
 }
 
 /** A rank that a logger started is one of its present run. */
-function meetingOf(env: Env, facts: Facts, identity: Identity, owner: Owner | null): Meeting {
+function meetingOf(
+  env: Env, facts: Facts, identity: Identity, owner: Owner | null, key: string | null,
+): Meeting {
   const isOfOwner = owner !== null && owner.instance !== ''
-    && (owner.worldSize === 1 || owner.worldSize === identity.worldSize)
-  return isOfOwner ? { meeting: owner.meeting, from: 'owner' } : meetingId(env, facts, identity)
+    && (owner.worldSize === 1 || owner.worldSize === identity.worldSize || isSeparateFrom(owner, identity))
+  if (isOfOwner) return { meeting: owner.meeting, from: 'owner' }
+  const meeting = meetingId(env, facts, identity.pool ? identify(env, facts) : identity)
+  return identity.pool || identity.role ? meetingOfRole(meeting, facts, identity, key) : meeting
 }
 
 /** A program that a logger's process started, and that names an experiment of its own. */
@@ -92,9 +98,9 @@ export function programOf(env: Env, facts: Facts, owner: Owner, named: string): 
 export function tellRun(where: Where, identity: Identity, named: string, exit: number | null): void {
   const { base, nth, meeting, launch, path, again } = where
   if (exit === null) counts.set(base, nth + 1)
-  if (path === null) return
-  const { rank, worldSize: world } = identity
+  if (path === null || (identity.pool && base === where.job)) return
+  const { rank, worldSize: world, role } = identity
   addJobRun(path, {
-    base, nth, meeting, rank, world, pid: process.pid, launch: launch ?? '', named, again, exit,
+    base, nth, meeting, rank, world, pid: process.pid, launch: launch ?? '', named, again, exit, role,
   })
 }

@@ -12,7 +12,7 @@ import { join } from 'node:path'
 import { wallMs } from '../base/clock.ts'
 import type { JournalWriter } from '../journal/index.ts'
 import { LOGGER_TICK_MS } from './limits.ts'
-import type { Bodies } from '../record/index.ts'
+import { DEFAULT_ROLE, type Bodies } from '../record/index.ts'
 import { callsOf } from './calls.ts'
 import { Capture } from './capture.ts'
 import { waitForAll, waitLater } from './deliveries.ts'
@@ -27,6 +27,8 @@ export interface RunFacts {
   rank: number
   worldSize: number
   localRank: number
+  /** Absent for the default role. */
+  role?: string
   node: string
   /** Parent of the run directories. */
   dir: string
@@ -62,6 +64,7 @@ export class WorkerRun implements Run {
   readonly worldSize: number
   readonly localRank: number
   readonly node: string
+  readonly role: string
   readonly config: Run['config']
   // Fields, not methods: `const { log } = run` must not throw either.
   readonly log: Run['log']
@@ -104,6 +107,7 @@ export class WorkerRun implements Run {
     this.worldSize = facts.worldSize
     this.localRank = facts.localRank
     this.node = facts.node
+    this.role = facts.role ?? DEFAULT_ROLE
     this.config = facts.config
     this.#facts = facts
     this.#journal = journal

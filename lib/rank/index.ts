@@ -17,13 +17,14 @@ export { firstHost, headCandidates, parseHost, type HeadCandidates, type HostPor
 export { isPodSource, LAUNCHER_NAMES, NODE_LEVEL, wholeNumber, WRAPPERS } from './launchers.ts'
 export type { Claim, Env, Facts, Identity, ProcessFact } from './types.ts'
 export {
-  isAlone, launchedBy, masterAddress, meetingAt, meetingId, meetingOfRun, type Meeting,
+  isAlone, launchedBy, masterAddress, meetingAt, meetingId, meetingOfRole, meetingOfRun, type Meeting,
 } from './meeting.ts'
 export {
-  cameBefore, firstOf, isOwnProgram, laterMeeting, namedOf, namesAnother, programBase, programRun,
-  type JobRun,
+  cameBefore, firstOf, isOwnProgram, laterMeeting, namedOf, namesAnother, namesAnotherKey, newestOf,
+  programBase, programRun, type JobRun,
 } from './job.ts'
 export { formatOwner, isOwnedTuple, parseOwner, type Owner } from './owner.ts'
+export { isPool, isRoleName, isSeparateFrom, roleOf } from './role.ts'
 export { sha256 } from './sha256.ts'
 
 /** What `init()` was given. rank and worldSize go together. */

@@ -28,6 +28,8 @@ export interface JobRun {
   again?: boolean
   /** The process has ended its run, with this status; absent or null: it begins it. */
   exit?: number | null
+  /** Each role numbers its ranks from 0, so the rules below see the lines of one role. */
+  role?: string
 }
 
 /** In place of the digest of what was not named. */
@@ -46,6 +48,16 @@ export function namesAnother(mine: string, theirs: string): boolean {
   const others = theirs.split('.')
   return mine.split('.').some((part, i) => part !== NONE && part !== (others[i] ?? NONE))
 }
+
+/** Whether both name a key, and not the same one. */
+export function namesAnotherKey(mine: string, theirs: string): boolean {
+  const keys = [mine, theirs].map((named) => named.split('.').at(-1)).filter((key) => key && key !== NONE)
+  return new Set(keys).size === 2
+}
+
+/** Number of the run that a pool process joins: it never begins another. */
+export const newestOf = (begun: readonly JobRun[], base: string): number =>
+  begun.reduce((newest, one) => one.base === base ? Math.max(newest, one.nth) : newest, 0)
 
 /** The meeting id of run number `nth`, from 0, of a base. */
 export const laterMeeting = (base: string, nth: number): string =>

@@ -12,7 +12,7 @@ import type { Env, Facts, Identity, ProcessFact } from './types.ts'
 
 export type MeetingSource =
   | 'meeting' | 'run' | 'owner' | 'slurm' | 'torchelastic' | 'launch' | 'launcher' | 'master' | 'parent'
-  | 'alone'
+  | 'key' | 'alone'
 
 export interface Meeting {
   meeting: string
@@ -46,6 +46,18 @@ export function meetingId(env: Env, facts: Facts, identity: Identity): Meeting {
   if (owner?.worldSize === identity.worldSize) return { meeting: owner.meeting, from: 'owner' }
   const [from, value] = meetingValue(env, facts, identity)
   return { meeting: meetingAt(from, identity.launcher, value, facts.uid), from }
+}
+
+/** For roles and pools that no launcher ties together: the run key does, or else their parent. */
+export function meetingOfRole(
+  meeting: Meeting, facts: Facts, identity: Identity, key: string | null,
+): Meeting {
+  if (meeting.from !== 'alone' && meeting.from !== 'parent') return meeting
+  if (key !== null) return { meeting: meetingAt('key', '', key, facts.uid), from: 'key' }
+  const parent = facts.ancestors[0]
+  if (!parent || !isProgram(parent)) return meeting
+  const value = spelled(parent, facts)
+  return { meeting: meetingAt('parent', identity.launcher, value, facts.uid), from: 'parent' }
 }
 
 /** The meeting id of one kind of value; a supervisor asks for that of workers that are not there yet. */

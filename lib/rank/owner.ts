@@ -1,6 +1,7 @@
 /**
  * The mark that a logger leaves in its environment, so that children who inherited its rank log into its run:
  * RANKZERO_OWNER="<pid>:<rank>:<worldSize>:<localRank>:<meeting>:<instance>:<job>:<named>:<dir>".
+ * With a role or in a pool, the instance is followed by `@<role>` or `@[<role>]@pool`.
  */
 import { wholeNumber } from './launchers.ts'
 import type { Env, Facts } from './types.ts'
@@ -19,22 +20,28 @@ export interface Owner {
   named: string
   /** Parent of the run directories; the last field, as it may have colons. */
   dir: string
+  /** Absent for the default role. */
+  role?: string
+  pool?: true
 }
 
 export function formatOwner(owner: Owner): string {
-  const { pid, rank, worldSize, localRank, meeting, instance, job, named, dir } = owner
-  return [pid, rank, worldSize, localRank, meeting, instance, job, named, dir].join(':')
+  const { pid, rank, worldSize, localRank, meeting, instance, job, named, dir, role, pool } = owner
+  const member = role || pool ? `${instance}@${role ?? ''}${pool ? '@pool' : ''}` : instance
+  return [pid, rank, worldSize, localRank, meeting, member, job, named, dir].join(':')
 }
 
 /**
  * The owner of a logger above us (or in our own process, seen from a worker thread); null when there is none.
  */
 export function parseOwner(env: Env, facts: Facts): Owner | null {
-  const [pid, rank, worldSize, localRank, meeting = '', instance = '', job = '', named = '', ...dir] =
+  const [pid, rank, worldSize, localRank, meeting = '', member = '', job = '', named = '', ...dir] =
     (env.RANKZERO_OWNER ?? '').split(':')
-  const owner = {
+  const [instance = '', role, pool] = member.split('@')
+  const owner: Owner = {
     pid: wholeNumber(pid), rank: wholeNumber(rank), worldSize: wholeNumber(worldSize),
     localRank: wholeNumber(localRank), meeting, instance, job, named, dir: dir.join(':'),
+    ...role && { role }, ...pool === 'pool' && { pool: true },
   }
   if (!(owner.rank < owner.worldSize) || Number.isNaN(owner.localRank) || owner.meeting === '') return null
   const near = owner.pid === facts.pid || facts.ancestors.some((process) => process.pid === owner.pid)

@@ -47,4 +47,8 @@ export interface Identity extends Claim {
   conflicts: Claim[]
   /** Sources that began a tuple and did not complete it. */
   rejected: { source: string; variables: string[]; why: string }[]
+  /** Absent for the default role. */
+  role?: string
+  /** `rank: 'auto'`: the process reports rank 0 of 1, and the aggregator assigns its rank. */
+  pool?: true
 }

@@ -60,6 +60,10 @@ export interface Bodies {
   open: {
     project?: string; name?: string; key?: string; source: string; config?: Record<string, unknown>
     runtime?: Runtime
+    /** Whether to continue the run that has `key`. */
+    resume?: 'allow' | 'must' | 'never'
+    /** The run whose history before `forkStep` this one starts with. */
+    forkFrom?: string; forkStep?: number
   }
   layout: { id: number; names: string[] }
   params: { params: Record<string, unknown> }

@@ -56,7 +56,8 @@ def answer(case):
     owner = parse_owner(env, facts)
     mine = (me.rank, me.world_size, me.local_rank)
     return {
-        **shown(me), 'meeting': meeting.meeting, 'from': meeting.source,
+        **shown(me, *me._fields[:me._fields.index('role')]),
+        'meeting': meeting.meeting, 'from': meeting.source,
         'conflicts': [shown(c, 'source', 'variables', 'rank', 'world_size') for c in me.conflicts],
         'rejected': [shown(r) for r in me.rejected],
         **head_candidates(env, me.world_size, me.local_world_size),

@@ -20,8 +20,9 @@ class Run:
     parent's run counts for the parent's rank.
 
     Attributes:
-        rank: The global rank of this process.
-        world_size: The number of ranks.
+        rank: The rank of this process within its role. With `rank="auto"`, it is always 0.
+        world_size: The number of ranks in the role. With `rank="auto"`, it is always 1.
+        role: The role of this process, or `default`.
         local_rank: The rank within this node.
         node: The host name.
     """
@@ -30,6 +31,7 @@ class Run:
     world_size: int
     local_rank: int
     node: str
+    role: str = "default"
 
     _config: Optional[Config] = None
     _named: Tuple[Tuple[str, str], ...] = ()

@@ -19,7 +19,7 @@ from .._journal.files import JournalOptions
 from .._journal.writer import now_ms
 from .._media.assets import is_facts
 from .._rank import select_run
-from .._rank.detect import Identity, Owner, format_owner
+from .._rank.detect import DEFAULT_ROLE, Identity, Owner, format_owner
 from .._rank.launchers import POD_SOURCES
 from .._rank.owner import leave_mark
 from .._rank.rendezvous import head_candidates
@@ -52,7 +52,8 @@ class Who(NamedTuple):
 
 
 def open_worker(
-    who: Who, place: Where, settings: Settings, options: Mapping[str, Any], on_end: Callable[[], None]
+    who: Who, place: Where, settings: Settings, options: Mapping[str, Any], request: Mapping[str, Any],
+    on_end: Callable[[], None],
 ) -> WorkerRun:
     env, facts, identity, node, named, say = who
     run = env.get("RANKZERO_RUN") or None if place.is_first else None
@@ -64,6 +65,7 @@ def open_worker(
         **_origin(who, settings.dir, cli), "meeting": place.meeting, "run": run, "rank": identity.rank,
         "worldSize": identity.world_size, "localRank": identity.local_rank,
         "localWorldSize": identity.local_world_size, **_traces(env, place),
+        **_membership(identity.role, identity.pool),
         **head_candidates(env, identity.world_size, identity.local_world_size),
         **({"pod": True} if identity.launcher in POD_SOURCES else {}),
     }
@@ -71,7 +73,7 @@ def open_worker(
     journal = open_journal(JournalOptions(origin, env, settings.overflow_cap, local_world, RING_BYTES, say))
     before = leave_mark(format_owner(Owner(
         facts.pid, identity.rank, identity.world_size, identity.local_rank, place.meeting,
-        journal.instance, place.job, named, settings.dir,
+        journal.instance, place.job, named, settings.dir, identity.role, identity.pool,
     )))
     select_run.begin(place, identity, named)
     supervised = is_supervised(env)
@@ -80,7 +82,8 @@ def open_worker(
         import_module("subprocess")
     # The supervisor starts one itself; else local rank 0 does, the others only if it does not come to log.
     # The agent that served our last run finds this one by itself.
-    patience = AGENT_PATIENCE_MS if identity.local_rank > 0 or place.nth > 0 else 0
+    has_parent = place.parent is not None and (identity.pool or identity.role != DEFAULT_ROLE)
+    patience = AGENT_PATIENCE_MS if identity.local_rank > 0 or place.nth > 0 or has_parent else 0
     keeper = AgentKeeper(journal, KeeperOptions(
         cli, place.job, run, settings.dir, env, now_ms() + (BEAT_STALE_MS if supervised else patience), say,
     ))
@@ -90,13 +93,14 @@ def open_worker(
         leave_mark(before)
         select_run.end(place, identity, named, exit)
 
-    body = {**_open_body(identity, settings, options["config"], say), **runtime(env)}
+    body = {**_open_body(identity, settings, options["config"], say), **request, **runtime(env)}
     described = _described(settings, options["tags"], say)
     opened = WorkerRun(RunFacts(
         identity.rank, identity.world_size, identity.local_rank, node, settings.dir, run, body, described,
         settings.exit_timeout_ms, identity.launcher in POD_SOURCES,
         lambda: supervised and is_supervised(env), leave,
     ), journal, keeper)
+    opened.role = identity.role
     opened._lifecycle.start(bool(options["capture"]))
     exit_hooks.watch(opened)
     return opened
@@ -110,7 +114,9 @@ def open_child(who: Who, owner: Owner, options: Mapping[str, Any]) -> WorkerRun:
     job = owner.job or owner.meeting
     origin = {
         **_origin(who, directory, cli), "meeting": owner.meeting, "run": None, "rank": owner.rank,
-        "worldSize": owner.world_size, "localRank": owner.local_rank, "shared": True,
+        "worldSize": owner.world_size, "localRank": owner.local_rank,
+        # A pool has no fixed ranks to share, so the child of a pool process is one more member.
+        **_membership(owner.role, owner.pool), **({} if owner.pool else {"shared": True}),
         **({"job": job} if job != owner.meeting else {}),
         **({"parent": owner.instance} if owner.instance else {}),
         **({"launch": env["RANKZERO_SUPERVISOR"]} if is_supervised(env) else {}),
@@ -130,6 +136,7 @@ def open_child(who: Who, owner: Owner, options: Mapping[str, Any]) -> WorkerRun:
         {"tags": tags} if tags else {}, EXIT_TIMEOUT_MS, False, lambda: True,
         lambda exit: exit_hooks.watch(None),
     ), journal, keeper)
+    opened.role = owner.role
     opened._lifecycle.start(capture=False)
     exit_hooks.watch(opened)
     return opened
@@ -143,6 +150,10 @@ def _origin(who: Who, directory: str, cli: Optional[List[str]]) -> Dict[str, Any
         "pidns": pid_namespace(), "pid": facts.pid, "procStart": facts.proc_start, "startedAt": now_ms(),
         "dir": directory, "cli": json.dumps([as_utf8(part) for part in cli]) if cli is not None else "",
     }
+
+
+def _membership(role: str, pool: bool) -> Dict[str, Any]:
+    return {**({} if role == DEFAULT_ROLE else {"jobRole": role}), **({"pool": True} if pool else {})}
 
 
 def _traces(env: Mapping[str, str], place: Where) -> Dict[str, str]:

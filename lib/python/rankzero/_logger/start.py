@@ -9,7 +9,7 @@ import os
 import re
 import sys
 import threading
-from typing import Any, Dict, Mapping, Optional, Sequence
+from typing import Any, Dict, Mapping, Optional, Sequence, Union
 
 from .._base import active_run
 from .._base.bounded_io import read_aside
@@ -21,12 +21,14 @@ from .._base.values import plain
 from .._journal import forks
 from .._rank import select_run
 from .._rank.detect import (
-    ARGUMENT, SINGLE, TOO_LARGE, Explicit, Identity, Owner, identify, is_owned_tuple, parse_owner,
+    ARGUMENT, DEFAULT_ROLE, SINGLE, TOO_LARGE, Explicit, Identity, Owner, identify, is_owned_tuple,
+    parse_owner,
 )
-from .._rank.job import named_of, names_another
+from .._rank.job import named_of, names_another, names_another_key
 from .._rank.launchers import TORCH_ENV
 from .._rank.owner import with_mark
 from .._rank.process_group import ask_initialised
+from .._rank.role import is_pool, is_separate_from, role_of
 from .._rank.supervisor_env import is_supervised, with_supervisor_above
 from ..types import Run, SilentRun
 from . import exit_hooks
@@ -34,6 +36,7 @@ from .agent import NATIVE_VARIABLES
 from .child import ChildRun
 from .config import Config
 from .opening import Say, Who, open_child, open_worker
+from .resuming import resume_request
 from .worker_run import WorkerRun
 
 OF_A_RUN = ("RANKZERO_RUN", "RANKZERO_MEETING", "RANKZERO_SUPERVISOR", "RANKZERO_HEAD")
@@ -52,13 +55,17 @@ def init(
     name: Optional[str] = None,
     config: Any = None,
     key: Optional[str] = None,
-    rank: Optional[int] = None,
+    rank: Union[int, str, None] = None,
     world_size: Optional[int] = None,
     local_rank: Optional[int] = None,
     capture: bool = False,
     tags: Optional[Sequence[str]] = None,
     group: Optional[str] = None,
     notes: Optional[str] = None,
+    role: Optional[str] = None,
+    resume: Optional[str] = None,
+    fork_from: Optional[str] = None,
+    fork_step: Optional[int] = None,
 ) -> Run:
     """Starts a run, or returns the active one. Call it on every rank.
 
@@ -77,23 +84,30 @@ def init(
             `argparse.Namespace`. Available afterwards as `run.config`.
         key: The run key, which only one run in a project can hold at a time. Defaults to `RANKZERO_KEY`,
             or a generated key.
-        rank: The global rank of this process. Detected from the launcher by default; `rankzero doctor`
-            shows the result.
-        world_size: The number of ranks. Detected by default.
+        rank: The rank of this process within its role. Detected from the launcher by default; `rankzero
+            doctor` shows the result. With `"auto"`, the process joins a pool of workers that come and go.
+        world_size: The number of ranks in the role. Detected by default.
         local_rank: The rank within this node. Detected by default.
         capture: Whether to also record the output of `sys.stdout` and `sys.stderr` as text.
         tags: Labels for finding the run, in addition to those in `RANKZERO_TAGS`.
         group: A name shared by related runs, such as a sweep. Defaults to `RANKZERO_GROUP`.
         notes: A free-text description. Defaults to `RANKZERO_NOTES`.
+        role: The group of processes that this one belongs to, such as `rollout` or `eval`. Each role has its
+            own ranks, world size and steps. Defaults to `RANKZERO_ROLE`, the parent's role, or `default`.
+        resume: What to do if a run with this `key` exists: `allow` continues it or creates it, `must`
+            continues it or raises, and `never` raises if it exists. Defaults to `RANKZERO_RESUME`.
+        fork_from: The ID, key or name of a run whose history the new run starts with.
+        fork_step: The first step that is not copied from `fork_from`.
 
     Raises:
-        RankzeroError: `rank`, `world_size` and `local_rank` are inconsistent, or `world_size` exceeds 2^20.
+        RankzeroError: `rank`, `world_size` and `local_rank` are inconsistent, `world_size` exceeds 2^20,
+            `role` is not a valid name, or `resume` cannot be satisfied.
     """
     global _options, _warned
     options: Dict[str, Any] = {
         "project": project, "name": name, "config": config, "key": key, "rank": rank,
         "world_size": world_size, "local_rank": local_rank, "capture": capture, "tags": tags, "group": group,
-        "notes": notes,
+        "notes": notes, "role": role, "resume": resume, "fork_from": fork_from, "fork_step": fork_step,
     }
     given = _given(options)
     forks.check()
@@ -171,6 +185,7 @@ def _forget(run: Optional[Run]) -> Optional[Run]:
     heir: Optional[Run] = active_run.inherited
     if run is not None:
         heir = ChildRun(run.rank, run.world_size, run.local_rank, run.node, begin, _close)
+        heir.role = run.role
         heir._parent, heir._config = run, Config(run._config, heir.params)
         active_run.inherited = heir
     return heir
@@ -185,16 +200,30 @@ def _start(options: Dict[str, Any]) -> Run:
     # Our own mark is of a run that is over.
     if owner is not None and owner.pid == who.facts.pid:
         owner = None
-    if owner is not None and _has_its_rank(owner, who.identity):
+    if owner is not None and is_separate_from(owner, who.identity):
+        if names_another_key(who.named, owner.named):
+            return _begin(who, select_run.program_of(who.env, who.facts, owner, who.named), options)
+    elif owner is not None and _has_its_rank(owner, who.identity):
         return _child_of(who, owner, options)
     _forget_ended_run(who.env, read_settings({}, who.env, lambda line: None).dir, who.say)
-    return _begin(who, select_run.where_to(who.env, who.facts, who.identity, who.named, owner), options)
+    key = _shared_key(who, options)
+    return _begin(who, select_run.where_to(who.env, who.facts, who.identity, who.named, owner, key), options)
+
+
+def _shared_key(who: Who, options: Mapping[str, Any]) -> Optional[str]:
+    """What unrelated processes of a role or pool have in common: directory, project and run key."""
+    if who.identity.role == DEFAULT_ROLE and not who.identity.pool:
+        return None
+    settings = read_settings({name: options[name] for name in NAMED}, who.env, lambda line: None)
+    return settings.key and "\0".join((settings.dir, settings.project or "default", settings.key))
 
 
 def _who(options: Mapping[str, Any], explicit: Explicit) -> Who:
     facts = read_facts()
     env = with_mark(with_supervisor_above(_environment(), facts))
-    identity = identify(env, facts, explicit)
+    pool = is_pool(explicit)
+    role = role_of(options.get("role"), env, parse_owner(env, facts))
+    identity = identify(env, facts, Explicit(0, 1) if pool else explicit)._replace(role=role, pool=pool)
     # Of a pod's variables, too: torch.multiprocessing.spawn may have started several ranks in it.
     known = ask_initialised() if identity.source in (SINGLE, TORCH_ENV) else None
     if known is not None:
@@ -236,6 +265,7 @@ def _child_of(who: Who, owner: Owner, options: Mapping[str, Any]) -> Run:
         return _begin(me, select_run.program_of(me.env, me.facts, owner, me.named), options)
 
     child = ChildRun(owner.rank, owner.world_size, owner.local_rank, who.node, begin, _close)
+    child.role = owner.role
     if is_parents:
         active_run.inherited = child
     return child
@@ -260,7 +290,8 @@ def _begin(who: Who, place: select_run.Where, options: Mapping[str, Any]) -> Run
         _tell_too_large(identity, say)
     if identity.rank == 0 and identity.source != ARGUMENT:
         _tell_conflicts(identity, say)
-    return open_worker(who._replace(env=env), place, settings, options, _close)
+    request = resume_request(options, env, settings, identity.pool)
+    return open_worker(who._replace(env=env), place, settings, options, request, _close)
 
 
 def _environment() -> Dict[str, str]:

@@ -15,6 +15,8 @@ SINGLE = "single"
 """The source of a process that nobody launched as one of several."""
 ARGUMENT = "argument"
 """The source of a tuple given to init()."""
+DEFAULT_ROLE = "default"
+"""The role of a process that names none."""
 TOO_LARGE = "more than %d ranks" % WORLD_SIZE_MAX
 """How the reason begins for which a world was rejected that no aggregator takes."""
 
@@ -52,6 +54,9 @@ class Identity(NamedTuple):
     conflicts: List[Claim]
     """Complete tuples of other sources that say something else."""
     rejected: List[Rejected]
+    role: str = DEFAULT_ROLE
+    pool: bool = False
+    """`rank="auto"`: the process reports rank 0 of 1, and the aggregator assigns its rank."""
 
 
 class Explicit(NamedTuple):
@@ -200,10 +205,16 @@ class Owner(NamedTuple):
     """See job.named_of."""
     dir: str = ""
     """Parent of the run directories; the last field, as it may have colons."""
+    role: str = DEFAULT_ROLE
+    pool: bool = False
 
 
 def format_owner(owner: Owner) -> str:
-    return "%d:%d:%d:%d:%s:%s:%s:%s:%s" % owner
+    """See lib/rank/owner.ts for the format."""
+    role = "" if owner.role == DEFAULT_ROLE else owner.role
+    if role or owner.pool:
+        owner = owner._replace(instance="%s@%s%s" % (owner.instance, role, "@pool" * owner.pool))
+    return "%d:%d:%d:%d:%s:%s:%s:%s:%s" % owner[:9]
 
 
 def parse_owner(env: Env, facts: Facts) -> Optional[Owner]:
@@ -213,7 +224,12 @@ def parse_owner(env: Env, facts: Facts) -> Optional[Owner]:
     if rank is None or world is None or rank >= world or local is None or pid is None or parts[4] == "":
         return None
     near = pid == facts.pid or any(process.pid == pid for process in facts.ancestors)
-    return Owner(pid, rank, world, local, *parts[4:]) if near else None
+    if not near:
+        return None
+    meeting, member, job, named, directory = parts[4:]
+    instance, role, pool = (member.split("@") + ["", ""])[:3]
+    role = role or DEFAULT_ROLE
+    return Owner(pid, rank, world, local, meeting, instance, job, named, directory, role, pool == "pool")
 
 
 def is_owned_tuple(owner: Owner, mine: Tuple[int, int, int]) -> bool:

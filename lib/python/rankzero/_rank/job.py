@@ -8,6 +8,7 @@ has a base of its own.
 from typing import Any, Mapping, NamedTuple, Optional, Sequence, Tuple
 
 from .._base.digest import digest_of
+from .detect import DEFAULT_ROLE
 
 NONE = "-"
 """In place of the digest of what was not named."""
@@ -29,6 +30,8 @@ class JobRun(NamedTuple):
     """JobRun by a process that was started again in the middle of several runs."""
     exit: Optional[int] = None
     """The process has ended its run, with this status; None: it begins it."""
+    role: str = DEFAULT_ROLE
+    """Each role numbers its ranks from 0, so the rules below see the lines of one role."""
 
 
 def named_of(code: Mapping[str, Any]) -> str:
@@ -41,6 +44,17 @@ def names_another(mine: str, theirs: str) -> bool:
     """Whether `mine` names something that `theirs` does not, or calls otherwise."""
     others = (theirs.split(".") + [NONE] * 3)[:3]
     return any(part not in (NONE, other) for part, other in zip(mine.split("."), others))
+
+
+def names_another_key(mine: str, theirs: str) -> bool:
+    """Whether both name a key, and not the same one."""
+    keys = {named.rpartition(".")[2] for named in (mine, theirs)}
+    return len(keys - {NONE, ""}) == 2
+
+
+def newest_of(begun: Sequence[JobRun], base: str) -> int:
+    """Number of the run that a pool process joins: it never begins another."""
+    return max((one.nth for one in begun if one.base == base), default=0)
 
 
 def later_meeting(base: str, nth: int) -> str:

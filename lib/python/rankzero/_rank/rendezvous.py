@@ -46,6 +46,18 @@ def meeting_id(env: Env, facts: Facts, identity: Identity) -> Meeting:
     return Meeting(digest_of(source, identity.launcher, value, str(facts.uid)), source)
 
 
+def meeting_of_role(meeting: Meeting, facts: Facts, identity: Identity, key: Optional[str]) -> Meeting:
+    """For roles and pools that no launcher ties together: the run key does, or else their parent."""
+    if meeting.source not in ("alone", "parent"):
+        return meeting
+    if key is not None:
+        return Meeting(digest_of("key", "", key, str(facts.uid)), "key")
+    if not facts.ancestors or not _is_program(facts.ancestors[0]):
+        return meeting
+    parent = _spelled(facts.ancestors[0], facts)
+    return Meeting(digest_of("parent", identity.launcher, parent, str(facts.uid)), "parent")
+
+
 def is_alone(meeting: Meeting, identity: Identity) -> bool:
     """Ranks of a larger world that nothing ties together: each will be a run of its own."""
     return meeting.source == "alone" and identity.world_size > 1

@@ -3,13 +3,18 @@ import os
 from typing import Dict, List, Mapping, NamedTuple, Optional
 
 from .._base.process import Facts
-from .detect import SINGLE, Identity, Owner
-from .job import JobRun, came_before, first_of, is_own_program, later_meeting, program_base, program_run
+from .detect import DEFAULT_ROLE, SINGLE, Identity, Owner, identify
+from .job import (
+    JobRun, came_before, first_of, is_own_program, later_meeting, newest_of, program_base, program_run,
+)
 from .job_runs import job_runs_path, read_job_runs, add_job_run
-from .rendezvous import Meeting, is_alone, launched_by, meeting_id
+from .rendezvous import Meeting, is_alone, launched_by, meeting_id, meeting_of_role
+from .role import is_separate_from
 from .supervisor_env import is_supervised
 
-OF_FIRST_RUN = ("RANKZERO_NAME", "COMET_START_EXPERIMENT_NAME", "RANKZERO_KEY", "COMET_EXPERIMENT_KEY")
+OF_FIRST_RUN = (
+    "RANKZERO_NAME", "COMET_START_EXPERIMENT_NAME", "RANKZERO_KEY", "COMET_EXPERIMENT_KEY", "RANKZERO_RESUME",
+)
 """They name the first run of a job; later ones are named by code."""
 
 _counts: Dict[str, int] = {}
@@ -41,10 +46,11 @@ class Where(NamedTuple):
 
 
 def where_to(
-    env: Mapping[str, str], facts: Facts, identity: Identity, named: str, owner: Optional[Owner]
+    env: Mapping[str, str], facts: Facts, identity: Identity, named: str, owner: Optional[Owner],
+    key: Optional[str] = None,
 ) -> Where:
-    """`owner`: the logger above us, if there is one, and we have a rank of our own."""
-    meeting = _meeting_of(env, facts, identity, owner)
+    """`owner`: the logger above us, if we have a rank of our own. `key`: see `meeting_of_role`."""
+    meeting = _meeting_of(env, facts, identity, owner, key)
     job = owner.job or owner.meeting if owner is not None and meeting.source == "owner" else meeting.meeting
     supervised = is_supervised(env)
     launch = env["RANKZERO_SUPERVISOR"] if supervised else launched_by(meeting, facts)
@@ -53,24 +59,34 @@ def where_to(
     path = None if meeting.source == "alone" else job_runs_path(env, job)
     if path is not None:
         mine = JobRun(base, 0, "", identity.rank, identity.world_size, facts.pid, launch or "", named)
+        mine = mine._replace(role=identity.role)
         if identity.source == SINGLE:
             # The first line decides whose name the run has, also when several begin at once.
             add_job_run(path, mine)
         begun = read_job_runs(path, launch or "")
+        if not identity.pool:
+            begun = [one for one in begun if one.role == identity.role]
         if identity.source == SINGLE and is_own_program(begun, base, named):
             base = program_base(job, named)
     parent = owner.instance or None if owner is not None else None
     where = Where(job, base, 0, base, parent, launch, path, is_alone(meeting, identity))
+    if identity.pool:
+        nth = newest_of(begun, base)
+        return where._replace(nth=nth, meeting=later_meeting(base, nth))
     return _numbered(env, facts, identity, begun, where, base != meeting.meeting)
 
 
 def _meeting_of(
-    env: Mapping[str, str], facts: Facts, identity: Identity, owner: Optional[Owner]
+    env: Mapping[str, str], facts: Facts, identity: Identity, owner: Optional[Owner], key: Optional[str]
 ) -> Meeting:
     """A rank that a logger started (Lightning, torch.multiprocessing.spawn) is one of its present run."""
-    if owner is not None and owner.instance and owner.world_size in (1, identity.world_size):
-        return Meeting(owner.meeting, "owner")
-    return meeting_id(env, facts, identity)
+    if owner is not None and owner.instance:
+        if owner.world_size in (1, identity.world_size) or is_separate_from(owner, identity):
+            return Meeting(owner.meeting, "owner")
+    meeting = meeting_id(env, facts, identify(env, facts) if identity.pool else identity)
+    if identity.pool or identity.role != DEFAULT_ROLE:
+        return meeting_of_role(meeting, facts, identity, key)
+    return meeting
 
 
 def _numbered(
@@ -112,11 +128,11 @@ def end(where: Where, identity: Identity, named: str, exit: int) -> None:
 
 
 def _tell(where: Where, identity: Identity, named: str, exit: Optional[int]) -> None:
-    if where.path is None:
+    if where.path is None or (identity.pool and where.base == where.job):
         return
     add_job_run(where.path, JobRun(
         where.base, where.nth, where.meeting, identity.rank, identity.world_size, os.getpid(),
-        where.launch or "", named, where.again, exit,
+        where.launch or "", named, where.again, exit, identity.role,
     ))
 
 
