@@ -31,6 +31,9 @@ const FRAMEWORKS = ['test/frameworks/*.test.ts']
 /** Trackers at full size, with servers that are killed, refuse and hang: `npm run trackers`. */
 const TRACKERS = ['test/trackers/*.test.ts']
 
+/** Real Slurm and Ray jobs that are requeued and lose workers: `npm run clusters`. */
+const CLUSTERS = ['test/clusters/*.test.ts']
+
 /**
  * They take minutes: one that began last would keep us waiting for it alone. The first of them need nothing
  * of provision.js, which is at work on a fresh machine; those with Horovod come when it is built.
@@ -43,8 +46,8 @@ const FIRST = [
 ]
 
 /**
- * `quick` is `npm test`, `long` is what that leaves out, `frameworks` and `trackers` are alone; by hand, vitest
- * has all else.
+ * `quick` is `npm test`, `long` is what that leaves out, `frameworks`, `trackers` and `clusters` are alone;
+ * by hand, vitest has all else.
  */
 const part = process.env['RANKZERO_TESTS']
 const not = [...configDefaults.exclude, ...process.env['RANKZERO_TEST_SCALE'] ? [] : SCALE]
@@ -84,6 +87,14 @@ export default defineConfig({
           testTimeout: 900_000, hookTimeout: 900_000,
         },
       },
+    ] : part === 'clusters' ? [
+      {
+        extends: true,
+        test: {
+          name: 'clusters', include: CLUSTERS, maxWorkers: 1, setupFiles: 'test/setup/lab.ts',
+          testTimeout: 900_000, hookTimeout: 1_800_000,
+        },
+      },
     ] : part === 'frameworks' ? [
       // One at a time: each has four ranks, which import more than any other test; some are compiled first.
       {
@@ -98,7 +109,10 @@ export default defineConfig({
         extends: true,
         test: {
           ...together, name: 'core', include: part === 'long' ? LONG : ['test/**/*.test.ts'],
-          exclude: [...not, ...LAB, ...ALONE, ...FRAMEWORKS, ...TRACKERS, ...part === 'quick' ? LONG : []],
+          exclude: [
+            ...not, ...LAB, ...ALONE, ...FRAMEWORKS, ...TRACKERS, ...CLUSTERS,
+            ...part === 'quick' ? LONG : [],
+          ],
         },
       },
       ...part === 'quick' ? [] : [

@@ -35,6 +35,8 @@ const HOLD_MS_MAX = 60_000
 export interface Hosts {
   name(i: number): string
   ip(i: number): string
+  /** Points a DNS name at host i, on every host. */
+  alias(name: string, i: number): void
   /** Runs a program on host i. Its pid is the program's own, the same inside and outside. */
   start(i: number, argv: string[], env?: NodeJS.ProcessEnv, cwd?: string): Started
   /** Takes the host's cable out: `carrier` = the host sees it, `silent` = packets just vanish. */
@@ -104,6 +106,7 @@ export async function hosts(count: number): Promise<Hosts> {
 
   const held = await Promise.all(['', ...every.map(name)].map((host) => hold(host, files)))
   const [hub, ...machines] = held as [ChildProcess, ...ChildProcess[]]
+  const aliases = new Map<string, string>()
   const lost = new Set<ChildProcess>()
   const link = (...args: string[]): void => sh(...inside(hub, 'ip', 'link', ...args))
   link('add', 'br0', 'type', 'bridge')
@@ -117,6 +120,10 @@ export async function hosts(count: number): Promise<Hosts> {
   return {
     name,
     ip,
+    alias: (alias, i) => {
+      aliases.set(alias, `${ip(i)} ${alias}`)
+      writeFileSync(join(files, 'hosts'), `${[...known, ...aliases.values()].join('\n')}\n`)
+    },
     start: (i, argv, env = process.env, cwd = files) =>
       begin(inside(machines[i]!, ...argv), { cwd, env, stdio: ['ignore', 'pipe', 'pipe'] }),
     cut: (i, how = 'carrier') => link('set', `v${i}`, ...(how === 'carrier' ? ['down'] : ['nomaster'])),
