@@ -18,11 +18,11 @@ import { removeMeeting, removeShared, writeMeeting } from '../lock/index.ts'
 import type { StatusContext } from '../query/status.ts'
 import type { Endpoint, RunStatus } from '../record/run-status.ts'
 import { mayDrain } from '../session/core-session.ts'
-import { finalStatus } from '../session/core-status.ts'
 import { Session, type SessionNote } from '../session/index.ts'
 import type { State } from '../state/index.ts'
 import { lostMembers, silentMembers } from '../state/lost.ts'
-import { askedByInit, drainFacts, endFacts, headNames, unsaid } from '../state/session-facts.ts'
+import { outcomeOf } from '../state/outcome.ts'
+import { askedByInit, drainFacts, headNames, unsaid } from '../state/session-facts.ts'
 import type { NoteDraft } from '../state/types.ts'
 import { encodeFrame, type Bodies, type EndRequest, type FrameType } from '../wire/index.ts'
 import { Committer } from './commit.ts'
@@ -249,7 +249,7 @@ export class Aggregator {
     const kind = entry[0].type === 'note' ? entry[0].kind : null
     if (entry[0].type === 'batch') this.recordsSinceTick += entry[0].lastSeq - entry[0].firstSeq + 1
     // Open rows take memory, and an end may be the last one. The ends of many nodes share a tick.
-    const isUrgent = this.recordsSinceTick > SEAL_SOON_RECORDS * this.state.worldSize()
+    const isUrgent = this.recordsSinceTick > SEAL_SOON_RECORDS * this.state.roster.ranks.length
       || (kind === 'ended' && !this.wide)
     if (isUrgent) this.pulse?.within(0)
     else if (kind !== 'seal') this.pulse?.kick()
@@ -346,13 +346,13 @@ export class Aggregator {
       await sealAll(this.state, this.committer, this.clock)
       await this.versions.finish(this.options.endMs)
       this.endedAt = this.clock()
-      const { status } = finalStatus(endFacts(this.state))
+      const { status } = outcomeOf(this.state)
       const picture = this.writeStatus(true)
       if (this.mayDeliver() && picture !== null) {
         await this.runEvents.end(picture, status)
         await this.outboxes.finish(status, this.options.endMs)
       }
-      await this.session.end(status)
+      await this.session.end(status, this.endedAt)
       this.diary(`ended: ${this.session.last.status}`)
       this.stop(0)
     } catch (error) {

@@ -51,7 +51,7 @@ export function eventsDue(facts: EventFacts): Due[] {
 
 /** Who failed first is known when all that were seen together are. */
 function firstFailure({ picture: { failed }, began, status, now }: EventFacts): RunEvent['failure'] {
-  const first = failed.find(({ at }) => at >= began)
+  const first = failed.find(({ at, tolerated }) => at >= began && tolerated !== true)
   if (first === undefined) return undefined
   return status !== null || now - first.at >= FAILURES_TOGETHER_MS ? first : undefined
 }

@@ -12,6 +12,7 @@ import { problemsOf } from '../state/books.ts'
 import { asideOf } from '../state/delivered.ts'
 import { sideStreamOf } from '../state/delivered.ts'
 import type { State } from '../state/index.ts'
+import { compareRoles } from '../state/roles.ts'
 import { inParts } from '../state/row-stream.ts'
 import type { Audit, InstanceBooks, Notes } from '../state/types.ts'
 import { damagesOf } from './damages.ts'
@@ -116,7 +117,7 @@ const ranksOf = (books: readonly InstanceBooks[]): Audit['ranks'] =>
   books.map(({ local: _, holes: __, missing, estimated, underway, ...one }) => ({
     ...one, ...(missing > 0 ? { missing } : {}), ...(underway > 0 ? { underway } : {}),
     ...(estimated ? { estimated: true as const } : {}),
-  })).sort((a, b) => a.rank - b.rank || a.attempt - b.attempt)
+  })).sort((a, b) => compareRoles(a.role, b.role) || a.rank - b.rank || a.attempt - b.attempt)
 
 function statusOf(state: State): string | null {
   const { status } = state.session

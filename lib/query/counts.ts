@@ -109,7 +109,7 @@ export class CountsReader {
 
   private keep(member: Member, bytes: Uint8Array): CountsOf | null {
     const body = jsonOf(bytes)
-    const counts = countsOf(body)
+    const counts = this.state.runMetadata.named(countsOf(body), member.rank!)
     if (counts === null || AS[counts.type](body[counts.type]) === null) return null
     const { type, name, step } = counts
     if (!this.wanted(name, type, step)) return counts

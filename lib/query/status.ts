@@ -10,12 +10,13 @@ import {
   NO_BOOKS, type BackendStatus, type BooksStatus, type CallsStatus, type ClockStatus, type Failure,
   type HealthStatus, type MemberStatus, type ProcessStatus, type RunStatus,
 } from '../record/run-status.ts'
-import { finalStatus } from '../session/core-status.ts'
 import type { SessionNote } from '../session/index.ts'
 import type { Standing } from '../state/delivered.ts'
 import { sideStreamOf } from '../state/delivered.ts'
 import type { State } from '../state/index.ts'
-import { byRole, endFacts } from '../state/session-facts.ts'
+import { mainTest, outcomeOf, roleViews } from '../state/outcome.ts'
+import { roleField, roleOf } from '../state/roles.ts'
+import { byRole } from '../state/session-facts.ts'
 import type { InstanceBooks, MemberView } from '../state/types.ts'
 import { damagesOf } from './damages.ts'
 import { versionBooksOf } from './version-reader.ts'
@@ -83,22 +84,24 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
   const artifacts = state.artifacts.view()
   const artifactProblems = state.artifacts.problems()
   const damages = damagesOf(state, ledgerPath(dir))
-  const launch = state.events.findLast(({ event }) => event['type'] === 'started')?.event['command']
-  const provenance = state.runMetadata.provenance.view(launch)
+  const provenance = state.runMetadata.provenance.view(commandOf(state))
   const views = state.members()
   const { workers, supervisors } = byRole(views)
   const books = new Map(state.books().map((book) => [book.instance, book]))
   const owners = [...workers, ...supervisors]
   const nodes = state.nodes()
-  const { failed, stopped } = finalStatus(endFacts(state))
+  const outcome = outcomeOf(state)
+  const { failed, stopped, settled } = outcome
+  const roles = roleViews(state, outcome)
   const total = sum(workers.map((view) => books.get(view.instance)))
   return {
     run, key: session.key, project: session.project, name: beside.name ?? session.name,
-    dir, host: hostname(), term, state: session.state, status: session.status,
+    dir, host: hostname(), term, state: session.state, status: session.status ?? settled?.status ?? null,
     reason: session.reason, fault: fault || null,
     ...damages.length === 0 ? {} : { damages }, ranks: state.worldSize(),
+    ...roles.length > 0 && { roles },
     startedAt: Math.min(context.startedAt, ...owners.map((view) => view.origin.startedAt)),
-    endedAt, updatedAt: now,
+    endedAt: settled?.endedAt ?? endedAt, updatedAt: now,
     failed: withLogs(failed, dir), ...stopped === null ? {} : { stopped },
     processes: [
       ...supervisors.map(({ origin }) => processOf('supervisor', origin)),
@@ -131,6 +134,13 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
       }),
     ],
   }
+}
+
+/** What the newest supervisor of the main role was given to start. */
+function commandOf(state: State): unknown {
+  const isMain = mainTest(state)
+  return state.events.findLast(({ instance, event }) =>
+    event['type'] === 'started' && isMain(state.roster.get(instance)!.origin))?.event['command']
 }
 
 /** The stream whose end is the end of the backend, and how many points or events belong into it. */
@@ -184,7 +194,8 @@ function withLogs(failed: Failure[], dir: string): Failure[] {
   if (failed.length === 0 || !existsSync(kept)) return failed
   return failed.map((one) => {
     const log = join(kept, `rank-${one.rank}.log`)
-    return one.log === undefined && one.rank >= 0 && existsSync(log) ? { ...one, log } : one
+    const isKept = one.log === undefined && one.rank >= 0 && one.tolerated !== true && existsSync(log)
+    return isKept ? { ...one, log } : one
   })
 }
 
@@ -204,6 +215,7 @@ function memberRow(view: MemberView, book: InstanceBooks | undefined, now: numbe
   const before = first > 1 && ledgerBefore !== null ? { ledger: ledgerBefore, records: first - 1 } : null
   const shown = view.ended?.departure.cause === 'node-lost' ? 'lost' : state
   return {
+    ...roleField(roleOf(origin)), ...origin.pool === true && { pool: true as const },
     rank, instance, attempt, host: origin.node, pid: origin.pid, procStart: origin.procStart, state: shown,
     lastStep,
     logged, admitted, lost, pending, refused, backlogBytes: backlog,

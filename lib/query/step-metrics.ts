@@ -53,9 +53,14 @@ export class StepMetrics {
       if (chosen.includes(null)) continue
       if (!chosen.some(Boolean)) chosen = ranks.map(([rank, records]) => passes.get(rank)!.borrowed(records))
       const value = this.#merge(metric, chosen.filter((record): record is Shaped => Boolean(record)))
-      if (value !== null && Number.isFinite(value)) values.push([metric.name, value])
+      if (value !== null && Number.isFinite(value)) values.push([this.#nameOf(metric), value])
     }
     return Object.fromEntries(values)
+  }
+
+  #nameOf(metric: Metric): string {
+    const { name, role } = metric
+    return this.#state.inside().metrics.get(name) === metric ? name : `${name}/role/${role}`
   }
 
   #merge(metric: Metric, records: readonly Shaped[]): number | null {

@@ -26,8 +26,10 @@ export interface RunStatus {
   fault: string | null
   /** What of its ledger is damaged, or was set aside; absent when nothing is. */
   damages?: string[]
-  /** World size. */
+  /** World size of the main role. */
   ranks: number
+  /** Main roles first; absent when the run has only fixed ranks of the default role. */
+  roles?: RoleStatus[]
   startedAt: number
   endedAt: number | null
   updatedAt: number
@@ -68,6 +70,20 @@ export interface RunStatus {
   clocks?: ClockStatus[]
   /** Connections that were closed since they did not prove the run secret. */
   denied?: number
+}
+
+export interface RoleStatus {
+  role: string
+  /** It decides the status of the run. */
+  main: boolean
+  /** World size; 0 for a role that is only a pool. */
+  ranks: number
+  /** Fixed ranks, and pool processes, that have joined so far. */
+  joined: number
+  pool: number
+  live: number
+  /** How it ended; null while one of its processes is live. */
+  status: string | null
 }
 
 export interface StopStatus {
@@ -190,6 +206,8 @@ export interface ClockStatus {
 }
 
 export interface Failure {
+  /** Absent for the default role. */
+  role?: string
   /** -1: COMMAND itself. */
   rank: number
   host: string
@@ -205,6 +223,8 @@ export interface Failure {
   at: number
   /** A later attempt of the rank went well. */
   recovered: boolean
+  /** It does not affect the run's status: the process was in a pool, or not of a main role. */
+  tolerated?: true
 }
 
 export interface ProcessStatus {
@@ -217,6 +237,10 @@ export interface ProcessStatus {
 
 /** One worker instance. Counts are points, `refused` values. */
 export interface MemberStatus {
+  /** Absent for the default role. */
+  role?: string
+  /** Its rank was assigned (`rank="auto"`). */
+  pool?: true
   rank: number
   instance: string
   attempt: number
@@ -271,15 +295,21 @@ export interface ParamStatus {
   value: unknown
   /** Present when ranks disagree: every value with its ranks. */
   divergence?: { value: unknown; ranks: string }[]
+  /** The role that `value` and `divergence` describe; absent for the default role. */
+  role?: string
+  /** Further roles that have another value, or whose ranks disagree. */
+  otherRoles?: ({ role: string } & Pick<ParamStatus, 'value' | 'divergence'>)[]
 }
 
 /** What the stream itself tells. Ranks are ranges as in `0-3,7`; null and empty: nothing wrong. */
+// Ranks are compared within their role only. `role` is absent for the default role.
 export interface HealthStatus {
   /** The live rank whose last record is the oldest. */
-  lag: { rank: number; ms: number } | null
+  lag: { role?: string; rank: number; ms: number } | null
   /** Worst first. */
   stragglers: Straggler[]
   hang: {
+    role?: string
     ranks: string
     /** The lowest of their last steps. */
     sinceStep: number
@@ -289,11 +319,14 @@ export interface HealthStatus {
   } | null
   /** Per metric the first value that is not finite, by step, then rank. */
   firstNaN: OddValue[]
-  /** Never came, or live and not heard of. */
+  /** Ranks of the main role that never came, or are live and not heard of. */
   missing: string | null
+  /** The same for each role that misses ranks; absent unless one of them is not the default role. */
+  missingByRole?: { role: string; ranks: string }[]
 }
 
 export interface Straggler {
+  role?: string
   rank: number
   /** Its own part of a step to that of the usual rank. */
   ratio: number
@@ -304,6 +337,7 @@ export interface Straggler {
 }
 
 export interface OddValue {
+  role?: string
   metric: string
   rank: number
   step: number

@@ -24,6 +24,8 @@ export interface SessionNote {
   explicit: boolean
   /** Null, not absent: a later note takes back what an earlier one said. */
   status: FinalStatus | null
+  /** When all processes had ended and their rows were sealed; only meaningful in an `ended` note. */
+  endedAt?: number
   /** Why the session was refused. */
   reason: string | null
 }
@@ -140,9 +142,9 @@ export class Session {
   }
 
   /** The truthful end: committed first, then the key is free for others. */
-  end(status: FinalStatus): Promise<void> {
+  end(status: FinalStatus, endedAt?: number): Promise<void> {
     return this.mutex.runExclusive(async () => {
-      await this.move('ended', { status })
+      await this.move('ended', { status, ...endedAt !== undefined && { endedAt } })
       await Promise.all(this.holds.splice(0).map((hold) => hold.end()))
     })
   }

@@ -12,6 +12,7 @@ import {
   failedCallOf, isUri, partOf, saidOf, useOf, type ArtifactPart, type ArtifactProblem, type ArtifactSaid,
   type CommittedVersion, type CompleteVersion, type ReferenceRead,
 } from '../record/artifact.ts'
+import { DEFAULT_ROLE } from '../record/index.ts'
 import type { ArtifactsStatus, PendingPart, VersionStatus } from '../record/run-status.ts'
 import { Refusals, versionProblem } from './artifact-problems.ts'
 import { attemptOf, isChild, type Members } from './members.ts'
@@ -171,7 +172,10 @@ export class Artifacts {
     this.refusals.aliases(piece.rank, piece.said)
     const { name, step, call, repeat } = piece.said
     const when = step ?? `${attemptOf(piece.member)}.${call}`
-    const key = JSON.stringify([name, when, ...repeat ? [repeat] : []])
+    // Ranks of different roles, and pool processes, do not save shards of one version.
+    const { role, isPool } = piece.member.rank!
+    const saver = isPool ? [role.name, piece.member.instance] : role.name === DEFAULT_ROLE ? [] : [role.name]
+    const key = JSON.stringify([name, when, ...repeat ? [repeat] : [], ...saver])
     const group = this.groups.get(key) ?? { key, pieces: new Map<number, Piece>(), committed: null }
     this.groups.set(key, group)
     group.pieces.set(piece.rank, piece)
@@ -235,6 +239,7 @@ export class Artifacts {
   }
 
   private ranksOf(pieces: readonly Piece[]): number[] {
+    if (pieces[0]!.member.rank!.isPool) return pieces.map(({ rank }) => rank)
     const world = Math.max(...pieces.map(({ member, rank }) => Math.max(member.origin.worldSize, rank + 1)))
     return Array.from({ length: world }, (_, rank) => rank)
   }

@@ -7,6 +7,7 @@
  */
 import { attemptOf } from './members.ts'
 import type { Member } from './model.ts'
+import { rankLabel, roleField, roleOf } from './roles.ts'
 import type { InstanceBooks } from './types.ts'
 
 /** `aside`: a ledger of this run was lost, so nobody else has what it acknowledged. */
@@ -14,7 +15,8 @@ export function booksOf(member: Member, open: number, aside: boolean): InstanceB
   const held = member.state === 'suspect' ? member.held.reduce((sum, { points }) => sum + points, 0) : 0
   const { admitted, delivered, superseded, rejected, refused, duplicates, state, instance } = member
   return {
-    instance, rank: member.origin.rank, attempt: attemptOf(member), state, admitted, duplicates,
+    instance, ...roleField(roleOf(member.origin)), rank: member.origin.rank, attempt: attemptOf(member), state,
+    admitted, duplicates,
     underway: member.ended?.underway ?? 0,
     ...logging(member, aside), refused: Math.max(refused, member.ended?.refused ?? 0), holes: holesOf(member),
     local: { delivered, superseded, rejected, pending: open + held },
@@ -58,7 +60,7 @@ function holesOf(member: Member): [number, number][] {
 /** One sentence per equation that does not hold; none when the books of this instance balance. */
 export function problemsOf(books: InstanceBooks): string[] {
   const { logged, admitted, lost, pending, missing, holes, local } = books
-  const who = `rank ${books.rank} (attempt ${books.attempt}, instance ${books.instance})`
+  const who = `${rankLabel(books.role, books.rank)} (attempt ${books.attempt}, instance ${books.instance})`
   const problems: string[] = []
   if (holes.length > 0) {
     const ranges = holes.map(([from, to]) => (from === to ? `${from}` : `${from}-${to}`)).join(', ')

@@ -11,14 +11,15 @@ import {
   HANG_AFTER_MS, HANG_ALL_AFTER_MS, HANG_FACTOR, HEIR_AFTER_MS, LATE_MS_MIN, LOCKSTEP_MIN, PACE_MIN,
   PACE_STEPS, STRAGGLER_BEHIND_MS, STRAGGLER_RATIO,
 } from './limits.ts'
-import { jsonNumber, Kind } from '../record/index.ts'
+import { DEFAULT_ROLE, jsonNumber, Kind } from '../record/index.ts'
 import type { HealthStatus, OddValue, Straggler } from '../record/run-status.ts'
 import type { Members } from './members.ts'
 import { shapeOf } from './merge.ts'
-import { isOlder, type Member, type Metric } from './model.ts'
+import { isOlder, type Member, type Metric, type Rank, type Role } from './model.ts'
 import { lower, Pace } from './pace.ts'
 import { rankText } from './params.ts'
 import { jsonOf } from './payload.ts'
+import { compareRoles, roleField, worldSizeOf } from './roles.ts'
 import type { Batch } from './types.ts'
 
 type Group = Batch['groups'][number]
@@ -78,13 +79,20 @@ export class Health {
   }
 
   view(facts: HealthFacts): HealthStatus {
-    const runners = runnersOf(facts.members)
+    const main = facts.members.mainRoles()
+    const roles = [...facts.members.roles.values()]
+      .sort((a, b) => Number(main.includes(b)) - Number(main.includes(a)) || compareRoles(a.name, b.name))
+      .map((role) => findingsOf(role, facts))
+    const missingByRole = roles.flatMap(({ role, missing }) => missing === null ? [] : { role, ranks: missing })
     return {
-      lag: lagOf(facts), stragglers: stragglersOf(runners), hang: hangOf(runners, facts),
-      firstNaN: [...this.odd].map(([metric, { member, step, value }]) => (
-        { metric: metric.name, rank: member.origin.rank, step, kind: jsonNumber(value) as OddValue['kind'] }))
-        .sort((a, b) => a.step - b.step || (a.metric < b.metric ? -1 : 1)),
-      missing: missingOf(facts),
+      lag: lagOf(facts), stragglers: roles.flatMap(({ stragglers }) => stragglers).sort((a, b) => b.ratio - a.ratio),
+      hang: roles.find(({ hang }) => hang !== null)?.hang ?? null,
+      firstNaN: [...this.odd].map(([metric, { member, step, value }]) => ({
+        metric: metric.name, ...roleField(metric.role), rank: member.origin.rank, step,
+        kind: jsonNumber(value) as OddValue['kind'],
+      })).sort((a, b) => a.step - b.step || (a.metric < b.metric ? -1 : 1)),
+      missing: main.length === 0 ? null : roles[0]!.missing,
+      ...missingByRole.some(({ role }) => role !== DEFAULT_ROLE) && { missingByRole },
     }
   }
 
@@ -100,6 +108,19 @@ export class Health {
   }
 }
 
+type Findings = { role: string } & Pick<HealthStatus, 'stragglers' | 'hang' | 'missing'>
+
+/** Pool processes work at their own pace and may idle, so only fixed ranks are judged. */
+function findingsOf(role: Role, facts: HealthFacts): Findings {
+  const fixed = [...role.ranks.values()].filter(({ isPool }) => !isPool).sort((a, b) => a.rank - b.rank)
+  const runners = runnersOf(fixed)
+  const [named, hang] = [roleField(role.name), hangOf(runners, facts)]
+  return {
+    role: role.name, stragglers: stragglersOf(runners).map((one) => ({ ...named, ...one })),
+    hang: hang && { ...named, ...hang }, missing: missingOf(role, facts),
+  }
+}
+
 /** By step, then rank, then life: whatever the order of arrival. */
 function isBefore(a: Odd, b: Odd): boolean {
   if (a.step !== b.step) return a.step < b.step
@@ -109,9 +130,9 @@ function isBefore(a: Odd, b: Odd): boolean {
 }
 
 /** Live ranks that logged enough steps to be judged. */
-function runnersOf(members: Members): Runner[] {
+function runnersOf(ranks: readonly Rank[]): Runner[] {
   const runners: Runner[] = []
-  for (const { rank, current } of members.ranksInOrder()) {
+  for (const { rank, current } of ranks) {
     if (current === null || current.pace === null || !current.pace.known) continue
     const { stepMs, pauseMs } = current.pace.usual()
     runners.push({ rank, member: current, pace: current.pace, offset: offsetOf(current), stepMs, pauseMs })
@@ -199,14 +220,12 @@ const isOnItsWay = ({ soft, admitted }: Member): boolean =>
   soft !== null && soft.logged - soft.lost > admitted
 
 /** Ranks that never came, and live ones of whose agent nothing was heard for as long. */
-function missingOf({ members, now, woke, joinTimeoutMs, over }: HealthFacts): string | null {
+function missingOf(role: Role, { now, woke, joinTimeoutMs, over }: HealthFacts): string | null {
   const missing: number[] = []
-  const [role] = members.mainRoles()
-  if (role === undefined) return null
   const waited = over || now - Math.max(role.firstJoinAt, woke) >= joinTimeoutMs
-  for (let rank = 0; rank < members.worldSize(); rank++) {
+  for (let rank = 0; rank < worldSizeOf(role); rank++) {
     const known = role.ranks.get(rank)
-    if (known === undefined) {
+    if (known === undefined || known.isPool) {
       if (waited) missing.push(rank)
       continue
     }
@@ -220,10 +239,10 @@ function missingOf({ members, now, woke, joinTimeoutMs, over }: HealthFacts): st
 
 function lagOf({ members, now }: HealthFacts): HealthStatus['lag'] {
   let lag: HealthStatus['lag'] = null
-  for (const { rank, current } of members.ranksInOrder()) {
+  for (const { role, rank, current } of members.ranksInOrder()) {
     if (current === null || current.lastTime === null) continue
     const ms = Math.max(0, Math.round(now - current.lastTime - offsetOf(current)))
-    if (lag === null || ms > lag.ms) lag = { rank, ms }
+    if (lag === null || ms > lag.ms) lag = { ...roleField(role.name), rank, ms }
   }
   return lag
 }

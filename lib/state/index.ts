@@ -137,8 +137,7 @@ export class State {
       case 'event': return this.eventLog.event(body)
       case 'session':
         this.session = { ...this.session, ...this.eventLog.session(body as Notes['session']) }
-        if (this.session['state'] === 'ended') this.present.ended()
-        this.roster.hasEnded ||= this.session['state'] === 'ended'
+        if (this.session['state'] === 'ended') this.runEnded(body, entry.at)
         return
       case 'aside': this.aside.push(body); return
       case 'part': return this.artifacts.stored(body)
@@ -241,7 +240,7 @@ export class State {
   }
 
   params(): ParamStatus[] {
-    return this.collapsed.view()
+    return this.collapsed.view(this.roster.mainRoles())
   }
 
   health(now: number): HealthStatus {
@@ -273,10 +272,15 @@ export class State {
 
   private joined(body: Notes['joined'], at: number): void {
     if (!(body.origin.worldSize <= WORLD_SIZE_MAX)) throw new Error('its world size is too large')
-    this.eventLog.joined(body.origin.role, at)
     const member = this.roster.join(body, at)
+    if (this.roster.isMain(body.origin)) this.eventLog.joined(body.origin.role, at)
     if (member !== null) this.present.joined(body.origin.role, member.index)
     if (member !== null) for (const layout of body.layouts ?? []) this.layout(member, 0, { ...layout })
+  }
+
+  private runEnded({ endedAt }: Notes['session'], at: number): void {
+    this.present.ended()
+    this.roster.ends.push({ at: typeof endedAt === 'number' ? endedAt : at, members: this.roster.list.length })
   }
 
   private conflict({ instance, holder }: Notes['conflict']): void {

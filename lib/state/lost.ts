@@ -9,6 +9,7 @@
 import { NODE_LOST_MS } from '../session/limits.ts'
 import type { State } from './index.ts'
 import type { Member } from './model.ts'
+import { worldSizeOf } from './roles.ts'
 import type { MemberView, NoteDraft } from './types.ts'
 
 export interface LostFacts {
@@ -50,9 +51,9 @@ function replacedMembers(state: State, { since, host }: LostFacts, waited: boole
   const isRunning = list.some((member) => isOwner(member) && member.ended === null && isHeard(member))
   if (newcomers.length === 0 || (isRunning && !waited)) return new Set()
 
-  const ranks = new Set(newcomers.map(({ origin }) => origin.rank))
-  const isNeeded = ({ origin }: Member): boolean =>
-    origin.role === 'worker' && origin.rank < state.worldSize() && !ranks.has(origin.rank)
+  const ranks = new Set(newcomers.map(({ rank }) => rank))
+  const isNeeded = ({ rank }: Member): boolean =>
+    rank !== null && rank.rank < worldSizeOf(rank.role) && !ranks.has(rank)
   const nodesOf = (members: Member[]): Set<string> => new Set(members.map(({ origin }) => origin.node))
   const [restarted, needed] = [nodesOf(newcomers), nodesOf(unheard.filter(isNeeded))]
   const isReplaced = (node: string): boolean =>

@@ -30,13 +30,15 @@ export class Members {
   readonly ranks: Rank[] = []
   /** Seats of agents' own instances, by host name. */
   private readonly nodes = new Map<string, Rank>()
-  private readonly system = newRole(DEFAULT_ROLE, false)
+  private readonly system = newRole(DEFAULT_ROLE)
   private readonly byInstance = new Map<string, Member>()
   private ordered: Rank[] | null = null
   /** The `--role` of the supervisor that created the run. */
   private namedRole: string | null = null
-  /** The run has ended at least once, so whoever joins now did not create it. */
-  hasEnded = false
+  /** Rendezvous ID of the job that created the run. */
+  private creator: string | null = null
+  /** Each time that the run has ended, and how many members it had by then. */
+  readonly ends: { at: number; members: number }[] = []
   /** Per boot of a node: lives that share a clock must share its correction. */
   private readonly clocks = new Map<string, Clock>()
   private host: string | null = null
@@ -151,15 +153,16 @@ export class Members {
     return notes
   }
 
-  private isOriginal(_origin: Origin): boolean {
-    return !this.hasEnded
+  private isOriginal({ meeting }: Origin): boolean {
+    this.creator ??= meeting
+    return this.ends.length === 0 && meeting === this.creator
   }
 
   private rank({ origin, rank: assigned }: Notes['joined']): Rank {
     const name = roleOf(origin)
-    const role = this.roles.get(name) ?? newRole(name, false)
+    const role = this.roles.get(name) ?? newRole(name)
     this.roles.set(name, role)
-    role.isOriginal ||= this.isOriginal(origin)
+    role.generation = Math.min(role.generation, this.isOriginal(origin) ? 0 : 1 + this.ends.length)
     const parent = origin.shared === true ? this.byInstance.get(origin.parent ?? '')?.rank : null
     if (parent?.isPool === true && parent.role === role) return parent
     const isPool = origin.pool === true

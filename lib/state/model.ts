@@ -107,8 +107,8 @@ export interface Role {
   firstJoinAt: number
   /** Above every rank number and world size that the role has had. */
   nextPoolRank: number
-  /** The job that created the run started it. */
-  isOriginal: boolean
+  /** 0: the job that created the run started it. Else 1 + how often the run had ended when it first joined. */
+  generation: number
 }
 
 export interface Rank {

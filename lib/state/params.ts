@@ -5,7 +5,8 @@
  * number of ranks; the newest life of a rank speaks for it, so the order of arrival does not matter.
  */
 import type { ParamStatus } from '../record/run-status.ts'
-import { isOlder, type Member, type Rank } from './model.ts'
+import { isOlder, type Member, type Rank, type Role } from './model.ts'
+import { comparePrecedence, roleField } from './roles.ts'
 
 interface Param {
   /** Distinct values as JSON, and the id of each spelling of them. */
@@ -29,8 +30,10 @@ export class Params {
     }
   }
 
-  view(): ParamStatus[] {
-    return [...this.byKey].map(([key, param]) => viewOf(key, param)).sort((a, b) => (a.key < b.key ? -1 : 1))
+  /** Ranks are compared within their role. The value shown is that of a `main` role, if one has the key. */
+  view(main: readonly Role[] = []): ParamStatus[] {
+    return [...this.byKey].map(([key, param]) => viewOf(key, param, main))
+      .sort((a, b) => (a.key < b.key ? -1 : 1))
   }
 }
 
@@ -51,21 +54,39 @@ function withSortedKeys(_: string, value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)))
 }
 
-function viewOf(key: string, param: Param): ParamStatus {
-  const ranks = new Map<number, number[]>()
+function viewOf(key: string, param: Param, main: readonly Role[]): ParamStatus {
+  const roles = new Map<Role, Map<number, number[]>>()
   for (const [rank, { id, member }] of param.said) {
     if (member.state === 'rank-conflict') continue
+    const ranks = roles.get(rank.role) ?? new Map<number, number[]>()
+    roles.set(rank.role, ranks)
     const list = ranks.get(id)
     if (list === undefined) ranks.set(id, [rank.rank])
     else list.push(rank.rank)
   }
+  const [first, ...rest] = [...roles]
+    .sort(([a], [b]) => Number(main.includes(b)) - Number(main.includes(a)) || comparePrecedence(a, b))
+  if (first === undefined) return { key, value: null }
+  const agrees = (ranks: ReadonlyMap<number, number[]>): boolean =>
+    ranks.size === 1 && first[1].has([...ranks.keys()][0]!)
+  const otherRoles = rest.filter(([, ranks]) => !agrees(ranks))
+    .map(([{ name }, ranks]) => ({ role: name, ...valueOf(param, ranks) }))
+  return {
+    key, ...valueOf(param, first[1]), ...roleField(first[0].name), ...otherRoles.length > 0 && { otherRoles },
+  }
+}
+
+/** `ranks`: of one role, by the id of their value. */
+function valueOf(
+  param: Param, ranks: ReadonlyMap<number, number[]>,
+): Pick<ParamStatus, 'value' | 'divergence'> {
   const values = [...ranks].map(([id, list]) => (
     { value: param.values[id]!, ranks: list.sort((a, b) => a - b) }))
   values.sort((a, b) => b.ranks.length - a.ranks.length || a.ranks[0]! - b.ranks[0]!)
   const said = values.map(({ value, ranks: list }) => (
     { value: JSON.parse(value) as unknown, ranks: rankText(list) }))
   const value = said[0]?.value ?? null
-  return said.length < 2 ? { key, value } : { key, value, divergence: said }
+  return said.length < 2 ? { value } : { value, divergence: said }
 }
 
 /** Ascending ranks as `0-63,70`. */

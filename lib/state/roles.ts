@@ -5,6 +5,7 @@
  * never replace those of another.
  */
 import { DEFAULT_ROLE, type Origin } from '../record/index.ts'
+import { rolePrefix } from '../record/role-names.ts'
 import type { Rank, Role } from './model.ts'
 
 export const roleOf = ({ jobRole }: Pick<Origin, 'jobRole'>): string => jobRole ?? DEFAULT_ROLE
@@ -17,10 +18,14 @@ export const roleField = (role: string): { role?: string } => role === DEFAULT_R
 
 /** `rank 3`, or `rollout rank 3`. */
 export const rankLabel = (role: string | undefined, rank: number | string): string =>
-  `${role === undefined || role === DEFAULT_ROLE ? '' : `${role} `}rank ${rank}`
+  `${rolePrefix(role)}rank ${rank}`
+
+/** Of two roles that say something about the whole run, such as its name, the first one decides. */
+export const comparePrecedence = (a: Role, b: Role): number => a.generation - b.generation
+  || Number(a.newest === null) - Number(b.newest === null) || compareRoles(a.name, b.name)
 
 /** The default role first, then by name, so that no order depends on which role joined first. */
-export function compareRoles(a: string, b: string): number {
+export function compareRoles(a = DEFAULT_ROLE, b = DEFAULT_ROLE): number {
   if (a === b) return 0
   return a === DEFAULT_ROLE || (b !== DEFAULT_ROLE && a < b) ? -1 : 1
 }
@@ -28,8 +33,8 @@ export function compareRoles(a: string, b: string): number {
 export const compareRanks = (a: Rank, b: Rank): number =>
   compareRoles(a.role.name, b.role.name) || a.rank - b.rank
 
-export const newRole = (name: string, isOriginal: boolean): Role =>
-  ({ name, ranks: new Map(), newest: null, firstJoinAt: Infinity, nextPoolRank: 0, isOriginal })
+export const newRole = (name: string): Role =>
+  ({ name, ranks: new Map(), newest: null, firstJoinAt: Infinity, nextPoolRank: 0, generation: Infinity })
 
 /**
  * The roles that created the run. One job can start several at once, so the order of joining must not matter.
@@ -38,10 +43,10 @@ export const newRole = (name: string, isOriginal: boolean): Role =>
 export function mainRoles(roles: readonly Role[], named: string | null): Role[] {
   const chosen = roles.filter(({ name }) => name === named)
   if (chosen.length > 0) return chosen
-  const original = roles.filter(({ isOriginal }) => isOriginal)
-  if (original.length === 0 && named !== null) return []
-  // The first job can fail before it logs anything.
-  const candidates = original.length > 0 ? original : [...roles]
+  // The first job can fail before it logs anything, or leave all logging to processes that join by key.
+  const first = Math.min(...roles.map(({ generation }) => generation))
+  if (first > 0 && named !== null) return []
+  const candidates = roles.filter(({ generation }) => generation === first)
   const fixed = candidates.filter(({ newest }) => newest !== null)
   const unnamed = fixed.filter(({ name }) => name === DEFAULT_ROLE)
   return unnamed.length > 0 ? unnamed : fixed.length > 0 ? fixed : candidates

@@ -11,9 +11,10 @@ import { TAGS_MAX } from '../artifact/limits.ts'
 import { ASSETS_SHOWN_MAX, COUNTS_SHOWN_MAX } from './limits.ts'
 import { countsOf, identityOf, Kind, type Asset, type CountsOf } from '../record/index.ts'
 import type { AssetStatus, ParamStatus } from '../record/run-status.ts'
-import type { Member } from './model.ts'
+import type { Member, Rank } from './model.ts'
 import { Params } from './params.ts'
 import { Provenance } from './provenance.ts'
+import { comparePrecedence } from './roles.ts'
 
 /** Null: a body that no logger of ours writes. */
 export function assetOf(body: Record<string, unknown>): Asset | null {
@@ -33,10 +34,12 @@ export function assetOf(body: Record<string, unknown>): Asset | null {
 /** A text that the lowest rank which says one decides. */
 class LowestWord {
   text: string | null = null
-  private rank = Infinity
+  private rank: Rank | null = null
 
-  take(rank: number, text: unknown): void {
-    if (typeof text !== 'string' || rank > this.rank) return
+  take(rank: Rank, text: unknown): void {
+    if (typeof text !== 'string') return
+    const held = this.rank
+    if (held !== null && (comparePrecedence(rank.role, held.role) || rank.rank - held.rank) > 0) return
     this.rank = rank
     this.text = text
   }
@@ -64,6 +67,7 @@ export class RunMetadata {
   private readonly assets = new Set<string>()
   private newest: AssetStatus[] = []
   private readonly counts = new Map<string, CountsOf>()
+  private readonly countsRoles = new Map<string, string>()
 
   constructor(memberOf: (instance: string) => Member | undefined) {
     this.provenance = new Provenance(memberOf)
@@ -74,10 +78,10 @@ export class RunMetadata {
     if (kind === Kind.facts && origin.role === 'agent') return this.provenance.take(body['provenance'])
     if (rank === null) return
     if (kind === Kind.asset) this.asset(body, origin.node, rank.rank)
-    else if (kind === Kind.counts) this.count(countsOf(body))
+    else if (kind === Kind.counts) this.count(this.named(countsOf(body), rank))
     else if (kind === Kind.facts) {
       const { tags, others } = body
-      for (const what of ['name', 'group', 'notes'] as const) this[what].take(rank.rank, body[what])
+      for (const what of ['name', 'group', 'notes'] as const) this[what].take(rank, body[what])
       this.others.set(member, others)
       this.summary.set(member, body['summary'])
       for (const tag of Array.isArray(tags) ? tags : []) {
@@ -102,6 +106,15 @@ export class RunMetadata {
       summary: this.summary.view(), assets: { count: this.assetCount, newest: this.newest },
       counts: [...this.counts.values()],
     }
+  }
+
+  /** Roles are not merged: the first that uses a name keeps it, later ones get `<name>/role/<role>`. */
+  named(counts: CountsOf | null, { role }: Rank): CountsOf | null {
+    if (counts === null) return null
+    const key = `${counts.type} ${counts.name}`
+    if (!this.countsRoles.has(key)) this.countsRoles.set(key, role.name)
+    if (this.countsRoles.get(key) === role.name) return counts
+    return { ...counts, name: `${counts.name}/role/${role.name}` }
   }
 
   private count(counts: CountsOf | null): void {

@@ -4,6 +4,8 @@ import type { Bodies, Origin, SupervisorEvent } from '../record/index.ts'
 import type { EndFacts, MemberEnd } from '../session/core-ends.ts'
 import type { DrainFacts } from '../session/core-session.ts'
 import type { State } from './index.ts'
+import type { Role } from './model.ts'
+import { worldSizeOf } from './roles.ts'
 import type { MemberView } from './types.ts'
 
 type FromEntries =
@@ -22,15 +24,30 @@ export function drainFacts(state: State, silentBefore = -Infinity): FromEntries 
     .map(({ instance }) => instance))
   const joins = [...workers, ...supervisors].map((view) => view.joinedAt)
   return {
-    worldSize: state.worldSize(),
+    ...attendance(state, workers, supervisors),
     supervised: awaitsSupervisor,
     supervisors: supervisors.length,
     supervisorsExpected: expected(supervisors),
     supervisorsEndedAt: Math.max(-Infinity, ...supervisors.map(({ ended }) => ended?.at ?? -Infinity)),
     commandsOver: supervisors.every(({ instance, end }) => end !== null || over.has(instance)),
-    joinedRanks: new Set(workers.map((view) => view.rank)).size,
     firstJoinAt: joins.length === 0 ? null : Math.min(...joins),
   }
+}
+
+/** Sums over the roles that take part now. A pool is complete with whoever has come. */
+function attendance(
+  { roster }: State, workers: readonly MemberView[], supervisors: readonly MemberView[],
+): Pick<DrainFacts, 'worldSize' | 'joinedRanks'> {
+  const ranks = new Set(workers.map(({ instance }) => roster.get(instance)!.rank!))
+  if (ranks.size === 0) {
+    const isVisit = supervisors.length > 0 && !supervisors.some(({ origin }) => roster.isMain(origin))
+    return { worldSize: isVisit ? 0 : roster.worldSize(), joinedRanks: 0 }
+  }
+  const fixed = new Map<Role, number>()
+  for (const { role, isPool } of ranks) if (!isPool) fixed.set(role, (fixed.get(role) ?? 0) + 1)
+  let missing = 0
+  for (const [role, joined] of fixed) missing += Math.max(0, worldSizeOf(role) - joined)
+  return { worldSize: ranks.size + missing, joinedRanks: ranks.size }
 }
 
 /** How many this job has, as far as they know. */
@@ -48,16 +65,18 @@ export function headNames(state: State): Set<string> {
   return names
 }
 
-export function endFacts(state: State): EndFacts {
-  const views = state.members()
+/** `isOwn`: selects the workers and supervisors of one role. */
+export function endFacts(state: State, isOwn: (origin: Origin) => boolean = () => true): EndFacts {
+  const views = state.members().filter(({ origin }) => isOwn(origin))
   const origins = new Map(views.map((view) => [view.instance, view.origin]))
-  const { workers } = byRole(views)
+  const { workers, supervisors } = byRole(views)
+  const present = supervisors.filter(({ instance }) => state.roster.get(instance)!.index >= state.present.first)
   // A child says nothing of how its rank ended: pools are stopped, data loaders killed.
   const own = workers.filter(({ origin }) => origin.shared !== true)
   return {
-    worldSize: state.worldSize(), supervisors: expected(byRole(views.slice(state.present.first)).supervisors),
+    worldSize: state.worldSize(), supervisors: expected(present.length > 0 ? present : supervisors.slice(-1)),
     members: own.map(memberEnd),
-    seen: state.events.map(({ instance, time, event }) => {
+    seen: state.events.filter(({ instance }) => origins.has(instance)).map(({ instance, time, event }) => {
       const { node: host = '', pidns } = origins.get(instance) ?? {}
       return { host, pidns, at: time, event: event as unknown as SupervisorEvent }
     }),

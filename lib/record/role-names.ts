@@ -1,0 +1,26 @@
+/** How roles appear in messages, and in places that identify a metric by its name alone. */
+import { DEFAULT_ROLE } from './index.ts'
+
+/** What goes before `rank 3`: the role and a space, or nothing for the default role. */
+export const rolePrefix = (role: string | undefined): string =>
+  role === undefined || role === DEFAULT_ROLE ? '' : `${role} `
+
+/** The first role that uses a name keeps it; for later roles it becomes `<metric>/role/<role>`. */
+export function uniqueNames(metrics: readonly { metric: string; role?: string }[]): string[] {
+  const taken = new Set<string>()
+  return metrics.map(({ metric, role = DEFAULT_ROLE }) => {
+    const name = taken.has(metric) ? `${metric}/role/${role}` : metric
+    taken.add(metric)
+    return name
+  })
+}
+
+/** The warning about processes whose points are rejected because another one holds their rank. */
+export function conflictWarning(members: readonly { role?: string; rank: number; state: string }[]): string[] {
+  const rivals = members.filter(({ state }) => state === 'rank-conflict')
+  if (rivals.length === 0) return []
+  const more = rivals.length === 1 ? '' : ` (${rivals.length} processes are affected)`
+  return [`rank conflict: two live processes log as ${rolePrefix(rivals[0]!.role)}rank ${rivals[0]!.rank}, so `
+    + `the points of the later one are left out of the rows${more}. Give each group of processes its own `
+    + 'role, as in init(role="rollout"), or use rank="auto" for a pool of workers']
+}

@@ -1,0 +1,105 @@
+/**
+ * The status and end time of a run, and the state of each of its roles. Pure.
+ *
+ * Invariant: a job with another role changes neither the status nor the end time of the main role, while it
+ * runs or afterwards.
+ */
+import { DEFAULT_ROLE, type Origin } from '../record/index.ts'
+import type { RoleStatus } from '../record/run-status.ts'
+import { runVerdict, withoutExitsOf, type RoleFacts, type RunVerdict } from '../session/core-roles.ts'
+import type { FinalStatus } from '../session/core-status.ts'
+import type { State } from './index.ts'
+import type { Member } from './model.ts'
+import { compareRoles, roleOf, worldSizeOf } from './roles.ts'
+import { endFacts } from './session-facts.ts'
+
+export interface Outcome extends RunVerdict {
+  /** How the main role ended, if other roles have outlasted it or joined afterwards; else null. */
+  settled: { status: FinalStatus; endedAt: number } | null
+}
+
+export function outcomeOf(state: State): Outcome {
+  const isMain = mainTest(state)
+  const verdict = runVerdict(roleFacts(state, isMain))
+  return { ...verdict, settled: settledOf(state, verdict.status, isMain) }
+}
+
+type MainTest = (origin: Origin) => boolean
+
+/** A supervisor without `--role` is of another role if all workers of its job are. */
+export function mainTest({ roster }: State): MainTest {
+  const main = roster.mainRoles()
+  const jobs = new Map<string, boolean>()
+  for (const { origin } of roster.roles.size > main.length ? roster.list : []) {
+    if (origin.role !== 'worker') continue
+    jobs.set(origin.meeting, jobs.get(origin.meeting) === true || roster.isMain(origin, main))
+  }
+  const first = roster.list.find(({ origin }) => origin.role !== 'agent')?.origin.meeting
+  return (origin) => roster.isMain(origin, main)
+    && (origin.role === 'worker' || origin.meeting === first || jobs.get(origin.meeting) !== false)
+}
+
+function roleFacts(state: State, isMain: MainTest): RoleFacts[] {
+  const { roles, list } = state.roster
+  const main = state.roster.mainRoles().map(({ name }) => name)
+  const supervisors = list.map(({ origin }) => origin).filter(({ role }) => role === 'supervisor')
+  // The main role may have failed before any of its ranks could log.
+  if (main.length === 0) main.push(roleOf(supervisors.find(isMain) ?? {}))
+  const names = [...new Set([...main, ...roles.keys(), ...supervisors.filter((one) => !isMain(one)).map(roleOf)])]
+  const all = names.map((role): RoleFacts => {
+    const isOwn = (origin: Origin): boolean => origin.role === 'worker' ? roleOf(origin) === role
+      : isMain(origin) ? main.includes(role) : roleOf(origin) === role && !main.includes(role)
+    const facts = endFacts(state, isOwn)
+    const isPool = ({ instance }: { instance: string }): boolean => state.roster.get(instance)!.rank!.isPool
+    const known = roles.get(role)
+    return {
+      ...facts, role, isMain: main.includes(role), worldSize: known === undefined ? 0 : worldSizeOf(known),
+      members: facts.members.filter((one) => !isPool(one)), pool: facts.members.filter(isPool),
+    }
+  })
+  if (all.length === 1) return all
+  const everyone = all.flatMap(({ members, pool }) => [...members, ...pool])
+  return all.map((facts, place) => {
+    const own = new Set([...facts.members, ...facts.pool])
+    const seen = withoutExitsOf(facts.seen, everyone.filter((one) => !own.has(one)))
+    // A worker that died before it could log has no known role, and is listed once.
+    const strays = new Set(facts.isMain && place > 0 ? withoutExitsOf(seen, everyone) : [])
+    return { ...facts, seen: seen.filter((one) => one.event.type !== 'worker-exit' || !strays.has(one)) }
+  })
+}
+
+function settledOf(state: State, status: FinalStatus, isMain: MainTest): Outcome['settled'] {
+  const owners = state.roster.list.filter(({ origin }) => origin.role !== 'agent')
+  const main = owners.filter(({ origin }) => isMain(origin))
+  const newest = main.at(-1)?.index ?? -1
+  const { ends } = state.roster
+  const first = ends.find(({ members }) => members > newest)
+  const end = ends.findLast(({ members }) => members === first?.members)
+  const isVisited = end !== undefined && (owners.at(-1)?.index ?? -1) >= end.members
+  // Between the start of an aggregator and the first join, nobody knows which role has come.
+  if (end !== undefined && (isVisited || state.session['state'] !== 'ended')) {
+    return { status, endedAt: end.at }
+  }
+  if (main.length === 0 || main.length === owners.length || main.some(({ ended }) => ended === null)) return null
+  const endOf = ({ ended, clock }: Member): number => ended === null ? Infinity : ended.at + clock.offset
+  const endedAt = Math.round(main.reduce((last, member) => Math.max(last, endOf(member)), 0))
+  const isOutlasted = owners.some((member) => !isMain(member.origin) && endOf(member) > endedAt + 1)
+  // Ranks that are missing may still join.
+  const isOpen = state.session['state'] === 'live' && (status === 'partial' || status === 'lost')
+  return isOutlasted && !isOpen ? { status, endedAt } : null
+}
+
+/** `roles` of the status; empty for a run that has only fixed ranks of the default role. */
+export function roleViews(state: State, { statuses }: RunVerdict): RoleStatus[] {
+  const main = state.roster.mainRoles()
+  const views = [...state.roster.roles.values()].map((role): RoleStatus => {
+    const ranks = [...role.ranks.values()]
+    const live = ranks.filter(({ current }) => current !== null).length
+    const pool = ranks.filter(({ isPool }) => isPool).length
+    return {
+      role: role.name, main: main.includes(role), ranks: worldSizeOf(role), joined: ranks.length - pool, pool,
+      live, status: live > 0 ? null : statuses.get(role.name) ?? null,
+    }
+  }).sort((a, b) => Number(b.main) - Number(a.main) || compareRoles(a.role, b.role))
+  return views.every(({ role, pool }) => role === DEFAULT_ROLE && pool === 0) ? [] : views
+}
