@@ -5,5 +5,5 @@ export {
   type AssetSource, type AudioSource, type Canvas, type ImageSource, type InitOptions, type LogOptions,
   type Pixels, type Run, type Summary, type TableSource, type Values,
 } from './logger/index.ts'
-export type { Best, Reduce } from './record/index.ts'
-export type { Bins, Classes, Numbers } from './logger/index.ts'
+export type { Best, MergeMode, Reduce } from './record/index.ts'
+export type { Bins, Classes, DefineOptions, Numbers } from './logger/index.ts'

@@ -75,7 +75,7 @@ export function callsOf(
     tags: any('tags', [['tags']],
       (tags: string[]) => recorder.facts('tags', () => ({ tags: [tags].flat(2) }))),
     name: any('name', [['text']], (text: string) => recorder.facts('name', () => ({ name: text }))),
-    define: any('define', [['metric'], ['reduce', 'best']],
+    define: any('define', [['metric'], ['reduce', 'best', 'over', 'merge']],
       (metric: never, options: never) => recorder.define(metric, options)),
     resume: any('resume', [[], ['step']], (options: never) => recorder.resume(options)),
   }

@@ -13,6 +13,7 @@ import {
 import { DEFAULT_ROLE } from '../record/index.ts'
 import { ChildRun } from './child-run.ts'
 import { readFacts, withoutEndedRun, withSupervisorAbove } from './facts.ts'
+import { parseMesh } from './mesh.ts'
 import { givenConfig, openChild, openWorker, type Who } from './opening.ts'
 import { plain } from './plain.ts'
 import { resumeRequest } from './resuming.ts'
@@ -31,7 +32,8 @@ let open: { run: Run; options: string; warned: boolean } | null = null
  * @param options Run metadata and rank overrides. Ignored, with a warning, if a run is open with different
  *   options.
  * @throws RankzeroError `USAGE` if `rank`, `worldSize` and `localRank` are inconsistent, `worldSize`
- *   exceeds 2^20, `role` is not a valid name, or `resume` cannot be satisfied.
+ *   exceeds 2^20, `role` is not a valid name, `mesh` does not match the world size, or `resume`
+ *   cannot be satisfied.
  */
 export function init(options: InitOptions = {}): Run {
   const given = JSON.stringify(safely(() => plain(options))) ?? ''
@@ -66,7 +68,7 @@ function start(options: InitOptions): Run {
   const isPlainThread = !isMainThread && options.rank === undefined
   if (owner !== null && isSeparateFrom(owner, identity)) {
     if (namesAnotherKey(who.named, owner.named)) {
-      return begin(who, programOf(env, facts, owner, who.named), options)
+      return begin(withMesh(who, options), programOf(env, facts, owner, who.named), options)
     }
   } else if (owner !== null && (hasItsRank(owner, identity) || isPlainThread)) {
     return childOf(who, owner, options)
@@ -76,9 +78,12 @@ function start(options: InitOptions): Run {
     return new SilentRun({ ...identity, node: who.node }, close)
   }
   const { dir } = readSettings({}, env, () => {})
-  const me = { ...who, env: withoutEndedRun(env, dir, say) }
+  const me = { ...withMesh(who, options), env: withoutEndedRun(env, dir, say) }
   return begin(me, whereTo(me.env, facts, identity, who.named, owner, sharedKey(me, options)), options)
 }
+
+const withMesh = (who: Who, { mesh }: InitOptions): Who =>
+  ({ ...who, mesh: parseMesh(mesh, who.identity.pool ? null : who.identity.worldSize) })
 
 /** What unrelated processes of a role or pool have in common: directory, project and run key. */
 function sharedKey({ env, identity }: Who, options: InitOptions): string | null {

@@ -42,3 +42,6 @@ export const ASSET_TYPE_CHARS_MAX = 100
 export const SOUND_RATE = 44_100
 /** A process waits for the final status of this many of its newest runs; each costs a file descriptor. */
 export const EXIT_RUNS_MAX = 64
+/** Dimensions of a mesh, and characters of a name. Each process's origin carries them. */
+export const MESH_DIMENSIONS_MAX = 16
+export const MESH_NAME_MAX = 64

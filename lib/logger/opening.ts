@@ -10,7 +10,7 @@ import { AGENT_PATIENCE_MS, BEAT_STALE_MS } from './limits.ts'
 import {
   formatOwner, headCandidates, isPodSource, type Facts, type Identity, type Owner,
 } from '../rank/index.ts'
-import type { Bodies, Origin } from '../record/index.ts'
+import type { Bodies, Mesh, Origin } from '../record/index.ts'
 import { cliOf } from '../daemon/spawn.ts'
 import { isFacts } from './assets.ts'
 import { isSupervised } from './facts.ts'
@@ -27,6 +27,7 @@ import { WorkerRun } from './worker-run.ts'
 
 /** This process, as it was found at init(). */
 export interface Who {
+  mesh?: Mesh | null
   env: NodeJS.ProcessEnv
   facts: Facts
   identity: Identity
@@ -49,7 +50,7 @@ export function openWorker(
   const origin: Origin = {
     ...originOf(who, settings.dir, cli), meeting, run, rank, worldSize, localRank, localWorldSize,
     ...traces(env, where), ...headCandidates(env, identity), ...isPod ? { pod: true as const } : {},
-    ...role && { jobRole: role }, ...pool && { pool },
+    ...role && { jobRole: role }, ...pool && { pool }, ...who.mesh && { mesh: who.mesh },
   }
   const { overflowCap } = settings
   const journal = openJournal({ origin, env, overflowCap, localWorldSize: localWorldSize ?? worldSize, say })
@@ -70,7 +71,7 @@ export function openWorker(
     cli, meeting: job, run, dir: settings.dir, env, firstStartAt: wallMs() + patience, say,
   })
   const opened = new WorkerRun({
-    rank, worldSize, localRank, role, node, dir: settings.dir, run,
+    rank, worldSize, localRank, role, node, dir: settings.dir, run, mesh: who.mesh ?? null,
     open: { ...openBody(identity, settings, options, say), ...request, ...runtime && { runtime } },
     described: describedBy(settings, options, say),
     config: givenConfig(options), exitTimeoutMs: settings.exitTimeoutMs, isPod,

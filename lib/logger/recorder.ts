@@ -12,14 +12,15 @@ import { messageOf } from '../base/errors.ts'
 import type { JournalWriter } from '../journal/index.ts'
 import { RECORD_BYTES_MAX } from '../journal/limits.ts'
 import { REENTRANT_MAX } from './limits.ts'
-import { BESTS, Kind, REDUCES, type Best, type Bodies, type Reduce } from '../record/index.ts'
+import { BESTS, Kind, MERGES, REDUCES, type Bodies, type Mesh } from '../record/index.ts'
 import { assetBody, isFacts } from './assets.ts'
+import { overOf, unknownDimension } from './mesh.ts'
 import { cutText, jsonBytes, plain } from './plain.ts'
 import { Refusals, type Cause, type Note } from './refusals.ts'
 import { Shapes, type Shape } from './shapes.ts'
 import { nextStep, Steps, take } from './steps.ts'
 import { assignable, type Summary } from './summary.ts'
-import type { AssetOptions, AssetSource, LogOptions, Values } from './types.ts'
+import type { AssetOptions, AssetSource, DefineOptions, LogOptions, Values } from './types.ts'
 import { entriesOf, isName, isPlainObject, namesOf, numberOf, stepOf } from './values.ts'
 
 /** Shapes tried before the names are looked up: training, validation and a few rarer ones. */
@@ -48,9 +49,12 @@ export class Recorder {
   /** The current one: that of the last log(), or of a resume() since; -1 before the first. */
   #step = -1
   readonly #onLate: () => void
+  /** Undefined if it is not known; see RunFacts. */
+  readonly #mesh: Mesh | null | undefined
 
   /** `onLate` is told of each call after the end, when no timer tells of refusals any more. */
-  constructor(journal: JournalWriter, onLate: () => void) {
+  constructor(journal: JournalWriter, onLate: () => void, mesh?: Mesh | null) {
+    this.#mesh = mesh
     this.#journal = journal
     this.#onLate = onLate
     this.#shapes = new Shapes(({ id, names }) => { journal.define(id, names, wallMs()) })
@@ -121,14 +125,24 @@ export class Recorder {
     })
   }
 
-  define(metric: string, options: { reduce?: Reduce; best?: Best }): void {
+  define(metric: string, options: DefineOptions): void {
     this.#between('define', metric, () => {
-      const { reduce, best } = options
-      const isKnown = (reduce === undefined || REDUCES.includes(reduce))
-        && (best === undefined || BESTS.includes(best)) && (reduce ?? best) !== undefined
-      if (!isName(metric) || !isKnown) return false
+      const { best, merge } = options
+      const over = options.over === undefined ? undefined : overOf(options.over)
+      const { reduce = over && 'mean' } = options
+      const isKnown = (reduce === undefined || REDUCES.includes(reduce!))
+        && (best === undefined || BESTS.includes(best)) && (merge === undefined || MERGES.includes(merge))
+      const isEmpty = (reduce ?? best ?? merge) === undefined
+      if (!isName(metric) || !isKnown || over === null || isEmpty) return false
+      const unknown = over && this.#mesh !== undefined ? unknownDimension(metric, over, this.#mesh) : null
+      if (unknown !== null) {
+        this.refusals.warn(unknown)
+        return true
+      }
       if (best !== undefined) this.#shapes.defineBest(metric, best)
-      return this.#payload(Kind.define, { metric, ...reduce && { reduce }, ...best && { best } })
+      return this.#payload(Kind.define, {
+        metric, ...reduce && { reduce }, ...best && { best }, ...over && { over }, ...merge && { merge },
+      })
     })
   }
 

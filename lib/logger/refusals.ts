@@ -31,7 +31,8 @@ const NOTES = {
   params: ['the parameters cannot be serialized and were not logged',
     'Pass a plain object smaller than 1 MB to run.params().'],
   define: ['the metric definition is invalid and was ignored',
-    'Pass a metric name with reduce (mean, sum, min, max, last or rank0) or best (min or max).'],
+    'Pass a metric name with reduce (mean, sum, min, max, last or rank0), over (mesh dimensions), '
+      + 'merge (last, mean, sum, min or max) or best (min or max).'],
   resume: ['the call was ignored', 'Call run.resume({ step }) with an integer from 0 to 2^53-1.'],
   asset: ['it was not logged',
     'Check that the source is readable and that its name, type and metadata are valid.'],

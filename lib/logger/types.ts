@@ -1,5 +1,5 @@
 /** The public types of a run. */
-import type { Best, Reduce } from '../record/index.ts'
+import type { Best, MergeMode, Reduce } from '../record/index.ts'
 import type { Summary } from './summary.ts'
 
 /**
@@ -70,6 +70,26 @@ export interface InitOptions {
   forkFrom?: string
   /** First step that is not copied from `forkFrom`. */
   forkStep?: number
+  /**
+   * Sizes of the parallelism dimensions, outermost first, such as `{ pp: 2, dp: 2, tp: 2 }`. Their product
+   * must equal the world size. Enables `define(metric, { over })` and `rows(metric, { by })`.
+   */
+  mesh?: Readonly<Record<string, number>>
+}
+
+/** Options of `run.define()`. */
+export interface DefineOptions {
+  /** Reduction across ranks. Defaults to `mean`. */
+  reduce?: Reduce
+  /** Track the lowest or highest value from now on. */
+  best?: Best
+  /** Mesh dimensions that `reduce` applies to. Values are averaged over the other dimensions. */
+  over?: string | readonly string[]
+  /**
+   * How to combine several values that this process logs in one step from now on: `last` (the default),
+   * `mean`, `sum`, `min` or `max`.
+   */
+  merge?: MergeMode
 }
 
 /** A path, the content as bytes, or a reference to data stored elsewhere. */
@@ -319,10 +339,9 @@ export interface Run {
   /**
    * Configures how a metric is aggregated.
    * @param metric Metric name or pattern, in which `*` matches any characters.
-   * @param options.reduce Reduction across ranks. Defaults to `mean`.
-   * @param options.best Track the lowest or highest value from now on.
+   * @param options The reduction across ranks and within a step, and which value is the best.
    */
-  define(metric: string, options: { reduce?: Reduce; best?: Best }): void
+  define(metric: string, options: DefineOptions): void
   /**
    * Declares that training has rolled back, for example after loading a checkpoint. Call it once.
    * @param options.step The step to continue from, which becomes the current step.

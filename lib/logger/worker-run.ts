@@ -12,7 +12,7 @@ import { join } from 'node:path'
 import { wallMs } from '../base/clock.ts'
 import type { JournalWriter } from '../journal/index.ts'
 import { LOGGER_TICK_MS } from './limits.ts'
-import { DEFAULT_ROLE, type Bodies } from '../record/index.ts'
+import { DEFAULT_ROLE, type Bodies, type Mesh } from '../record/index.ts'
 import { callsOf } from './calls.ts'
 import { Capture } from './capture.ts'
 import { waitForAll, waitLater } from './deliveries.ts'
@@ -29,6 +29,8 @@ export interface RunFacts {
   localRank: number
   /** Absent for the default role. */
   role?: string
+  /** Null without a mesh. Absent in a child process, which does not know its parent's. */
+  mesh?: Mesh | null
   node: string
   /** Parent of the run directories. */
   dir: string
@@ -101,7 +103,7 @@ export class WorkerRun implements Run {
   readonly #onUncaught = (error: unknown): void => { this.#error = describe(error) }
 
   constructor(facts: RunFacts, journal: JournalWriter, keeper: AgentKeeper) {
-    const recorder = new Recorder(journal, () => this.#tell())
+    const recorder = new Recorder(journal, () => this.#tell(), facts.mesh)
     recorder.open(facts.open, facts.described)
     this.rank = facts.rank
     this.worldSize = facts.worldSize

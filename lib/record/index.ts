@@ -51,6 +51,10 @@ export const KIND_MAX = 63
 export type Reduce = 'mean' | 'sum' | 'min' | 'max' | 'last' | 'rank0'
 export const REDUCES: readonly Reduce[] = ['mean', 'sum', 'min', 'max', 'last', 'rank0']
 
+/** How several values of one process in one step are combined. */
+export type MergeMode = 'last' | 'mean' | 'sum' | 'min' | 'max'
+export const MERGES: readonly MergeMode[] = ['last', 'mean', 'sum', 'min', 'max']
+
 /** Whether the lowest or the highest value of a metric is the best. */
 export type Best = 'min' | 'max'
 export const BESTS: readonly Best[] = ['min', 'max']
@@ -70,7 +74,7 @@ export interface Bodies {
   /** `stream`: captured from there; without it, said by `run.text`. */
   text: { line: string; cut?: boolean; stream?: 'stdout' | 'stderr' }
   /** How rows are shown over ranks, which of them is the best one, or both. */
-  define: { metric: string; reduce?: Reduce; best?: Best }
+  define: { metric: string; reduce?: Reduce; best?: Best; over?: string[]; merge?: MergeMode }
   resume: { step: number }
   /** Points that log() accepted and that no room was left for, since the last such record. */
   lost: { points: Record<string, number>; cause: string }
@@ -205,6 +209,8 @@ export interface Origin {
   pool?: true
   /** Dimension names and sizes in row-major order; the product of the sizes is `worldSize`. */
   mesh?: Mesh
+  /** Row-major position in `mesh`. Absent if it equals `rank`; a permuted `DeviceMesh` sets it. */
+  meshIndex?: number
 }
 
 export type Mesh = [name: string, size: number][]

@@ -46,6 +46,7 @@ export const originSchema: z.ZodMiniType<Origin> = z.object({
   jobRole: z.optional(z.string()),
   pool: z.optional(z.literal(true)),
   mesh: z.optional(z.array(z.tuple([z.string(), whole]))),
+  meshIndex: z.optional(whole),
 })
 
 const departureSchema = z.object({

@@ -1,12 +1,15 @@
 """The interface of a run. `_logger/worker_run.py` implements it."""
 import types
-from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Sequence, Tuple, Type, TypeVar
+from typing import (
+    Any, Callable, Dict, Iterable, List, Mapping, Optional, Sequence, Tuple, Type, TypeVar, Union,
+)
 
 from ._base.messages import say_once
 from ._logger.config import Config
 from ._logger.summary import Summary
 from ._logger.versions import NONE, Artifact
 
+MERGES = ("last", "mean", "sum", "min", "max")
 REDUCES = ("mean", "sum", "min", "max", "last", "rank0")
 
 R = TypeVar("R", bound="Run")
@@ -277,13 +280,20 @@ class Run:
         """
         raise NotImplementedError
 
-    def define(self, metric: str, reduce: Optional[str] = None, best: Optional[str] = None) -> None:
-        """Sets how a metric is reduced over ranks, and which of its values is the best.
+    def define(
+        self, metric: str, reduce: Optional[str] = None, best: Optional[str] = None,
+        over: Union[str, Sequence[str], None] = None, merge: Optional[str] = None,
+    ) -> None:
+        """Sets how a metric is reduced over ranks and within a step, and which of its values is the best.
 
         Args:
             metric: The name of the metric. `*` matches any characters.
             reduce: `mean` (the default), `sum`, `min`, `max`, `last` or `rank0`.
             best: `min` or `max`. The best value from this call on is kept in `run.summary.best`.
+            over: One or more dimensions of `init(mesh=...)` that `reduce` applies to. Values are averaged
+                over the other dimensions.
+            merge: How to combine several values that this process logs in one step from now on: `last` (the
+                default), `mean`, `sum`, `min` or `max`.
         """
         raise NotImplementedError
 

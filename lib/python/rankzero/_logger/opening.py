@@ -65,7 +65,7 @@ def open_worker(
         **_origin(who, settings.dir, cli), "meeting": place.meeting, "run": run, "rank": identity.rank,
         "worldSize": identity.world_size, "localRank": identity.local_rank,
         "localWorldSize": identity.local_world_size, **_traces(env, place),
-        **_membership(identity.role, identity.pool),
+        **_membership(identity.role, identity.pool), **identity.mesh,
         **head_candidates(env, identity.world_size, identity.local_world_size),
         **({"pod": True} if identity.launcher in POD_SOURCES else {}),
     }
@@ -101,6 +101,7 @@ def open_worker(
         lambda: supervised and is_supervised(env), leave,
     ), journal, keeper)
     opened.role = identity.role
+    opened._dimensions = [name for name, _ in identity.mesh.get("mesh", ())]
     opened._lifecycle.start(bool(options["capture"]))
     exit_hooks.watch(opened)
     return opened

@@ -66,6 +66,7 @@ def init(
     resume: Optional[str] = None,
     fork_from: Optional[str] = None,
     fork_step: Optional[int] = None,
+    mesh: Any = None,
 ) -> Run:
     """Starts a run, or returns the active one. Call it on every rank.
 
@@ -98,16 +99,20 @@ def init(
             continues it or raises, and `never` raises if it exists. Defaults to `RANKZERO_RESUME`.
         fork_from: The ID, key or name of a run whose history the new run starts with.
         fork_step: The first step that is not copied from `fork_from`.
+        mesh: A torch `DeviceMesh` with named dimensions, or their sizes, outermost first, such as
+            `{"pp": 2, "dp": 2, "tp": 2}`. It must cover all ranks. Enables `define(over=...)` and
+            `rows(by=...)`.
 
     Raises:
         RankzeroError: `rank`, `world_size` and `local_rank` are inconsistent, `world_size` exceeds 2^20,
-            `role` is not a valid name, or `resume` cannot be satisfied.
+            `role` is not a valid name, `mesh` does not match the world size, or `resume` cannot be satisfied.
     """
     global _options, _warned
     options: Dict[str, Any] = {
         "project": project, "name": name, "config": config, "key": key, "rank": rank,
         "world_size": world_size, "local_rank": local_rank, "capture": capture, "tags": tags, "group": group,
         "notes": notes, "role": role, "resume": resume, "fork_from": fork_from, "fork_step": fork_step,
+        "mesh": mesh,
     }
     given = _given(options)
     forks.check()
@@ -202,12 +207,24 @@ def _start(options: Dict[str, Any]) -> Run:
         owner = None
     if owner is not None and is_separate_from(owner, who.identity):
         if names_another_key(who.named, owner.named):
+            who = _with_mesh(who, options["mesh"])
             return _begin(who, select_run.program_of(who.env, who.facts, owner, who.named), options)
     elif owner is not None and _has_its_rank(owner, who.identity):
         return _child_of(who, owner, options)
+    who = _with_mesh(who, options["mesh"])
     _forget_ended_run(who.env, read_settings({}, who.env, lambda line: None).dir, who.say)
     key = _shared_key(who, options)
     return _begin(who, select_run.where_to(who.env, who.facts, who.identity, who.named, owner, key), options)
+
+
+def _with_mesh(who: Who, mesh: Any) -> Who:
+    if mesh is None:
+        return who
+    from .._rank.mesh import parse_mesh
+
+    identity = who.identity
+    fields = parse_mesh(mesh, identity.rank, None if identity.pool else identity.world_size)
+    return who._replace(identity=identity._replace(mesh=fields))
 
 
 def _shared_key(who: Who, options: Mapping[str, Any]) -> Optional[str]:

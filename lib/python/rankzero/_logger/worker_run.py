@@ -26,6 +26,7 @@ from typing import (
     Sequence,
     Tuple,
     TypeVar,
+    Union,
     cast,
 )
 
@@ -37,7 +38,7 @@ from .._journal.forks import unforked
 from .._journal.layouts import Layout
 from .._journal.native import RunState, writer
 from .._journal.writer import Journal
-from ..types import REDUCES, Run
+from ..types import MERGES, REDUCES, Run
 from .agent import AgentKeeper
 from .arguments import LOG_TAKES, forgiving, sort_out
 from .attachments import Attachments
@@ -73,6 +74,8 @@ def _public(method: Method) -> Method:
 class WorkerRun(Run, RunState):
     _heir: Optional[Run] = None
     """Set in a forked child. log() looks at it only on its slow path."""
+    _dimensions: Optional[Sequence[str]] = None
+    """The names in `init(mesh=)`. None in a child process, which does not know its parent's."""
 
     def __init__(self, facts: RunFacts, journal: Journal, keeper: AgentKeeper) -> None:
         self.rank = facts.rank
@@ -252,11 +255,27 @@ class WorkerRun(Run, RunState):
         self._journal.define(layout)
 
     @_public
-    def define(self, metric: str, reduce: Optional[str] = None, best: Optional[str] = None) -> None:
+    def define(
+        self, metric: str, reduce: Optional[str] = None, best: Optional[str] = None,
+        over: Union[str, Sequence[str], None] = None, merge: Optional[str] = None,
+    ) -> None:
         def write() -> bool:
-            body = {"metric": metric, "reduce": reduce or (None if best else "mean"), "best": best or None}
-            if not is_name(metric) or body["reduce"] not in (None, *REDUCES) or best not in (None, *BESTS):
+            # A call that sets only best or merge keeps the reduction.
+            how = reduce or (None if (best or merge) and over is None else "mean")
+            body: Dict[str, Any] = {"metric": metric, "reduce": how, "best": best or None, "merge": merge}
+            is_known = how in (None, *REDUCES) and best in (None, *BESTS) and merge in (None, *MERGES)
+            if not is_name(metric) or not is_known:
                 return False
+            if over is not None:
+                from .._rank.mesh import over_of, unknown_dimension
+
+                body["over"] = over_of(over)
+                if body["over"] is None:
+                    return False
+                unknown = unknown_dimension(metric, body["over"], self._dimensions)
+                if unknown is not None:
+                    self._recorder.refusals.warn(unknown)
+                    return True
             self._pending.settle()
             if best is not None:
                 self._shapes.define_best(metric, best)

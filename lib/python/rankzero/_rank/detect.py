@@ -4,7 +4,7 @@ Invariants: a tuple comes from one source as a whole; 0 <= rank < world size. Co
 are data, nothing is printed.
 """
 import operator
-from typing import Any, List, NamedTuple, Optional, Tuple, Union
+from typing import Any, List, Mapping, NamedTuple, Optional, Tuple, Union
 
 from .._base.limits import WORLD_SIZE_MAX
 from .._base.process import Facts
@@ -57,6 +57,8 @@ class Identity(NamedTuple):
     role: str = DEFAULT_ROLE
     pool: bool = False
     """`rank="auto"`: the process reports rank 0 of 1, and the aggregator assigns its rank."""
+    mesh: Mapping[str, Any] = {}
+    """The origin's `mesh` and `meshIndex` fields."""
 
 
 class Explicit(NamedTuple):
