@@ -44,6 +44,17 @@ describe('targets', () => {
 })
 
 describe('the rotation', () => {
+  it('keeps trying every address in turn while all of them fail', () => {
+    const all = ['a', 'b', 'c'].map((host) => ({ host, port: 1, secretFile: null, mark: host }))
+    const rotation = new Rotation()
+    const tried = Array.from({ length: 9 }, () => {
+      const target = rotation.next(all)!
+      rotation.failed(target)
+      return target.host
+    })
+    expect(tried.join('')).toBe('abcabcabc')
+  })
+
   const targets = (n: number): Target[] => Array.from({ length: n }, (_, i) =>
     ({ host: `h${i}`, port: 1, secretFile: null, mark: `h${i}` }))
 

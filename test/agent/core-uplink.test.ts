@@ -107,6 +107,12 @@ function asking(): UplinkCore {
 const kinds = (effects: UplinkEffect[]): string[] => effects.map((effect) => effect.do)
 
 describe('uplink core', () => {
+  test('does not connect on a tick while no aggregator is known', () => {
+    const core = new UplinkCore(() => 0)
+    core.handle({ type: 'found', instance: A, rank: 0, startedAt: 1, dead: false }, 0)
+    expect(core.handle({ type: 'tick' }, RECONNECT_MS_MAX)).toEqual([])
+  })
+
   test('connects only when there is a head and somebody to announce', () => {
     const core = new UplinkCore(() => 0)
     expect(core.handle({ type: 'head', at: 'here' }, 0)).toEqual([])
