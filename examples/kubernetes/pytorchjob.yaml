@@ -1,0 +1,52 @@
+# Kubeflow Training Operator v1. It sets the PET_* variables that torchrun and rankzero read.
+apiVersion: kubeflow.org/v1
+kind: PyTorchJob
+metadata:
+  name: digits
+spec:
+  nprocPerNode: "2"
+  runPolicy: {backoffLimit: 10}
+  pytorchReplicaSpecs:
+    Master:
+      replicas: 1
+      restartPolicy: OnFailure
+      template: &pod
+        metadata:
+          labels: {rankzero: job}
+        spec:
+          terminationGracePeriodSeconds: 90
+          securityContext:
+            runAsUser: 1000
+            runAsGroup: 1000
+            fsGroup: 1000
+            fsGroupChangePolicy: OnRootMismatch
+          containers:
+            - name: pytorch
+              image: registry.example.com/train:1
+              command: [rankzero, run, --, torchrun, train.py, --checkpoint, /data/digits-pytorchjob.pt]
+              ports:
+                - {name: pytorchjob-port, containerPort: 29500}
+              env:
+                - {name: RANKZERO_KEY, value: digits-pytorchjob}
+                - {name: RANKZERO_RESUME, value: allow}
+                - {name: RANKZERO_DIR, value: /data/runs}
+                - {name: RANKZERO_LOCK_DIR, value: /data/locks}
+                - {name: RANKZERO_SECRET_FILE, value: /secrets/rankzero/secret}
+                - {name: RANKZERO_EXIT_TIMEOUT, value: "30"}
+              resources:
+                limits: {cpu: "2", memory: 8Gi}
+              volumeMounts:
+                - {name: data, mountPath: /data}
+                - {name: shm, mountPath: /dev/shm}
+                - {name: secret, mountPath: /secrets/rankzero, readOnly: true}
+          volumes:
+            - name: data
+              persistentVolumeClaim: {claimName: rankzero}
+            - name: shm
+              emptyDir: {medium: Memory, sizeLimit: 2Gi}
+            - name: secret
+              secret: {secretName: rankzero, defaultMode: 0440}
+    Worker:
+      replicas: 1
+      restartPolicy: OnFailure
+      template: *pod
