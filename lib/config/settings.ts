@@ -53,8 +53,13 @@ const OF_RUN = {
     help: 'set the directory that contains the runs',
   }),
   resume: run({
-    flag: '--resume <RUN>', env: ['RANKZERO_RESUME'], initial: null,
-    help: 'resume this run instead of starting a new one',
+    flag: '--resume <how>', env: ['RANKZERO_RESUME'], code: true, initial: null,
+    help: 'continue the newest run with this key if there is one (allow), require one (must), or require '
+      + 'that there is none (never); any other value is the RUN to continue',
+  }),
+  role: text({
+    flag: '--role <R>', env: ['RANKZERO_ROLE'], code: true, initial: null, handOn: ['flag', 'file'],
+    help: 'set the role of this job, such as eval; ranks, steps and health are tracked per role',
   }),
 }
 

@@ -9,6 +9,7 @@ import { basename, dirname, join, resolve } from 'node:path'
 import { readEndpoint, readStatus } from '../backend/local.ts'
 import { errnoOf, RankzeroError } from '../base/errors.ts'
 import { isRunId } from '../record/run-id.ts'
+import { Catalog } from './catalog.ts'
 import { mustBeReadable, notReadable } from './permissions.ts'
 
 export interface FoundRun {
@@ -68,7 +69,7 @@ function isSecondName(path: string): boolean {
 }
 
 /**
- * RUN is a run id, its beginning or end if no other run has the same, a run directory, or `latest`.
+ * RUN is a run ID, a run directory, `latest`, a key, a unique name, or a unique prefix or suffix of an ID.
  * @throws RankzeroError NO_SUCH_RUN, naming what is there; USAGE, naming what it may mean; NOT_READABLE.
  */
 export function findRun(dir: string, run = 'latest'): FoundRun {
@@ -86,12 +87,30 @@ function atPath(dir: string, run: string): FoundRun | null {
 
 function amongRuns(dir: string, run: string): FoundRun {
   const runs = listRuns(dir)
-  const found = run === 'latest' ? runs.at(-1) : onlyOne(run, runs, resolve(dir))
+  const found = run === 'latest' ? runs.at(-1)
+    : byLabel(run, runs, resolve(dir)) ?? onlyOne(run, runs, resolve(dir))
   if (found !== undefined) return found
   if (runs.length === 0) throw noRuns(dir)
   const names = runs.slice(-3).map((one) => one.run).reverse().join(', ')
   throw new RankzeroError('NO_SUCH_RUN', `no run ${JSON.stringify(run)} in ${resolve(dir)}`,
-    `specify a run ID, its prefix or suffix, a run directory or "latest"; recent runs: ${names}`)
+    `specify a run ID, its prefix or suffix, a key, a name, a run directory or "latest"; `
+    + `recent runs: ${names}`)
+}
+
+/** The newest run with this key, or else the only one with this name. @throws RankzeroError USAGE. */
+function byLabel(label: string, runs: readonly FoundRun[], parent: string): FoundRun | undefined {
+  // A run without a key or a name has its ID for both.
+  if (isRunId(label) && runs.some(({ run }) => run === label)) return undefined
+  const catalog = new Catalog(parent)
+  const labeled = runs.map((found) => ({ found, ...catalog.labelsOf(found.dir) }))
+  const keyed = new Map(labeled.filter(({ key }) => key === label).map((one) => [one.project, one]))
+  const named = new Map(labeled.filter(({ name }) => name === label).map((one) => [one.found.run, one]))
+  const fits = [...(keyed.size > 0 ? keyed : named).values()].reverse()
+  if (fits.length <= 1) return fits[0]?.found
+  const listed = fits.slice(0, NAMED_MAX).map(({ found, project }) => `${found.run} (project ${project})`)
+  const more = fits.length > NAMED_MAX ? `, and ${fits.length - NAMED_MAX} more` : ''
+  throw new RankzeroError('USAGE', `${JSON.stringify(label)} is the ${keyed.size > 0 ? 'key' : 'name'} of `
+    + `${fits.length} runs in ${parent}: ${listed.join(', ')}${more}`, 'specify the run ID')
 }
 
 export function noRuns(dir: string): RankzeroError {

@@ -1,0 +1,70 @@
+/**
+ * The keys and names of the runs in a directory. They come from status.json, which runs of every release
+ * have. A cache, validated by modification times, reduces a search to one `stat` per run.
+ */
+import { readFileSync, statSync } from 'node:fs'
+import { basename, join } from 'node:path'
+import { readEndpoint, readStatus, statusPath } from '../backend/local.ts'
+import { replaceFile } from '../base/temporary.ts'
+
+export interface Labels {
+  project: string
+  key: string
+  name: string
+}
+
+type Cached = [stamp: string, labels: Labels]
+
+/** Holds what `--resume allow` and Slurm requeues need to find their runs. */
+export const resumeDir = (parent: string): string => join(parent, '.resume')
+
+export class Catalog {
+  readonly #path: string
+  readonly #cached: Map<string, Cached>
+  #isChanged = false
+
+  /** `parent`: the directory that contains the runs. */
+  constructor(parent: string) {
+    this.#path = join(resumeDir(parent), 'catalog.json')
+    try {
+      this.#cached = new Map(JSON.parse(readFileSync(this.#path, 'utf8')) as [string, Cached][])
+    } catch {
+      this.#cached = new Map()
+    }
+  }
+
+  /** Null if the run has no readable status yet. */
+  labelsOf(dir: string): Labels | null {
+    const stamp = stampOf(statusPath(dir))
+    const cached = this.#cached.get(basename(dir))
+    if (cached?.[0] === stamp) return cached[1]
+    const status = readStatus(dir)
+    if (status === null) {
+      const key = readEndpoint(dir)?.key
+      return key === undefined ? null : { project: 'default', key, name: '' }
+    }
+    const labels = { project: status.project, key: status.key, name: status.name }
+    this.#cached.set(basename(dir), [stamp, labels])
+    this.#isChanged = true
+    return labels
+  }
+
+  /** Only jobs call this; commands that read runs leave the directory unchanged. */
+  save(): void {
+    if (!this.#isChanged) return
+    try {
+      replaceFile(this.#path, JSON.stringify([...this.#cached]), { mode: 0o600, flush: false })
+    } catch {
+      // The next search reads the status files again.
+    }
+  }
+}
+
+function stampOf(path: string): string {
+  try {
+    const { mtimeMs, ino, size } = statSync(path)
+    return `${mtimeMs} ${ino} ${size}`
+  } catch {
+    return ''
+  }
+}
