@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { isOfEntries, isOfEvents, takesFilesOnly } from '../backend/index.ts'
 import { ledgerPath } from '../backend/local.ts'
 import { procStart } from '../journal/index.ts'
+import { coordinatesOf } from '../record/mesh.ts'
 import { SNAPSHOT_METRICS_MAX } from '../state/limits.ts'
 import type { Origin } from '../record/index.ts'
 import {
@@ -220,7 +221,7 @@ function memberRow(view: MemberView, book: InstanceBooks | undefined, now: numbe
     lastStep,
     logged, admitted, lost, pending, refused, backlogBytes: backlog,
     lagMs: state === 'live' && lastTime !== null ? Math.max(0, Math.round(now - lastTime)) : null,
-    ...before === null ? {} : { before },
+    ...before === null ? {} : { before }, ...origin.mesh !== undefined && { mesh: coordinatesOf(origin)! },
   }
 }
 

@@ -4,6 +4,9 @@ import type { Mesh, Origin } from './index.ts'
 /** The part of an origin that locates the process in its mesh. */
 export type MeshPlace = Pick<Origin, 'rank' | 'mesh' | 'meshIndex'>
 
+/** Ranks are compared for speed only within one coordinate of this dimension. */
+export const PIPELINE_DIMENSION = 'pp'
+
 export const dimensionsOf = (mesh: Mesh | undefined): string[] => mesh?.map(([name]) => name) ?? []
 
 /** The coordinate in each dimension, by name. Null if the process has no mesh. */

@@ -12,6 +12,7 @@ import {
   PACE_STEPS, STRAGGLER_BEHIND_MS, STRAGGLER_RATIO,
 } from './limits.ts'
 import { DEFAULT_ROLE, jsonNumber, Kind } from '../record/index.ts'
+import { indexAlong, PIPELINE_DIMENSION } from '../record/mesh.ts'
 import type { HealthStatus, OddValue, Straggler } from '../record/run-status.ts'
 import type { Members } from './members.ts'
 import { shapeOf } from './merge.ts'
@@ -116,7 +117,8 @@ function findingsOf(role: Role, facts: HealthFacts): Findings {
   const runners = runnersOf(fixed)
   const [named, hang] = [roleField(role.name), hangOf(runners, facts)]
   return {
-    role: role.name, stragglers: stragglersOf(runners).map((one) => ({ ...named, ...one })),
+    role: role.name,
+    stragglers: stagesOf(runners).flatMap(stragglersOf).map((one) => ({ ...named, ...one })),
     hang: hang && { ...named, ...hang }, missing: missingOf(role, facts),
   }
 }
@@ -138,6 +140,17 @@ function runnersOf(ranks: readonly Rank[]): Runner[] {
     runners.push({ rank, member: current, pace: current.pace, offset: offsetOf(current), stepMs, pauseMs })
   }
   return runners
+}
+
+/** Pipeline stages do different work, and log a step at different times. Without a mesh, one group. */
+function stagesOf(runners: readonly Runner[]): Runner[][] {
+  const stages = new Map<number | null, Runner[]>()
+  for (const runner of runners) {
+    const stage = indexAlong(runner.member.origin, [PIPELINE_DIMENSION])
+    if (!stages.has(stage)) stages.set(stage, [])
+    stages.get(stage)!.push(runner)
+  }
+  return [...stages.values()]
 }
 
 /**

@@ -164,18 +164,28 @@ const NOW = 0.1
 const [SLOW_RATIO, RANKS_MIN] = [1.25, 3]
 
 /** Of a map of ratios: who is slowest now, and from which step on; null: nobody is slow. */
-export function slowestOf(map: RankMap): { rank: number; ratio: number; from: number | null } | null {
+export function slowestOf(
+  map: RankMap,
+  stages: ReadonlyMap<number, number> = new Map(),
+): { rank: number; ratio: number; from: number | null } | null {
   const {
     ranks,
     steps: { length },
     cells,
   } = map
   if (ranks.length < RANKS_MIN) return null
-  const ratios = ranks.map((_, row) => {
+  const overall = ranks.map((_, row) => {
     const now = cells.subarray(Math.floor((row + 1 - NOW) * length), (row + 1) * length)
     const known = now.filter((one) => Number.isFinite(one))
     return known.reduce((sum, one) => sum + one, 0) / (known.length || 1)
   })
+  // Pipeline stages do different work, so a rank with a stage is compared with the median of that stage.
+  const medians = new Map<number | undefined, number>()
+  for (const stage of new Set(stages.values())) {
+    const its = overall.filter((_, row) => stages.get(ranks[row]!) === stage).sort((a, b) => a - b)
+    medians.set(stage, its[(its.length - 1) >> 1] ?? 1)
+  }
+  const ratios = overall.map((one, row) => one / (medians.get(stages.get(ranks[row]!)) || 1))
   const ratio = Math.max(...ratios)
   const row = ratios.indexOf(ratio)
   return ratio < SLOW_RATIO ? null : { rank: ranks[row]!, ratio, from: slowSince(map, row) }

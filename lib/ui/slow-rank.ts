@@ -1,4 +1,5 @@
 /** Who is slow, and since when: the part of a verdict that needs the history of all ranks. */
+import { PIPELINE_DIMENSION } from '../record/mesh.ts'
 import type { RankMap } from './core-frame.ts'
 import { lateSince, shownBy, slowestOf, type Basis } from './core-rank-map.ts'
 import type { FullStatus, Verdict } from './types.ts'
@@ -31,7 +32,12 @@ async function verdictOf({ health, metrics, members, verdict }: FullStatus, mapO
     metrics.map((one) => one.metric),
   )
   if (verdict.is !== 'good' || basis !== 'ratio') return verdict
-  const slowest = slowestOf(await mapOf(metric, basis))
+  const stages = new Map<number, number>()
+  for (const { rank, mesh } of members) {
+    const stage = mesh?.[PIPELINE_DIMENSION]
+    if (stage !== undefined) stages.set(rank, stage)
+  }
+  const slowest = slowestOf(await mapOf(metric, basis), stages)
   if (slowest === null) return verdict
   const { rank, ratio, from } = slowest
   const text =

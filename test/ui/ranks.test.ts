@@ -37,6 +37,12 @@ describe('a slow rank', () => {
     expect(slowSince(mapOf(1, 0), 5)).toBeNull()
   })
 
+  it('is compared with its own pipeline stage', () => {
+    const stages = (last: number[]) => new Map([...Array(8).keys()].map((n) => [n, Number(last.includes(n))]))
+    expect(slowestOf(mapOf(2, 0), stages([5]))).toBeNull()
+    expect(slowestOf(mapOf(2, 0), stages([4, 5, 6, 7]))).toMatchObject({ rank: 5 })
+  })
+
   it('is looked for in the part of a step that is its own', () => {
     const metrics = ['loss', 'time/step', 'time/compute_ms']
     expect(shownBy('', metrics)).toEqual({ metric: 'time/compute_ms', basis: 'ratio' })
