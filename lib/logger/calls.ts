@@ -14,7 +14,9 @@ import type { Run } from './types.ts'
 import { isName, stepOf } from './values.ts'
 
 type Calls = Omit<
-  Run, 'role' | 'rank' | 'worldSize' | 'localRank' | 'node' | 'id' | 'dir' | 'config' | 'summary' | 'end'
+  Run,
+  | 'role' | 'resumed' | 'lastStep'
+  | 'rank' | 'worldSize' | 'localRank' | 'node' | 'id' | 'dir' | 'config' | 'summary' | 'end'
 >
 
 /** What a call takes: first its arguments, all needed, then the names of its options. */

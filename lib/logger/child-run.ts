@@ -2,6 +2,7 @@
  * The parent's run as a child process or a thread sees it, or a run that may never be: opened by its first
  * record. A child that only imports the program again costs nothing and opens nothing.
  */
+import type { Owner } from '../rank/index.ts'
 import { DEFAULT_ROLE } from '../record/index.ts'
 import { assignable } from './summary.ts'
 import type { Run } from './types.ts'
@@ -12,6 +13,8 @@ export class ChildRun implements Run {
   readonly localRank: number
   readonly node: string
   readonly role: string
+  readonly resumed: boolean
+  readonly lastStep: number | null
   readonly config: Run['config']
   readonly log: Run['log'] = (...args) => this.#opened().log(...args)
   readonly params: Run['params'] = (...args) => this.#opened().params(...args)
@@ -37,7 +40,7 @@ export class ChildRun implements Run {
 
   /** `begin` opens the run that takes the records; it is called once at most. */
   constructor(
-    who: { rank: number; worldSize: number; localRank: number; node: string; role?: string },
+    who: Pick<Owner, 'rank' | 'worldSize' | 'localRank' | 'role' | 'lastStep'> & { node: string },
     config: Run['config'], begin: () => Run, onEnd: () => void,
   ) {
     this.config = config
@@ -46,6 +49,8 @@ export class ChildRun implements Run {
     this.localRank = who.localRank
     this.node = who.node
     this.role = who.role ?? DEFAULT_ROLE
+    this.resumed = who.lastStep !== undefined
+    this.lastStep = who.lastStep ?? null
     this.#begin = begin
     this.end = async () => {
       onEnd()

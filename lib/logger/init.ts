@@ -11,6 +11,7 @@ import {
   parseOwner, roleOf, SINGLE, TOO_LARGE, type Identity, type Owner,
 } from '../rank/index.ts'
 import { DEFAULT_ROLE } from '../record/index.ts'
+import { attach } from './attach.ts'
 import { ChildRun } from './child-run.ts'
 import { readFacts, withoutEndedRun, withSupervisorAbove } from './facts.ts'
 import { parseMesh } from './mesh.ts'
@@ -79,7 +80,12 @@ function start(options: InitOptions): Run {
   }
   const { dir } = readSettings({}, env, () => {})
   const me = { ...withMesh(who, options), env: withoutEndedRun(env, dir, say) }
-  return begin(me, whereTo(me.env, facts, identity, who.named, owner, sharedKey(me, options)), options)
+  const key = sharedKey(me, options)
+  const where = whereTo(me.env, facts, identity, who.named, owner, key)
+  if (!where.isTaken) return begin(me, where, options)
+  // As a second rank 0 its values would be rejected.
+  const pooled: Identity = { ...identity, pool: true, source: ARGUMENT }
+  return begin({ ...me, identity: pooled }, whereTo(me.env, facts, pooled, who.named, owner, key), options)
 }
 
 const withMesh = (who: Who, { mesh }: InitOptions): Who =>
@@ -115,11 +121,16 @@ const hasItsRank = (owner: Owner, identity: Identity): boolean =>
 
 /** Opens nothing before it logs: some only import the program again. */
 function childOf(who: Who, owner: Owner, options: InitOptions): Run {
-  return new ChildRun({ ...owner, node: who.node }, givenConfig(options), () => {
-    if (!namesAnother(who.named, owner.named)) return openChild(who, owner, options)
+  const isParents = !namesAnother(who.named, owner.named)
+  const opened = (): Run => {
+    if (isParents) return openChild(who, owner, options)
     who.say('this process specifies a different run than its parent process, so it logs to a separate run.')
     return begin(who, programOf(who.env, who.facts, owner, who.named), options)
-  }, close)
+  }
+  // It may throw, which log() must not.
+  if (!isParents && (options.resume ?? options.forkFrom ?? options.forkStep) !== undefined) return opened()
+  const lastStep = isParents ? owner.lastStep : undefined
+  return new ChildRun({ ...owner, node: who.node, lastStep }, givenConfig(options), opened, close)
 }
 
 function begin(who: Who, where: Where, options: InitOptions): Run {
@@ -139,7 +150,9 @@ function begin(who: Who, where: Where, options: InitOptions): Run {
   if (identity.source !== ARGUMENT) tellTooLarge(identity, say)
   if (identity.rank === 0 && identity.source !== ARGUMENT) tellConflicts(identity, say)
   const request = resumeRequest(options, env, settings, identity.pool === true)
-  return openWorker({ ...who, env }, where, settings, options, request, close)
+  const found = attach({ env, identity, where, settings, mode: request.resume }, say)
+  const place = { ...where, meeting: found.meeting }
+  return openWorker({ ...who, env }, place, settings, options, { request, found }, close)
 }
 
 function tellConflicts(identity: Identity, say: (line: string) => void): void {

@@ -13,6 +13,7 @@ import {
 import type { Bodies, Mesh, Origin } from '../record/index.ts'
 import { cliOf } from '../daemon/spawn.ts'
 import { isFacts } from './assets.ts'
+import type { Attached } from './attach.ts'
 import { isSupervised } from './facts.ts'
 import { AgentKeeper } from './keeper.ts'
 import { jsonBytes, placeholderWarning, plain, shrink } from './plain.ts'
@@ -38,13 +39,14 @@ export interface Who {
 }
 
 export function openWorker(
-  who: Who, where: Where, settings: NamedSettings, options: InitOptions, request: ResumeRequest,
-  onEnd: () => void,
+  who: Who, where: Where, settings: NamedSettings, options: InitOptions,
+  { request, found }: { request: ResumeRequest; found: Attached }, onEnd: () => void,
 ): WorkerRun {
   const { env, facts, identity, node, named, say } = who
   const { rank, worldSize, localRank, localWorldSize, role, pool } = identity
   const { job, meeting, nth } = where
-  const run = isFirst(where) ? env.RANKZERO_RUN || null : null
+  const { resumed, lastStep } = found
+  const run = found.run ?? (isFirst(where) ? env.RANKZERO_RUN || null : null)
   const cli = findCli(env, say)
   const isPod = isPodSource(identity.launcher)
   const origin: Origin = {
@@ -57,7 +59,7 @@ export function openWorker(
   const before = process.env.RANKZERO_OWNER
   process.env.RANKZERO_OWNER = formatOwner({
     pid: facts.pid, rank, worldSize, localRank, meeting, instance: origin.instance, job, named,
-    dir: settings.dir, role, pool,
+    dir: settings.dir, role, pool, lastStep: lastStep ?? undefined,
   })
   tellRun(where, identity, named, null)
   warmUp()
@@ -68,10 +70,11 @@ export function openWorker(
   const hasParent = where.parent !== null && Boolean(pool || role)
   const patience = supervised ? BEAT_STALE_MS : localRank > 0 || nth > 0 || hasParent ? AGENT_PATIENCE_MS : 0
   const keeper = new AgentKeeper(journal, {
-    cli, meeting: job, run, dir: settings.dir, env, firstStartAt: wallMs() + patience, say,
+    cli, meeting: job, run: isFirst(where) ? run : null, dir: settings.dir, env,
+    firstStartAt: wallMs() + patience, say,
   })
   const opened = new WorkerRun({
-    rank, worldSize, localRank, role, node, dir: settings.dir, run, mesh: who.mesh ?? null,
+    rank, worldSize, localRank, role, node, dir: settings.dir, run, resumed, lastStep, mesh: who.mesh ?? null,
     open: { ...openBody(identity, settings, options, say), ...request, ...runtime && { runtime } },
     described: describedBy(settings, options, say),
     config: givenConfig(options), exitTimeoutMs: settings.exitTimeoutMs, isPod,
@@ -116,7 +119,7 @@ export function openChild(who: Who, owner: Owner, options: InitOptions): WorkerR
     rank, worldSize, localRank, role, node, dir, run: null, exitTimeoutMs: EXIT_TIMEOUT_MS, capture: false,
     open: { source: 'child', ...own && { config: own } }, described: tags.length > 0 ? { tags } : {},
     config: givenConfig(options), isSupervised: () => true, onEnd: () => {},
-    isPod: false,
+    isPod: false, resumed: owner.lastStep !== undefined, lastStep: owner.lastStep ?? null,
   }, journal, keeper)
   setOpenRun({ named: undefined, dir: () => opened.dir, isChild: true })
   return opened

@@ -146,6 +146,11 @@ export class Recorder {
     })
   }
 
+  /** Calls without a step go on after the stored ones. */
+  startAt(step = -1): void {
+    this.#step = Math.min(step, Number.MAX_SAFE_INTEGER)
+  }
+
   resume(options: { step: number }): void {
     this.#between('resume', options, () => {
       const step = stepOf(options.step)

@@ -9,6 +9,8 @@ export class SilentRun implements Run {
   readonly localRank: number
   readonly node: string
   readonly role: string
+  readonly resumed = false
+  readonly lastStep = null
   readonly id = null
   readonly dir = null
   readonly config = {}

@@ -13,7 +13,7 @@ export interface LogOptions {
   /**
    * Training step, an integer from 0 to 2^53-1. A call with an invalid step is dropped. Defaults to the step
    * of the previous call, or the next step if one of these metrics already has a value there. The first step
-   * is 0, or the step passed to `resume()`.
+   * is 0, the step after `lastStep`, or the step passed to `resume()`.
    */
   step?: number
   /**
@@ -208,6 +208,13 @@ export type Classes = Iterable<number | bigint | boolean | string>
 export interface Run {
   /** Role of this process, or `default`. */
   readonly role: string
+  /** Whether this process continues a run that existed before its launch. */
+  readonly resumed: boolean
+  /**
+   * Last step that the role had logged before this launch, or null. It is the same on all ranks, and can be
+   * later than the last checkpoint.
+   */
+  readonly lastStep: number | null
   /** Rank of this process within its role. With `rank: 'auto'`, it is always 0. */
   readonly rank: number
   /** Number of ranks. */

@@ -1,8 +1,9 @@
 /** Which run this process begins, and what it tells the others of its node (rank/job.ts has the rules). */
+import { procStart } from '../journal/index.ts'
 import { addJobRun, jobRunsPath, readJobRuns } from '../journal/job-runs.ts'
 import {
-  cameBefore, firstOf, identify, isAlone, isOwnProgram, isSeparateFrom, laterMeeting, launchedBy, meetingId,
-  meetingOfRole, newestOf, programBase, programRun, SINGLE,
+  cameBefore, firstOf, holdersOfKey, identify, isAlone, isOwnProgram, isSeparateFrom, laterMeeting,
+  launchedBy, meetingId, meetingOfRole, newestOf, programBase, programRun, SINGLE,
   type Env, type Facts, type Identity, type JobRun, type Meeting, type Owner,
 } from '../rank/index.ts'
 import { DEFAULT_ROLE } from '../record/index.ts'
@@ -33,6 +34,10 @@ export interface Where {
   again: boolean
   /** See `cameBefore`. */
   cameBefore: boolean
+  /** What decided the meeting. */
+  source: Meeting['from']
+  /** The process has no rank of its own, and a live process of its job already logs to its run key. */
+  isTaken: boolean
 }
 
 /** The job's first run: flags and variables name it. */
@@ -48,13 +53,15 @@ export function whereTo(
   const path = meeting.from === 'alone' ? null : jobRunsPath(env, job)
   let base = meeting.meeting
   let begun: JobRun[] = []
+  let isTaken = false
   if (path !== null) {
     const { rank, worldSize: world, source, role = DEFAULT_ROLE, pool } = identity
     const mine = { base, nth: 0, meeting: '', rank, world, pid: facts.pid, launch: launch ?? '', named, role }
     // The first line decides whose name the run has, also when several begin at once.
     if (source === SINGLE) addJobRun(path, mine)
     begun = readJobRuns(path, launch ?? '').filter((one) => pool || (one.role ?? DEFAULT_ROLE) === role)
-    if (source === SINGLE && isOwnProgram(begun, base, named)) base = programBase(job, named)
+    isTaken = source === SINGLE && holdersOfKey(begun, named, facts.pid).some((pid) => procStart(pid))
+    if (source === SINGLE && !isTaken && isOwnProgram(begun, base, named)) base = programBase(job, named)
   }
   const parent = owner?.instance || null
   const restarted = (env.TORCHELASTIC_RESTART_COUNT ?? '0') !== '0'
@@ -65,7 +72,7 @@ export function whereTo(
   const own = laterMeeting(base, nth)
   return {
     job, base, nth, meeting: own, parent, launch, path, alone: isAlone(meeting, identity), again,
-    cameBefore: !identity.pool && cameBefore(begun, own, me),
+    cameBefore: !identity.pool && cameBefore(begun, own, me), source: meeting.from, isTaken,
   }
 }
 
@@ -90,7 +97,7 @@ export function programOf(env: Env, facts: Facts, owner: Owner, named: string): 
   const nth = counts.get(base) ?? programRun(readJobRuns(path, launch ?? ''), base, me)
   return {
     job, base, nth, meeting: laterMeeting(base, nth), parent: null, alone: false, again: false,
-    cameBefore: false, launch, path,
+    cameBefore: false, launch, path, source: 'owner', isTaken: false,
   }
 }
 
@@ -98,7 +105,7 @@ export function programOf(env: Env, facts: Facts, owner: Owner, named: string): 
 export function tellRun(where: Where, identity: Identity, named: string, exit: number | null): void {
   const { base, nth, meeting, launch, path, again } = where
   if (exit === null) counts.set(base, nth + 1)
-  if (path === null || (identity.pool && base === where.job)) return
+  if (path === null || (identity.pool && isFirst(where))) return
   const { rank, worldSize: world, role } = identity
   addJobRun(path, {
     base, nth, meeting, rank, world, pid: process.pid, launch: launch ?? '', named, again, exit, role,

@@ -29,6 +29,8 @@ export interface RunFacts {
   localRank: number
   /** Absent for the default role. */
   role?: string
+  resumed?: boolean
+  lastStep?: number | null
   /** Null without a mesh. Absent in a child process, which does not know its parent's. */
   mesh?: Mesh | null
   node: string
@@ -67,6 +69,8 @@ export class WorkerRun implements Run {
   readonly localRank: number
   readonly node: string
   readonly role: string
+  readonly resumed: boolean
+  readonly lastStep: number | null
   readonly config: Run['config']
   // Fields, not methods: `const { log } = run` must not throw either.
   readonly log: Run['log']
@@ -110,6 +114,9 @@ export class WorkerRun implements Run {
     this.localRank = facts.localRank
     this.node = facts.node
     this.role = facts.role ?? DEFAULT_ROLE
+    this.resumed = facts.resumed ?? false
+    this.lastStep = facts.lastStep ?? null
+    recorder.startAt(this.lastStep === null ? facts.open.forkStep : this.lastStep + 1)
     this.config = facts.config
     this.#facts = facts
     this.#journal = journal

@@ -20,8 +20,8 @@ export {
   isAlone, launchedBy, masterAddress, meetingAt, meetingId, meetingOfRole, meetingOfRun, type Meeting,
 } from './meeting.ts'
 export {
-  cameBefore, firstOf, isOwnProgram, laterMeeting, namedOf, namesAnother, namesAnotherKey, newestOf,
-  programBase, programRun, type JobRun,
+  cameBefore, firstOf, holdersOfKey, isOwnProgram, laterMeeting, namedOf, namesAnother, namesAnotherKey,
+  newestOf, programBase, programRun, type JobRun,
 } from './job.ts'
 export { formatOwner, isOwnedTuple, parseOwner, type Owner } from './owner.ts'
 export { isPool, isRoleName, isSeparateFrom, roleOf } from './role.ts'

@@ -55,6 +55,16 @@ export function namesAnotherKey(mine: string, theirs: string): boolean {
   return new Set(keys).size === 2
 }
 
+/** The processes that named the same run key before `pid` did, and have not ended their run. */
+export function holdersOfKey(begun: readonly JobRun[], named: string, pid: number): number[] {
+  const key = named.split('.').at(-1)
+  const mine = begun.findIndex((one) => one.pid === pid)
+  const same = begun.slice(0, mine < 0 ? undefined : mine)
+    .filter((one) => key !== NONE && one.named.split('.').at(-1) === key)
+  const exits = new Map(begun.map((one) => [one.pid, one.exit]))
+  return [...new Set(same.map((one) => one.pid))].filter((holder) => exits.get(holder) == null)
+}
+
 /** Number of the run that a pool process joins: it never begins another. */
 export const newestOf = (begun: readonly JobRun[], base: string): number =>
   begun.reduce((newest, one) => one.base === base ? Math.max(newest, one.nth) : newest, 0)

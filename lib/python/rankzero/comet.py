@@ -43,7 +43,7 @@ class Experiment(Files):
         self, api_key: Optional[str] = None, project_name: Optional[str] = None,
         workspace: Optional[str] = None,
         *_: Any, experiment_key: Optional[str] = None, disabled: bool = False,
-        auto_output_logging: Any = "default", **__: Any,
+        auto_output_logging: Any = "default", _resume: bool = False, **__: Any,
     ) -> None:
         super().__init__()
         self._pid = os.getpid()
@@ -67,9 +67,11 @@ class Experiment(Files):
         global _running
         _running = self
         capture = auto_output_logging not in (None, False)
+        # Not `must`: the experiment may exist in Comet without a run in this directory.
+        resume = "allow" if _resume and (experiment_key or os.environ.get("COMET_EXPERIMENT_KEY")) else None
         try:
             with environment(backend):
-                self._run = init(project=project_name, key=experiment_key, capture=capture)
+                self._run = init(project=project_name, key=experiment_key, capture=capture, resume=resume)
         except RankzeroError as error:
             return self._say_once("Experiment", "%s; nothing is recorded. %s" % (error.message, error.remedy))
         if os.environ.get("RANKZERO_RUN") and api_key and not os.environ.get("COMET_API_KEY"):
@@ -355,12 +357,12 @@ class OfflineExperiment(Experiment):
 
 
 class ExistingExperiment(Experiment):
-    """An experiment of that key: goes on, if nobody else holds it."""
+    """Continues the run with that key, unless a live job holds it."""
 
     def __init__(
         self, api_key: Optional[str] = None, previous_experiment: Optional[str] = None, *_: Any, **more: Any
     ) -> None:
-        super().__init__(api_key, **{"experiment_key": previous_experiment, **more})
+        super().__init__(api_key, **{"experiment_key": previous_experiment, "_resume": True, **more})
 
 
 def start(
@@ -368,7 +370,7 @@ def start(
     project_name: Optional[str] = None, experiment_key: Optional[str] = None, mode: Optional[str] = None,
     online: Optional[bool] = None, source: Optional[str] = None, experiment_config: Any = None,
 ) -> Experiment:
-    """As comet_ml.start; every mode is get_or_create, since the key is held by one run at a time.
+    """As comet_ml.start; the run with `experiment_key` is continued or created, unless `mode` is `create`.
 
     The running experiment goes on, unless `mode` is `create`, or it has another key or project.
     """
@@ -382,7 +384,7 @@ def start(
     with environment({"RANKZERO_OFFLINE": "no" if online else None}):
         one = kind(
             api_key=api_key, project_name=project or project_name, workspace=workspace,
-            experiment_key=experiment_key, disabled=disabled,
+            experiment_key=experiment_key, disabled=disabled, _resume=mode != "create",
         )
     name, tags = getattr(experiment_config, "name", None), getattr(experiment_config, "tags", None)
     if name:

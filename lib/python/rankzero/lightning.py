@@ -6,7 +6,8 @@ Out: one run. It begins when the trainer first asks for it, since Lightning star
 """
 
 from argparse import Namespace
-from typing import Any, Dict, Mapping, Optional, Union
+from typing import Any, Callable, Dict, Mapping, Optional, Union
+from weakref import ref
 
 try:
     from lightning.pytorch.loggers.logger import Logger
@@ -19,10 +20,15 @@ from .types import Run
 __all__ = ["RankzeroLogger"]
 
 
+def _no_model() -> None:
+    return None
+
+
 class RankzeroLogger(Logger):  # type: ignore[misc]
     """A logger for Lightning: `Trainer(logger=RankzeroLogger(project="digits"))`.
 
-    Every rank logs its own values, so `sync_dist` is not needed. `logger.experiment` is the `Run`.
+    Every rank logs its own values, so `sync_dist` is not needed. `logger.experiment` is the `Run`. A
+    resumed run is rewound to the checkpoint that `fit()` restores.
 
     Args:
         **init: Arguments for `rankzero.init()`, such as `project` and `name`.
@@ -31,6 +37,11 @@ class RankzeroLogger(Logger):  # type: ignore[misc]
     def __init__(self, **init: Any) -> None:
         super().__init__()
         self._init = init
+        self._model: Callable[[], Any] = _no_model
+        """From the start of a fit, validation or test until its first metrics."""
+
+    def __getstate__(self) -> Dict[str, Any]:
+        return {**vars(self), "_model": _no_model}
 
     @property
     def experiment(self) -> Run:
@@ -47,7 +58,20 @@ class RankzeroLogger(Logger):  # type: ignore[misc]
         """Run id, the same on all ranks."""
         return self.experiment.id or "run"
 
+    def log_graph(self, model: Any, input_array: Any = None) -> None:
+        """The only call that tells a logger about the trainer. The graph is not logged."""
+        self._model = ref(model)
+
+    def _rewind(self, step: int) -> None:
+        model, self._model = self._model(), _no_model
+        trainer = getattr(model, "_trainer", None)
+        restores = trainer is not None and trainer.state.fn == "fit" and trainer.ckpt_path
+        if restores and self.experiment.resumed:
+            self.experiment.resume(step)
+
     def log_metrics(self, metrics: Mapping[str, Any], step: Optional[int] = None) -> None:
+        if step is not None and self._model is not _no_model:
+            self._rewind(step)
         # `epoch` is of the trainer, and would only be another curve.
         self.experiment.log({name: value for name, value in metrics.items() if name != "epoch"}, step=step)
 

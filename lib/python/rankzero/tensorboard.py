@@ -8,7 +8,7 @@ is missing says so once.
 import importlib
 import os
 import sys
-from typing import Any, Callable, List, Mapping, Optional
+from typing import Any, Callable, List, Mapping, Optional, Tuple
 
 from ._base.dtensor import is_dtensor
 from ._base.values import number_of
@@ -20,21 +20,32 @@ from ._media import media
 from ._media.histogram import Bins
 
 _directories: List[str] = []
+_purged: Optional[Tuple[Any, Any]] = None
+"""Run and step of the last rewind: a second writer must not undo what the first has logged since."""
 MODULES = ("torch.utils.tensorboard", "tensorboardX")
 OF_ANOTHER_AXIS = " vs "
 """Megatron-LM writes `lm loss` by iterations and `lm loss vs samples`: those are no steps of the run."""
 
 
 class SummaryWriter:
-    """`log_dir`: the directory has no files; `comment` and what says how to write them have no meaning."""
+    """`log_dir`: the directory has no files; `comment` and what says how to write them have no meaning.
 
-    def __init__(self, log_dir: Optional[str] = None, *_: Any, **kwargs: Any) -> None:
+    `purge_step` rewinds the run, like `Run.resume`.
+    """
+
+    def __init__(
+        self, log_dir: Optional[str] = None, comment: Any = "", purge_step: Any = None, *_: Any, **kwargs: Any
+    ) -> None:
+        global _purged
         self.log_dir = self.logdir = str(log_dir or kwargs.get("logdir") or "runs")
         if self.log_dir not in _directories:
             _directories.append(self.log_dir)
         is_first = _directories[0] == self.log_dir
         self._before = "" if is_first else "%s/" % os.path.basename(os.path.normpath(self.log_dir))
         self._run = start.init()
+        if purge_step is not None and _purged != (self._run, purge_step):
+            _purged = self._run, purge_step
+            self._run.resume(purge_step)
 
     def get_logdir(self) -> str:
         return self.log_dir

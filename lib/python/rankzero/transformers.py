@@ -22,7 +22,8 @@ class RankzeroCallback(TrainerCallback):  # type: ignore[misc]
     """A callback for Transformers and TRL: `Trainer(callbacks=[RankzeroCallback()])`.
 
     Values that the trainer has already reduced, such as the loss, are logged once; every rank logs its step
-    time. The run's name defaults to `run_name` of the training arguments.
+    time. The run's name defaults to `run_name` of the training arguments. A resumed run is rewound to the
+    checkpoint that the trainer restores.
 
     Args:
         **init: Arguments for `rankzero.init()`, such as `project` and `name`.
@@ -35,6 +36,8 @@ class RankzeroCallback(TrainerCallback):  # type: ignore[misc]
 
     def on_train_begin(self, args: Any, state: Any, control: Any, **_: Any) -> None:
         run = self._open(args)
+        if run.resumed and state.global_step > 0:
+            run.resume(state.global_step)
         if state.is_world_process_zero:
             run.params(args.to_sanitized_dict())
 

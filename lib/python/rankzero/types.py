@@ -26,6 +26,9 @@ class Run:
         rank: The rank of this process within its role. With `rank="auto"`, it is always 0.
         world_size: The number of ranks in the role. With `rank="auto"`, it is always 1.
         role: The role of this process, or `default`.
+        resumed: Whether this process continues a run that existed before its launch.
+        last_step: The last step that the role had logged before this launch, or None. It is the same on all
+            ranks, and can be later than the last checkpoint.
         local_rank: The rank within this node.
         node: The host name.
     """
@@ -35,7 +38,11 @@ class Run:
     local_rank: int
     node: str
     role: str = "default"
+    resumed: bool = False
+    last_step: Optional[int] = None
 
+    _first_step = 0
+    """Where calls without a step begin."""
     _config: Optional[Config] = None
     _named: Tuple[Tuple[str, str], ...] = ()
     """Project and name, as far as this process knows them."""
@@ -79,8 +86,8 @@ class Run:
             values: Metric names and their values: numbers, booleans, or scalar arrays and tensors. Nested
                 dicts are flattened: `{"val": {"loss": 1}}` logs `val/loss`.
             step: The training step, from 0 to 2^53-1. By default, the step of the previous call, or the next
-                step if one of these metrics already has a value there. The first step is 0, or the one
-                passed to `resume`.
+                step if one of these metrics already has a value there. The first step is 0, the one
+                after `last_step`, or the one passed to `resume`.
             weight: The weight of these values in the mean over ranks, such as the batch size. Defaults to 1.
         """
         raise NotImplementedError

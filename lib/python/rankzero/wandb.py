@@ -1,7 +1,8 @@
 """For scripts written for wandb: `import rankzero.wandb as wandb`, on every rank.
 
 In: the calls of wandb that training scripts use. Out: one run of rankzero. Nothing here needs wandb, a key or
-a network, raises into training, or waits; what is missing says so once.
+a network, or raises into training; what is missing says so once. As in wandb, init() raises `Error` if it
+cannot resume as asked.
 
 A call of log() without a step is a step of its own, as in wandb; with `commit=False` its values wait for the
 next. Nested dicts become names with a `/`.
@@ -10,18 +11,21 @@ next. Nested dicts become names with a `/`.
 import atexit
 import os
 import sys
+from contextlib import suppress
 from functools import partial
 from typing import Any, Callable, Dict, Mapping, Optional, Sequence, Tuple
 
 from ._base.interrupts import is_foreign
 from ._compat.shims import Missing, missing, say_once
 from ._compat.wandb.files import Artifact, Files
+from ._compat.wandb.identity import Target, target_of
 from ._compat.wandb.names import AlertLevel, Axes, Error, Plot, Settings, errors, is_disabled, termwarn, util
 from ._compat.wandb.sweeps import run_trials, sweep
 from ._logger import start
 from ._logger.config import Config
 from ._media import media
 from ._media.histogram import Bins
+from .errors import RankzeroError
 from .types import Run as OurRun
 from .types import SilentRun
 
@@ -165,10 +169,16 @@ class Run(Files):
 
     def __init__(
         self, ours: OurRun, project: Optional[str], name: Optional[str], tags: Sequence[str],
-        root: Any = None,
+        root: Any = None, target: Optional[Target] = None,
     ) -> None:
         super().__init__(ours, root)
-        self._step = 0
+        self._target = target = target or Target(None, {}, None, None)
+        self._step = ours._first_step
+        if target.rewind_to is not None:
+            ours.resume(target.rewind_to)
+            self._step = target.rewind_to + 1
+        self.starting_step = self._step
+        self.resumed = ours.resumed
         self._pending: Dict[str, Any] = {}
         self._name = name
         self._tags = tuple(tags)
@@ -182,7 +192,7 @@ class Run(Files):
 
     @property
     def id(self) -> str:
-        return self._ours.id or "run"
+        return self._target.id or self._ours.id or "run"
 
     @property
     def disabled(self) -> bool:
@@ -242,6 +252,8 @@ class Run(Files):
         self._say_rest()
         if exit_code:
             self._ours._leave(SystemExit(exit_code))
+        else:
+            self._forget_id()
         self._ours.end()
         if run is self:
             run = None
@@ -276,6 +288,12 @@ class Run(Files):
             self.log({})
         self._keep_rest()
 
+    def _forget_id(self) -> None:
+        """`resume="auto"` continues only a run that did not finish."""
+        if self._target.resume_file is not None:
+            with suppress(OSError):
+                os.unlink(self._target.resume_file)
+
     def _keep(self, name: str, value: Any) -> bool:
         """Files, and lists of them; whether it was one."""
         if isinstance(value, (list, tuple)) and value and isinstance(value[0], Media):
@@ -300,6 +318,7 @@ class Run(Files):
         self._say_rest()
         if error is not None:
             self._ours._leave(error)
+            self._target = self._target._replace(resume_file=None)
         self.finish()
 
     def __getattr__(self, name: str) -> Any:
@@ -344,35 +363,56 @@ def init(
     reinit: Any = None,
     mode: Optional[str] = None,
     settings: Any = None,
+    resume: Any = None,
+    resume_from: Optional[str] = None,
+    fork_from: Optional[str] = None,
     **__: Any,
 ) -> Run:
-    """As wandb.init; what only a server of wandb knows is ignored: entity, job_type, resume …"""
+    """As wandb.init. `id` is the run key. What only a wandb server knows, such as entity, is ignored."""
     global run, summary
     if run is not None and reinit in (None, False, "default", "return_previous"):
         return run
     if run is not None:
         run.finish()
-    given: Dict[str, Any] = {"project": project, "name": name or id, "notes": notes, "group": group}
+    given: Dict[str, Any] = {"project": project, "name": name, "notes": notes, "group": group}
     for option, variable in VARIABLES.items():
         given[option] = given[option] or os.environ.get(variable)
     if _trial is not None:
         given["group"] = given["group"] or _trial[0]
         config = {**Config(config, lambda _: None), **_trial[1]}
     tags = list(tags or filter(None, os.environ.get("WANDB_TAGS", "").split(",")))
+    target = Target(id, {}, None, None)
     if is_disabled(mode, settings, os.environ):
         ours: OurRun = SilentRun(0, 1, 0, "")
         ours._config = Config(config, ours.params)
     else:
-        ours = start.init(config=config, tags=tags, **given)
+        asked = {"run_id": id, "resume": resume, "resume_from": resume_from, "fork_from": fork_from}
+        # Each trial of a sweep is a run of its own.
+        env = {key: value for key, value in os.environ.items() if key != "WANDB_RUN_ID" or _trial is None}
+        target = target_of({**asked, "mode": mode, "dir": dir}, settings, env)
+        if id and target.options.get("key") == id and target.options.get("rank") is None:
+            given["name"] = given["name"] or id
+        ours = _start({**given, "config": config, "tags": tags, **target.options})
         atexit.register(_at_exit)
         if sync_tensorboard:
             from .tensorboard import follow
 
             follow()
-    run = Run(ours, given["project"], given["name"], tags, dir)
+    run = Run(ours, given["project"], given["name"], tags, dir, target)
     globals()["config"] = ours.config
     summary = run.summary
     return run
+
+
+def _start(options: Dict[str, Any]) -> OurRun:
+    try:
+        return start.init(**options)
+    except RankzeroError as error:
+        # wandb lets a second live process write to a run. Here, it takes a rank that is free.
+        if error.code == "COLLISION" and options.get("resume") != "never" and options.get("rank") is None:
+            say_once("wandb", "init()", "another live job logs to this run, so their values are merged")
+            return _start({**options, "rank": "auto"})
+        raise Error(str(error)) from error
 
 
 def agent(sweep_id: str, function: Any = None, *_: Any, count: Optional[int] = None, **__: Any) -> None:
@@ -389,6 +429,9 @@ def _at_exit() -> None:
     """Before the run ends with its process: it was opened earlier."""
     if run is not None:
         run._say_rest()
+        lifecycle = getattr(run._ours, "_lifecycle", None)
+        if not hasattr(sys, "last_value") and not getattr(lifecycle, "_exit", None):
+            run._forget_id()
 
 
 def log(data: Mapping[str, Any], step: Optional[int] = None, commit: Optional[bool] = None, **_: Any) -> None:

@@ -73,7 +73,8 @@ def _join_tensorboard(theirs: Any, ours: Any) -> None:
     def saying(name: str) -> Any:
         def say(self: Any, *args: Any, **kwargs: Any) -> None:
             if self._rankzero is None:
-                self._rankzero = ours.SummaryWriter(getattr(self, "log_dir", None) or self.logdir)
+                directory = getattr(self, "log_dir", None) or self.logdir
+                self._rankzero = ours.SummaryWriter(directory, purge_step=getattr(self, "purge_step", None))
             getattr(self._rankzero, name)(*args, **kwargs)
 
         return say

@@ -55,6 +55,8 @@ class Auto:
         self._look_at = 0.0
         self._waiting: Dict[str, Any] = {}
         self._last = -1
+        self._assumed = 0
+        """The step at which a resumed run goes on, until the script names one."""
 
     def install(self) -> None:
         torch = self._torch
@@ -100,6 +102,7 @@ class Auto:
             return
         if run is not self._run:
             self._run, self._waiting, self._ended, self._last = run, {}, 0.0, -1
+            self._assumed = run._first_step
         now = perf_counter()
         try:
             if self._waiting:
@@ -138,6 +141,11 @@ class Auto:
             never_free(self._waiting)
             self._waiting = {}
 
+    def rewind(self, recorder: Recorder) -> None:
+        """Training goes back, and the count of steps with it."""
+        self.flush(recorder)
+        self._last, self._assumed = -1, 0
+
     def flush(self, recorder: Recorder) -> None:
         """The step is that of the script's last call; if it has not logged since, the one after the last."""
         values, self._waiting = self._waiting, {}
@@ -148,6 +156,9 @@ class Auto:
             try:
                 run._exclusive = True
                 before = run._step
+                if self._assumed and before != self._assumed:
+                    # The script may go on from a checkpoint before the last step.
+                    self._last, self._assumed = self._last if before > self._assumed else -1, 0
                 self._last = before if before > self._last else self._last + 1
                 run._log(values, step=self._last)
                 run._step = before

@@ -8,7 +8,7 @@ from .._base.find_command import cli_of, other_version
 from .._base.format import json_bytes
 from .._base.limits import (
     AGENT_PATIENCE_MS, BEAT_STALE_MS, CHILD_RING_BYTES, EXIT_TIMEOUT_MS, OVERFLOW_CAP_BYTES, RECORD_BYTES_MAX,
-    RING_BYTES, TAGS_MAX,
+    RING_BYTES, STEP_MAX, TAGS_MAX,
 )
 from .._base.process import Facts, pid_namespace
 from .._base.settings import Settings
@@ -28,6 +28,7 @@ from .._rank.supervisor_env import is_supervised
 from ..errors import RankzeroError
 from . import exit_hooks
 from .agent import AgentKeeper, KeeperOptions
+from .attach import Attached
 from .lifecycle import RunFacts
 from .provenance import runtime
 from .refusals import TOLD_MAX, placeholder_warning
@@ -53,10 +54,10 @@ class Who(NamedTuple):
 
 def open_worker(
     who: Who, place: Where, settings: Settings, options: Mapping[str, Any], request: Mapping[str, Any],
-    on_end: Callable[[], None],
+    found: Attached, on_end: Callable[[], None],
 ) -> WorkerRun:
     env, facts, identity, node, named, say = who
-    run = env.get("RANKZERO_RUN") or None if place.is_first else None
+    run = found.run or (env.get("RANKZERO_RUN") or None if place.is_first else None)
     cli = _find_cli(env, say)
     stranger = other_version(cli) if identity.rank == 0 else None
     if stranger is not None:
@@ -73,7 +74,7 @@ def open_worker(
     journal = open_journal(JournalOptions(origin, env, settings.overflow_cap, local_world, RING_BYTES, say))
     before = leave_mark(format_owner(Owner(
         facts.pid, identity.rank, identity.world_size, identity.local_rank, place.meeting,
-        journal.instance, place.job, named, settings.dir, identity.role, identity.pool,
+        journal.instance, place.job, named, settings.dir, identity.role, identity.pool, found.last_step,
     )))
     select_run.begin(place, identity, named)
     supervised = is_supervised(env)
@@ -85,7 +86,8 @@ def open_worker(
     has_parent = place.parent is not None and (identity.pool or identity.role != DEFAULT_ROLE)
     patience = AGENT_PATIENCE_MS if identity.local_rank > 0 or place.nth > 0 or has_parent else 0
     keeper = AgentKeeper(journal, KeeperOptions(
-        cli, place.job, run, settings.dir, env, now_ms() + (BEAT_STALE_MS if supervised else patience), say,
+        cli, place.job, run if place.is_first else None, settings.dir, env,
+        now_ms() + (BEAT_STALE_MS if supervised else patience), say,
     ))
 
     def leave(exit: int) -> None:
@@ -101,6 +103,7 @@ def open_worker(
         lambda: supervised and is_supervised(env), leave,
     ), journal, keeper)
     opened.role = identity.role
+    _continue(opened, found.resumed, found.last_step, request.get("forkStep"))
     opened._dimensions = [name for name, _ in identity.mesh.get("mesh", ())]
     opened._lifecycle.start(bool(options["capture"]))
     exit_hooks.watch(opened)
@@ -138,9 +141,18 @@ def open_child(who: Who, owner: Owner, options: Mapping[str, Any]) -> WorkerRun:
         lambda exit: exit_hooks.watch(None),
     ), journal, keeper)
     opened.role = owner.role
+    _continue(opened, owner.last_step is not None, owner.last_step, None)
     opened._lifecycle.start(capture=False)
     exit_hooks.watch(opened)
     return opened
+
+
+def _continue(run: WorkerRun, resumed: bool, last_step: Optional[int], fork_step: Optional[int]) -> None:
+    """Calls without a step go on after the stored ones."""
+    run.resumed, run.last_step = resumed, last_step
+    first = fork_step if last_step is None else min(last_step + 1, STEP_MAX)
+    if first is not None:
+        run._step = run._first_step = first
 
 
 def _origin(who: Who, directory: str, cli: Optional[List[str]]) -> Dict[str, Any]:

@@ -33,6 +33,7 @@ from .._rank.supervisor_env import is_supervised, with_supervisor_above
 from ..types import Run, SilentRun
 from . import exit_hooks
 from .agent import NATIVE_VARIABLES
+from .attach import Request, attach
 from .child import ChildRun
 from .config import Config
 from .opening import Say, Who, open_child, open_worker
@@ -190,7 +191,7 @@ def _forget(run: Optional[Run]) -> Optional[Run]:
     heir: Optional[Run] = active_run.inherited
     if run is not None:
         heir = ChildRun(run.rank, run.world_size, run.local_rank, run.node, begin, _close)
-        heir.role = run.role
+        heir.role, heir.resumed, heir.last_step = run.role, run.resumed, run.last_step
         heir._parent, heir._config = run, Config(run._config, heir.params)
         active_run.inherited = heir
     return heir
@@ -214,7 +215,12 @@ def _start(options: Dict[str, Any]) -> Run:
     who = _with_mesh(who, options["mesh"])
     _forget_ended_run(who.env, read_settings({}, who.env, lambda line: None).dir, who.say)
     key = _shared_key(who, options)
-    return _begin(who, select_run.where_to(who.env, who.facts, who.identity, who.named, owner, key), options)
+    place = select_run.where_to(who.env, who.facts, who.identity, who.named, owner, key)
+    if place.is_taken:
+        # As a second rank 0 its values would be rejected.
+        who = who._replace(identity=who.identity._replace(pool=True, source=ARGUMENT))
+        place = select_run.where_to(who.env, who.facts, who.identity, who.named, owner, key)
+    return _begin(who, place, options)
 
 
 def _with_mesh(who: Who, mesh: Any) -> Who:
@@ -281,9 +287,13 @@ def _child_of(who: Who, owner: Owner, options: Mapping[str, Any]) -> Run:
                "so it logs to a separate run.")
         return _begin(me, select_run.program_of(me.env, me.facts, owner, me.named), options)
 
+    if not is_parents and any(options[name] is not None for name in ("resume", "fork_from", "fork_step")):
+        return begin()  # It may raise, which log() must not.
     child = ChildRun(owner.rank, owner.world_size, owner.local_rank, who.node, begin, _close)
     child.role = owner.role
     if is_parents:
+        child.resumed, child.last_step = owner.last_step is not None, owner.last_step
+        child._first_step = 0 if owner.last_step is None else owner.last_step + 1
         active_run.inherited = child
     return child
 
@@ -308,7 +318,9 @@ def _begin(who: Who, place: select_run.Where, options: Mapping[str, Any]) -> Run
     if identity.rank == 0 and identity.source != ARGUMENT:
         _tell_conflicts(identity, say)
     request = resume_request(options, env, settings, identity.pool)
-    return open_worker(who._replace(env=env), place, settings, options, request, _close)
+    found = attach(Request(env, who.facts.pid, identity, place, settings, request.get("resume")), say)
+    place = place._replace(meeting=found.meeting)
+    return open_worker(who._replace(env=env), place, settings, options, request, found, _close)
 
 
 def _environment() -> Dict[str, str]:

@@ -296,6 +296,8 @@ class WorkerRun(Run, RunState):
             self._attachments.steps.rewind(number)
             return self._recorder.payload(Kind.resume, {"step": number})
 
+        if self._lifecycle.autolog is not None:
+            self._lifecycle.autolog.rewind(self._recorder)
         self._recorder.submit("resume", step, write)
 
     # --- everything else

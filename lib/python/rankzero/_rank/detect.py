@@ -209,13 +209,15 @@ class Owner(NamedTuple):
     """Parent of the run directories; the last field, as it may have colons."""
     role: str = DEFAULT_ROLE
     pool: bool = False
+    last_step: Optional[int] = None
+    """Of the run that it resumed."""
 
 
 def format_owner(owner: Owner) -> str:
     """See lib/rank/owner.ts for the format."""
     role = "" if owner.role == DEFAULT_ROLE else owner.role
-    if role or owner.pool:
-        owner = owner._replace(instance="%s@%s%s" % (owner.instance, role, "@pool" * owner.pool))
+    last = "" if owner.last_step is None else str(owner.last_step)
+    owner = owner._replace(instance="@".join((owner.instance, role, "pool" * owner.pool, last)).rstrip("@"))
     return "%d:%d:%d:%d:%s:%s:%s:%s:%s" % owner[:9]
 
 
@@ -229,9 +231,11 @@ def parse_owner(env: Env, facts: Facts) -> Optional[Owner]:
     if not near:
         return None
     meeting, member, job, named, directory = parts[4:]
-    instance, role, pool = (member.split("@") + ["", ""])[:3]
-    role = role or DEFAULT_ROLE
-    return Owner(pid, rank, world, local, meeting, instance, job, named, directory, role, pool == "pool")
+    instance, role, pool, last = (member.split("@") + [""] * 3)[:4]
+    return Owner(
+        pid, rank, world, local, meeting, instance, job, named, directory, role or DEFAULT_ROLE,
+        pool == "pool", int(last) if last.isascii() and last.isdigit() and len(last) <= 16 else None,
+    )
 
 
 def is_owned_tuple(owner: Owner, mine: Tuple[int, int, int]) -> bool:

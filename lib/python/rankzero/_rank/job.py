@@ -5,7 +5,8 @@ A job is what its processes meet by (rendezvous.py): its base. Its first run has
 each further one a meeting id made from the base and its number. A program that names an experiment of its own
 has a base of its own.
 """
-from typing import Any, Mapping, NamedTuple, Optional, Sequence, Tuple
+from itertools import takewhile
+from typing import Any, List, Mapping, NamedTuple, Optional, Sequence, Tuple
 
 from .._base.digest import digest_of
 from .detect import DEFAULT_ROLE
@@ -50,6 +51,15 @@ def names_another_key(mine: str, theirs: str) -> bool:
     """Whether both name a key, and not the same one."""
     keys = {named.rpartition(".")[2] for named in (mine, theirs)}
     return len(keys - {NONE, ""}) == 2
+
+
+def holders_of_key(begun: Sequence[JobRun], named: str, pid: int) -> List[int]:
+    """The processes that named the same run key before `pid` did, and have not ended their run."""
+    key = named.rpartition(".")[2]
+    earlier = takewhile(lambda one: one.pid != pid, begun)
+    same = {one.pid for one in earlier if key != NONE and one.named.rpartition(".")[2] == key}
+    exits = {one.pid: one.exit for one in begun}
+    return [holder for holder in sorted(same) if exits[holder] is None]
 
 
 def newest_of(begun: Sequence[JobRun], base: str) -> int:

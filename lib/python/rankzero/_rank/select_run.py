@@ -2,10 +2,11 @@
 import os
 from typing import Dict, List, Mapping, NamedTuple, Optional
 
-from .._base.process import Facts
+from .._base.process import Facts, proc_start
 from .detect import DEFAULT_ROLE, SINGLE, Identity, Owner, identify
 from .job import (
-    JobRun, came_before, first_of, is_own_program, later_meeting, newest_of, program_base, program_run,
+    JobRun, came_before, first_of, holders_of_key, is_own_program, later_meeting, newest_of, program_base,
+    program_run,
 )
 from .job_runs import job_runs_path, read_job_runs, add_job_run
 from .rendezvous import Meeting, is_alone, launched_by, meeting_id, meeting_of_role
@@ -38,6 +39,10 @@ class Where(NamedTuple):
     """See job.JobRun."""
     came_before: bool = False
     """See job.came_before."""
+    source: str = "owner"
+    """What decided the meeting."""
+    is_taken: bool = False
+    """The process has no rank of its own, and a live process of its job already logs to its run key."""
 
     @property
     def is_first(self) -> bool:
@@ -56,6 +61,7 @@ def where_to(
     launch = env["RANKZERO_SUPERVISOR"] if supervised else launched_by(meeting, facts)
     base = meeting.meeting
     begun: List[JobRun] = []
+    is_taken = False
     path = None if meeting.source == "alone" else job_runs_path(env, job)
     if path is not None:
         mine = JobRun(base, 0, "", identity.rank, identity.world_size, facts.pid, launch or "", named)
@@ -66,10 +72,13 @@ def where_to(
         begun = read_job_runs(path, launch or "")
         if not identity.pool:
             begun = [one for one in begun if one.role == identity.role]
-        if identity.source == SINGLE and is_own_program(begun, base, named):
+        if identity.source == SINGLE:
+            is_taken = any(proc_start(pid) for pid in holders_of_key(begun, named, facts.pid))
+        if identity.source == SINGLE and not is_taken and is_own_program(begun, base, named):
             base = program_base(job, named)
     parent = owner.instance or None if owner is not None else None
     where = Where(job, base, 0, base, parent, launch, path, is_alone(meeting, identity))
+    where = where._replace(source=meeting.source, is_taken=is_taken)
     if identity.pool:
         nth = newest_of(begun, base)
         return where._replace(nth=nth, meeting=later_meeting(base, nth))
@@ -128,7 +137,7 @@ def end(where: Where, identity: Identity, named: str, exit: int) -> None:
 
 
 def _tell(where: Where, identity: Identity, named: str, exit: Optional[int]) -> None:
-    if where.path is None or (identity.pool and where.base == where.job):
+    if where.path is None or (identity.pool and where.is_first):
         return
     add_job_run(where.path, JobRun(
         where.base, where.nth, where.meeting, identity.rank, identity.world_size, os.getpid(),

@@ -14,7 +14,7 @@ class Error(Exception):
 
 
 class Settings:
-    """`mode` counts; the others have no meaning here."""
+    """`mode`, `x_label`, `x_primary` and those that name a run count; the others have no meaning here."""
 
     def __init__(self, **given: Any) -> None:
         self.__dict__.update(given)

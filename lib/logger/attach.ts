@@ -1,0 +1,109 @@
+/**
+ * Asks which stored run this process continues, and after which step.
+ *
+ * The `rankzero attach` command decides, once for all ranks of a launch. Jobs that resume nothing never call
+ * it.
+ */
+import { spawnSync } from 'node:child_process'
+import { RankzeroError } from '../base/errors.ts'
+import { cliOf } from '../daemon/spawn.ts'
+import type { Identity } from '../rank/index.ts'
+import { DEFAULT_ROLE } from '../record/index.ts'
+import type { NamedSettings } from './settings.ts'
+import { isFirst, type Where } from './where.ts'
+
+/** The errors that init() throws. After any other, training goes on. */
+const REFUSALS: readonly string[] = ['USAGE', 'NO_SUCH_RUN', 'COLLISION']
+
+export interface Attached {
+  meeting: string
+  run: string | null
+  resumed: boolean
+  lastStep: number | null
+}
+
+export interface Request {
+  env: NodeJS.ProcessEnv
+  identity: Identity
+  where: Where
+  settings: NamedSettings
+  /** The resume mode, from init() or the environment. */
+  mode: string | undefined
+}
+
+interface Answer extends Partial<Attached> {
+  role?: string | null
+  key?: string | null
+  error?: Pick<RankzeroError, 'code' | 'message' | 'remedy'>
+}
+
+/** @throws RankzeroError if the resume mode cannot be satisfied. */
+export function attach(request: Request, say: (line: string) => void): Attached {
+  const { env, where, mode } = request
+  let answer = fromSupervisor(request)
+  if (answer === null && (mode !== undefined || (isFirst(where) && mayContinue(env)))) {
+    try {
+      answer = ask(request)
+    } catch (error) {
+      if (!(error instanceof RankzeroError) || REFUSALS.includes(error.code) || mode === 'must') throw error
+      say(`cannot look up the run to resume: ${error.message}. `
+        + `Steps start at 0, and the values may go to a new run. ${error.remedy}`)
+    }
+  }
+  return {
+    meeting: answer?.meeting ?? where.meeting, run: answer?.run ?? null, resumed: answer?.resumed === true,
+    lastStep: answer?.lastStep ?? null,
+  }
+}
+
+const wasRestarted = (count: string | undefined): boolean => Boolean(count) && count !== '0'
+
+const mayContinue = (env: NodeJS.ProcessEnv): boolean => Boolean(env.RANKZERO_RESUME || env.RANKZERO_ATTACHED)
+  || wasRestarted(env.SLURM_RESTART_COUNT) || wasRestarted(env.TORCHELASTIC_RESTART_COUNT)
+
+/** What `rankzero run` found when it started, if that still holds for this process. */
+function fromSupervisor({ env, identity, where, settings, mode }: Request): Answer | null {
+  if (!isFirst(where) || wasRestarted(env.TORCHELASTIC_RESTART_COUNT)) return null
+  const told = objectOf(env.RANKZERO_ATTACHED)
+  if (told === null || (told.role ?? DEFAULT_ROLE) !== (identity.role ?? DEFAULT_ROLE)) return null
+  const key = settings.key.value
+  if (mode !== undefined && key !== null && key !== told.key) return null
+  return mode === (told.resumed ? 'never' : 'must') ? null : told
+}
+
+function argumentsOf({ env, identity, where, settings, mode }: Request): string[] {
+  const { project, key, dir } = settings
+  const options = {
+    dir, meeting: where.meeting, source: where.source, rank: identity.rank, 'world-size': identity.worldSize,
+    pid: process.pid, key: key.value, project: project.origin.from === 'default' ? null : project.value,
+    role: identity.role, resume: mode ?? (env.RANKZERO_RESUME || null),
+  }
+  const given = Object.entries(options).flatMap(([name, value]) => value == null ? [] : `--${name}=${value}`)
+  return ['attach', ...given, ...identity.pool ? ['--pool'] : [], ...isFirst(where) ? [] : ['--later']]
+}
+
+function ask(request: Request): Answer {
+  const failed = (why: string): RankzeroError =>
+    new RankzeroError('INTERNAL', why, 'Run rankzero doctor to check the installation.')
+  const [command, ...args] = cliOf(request.env) ?? []
+  if (command === undefined) throw failed('the rankzero command was not found')
+  const env = {
+    ...request.env, NODE_OPTIONS: undefined, NODE_CHANNEL_FD: undefined, RANKZERO_OWNER: undefined,
+  }
+  const done = spawnSync(command, [...args, ...argumentsOf(request)],
+    { env, stdio: ['ignore', 'pipe', 'inherit'], encoding: 'utf8' })
+  if (done.error) throw failed(`the rankzero command did not start: ${done.error.message}`)
+  const answer = objectOf(done.stdout)
+  if (answer === null) throw failed(`rankzero attach exited with status ${done.status ?? done.signal}`)
+  if (answer.error) throw new RankzeroError(answer.error.code, answer.error.message, answer.error.remedy)
+  return answer
+}
+
+function objectOf(text = ''): Answer | null {
+  try {
+    const value: unknown = JSON.parse(text)
+    return typeof value === 'object' && !Array.isArray(value) ? value : null
+  } catch {
+    return null
+  }
+}

@@ -1,0 +1,110 @@
+"""Maps the arguments with which wandb names a run to those of `rankzero.init()`."""
+
+import json
+import os
+import re
+from contextlib import suppress
+from typing import Any, Dict, Mapping, NamedTuple, Optional, Tuple
+
+from ..._base.bounded_io import read_aside
+from ..._base.limits import ROLE_CHARS_MAX
+from ..._base.settings import read_settings
+from .names import Error, util
+
+MODES = {True: "auto", "true": "auto", "1": "auto", False: None, "false": None, "0": None}
+BRANCHES = ("resume_from", "fork_from")
+
+
+class Target(NamedTuple):
+    """The run that `wandb.init()` asks for."""
+
+    id: Optional[str]
+    options: Dict[str, Any]
+    """For `rankzero.init()`."""
+    rewind_to: Optional[int]
+    """The last step that `resume_from` keeps."""
+    resume_file: Optional[str]
+    """Where `resume="auto"` keeps the ID until the run has finished."""
+
+
+def target_of(given: Mapping[str, Any], settings: Any, env: Mapping[str, str]) -> Target:
+    """`given`: the arguments of `wandb.init()`, with `id` as `run_id`. Raises `wandb.Error` as wandb does."""
+
+    def setting(name: str) -> Any:
+        held = settings.get(name) if isinstance(settings, dict) else getattr(settings, name, None)
+        sources = (given.get(name), held, env.get("WANDB_" + name.upper()) or None)
+        return next((value for value in sources if value is not None), None)
+
+    run_id, mode = setting("run_id"), _mode_of(setting("resume"))
+    rewind, fork = (_moment_of(name, setting(name)) for name in BRANCHES)
+    if sum(asked is not None for asked in (mode, rewind, fork)) > 1:
+        raise Error("resume, resume_from and fork_from cannot be combined. Pass one of them.")
+    if rewind is not None:
+        if run_id not in (None, rewind[0]):
+            raise Error("id is '%s', but resume_from names '%s'. Omit id." % (run_id, rewind[0]))
+        run_id, mode = rewind[0], "must"
+    file = None
+    if mode == "auto" and not run_id:
+        file = os.path.abspath(os.path.join(setting("dir") or ".", "wandb", "wandb-resume.json"))
+        run_id = _remembered_id(file)
+    if mode == "must" and not run_id:
+        raise Error("resume='must' needs the ID of a run. Pass id, or set WANDB_RUN_ID.")
+    options = _by_id(str(run_id), "allow" if mode == "auto" else mode, env) if run_id else {}
+    if fork is not None:
+        # wandb keeps the step that it names.
+        options.update(fork_from=fork[0], fork_step=fork[1] + 1)
+    if setting("mode") == "shared":
+        options.update(_shared(setting("x_label"), setting("x_primary")))
+    return Target(str(run_id) if run_id else None, options, rewind and rewind[1], file)
+
+
+def _mode_of(resume: Any) -> Optional[str]:
+    mode = MODES.get(resume.lower() if isinstance(resume, str) else resume, resume)
+    if mode not in (None, "allow", "must", "never", "auto"):
+        raise Error("resume is %r. Pass 'allow', 'must', 'never' or 'auto'." % (resume,))
+    return mode
+
+
+def _moment_of(name: str, text: Any) -> Optional[Tuple[str, int]]:
+    if text is None:
+        return None
+    match = re.fullmatch(r"([^?]+)\?_step=([0-9]{1,15})", str(text))
+    if match is None:
+        raise Error("%s is %r. Pass it as '<id>?_step=<step>'." % (name, text))
+    return match.group(1), int(match.group(2))
+
+
+def _by_id(run_id: str, mode: Optional[str], env: Mapping[str, str]) -> Dict[str, Any]:
+    """An ID is a run key, unless the script took it from `run.id` of a run that had none of its own."""
+    if run_id == env.get("RANKZERO_RUN"):
+        return {}
+    if re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9._-]{0,127}", run_id):
+        path = os.path.join(read_settings({}, env, lambda line: None).dir, run_id, "status.json")
+        with suppress(ValueError, KeyError, TypeError):
+            status = json.loads(read_aside(path))
+            return {"key": status["key"], "project": status["project"], "resume": mode}
+    return {"key": run_id, "resume": mode}
+
+
+def _shared(label: Any, primary: Any) -> Dict[str, Any]:
+    """Secondary processes come and go, and do not decide the status of the run: they are a pool."""
+    role = re.sub(r"[^A-Za-z0-9_.-]", "_", str(label or "")).lstrip("_.-")[:ROLE_CHARS_MAX]
+    is_secondary = str(primary).lower() in ("false", "0")
+    return {"role": role or None, "rank": "auto" if is_secondary else None}
+
+
+def _remembered_id(path: str) -> Optional[str]:
+    """The ID in wandb's resume file. The first rank to arrive creates the file, whole, for all."""
+    fresh = util.generate_id()
+    draft = "%s.%s" % (path, fresh)
+    with suppress(OSError):
+        os.makedirs(os.path.dirname(path), exist_ok=True)
+        with open(draft, "w") as file:
+            json.dump({"run_id": fresh}, file)
+        try:
+            os.link(draft, path)
+        finally:
+            os.unlink(draft)
+    with suppress(ValueError, KeyError, TypeError):
+        return str(json.loads(read_aside(path))["run_id"])
+    return None

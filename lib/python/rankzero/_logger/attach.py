@@ -1,0 +1,123 @@
+"""Asks which stored run this process continues, and after which step. A port of lib/logger/attach.ts.
+
+The `rankzero attach` command decides, once for all ranks of a launch. Jobs that resume nothing never call it.
+"""
+import json
+from typing import Any, Callable, Dict, List, Mapping, NamedTuple, Optional
+
+from .._base.find_command import cli_of
+from .._base.settings import Settings
+from .._base.texts import as_native
+from .._rank.detect import DEFAULT_ROLE, Identity
+from .._rank.select_run import Where
+from ..errors import RankzeroError
+from .agent import NATIVE_VARIABLES, NOT_FOR_DAEMONS
+
+REFUSALS = ("USAGE", "NO_SUCH_RUN", "COLLISION")
+"""The errors that init() raises. After any other, training goes on."""
+
+
+class Attached(NamedTuple):
+    meeting: str
+    run: Optional[str] = None
+    resumed: bool = False
+    last_step: Optional[int] = None
+
+
+class Request(NamedTuple):
+    env: Mapping[str, str]
+    pid: int
+    identity: Identity
+    place: Where
+    settings: Settings
+    mode: Optional[str]
+    """The resume mode, from init() or the environment."""
+
+
+def attach(request: Request, say: Callable[[str], None]) -> Attached:
+    """Raises RankzeroError if the resume mode cannot be satisfied."""
+    env, place = request.env, request.place
+    answer = _from_supervisor(request)
+    if answer is None and (request.mode is not None or (place.is_first and _may_continue(env))):
+        try:
+            answer = _ask(request)
+        except RankzeroError as error:
+            if error.code in REFUSALS or request.mode == "must":
+                raise
+            say("cannot look up the run to resume: %s. Steps start at 0, and the values may go to a new run. "
+                "%s" % (error.message, error.remedy))
+    answer = answer or {}
+    return Attached(
+        answer.get("meeting") or place.meeting, answer.get("run"), answer.get("resumed") is True,
+        answer.get("lastStep"),
+    )
+
+
+def _was_restarted(env: Mapping[str, str], counter: str) -> bool:
+    return env.get(counter, "0") not in ("", "0")
+
+
+def _may_continue(env: Mapping[str, str]) -> bool:
+    is_named = bool(env.get("RANKZERO_RESUME") or env.get("RANKZERO_ATTACHED"))
+    counters = ("SLURM_RESTART_COUNT", "TORCHELASTIC_RESTART_COUNT")
+    return is_named or any(_was_restarted(env, counter) for counter in counters)
+
+
+def _from_supervisor(request: Request) -> Optional[Dict[str, Any]]:
+    """What `rankzero run` found when it started, if that still holds for this process."""
+    if not request.place.is_first or _was_restarted(request.env, "TORCHELASTIC_RESTART_COUNT"):
+        return None
+    told = _object_of(request.env.get("RANKZERO_ATTACHED", ""))
+    if told is None or (told.get("role") or DEFAULT_ROLE) != request.identity.role:
+        return None
+    if request.mode is not None and request.settings.key not in (None, told.get("key")):
+        return None
+    return None if request.mode == ("never" if told.get("resumed") else "must") else told
+
+
+def _arguments(request: Request) -> List[str]:
+    env, pid, identity, place, settings, mode = request
+    options = {
+        "dir": settings.dir, "meeting": place.meeting, "source": place.source, "rank": identity.rank,
+        "world-size": identity.world_size, "pid": pid, "key": settings.key, "project": settings.project,
+        "role": None if identity.role == DEFAULT_ROLE else identity.role,
+        "resume": mode or env.get("RANKZERO_RESUME") or None,
+    }
+    given = [
+        "--%s=%s" % (name, value if name == "dir" else as_native(str(value)))
+        for name, value in options.items() if value is not None
+    ]
+    return ["attach", *given, *["--pool"] * identity.pool, *["--later"] * (not place.is_first)]
+
+
+def _ask(request: Request) -> Dict[str, Any]:
+    import subprocess  # Under `rankzero run`, trainers start without it.
+
+    remedy = "Run rankzero doctor to check the installation."
+    cli = cli_of(request.env)
+    if cli is None:
+        raise RankzeroError("INTERNAL", "the rankzero command was not found", remedy)
+    env = {
+        name: value if name in NATIVE_VARIABLES else as_native(value)
+        for name, value in request.env.items() if name not in NOT_FOR_DAEMONS
+    }
+    try:
+        done = subprocess.run(
+            cli + _arguments(request), env=env, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, check=False
+        )
+    except (OSError, ValueError) as error:
+        raise RankzeroError("INTERNAL", "the rankzero command did not start: %s" % error, remedy) from None
+    answer = _object_of(done.stdout.decode("utf-8", "replace"))
+    if answer is None:
+        raise RankzeroError("INTERNAL", "rankzero attach exited with status %d" % done.returncode, remedy)
+    if "error" in answer:
+        raise RankzeroError(*(str(answer["error"].get(part, "")) for part in ("code", "message", "remedy")))
+    return answer
+
+
+def _object_of(text: str) -> Optional[Dict[str, Any]]:
+    try:
+        value = json.loads(text)
+    except ValueError:
+        return None
+    return value if isinstance(value, dict) else None
