@@ -35,6 +35,7 @@ import { createRun, isFenced, takeFence, type Fence, type Loaded, type Served } 
 import type { AggregatorOptions } from './options.ts'
 import { ReplayReporter, restore, type Restored } from './replay.ts'
 import { StatusWriter } from './status-writer.ts'
+import { Summarizer } from './summarizer.ts'
 import { Versions } from './versions.ts'
 
 /** One head, from the lock that it won to the end of its session, or until another one takes over. */
@@ -59,6 +60,7 @@ export class Aggregator {
   private readonly chosen: string
   private outboxes!: Outboxes
   private versions!: Versions
+  private summarizer!: Summarizer
   private intake!: Intake
   private ears!: Ears
   private fault = ''
@@ -181,6 +183,7 @@ export class Aggregator {
       commit: (body, done) => committer.push({ type: 'note', kind: 'outbox', body, at: clock() }, done),
     })
     this.versions = new Versions({ run, dir, state, clock, report, committer, session })
+    this.summarizer = new Summarizer({ state, committer, clock, report })
     if (aside !== null) {
       report(`moved the unreadable ledger to ${aside.file}: ${aside.why}; starting a new ledger`)
       committer.push({ type: 'note', kind: 'aside', body: aside, at: this.openedAt })
@@ -254,7 +257,7 @@ export class Aggregator {
     if (isUrgent) this.pulse?.within(0)
     else if (kind !== 'seal') this.pulse?.kick()
     // The end of a run does not wait for what agents say of nodes, nor for backends, which have a bound.
-    if (kind !== 'outbox' && !this.state.isOfAgent(entry[0])) this.lastChange = this.clock()
+    if (kind !== 'outbox' && kind !== 'summary' && !this.state.isOfAgent(entry[0])) this.lastChange = this.clock()
     if (kind === 'joined') this.endAfter = null
   }
 
@@ -283,6 +286,7 @@ export class Aggregator {
     if (this.mayDeliver()) this.outboxes.tick()
     if (this.options.closing) this.reportCatchUp()
     if (isWhole) this.versions.tick()
+    if (isWhole && !this.session.closing) this.summarizer.tick()
     const facts = isWhole && !this.session.closing ? drainFacts(this.state, silentBefore) : null
     if (facts !== null && mayDrain({
       ...facts, now, openedAt: this.openedAt, lastChangeAt: this.lastChange, wide: this.wide,
@@ -344,6 +348,7 @@ export class Aggregator {
       this.committer.stopGrouping()
       await this.session.drain()
       await sealAll(this.state, this.committer, this.clock)
+      await this.summarizer.finish()
       await this.versions.finish(this.options.endMs)
       this.endedAt = this.clock()
       const { status } = outcomeOf(this.state)
@@ -405,6 +410,7 @@ export class Aggregator {
     this.outboxes?.close()
     this.won.lockServers?.close()
     this.versions?.close()
+    this.summarizer?.close()
     this.replayReporter.clear()
     if (!this.fenced && this.intake !== undefined) this.writeStatus(true, ended)
     // After the status: agents take the closed connection for the sign that it is written.

@@ -46,3 +46,9 @@ export const REPLAY_CLOCK_ENTRIES = 16
 export const REPLAY_REPORT_MS = 500
 /** The aggregator spends at most about this long (ms) per tick on updating the metrics of versions. */
 export const VERSION_METRICS_SLICE_MS = 50
+/** Last and best values are recomputed in slices this long (ms), well below the time between two commits … */
+export const SUMMARY_SLICE_MS = 5
+/** … with at least this pause (ms) between two readings of the ledger … */
+export const SUMMARY_REST_MS = 1000
+/** … and for at most this part of the time. */
+export const SUMMARY_PART_MAX = 0.1

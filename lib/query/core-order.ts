@@ -6,7 +6,8 @@
  * already, as nearly all of it is, takes a tenth of that.
  */
 import { isAccepted } from '../state/members.ts'
-import type { Rank } from '../state/model.ts'
+import type { Family, Rank } from '../state/model.ts'
+import type { Source, Timeline } from '../state/timeline.ts'
 import type { Records } from './core-records.ts'
 
 export interface Order {
@@ -148,8 +149,42 @@ function closed(order: Order, rows: number, entries: number): Order {
   return { ...order, steps: order.steps.subarray(0, rows), starts: order.starts.subarray(0, rows + 1) }
 }
 
-/** One entry per rank, its newest life's last; steps that have none are left out. */
-export function winnersOf({ records, steps, starts, of, at }: Order): Order {
+/** The entries of one step. */
+export function sourcesAt({ records, starts, of, at }: Order, row: number): (Source & { entry: number })[] {
+  const sources = []
+  for (let entry = starts[row]!; entry < starts[row + 1]!; entry++) {
+    const { member, seqs } = records[of[entry]!]!
+    sources.push({ member, seq: seqs[at[entry]!]!, entry })
+  }
+  return sources
+}
+
+/** Per entry: 0 where a later launch or a rewind has superseded it. Null: that is so nowhere. */
+export function countedIn(order: Order, family: Family, timeline: Timeline): Uint8Array | null {
+  const { records, steps, starts, of } = order
+  const members = records.map(({ member }) => member)
+  if (members.some(({ rank }) => rank === null)) return null
+  if (!timeline.hasChoices(family) && members.every(({ launch }) => launch !== null)) return null
+  // Below this step no rewind affects the process, which spares most rows the full rule.
+  const safe = members.map((member) => member.launch === null ? -1 : [0, ...member.turns]
+    .reduce((lowest: number, _, pass) => Math.min(lowest, timeline.limitOf(family, member, pass)), Infinity))
+  const counted = new Uint8Array(of.length)
+  for (let row = 0; row < steps.length; row++) {
+    const [step, from, to] = [steps[row]!, starts[row]!, starts[row + 1]!]
+    const { launch } = members[of[from]!]!
+    let plain = from
+    while (plain < to && members[of[plain]!]!.launch === launch && step < safe[of[plain]!]!) plain++
+    if (plain === to) counted.fill(1, from, to)
+    else {
+      const sources = sourcesAt(order, row).filter(({ member }) => isAccepted(member))
+      for (const { entry } of timeline.select(family, step, sources)) counted[entry] = 1
+    }
+  }
+  return counted
+}
+
+/** One entry per rank, its newest life's last among those `counted`; steps that have none are left out. */
+export function winnersOf({ records, steps, starts, of, at }: Order, counted: Uint8Array | null): Order {
   const seats = records.map(({ member }) => isAccepted(member) ? member.seat : null)
   const won: Order = {
     records, steps: new Float64Array(steps.length), starts: new Uint32Array(starts.length),
@@ -161,7 +196,7 @@ export function winnersOf({ records, steps, starts, of, at }: Order): Order {
     let last: Rank | null = null
     for (let i = starts[row]!; i < starts[row + 1]!; i++) {
       const seat = seats[of[i]!]!
-      if (seat === null) continue
+      if (seat === null || counted?.[i] === 0) continue
       if (seat === last) entries--
       last = seat
       won.of[entries] = of[i]!
@@ -174,8 +209,8 @@ export function winnersOf({ records, steps, starts, of, at }: Order): Order {
   return closed(won, rows, entries)
 }
 
-/** Per entry: 1 where a later value of its rank and step is in the row. */
-export function supersededIn({ records, steps, starts, of }: Order): Uint8Array {
+/** Per entry: 1 where it is not `counted`, or a later value of its rank and step is in the row. */
+export function supersededIn({ records, steps, starts, of }: Order, counted: Uint8Array | null): Uint8Array {
   const marks = new Uint8Array(of.length)
   for (let row = 0; row < steps.length; row++) {
     let seat: Rank | null = null
@@ -185,8 +220,9 @@ export function supersededIn({ records, steps, starts, of }: Order): Uint8Array 
       if (member.seat !== seat) isHeld = false
       seat = member.seat
       if (!isAccepted(member)) continue
-      if (isHeld) marks[i] = 1
-      isHeld = true
+      if (counted?.[i] === 0) marks[i] = member.launch === null ? 0 : 1
+      else if (isHeld) marks[i] = 1
+      else isHeld = true
     }
   }
   return marks

@@ -24,7 +24,8 @@ const ROW = {
 export interface RowPlan {
   /** One entry per rank. */
   order: Order
-  expected: number
+  /** By row. */
+  expected: Int32Array
   /** By row: 0 or 1. */
   sealed: Uint8Array
   amended: Uint8Array
@@ -48,7 +49,7 @@ export class Rows extends Builder<typeof ROW> {
     const count = Math.min(steps.length - row, this.room - length)
     cells.metric.fill(name, length, length + count)
     cells.role.fill(this.place('role', metric.role), length, length + count)
-    cells.expected.fill(expected, length, length + count)
+    cells.expected.set(expected.subarray(row, row + count), length)
     cells.step.set(steps.subarray(row, row + count), length)
     cells.sealed.set(sealed.subarray(row, row + count), length)
     cells.amended.set(amended.subarray(row, row + count), length)

@@ -12,6 +12,7 @@ import { globToRegExp } from '../record/index.ts'
 import type { Metrics } from '../state/metrics.ts'
 import type { Member, Metric, Shape } from '../state/model.ts'
 import { compareRoles } from '../state/roles.ts'
+import type { Timeline } from '../state/timeline.ts'
 import { damagesOf } from './damages.ts'
 import { Collector, RECORD_BYTES, VALUE_BYTES, type RecordCounts } from './core-records.ts'
 import { collect, newState, outlined, type Known } from './reading.ts'
@@ -37,6 +38,7 @@ export interface History extends Known {
   metrics: Metrics
   /** Of the agents' own instances. */
   systems: Metrics
+  timeline: Timeline
   ended: boolean
   records: RecordCounts
   /** … of all lives. */
@@ -45,7 +47,7 @@ export interface History extends Known {
 
 export function historyOf(ledger: Ledger, options: ReadOptions = {}): History {
   const state = newState(undefined, false)
-  const { members, metrics, systems } = state.inside()
+  const { members, metrics, systems, timeline } = state.inside()
   // Nobody asks for the newest row here.
   metrics.shownMax = 0
   const records = new Map<Shape, Map<Member, number>>()
@@ -70,7 +72,7 @@ export function historyOf(ledger: Ledger, options: ReadOptions = {}): History {
   }
   damagesOf(state, ledger.path).forEach((what) => options.damaged?.(what))
   const ended = state.session['state'] === 'ended'
-  return { members, metrics, systems, ended, pos: state.pos, records, totals }
+  return { members, metrics, systems, timeline, ended, pos: state.pos, records, totals }
 }
 
 /** Each wanted metric with its records; one that is too large for memory comes in several parts, by step. */

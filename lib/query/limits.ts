@@ -19,3 +19,7 @@ export const ROW_TIME_AHEAD_MS = 60_000
  */
 export const SYSTEM_TOLD_S = 30
 export const SYSTEM_TOLD_GROWTH = 1 / 2000
+/** Memory for records while last and best values are recomputed; it is taken from a running aggregator. */
+export const SUMMARY_BYTES_MAX = 32 * 1024 * 1024
+/** Rows that are reduced between two chances to pause: some milliseconds at 1,024 ranks. */
+export const SUMMARY_SLICE_ROWS = 256

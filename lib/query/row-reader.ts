@@ -11,6 +11,7 @@ import type { StreamRow } from '../backend/index.ts'
 import type { Ledger } from '../ledger/index.ts'
 import { EXPORT_BYTES_MAX, ROW_TIME_AHEAD_MS } from './limits.ts'
 import { jsonNumber } from '../record/index.ts'
+import { expectedOf } from '../state/expected.ts'
 import type { State } from '../state/index.ts'
 import type { Metrics } from '../state/metrics.ts'
 import type { Family, Metric } from '../state/model.ts'
@@ -18,7 +19,7 @@ import { newSample, type Sample } from '../state/reduce.ts'
 import { inParts, type Group } from '../state/row-stream.ts'
 import { rowOf } from '../state/row.ts'
 import type { Row } from '../state/types.ts'
-import { orderOf, winnersOf, type Order } from './core-order.ts'
+import { countedIn, orderOf, sourcesAt, winnersOf, type Order } from './core-order.ts'
 import { Collector } from './core-records.ts'
 import { columnsOf, ranksOf, sampleOf } from './core-rows.ts'
 import { collect, newState } from './reading.ts'
@@ -26,42 +27,48 @@ import { collect, newState } from './reading.ts'
 /** `busy`: ask again when others had their turn; `idle`: the ledger has no more yet. */
 export type Read = StreamRow | 'busy' | 'idle'
 
+/** The rows of a metric after `step` are void. Those that still count come again, from row `before` on. */
+export interface StreamRewind { metric: string; role: string; step: number; before: number }
+
 const CLOSED = { sealed: true, amended: false } as const
 const AMENDED = { sealed: true, amended: true } as const
 
 /**
  * `wantsLate` is asked at each end of the ledger, with the number of points that came after their rows had
- * closed and that no `amend` note has sent off: yes brings these rows as they are now.
+ * closed and that no `amend` note has sent off: yes brings these rows as they are now. `onRewind` is called
+ * between the rows, at its place in the stream.
  */
 export function* readRows(
   ledger: Ledger, from: number, ranks = false, wantsLate: (points: number) => boolean = () => false,
+  onRewind: (rewind: StreamRewind) => void = () => {},
 ): Generator<Read, never> {
   const rows: StreamRow[] = []
   const amended: Group[] = []
   const series = new Map<Metric, Place>()
   const state = newState((group, merge) => {
     if (!group.amends) for (const metric of group.metrics) follow(series, metric, group)
-    if (group.first + group.metrics.length <= from) return
+    if (group.first + (group.isRewind === true ? 1 : group.metrics.length) <= from) return
     if (group.amends) amended.push(group)
     else {
       const samples = merge.rows(group.metrics[0]!.family, group.step)
-      rows.push(...rowsOf(group, samples, metrics, series, from, ranks))
+      const expected = expectedOf(group.metrics[0]!.family, group.of.map((index) => members.list[index]!))
+      rows.push(...rowsOf({ ...group, expected }, samples, metrics, series, from, ranks))
     }
   })
-  const { metrics } = state.inside()
+  const { metrics, members, stream } = state.inside()
   for (;;) {
     for (const entry of ledger.entries(state.pos + 1)) {
       for (const part of inParts(entry)) {
         state.apply(part)
         yield* rows.splice(0)
       }
-      if (amended.length > 0) yield* readAmended(ledger, state, amended.splice(0), from, ranks)
+      if (amended.length > 0) yield* readAmended(ledger, state, amended.splice(0), from, ranks, onRewind)
       yield 'busy'
     }
-    const late = [...state.inside().stream!.unsent()]
-    if (late.length > 0 && wantsLate(late.reduce((sum, { of }) => sum + of.length, 0))) {
+    const late = [...stream!.unsent()]
+    if (late.length > 0 && wantsLate(late.reduce((sum, { of }) => sum + of.length, stream!.rewindCount))) {
       const groups = late.map((one) => ({ ...one, first: from, amends: true, at: 0 }))
-      yield* readAmended(ledger, state, groups, from, ranks)
+      yield* readAmended(ledger, state, groups, from, ranks, onRewind)
     }
     yield 'idle'
   }
@@ -82,13 +89,13 @@ function follow(series: Map<Metric, Place>, metric: Metric, { at, step }: Group)
 }
 
 function* rowsOf(
-  group: Group, samples: Iterable<[Metric, Sample]>, metrics: Metrics, series: ReadonlyMap<Metric, Place>,
-  from: number, ranks: boolean,
+  group: Group & { expected: number }, samples: Iterable<[Metric, Sample]>, metrics: Metrics,
+  series: ReadonlyMap<Metric, Place>, from: number, ranks: boolean,
 ): Iterable<StreamRow> {
   let n = group.first - 1
   for (const [metric, sample] of samples) {
     if (++n < from) continue
-    const row = rowOf(metric, group.step, sample, metrics.viewOf(metric), CLOSED)
+    const row = rowOf(metric, group.step, sample, metrics.viewOf(metric), { ...CLOSED, expected: group.expected })
     const { nth, firstAt, time, isBehind } = series.get(metric)!
     const place = { nth, time, sinceMs: group.at - firstAt, isBehind }
     yield { n, at: group.at, row, of: group.of, amends: false, ...place, ...more(metrics, sample, ranks) }
@@ -108,20 +115,29 @@ function more(
 /** As the last entry that was applied left them. */
 function* readAmended(
   ledger: Ledger, state: State, groups: readonly Group[], from: number, ranks: boolean,
+  onRewind: (rewind: StreamRewind) => void,
 ): Generator<Read> {
   const { members, metrics } = state.inside()
   const known = { members, pos: state.pos }
   for (let at = 0; at < groups.length;) {
     const wanted = groups[at]!.metrics
-    const steps = new Set<number>()
-    for (let i = at; groups[i]?.metrics === wanted; i++) steps.add(groups[i]!.step)
+    if (groups[at]!.isRewind === true) {
+      const { step, first: before } = groups[at++]!
+      for (const { name, role } of wanted) onRewind({ metric: name, role, step, before })
+      continue
+    }
+    const steps = new Set([groups[at]!.step])
+    let end = at + 1
+    const follows = (group?: Group): boolean =>
+      group?.metrics === wanted && group.isRewind !== true && group.step > groups[end - 1]!.step
+    while (follows(groups[end])) steps.add(groups[end++]!.step)
     // What does not fit into memory takes several readings, by step.
-    for (let lowest = 0; groups[at]?.metrics === wanted;) {
+    for (let lowest = 0; at < end;) {
       const collector = new Collector(wanted, members,
         { from: lowest, bytesMax: EXPORT_BYTES_MAX, only: steps })
       for (const _ of collect(ledger, known, collector)) yield 'busy'
-      const find = finder(collector, metrics)
-      for (; groups[at]?.metrics === wanted && groups[at]!.step < collector.upTo; at++) {
+      const find = finder(collector, state)
+      for (; at < end && groups[at]!.step < collector.upTo; at++) {
         const { first, step, of, at: time } = groups[at]!
         for (let i = 0; i < wanted.length; i++) {
           if (first + i < from) continue
@@ -135,21 +151,33 @@ function* readAmended(
   }
 }
 
-/** Rows of what was collected, by metric and step. */
-function finder(collector: Collector, metrics: Metrics): (metric: Metric, step: number) => [Row, Sample] {
-  const known = new Map<Family, { order: Order; places: Map<number, number>; ranks: Float64Array }>()
+/** Rows of what was collected, by metric and step. A row that has vanished has its last values. */
+function finder(collector: Collector, state: State): (metric: Metric, step: number) => [Row, Sample] {
+  const { metrics, timeline } = state.inside()
+  const known = new Map<Family, Indexed[]>()
   let sample = newSample(64)
   return (metric, step) => {
-    let found = known.get(metric.family)
-    if (found === undefined) {
-      const order = winnersOf(orderOf(collector.of(metric.family)))
-      const places = new Map(Array.from(order.steps, (one, row) => [one, row]))
-      known.set(metric.family, found = { order, places, ranks: ranksOf(order.records) })
+    const { family } = metric
+    if (!known.has(family)) {
+      const all = orderOf(collector.of(family))
+      const choices = new Set([countedIn(all, family, timeline), null])
+      known.set(family, [...choices].map((counted) => indexed(winnersOf(all, counted))))
     }
-    const { order, places, ranks } = found
-    const row = places.get(step)
-    if (row === undefined) sample.n = 0
-    else sample = sampleOf(sample, order, columnsOf(order.records, metric), ranks, row)
-    return [rowOf(metric, step, sample, metrics.viewOf(metric), AMENDED), sample]
+    const found = known.get(family)!.find(({ places }) => places.has(step))
+    let expected = 0
+    if (found === undefined) sample.n = 0
+    else {
+      const { order, places, ranks } = found
+      const row = places.get(step)!
+      sample = sampleOf(sample, order, columnsOf(order.records, metric), ranks, row)
+      expected = expectedOf(family, sourcesAt(order, row).map(({ member }) => member))
+    }
+    return [rowOf(metric, step, sample, metrics.viewOf(metric), { ...AMENDED, expected }), sample]
   }
 }
+
+interface Indexed { order: Order; places: Map<number, number>; ranks: Float64Array }
+
+const indexed = (order: Order): Indexed => ({
+  order, places: new Map(Array.from(order.steps, (step, row) => [step, row])), ranks: ranksOf(order.records),
+})

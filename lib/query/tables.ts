@@ -8,9 +8,9 @@
  * whenever it runs. Entries that are appended meanwhile are not seen.
  */
 import type { Ledger } from '../ledger/index.ts'
-import type { Family, Metric } from '../state/model.ts'
-import { expectedOf } from '../state/views.ts'
-import { orderOf, supersededIn, winnersOf, type Order } from './core-order.ts'
+import type { Family, Launch, Metric } from '../state/model.ts'
+import { ranksLogging } from '../state/expected.ts'
+import { countedIn, orderOf, supersededIn, winnersOf, type Order } from './core-order.ts'
 import type { Collector } from './core-records.ts'
 import { Points, Rows, TextRows, type PointPlan, type RowPlan } from './core-rows.ts'
 import type { Table } from './core-table.ts'
@@ -20,7 +20,8 @@ import { Texts } from './texts.ts'
 /** Merged rows, sorted by metric and step. */
 export function* rowTables(ledger: Ledger, options: ReadOptions = {}): Generator<Table> {
   const history = historyOf(ledger, options)
-  const planFor = perFamily((order, metric) => rowPlanOf(history, metric, winnersOf(order)))
+  const planFor = perFamily((order, metric) =>
+    rowPlanOf(history, metric, winnersOf(order, countedIn(order, metric.family, history.timeline))))
   let left = entriesOf(history, options)
   let rows = new Rows(left, options.tableRows)
   let given = 0
@@ -43,7 +44,7 @@ export function* pointTables(
   ledger: Ledger, options: ReadOptions & { rank?: number | null } = {},
 ): Generator<Table> {
   const history = historyOf(ledger, options)
-  const planFor = perFamily(pointPlanOf)
+  const planFor = perFamily((order, { family }) => pointPlanOf(order, countedIn(order, family, history.timeline)))
   let left = entriesOf(history, options)
   let points = new Points(left, options.tableRows)
   let given = 0
@@ -105,14 +106,33 @@ function rowPlanOf({ systems, ended }: History, metric: Metric, order: Order): R
   // Nobody decides when a row of system metrics closes: it does with the run.
   const isSystem = systems.get(metric.name) === metric
   return {
-    order, expected: expectedOf(family), amended: marks((step) => family.amended.has(step)),
+    order, expected: expectedIn(order, family, isSystem), amended: marks((step) => family.amended.has(step)),
     sealed: marks(isSystem ? () => ended : (step) => family.sealed.has(step)),
   }
 }
 
-function pointPlanOf(order: Order): PointPlan {
+/** `expectedOf` (state/expected.ts) for each row. */
+function expectedIn({ records, steps, starts, of }: Order, family: Family, isSystem: boolean): Int32Array {
+  const expected = new Int32Array(steps.length)
+  if (isSystem) return expected.fill(new Set(family.shapes.flatMap(({ ranks }) => ranks)).size)
+  const launches = records.map(({ member }) => member.rank!.isPool ? null : member.launch)
+  const sizes = new Map([...new Set(launches)].map((launch) => [launch, ranksLogging(family, launch)]))
+  const hasPool = sizes.has(null)
+  if (!hasPool && sizes.size === 1) return expected.fill(sizes.get(launches[0]!)!)
+  for (let row = 0; row < steps.length; row++) {
+    let launch: Launch | null = null
+    for (let i = starts[row]!; i < starts[row + 1]! && (hasPool || launch === null); i++) {
+      if (launches[of[i]!] === null) expected[row]!++
+      else launch = launches[of[i]!]!
+    }
+    expected[row]! += sizes.get(launch)!
+  }
+  return expected
+}
+
+function pointPlanOf(order: Order, counted: Uint8Array | null): PointPlan {
   const { steps, starts, of } = order
   const rows = new Uint32Array(of.length)
   for (let row = 0; row < steps.length; row++) rows.fill(row, starts[row], starts[row + 1])
-  return { order, rows, superseded: supersededIn(order) }
+  return { order, rows, superseded: supersededIn(order, counted) }
 }

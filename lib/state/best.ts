@@ -2,9 +2,9 @@
  * The best row of each metric of which define() said what is best. Pure.
  *
  * In: rows as they close. Out: step and value of the best one since define() asked.
- * Invariants: it follows from the ledger alone, so a restarted aggregator comes to the same. It is told only
- * while no closed row has changed: the values of closed rows are not kept, so nobody could say then which one
- * is the best.
+ * Invariants: it follows from the ledger alone, so a restarted aggregator comes to the same. The values of
+ * closed rows are not kept, so after one has changed, the best is unknown until it is recomputed
+ * (summaries.ts).
  */
 import type { Best } from '../record/index.ts'
 import type { MetricStatus } from '../record/run-status.ts'
@@ -21,15 +21,19 @@ export const withBest = (metrics: Metrics, family: Family): Metric[] =>
 export function keepBest(wanted: readonly Metric[], step: number, metrics: Metrics, merge: Merge): void {
   for (const metric of wanted) {
     if (metric.family.sealed.has(step)) continue
-    const value = viewOf(reduce(merge.column(metric, step)), metrics.viewOf(metric))
-    if (value === null || !Number.isFinite(value)) continue
-    const { best } = metric
-    if (best === null || isBetter(value, step, best, metrics.bestOf(metric)!)) metric.best = { step, value }
+    const sample = merge.column(metric, step)
+    const value = sample.n === 0 ? null : viewOf(reduce(sample), metrics.viewOf(metric))
+    metric.best = betterOf(metric.best, step, value, metrics.bestOf(metric)!)
   }
 }
 
-const isBetter = (value: number, step: number, best: { step: number; value: number }, how: Best): boolean =>
-  value === best.value ? step < best.step : how === 'max' ? value > best.value : value < best.value
+/** Of equal values, the one at the lower step. */
+export function betterOf(best: Metric['best'], step: number, value: number | null, how: Best): Metric['best'] {
+  if (value === null || !Number.isFinite(value)) return best
+  if (best === null) return { step, value }
+  const isBetter = value === best.value ? step < best.step : how === 'max' ? value > best.value : value < best.value
+  return isBetter ? { step, value } : best
+}
 
-export const bestView = ({ best, family }: Metric): Pick<MetricStatus, 'best'> =>
-  best === null || family.amended.top >= 0 ? {} : { best }
+export const bestView = ({ best, isBestKnown }: Metric): Pick<MetricStatus, 'best'> =>
+  best === null || !isBestKnown ? {} : { best }

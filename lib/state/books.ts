@@ -12,7 +12,7 @@ import type { InstanceBooks } from './types.ts'
 
 /** `aside`: a ledger of this run was lost, so nobody else has what it acknowledged. */
 export function booksOf(member: Member, open: number, aside: boolean): InstanceBooks {
-  const held = member.state === 'suspect' ? member.held.reduce((sum, { points }) => sum + points, 0) : 0
+  const held = member.held.reduce((sum, { points }) => sum + points, 0)
   const { admitted, delivered, superseded, rejected, refused, duplicates, state, instance } = member
   return {
     instance, ...roleField(roleOf(member.origin)), rank: member.origin.rank, attempt: attemptOf(member), state,

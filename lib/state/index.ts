@@ -17,10 +17,10 @@ import { booksOf } from './books.ts'
 import { applyNote, newStanding, type Standing } from './delivered.ts'
 import { EventLog } from './event-log.ts'
 import { Health } from './health.ts'
-import { Members, renewCurrent, revive } from './members.ts'
-import { Merge, pointsFrom } from './merge.ts'
+import { isAccepted, Members, renewCurrent, revive } from './members.ts'
+import { Merge, pointsFrom, shapedGroups } from './merge.ts'
 import { Metrics } from './metrics.ts'
-import { isOver, type Member } from './model.ts'
+import { isOver, type Family, type Member } from './model.ts'
 import { keepNewest } from './newest.ts'
 import { Params } from './params.ts'
 import { jsonOf, sumOf } from './payload.ts'
@@ -29,7 +29,9 @@ import { RowStream, type TakeRows } from './row-stream.ts'
 import { RunMetadata } from './run-metadata.ts'
 import { SavedSteps } from './saved-steps.ts'
 import { familiesOf, sealsAll, sealsDue } from './seal.ts'
+import { Summaries } from './summaries.ts'
 import { Systems } from './system-metrics.ts'
+import { Timeline } from './timeline.ts'
 import type {
   Batch, BeatFacts, EndedBody, Entry, EventView, InstanceBooks, MemberView, NoteDraft, Notes,
   SealBody, StateOptions,
@@ -94,7 +96,11 @@ export class State {
   readonly savedSteps = new SavedSteps()
   private readonly options: StateOptions
   private readonly catalogue = new Metrics()
+  readonly timeline = new Timeline()
+  readonly summaries = new Summaries(this.catalogue)
   private readonly merge: Merge
+  /** Of the entry that is being applied. */
+  private at = 0
   private readonly collapsed = new Params()
   private readonly wellbeing = new Health()
   private readonly poolRanks = new PoolRanks(this.roster.roles)
@@ -106,13 +112,14 @@ export class State {
   /** `rows` takes the rows as they close; without it none are looked at. */
   constructor(options: StateOptions, rows?: TakeRows) {
     this.options = options
-    this.merge = new Merge(this.roster, options.values)
-    this.stream = rows === undefined ? null : new RowStream(this.merge, rows)
+    this.merge = new Merge(this.roster, this.timeline, this.summaries, options.values)
+    this.stream = rows === undefined ? null : new RowStream(this.merge, this.timeline, rows)
   }
 
   /** In order of pos, once durable. `decoded` spares the work when the caller has read the blob anyway. */
   apply(entry: Entry, decoded?: Batch): void {
-    this.pos = entry.pos
+    this.pos = this.summaries.pos = entry.pos
+    this.at = entry.at
     if (entry.type === 'batch') return this.batch(entry, decoded)
     try {
       this.note(entry)
@@ -128,7 +135,9 @@ export class State {
     switch (entry.kind as keyof Notes) {
       case 'joined': return this.joined(body, entry.at)
       case 'conflict': return this.conflict(body)
-      case 'heir': return this.heir(body, entry.at)
+      case 'heir': return this.heir(body)
+      case 'launch': return this.launch(body)
+      case 'summary': return this.summaries.apply(body, this.roster.list)
       case 'skip': return this.skip(body)
       case 'ended': return this.ended(body)
       case 'seal': return this.seal(body, entry.at)
@@ -166,7 +175,7 @@ export class State {
       return []
     }
     const { ledgerBefore = null, offset = 0, ...more } = known
-    const body = { origin, first, ledgerBefore, offset, ...more, ...this.poolRanks.assign(origin) }
+    const body = { origin, first, ledgerBefore, offset, ...more, ...this.poolRanks.assign(origin), launches: true as const }
     return [{ type: 'note', at: now, kind: 'joined', body }]
   }
 
@@ -183,7 +192,9 @@ export class State {
     const { options, woke, roster: members, catalogue: metrics } = this
     const openBytes = this.openRowsBytes()
     const verdicts = members.verdicts(now, woke, false)
-    const seals = sealsDue({ members, metrics, options, openBytes, now, woke })
+    const { launches } = this.timeline
+    if (verdicts.length === 0) verdicts.push(...launches.verdicts(now, woke, false))
+    const seals = sealsDue({ members, launches, metrics, options, openBytes, now, woke })
     const { amended, amendedAt } = this.merge
     const due = amended >= AMEND_ROWS_MAX || now - Math.max(amendedAt, woke) >= AMEND_AFTER_MS
     return [...verdicts, ...seals, ...due ? this.amends(now) : []]
@@ -195,6 +206,7 @@ export class State {
    */
   drain(now: number): NoteDraft[] {
     const verdicts = this.roster.verdicts(now, now, true)
+    if (verdicts.length === 0) verdicts.push(...this.timeline.launches.verdicts(now, now, true))
     return verdicts.length > 0 ? verdicts : [...sealsAll(this.catalogue, now), ...this.amends(now)]
   }
 
@@ -228,7 +240,8 @@ export class State {
 
   /** The newest row of each metric, in order of first appearance. */
   metrics(limit: number): MetricStatus[] {
-    return this.catalogue.list.slice(0, limit).map((metric) => metricView(metric, this.merge, this.catalogue))
+    return this.catalogue.list.slice(0, limit)
+      .map((metric) => metricView(metric, this.merge, this.catalogue, this.roster.roles.get(metric.role)!))
       .filter((view) => view !== null)
   }
 
@@ -265,9 +278,9 @@ export class State {
   }
 
   /** For lib/query: what points and rows are named and ordered by. */
-  inside(): { members: Members; metrics: Metrics; systems: Metrics; stream: RowStream | null } {
-    const { roster: members, catalogue: metrics, systems, stream } = this
-    return { members, metrics, systems: systems.metrics, stream }
+  inside(): { members: Members; metrics: Metrics; systems: Metrics; stream: RowStream | null; timeline: Timeline } {
+    const { roster: members, catalogue: metrics, systems, stream, timeline } = this
+    return { members, metrics, systems: systems.metrics, stream, timeline }
   }
 
   private joined(body: Notes['joined'], at: number): void {
@@ -276,6 +289,7 @@ export class State {
     if (this.roster.isMain(body.origin)) this.eventLog.joined(body.origin.role, at)
     if (member !== null) this.present.joined(body.origin.role, member.index)
     if (member !== null) for (const layout of body.layouts ?? []) this.layout(member, 0, { ...layout })
+    if (member?.rank) this.release(this.timeline.launches.join(member, body.launches !== true))
   }
 
   private runEnded({ endedAt }: Notes['session'], at: number): void {
@@ -290,17 +304,41 @@ export class State {
     member.holder = holder
     for (const { points } of member.held) member.rejected += points
     member.held = []
+    this.timeline.launches.retry(member)
   }
 
-  private heir({ instance }: Notes['heir'], at: number): void {
+  private heir({ instance }: Notes['heir']): void {
     const member = this.roster.get(instance)
     if (member === undefined || member.state !== 'suspect') return
     member.state = member.ended === null ? 'live' : 'ended'
     renewCurrent(member.rank!)
+    this.release(member.launch === null ? this.timeline.launches.retry(member) : [member])
+  }
+
+  private launch({ instance, peer }: Notes['launch']): void {
+    const member = this.roster.get(instance)
+    if (member !== undefined) this.release(this.timeline.launches.decided(member, this.roster.get(peer ?? '')))
+  }
+
+  /** Merges the held batches of processes that now have a launch. */
+  private release(members: readonly Member[]): void {
+    for (const member of members.filter(isAccepted)) {
+      const { held, launch } = member
+      if (launch!.members[0] === member) this.timeline.renew(launch!.role, this.catalogue, this.rewound)
+      member.held = []
+      if (held.length > 0) this.savedSteps.invalidate()
+      for (const { data, from } of held) this.take(member, this.options.decode(data), from, this.at)
+      if (member.ended !== null) this.timeline.ended(member, this.catalogue, this.rewound)
+    }
+  }
+
+  private readonly rewound = (family: Family, step: number): void => {
+    if (family.sealed.top < step) return
     this.savedSteps.invalidate()
-    const { held } = member
-    member.held = []
-    for (const { data, from } of held) this.take(member, this.options.decode(data), from, at)
+    this.summaries.rewound(family, step)
+    this.stream?.rewound(family, step)
+    this.merge.amended++
+    this.merge.amendedAt = Math.min(this.merge.amendedAt, this.at)
   }
 
   private batch(entry: Extract<Entry, { type: 'batch' }>, decoded?: Batch): void {
@@ -323,14 +361,18 @@ export class State {
     noteLast(member, batch)
     if (member.rank !== null) this.savedSteps.logged(member, entry.pos, batch)
     if (member.origin.role === 'agent') this.systems.take(member, batch)
-    else if (member.state === 'suspect') member.held.push({ data: entry.data, from, points })
     else if (member.state === 'rank-conflict' || member.rank === null) member.rejected += points
-    else this.take(member, batch, from, entry.at)
+    else if (member.state === 'suspect' || member.launch === null) {
+      member.held.push({ data: entry.data, from, points })
+      this.release(this.timeline.launches.retry(member))
+    } else this.take(member, batch, from, entry.at)
   }
 
   /** Of an accepted member. */
   private take(member: Member, batch: Batch, from: number, at: number): void {
-    this.merge.take(member, batch, from, at)
+    const groups = shapedGroups(member, batch, from)
+    this.timeline.take(member, batch, groups, from, this.catalogue, this.rewound)
+    this.merge.take(member, batch, groups, from, at)
     if (this.options.values !== false) this.wellbeing.take(member, batch, from)
   }
 
@@ -402,6 +444,7 @@ export class State {
     member.ended = body
     if (member.state === 'live') member.state = 'ended'
     if (member.rank !== null) renewCurrent(member.rank)
+    this.timeline.ended(member, this.catalogue, this.rewound)
   }
 
   private amends(now: number): NoteDraft[] {
@@ -424,10 +467,13 @@ export class State {
       const claimed = steps.reduce((sum, [, , each]) => sum + each, 0)
       if (!(claimed <= SEAL_STEPS_MAX)) throw new Error('it seals too many steps')
       for (const family of families) {
-        keepNewest(family, top, this.merge.rows(family, top))
+        // After a rewind, the highest row may have no values left.
+        const isTopVoid = family.cuts !== null && this.merge.holders(family, top).length === 0
+        keepNewest(family, top, this.merge)
         const wanted = withBest(this.catalogue, family)
         for (const [start, stride, count] of steps) {
           for (let i = 0; i < count; i++) {
+            if (isTopVoid) keepNewest(family, start + stride * i, this.merge)
             if (wanted.length > 0) keepBest(wanted, start + stride * i, this.catalogue, this.merge)
             this.stream?.seal(family, start + stride * i, at)
             this.merge.seal(family, start + stride * i)
@@ -441,6 +487,8 @@ export class State {
 function noteLast(member: Member, batch: Batch): void {
   let last = 0
   for (const { count, seqs, steps, times } of batch.groups) {
+    member.firstLoggedAt = Math.min(member.firstLoggedAt, times[0]!)
+    member.loggedAt = Math.max(member.loggedAt, times[count - 1]!)
     if (seqs[count - 1]! < last) continue
     last = seqs[count - 1]!
     member.lastStep = steps[count - 1]!

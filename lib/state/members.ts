@@ -211,7 +211,7 @@ export const attemptOf = (member: Member): number => (member.seat?.lives.indexOf
 export const isChild = ({ origin }: Member): boolean => origin.shared === true
 
 /** One of them started the other. */
-const areKin = (a: Member, b: Member): boolean =>
+export const areKin = (a: Member, b: Member): boolean =>
   a.origin.parent === b.instance || b.origin.parent === a.instance
 
 /** Its points are in the rows. */
@@ -273,7 +273,7 @@ function keepsOrder(clock: Clock, offset: number): boolean {
 }
 
 /** How far (ms) two times of these two may be from the order in which they are told. */
-function blurOf({ clock: a }: Member, { clock: b }: Member): number {
+export function blurOf({ clock: a }: Member, { clock: b }: Member): number {
   if (a === b) return 0
   // Nobody has compared the clocks of two heads.
   return a.host === b.host ? a.blur + b.blur : CLOCK_UNKNOWN_MS
@@ -300,21 +300,21 @@ function overlap(a: Member, b: Member): boolean {
 }
 
 /** Time of the last thing it did, in the aggregator's clock. */
-function lastSign({ started, origin: { startedAt }, lastTime }: Member): number {
+export function lastSign({ started, origin: { startedAt }, lastTime }: Member): number {
   return Math.max(lastTime ?? startedAt, startedAt) + (started - startedAt)
 }
 
-const lastBeat = ({ soft }: Member): number => (soft?.alive === true ? soft.sentAt : -Infinity)
+export const lastBeat = ({ soft }: Member): number => (soft?.alive === true ? soft.sentAt : -Infinity)
 
 /** The older of the two is over; or the other, where clocks do not tell which is the older. */
 function gaveWay(suspect: Member, other: Member, since: number, now: number): boolean {
   const [first, second] = inOrder(suspect, other)
-  if (isOver(first, since, now)) return true
-  return second.started - first.started < blurOf(first, second) && isOver(second, since, now)
+  if (hasLeft(first, since, now)) return true
+  return second.started - first.started < blurOf(first, second) && hasLeft(second, since, now)
 }
 
 /** Ended, seen dead, or not heard of for long: a silent node must not hold up its successor. */
-function isOver(member: Member, since: number, now: number): boolean {
+export function hasLeft(member: Member, since: number, now: number): boolean {
   if (member.ended !== null || member.soft?.alive === false) return true
   return now - Math.max(member.soft?.at ?? -Infinity, since) >= HEIR_AFTER_MS
 }
@@ -329,5 +329,6 @@ function newMember(
     end: null, layouts: new Map(), tracks: new Map(), held: [], lastStep: null, lastTime: null,
     textLines: 0, badWeights: 0, pace: null, admitted: 0, duplicates: 0, lostInBand: 0, lostSkipped: 0,
     skips: 0, refused: 0, delivered: 0, superseded: 0, rejected: 0, holes: [], soft: null,
+    launch: null, turns: [], stretches: new Map(), highest: -1, firstLoggedAt: Infinity, loggedAt: -Infinity,
   }
 }

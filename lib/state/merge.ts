@@ -12,13 +12,15 @@ import { Kind } from '../record/index.ts'
 import { Blocks, openFamilies, slotsOf, widthOf } from './blocks.ts'
 import { isChild, type Members } from './members.ts'
 import {
-  HOLDER, isOlder, SEQ, SLOT_HEAD, WEIGHT, type Block, type Family, type Member, type Metric, type Newest,
-  type Shape, type Track,
+  HOLDER, isOlder, SEQ, SLOT_HEAD, WEIGHT, type Block, type Family, type Launch, type Member, type Metric,
+  type Newest, type Shape, type Track,
 } from './model.ts'
-import { amendNewest } from './newest.ts'
+import type { ShapedGroup } from './passes.ts'
 import { jsonOf } from './payload.ts'
 import { goodWeight, newSample, reserve, type Sample } from './reduce.ts'
 import { StepSet } from './steps.ts'
+import type { Summaries } from './summaries.ts'
+import type { Timeline } from './timeline.ts'
 import type { Batch } from './types.ts'
 
 type Group = Batch['groups'][number]
@@ -35,6 +37,8 @@ export class Merge {
   amendedAt = Infinity
   onAmended: ((family: Family, step: number, member: Member) => void) | null = null
   private readonly members: Members
+  private readonly timeline: Timeline
+  private readonly summaries: Summaries
   private readonly values: boolean
   private sample: Sample = newSample(64)
   /** What `pick` found: per rank in rank order its winner, the block and the place of its slot. */
@@ -44,22 +48,20 @@ export class Merge {
   private readonly places: number[] = []
 
   /** `values`: false where only members and closed rows are asked for. */
-  constructor(members: Members, values = true) {
+  constructor(members: Members, timeline: Timeline, summaries: Summaries, values = true) {
+    this.timeline = timeline
+    this.summaries = summaries
     this.members = members
     this.values = values
   }
 
   /** Records with a seq ≥ `from`; `at` is the aggregator's time. */
-  take(member: Member, batch: Batch, from: number, at: number): void {
+  take(member: Member, batch: Batch, groups: readonly ShapedGroup[], from: number, at: number): void {
     const rewinds = rewindsOf(batch)
     for (const { step } of rewinds) {
       for (const track of member.tracks.values()) track.progress = Math.min(track.progress, step - 1)
     }
-    for (const group of batch.groups) {
-      const shape = shapeOf(member, batch, group)
-      if (shape === null) member.rejected += pointsFrom(group, from)
-      else this.takeGroup(member, shape, group, from, at, rewinds)
-    }
+    for (const [shape, group] of groups) this.takeGroup(member, shape, group, from, at, rewinds)
   }
 
   private takeGroup(
@@ -117,14 +119,14 @@ export class Merge {
       if (!family.sealed.has(step)) continue
       const count = family.metrics.length
       points += count
-      if (isReplaced(member, family, step)) {
+      if (isReplaced(member, family, step) || this.timeline.isSuperseded(family, step, member, group.seqs[i]!)) {
         member.superseded += count
       } else {
         member.delivered += count
         family.amended.add(step)
         for (const metric of this.values ? family.metrics : []) {
           const value = group.values[i + group.count * shape.column.get(metric)!]!
-          amendNewest(metric, step, member.rank!.rank, value, weight)
+          this.summaries.amended(metric, step, member, value, weight)
         }
         this.amended++
         this.amendedAt = Math.min(this.amendedAt, at)
@@ -160,7 +162,11 @@ export class Merge {
     // What only a child logs is waited for as far as that child tells.
     const isOfChild = isChild(member) && rank.current?.tracks.has(shape) !== true
     if (rank.current === member || isOfChild) shape.tracks[slot] = track
-    for (const family of shape.families) family.firstAt = Math.min(family.firstAt, at)
+    for (const family of shape.families) {
+      const isFirst = family.shapes.every(({ launches }) =>
+        (launches.get(member.launch!)?.ranks.size ?? 0) <= 1) && family.firstAt < member.launch!.joinedAt
+      family.firstAt = isFirst ? at : Math.min(family.firstAt, at)
+    }
     return track
   }
 
@@ -194,6 +200,12 @@ export class Merge {
   holders(family: Family, step: number): number[] {
     this.pick(family, step, 0)
     return this.winners.slice(0, this.picked).map(({ index }) => index)
+  }
+
+  /** The launch of the open row that was read last; null if only pool processes have a value in it. */
+  pickedLaunch(): Launch | null {
+    for (let i = 0; i < this.picked; i++) if (!this.winners[i]!.rank!.isPool) return this.winners[i]!.launch
+    return null
   }
 
   column(metric: Metric, step: number): Sample {
@@ -255,6 +267,26 @@ export class Merge {
     }
     if (more) this.pickBest(family, step, points)
     else if (only !== null) this.pickOnly(only)
+    if (this.timeline.hasChoices(family)) this.keepCounted(family, step, points)
+  }
+
+  /** Drops what a later launch or a rewind has superseded. */
+  private keepCounted(family: Family, step: number, points: number): void {
+    const all = this.winners.slice(0, this.picked).map((member, i) => {
+      const found = { member, block: this.where[i]!, place: this.places[i]! }
+      return { ...found, seq: seqAt(found) }
+    })
+    const counted = new Set(this.timeline.select(family, step, all))
+    this.picked = 0
+    for (const found of all) {
+      if (!counted.has(found)) {
+        found.member.superseded += points
+        continue
+      }
+      this.winners[this.picked] = found.member
+      this.where[this.picked] = found.block
+      this.places[this.picked++] = found.place
+    }
   }
 
   private pickOnly(block: Block): void {
@@ -325,6 +357,17 @@ function isReplaced(member: Member, family: Family, step: number): boolean {
     }
   }
   return false
+}
+
+/** The groups of a batch that can be named; the points of the others are booked as rejected. */
+export function shapedGroups(member: Member, batch: Batch, from: number): ShapedGroup[] {
+  const groups: ShapedGroup[] = []
+  for (const group of batch.groups) {
+    const shape = shapeOf(member, batch, group)
+    if (shape === null) member.rejected += pointsFrom(group, from)
+    else if (group.count > 0) groups.push([shape, group])
+  }
+  return groups
 }
 
 /** null: the definition of the layout is in a hole, so nobody can say what these points are. */

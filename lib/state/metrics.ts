@@ -51,7 +51,7 @@ export class Metrics {
     if (fresh.metrics.length > 0) this.families.add(fresh)
     const shape: Shape = {
       metrics, column: new Map(metrics.map((metric, column) => [metric, column])), families: [],
-      sealedTop: -1, ranks: [], tracks: [], ordered: null, blocks: new BlockTable(),
+      sealedTop: -1, ranks: [], tracks: [], ordered: null, blocks: new BlockTable(), launches: new Map(),
     }
     const touched = new Map<Family, Metric[]>()
     for (const metric of shape.column.keys()) {
@@ -80,6 +80,7 @@ export class Metrics {
     }
     cut.amended = family.amended.copy()
     cut.firstAt = family.firstAt
+    cut.cuts = family.cuts
     this.families.add(cut)
     return cut
   }
@@ -127,7 +128,7 @@ export class Metrics {
     const id = this.list.length
     const metric: Metric = {
       id, name, role: family.role, family, newest: null, shown: id < shownMax, reduce: null,
-      how: undefined, best: null,
+      how: undefined, best: null, isBestKnown: true,
     }
     family.metrics.push(metric)
     this.list.push(metric)
@@ -138,7 +139,9 @@ export class Metrics {
 }
 
 function newFamily(role: string): Family {
-  return { role, metrics: [], shapes: [], sealed: new StepSet(), amended: new StepSet(), firstAt: Infinity }
+  return {
+    role, metrics: [], shapes: [], sealed: new StepSet(), amended: new StepSet(), firstAt: Infinity, cuts: null,
+  }
 }
 
 function join(family: Family, shape: Shape): void {

@@ -11,8 +11,10 @@
 import type { Best, Origin, Reduce } from '../record/index.ts'
 import type { BlockTable, Linked } from './block-table.ts'
 import type { Pace } from './pace.ts'
+import type { Presence, Stretch, Turn } from './passes.ts'
 import type { Sample } from './reduce.ts'
 import type { StepSet } from './steps.ts'
+import type { Cuts } from './timeline.ts'
 import type { EndedBody, MemberState } from './types.ts'
 
 export interface Metric {
@@ -32,11 +34,15 @@ export interface Metric {
   how: Best | null | undefined
   /** Of the closed rows. */
   best: { step: number; value: number } | null
+  /** False from a change of a closed row until `best` is recomputed (summaries.ts). */
+  isBestKnown: boolean
 }
 
 /** One value per rank, ascending by rank; `n` entries are valid. */
 export interface Newest extends Pick<Sample, 'n' | 'ranks' | 'values' | 'weights'> {
   step: number
+  /** Null: only pool processes have a value in it. */
+  launch: Launch | null
 }
 
 export interface Family {
@@ -47,8 +53,10 @@ export interface Family {
   sealed: StepSet
   /** Sealed rows that a late point changed. */
   amended: StepSet
-  /** Aggregator time of the metric's first value in the run. */
+  /** Aggregator time of the metric's first value in the launch that began to log it last. */
   firstAt: number
+  /** Null until its role calls `resume()`. */
+  cuts: Cuts | null
 }
 
 export interface Shape {
@@ -64,6 +72,7 @@ export interface Shape {
   /** Slots in rank order; null: a rank came since. */
   ordered: Int32Array | null
   blocks: BlockTable<Block>
+  launches: Map<Launch, Presence>
 }
 
 /** One instance logging one shape. */
@@ -109,6 +118,21 @@ export interface Role {
   nextPoolRank: number
   /** 0: the job that created the run started it. Else 1 + how often the run had ended when it first joined. */
   generation: number
+}
+
+/** One start of the ranks of a role (launches.ts). */
+export interface Launch {
+  role: string
+  /** `pool`: all pool processes of the role. `legacy`: all processes that an earlier version admitted. */
+  kind: 'ranks' | 'pool' | 'legacy'
+  worldSize: number
+  /** Of its first process, by the aggregator's clock. */
+  started: number
+  joinedAt: number
+  /** Its place among the launches of its role by start, from 0. */
+  order: number
+  members: Member[]
+  ranks: Set<Rank>
 }
 
 export interface Rank {
@@ -161,7 +185,16 @@ export interface Member {
   end: Record<string, unknown> | null
   layouts: Map<number, Layout>
   tracks: Map<Shape, Track>
-  /** Batches of a suspect: durable, acknowledged, merged when its verdict is known. */
+  /** Null: it is no worker, or its launch is not known yet. */
+  launch: Launch | null
+  /** Where it went back to an earlier step (passes.ts), and what it has logged since. */
+  turns: Turn[]
+  stretches: Map<Shape, Stretch>
+  highest: number
+  /** Times of its first and last values, by its own clock. */
+  firstLoggedAt: number
+  loggedAt: number
+  /** Batches that are durable and acknowledged, and merge when its verdict and its launch are known. */
   held: Held[]
   lastStep: number | null
   lastTime: number | null

@@ -6,21 +6,25 @@
  * now.
  * Invariant: only metrics that status has room for keep theirs, so memory is bounded by ranks alone.
  */
-import type { Family, Metric, Newest } from './model.ts'
+import type { Merge } from './merge.ts'
+import type { Family, Launch, Member, Metric, Newest } from './model.ts'
 import type { Sample } from './reduce.ts'
 
-/** Before a row closes. `rows` are read only where it is the one to show. */
-export function keepNewest(family: Family, step: number, rows: Iterable<[Metric, Sample]>): void {
+/** Before a row closes. Its values are read only if it is the one to show. */
+export function keepNewest(family: Family, step: number, merge: Merge): void {
   const isNewest = (metric: Metric): boolean => metric.shown && (metric.newest?.step ?? -1) < step
   if (family.sealed.has(step) || !family.metrics.some(isNewest)) return
-  for (const [metric, sample] of rows) if (isNewest(metric)) keep(metric, step, sample)
+  for (const [metric, sample] of merge.rows(family, step)) {
+    if (isNewest(metric)) keep(metric, step, sample, merge.pickedLaunch())
+  }
 }
 
-function keep(metric: Metric, step: number, { n, ranks, values, weights }: Sample): void {
+function keep(metric: Metric, step: number, { n, ranks, values, weights }: Sample, launch: Launch | null): void {
   if (n === 0) return
   const newest = withRoom(metric.newest, n)
   newest.step = step
   newest.n = n
+  newest.launch = launch
   for (let i = 0; i < n; i++) {
     newest.ranks[i] = ranks[i]!
     newest.values[i] = values[i]!
@@ -30,7 +34,8 @@ function keep(metric: Metric, step: number, { n, ranks, values, weights }: Sampl
 }
 
 /** A value that replaces what its rank had in a sealed row, or is the first of its rank there. */
-export function amendNewest(metric: Metric, step: number, rank: number, value: number, weight: number): void {
+export function amendNewest(metric: Metric, step: number, member: Member, value: number, weight: number): void {
+  const { rank, isPool } = member.rank!
   if (!metric.shown || step < (metric.newest?.step ?? -1)) return
   const same = metric.newest?.step === step
   const known = same ? metric.newest!.n : 0
@@ -38,6 +43,7 @@ export function amendNewest(metric: Metric, step: number, rank: number, value: n
   metric.newest = newest
   newest.step = step
   newest.n = known
+  newest.launch = !isPool ? member.launch : same ? newest.launch : null
   const { ranks, values, weights } = newest
   let at = known
   while (at > 0 && ranks[at - 1]! >= rank) at--
@@ -60,6 +66,6 @@ function withRoom(newest: Newest | null, size: number): Newest {
   }
   return {
     step: newest?.step ?? -1, n: newest?.n ?? 0, ranks: column(newest?.ranks), values: column(newest?.values),
-    weights: column(newest?.weights),
+    weights: column(newest?.weights), launch: newest?.launch ?? null,
   }
 }

@@ -8,9 +8,11 @@
  * that is delivered (in the books of `local`) is in exactly one row of the stream, or waits in `changed`.
  * It keeps no rows: whoever wants them builds them while he is told.
  */
+import { groupBy } from '../base/group-by.ts'
 import { STREAM_ROWS } from './limits.ts'
 import type { Merge } from './merge.ts'
 import type { Family, Member, Metric } from './model.ts'
+import type { Timeline } from './timeline.ts'
 import type { Entry, SealBody } from './types.ts'
 
 export interface Group {
@@ -23,7 +25,11 @@ export interface Group {
   /** They were closed before; their values are in the ledger only. */
   amends: boolean
   at: number
+  /** No rows and no numbers: the rows of these metrics after `step` are void, unless they come again. */
+  isRewind?: true
 }
+
+export type Unsent = Pick<Group, 'metrics' | 'step' | 'of' | 'isRewind'>
 
 /** Called before the rows lose their values: `merge` has them, if the rows are no amendments. */
 export type TakeRows = (group: Group, merge: Merge) => void
@@ -35,9 +41,15 @@ export class RowStream {
   private readonly take: TakeRows
   /** Late points by the metrics that they came for: step to members. */
   private readonly changed = new Map<readonly Metric[], Map<number, number[]>>()
+  /** The lowest step to which each metric was rewound since the last `amend` note. */
+  private readonly rewinds = new Map<Metric, number>()
+  private readonly timeline: Timeline
   private of: readonly number[] = []
+  /** How often closed rows were rewound. */
+  rewindCount = 0
 
-  constructor(merge: Merge, take: TakeRows) {
+  constructor(merge: Merge, timeline: Timeline, take: TakeRows) {
+    this.timeline = timeline
     this.merge = merge
     this.take = take
     merge.onAmended = (family, step, member) => this.late(family, step, member)
@@ -51,12 +63,44 @@ export class RowStream {
   }
 
   amend(at: number): void {
-    for (const { metrics, step, of } of this.unsent()) this.give({ metrics, step, of, amends: true, at })
+    for (const group of this.unsent()) this.give({ ...group, amends: true, at })
     this.changed.clear()
+    this.rewinds.clear()
+  }
+
+  rewound({ metrics }: Family, step: number): void {
+    this.rewindCount++
+    for (const metric of metrics) this.rewinds.set(metric, Math.min(step, this.rewinds.get(metric) ?? step))
   }
 
   /** What no `amend` note has sent off yet, in the order in which one will. */
-  *unsent(): Iterable<Pick<Group, 'metrics' | 'step' | 'of'>> {
+  *unsent(): Iterable<Unsent> {
+    const rewound = groupBy(this.rewinds.keys(), ({ family }) => family)
+    const tails = new Map([...rewound].map(([family, metrics]) => {
+      const step = metrics.reduce((lowest, metric) => Math.min(lowest, this.rewinds.get(metric)!), Infinity)
+      return [family, { step, survives: this.timeline.survivors(family, step), late: new Map<number, number[]>() }]
+    }))
+    for (const group of this.lateGroups()) {
+      const { step, of } = group
+      const parts = groupBy(tails.size === 0 ? [] : group.metrics, ({ family }) => family)
+      if (![...parts.keys()].some((family) => tails.has(family))) yield group
+      else for (const [family, metrics] of parts) {
+        const tail = tails.get(family)
+        // A row that has vanished still goes out, before its rewind: its points are booked as delivered.
+        if (tail === undefined || step < tail.step || !tail.survives(step)) {
+          yield { metrics: metrics.length === family.metrics.length ? family.metrics : metrics, step, of }
+        } else tail.late.set(step, [...tail.late.get(step) ?? [], ...of])
+      }
+    }
+    for (const [{ metrics }, { step }] of tails) yield { metrics, step, of: [], isRewind: true }
+    for (const [{ metrics, sealed, amended }, { step: from, survives, late }] of tails) {
+      for (const step of sealed.from(amended.has(from) ? from : from + 1)) {
+        if (survives(step)) yield { metrics, step, of: late.get(step) ?? [] }
+      }
+    }
+  }
+
+  private *lateGroups(): Iterable<Unsent> {
     const families = [...this.changed].sort(([a], [b]) => a[0]!.id - b[0]!.id || a.length - b.length)
     for (const [metrics, steps] of families) {
       for (const [step, of] of [...steps].sort(([a], [b]) => a - b)) yield { metrics, step, of }
@@ -73,7 +117,7 @@ export class RowStream {
 
   private give(group: Omit<Group, 'first'>): void {
     this.take({ first: this.next, ...group }, this.merge)
-    this.next += group.metrics.length
+    if (group.isRewind !== true) this.next += group.metrics.length
   }
 
   /** Mostly all ranks are in all rows: one list for all of them. */

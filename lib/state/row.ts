@@ -3,18 +3,17 @@ import { jsonNumber, type Reduce } from '../record/index.ts'
 import type { Row } from '../record/row.ts'
 import type { Metric } from './model.ts'
 import { quantiles, reduce, viewOf, type Sample, type Stats } from './reduce.ts'
-import { expectedOf } from './views.ts'
 
 /** Of a sample with one value per rank, in rank order. */
 export function rowOf(
-  metric: Metric, step: number, sample: Sample, view: Reduce, marks: Pick<Row, 'sealed' | 'amended'>,
+  metric: Metric, step: number, sample: Sample, view: Reduce,
+  marks: Pick<Row, 'expected' | 'sealed' | 'amended'>,
 ): Row {
   const stats = reduce(sample)
   const value = viewOf(stats, view)
-  const { family, name } = metric
   return {
-    metric: name, step, value: value === null ? null : jsonNumber(value), count: stats.count,
-    expected: expectedOf(family), ...figures(stats, sample), nan: stats.nan, inf: stats.inf,
+    metric: metric.name, step, value: value === null ? null : jsonNumber(value), count: stats.count,
+    expected: marks.expected, ...figures(stats, sample), nan: stats.nan, inf: stats.inf,
     sealed: marks.sealed, amended: marks.amended, role: metric.role,
   }
 }

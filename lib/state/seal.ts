@@ -9,9 +9,10 @@
  */
 import { SEAL_BACKLOG_MS } from '../base/limits.ts'
 import { forOpenBlocks, openFamilies } from './blocks.ts'
+import { precedes, type Launches } from './launches.ts'
 import type { Members } from './members.ts'
 import type { Metrics } from './metrics.ts'
-import type { Block, Family, Metric, Rank, Role } from './model.ts'
+import type { Block, Family, Launch, Metric, Rank, Role } from './model.ts'
 import { worldSizeOf } from './roles.ts'
 import { StepSet, type Run } from './steps.ts'
 import type { NoteDraft, SealBody, SealedBy, StateOptions } from './types.ts'
@@ -20,6 +21,7 @@ type Chosen = Map<SealedBy, Map<Family, StepSet>>
 
 export interface SealFacts {
   members: Members
+  launches: Launches
   metrics: Metrics
   options: StateOptions
   openBytes: number
@@ -48,14 +50,18 @@ export function sealsDue(facts: SealFacts): NoteDraft[] {
 }
 
 /** How many ranks of a role are live, and whether its rows still wait for some to join. */
-function attendanceOf(role: Role, { options, now, woke }: SealFacts): { live: number; joining: boolean } {
+function attendanceOf(role: Role, facts: SealFacts): { live: number; joining: boolean } {
+  const { options, now, woke } = facts
   const worldSize = worldSizeOf(role)
+  const launches = facts.launches.of(role)
+  const restart = launches.length > 1 ? launches.at(-1)! : null
   let [live, joined] = [0, 0]
-  for (const { rank, current, isPool } of role.ranks.values()) {
-    if (current !== null) live++
-    if (!isPool && rank < worldSize) joined++
+  for (const one of role.ranks.values()) {
+    const { rank, current, isPool } = one
+    if (current !== null && !(current.launch && restart && precedes(current.launch, restart))) live++
+    if (!isPool && rank < worldSize && restart?.ranks.has(one) !== false) joined++
   }
-  const joinBy = Math.max(role.firstJoinAt, woke) + options.joinTimeoutMs
+  const joinBy = Math.max(restart?.joinedAt ?? role.firstJoinAt, woke) + options.joinTimeoutMs
   return { live, joining: joined < worldSize && now < joinBy }
 }
 
@@ -79,10 +85,11 @@ interface Standing {
 
 function standingOf(family: Family): Standing {
   const standing: Standing = { live: 0, progress: Infinity, backlogged: Infinity }
+  const isAwaited = awaitedBy(family)
   if (family.shapes.length === 1) {
     const { ranks, tracks } = family.shapes[0]!
     for (let slot = 0; slot < ranks.length; slot++) {
-      count(standing, ranks[slot]!, tracks[slot]?.progress ?? -1)
+      if (isAwaited(ranks[slot]!)) count(standing, ranks[slot]!, tracks[slot]?.progress ?? -1)
     }
     return standing
   }
@@ -93,8 +100,23 @@ function standingOf(family: Family): Standing {
       reached.set(rank, Math.max(reached.get(rank) ?? -1, tracks[slot]?.progress ?? -1))
     }
   }
-  for (const [rank, progress] of reached) count(standing, rank, progress)
+  for (const [rank, progress] of reached) if (isAwaited(rank)) count(standing, rank, progress)
   return standing
+}
+
+/** Rows wait only for the ranks that log the family in the latest launch that logs it. */
+function awaitedBy({ shapes }: Family): (rank: Rank) => boolean {
+  let latest: Launch | null = null
+  for (const { launches } of shapes) {
+    for (const launch of launches.keys()) {
+      if (launch.kind !== 'pool' && (latest === null || precedes(latest, launch))) latest = launch
+    }
+  }
+  return (rank) => {
+    const launch = rank.current?.launch ?? null
+    return launch === null || rank.isPool
+      || (launch === latest && shapes.some(({ launches }) => launches.get(launch)?.ranks.has(rank)))
+  }
 }
 
 function count(standing: Standing, rank: Rank, progress: number): void {

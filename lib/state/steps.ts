@@ -56,6 +56,13 @@ export class StepSet {
     return list
   }
 
+  /** Ascending, from `lowest` on. */
+  *from(lowest: number): Iterable<number> {
+    for (const [start, stride, count] of this.toRuns()) {
+      for (let i = Math.max(0, Math.ceil((lowest - start) / stride)); i < count; i++) yield start + stride * i
+    }
+  }
+
   copy(): StepSet {
     const other = new StepSet()
     this.settle()

@@ -8,6 +8,7 @@ import type { Row } from '../record/row.ts'
 import type { RunEvent } from '../record/run-event.ts'
 import type { Batch } from '../wire/index.ts'
 import type { OutboxNote } from './delivered.ts'
+import type { SummaryBody } from './summaries.ts'
 
 export type { Batch, Entry, Row }
 
@@ -46,6 +47,10 @@ export interface Notes {
   conflict: { instance: InstanceId; holder: InstanceId }
   /** This instance follows `after`, which had not ended when it joined: its held points may merge. */
   heir: { instance: InstanceId; after: InstanceId }
+  /** This instance belongs to the launch of `peer`, or starts a new one. */
+  launch: { instance: InstanceId; peer: InstanceId | null }
+  /** Last and best rows, recomputed after closed rows changed. */
+  summary: SummaryBody
   skip: { instance: InstanceId; from: number; to: number; points: LostPoints; cause: string }
   ended: EndedBody
   seal: SealBody
@@ -75,6 +80,8 @@ export interface JoinedBody {
   blur?: number
   /** Assigned to a pool process. */
   rank?: number
+  /** Absent in ledgers of versions that knew no launches: there, values replace each other by rank only. */
+  launches?: true
   /** Defined below `first`. */
   layouts?: { id: number; names: string[] }[]
 }

@@ -3,10 +3,11 @@ import { jsonNumber, type Reduce } from '../record/index.ts'
 import type { MetricStatus } from '../record/run-status.ts'
 import { bestView } from './best.ts'
 import { forOpenBlocks } from './blocks.ts'
+import { ranksLogging } from './expected.ts'
 import { attemptOf } from './members.ts'
 import type { Merge } from './merge.ts'
 import type { Metrics } from './metrics.ts'
-import type { Family, Member, Metric } from './model.ts'
+import type { Family, Member, Metric, Role } from './model.ts'
 import { reduce, viewOf, type Sample } from './reduce.ts'
 import type { MemberView } from './types.ts'
 
@@ -33,25 +34,27 @@ function shownOf(step: number, sample: Sample, view: Reduce): Shown {
 }
 
 /** null while the metric is only defined, not logged. */
-export function metricView(metric: Metric, merge: Merge, metrics: Metrics): MetricStatus | null {
+export function metricView(metric: Metric, merge: Merge, metrics: Metrics, role: Role): MetricStatus | null {
   const { family, name } = metric
-  const step = newestOpen(family)
+  const step = newestOpen(family, merge)
   const { newest } = metric
   const sealed = newest !== null && newest.step > step
   if (!sealed && step < 0) return null
   const sample = sealed ? merge.sampleOf(newest) : merge.column(metric, step)
   const shown = shownOf(sealed ? newest.step : step, sample, metrics.viewOf(metric))
-  return { metric: name, role: metric.role, ...shown, expected: expectedOf(family), sealed, ...bestView(metric) }
+  const pooled = sample.ranks.subarray(0, sample.n).filter((rank) => role.ranks.get(rank)?.isPool).length
+  const expected = ranksLogging(family, sealed ? newest.launch : merge.pickedLaunch()) + pooled
+  return { metric: name, role: metric.role, ...shown, expected, sealed, ...bestView(metric) }
 }
 
-/** Ranks that ever logged the family. */
-export function expectedOf(family: Family): number {
-  const { shapes } = family
-  return shapes.length === 1 ? shapes[0]!.ranks.length : new Set(shapes.flatMap(({ ranks }) => ranks)).size
-}
-
-function newestOpen(family: Family): number {
+/** The highest open row that has a value; -1 if there is none. */
+function newestOpen(family: Family, merge: Merge): number {
+  const steps: number[] = []
   let top = -1
-  forOpenBlocks(family, ({ step }) => { top = Math.max(top, step) })
-  return top
+  forOpenBlocks(family, ({ step }) => {
+    top = Math.max(top, step)
+    if (family.cuts !== null) steps.push(step)
+  })
+  if (family.cuts === null) return top
+  return steps.sort((a, b) => b - a).find((step) => merge.holders(family, step).length > 0) ?? -1
 }

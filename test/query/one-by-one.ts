@@ -6,6 +6,7 @@
 import type { Ledger } from '../../lib/ledger/index.ts'
 import { newState } from '../../lib/query/reading.ts'
 import { jsonNumber } from '../../lib/record/index.ts'
+import { expectedOf } from '../../lib/state/expected.ts'
 import { attemptOf, isAccepted } from '../../lib/state/members.ts'
 import type { Member, Metric } from '../../lib/state/model.ts'
 import { newSample } from '../../lib/state/reduce.ts'
@@ -26,7 +27,7 @@ interface Told {
 export function oneByOne(ledger: Ledger): { rows: Row[]; points: Point[] } {
   const state = newState()
   for (const entry of ledger.entries()) state.apply(entry)
-  const { members, metrics } = state.inside()
+  const { timeline, members, metrics } = state.inside()
   const lives = members.seats().flatMap((seat) => seat.lives)
   const told = new Map<Metric, Told[]>()
   const acked = new Map<string, number>()
@@ -55,9 +56,9 @@ export function oneByOne(ledger: Ledger): { rows: Row[]; points: Point[] } {
     all.sort((a, b) => a.step - b.step || a.life - b.life || a.seq - b.seq)
     for (const step of new Set(all.map((one) => one.step))) {
       const here = all.filter((one) => one.step === step)
-      out.points.push(...here.map((one, i) => pointOf(metric, one, here.slice(i + 1))))
-      const won = [...new Map(here.filter(({ member }) => isAccepted(member))
-        .map((one) => [one.member.seat, one])).values()]
+      const counted = timeline.select(metric.family, step, here.filter(({ member }) => isAccepted(member)))
+      const won = [...new Map(counted.map((one) => [one.member.seat, one])).values()]
+      out.points.push(...here.map((one) => pointOf(metric, one, won.includes(one))))
       if (won.length === 0) continue
       const sample = { ...newSample(won.length), n: won.length }
       won.forEach(({ member, value, weight }, i) => {
@@ -66,20 +67,20 @@ export function oneByOne(ledger: Ledger): { rows: Row[]; points: Point[] } {
         sample.weights[i] = weight
       })
       const { sealed, amended } = metric.family
+      const expected = expectedOf(metric.family, won.map(({ member }) => member))
       out.rows.push(rowOf(metric, step, sample, metrics.viewOf(metric),
-        { sealed: sealed.has(step), amended: amended.has(step) }))
+        { expected, sealed: sealed.has(step), amended: amended.has(step) }))
     }
   }
   return out
 }
 
-function pointOf(metric: Metric, { member, step, value, weight, time }: Told, later: readonly Told[]): Point {
-  const isReplaced = later.some((one) => one.member.seat === member.seat && isAccepted(one.member))
+function pointOf(metric: Metric, { member, step, value, weight, time }: Told, hasWon: boolean): Point {
   return {
     metric: metric.name, step, rank: member.origin.rank, value: jsonNumber(value),
     weight: Number.isNaN(weight) ? null : jsonNumber(weight), time, instance: member.instance,
     attempt: attemptOf(member),
     ...member.state === 'rank-conflict' ? { rejected: 'rank-conflict' as const } : {},
-    ...isAccepted(member) && isReplaced ? { superseded: true as const } : {},
+    ...isAccepted(member) && member.launch !== null && !hasWon ? { superseded: true as const } : {},
   }
 }

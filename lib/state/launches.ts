@@ -1,0 +1,178 @@
+/**
+ * Which launch each worker belongs to (docs/reference/rows.md). Pure.
+ *
+ * Launchers do not agree on a name for a launch: torchrun's restart count differs between nodes, and a pod
+ * has none. So a launch is recognized by world size and time. A process takes its vacant rank in a launch
+ * that was active around its start. Otherwise it joins a launch only if it ran together with one of its other
+ * ranks, and starts a new one if it did not.
+ *
+ * Invariants: a placement is final. What the ledger proves is placed as the ledger is applied; what needs
+ * heartbeats or a timeout is placed by a `launch` note. Until then, the batches of the process are held.
+ */
+import { LAUNCH_GAP_MS, RANK_OVERLAP_MS } from './limits.ts'
+import { areKin, blurOf, hasLeft, isAccepted, isChild, lastBeat, lastSign } from './members.ts'
+import { isOlder, type Launch, type Member, type Role } from './model.ts'
+import type { NoteDraft } from './types.ts'
+
+/** `new`: it starts a launch. Null: not known yet. */
+type Placement = Launch | 'new' | null
+
+/** What counts as proof about two processes. */
+interface Evidence {
+  isGone: (earlier: Member, newcomer: Member) => boolean
+  ranTogether: (newcomer: Member, peer: Member) => boolean
+}
+
+const BY_LEDGER: Evidence = { isGone: ({ ended }) => ended !== null, ranTogether: loggedTogether }
+
+export class Launches {
+  /** By role, in order of start. A pool is not in this order. */
+  readonly byRole = new Map<string, Launch[]>()
+  private readonly pools = new Map<string, Launch>()
+  private readonly pending = new Set<Member>()
+
+  /** `isLegacy`: its `joined` note is from a version without launches. Returns who has been placed. */
+  join(member: Member, isLegacy: boolean): Member[] {
+    const { role, isPool } = member.rank!
+    if (isPool) {
+      const pool = this.pools.get(role.name) ?? newLaunch(member, 'pool')
+      this.pools.set(role.name, pool)
+      return this.enter(member, pool)
+    }
+    if (isLegacy) {
+      const legacy = this.of(role).find(({ kind }) => kind === 'legacy')
+      return this.enter(member, legacy ?? this.begin(member, 'legacy'))
+    }
+    this.pending.add(member)
+    return this.retry(member)
+  }
+
+  /** After the ledger has told more about this process. Returns who has been placed. */
+  retry(member: Member): Member[] {
+    if (member.state === 'rank-conflict') this.pending.delete(member)
+    return this.pending.has(member) ? this.place(member, this.placementOf(member, BY_LEDGER)) : []
+  }
+
+  /** Applies a `launch` note. Returns who has been placed. */
+  decided(member: Member, peer: Member | undefined): Member[] {
+    return this.pending.has(member) ? this.place(member, peer?.launch ?? 'new') : []
+  }
+
+  /** At most one note, because the ledger may prove the rest once it is applied. `final`: no more waiting. */
+  verdicts(now: number, woke: number, final: boolean): NoteDraft[] {
+    const evidence: Evidence = {
+      isGone: (earlier, { joinedAt }) => final || hasLeft(earlier, Math.max(joinedAt, woke), now),
+      ranTogether: (newcomer, peer) => loggedTogether(newcomer, peer) || outlived(newcomer, peer),
+    }
+    for (const member of this.pendingInOrder()) {
+      const placement = this.placementOf(member, evidence)
+      if (placement === null) continue
+      const peer = placement === 'new' ? null : placement.members[0]!.instance
+      return [{ type: 'note', at: now, kind: 'launch', body: { instance: member.instance, peer } }]
+    }
+    return []
+  }
+
+  /** In order of start. */
+  of({ name }: Pick<Role, 'name'>): readonly Launch[] {
+    return this.byRole.get(name) ?? []
+  }
+
+  private place(member: Member, placement: Placement): Member[] {
+    if (placement === null) return []
+    const placed = this.enter(member, placement === 'new' ? this.begin(member, 'ranks') : placement)
+    for (const other of this.pendingInOrder()) {
+      const its = this.placementOf(other, BY_LEDGER)
+      if (its !== null) placed.push(...this.enter(other, its === 'new' ? this.begin(other, 'ranks') : its))
+    }
+    return placed
+  }
+
+  private pendingInOrder(): Member[] {
+    return [...this.pending].filter(isAccepted).sort((a, b) => isOlder(a, b) ? -1 : 1)
+  }
+
+  private begin(member: Member, kind: Launch['kind']): Launch {
+    const launch = newLaunch(member, kind)
+    const all = [...this.of(member.rank!.role), launch].sort((a, b) => a.started - b.started)
+    all.forEach((one, order) => { one.order = order })
+    this.byRole.set(launch.role, all)
+    return launch
+  }
+
+  private enter(member: Member, launch: Launch): Member[] {
+    this.pending.delete(member)
+    member.launch = launch
+    launch.members.push(member)
+    if (!isChild(member)) launch.ranks.add(member.rank!)
+    if (launch.kind === 'legacy' && member.rank!.role.newest === member) {
+      launch.worldSize = member.origin.worldSize
+    }
+    return [member]
+  }
+
+  private placementOf(member: Member, evidence: Evidence): Placement {
+    if (!isAccepted(member)) return null
+    const parent = parentOf(member)
+    if (parent !== undefined) return parent.launch
+    const candidates = this.around(member)
+    const vacant = candidates.filter((launch) => !launch.ranks.has(member.rank!) && isNear(launch, member))
+    const distance = ({ started }: Launch): number => Math.abs(started - member.started)
+    if (vacant.length > 0) return vacant.sort((a, b) => distance(a) - distance(b))[0]!
+    let isKnown = true
+    for (const launch of candidates) {
+      for (const peer of launch.members) {
+        if (peer.rank === member.rank || isChild(peer) || !isAccepted(peer)) continue
+        if (evidence.ranTogether(member, peer)) return launch
+        isKnown &&= evidence.isGone(isOlder(peer, member) ? peer : member, member)
+      }
+    }
+    return isKnown ? 'new' : null
+  }
+
+  /** The launches of its world size that started last before it and first after it. */
+  private around({ rank, started, origin }: Member): Launch[] {
+    const all = this.of(rank!.role)
+    const fits = ({ worldSize }: Launch): boolean => worldSize === origin.worldSize
+    const before = all.findLast((launch) => fits(launch) && launch.started <= started)
+    const after = all.find((launch) => fits(launch) && launch.started > started)
+    const isReplaced = before !== undefined && (all[before.order + 1]?.started ?? Infinity) <= started
+      && before.members.every(({ ended }) => ended !== null)
+    return [isReplaced ? undefined : before, after].filter((launch) => launch !== undefined)
+  }
+}
+
+const newLaunch = ({ rank, origin, started, joinedAt }: Member, kind: Launch['kind']): Launch => ({
+  role: rank!.role.name, kind, worldSize: origin.worldSize, started: kind === 'legacy' ? -Infinity : started,
+  joinedAt, order: 0, members: [], ranks: new Set(),
+})
+
+/** Once `b` has logged a row, the values of `a` no longer count in it. */
+export const precedes = (a: Launch, b: Launch): boolean =>
+  a.order < b.order && a.kind !== 'pool' && b.kind !== 'pool'
+
+/** The process of the same rank and world size that started it, or that it logs for. */
+function parentOf(member: Member): Member | undefined {
+  const lives = member.rank!.lives.filter((life) => life !== member && life.state !== 'rank-conflict')
+  const kin = lives.find((life) => areKin(life, member) && life.origin.worldSize === member.origin.worldSize
+    && (life.launch !== null || life.instance === member.origin.parent))
+  if (kin !== undefined || !isChild(member)) return kin
+  return lives.findLast((life) => !isChild(life) && isOlder(life, member))
+}
+
+const isNear = ({ members }: Launch, member: Member): boolean => members.some((peer) =>
+  member.started <= lastSign(peer) + LAUNCH_GAP_MS && peer.started <= lastSign(member) + LAUNCH_GAP_MS)
+
+/**
+ * The earlier process logged values after the later one had started, or went on to end well. Its crash does
+ * not count: the ranks of a failed launch often die only after the first ones have been restarted.
+ */
+function loggedTogether(a: Member, b: Member): boolean {
+  const [first, second] = isOlder(a, b) ? [a, b] : [b, a]
+  const activeAt = first.end?.['exit'] === 0 ? lastSign(first) : first.loggedAt + first.clock.offset
+  return activeAt > second.started + blurOf(first, second)
+}
+
+/** The peer is alive while the newcomer trains, although it may log nothing itself. */
+const outlived = (newcomer: Member, peer: Member): boolean => isOlder(peer, newcomer)
+  && lastBeat(peer) > newcomer.firstLoggedAt + newcomer.clock.offset + RANK_OVERLAP_MS

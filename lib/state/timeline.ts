@@ -1,0 +1,300 @@
+/**
+ * Which points count for a row, after restarts and calls of `resume()` (docs/reference/rows.md). Pure.
+ *
+ * In: batches of processes that have a launch, and their ends, in ledger order. Out: `select`, which the live
+ * state and every query use; and which rows a rewind has changed.
+ * Invariant: it keeps no values, and nothing for each step.
+ */
+import { groupBy } from '../base/group-by.ts'
+import { globToRegExp } from '../record/index.ts'
+import { axisOf, isOnAxis, reachOf } from './axes.ts'
+import { Launches, precedes } from './launches.ts'
+import { isChild } from './members.ts'
+import type { Metrics } from './metrics.ts'
+import { isOlder, type Family, type Launch, type Member, type Shape } from './model.ts'
+import { follow, passOf, type Call, type Presence, type ShapedGroup, type Stretch } from './passes.ts'
+import type { Batch } from './types.ts'
+
+/** The equal calls of `resume()` in one launch. `time` is that of the latest. */
+export interface Rewind extends Call {
+  launch: Launch
+  callers: Set<Member>
+  /** How far the step axis that it refers to had come (axes.ts); Infinity for the fastest axis. */
+  reach: number
+}
+
+/** For one family, the highest step that survives. */
+export interface Cuts {
+  byRewind: Map<Rewind, number>
+  /** … the rewinds of all later launches, by `Launch.order`. */
+  byLaunch: number[]
+}
+
+/** A record that is a candidate for a row. */
+export interface Source { member: Member; seq: number }
+
+/** Told that rows of the family may have changed or vanished from `step` on. */
+export type Rewound = (family: Family, step: number) => void
+
+export class Timeline {
+  readonly launches = new Launches()
+  readonly rewinds = new Map<Launch, Rewind[]>()
+  private readonly rewoundRoles = new Set<string>()
+
+  take(
+    member: Member, batch: Batch, groups: readonly ShapedGroup[], from: number, metrics: Metrics, rewound: Rewound,
+  ): void {
+    const launch = member.launch!
+    const passes = member.turns.length
+    const { calls, stretches } = follow(member, batch, groups, from)
+    for (const call of calls) this.called(member, call)
+    if (calls.length > 0 || stretches > 0) this.renew(launch.role, metrics, rewound)
+    if (calls.length > 0 || member.turns.length > passes) this.report(member, passes, rewound)
+  }
+
+  /** Its last pass is complete now. */
+  ended(member: Member, metrics: Metrics, rewound: Rewound): void {
+    if (member.launch === null) return
+    this.renew(member.launch.role, metrics, rewound)
+    this.report(member, member.turns.length, rewound)
+  }
+
+  /** False: every point of the family counts, unless a later one of its rank replaces it. */
+  hasChoices({ role }: Family): boolean {
+    return this.rewoundRoles.has(role) || (this.launches.byRole.get(role)?.length ?? 0) > 1
+  }
+
+  /** Those of the records of one row that count. Of several of one rank, the caller takes the last. */
+  select<One extends Source>(family: Family, step: number, sources: readonly One[]): One[] {
+    return choose(step, sources, (member, pass) => this.limitOf(family, member, pass))
+  }
+
+  /** `select` for what has a name and a step but is no metric, such as a histogram. */
+  selectNamed<One extends Source>(name: string, step: number, sources: readonly One[]): One[] {
+    const cutOf = ({ step: cut, metrics, reach }: Rewind): number =>
+      (metrics === null ? step <= reach : matcherOf(metrics)(name)) ? cut : Infinity
+    return choose(step, sources, (member, pass) => {
+      let limit = this.innerLimit(member, pass, cutOf)
+      for (const [launch, rewinds] of this.rewinds) {
+        if (launch.role !== member.launch!.role || !precedes(member.launch!, launch)) continue
+        for (const rewind of rewinds) limit = Math.min(limit, cutOf(rewind))
+      }
+      return limit
+    })
+  }
+
+  /** Whether a rewind has superseded this record, or a later launch has logged its row. */
+  isSuperseded(family: Family, step: number, member: Member, seq: number): boolean {
+    if (!this.hasChoices(family)) return false
+    if (step > this.limitOf(family, member, passOf(member, seq))) return true
+    return presencesOf(family).some(([launch, { top, stretches }]) =>
+      precedes(member.launch!, launch) && step <= top && stretches.some((one) =>
+        one.steps.has(step) && step <= this.limitOf(family, one.member, one.pass)))
+  }
+
+  /** A test of whether the family still has a row at a step from `from` on. */
+  survivors(family: Family, from: number): (step: number) => boolean {
+    const left = presencesOf(family).flatMap(([, { top, stretches }]) => top < from ? [] : stretches)
+      .map(({ member, pass, steps }) => ({ steps, top: Math.min(steps.top, this.limitOf(family, member, pass)) }))
+      .filter(({ top }) => top >= from).sort((a, b) => b.top - a.top)
+    return (step) => {
+      for (const { steps, top } of left) {
+        if (top < step) return false
+        if (steps.has(step)) return true
+      }
+      return false
+    }
+  }
+
+  /** The highest step of a pass that no rewind has superseded. */
+  limitOf({ cuts }: Family, member: Member, pass: number): number {
+    if (cuts === null) return Infinity
+    const { kind, order } = member.launch!
+    const inner = this.innerLimit(member, pass, (rewind) => cuts.byRewind.get(rewind) ?? Infinity)
+    return kind === 'pool' ? inner : Math.min(inner, cuts.byLaunch[order] ?? Infinity)
+  }
+
+  /** After the order of the role's launches or its steps have changed. */
+  renew(role: string, metrics: Metrics, rewound: Rewound): void {
+    if (!this.rewoundRoles.has(role)) return
+    const all = [...this.rewinds].flatMap(([launch, rewinds]) => launch.role === role ? rewinds : [])
+    for (const globs of new Set(all.flatMap(({ metrics: globs }) => globs === null ? [] : [globs]))) {
+      splitBy(metrics, role, matcherOf(globs))
+    }
+    const families = [...metrics.families].filter((family) => family.role === role)
+    const cuts = cutsOf(families, this.launches.of({ name: role }), all)
+    for (const family of families) {
+      const [before, after] = [family.cuts, cuts.get(family)!]
+      family.cuts = after
+      let from = Infinity
+      for (const [rewind, cut] of after.byRewind) {
+        const old = before?.byRewind.get(rewind) ?? Infinity
+        const step = Math.min(old, cut)
+        if (old !== cut && step < from && hasAbandoned(family, rewind, step)) from = step
+      }
+      if (from < Infinity) rewound(family, from)
+    }
+  }
+
+  private innerLimit(member: Member, pass: number, cutOf: (rewind: Rewind) => number): number {
+    let limit = Infinity
+    for (const rewind of this.rewinds.get(member.launch!) ?? []) {
+      const cut = cutOf(rewind)
+      if (cut < limit && abandons(rewind, member, pass)) limit = cut
+    }
+    return limit
+  }
+
+  private called(member: Member, call: Call): void {
+    const launch = member.launch!
+    const rewinds = this.rewinds.get(launch) ?? []
+    const same = rewinds.findLast(({ step, pass, metrics }) =>
+      step === call.step && pass === call.pass && String(metrics) === String(call.metrics))
+    if (same === undefined) {
+      rewinds.push({ ...call, launch, callers: new Set([member]), reach: Infinity })
+    } else {
+      same.callers.add(member)
+      same.time = Math.max(same.time, call.time)
+    }
+    this.rewinds.set(launch, rewinds)
+    this.rewoundRoles.add(launch.role)
+  }
+
+  /** Reports what rewinds of its own launch cut off the passes that the process has just left behind. */
+  private report(member: Member, since: number, rewound: Rewound): void {
+    if (!this.rewinds.has(member.launch!)) return
+    const isLeft = (one: Stretch): boolean => one.member.rank === member.rank
+      && (one.member !== member || one.pass >= since - 1)
+    for (const shape of member.rank!.slots.keys()) {
+      const stretches = shape.launches.get(member.launch!)?.stretches.filter(isLeft) ?? []
+      for (const family of shape.families) {
+        const cutOf = (rewind: Rewind): number => family.cuts?.byRewind.get(rewind) ?? Infinity
+        for (const { member: its, pass, steps } of stretches) {
+          const limit = this.innerLimit(its, pass, cutOf)
+          if (limit <= steps.top) rewound(family, limit)
+        }
+      }
+    }
+  }
+}
+
+/** Whether a rewind applies to a pass of a process of its own launch. */
+function abandons({ callers, launch, pass: next, step, time }: Rewind, member: Member, pass: number): boolean {
+  if (callers.has(member)) return pass < next
+  if (launch.kind === 'pool') return false
+  const { lives } = member.rank!
+  const isReplaced = !isChild(member)
+    && lives.some((life) => callers.has(life) && !isChild(life) && isOlder(member, life))
+  if (isReplaced) return true
+  if (pass >= next) return false
+  const start = member.turns[pass - 1]
+  if (start?.step === step || (start?.time ?? member.started) > time) return false
+  // A rank that logs on without going back has not taken part in the rollback.
+  return pass < member.turns.length || (member.ended !== null && member.loggedAt + member.clock.offset <= time)
+}
+
+function choose<One extends Source>(
+  step: number, sources: readonly One[], limitOf: (member: Member, pass: number) => number,
+): One[] {
+  const left: { source: One; launch: Launch; pass: number; isLast: boolean }[] = []
+  let latest: Launch | null = null
+  for (const source of sources) {
+    const { member, member: { launch } } = source
+    if (launch === null) continue
+    const pass = passOf(member, source.seq)
+    const limit = limitOf(member, pass)
+    if (step > limit) continue
+    left.push({ source, launch, pass, isLast: step === limit })
+    if (launch.kind !== 'pool' && (latest === null || precedes(latest, launch))) latest = launch
+  }
+  // The step of a rewind itself keeps its values only until it is logged again.
+  let again = 0
+  for (const { launch, pass } of left) if (launch === latest && pass > again) again = pass
+  return left.filter(({ launch, pass, isLast }) =>
+    launch.kind === 'pool' || (launch === latest && !(isLast && pass < again))).map(({ source }) => source)
+}
+
+const presencesOf = ({ shapes }: Family): [Launch, Presence][] => shapes.flatMap(({ launches }) => [...launches])
+
+/** Whether anything was logged from `step` on before the rewind. */
+const hasAbandoned = (family: Family, { launch, pass, callers }: Rewind, step: number): boolean =>
+  presencesOf(family).some(([other, { top, stretches }]) => top >= step && (precedes(other, launch)
+    || (other === launch && stretches.some((one) =>
+      one.steps.top >= step && (one.pass < pass || (one.member.ended !== null && !callers.has(one.member)))))))
+
+function matcherOf(globs: readonly string[]): (name: string) => boolean {
+  const patterns = globs.map(globToRegExp)
+  return (name) => patterns.some((pattern) => pattern.test(name))
+}
+
+/** Afterwards, all metrics of a family match, or none does. */
+function splitBy(metrics: Metrics, role: string, matches: (name: string) => boolean): void {
+  for (const family of [...metrics.families].filter((one) => one.role === role)) {
+    const part = family.metrics.filter(({ name }) => matches(name))
+    if (part.length > 0) metrics.split(family, part)
+  }
+}
+
+function cutsOf(
+  families: readonly Family[], launches: readonly Launch[], rewinds: readonly Rewind[],
+): Map<Family, Cuts> {
+  const cuts = new Map(families.map((family): [Family, Cuts] => [family, { byRewind: new Map(), byLaunch: [] }]))
+  const byLaunch = groupBy(rewinds, ({ launch }) => launch)
+  const scales = new Map<Family, number>()
+  let highest = 0
+  for (const launch of [...launches, ...[...byLaunch.keys()].filter(({ kind }) => kind === 'pool')]) {
+    const own = byLaunch.get(launch) ?? []
+    // A call at the start of a launch refers to what earlier launches logged.
+    for (const rewind of own) if (rewind.pass === 0 && scales.size > 0) cut(rewind, cuts, scales, highest)
+    const isFirst = scales.size === 0
+    for (const family of families) {
+      const last = furthest(family.shapes, launch)
+      if (last === null) continue
+      scales.set(family, Math.max(scales.get(family) ?? 1, last.scale))
+      highest = Math.max(highest, last.top)
+    }
+    for (const rewind of own) if (rewind.pass > 0 || isFirst) cut(rewind, cuts, scales, highest)
+  }
+  for (const { byRewind, byLaunch: limits } of cuts.values()) {
+    let limit = Infinity
+    for (const launch of launches.toReversed()) {
+      limits.push(limit)
+      for (const rewind of byLaunch.get(launch) ?? []) limit = Math.min(limit, byRewind.get(rewind)!)
+    }
+    limits.reverse()
+  }
+  return cuts
+}
+
+function furthest(shapes: readonly Shape[], launch: Launch): Presence | null {
+  let found: Presence | null = null
+  for (const { launches } of shapes) {
+    const one = launches.get(launch)
+    if (one !== undefined && one.top > (found?.top ?? -1)) found = one
+  }
+  return found
+}
+
+function cut(
+  rewind: Rewind, cuts: ReadonlyMap<Family, Cuts>, scales: ReadonlyMap<Family, number>, highest: number,
+): void {
+  const { step, metrics } = rewind
+  const axis = axisOf(step, scales.values(), highest)
+  rewind.reach = isOnAxis(1, axis) ? Infinity : reachOf(axis!, highest)
+  const matches = metrics === null ? null : matcherOf(metrics)
+  for (const [family, { byRewind }] of cuts) {
+    const isMeant = matches?.(family.metrics[0]!.name) ?? isOnAxis(scales.get(family) ?? 1, axis)
+    byRewind.set(rewind, isMeant ? step : matches === null ? resumedAt(family, rewind) : Infinity)
+  }
+}
+
+/** A metric on another axis goes back to the step at which it is first logged after the rewind. */
+function resumedAt({ shapes }: Family, { launch, pass }: Rewind): number {
+  let found = { pass: Infinity, first: Infinity }
+  for (const { launches } of shapes) {
+    for (const one of launches.get(launch)?.stretches ?? []) {
+      if (one.pass >= pass && (one.pass - found.pass || one.first - found.first) < 0) found = one
+    }
+  }
+  return found.first
+}
