@@ -28,6 +28,7 @@ import { encodeFrame, type Bodies, type EndRequest, type FrameType } from '../wi
 import { Committer } from './commit.ts'
 import { Wake } from './core-wake.ts'
 import { reportFailedStart } from './disk-fault.ts'
+import { Forking } from './forking.ts'
 import { Intake } from './intake.ts'
 import { KeyGuard } from './key-guard.ts'
 import { listen, showToOthers, type Ears } from './listen.ts'
@@ -61,6 +62,7 @@ export class Aggregator {
   private outboxes!: Outboxes
   private versions!: Versions
   private summarizer!: Summarizer
+  private forking: Forking | undefined
   private intake!: Intake
   private ears!: Ears
   private fault = ''
@@ -151,6 +153,7 @@ export class Aggregator {
       tell({ taken: true })
       return 0
     }
+    this.forking?.start(this.options.fork ?? null)
     await this.listen()
     await this.session.start()
     this.announce()
@@ -184,6 +187,7 @@ export class Aggregator {
     })
     this.versions = new Versions({ run, dir, state, clock, report, committer, session })
     this.summarizer = new Summarizer({ state, committer, clock, report })
+    if (this.told === null) this.forking = new Forking({ run, dir, state, clock }, committer, report)
     if (aside !== null) {
       report(`moved the unreadable ledger to ${aside.file}: ${aside.why}; starting a new ledger`)
       committer.push({ type: 'note', kind: 'aside', body: aside, at: this.openedAt })
@@ -197,7 +201,7 @@ export class Aggregator {
     const { session, won: { run, dir, meeting, apart }, fence: { term } } = this
     this.intake = new Intake({
       run, dir, meeting, term, apart, ledger: this.ledger.id, startedAt: this.startedAt,
-      key: () => session.last.key, state: () => session.state,
+      key: () => session.last.key, state: () => session.state, forking: this.forking,
       open: () => session.state === 'live' || session.state === 'refused',
       tell: (time) => this.told?.tell(time), requestEnd: (endAfter) => this.requestEnd(endAfter),
     }, this.state, this.committer, this.diary)
@@ -276,6 +280,8 @@ export class Aggregator {
     // Decisions build on what is applied. A ledger that takes nothing gets no decisions either, nor an end.
     let isWhole = this.committer.flush()
     this.recordsSinceTick = 0
+    // The copy closes its own rows, and the run must not end before it.
+    if (this.forking?.isCopying === true) return writeStatus()
     if (isWhole) {
       const lost = { now, since: this.wake.since, host: hostname(), closing: this.options.closing }
       for (const note of this.state.decide(now)) this.committer.push(note)

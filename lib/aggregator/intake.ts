@@ -1,6 +1,6 @@
 import { messageOf, RankzeroError } from '../base/errors.ts'
 import { CLOCK_UNKNOWN_MS } from '../agent/limits.ts'
-import { CREDIT_BYTES } from './limits.ts'
+import { CREDIT_BYTES, SMALL_FRAME_BYTES } from './limits.ts'
 import type { Agent } from '../query/status.ts'
 import type { Origin } from '../record/index.ts'
 import type { State } from '../state/index.ts'
@@ -20,6 +20,7 @@ import {
 import type { Committer } from './commit.ts'
 import { admit } from './core-admit.ts'
 import { Apart } from './core-apart.ts'
+import type { Forking } from './forking.ts'
 
 /** What the intake needs to know of the run it serves. */
 export interface Served {
@@ -43,6 +44,8 @@ export interface Served {
   tell?: (time: number) => void
   /** For the beat: the session's state. */
   state: () => string
+  /** Absent for a relay's copy of a run, which gets a fork's history from the topic. */
+  forking?: Forking | undefined
   /** A trainer waits at its exit for the end of the run. */
   requestEnd?: (endAfter: EndRequest) => void
 }
@@ -113,7 +116,9 @@ export class Intake {
       return reply('REFUSE', { code: 'PROTOCOL', message, remedy: 'send HELLO again' })
     }
     if (frame.type === 'BATCH') this.batch(frame.body, now, reply)
-    else if (frame.type === 'SKIP') this.skip(frame.body, now, reply)
+    else if (frame.type !== 'BEAT' && this.served.forking?.isCopying === true) {
+      this.served.forking.hold(SMALL_FRAME_BYTES, () => this.dispatch(frame, now, reply))
+    } else if (frame.type === 'SKIP') this.skip(frame.body, now, reply)
     else if (frame.type === 'END') this.end(frame.body, now, reply)
     else if (frame.type === 'BEAT' && 'instances' in frame.body) {
       const { instances, agent, offset, denied, sentAt, time, endAfter } = frame.body
@@ -213,6 +218,9 @@ export class Intake {
     const data = Uint8Array.prototype.slice.call(blob)
     const decoded = decodeBatch(data)
     const { instance, firstSeq, lastSeq } = decoded
+    const { forking } = this.served
+    if (this.served.open()) forking?.inspect(decoded)
+    if (forking?.isCopying === true) return forking.hold(data.length, () => this.batch(data, now, reply))
     if (!this.place(instance, firstSeq, lastSeq, reply)) return
     this.committer.push(
       { type: 'batch', instance, firstSeq, lastSeq, data, at: now },

@@ -38,6 +38,10 @@ export const ARTIFACT_LEASE_MS = 24 * 3_600_000
 export const SNAPSHOT_CLEAN_MS = 5000
 /** After so many new records per rank, seals do not wait for TICK_REST_MS: an open step takes 300 bytes. */
 export const SEAL_SOON_RECORDS = 2048
+/** Frames that wait in memory while a fork copies its history. Agents send the rest again. */
+export const FORK_HELD_BYTES_MAX = 64 * 2 ** 20
+/** What a waiting frame other than a batch counts toward that limit. */
+export const SMALL_FRAME_BYTES = 1024
 /** A replay yields to the event loop this often (ms), so that key leases and other runs are served. */
 export const REPLAY_SLICE_MS = 50
 /** A replay reads the clock once per this many entries: an entry takes only some 14 µs. */

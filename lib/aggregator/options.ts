@@ -1,6 +1,7 @@
 import type { KeyName, Keys } from '../config/keys.ts'
 import type { BackendSettings } from '../config/settings.ts'
 import type { Etcd } from '../lock/index.ts'
+import type { ForkRequest } from '../record/index.ts'
 
 export interface AggregatorOptions {
   /** Null: a supervisor starts a new run; its meeting id follows from the run id that is minted. */
@@ -46,6 +47,8 @@ export interface AggregatorOptions {
   name: string | null
   /** What files say of them: it holds where neither flags, variables nor init() say anything. */
   usual: { key: string | null; project: string | null; name: string | null }
+  /** What `rankzero run` was told to fork. */
+  fork?: ForkRequest | null
   onCollision: 'fail' | 'wait' | 'rename'
   sealAfterMs: number
   joinTimeoutMs: number

@@ -16,6 +16,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<Subcommand>>> = {
   doctor: async () => (await import('./doctor/command.ts')).doctorCommand,
   drill: async () => (await import('./drill/command.ts')).drillCommand,
   demo: async () => (await import('./demo.ts')).demoCommand,
+  'fork-parent': async () => (await import('./fork.ts')).forkParentCommand,
   columns: async () => (await import('./export/columns.ts')).columnsCommand,
 }
 

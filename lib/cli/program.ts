@@ -8,7 +8,7 @@ import { commandSources, readSources } from './options/sources.ts'
 export type Subcommand = (exit: Exit) => Command
 
 /** For programs only. */
-const HIDDEN = 'columns'
+const HIDDEN = ['columns', 'fork-parent']
 
 /** Runs one command line; the exit status. Never throws, never exits by itself. */
 export async function runProgram(argv: readonly string[], commands: readonly Subcommand[]): Promise<number> {
@@ -28,7 +28,7 @@ run). Exit statuses are listed in docs/reference/errors.md.
 Example:
   rankzero run --nproc 4 -- node train.js`)
   for (const one of commands.map((make) => make(exit))) {
-    program.addCommand(one, { hidden: one.name() === HIDDEN })
+    program.addCommand(one, { hidden: HIDDEN.includes(one.name()) })
   }
   program.hook('preAction', async (_, command) => {
     await readSources(command)

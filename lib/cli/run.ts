@@ -16,6 +16,7 @@ import { readKeys } from '../transport/secret.ts'
 import { checkNames } from './options/backend-names.ts'
 import { command, type Exit } from './define.ts'
 import { findRun, parentOf } from '../reader/find-run.ts'
+import { forkVariables } from './fork.ts'
 import { addSettings, typedSettings } from './options/setting-options.ts'
 import { commandSources } from './options/sources.ts'
 
@@ -108,7 +109,8 @@ export function superviseOptions(
   const secretFile = get('secretFile')
   if (secretFile !== null) readKeys(secretFile)
   return {
-    command: words, nproc, console: consoleOf(nproc, sources), cli, env: { ...env, ...handedOn(sources) },
+    command: words, nproc, console: consoleOf(nproc, sources), cli,
+    env: { ...env, ...handedOn(sources), ...forkVariables(sources) },
     // COMMAND needs none: the aggregator delivers, and horovodrun shows its environment to all of the node.
     secrets: keyVariables(sources),
     resume: resumed?.run ?? null, sessionArgs, sessionEnv: sessionEnvOf(sources),

@@ -8,7 +8,7 @@ import { withoutSecrets } from '../record/secrets.ts'
 import { readRules } from './core-rules.ts'
 import {
   readBytes, readChoice, readCount, readFlag, readHeaderName, readHost, readInterval, readList, readNotes,
-  readBucket, readPath,
+  readBucket, readPath, readStep,
   readRate, readReference, readSeconds, readServer, readSha256, readText, readUrl, readUrls, type KeyRef,
 } from './values.ts'
 
@@ -20,7 +20,8 @@ export interface Rate {
 
 export interface Kind<T> {
   /** What schema.ts checks; words: one of them. */
-  type: 'text' | 'path' | 'ms' | 'bytes' | 'count' | 'flag' | 'texts' | 'rate' | 'key' | readonly string[]
+  type: 'text' | 'path' | 'ms' | 'bytes' | 'count' | 'step' | 'flag' | 'texts' | 'rate' | 'key'
+    | readonly string[]
   /** How a person writes it, for messages and documents. */
   form: string
   /** The value in our unit, or an Error whose message completes "<place> is <value>: …". */
@@ -100,6 +101,7 @@ export const rules = kind<string[]>({
   read: readRules, show: (all) => all.join('; ') || 'none',
 })
 export const count = kind<number>({ type: 'count', form: 'number', read: readCount })
+export const step = kind<number>({ type: 'step', form: 'step number', read: readStep })
 export const flag = kind<boolean>({
   type: 'flag', form: 'yes or no', read: readFlag, show: (value) => value ? 'yes' : 'no',
 })

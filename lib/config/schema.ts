@@ -16,6 +16,7 @@ const TYPES = {
   text, path, ms,
   bytes: z.number().int().min(0),
   count: z.number().int().min(1),
+  step: z.number().int().min(0),
   flag: z.boolean(),
   texts: z.array(text),
   rate: z.strictObject({ max: z.number().int().min(1), windowMs: z.number().int().min(1) }),

@@ -13,7 +13,7 @@ import {
 import { SYSTEM_INTERVAL_MS } from './limits.ts'
 import {
   bytes, choice, count, digest, flag, host, interval, key, names, notes, path, publicKey, rules, run,
-  seconds, servers, text, url, type Setting,
+  seconds, step, servers, text, url, type Setting,
 } from './kinds.ts'
 import { OF_TRACKERS, TRACKERS } from './settings-trackers.ts'
 
@@ -56,6 +56,14 @@ const OF_RUN = {
     flag: '--resume <how>', env: ['RANKZERO_RESUME'], code: true, initial: null,
     help: 'continue the newest run with this key if there is one (allow), require one (must), or require '
       + 'that there is none (never); any other value is the RUN to continue',
+  }),
+  forkFrom: run({
+    flag: '--fork-from <RUN>', env: ['RANKZERO_FORK_FROM'], code: true, initial: null,
+    help: 'start the new run with a copy of the history of RUN before --fork-step',
+  }),
+  forkStep: step({
+    flag: '--fork-step <N>', env: ['RANKZERO_FORK_STEP'], code: true, initial: null,
+    help: 'set the first step that is not copied from --fork-from',
   }),
   role: text({
     flag: '--role <R>', env: ['RANKZERO_ROLE'], code: true, initial: null, handOn: ['flag', 'file'],

@@ -179,6 +179,12 @@ export function readCount(raw: unknown): number {
   return count
 }
 
+export function readStep(raw: unknown): number {
+  const step = numberOf(raw, /^\d+$/)
+  if (!Number.isSafeInteger(step) || step < 0) throw new Error('not a whole number from 0 to 2^53 - 1')
+  return step
+}
+
 export function readFlag(raw: unknown): boolean {
   const word = String(raw).trim().toLowerCase()
   if (['1', 'true', 'yes', 'on'].includes(word)) return true

@@ -32,6 +32,7 @@ export interface Request {
 }
 
 interface Answer extends Partial<Attached> {
+  dir?: string
   role?: string | null
   key?: string | null
   error?: Pick<RankzeroError, 'code' | 'message' | 'remedy'>
@@ -43,7 +44,7 @@ export function attach(request: Request, say: (line: string) => void): Attached 
   let answer = fromSupervisor(request)
   if (answer === null && (mode !== undefined || (isFirst(where) && mayContinue(env)))) {
     try {
-      answer = ask(request)
+      answer = ask(env, argumentsOf(request))
     } catch (error) {
       if (!(error instanceof RankzeroError) || REFUSALS.includes(error.code) || mode === 'must') throw error
       say(`cannot look up the run to resume: ${error.message}. `
@@ -82,19 +83,20 @@ function argumentsOf({ env, identity, where, settings, mode }: Request): string[
   return ['attach', ...given, ...identity.pool ? ['--pool'] : [], ...isFirst(where) ? [] : ['--later']]
 }
 
-function ask(request: Request): Answer {
+/** Runs a hidden command that answers with one line of JSON. @throws RankzeroError. */
+export function ask(given: NodeJS.ProcessEnv, words: readonly string[]): Answer {
   const failed = (why: string): RankzeroError =>
     new RankzeroError('INTERNAL', why, 'Run rankzero doctor to check the installation.')
-  const [command, ...args] = cliOf(request.env) ?? []
+  const [command, ...args] = cliOf(given) ?? []
   if (command === undefined) throw failed('the rankzero command was not found')
   const env = {
-    ...request.env, NODE_OPTIONS: undefined, NODE_CHANNEL_FD: undefined, RANKZERO_OWNER: undefined,
+    ...given, NODE_OPTIONS: undefined, NODE_CHANNEL_FD: undefined, RANKZERO_OWNER: undefined,
   }
-  const done = spawnSync(command, [...args, ...argumentsOf(request)],
+  const done = spawnSync(command, [...args, ...words],
     { env, stdio: ['ignore', 'pipe', 'inherit'], encoding: 'utf8' })
   if (done.error) throw failed(`the rankzero command did not start: ${done.error.message}`)
   const answer = objectOf(done.stdout)
-  if (answer === null) throw failed(`rankzero attach exited with status ${done.status ?? done.signal}`)
+  if (answer === null) throw failed(`rankzero ${words[0]} exited with status ${done.status ?? done.signal}`)
   if (answer.error) throw new RankzeroError(answer.error.code, answer.error.message, answer.error.remedy)
   return answer
 }

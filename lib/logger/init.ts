@@ -14,6 +14,7 @@ import { DEFAULT_ROLE } from '../record/index.ts'
 import { attach } from './attach.ts'
 import { ChildRun } from './child-run.ts'
 import { readFacts, withoutEndedRun, withSupervisorAbove } from './facts.ts'
+import { findParent, forkRequest } from './fork.ts'
 import { parseMesh } from './mesh.ts'
 import { givenConfig, openChild, openWorker, type Who } from './opening.ts'
 import { plain } from './plain.ts'
@@ -149,8 +150,13 @@ function begin(who: Who, where: Where, options: InitOptions): Run {
   }
   if (identity.source !== ARGUMENT) tellTooLarge(identity, say)
   if (identity.rank === 0 && identity.source !== ARGUMENT) tellConflicts(identity, say)
-  const request = resumeRequest(options, env, settings, identity.pool === true)
-  const found = attach({ env, identity, where, settings, mode: request.resume }, say)
+  const resume = resumeRequest(options, env, settings, identity.pool === true)
+  const fork = forkRequest(options, isFirst(where) ? env : {})
+  // Before `attach`, which may create the run.
+  const parent = findParent(fork, env, settings.dir, resume.resume !== undefined)
+  const found = attach({ env, identity, where, settings, mode: resume.resume }, say)
+  if (parent instanceof Error && !found.resumed) throw parent
+  const request = { ...resume, ...fork, forkFrom: parent instanceof Error ? undefined : parent }
   const place = { ...where, meeting: found.meeting }
   return openWorker({ ...who, env }, place, settings, options, { request, found }, close)
 }

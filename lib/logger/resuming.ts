@@ -1,4 +1,4 @@
-/** Validates `resume`, `forkFrom` and `forkStep`. */
+/** Validates `resume`. */
 import { RankzeroError } from '../base/errors.ts'
 import type { Bodies } from '../record/index.ts'
 import type { NamedSettings } from './settings.ts'
@@ -30,15 +30,5 @@ export function resumeRequest(
       'Pass a key to init(), or set RANKZERO_KEY.')
   }
   if (pool && hasKey && !launched) mode ??= 'allow'
-  return { ...mode && { resume: mode }, ...forkRequest(options) }
-}
-
-function forkRequest({ forkFrom, forkStep }: InitOptions): ResumeRequest {
-  if (forkFrom === undefined && forkStep === undefined) return {}
-  if (typeof forkFrom !== 'string' || forkFrom === '' || !Number.isSafeInteger(forkStep) || forkStep! < 0) {
-    throw new RankzeroError('USAGE',
-      `init() got forkFrom ${String(forkFrom).slice(0, 200)} and forkStep ${String(forkStep).slice(0, 200)}`,
-      'Pass both: the ID, key or name of a run, and a non-negative integer step.')
-  }
-  return { forkFrom, forkStep }
+  return { ...mode && { resume: mode } }
 }

@@ -13,6 +13,7 @@ import type { Metrics } from '../state/metrics.ts'
 import type { Member, Metric, Shape } from '../state/model.ts'
 import { compareRoles } from '../state/roles.ts'
 import type { Timeline } from '../state/timeline.ts'
+import { seriesOf } from './core-series-names.ts'
 import { damagesOf } from './damages.ts'
 import { Collector, RECORD_BYTES, VALUE_BYTES, type RecordCounts } from './core-records.ts'
 import { collect, newState, outlined, type Known } from './reading.ts'
@@ -20,6 +21,8 @@ import { collect, newState, outlined, type Known } from './reading.ts'
 export interface ReadOptions {
   /** Globs, any of which may match; without one: everything but `sys/`. */
   metric?: string | readonly string[]
+  /** Exact names, as `seriesOf` gives them. They take the place of `metric`. */
+  series?: readonly string[]
   /** Only metrics of this role. */
   role?: string
   /** Memory for records, bytes. */
@@ -46,6 +49,15 @@ export interface History extends Known {
 }
 
 export function historyOf(ledger: Ledger, options: ReadOptions = {}): History {
+  const reading = readHistory(ledger, options)
+  for (;;) {
+    const { done, value } = reading.next()
+    if (done === true) return value
+  }
+}
+
+/** `historyOf` for a caller that must stay responsive: it yields after each batch. */
+export function* readHistory(ledger: Ledger, options: ReadOptions = {}): Generator<void, History> {
   const state = newState(undefined, false)
   const { members, metrics, systems, timeline } = state.inside()
   // Nobody asks for the newest row here.
@@ -69,6 +81,7 @@ export function historyOf(ledger: Ledger, options: ReadOptions = {}): History {
       records.set(shape, counts.set(member, (counts.get(member) ?? 0) + count))
       totals.set(shape, (totals.get(shape) ?? 0) + count)
     }
+    yield
   }
   damagesOf(state, ledger.path).forEach((what) => options.damaged?.(what))
   const ended = state.session['state'] === 'ended'
@@ -94,7 +107,7 @@ export function* selections(
 }
 
 /** Consecutive metrics by name, as many at a time as fit, and the memory that their records take. */
-function* portions(
+export function* portions(
   history: History, options: ReadOptions, bytesMax: number,
 ): Generator<{ wanted: Metric[]; bytes: number }> {
   let wanted: Metric[] = []
@@ -130,11 +143,12 @@ export function entriesOf(history: History, options: ReadOptions): number {
 }
 
 /** By name, then role. */
-function wantedOf({ metrics, systems }: History, { metric, role, unmatched }: ReadOptions): Metric[] {
+function wantedOf({ metrics, systems }: History, options: ReadOptions): Metric[] {
+  const { metric, role, series, unmatched } = options
   const globs = metric === undefined ? null : [metric].flat().map(globToRegExp)
   const all = [...metrics.list, ...systems.list].filter((one) => role === undefined || one.role === role)
-  const wanted = all.filter(({ name }) =>
-    globs === null ? !name.startsWith('sys/') : globs.some((glob) => glob.test(name)))
+  const wanted = all.filter((one) => series?.includes(seriesOf(metrics, one))
+    ?? (globs === null ? !one.name.startsWith('sys/') : globs.some((glob) => glob.test(one.name))))
   if (wanted.length === 0) unmatched?.(all.map(({ name }) => name))
   return wanted.sort((a, b) => (a.name === b.name ? compareRoles(a.role, b.role) : a.name < b.name ? -1 : 1))
 }

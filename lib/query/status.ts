@@ -15,6 +15,7 @@ import type { SessionNote } from '../session/index.ts'
 import type { Standing } from '../state/delivered.ts'
 import { sideStreamOf } from '../state/delivered.ts'
 import type { State } from '../state/index.ts'
+import { isInherited } from '../state/members.ts'
 import { mainTest, outcomeOf, roleViews } from '../state/outcome.ts'
 import { roleField, roleOf } from '../state/roles.ts'
 import { byRole } from '../state/session-facts.ts'
@@ -94,13 +95,13 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
   const outcome = outcomeOf(state)
   const { failed, stopped, settled } = outcome
   const roles = roleViews(state, outcome)
-  const total = sum(workers.map((view) => books.get(view.instance)))
+  const total = sum([...books.values()])
   return {
     run, key: session.key, project: session.project, name: beside.name ?? session.name,
     dir, host: hostname(), term, state: session.state, status: session.status ?? settled?.status ?? null,
     reason: session.reason, fault: fault || null,
     ...damages.length === 0 ? {} : { damages }, ranks: state.worldSize(),
-    ...roles.length > 0 && { roles },
+    ...roles.length > 0 && { roles }, ...forkOf(state),
     startedAt: Math.min(context.startedAt, ...owners.map((view) => view.origin.startedAt)),
     endedAt: settled?.endedAt ?? endedAt, updatedAt: now,
     failed: withLogs(failed, dir), ...stopped === null ? {} : { stopped },
@@ -135,6 +136,14 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
       }),
     ],
   }
+}
+
+/** A relay's copy of a fork has the inherited processes, but no `fork` note. */
+function forkOf({ fork, roster }: State): Pick<RunStatus, 'fork'> {
+  const parent = fork ?? roster.list.find(isInherited)?.origin.inherited
+  if (parent === undefined) return {}
+  const { state = 'complete', error } = fork ?? {}
+  return { fork: { run: parent.run, step: parent.step, state, ...error !== undefined && { error } } }
 }
 
 /** What the newest supervisor of the main role was given to start. */

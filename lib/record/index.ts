@@ -66,7 +66,7 @@ export interface Bodies {
     runtime?: Runtime
     /** Whether to continue the run that has `key`. */
     resume?: 'allow' | 'must' | 'never'
-    /** The run whose history before `forkStep` this one starts with. */
+    /** The directory of the run whose history before `forkStep` this one starts with. */
     forkFrom?: string; forkStep?: number
   }
   layout: { id: number; names: string[] }
@@ -209,9 +209,17 @@ export interface Origin {
   pool?: true
   /** Dimension names and sizes in row-major order; the product of the sizes is `worldSize`. */
   mesh?: Mesh
+  /** It is no process of this run: a fork has copied its values from the parent. */
+  inherited?: Inheritance
   /** Row-major position in `mesh`. Absent if it equals `rank`; a permuted `DeviceMesh` sets it. */
   meshIndex?: number
 }
+
+/** The parent run and fork step, and the place and kind of the process's launch in the parent. */
+export interface Inheritance { run: string; step: number; launch: number; legacy?: true }
+
+/** `from`: the parent's run directory. */
+export interface ForkRequest { from: string; step: number }
 
 export type Mesh = [name: string, size: number][]
 

@@ -30,6 +30,8 @@ export interface RunStatus {
   ranks: number
   /** Main roles first; absent when the run has only fixed ranks of the default role. */
   roles?: RoleStatus[]
+  /** Absent unless the run is a fork. */
+  fork?: ForkStatus
   startedAt: number
   endedAt: number | null
   updatedAt: number
@@ -305,6 +307,16 @@ export interface ParamStatus {
 
 /** What the stream itself tells. Ranks are ranges as in `0-3,7`; null and empty: nothing wrong. */
 // Ranks are compared within their role only. `role` is absent for the default role.
+export interface ForkStatus {
+  /** The ID of the parent run. */
+  run: string
+  /** The first step that was not copied. */
+  step: number
+  state: 'copying' | 'complete' | 'failed'
+  /** Why the copy failed. */
+  error?: string
+}
+
 export interface HealthStatus {
   /** The live rank whose last record is the oldest. */
   lag: { role?: string; rank: number; ms: number } | null

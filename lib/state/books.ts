@@ -5,7 +5,7 @@
  * `logged` is the owner's own count, so it can contradict the ledger: what it proves and nothing explains is
  * `missing`.
  */
-import { attemptOf } from './members.ts'
+import { attemptOf, isInherited } from './members.ts'
 import type { Member } from './model.ts'
 import { rankLabel, roleField, roleOf } from './roles.ts'
 import type { InstanceBooks } from './types.ts'
@@ -17,7 +17,7 @@ export function booksOf(member: Member, open: number, aside: boolean): InstanceB
   return {
     instance, ...roleField(roleOf(member.origin)), rank: member.origin.rank, attempt: attemptOf(member), state,
     admitted, duplicates,
-    underway: member.ended?.underway ?? 0,
+    underway: member.ended?.underway ?? 0, ...isInherited(member) && { inherited: true as const },
     ...logging(member, aside), refused: Math.max(refused, member.ended?.refused ?? 0), holes: holesOf(member),
     local: { delivered, superseded, rejected, pending: open + held },
   }

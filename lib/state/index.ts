@@ -17,7 +17,7 @@ import { booksOf } from './books.ts'
 import { applyNote, newStanding, type Standing } from './delivered.ts'
 import { EventLog } from './event-log.ts'
 import { Health } from './health.ts'
-import { isAccepted, Members, renewCurrent, revive } from './members.ts'
+import { isAccepted, isInherited, Members, renewCurrent, revive } from './members.ts'
 import { Merge, pointsFrom, shapedGroups } from './merge.ts'
 import { Metrics } from './metrics.ts'
 import { isOver, type Family, type Member } from './model.ts'
@@ -90,6 +90,8 @@ export class State {
   /** What of the ledger is damaged, as far as DAMAGES_MAX; the rest is counted. */
   readonly damages: string[] = []
   damageCount = 0
+  /** Null unless the run is a fork. */
+  fork: Notes['fork'] | null = null
   readonly runMetadata = new RunMetadata((instance) => this.roster.get(instance))
   readonly roster = new Members()
   readonly artifacts = new Artifacts(this.roster)
@@ -101,6 +103,8 @@ export class State {
   private readonly merge: Merge
   /** Of the entry that is being applied. */
   private at = 0
+  /** The highest closed step of each family when it was rewound, until a higher one closes. */
+  private readonly rewoundTops = new Map<Family, number>()
   private readonly collapsed = new Params()
   private readonly wellbeing = new Health()
   private readonly poolRanks = new PoolRanks(this.roster.roles)
@@ -148,6 +152,7 @@ export class State {
         this.session = { ...this.session, ...this.eventLog.session(body as Notes['session']) }
         if (this.session['state'] === 'ended') this.runEnded(body, entry.at)
         return
+      case 'fork': this.fork = body; return
       case 'aside': this.aside.push(body); return
       case 'part': return this.artifacts.stored(body)
       case 'version':
@@ -197,6 +202,7 @@ export class State {
     const seals = sealsDue({ members, launches, metrics, options, openBytes, now, woke })
     const { amended, amendedAt } = this.merge
     const due = amended >= AMEND_ROWS_MAX || now - Math.max(amendedAt, woke) >= AMEND_AFTER_MS
+    if (seals.length > 0 && this.passesRewind()) return [...verdicts, ...this.amends(now), ...seals]
     return [...verdicts, ...seals, ...due ? this.amends(now) : []]
   }
 
@@ -207,7 +213,15 @@ export class State {
   drain(now: number): NoteDraft[] {
     const verdicts = this.roster.verdicts(now, now, true)
     if (verdicts.length === 0) verdicts.push(...this.timeline.launches.verdicts(now, now, true))
-    return verdicts.length > 0 ? verdicts : [...sealsAll(this.catalogue, now), ...this.amends(now)]
+    if (verdicts.length > 0) return verdicts
+    const [seals, amends] = [sealsAll(this.catalogue, now), this.amends(now)]
+    return this.passesRewind() ? [...amends, ...seals] : [...seals, ...amends]
+  }
+
+  /** New steps follow steps that were logged again. Trackers need those first, to get the steps in order. */
+  private passesRewind(): boolean {
+    for (const [family, top] of this.rewoundTops) if (family.sealed.top > top) this.rewoundTops.delete(family)
+    return [...this.rewoundTops.keys()].some(({ shapes }) => shapes.some(({ blocks }) => blocks.size > 0))
   }
 
   /** How a backend stands; it counts from here on. */
@@ -226,7 +240,7 @@ export class State {
   }
 
   members(): MemberView[] {
-    return this.roster.list.map(memberView)
+    return this.roster.own().map(memberView)
   }
 
   member(instance: string): MemberView | null {
@@ -286,8 +300,9 @@ export class State {
   private joined(body: Notes['joined'], at: number): void {
     if (!(body.origin.worldSize <= WORLD_SIZE_MAX)) throw new Error('its world size is too large')
     const member = this.roster.join(body, at)
-    if (this.roster.isMain(body.origin)) this.eventLog.joined(body.origin.role, at)
-    if (member !== null) this.present.joined(body.origin.role, member.index)
+    const isOwn = body.origin.inherited === undefined
+    if (isOwn && this.roster.isMain(body.origin)) this.eventLog.joined(body.origin.role, at)
+    if (isOwn && member !== null) this.present.joined(body.origin.role, member.index)
     if (member !== null) for (const layout of body.layouts ?? []) this.layout(member, 0, { ...layout })
     if (member?.rank) this.release(this.timeline.launches.join(member, body.launches !== true))
   }
@@ -334,6 +349,7 @@ export class State {
 
   private readonly rewound = (family: Family, step: number): void => {
     if (family.sealed.top < step) return
+    this.rewoundTops.set(family, family.sealed.top)
     this.savedSteps.invalidate()
     this.summaries.rewound(family, step)
     this.stream?.rewound(family, step)
@@ -373,7 +389,7 @@ export class State {
     const groups = shapedGroups(member, batch, from)
     this.timeline.take(member, batch, groups, from, this.catalogue, this.rewound)
     this.merge.take(member, batch, groups, from, at)
-    if (this.options.values !== false) this.wellbeing.take(member, batch, from)
+    if (this.options.values !== false && !isInherited(member)) this.wellbeing.take(member, batch, from)
   }
 
   /**

@@ -10,7 +10,7 @@
  * heartbeats or a timeout is placed by a `launch` note. Until then, the batches of the process are held.
  */
 import { LAUNCH_GAP_MS, RANK_OVERLAP_MS } from './limits.ts'
-import { areKin, blurOf, hasLeft, isAccepted, isChild, lastBeat, lastSign } from './members.ts'
+import { areKin, blurOf, hasLeft, isAccepted, isChild, isInherited, lastBeat, lastSign } from './members.ts'
 import { isOlder, type Launch, type Member, type Role } from './model.ts'
 import type { NoteDraft } from './types.ts'
 
@@ -38,6 +38,11 @@ export class Launches {
       const pool = this.pools.get(role.name) ?? newLaunch(member, 'pool')
       this.pools.set(role.name, pool)
       return this.enter(member, pool)
+    }
+    const { inherited } = member.origin
+    if (inherited !== undefined) {
+      const same = this.of(role).find(({ members }) => members[0]!.origin.inherited?.launch === inherited.launch)
+      return this.enter(member, same ?? this.begin(member, inherited.legacy === true ? 'legacy' : 'ranks'))
     }
     if (isLegacy) {
       const legacy = this.of(role).find(({ kind }) => kind === 'legacy')
@@ -94,7 +99,9 @@ export class Launches {
 
   private begin(member: Member, kind: Launch['kind']): Launch {
     const launch = newLaunch(member, kind)
-    const all = [...this.of(member.rank!.role), launch].sort((a, b) => a.started - b.started)
+    const isOwn = ({ members: [first = member] }: Launch): number => Number(!isInherited(first))
+    const all = [...this.of(member.rank!.role), launch]
+      .sort((a, b) => isOwn(a) - isOwn(b) || a.started - b.started)
     all.forEach((one, order) => { one.order = order })
     this.byRole.set(launch.role, all)
     return launch
@@ -133,7 +140,8 @@ export class Launches {
   /** The launches of its world size that started last before it and first after it. */
   private around({ rank, started, origin }: Member): Launch[] {
     const all = this.of(rank!.role)
-    const fits = ({ worldSize }: Launch): boolean => worldSize === origin.worldSize
+    const fits = ({ worldSize, members }: Launch): boolean =>
+      worldSize === origin.worldSize && !isInherited(members[0]!)
     const before = all.findLast((launch) => fits(launch) && launch.started <= started)
     const after = all.find((launch) => fits(launch) && launch.started > started)
     const isReplaced = before !== undefined && (all[before.order + 1]?.started ?? Infinity) <= started
@@ -153,7 +161,7 @@ export const precedes = (a: Launch, b: Launch): boolean =>
 
 /** The process of the same rank and world size that started it, or that it logs for. */
 function parentOf(member: Member): Member | undefined {
-  const lives = member.rank!.lives.filter((life) => life !== member && life.state !== 'rank-conflict')
+  const lives = member.rank!.lives.filter((life) => life !== member && life.state !== 'rank-conflict' && !isInherited(life))
   const kin = lives.find((life) => areKin(life, member) && life.origin.worldSize === member.origin.worldSize
     && (life.launch !== null || life.instance === member.origin.parent))
   if (kin !== undefined || !isChild(member)) return kin

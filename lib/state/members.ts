@@ -81,7 +81,7 @@ export class Members {
     }
     const { role } = rank
     if (rank.isPool) member.origin = { ...origin, rank: rank.rank }
-    else {
+    else if (!isInherited(member)) {
       role.firstJoinAt = Math.min(role.firstJoinAt, at)
       if (role.newest === null || isOlder(role.newest, member)) role.newest = member
     }
@@ -111,7 +111,17 @@ export class Members {
 
   /** The roles that decide the run's status and world size; usually one. */
   mainRoles(): Role[] {
-    return mainRoles([...this.roles.values()], this.namedRole)
+    return mainRoles(this.ownRoles(), this.namedRole)
+  }
+
+  /** Without the roles that a fork has only inherited. */
+  ownRoles(): Role[] {
+    return [...this.roles.values()].filter(({ generation }) => generation < Infinity)
+  }
+
+  /** Without the processes that a fork has inherited, which have no part in its status. */
+  own(): Member[] {
+    return this.list.filter((member) => !isInherited(member))
   }
 
   /** Whether the process belongs to a main role. A supervisor without `--role` does, unless one was named. */
@@ -132,7 +142,7 @@ export class Members {
     const notes: NoteDraft[] = []
     for (const rank of this.ranks) {
       if (rank.lives.length < 2) continue
-      const accepted = rank.lives.filter((life) => isAccepted(life) && !isChild(life))
+      const accepted = rank.lives.filter((life) => isAccepted(life) && !isChild(life) && !isInherited(life))
       for (const suspect of rank.lives) {
         if (suspect.state !== 'suspect') continue
         const rival = accepted.find((other) => !areKin(suspect, other) && overlap(suspect, other))
@@ -162,7 +172,9 @@ export class Members {
     const name = roleOf(origin)
     const role = this.roles.get(name) ?? newRole(name)
     this.roles.set(name, role)
-    role.generation = Math.min(role.generation, this.isOriginal(origin) ? 0 : 1 + this.ends.length)
+    if (origin.inherited === undefined) {
+      role.generation = Math.min(role.generation, this.isOriginal(origin) ? 0 : 1 + this.ends.length)
+    }
     const parent = origin.shared === true ? this.byInstance.get(origin.parent ?? '')?.rank : null
     if (parent?.isPool === true && parent.role === role) return parent
     const isPool = origin.pool === true
@@ -205,7 +217,15 @@ function renumber(rank: Rank): void {
   for (const shape of rank.slots.keys()) shape.ordered = null
 }
 
-export const attemptOf = (member: Member): number => (member.seat?.lives.indexOf(member) ?? 0) + 1
+/** A fork counts its own attempts from 1. */
+export function attemptOf(member: Member): number {
+  const lives = member.seat?.lives ?? [member]
+  const isMixed = lives.some(isInherited)
+  return (isMixed ? lives.filter((life) => isInherited(life) === isInherited(member)) : lives).indexOf(member) + 1
+}
+
+/** A fork has copied its values from the parent run. */
+export const isInherited = ({ origin }: Member): boolean => origin.inherited !== undefined
 
 /** It logs for the rank of its parent, and has none of its own. */
 export const isChild = ({ origin }: Member): boolean => origin.shared === true
@@ -240,8 +260,8 @@ function insert(rank: Rank, member: Member): void {
 }
 
 function enter(rank: Rank, member: Member): void {
-  const others = isChild(member) ? []
-    : rank.lives.filter((life) => life.state !== 'rank-conflict' && !isChild(life) && !areKin(life, member))
+  const others = isChild(member) || isInherited(member) ? [] : rank.lives.filter((life) =>
+    life.state !== 'rank-conflict' && !isChild(life) && !isInherited(life) && !areKin(life, member))
   insert(rank, member)
   const open = others.filter((life) => life.ended === null || life.state === 'suspect')
   if (open.length === 0) {

@@ -9,6 +9,7 @@ import type { RoleStatus } from '../record/run-status.ts'
 import { runVerdict, withoutExitsOf, type RoleFacts, type RunVerdict } from '../session/core-roles.ts'
 import type { FinalStatus } from '../session/core-status.ts'
 import type { State } from './index.ts'
+import { isInherited } from './members.ts'
 import type { Member } from './model.ts'
 import { compareRoles, roleOf, worldSizeOf } from './roles.ts'
 import { endFacts } from './session-facts.ts'
@@ -30,11 +31,11 @@ type MainTest = (origin: Origin) => boolean
 export function mainTest({ roster }: State): MainTest {
   const main = roster.mainRoles()
   const jobs = new Map<string, boolean>()
-  for (const { origin } of roster.roles.size > main.length ? roster.list : []) {
+  for (const { origin } of roster.roles.size > main.length ? roster.own() : []) {
     if (origin.role !== 'worker') continue
     jobs.set(origin.meeting, jobs.get(origin.meeting) === true || roster.isMain(origin, main))
   }
-  const first = roster.list.find(({ origin }) => origin.role !== 'agent')?.origin.meeting
+  const first = roster.own().find(({ origin }) => origin.role !== 'agent')?.origin.meeting
   return (origin) => roster.isMain(origin, main)
     && (origin.role === 'worker' || origin.meeting === first || jobs.get(origin.meeting) !== false)
 }
@@ -45,7 +46,7 @@ function roleFacts(state: State, isMain: MainTest): RoleFacts[] {
   const supervisors = list.map(({ origin }) => origin).filter(({ role }) => role === 'supervisor')
   // The main role may have failed before any of its ranks could log.
   if (main.length === 0) main.push(roleOf(supervisors.find(isMain) ?? {}))
-  const names = [...new Set([...main, ...roles.keys(), ...supervisors.filter((one) => !isMain(one)).map(roleOf)])]
+  const names = [...new Set([...main, ...state.roster.ownRoles().map(({ name }) => name), ...supervisors.filter((one) => !isMain(one)).map(roleOf)])]
   const all = names.map((role): RoleFacts => {
     const isOwn = (origin: Origin): boolean => origin.role === 'worker' ? roleOf(origin) === role
       : isMain(origin) ? main.includes(role) : roleOf(origin) === role && !main.includes(role)
@@ -69,7 +70,7 @@ function roleFacts(state: State, isMain: MainTest): RoleFacts[] {
 }
 
 function settledOf(state: State, status: FinalStatus, isMain: MainTest): Outcome['settled'] {
-  const owners = state.roster.list.filter(({ origin }) => origin.role !== 'agent')
+  const owners = state.roster.own().filter(({ origin }) => origin.role !== 'agent')
   const main = owners.filter(({ origin }) => isMain(origin))
   const newest = main.at(-1)?.index ?? -1
   const { ends } = state.roster
@@ -92,8 +93,8 @@ function settledOf(state: State, status: FinalStatus, isMain: MainTest): Outcome
 /** `roles` of the status; empty for a run that has only fixed ranks of the default role. */
 export function roleViews(state: State, { statuses }: RunVerdict): RoleStatus[] {
   const main = state.roster.mainRoles()
-  const views = [...state.roster.roles.values()].map((role): RoleStatus => {
-    const ranks = [...role.ranks.values()]
+  const views = state.roster.ownRoles().map((role): RoleStatus => {
+    const ranks = [...role.ranks.values()].filter(({ lives }) => !lives.every(isInherited))
     const live = ranks.filter(({ current }) => current !== null).length
     const pool = ranks.filter(({ isPool }) => isPool).length
     return {

@@ -6,6 +6,7 @@ import type { ArtifactPart, ArtifactProblem, CommittedVersion } from '../record/
 import type { Departure, InstanceId, LostPoints, Origin } from '../record/index.ts'
 import type { Row } from '../record/row.ts'
 import type { RunEvent } from '../record/run-event.ts'
+import type { ForkStatus } from '../record/run-status.ts'
 import type { Batch } from '../wire/index.ts'
 import type { OutboxNote } from './delivered.ts'
 import type { SummaryBody } from './summaries.ts'
@@ -66,6 +67,8 @@ export interface Notes {
   part: ArtifactPart
   /** Committed to the registry. */
   version: CommittedVersion
+  /** The run is a fork. The last such note holds. */
+  fork: ForkBody
   /** First in a ledger: the one before could not be read, and is now `file`. */
   aside: { file: string; why: string }
   /** Never appended: what the ledger gives in the place of what it cannot. */
@@ -85,6 +88,9 @@ export interface JoinedBody {
   /** Defined below `first`. */
   layouts?: { id: number; names: string[] }[]
 }
+
+/** `dir`, `ledger`, `pos`: the parent's directory, the ID of its ledger, and the last entry that is read. */
+export interface ForkBody extends ForkStatus { dir: string; ledger: string; pos: number }
 
 export interface EndedBody {
   instance: InstanceId
@@ -168,6 +174,8 @@ export interface InstanceBooks {
   rank: number
   attempt: number
   state: MemberState
+  /** Its points were copied from the parent of this fork. */
+  inherited?: true
   /** logged = admitted + lost + pending, unless `missing` says otherwise. */
   logged: number
   admitted: number

@@ -64,7 +64,7 @@ async function serve(argv: readonly string[], tell: (line: object) => void): Pro
     fresh: flags['fresh'] === true, adopt: flags['adopt'] === true, closing: flags['closing'] === true,
     alone: flags['alone'] === true, apart: flags['apart'] === true,
     parent: setting(flags, 'dir'), lockDir: locks.dir, lockServers: (known) => lockServersOf(known, remarks),
-    ...namesOf(flags), onCollision: setting(flags, 'onCollision', 'on-collision'),
+    ...namesOf(flags), fork: forkOf(flags), onCollision: setting(flags, 'onCollision', 'on-collision'),
     sealAfterMs: setting(flags, 'sealAfterMs'), joinTimeoutMs: setting(flags, 'joinTimeoutMs'),
     backends: setting(flags, 'backend'), settings: backendSettings(process.env, config.layers),
     keys: (names) => keysOf(names, remarks), debug: setting(flags, 'debug'), remarks, endMs: endMs(flags),
@@ -82,6 +82,13 @@ function namesOf(flags: Flags): Pick<AggregatorOptions, 'key' | 'project' | 'nam
     key: of('key', SAID), project: of('project', SAID), name: of('name', SAID),
     usual: { key: of('key', FILES), project: of('project', FILES), name: of('name', FILES) },
   }
+}
+
+/** Only a supervisor has resolved the parent to a directory. Otherwise the request comes from init(). */
+function forkOf(flags: Flags): AggregatorOptions['fork'] {
+  if (flags['supervised'] !== true || text(flags, 'job') !== null) return null
+  const [from, step] = [setting(flags, 'forkFrom'), setting(flags, 'forkStep')]
+  return from === null || step === null ? null : { from, step }
 }
 
 /** Whoever calls `sync` one day may have none of the variables of the run. */

@@ -40,7 +40,7 @@ def attach(request: Request, say: Callable[[str], None]) -> Attached:
     answer = _from_supervisor(request)
     if answer is None and (request.mode is not None or (place.is_first and _may_continue(env))):
         try:
-            answer = _ask(request)
+            answer = ask(env, _arguments(request))
         except RankzeroError as error:
             if error.code in REFUSALS or request.mode == "must":
                 raise
@@ -90,26 +90,28 @@ def _arguments(request: Request) -> List[str]:
     return ["attach", *given, *["--pool"] * identity.pool, *["--later"] * (not place.is_first)]
 
 
-def _ask(request: Request) -> Dict[str, Any]:
+def ask(given: Mapping[str, str], words: List[str]) -> Dict[str, Any]:
+    """Runs a hidden command that answers with one line of JSON. Raises RankzeroError."""
     import subprocess  # Under `rankzero run`, trainers start without it.
 
     remedy = "Run rankzero doctor to check the installation."
-    cli = cli_of(request.env)
+    cli = cli_of(given)
     if cli is None:
         raise RankzeroError("INTERNAL", "the rankzero command was not found", remedy)
     env = {
         name: value if name in NATIVE_VARIABLES else as_native(value)
-        for name, value in request.env.items() if name not in NOT_FOR_DAEMONS
+        for name, value in given.items() if name not in NOT_FOR_DAEMONS
     }
     try:
         done = subprocess.run(
-            cli + _arguments(request), env=env, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, check=False
+            cli + words, env=env, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, check=False
         )
     except (OSError, ValueError) as error:
         raise RankzeroError("INTERNAL", "the rankzero command did not start: %s" % error, remedy) from None
     answer = _object_of(done.stdout.decode("utf-8", "replace"))
     if answer is None:
-        raise RankzeroError("INTERNAL", "rankzero attach exited with status %d" % done.returncode, remedy)
+        message = "rankzero %s exited with status %d" % (words[0], done.returncode)
+        raise RankzeroError("INTERNAL", message, remedy)
     if "error" in answer:
         raise RankzeroError(*(str(answer["error"].get(part, "")) for part in ("code", "message", "remedy")))
     return answer

@@ -1,8 +1,7 @@
-"""Validates `resume`, `fork_from` and `fork_step`. A port of lib/logger/resuming.ts."""
+"""Validates `resume`. A port of lib/logger/resuming.ts."""
 from typing import Any, Dict, Mapping
 
 from .._base.settings import Settings
-from .._base.values import step_of
 from ..errors import RankzeroError
 
 MODES = ("allow", "must", "never")
@@ -27,16 +26,4 @@ def resume_request(
         )
     if mode is None and pool and settings.key is not None and not launched:
         mode = "allow"
-    return {**({} if mode is None else {"resume": mode}), **_fork_request(options)}
-
-
-def _fork_request(options: Mapping[str, Any]) -> Dict[str, Any]:
-    parent, step = options["fork_from"], options["fork_step"]
-    if parent is None and step is None:
-        return {}
-    if not isinstance(parent, str) or not parent or step_of(step) is None:
-        raise RankzeroError(
-            "USAGE", "init() got fork_from=%s and fork_step=%s" % (repr(parent)[:200], repr(step)[:200]),
-            "Pass both: the ID, key or name of a run, and a non-negative integer step.",
-        )
-    return {"forkFrom": parent, "forkStep": step_of(step)}
+    return {} if mode is None else {"resume": mode}

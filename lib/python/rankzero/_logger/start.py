@@ -33,7 +33,9 @@ from .._rank.supervisor_env import is_supervised, with_supervisor_above
 from ..types import Run, SilentRun
 from . import exit_hooks
 from .agent import NATIVE_VARIABLES
+from ..errors import RankzeroError
 from .attach import Request, attach
+from .forking import find_parent, fork_request
 from .child import ChildRun
 from .config import Config
 from .opening import Say, Who, open_child, open_worker
@@ -318,7 +320,14 @@ def _begin(who: Who, place: select_run.Where, options: Mapping[str, Any]) -> Run
     if identity.rank == 0 and identity.source != ARGUMENT:
         _tell_conflicts(identity, say)
     request = resume_request(options, env, settings, identity.pool)
+    fork = fork_request(options, env if place.is_first else {})
+    # Before `attach`, which may create the run.
+    parent = find_parent(fork, env, settings.dir, "resume" in request)
     found = attach(Request(env, who.facts.pid, identity, place, settings, request.get("resume")), say)
+    if isinstance(parent, RankzeroError) and not found.resumed:
+        raise parent
+    if fork is not None:
+        request.update({"forkStep": fork.step}, **({"forkFrom": parent} if isinstance(parent, str) else {}))
     place = place._replace(meeting=found.meeting)
     return open_worker(who._replace(env=env), place, settings, options, request, found, _close)
 

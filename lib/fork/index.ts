@@ -1,0 +1,130 @@
+/**
+ * Copies a parent run's history into a fork. It runs in the fork's aggregator and only reads the parent.
+ *
+ * The first `fork` note fixes the parent's last entry, and the second says that the copy is over. An
+ * aggregator that finds only the first continues the copy, so no value is stored twice or left out.
+ */
+import { copyFileSync, existsSync, linkSync, mkdirSync, renameSync } from 'node:fs'
+import { basename, dirname, join } from 'node:path'
+import { storeOf } from '../artifact/index.ts'
+import { monotonicMs } from '../base/clock.ts'
+import { errnoOf, messageOf } from '../base/errors.ts'
+import type { EntryDraft, Ledger } from '../ledger/index.ts'
+import { openToRead } from '../query/index.ts'
+import { contentOfAsset, type Asset, type ForkRequest } from '../record/index.ts'
+import type { State } from '../state/index.ts'
+import { sealsAll } from '../state/seal.ts'
+import type { ForkBody, Notes } from '../state/types.ts'
+import { inheritedChunks } from './history.ts'
+import { FORK_SLICE_MS } from './limits.ts'
+
+export interface ForkTarget {
+  run: string
+  /** Run directory. */
+  dir: string
+  state: State
+  clock: () => number
+  /** Resolves when the entries are durable and applied to `state`. */
+  commit: (drafts: readonly EntryDraft[]) => Promise<void>
+}
+
+/** Starts or continues the copy. A failure is recorded in the last `fork` note, not thrown. */
+export async function copyHistory(target: ForkTarget, { from, step }: ForkRequest): Promise<void> {
+  const { state, clock, commit } = target
+  const note = (body: ForkBody): Promise<void> => commit([{ type: 'note', kind: 'fork', at: clock(), body }])
+  let fork: ForkBody = state.fork
+    ?? { run: basename(from), dir: from, step, ledger: '', pos: 0, state: 'copying' }
+  let parent: Ledger | undefined
+  try {
+    parent = openToRead(from)
+    if (state.fork === null) {
+      const run = parent.meta()['run'] ?? fork.run
+      await note(fork = { ...fork, run, ledger: parent.id, pos: await lastPos(parent) })
+    }
+    if (parent.id !== fork.ledger) throw new Error(`the ledger in ${from} was replaced`)
+    await copy(target, upTo(parent, fork.pos), fork)
+    fork = { ...fork, state: 'complete' }
+  } catch (error) {
+    fork = { ...fork, state: 'failed', error: messageOf(error) }
+  } finally {
+    parent?.close()
+  }
+  await commit([...sealsAll(state.inside().metrics, clock()), ...endsOf(state, clock())])
+  await note(fork)
+}
+
+async function copy(target: ForkTarget, parent: Ledger, { run, step, dir }: ForkBody): Promise<void> {
+  const { state, clock, commit } = target
+  const onAsset = (asset: Asset): void => shareContent(asset, storeOf(dirname(dir)), storeOf(dirname(target.dir)))
+  const pause = pacer()
+  for (const chunk of inheritedChunks(parent, { run: target.run, parent: { run, step }, clock, onAsset })) {
+    const missing = chunk?.filter((draft) => !isStored(state, draft)) ?? []
+    if (missing.length > 0) {
+      await commit(missing)
+      await commit(sealsAll(state.inside().metrics, clock()))
+    }
+    await pause()
+  }
+}
+
+function isStored(state: State, draft: EntryDraft): boolean {
+  if (draft.type === 'batch') return draft.lastSeq <= state.acked(draft.instance)
+  return state.roster.get((draft.body as Notes['joined']).origin.instance) !== undefined
+}
+
+function endsOf(state: State, at: number): EntryDraft[] {
+  const open = state.roster.list.filter(({ origin, ended }) => origin.inherited !== undefined && ended === null)
+  return open.map(({ instance, acked: seq, admitted: logged }) => {
+    const departure = { exit: 0, signal: null, cause: 'end-record' } as const
+    const body: Notes['ended'] = { instance, seq, logged, lost: 0, refused: 0, departure, at }
+    return { type: 'note', kind: 'ended', at, body }
+  })
+}
+
+async function lastPos(ledger: Ledger): Promise<number> {
+  const pause = pacer()
+  let pos = 0
+  for (const entry of ledger.entries()) {
+    pos = entry.pos
+    await pause()
+  }
+  return pos
+}
+
+/** A live parent keeps growing, and every pass over it must see the same entries. */
+function upTo(ledger: Ledger, pos: number): Ledger {
+  function* entries(from?: number): ReturnType<Ledger['entries']> {
+    for (const entry of ledger.entries(from)) {
+      if (entry.pos > pos) return
+      yield entry
+    }
+  }
+  return Object.assign(Object.create(ledger) as Ledger, { entries })
+}
+
+function pacer(): () => Promise<void> {
+  let sliceEnd = monotonicMs() + FORK_SLICE_MS
+  return async () => {
+    if (monotonicMs() < sliceEnd) return
+    await new Promise(setImmediate)
+    sliceEnd = monotonicMs() + FORK_SLICE_MS
+  }
+}
+
+/** Runs in one directory share their content store; a fork elsewhere needs the file in its own. */
+function shareContent(asset: Asset, fromStore: string, toStore: string): void {
+  const content = contentOfAsset(asset)
+  if (content === null) return
+  const [from, to] = [join(fromStore, content.sha256), join(toStore, content.sha256)]
+  // The parent lacks it too if it was logged on a node without shared storage.
+  if (existsSync(to) || !existsSync(from)) return
+  mkdirSync(dirname(to), { recursive: true })
+  try {
+    linkSync(from, to)
+  } catch (error) {
+    if (errnoOf(error) === 'EEXIST') return
+    const partial = `${to}.${process.pid}.tmp`
+    copyFileSync(from, partial)
+    renameSync(partial, to)
+  }
+}

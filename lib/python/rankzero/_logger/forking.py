@@ -1,0 +1,56 @@
+"""Validates `fork_from` and `fork_step`, and finds the parent run. A port of lib/logger/fork.ts."""
+import os
+from typing import Any, Mapping, NamedTuple, Optional, Union
+
+from .._base.texts import as_native
+from .._base.values import step_of
+from ..errors import RankzeroError
+from .attach import ask
+
+VARIABLES = ("RANKZERO_FORK_FROM", "RANKZERO_FORK_STEP")
+
+
+class Fork(NamedTuple):
+    parent: str
+    step: int
+
+
+def _is_launched(env: Mapping[str, str]) -> bool:
+    return bool(env.get("RANKZERO_RUN") or env.get("RANKZERO_MEETING"))
+
+
+def fork_request(options: Mapping[str, Any], env: Mapping[str, str]) -> Optional[Fork]:
+    """From the arguments, or else from the variables. Raises RankzeroError."""
+    names, parent, step = ("fork_from", "fork_step"), options["fork_from"], options["fork_step"]
+    if (parent is None and step is None) or (_is_launched(env) and env.get(VARIABLES[0])):
+        names = VARIABLES
+        parent, step = (env.get(name) or None for name in names)
+        if step is not None and step.isascii() and step.isdigit() and len(step) <= 16:
+            step = int(step)
+    if parent is None and step is None:
+        return None
+    if not isinstance(parent, str) or not parent or isinstance(step, str) or step_of(step) is None:
+        raise RankzeroError(
+            "USAGE", "init() got %s=%s and %s=%s" % (names[0], repr(parent)[:200], names[1], repr(step)[:200]),
+            "Pass both: the ID, key or name of a run, and a non-negative integer step.",
+        )
+    return Fork(parent, step_of(step))
+
+
+def find_parent(
+    fork: Optional[Fork], env: Mapping[str, str], directory: str, may_resume: bool
+) -> Union[None, str, RankzeroError]:
+    """The parent's directory.
+
+    If this may be a resumed fork, whose parent can be gone, the error is returned instead of raised.
+    """
+    if fork is None:
+        return None
+    if _is_launched(env) and fork.parent == env.get(VARIABLES[0]) and os.path.isabs(fork.parent):
+        return fork.parent  # `rankzero run` has looked it up.
+    try:
+        return ask(env, ["fork-parent", "--dir=%s" % directory, "--from=%s" % as_native(fork.parent)])["dir"]
+    except RankzeroError as error:
+        if may_resume or _is_launched(env):
+            return error
+        raise
