@@ -6,8 +6,8 @@
  */
 import { EXIT_FAILED_GRACE_MS } from './limits.ts'
 
-/** What keeps a run open, according to its aggregator: ranks that are running, or that have not joined. */
-export type OpenRanks = 'running' | 'missing'
+/** What keeps a run open: ranks of this job that are running or have not joined, or only other jobs. */
+export type OpenRanks = 'running' | 'missing' | 'other-jobs'
 
 export interface ExitFacts {
   /** How long the trainer has been waiting. */
@@ -36,6 +36,8 @@ export function exitAction(facts: ExitFacts): ExitAction {
   if (localRanks !== 'none') return localRanks === 'dependent' ? waitForLive : 'release'
   // Ranks on other nodes need the aggregator, which may stop with this trainer's container.
   if (openRanks === 'running') return facts.isAggregatorLocal ? waitForLive : 'release'
+  // They start their own aggregator if this one stops.
+  if (openRanks === 'other-jobs') return 'release'
   if (openRanks === null) return 'wait'
   // The other half of the timeout is for the backends.
   const isOverdue = waitedMs >= facts.exitTimeoutMs / 2

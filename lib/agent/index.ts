@@ -34,7 +34,7 @@ export function agentOptions(
     ...o,
     node: hostname(),
     storer: cli === null ? null : new Storer(cli, env),
-    startHead({ meeting, wide, run: taken, adopt, apart, supervised, begunAt }) {
+    startHead({ meeting, wide, run: taken, adopt, apart, supervised, begunAt, worker }) {
       if (heads === null) throw new Error('cannot find the rankzero command (RANKZERO_CLI, PATH)')
       const isFirst = meeting === job
       const resumed = (isFirst ? run : null) ?? taken
@@ -43,6 +43,7 @@ export function agentOptions(
         ...resumed === null ? [] : ['--resume', resumed],
         ...wide ? ['--wide'] : [], ...adopt ? ['--adopt'] : [], ...apart ? ['--apart'] : [],
         ...isFirst ? [] : ['--job', job],
+        ...env['SLURM_JOB_ID'] && worker !== undefined ? ['--signature-of', `${worker}`] : [],
         // One that goes on has seen its supervisor.
         ...supervised && !isFirst && resumed === null ? ['--supervised'] : [],
       ])

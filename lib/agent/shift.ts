@@ -37,6 +37,8 @@ export interface RunStart {
   supervised: boolean
   /** When the first of its ranks here began (ms since the epoch). */
   begunAt: number
+  /** PID of one of them. */
+  worker?: number
 }
 
 export interface AgentOptions {
@@ -122,8 +124,9 @@ export class Shift {
     })
     this.#artifacts = new Artifacts({ dir, node, notes, storer: options.storer ?? null })
     this.#seeker = new Seeker({ meeting, dir, lockDir, node, secretFile, notes })
+    const seeker = this.#seeker
     this.#uplink = new Uplink({
-      meeting, run, seeker: this.#seeker, feeds, notes,
+      meeting, get run() { return seeker.joins ?? run }, seeker, feeds, notes,
       welcomed: (body) => this.#welcomed(body),
       done: (feed) => this.#remove(feed),
       freed: () => this.#drain.resume(this.#now()),
@@ -134,7 +137,8 @@ export class Shift {
     const adopter = new Adopter({ meeting, dir, node })
     const start = (how: HeadStart): void => {
       const begunAt = Math.min(...this.#owned().map(({ origin }) => origin.startedAt))
-      options.startHead({ ...how, meeting, begunAt, supervised: arrivals.supervised })
+      const worker = this.#owned().find(({ origin }) => origin.role === 'worker')?.origin.pid
+      options.startHead({ ...how, meeting, begunAt, supervised: arrivals.supervised, worker })
     }
     this.#head = new HeadKeeper(
       this.#uplink, this.#seeker, adopter, notes, options.exitTimeoutMs, start)
@@ -219,6 +223,7 @@ export class Shift {
     this.#lookAt = now
     this.#takeIn()
     for (const feed of this.#feeds.values()) this.#checkDeath(feed, now)
+    this.#seeker.run = this.#owned().findLast(({ origin }) => origin.run !== null)?.origin.run ?? null
     this.#uplink.seek(now)
     this.#uplink.tick(now)
     const { core } = this.#uplink

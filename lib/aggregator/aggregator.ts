@@ -1,3 +1,4 @@
+import { existsSync, rmSync } from 'node:fs'
 import { hostname } from 'node:os'
 import type { Backend } from '../backend/index.ts'
 import { logPath } from '../backend/local.ts'
@@ -12,9 +13,11 @@ import type { Ledger } from '../ledger/index.ts'
 import { END_POLL_MS } from '../delivery/limits.ts'
 import { ACK_LINGER_MS } from '../session/limits.ts'
 import {
-  MEMBER_SILENT_MS, SEAL_SOON_RECORDS, SNAPSHOT_INTERVAL_MS, SNAPSHOT_PART_MAX, TICK_IDLE_MS, TICK_REST_MS,
+  MEMBER_SILENT_MS, REQUESTS_POLL_MS, SEAL_SOON_RECORDS, SNAPSHOT_INTERVAL_MS, SNAPSHOT_PART_MAX,
+  TICK_IDLE_MS, TICK_REST_MS,
 } from './limits.ts'
 import { removeMeeting, removeShared, writeMeeting } from '../lock/index.ts'
+import { joinRequestPath, unusedPath } from '../lock/resume.ts'
 import type { StatusContext } from '../query/status.ts'
 import type { Endpoint, RunStatus } from '../record/run-status.ts'
 import { mayDrain } from '../session/core-session.ts'
@@ -79,6 +82,8 @@ export class Aggregator {
   private isAnswered = false
   private denied = 0
   private wide = false
+  private isWidened = false
+  private requestsSeenAt = -Infinity
   private readonly wake: Wake
   private pulse: Pulse | null = null
   private readonly runEvents: RunEvents
@@ -169,6 +174,7 @@ export class Aggregator {
     this.fence = fence
     this.diary = openDiary('aggregator', logPath(dir, 'aggregator'))
     this.options.remarks.forEach(this.diary)
+    if (ledger === null) this.recordNewRun()
     process.on('uncaughtExceptionMonitor', this.onDeath)
     this.startedAt = Number(this.ledger.meta()['startedAt'] ?? this.openedAt)
     // Whoever starts a successor need not know that ranks of other nodes are there.
@@ -197,6 +203,32 @@ export class Aggregator {
     return true
   }
 
+  private recordNewRun(): void {
+    try {
+      this.options.created?.(this.won.run, this.won.meeting)
+    } catch (error) {
+      this.diary(`a requeue of this Slurm job will start a new run: ${messageOf(error)}`)
+    }
+  }
+
+  /** Other jobs and `attach` leave their requests as files, because they may have no way to connect. */
+  private answerRequests(now: number): void {
+    if (Math.abs(now - this.requestsSeenAt) < REQUESTS_POLL_MS || this.session.closing) return
+    this.requestsSeenAt = now
+    if (this.isUnused()) void this.session.giveUpKey()
+    const request = joinRequestPath(this.won.dir, this.fence.term)
+    if (this.isWidened || !existsSync(request)) return
+    this.isWidened = true
+    this.ears.widen().then(() => {
+      if (this.session.state !== 'ended') this.publish()
+      rmSync(request, { force: true })
+    }).catch((error) => this.diary(`other nodes cannot join: ${messageOf(error)}`))
+  }
+
+  private isUnused(): boolean {
+    return this.opensSeen === 0 && existsSync(unusedPath(this.won.dir))
+  }
+
   private async listen(): Promise<void> {
     const { session, won: { run, dir, meeting, apart }, fence: { term } } = this
     this.intake = new Intake({
@@ -215,17 +247,23 @@ export class Aggregator {
   }
 
   /** From now on agents, `sync` and the supervisor find this run. */
-  private announce(): void {
+  private publish(): void {
     const { won: { run, dir, meeting, apart }, session: { last, state }, fence: { term }, ears } = this
     const [wide, { port }, { pid }] = [ears.wide(), ears, process]
     const endpoint: Endpoint = {
       meeting, run, dir, host: '127.0.0.1', hostname: hostname(), port, pid, procStart: procStart(pid), term,
       ledger: this.ledger.id, key: last.key, state, ...wide === null ? {} : { wide },
-      ...apart ? { apart } : {},
+      ...apart ? { apart } : {}, ...this.isWidened ? { widened: true } : {},
     }
     for (const backend of this.backends) backend.announce(endpoint, this.quietMs)
     writeMeeting(this.options.lockDir, endpoint)
-    if (wide !== null) showToOthers(this.options.parent, endpoint, this.diary)
+    if (wide !== null && this.wide) showToOthers(this.options.parent, endpoint, this.diary)
+  }
+
+  private announce(): void {
+    const { won: { run, dir, meeting }, session: { last }, fence: { term }, ears } = this
+    const [wide, { port }, { pid }] = [ears.wide(), ears, process]
+    this.publish()
     this.writeStatus()
     this.diary(`serving run ${run} under term ${term} on port ${port}, key '${last.key}'`)
     const { project, key } = last
@@ -276,6 +314,7 @@ export class Aggregator {
     // Its relay was killed, and none has followed: the next one begins with a new head.
     if (this.told?.isLeft(MEMBER_SILENT_MS) === true && !this.session.closing) return this.onTerm()
     this.countDenied()
+    this.answerRequests(now)
     const silentBefore = this.wake.silentBefore(now)
     // Decisions build on what is applied. A ledger that takes nothing gets no decisions either, nor an end.
     let isWhole = this.committer.flush()
@@ -316,7 +355,7 @@ export class Aggregator {
   /** What another run holds the key of stays here, and so does all until the key is final. */
   private mayDeliver(): boolean {
     const { state, reason } = this.session.last
-    if (reason !== null || this.adopting) return false
+    if (reason !== null || this.adopting || (state === 'draining' && this.isUnused())) return false
     return state === 'draining' || (state === 'live' && (this.options.key !== null || this.opensSeen > 0))
   }
 

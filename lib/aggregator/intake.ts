@@ -1,4 +1,5 @@
 import { messageOf, RankzeroError } from '../base/errors.ts'
+import type { OpenRanks } from '../agent/core-exit.ts'
 import { CLOCK_UNKNOWN_MS } from '../agent/limits.ts'
 import { CREDIT_BYTES, SMALL_FRAME_BYTES } from './limits.ts'
 import type { Agent } from '../query/status.ts'
@@ -65,6 +66,8 @@ export class Intake {
   private readonly report: (line: string) => void
   private readonly apart: Apart | null
   private readonly reserved = new Map<string, number>()
+  /** By agent, if it is of another job. */
+  private readonly meetings = new Map<string, string>()
   private readonly ending = new Set<string>()
   readonly agents = new Map<string, Agent>()
   /** Batches and skips that were durable already. */
@@ -131,21 +134,26 @@ export class Intake {
         known.denied = denied ?? known.denied
       }
       if (endAfter !== undefined) this.served.requestEnd?.(endAfter)
-      const open = endAfter === undefined ? {} : { openRanks: this.openRanks() }
+      const open = endAfter === undefined ? {} : { openRanks: this.openRanks(agent) }
       reply('BEAT', { sentAt, now, state: this.served.state(), ...open })
     }
   }
 
   /** What keeps the run open; null: it is about to end. */
-  private openRanks(): 'running' | 'missing' | null {
+  private openRanks(agent = ''): OpenRanks | null {
     if (!this.served.open()) return null
     const facts = drainFacts(this.state)
-    return facts === null ? 'running' : facts.joinedRanks < facts.worldSize ? 'missing' : null
+    if (facts !== null) return facts.joinedRanks < facts.worldSize ? 'missing' : null
+    const meeting = this.meetings.get(agent) ?? this.served.meeting
+    const isOwnJob = this.state.roster.list.some(({ origin, ended }) =>
+      ended === null && origin.role !== 'agent' && origin.meeting === meeting)
+    return isOwnJob ? 'running' : 'other-jobs'
   }
 
   private hello(hello: Hello, now: number, reply: Reply): void {
     const { served } = this
-    if (hello.meeting !== served.meeting) {
+    const isOtherJob = hello.meeting !== served.meeting
+    if (isOtherJob && hello.run !== served.run) {
       const message = `rendezvous ID ${hello.meeting} does not belong to run ${served.run}`
       return reply('REFUSE', {
         code: 'PROTOCOL',
@@ -155,7 +163,12 @@ export class Intake {
     }
     // Only a question: what our clock says, or whether we are the head.
     if (hello.instances.length === 0) return this.welcome(hello, now, new Map(), reply)
+    // A refusal is final. Without an answer, the agent waits for our exit and starts the next aggregator.
+    const isNewcomer = ({ origin }: Hello['instances'][number]): boolean =>
+      origin.role !== 'agent' && this.state.roster.get(origin.instance) === undefined
+    if (isOtherJob && !served.open() && hello.instances.some(isNewcomer)) return
     const { agent, host, pid, offset, blur } = hello
+    if (isOtherJob) this.meetings.set(agent, hello.meeting)
     const known = this.agents.get(agent)
     const { denied = 0 } = known ?? {}
     this.agents.set(agent, { host, pid, offsetMs: offset ?? null, denied, helloAt: now })
@@ -208,7 +221,7 @@ export class Intake {
     // Of whom all is here may ask for its last answer again.
     const mayCome = known === undefined ? open() : isOver(known) || this.takes(known)
     if (!mayCome) return `run ${run} is ${phase()}`
-    if (known !== undefined) return null
+    if (known !== undefined || origin.run === run) return null
     return isNextJob(state, origin) ? `it belongs to a later job than run ${run}` : null
   }
 

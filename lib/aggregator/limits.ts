@@ -56,3 +56,5 @@ export const SUMMARY_SLICE_MS = 5
 export const SUMMARY_REST_MS = 1000
 /** … and for at most this part of the time. */
 export const SUMMARY_PART_MAX = 0.1
+/** The run directory is checked this often (ms) for a job that wants to join from another node. */
+export const REQUESTS_POLL_MS = 1000

@@ -36,6 +36,8 @@ export interface Ears {
   readonly denied: number
   /** Nobody is connected, and no other node can be. */
   readonly isDeserted: boolean
+  /** Starts to listen for other nodes, for a job that joins the run from one. */
+  widen(): Promise<void>
   close(): void
 }
 
@@ -44,13 +46,16 @@ export async function listen(options: ListenOptions): Promise<Ears> {
     options.onFrame(frame, (bytes) => void router().send(peer, bytes))
   const keys = ensureKeys(meetingSecretPath(options.lockDir, options.meeting))
   const near: Router = await bindRouter({ host: '127.0.0.1', port: 0, keys, onFrame: onFrame(() => near) })
-  const far = options.wide ? await listenWide(options, onFrame) : null
+  let far = options.wide ? await listenWide(options, onFrame) : null
   return {
     port: near.port,
     wide: () => far === null ? null
       : { port: far.router.port, addresses: ownAddresses(), secretFile: far.secretFile },
     get isDeserted() { return far === null && near.connections === 0 },
     get denied() { return near.denied + (far?.router.denied ?? 0) },
+    async widen() {
+      far ??= await listenWide(options, onFrame)
+    },
     close() {
       far?.close()
       near.close()

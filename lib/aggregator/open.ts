@@ -74,7 +74,10 @@ export function winRun(o: WinOptions): Won | null {
   if (dir !== there) moveMeeting(o.lockDir, meeting, { run, dir })
   const found = { run, dir, meeting, election, apart: o.apart === true }
   if (!existsSync(ledgerPath(dir))) {
-    return o.adopt === true ? lost() : { ...found, lock: null, ledger: null, fence: null, aside: null }
+    // `attach` reserves a run as an empty directory, which the aggregators of two jobs may race for.
+    const lock = o.adopt !== true && existsSync(dir) ? tryLock(fencePath(dir)) : undefined
+    if (o.adopt === true || lock === null) return lost()
+    return { ...found, lock: lock ?? null, ledger: null, fence: null, aside: null }
   }
   // Before the ledger is opened: SQLite's own locks are not to be trusted where this one is not.
   const lock = tryLock(fencePath(dir))
@@ -122,7 +125,11 @@ function cameTooLate(o: WinOptions, meeting: string): boolean {
   const asked = o.askedAt ?? now - process.uptime() * 1000
   // An end that is still to come is of before the clock was set back.
   const isLate = (at: number): boolean => at > asked && at <= now
-  const hasEnded = (dir: string): boolean => isLate(readStatus(dir)?.endedAt ?? -Infinity)
+  const hasEnded = (dir: string): boolean => {
+    const status = readStatus(dir)
+    // With several roles, `endedAt` is the end of the main one.
+    return status?.state === 'ended' && isLate((status.roles ? status.updatedAt : status.endedAt) ?? -Infinity)
+  }
   if (o.run !== null) return hasEnded(join(o.parent, o.run))
   return candidates(o).some((dir) => readEndpoint(dir)?.meeting === meeting && hasEnded(dir))
 }

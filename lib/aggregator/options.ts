@@ -70,6 +70,8 @@ export interface AggregatorOptions {
   endMs: number
   /** Setting: path of the run secret; null: made in the run directory. */
   secretFile: string | null
+  /** Called when the run is created, not when it is continued. May throw. */
+  created?: (run: string, meeting: string) => void
   /** Tells the starter how it goes: `{replaying}`, `{waiting}`, `{ready}` or `{error}`. */
   tell: (line: object) => void
 }

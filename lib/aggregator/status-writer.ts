@@ -3,6 +3,7 @@ import { HEALTH_INTERVAL_MS } from './limits.ts'
 import { statusOf, type StatusContext } from '../query/status.ts'
 import { redactDocument } from '../record/redaction.ts'
 import { GOOD_HEALTH, type HealthStatus, type RunStatus } from '../record/run-status.ts'
+import { NODE_LOST_MS } from '../session/limits.ts'
 import type { State } from '../state/index.ts'
 
 export interface StatusWriterOptions {
@@ -11,6 +12,21 @@ export interface StatusWriterOptions {
   backends: readonly Backend[]
   clock: () => number
   context: () => Omit<StatusContext, 'health'>
+}
+
+/** A job that has delivered its data does not wait for the others to end. */
+function jobsOf({ roster }: State): Pick<RunStatus, 'liveJobs'> {
+  const owners = roster.list.filter(({ origin }) => origin.role !== 'agent')
+  if (owners.every(({ origin }) => origin.meeting === owners[0]!.origin.meeting)) return {}
+  const live = new Set(owners.filter(({ ended }) => ended === null).map(({ origin }) => origin.meeting))
+  return live.size === 0 ? {} : { liveJobs: [...live] }
+}
+
+/** The next job of their role may take their place. */
+function unheardOf({ roster }: State, now: number): Pick<RunStatus, 'unheard'> {
+  const unheard = roster.list.filter(({ origin, ended, soft, joinedAt }) =>
+    origin.role === 'worker' && ended === null && now - Math.max(soft?.at ?? 0, joinedAt) >= NODE_LOST_MS)
+  return unheard.length === 0 ? {} : { unheard: unheard.map(({ instance }) => instance) }
 }
 
 /** Says how the run stands, in `status.json` and to every backend: when something has changed, or in time. */
@@ -47,7 +63,10 @@ export class StatusWriter {
 
   write(): RunStatus {
     const { state, backends, clock, context } = this.options
-    const status = statusOf(state, { ...context(), health: this.health }, clock())
+    const now = clock()
+    const status = {
+      ...statusOf(state, { ...context(), health: this.health }, now), ...jobsOf(state), ...unheardOf(state, now),
+    }
     const sent = backends.length > 1 ? this.forTrackers(status) : status
     // One that could not take it is told again.
     this.isDue = backends.filter((one) => !one.status(one.name === 'local' ? status : sent)).length > 0

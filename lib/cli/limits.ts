@@ -37,3 +37,14 @@ export const DEMO_BYTES_MIN = 16 * MiB
 export const SYNC_FULL_DISK_MS = 3000
 /** `status --watch` (ms): twice the rate at which its picture is replaced, so that no picture waits long. */
 export const STATUS_REDRAW_MS = SNAPSHOT_INTERVAL_MS / 2
+
+/** A job that is about to continue a run looks at it this often (ms). */
+export const ATTACH_POLL_MS = 100
+/** How long (ms) it waits for a process of the previous job to exit before it reports a collision. */
+export const ATTACH_GRACE_MS = 2000
+/** The same for a process on another node, whose death shows only as missing heartbeats (ms). */
+export const ATTACH_REMOTE_MS = 30_000
+/** How long (ms) it waits for the previous job's data to be delivered. Training starts after that anyway. */
+export const ATTACH_DELIVERY_MS = 120_000
+/** A run that has been idle for this long (ms) belongs to an earlier Slurm job with the same ID. */
+export const REQUEUE_AGE_MS_MAX = 30 * 24 * 3_600_000

@@ -6,6 +6,7 @@ import { findSetting, settingOf, variableText, type Sources } from '../config/fi
 import { BACKEND_SETTINGS, SETTING_NAMES, type SettingName, type Settings } from '../config/settings.ts'
 import { outboxEndMs } from '../delivery/core-retry.ts'
 import { RankzeroError } from '../base/errors.ts'
+import { RESUME_MODES } from '../launch/attach.ts'
 import { supervise, type SuperviseOptions } from '../launch/index.ts'
 import { EXIT_TIMEOUT_MS } from '../base/limits.ts'
 import { CONSOLE_HOLD_MS, CONSOLE_STALL_MS } from '../launch/limits.ts'
@@ -94,7 +95,13 @@ export function superviseOptions(
   const cli = ownCli(env)
   const forward = get('forwardSignals')
   const nproc = get('nproc')
-  const resumed = get('resume') === null ? null : findRun(get('dir'), get('resume') ?? '')
+  const resume = get('resume')
+  const resumed = resume === null || RESUME_MODES.includes(resume) ? null : findRun(get('dir'), resume)
+  const project = findSetting('project', sources)
+  const attach = {
+    resume: resumed?.dir ?? resume, project: project.origin.from === 'default' ? null : project.value,
+    'on-collision': get('onCollision'),
+  }
   const sessionArgs: string[] = []
   for (const [name, flag] of [['project', '--project'], ['name', '--name'], ['key', '--key']] as const) {
     const { value, origin } = findSetting(name, sources)
@@ -113,6 +120,7 @@ export function superviseOptions(
     env: { ...env, ...handedOn(sources), ...forkVariables(sources) },
     // COMMAND needs none: the aggregator delivers, and horovodrun shows its environment to all of the node.
     secrets: keyVariables(sources),
+    attach, role: get('role'),
     resume: resumed?.run ?? null, sessionArgs, sessionEnv: sessionEnvOf(sources),
     dir: resumed === null ? get('dir') : parentOf(resumed), key: get('key'),
     lockDirs: lockDirsOf(findSetting('lockDir', sources)),

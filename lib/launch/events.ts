@@ -7,7 +7,7 @@ import {
 import { LOGGER_TICK_MS } from '../logger/limits.ts'
 import { SUPERVISOR_RING_BYTES } from './limits.ts'
 import { headCandidates, isPodSource, type Identity } from '../rank/index.ts'
-import { Kind, type SupervisorEvent } from '../record/index.ts'
+import { DEFAULT_ROLE, Kind, type SupervisorEvent } from '../record/index.ts'
 
 /** As the launcher above us gave them; it is named where COMMAND is one of its ranks. */
 export type Sizes = Pick<Identity, 'worldSize' | 'localWorldSize'> & Partial<Pick<Identity, 'launcher'>>
@@ -29,6 +29,7 @@ export interface EventLogOptions {
   head: string | null
   supervisors: number
   sizes: Sizes
+  jobRole?: string
 }
 
 /** The supervisor's own journal: what it saw goes the road that every rank's values go. */
@@ -46,6 +47,7 @@ export class EventLog {
       origin: {
         instance: newInstanceId(), meeting: o.meeting, run: o.run, role: 'supervisor',
         ...(o.job === o.meeting ? {} : { job: o.job }),
+        ...(o.jobRole === undefined || o.jobRole === DEFAULT_ROLE ? {} : { jobRole: o.jobRole }),
         rank: -1, worldSize: o.nproc ?? 1, localRank: -1, localWorldSize: o.nproc,
         node: hostname(), bootId: bootId(), pidns: pidNamespace(),
         pid: process.pid, procStart: procStart(process.pid),

@@ -1,10 +1,10 @@
 import { readdirSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
-import { answersSync, ask, parseJson, Watch } from '../base/subprocess.ts'
+import { answersSync, ask, jsonAside, parseJson, Watch } from '../base/subprocess.ts'
 import { monotonicMs, sleep } from '../base/clock.ts'
 import {
-  isInMemory, listJournals, openReader, pendingDirs, shmDir, type JournalReader,
+  isInMemory, listJournals, openReader, pendingDirs, procStart, shmDir, type JournalReader,
 } from '../journal/index.ts'
 import { DISK_ANSWER_MS } from '../base/limits.ts'
 import { END_LOOK_MS, END_POLL_MS } from '../delivery/limits.ts'
@@ -15,6 +15,7 @@ import { syncCall } from './core-cure.ts'
 import { howItFailed, isFailure, type Exit, type Failed } from './core-outcome.ts'
 import { count, plural, progress, say } from '../base/terminal.ts'
 import { statusPath } from '../backend/local.ts'
+import { unusedPath } from '../lock/resume.ts'
 import { artifactReport } from '../record/artifact-report.ts'
 import type { BackendStatus, RunStatus } from '../record/run-status.ts'
 
@@ -23,7 +24,7 @@ import type { BackendStatus, RunStatus } from '../record/run-status.ts'
  * `runDir` null within the time that it is given: no aggregator is known, so there is nothing to wait for.
  */
 export async function awaitEnd(
-  runDir: (ms: number) => Promise<string | null>, timeoutMs: number,
+  runDir: (ms: number) => Promise<string | null>, timeoutMs: number, meeting?: string,
 ): Promise<RunStatus | null> {
   const begun = monotonicMs()
   const left = (): number => timeoutMs - (monotonicMs() - begun)
@@ -37,7 +38,7 @@ export async function awaitEnd(
       // At least a moment: a run that has ended by now is told as such.
       const seen = await watch.look(Math.max(left(), END_LOOK_MS))
       status = parseJson<RunStatus>(seen ?? '') ?? status
-      if (status?.state === 'ended' || left() <= 0) return status
+      if (status?.state === 'ended' || left() <= 0 || isLeftToOthers(status, meeting)) return status
       isTold ||= tellAgent(status)
       const points = plural(status?.books.pending ?? 0, 'point')
       const time = timeOf(timeoutMs - left(), timeoutMs)
@@ -49,6 +50,24 @@ export async function awaitEnd(
     line.clear()
     watch.close()
   }
+}
+
+/** This job has delivered everything, and other jobs keep the run open. */
+function isLeftToOthers(status: RunStatus | null, meeting: string | undefined): boolean {
+  if (meeting === undefined || status?.liveJobs?.includes(meeting) !== false) return false
+  const self = { host: hostname(), pid: process.pid, procStart: procStart(process.pid) }
+  return status.processes.some(({ host, pid, procStart: start }) =>
+    host === self.host && pid === self.pid && start === self.procStart)
+}
+
+/** Removes the run that was opened for COMMAND, if its script resumed another one and left this one empty. */
+export async function removeIfUnused(status: RunStatus | null): Promise<boolean> {
+  if (status?.state !== 'ended' || status.members.length > 0) return false
+  const marker = await jsonAside<{ resumed: string }>(unusedPath(status.dir))
+  if (marker === null) return false
+  await ask(['rm', '-rf', '--', status.dir], DISK_ANSWER_MS)
+  say(`removed the empty run ${status.run}, because the script resumed run ${marker.resumed}`)
+  return true
 }
 
 /** Whether the agent of this node could be told that COMMAND has ended. */
@@ -170,6 +189,7 @@ export function reportLeft(left: number | null, run: string | null, dir: string)
 
 export interface Told {
   run: string
+  meeting?: string
   /** Parent of the run directories. */
   dir: string
   status: RunStatus | null
@@ -205,6 +225,8 @@ export function report(told: Told): void {
   } else if (status === null) {
     say(`nothing has been delivered yet: the data of run ${run} is pending on this node; `
       + `deliver it with: ${sync}`)
+  } else if (isLeftToOthers(status, told.meeting)) {
+    say(`run ${run} stays open, because another job is still logging to it`)
   } else if (status.state !== 'ended') {
     const live = status.members.filter((member) => member.state === 'live').length
     const who = live > 0 ? `, ${plural(live, 'rank')} still running` : ''

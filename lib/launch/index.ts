@@ -14,13 +14,14 @@ import { constants } from 'node:os'
 import { isSupervised, readFacts, withoutEndedRun } from '../logger/facts.ts'
 import { identify } from '../rank/index.ts'
 import { callsLauncher } from './core-command.ts'
+import { attachedVariable, attachJob, commandSignature, type Attached } from './attach.ts'
 import { statusOf } from './core-outcome.ts'
 import { partOf, type Part } from './core-part.ts'
 import type { DaemonPlace } from './daemons.ts'
 import { leftBefore } from './finish.ts'
 import { namesThisHost } from './hosts.ts'
 import { Job, type JobPlace, type SuperviseOptions } from './job.ts'
-import { openAs } from './open.ts'
+import { openAs, type Opening } from './open.ts'
 import { say } from '../base/terminal.ts'
 import { reapOrphans } from './reaper.ts'
 import { whyNotRunnable } from './runnable.ts'
@@ -50,10 +51,13 @@ export async function supervise(given: SuperviseOptions): Promise<number> {
   process.stderr.on('error', () => {})
   try {
     const { part, among } = await placeOf(options)
-    const run = await openAs(part, place, options, abort.signal)
+    const attached = await attachJob(part, among, place, options, abort.signal)
+    const opening = withAttached(options, part, attached)
+    const run = abort.signal.aborted ? null : await openAs(part, place, opening, abort.signal)
     if (run === null) return statusOf({ exit: null, signal: early!.signal }, constants.signals)
     const before = run.guest ? await leftBefore({ env, dir, meeting: run.meeting }) : new Set<string>()
-    job = new Job(part.kind === 'new' ? withoutOwner(options) : options, run, place, among, before)
+    const again = among.again || opening.resume !== null
+    job = new Job(part.kind === 'new' ? withoutOwner(opening) : opening, run, place, { ...among, again }, before)
     heard = (one) => job?.heard(one)
     await job.start()
     if (early !== null) job.heard(early)
@@ -63,18 +67,34 @@ export async function supervise(given: SuperviseOptions): Promise<number> {
   }
 }
 
+/** The options with the run that the job continues, and with what a Slurm requeue needs to find a new one. */
+function withAttached(
+  options: SuperviseOptions, part: Part, attached: Attached | null,
+): SuperviseOptions & Opening {
+  const { env, role } = options
+  const sessionArgs = [...options.sessionArgs]
+  if (env['SLURM_JOB_ID']) sessionArgs.push(`--signature=${commandSignature(options)}`)
+  if (attached?.run == null || attached.dir === null) {
+    // A run that a trainer starts inherits nothing of the trainer's.
+    return { ...options, sessionArgs, env: part.kind === 'new' ? { ...env, RANKZERO_ATTACHED: undefined } : env }
+  }
+  return {
+    ...options, attached, resume: attached.run, sessionArgs: [...sessionArgs, '--run-dir', attached.dir],
+    env: { ...env, RANKZERO_ATTACHED: attachedVariable(attached, role) },
+  }
+}
+
 /** A trainer may start a run of its own: that one's ranks are not the trainer's silent children. */
 const withoutOwner = (options: SuperviseOptions): SuperviseOptions =>
   ({ ...options, env: { ...options.env, RANKZERO_OWNER: undefined } })
 
 /** Where this supervisor stands: alone, the head of several, or a guest. */
 async function placeOf(options: SuperviseOptions): Promise<{ part: Part; among: JobPlace }> {
-  const { env, command, nproc, resume } = options
+  const { env, command, nproc } = options
   const facts = readFacts()
   const identity = identify(env, facts)
   const part = partOf({ env, facts, identity, command, nproc, supervised: isSupervised(env) })
-  const requeued = Number(env['SLURM_RESTART_COUNT'] ?? 0) > 0
-  const again = part.kind === 'new' || !part.reusable || resume !== null || requeued
+  const again = part.kind === 'new' || !part.reusable
   // What we start ourselves is on this node.
   const alone = { worldSize: 1, localWorldSize: 1 }
   if (part.kind === 'new') return { part, among: { task: null, supervisors: 1, again, sizes: alone } }

@@ -20,7 +20,7 @@ import {
 } from './core-outcome.ts'
 import { startAgent, watchDaemons, type DaemonPlace } from './daemons.ts'
 import { EventLog, type Sizes } from './events.ts'
-import { awaitDelivered, awaitEnd, report, reportLeft } from './finish.ts'
+import { awaitDelivered, awaitEnd, removeIfUnused, report, reportLeft } from './finish.ts'
 import { meetingAside } from './meeting.ts'
 import type { Run } from './open.ts'
 import { plural, say } from '../base/terminal.ts'
@@ -39,6 +39,9 @@ export interface SuperviseOptions {
   lockDirs: readonly string[]
   /** A run id to go on with. */
   resume: string | null
+  /** The run may be one that exists: `resume` is a mode, or its directory. */
+  attach?: { resume: string | null; project: string | null; 'on-collision': string }
+  role?: string | null
   /** Options of the session for the aggregator: `--key=K` … */
   sessionArgs: readonly string[]
   /** … of them what holds for the later runs of the job, too, as variables. */
@@ -124,7 +127,7 @@ export class Job {
     this.naming = setInterval(() => this.learnName(), RUN_NAME_POLL_MS)
     this.naming.unref()
     this.unwatch = watchDaemons({
-      place, run: run.run, meeting: run.meeting, aggregatorPid: run.guest ? null : run.pid ?? 0,
+      place, run: run.run, meeting: run.meeting, aggregatorPid: run.guest || run.joined ? null : run.pid ?? 0,
       beat: () => this.runs.beat(),
       goesOn: () => this.runs.later.size > 0,
       ended: async () => {
@@ -202,18 +205,20 @@ export class Job {
     const left = (): number => Math.max(0, until - monotonicMs())
     const { run, options: { dir }, signal, failedBefore } = this
     const later = [...this.runs.later.values()]
-    const status = await awaitEnd((ms) => this.runDir(ms), left())
+    const status = await awaitEnd((ms) => this.runDir(ms), left(), run.meeting)
     const own = later.length > 0 ? [] : exits
     const { lockless = false } = run
-    report({ run: run.run ?? this.named ?? '', dir, status, exits: own, signal, failedBefore, lockless })
+    const name = run.run ?? this.named ?? ''
+    const told = { run: name, dir, status, exits: own, signal, failedBefore, lockless, meeting: run.meeting }
+    if (!await removeIfUnused(status)) report(told)
     if (status?.state !== 'ended') await reportReplay(this.place.lockDirs, run.meeting)
     for (const one of later) {
       for (this.runs.name(); one.run === null && left() > 0; this.runs.name()) await sleep(END_POLL_MS)
       const name = one.run
       if (name === null) continue
-      const status = await awaitEnd(async () => join(dir, name), left())
+      const status = await awaitEnd(async () => join(dir, name), left(), one.meeting)
       const own = one === later.at(-1) ? exits : []
-      report({ run: name, dir, status, exits: own, signal: null, failedBefore: null })
+      report({ run: name, dir, status, exits: own, signal: null, failedBefore: null, meeting: one.meeting })
     }
     const nameless = later.filter((one) => one.run === null).length
     if (nameless > 0) {
@@ -272,7 +277,7 @@ export class Job {
 
   /** Where an aggregator has put this run; null when there never was one. */
   private async runDir(ms?: number): Promise<string | null> {
-    if (this.run.pid !== null) return this.run.dir
+    if (this.run.pid !== null || this.run.joined) return this.run.dir
     if (this.isApart) return join(this.options.dir, this.named!)
     return (await meetingAside(this.place.lockDirs, this.run.meeting, ms))?.dir ?? null
   }
@@ -293,6 +298,7 @@ export class Job {
     const { supervisors, sizes, again } = this.among
     const isFirst = meeting === job
     return new EventLog({
+      jobRole: this.options.role ?? undefined,
       env, run: isFirst ? run : null, meeting, job, dir, cli, nproc, overflowCap, guest,
       head: guest ? this.run.head : null, launch: again ? null : supervisorMark(), sizes,
       // On nodes that have no rank in a later run, no supervisor knows of it.

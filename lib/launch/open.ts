@@ -16,8 +16,10 @@ import { END_POLL_MS } from '../delivery/limits.ts'
 import { DAEMON_READY_MS, MEETING_GONE_MS } from './limits.ts'
 import type { Holder } from '../lock/key.ts'
 import { meetingOfRun } from '../rank/index.ts'
+import { DEFAULT_ROLE } from '../record/index.ts'
 import { runIdOf } from '../record/run-id.ts'
 import type { Endpoint, RunStatus } from '../record/run-status.ts'
+import type { Attached } from './attach.ts'
 import { isLockless, syncCall } from './core-cure.ts'
 import type { Joining, Part } from './core-part.ts'
 import { openRun, type DaemonPlace } from './daemons.ts'
@@ -43,6 +45,8 @@ export interface Run {
   secretFile?: string | null
   /** Its directory cannot be where it was to be (core-cure.ts). */
   lockless?: boolean
+  /** The aggregator of another job holds it. */
+  joined?: boolean
 }
 
 const AS_GUEST = { run: null, dir: null, pid: null, guest: true, head: null } as const
@@ -54,6 +58,9 @@ export interface Opening {
   sessionArgs: readonly string[]
   /** The key that was asked for, if any. */
   key: string | null
+  /** What `attach` found. It has checked that this job may log to the run. */
+  attached?: Attached
+  role?: string | null
 }
 
 /** Null: a signal came first. */
@@ -70,8 +77,9 @@ export async function openAs(
   // By us, so that whoever goes on where our aggregator died half-way finds what it made.
   const minted = runIdOf(wallMs(), randomBytes(3).toString('hex'))
   try {
-    const { resume, sessionArgs } = opening
-    const which = part.kind === 'join' ? joining(part, place, resume) : await starting(place, resume, minted)
+    const { resume, sessionArgs, attached } = opening
+    if (attached?.served === true) return joined(part, opening)
+    const which = part.kind === 'join' ? joining(part, resume) : await starting(place, opening, minted)
     const wide = part.wide ? ['--wide'] : []
     const args = [...which, '--supervised', ...wide, ...sessionArgs]
     return await openHere(args, { part, place, opening, wait, abort })
@@ -98,8 +106,9 @@ interface Here {
 
 /** Our aggregator, or that of another supervisor of this job on this host, which was elected first. */
 async function openHere(args: readonly string[], here: Here): Promise<Run> {
-  const { part, place, opening: { key, resume }, wait, abort } = here
-  const meeting = part.kind === 'join' ? part.meeting : resume === null ? '' : runMeeting(resume)
+  const { part, place, opening, wait, abort } = here
+  const { key, resume } = opening
+  const meeting = meetingOf(part, opening)
   const timeout = new ReplayTimeout(place.lockDirs, meeting, DAEMON_READY_MS)
   for (;;) {
     const own = await openRun(place, args, wait.for, abort)
@@ -120,6 +129,7 @@ async function openHere(args: readonly string[], here: Here): Promise<Run> {
       const head = part.kind === 'new' && part.wide ? hostname() : null
       return { ...own, guest: false, head }
     }
+    if (opening.attached !== undefined) return joined(part, opening)
     const other = await servedBy(place, meeting, timeout, abort).finally(() => timeout.close())
     abort.throwIfAborted()
     const hasExpired = other === null && await timeout.hasExpired()
@@ -133,6 +143,21 @@ async function openHere(args: readonly string[], here: Here): Promise<Run> {
     }
     if (hasExpired) return { ...AS_GUEST, run: resume, meeting }
   }
+}
+
+/** The agent finds the aggregator in the run directory, and starts one when that job has ended. */
+function joined(part: Part, opening: Opening): Run {
+  const { run, dir } = opening.attached!
+  say(`run ${run} ${dir}`)
+  const head = part.kind === 'new' && part.wide ? hostname() : null
+  return { run, dir, meeting: meetingOf(part, opening), pid: null, guest: false, head, joined: true }
+}
+
+/** Jobs with different roles share a run at the same time, but not their agents. */
+function meetingOf(part: Part, { resume, role }: Opening): string {
+  if (part.kind === 'join') return part.meeting
+  if (resume === null) return ''
+  return runMeeting((role ?? DEFAULT_ROLE) === DEFAULT_ROLE ? resume : `${resume}/${role}`)
 }
 
 const stillLive = (run: string, pid: number | null): RankzeroError => new RankzeroError(
@@ -159,23 +184,18 @@ async function servedBy(
 }
 
 /** Ranks find a run by the meeting id of its name, so a resumed run is served under that. */
-async function starting(place: DaemonPlace, resume: string | null, minted: string): Promise<string[]> {
+async function starting(place: DaemonPlace, opening: Opening, minted: string): Promise<string[]> {
+  const { resume, attached } = opening
   if (resume === null) return ['--new', '--resume', minted]
-  const meeting = runMeeting(resume)
-  const other = await meetingAside(place.lockDirs, meeting)
+  const meeting = meetingOf({ kind: 'new', wide: false }, opening)
+  const other = attached === undefined ? await meetingAside(place.lockDirs, meeting) : null
   if (other !== null && isAlive(other.pid, other.procStart)) throw stillLive(resume, other.pid)
   return ['--meeting', meeting, '--resume', resume]
 }
 
-/**
- * A job that uses the meeting id of an earlier one begins a new run, unless the batch system says that it is
- * the same job again.
- */
-function joining({ meeting }: Joining, place: DaemonPlace, resume: string | null): string[] {
-  const requeued = Number(place.env['SLURM_RESTART_COUNT'] ?? 0) > 0
-  const which = resume !== null ? ['--resume', resume] : requeued ? [] : ['--fresh']
-  return ['--meeting', meeting, ...which]
-}
+/** A job that uses the meeting id of an earlier one begins a new run. */
+const joining = ({ meeting }: Joining, resume: string | null): string[] =>
+  ['--meeting', meeting, ...resume === null ? ['--fresh'] : ['--resume', resume]]
 
 const runMeeting = (run: string): string => meetingOfRun(run, process.getuid?.() ?? 0)
 

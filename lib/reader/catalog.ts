@@ -2,10 +2,11 @@
  * The keys and names of the runs in a directory. They come from status.json, which runs of every release
  * have. A cache, validated by modification times, reduces a search to one `stat` per run.
  */
-import { readFileSync, statSync } from 'node:fs'
-import { basename, join } from 'node:path'
+import { mkdirSync, readFileSync, statSync } from 'node:fs'
+import { basename, dirname, join } from 'node:path'
 import { readEndpoint, readStatus, statusPath } from '../backend/local.ts'
 import { replaceFile } from '../base/temporary.ts'
+import { resumeDir } from '../lock/resume.ts'
 
 export interface Labels {
   project: string
@@ -14,9 +15,6 @@ export interface Labels {
 }
 
 type Cached = [stamp: string, labels: Labels]
-
-/** Holds what `--resume allow` and Slurm requeues need to find their runs. */
-export const resumeDir = (parent: string): string => join(parent, '.resume')
 
 export class Catalog {
   readonly #path: string
@@ -53,6 +51,7 @@ export class Catalog {
   save(): void {
     if (!this.#isChanged) return
     try {
+      mkdirSync(dirname(this.#path), { recursive: true, mode: 0o700 })
       replaceFile(this.#path, JSON.stringify([...this.#cached]), { mode: 0o600, flush: false })
     } catch {
       // The next search reads the status files again.

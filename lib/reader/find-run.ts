@@ -4,10 +4,11 @@
  * In: a parent directory, a word. Out: run id and directory. A directory may have been renamed or copied: the
  * run keeps its id, which the files inside tell.
  */
-import { lstatSync, readdirSync, realpathSync, statSync } from 'node:fs'
+import { existsSync, lstatSync, readdirSync, realpathSync, statSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { readEndpoint, readStatus } from '../backend/local.ts'
 import { errnoOf, RankzeroError } from '../base/errors.ts'
+import { unusedPath } from '../lock/resume.ts'
 import { isRunId } from '../record/run-id.ts'
 import { Catalog } from './catalog.ts'
 import { mustBeReadable, notReadable } from './permissions.ts'
@@ -54,7 +55,8 @@ export function listRuns(dir: string): FoundRun[] {
     return []
   }
   return names.filter((name) => !name.startsWith('.')).map((name) => join(parent, name))
-    .filter((path) => isRun(path) && !isSecondName(path)).map(foundAt).sort(byAge)
+    .filter((path) => isRun(path) && !isSecondName(path) && !existsSync(unusedPath(path)))
+    .map(foundAt).sort(byAge)
 }
 
 /** Of two directories of one run, the one that has its first name comes last, as if it were newer. */

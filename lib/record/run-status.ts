@@ -41,6 +41,10 @@ export interface RunStatus {
   stopped?: StopStatus
   processes: ProcessStatus[]
   members: MemberStatus[]
+  /** Rendezvous IDs of the jobs that are running; absent if none is, or if the run has only one job. */
+  liveJobs?: string[]
+  /** Instances that have not ended but send no heartbeats, as when their node died; absent if none. */
+  unheard?: string[]
   params: ParamStatus[]
   /** What `init` was given, or the settings say; absent when nothing was. */
   group?: string
@@ -402,6 +406,8 @@ export interface Endpoint {
   state: string
   /** For other nodes, once the aggregator listens for them: port and addresses, CURVE with this secret. */
   wide?: { port: number; addresses: string[]; secretFile: string }
+  /** It began to listen for other nodes because a job joined from one. */
+  widened?: true
   /** Of one pod that found no other. */
   apart?: true
 }

@@ -149,6 +149,13 @@ export class Session {
     })
   }
 
+  /** Frees the key for the run that the script resumes instead of this one. */
+  giveUpKey(): Promise<void> {
+    return this.mutex.runExclusive(async () => {
+      await Promise.all(this.holds.splice(0).map((hold) => hold.end()))
+    })
+  }
+
   /** Leaves without an end mark: the key rests (KEY_FREE_MS) before another run may take it. */
   release(): void {
     this.closing = true

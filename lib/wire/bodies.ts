@@ -165,7 +165,7 @@ const beatDown = z.object({
   now: ms,
   state: text,
   /** The answer to `endAfter`: what keeps the run open; null: it is about to end. */
-  openRanks: z.optional(z.nullable(z.enum(['running', 'missing']))),
+  openRanks: z.optional(z.nullable(z.enum(['running', 'missing', 'other-jobs']))),
 })
 
 const end = z.object({

@@ -16,6 +16,8 @@ export interface Target {
   secretFile: string | null
   /** Changes with the process behind it, so that a restarted head counts as a new place. */
   mark: string
+  /** The run, if the aggregator belongs to another job (follow.ts). */
+  joins?: string
 }
 
 export interface SeekFacts {

@@ -17,6 +17,7 @@ import { readKeys, type RunKeys } from '../../transport/index.ts'
 import { askHello } from './ask.ts'
 import { Rotation, targetsOf, type Target } from './core-seek.ts'
 import { signpostPorts, type Place } from './core-signpost.ts'
+import { otherJobTargets } from './follow.ts'
 import { Names } from './names.ts'
 import type { Notes } from '../notes.ts'
 import { SignpostHolder } from './signpost.ts'
@@ -53,6 +54,11 @@ export class Seeker {
   #lookedAt = 0
   #searchedSince: number | null = null
   #wonElsewhere = false
+  #isHeldByOtherJob = false
+  #hasJoined = false
+  #joins: string | null = null
+  /** The run that this node has data for, once known. */
+  run: string | null = null
   /** HeadKeeper tells what becomes of it. */
   #isPod = false
   /** Entries that a starting aggregator has replayed, by the file or signpost that reported them. */
@@ -68,9 +74,13 @@ export class Seeker {
   get local(): Endpoint | null { return this.#local }
   /** When the replay of a starting aggregator, on any node, was last seen to advance. */
   get replayAt(): number { return this.#replayAt }
+  /** The run to name in HELLO, if the current target is the aggregator of another job. */
+  get joins(): string | null { return this.#joins }
+  /** The last aggregator belonged to another job, so any node of this job may start the next one. */
+  get hasJoined(): boolean { return this.#hasJoined }
   /** Nothing known here leads to a head. */
   get isAlone(): boolean {
-    return !this.#wonElsewhere && this.#targets.length === 0
+    return !this.#wonElsewhere && !this.#isHeldByOtherJob && this.#targets.length === 0
       && this.#lookedAt - this.#replayAt > HEAD_SEARCH_MS
       && ![...this.#asked.values()].some(({ said }) => said === 'no head')
   }
@@ -111,7 +121,9 @@ export class Seeker {
     this.#readReplay(now)
     const shared = this.several || this.#wonElsewhere || found === null ? readShared(dir, meeting) : null
     if (this.several && secretFile !== null && now - this.#askedAt >= SIGNPOST_INTERVAL_MS) this.#askAll(now)
-    this.#targets = targetsOf({
+    const other = this.run === null || this.elected ? null : otherJobTargets(this.run, this.#options)
+    this.#isHeldByOtherJob = other !== null
+    this.#targets = other ?? targetsOf({
       node, meeting: found, shared, secretFile, places: this.#places(),
       head: this.#head && { ...this.#head, addresses: this.#names.addresses(this.#head.host) ?? [] },
     })
@@ -119,7 +131,9 @@ export class Seeker {
   }
 
   next(): Target | null {
-    return this.#rotation.next(this.#targets)
+    const target = this.#rotation.next(this.#targets)
+    this.#joins = target?.joins ?? null
+    return target
   }
 
   failed(target: Target): void {
@@ -130,7 +144,8 @@ export class Seeker {
 
   won(target: Target): void {
     this.#rotation.won(target)
-    this.#wonElsewhere = target.secretFile !== null
+    this.#hasJoined = target.joins !== undefined
+    this.#wonElsewhere = target.secretFile !== null && !this.#hasJoined
     this.#searchedSince = null
   }
 
@@ -154,7 +169,8 @@ export class Seeker {
    * another node may have one, only when that node says that it has none, or says nothing for long.
    */
   mayStart(now: number): boolean {
-    if (this.#wonElsewhere) return false
+    if (this.#wonElsewhere || this.#isHeldByOtherJob) return false
+    if (this.#hasJoined) return true
     if (this.#head !== null) return this.isNamed
     if (!this.several) return true
     this.#searchedSince ??= now

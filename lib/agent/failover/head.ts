@@ -76,7 +76,7 @@ export class HeadKeeper {
     if (proved !== null) {
       this.#notes.once(`run ${proved} is locked by another node; this node will take over if that node fails`)
     }
-    const mayStart = this.#mayStart || this.#seeker.isNamed
+    const mayStart = this.#mayStart || this.#seeker.isNamed || this.#seeker.hasJoined
     const apart = !mayStart && adopt === null && this.#isApart(now, wanted)
     const here = mayStart && (there || this.#seeker.mayStart(now))
     if (!this.#starter.due(now, there, wanted.length > 0 && (here || apart || adopt !== null))) return

@@ -11,6 +11,7 @@ import { outboxEndMs } from '../../delivery/core-retry.ts'
 import { shmDir } from '../../journal/index.ts'
 import { CONFIG_FRESH_MS } from '../limits.ts'
 import type { Etcd } from '../../lock/index.ts'
+import { recordSlurmRun, signatureOfProcess } from '../../lock/resume.ts'
 import { linesOf } from '../../daemon/pipe-lines.ts'
 import type { ReadyLine } from '../../daemon/spawn.ts'
 import { runToExit } from '../to-exit.ts'
@@ -47,7 +48,7 @@ async function aggregator(argv: readonly string[]): Promise<number> {
 async function serve(argv: readonly string[], tell: (line: object) => void): Promise<number> {
   const texts = [
     'meeting', 'job', 'begun-at', 'asked-at', 'resume', 'run-dir', 'dir', 'key', 'project', 'name',
-    'on-collision', 'end-timeout', 'time',
+    'on-collision', 'end-timeout', 'time', 'signature', 'signature-of',
   ]
   const switches = ['new', 'fresh', 'wide', 'adopt', 'closing', 'alone', 'apart', 'supervised', 'more']
   const flags = read(argv, texts, switches)
@@ -69,8 +70,19 @@ async function serve(argv: readonly string[], tell: (line: object) => void): Pro
     backends: setting(flags, 'backend'), settings: backendSettings(process.env, config.layers),
     keys: (names) => keysOf(names, remarks), debug: setting(flags, 'debug'), remarks, endMs: endMs(flags),
     wide: flags['wide'] === true, secretFile: setting(flags, 'secretFile'), shmDir: shmDir(process.env),
+    created: recorderOf(flags),
     tell: (line: ReadyLine) => tell(line.ready ? { ready: { ...line.ready, locks } } : line),
   })
+}
+
+/** In a Slurm job, new runs are recorded so that a requeue finds them. */
+function recorderOf(flags: Flags): AggregatorOptions['created'] {
+  const pid = numberOf(flags, 'signature-of')
+  const signature = pid === null ? text(flags, 'signature')?.split(',') : signatureOfProcess(pid)
+  if (signature === undefined) return undefined
+  const job = text(flags, 'job')
+  return (run, meeting) =>
+    recordSlurmRun(setting(flags, 'dir'), process.env, { run, meeting, job, signature })
 }
 
 /** A key and a name are of one run, the job's first: what code calls the later ones counts. */

@@ -44,7 +44,7 @@ const lean = {
  * @param {import('rolldown').InputOptions} shared which packages stay outside, and where the others are
  * @returns {import('rolldown').BuildOptions[]}
  */
-export const processBundles = (dist, shared) => ['run', 'agent', 'aggregator'].map((name) => ({
+export const processBundles = (dist, shared) => ['run', 'agent', 'aggregator', 'attach'].map((name) => ({
   ...shared,
   input: { [`${name}/index`]: `lib/cli/processes/${name}.ts` },
   plugins: [shared.plugins, lean, name === 'run' && dispatcher],

@@ -20,10 +20,10 @@ function keepV8Small() {
   if (major >= 24 && process.config.variables.v8_enable_maglev) setFlagsFromString('--no-turbofan')
 }
 
-if (['run', 'agent', 'aggregator'].includes(name)) {
+if (['run', 'agent', 'aggregator', 'attach'].includes(name)) {
   // An aggregator that serves many nodes, or may replay a long ledger, needs speed more than 15 MB.
   const isBusy = args.includes('--wide') || (args.includes('--resume') && !args.includes('--new'))
-  if (major <= NEWEST && !(name === 'aggregator' && isBusy)) keepV8Small()
+  if (major <= NEWEST && name !== 'attach' && !(name === 'aggregator' && isBusy)) keepV8Small()
   require(`./${name}/index.js`)
 } else {
   void import('../commands.js')

@@ -1,0 +1,146 @@
+/**
+ * Admits a job to a run. The first process of a launch waits for the previous job, checks for a collision,
+ * and writes down what it found. The other ranks read that, so all get the same answer however late they are.
+ */
+import { randomBytes } from 'node:crypto'
+import { existsSync, mkdirSync, rmSync } from 'node:fs'
+import { hostname } from 'node:os'
+import { join } from 'node:path'
+import { ledgerPath } from '../../backend/local.ts'
+import { monotonicMs, sleep, wallMs } from '../../base/clock.ts'
+import { RankzeroError } from '../../base/errors.ts'
+import { say } from '../../base/terminal.ts'
+import { procStart } from '../../journal/index.ts'
+import { KEY_FREE_MS } from '../../lock/limits.ts'
+import { readJson, writeJson } from '../../lock/meeting.ts'
+import { sha256 } from '../../rank/sha256.ts'
+import type { FoundRun } from '../../reader/find-run.ts'
+import type { MemberStatus, RunStatus } from '../../record/run-status.ts'
+import { ATTACH_DELIVERY_MS, ATTACH_GRACE_MS, ATTACH_POLL_MS, ATTACH_REMOTE_MS } from '../limits.ts'
+import { createOnce, exclusively } from './exclusive.ts'
+import { currentStatus, deliverLeftovers, isHere, look, ofRole, type Look } from './look.ts'
+import type { Caller } from './types.ts'
+
+interface Process { host: string; pid: number; procStart: number }
+
+export interface Launch {
+  id: string
+  /** What its processes have in common; see `groupOf`. */
+  group: string
+  job: string
+  seat: string
+  first: Process
+  at: number
+  /** How many processes the role had before. */
+  members: number
+  resumed: boolean
+  lastStep: number | null
+}
+
+const groupOf = ({ job, worldSize, place: { env } }: Caller): string =>
+  JSON.stringify([job, worldSize, env['SLURM_RESTART_COUNT'], env['TORCHELASTIC_RESTART_COUNT']])
+
+/**
+ * `isOwn`: the caller's job is in this run already. `check` is called for a new launch only, with whether the
+ * run existed, and may throw. @throws RankzeroError COLLISION.
+ */
+export function admit(
+  found: FoundRun, caller: Caller, isOwn: boolean, check: (exists: boolean) => void,
+): Promise<Launch> {
+  const dir = join(found.dir, 'launches', sha256(caller.role).slice(0, 16))
+  const path = join(dir, 'launch.json')
+  mkdirSync(dir, { recursive: true })
+  const takeSeat = ({ id }: Launch): boolean => caller.isPool || createOnce(join(dir, id, caller.seat), '')
+  const current = (): Launch | null => {
+    const launch = readJson<Launch>(path)
+    const isOurs = launch?.group === groupOf(caller) && !isOver(launch, look(found), caller)
+    return isOurs && takeSeat(launch) ? launch : null
+  }
+  return exclusively(join(dir, 'lock'), current, async () => {
+    const before = readJson<Launch>(path)
+    const isRestart = Number(caller.place.env['TORCHELASTIC_RESTART_COUNT']) > 0
+    const resumed = isOwn ? isRestart : existsSync(ledgerPath(found.dir))
+    check(resumed)
+    if (!isOwn) await awaitTurn(found, caller, before)
+    else if (isRestart) await awaitExits(found, caller)
+    if (resumed) await deliverLeftovers(found, caller.place)
+    const status = await currentStatus(found)
+    const launch: Launch = {
+      id: randomBytes(8).toString('hex'), group: groupOf(caller), job: caller.job, seat: caller.seat,
+      first: { host: hostname(), pid: caller.pid, procStart: procStart(caller.pid) }, at: wallMs(),
+      members: ofRole(status?.members ?? [], caller.role).length,
+      resumed, lastStep: lastStepOf(status, caller.role),
+    }
+    mkdirSync(join(dir, launch.id))
+    takeSeat(launch)
+    writeJson(path, launch)
+    if (before !== null) rmSync(join(dir, before.id), { recursive: true, force: true })
+    return launch
+  })
+}
+
+/** Its processes have come and gone. Ranks that exited normally still leave a seat for one that is late. */
+function isOver({ members, at }: Launch, { status, live }: Look, caller: Caller): boolean {
+  const joined = ofRole(status?.members ?? [], caller.role).slice(members)
+  if (joined.length === 0 || ofRole(live, caller.role).length > 0) return false
+  const isClean = joined.every(({ state }) => state === 'ended') && !status!.failed.some((one) => one.at > at)
+  return !(isClean && new Set(joined.map(({ rank }) => rank)).size < caller.worldSize)
+}
+
+function lastStepOf(status: RunStatus | null, role: string): number | null {
+  const logged = ofRole(status?.members ?? [], role)
+    .filter(({ lastStep, state }) => lastStep !== null && state !== 'rank-conflict')
+  return logged.length === 0 ? null : logged.reduce((last, { lastStep }) => Math.max(last, lastStep!), 0)
+}
+
+/** After a torchrun restart, the agent reports the exits of the previous ranks within moments. */
+async function awaitExits(found: FoundRun, { role }: Caller): Promise<void> {
+  const until = monotonicMs() + ATTACH_REMOTE_MS
+  while (ofRole(look(found).live, role).length > 0 && monotonicMs() < until) await sleep(ATTACH_POLL_MS)
+}
+
+/** A running process that the caller would duplicate. */
+function rivalOf(seen: Look, caller: Caller, before: Launch | null): Process | MemberStatus | null {
+  if (caller.isPool) return null
+  const isSameJob = caller.job === '' || caller.job === before?.job
+  const isSameSeat = (seat: string): boolean => !isSameJob || seat === caller.seat
+  const member = ofRole(seen.live, caller.role)
+    .find(({ rank, host, pool }) => pool !== true && (isSameSeat(`${rank}`) || host === caller.seat))
+  if (member !== undefined || before === null || !isSameSeat(before.seat)) return member ?? null
+  if (ofRole(seen.status?.members ?? [], caller.role).length > before.members) return null
+  // It was admitted, and its ranks have not called init() yet.
+  const { host, pid } = before.first
+  if (host === hostname()) return pid !== caller.pid && isHere(before.first) ? before.first : null
+  const isListed = seen.status?.processes.some((one) => one.host === host && one.pid === pid) === true
+  return wallMs() - before.at < KEY_FREE_MS || (seen.isServed && isListed) ? before.first : null
+}
+
+/** Waits until the previous job of this role has left, and an aggregator that is about to exit has. */
+async function awaitTurn(found: FoundRun, caller: Caller, before: Launch | null): Promise<void> {
+  const begun = monotonicMs()
+  const progress = new Map<string, number>()
+  for (let isTold = false; ; await sleep(ATTACH_POLL_MS)) {
+    const seen = look(found)
+    const waited = monotonicMs() - begun
+    const rival = rivalOf(seen, caller, before)
+    if (rival === null) {
+      const isIdle = seen.isServed && seen.live.length === 0 && (seen.status?.members.length ?? 0) > 0
+      const patience = seen.status?.state === 'live' ? ATTACH_GRACE_MS : ATTACH_DELIVERY_MS
+      if (!isIdle || waited >= patience) return
+      continue
+    }
+    // A process on another node may have died with it. One that logs on has not.
+    const [id, logged] = [`${rival.host} ${rival.pid}`, 'logged' in rival ? rival.logged : 0]
+    if (!progress.has(id)) progress.set(id, logged)
+    const isAlive = isHere(rival) || logged > progress.get(id)!
+    if (waited < (isAlive ? ATTACH_GRACE_MS : ATTACH_REMOTE_MS)) continue
+    const what = `run ${found.run} is still running: role '${caller.role}' is held by process ${rival.pid} `
+      + `on host ${rival.host}`
+    if (caller.onCollision !== 'wait') {
+      throw new RankzeroError('COLLISION', what,
+        'wait for that job to end, use --on-collision wait, or join the run with another --role')
+    }
+    if (!isTold) say(`${what}; waiting for it to end`)
+    isTold = true
+  }
+}

@@ -1,0 +1,74 @@
+/** The state of a run as a job that wants to continue it needs to know it. */
+import { execFile } from 'node:child_process'
+import { existsSync } from 'node:fs'
+import { ledgerPath, readStatus } from '../../backend/local.ts'
+import { monotonicMs, sleep, wallMs } from '../../base/clock.ts'
+import { say } from '../../base/terminal.ts'
+import { readBacklog } from '../../launch/backlog.ts'
+import { startAgent, type DaemonPlace } from '../../launch/daemons.ts'
+import { processAlive } from '../../launch/processes.ts'
+import { isHeld } from '../../ledger/lockdb.ts'
+import { fencePath } from '../../lock/meeting.ts'
+import type { FoundRun } from '../../reader/find-run.ts'
+import { SILENT_AFTER_MS } from '../../reader/limits.ts'
+import { DEFAULT_ROLE } from '../../record/index.ts'
+import type { MemberStatus, RunStatus } from '../../record/run-status.ts'
+import { ATTACH_DELIVERY_MS, ATTACH_POLL_MS } from '../limits.ts'
+
+export interface Look {
+  status: RunStatus | null
+  /** An aggregator holds the run. */
+  isServed: boolean
+  /** Processes of all roles that are running. */
+  live: MemberStatus[]
+}
+
+export function look({ dir }: FoundRun): Look {
+  const isServed = isHeld(fencePath(dir))
+  const status = readStatus(dir)
+  if (status === null) return { status, isServed, live: [] }
+  // A network file system keeps the lock of a dead node for a while.
+  const isCurrent = isServed && wallMs() - status.updatedAt < SILENT_AFTER_MS
+  const unheard = new Set(status.unheard)
+  const live = status.members.filter((member) =>
+    member.state === 'live' && ((isCurrent && !unheard.has(member.instance)) || isHere(member)))
+  return { status, isServed, live }
+}
+
+export const isHere = ({ host, pid, procStart }: Pick<MemberStatus, 'host' | 'pid' | 'procStart'>): boolean =>
+  processAlive({ role: 'worker', host, pid, procStart }) === true
+
+export const ofRole = (members: readonly MemberStatus[], role: string): MemberStatus[] =>
+  members.filter((member) => (member.role ?? DEFAULT_ROLE) === role)
+
+/** After a crash, status.json may be behind the ledger. */
+export async function currentStatus(found: FoundRun): Promise<RunStatus | null> {
+  const { status, isServed } = look(found)
+  if (isServed || status?.state === 'ended' || !existsSync(ledgerPath(found.dir))) return status
+  const { LedgerStatus } = await import('../../query/status-of-ledger.ts')
+  try {
+    return new LedgerStatus(found.dir).read()
+  } catch {
+    return status // The aggregator reports a damaged ledger.
+  }
+}
+
+/** Delivers what dead processes left on this node or in a shared spool, so that the last step includes it. */
+export async function deliverLeftovers(found: FoundRun, place: DaemonPlace): Promise<void> {
+  const left = (): string[] => readBacklog({ ...found, meeting: null, parents: [place.dir] })
+    .filter(({ isAlive }) => !isAlive).map(({ origin }) => origin.meeting)
+  const meetings = new Set(left())
+  if (meetings.size === 0) return
+  if (look(found).isServed) {
+    for (const meeting of meetings) startAgent(place, meeting, found.run)
+    const until = monotonicMs() + ATTACH_DELIVERY_MS
+    while (left().length > 0 && monotonicMs() < until) await sleep(ATTACH_POLL_MS)
+  } else {
+    const [program = '', ...args] = [...place.cli, 'sync', found.dir, '--dir', place.dir]
+    await new Promise((done) =>
+      execFile(program, args, { env: place.env, timeout: ATTACH_DELIVERY_MS }, done))
+  }
+  if (left().length === 0) return
+  say(`run ${found.run} has undelivered data from an earlier job, so its last step may be too low; `
+    + `deliver it with: rankzero sync ${found.run} --dir ${place.dir}`)
+}

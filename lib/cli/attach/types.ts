@@ -1,0 +1,25 @@
+import type { DaemonPlace } from '../../launch/daemons.ts'
+
+/** A supervisor, or a process in `init()`, that may continue a run. */
+export interface Caller {
+  place: DaemonPlace
+  /** `allow`, `must`, `never` or RUN. */
+  resume: string | null
+  key: string | null
+  project: string | null
+  role: string
+  onCollision: 'fail' | 'wait' | 'rename'
+  meeting: string
+  /** The same for all processes of its job; '' if no launcher ties them together, as with Ray actors. */
+  job: string
+  /** Its rank, or the host name of a supervisor that has none. */
+  seat: string
+  worldSize: number
+  isPool: boolean
+  isSupervisor: boolean
+  /** It may not see the directory of the head node, so it neither creates a run nor misses one. */
+  isRemote: boolean
+  pid: number
+  /** See lock/core-requeue.ts. */
+  signature: string[]
+}

@@ -1,0 +1,73 @@
+/** The hidden command `rankzero attach`. It prints one JSON line: an `Attached`, or `{error}`. */
+import { existsSync } from 'node:fs'
+import { basename, join } from 'node:path'
+import { messageOf, RankzeroError } from '../../base/errors.ts'
+import { readConfig } from '../../config/layers.ts'
+import { ownCli } from '../../daemon/spawn.ts'
+import type { Attached } from '../../launch/attach.ts'
+import { findMeeting, lockDirsOf, readShared, writeBegun } from '../../lock/meeting.ts'
+import { findSetting } from '../../config/find.ts'
+import { signatureOfProcess } from '../../lock/resume.ts'
+import { parseJson } from '../../base/subprocess.ts'
+import { DEFAULT_ROLE } from '../../record/index.ts'
+import { attach, type Opened } from '../attach/index.ts'
+import type { Caller } from '../attach/types.ts'
+import { runToExit } from '../to-exit.ts'
+import { locksOf, meetingOf, numberOf, read, setting, sources, text, type Flags } from './flags.ts'
+
+/** Sources of a rendezvous ID that do not tell one job from another. */
+const UNTIED = ['alone', 'parent', 'key']
+
+function callerOf(flags: Flags): Caller {
+  const { env } = process
+  const [meeting, source, seat] = [meetingOf(flags), text(flags, 'source') ?? '', text(flags, 'rank') ?? '0']
+  const [isSupervisor, isTied] = [source === 'supervisor', !UNTIED.includes(source)]
+  const isGuest = isSupervisor ? flags['guest'] === true : isTied && seat !== '0'
+  const pid = numberOf(flags, 'pid') ?? process.ppid
+  const lockDirs = lockDirsOf(findSetting('lockDir', sources))
+  return {
+    place: { cli: ownCli(env), dir: setting(flags, 'dir'), lockDirs, env },
+    resume: text(flags, 'resume'), key: text(flags, 'key'), project: text(flags, 'project'),
+    role: text(flags, 'role') ?? DEFAULT_ROLE, onCollision: setting(flags, 'onCollision', 'on-collision'),
+    meeting, job: isTied ? meeting : '', seat: basename(seat), worldSize: numberOf(flags, 'world-size') ?? 1,
+    isPool: flags['pool'] === true, isSupervisor, isRemote: isGuest && setting(flags, 'secretFile') !== null,
+    pid, signature: text(flags, 'signature')?.split(',') ?? signatureOfProcess(pid),
+  }
+}
+
+function openedOf({ place: { env, dir, lockDirs }, meeting, isSupervisor }: Caller): Opened | null {
+  const isSupervised = !isSupervisor && env['RANKZERO_MEETING'] === meeting
+  if (!isSupervised && (isSupervisor || !(Number(env['TORCHELASTIC_RESTART_COUNT']) > 0))) return null
+  const endpoint = findMeeting(lockDirs, meeting) ?? readShared(dir, meeting)
+  const run = (isSupervised && env['RANKZERO_RUN']) || endpoint?.run
+  if (run === undefined) return null
+  const runDir = endpoint?.run === run ? endpoint.dir : join(dir, run)
+  const attached = parseJson<Opened['attached']>(env['RANKZERO_ATTACHED'] ?? '')
+  return existsSync(runDir) ? { run, dir: runDir, attached } : null
+}
+
+async function answer(argv: readonly string[]): Promise<Attached> {
+  const texts = [
+    'dir', 'meeting', 'source', 'rank', 'world-size', 'pid', 'role', 'key', 'project', 'resume', 'signature',
+    'on-collision',
+  ]
+  const flags = read(argv, texts, ['pool', 'later', 'guest'])
+  sources.layers = readConfig(process.env).layers
+  const caller = callerOf(flags)
+  const attached = await attach(caller, flags['later'] === true ? null : openedOf(caller))
+  const { run, dir, meeting } = attached
+  // The aggregator that an agent starts would not find a renamed directory.
+  if (run !== null && dir !== null && basename(dir) !== run && !caller.isSupervisor) {
+    writeBegun(locksOf(meeting).dir, meeting, { run, dir })
+  }
+  return attached
+}
+
+void runToExit(async () => {
+  const line = await answer(process.argv.slice(3)).catch((error: unknown) => {
+    const { code, remedy } = error instanceof RankzeroError ? error : { code: 'INTERNAL', remedy: '' }
+    return { error: { code, message: messageOf(error), remedy } }
+  })
+  process.stdout.write(`${JSON.stringify(line)}\n`)
+  return 0
+})

@@ -1,0 +1,83 @@
+/** The supervisor's call of `rankzero attach` (cli/attach/index.ts), which finds the run to continue. */
+import { spawn } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
+import { hostname } from 'node:os'
+import { messageOf, RankzeroError, type ErrorCode } from '../base/errors.ts'
+import { parseJson } from '../base/subprocess.ts'
+import { say } from '../base/terminal.ts'
+import { signatureOf } from '../lock/core-requeue.ts'
+import { restartCount } from '../lock/resume.ts'
+import { DEFAULT_ROLE } from '../record/index.ts'
+import type { Part } from './core-part.ts'
+import type { DaemonPlace } from './daemons.ts'
+import type { JobPlace, SuperviseOptions } from './job.ts'
+
+export const RESUME_MODES: readonly string[] = ['allow', 'must', 'never']
+
+export interface Attached {
+  /** Null: the job starts a new run, or learns its run from the head node. */
+  run: string | null
+  dir: string | null
+  meeting: string
+  resumed: boolean
+  /** The last step of the caller's role before this launch. */
+  lastStep: number | null
+  key: string | null
+  /** An aggregator holds the run already. */
+  served: boolean
+}
+
+type Answer = Attached | { error: { code: ErrorCode; message: string; remedy: string } }
+
+/** Errors in what the user asked for. Any other failure does not stop COMMAND. */
+const STOPPING: readonly ErrorCode[] = ['USAGE', 'NO_SUCH_RUN', 'COLLISION']
+
+/** Identifies COMMAND among the lines of a batch script. */
+export const commandSignature = ({ command, role, sessionArgs }: SuperviseOptions): string => signatureOf([
+  ...command, ...role ? [role] : [], ...sessionArgs.filter((arg) => /^--(project|name)=/.test(arg)),
+]).join()
+
+/** Null: the job continues no run. @throws RankzeroError USAGE, NO_SUCH_RUN, COLLISION. */
+export async function attachJob(
+  part: Part, among: JobPlace, place: DaemonPlace, options: SuperviseOptions, abort: AbortSignal,
+): Promise<Attached | null> {
+  const { attach: wanted, key, role, env } = options
+  const isOpenedAbove = part.kind === 'join' && Boolean(env['RANKZERO_RUN'] || env['RANKZERO_MEETING'])
+  if (wanted === undefined || isOpenedAbove || (wanted.resume === null && restartCount(env) === 0)) {
+    return null
+  }
+  const flags = {
+    ...wanted, key, role, dir: place.dir, source: 'supervisor', pid: process.pid,
+    meeting: part.kind === 'join' ? part.meeting : randomBytes(16).toString('hex'),
+    rank: among.task ?? (part.kind === 'join' ? hostname() : 0), signature: commandSignature(options),
+    'world-size': among.task === null ? 1 : among.sizes.worldSize,
+  }
+  const args = Object.entries(flags).flatMap(([name, value]) => value == null ? [] : [`--${name}=${value}`])
+  if (part.kind === 'join' && part.head !== 'here') args.push('--guest')
+  const answer = await call(place, args, abort)
+  if (!('error' in answer)) return answer
+  const { code, message, remedy } = answer.error
+  if (abort.aborted) return null
+  if (STOPPING.includes(code)) throw new RankzeroError(code, message, remedy)
+  if (options.resume === null) say(`cannot look for a run to resume, so a new run starts: ${message}`)
+  return null
+}
+
+function call({ cli, env }: DaemonPlace, args: readonly string[], signal: AbortSignal): Promise<Answer> {
+  const [program = '', ...rest] = [...cli, 'attach', ...args]
+  const failed = (message: string): Answer => ({ error: { code: 'INTERNAL', message, remedy: '' } })
+  return new Promise((resolve) => {
+    const child = spawn(program, rest, {
+      env: { ...env, NODE_OPTIONS: undefined }, signal, stdio: ['ignore', 'pipe', 'inherit'],
+    })
+    let output = ''
+    child.stdout.setEncoding('utf8').on('data', (chunk: string) => { output += chunk })
+    child.on('error', (error) => resolve(failed(messageOf(error))))
+    child.on('close', (status, killer) =>
+      resolve(parseJson<Answer>(output) ?? failed(`rankzero attach ended with ${killer ?? status}`)))
+  })
+}
+
+/** Tells init() what the supervisor found, which saves each rank a look-up. */
+export const attachedVariable = ({ run, key, resumed, lastStep }: Attached, role?: string | null): string =>
+  JSON.stringify({ role: role ?? DEFAULT_ROLE, key, resumed, lastStep, run })

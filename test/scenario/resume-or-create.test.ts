@@ -1,0 +1,89 @@
+/** Jobs that continue a run by its key or after a Slurm requeue, and jobs that join one with a role. */
+import { writeFileSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { afterEach, beforeEach, expect, it } from 'vitest'
+import { Place, until, type Ended } from './harness.ts'
+
+let place: Place
+beforeEach(() => {
+  place = new Place({ PYTHONPATH: resolve(import.meta.dirname, '../../lib/python') })
+  place.env['RANKZERO_CLI'] = JSON.stringify([process.execPath, place.cli])
+  writeFileSync(join(place.root, 'train.py'), SCRIPT)
+})
+afterEach(() => place.dispose())
+
+const SCRIPT = `import json, os, time, rankzero
+run = rankzero.init(**json.loads(os.environ.get("INIT", "{}")))
+os.write(1, b"%r %r\\n" % (run.resumed, run.last_step))
+metric = os.environ.get("METRIC", "loss")
+run.log({metric: 1})
+run.log({metric: 2})
+while "UNTIL" in os.environ and not os.path.exists(os.environ["UNTIL"]):
+    time.sleep(0.05)
+if "UNTIL" in os.environ:
+    run.log({metric: 3})
+`
+const TRAIN = ['/usr/bin/env', 'python3', 'train.py']
+const KEYED = ['run', '--key', 'k', '--resume', 'allow']
+const INIT = { INIT: '{"key": "k", "resume": "allow"}' }
+
+async function printed(job: Promise<Ended>): Promise<string> {
+  const { code, stdout, stderr } = await job
+  expect(code, stderr).toBe(0)
+  return stdout.trim()
+}
+const steps = (metric: string): number[] =>
+  place.rows('k').filter((row) => row.metric === metric).map(({ step }) => step)
+const live = (count: number): Promise<boolean> => until(`${count} live ranks`, 60_000, () =>
+  place.picture()?.members.filter(({ state, lastStep }) => state === 'live' && lastStep).length === count)
+
+it('continues one run by key, from flags and from init(), with and without a supervisor', async () => {
+  expect(await printed(place.run([...KEYED, '--', ...TRAIN]))).toBe('False None')
+  expect(await printed(place.run(TRAIN, INIT))).toBe('True 1')
+  expect(await printed(place.run(['run', '--', ...TRAIN], INIT))).toBe('True 3')
+  const two = [...KEYED, '--nproc', '2', '--console', 'raw', '--', ...TRAIN]
+  expect(await printed(place.run(two))).toBe('True 5\nTrue 5')
+  expect(place.runs()).toHaveLength(1)
+  expect(steps('loss')).toEqual([0, 1, 2, 3, 4, 5, 6, 7])
+  expect((await place.run(['run', '--key', 'k', '--resume', 'never', '--', 'true'])).code).toBe(75)
+  expect((await place.run(['run', '--key', 'other', '--resume', 'must', '--', 'true'])).code).toBe(3)
+  expect((await place.run(['run', '--resume', 'allow', '--', 'true'])).code).toBe(2)
+}, 120_000)
+
+it('continues each line of a requeued batch script in its own run', async () => {
+  const line = (argv: string[], restarts: number): Promise<string> =>
+    printed(place.run(argv, { SLURM_JOB_ID: '7', SLURM_RESTART_COUNT: `${restarts}` }))
+  const [first, second] = [['run', '--', ...TRAIN, 'a'], ['run', '--', ...TRAIN, 'b']]
+  await line(first, 0)
+  await line(second, 0)
+  expect(await line(second, 1)).toBe('True 1')
+  expect(place.runs().map((run) => place.rows(run).length)).toEqual([2, 4])
+}, 120_000)
+
+it('lets an evaluation job outlive the training, which is then resumed while it holds the run', async () => {
+  const stop = (name: string): void => writeFileSync(join(place.root, name), '')
+  const training = place.run([...KEYED, '--', ...TRAIN], { UNTIL: 'trained' })
+  await live(1)
+  const evaluation = place.run([...KEYED, '--role', 'eval', '--', ...TRAIN], { UNTIL: 'done', METRIC: 'acc' })
+  await live(2)
+  expect((await place.run([...KEYED, '--', ...TRAIN])).code).toBe(75)
+  stop('trained')
+  expect((await training).stderr).toContain('another job is still logging')
+  // The batch system ends the training's daemons with its job.
+  process.kill(await place.one('aggregator'), 'SIGKILL')
+  await until('the takeover', 60_000, () => place.picture()?.term === 2)
+  expect(await printed(place.run(TRAIN, INIT))).toBe('True 2')
+  stop('done')
+  expect(await printed(evaluation)).toBe('True None')
+  expect(place.runs()).toHaveLength(1)
+  expect([steps('loss'), steps('acc')]).toEqual([[0, 1, 2, 3, 4], [0, 1, 2]])
+  expect(place.picture()).toMatchObject({ state: 'ended', status: 'finished', ranks: 1 })
+}, 120_000)
+
+it('keeps the status and world size of an ended run when an evaluation job fails', async () => {
+  await printed(place.run([...KEYED, '--nproc', '2', '--', ...TRAIN]))
+  const failing = ['sh', '-c', 'python3 train.py; exit 1']
+  expect((await place.run([...KEYED, '--role', 'eval', '--', ...failing], { METRIC: 'acc' })).code).toBe(1)
+  expect(steps('acc')).toEqual([0, 1])
+  expect(place.picture()).toMatchObject({ state: 'ended', status: 'finished', ranks: 2 })
+}, 120_000)
