@@ -75,7 +75,8 @@ export function winRun(o: WinOptions): Won | null {
   const found = { run, dir, meeting, election, apart: o.apart === true }
   if (!existsSync(ledgerPath(dir))) {
     // `attach` reserves a run as an empty directory, which the aggregators of two jobs may race for.
-    const lock = o.adopt !== true && existsSync(dir) ? tryLock(fencePath(dir)) : undefined
+    const isReserved = o.adopt !== true && existsSync(dir) && readEndpoint(dir) === null
+    const lock = isReserved ? tryLock(fencePath(dir)) : undefined
     if (o.adopt === true || lock === null) return lost()
     return { ...found, lock: lock ?? null, ledger: null, fence: null, aside: null }
   }
@@ -128,7 +129,8 @@ function cameTooLate(o: WinOptions, meeting: string): boolean {
   const hasEnded = (dir: string): boolean => {
     const status = readStatus(dir)
     // With several roles, `endedAt` is the end of the main one.
-    return status?.state === 'ended' && isLate((status.roles ? status.updatedAt : status.endedAt) ?? -Infinity)
+    if (status?.roles !== undefined) return status.state === 'ended' && isLate(status.updatedAt)
+    return isLate(status?.endedAt ?? -Infinity)
   }
   if (o.run !== null) return hasEnded(join(o.parent, o.run))
   return candidates(o).some((dir) => readEndpoint(dir)?.meeting === meeting && hasEnded(dir))

@@ -65,7 +65,8 @@ export class StatusWriter {
     const { state, backends, clock, context } = this.options
     const now = clock()
     const status = {
-      ...statusOf(state, { ...context(), health: this.health }, now), ...jobsOf(state), ...unheardOf(state, now),
+      ...statusOf(state, { ...context(), health: this.health }, now),
+      ...jobsOf(state), ...unheardOf(state, now),
     }
     const sent = backends.length > 1 ? this.forTrackers(status) : status
     // One that could not take it is told again.

@@ -60,14 +60,14 @@ function isLeftToOthers(status: RunStatus | null, meeting: string | undefined): 
     host === self.host && pid === self.pid && start === self.procStart)
 }
 
-/** Removes the run that was opened for COMMAND, if its script resumed another one and left this one empty. */
-export async function removeIfUnused(status: RunStatus | null): Promise<boolean> {
-  if (status?.state !== 'ended' || status.members.length > 0) return false
-  const marker = await jsonAside<{ resumed: string }>(unusedPath(status.dir))
-  if (marker === null) return false
-  await ask(['rm', '-rf', '--', status.dir], DISK_ANSWER_MS)
-  say(`removed the empty run ${status.run}, because the script resumed run ${marker.resumed}`)
-  return true
+/** Whether the run that was opened for COMMAND stayed empty, because its script resumed another one. */
+export const isUnused = async (status: RunStatus | null): Promise<boolean> =>
+  status?.state === 'ended' && status.members.length === 0
+  && await jsonAside(unusedPath(status.dir)) !== null
+
+export async function removeUnused({ run, dir }: RunStatus): Promise<void> {
+  await ask(['rm', '-rf', '--', dir], DISK_ANSWER_MS)
+  say(`removed the empty run ${run}, because the script resumed another run`)
 }
 
 /** Whether the agent of this node could be told that COMMAND has ended. */

@@ -57,7 +57,8 @@ export async function supervise(given: SuperviseOptions): Promise<number> {
     if (run === null) return statusOf({ exit: null, signal: early!.signal }, constants.signals)
     const before = run.guest ? await leftBefore({ env, dir, meeting: run.meeting }) : new Set<string>()
     const again = among.again || opening.resume !== null
-    job = new Job(part.kind === 'new' ? withoutOwner(opening) : opening, run, place, { ...among, again }, before)
+    const own = part.kind === 'new' ? withoutOwner(opening) : opening
+    job = new Job(own, run, place, { ...among, again }, before)
     heard = (one) => job?.heard(one)
     await job.start()
     if (early !== null) job.heard(early)
@@ -76,7 +77,8 @@ function withAttached(
   if (env['SLURM_JOB_ID']) sessionArgs.push(`--signature=${commandSignature(options)}`)
   if (attached?.run == null || attached.dir === null) {
     // A run that a trainer starts inherits nothing of the trainer's.
-    return { ...options, sessionArgs, env: part.kind === 'new' ? { ...env, RANKZERO_ATTACHED: undefined } : env }
+    const inherited = part.kind === 'new' ? { RANKZERO_ATTACHED: undefined } : {}
+    return { ...options, sessionArgs, env: { ...env, ...inherited } }
   }
   return {
     ...options, attached, resume: attached.run, sessionArgs: [...sessionArgs, '--run-dir', attached.dir],

@@ -20,7 +20,7 @@ import {
 } from './core-outcome.ts'
 import { startAgent, watchDaemons, type DaemonPlace } from './daemons.ts'
 import { EventLog, type Sizes } from './events.ts'
-import { awaitDelivered, awaitEnd, removeIfUnused, report, reportLeft } from './finish.ts'
+import { awaitDelivered, awaitEnd, isUnused, removeUnused, report, reportLeft } from './finish.ts'
 import { meetingAside } from './meeting.ts'
 import type { Run } from './open.ts'
 import { plural, say } from '../base/terminal.ts'
@@ -210,7 +210,8 @@ export class Job {
     const { lockless = false } = run
     const name = run.run ?? this.named ?? ''
     const told = { run: name, dir, status, exits: own, signal, failedBefore, lockless, meeting: run.meeting }
-    if (!await removeIfUnused(status)) report(told)
+    const unused = await isUnused(status) ? status : null
+    if (unused === null) report(told)
     if (status?.state !== 'ended') await reportReplay(this.place.lockDirs, run.meeting)
     for (const one of later) {
       for (this.runs.name(); one.run === null && left() > 0; this.runs.name()) await sleep(END_POLL_MS)
@@ -219,6 +220,11 @@ export class Job {
       const status = await awaitEnd(async () => join(dir, name), left(), one.meeting)
       const own = one === later.at(-1) ? exits : []
       report({ run: name, dir, status, exits: own, signal: null, failedBefore: null, meeting: one.meeting })
+    }
+    if (unused !== null) {
+      // The watchdog would take the missing directory for a crash, and create the run again.
+      this.unwatch()
+      await removeUnused(unused)
     }
     const nameless = later.filter((one) => one.run === null).length
     if (nameless > 0) {

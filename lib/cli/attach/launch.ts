@@ -15,6 +15,7 @@ import { KEY_FREE_MS } from '../../lock/limits.ts'
 import { readJson, writeJson } from '../../lock/meeting.ts'
 import { sha256 } from '../../rank/sha256.ts'
 import type { FoundRun } from '../../reader/find-run.ts'
+import { DEFAULT_ROLE } from '../../record/index.ts'
 import type { MemberStatus, RunStatus } from '../../record/run-status.ts'
 import { ATTACH_DELIVERY_MS, ATTACH_GRACE_MS, ATTACH_POLL_MS, ATTACH_REMOTE_MS } from '../limits.ts'
 import { createOnce, exclusively } from './exclusive.ts'
@@ -88,6 +89,10 @@ function isOver({ members, at }: Launch, { status, live }: Look, caller: Caller)
 }
 
 function lastStepOf(status: RunStatus | null, role: string): number | null {
+  // The last rows follow rewinds, which the steps of processes do not. They are complete once the run ends.
+  const isComplete = status?.state === 'ended' && status.metrics.length === status.metricCount
+  const rows = isComplete ? status.metrics.filter((one) => (one.role ?? DEFAULT_ROLE) === role) : []
+  if (rows.length > 0) return rows.reduce((last, { step }) => Math.max(last, step), 0)
   const logged = ofRole(status?.members ?? [], role)
     .filter(({ lastStep, state }) => lastStep !== null && state !== 'rank-conflict')
   return logged.length === 0 ? null : logged.reduce((last, { lastStep }) => Math.max(last, lastStep!), 0)
