@@ -6,8 +6,9 @@
  */
 import type { Reduce } from '../record/index.ts'
 import { attemptOf } from '../state/members.ts'
+import { valueOf } from '../state/mesh.ts'
 import type { Metric } from '../state/model.ts'
-import { newSample, quantiles, reduce, reserve, viewOf, type Sample } from '../state/reduce.ts'
+import { newSample, quantiles, reduce, reserve, type Sample, type View } from '../state/reduce.ts'
 import type { Order } from './core-order.ts'
 import { Figures } from './core-figures.ts'
 import type { Records } from './core-records.ts'
@@ -40,7 +41,7 @@ export class Rows extends Builder<typeof ROW> {
   }
 
   /** Adds rows from `row` on while there is room; returns the next one. */
-  add(metric: Metric, view: Reduce, { order, expected, sealed, amended }: RowPlan, row: number): number {
+  add(metric: Metric, view: View, { order, expected, sealed, amended }: RowPlan, row: number): number {
     const { cells, length, figures } = this
     const { records, steps } = order
     const columns = columnsOf(records, metric)
@@ -55,7 +56,7 @@ export class Rows extends Builder<typeof ROW> {
     cells.amended.set(amended.subarray(row, row + count), length)
     const weights = records.some((one) => one.weights !== null) ? records.map((one) => one.weights) : null
     for (let i = 0; i < count; i++) {
-      if (view !== 'rank0' && figures.take(order, row + i, columns, weights, ranks)) {
+      if (typeof view === 'string' && view !== 'rank0' && figures.take(order, row + i, columns, weights, ranks)) {
         this.putPlain(length + i, view)
         continue
       }
@@ -83,10 +84,10 @@ export class Rows extends Builder<typeof ROW> {
     cells.last[row] = figures.last
   }
 
-  private put(row: number, view: Reduce): void {
+  private put(row: number, view: View): void {
     const { cells, sample } = this
     const stats = reduce(sample)
-    const value = viewOf(stats, view)
+    const value = valueOf(sample, stats, view)
     cells.value[row] = value ?? NaN
     if (value === null) this.setNull('value', row)
     const isEmpty = stats.count === 0
@@ -113,7 +114,8 @@ export function sampleOf(
   for (let i = 0; i < n; i++) {
     const one = of[from + i]!
     const place = at[from + i]!
-    const { weights } = records[one]!
+    const { member, weights } = records[one]!
+    all.holders[i] = member
     all.ranks[i] = ranks[one]!
     all.values[i] = columns[one]![place]!
     all.weights[i] = weights === null ? NaN : weights[place]!

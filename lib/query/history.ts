@@ -25,6 +25,10 @@ export interface ReadOptions {
   series?: readonly string[]
   /** Only metrics of this role. */
   role?: string
+  /** A mesh dimension: one row per step and coordinate. */
+  by?: string
+  /** Of points that `merge=` combines, the last holds the result and the others are superseded. */
+  merged?: boolean
   /** Memory for records, bytes. */
   bytesMax?: number
   /** Rows of one table at most. */

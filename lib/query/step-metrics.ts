@@ -2,10 +2,14 @@
 import type { Ledger } from '../ledger/index.ts'
 import { ARTIFACT_METRICS_MAX } from './limits.ts'
 import type { State } from '../state/index.ts'
+import { append, partOf, resultOf, type Part } from '../state/combine.ts'
 import { isAccepted } from '../state/members.ts'
 import { shapeOf } from '../state/merge.ts'
+import { modeAt } from '../state/merge-rules.ts'
+import { valueOf } from '../state/mesh.ts'
 import type { Metric, Rank, Shape } from '../state/model.ts'
-import { newSample, reduce, viewOf } from '../state/reduce.ts'
+import { passOf } from '../state/passes.ts'
+import { newSample, reduce } from '../state/reduce.ts'
 import type { Save } from '../state/saved-steps.ts'
 import { Passes, type Logged } from './core-step-metrics.ts'
 import { decoded, outlined } from './reading.ts'
@@ -66,12 +70,29 @@ export class StepMetrics {
   #merge(metric: Metric, records: readonly Shaped[]): number | null {
     if (records.length === 0) return null
     const sample = newSample(records.length)
-    for (const { member, shape, values, weight } of records) {
+    for (const record of records) {
+      const { member, value, weight } = this.#combined(metric, record)
       sample.ranks[sample.n] = member.rank!.rank
+      sample.holders[sample.n] = member
       sample.weights[sample.n] = weight
-      sample.values[sample.n++] = values[shape.column.get(metric)!]!
+      sample.values[sample.n++] = value
     }
-    return viewOf(reduce(sample), this.#state.inside().metrics.viewOf(metric))
+    return valueOf(sample, reduce(sample), this.#state.inside().metrics.viewOf(metric))
+  }
+
+  /** The record's value, combined with the earlier ones of its pass if the metric has `merge=`. */
+  #combined(metric: Metric, { member, seq: last }: Shaped): Part {
+    const { merges } = this.#state.inside().metrics
+    const modes = merges.modesOf(member, metric)
+    const own = this.#records.get(metric)!.get(member.rank!)!
+      .filter((one) => one.member === member && one.seq <= last)
+      .filter(({ seq }) => passOf(member, seq) === passOf(member, last))
+    const parts: Part[] = []
+    for (const { seq, shape, values, weight } of own.sort((a, b) => a.seq - b.seq)) {
+      const next = partOf(member, modeAt(modes, seq), seq, values[shape.column.get(metric)!]!, weight)
+      append(parts, next, metric, this.#step, merges)
+    }
+    return resultOf(parts)!
   }
 }
 

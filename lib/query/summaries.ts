@@ -7,11 +7,13 @@ import type { Ledger } from '../ledger/index.ts'
 import { jsonNumber } from '../record/index.ts'
 import { betterOf } from '../state/best.ts'
 import type { State } from '../state/index.ts'
+import { valueOf } from '../state/mesh.ts'
 import type { Metric } from '../state/model.ts'
-import { newSample, reduce, viewOf } from '../state/reduce.ts'
+import { newSample, reduce } from '../state/reduce.ts'
 import type { Summary, SummaryBody } from '../state/summaries.ts'
 import { countedIn, orderOf, sourcesAt, winnersOf } from './core-order.ts'
 import { Collector } from './core-records.ts'
+import { withMerged } from './core-repeats.ts'
 import { columnsOf, ranksOf, sampleOf } from './core-rows.ts'
 import { SUMMARY_BYTES_MAX, SUMMARY_SLICE_ROWS } from './limits.ts'
 import { collect } from './reading.ts'
@@ -32,10 +34,11 @@ export function* summarize(ledger: Ledger, state: State): Generator<void, Summar
     yield* collect(ledger, { members, pos }, collector)
     for (const [family, ofFamily] of groupBy(wanted, (metric) => metric.family)) {
       const all = orderOf(collector.of(family))
-      const order = winnersOf(all, countedIn(all, family, timeline))
-      const ranks = ranksOf(order.records)
+      const winners = winnersOf(all, countedIn(all, family, timeline))
+      const ranks = ranksOf(winners.records)
       for (const metric of ofFamily) {
         const [summary, how] = [found.get(metric)!, metrics.bestOf(metric)]
+        const order = withMerged(winners, metric, { metrics, timeline })
         const columns = columnsOf(order.records, metric)
         const isClosed = (step: number): boolean => sealed.get(metric)!.has(step)
         for (let row = 0; how !== null && row < order.steps.length; row++) {
@@ -43,7 +46,8 @@ export function* summarize(ledger: Ledger, state: State): Generator<void, Summar
           const step = order.steps[row]!
           if (!isClosed(step)) continue
           sample = sampleOf(sample, order, columns, ranks, row)
-          summary.best = betterOf(summary.best, step, viewOf(reduce(sample), metrics.viewOf(metric)), how)
+          const value = valueOf(sample, reduce(sample), metrics.viewOf(metric))
+          summary.best = betterOf(summary.best, step, value, how)
         }
         const row = order.steps.findLastIndex(isClosed)
         if (row < 0 || !metric.shown) continue

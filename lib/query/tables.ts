@@ -10,8 +10,10 @@
 import type { Ledger } from '../ledger/index.ts'
 import type { Family, Launch, Metric } from '../state/model.ts'
 import { ranksLogging } from '../state/expected.ts'
+import { checkDimension, splitBy, withCoordinates } from './core-by-dimension.ts'
 import { countedIn, orderOf, supersededIn, winnersOf, type Order } from './core-order.ts'
 import type { Collector } from './core-records.ts'
+import { supersededAfterMerge, withMerged } from './core-repeats.ts'
 import { Points, Rows, TextRows, type PointPlan, type RowPlan } from './core-rows.ts'
 import type { Table } from './core-table.ts'
 import { entriesOf, historyOf, selections, type History, type ReadOptions } from './history.ts'
@@ -20,23 +22,36 @@ import { Texts } from './texts.ts'
 /** Merged rows, sorted by metric and step. */
 export function* rowTables(ledger: Ledger, options: ReadOptions = {}): Generator<Table> {
   const history = historyOf(ledger, options)
-  const planFor = perFamily((order, metric) =>
-    rowPlanOf(history, metric, winnersOf(order, countedIn(order, metric.family, history.timeline))))
+  const { by } = options
+  if (by !== undefined) checkDimension(history.members.list, by)
+  const planFor = perFamily((order, metric): RowPlan & { coordinates?: Int32Array } => {
+    const winners = winnersOf(order, countedIn(order, metric.family, history.timeline))
+    if (by === undefined) return rowPlanOf(history, metric, winners)
+    const split = splitBy(winners, by, metric.family)
+    return { ...rowPlanOf(history, metric, split.order), ...split }
+  })
+  /** Of the rows of the current table. */
+  const coordinates: number[] = []
+  const table = (): Table =>
+    by === undefined ? rows.table() : withCoordinates(rows.table(), by, coordinates.splice(0))
   let left = entriesOf(history, options)
   let rows = new Rows(left, options.tableRows)
   let given = 0
   for (const { metric, collector } of selections(ledger, history, options)) {
-    const plan = planFor(metric, collector)
+    const shared = planFor(metric, collector)
+    const plan = { ...shared, order: withMerged(shared.order, metric, history) }
     const view = history.metrics.viewOf(metric)
     for (let row = 0; row < plan.order.steps.length;) {
+      const first = row
       row = rows.add(metric, view, plan, row)
+      for (const coordinate of plan.coordinates?.subarray(first, row) ?? []) coordinates.push(coordinate)
       if (rows.length < rows.room) continue
-      yield rows.table()
+      yield table()
       given++
       rows = new Rows(left -= rows.room, options.tableRows)
     }
   }
-  if (rows.length > 0 || given === 0) yield rows.table()
+  if (rows.length > 0 || given === 0) yield table()
 }
 
 /** Every point of every life, sorted by metric, step, rank, attempt, seq. `rank`: only of this one. */
@@ -49,7 +64,9 @@ export function* pointTables(
   let points = new Points(left, options.tableRows)
   let given = 0
   for (const { metric, collector } of selections(ledger, history, options)) {
-    const plan = planFor(metric, collector)
+    const shared = planFor(metric, collector)
+    const plan = options.merged === true ? { ...shared, order: withMerged(shared.order, metric, history) }
+      : { ...shared, superseded: supersededAfterMerge(shared.order, metric, history, shared.superseded) }
     for (let entry = 0; entry < plan.rows.length;) {
       entry = points.add(metric, plan, entry, options.rank ?? null)
       if (points.length < points.room) continue

@@ -9,9 +9,10 @@
 import type { Best } from '../record/index.ts'
 import type { MetricStatus } from '../record/run-status.ts'
 import type { Merge } from './merge.ts'
+import { valueOf } from './mesh.ts'
 import type { Metrics } from './metrics.ts'
 import type { Family, Metric } from './model.ts'
-import { reduce, viewOf } from './reduce.ts'
+import { reduce } from './reduce.ts'
 
 /** Those of a family that have one; asked once for many steps. */
 export const withBest = (metrics: Metrics, family: Family): Metric[] =>
@@ -22,7 +23,7 @@ export function keepBest(wanted: readonly Metric[], step: number, metrics: Metri
   for (const metric of wanted) {
     if (metric.family.sealed.has(step)) continue
     const sample = merge.column(metric, step)
-    const value = sample.n === 0 ? null : viewOf(reduce(sample), metrics.viewOf(metric))
+    const value = sample.n === 0 ? null : valueOf(sample, reduce(sample), metrics.viewOf(metric))
     metric.best = betterOf(metric.best, step, value, metrics.bestOf(metric)!)
   }
 }

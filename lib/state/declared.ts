@@ -32,7 +32,7 @@ export class Declared<Word> {
     let best: Said<Word> | null = null
     for (const one of this.said.values()) {
       if (one.pattern === null ? one.glob !== name : !one.pattern.test(name)) continue
-      if (best === null || moreExact(one, best)) best = one
+      if (best === null || isMoreExact(one, best)) best = one
     }
     return best?.word ?? null
   }
@@ -45,7 +45,9 @@ function outranks(member: Member, seq: number, known: Said<unknown>): boolean {
   return member === known.member ? seq > known.seq : isOlder(known.member, member)
 }
 
-function moreExact(a: Said<unknown>, b: Said<unknown>): boolean {
+type Pattern = Pick<Said<unknown>, 'glob' | 'pattern'>
+
+export function isMoreExact(a: Pattern, b: Pattern): boolean {
   if (a.pattern === null || b.pattern === null) return a.pattern === null
   return a.glob.length > b.glob.length || (a.glob.length === b.glob.length && a.glob < b.glob)
 }

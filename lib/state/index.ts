@@ -25,6 +25,7 @@ import { keepNewest } from './newest.ts'
 import { Params } from './params.ts'
 import { jsonOf, sumOf } from './payload.ts'
 import { PoolRanks, roleOf } from './roles.ts'
+import { Repeats } from './repeats.ts'
 import { RowStream, type TakeRows } from './row-stream.ts'
 import { RunMetadata } from './run-metadata.ts'
 import { SavedSteps } from './saved-steps.ts'
@@ -100,6 +101,7 @@ export class State {
   private readonly catalogue = new Metrics()
   readonly timeline = new Timeline()
   readonly summaries = new Summaries(this.catalogue)
+  private readonly repeats = new Repeats(this.catalogue.merges, this.timeline)
   private readonly merge: Merge
   /** Of the entry that is being applied. */
   private at = 0
@@ -116,7 +118,7 @@ export class State {
   /** `rows` takes the rows as they close; without it none are looked at. */
   constructor(options: StateOptions, rows?: TakeRows) {
     this.options = options
-    this.merge = new Merge(this.roster, this.timeline, this.summaries, options.values)
+    this.merge = new Merge(this.roster, this.timeline, this.summaries, this.repeats, options.values)
     this.stream = rows === undefined ? null : new RowStream(this.merge, this.timeline, rows)
   }
 
@@ -199,7 +201,7 @@ export class State {
     const verdicts = members.verdicts(now, woke, false)
     const { launches } = this.timeline
     if (verdicts.length === 0) verdicts.push(...launches.verdicts(now, woke, false))
-    const seals = sealsDue({ members, launches, metrics, options, openBytes, now, woke })
+    const seals = sealsDue({ members, launches, metrics, repeats: this.repeats, options, openBytes, now, woke })
     const { amended, amendedAt } = this.merge
     const due = amended >= AMEND_ROWS_MAX || now - Math.max(amendedAt, woke) >= AMEND_AFTER_MS
     if (seals.length > 0 && this.passesRewind()) return [...verdicts, ...this.amends(now), ...seals]
@@ -277,7 +279,7 @@ export class State {
   }
 
   openRowsBytes(): number {
-    return this.merge.blocks.bytes
+    return this.merge.blocks.bytes + this.repeats.bytes
   }
 
   nodes(): NodeStatus[] {
@@ -428,6 +430,8 @@ export class State {
   }
 
   private declared(member: Member, seq: number, kind: number, body: Record<string, unknown>): void {
+    if (kind === Kind.define) this.catalogue.merges.declare(member, seq, body, this.roster.list)
+    if (kind === Kind.resume) this.catalogue.merges.resumed(member, seq, body)
     if (kind === Kind.layout) this.layout(member, seq, body)
     else if (kind === Kind.define) this.catalogue.declare(member, seq, body)
     else if (kind === Kind.open) {

@@ -11,6 +11,7 @@
 import { Kind } from '../record/index.ts'
 import { Blocks, openFamilies, slotsOf, widthOf } from './blocks.ts'
 import { isChild, type Members } from './members.ts'
+import { holdersOf } from './mesh.ts'
 import {
   HOLDER, isOlder, SEQ, SLOT_HEAD, WEIGHT, type Block, type Family, type Launch, type Member, type Metric,
   type Newest, type Shape, type Track,
@@ -18,6 +19,7 @@ import {
 import type { ShapedGroup } from './passes.ts'
 import { jsonOf } from './payload.ts'
 import { goodWeight, newSample, reserve, type Sample } from './reduce.ts'
+import type { Repeats } from './repeats.ts'
 import { StepSet } from './steps.ts'
 import type { Summaries } from './summaries.ts'
 import type { Timeline } from './timeline.ts'
@@ -39,6 +41,7 @@ export class Merge {
   private readonly members: Members
   private readonly timeline: Timeline
   private readonly summaries: Summaries
+  private readonly repeats: Repeats
   private readonly values: boolean
   private sample: Sample = newSample(64)
   /** What `pick` found: per rank in rank order its winner, the block and the place of its slot. */
@@ -48,7 +51,8 @@ export class Merge {
   private readonly places: number[] = []
 
   /** `values`: false where only members and closed rows are asked for. */
-  constructor(members: Members, timeline: Timeline, summaries: Summaries, values = true) {
+  constructor(members: Members, timeline: Timeline, summaries: Summaries, repeats: Repeats, values = true) {
+    this.repeats = repeats
     this.timeline = timeline
     this.summaries = summaries
     this.members = members
@@ -61,6 +65,7 @@ export class Merge {
     for (const { step } of rewinds) {
       for (const track of member.tracks.values()) track.progress = Math.min(track.progress, step - 1)
     }
+    if (this.values) this.repeats.take(member, groups, from, at)
     for (const [shape, group] of groups) this.takeGroup(member, shape, group, from, at, rewinds)
   }
 
@@ -126,7 +131,8 @@ export class Merge {
         family.amended.add(step)
         for (const metric of this.values ? family.metrics : []) {
           const value = group.values[i + group.count * shape.column.get(metric)!]!
-          this.summaries.amended(metric, step, member, value, weight)
+          const merged = this.repeats.of(metric, step, member)
+          this.summaries.amended(metric, step, member, merged?.value ?? value, merged?.weight ?? weight)
         }
         this.amended++
         this.amendedAt = Math.min(this.amendedAt, at)
@@ -177,6 +183,7 @@ export class Merge {
     this.pick(family, step, points)
     for (let i = 0; i < this.picked; i++) this.winners[i]!.delivered += points
     family.sealed.add(step)
+    this.repeats.seal(family, step)
     for (let i = 0; i < family.shapes.length; i++) {
       const shape = family.shapes[i]!
       if (step > shape.sealedTop) shape.sealedTop = step
@@ -213,15 +220,16 @@ export class Merge {
     return this.pickedOf(metric)
   }
 
-  sampleOf({ n, ranks, values, weights }: Newest): Sample {
+  sampleOf({ n, ranks, values, weights, launch }: Newest): Sample {
     const { finite, factor } = this.sample = reserve(this.sample, n)
-    return { n, ranks, values, weights, finite, factor }
+    return { n, ranks, values, weights, holders: holdersOf(launch, ranks.subarray(0, n)), finite, factor }
   }
 
   private pickedOf(metric: Metric): Sample {
     const sample = reserve(this.sample, this.picked)
     this.sample = sample
     sample.n = this.picked
+    sample.holders = this.winners
     let shape: Shape | null = null
     let column = 0
     for (let i = 0; i < this.picked; i++) {
@@ -234,6 +242,10 @@ export class Merge {
       sample.ranks[i] = this.winners[i]!.rank!.rank
       sample.weights[i] = block.data[place + WEIGHT]!
       sample.values[i] = block.data[place + column]!
+    }
+    for (let i = 0; i < this.picked && this.repeats.has(metric); i++) {
+      const merged = this.repeats.of(metric, this.where[i]!.step, this.winners[i]!)
+      if (merged !== undefined) [sample.values[i], sample.weights[i]] = [merged.value, merged.weight]
     }
     return sample
   }

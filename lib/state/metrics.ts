@@ -10,7 +10,10 @@ import { SNAPSHOT_METRICS_MAX, SNAPSHOT_METRICS_MIN, SNAPSHOT_VALUES_MAX } from 
 import { BESTS, DEFAULT_ROLE, REDUCES, type Best, type Reduce } from '../record/index.ts'
 import { BlockTable } from './block-table.ts'
 import { Declared } from './declared.ts'
+import { MergeRules } from './merge-rules.ts'
+import { keepsValues, OverDimensions } from './mesh.ts'
 import type { Family, Member, Metric, Shape } from './model.ts'
+import type { View } from './reduce.ts'
 import { roleOf } from './roles.ts'
 import { StepSet } from './steps.ts'
 
@@ -19,6 +22,7 @@ interface Scope {
   byName: Map<string, Metric>
   byNames: Map<string, Shape>
   reduces: Declared<Reduce>
+  overs: OverDimensions
   bests: Declared<Best>
 }
 
@@ -28,6 +32,7 @@ export class Metrics {
   readonly list: Metric[] = []
   readonly families = new Set<Family>()
   readonly shapes: Shape[] = []
+  readonly merges = new MergeRules()
   private readonly scopes = new Map<string, Scope>()
   private readonly firsts = new Map<string, Metric>()
   /** Some metric has one, or will. */
@@ -85,30 +90,31 @@ export class Metrics {
     return cut
   }
 
-  /** `reduce`, `best`: of a `define` record; what is not known is left out. */
-  declare(member: Member, seq: number, { metric: glob, reduce, best }: Record<string, unknown>): void {
+  /** `reduce`, `over`, `best`: of a `define` record; what is not known is left out. */
+  declare(member: Member, seq: number, { metric: glob, reduce, over, best }: Record<string, unknown>): void {
     if (typeof glob !== 'string') return
-    const { reduces, bests } = this.scope(roleOf(member.origin))
+    const { reduces, overs, bests } = this.scope(roleOf(member.origin))
     const isView = REDUCES.includes(reduce as Reduce)
       && reduces.declare(member, seq, glob, reduce as Reduce)
+    const isOver = REDUCES.includes(reduce as Reduce) && overs.declare(member, seq, glob, over)
     const isBest = BESTS.includes(best as Best) && bests.declare(member, seq, glob, best as Best)
-    if (!isView && !isBest) return
+    if (!isView && !isOver && !isBest) return
     this.hasBests ||= isBest
     for (const metric of this.list) {
       const { reduce: oldView, how } = metric
       metric.reduce = null
       metric.how = undefined
       // What was the best row by another measure says nothing.
-      if (metric.best !== null && (this.viewOf(metric) !== oldView || this.bestOf(metric) !== how)) {
-        metric.best = null
-      }
+      if (metric.best === null) continue
+      if (!keepsValues(oldView, this.viewOf(metric)) || this.bestOf(metric) !== how) metric.best = null
     }
   }
 
   /** The declared view of a metric; mean when nobody said any. */
-  viewOf(metric: Metric): Reduce {
-    metric.reduce ??= this.scope(metric.role).reduces.of(metric.name) ?? 'mean'
-    return metric.reduce
+  viewOf(metric: Metric): View {
+    if (metric.reduce !== null) return metric.reduce
+    const { reduces, overs } = this.scope(metric.role)
+    return metric.reduce = overs.viewOf(metric.name, reduces.of(metric.name) ?? 'mean')
   }
 
   /** Which of its rows is the best; null: nobody asked. */
@@ -118,8 +124,10 @@ export class Metrics {
   }
 
   private scope(role: string): Scope {
-    const scope = this.scopes.get(role)
-      ?? { byName: new Map(), byNames: new Map(), reduces: new Declared(), bests: new Declared() }
+    const scope = this.scopes.get(role) ?? {
+      byName: new Map(), byNames: new Map(), reduces: new Declared(), overs: new OverDimensions(),
+      bests: new Declared(),
+    }
     this.scopes.set(role, scope)
     return scope
   }

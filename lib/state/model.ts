@@ -8,11 +8,11 @@
  * A **family** is a largest set of metrics that occur in exactly the same shapes. Its metrics are logged by
  * the same ranks at the same steps, so they seal together: all decisions are made per family.
  */
-import type { Best, Origin, Reduce } from '../record/index.ts'
+import type { Best, Origin } from '../record/index.ts'
 import type { BlockTable, Linked } from './block-table.ts'
 import type { Pace } from './pace.ts'
 import type { Presence, Stretch, Turn } from './passes.ts'
-import type { Sample } from './reduce.ts'
+import type { Sample, View } from './reduce.ts'
 import type { StepSet } from './steps.ts'
 import type { Cuts } from './timeline.ts'
 import type { EndedBody, MemberState } from './types.ts'
@@ -29,7 +29,7 @@ export interface Metric {
   /** … which has room for this one. */
   shown: boolean
   /** The declared view; null: look it up again. */
-  reduce: Reduce | null
+  reduce: View | null
   /** Which of its rows is the best, null: nobody asked; undefined: look it up again. */
   how: Best | null | undefined
   /** Of the closed rows. */

@@ -5,7 +5,13 @@
  * view.
  * Only finite values enter the statistics; NaN and infinities are counted.
  */
-import type { Reduce } from '../record/index.ts'
+import type { Origin, Reduce } from '../record/index.ts'
+
+/** What locates a process in its mesh; a `Member` is one. */
+export interface Holder {
+  origin: Origin
+  rank: { lives: readonly { origin: Origin }[] } | null
+}
 
 /** One value per rank, ascending by rank; reused from row to row, `n` entries are valid. */
 export interface Sample {
@@ -14,6 +20,8 @@ export interface Sample {
   values: Float64Array
   /** NaN where none was given. */
   weights: Float64Array
+  /** The process behind each value, for its mesh coordinates. May be empty if none has a mesh. */
+  holders: (Holder | undefined)[]
   /** Scratch of `reduce`: the finite values and their weights, in rank order until `quantiles` sorts them. */
   finite: Float64Array
   factor: Float64Array
@@ -39,7 +47,10 @@ export interface Stats {
 
 export function newSample(size: number): Sample {
   const column = (): Float64Array => new Float64Array(size)
-  return { n: 0, ranks: column(), values: column(), weights: column(), finite: column(), factor: column() }
+  return {
+    n: 0, ranks: column(), values: column(), weights: column(), holders: [], finite: column(),
+    factor: column(),
+  }
 }
 
 /** Room for `size` ranks; the contents are lost. */
@@ -189,4 +200,15 @@ export function viewOf(stats: Stats, view: Reduce): number | null {
   if (view === 'rank0') return stats.rank0
   if (stats.count === 0) return stats.nan + stats.inf === 0 ? null : stats.odd
   return stats[view]
+}
+
+/** How a row's value is computed. */
+export type View = Reduce | MeshView
+
+export interface MeshView {
+  reduce: Reduce
+  /** The `over` dimensions by `meshKeyOf` (mesh.ts), since launches can differ in their mesh. Empty: all ranks. */
+  over: Record<string, string[]>
+  /** For a mesh whose processes declared nothing. */
+  otherwise: string[]
 }

@@ -1,16 +1,17 @@
 /** A merged row out of a sample. Pure: the same values give the same bits, live and on replay. */
-import { jsonNumber, type Reduce } from '../record/index.ts'
+import { jsonNumber } from '../record/index.ts'
 import type { Row } from '../record/row.ts'
+import { valueOf } from './mesh.ts'
 import type { Metric } from './model.ts'
-import { quantiles, reduce, viewOf, type Sample, type Stats } from './reduce.ts'
+import { quantiles, reduce, type Sample, type Stats, type View } from './reduce.ts'
 
 /** Of a sample with one value per rank, in rank order. */
 export function rowOf(
-  metric: Metric, step: number, sample: Sample, view: Reduce,
+  metric: Metric, step: number, sample: Sample, view: View,
   marks: Pick<Row, 'expected' | 'sealed' | 'amended'>,
 ): Row {
   const stats = reduce(sample)
-  const value = viewOf(stats, view)
+  const value = valueOf(sample, stats, view)
   return {
     metric: metric.name, step, value: value === null ? null : jsonNumber(value), count: stats.count,
     expected: marks.expected, ...figures(stats, sample), nan: stats.nan, inf: stats.inf,

@@ -13,6 +13,7 @@ import { precedes, type Launches } from './launches.ts'
 import type { Members } from './members.ts'
 import type { Metrics } from './metrics.ts'
 import type { Block, Family, Launch, Metric, Rank, Role } from './model.ts'
+import type { Repeats } from './repeats.ts'
 import { worldSizeOf } from './roles.ts'
 import { StepSet, type Run } from './steps.ts'
 import type { NoteDraft, SealBody, SealedBy, StateOptions } from './types.ts'
@@ -23,6 +24,7 @@ export interface SealFacts {
   members: Members
   launches: Launches
   metrics: Metrics
+  repeats: Repeats
   options: StateOptions
   openBytes: number
   now: number
@@ -41,8 +43,10 @@ export function sealsDue(facts: SealFacts): NoteDraft[] {
     const newcomers = live > standing.live && now < Math.max(family.firstAt, woke) + options.sealAfterMs
     const reached = joining || newcomers ? -1 : standing.progress
     forOpenBlocks(family, (block) => {
-      if (block.step <= reached) choose(chosen, 'progress', family, block.step)
-      else if (isDue(block, standing.backlogged, facts)) choose(chosen, 'deadline', family, block.step)
+      const by = block.step <= reached ? 'progress'
+        : isDue(block, standing.backlogged, facts) ? 'deadline' : null
+      if (by === null || facts.repeats.isGrowing(family, block.step, now - options.sealAfterMs)) return
+      choose(chosen, by, family, block.step)
     })
   }
   if (facts.openBytes > options.openRowsBytesMax) relieve(chosen, facts)

@@ -1,14 +1,15 @@
 /** Snapshots of members and metrics for status, session and dashboard. Pure. */
-import { jsonNumber, type Reduce } from '../record/index.ts'
+import { jsonNumber } from '../record/index.ts'
 import type { MetricStatus } from '../record/run-status.ts'
 import { bestView } from './best.ts'
 import { forOpenBlocks } from './blocks.ts'
 import { ranksLogging } from './expected.ts'
 import { attemptOf } from './members.ts'
 import type { Merge } from './merge.ts'
+import { valueOf } from './mesh.ts'
 import type { Metrics } from './metrics.ts'
 import type { Family, Member, Metric, Role } from './model.ts'
-import { reduce, viewOf, type Sample } from './reduce.ts'
+import { reduce, type Sample, type View } from './reduce.ts'
 import type { MemberView } from './types.ts'
 
 export function memberView(member: Member): MemberView {
@@ -24,10 +25,10 @@ export function memberView(member: Member): MemberView {
 
 type Shown = Omit<MetricStatus, 'metric' | 'role' | 'expected' | 'sealed' | 'best'>
 
-function shownOf(step: number, sample: Sample, view: Reduce): Shown {
+function shownOf(step: number, sample: Sample, view: View): Shown {
   const stats = reduce(sample)
   const { count, min, max, minRank, maxRank } = stats
-  const value = viewOf(stats, view)
+  const value = valueOf(sample, stats, view)
   const shown = value === null ? null : jsonNumber(value)
   if (count === 0) return { step, value: shown, min: null, max: null, count, minRank: null, maxRank: null }
   return { step, value: shown, min, max, count, minRank, maxRank }
