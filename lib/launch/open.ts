@@ -19,7 +19,6 @@ import { meetingOfRun } from '../rank/index.ts'
 import { DEFAULT_ROLE } from '../record/index.ts'
 import { runIdOf } from '../record/run-id.ts'
 import type { Endpoint, RunStatus } from '../record/run-status.ts'
-import type { Attached } from './attach.ts'
 import { isLockless, syncCall } from './core-cure.ts'
 import type { Joining, Part } from './core-part.ts'
 import { openRun, type DaemonPlace } from './daemons.ts'
@@ -59,7 +58,7 @@ export interface Opening {
   /** The key that was asked for, if any. */
   key: string | null
   /** What `attach` found. It has checked that this job may log to the run. */
-  attached?: Attached
+  attached?: { run: string | null; dir: string | null; served: boolean }
   role?: string | null
 }
 
