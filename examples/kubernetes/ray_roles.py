@@ -8,9 +8,8 @@ Each learner improves a policy for a two-armed bandit; rollout workers try the p
 import math
 import random
 
-import ray
-
 import rankzero
+import ray
 
 LEARNERS = 2
 WORKERS = 3

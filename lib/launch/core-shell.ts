@@ -16,16 +16,19 @@ const KEYWORDS = new Set(['exec', 'export', 'command', 'if', 'then', 'else', 'do
 const VALUE_LENGTH_MAX = 4096
 
 const EXPANSION = String.raw`\$\w+|\$\{[^}\n]*\}?|\$\([^)]*\)*|\x60[^\x60]*\x60?`
-const TOKEN = new RegExp([
-  String.raw`<<<|<<-?[ \t]*['"\\]?(?<heredoc>\w+)['"]?`,
-  String.raw`(?<separator>[\n;&|()])`,
-  String.raw`(?<space>[ \t]+)`,
-  String.raw`'(?<single>[^']*)'?`,
-  String.raw`"(?<double>(?:\\.|[^"\\])*)"?`,
-  String.raw`\\(?<escaped>.)`,
-  `(?<expansion>${EXPANSION})`,
-  '.',
-].join('|'), 'sy')
+const TOKEN = new RegExp(
+  [
+    String.raw`<<<|<<-?[ \t]*['"\\]?(?<heredoc>\w+)['"]?`,
+    String.raw`(?<separator>[\n;&|()])`,
+    String.raw`(?<space>[ \t]+)`,
+    String.raw`'(?<single>[^']*)'?`,
+    String.raw`"(?<double>(?:\\.|[^"\\])*)"?`,
+    String.raw`\\(?<escaped>.)`,
+    `(?<expansion>${EXPANSION})`,
+    '.',
+  ].join('|'),
+  'sy',
+)
 const IN_DOUBLE_QUOTES = new RegExp(String.raw`\\[\n"\\$\x60]|${EXPANSION}`, 'g')
 
 export interface ShellCommand {
@@ -36,7 +39,9 @@ export interface ShellCommand {
 
 /** The commands of `sh -c SCRIPT` that satisfy `wanted`; none if `argv` is not such a call. */
 export function shellCommands(
-  argv: readonly string[], env: Env, wanted: (words: readonly string[]) => boolean,
+  argv: readonly string[],
+  env: Env,
+  wanted: (words: readonly string[]) => boolean,
 ): ShellCommand[] {
   const option = argv.findIndex((word) => /^-[a-z]*c[a-z]*$/.test(word))
   if (option < 1 || !argv.slice(0, option).some((word) => SHELL.test(word))) return []
@@ -112,7 +117,8 @@ function expand(text: string, variables: Variables): string {
 
 const expandQuoted = (text: string, variables: Variables): string =>
   text.replace(IN_DOUBLE_QUOTES, (part) =>
-    part.startsWith('\\') ? part.slice(1).replace('\n', '') : expand(part, variables))
+    part.startsWith('\\') ? part.slice(1).replace('\n', '') : expand(part, variables),
+  )
 
 function endOfLine(script: string, from: number): number {
   const end = script.indexOf('\n', from)

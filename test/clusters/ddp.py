@@ -7,11 +7,10 @@ further than the third, so abandoned steps would remain at the end of the run.
 import os
 import sys
 
+import rankzero
 import torch
 import torch.distributed as dist
 import witness
-
-import rankzero
 
 CHECKPOINT = witness.FOLDER / "checkpoint.pt"
 SAVE_AT = (10, 20)

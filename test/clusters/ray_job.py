@@ -4,10 +4,9 @@ import os
 import random
 import signal
 
+import rankzero
 import ray
 import witness
-
-import rankzero
 
 LEARNERS = 2
 WORKERS = 3

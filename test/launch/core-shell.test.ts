@@ -38,11 +38,18 @@ describe('the commands of a shell script', () => {
 
 describe('torchrun behind a shell or script', () => {
   const trainer = (node: number): Env => ({
-    PET_NNODES: '2', PET_NPROC_PER_NODE: 'auto', PET_NODE_RANK: `${node}`,
-    PET_MASTER_ADDR: 'job-node-0-0.job', PET_MASTER_PORT: '29500',
+    PET_NNODES: '2',
+    PET_NPROC_PER_NODE: 'auto',
+    PET_NODE_RANK: `${node}`,
+    PET_MASTER_ADDR: 'job-node-0-0.job',
+    PET_MASTER_PORT: '29500',
   })
   const pytorchJob = (node: number): Env => ({
-    ...trainer(node), RANK: `${node}`, WORLD_SIZE: '2', MASTER_ADDR: 'job-node-0-0.job', MASTER_PORT: '29500',
+    ...trainer(node),
+    RANK: `${node}`,
+    WORLD_SIZE: '2',
+    MASTER_ADDR: 'job-node-0-0.job',
+    MASTER_PORT: '29500',
   })
   const direct = (node: number): Part => part(['torchrun', 'x.py'], trainer(node))
 
@@ -76,8 +83,11 @@ describe('torchrun behind a shell or script', () => {
 })
 
 describe('pods with only the variables of JAX', () => {
-  const pod = (id: number, address = 'job-node-0-0.job:29500'): Env =>
-    ({ JAX_PROCESS_ID: `${id}`, JAX_NUM_PROCESSES: '2', JAX_COORDINATOR_ADDRESS: address })
+  const pod = (id: number, address = 'job-node-0-0.job:29500'): Env => ({
+    JAX_PROCESS_ID: `${id}`,
+    JAX_NUM_PROCESSES: '2',
+    JAX_COORDINATOR_ADDRESS: address,
+  })
   const train = ['python', 'x.py']
 
   test('are the ranks of one run, whose head node is the coordinator', () => {

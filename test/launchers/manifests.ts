@@ -55,17 +55,13 @@ export class Cluster {
     const home = join(root, `home-${host}`)
     mkdirSync(home, { recursive: true })
     const pod = ['unshare', '--pid', '--fork', '--mount-proc', '--kill-child', `--wd=${root}`]
-    return this.net.start(
-      host,
-      [...pod, ...[...command, ...args].map(mounted)],
-      {
-        PATH: `${join(root, 'bin')}:${this.place.env['PATH']}`,
-        HOME: home,
-        OMP_NUM_THREADS: '1',
-        RZ_TEST_TAG: root,
-        ...Object.fromEntries(env.map(({ name, value }) => [name, mounted(value)])),
-        ...operator,
-      },
-    )
+    return this.net.start(host, [...pod, ...[...command, ...args].map(mounted)], {
+      PATH: `${join(root, 'bin')}:${this.place.env['PATH']}`,
+      HOME: home,
+      OMP_NUM_THREADS: '1',
+      RZ_TEST_TAG: root,
+      ...Object.fromEntries(env.map(({ name, value }) => [name, mounted(value)])),
+      ...operator,
+    })
   }
 }
