@@ -16,7 +16,6 @@ WORKERS = 3
 STEPS = 20
 
 
-@ray.remote(num_cpus=0)
 class Learner:
     def __init__(self, rank: int) -> None:
         self.run = rankzero.init(role="learner", rank=rank, world_size=LEARNERS)
@@ -33,7 +32,6 @@ class Learner:
         self.run.end()
 
 
-@ray.remote(num_cpus=0, max_restarts=-1, max_task_retries=-1)
 class Rollout:
     def __init__(self) -> None:
         self.run = rankzero.init(role="rollout", rank="auto")
@@ -50,10 +48,12 @@ class Rollout:
 
 def main() -> None:
     ray.init(include_dashboard=False)
-    learners = [Learner.remote(rank) for rank in range(LEARNERS)]
+    learner_actor = ray.remote(num_cpus=0)(Learner)
+    rollout_actor = ray.remote(num_cpus=0, max_restarts=-1, max_task_retries=-1)(Rollout)
+    learners = [learner_actor.remote(rank) for rank in range(LEARNERS)]
     # The role that creates the run decides its status, so the learners start first.
     ray.get([learner.policy.remote() for learner in learners])
-    workers = [Rollout.remote() for _ in range(WORKERS)]
+    workers = [rollout_actor.remote() for _ in range(WORKERS)]
     for step in range(STEPS):
         policy = learners[0].policy.remote()
         gradient = sum(ray.get([worker.play.remote(step, policy) for worker in workers]))
