@@ -2,6 +2,7 @@
 
 The `rankzero attach` command decides, once for all ranks of a launch. Jobs that resume nothing never call it.
 """
+
 import json
 from typing import Any, Callable, Dict, List, Mapping, NamedTuple, Optional
 
@@ -44,11 +45,15 @@ def attach(request: Request, say: Callable[[str], None]) -> Attached:
         except RankzeroError as error:
             if error.code in REFUSALS or request.mode == "must":
                 raise
-            say("cannot look up the run to resume: %s. Steps start at 0, and the values may go to a new run. "
-                "%s" % (error.message, error.remedy))
+            say(
+                "cannot look up the run to resume: %s. Steps start at 0, and the values may go to a new run. "
+                "%s" % (error.message, error.remedy)
+            )
     answer = answer or {}
     return Attached(
-        answer.get("meeting") or place.meeting, answer.get("run"), answer.get("resumed") is True,
+        answer.get("meeting") or place.meeting,
+        answer.get("run"),
+        answer.get("resumed") is True,
         answer.get("lastStep"),
     )
 
@@ -78,14 +83,21 @@ def _from_supervisor(request: Request) -> Optional[Dict[str, Any]]:
 def _arguments(request: Request) -> List[str]:
     env, pid, identity, place, settings, mode = request
     options = {
-        "dir": settings.dir, "meeting": place.meeting, "source": place.source, "rank": identity.rank,
-        "world-size": identity.world_size, "pid": pid, "key": settings.key, "project": settings.project,
+        "dir": settings.dir,
+        "meeting": place.meeting,
+        "source": place.source,
+        "rank": identity.rank,
+        "world-size": identity.world_size,
+        "pid": pid,
+        "key": settings.key,
+        "project": settings.project,
         "role": None if identity.role == DEFAULT_ROLE else identity.role,
         "resume": mode or env.get("RANKZERO_RESUME") or None,
     }
     given = [
         "--%s=%s" % (name, value if name == "dir" else as_native(str(value)))
-        for name, value in options.items() if value is not None
+        for name, value in options.items()
+        if value is not None
     ]
     return ["attach", *given, *["--pool"] * identity.pool, *["--later"] * (not place.is_first)]
 
@@ -100,7 +112,8 @@ def ask(given: Mapping[str, str], words: List[str]) -> Dict[str, Any]:
         raise RankzeroError("INTERNAL", "the rankzero command was not found", remedy)
     env = {
         name: value if name in NATIVE_VARIABLES else as_native(value)
-        for name, value in given.items() if name not in NOT_FOR_DAEMONS
+        for name, value in given.items()
+        if name not in NOT_FOR_DAEMONS
     }
     try:
         done = subprocess.run(

@@ -1,4 +1,5 @@
 """Validates `resume`. A port of lib/logger/resuming.ts."""
+
 from typing import Any, Dict, Mapping
 
 from .._base.settings import Settings
@@ -21,7 +22,8 @@ def resume_request(
         mode = env["RANKZERO_RESUME"]
     if mode is not None and settings.key is None and not launched:
         raise RankzeroError(
-            "USAGE", "resume is '%s', but there is no run key to find the run by" % mode,
+            "USAGE",
+            "resume is '%s', but there is no run key to find the run by" % mode,
             "Pass key= to init(), or set RANKZERO_KEY.",
         )
     if mode is None and pool and settings.key is not None and not launched:

@@ -110,13 +110,17 @@ def init(
         RankzeroError: `rank`, `world_size` and `local_rank` are inconsistent, `world_size` exceeds 2^20,
             `role` is not a valid name, `mesh` does not match the world size, or `resume` cannot be satisfied.
     """
-    global _options, _warned
     options: Dict[str, Any] = {
         "project": project, "name": name, "config": config, "key": key, "rank": rank,
         "world_size": world_size, "local_rank": local_rank, "capture": capture, "tags": tags, "group": group,
         "notes": notes, "role": role, "resume": resume, "fork_from": fork_from, "fork_step": fork_step,
         "mesh": mesh,
     }
+    return _active_or_new(options)
+
+
+def _active_or_new(options: Dict[str, Any]) -> Run:
+    global _options, _warned
     given = _given(options)
     forks.check()
     with _opening:
@@ -128,8 +132,8 @@ def init(
                          "because a run is already active. Call run.end() first to start a new run.")
             return run
         run = _start(options)
-        if config is not None:
-            run._config = Config(config, run.params)
+        if options["config"] is not None:
+            run._config = Config(options["config"], run.params)
         _options, _warned, active_run.opened = given, False, run
         exit_hooks.at_fork(_forget)
         return run

@@ -1,4 +1,5 @@
 """The role of a process, and whether it belongs to a pool. Pure. A port of lib/rank/role.ts."""
+
 import re
 from typing import Any, Optional
 
@@ -18,7 +19,8 @@ def is_pool(given: Explicit) -> bool:
         return False
     if given.world_size is not None or given.local_rank is not None:
         raise RankzeroError(
-            "USAGE", 'init(rank="auto") cannot be combined with world_size or local_rank',
+            "USAGE",
+            'init(rank="auto") cannot be combined with world_size or local_rank',
             "A pool has no fixed size. Omit them, or pass an integer rank.",
         )
     return True
@@ -32,7 +34,8 @@ def role_of(given: Any, env: Env, owner: Optional[Owner]) -> str:
     if isinstance(role, str) and len(role) <= ROLE_CHARS_MAX and re.fullmatch(NAME, role):
         return str.__str__(role)
     raise RankzeroError(
-        "USAGE", "%s is %s: not a valid role name" % (place, repr(role)[:200]),
+        "USAGE",
+        "%s is %s: not a valid role name" % (place, repr(role)[:200]),
         "Use up to %d letters, digits, '_', '.' and '-', starting with a letter or digit." % ROLE_CHARS_MAX,
     )
 
