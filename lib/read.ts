@@ -22,6 +22,7 @@ import { LedgerStatus } from './query/status-of-ledger.ts'
 import { pointTables, rowTables, textTables } from './query/tables.ts'
 import type { TextRecord } from './query/texts.ts'
 import { matrixOf } from './record/confusion.ts'
+import { uniqueNames } from './record/role-names.ts'
 import type { AssetStatus } from './record/run-status.ts'
 import type { Row } from './record/row.ts'
 import type { Point } from './state/types.ts'
@@ -40,7 +41,7 @@ export type { Selection } from './query/selection.ts'
 export type MergedRow = InNumbers<Row>
 /**
  * One value logged by one rank, with `metric`, `step`, `rank`, `value`, `weight`, `time` (ms since the
- * epoch), `instance` and `attempt`, and the fields below.
+ * epoch), `instance`, `attempt` and `role`, and the fields below.
  */
 export type LoggedPoint = InNumbers<Omit<Point, 'superseded' | 'rejected' | 'node'>> & {
   /** Whether a later value from the same rank and step replaced this one. */
@@ -151,11 +152,15 @@ export class RunReader {
     return Object.fromEntries(this.status.params.map(({ key, value }) => [key, value]))
   }
 
-  /** The last value of each metric, overridden by values assigned to `run.summary`. */
+  /**
+   * The last value of each metric, overridden by values assigned to `run.summary`. If several roles log one
+   * name, the later ones appear as `<metric>/role/<role>`.
+   */
   get summary(): Record<string, unknown> {
     const { metrics, summary = [] } = this.status
+    const names = uniqueNames(metrics)
     return Object.fromEntries([
-      ...metrics.filter(({ value }) => value !== null).map(({ metric, value }) => [metric, Number(value)]),
+      ...metrics.flatMap(({ value }, at) => value === null ? [] : [[names[at], Number(value)]]),
       ...summary.map(({ key, value }) => [key, value]),
     ]) as Record<string, unknown>
   }
@@ -177,7 +182,7 @@ export class RunReader {
 
   /** Names of the metrics. */
   get metrics(): string[] {
-    return this.status.metrics.map(({ metric }) => metric)
+    return [...new Set(this.status.metrics.map(({ metric }) => metric))]
   }
 
   /** The most recent assets. `path` is the local file, or null for a reference or a file on another host. */
@@ -189,29 +194,34 @@ export class RunReader {
   }
 
   /**
-   * Selects rows merged across ranks, sorted by metric and step.
+   * Selects rows merged across ranks, sorted by metric, role and step.
    * @param metric The metrics to include.
+   * @param options.role Include only this role.
    */
-  rows(metric?: Metrics): Selection<MergedRow> {
-    return this.#select((ledger) => rowTables(ledger, optionsFor(metric)))
+  rows(metric?: Metrics, { role }: { role?: string } = {}): Selection<MergedRow> {
+    return this.#select((ledger) => rowTables(ledger, { ...optionsFor(metric), role }))
   }
 
   /**
-   * Selects the individual values that ranks logged, sorted by metric, step and rank.
+   * Selects the individual values that ranks logged, sorted by metric, role, step and rank.
    * @param metric The metrics to include.
    * @param options.rank Include only this rank.
+   * @param options.role Include only this role.
    */
-  points(metric?: Metrics, { rank = null }: { rank?: number | null } = {}): Selection<LoggedPoint> {
-    return this.#select((ledger) => pointTables(ledger, { ...optionsFor(metric), rank }))
+  points(
+    metric?: Metrics, { rank = null, role }: { rank?: number | null; role?: string } = {},
+  ): Selection<LoggedPoint> {
+    return this.#select((ledger) => pointTables(ledger, { ...optionsFor(metric), rank, role }))
   }
 
   /**
-   * Selects logged lines in order of arrival. Each has `rank`, `line`, `time` (ms since the epoch) and
+   * Selects logged lines in order of arrival. Each has `role`, `rank`, `line`, `time` (ms since the epoch) and
    * `stream` (`stdout`, `stderr`, or null for `run.text()`).
    * @param options.rank Include only this rank.
+   * @param options.role Include only this role.
    */
-  texts({ rank = null }: { rank?: number | null } = {}): Selection<TextRecord> {
-    return this.#select((ledger) => textTables(ledger, rank))
+  texts({ rank = null, role }: { rank?: number | null; role?: string } = {}): Selection<TextRecord> {
+    return this.#select((ledger) => textTables(ledger, rank, role))
   }
 
   /**

@@ -189,6 +189,8 @@ export interface StreamText {
   n: number
   /** By the head's clock, ms since the epoch. */
   time: number
+  /** Absent: the default role. */
+  role?: string
   rank: number
   /** World size, as far as known by then. */
   world: number

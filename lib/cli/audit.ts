@@ -6,6 +6,8 @@ import { printableAll } from '../base/printable.ts'
 import type { Audit } from '../state/types.ts'
 import { command, dirOf, type Exit, type Shared } from './define.ts'
 import { blockedAudit, blockedByDisk, findRunOrFault, openOrFault } from './status/disk-fault.ts'
+import { roleColumn } from './status/roles-text.ts'
+import { rankLabel } from '../state/roles.ts'
 import { style, table } from './io/output.ts'
 
 interface Flags extends Shared {
@@ -71,8 +73,9 @@ Example:
 function auditText(books: Audit & { fault?: string; remedy?: string }): string {
   const verdict = books.balanced ? style('green', 'balanced') : style('red', 'NOT balanced')
   const rest = books.complete ? 'nothing pending' : 'data is still pending'
+  const role = roleColumn(books.ranks)
   const ranks = books.ranks.map((one) => [
-    one.rank, one.attempt, one.state,
+    ...role.cell(one), one.rank, one.attempt, one.state,
     ...[one.logged, one.admitted, one.lost, one.pending, one.duplicates, one.refused].map(count),
     one.estimated === true ? 'estimated' : '', one.instance.slice(0, 8),
   ])
@@ -85,12 +88,12 @@ function auditText(books: Audit & { fault?: string; remedy?: string }): string {
     ...books.fault === undefined ? [] : [`${style('red', 'fault')}  ${books.fault}; ${books.remedy}\n`],
     ...books.problems.map((problem) => `${style('red', 'problem')}  ${problem}\n`),
     ...(books.artifactProblems ?? []).map(({ message }) => `${style('red', message)}\n`),
-    ...books.ranks.flatMap(({ rank, attempt, underway }) => underway === undefined ? []
-      : [`rank ${rank}, attempt ${attempt}: ${plural(underway, 'lost point')} `
+    ...books.ranks.flatMap(({ role: name, rank, attempt, underway }) => underway === undefined ? []
+      : [`${rankLabel(name, rank)}, attempt ${attempt}: ${plural(underway, 'lost point')} `
         + `${underway === 1 ? 'was' : 'were'} still being copied from a device `
         + 'when the process was killed\n']),
     '\n',
-    table(RANK_COLUMNS, ranks),
+    table([...role.head, ...RANK_COLUMNS], ranks),
     '\n',
     table(BACKEND_COLUMNS, backends),
     ...books.backends.flatMap(({ name, assets, versions }) =>

@@ -9,12 +9,14 @@ import { command, dirOf, type Shared } from './define.ts'
 import { lookAt } from '../reader/live-status.ts'
 import { findRun, type FoundRun } from '../reader/find-run.ts'
 import { streamSink } from './io/sink.ts'
+import { DEFAULT_ROLE } from '../record/index.ts'
 import { Patience, Viewer } from '../reader/status-watcher.ts'
 
 interface Flags extends Shared {
   follow?: true
   json?: true
   rank?: string
+  role?: string
 }
 
 export const consoleCommand = (): Command => command('console')
@@ -23,6 +25,7 @@ export const consoleCommand = (): Command => command('console')
   .argument('[RUN]', 'Run ID, run directory, or latest', 'latest')
   .option('--follow', 'Keep printing new lines until the run ends')
   .option('--rank <N>', 'Show only lines from rank N')
+  .option('--role <NAME>', 'Show only lines from this role')
   .option('--json', 'Print one JSON object per line: time, ranks, stream (absent for run.text), line')
   .addHelpText('after', `
 The output includes:
@@ -42,7 +45,7 @@ Example:
     // On a terminal its lines tell how far it is.
     const line = process.stdout.isTTY ? null : progress()
     try {
-      const wanted = { follow: flags.follow === true, json: flags.json === true, rank }
+      const wanted = { follow: flags.follow === true, json: flags.json === true, rank, role: flags.role }
       await show(findRun(dirOf(flags), run), wanted, line)
     } finally {
       line?.clear()
@@ -59,9 +62,11 @@ interface Wanted {
   json: boolean
   /** Null: all. */
   rank: number | null
+  role?: string
 }
 
-async function show(found: FoundRun, { follow, json, rank }: Wanted, shown: Progress | null): Promise<void> {
+async function show(found: FoundRun, wanted: Wanted, shown: Progress | null): Promise<void> {
+  const { follow, json, rank, role } = wanted
   const { ConsoleReader } = await import('../launch/console-reader.ts')
   const sink = streamSink(process.stdout)
   const reader = new ConsoleReader(found.dir, follow)
@@ -73,6 +78,7 @@ async function show(found: FoundRun, { follow, json, rank }: Wanted, shown: Prog
     const isThere = !follow || status.updatedAt !== 0
     for (const block of reader.read({ ranks: status.ranks, isThere, isOver })) {
       if (block === 'busy') shown?.show(`rankzero: ${count(reader.lines)} lines read`)
+      else if (role !== undefined && role !== (block.role ?? DEFAULT_ROLE)) continue
       else if (rank === null || block.ranks.includes(rank)) {
         const full = sink.write(json ? blockLine(block) : forPeople(block))
         if (full !== null) await full
@@ -88,5 +94,5 @@ async function show(found: FoundRun, { follow, json, rank }: Wanted, shown: Prog
 function forPeople(block: Block): string {
   const lines = new Lines()
   const line = [...lines.push(block.line, 0), ...lines.flush()].join('\n')
-  return shownBlock({ ranks: block.ranks, line: process.stdout.isTTY ? line : uncoloured(line) })
+  return shownBlock({ ...block, line: process.stdout.isTTY ? line : uncoloured(line) })
 }

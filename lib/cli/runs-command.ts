@@ -5,6 +5,7 @@ import { command, dirOf, type Shared } from './define.ts'
 import { brief, duration, table } from './io/output.ts'
 import { summaries, type RunSummary } from '../reader/run-list.ts'
 import { noRuns } from '../reader/find-run.ts'
+import { roleSizes } from './status/roles-text.ts'
 import { streamSink } from './io/sink.ts'
 
 interface Flags extends Shared {
@@ -29,7 +30,7 @@ Columns:
   name    project and run name
   group   run group; shown only if a run has one
   time    duration so far
-  ranks   world size
+  ranks   world size; for a run with roles, the size of each
   points  number of points logged by all ranks
 
 Example:
@@ -66,7 +67,8 @@ function rowOf(one: RunSummary): (string | null)[] {
   const more = metricCount > VALUES_SHOWN ? [`… ${count(metricCount - values.length)} more`] : []
   return [
     run, status ?? state, [project, name].filter((part) => part !== '').join(' · ') || null,
-    group, durationMs === null ? null : duration(durationMs), count(ranks), count(books?.logged ?? 0),
+    group, durationMs === null ? null : duration(durationMs),
+    one.roles === undefined ? count(ranks) : roleSizes(one.roles), count(books?.logged ?? 0),
     why ?? [...values, ...more].join(', '),
   ]
 }

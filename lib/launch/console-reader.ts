@@ -15,6 +15,8 @@ import {
   CONSOLE_SORT_CHARS_MAX, CONSOLE_TEXT_WINDOW_MS,
 } from './limits.ts'
 import { Texts, type TextRecord } from '../query/texts.ts'
+import { DEFAULT_ROLE } from '../record/index.ts'
+import { roleField } from '../state/roles.ts'
 import { Collapser, parseBlock, type Block } from './core-collapse.ts'
 
 export interface Now {
@@ -34,6 +36,8 @@ export class ConsoleReader {
   readonly #collapser: Collapser
   readonly #order = new InOrder()
   #now = 0
+  /** The place of a role here selects its range of voices. */
+  readonly #roles = [DEFAULT_ROLE]
 
   /** `follows`: lines come while they are read, so none waits for long. */
   constructor(dir: string, follows: boolean) {
@@ -62,14 +66,25 @@ export class ConsoleReader {
     const collapser = this.#collapser
     for (const item of items) {
       const now = this.#now = Math.max(this.#now, this.#follows ? wallMs() : item.time)
-      const { stream, line, time, source } = item
-      for (const each of item.ranks) collapser.add({ rank: voiceOf(each, source), stream, line, time }, now)
+      const { stream, line, time, source, role = DEFAULT_ROLE } = item
+      if (!this.#roles.includes(role)) this.#roles.push(role)
+      const first = this.#roles.indexOf(role) * ROLE_VOICES
+      for (const each of item.ranks) {
+        collapser.add({ rank: first + voiceOf(each, source), stream, line, time }, now)
+      }
     }
     for (const heard of flush ? collapser.flush() : collapser.due(this.#now)) {
-      yield { ...heard, ranks: heard.ranks.map((voice) => voice >> 1) }
+      for (const [place, role] of this.#roles.entries()) {
+        const voices = heard.ranks.filter((voice) => Math.floor(voice / ROLE_VOICES) === place)
+        const ranks = voices.map((voice) => (voice % ROLE_VOICES) >> 1)
+        if (ranks.length > 0) yield { ...heard, ...roleField(role), ranks }
+      }
     }
   }
 }
+
+/** Voices reserved for each role: far more than twice the ranks of any role. */
+const ROLE_VOICES = 2 ** 30
 
 interface Item extends Block {
   source: 'texts' | 'console'
@@ -110,7 +125,8 @@ class Feed {
     const ledger = openLedger(this.ledger, { readonly: true })
     try {
       for (const text of this.texts.read(ledger)) {
-        if (text.stream === null || !this.heard.has(text.rank)) yield asItem(text)
+        const isLaunched = text.role === (this.texts.launchedRole ?? DEFAULT_ROLE)
+        if (text.stream === null || !isLaunched || !this.heard.has(text.rank)) yield asItem(text)
       }
     } finally {
       ledger.close()
@@ -131,7 +147,7 @@ class Feed {
           if (block === null) continue
           // The file is in order, and its times nearly so: a block has the time of the rank that spoke first.
           this.time = Math.max(this.time, block.time)
-          yield { ...block, time: this.time, source: 'console' }
+          yield { ...block, role: this.texts.launchedRole ?? DEFAULT_ROLE, time: this.time, source: 'console' }
         }
       }
     } finally {
@@ -140,8 +156,8 @@ class Feed {
   }
 }
 
-const asItem = ({ time, rank, stream, line }: TextRecord): Item =>
-  ({ time, ranks: [rank], stream, line, source: 'texts' })
+const asItem = ({ time, role, rank, stream, line }: TextRecord): Item =>
+  ({ time, role, ranks: [rank], stream, line, source: 'texts' })
 
 /** Sorts by time what comes in order of arrival, in bounded memory. */
 class InOrder {

@@ -1,6 +1,7 @@
 /** Corrects the point counts of a run with the counters of its journals and spool files. Pure. */
-import type { Origin } from '../record/index.ts'
+import { DEFAULT_ROLE, type Origin } from '../record/index.ts'
 import type { MemberStatus, RunStatus } from '../record/run-status.ts'
+import { roleField, roleOf } from '../state/roles.ts'
 
 /** A training process whose records are still on this node, with its own counts since `init()`. */
 export interface Undelivered {
@@ -12,6 +13,7 @@ export interface Undelivered {
 
 interface Counted {
   instance: string
+  role?: string
   rank: number
   attempt: number
   logged: number
@@ -24,12 +26,16 @@ export function recount<Row extends Counted>(
   rows: readonly Row[], backlog: readonly Undelivered[], blank: (one: Undelivered, attempt: number) => Row,
 ): Row[] {
   const byInstance = new Map(rows.map((row) => [row.instance, row]))
-  const attempts = new Map<number, number>()
-  for (const { rank, attempt } of rows) attempts.set(rank, Math.max(attempt, attempts.get(rank) ?? 0))
+  const attempts = new Map<string, number>()
+  for (const { role = DEFAULT_ROLE, rank, attempt } of rows) {
+    attempts.set(`${role} ${rank}`, Math.max(attempt, attempts.get(`${role} ${rank}`) ?? 0))
+  }
   for (const one of backlog.toSorted((a, b) => a.origin.startedAt - b.origin.startedAt)) {
-    const { instance, rank } = one.origin
+    const { instance, pool } = one.origin
+    const rank = pool === true ? instance : `${roleOf(one.origin)} ${one.origin.rank}`
     if (!byInstance.has(instance)) attempts.set(rank, (attempts.get(rank) ?? 0) + 1)
-    const row = byInstance.get(instance) ?? blank(one, attempts.get(rank)!)
+    const row = byInstance.get(instance)
+      ?? { ...roleField(roleOf(one.origin)), ...blank(one, attempts.get(rank)!) }
     const [logged, lost] = [Math.max(row.logged, one.logged), Math.max(row.lost, one.lost)]
     const pending = Math.max(0, row.pending + (logged - row.logged) - (lost - row.lost))
     byInstance.set(instance, { ...row, logged, lost, pending })
@@ -59,6 +65,8 @@ export function withBacklog(status: RunStatus, backlog: readonly Undelivered[]):
   }
   const backends = status.backends
     .map((one) => one.name === 'local' ? { ...one, pending: books.pending + books.open } : one)
-  const ranks = backlog.reduce((most, { origin }) => Math.max(most, origin.worldSize), status.ranks)
+  const main = status.roles?.filter((one) => one.main).map(({ role }) => role) ?? [DEFAULT_ROLE]
+  const ranks = backlog.filter(({ origin }) => status.ranks === 0 || main.includes(roleOf(origin)))
+    .reduce((most, { origin }) => Math.max(most, origin.worldSize), status.ranks)
   return { ...status, members, books, backends, ranks }
 }

@@ -11,6 +11,7 @@
  * has begun alone since then move before that one, into the levels between. So the k-th occurrence of a text
  * in one rank meets the k-th in another, whatever either says in between.
  */
+import { rolePrefix } from '../record/role-names.ts'
 import { rankText } from '../state/params.ts'
 
 export type Stream = 'stdout' | 'stderr'
@@ -27,6 +28,8 @@ export interface PayloadReader {
 export interface Block {
   /** When the first rank said it. */
   time: number
+  /** Absent for the default role. */
+  role?: string
   /** Ascending. */
   ranks: number[]
   stream: Stream | null
@@ -300,8 +303,8 @@ export function prefixOf(ranks: readonly number[]): string {
 }
 
 /** A block for people; what has several lines stands below itself. */
-export function shownBlock({ ranks, line }: Pick<Block, 'ranks' | 'line'>): string {
-  const prefix = prefixOf(ranks)
+export function shownBlock({ role, ranks, line }: Pick<Block, 'role' | 'ranks' | 'line'>): string {
+  const prefix = rolePrefix(role) + prefixOf(ranks)
   const text = line.includes('\n') ? line.replaceAll('\n', `\n${' '.repeat(prefix.length)}`) : line
   // A colour that is left on would run into the next line.
   const reset = text.includes('\x1b') && !text.endsWith('\x1b[0m') ? '\x1b[0m' : ''
@@ -309,8 +312,8 @@ export function shownBlock({ ranks, line }: Pick<Block, 'ranks' | 'line'>): stri
 }
 
 /** A line of collapsed.jsonl. */
-export function blockLine({ time, ranks, stream, line }: Block): string {
-  return `${JSON.stringify({ time, ranks: rankText(ranks), ...stream && { stream }, line })}\n`
+export function blockLine({ time, role, ranks, stream, line }: Block): string {
+  return `${JSON.stringify({ time, role, ranks: rankText(ranks), ...stream && { stream }, line })}\n`
 }
 
 /** Null: no such line, or half of one. */

@@ -3,6 +3,7 @@ import { SRUN_END_MS, SRUN_SURE_MS } from './limits.ts'
 import { isSlurmStep } from '../rank/launchers.ts'
 import type { Env } from '../rank/index.ts'
 import type { SupervisorEvent } from '../record/index.ts'
+import { rolePrefix } from '../record/role-names.ts'
 import type { Failure, StopStatus } from '../record/run-status.ts'
 
 /** How one worker (or COMMAND as a whole) left. */
@@ -46,7 +47,7 @@ export function statusOf(outcome: Outcome, numbers: Readonly<Record<string, numb
 }
 
 export type Failed = Pick<Failure, 'rank' | 'host' | 'pid' | 'exit' | 'signal' | 'lastStep' | 'error' | 'log'>
-  & { cause?: string }
+  & { cause?: string; role?: string }
 
 /** One line: who, where, how, how far it had come, and where its output is. */
 export const howItFailed = (failed: Failed): string =>
@@ -54,7 +55,7 @@ export const howItFailed = (failed: Failed): string =>
 
 /** The same for who has the output at hand. */
 export function whoFailed(failed: Failed): string {
-  const who = failed.rank < 0 ? 'COMMAND' : `rank ${failed.rank}`
+  const who = failed.rank < 0 ? 'COMMAND' : `${rolePrefix(failed.role)}rank ${failed.rank}`
   const step = failed.lastStep === null ? 'no step logged' : `last step ${failed.lastStep}`
   const how = `${who} on ${failed.host} (pid ${failed.pid}) ${howItLeft(failed)}`
   return failed.rank < 0 ? how : `${how}, ${step}`

@@ -187,19 +187,20 @@ export class Points extends Builder<typeof POINT> {
   }
 }
 
-const TEXT = { time: 'f64', rank: 'i32', stream: 'dict', line: 'text' } as const
+const TEXT = { time: 'f64', rank: 'i32', stream: 'dict', line: 'text', role: 'dict' } as const
 
 export class TextRows extends Builder<typeof TEXT> {
   constructor() {
     super(TEXT)
   }
 
-  add({ time, rank, stream, line }: TextRecord): void {
+  add({ time, rank, stream, line, role }: TextRecord): void {
     const { cells } = this
     const row = this.length++
     cells.time[row] = time
     cells.rank[row] = rank
     cells.stream[row] = this.place('stream', stream)
     cells.line.push(line)
+    cells.role[row] = this.place('role', role)
   }
 }

@@ -1,9 +1,11 @@
 import type { Entry } from '../ledger/index.ts'
 import type { Kind, Origin } from '../record/index.ts'
 import { jsonOf } from '../state/payload.ts'
+import { roleOf } from '../state/roles.ts'
 import { decodeBatch } from '../wire/batch-decode.ts'
 
 export interface SentPayload {
+  role: string
   rank: number
   host: string
   /** By the aggregator's clock, ms since the epoch; never goes back within one life of a rank. */
@@ -12,6 +14,7 @@ export interface SentPayload {
 }
 
 interface Speaker {
+  role: string
   rank: number
   host: string
   /** Aggregator's clock minus its node's, ms. */
@@ -26,6 +29,8 @@ export class PayloadReader {
   pos = 0
   /** World size, as far as known. */
   world = 1
+  /** The role of the first supervisor; null while there is none. */
+  launchedRole: string | null = null
   private readonly kind: Kind
   private readonly speakers = new Map<string, Speaker>()
 
@@ -41,11 +46,13 @@ export class PayloadReader {
 
   private note(kind: string, body: unknown): void {
     if (kind !== 'joined') return
-    const { origin, offset } = body as { origin: Origin; offset: number }
-    this.world = Math.max(this.world, origin.worldSize)
+    const { origin, offset, rank: assigned } = body as { origin: Origin; offset: number; rank?: number }
+    const rank = assigned ?? origin.rank
+    if (origin.role === 'supervisor') this.launchedRole ??= roleOf(origin)
+    this.world = Math.max(this.world, origin.worldSize, (assigned ?? 0) + 1)
     if (origin.role !== 'worker' || this.speakers.has(origin.instance)) return
-    const { rank, node: host } = origin
-    this.speakers.set(origin.instance, { rank, host, offset, lastSeq: 0, time: 0 })
+    const { node: host } = origin
+    this.speakers.set(origin.instance, { role: roleOf(origin), rank, host, offset, lastSeq: 0, time: 0 })
   }
 
   private* batch(instance: string, data: Uint8Array): Generator<SentPayload> {
@@ -55,7 +62,8 @@ export class PayloadReader {
       if (kind !== this.kind || seq <= speaker.lastSeq) continue
       speaker.lastSeq = seq
       speaker.time = Math.max(speaker.time, time + speaker.offset)
-      yield { rank: speaker.rank, host: speaker.host, time: speaker.time, body: jsonOf(body) }
+      const { role, rank, host } = speaker
+      yield { role, rank, host, time: speaker.time, body: jsonOf(body) }
     }
   }
 }

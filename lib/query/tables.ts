@@ -79,11 +79,11 @@ export function* pointTables(
 }
 
 /** What ranks said, in order of admission; that of one rank in order. */
-export function* textTables(ledger: Ledger, rank: number | null = null): Generator<Table> {
+export function* textTables(ledger: Ledger, rank: number | null = null, role?: string): Generator<Table> {
   let texts = new TextRows()
   let given = 0
   for (const text of new Texts().read(ledger)) {
-    if (rank !== null && text.rank !== rank) continue
+    if ((rank !== null && text.rank !== rank) || (role !== undefined && text.role !== role)) continue
     texts.add(text)
     if (texts.length < texts.room) continue
     yield texts.table()

@@ -9,6 +9,7 @@ export interface TextRecord {
   /** Null: `run.text`. */
   stream: 'stdout' | 'stderr' | null
   line: string
+  role: string
 }
 
 /** The texts of a ledger that grows, in order of admission, each once; those of one rank in order. */
@@ -18,6 +19,10 @@ export class Texts {
   /** World size, as far as known. */
   get world(): number {
     return this.said.world
+  }
+
+  get launchedRole(): string | null {
+    return this.said.launchedRole
   }
 
   /** Position of the entry that is to be read next. */
@@ -31,10 +36,10 @@ export class Texts {
   }
 
   * take(entry: Entry): Generator<TextRecord> {
-    for (const { rank, time, body: { line, stream, cut } } of this.said.take(entry)) {
+    for (const { role, rank, time, body: { line, stream, cut } } of this.said.take(entry)) {
       if (typeof line !== 'string') continue
       const from = stream === 'stdout' || stream === 'stderr' ? stream : null
-      yield { rank, time, stream: from, line: cut === true ? `${line}…` : line }
+      yield { rank, time, stream: from, line: cut === true ? `${line}…` : line, role }
     }
   }
 }

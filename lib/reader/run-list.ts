@@ -7,7 +7,8 @@
  */
 import { wallMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
-import type { BooksStatus, MetricStatus, RunStatus } from '../record/run-status.ts'
+import { uniqueNames } from '../record/role-names.ts'
+import type { BooksStatus, MetricStatus, RoleStatus, RunStatus } from '../record/run-status.ts'
 import { lookAt } from './live-status.ts'
 import { mustBeReadable } from './permissions.ts'
 import { listRuns, type FoundRun } from './find-run.ts'
@@ -32,6 +33,8 @@ export interface RunSummary {
   /** Up to its end, to now, or to the last sign of it. */
   durationMs: number | null
   ranks: number
+  /** Absent when the run has only the default role. */
+  roles?: RoleStatus[]
   books: BooksStatus | null
   /** Values by name; where ranks disagree, that of most. */
   params: Record<string, unknown>
@@ -44,7 +47,8 @@ export interface RunSummary {
   why?: string
 }
 
-export type LastValue = Pick<MetricStatus, 'metric' | 'step' | 'value' | 'best'>
+/** `metric` is `<name>/role/<role>` where an earlier role has the same name. */
+export type LastValue = Pick<MetricStatus, 'metric' | 'role' | 'step' | 'value' | 'best'>
 
 /** `glob`: which metrics. Null: those in status.json, for which no ledger is replayed. */
 export async function* summaries(dir: string, glob: string | null = '*'): AsyncGenerator<RunSummary> {
@@ -69,17 +73,20 @@ const NOTHING = {
 function asSummary(found: FoundRun, picture: RunStatus | null): RunSummary {
   const {
     state, status, project, name, group = null, notes = null, tags = [], startedAt, endedAt, updatedAt, ranks,
-    books, params, summary = [], metrics, metricCount,
+    books, params, summary = [], metrics, metricCount, roles,
   } = lookAt(found, picture)
+  const names = uniqueNames(metrics)
   const isOver = state === 'interrupted' || state === 'silent'
   const until = endedAt ?? (isOver ? updatedAt : wallMs())
   return {
     ...found, state, status, project, name: name === found.run ? '' : name,
     group, notes, tags, startedAt: startedAt || null, endedAt,
     durationMs: startedAt === 0 ? null : Math.max(0, until - startedAt), ranks, books,
+    ...roles !== undefined && { roles },
     params: Object.fromEntries(params.map(({ key, value }) => [key, value])),
     summary: Object.fromEntries(summary.map(({ key, value }) => [key, value])),
-    metrics: metrics.map(({ metric, step, value, best }) => ({ metric, step, value, ...best && { best } })),
+    metrics: metrics.map(({ role, step, value, best }, at) =>
+      ({ metric: names[at]!, ...roles !== undefined && { role }, step, value, ...best && { best } })),
     metricCount,
   }
 }

@@ -86,8 +86,9 @@ export class Uplink {
 
   found(feed: Feed, dead: boolean): void {
     this.openRanks = null
-    const { instance, origin: { role, rank, startedAt } } = feed
-    this.#do({ type: 'found', instance, rank: role === 'worker' ? rank : -1, startedAt, dead })
+    const { instance, origin: { role, rank, pool, startedAt } } = feed
+    // A pool process succeeds nobody, so it need not wait for the end of an earlier one.
+    this.#do({ type: 'found', instance, rank: role === 'worker' && pool !== true ? rank : -1, startedAt, dead })
   }
 
   dead(instance: InstanceId): void {

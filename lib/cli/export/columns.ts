@@ -20,6 +20,7 @@ interface Flags extends Shared {
   what?: string
   metric?: string[]
   rank?: string
+  role?: string
   project?: string
 }
 
@@ -34,6 +35,7 @@ export const columnsCommand = (): Command => command('columns')
   .requiredOption('--what <W>', KINDS.join(', '))
   .option('--metric <GLOB>', 'Include only metrics that match GLOB; repeatable', more)
   .option('--rank <N>', 'Include only points or texts from rank N')
+  .option('--role <NAME>', 'Include only rows, points or texts of this role')
   .option('--project <P>', 'With --what use, the project of the calling run')
   .action(async (run: string, flags: Flags) => {
     const { what = '', metric } = flags
@@ -62,7 +64,8 @@ export const columnsCommand = (): Command => command('columns')
         for (const one of await countsFrom(ledger, counts, metric)) await write(jsonFrame(one))
         return
       }
-      for (const table of await tablesFrom(ledger, what, metric, rank)) await write(tableFrame(table))
+      const tables = await tablesFrom(ledger, what, metric, rank, flags.role)
+      for (const table of tables) await write(tableFrame(table))
     } finally {
       ledger.close()
     }
@@ -103,13 +106,13 @@ async function shown(found: FoundRun, globs: readonly string[] = ['*']): Promise
 }
 
 async function tablesFrom(
-  ledger: Ledger, what: string, metric: string[] | undefined, rank: number | null,
+  ledger: Ledger, what: string, metric: string[] | undefined, rank: number | null, role?: string,
 ): Promise<Iterable<Table>> {
   const { pointTables, rowTables, textTables } = await import('../../query/tables.ts')
-  if (what === 'texts') return textTables(ledger, rank)
+  if (what === 'texts') return textTables(ledger, rank, role)
   const options = {
-    metric, tableRows: ROWS_AT_ONCE, damaged: (what: string) => say(`damaged: ${what}`),
-    unmatched: (names: readonly string[]) => say(printable(noMatch(metric?.join(' '), names))),
+    metric, role, tableRows: ROWS_AT_ONCE, damaged: (what: string) => say(`damaged: ${what}`),
+    unmatched: (names: readonly string[]) => say(printable(noMatch(metric?.join(' '), names, 'metric', role))),
   }
   return what === 'rows' ? rowTables(ledger, options) : pointTables(ledger, { ...options, rank })
 }

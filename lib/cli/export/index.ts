@@ -17,6 +17,7 @@ interface Flags extends Shared {
   confusions?: true
   format?: string
   metric?: string
+  role?: string
   out?: string
   json?: true
 }
@@ -34,6 +35,7 @@ export const exportCommand = (): Command => command('export')
   .option('--format <F>', 'Output format: jsonl, csv or parquet', 'jsonl')
   .option('--json', 'Same as --format jsonl')
   .option('--metric <GLOB>', 'Export only metrics that match GLOB; * also matches / (default: all but sys/)')
+  .option('--role <NAME>', 'Export only the rows or points of this role')
   .option('--out <FILE>', 'Write to FILE atomically; - for stdout')
   .addHelpText('after', `
 Row columns:
@@ -46,9 +48,10 @@ Row columns:
   minRank, maxRank  ranks that logged the minimum and the maximum
   nan, inf          number of ranks that logged NaN or infinity
   sealed, amended   whether the row is closed, and whether it was corrected afterwards
+  role              the role whose ranks logged the row; default unless the script names one
 
 Point columns:
-  metric, step, rank, value, weight, instance, attempt
+  metric, step, rank, value, weight, instance, attempt, role
   time              milliseconds since the Unix epoch
   superseded        whether a later value replaced the point
   rejected          why the point is not part of any row
@@ -68,6 +71,9 @@ Example:
     if (format !== 'jsonl' && counts !== null) {
       throw new RankzeroError('USAGE', `--${counts} cannot be exported as ${format}`, 'omit --format')
     }
+    if (flags.role !== undefined && counts !== null) {
+      throw new RankzeroError('USAGE', `--role cannot be used with --${counts}`, 'select them with --metric')
+    }
     const toOut = flags.out === undefined || flags.out === '-'
     if (format === 'parquet' && toOut && process.stdout.isTTY) {
       throw new RankzeroError('USAGE', 'cannot write Parquet to a terminal', 'specify a file with --out FILE')
@@ -75,7 +81,7 @@ Example:
     const found = findRun(dirOf(flags), run)
     const sink = toOut ? streamSink(process.stdout) : fileSink(resolve(flags.out!))
     const points = flags.points === true
-    await exportRun(found.dir, { points, counts, format, metric: flags.metric }, sink)
+    await exportRun(found.dir, { points, counts, format, metric: flags.metric, role: flags.role }, sink)
   })
 
 /** Null: rows or points. */
@@ -94,10 +100,11 @@ interface Wanted {
   counts: Counts | null
   format: Format
   metric?: string
+  role?: string
 }
 
 async function exportRun(
-  dir: string, { points, counts, format, metric }: Wanted, sink: Sink,
+  dir: string, { points, counts, format, metric, role }: Wanted, sink: Sink,
 ): Promise<void> {
   const { openToRead } = await import('../../query/index.ts')
   const { pointTables, rowTables } = await import('../../query/tables.ts')
@@ -105,11 +112,11 @@ async function exportRun(
   const ledger = openToRead(dir)
   try {
     const options = {
-      metric, damaged: (what: string) => say(`damaged: ${what}`),
+      metric, role, damaged: (what: string) => say(`damaged: ${what}`),
       read: (entries: number) => line.show(`rankzero: ${count(entries)} batches read`),
       unmatched: (names: readonly string[]) => {
         line.clear()
-        say(printable(noMatch(metric, names)))
+        say(printable(noMatch(metric, names, 'metric', role)))
       },
     }
     const told = (written: number): void =>

@@ -4,7 +4,12 @@ import { nearest } from '../../record/nearest.ts'
 const SHOWN_NAMES = 5
 
 /** Why nothing is exported, with the metric (or `what` it is) that may have been meant. */
-export function noMatch(glob: string | undefined, names: readonly string[], what = 'metric'): string {
+export function noMatch(
+  glob: string | undefined, names: readonly string[], what = 'metric', role?: string,
+): string {
+  if (role !== undefined && names.every((name) => name.startsWith('sys/'))) {
+    return `the run has no metrics of role '${role}': rankzero status lists its roles`
+  }
   if (names.length === 0) return `the run has no ${what === 'confusion' ? 'confusion matrices' : `${what}s`}`
   if (glob === undefined) return 'the run has only system metrics: export them with --metric \'sys/*\''
   const likely = names.find((name) => new RegExp(globToRegExp(glob), 'iu').test(name))

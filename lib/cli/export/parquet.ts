@@ -12,7 +12,7 @@ import type { Column, Table } from '../../query/core-table.ts'
 const WHOLE = new Set(['step', 'time'])
 /** Always there. */
 const REQUIRED = new Set([
-  'metric', 'step', 'rank', 'count', 'expected', 'nan', 'inf', 'time', 'instance', 'attempt',
+  'metric', 'step', 'rank', 'count', 'expected', 'nan', 'inf', 'time', 'instance', 'attempt', 'role',
 ])
 const WITH_BOUNDS = new Set(['metric', 'step'])
 

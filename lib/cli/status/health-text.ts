@@ -1,5 +1,6 @@
 /** The part of `rankzero status` that says what is wrong while a run goes on, and what ranks disagree on. */
 import { count } from '../../base/terminal.ts'
+import { rolePrefix } from '../../record/role-names.ts'
 import type { HealthStatus, OddValue, ParamStatus, Straggler } from '../../record/run-status.ts'
 import { duration, style } from '../io/output.ts'
 
@@ -22,28 +23,28 @@ export function healthLines({ health, state }: { state: string; health?: HealthS
   if (health === undefined) return []
   const { missing, hang, stragglers, firstNaN } = health
   const lines = hang === null ? [] : [hangText(hang)]
-  if (missing !== null) {
-    const how = state === 'ended' ? 'never joined' : 'never joined, or no longer reporting'
-    lines.push(`${ranksOf(missing)} missing: ${how}`)
-  }
+  const how = state === 'ended' ? 'never joined' : 'never joined, or no longer reporting'
+  const absent = health.missingByRole ?? (missing === null ? [] : [{ role: undefined, ranks: missing }])
+  for (const { role, ranks } of absent) lines.push(`${rolePrefix(role)}${ranksOf(ranks)} missing: ${how}`)
   lines.push(...cut(stragglers.map(stragglerText), 'stragglers'), ...cut(firstNaN.map(oddText), 'metrics'))
   return lines
 }
 
-function hangText({ ranks, sinceStep, forMs, others }: NonNullable<HealthStatus['hang']>): string {
+function hangText({ role, ranks, sinceStep, forMs, others }: NonNullable<HealthStatus['hang']>): string {
   const silent = `no record for ${duration(forMs)}, last step ${count(sinceStep)}`
-  return others === null ? `all ranks have stopped: ${silent}`
-    : `${ranksOf(ranks)} stopped: ${silent}; others are at step ${count(others)}`
+  return others === null ? `all ${rolePrefix(role)}ranks have stopped: ${silent}`
+    : `${rolePrefix(role)}${ranksOf(ranks)} stopped: ${silent}; others are at step ${count(others)}`
 }
 
-function stragglerText({ rank, ratio, stepMs, lateMs }: Straggler): string {
+function stragglerText({ role, rank, ratio, stepMs, lateMs }: Straggler): string {
   const why = stepMs !== undefined ? `${duration(stepMs)} per step`
     : `logs ${duration(lateMs ?? 0)} after the others`
-  return `rank ${rank} is a straggler: ${ratio.toFixed(1)} × the typical step time (${why})`
+  return `${rolePrefix(role)}rank ${rank} is a straggler: `
+    + `${ratio.toFixed(1)} × the typical step time (${why})`
 }
 
-const oddText = ({ metric, rank, step, kind }: OddValue): string =>
-  `first ${kind} in ${metric}: rank ${rank}, step ${count(step)}`
+const oddText = ({ metric, role, rank, step, kind }: OddValue): string =>
+  `first ${kind} in ${metric}: ${rolePrefix(role)}rank ${rank}, step ${count(step)}`
 
 const ranksOf = (ranks: string): string => `rank${/[-,]/.test(ranks) ? 's' : ''} ${ranks}`
 
@@ -59,9 +60,10 @@ export function paramsText(params: readonly ParamStatus[], title = 'param', plur
   const odd = (one: ParamStatus): number => one.divergence === undefined ? 1 : 0
   const listed = [...params].sort((a, b) => odd(a) - odd(b)).slice(0, LISTED_MAX)
   const width = Math.max(...listed.map(({ key }) => [...key].length), title.length)
-  const lines = listed.map(({ key, value, divergence }) => {
-    const text = divergence === undefined ? short(value)
-      : divergence.map(({ value: one, ranks }) => `${short(one)} (${ranksOf(ranks)})`).join(', ')
+  const lines = listed.map((param) => {
+    const { key, divergence, otherRoles = [] } = param
+    const others = otherRoles.map((one) => `; ${one.role}: ${valuesText(one)}`)
+    const text = valuesText(param) + others.join('')
     const name = `${key}${' '.repeat(width - [...key].length)}`
     return `${name}  ${divergence === undefined ? text : style('yellow', text)}`
   })
@@ -69,6 +71,10 @@ export function paramsText(params: readonly ParamStatus[], title = 'param', plur
     ? [`… ${count(params.length - LISTED_MAX)} more ${plural} (see --json)`] : []
   return `\n${[style('dim', `${title.padEnd(width)}  value`), ...lines, ...more].join('\n')}\n`
 }
+
+const valuesText = ({ value, divergence }: Pick<ParamStatus, 'value' | 'divergence'>): string =>
+  divergence === undefined ? short(value)
+    : cut(divergence.map((one) => `${short(one.value)} (${ranksOf(one.ranks)})`), 'values').join(', ')
 
 export function short(value: unknown, charsMax = VALUE_CHARS_MAX): string {
   const text = typeof value === 'string' ? value : JSON.stringify(value) ?? 'null'

@@ -27,7 +27,8 @@ export const statusCommand = (): Command => command('status')
   .option('--json', 'Print one JSON object; with --watch, print one line per change')
   .addHelpText('after', `
 Rank columns:
-  rank       global rank
+  role       shown if the run has roles
+  rank       rank within the role
   attempt    1 for the rank's first process, incremented at each restart
   state      live, ended, or how the process failed
   step       last step logged

@@ -9,6 +9,8 @@ import { callFields } from './calls-text.ts'
 import { healthFields, paramsText, short } from './health-text.ts'
 import { nodeFields } from './node-text.ts'
 import { provenanceFields } from './provenance-text.ts'
+import { roleColumn, roleFields } from './roles-text.ts'
+import { compareRoles } from '../../state/roles.ts'
 import { brief, duration, style, table } from '../io/output.ts'
 import type { ShownStatus } from '../../reader/live-status.ts'
 
@@ -54,7 +56,8 @@ export function fieldsOf(status: ShownStatus, now: number): Field[] {
       + timeOf(status, now)],
     ['key', status.key],
     ...describedFields(status),
-    ['ranks', `${joined} of ${status.ranks}${live > 0 ? `, ${live} live` : ''}`],
+    ...status.roles !== undefined ? roleFields(status.roles)
+      : [['ranks', `${joined} of ${status.ranks}${live > 0 ? `, ${live} live` : ''}`] satisfies Field],
     ['points', pointsLine(status.books)],
     ...artifactFields(status.artifacts),
     ...status.backends.flatMap((backend): Field[] =>
@@ -83,8 +86,7 @@ function troubleFields(status: ShownStatus): Field[] {
   const { stopped } = status
   return [
     ...stopped === undefined ? [] : [['stopped', whoStopped(stopped)] satisfies Field],
-    ...status.failed.map((failed): Field =>
-      ['failed', `${style('red', howItFailed(failed))}${failed.recovered ? ' (recovered)' : ''}`]),
+    ...failureFields(status.failed),
     ...healthFields(status),
     ...(status.damages ?? []).map((what): Field => ['damaged', style('red', what)]),
     ...[elsewhere(status.members, status.dir) ?? []].flat().map((text): Field => ['elsewhere', text]),
@@ -93,6 +95,16 @@ function troubleFields(status: ShownStatus): Field[] {
       : [['refused', refusal(status.reason, status)] satisfies Field]),
     ...(status.remedy === undefined ? [] : [['to do', status.remedy] satisfies Field]),
   ]
+}
+
+/** A pool can lose thousands of workers, so tolerated failures are cut short. */
+function failureFields(failed: readonly Failure[]): Field[] {
+  const hidden = new Set(failed.filter(({ tolerated }) => tolerated).slice(LISTED_MAX))
+  const fields = failed.filter((one) => !hidden.has(one)).map((one): Field => {
+    const note = one.recovered ? ' (recovered)' : one.tolerated ? ' (does not affect the status)' : ''
+    return ['failed', `${style(one.tolerated ? 'yellow' : 'red', howItFailed(one))}${note}`]
+  })
+  return hidden.size === 0 ? fields : [...fields, ['', `… ${count(hidden.size)} more failures (see --json)`]]
 }
 
 /** Of a run that nobody speaks for, the time is that of its last sign; of another host's, it is told, too. */
@@ -180,13 +192,16 @@ export function memberTable(
   const odd = (member: MemberStatus): number => GOOD.has(member.state) ? 1 : 0
   const listed = members.length <= listedMax ? members : [...members]
     .sort((a, b) => odd(a) - odd(b) || (a.lastStep ?? -1) - (b.lastStep ?? -1)).slice(0, listedMax)
-  const rows = [...listed].sort((a, b) => a.rank - b.rank || a.attempt - b.attempt).map((member) => [
-    member.rank, member.attempt, stateOf(member, failed),
+  const role = roleColumn(members)
+  const sorted = listed.toSorted((a, b) => compareRoles(a.role, b.role) || a.rank - b.rank || a.attempt - b.attempt)
+  const rows = sorted.map((member) => [
+    ...role.cell(member), member.rank, member.attempt, stateOf(member, failed),
     member.lastStep === null ? null : count(member.lastStep),
     count(member.logged), count(member.pending), member.lagMs === null ? null : duration(member.lagMs),
     member.host, member.pid,
   ])
-  return table(['rank', 'attempt', 'state', 'step', 'logged', 'pending', 'lag', 'host', 'pid'], rows)
+  const head = ['rank', 'attempt', 'state', 'step', 'logged', 'pending', 'lag', 'host', 'pid']
+  return table([...role.head, ...head], rows)
 }
 
 /** An ended rank that failed says how. */
@@ -200,12 +215,13 @@ export function metricTable(metrics: readonly MetricStatus[], listedMax: number)
   const held = (value: MetricStatus['min'], rank: number | null): string =>
     rank === null ? brief(value) : `${brief(value)} (${rank})`
   const listed = metrics.slice(0, listedMax)
+  const role = roleColumn(metrics)
   const someBest = listed.some(({ best }) => best !== undefined)
   const rows = listed.map((row) => [
-    row.metric, `${count(row.step)}${row.sealed ? '' : '*'}`, brief(row.value),
+    row.metric, ...role.cell(row), `${count(row.step)}${row.sealed ? '' : '*'}`, brief(row.value),
     held(row.min, row.minRank), held(row.max, row.maxRank), `${row.count}/${row.expected}`,
     ...someBest ? [row.best === undefined ? null : `${brief(row.best.value)} (${count(row.best.step)})`] : [],
   ])
-  const head = ['metric', 'step', 'value', 'min (rank)', 'max (rank)', 'ranks']
+  const head = ['metric', ...role.head, 'step', 'value', 'min (rank)', 'max (rank)', 'ranks']
   return table(someBest ? [...head, 'best (step)'] : head, rows)
 }

@@ -13,7 +13,7 @@ const OVER: Readonly<Record<string, string>> = {
 
 export function verdictOf(status: ShownStatus, now: number): Verdict {
   const { state, failed, stopped, reason, fault, damages = [], remedy } = status
-  const failure = failed.find(({ recovered }) => !recovered)
+  const failure = failed.find(({ recovered, tolerated }) => !recovered && tolerated !== true)
   if (failure !== undefined)
     return { is: 'bad', text: whoFailed(failure), ...(failure.rank >= 0 && { rank: failure.rank }) }
   if (stopped !== undefined) return { is: 'odd', text: whoStopped(stopped) }

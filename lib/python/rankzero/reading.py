@@ -56,11 +56,14 @@ class RunReader:
     @property
     def metrics(self) -> List[str]:
         """The names of the metrics."""
-        return [each["metric"] for each in self.status["metrics"]]
+        return list(dict.fromkeys(each["metric"] for each in self.status["metrics"]))
 
     @property
     def summary(self) -> Dict[str, Any]:
-        """The last value of each metric, and what was assigned to `run.summary`, which takes precedence."""
+        """The last value of each metric, and what was assigned to `run.summary`, which takes precedence.
+
+        If several roles log one name, the later ones appear as `<metric>/role/<role>`.
+        """
         status = self.status
         last = {name: float(value) for name, value in _last_of(status) if value is not None}
         return {**last, **{each["key"]: each["value"] for each in status.get("summary", ())}}
@@ -94,31 +97,37 @@ class RunReader:
         path = os.path.join(os.path.dirname(self.dir), ".assets", sha256 or "")
         return path if sha256 and os.path.exists(path) else None
 
-    def rows(self, metric: Optional[Metrics] = None) -> Table:
-        """Returns one row of statistics over ranks per metric and step, sorted by both.
+    def rows(self, metric: Optional[Metrics] = None, role: Optional[str] = None) -> Table:
+        """Returns one row of statistics over ranks per metric, role and step, sorted by these.
 
         Args:
             metric: A name, a glob in which `*` matches any characters, or a list of them.
                 Defaults to all but the system metrics, `sys/*`.
+            role: Only this role. Defaults to all roles.
         """
-        return ask_table(["--what", "rows", *_options(metric), "--", self.dir])
+        return ask_table(["--what", "rows", *_options(metric), *_of_role(role), "--", self.dir])
 
-    def points(self, metric: Optional[Metrics] = None, rank: Optional[int] = None) -> Table:
-        """Returns the values of individual ranks, sorted by metric, step and rank.
+    def points(
+        self, metric: Optional[Metrics] = None, rank: Optional[int] = None, role: Optional[str] = None,
+    ) -> Table:
+        """Returns the values of individual ranks, sorted by metric, role, step and rank.
 
         Args:
             metric: The metrics, as in `rows`.
             rank: Only this rank. Defaults to all ranks.
+            role: Only this role. Defaults to all roles.
         """
-        return ask_table(["--what", "points", *_options(metric), *_of_rank(rank), "--", self.dir])
+        return ask_table(
+            ["--what", "points", *_options(metric), *_of_rank(rank), *_of_role(role), "--", self.dir])
 
-    def texts(self, rank: Optional[int] = None) -> Table:
+    def texts(self, rank: Optional[int] = None, role: Optional[str] = None) -> Table:
         """Returns the logged lines of text in order of arrival. The column `time` is when they were logged.
 
         Args:
             rank: Only this rank. Defaults to all ranks.
+            role: Only this role. Defaults to all roles.
         """
-        return ask_table(["--what", "texts", *_of_rank(rank), "--", self.dir])
+        return ask_table(["--what", "texts", *_of_rank(rank), *_of_role(role), "--", self.dir])
 
     def histograms(self, name: Optional[Metrics] = None) -> List[Histogram]:
         """Returns one histogram per name and step, merged over ranks and sorted by both.
@@ -195,7 +204,11 @@ def _shown(status: Dict[str, Any]) -> List[Tuple[str, Any]]:
 
 
 def _last_of(status: Dict[str, Any]) -> List[Tuple[str, Any]]:
-    return [(each["metric"], each["value"]) for each in status["metrics"]]
+    last: Dict[str, Any] = {}
+    for each in status["metrics"]:
+        name = each["metric"]
+        last["%s/role/%s" % (name, each.get("role")) if name in last else name] = each["value"]
+    return list(last.items())
 
 
 def _in_a_cell(values: List[Tuple[str, Any]]) -> str:
@@ -204,6 +217,10 @@ def _in_a_cell(values: List[Tuple[str, Any]]) -> str:
 
 def _of_rank(rank: Optional[int]) -> List[str]:
     return [] if rank is None else ["--rank=%d" % rank]
+
+
+def _of_role(role: Optional[str]) -> List[str]:
+    return [] if role is None else ["--role=%s" % as_native(role)]
 
 
 def _options(metric: Optional[Metrics]) -> List[str]:
