@@ -12,9 +12,28 @@ export type RankSeries = 'none' | 'outliers' | 'all'
 /** A number, or the name of one that JSON has not: `NaN`, `Infinity`, `-Infinity`. */
 export type Point = readonly [series: string, value: number | string]
 
+/** A row that takes the place of rewound ones, or continues after them. */
+export interface Replacement {
+  /** Earlier rows of its metric are void from its step on. */
+  cuts: boolean
+  /** On the first row after a rewind: earlier rows of its metric are void after this step. */
+  rewoundTo?: number
+}
+
+/** A row with what trackers need to follow roles and rewinds. */
+export interface SeriesRow extends StreamRow {
+  /** `<metric>/role/<role>`; absent for the first role that used the name. */
+  series?: string
+  replacement?: Replacement | undefined
+}
+
+export const seriesName = ({ series, row }: SeriesRow): string => series ?? row.metric
+
 /** The value comes first, if there is one. */
-export function pointsOf({ row, has, ranks }: StreamRow, choice: RankSeries): Point[] {
-  const { metric, value, count, expected, min, max, std, nan, inf } = row
+export function pointsOf(streamed: SeriesRow, choice: RankSeries): Point[] {
+  const { row, has, ranks } = streamed
+  const metric = seriesName(streamed)
+  const { value, count, expected, min, max, std, nan, inf } = row
   const here = count + nan + inf
   const points: Point[] = []
   const add = (name: string, each: number | string | null): void => {

@@ -6,6 +6,7 @@
  * Invariants: each backend reads the rows at its own pace and is called by itself, so none waits for another;
  * reading gives way to others after a slice; nothing is sent that is not decided in the ledger.
  */
+import type { SeriesRow } from '../backend/core-series.ts'
 import type { Backend, StreamEntry, StreamEvent, StreamRow, Writer } from '../backend/index.ts'
 import { monotonicMs, sleep } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
@@ -245,9 +246,11 @@ const rowSender = (
   new BackendSender<StreamRow>({
     backend, name: backend, isOfRows: true, writer,
     read: (from) => readRows(options.ledger, from, writer.can.ranks),
-    about: (row) => {
+    about: (row: SeriesRow) => {
       const { n, at, of } = row
-      const amends = row.amends || (writer.can.ascends === true && row.isBehind)
+      // A series that must ascend can still be cut off and continued, as after a rewind.
+      const amends = writer.can.ascends !== true ? row.amends
+        : (row.amends || row.isBehind) && row.replacement === undefined
       return { n, at, points: of.length, amends, figures: figuresOf(row) }
     },
   }, options) as BackendSender<unknown>
@@ -282,9 +285,9 @@ const eventSender = (
     read: (from) => readEvents(options.state.eventLog.events, from),
   }, options) as BackendSender<unknown>
 
-function figuresOf({ row, nth, sinceMs }: StreamRow): Figures {
-  const { metric, value, min, max, nan, inf } = row
+function figuresOf({ row, series, nth, sinceMs }: SeriesRow): Figures {
+  const { value, min, max, nan, inf } = row
   const number = (each: Row['value']): number => typeof each === 'number' ? each : NaN
   const figures = { value: number(value), min: number(min), max: number(max), odd: nan + inf > 0 }
-  return { metric, ...figures, nth, sinceMs }
+  return { metric: series ?? row.metric, ...figures, nth, sinceMs }
 }

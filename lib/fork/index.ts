@@ -10,6 +10,7 @@ import { storeOf } from '../artifact/index.ts'
 import { monotonicMs } from '../base/clock.ts'
 import { errnoOf, messageOf } from '../base/errors.ts'
 import type { EntryDraft, Ledger } from '../ledger/index.ts'
+import { upTo } from '../ledger/prefix.ts'
 import { openToRead } from '../query/index.ts'
 import { contentOfAsset, type Asset, type ForkRequest } from '../record/index.ts'
 import type { State } from '../state/index.ts'
@@ -89,17 +90,6 @@ async function lastPos(ledger: Ledger): Promise<number> {
     await pause()
   }
   return pos
-}
-
-/** A live parent keeps growing, and every pass over it must see the same entries. */
-function upTo(ledger: Ledger, pos: number): Ledger {
-  function* entries(from?: number): ReturnType<Ledger['entries']> {
-    for (const entry of ledger.entries(from)) {
-      if (entry.pos > pos) return
-      yield entry
-    }
-  }
-  return Object.assign(Object.create(ledger) as Ledger, { entries })
 }
 
 function pacer(): () => Promise<void> {

@@ -7,6 +7,7 @@
  * It has a State of its own: so a backend that lags or is down keeps no rows in memory, and a row that closed
  * long ago is built as one of now.
  */
+import type { Replacement, SeriesRow } from '../backend/core-series.ts'
 import type { StreamRow } from '../backend/index.ts'
 import type { Ledger } from '../ledger/index.ts'
 import { EXPORT_BYTES_MAX, ROW_TIME_AHEAD_MS } from './limits.ts'
@@ -21,14 +22,16 @@ import { rowOf } from '../state/row.ts'
 import type { Row } from '../state/types.ts'
 import { countedIn, orderOf, sourcesAt, winnersOf, type Order } from './core-order.ts'
 import { Collector } from './core-records.ts'
+import { Replacements } from './core-replacements.ts'
+import { seriesOf } from './core-series-names.ts'
 import { columnsOf, ranksOf, sampleOf } from './core-rows.ts'
 import { collect, newState } from './reading.ts'
 
 /** `busy`: ask again when others had their turn; `idle`: the ledger has no more yet. */
-export type Read = StreamRow | 'busy' | 'idle'
+export type Read = SeriesRow | 'busy' | 'idle'
 
 /** The rows of a metric after `step` are void. Those that still count come again, from row `before` on. */
-export interface StreamRewind { metric: string; role: string; step: number; before: number }
+export interface StreamRewind { metric: string; role: string; series: string; step: number; before: number }
 
 const CLOSED = { sealed: true, amended: false } as const
 const AMENDED = { sealed: true, amended: true } as const
@@ -45,8 +48,12 @@ export function* readRows(
   const rows: StreamRow[] = []
   const amended: Group[] = []
   const series = new Map<Metric, Place>()
+  const replacements = new Replacements()
+  /** Of the entry that is being applied, including the groups before `from`. */
+  const amendments: Group[] = []
   const state = newState((group, merge) => {
-    if (!group.amends) for (const metric of group.metrics) follow(series, metric, group)
+    if (group.amends) amendments.push(group)
+    else for (const metric of group.metrics) follow(series, metric, group, replacements)
     if (group.first + (group.isRewind === true ? 1 : group.metrics.length) <= from) return
     if (group.amends) amended.push(group)
     else {
@@ -62,7 +69,12 @@ export function* readRows(
         state.apply(part)
         yield* rows.splice(0)
       }
-      if (amended.length > 0) yield* readAmended(ledger, state, amended.splice(0), from, ranks, onRewind)
+      const marks = amendments.length > 0 ? replacements.amended(amendments.splice(0)) : null
+      if (amended.length > 0) {
+        for (const read of readAmended(ledger, state, amended.splice(0), from, ranks, onRewind)) {
+          yield typeof read === 'string' || !marks!.has(read.n) ? read : { ...read, replacement: marks!.get(read.n) }
+        }
+      }
       yield 'busy'
     }
     const late = [...stream!.unsent()]
@@ -74,15 +86,21 @@ export function* readRows(
   }
 }
 
-interface Place { nth: number; firstAt: number; time: number; last: number; isBehind: boolean }
+interface Place {
+  nth: number; firstAt: number; time: number; last: number; isBehind: boolean
+  replacement?: Replacement | undefined
+}
 
-function follow(series: Map<Metric, Place>, metric: Metric, { at, step }: Group): void {
+function follow(
+  series: Map<Metric, Place>, metric: Metric, { at, step }: Group, replacements: Replacements,
+): void {
   const place = series.get(metric)
   if (place === undefined) {
     series.set(metric, { nth: 1, firstAt: at, time: at, last: step, isBehind: false })
     return
   }
   place.nth++
+  place.replacement = replacements.closed(metric, step)
   place.time = Math.max(at, Math.min(place.time + 1, at + ROW_TIME_AHEAD_MS))
   place.isBehind = step < place.last
   place.last = Math.max(place.last, step)
@@ -96,20 +114,22 @@ function* rowsOf(
   for (const [metric, sample] of samples) {
     if (++n < from) continue
     const row = rowOf(metric, group.step, sample, metrics.viewOf(metric), { ...CLOSED, expected: group.expected })
-    const { nth, firstAt, time, isBehind } = series.get(metric)!
-    const place = { nth, time, sinceMs: group.at - firstAt, isBehind }
-    yield { n, at: group.at, row, of: group.of, amends: false, ...place, ...more(metrics, sample, ranks) }
+    const { nth, firstAt, time, isBehind, replacement } = series.get(metric)!
+    const place = { nth, time, sinceMs: group.at - firstAt, isBehind, ...replacement && { replacement } }
+    yield { n, at: group.at, row, of: group.of, amends: false, ...place, ...more(metrics, metric, sample, ranks) }
   }
 }
 
 /** `has` knows what it was told by then, so that a row is the same at every reading. */
 function more(
-  metrics: Metrics, { n, ranks: all, values }: Sample, ranks: boolean,
-): Pick<StreamRow, 'has' | 'ranks'> {
+  metrics: Metrics, metric: Metric, { n, ranks: all, values }: Sample, ranks: boolean,
+): Pick<SeriesRow, 'has' | 'ranks' | 'series'> {
   const count = metrics.list.length
   const has = (name: string): boolean => (metrics.get(name)?.id ?? count) < count
-  if (!ranks) return { has }
-  return { has, ranks: Array.from({ length: n }, (_, i) => [all[i]!, jsonNumber(values[i]!)] as const) }
+  const series = seriesOf(metrics, metric)
+  const named = series === metric.name ? { has } : { has, series }
+  if (!ranks) return named
+  return { ...named, ranks: Array.from({ length: n }, (_, i) => [all[i]!, jsonNumber(values[i]!)] as const) }
 }
 
 /** As the last entry that was applied left them. */
@@ -123,7 +143,9 @@ function* readAmended(
     const wanted = groups[at]!.metrics
     if (groups[at]!.isRewind === true) {
       const { step, first: before } = groups[at++]!
-      for (const { name, role } of wanted) onRewind({ metric: name, role, step, before })
+      for (const one of wanted) {
+        onRewind({ metric: one.name, role: one.role, series: seriesOf(metrics, one), step, before })
+      }
       continue
     }
     const steps = new Set([groups[at]!.step])
@@ -143,7 +165,7 @@ function* readAmended(
           if (first + i < from) continue
           const [row, sample] = find(wanted[i]!, step)
           const place = { amends: true, time, nth: 0, sinceMs: 0, isBehind: true }
-          yield { n: first + i, at: time, row, of, ...place, ...more(metrics, sample, ranks) }
+          yield { n: first + i, at: time, row, of, ...place, ...more(metrics, wanted[i]!, sample, ranks) }
         }
       }
       lowest = collector.upTo

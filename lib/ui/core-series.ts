@@ -66,6 +66,11 @@ export class Series {
     if (this.length > this.#most) this.#widen()
   }
 
+  /** Drops the buckets that begin after `step`. A wider bucket may keep some later rows. */
+  dropAfter(step: number): void {
+    this.length = this.#placeOf(Math.floor(step / this.width) + 1)
+  }
+
   /** See cutOf(). */
   cut(from: number, to: number, most: number, smoothing = 0): Cut {
     const { length, width } = this

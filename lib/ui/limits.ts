@@ -45,3 +45,5 @@ export const FILE_LISTS_KEPT_MAX = 3
 export const [LINEAGE_DEPTH_MAX, LINEAGE_WIDTH_MAX] = [4, 8] as const
 /** Points of the chart of stored bytes: about one for each pixel. */
 export const GROWTH_POINTS_MAX = 1000
+/** The share of time for reading long series again after a rewind. Their charts are inexact until then. */
+export const REBUILD_COST_MAX = 0.1

@@ -100,7 +100,7 @@ async function read(
   const ledger = openToRead(dir)
   try {
     const joins = new Joins().read(ledger)
-    for (const table of pointTables(ledger, { metric: metrics, rank })) {
+    for (const table of pointTables(ledger, { series: metrics, rank })) {
       takeAll(table, new Set(metrics), joins, take)
       // Other requests have their turn.
       await new Promise(setImmediate)
@@ -130,12 +130,14 @@ function takeAll(
     numbers('time'),
   ]
   const [superseded, rejected, instances] = [numbers('superseded'), numbers('rejected'), numbers('instance')]
-  // A name may have a `*`, and mean others to whoever reads it as a pattern.
-  const metrics = texts('metric').map((name) => (wanted.has(name) ? name : null))
+  const [roles, roleNames] = [numbers('role'), texts('role')]
+  const charts = texts('metric').map((name) =>
+    roleNames.map((role) => (wanted.has(`${name}/role/${role}`) ? `${name}/role/${role}` : name)),
+  )
   const offsets = texts('instance').map((instance) => joins.of.get(instance)?.offset ?? 0)
   for (let row = 0; row < length; row++) {
-    const metric = metrics[names[row]!] ?? null
-    if (metric === null || superseded[row] !== 0 || rejected[row]! >= 0) continue
+    const metric = charts[names[row]!]![roles[row]!]!
+    if (superseded[row] !== 0 || rejected[row]! >= 0) continue
     take({
       metric,
       step: steps[row]!,

@@ -8,6 +8,7 @@ import { RunConsole } from './console.ts'
 import type { Sent } from './core-frame.ts'
 import { momentsOf } from './core-moments.ts'
 import type { Basis } from './core-rank-map.ts'
+import { statusWithChartNames } from './core-roles.ts'
 import { Series, type Cut } from './core-series.ts'
 import { RunCounts } from './counts.ts'
 import { Joins } from './joins.ts'
@@ -62,8 +63,9 @@ export class RunData {
 
   /** `ms`: what takes longer is said the next time. */
   async status({ id, dir }: Run, ms = UI_READ_MS): Promise<FullStatus> {
-    const status = (await this.#source.status(id)) as FullStatus
-    if (status.updatedAt === 0) return { ...status, moments: [], isPart: false }
+    const stored = (await this.#source.status(id)) as FullStatus
+    if (stored.updatedAt === 0) return { ...stored, moments: [], isPart: false }
+    const status = statusWithChartNames(stored)
     const { joins, reader } = this.#of({ id, dir })
     const ledger = openToRead(dir)
     try {

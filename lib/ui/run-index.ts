@@ -2,6 +2,7 @@ import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import { monotonicMs } from '../base/clock.ts'
 import { UI_READ_MS, UI_SLICE_MS } from './limits.ts'
+import { withChartNames } from './core-roles.ts'
 import type { RunLine, RunsAnswer } from './types.ts'
 import { within } from './within.ts'
 
@@ -66,7 +67,8 @@ export class RunIndex {
       const stamp = stampOf(dir)
       const known = this.#known.get(id)
       if (known?.isOver === true && known.stamp === stamp) continue
-      const line = await this.#source.line(id)
+      const stored = await this.#source.line(id)
+      const line = { ...stored, metrics: withChartNames(stored.metrics) }
       const json = JSON.stringify(line)
       const since = known?.json === json ? known.since : this.#now = now
       this.#gone.delete(id)

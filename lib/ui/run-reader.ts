@@ -1,10 +1,15 @@
+import { seriesName } from '../backend/core-series.ts'
 import type { StreamSystem } from '../backend/index.ts'
 import { monotonicMs } from '../base/clock.ts'
-import { MAP_COST_MAX, SERIES_BUCKETS_MAX, SERIES_OF_RUN_MAX, UI_SLICE_MS } from './limits.ts'
+import { MAP_COST_MAX, REBUILD_COST_MAX, SERIES_BUCKETS_MAX, SERIES_OF_RUN_MAX, UI_SLICE_MS } from './limits.ts'
 import type { Ledger } from '../ledger/index.ts'
+import { observed, upTo } from '../ledger/prefix.ts'
+import { objectsOf } from '../query/core-table.ts'
 import { openToRead } from '../query/index.ts'
 import { readRows, type Read } from '../query/row-reader.ts'
 import { readSystems } from '../query/system-reader.ts'
+import { rowTables } from '../query/tables.ts'
+import type { Row } from '../record/row.ts'
 import { ClockReader } from './clock-reader.ts'
 import type { StepClock } from './core-clock.ts'
 import { Series, type Cut } from './core-series.ts'
@@ -30,13 +35,22 @@ export class RunReader {
   #reading: Promise<void> | null = null
   /** Points that came after their rows had closed; when these rows were read, and how long it took (ms). */
   #late = { points: 0, at: -Infinity, tookMs: 0 }
+  /** The last entry that the rows were read from. */
+  #pos = 0
+  /** Series with replaced rows inside buckets of several steps, and when they may be rebuilt next (ms). */
+  readonly #stale = new Set<string>()
+  #rebuildAt = 0
   /** It has read all that there was, at least once. */
   isCaughtUp = false
 
   /** @throws RankzeroError LEDGER, DAMAGED. */
   constructor(dir: string) {
     this.#ledger = openToRead(dir)
-    this.#rows = readRows(this.#ledger, 0, false, (points) => this.#wantsLate(points))
+    const followed = observed(this.#ledger, (pos) => { this.#pos = Math.max(this.#pos, pos) })
+    this.#rows = readRows(followed, 0, false, (points) => this.#wantsLate(points), ({ series, step }) => {
+      this.#series.get(series)?.dropAfter(step)
+      this.#changed(series)
+    })
     this.#clock = new ClockReader(this.#ledger)
   }
 
@@ -50,7 +64,7 @@ export class RunReader {
     this.#reading ??= this.#read().finally(() => {
       this.#reading = null
     })
-    return within(ms, this.#reading)
+    return await within(ms, this.#reading) && this.#stale.size === 0
   }
 
   /** As Series.cut; null: the run has no such metric, or not yet. */
@@ -103,8 +117,12 @@ export class RunReader {
       const { value: next } = this.#rows.next()
       if (next === 'idle') break
       if (next === 'busy') await pause()
-      else this.#of(next.row.metric).add(next.row, next.at)
+      else {
+        this.#of(seriesName(next)).add(next.row, next.at)
+        if (next.amends) this.#changed(seriesName(next))
+      }
     }
+    if (this.#stale.size > 0 && monotonicMs() >= this.#rebuildAt) await this.#rebuild(pause)
     this.#late.tookMs ||= monotonicMs() - this.#late.at
     for (;;) {
       const next = this.#systems?.next().value
@@ -114,6 +132,26 @@ export class RunReader {
     }
     for (const read = this.#clock.read(); read.next().done !== true;) await pause()
     this.isCaughtUp = true
+  }
+
+  #changed(name: string): void {
+    if ((this.#series.get(name)?.width ?? 1) > 1) this.#stale.add(name)
+  }
+
+  /** A bucket cannot give back one of its rows, so these series are read again from the ledger. */
+  async #rebuild(pause: () => Promise<void>): Promise<void> {
+    const begun = monotonicMs()
+    const fresh = new Map([...this.#stale].map((name) => [name, this.#newSeries(name)]))
+    for (const table of rowTables(upTo(this.#ledger, this.#pos), { series: [...fresh.keys()] })) {
+      for (const row of objectsOf(table) as Iterable<Row>) {
+        const series = fresh.get(`${row.metric}/role/${row.role}`) ?? fresh.get(row.metric)
+        if (row.sealed) series?.add(row, this.clock.timeAt(row.step))
+      }
+      await pause()
+    }
+    for (const [name, series] of fresh) this.#series.set(name, series)
+    this.#stale.clear()
+    this.#rebuildAt = begun + (monotonicMs() - begun) / REBUILD_COST_MAX
   }
 
   #addSystem({ step, time, values }: StreamSystem): void {
@@ -139,12 +177,13 @@ export class RunReader {
 
   #of(metric: string): Series {
     let series = this.#series.get(metric)
-    if (series === undefined) {
-      // A run of very many metrics has less of each, so that all of them fit.
-      const share = Math.floor(SERIES_OF_RUN_MAX / (this.#series.size + 1))
-      series = new Series(Math.min(SERIES_BUCKETS_MAX, Math.max(512, share)), isOfSystem(metric))
-      this.#series.set(metric, series)
-    }
+    if (series === undefined) this.#series.set(metric, (series = this.#newSeries(metric)))
     return series
+  }
+
+  #newSeries(metric: string): Series {
+    // A run of very many metrics has less of each, so that all of them fit.
+    const share = Math.floor(SERIES_OF_RUN_MAX / (this.#series.size + 1))
+    return new Series(Math.min(SERIES_BUCKETS_MAX, Math.max(512, share)), isOfSystem(metric))
   }
 }

@@ -7,7 +7,7 @@
  */
 import type { Histogram } from '../../record/histogram.ts'
 import { jsonText } from '../../record/row.ts'
-import { pointsOf, type RankSeries } from '../core-series.ts'
+import { pointsOf, seriesName, type RankSeries } from '../core-series.ts'
 import type { StreamCounts, StreamRow, StreamSystem } from '../port.ts'
 import { attributesText, type Pair } from './core-attributes.ts'
 
@@ -40,7 +40,7 @@ const gaugeOf = (time: number, value: number | string, step: number): string => 
 
 /** Each rank's own value is a point of one more metric, so that a mean over all points of a metric is one. */
 export function itemsOfRow(row: StreamRow, choice: RankSeries): MetricItem[] {
-  const { time, row: { metric, step } } = row
+  const [{ time, row: { step } }, metric] = [row, seriesName(row)]
   return pointsOf(row, choice).map(([series, value]) => {
     const rank = /^\/rank\/(\d+)$/.exec(series.slice(metric.length))?.[1]
     const gauge = gaugeOf(time, value, step)

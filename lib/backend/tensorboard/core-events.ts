@@ -3,6 +3,7 @@
  * format of lib/io). Pure.
  */
 import { edgesOf, type Histogram } from '../../record/histogram.ts'
+import type { Point, SeriesRow } from '../core-series.ts'
 import { crc32c } from './core-crc32c.ts'
 import { bytes, double, doubles, float, message, text, whole } from '../core-proto.ts'
 
@@ -32,6 +33,25 @@ export const scalarsRecord = (
 ): Uint8Array => record(
   double(1, at / 1000), whole(2, step),
   message(5, ...values.map(([tag, value]) => message(1, text(1, tag), float(2, value)))))
+
+/**
+ * Makes every reader discard the values of the record's tags from its step on. TensorBoard's default data
+ * server does that for any step that goes back. Its Python readers do it only in format 1, after an event
+ * with a higher step. SessionLog.START would also discard other roles and metrics on another step axis.
+ */
+const replacing = (at: number, scalars: Uint8Array): Uint8Array => Buffer.concat([
+  record(double(1, at / 1000), text(3, 'brain.Event:1')),
+  record(double(1, at / 1000), whole(2, Number.MAX_SAFE_INTEGER), message(5)),
+  scalars, versionRecord(at),
+])
+
+/** The record of a row. */
+export function rowRecord(
+  { at, row: { step }, replacement }: SeriesRow, points: readonly Point[],
+): Uint8Array {
+  const scalars = scalarsRecord(at, step, points.map(([tag, value]) => [tag, Number(value)]))
+  return replacement?.cuts === true ? replacing(at, scalars) : scalars
+}
 
 /** tensorflow/core/framework/summary.proto, HistogramProto: each count with the upper end of its bin. */
 export function histogramRecord(at: number, step: number, tag: string, histogram: Histogram): Uint8Array {

@@ -4,7 +4,8 @@
  * In: what a run has. Out: a directory for its metrics, and below it one each for its nodes, histograms,
  * pictures, texts, and ranks if wanted, since TensorBoard follows one growing file of a directory only.
  * Invariants: exactly once (append-file.ts). Steps of a series grow: of a step that goes back, TensorBoard
- * would throw away all that is later, so such rows are thinned, and corrections too.
+ * would throw away all that is later, so such rows are thinned, and corrections too,
+ * except after a rewind.
  */
 import { mkdirSync, renameSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -15,7 +16,9 @@ import type { RunStatus } from '../../record/run-status.ts'
 import { AppendFile } from '../append-file.ts'
 import { pointsOf, type Point, type RankSeries } from '../core-series.ts'
 import type { Backend, BackendPlace, Capabilities, Writer } from '../port.ts'
-import { hparamsRecords, histogramRecord, scalarsRecord, versionRecord, type Hparam } from './core-events.ts'
+import {
+  hparamsRecords, histogramRecord, rowRecord, scalarsRecord, versionRecord, type Hparam,
+} from './core-events.ts'
 import { imageWriter } from './images.ts'
 import { RankWriter } from './ranks.ts'
 import { textWriter } from './texts.ts'
@@ -48,7 +51,10 @@ export function tensorboardBackend(place: BackendPlace, runDir: string): Backend
       fault: hparams.fault, warning: ranks?.isCut ? cut : '', calls: null,
       link: `tensorboard --logdir ${logdir}`,
     }),
-    rows: ranks ?? writerOf(fileIn(), (row) => scalarsOf(row.at, row.row.step, pointsOf(row, choice))),
+    rows: ranks ?? writerOf(fileIn(), (row) => {
+      const points = pointsOf(row, choice)
+      return points.length === 0 ? null : rowRecord(row, points)
+    }),
     systems: writerOf(fileIn('nodes'), ({ host, time, step, values }) =>
       scalarsOf(time, step, values.map(([name, value]) => [name.replace(/^sys\//, `${host}/`), value]))),
     counts: writerOf(fileIn('histograms'), (each) =>

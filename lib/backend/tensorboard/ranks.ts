@@ -3,9 +3,9 @@ import {
   TENSORBOARD_BATCH_BYTES, TENSORBOARD_BATCH_ROWS, TENSORBOARD_FILES_OPEN, TENSORBOARD_RANKS_MAX,
 } from './limits.ts'
 import type { AppendFile } from '../append-file.ts'
-import { pointsOf } from '../core-series.ts'
+import { pointsOf, seriesName } from '../core-series.ts'
 import type { Cursor, Outcome, StreamRow, Writer } from '../port.ts'
-import { scalarsRecord } from './core-events.ts'
+import { rowRecord } from './core-events.ts'
 
 /** Ranks `from` to `to` have files of this length: who logs the same metrics has as many bytes. */
 type Lengths = (readonly [from: number, to: number, length: number])[]
@@ -35,12 +35,12 @@ export class RankWriter implements Writer<StreamRow> {
   }
 
   encode = (each: StreamRow): { data: Uint8Array; values: number } => {
-    const { at, row: { metric, step }, ranks = [] } = each
-    const points = pointsOf(each, 'none').map(([tag, value]) => [tag, Number(value)] as const)
-    const parts = points.length === 0 ? [] : framed(0, scalarsRecord(at, step, points))
+    const { ranks = [] } = each
+    const points = pointsOf(each, 'none')
+    const parts = points.length === 0 ? [] : framed(0, rowRecord(each, points))
     for (const [rank, value] of ranks) {
       if (rank >= TENSORBOARD_RANKS_MAX) this.isCut = true
-      else parts.push(...framed(rank + 1, scalarsRecord(at, step, [[metric, Number(value)]])))
+      else parts.push(...framed(rank + 1, rowRecord(each, [[seriesName(each), value]])))
     }
     return { data: Buffer.concat(parts), values: 1 }
   }

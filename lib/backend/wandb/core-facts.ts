@@ -3,6 +3,7 @@
  *
  * In: the picture of the run, and its place. Out: the content of records.
  */
+import { uniqueNames } from '../../record/role-names.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import type { BackendPlace } from '../port.ts'
 import {
@@ -47,8 +48,8 @@ export const requirementsOf = ({ provenance }: RunStatus): string =>
   Object.entries(provenance?.packages ?? {}).map(([name, version]) => `${name}==${version}\n`).join('')
 
 /** What is newest of the metrics that a picture shows, and what was said of the run. */
-export const shownOf = ({ metrics }: RunStatus): Uint8Array[] =>
-  metrics.filter(({ value }) => value !== null).map(({ metric, value }) => item(metric, `${value}`))
+export const shownOf = ({ metrics }: RunStatus): Uint8Array[] => uniqueNames(metrics)
+  .flatMap((name, i) => metrics[i]!.value === null ? [] : [item(name, `${metrics[i]!.value}`)])
 
 /** What a script says of the run as a whole, and the assets that are elsewhere. */
 export const saidOf = ({ others = [], summary = [], assets }: RunStatus): Uint8Array[] => [

@@ -6,6 +6,7 @@ import type { RankMap } from '../core-frame.ts'
 import type { View } from '../core-link.ts'
 import { METRIC } from '../core-list.ts'
 import { lateSince, shownBy, slowSince, type Basis } from '../core-rank-map.ts'
+import { DEFAULT_ROLE } from '../../record/index.ts'
 import type { FullStatus } from '../types.ts'
 import { colourOf, orderOf, paint, rangeOf } from './cells.ts'
 import { client, follow, go, view } from './store.ts'
@@ -100,7 +101,9 @@ function Cells({
   const under = useMemo(() => signal<Place | null>(null), [])
   const chosen = useMemo(() => signal<Place | null>(null), [])
   const { ranks, steps, cells } = map
-  const hostOf = (rank: number): string => status.members.find((one) => one.rank === rank)?.host ?? ''
+  const role = status.metrics.find(({ metric }) => metric === map.metric)?.role ?? DEFAULT_ROLE
+  const hostOf = (rank: number): string =>
+    status.members.findLast((one) => one.rank === rank && (one.role ?? DEFAULT_ROLE) === role)?.host ?? ''
   const rows = useMemo(() => orderOf(map, order, hostOf), [map, order])
   const range = useMemo(() => rangeOf(map, basis), [map, basis])
   const height = Math.min(520, rows.length * 22)

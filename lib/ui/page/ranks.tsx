@@ -1,5 +1,6 @@
 /** Every process that logged, the ones to look at first. */
 import type { JSX } from 'preact'
+import { rolePrefix } from '../../record/role-names.ts'
 import type { Failure, MemberStatus } from '../../record/run-status.ts'
 import type { FullStatus } from '../types.ts'
 import { MapOfRanks } from './rank-map.tsx'
@@ -10,15 +11,18 @@ const COLUMNS = ['rank', 'attempt', 'host', 'pid', 'state', 'last step', 'logged
 /** Rows of the table: of more ranks, those with something to say come first. */
 const ROWS_MAX = 256
 
+const seatOf = ({ role, rank }: { role?: string; rank: number }): string => `${rolePrefix(role)}${rank}`
+
 export function Ranks({ run, status }: { run: string; status: FullStatus | null }): JSX.Element {
   if (status === null) return <p class="none">…</p>
   const { members, failed, health } = status
-  const slow = new Map(health.stragglers.map((one) => [one.rank, one.ratio]))
+  const slow = new Map(health.stragglers.map((one) => [seatOf(one), one.ratio]))
   const failures = new Map(failed.map((one) => [`${one.rank} ${one.pid}`, one]))
   const failureOf = ({ rank, pid }: MemberStatus): Failure | undefined => failures.get(`${rank} ${pid}`)
-  const weight = (one: MemberStatus): number => (failureOf(one) ? 2 : 0) + (slow.has(one.rank) ? 1 : 0)
+  const weight = (one: MemberStatus): number => (failureOf(one) ? 2 : 0) + (slow.has(seatOf(one)) ? 1 : 0)
   const sorted = [...members].sort(
-    (a, b) => weight(b) - weight(a) || a.rank - b.rank || a.attempt - b.attempt,
+    (a, b) => weight(b) - weight(a) || (a.role ?? '').localeCompare(b.role ?? '')
+      || a.rank - b.rank || a.attempt - b.attempt,
   )
   return (
     <>
@@ -33,7 +37,7 @@ export function Ranks({ run, status }: { run: string; status: FullStatus | null 
         </thead>
         <tbody>
           {sorted.slice(0, ROWS_MAX).map((one) => (
-            <Member one={one} failure={failureOf(one)} ratio={slow.get(one.rank)} key={one.instance} />
+            <Member one={one} failure={failureOf(one)} ratio={slow.get(seatOf(one))} key={one.instance} />
           ))}
         </tbody>
       </table>
@@ -62,10 +66,10 @@ function Member({
     <tr class={failure ? 'bad' : ratio ? 'odd' : ''}>
       <td>
         {client.isSaved ? (
-          rank
+          seatOf(one)
         ) : (
           <button type="button" title="show charts of this rank" onClick={() => go({ rank, tab: 'charts' })}>
-            {rank}
+            {seatOf(one)}
           </button>
         )}
       </td>

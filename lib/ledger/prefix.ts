@@ -1,0 +1,21 @@
+/** Views of a ledger for readers that pass over it several times while it grows. They only read entries. */
+import type { Entry, Ledger } from './index.ts'
+
+/** Ends with the entry at `last`. */
+export const upTo = (ledger: Ledger, last: number): Ledger => viewOf(ledger, (pos) => pos <= last)
+
+/** Reports the position of each entry that is read. */
+export const observed = (ledger: Ledger, onRead: (pos: number) => void): Ledger => viewOf(ledger, (pos) => {
+  onRead(pos)
+  return true
+})
+
+function viewOf(ledger: Ledger, continues: (pos: number) => boolean): Ledger {
+  function* entries(from?: number): Generator<Entry> {
+    for (const entry of ledger.entries(from)) {
+      if (!continues(entry.pos)) return
+      yield entry
+    }
+  }
+  return Object.assign(Object.create(ledger) as Ledger, { entries })
+}
