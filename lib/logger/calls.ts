@@ -79,7 +79,7 @@ export function callsOf(
     name: any('name', [['text']], (text: string) => recorder.facts('name', () => ({ name: text }))),
     define: any('define', [['metric'], ['reduce', 'best', 'over', 'merge']],
       (metric: never, options: never) => recorder.define(metric, options)),
-    resume: any('resume', [[], ['step']], (options: never) => recorder.resume(options)),
+    resume: any('resume', [[], ['step', 'metrics']], (options: never) => recorder.resume(options)),
   }
 }
 

@@ -151,14 +151,15 @@ export class Recorder {
     this.#step = Math.min(step, Number.MAX_SAFE_INTEGER)
   }
 
-  resume(options: { step: number }): void {
+  resume(options: { step: number; metrics?: string | readonly string[] }): void {
     this.#between('resume', options, () => {
       const step = stepOf(options.step)
-      if (step < 0) return false
+      const metrics = options.metrics === undefined ? undefined : [options.metrics].flat()
+      if (step < 0 || metrics?.some((glob) => typeof glob !== 'string') === true) return false
       this.#step = step
       this.#shapes.steps.rewind(step)
       this.#counted.rewind(step)
-      return this.#payload(Kind.resume, { step })
+      return this.#payload(Kind.resume, { step, ...metrics && { metrics } })
     })
   }
 

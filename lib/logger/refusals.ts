@@ -33,7 +33,10 @@ const NOTES = {
   define: ['the metric definition is invalid and was ignored',
     'Pass a metric name with reduce (mean, sum, min, max, last or rank0), over (mesh dimensions), '
       + 'merge (last, mean, sum, min or max) or best (min or max).'],
-  resume: ['the call was ignored', 'Call run.resume({ step }) with an integer from 0 to 2^53-1.'],
+  resume: [
+    'the call was ignored',
+    'Call run.resume({ step }) with an integer from 0 to 2^53-1. metrics takes a glob or an array of globs.',
+  ],
   asset: ['it was not logged',
     'Check that the source is readable and that its name, type and metadata are valid.'],
   artifact: ['it was not logged', 'Call run.artifact() with a name and a path, bytes or { uri }.'],

@@ -350,10 +350,14 @@ export interface Run {
    */
   define(metric: string, options: DefineOptions): void
   /**
-   * Declares that training has rolled back, for example after loading a checkpoint. Call it once.
+   * Declares that training has rolled back, for example after loading a checkpoint. What the ranks of this
+   * role logged after `step` is superseded, and so are the values of `step` once it is logged again. A call on
+   * one rank is enough.
    * @param options.step The step to continue from, which becomes the current step.
+   * @param options.metrics Names or globs of the metrics that `step` refers to; all others are left unchanged.
+   * By default it refers to the metrics on its step axis, such as batches or epochs.
    */
-  resume(options: { step: number }): void
+  resume(options: { step: number; metrics?: string | readonly string[] }): void
   /**
    * Ends the run for this process; the next `init()` starts a new run. It does not wait for delivery.
    * Instead, the process waits at exit for the aggregator to store any pending data, for up to

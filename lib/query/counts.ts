@@ -12,6 +12,7 @@ import { countsOf, globToRegExp, Kind, type CountsOf, type CountsType } from '..
 import { isAccepted } from '../state/members.ts'
 import { isOlder, type Member, type Rank } from '../state/model.ts'
 import { jsonOf } from '../state/payload.ts'
+import type { Source } from '../state/timeline.ts'
 import { newState, outlined } from './reading.ts'
 
 const AS = { histogram: asHistogram, confusion: asConfusion }
@@ -25,7 +26,7 @@ export type StepHistogram = OfStep & Histogram
 export type StepConfusion = OfStep & Confusion
 
 /** The JSON of what each life said of one name, by step. */
-type Said = Map<number, Map<Member, string>>
+type Said = Map<number, Map<Member, Source & { text: string }>>
 
 /** Whether the contents of these are kept. */
 export type Wanted = (name: string, type: CountsType, step: number) => boolean
@@ -64,13 +65,17 @@ export class CountsReader {
     const { rank = null } = member ?? {}
     if (rank === null) return []
     return (batch?.payloads ?? []).filter(({ seq, kind }) => kind === Kind.counts && seq >= from)
-      .map(({ body }) => this.keep(member!, body)).filter((counts) => counts !== null)
+      .map(({ seq, body }) => this.keep(member!, seq, body)).filter((counts) => counts !== null)
       .map((counts) => ({ ...counts, rank }))
   }
 
-  /** Lives whose counts are in what is merged. When it grows, steps that were read before may have more. */
+  /** Grows whenever steps that were read before may have gained or lost counts without a record of theirs. */
   accepted(): number {
-    return this.state.roster.list.filter(isAccepted).length
+    const { roster, timeline } = this.state
+    const ends = timeline.rewinds.size === 0 ? 0
+      : roster.list.reduce((sum, { turns, ended }) => sum + turns.length + (ended === null ? 0 : 1), 0)
+    const placed = roster.list.filter((member) => isAccepted(member) && member.launch !== null)
+    return placed.length + [...timeline.rewinds.values()].flat().length + ends
   }
 
   /** In order of their first record. */
@@ -97,42 +102,47 @@ export class CountsReader {
   }
 
   has(type: CountsType, name: string, step: number): boolean {
-    return [...this.said[type].get(name)?.get(step)?.keys() ?? []].some(isAccepted)
+    return this.counted(type, name, step).length > 0
   }
 
   /** What was said of a step that nobody asks for any more. */
   forget(type: CountsType, name: string, step: number): void {
     const said = this.said[type].get(name)
-    for (const text of said?.get(step)?.values() ?? []) this.size -= text.length
+    for (const { text } of said?.get(step)?.values() ?? []) this.size -= text.length
     said?.delete(step)
   }
 
-  private keep(member: Member, bytes: Uint8Array): CountsOf | null {
+  private keep(member: Member, seq: number, bytes: Uint8Array): CountsOf | null {
     const body = jsonOf(bytes)
     const counts = this.state.runMetadata.named(countsOf(body), member.rank!)
     if (counts === null || AS[counts.type](body[counts.type]) === null) return null
     const { type, name, step } = counts
     if (!this.wanted(name, type, step)) return counts
     const all = this.said[type]
-    const said: Said = all.get(name) ?? new Map<number, Map<Member, string>>()
+    const said: Said = all.get(name) ?? new Map()
     all.set(name, said)
-    const lives = said.get(step) ?? new Map<Member, string>()
+    const lives = said.get(step) ?? new Map<Member, Source & { text: string }>()
     const text = decoder.decode(bytes)
-    this.size += text.length - (lives.get(member)?.length ?? 0)
-    said.set(step, lives.set(member, text))
+    this.size += text.length - (lives.get(member)?.text.length ?? 0)
+    said.set(step, lives.set(member, { member, seq, text }))
     return counts
+  }
+
+  private counted(type: CountsType, name: string, step: number): Source[] {
+    const all = [...this.said[type].get(name)?.get(step)?.values() ?? []]
+    return this.state.timeline.selectNamed(name, step, all.filter(({ member }) => isAccepted(member)))
   }
 
   private parts<T>(type: CountsType, name: string, step: number): { ranks: number[]; bodies: T[] } | null {
     const last = new Map<Rank, Member>()
     const said = this.said[type].get(name)?.get(step)
-    for (const life of said?.keys() ?? []) {
+    for (const { member: life } of this.counted(type, name, step)) {
       const other = last.get(life.rank!)
-      if (isAccepted(life) && (other === undefined || isOlder(other, life))) last.set(life.rank!, life)
+      if (other === undefined || isOlder(other, life)) last.set(life.rank!, life)
     }
     if (last.size === 0) return null
     const lives = [...last].sort(([a], [b]) => a.rank - b.rank)
-    const bodies = lives.map(([, life]) => (JSON.parse(said!.get(life)!) as Record<CountsType, T>)[type])
+    const bodies = lives.map(([, life]) => (JSON.parse(said!.get(life)!.text) as Record<CountsType, T>)[type])
     return { ranks: lives.map(([{ rank }]) => rank), bodies }
   }
 }

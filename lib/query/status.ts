@@ -15,6 +15,7 @@ import type { SessionNote } from '../session/index.ts'
 import type { Standing } from '../state/delivered.ts'
 import { sideStreamOf } from '../state/delivered.ts'
 import type { State } from '../state/index.ts'
+import { largestWorldSize, launchViews } from '../state/launch-views.ts'
 import { isInherited } from '../state/members.ts'
 import { mainTest, outcomeOf, roleViews } from '../state/outcome.ts'
 import { roleField, roleOf } from '../state/roles.ts'
@@ -81,7 +82,7 @@ export interface StatusContext {
 /** The object behind `rankzero status --json`. Point counts are of worker instances. */
 export function statusOf(state: State, context: StatusContext, now: number): RunStatus {
   const { run, dir, term, endedAt, fault, agents, session, signs = 0 } = context
-  const beside = state.runMetadata.view()
+  const beside = state.runMetadata.view(state.timeline)
   const { group, notes, tags, others, summary, assets, counts } = beside
   const artifacts = state.artifacts.view()
   const artifactProblems = state.artifacts.problems()
@@ -100,7 +101,8 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
     run, key: session.key, project: session.project, name: beside.name ?? session.name,
     dir, host: hostname(), term, state: session.state, status: session.status ?? settled?.status ?? null,
     reason: session.reason, fault: fault || null,
-    ...damages.length === 0 ? {} : { damages }, ranks: state.worldSize(),
+    ...damages.length === 0 ? {} : { damages }, ranks: largestWorldSize(state.roster, state.timeline),
+    ...launchViews(state.timeline),
     ...roles.length > 0 && { roles }, ...forkOf(state),
     startedAt: Math.min(context.startedAt, ...owners.map((view) => view.origin.startedAt)),
     endedAt: settled?.endedAt ?? endedAt, updatedAt: now,

@@ -3,6 +3,7 @@ import type { Ledger } from '../ledger/index.ts'
 import { ARTIFACT_METRICS_MAX } from './limits.ts'
 import type { State } from '../state/index.ts'
 import { append, partOf, resultOf, type Part } from '../state/combine.ts'
+import { precedes } from '../state/launches.ts'
 import { isAccepted } from '../state/members.ts'
 import { shapeOf } from '../state/merge.ts'
 import { modeAt } from '../state/merge-rules.ts'
@@ -53,10 +54,13 @@ export class StepMetrics {
       if (values.length === ARTIFACT_METRICS_MAX) break
       if (!metric.family.sealed.has(step)) continue
       const ranks = [...byRank].sort(([a], [b]) => a.rank - b.rank)
-      let chosen = ranks.map(([rank, records]) => passes.get(rank)!.own(records))
+      // A rank that the saving launch no longer has would contribute its value from an earlier one.
+      const saver = this.#state.timeline.launches.of({ name: metric.role }).findLast(({ started }) => started < save.at)
+      const isCurrent = ({ member }: Shaped): boolean => saver === undefined || !precedes(member.launch!, saver)
+      let chosen = ranks.map(([rank, records]) => passes.get(rank)!.own(records.filter(isCurrent)))
       if (chosen.includes(null)) continue
       if (!chosen.some(Boolean)) chosen = ranks.map(([rank, records]) => passes.get(rank)!.borrowed(records))
-      const value = this.#merge(metric, chosen.filter((record): record is Shaped => Boolean(record)))
+      const value = this.#merge(metric, ofLastLaunch(chosen.filter((record): record is Shaped => Boolean(record))))
       if (value !== null && Number.isFinite(value)) values.push([this.#nameOf(metric), value])
     }
     return Object.fromEntries(values)
@@ -96,6 +100,11 @@ export class StepMetrics {
   }
 }
 
+function ofLastLaunch(records: readonly Shaped[]): Shaped[] {
+  const launches = [...new Set(records.map(({ member }) => member.launch!))]
+  return records.filter(({ member }) => !launches.some((launch) => precedes(member.launch!, launch)))
+}
+
 function recordsAt(ledger: Ledger, state: State, step: number): Shaped[] {
   // By instance and seq, because a batch that was sent again can overlap an earlier one.
   const records = new Map<string, Shaped>()
@@ -104,7 +113,7 @@ function recordsAt(ledger: Ledger, state: State, step: number): Shaped[] {
       if (entry.pos > last) break
       if (entry.type !== 'batch') continue
       const member = state.roster.get(entry.instance)
-      if (member === undefined || member.rank === null || !isAccepted(member)) continue
+      if (member === undefined || member.launch === null || !isAccepted(member)) continue
       const hasStep = outlined(entry.data)?.groups.some(({ steps }) => steps.includes(step)) ?? false
       const batch = hasStep ? decoded(entry.data) : null
       for (const group of batch?.groups ?? []) {

@@ -75,7 +75,7 @@ export interface Bodies {
   text: { line: string; cut?: boolean; stream?: 'stdout' | 'stderr' }
   /** How rows are shown over ranks, which of them is the best one, or both. */
   define: { metric: string; reduce?: Reduce; best?: Best; over?: string[]; merge?: MergeMode }
-  resume: { step: number }
+  resume: { step: number; metrics?: string[] }
   /** Points that log() accepted and that no room was left for, since the last such record. */
   lost: { points: Record<string, number>; cause: string }
   /** Values that are no points, since the last such record, by metric and by cause. */

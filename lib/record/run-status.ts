@@ -64,6 +64,10 @@ export interface RunStatus {
   counts?: CountsOf[]
   /** What made it; absent where nobody has found out, or was not to. */
   provenance?: Provenance
+  /** The newest starts of each role's ranks; absent while no role was started twice. */
+  launches?: LaunchStatus[]
+  /** The newest calls of `resume()`, once for all ranks. */
+  rewinds?: RewindStatus[]
   metricCount: number
   /** The newest row of each metric, as many as are shown. */
   metrics: MetricStatus[]
@@ -293,8 +297,27 @@ export interface MetricStatus {
   count: number
   expected: number
   sealed: boolean
-  /** The best closed row, where `define` said what is best, and while no closed row has changed since. */
+  /** The best closed row, where `define` said what is best; absent while it is being recomputed. */
   best?: { step: number; value: number }
+}
+
+export interface LaunchStatus {
+  role: string
+  /** From 1 within the role, in order of start. */
+  launch: number
+  /** Its world size. */
+  ranks: number
+  startedAt: number
+}
+
+export interface RewindStatus {
+  role: string
+  /** Null: pool processes called it. */
+  launch: number | null
+  step: number
+  time: number
+  /** The globs that it was limited to. */
+  metrics?: string[]
 }
 
 export interface ParamStatus {

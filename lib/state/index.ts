@@ -437,7 +437,7 @@ export class State {
     else if (kind === Kind.open) {
       member.open = body
       this.collapsed.set(member, body['config'])
-    } else this.runMetadata.take(member, kind, body)
+    } else this.runMetadata.take(member, seq, kind, body)
   }
 
   private layout(member: Member, seq: number, { id, names }: Record<string, unknown>): void {

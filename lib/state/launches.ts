@@ -6,7 +6,7 @@
  * that was active around its start. Otherwise it joins a launch only if it ran together with one of its other
  * ranks, and starts a new one if it did not.
  *
- * Invariants: a placement is final. What the ledger proves is placed as the ledger is applied; what needs
+ * Invariants: a placement is final, unless two launches prove to be one (`reunite`). What the ledger proves is placed as the ledger is applied; what needs
  * heartbeats or a timeout is placed by a `launch` note. Until then, the batches of the process are held.
  */
 import { LAUNCH_GAP_MS, RANK_OVERLAP_MS } from './limits.ts'
@@ -78,6 +78,22 @@ export class Launches {
     return []
   }
 
+  /**
+   * A process that still logs after the next launch has begun shows that this was only the replacement of
+   * some ranks, while the others were out of reach. Returns the launch that has been merged into its own.
+   */
+  reunite(member: Member): Launch | null {
+    const launch = member.launch!
+    const next = launch.kind === 'ranks' ? this.byRole.get(launch.role)![launch.order + 1] : undefined
+    const first = next?.members[0]
+    if (first === undefined || next!.worldSize !== launch.worldSize) return null
+    if (isInherited(member) || isChild(member)) return null
+    if (first.rank === member.rank || !loggedTogether(member, first)) return null
+    for (const other of next!.members) this.enter(other, launch)
+    this.arrange(launch.role, this.byRole.get(launch.role)!.filter((one) => one !== next))
+    return next!
+  }
+
   /** In order of start. */
   of({ name }: Pick<Role, 'name'>): readonly Launch[] {
     return this.byRole.get(name) ?? []
@@ -101,10 +117,13 @@ export class Launches {
     const launch = newLaunch(member, kind)
     const isOwn = ({ members: [first = member] }: Launch): number => Number(!isInherited(first))
     const all = [...this.of(member.rank!.role), launch]
-      .sort((a, b) => isOwn(a) - isOwn(b) || a.started - b.started)
-    all.forEach((one, order) => { one.order = order })
-    this.byRole.set(launch.role, all)
+    this.arrange(launch.role, all.sort((a, b) => isOwn(a) - isOwn(b) || a.started - b.started))
     return launch
+  }
+
+  private arrange(role: string, all: Launch[]): void {
+    all.forEach((one, order) => { one.order = order })
+    this.byRole.set(role, all)
   }
 
   private enter(member: Member, launch: Launch): Member[] {

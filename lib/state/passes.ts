@@ -134,6 +134,18 @@ function stretchOf(member: Member, shape: Shape, first: number, changes: Changes
   return stretch
 }
 
+/** Moves what a launch logged in a shape to another one. Returns its lowest step; Infinity if it has none. */
+export function movePresence(shape: Shape, from: Launch, to: Launch): number {
+  const moved = shape.launches.get(from)
+  if (moved === undefined) return Infinity
+  shape.launches.delete(from)
+  const presence = presenceOf(shape, to)
+  for (const rank of moved.ranks) presence.ranks.add(rank)
+  presence.stretches = presence.stretches.concat(moved.stretches)
+  if (moved.top > presence.top) Object.assign(presence, { top: moved.top, scale: moved.scale })
+  return moved.stretches.reduce((lowest, { first }) => Math.min(lowest, first), Infinity)
+}
+
 function presenceOf({ launches }: Shape, launch: Launch): Presence {
   const presence = launches.get(launch) ?? { ranks: new Set(), stretches: [], top: -1, scale: 1 }
   launches.set(launch, presence)

@@ -8,12 +8,14 @@
  * metadata. Others collapse as parameters do; of name, group and notes the word of the lowest rank holds.
  */
 import { TAGS_MAX } from '../artifact/limits.ts'
+import { groupBy } from '../base/group-by.ts'
 import { ASSETS_SHOWN_MAX, COUNTS_SHOWN_MAX } from './limits.ts'
-import { countsOf, identityOf, Kind, type Asset, type CountsOf } from '../record/index.ts'
+import { countsOf, identityOf, isOfStep, Kind, type Asset, type CountsOf } from '../record/index.ts'
 import type { AssetStatus, ParamStatus } from '../record/run-status.ts'
-import type { Member, Rank } from './model.ts'
+import { isOlder, type Member, type Rank } from './model.ts'
 import { Params } from './params.ts'
 import { Provenance } from './provenance.ts'
+import type { Source, Timeline } from './timeline.ts'
 import { comparePrecedence } from './roles.ts'
 
 /** Null: a body that no logger of ours writes. */
@@ -65,7 +67,8 @@ export class RunMetadata {
   private readonly notes = new LowestWord()
   private readonly tags = new Set<string>()
   private readonly assets = new Set<string>()
-  private newest: AssetStatus[] = []
+  /** By identity, each with the record that logged it last. */
+  private readonly newest = new Map<string, Source & { asset: AssetStatus }>()
   private readonly counts = new Map<string, CountsOf>()
   private readonly countsRoles = new Map<string, string>()
 
@@ -73,11 +76,11 @@ export class RunMetadata {
     this.provenance = new Provenance(memberOf)
   }
 
-  take(member: Member, kind: number, body: Record<string, unknown>): void {
+  take(member: Member, seq: number, kind: number, body: Record<string, unknown>): void {
     const { rank, origin } = member
     if (kind === Kind.facts && origin.role === 'agent') return this.provenance.take(body['provenance'])
     if (rank === null) return
-    if (kind === Kind.asset) this.asset(body, origin.node, rank.rank)
+    if (kind === Kind.asset) this.asset(member, seq, body)
     else if (kind === Kind.counts) this.count(this.named(countsOf(body), rank))
     else if (kind === Kind.facts) {
       const { tags, others } = body
@@ -99,11 +102,11 @@ export class RunMetadata {
     return this.counts.size > 0
   }
 
-  view(): BesideView {
+  view(timeline: Timeline): BesideView {
     const { name, group, notes } = this
     return {
       name: name.text, group: group.text, notes: notes.text, tags: [...this.tags], others: this.others.view(),
-      summary: this.summary.view(), assets: { count: this.assetCount, newest: this.newest },
+      summary: this.summary.view(), assets: { count: this.assetCount, newest: this.shown(timeline) },
       counts: [...this.counts.values()],
     }
   }
@@ -117,6 +120,19 @@ export class RunMetadata {
     return { ...counts, name: `${counts.name}/role/${role.name}` }
   }
 
+  /** Images and other assets of a step follow the rules for rows. */
+  private shown(timeline: Timeline): AssetStatus[] {
+    const all = [...this.newest.values()]
+    const doubtful = all.filter(({ asset, member: { launch } }) =>
+      isOfStep(asset) && launch !== null && timeline.hasChoices(launch))
+    const hidden = new Set(doubtful)
+    for (const same of groupBy(doubtful, ({ asset: { type, name, step } }) => `${type} ${step} ${name}`).values()) {
+      const { name, step } = same[0]!.asset
+      for (const one of timeline.selectNamed(name, step!, same)) hidden.delete(one)
+    }
+    return all.filter((one) => !hidden.has(one)).map(({ asset }) => asset)
+  }
+
   private count(counts: CountsOf | null): void {
     if (counts === null) return
     const key = `${counts.type} ${counts.name}`
@@ -125,12 +141,17 @@ export class RunMetadata {
     else if (this.counts.size < COUNTS_SHOWN_MAX) this.counts.set(key, counts)
   }
 
-  private asset(body: Record<string, unknown>, host: string, rank: number): void {
+  private asset(member: Member, seq: number, body: Record<string, unknown>): void {
     const asset = assetOf(body)
-    if (asset === null || this.assets.has(identityOf(asset))) return
-    this.assets.add(identityOf(asset))
-    const shown = { ...asset }
+    if (asset === null) return
+    const identity = identityOf(asset)
+    const known = this.newest.get(identity)
+    if (known !== undefined && !isOlder(member, known.member)) Object.assign(known, { member, seq })
+    if (this.assets.has(identity)) return
+    this.assets.add(identity)
+    const shown = { ...asset, host: member.origin.node, rank: member.rank!.rank }
     delete shown.metadata
-    this.newest = [...this.newest.slice(1 - ASSETS_SHOWN_MAX), { ...shown, host, rank }]
+    this.newest.set(identity, { member, seq, asset: shown })
+    if (this.newest.size > ASSETS_SHOWN_MAX) this.newest.delete(this.newest.keys().next().value!)
   }
 }

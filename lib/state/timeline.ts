@@ -12,7 +12,7 @@ import { Launches, precedes } from './launches.ts'
 import { isChild } from './members.ts'
 import type { Metrics } from './metrics.ts'
 import { isOlder, type Family, type Launch, type Member, type Shape } from './model.ts'
-import { follow, passOf, type Call, type Presence, type ShapedGroup, type Stretch } from './passes.ts'
+import { follow, movePresence, passOf, type Call, type Presence, type ShapedGroup, type Stretch } from './passes.ts'
 import type { Batch } from './types.ts'
 
 /** The equal calls of `resume()` in one launch. `time` is that of the latest. */
@@ -46,6 +46,7 @@ export class Timeline {
   ): void {
     const launch = member.launch!
     const passes = member.turns.length
+    for (let other; (other = this.launches.reunite(member)) !== null;) this.unite(launch, other, metrics, rewound)
     const { calls, stretches } = follow(member, batch, groups, from)
     for (const call of calls) this.called(member, call)
     if (calls.length > 0 || stretches > 0) this.renew(launch.role, metrics, rewound)
@@ -60,7 +61,7 @@ export class Timeline {
   }
 
   /** False: every point of the family counts, unless a later one of its rank replaces it. */
-  hasChoices({ role }: Family): boolean {
+  hasChoices({ role }: Pick<Family, 'role'>): boolean {
     return this.rewoundRoles.has(role) || (this.launches.byRole.get(role)?.length ?? 0) > 1
   }
 
@@ -71,16 +72,18 @@ export class Timeline {
 
   /** `select` for what has a name and a step but is no metric, such as a histogram. */
   selectNamed<One extends Source>(name: string, step: number, sources: readonly One[]): One[] {
+    const byRole = groupBy(sources, ({ member }) => member.launch?.role)
     const cutOf = ({ step: cut, metrics, reach }: Rewind): number =>
       (metrics === null ? step <= reach : matcherOf(metrics)(name)) ? cut : Infinity
-    return choose(step, sources, (member, pass) => {
+    const limitOf = (member: Member, pass: number): number => {
       let limit = this.innerLimit(member, pass, cutOf)
       for (const [launch, rewinds] of this.rewinds) {
         if (launch.role !== member.launch!.role || !precedes(member.launch!, launch)) continue
         for (const rewind of rewinds) limit = Math.min(limit, cutOf(rewind))
       }
       return limit
-    })
+    }
+    return [...byRole.values()].flatMap((ofRole) => choose(step, ofRole, limitOf))
   }
 
   /** Whether a rewind has superseded this record, or a later launch has logged its row. */
@@ -133,6 +136,24 @@ export class Timeline {
         if (old !== cut && step < from && hasAbandoned(family, rewind, step)) from = step
       }
       if (from < Infinity) rewound(family, from)
+    }
+  }
+
+  /** The rows of `other` get back the values of `launch` that they had displaced. */
+  private unite(launch: Launch, other: Launch, metrics: Metrics, rewound: Rewound): void {
+    const moved = this.rewinds.get(other) ?? []
+    for (const rewind of moved) rewind.launch = launch
+    this.rewinds.delete(other)
+    if (moved.length > 0) this.rewinds.set(launch, [...this.rewinds.get(launch) ?? [], ...moved])
+    const lowest = new Map(metrics.shapes.map((shape) => [shape, movePresence(shape, other, launch)]))
+    this.renew(launch.role, metrics, rewound)
+    for (const family of metrics.families) {
+      if (family.role !== launch.role) continue
+      const cuts = moved.map((rewind) => family.cuts!.byRewind.get(rewind)!)
+      const from = Math.min(...family.shapes.map((shape) => lowest.get(shape)!), ...cuts)
+      if (from === Infinity) continue
+      if (family.sealed.has(from)) family.amended.add(from)
+      rewound(family, from)
     }
   }
 

@@ -304,11 +304,16 @@ class Run:
         """
         raise NotImplementedError
 
-    def resume(self, step: int) -> None:
+    def resume(self, step: int, *, metrics: Union[str, Sequence[str], None] = None) -> None:
         """Declares that training restarts from an earlier step, for example after loading a checkpoint.
+
+        What the ranks of this role logged after `step` is superseded, and so are the values of `step` once it
+        is logged again. A call on one rank is enough.
 
         Args:
             step: The step from which training continues. It becomes the current step.
+            metrics: Names or globs of the metrics that `step` refers to; all others are left unchanged. By
+                default it refers to the metrics on its step axis, such as batches or epochs.
         """
         raise NotImplementedError
 

@@ -41,7 +41,10 @@ NOTES = {
                "dimensions), merge (last, mean, sum, min or max) or best (min or max)."),
     "summary": ("values that the device is still computing are missing",
                 "Check the output for the first device error."),
-    "resume": ("the call was ignored", "Call run.resume(step=) with an integer from 0 to 2^53-1."),
+    "resume": (
+        "the call was ignored",
+        "Call run.resume(step=) with an integer from 0 to 2^53-1. metrics= takes a glob or a list of globs.",
+    ),
     "asset": ("it was not logged",
               "Check that the source is readable and that its name, type and metadata are valid."),
     "artifact": ("it was not logged", "Call run.artifact() with a name and a path, bytes or {'uri': ...}."),

@@ -285,16 +285,18 @@ class WorkerRun(Run, RunState):
         self._recorder.submit("define", metric, write)
 
     @_public
-    def resume(self, step: int) -> None:
+    def resume(self, step: int, *, metrics: Union[str, Sequence[str], None] = None) -> None:
         def write() -> bool:
             number = step_of(step)
-            if number is None:
+            globs = [metrics] if isinstance(metrics, str) else metrics
+            is_list = isinstance(globs, (list, tuple)) and all(isinstance(glob, str) for glob in globs)
+            if number is None or not (globs is None or is_list):
                 return False
             self._pending.settle()
             self._step = number
             self._shapes.steps.rewind(number)
             self._attachments.steps.rewind(number)
-            return self._recorder.payload(Kind.resume, {"step": number})
+            return self._recorder.payload(Kind.resume, {"step": number, **({"metrics": globs} if is_list else {})})
 
         if self._lifecycle.autolog is not None:
             self._lifecycle.autolog.rewind(self._recorder)

@@ -1,0 +1,30 @@
+/** Launches and rewinds as `status` shows them. Pure. */
+import type { LaunchStatus, RewindStatus } from '../record/run-status.ts'
+import { LAUNCHES_SHOWN_MAX } from './limits.ts'
+import { isAccepted, isInherited, type Members } from './members.ts'
+import type { Launch } from './model.ts'
+import type { Timeline } from './timeline.ts'
+
+/** A fork also has the launches of its parent. */
+const isOwn = ({ members }: Launch): boolean => !isInherited(members[0]!)
+
+/** The largest world size among the launches of the roles that created the run. */
+export function largestWorldSize(members: Members, { launches }: Timeline): number {
+  return members.mainRoles().flatMap((role) => launches.of(role))
+    .filter((launch) => isOwn(launch) && launch.members.some(isAccepted))
+    .reduce((largest, { worldSize }) => Math.max(largest, worldSize), members.worldSize())
+}
+
+/** Each list is absent while it would tell nothing: no role was started twice, or called `resume()`. */
+export function launchViews(timeline: Timeline): { launches?: LaunchStatus[]; rewinds?: RewindStatus[] } {
+  const byRole = [...timeline.launches.byRole.values()].map((all) => all.filter(isOwn))
+  const launches = byRole.every(({ length }) => length < 2) ? [] : byRole.flat()
+    .map(({ role, order, worldSize, members: [first] }) =>
+      ({ role, launch: order + 1, ranks: worldSize, startedAt: first!.started }))
+    .sort((a, b) => a.startedAt - b.startedAt).slice(-LAUNCHES_SHOWN_MAX)
+  const rewinds = [...timeline.rewinds.values()].flat()
+    .map(({ launch: { role, order, kind }, step, time, metrics }) =>
+      ({ role, launch: kind === 'pool' ? null : order + 1, step, time, ...metrics && { metrics } }))
+    .sort((a, b) => a.time - b.time).slice(-LAUNCHES_SHOWN_MAX)
+  return { ...launches.length > 0 && { launches }, ...rewinds.length > 0 && { rewinds } }
+}
