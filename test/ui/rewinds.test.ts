@@ -1,0 +1,66 @@
+/** Charts of a live run follow its rewinds and roles. */
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import { openLedger } from '../../lib/ledger/index.ts'
+import { Kind } from '../../lib/record/index.ts'
+import { SERIES_BUCKETS_MAX } from '../../lib/ui/limits.ts'
+import { RunData } from '../../lib/ui/run-data.ts'
+import { Desk } from '../state/desk.ts'
+import { originOf, Sender } from '../state/sender.ts'
+
+let run: { id: string; dir: string }
+let data: RunData
+let desk: Desk
+beforeEach(() => {
+  run = { id: 'run', dir: mkdtempSync(join(tmpdir(), 'rz-ui-')) }
+  const unused = (): never => { throw new Error('nobody asks for this') }
+  data = new RunData({ dir: tmpdir(), list: () => [run], line: unused, status: unused })
+  desk = new Desk()
+})
+afterEach(() => {
+  data.close()
+  rmSync(run.dir, { recursive: true })
+})
+
+
+function deliver(...senders: Sender[]): void {
+  const written = desk.ledger.list.length
+  for (const one of senders) desk.join(one).take(one)
+  const ledger = openLedger(join(run.dir, 'ledger.sqlite'))
+  if (written === 0) open.push(ledger)
+  ledger.append(desk.drain().ledger.list.slice(written))
+  if (written > 0) ledger.close()
+}
+/** As an aggregator keeps the ledger open. */
+const open: { close(): void }[] = []
+afterEach(() => { for (const ledger of open.splice(0)) ledger.close() })
+
+const chart = (metric: string, rank: number | null = null): Promise<{ values: number[]; rows: number }> =>
+  vi.waitFor(async () => {
+    const asked = { metrics: [metric], from: 0, to: Infinity, most: 1e6, smoothing: 0, rank }
+    const { series: [one], isPart } = await data.series(run, asked)
+    expect(isPart).toBe(false)
+    return { values: [...one!.columns.value], rows: one!.columns.rows.reduce((sum, n) => sum + n, 0) }
+  }, 30_000)
+
+it.each([10, 2 * SERIES_BUCKETS_MAX])('drops the superseded rows of %i from an open chart', async (steps) => {
+  const one = new Sender(originOf('a'.repeat(32), 0, { worldSize: 1 }))
+  for (let step = 0; step < steps; step++) one.log({ loss: step < 5 ? 1 : 9 }, step)
+  deliver(one)
+  expect((await chart('loss')).rows).toBe(steps)
+  deliver(one.say(Kind.resume, { step: 4 }).log({ loss: 1 }, 5))
+  await vi.waitFor(async () => expect(await chart('loss')).toEqual({ values: [1, 1, 1, 1, 1, 1], rows: 6 }), 30_000)
+})
+
+it('keeps one name in two roles apart, also per rank', async () => {
+  deliver(
+    new Sender(originOf('a'.repeat(32), 0, { worldSize: 1 })).log({ loss: 1 }, 0),
+    new Sender(originOf('b'.repeat(32), 0, { worldSize: 1, jobRole: 'eval' })).log({ loss: 2 }, 0),
+  )
+  for (const [name, value] of [['loss', 1], ['loss/role/eval', 2]] as const) {
+    expect([(await chart(name)).values, (await chart(name, 0)).values]).toEqual([[value], [value]])
+    expect([...(await data.map(run, name, 'value')).cells]).toEqual([value])
+  }
+})
