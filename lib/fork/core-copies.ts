@@ -33,7 +33,9 @@ export class Copies {
   #bytes = 0
 
   /** `run`: the ID of the fork. `joins`: the parent's `joined` notes, by instance. */
-  constructor(run: string, parent: Pick<Inheritance, 'run' | 'step'>, joins: ReadonlyMap<string, JoinedBody>) {
+  constructor(
+    run: string, parent: Pick<Inheritance, 'run' | 'step'>, joins: ReadonlyMap<string, JoinedBody>,
+  ) {
     this.#run = run
     this.#parent = parent
     this.#joins = joins
@@ -63,7 +65,9 @@ export class Copies {
     return id
   }
 
-  values(member: Member, layout: number, step: number, weight: number, time: number, row: Float64Array): void {
+  values(
+    member: Member, layout: number, step: number, weight: number, time: number, row: Float64Array,
+  ): void {
     const copy = this.#copyOf(member)
     this.#builderOf(copy).values(++copy.seq, layout, step, weight, time, row, 0, row.length)
     this.#records++

@@ -118,11 +118,12 @@ class ParentReader {
     for (const { wanted } of portions(this.#history, { metric: '*' }, EXPORT_BYTES_MAX)) {
       const own = wanted.filter((metric) => this.#history.metrics.list[metric.id] === metric)
         .sort((a, b) => a.id - b.id)
-      // Roles keep their order, as the first one to use a name keeps it at trackers. Within a role the fastest
-      // step axis comes first, so that a later resume() can tell the axes apart (state/axes.ts).
+      // Roles keep their order, as the first one to use a name keeps it at trackers. Within a role the
+      // fastest step axis comes first, so that a later resume() can tell the axes apart (state/axes.ts).
       const roles = [...new Set(own.map(({ role }) => role))]
       const families = [...groupBy(own, ({ family }) => family)].sort(([a], [b]) =>
-        roles.indexOf(a.role) - roles.indexOf(b.role) || this.#extentOfFamily(b).top - this.#extentOfFamily(a).top)
+        roles.indexOf(a.role) - roles.indexOf(b.role)
+        || this.#extentOfFamily(b).top - this.#extentOfFamily(a).top)
       for (const collector of this.#windows(own)) {
         if (collector === undefined) yield
         else for (const [family, metrics] of families) yield* this.#copyRows(collector, family, metrics)
@@ -157,7 +158,8 @@ class ParentReader {
 
   #extentOfFamily({ shapes }: Family): Extent {
     const extents = shapes.map((shape) => this.#extentOf(shape))
-    const highest = (field: keyof Extent): number => extents.reduce((top, one) => Math.max(top, one[field]), -1)
+    const highest = (field: keyof Extent): number =>
+      extents.reduce((top, one) => Math.max(top, one[field]), -1)
     return { top: highest('top'), topInTraining: highest('topInTraining') }
   }
 

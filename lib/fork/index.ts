@@ -56,7 +56,8 @@ export async function copyHistory(target: ForkTarget, { from, step }: ForkReques
 
 async function copy(target: ForkTarget, parent: Ledger, { run, step, dir }: ForkBody): Promise<void> {
   const { state, clock, commit } = target
-  const onAsset = (asset: Asset): void => shareContent(asset, storeOf(dirname(dir)), storeOf(dirname(target.dir)))
+  const onAsset = (asset: Asset): void =>
+    shareContent(asset, storeOf(dirname(dir)), storeOf(dirname(target.dir)))
   const pause = pacer()
   for (const chunk of inheritedChunks(parent, { run: target.run, parent: { run, step }, clock, onAsset })) {
     const missing = chunk?.filter((draft) => !isStored(state, draft)) ?? []
@@ -74,7 +75,8 @@ function isStored(state: State, draft: EntryDraft): boolean {
 }
 
 function endsOf(state: State, at: number): EntryDraft[] {
-  const open = state.roster.list.filter(({ origin, ended }) => origin.inherited !== undefined && ended === null)
+  const open = state.roster.list
+    .filter(({ origin, ended }) => origin.inherited !== undefined && ended === null)
   return open.map(({ instance, acked: seq, admitted: logged }) => {
     const departure = { exit: 0, signal: null, cause: 'end-record' } as const
     const body: Notes['ended'] = { instance, seq, logged, lost: 0, refused: 0, departure, at }

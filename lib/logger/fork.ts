@@ -9,7 +9,9 @@ interface Fork { forkFrom: string; forkStep: number }
 /** From the options, or else from the variables. @throws RankzeroError USAGE. */
 export function forkRequest(options: InitOptions, env: NodeJS.ProcessEnv): Fork | null {
   const text = env.RANKZERO_FORK_STEP || undefined
-  const fromEnv = { forkFrom: env.RANKZERO_FORK_FROM || undefined, forkStep: /^\d+$/.test(text ?? '') ? Number(text) : text }
+  const fromEnv = {
+    forkFrom: env.RANKZERO_FORK_FROM || undefined, forkStep: /^\d+$/.test(text ?? '') ? Number(text) : text,
+  }
   const isLaunched = Boolean(env.RANKZERO_RUN || env.RANKZERO_MEETING) && fromEnv.forkFrom !== undefined
   const useEnv = isLaunched || (options.forkFrom ?? options.forkStep) === undefined
   const { forkFrom, forkStep } = useEnv ? fromEnv : options
@@ -32,7 +34,9 @@ export function findParent(
   if (fork === null) return undefined
   const isLaunched = Boolean(env.RANKZERO_RUN || env.RANKZERO_MEETING)
   // `rankzero run` has looked it up.
-  if (isLaunched && fork.forkFrom === env.RANKZERO_FORK_FROM && isAbsolute(fork.forkFrom)) return fork.forkFrom
+  if (isLaunched && fork.forkFrom === env.RANKZERO_FORK_FROM && isAbsolute(fork.forkFrom)) {
+    return fork.forkFrom
+  }
   try {
     return ask(env, ['fork-parent', `--dir=${dir}`, `--from=${fork.forkFrom}`]).dir
   } catch (error) {

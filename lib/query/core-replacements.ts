@@ -1,5 +1,6 @@
 /**
- * Marks the rows that replace rewound ones, for trackers whose series can only be cut off and continued. Pure.
+ * Marks the rows that replace rewound ones, for trackers that can only cut a series off and continue it.
+ * Pure.
  *
  * Invariant: a row goes back to an earlier step only if every row that was written since is replaced with it,
  * so cutting the series there loses nothing.

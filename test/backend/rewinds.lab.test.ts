@@ -39,7 +39,8 @@ it('abandoned values go, and the other role keeps its series', async () => {
   await Promise.all(['true', 'false'].map(async (isFast) => {
     const port = await freePort()
     const board = new Server(port, place.root, '/data/runs', [
-      '-m', 'tensorboard.main', '--logdir', dir, '--host', '127.0.0.1', '--port', `${port}`, '--load_fast', isFast,
+      '-m', 'tensorboard.main', '--logdir', dir, '--host', '127.0.0.1', '--port', `${port}`,
+      '--load_fast', isFast,
     ])
     boards.push(board)
     await board.start()

@@ -38,7 +38,8 @@ function writeParent(...launches: Sender[][]): MemoryLedger {
 
 async function fork(step: number, desk = new Desk()): Promise<Desk> {
   const commit = async (drafts: readonly EntryDraft[]): Promise<void> => desk.commit(drafts)
-  await copyHistory({ run: 'fork', dir, state: desk.state, clock: () => desk.now, commit }, { from: dir, step })
+  const target = { run: 'fork', dir, state: desk.state, clock: () => desk.now, commit }
+  await copyHistory(target, { from: dir, step })
   return desk
 }
 
@@ -94,7 +95,8 @@ it('continues a copy that was interrupted after any entry', async () => {
     const part = new MemoryLedger()
     part.append(whole.list.slice(0, kept))
     const { state } = await fork(steps, new Desk(part))
-    expect([state.fork?.state, ...shapeOf(part)], `${kept} entries`).toEqual(['complete', [], 2 * steps, 0, 0])
+    expect([state.fork?.state, ...shapeOf(part)], `${kept} entries`)
+      .toEqual(['complete', [], 2 * steps, 0, 0])
   }
 })
 

@@ -26,7 +26,8 @@ async function succeeds(args: string[], env: NodeJS.ProcessEnv = {}): Promise<vo
 }
 
 const TRAIN = 'for (let step = 0; step < 10; step++) run.log({ loss: 10 * step + run.rank }, { step })'
-const cells = (rows: Row[]): unknown[] => rows.map(({ step, value, count, expected }) => [step, value, count, expected])
+const cells = (rows: Row[]): unknown[] =>
+  rows.map(({ step, value, count, expected }) => [step, value, count, expected])
 
 it('a fork shows the steps before the fork step, once, and outlives its unchanged parent', async () => {
   await succeeds(['run', '--key', 'base', '--nproc', '2', '--', ...script(TRAIN)])
@@ -41,10 +42,14 @@ it('a fork shows the steps before the fork step, once, and outlives its unchange
   await succeeds(job)
 
   expect(place.runs()).toHaveLength(1)
-  const expected = [[0, 0.5, 2, 2], [1, 10.5, 2, 2], [2, 20.5, 2, 2], [3, 30.5, 2, 2], [4, -1, 1, 1], [5, -1, 1, 1]]
+  const expected = [
+    [0, 0.5, 2, 2], [1, 10.5, 2, 2], [2, 20.5, 2, 2], [3, 30.5, 2, 2], [4, -1, 1, 1], [5, -1, 1, 1],
+  ]
   expect(cells(place.rows())).toEqual(expected)
   const status = place.status()
-  expect(status).toMatchObject({ status: 'finished', ranks: 1, fork: { run: parent, step: 4, state: 'complete' } })
+  expect(status).toMatchObject({
+    status: 'finished', ranks: 1, fork: { run: parent, step: 4, state: 'complete' },
+  })
   expect(status.members.map(({ rank, attempt }) => [rank, attempt])).toEqual([[0, 1], [0, 2]])
   expect(place.audit()).toMatchObject({ balanced: true, complete: true })
   expect(place.audit().backends.map(({ delivered }) => delivered)).toEqual([10, 10])
@@ -67,7 +72,9 @@ it('a missing parent or half a request fails before training', async () => {
     place.run(script('console.log("trained")', { forkFrom: 'nope', forkStep: 1 })),
     place.run(script('console.log("trained")'), { RANKZERO_FORK_FROM: 'nope' }),
   ])
-  const causes = ['no such directory', '--fork-from is not', 'no such directory', 'RANKZERO_FORK_STEP undefined']
+  const causes = [
+    'no such directory', '--fork-from is not', 'no such directory', 'RANKZERO_FORK_STEP undefined',
+  ]
   failures.forEach(({ code, stdout, stderr }, i) => {
     expect([code === 0, stdout]).toEqual([false, ''])
     expect(stderr).toContain(causes[i])

@@ -51,7 +51,8 @@ it.each([10, 2 * SERIES_BUCKETS_MAX])('drops the superseded rows of %i from an o
   deliver(one)
   expect((await chart('loss')).rows).toBe(steps)
   deliver(one.say(Kind.resume, { step: 4 }).log({ loss: 1 }, 5))
-  await vi.waitFor(async () => expect(await chart('loss')).toEqual({ values: [1, 1, 1, 1, 1, 1], rows: 6 }), 30_000)
+  await vi.waitFor(async () =>
+    expect(await chart('loss')).toEqual({ values: [1, 1, 1, 1, 1, 1], rows: 6 }), 30_000)
 })
 
 it('keeps one name in two roles apart, also per rank', async () => {

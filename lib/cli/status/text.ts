@@ -55,6 +55,7 @@ export function fieldsOf(status: ShownStatus, now: number): Field[] {
     ['state', `${paint(status.state)}${status.status === null ? '' : `, ${paint(status.status)}`}`
       + timeOf(status, now)],
     ['key', status.key],
+    ...forkFields(status),
     ...describedFields(status),
     ...status.roles !== undefined ? roleFields(status.roles)
       : [['ranks', `${joined} of ${status.ranks}${live > 0 ? `, ${live} live` : ''}`] satisfies Field],
@@ -80,6 +81,13 @@ function describedFields({ group, notes, tags = [] }: ShownStatus): Field[] {
     ...tags.length === 0 ? [] : [['tags', tags.join(', ')] satisfies Field],
     ...notes === undefined ? [] : [['notes', short(notes, NOTES_CHARS_MAX)] satisfies Field],
   ]
+}
+
+function forkFields({ fork }: ShownStatus): Field[] {
+  if (fork === undefined) return []
+  const failure = style('red', `; its history is incomplete: ${fork.error}`)
+  const note = { complete: '', copying: '; copying its history', failed: failure }[fork.state]
+  return [['fork of', `${fork.run} at step ${fork.step}${note}`]]
 }
 
 function troubleFields(status: ShownStatus): Field[] {

@@ -31,7 +31,8 @@ def fork_request(options: Mapping[str, Any], env: Mapping[str, str]) -> Optional
         return None
     if not isinstance(parent, str) or not parent or isinstance(step, str) or step_of(step) is None:
         raise RankzeroError(
-            "USAGE", "init() got %s=%s and %s=%s" % (names[0], repr(parent)[:200], names[1], repr(step)[:200]),
+            "USAGE",
+            "init() got %s=%s and %s=%s" % (names[0], repr(parent)[:200], names[1], repr(step)[:200]),
             "Pass both: the ID, key or name of a run, and a non-negative integer step.",
         )
     return Fork(parent, step_of(step))
