@@ -12,6 +12,7 @@ import { EXIT_REMOTE_POLL_MS, EXIT_REPORT_MS } from './limits.ts'
 import { readJson } from '../lock/index.ts'
 import { artifactReport } from '../record/artifact-report.ts'
 import type { Origin } from '../record/index.ts'
+import { conflictWarning } from '../record/role-names.ts'
 import type { RunStatus } from '../record/run-status.ts'
 import type { EndRequest } from '../wire/index.ts'
 import { exitAction, type ExitFacts } from './core-exit.ts'
@@ -177,7 +178,8 @@ function rankReport({ dir, origin }: Waiter): string[] {
 function finalReport(dir: string): string[] {
   const status = readStatus(dir)
   if (status === null) return []
-  return [warningOf(status, dir), ...artifactReport(status.run, status.artifactProblems)].filter(Boolean)
+  const artifacts = artifactReport(status.run, status.artifactProblems)
+  return [warningOf(status, dir), ...conflictWarning(status.members), ...artifacts].filter(Boolean)
 }
 
 /** '' if everything is delivered. */

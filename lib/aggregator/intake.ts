@@ -135,7 +135,10 @@ export class Intake {
       }
       if (endAfter !== undefined) this.served.requestEnd?.(endAfter)
       const open = endAfter === undefined ? {} : { openRanks: this.openRanks(agent) }
-      reply('BEAT', { sentAt, now, state: this.served.state(), ...open })
+      const conflicts = instances.map(({ instance }) => instance)
+        .filter((instance) => this.state.roster.get(instance)?.state === 'rank-conflict')
+      const rejected = conflicts.length === 0 ? {} : { conflicts }
+      reply('BEAT', { sentAt, now, state: this.served.state(), ...open, ...rejected })
     }
   }
 

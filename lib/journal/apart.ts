@@ -1,5 +1,6 @@
 /**
- * A mark in the header, beside the run id: that run is of one pod, which found no other of its job.
+ * A mark in the header, beside the run id: that run is of one pod, which found no other of its job. A second
+ * mark beside it says that another process holds the owner's rank.
  *
  * The agent makes it, the owner asks, also when the journal has been delivered and its name is gone. Neither
  * throws: nothing but a line on stderr hangs on it.
@@ -8,10 +9,13 @@ import { closeSync, readSync, writeSync } from 'node:fs'
 import { openOwn } from '../base/files.ts'
 import { HEADER } from './format.ts'
 
-export function markApart(path: string): void {
+export const markApart = (path: string): void => mark(path, HEADER.apart)
+export const markConflict = (path: string): void => mark(path, HEADER.conflict)
+
+function mark(path: string, offset: number): void {
   try {
     const fd = openOwn(path, 'r+')
-    writeSync(fd, Uint8Array.of(1), 0, 1, HEADER.apart)
+    writeSync(fd, Uint8Array.of(1), 0, 1, offset)
     closeSync(fd)
   } catch {
     // The journal is gone, and so is who would ask.
@@ -32,9 +36,17 @@ export class ApartMark {
   }
 
   get isSet(): boolean {
+    return this.#has(HEADER.apart)
+  }
+
+  get hasConflict(): boolean {
+    return this.#has(HEADER.conflict)
+  }
+
+  #has(offset: number): boolean {
     const byte = new Uint8Array(1)
     try {
-      return this.#fd >= 0 && readSync(this.#fd, byte, 0, 1, HEADER.apart) === 1 && byte[0] === 1
+      return this.#fd >= 0 && readSync(this.#fd, byte, 0, 1, offset) === 1 && byte[0] === 1
     } catch {
       return false
     }

@@ -39,6 +39,8 @@ export const HEADER = {
   run: 384,
   /** 1: the run is of one pod that found no other. */
   apart: 385,
+  /** 1: another live process holds the owner's rank. */
+  conflict: 386,
   text: 512,
 } as const
 export const PAGE_BYTES = 4096

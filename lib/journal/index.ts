@@ -15,7 +15,7 @@ import { findPlace } from './place.ts'
 import type { JournalOptions, JournalWriter } from './types.ts'
 import { Writer } from './writer.ts'
 
-export { ApartMark, markApart } from './apart.ts'
+export { ApartMark, markApart, markConflict } from './apart.ts'
 export { ackedIn } from './owner-header.ts'
 export { isInMemory, pendingDirs, shmDir } from './place.ts'
 export { bootId, networkNamespace, pidNamespace, procStart } from './process.ts'

@@ -17,6 +17,7 @@ import { count, plural, progress, say } from '../base/terminal.ts'
 import { statusPath } from '../backend/local.ts'
 import { unusedPath } from '../lock/resume.ts'
 import { artifactReport } from '../record/artifact-report.ts'
+import { conflictWarning } from '../record/role-names.ts'
 import type { BackendStatus, RunStatus } from '../record/run-status.ts'
 
 /**
@@ -243,6 +244,7 @@ export function report(told: Told): void {
     if (warning !== undefined) say(`backend ${name}: ${warning}`)
     if (versions?.refusal !== undefined) say(`backend ${name}: ${versions.refusal}`)
   }
+  conflictWarning(status?.members).forEach(say)
   artifactReport(run, status?.artifactProblems).forEach(say)
   if (status !== null && status.books.lost > 0) {
     const audit = `rankzero audit ${run} --dir ${dir}`

@@ -145,7 +145,7 @@ export class WorkerRun implements Run {
     this.end = () => this.#ending ??= this.#end()
     this.#capture = facts.capture ? new Capture((line, stream) => recorder.text(line, stream)) : null
     const say = (line: string): void => sayLine(facts.rank, line)
-    this.#pod = facts.isPod && !facts.isSupervised() ? new PodNews(journal, say) : null
+    this.#pod = new PodNews(journal, say, facts.isPod && !facts.isSupervised())
     this.#timer = setInterval(() => this.#tick(), LOGGER_TICK_MS).unref()
     process.on('exit', this.#onExit)
     process.on('uncaughtExceptionMonitor', this.#onUncaught)

@@ -1,5 +1,6 @@
 /** How roles appear in messages, and in places that identify a metric by its name alone. */
 import { DEFAULT_ROLE } from './index.ts'
+import type { MemberStatus } from './run-status.ts'
 
 /** What goes before `rank 3`: the role and a space, or nothing for the default role. */
 export const rolePrefix = (role: string | undefined): string =>
@@ -15,12 +16,17 @@ export function uniqueNames(metrics: readonly { metric: string; role?: string }[
   })
 }
 
+export const CONFLICT_FIX =
+  'Give each group of processes its own role, as in init(role="rollout"), or use rank="auto" for a pool'
+
 /** The warning about processes whose points are rejected because another one holds their rank. */
-export function conflictWarning(members: readonly { role?: string; rank: number; state: string }[]): string[] {
-  const rivals = members.filter(({ state }) => state === 'rank-conflict')
+export function conflictWarning(members: readonly MemberStatus[] = []): string[] {
+  // A conflict that a later attempt has replaced was reported by an earlier job.
+  const newest = new Map(members.toSorted((a, b) => a.attempt - b.attempt)
+    .map((one) => [`${one.role} ${one.rank}`, one]))
+  const rivals = [...newest.values()].filter(({ state }) => state === 'rank-conflict')
   if (rivals.length === 0) return []
-  const more = rivals.length === 1 ? '' : ` (${rivals.length} processes are affected)`
+  const more = rivals.length === 1 ? '' : ` (${rivals.length} ranks are affected)`
   return [`rank conflict: two live processes log as ${rolePrefix(rivals[0]!.role)}rank ${rivals[0]!.rank}, so `
-    + `the points of the later one are left out of the rows${more}. Give each group of processes its own `
-    + 'role, as in init(role="rollout"), or use rank="auto" for a pool of workers']
+    + `the points of the later one are left out of the rows${more}. ${CONFLICT_FIX}`]
 }

@@ -66,3 +66,5 @@ export const AXIS_RATIO = 2
 export const PASSES_MAX = 1000
 /** Newest launches and rewinds that `status` lists. */
 export const LAUNCHES_SHOWN_MAX = 1000
+/** Slots that a new pool process tries to reuse: enough to keep most in use, at a constant cost per join. */
+export const POOL_SLOT_PROBES = 8

@@ -18,6 +18,7 @@ import {
 } from './model.ts'
 import type { ShapedGroup } from './passes.ts'
 import { jsonOf } from './payload.ts'
+import { takeVacantSlot } from './pool-slots.ts'
 import { goodWeight, newSample, reserve, type Sample } from './reduce.ts'
 import type { Repeats } from './repeats.ts'
 import { StepSet } from './steps.ts'
@@ -155,7 +156,7 @@ export class Merge {
 
   private track(member: Member, shape: Shape, at: number): Track {
     const rank = member.rank!
-    let slot = rank.slots.get(shape)
+    let slot = rank.slots.get(shape) ?? (rank.isPool ? takeVacantSlot(shape, rank) : undefined)
     if (slot === undefined) {
       slot = shape.ranks.length
       shape.ranks.push(rank)

@@ -166,6 +166,8 @@ const beatDown = z.object({
   state: text,
   /** The answer to `endAfter`: what keeps the run open; null: it is about to end. */
   openRanks: z.optional(z.nullable(z.enum(['running', 'missing', 'other-jobs']))),
+  /** Instances of the heartbeat whose rank another process holds. */
+  conflicts: z.optional(z.array(id)),
 })
 
 const end = z.object({

@@ -17,7 +17,7 @@ import type { Row } from '../../lib/record/row.ts'
 
 const ROW: Row = {
   metric: 'm', step: 3, value: 2, count: 2, expected: 2, mean: 2, min: 1, max: 3, minRank: 0, maxRank: 1,
-  std: 1, sum: 4, median: 2, p95: 3, last: 3, nan: 0, inf: 0, sealed: true, amended: false,
+  std: 1, sum: 4, median: 2, p95: 3, last: 3, nan: 0, inf: 0, sealed: true, amended: false, role: 'default',
 }
 const rowOf = (row: Partial<Row>, has: string[] = [], ranks?: [number, number | string][]) => ({
   n: 1, at: 5, time: 5, row: { ...ROW, ...row }, of: [0, 1], amends: false, nth: 1, sinceMs: 0, ranks,

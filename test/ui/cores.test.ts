@@ -11,6 +11,7 @@ import type { Row } from '../../lib/record/row.ts'
 
 const rowOf = (step: number, value: number, more: Partial<Row> = {}): Row => ({
   metric: 'loss',
+  role: 'default',
   step,
   value,
   count: 4,

@@ -22,6 +22,7 @@ import { drainIntervalMs, worldSizeOf } from '../core-pace.ts'
 import type { Target } from '../discovery/core-seek.ts'
 import { UplinkCore, type UplinkEffect, type UplinkEvent } from './core-uplink.ts'
 import type { Feed } from '../feed.ts'
+import { markConflict } from '../../journal/index.ts'
 import type { Notes } from '../notes.ts'
 import type { Seeker } from '../discovery/seek.ts'
 import { bytesOf } from '../unit.ts'
@@ -211,6 +212,7 @@ export class Uplink {
         const trip = this.#beats.answer(body.sentAt, monotonicMs())
         if ('now' in body && trip !== null) this.#clock.sample(body.sentAt, body.now, trip)
         if ('now' in body && body.openRanks !== undefined) this.openRanks = body.openRanks
+        if ('now' in body) this.#markConflicts(body.conflicts)
         this.#do({ type: 'beat', term })
       } else if (type === 'REFUSE') this.#do({ type: 'refuse', body })
       else if (type === 'REDIRECT') {
@@ -268,6 +270,14 @@ export class Uplink {
   /** A head of thousands of ranks hears each of them less often. */
   get #beatMs(): number {
     return Math.max(BEAT_INTERVAL_MS, drainIntervalMs(worldSizeOf(this.#options.feeds.values())))
+  }
+
+  /** The trainer sees the mark and warns on its own stderr. */
+  #markConflicts(instances: readonly InstanceId[] = []): void {
+    for (const instance of instances) {
+      const reader = this.#options.feeds.get(instance)?.reader
+      if (reader) markConflict(reader.path)
+    }
   }
 
   #beat(now: number, endAfter?: EndRequest): void {

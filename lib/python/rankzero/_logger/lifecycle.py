@@ -128,8 +128,7 @@ class Lifecycle:
             self._first_records.append((Kind.facts, facts.described))
         self._write_report()
         # A supervisor prints this warning itself.
-        if facts.is_pod and not facts.is_supervised():
-            self._pod = PodNews(self._journal, self._say)
+        self._pod = PodNews(self._journal, self._say, facts.is_pod and not facts.is_supervised())
         if capture:
             from .capture import Capture  # Lazy, since few runs use it.
 

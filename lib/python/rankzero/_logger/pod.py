@@ -1,37 +1,41 @@
-"""Says it when the run of a pod turns out to be its own: the agent marks the journal (core-pod.ts)."""
+"""Warns when the agent marks the journal: a pod has a run of its own (core-pod.ts), or the rank is taken."""
 import os
 from typing import Callable
 
-from .._base.format import APART_AT
+from .._base.format import APART_AT, CONFLICT_AT
 from .._journal.writer import Journal
 
 OWN_RUN = (
     "cannot find the other pods of this job, so this pod logs to a separate run. To log to one run, "
     "give all pods a shared volume for --dir (RANKZERO_DIR), or the same secret in RANKZERO_SECRET_FILE"
 )
+CONFLICT = (
+    "rank conflict: another live process already logs as this rank, so the points of this one are left out "
+    'of the rows. Give each group of processes its own role, as in init(role="rollout"), or use rank="auto" '
+    "for a pool"
+)
 
 
 class PodNews:
-    def __init__(self, journal: Journal, say: Callable[[str], None]) -> None:
+    def __init__(self, journal: Journal, say: Callable[[str], None], is_pod: bool) -> None:
         self._journal = journal
         self._say = say
         self._fd = -1
-        self._told = False
+        self._warnings = {CONFLICT_AT: CONFLICT, **({APART_AT: OWN_RUN} if is_pod else {})}
         self.look()
 
     def look(self) -> None:
         """Holds the journal as well: it may be delivered and gone at the next look."""
-        if self._told:
-            return
         try:
             if self._fd < 0 and self._journal.path:
                 self._fd = os.open(self._journal.path, os.O_RDONLY | os.O_CLOEXEC)
-            if self._fd < 0 or os.pread(self._fd, 1, APART_AT) != b"\1":
-                return
+            marked = [at for at in list(self._warnings) if os.pread(self._fd, 1, at) == b"\1"]
         except OSError:
             return  # It may have another place at the next look.
-        self._told = True
-        self._say(OWN_RUN)
+        for at in marked:
+            warning = self._warnings.pop(at, None)
+            if warning is not None:
+                self._say(warning)
 
     def end(self) -> None:
         self.look()
