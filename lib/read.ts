@@ -197,9 +197,12 @@ export class RunReader {
    * Selects rows merged across ranks, sorted by metric, role and step.
    * @param metric The metrics to include.
    * @param options.role Include only this role.
+   * @param options.by A mesh dimension. Gives one row per coordinate, in a column of that name.
    */
-  rows(metric?: Metrics, { role }: { role?: string } = {}): Selection<MergedRow> {
-    return this.#select((ledger) => rowTables(ledger, { ...optionsFor(metric), role }))
+  rows<By extends string = never>(
+    metric?: Metrics, { role, by }: { role?: string; by?: By } = {},
+  ): Selection<MergedRow & Record<By, number | null>> {
+    return this.#select((ledger) => rowTables(ledger, { ...optionsFor(metric), role, by }))
   }
 
   /**

@@ -86,5 +86,8 @@ export function withCoordinates({ length, columns }: Table, dimension: string, c
   const data = Int32Array.from(coordinates)
   const nulls = data.includes(NONE) ? Uint8Array.from(data, (one) => Number(one === NONE)) : null
   const column = { name: isTaken ? `mesh_${dimension}` : dimension, type: 'i32' as const, data, nulls }
-  return { length, columns: columns.toSpliced(columns.findIndex(({ name }) => name === 'step') + 1, 0, column) }
+  return {
+    length,
+    columns: columns.toSpliced(columns.findIndex(({ name }) => name === 'step') + 1, 0, column),
+  }
 }

@@ -34,7 +34,12 @@ export function withMerged(order: Order, metric: Metric, merging: Merging): Orde
 }
 
 /** A copy of `superseded` in which values that were combined share the mark of the last one. */
-export function supersededAfterMerge(order: Order, metric: Metric, merging: Merging, marks: Uint8Array): Uint8Array {
+export function supersededAfterMerge(
+  order: Order,
+  metric: Metric,
+  merging: Merging,
+  marks: Uint8Array,
+): Uint8Array {
   if (!merging.metrics.merges.applies(metric)) return marks
   const after = marks.slice()
   for (const { entries } of combinations(order, metric, merging)) {
@@ -65,7 +70,9 @@ function* combinations(
         append(parts, next, metric, steps[row]!, merges)
       }
       const left = survivorsOf(parts, metric, steps[row]!, timeline)
-      const entries = all.filter((entry) => left.some((one) => one.firstSeq <= seqOf(entry) && seqOf(entry) <= one.seq))
+      const entries = all.filter((entry) =>
+        left.some((one) => one.firstSeq <= seqOf(entry) && seqOf(entry) <= one.seq),
+      )
       if (entries.length > 1) yield { entries, result: resultOf(left)! }
     }
   }

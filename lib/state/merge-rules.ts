@@ -117,4 +117,3 @@ export function modeAt(modes: Modes, seq: number): MergeMode {
   for (let i = modes.length - 1; i >= 0; i--) if (modes[i]!.seq < seq) return modes[i]!.mode
   return 'last'
 }
-

@@ -8,7 +8,17 @@ import type { Reduce } from '../record/index.ts'
 import { indexAlong, type MeshPlace } from '../record/mesh.ts'
 import { Declared } from './declared.ts'
 import type { Launch, Member } from './model.ts'
-import { goodWeight, newSample, reduce, viewOf, type Holder, type MeshView, type Sample, type Stats, type View } from './reduce.ts'
+import {
+  goodWeight,
+  newSample,
+  reduce,
+  viewOf,
+  type Holder,
+  type MeshView,
+  type Sample,
+  type Stats,
+  type View,
+} from './reduce.ts'
 
 /** A child process has no mesh of its own, and takes its parent's position. */
 export function placeOf({ origin, rank }: Holder): MeshPlace {

@@ -21,6 +21,7 @@ interface Flags extends Shared {
   metric?: string[]
   rank?: string
   role?: string
+  by?: string
   project?: string
 }
 
@@ -36,6 +37,7 @@ export const columnsCommand = (): Command => command('columns')
   .option('--metric <GLOB>', 'Include only metrics that match GLOB; repeatable', more)
   .option('--rank <N>', 'Include only points or texts from rank N')
   .option('--role <NAME>', 'Include only rows, points or texts of this role')
+  .option('--by <DIM>', 'With --what rows, split them by this mesh dimension')
   .option('--project <P>', 'With --what use, the project of the calling run')
   .action(async (run: string, flags: Flags) => {
     const { what = '', metric } = flags
@@ -64,7 +66,7 @@ export const columnsCommand = (): Command => command('columns')
         for (const one of await countsFrom(ledger, counts, metric)) await write(jsonFrame(one))
         return
       }
-      const tables = await tablesFrom(ledger, what, metric, rank, flags.role)
+      const tables = await tablesFrom(ledger, what, metric, rank, flags)
       for (const table of tables) await write(tableFrame(table))
     } finally {
       ledger.close()
@@ -106,7 +108,7 @@ async function shown(found: FoundRun, globs: readonly string[] = ['*']): Promise
 }
 
 async function tablesFrom(
-  ledger: Ledger, what: string, metric: string[] | undefined, rank: number | null, role?: string,
+  ledger: Ledger, what: string, metric: string[] | undefined, rank: number | null, { role, by }: Flags,
 ): Promise<Iterable<Table>> {
   const { pointTables, rowTables, textTables } = await import('../../query/tables.ts')
   if (what === 'texts') return textTables(ledger, rank, role)
@@ -114,7 +116,8 @@ async function tablesFrom(
     metric, role, tableRows: ROWS_AT_ONCE, damaged: (what: string) => say(`damaged: ${what}`),
     unmatched: (names: readonly string[]) => say(printable(noMatch(metric?.join(' '), names, 'metric', role))),
   }
-  return what === 'rows' ? rowTables(ledger, options) : pointTables(ledger, { ...options, rank })
+  if (what === 'rows') return rowTables(ledger, { ...options, by })
+  return pointTables(ledger, { ...options, rank })
 }
 
 /** A frame is written when this resolves. */

@@ -18,6 +18,7 @@ interface Flags extends Shared {
   format?: string
   metric?: string
   role?: string
+  by?: string
   out?: string
   json?: true
 }
@@ -36,6 +37,7 @@ export const exportCommand = (): Command => command('export')
   .option('--json', 'Same as --format jsonl')
   .option('--metric <GLOB>', 'Export only metrics that match GLOB; * also matches / (default: all but sys/)')
   .option('--role <NAME>', 'Export only the rows or points of this role')
+  .option('--by <DIM>', 'Export one row per coordinate of this mesh dimension, in a column of that name')
   .option('--out <FILE>', 'Write to FILE atomically; - for stdout')
   .addHelpText('after', `
 Row columns:
@@ -74,6 +76,9 @@ Example:
     if (flags.role !== undefined && counts !== null) {
       throw new RankzeroError('USAGE', `--role cannot be used with --${counts}`, 'select them with --metric')
     }
+    if (flags.by !== undefined && (counts !== null || flags.points === true)) {
+      throw new RankzeroError('USAGE', `--by cannot be used with --${counts ?? 'points'}`, 'omit one of them')
+    }
     const toOut = flags.out === undefined || flags.out === '-'
     if (format === 'parquet' && toOut && process.stdout.isTTY) {
       throw new RankzeroError('USAGE', 'cannot write Parquet to a terminal', 'specify a file with --out FILE')
@@ -81,7 +86,8 @@ Example:
     const found = findRun(dirOf(flags), run)
     const sink = toOut ? streamSink(process.stdout) : fileSink(resolve(flags.out!))
     const points = flags.points === true
-    await exportRun(found.dir, { points, counts, format, metric: flags.metric, role: flags.role }, sink)
+    const { metric, role, by } = flags
+    await exportRun(found.dir, { points, counts, format, metric, role, by }, sink)
   })
 
 /** Null: rows or points. */
@@ -101,10 +107,11 @@ interface Wanted {
   format: Format
   metric?: string
   role?: string
+  by?: string
 }
 
 async function exportRun(
-  dir: string, { points, counts, format, metric, role }: Wanted, sink: Sink,
+  dir: string, { points, counts, format, metric, role, by }: Wanted, sink: Sink,
 ): Promise<void> {
   const { openToRead } = await import('../../query/index.ts')
   const { pointTables, rowTables } = await import('../../query/tables.ts')
@@ -112,7 +119,7 @@ async function exportRun(
   const ledger = openToRead(dir)
   try {
     const options = {
-      metric, role, damaged: (what: string) => say(`damaged: ${what}`),
+      metric, role, by, damaged: (what: string) => say(`damaged: ${what}`),
       read: (entries: number) => line.show(`rankzero: ${count(entries)} batches read`),
       unmatched: (names: readonly string[]) => {
         line.clear()

@@ -97,15 +97,19 @@ class RunReader:
         path = os.path.join(os.path.dirname(self.dir), ".assets", sha256 or "")
         return path if sha256 and os.path.exists(path) else None
 
-    def rows(self, metric: Optional[Metrics] = None, role: Optional[str] = None) -> Table:
+    def rows(
+        self, metric: Optional[Metrics] = None, role: Optional[str] = None, by: Optional[str] = None,
+    ) -> Table:
         """Returns one row of statistics over ranks per metric, role and step, sorted by these.
 
         Args:
             metric: A name, a glob in which `*` matches any characters, or a list of them.
                 Defaults to all but the system metrics, `sys/*`.
             role: Only this role. Defaults to all roles.
+            by: A mesh dimension. Gives one row per coordinate, in a column of that name.
         """
-        return ask_table(["--what", "rows", *_options(metric), *_of_role(role), "--", self.dir])
+        split = [] if by is None else ["--by=%s" % as_native(by)]
+        return ask_table(["--what", "rows", *_options(metric), *_of_role(role), *split, "--", self.dir])
 
     def points(
         self, metric: Optional[Metrics] = None, rank: Optional[int] = None, role: Optional[str] = None,
