@@ -218,8 +218,8 @@ export class RunReader {
   }
 
   /**
-   * Selects logged lines in order of arrival. Each has `role`, `rank`, `line`, `time` (ms since the epoch) and
-   * `stream` (`stdout`, `stderr`, or null for `run.text()`).
+   * Selects logged lines in order of arrival. Each has `role`, `rank`, `line`, `time` (ms since the epoch)
+   * and `stream` (`stdout`, `stderr`, or null for `run.text()`).
    * @param options.rank Include only this rank.
    * @param options.role Include only this role.
    */

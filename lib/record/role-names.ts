@@ -27,6 +27,7 @@ export function conflictWarning(members: readonly MemberStatus[] = []): string[]
   const rivals = [...newest.values()].filter(({ state }) => state === 'rank-conflict')
   if (rivals.length === 0) return []
   const more = rivals.length === 1 ? '' : ` (${rivals.length} ranks are affected)`
-  return [`rank conflict: two live processes log as ${rolePrefix(rivals[0]!.role)}rank ${rivals[0]!.rank}, so `
+  const { role, rank } = rivals[0]!
+  return [`rank conflict: two live processes log as ${rolePrefix(role)}rank ${rank}, so `
     + `the points of the later one are left out of the rows${more}. ${CONFLICT_FIX}`]
 }

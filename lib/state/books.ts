@@ -15,8 +15,8 @@ export function booksOf(member: Member, open: number, aside: boolean): InstanceB
   const held = member.held.reduce((sum, { points }) => sum + points, 0)
   const { admitted, delivered, superseded, rejected, refused, duplicates, state, instance } = member
   return {
-    instance, ...roleField(roleOf(member.origin)), rank: member.origin.rank, attempt: attemptOf(member), state,
-    admitted, duplicates,
+    instance, ...roleField(roleOf(member.origin)), rank: member.origin.rank, attempt: attemptOf(member),
+    state, admitted, duplicates,
     underway: member.ended?.underway ?? 0, ...isInherited(member) && { inherited: true as const },
     ...logging(member, aside), refused: Math.max(refused, member.ended?.refused ?? 0), holes: holesOf(member),
     local: { delivered, superseded, rejected, pending: open + held },

@@ -84,9 +84,11 @@ export class Health {
     const roles = [...facts.members.roles.values()]
       .sort((a, b) => Number(main.includes(b)) - Number(main.includes(a)) || compareRoles(a.name, b.name))
       .map((role) => findingsOf(role, facts))
-    const missingByRole = roles.flatMap(({ role, missing }) => missing === null ? [] : { role, ranks: missing })
+    const missingByRole = roles.flatMap(({ role, missing }) =>
+      missing === null ? [] : { role, ranks: missing })
     return {
-      lag: lagOf(facts), stragglers: roles.flatMap(({ stragglers }) => stragglers).sort((a, b) => b.ratio - a.ratio),
+      lag: lagOf(facts),
+      stragglers: roles.flatMap(({ stragglers }) => stragglers).sort((a, b) => b.ratio - a.ratio),
       hang: roles.find(({ hang }) => hang !== null)?.hang ?? null,
       firstNaN: [...this.odd].map(([metric, { member, step, value }]) => ({
         metric: metric.name, ...roleField(metric.role), rank: member.origin.rank, step,

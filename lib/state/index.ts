@@ -311,7 +311,8 @@ export class State {
 
   private runEnded({ endedAt }: Notes['session'], at: number): void {
     this.present.ended()
-    this.roster.ends.push({ at: typeof endedAt === 'number' ? endedAt : at, members: this.roster.list.length })
+    const members = this.roster.list.length
+    this.roster.ends.push({ at: typeof endedAt === 'number' ? endedAt : at, members })
   }
 
   private conflict({ instance, holder }: Notes['conflict']): void {

@@ -116,7 +116,7 @@ export interface Role {
   firstJoinAt: number
   /** Above every rank number and world size that the role has had. */
   nextPoolRank: number
-  /** 0: the job that created the run started it. Else 1 + how often the run had ended when it first joined. */
+  /** 0: the job that created the run started it. Else 1 + the run's ends before it first joined. */
   generation: number
 }
 

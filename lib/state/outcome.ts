@@ -46,7 +46,8 @@ function roleFacts(state: State, isMain: MainTest): RoleFacts[] {
   const supervisors = list.map(({ origin }) => origin).filter(({ role }) => role === 'supervisor')
   // The main role may have failed before any of its ranks could log.
   if (main.length === 0) main.push(roleOf(supervisors.find(isMain) ?? {}))
-  const names = [...new Set([...main, ...state.roster.ownRoles().map(({ name }) => name), ...supervisors.filter((one) => !isMain(one)).map(roleOf)])]
+  const visitors = supervisors.filter((one) => !isMain(one)).map(roleOf)
+  const names = [...new Set([...main, ...state.roster.ownRoles().map(({ name }) => name), ...visitors])]
   const all = names.map((role): RoleFacts => {
     const isOwn = (origin: Origin): boolean => origin.role === 'worker' ? roleOf(origin) === role
       : isMain(origin) ? main.includes(role) : roleOf(origin) === role && !main.includes(role)
@@ -81,7 +82,8 @@ function settledOf(state: State, status: FinalStatus, isMain: MainTest): Outcome
   if (end !== undefined && (isVisited || state.session['state'] !== 'ended')) {
     return { status, endedAt: end.at }
   }
-  if (main.length === 0 || main.length === owners.length || main.some(({ ended }) => ended === null)) return null
+  if (main.length === 0 || main.length === owners.length) return null
+  if (main.some(({ ended }) => ended === null)) return null
   const endOf = ({ ended, clock }: Member): number => ended === null ? Infinity : ended.at + clock.offset
   const endedAt = Math.round(main.reduce((last, member) => Math.max(last, endOf(member)), 0))
   const isOutlasted = owners.some((member) => !isMain(member.origin) && endOf(member) > endedAt + 1)

@@ -20,7 +20,8 @@ export function drainFacts(state: State, silentBefore = -Infinity): FromEntries 
   const { first, awaitsSupervisor } = state.present
   // Whoever took part before the run was taken up again tells nothing of who is still to come.
   const { workers, supervisors } = byRole(
-    state.members().filter(({ instance }) => state.roster.get(instance)!.index >= first))
+    state.members().filter(({ instance }) =>
+    state.roster.get(instance)!.index >= first))
   const over = new Set(state.events.filter(({ event }) => event['type'] === 'command-exit')
     .map(({ instance }) => instance))
   const joins = [...workers, ...supervisors].map((view) => view.joinedAt)

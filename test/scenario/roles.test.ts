@@ -33,13 +33,15 @@ it('merges trainers and rollout workers separately', async () => {
   expect((await place.run(['/usr/bin/env', 'python3', '-c', read])).stdout).toBe("{'trainer'}\n")
 })
 
-it.each([true, false])('warns about a rank conflict while the job runs (supervised: %s)', async (supervised) => {
+it.each([true, false])('warns about a live rank conflict (supervised: %s)', async (supervised) => {
   place = new Place({ PYTHONPATH })
   const code = 'while not os.path.exists("stop"): run.log({"x": 1}); time.sleep(0.1)'
   const worker = python(supervised ? { rank: 0, world_size: 1 } : {}, code)
   const job = together([worker, worker])
   const started = supervised ? place.start(['run', '--', ...job])
-    : place.start(job, { RANK: '0', WORLD_SIZE: '2', LOCAL_WORLD_SIZE: '2', MASTER_ADDR: '127.0.0.1', MASTER_PORT: '29517' })
+    : place.start(job, {
+      RANK: '0', WORLD_SIZE: '2', LOCAL_WORLD_SIZE: '2', MASTER_ADDR: '127.0.0.1', MASTER_PORT: '29517',
+    })
   await until('the warning', 60_000, () => started.stderr().includes('rank conflict'))
   expect(started.stderr()).toContain('role=')
   place.stop()

@@ -73,7 +73,8 @@ describe('roles', () => {
 
   it('fails if either of two fixed-size roles of the creating job fails', () => {
     const [trainer, rollout] = [sender('trainer', 0), sender('rollout', 0)]
-    expect(outcomeOf(deskOf([trainer, rollout]).end(rollout, KILLED).end(trainer).state).status).toBe('failed')
+    const desk = deskOf([trainer, rollout]).end(rollout, KILLED).end(trainer)
+    expect(outcomeOf(desk.state).status).toBe('failed')
   })
 
   it.each(['finished', 'failed'])('keeps a %s run as it is through an evaluation job', (status) => {

@@ -114,7 +114,8 @@ async function tablesFrom(
   if (what === 'texts') return textTables(ledger, rank, role)
   const options = {
     metric, role, tableRows: ROWS_AT_ONCE, damaged: (what: string) => say(`damaged: ${what}`),
-    unmatched: (names: readonly string[]) => say(printable(noMatch(metric?.join(' '), names, 'metric', role))),
+    unmatched: (names: readonly string[]) =>
+      say(printable(noMatch(metric?.join(' '), names, 'metric', role))),
   }
   if (what === 'rows') return rowTables(ledger, { ...options, by })
   return pointTables(ledger, { ...options, rank })

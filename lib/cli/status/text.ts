@@ -201,7 +201,8 @@ export function memberTable(
   const listed = members.length <= listedMax ? members : [...members]
     .sort((a, b) => odd(a) - odd(b) || (a.lastStep ?? -1) - (b.lastStep ?? -1)).slice(0, listedMax)
   const role = roleColumn(members)
-  const sorted = listed.toSorted((a, b) => compareRoles(a.role, b.role) || a.rank - b.rank || a.attempt - b.attempt)
+  const sorted = listed.toSorted((a, b) =>
+    compareRoles(a.role, b.role) || a.rank - b.rank || a.attempt - b.attempt)
   const rows = sorted.map((member) => [
     ...role.cell(member), member.rank, member.attempt, stateOf(member, failed),
     member.lastStep === null ? null : count(member.lastStep),
