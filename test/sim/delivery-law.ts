@@ -19,6 +19,9 @@ interface Decided { from: number; to: number; sends: number; stored: number }
 /** Without what may change after a row has closed and no late point concerns it: who else logs the metric. */
 export const figuresOf = ({ expected: _, amended: __, ...figures }: Row): string => JSON.stringify(figures)
 
+export const keyOf = ({ role, metric, step }: Pick<Row, 'role' | 'metric' | 'step'>): string =>
+  `${role} ${metric} ${step}`
+
 export class DeliveryLaw {
   private readonly laws: Laws
   private readonly decided = new Map<string, Decided>()
@@ -61,11 +64,11 @@ export class DeliveryLaw {
     this.rows.set(path, rows)
     for (const line of lines) {
       const json = line.slice(line.indexOf(' ') + 1)
-      const { metric, step } = JSON.parse(json) as Row
-      if (file === undefined || !this.laws.seals.isSealed(file, metric, step)) {
+      const { role, metric, step } = JSON.parse(json) as Row
+      if (file === undefined || !this.laws.seals.isSealed(file, `${role} ${metric}`, step)) {
         this.laws.broken(COMMITTED, `${path}: ${metric} step ${step} is not closed`)
       }
-      rows.set(`${metric} ${step}`, figuresOf(JSON.parse(json) as Row))
+      rows.set(keyOf({ role, metric, step }), figuresOf(JSON.parse(json) as Row))
     }
   }
 
@@ -79,13 +82,17 @@ export class DeliveryLaw {
     this.laws.broken(COUNTED, `${rows} came ${decided.stored} times, the ledger knows of ${decided.sends}`)
   }
 
-  /** Differences between what was delivered and what the ledger has; '' when there is none. */
-  compare(path: string, wanted: ReadonlyMap<string, string>): string {
+  /**
+   * Differences between what was delivered and what the ledger has; '' when there is none. This tracker cannot
+   * delete, so it may keep the rows that a rewind has `superseded`.
+   */
+  compare(path: string, wanted: ReadonlyMap<string, string>, superseded: ReadonlySet<string>): string {
     const rows = this.rows.get(path) ?? new Map<string, string>()
     for (const [key, line] of wanted) {
       const got = rows.get(key) ?? 'missing'
       if (got !== line) return `${path}: ${key} is ${got}, the ledger has ${line}`
     }
-    return rows.size === wanted.size ? '' : `${path}: ${rows.size} rows, the ledger has ${wanted.size}`
+    const extra = [...rows.keys()].find((key) => !wanted.has(key) && !superseded.has(key))
+    return extra === undefined ? '' : `${path}: ${extra} was never logged`
   }
 }

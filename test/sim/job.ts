@@ -42,10 +42,26 @@ export interface JobPlan {
   joinTimeoutMs: number
   /** Rows go to a backend too. */
   backend: boolean
+  /** The default role also logs a metric by epoch, and so tells `resume()` which metrics it means. */
+  logsEpochs: boolean
+}
+
+/** What a process was started as. The oracle takes launches from here, not from the ledger. */
+export interface Part {
+  role: string
+  worldSize: number
+  /** Counts the job's launches of any role. A replaced rank keeps its launch; a pool has none (-1). */
+  launch: number
+  /** It logs the steps before this one. */
+  until: number
+  /** It calls `resume(step)` with its first step. */
+  rewinds: boolean
+  pool?: boolean
 }
 
 export interface Life {
   rank: number
+  part: Part
   journal: Journal
   process: Process
   step: number
@@ -65,6 +81,9 @@ export class Job {
   private readonly laws: Laws
   private readonly random: Random
   private supervisor: { process: Process; journal: Journal } | null = null
+  private launches = 0
+  /** The latest launch of the default role. */
+  private part: Part
 
   constructor(plan: JobPlan, world: World, laws: Laws, random: Random) {
     this.plan = plan
@@ -72,6 +91,7 @@ export class Job {
     this.laws = laws
     this.random = random
     this.worldSize = plan.worldSize
+    this.part = { role: 'default', worldSize: plan.worldSize, launch: 0, until: plan.steps, rewinds: false }
     this.meeting = plan.meeting
     this.meetings = new Set([plan.meeting])
     world.at(plan.startAt, null, () => this.begin())
@@ -83,9 +103,15 @@ export class Job {
       && this.lives.every(({ process }) => !process.alive) && !(this.supervisor?.process.alive === true)
   }
 
+  get isTraining(): boolean {
+    return this.current.some(({ process, journal }) => process.alive && !journal.closed)
+      && this.supervisor?.process.alive !== false
+  }
+
+  /** The newest life of each rank of the default role. */
   get current(): Life[] {
     const newest = new Map<number, Life>()
-    for (const life of this.lives) newest.set(life.rank, life)
+    for (const life of this.lives) if (life.part.role === 'default') newest.set(life.rank, life)
     return [...newest.values()].filter(({ rank }) => rank < this.worldSize)
   }
 
@@ -103,30 +129,35 @@ export class Job {
   // --- trainers
 
   /** A new life of a rank, from a checkpoint of step `from`. */
-  start(rank: number, from: number, node = this.nodeOf(rank)): void {
-    if (!node.up) return
-    this.world.spawn(node, 'trainer', `${this.plan.name}${node.name}/rank${rank}`, (process) => {
-      const journal = this.openJournal(process, rank, 'worker')
-      const life: Life = { rank, journal, process, step: from, well: false }
+  start(
+    rank: number, from: number, node = this.nodeOf(rank), part = { ...this.part, rewinds: from > 0 },
+  ): Process | null {
+    if (!node.up) return null
+    const name = `${part.role === 'default' ? 'rank' : part.role}${rank}`
+    return this.world.spawn(node, 'trainer', `${this.plan.name}${node.name}/${name}`, (process) => {
+      const journal = this.openJournal(process, rank, 'worker', part)
+      const life: Life = { rank, part, journal, process, step: from, well: false }
       this.lives.push(life)
       const { key } = this.plan
       const open = { source: 'test', config: { rank }, ...key === null ? {} : { key } }
       journal.say(Kind.open, open, this.world.wall(node))
-      if (from > 0) journal.say(Kind.resume, { step: from }, this.world.wall(node))
+      const metrics = this.logsEpochs(life) ? { metrics: ['loss', 'acc', 'lr', 'val'] } : {}
+      if (part.rewinds) journal.say(Kind.resume, { step: from, ...metrics }, this.world.wall(node))
       this.train(life)
       this.keep(life)
     })
   }
 
-  private openJournal(process: Process, rank: number, role: Origin['role']): Journal {
+  private openJournal(process: Process, rank: number, role: Origin['role'], part = this.part): Journal {
     const { world, plan } = this
     const { node } = process
     const origin: Origin = {
       instance: this.random.hex(16), meeting: this.meeting, run: this.run, role, rank,
-      worldSize: this.worldSize, localRank: Math.max(rank, 0), node: node.name, bootId: node.bootId, pidns: 1,
+      worldSize: part.worldSize, localRank: Math.max(rank, 0), node: node.name, bootId: node.bootId, pidns: 1,
       pid: process.pid, procStart: process.started, startedAt: world.wall(node), dir: plan.dir, cli: '[]',
       ...plan.nodes.length > 1 ? { candidates: [plan.nodes[0]!.name] } : {},
       ...role === 'supervisor' ? { supervisors: 1 } : {},
+      ...part.role === 'default' ? {} : { jobRole: part.role }, ...part.pool === true ? { pool: true } : {},
     }
     const journal = new Journal(new Sender(origin), process, plan.journalBytes)
     node.shm.objects.set(journal.path, journal)
@@ -139,14 +170,19 @@ export class Job {
     const { world, random, plan } = this
     const { process } = life
     world.after(plan.pace * (0.5 + random.next()), process, () => {
-      if (life.step >= plan.steps) return this.leave(life, 0)
+      if (life.step >= life.part.until) return this.leave(life, 0)
       this.logStep(life)
       life.step += random.chance(0.05) ? 2 : 1
       this.train(life)
     })
   }
 
-  private logStep({ journal, process, rank, step }: Life): void {
+  private logsEpochs({ part }: Life): boolean {
+    return this.plan.logsEpochs && part.role === 'default'
+  }
+
+  private logStep(life: Life): void {
+    const { journal, process, rank, step } = life
     const { random } = this
     const time = this.world.wall(process.node)
     const acc = random.chance(0.5) ? 1 : this.number()
@@ -157,7 +193,9 @@ export class Job {
     journal.log(values, step, { weight, time })
     if (random.chance(0.1)) journal.log({ acc: this.number() }, step, { time })
     if (step % 7 === 3) journal.log({ ...values, loss: step }, step, { time })
-    if (random.chance(0.05)) journal.log({ epoch: rank }, Math.floor(step / 10), { time })
+    if (random.chance(0.05) && this.logsEpochs(life)) {
+      journal.log({ epoch: rank }, Math.floor(step / 10), { time })
+    }
     if (random.chance(0.03)) journal.say(Kind.text, { line: `step ${step}` }, time)
     if (random.chance(0.02)) journal.say(Kind.params, { params: { step } }, time)
   }
@@ -294,8 +332,9 @@ export class Job {
   private readonly seenExits = new Set<Process>()
 
   private watchCommand(process: Process): void {
-    for (const { process: { pid, exit, signal, alive }, process: worker, rank } of this.lives) {
-      if (alive || this.seenExits.has(worker)) continue
+    for (const { process: { pid, exit, signal, alive }, process: worker, rank, part } of this.lives) {
+      // Processes of other roles are not the supervisor's children.
+      if (alive || part.role !== 'default' || this.seenExits.has(worker)) continue
       this.seenExits.add(worker)
       this.event({ type: 'worker-exit', rank, pid, exit, signal, stopped: false })
     }
@@ -316,10 +355,9 @@ export class Job {
     const { world, random } = this
     world.kill(life.process, 'SIGKILL')
     if (how === 'gone' || this.supervisor?.process.alive === false) return
-    this.restarts++
-    const pause = random.between(50, 3000)
     if (how === 'rank') {
-      world.after(pause, null, () => {
+      this.restarts++
+      world.after(random.between(50, 3000), null, () => {
         this.restarts--
         // On its own node, or where there is room.
         const { node } = random.chance(0.5) ? { node: random.pick(this.plan.nodes) } : life.process
@@ -327,12 +365,30 @@ export class Job {
       })
       return
     }
-    for (const other of this.lives) world.kill(other.process, 'SIGTERM')
     const from = Math.max(0, Math.min(...this.current.map(({ step }) => step)) - back)
+    this.relaunch('default', () => this.launch(worldSize, from, from > 0, this.plan.steps))
+  }
+
+  /** Stops all processes of a role, and calls `start` after a pause. */
+  relaunch(role: string, start: () => void): void {
+    const { world, random } = this
+    this.restarts++
+    const pause = random.between(50, 3000)
+    for (const { part, process } of this.lives) if (part.role === role) world.kill(process, 'SIGTERM')
     world.after(pause, null, () => {
       this.restarts--
-      this.worldSize = worldSize
-      for (let rank = 0; rank < worldSize; rank++) this.start(rank, from)
+      start()
     })
+  }
+
+  nextLaunch(): number {
+    return ++this.launches
+  }
+
+  /** Starts all ranks of the default role again, for the steps from `from` to before `until`. */
+  launch(worldSize: number, from: number, rewinds: boolean, until: number): void {
+    this.worldSize = worldSize
+    this.part = { role: 'default', worldSize, launch: this.nextLaunch(), until, rewinds }
+    for (let rank = 0; rank < worldSize; rank++) this.start(rank, from, this.nodeOf(rank), this.part)
   }
 }

@@ -9,6 +9,7 @@ export interface PayloadReader {
   violation: { law: string; message: string } | null
   again?: string
   seconds: number
+  features: string[]
 }
 
 export function simulate(file: string, ...flags: string[]): PayloadReader {

@@ -20,7 +20,10 @@ export const KNOBS = [
   'elastic', 'replay', 'rival', 'second-run', 'small-journal', 'small-spool', 'short-reads', 'damage',
   'backend', 'backend-busy', 'backend-fails', 'backend-hangs', 'backend-stores',
 ] as const
-export type Knob = (typeof KNOBS)[number]
+/** These shape the job (workload.ts). They are drawn apart from the others, whose seeds they do not change. */
+export const WORKLOAD_KNOBS = ['roles', 'pool', 'resize', 'rewind'] as const
+export type Knob = (typeof KNOBS)[number] | (typeof WORKLOAD_KNOBS)[number]
+export const ALL_KNOBS: readonly Knob[] = [...KNOBS, ...WORKLOAD_KNOBS]
 
 /** One event of trouble, at a true time. */
 export interface Fault {

@@ -54,6 +54,7 @@ export class LivesLaw {
       if (older === undefined || older === younger || older.owner.node !== younger.owner.node) continue
       const [before, after] = [older.sender.origin, younger.sender.origin]
       if (before.role !== 'worker' || before.rank !== after.rank) continue
+      if (before.jobRole !== after.jobRole || before.pool === true) continue
       // Wall clocks order lives, and may have been set back.
       if (before.startedAt >= after.startedAt || older.owner.diedAt > younger.owner.bornAt) continue
       if (laws.ledgers.some((file) => laws.account(file).ended.has(other))) continue

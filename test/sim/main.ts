@@ -5,9 +5,10 @@
  */
 import { parseArgs } from 'node:util'
 import { HANGS, walkTogether, type Broken, type Totals } from './jobs.ts'
-import { KNOBS, type Knob } from './knobs.ts'
+import { ALL_KNOBS, type Knob } from './knobs.ts'
 import { planOf, Scenario } from './scenario.ts'
 import { shrink } from './shrink.ts'
+import { FEATURES } from './workload.ts'
 
 const { values: flags } = parseArgs({ options: {
   seed: { type: 'string', default: '1' }, seeds: { type: 'string', default: '1' },
@@ -17,7 +18,7 @@ const { values: flags } = parseArgs({ options: {
   deadline: { type: 'string' }, 'keep-going': { type: 'boolean' },
 } })
 
-const knobs = flags.knobs === undefined ? KNOBS
+const knobs = flags.knobs === undefined ? ALL_KNOBS
   : flags.knobs.split(',').filter((knob) => knob !== '') as Knob[]
 
 const hrtime = process.hrtime.bind(process)
@@ -35,7 +36,7 @@ async function main(): Promise<number> {
   const last = flags.deadline === undefined ? Infinity : Number(flags.deadline)
   let broken = 0
   const listed = flags.list?.split(',').map(Number)
-  const totals: Totals = { seeds: 0, events: 0, simulated: 0, synced: 0 }
+  const totals: Totals = { seeds: 0, events: 0, simulated: 0, synced: 0, features: [] }
   for (let n = 0; listed ? n < listed.length : n < least || seconds() < limit; n++) {
     if (seconds() > last) break
     const seed = listed ? listed[n]! : from + n * stride
@@ -46,6 +47,7 @@ async function main(): Promise<number> {
     totals.events += outcome.events
     totals.simulated += outcome.simulated
     totals.synced += Number(outcome.synced)
+    totals.features.push(...outcome.features)
     if (flags.transcript === true) say(outcome.transcript.join('\n'))
     if (outcome.violation === null) continue
     broken++
@@ -81,6 +83,7 @@ function summary(totals: Totals): void {
   const { seeds, events, simulated, synced } = totals
   say(`${seeds} seeds, ${events} events, ${Math.round(simulated / 1000)} simulated s, ${synced} needed sync, `
     + `${took.toFixed(1)} s, ${(1000 * took / seeds).toFixed(1)} ms a seed`)
+  say(FEATURES.map((name) => `${name} ${totals.features.filter((one) => one === name).length}`).join(', '))
 }
 
 async function report(seed: number, { law, message }: Broken, totals: Totals): Promise<void> {

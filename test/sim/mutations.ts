@@ -2,6 +2,7 @@
 import type { Mutation } from './mutation.ts'
 
 const ONCE = 'every point once'
+const POINTS = 'points as logged'
 const ROWS = 'rows follow from points'
 const BOOKS = 'books balanced'
 const LIVE = 'liveness'
@@ -157,10 +158,11 @@ export const MUTATIONS: readonly Mutation[] = [
     laws: [LIVE, ONCE, GAP, END], knobs: ['damage'],
   },
   {
-    what: 'a suspect merges at once', file: 'lib/state/index.ts',
-    find: "else if (member.state === 'suspect') member.held.push({ data: entry.data, from, points })\n",
-    replace: '',
-    laws: [ROWS, BOOKS], knobs: ['rival', 'kill-agent'],
+    what: 'a suspect is rejected at once', file: 'lib/state/index.ts',
+    find: '      member.held.push({ data: entry.data, from, points })\n',
+    replace: "      if (member.state === 'suspect') member.rejected += points\n"
+      + '      else member.held.push({ data: entry.data, from, points })\n',
+    laws: [ROWS, BOOKS, TRACKER], knobs: ['replay', 'oneway', 'backend'],
   },
   {
     what: 'sealed too early: a rank that is behind is not waited for', file: 'lib/state/seal.ts',
@@ -183,9 +185,9 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     what: 'the key is freed before the end is in the ledger', file: 'lib/session/index.ts',
-    find: "await this.move('ended', { status })",
+    find: "await this.move('ended', {",
     replace: 'for (const hold of this.holds.splice(0)) hold.end()\n'
-      + "      await this.move('ended', { status })",
+      + "      await this.move('ended', {",
     laws: [KEY], knobs: ['second-run'],
   },
   {
@@ -260,7 +262,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     what: "an heir's points are lost", file: 'lib/state/index.ts',
-    find: 'for (const { data, from } of held) this.take(member, this.options.decode(data), from, at)',
+    find: 'for (const { data, from } of held) this.take(member, this.options.decode(data), from, this.at)',
     replace: '', laws: [BOOKS, ROWS], knobs: ['elastic', 'replay', 'oneway'],
   },
   {
@@ -284,7 +286,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     what: 'open rows are forgotten at the drain', file: 'lib/state/index.ts',
-    find: '[...sealsAll(this.catalogue, now), ...this.amends(now)]', replace: 'this.amends(now)',
+    find: '[sealsAll(this.catalogue, now), this.amends(now)]', replace: '[[], this.amends(now)]',
     laws: [BOOKS, ROWS], knobs: ['kill-trainer', 'power', 'kill-agent'],
   },
   {
@@ -356,12 +358,24 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     what: 'the time to join passes while nobody listens', file: 'lib/state/seal.ts',
-    find: 'Math.max(members.firstJoinAt, woke)', replace: 'members.firstJoinAt',
+    find: 'role.firstJoinAt, woke)', replace: 'role.firstJoinAt)',
     laws: [TIME], knobs: ['kill-aggregator', 'cut'], seed: 150,
   },
   {
     what: 'a weight is forgotten when its record goes to another directory', file: 'lib/journal/writer.ts',
     find: '    this.#flags = flags\n    return written', replace: '    return written',
     laws: ['what is logged is written'], knobs: ['disk-full', 'small-journal'],
+  },
+  {
+    what: 'a rewind does not reach earlier launches', file: 'lib/state/timeline.ts',
+    find: 'limits.push(limit)', replace: 'limits.push(Infinity)', laws: [POINTS], knobs: ['rewind'],
+  },
+  {
+    what: 'pool processes share a rank', file: 'lib/state/roles.ts',
+    find: '{ rank: next }', replace: '{ rank: 0 }', laws: ['a pool process has its own rank'], knobs: ['pool'],
+  },
+  {
+    what: 'a row mixes launches', file: 'lib/state/timeline.ts',
+    find: '(launch === latest && !(', replace: '(!(', laws: [POINTS], knobs: ['resize'],
   },
 ]

@@ -11,7 +11,7 @@ import { enter } from './context.ts'
 import { apply, LEASE_MS } from './faults.ts'
 import { installGlobals } from './globals.ts'
 import { Job, type JobPlan } from './job.ts'
-import { forgetful, type Fault, type Knob, type NetKnobs } from './knobs.ts'
+import { forgetful, WORKLOAD_KNOBS, type Fault, type Knob, type NetKnobs } from './knobs.ts'
 import { Laws } from './laws.ts'
 import { Net } from './net.ts'
 import { PictureLaw } from './picture-law.ts'
@@ -20,6 +20,7 @@ import { forgetAll, whenPainted } from './seams/fs.ts'
 import type { Journal } from './seams/journal.ts'
 import { readLedger, type LedgerFile } from './seams/ledger.ts'
 import { judge } from './verdict.ts'
+import { PLAIN, planWorkload, runWorkload, type Feature, type Workload } from './workload.ts'
 import { Violation, World } from './world.ts'
 
 export interface Plan {
@@ -46,6 +47,7 @@ export interface Plan {
   /** Null: no backend but the ledger. */
   tracker: Laws['tracker'] | null
   faults: Fault[]
+  workload: Workload
 }
 
 /** Faults come within this time (ms); then there is quiet. */
@@ -61,8 +63,10 @@ export const QUIET_AFTER_POWER_MS = 150_000
 /** … `sync` has as long again; a user runs it so long after nobody of ours was left on a node. */
 const SYNC_AFTER_MS = 20_000
 
-export function planOf(seed: number, knobs: readonly Knob[]): Plan {
+export function planOf(seed: number, allowed: readonly Knob[]): Plan {
   const random = new Random(seed, 2)
+  const shapes = WORKLOAD_KNOBS.filter((knob) => allowed.includes(knob))
+  const knobs = allowed.filter((knob) => !shapes.some((shape) => shape === knob))
   // A scenario with every trouble at once finds less than one with a few; and most mistakes show in small
   // runs, of which many more can be walked.
   const wide = knobs.length > 8
@@ -97,7 +101,7 @@ export function planOf(seed: number, knobs: readonly Knob[]): Plan {
       busy: has('backend-busy') ? 0.4 : 0, fails: has('backend-fails') ? 0.3 : 0,
       hangs: has('backend-hangs') ? 0.1 : 0, stores: has('backend-stores') ? 0.3 : 0,
     } : null,
-    faults: [],
+    faults: [], workload: PLAIN,
   }
   const trouble = Math.min(TROUBLE_MS, 2 * plan.steps * plan.pace + 3000)
   for (const knob of active) {
@@ -113,6 +117,7 @@ export function planOf(seed: number, knobs: readonly Knob[]): Plan {
   plan.sealAfterMs = random.pick([SEAL_AFTER_MS, SEAL_AFTER_MS, 60_000])
   plan.ownLocks = random.chance(0.5)
   plan.joinTimeoutMs = random.pick([JOIN_TIMEOUT_MS, JOIN_TIMEOUT_MS, 60_000])
+  plan.workload = planWorkload(seed, shapes.filter(() => random.chance(wide ? 0.15 : 0.8)), plan)
   return plan
 }
 
@@ -145,6 +150,7 @@ export interface Outcome {
   events: number
   simulated: number
   synced: boolean
+  features: Feature[]
 }
 
 export class Scenario {
@@ -155,6 +161,7 @@ export class Scenario {
   readonly jobs: Job[] = []
   readonly random: Random
   private struck = 0
+  private features: Feature[] = []
 
   constructor(plan: Plan, keepTranscript = false) {
     this.plan = plan
@@ -186,12 +193,14 @@ export class Scenario {
       worldSize: plan.ranks, steps: plan.steps, pace: plan.pace, startAt: 0, nodes: world.nodes, dir, lockDir,
       journalBytes: plan.journalBytes, spoolBytes: plan.spoolBytes, exitTimeoutMs: 10_000,
       backend: plan.tracker !== null, sealAfterMs: plan.sealAfterMs, joinTimeoutMs: plan.joinTimeoutMs,
+      logsEpochs: plan.workload.relaunches.length === 0,
     }
     const add = (more: Partial<JobPlan>, n: number): void => {
       const job: JobPlan = { ...base, meeting: world.random.hex(16), ...more }
       this.jobs.push(new Job(job, world, laws, new Random(plan.seed, 10 + n)))
     }
     add({}, 0)
+    runWorkload(plan.workload, this.jobs[0]!, world)
     if (!plan.secondRun) return
     const onCollision = this.random.chance(0.5) ? 'wait' as const : 'rename' as const
     add({
@@ -228,7 +237,7 @@ export class Scenario {
     enter(null)
     return {
       violation: world.violation, hash: world.hash, transcript: world.transcript, events: world.events,
-      simulated: world.now, synced,
+      simulated: world.now, synced, features: this.features,
     }
   }
 
@@ -350,7 +359,7 @@ export class Scenario {
     try {
       const why = `${this.who()}; no END of ${this.laws.unended().join(' ')}`
       if (!this.atRest) throw new Violation('liveness', `still at work after the quiet: ${why}`)
-      judge(this)
+      this.features = judge(this)
     } catch (error) {
       world.caught(null, error)
     }

@@ -7,8 +7,11 @@ import { Kind, type Origin } from '../../lib/record/index.ts'
 import type { SealBody } from '../../lib/state/types.ts'
 import type { Laws } from './laws.ts'
 import type { LedgerFile } from './seams/ledger.ts'
+import type { Process } from './world.ts'
 
 interface Life {
+  owner: Process | undefined
+  role: string
   rank: number
   /** `lost`: taken for ended, as nobody spoke for it; it may come back. */
   state: 'live' | 'ended' | 'out' | 'lost'
@@ -18,7 +21,7 @@ interface Life {
 
 interface Told {
   lives: Map<string, Life>
-  /** In order of first appearance, as seal notes count them. */
+  /** `<role> <metric>`, in order of first appearance, as seal notes count them. */
   names: string[]
   sealed: Set<string>
 }
@@ -43,9 +46,11 @@ export class SealLaw {
     const { lives } = this.of(file)
     const life = lives.get(body['instance'] as string)
     if (kind === 'joined') {
-      const { origin } = body as unknown as { origin: Origin }
+      const { origin, rank = origin.rank } = body as unknown as { origin: Origin; rank?: number }
       if (origin.role !== 'worker' || lives.has(origin.instance)) return
-      lives.set(origin.instance, { rank: origin.rank, state: 'live', reached: new Map() })
+      const owner = this.laws.journals.get(origin.instance)?.owner
+      const role = origin.jobRole ?? 'default'
+      lives.set(origin.instance, { owner, role, rank, state: 'live', reached: new Map() })
     } else if (life !== undefined && kind === 'conflict') {
       life.state = 'out'
     } else if (life !== undefined && kind === 'ended' && life.state !== 'out') {
@@ -59,15 +64,16 @@ export class SealLaw {
     const life = lives.get(instance)
     if (sender === undefined || life === undefined) return
     if (life.state === 'lost') life.state = 'live'
+    const ofRole = (metrics: string[]): string[] => metrics.map((name) => `${life.role} ${name}`)
     for (const record of sender.records.slice(first - 1, last)) {
       if (record.kind === Kind.layout) {
         const layout = record.body as { names: string[] }
-        for (const name of layout.names) if (!names.includes(name)) names.push(name)
+        for (const name of ofRole(layout.names)) if (!names.includes(name)) names.push(name)
       } else if (record.kind === Kind.resume) {
         const { step } = record.body as { step: number }
         for (const [name, reached] of life.reached) life.reached.set(name, Math.min(reached, step - 1))
       } else if (record.kind === Kind.values) {
-        for (const name of sender.layouts[record.layout]!) {
+        for (const name of ofRole(sender.layouts[record.layout]!)) {
           life.reached.set(name, Math.max(life.reached.get(name) ?? -1, record.step))
         }
       }
@@ -97,12 +103,16 @@ export class SealLaw {
   }
 
   private row(file: LedgerFile, metric: string, step: number): void {
-    const lives = [...this.of(file).lives.values()].filter(({ state }) => state !== 'out')
+    const lives = [...this.of(file).lives.values()].filter(({ role, state }) =>
+      state !== 'out' && metric.startsWith(`${role} `))
     const ranks = new Set(lives.filter(({ reached }) => reached.has(metric)).map(({ rank }) => rank))
     for (const rank of ranks) {
       const [life, ...more] = lives.filter((one) => one.rank === rank)
       // Of several lives, who is waited for depends on verdicts that no note tells before they are due.
       if (life === undefined || more.length > 0 || life.state !== 'live') continue
+      // A row of a later launch does not wait for a dead rank of an earlier one.
+      const diedAt = life.owner?.diedAt ?? Infinity
+      if (lives.some(({ owner }) => owner !== undefined && owner.bornAt >= diedAt)) continue
       const at = life.reached.get(metric) ?? -1
       if (at >= step) continue
       this.laws.broken('sealed when all are past',

@@ -34,6 +34,11 @@ export async function shrink(plan: Plan, law: string): Promise<Plan> {
 const SIMPLER: ((plan: Plan) => Plan | null)[] = [
   (plan) => ({ ...plan, net: forgetful() }),
   (plan) => plan.tracker === null ? null : { ...plan, tracker: null },
+  (plan) => plan.workload.pool.length === 0 ? null : { ...plan, workload: { ...plan.workload, pool: [] } },
+  (plan) => plan.workload.rollout === null ? null
+    : { ...plan, workload: { ...plan.workload, rollout: null } },
+  (plan) => plan.workload.relaunches.length === 0 ? null
+    : { ...plan, workload: { ...plan.workload, relaunches: plan.workload.relaunches.slice(1) } },
   (plan) => plan.secondRun ? { ...plan, secondRun: false } : null,
   (plan) => plan.key === null || plan.secondRun ? null : { ...plan, key: null },
   (plan) => plan.ranks > plan.nodes ? { ...plan, ranks: plan.ranks - 1 } : null,

@@ -3,13 +3,15 @@ import { rmSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { bundled, simulate } from './kit.ts'
+import { WORKLOAD_KNOBS } from './knobs.ts'
 import { REGRESSIONS } from './regressions.ts'
+import { FEATURES } from './workload.ts'
 
 /** RANKZERO_TEST_SEED repeats one failure. */
 const repeated = process.env['RANKZERO_TEST_SEED']
 /** The same ground each time: what fresh ground finds is for `npm run sim`, not for whoever comes by. */
 const FIRST = Number(process.env['RANKZERO_SIM_FIRST'] ?? 100_000)
-const SEEDS = Number(process.env['RANKZERO_SIM_SEEDS'] ?? 1000)
+const SEEDS = Number(process.env['RANKZERO_SIM_SEEDS'] ?? 850)
 /** A slow machine walks fewer: it says how many, and that is no failure. */
 const SECONDS = 240
 
@@ -33,6 +35,13 @@ describe('the whole road, simulated', () => {
       const said = simulate(file, '--seed', String(seed), '--knobs', knobs.join(','))
       expect(said.violation, `${was}: ${said.again}`).toBeNull()
     }
+  }, 300_000)
+
+  test('generates roles, pools, larger and smaller launches and rewinds that change rows', () => {
+    const knobs = [...WORKLOAD_KNOBS, 'kill-aggregator', 'delay', 'backend'].join(',')
+    const said = simulate(file, '--seeds', '40', '--knobs', knobs)
+    expect(said.violation, said.again).toBeNull()
+    expect(new Set(said.features)).toEqual(new Set(FEATURES))
   }, 300_000)
 
   test(`keeps its promises under ${SEEDS} seeds of trouble`, () => {

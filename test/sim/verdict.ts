@@ -7,14 +7,17 @@ import { audit, points, rows } from '../../lib/query/export-rows.ts'
 import { Kind, type Departure, type Origin } from '../../lib/record/index.ts'
 import type { RunStatus } from '../../lib/record/run-status.ts'
 import type { Audit, JoinedBody } from '../../lib/state/types.ts'
-import { difference, expectedPoints, expectedRows } from '../state/oracle.ts'
+import { difference } from '../state/oracle.ts'
 import { Sender } from '../state/sender.ts'
-import { figuresOf } from './delivery-law.ts'
+import { figuresOf, keyOf } from './delivery-law.ts'
 import type { Job } from './job.ts'
+import { isEvident, launchesOf } from './launch-law.ts'
 import type { Laws } from './laws.ts'
+import { expectedOf, type Expected, type Writer } from './oracle.ts'
 import { losesPower, type Scenario } from './scenario.ts'
 import type { Journal } from './seams/journal.ts'
 import { readLedger, type LedgerFile } from './seams/ledger.ts'
+import type { Feature } from './workload.ts'
 import { Violation } from './world.ts'
 
 /** A range of records as a ledger has it. */
@@ -33,8 +36,10 @@ interface Contents {
 
 const broken = (law: string, message: string): never => { throw new Violation(law, message) }
 
-export function judge(scenario: Scenario): void {
+/** Returns the features whose rows it has checked. */
+export function judge(scenario: Scenario): Feature[] {
   const { laws, jobs } = scenario
+  const features: Feature[] = []
   const contents = new Map(laws.ledgers.map((file) => [file, contentsOf(file)]))
   for (const journal of laws.journals.values()) {
     everyRecordOnce(journal, contents, laws.gone.get(journal) ?? Infinity)
@@ -43,11 +48,25 @@ export function judge(scenario: Scenario): void {
     if (file.entries.length === 0) continue
     const books = booksOf(file)
     everyLossIsBooked(books, content, laws)
-    rowsFollow(file, content, laws.journals)
-    trackerAgrees(scenario, file)
+    const writers = writersOf(content, laws.journals, launchesOf(readLedger(file), scenario))
+    const expected = expectedOf(writers)
+    rowsFollow(file, expected)
+    trackerAgrees(scenario, file, expected)
+    features.push(...featuresOf(expected, isEvident(scenario)))
     pictureAgrees(scenario, file, books)
   }
   for (const job of jobs) truthful(job, scenario, contents)
+  return [...new Set(features)]
+}
+
+/** A feature counts only if it made a difference to a row. `isKnown`: the launches were checked, too. */
+function featuresOf({ rows: all, rewound, grown, shrunk }: Expected, isKnown: boolean): Feature[] {
+  const found: Record<Feature, boolean> = {
+    roles: all.some(({ role }) => role === 'rollout') && all.some(({ role }) => role === 'default'),
+    pool: all.some(({ role, count }) => role === 'actor' && count > 1),
+    grown: isKnown && grown > 0, shrunk: isKnown && shrunk > 0, rewind: isKnown && rewound > 0,
+  }
+  return (Object.keys(found) as Feature[]).filter((feature) => found[feature])
 }
 
 function contentsOf(file: LedgerFile): Contents {
@@ -76,8 +95,12 @@ function contentsOf(file: LedgerFile): Contents {
     } else if (entry.kind === 'conflict') {
       content.rejected.add(body.instance)
     } else if (entry.kind === 'joined') {
-      const { origin, first, offset, blur = 0 } = entry.body as JoinedBody
+      const { origin: told, rank = told.rank, first, offset, blur = 0 } = entry.body as JoinedBody
+      const origin = { ...told, rank }
       if (content.joined.has(origin.instance)) continue
+      const isTaken = origin.pool === true && [...content.joined.values()].some(({ origin: other }) =>
+        other.jobRole === origin.jobRole && other.rank === rank)
+      if (isTaken) broken('a pool process has its own rank', `${origin.instance} gets rank ${rank} again`)
       const clock = clocks.get(origin.bootId) ?? { offset, blur, host }
       clocks.set(origin.bootId, clock)
       if (clock.host === host && blur < clock.blur) nearer(clock, { offset, blur, host }, content)
@@ -92,7 +115,8 @@ function nearer(clock: Clock, better: Clock, { joined }: Contents): void {
   const before = { ...clock }
   const order = (): string => [...joined.values()]
     .map(({ origin, clock }) => ({ ...origin, at: origin.startedAt + clock.offset }))
-    .sort((a, b) => a.rank - b.rank || a.at - b.at || (a.instance < b.instance ? -1 : 1))
+    .sort((a, b) => (a.jobRole ?? '').localeCompare(b.jobRole ?? '')
+      || a.rank - b.rank || a.at - b.at || (a.instance < b.instance ? -1 : 1))
     .map(({ instance }) => instance).join(' ')
   const was = order()
   Object.assign(clock, better)
@@ -154,8 +178,10 @@ function everyLossIsBooked(
 }
 
 /** The senders as this ledger knows them: without what was skipped. */
-function sendersOf(content: Contents, journals: ReadonlyMap<string, Journal>): Sender[] {
-  const senders: Sender[] = []
+function writersOf(
+  content: Contents, journals: ReadonlyMap<string, Journal>, launches: ReadonlyMap<string, number>,
+): Writer[] {
+  const writers: Writer[] = []
   for (const [instance, { origin, clock }] of content.joined) {
     const journal = journals.get(instance)
     if (journal === undefined || origin.role !== 'worker') continue
@@ -172,24 +198,31 @@ function sendersOf(content: Contents, journals: ReadonlyMap<string, Journal>): S
         if (record.kind === Kind.values) here.logged += record.values.length
       }
     }
-    senders.push(here)
+    writers.push({
+      sender: here, role: origin.jobRole ?? 'default', launch: launches.get(instance) ?? null,
+      isRejected: content.rejected.has(instance),
+    })
   }
-  return senders
+  return writers
 }
 
-function trackerAgrees({ laws, plan }: Scenario, file: LedgerFile): void {
+function trackerAgrees({ laws, plan }: Scenario, file: LedgerFile, expected: Expected): void {
   if (plan.tracker === null) return
   const wanted = new Map([...rows(readLedger(file))]
-    .map((row) => [`${row.metric} ${row.step}`, figuresOf(row)]))
-  const text = laws.delivery.compare(file.path.slice(0, file.path.lastIndexOf('/')), wanted)
+    .map((row) => [keyOf(row), figuresOf(row)]))
+  const logged = new Set(expected.points.filter(({ superseded }) => superseded === true).map(keyOf))
+  const text = laws.delivery.compare(file.path.slice(0, file.path.lastIndexOf('/')), wanted, logged)
   if (text !== '') broken('the tracker has the rows', text)
 }
 
-function rowsFollow(file: LedgerFile, content: Contents, journals: ReadonlyMap<string, Journal>): void {
-  const senders = sendersOf(content, journals)
+/** Keeps the order within each role. */
+const byRole = <One extends { role: string }>(list: Iterable<One>): One[] =>
+  [...list].sort((a, b) => a.role.localeCompare(b.role))
+
+function rowsFollow(file: LedgerFile, oracle: Expected): void {
   const ledger = readLedger(file)
-  const got = [...points(ledger)]
-  const want = expectedPoints(senders, content.rejected)
+  const got = byRole(points(ledger))
+  const want = byRole(oracle.points)
   if (got.length !== want.length) {
     broken('points as logged', `${file.path}: ${got.length} points, not ${want.length}`)
   }
@@ -197,8 +230,8 @@ function rowsFollow(file: LedgerFile, content: Contents, journals: ReadonlyMap<s
     if (isDeepStrictEqual(point, want[i])) continue
     broken('points as logged', `${JSON.stringify(point)} should be ${JSON.stringify(want[i])}`)
   }
-  const gotRows = [...rows(ledger)]
-  const wantRows = expectedRows(senders, content.rejected)
+  const gotRows = byRole(rows(ledger))
+  const wantRows = byRole(oracle.rows)
   if (gotRows.length !== wantRows.length) {
     broken('rows follow from points', `${file.path}: ${gotRows.length} rows, not ${wantRows.length}`)
   }
@@ -285,7 +318,8 @@ function isMisordered({ lives }: Job, { joined }: Contents, { world, plan }: Sce
   // Rates of clocks are far apart here, and no round trip tells them.
   const drift = 2 * (Math.max(...plan.rates) - Math.min(...plan.rates)) * world.now
   return told.some(({ life, clock, at }, i) => told.slice(0, i).some((before) => {
-    if (before.life.rank !== life.rank || before.at < at) return false
+    const isSameRank = before.life.part.role === life.part.role && before.life.rank === life.rank
+    if (!isSameRank || life.part.pool === true || before.at < at) return false
     // No head has compared its clock with that of one on another host.
     if (before.clock.host !== clock.host) return true
     const blur = before.clock === clock ? 0 : before.clock.blur + clock.blur

@@ -1,0 +1,44 @@
+/**
+ * rankzero recognizes launches by world size and time; the simulator knows them. Where the evidence is whole
+ * the two must agree. Elsewhere the oracle takes rankzero's launches, and still checks every row by them.
+ */
+import type { Ledger } from '../../lib/ledger/index.ts'
+import { newState } from '../../lib/query/reading.ts'
+import type { Life } from './job.ts'
+import type { Scenario } from './scenario.ts'
+import { Violation } from './world.ts'
+
+const LAW = 'launches are recognized'
+
+/** The launch of each fixed-rank process whose points count, by instance. */
+export function launchesOf(ledger: Ledger, scenario: Scenario): Map<string, number> {
+  const state = newState()
+  for (const entry of ledger.entries()) state.apply(entry)
+  const found = new Map(
+    state.roster.list.flatMap(({ instance, launch, origin }) =>
+      launch === null || origin.pool === true ? [] : [[instance, launch.order] as const],
+    ),
+  )
+  if (!isEvident(scenario)) return found
+  const lives = scenario.jobs[0]!.lives.filter(({ journal }) => found.has(journal.sender.instance))
+  const told = ({ journal }: Life): number => found.get(journal.sender.instance)!
+  for (const a of lives) {
+    for (const b of lives) {
+      if (a.part.role !== b.part.role) continue
+      if (Math.sign(a.part.launch - b.part.launch) === Math.sign(told(a) - told(b))) continue
+      throw new Violation(
+        LAW,
+        `${a.process.name} and ${b.process.name} are of launches ${a.part.launch} and ` +
+          `${b.part.launch}, but are placed in ${told(a)} and ${told(b)}`,
+      )
+    }
+  }
+  return found
+}
+
+/** These hide when a process ran, or start one that belongs to no launch in particular. */
+const OBSCURING = ['clock-jump', 'power', 'lost-node', 'damage', 'disk-full', 'rival', 'replay']
+
+export function isEvident({ plan }: Scenario): boolean {
+  return !plan.faults.some(({ knob }) => OBSCURING.includes(knob))
+}

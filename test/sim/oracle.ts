@@ -1,0 +1,124 @@
+/**
+ * The points and rows that docs/reference/rows.md prescribes for a job with roles, launches and rewinds.
+ *
+ * It compares every point with every other and shares no code with lib/.
+ */
+import { Kind } from '../../lib/record/index.ts'
+import type { Point } from '../../lib/state/types.ts'
+import { statistics, toldBy, type EventLog, type NaiveRow } from '../state/oracle.ts'
+import type { Sender } from '../state/sender.ts'
+
+/** A process, with the records that one ledger has of it. Its `startedAt` is by the aggregator's clock. */
+export interface Writer {
+  sender: Sender
+  role: string
+  /** Higher for a later launch of the role. Null in a pool. */
+  launch: number | null
+  isRejected: boolean
+}
+
+interface Logged extends EventLog {
+  writer: Writer
+}
+
+export interface Expected {
+  points: Point[]
+  rows: NaiveRow[]
+  /** How many points were superseded by a rewind, and how many others by a larger or smaller launch. */
+  rewound: number
+  grown: number
+  shrunk: number
+}
+
+const rankOf = ({ sender }: Writer): number => sender.origin.rank
+const shown = (x: number): number | string => (Number.isFinite(x) ? x : String(x))
+
+function startedBefore({ sender: a }: Writer, { sender: b }: Writer): boolean {
+  const gap = b.origin.startedAt - a.origin.startedAt
+  return gap > 0 || (gap === 0 && a.instance < b.instance)
+}
+
+/** A rewind reaches all ranks of earlier launches, and the earlier attempts of the caller's own rank. */
+function isRewound({ writer, metric, step }: Logged, writers: readonly Writer[]): boolean {
+  return writers.some((caller) => {
+    if (caller.isRejected || caller.role !== writer.role) return false
+    if (caller.launch === null || writer.launch === null || caller.launch < writer.launch) return false
+    const isOwnAttempt = rankOf(caller) === rankOf(writer) && startedBefore(writer, caller)
+    if (caller.launch === writer.launch && !isOwnAttempt) return false
+    return caller.sender.records.some((record) => {
+      if (record.kind !== Kind.resume) return false
+      const call = record.body as { step: number; metrics?: string[] }
+      return step > call.step && (call.metrics?.includes(metric) ?? true)
+    })
+  })
+}
+
+export function expectedOf(writers: readonly Writer[]): Expected {
+  const bySender = new Map(writers.map((writer) => [writer.sender, writer]))
+  // Sorted by metric, step, rank, attempt and sequence number.
+  const all = toldBy([...bySender.keys()]).map((one): Logged => ({
+    ...one,
+    writer: bySender.get(one.sender)!,
+  }))
+  const byRow = new Map<string, Logged[]>()
+  for (const one of all) {
+    const key = `${one.writer.role} ${one.metric} ${one.step}`
+    byRow.set(key, [...(byRow.get(key) ?? []), one])
+  }
+  const expected: Expected = { points: [], rows: [], rewound: 0, grown: 0, shrunk: 0 }
+  for (const logged of byRow.values()) {
+    const accepted = logged.filter(({ writer }) => !writer.isRejected)
+    const left = accepted.filter((one) => !isRewound(one, writers))
+    const latest = Math.max(...left.map(({ writer }) => writer.launch ?? 0))
+    const ofLatest = left.filter(({ writer }) => (writer.launch ?? 0) === latest)
+    const kept = [...new Map(ofLatest.map((one) => [rankOf(one.writer), one])).values()]
+    expected.points.push(...logged.map((one) => pointOf(one, kept.includes(one), writers)))
+    expected.rewound += accepted.length - left.length
+    if (kept.length === 0) continue
+    expected.rows.push(rowOf(kept, all))
+    const { worldSize } = kept[0]!.sender.origin
+    expected.grown += left.filter(({ sender }) => sender.origin.worldSize < worldSize).length
+    expected.shrunk += left.filter(({ sender }) => sender.origin.worldSize > worldSize).length
+  }
+  return expected
+}
+
+function rowOf(kept: readonly Logged[], all: readonly Logged[]): NaiveRow {
+  const {
+    metric,
+    step,
+    writer: { role, launch },
+  } = kept[0]!
+  const awaited =
+    launch === null
+      ? kept
+      : all.filter(
+          ({ metric: name, writer }) =>
+            name === metric && writer.role === role && writer.launch === launch && !writer.isRejected,
+        )
+  const expected = new Set(awaited.map(({ writer }) => rankOf(writer))).size
+  return { ...statistics(kept, 'mean'), metric, step, role, expected }
+}
+
+function pointOf(point: Logged, counts: boolean, writers: readonly Writer[]): Point {
+  const { metric, step, value, weight, time, writer } = point
+  const earlier = writers.filter(
+    (other) => other.role === writer.role && rankOf(other) === rankOf(writer) && startedBefore(other, writer),
+  )
+  return {
+    metric,
+    step,
+    role: writer.role,
+    rank: rankOf(writer),
+    value: shown(value),
+    time,
+    weight: Number.isNaN(weight) ? null : shown(weight),
+    instance: writer.sender.instance,
+    attempt: earlier.length + 1,
+    ...(writer.isRejected
+      ? { rejected: 'rank-conflict' as const }
+      : counts
+        ? {}
+        : { superseded: true as const }),
+  }
+}

@@ -1,0 +1,121 @@
+/**
+ * What a job does besides training one group of ranks: other roles, a pool, relaunches and rewinds.
+ *
+ * Planned from a random stream of its own, so a seed means the same cluster and faults with or without it.
+ */
+import type { Job, Life } from './job.ts'
+import type { Knob } from './knobs.ts'
+import { Random } from './random.ts'
+import type { World } from './world.ts'
+
+export interface Workload {
+  /** A second role that logs the same metric names, with its own ranks and steps. */
+  rollout: { at: number; ranks: number; steps: number } | null
+  /** Processes with `rank="auto"`. All of them log from step 0. */
+  pool: { at: number; steps: number; killedAfter: number | null }[]
+  /** A role's ranks are killed and start again, `back` steps earlier. */
+  relaunches: Relaunch[]
+}
+
+interface Relaunch {
+  at: number
+  role: 'default' | 'rollout'
+  /** Null keeps the world size. */
+  worldSize: number | null
+  back: number
+  /** Whether the new ranks call `resume(step)`. If they do, they stop before the abandoned steps end. */
+  rewinds: boolean
+}
+
+/** What a workload can bring about in the rows. The tests require that each occurs. */
+export const FEATURES = ['roles', 'pool', 'grown', 'shrunk', 'rewind'] as const
+export type Feature = (typeof FEATURES)[number]
+
+export const PLAIN: Workload = { rollout: null, pool: [], relaunches: [] }
+
+export function planWorkload(
+  seed: number,
+  knobs: readonly Knob[],
+  { ranks, steps, pace }: { ranks: number; steps: number; pace: number },
+): Workload {
+  const random = new Random(seed, 5)
+  const has = (knob: Knob): boolean => knobs.includes(knob)
+  const during = (from: number): number => Math.round((from + (0.9 - from) * random.next()) * steps * pace)
+  const rollout = has('roles')
+    ? { at: during(0), ranks: random.between(1, 2), steps: random.between(2, 6) }
+    : null
+  const pool = Array.from({ length: has('pool') ? random.between(2, 3) : 0 }, () => ({
+    at: during(0),
+    steps: random.between(1, 4),
+    killedAfter: random.chance(0.3) ? 2 * pace : null,
+  }))
+  const relaunches: Relaunch[] = []
+  if (has('resize')) {
+    const worldSize = random.pick([1, 2, 3, 4].filter((size) => size !== ranks))
+    const rewinds = has('rewind') && random.chance(0.5)
+    relaunches.push({ at: during(0.3), role: 'default', worldSize, back: random.between(0, 4), rewinds })
+  }
+  if (has('rewind') && !relaunches.some(({ rewinds }) => rewinds)) {
+    const back = random.between(2, 6)
+    relaunches.push(
+      rollout !== null && random.chance(0.5)
+        ? {
+            at: rollout.at + (rollout.steps - 1) * pace,
+            role: 'rollout',
+            worldSize: null,
+            back,
+            rewinds: true,
+          }
+        : { at: during(0.5), role: 'default', worldSize: null, back, rewinds: true },
+    )
+  }
+  return { rollout, pool, relaunches }
+}
+
+/** Schedules `workload` in `job`. Whatever is due after the job has ended does not happen. */
+export function runWorkload({ rollout, pool, relaunches }: Workload, job: Job, world: World): void {
+  const { nodes } = job.plan
+  const whileTraining = (at: number, act: () => void): void => {
+    world.at(at, null, () => {
+      if (job.isTraining) act()
+    })
+  }
+  const startRollout = (from: number, until: number, rewinds: boolean): void => {
+    const launch = job.nextLaunch()
+    for (let rank = 0; rank < rollout!.ranks; rank++) {
+      job.start(rank, from, nodes[rank % nodes.length], {
+        role: 'rollout',
+        worldSize: rollout!.ranks,
+        launch,
+        until,
+        rewinds,
+      })
+    }
+  }
+  if (rollout !== null) whileTraining(rollout.at, () => startRollout(0, rollout.steps, false))
+  for (const [i, { at, steps, killedAfter }] of pool.entries()) {
+    whileTraining(at, () => {
+      const part = { role: 'actor', worldSize: 1, launch: -1, until: steps, rewinds: false, pool: true }
+      const process = job.start(0, 0, nodes[i % nodes.length], part)
+      if (process === null || killedAfter === null) return
+      world.after(killedAfter, null, () => world.kill(process, 'SIGKILL'))
+    })
+  }
+  for (const { at, role, worldSize, back, rewinds } of relaunches) {
+    whileTraining(at, () => {
+      const old = job.lives.filter(({ part }) => part.role === role)
+      if (old.length === 0 || job.restarts > 0) return
+      const from = Math.max(0, lowestStep(old) - back)
+      job.relaunch(role, () => {
+        if (role === 'rollout') return startRollout(from, from + 2, rewinds)
+        job.launch(worldSize ?? job.worldSize, from, rewinds, rewinds ? from + 2 : job.plan.steps)
+      })
+    })
+  }
+}
+
+/** The step that every rank of the latest launch among `lives` has reached. */
+function lowestStep(lives: readonly Life[]): number {
+  const { launch } = lives.at(-1)!.part
+  return Math.min(...lives.filter(({ part }) => part.launch === launch).map(({ step }) => step))
+}
