@@ -24,6 +24,7 @@ import { countedIn, orderOf, sourcesAt, winnersOf, type Order } from './core-ord
 import { Collector } from './core-records.ts'
 import { Replacements } from './core-replacements.ts'
 import { seriesOf } from './core-series-names.ts'
+import { withMerged } from './core-repeats.ts'
 import { columnsOf, ranksOf, sampleOf } from './core-rows.ts'
 import { collect, newState } from './reading.ts'
 
@@ -177,6 +178,7 @@ function* readAmended(
 function finder(collector: Collector, state: State): (metric: Metric, step: number) => [Row, Sample] {
   const { metrics, timeline } = state.inside()
   const known = new Map<Family, Indexed[]>()
+  const merged = new Map<Metric, Order>()
   let sample = newSample(64)
   return (metric, step) => {
     const { family } = metric
@@ -189,7 +191,9 @@ function finder(collector: Collector, state: State): (metric: Metric, step: numb
     let expected = 0
     if (found === undefined) sample.n = 0
     else {
-      const { order, places, ranks } = found
+      const { places, ranks } = found
+      if (!merged.has(metric)) merged.set(metric, withMerged(found.order, metric, { metrics, timeline }))
+      const order = { ...found.order, records: merged.get(metric)!.records }
       const row = places.get(step)!
       sample = sampleOf(sample, order, columnsOf(order.records, metric), ranks, row)
       expected = expectedOf(family, sourcesAt(order, row).map(({ member }) => member))

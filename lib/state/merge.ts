@@ -50,6 +50,8 @@ export class Merge {
   private readonly winners: Member[] = []
   private readonly where: Block[] = []
   private readonly places: number[] = []
+  /** The last late record of the current batch, by family and step. */
+  private readonly lateSeqs = new Map<Family, Map<number, number>>()
 
   /** `values`: false where only members and closed rows are asked for. */
   constructor(members: Members, timeline: Timeline, summaries: Summaries, repeats: Repeats, values = true) {
@@ -68,6 +70,7 @@ export class Merge {
     }
     if (this.values) this.repeats.take(member, groups, from, at)
     for (const [shape, group] of groups) this.takeGroup(member, shape, group, from, at, rewinds)
+    if (this.lateSeqs.size > 0) this.lateSeqs.clear()
   }
 
   private takeGroup(
@@ -130,7 +133,8 @@ export class Merge {
       } else {
         member.delivered += count
         family.amended.add(step)
-        for (const metric of this.values ? family.metrics : []) {
+        const isShown = this.values && this.isLatest(family, step, group.seqs[i]!)
+        for (const metric of isShown ? family.metrics : []) {
           const value = group.values[i + group.count * shape.column.get(metric)!]!
           const merged = this.repeats.of(metric, step, member)
           this.summaries.amended(metric, step, member, merged?.value ?? value, merged?.weight ?? weight)
@@ -141,6 +145,14 @@ export class Merge {
       }
     }
     return points
+  }
+
+  /** A batch is grouped by layout, so a late record may come after a newer one of the same row. */
+  private isLatest(family: Family, step: number, seq: number): boolean {
+    const seqs = this.lateSeqs.get(family) ?? new Map<number, number>()
+    if (seq < (seqs.get(step) ?? 0)) return false
+    this.lateSeqs.set(family, seqs.set(step, seq))
+    return true
   }
 
   private block(shape: Shape, step: number, slot: number, at: number): Block {

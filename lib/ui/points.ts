@@ -100,7 +100,7 @@ async function read(
   const ledger = openToRead(dir)
   try {
     const joins = new Joins().read(ledger)
-    for (const table of pointTables(ledger, { series: metrics, rank })) {
+    for (const table of pointTables(ledger, { series: metrics, rank, merged: true })) {
       takeAll(table, new Set(metrics), joins, take)
       // Other requests have their turn.
       await new Promise(setImmediate)
