@@ -9,7 +9,7 @@
  * Invariants: a placement is final, unless two launches prove to be one (`reunite`). What the ledger proves is placed as the ledger is applied; what needs
  * heartbeats or a timeout is placed by a `launch` note. Until then, the batches of the process are held.
  */
-import { LAUNCH_GAP_MS, RANK_OVERLAP_MS } from './limits.ts'
+import { HEIR_AFTER_MS, LAUNCH_GAP_MS, RANK_OVERLAP_MS } from './limits.ts'
 import { areKin, blurOf, hasLeft, isAccepted, isChild, isInherited, lastBeat, lastSign } from './members.ts'
 import { isOlder, type Launch, type Member, type Role } from './model.ts'
 import type { NoteDraft } from './types.ts'
@@ -21,9 +21,13 @@ type Placement = Launch | 'new' | null
 interface Evidence {
   isGone: (earlier: Member, newcomer: Member) => boolean
   ranTogether: (newcomer: Member, peer: Member) => boolean
+  /** The parent of this child is not going to join any more. */
+  isOrphan: (child: Member) => boolean
 }
 
-const BY_LEDGER: Evidence = { isGone: ({ ended }) => ended !== null, ranTogether: loggedTogether }
+const BY_LEDGER: Evidence = {
+  isGone: ({ ended }) => ended !== null, ranTogether: loggedTogether, isOrphan: () => false,
+}
 
 export class Launches {
   /** By role, in order of start. A pool is not in this order. */
@@ -68,6 +72,7 @@ export class Launches {
     const evidence: Evidence = {
       isGone: (earlier, { joinedAt }) => final || hasLeft(earlier, Math.max(joinedAt, woke), now),
       ranTogether: (newcomer, peer) => loggedTogether(newcomer, peer) || outlived(newcomer, peer),
+      isOrphan: ({ joinedAt }) => final || now - Math.max(joinedAt, woke) >= HEIR_AFTER_MS,
     }
     for (const member of this.pendingInOrder()) {
       const placement = this.placementOf(member, evidence)
@@ -140,6 +145,9 @@ export class Launches {
   private placementOf(member: Member, evidence: Evidence): Placement {
     if (!isAccepted(member)) return null
     const parent = parentOf(member)
+    // A child can arrive before its parent, when its rank is still that of an earlier launch.
+    const isGuess = parent !== undefined && member.origin.parent !== undefined && !areKin(parent, member)
+    if (isGuess && !evidence.isOrphan(member)) return null
     if (parent !== undefined) return parent.launch
     const candidates = this.around(member)
     const vacant = candidates.filter((launch) => !launch.ranks.has(member.rank!) && isNear(launch, member))

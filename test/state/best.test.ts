@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { rows } from '../../lib/query/export-rows.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { Desk } from './desk.ts'
+import { recompute } from './resume-desk.ts'
 import { originOf, Sender } from './sender.ts'
 
 const sender = (rank: number, worldSize: number): Sender =>
@@ -41,7 +42,7 @@ describe('the best row of a metric', () => {
       }))
   })
 
-  test('is not told when a closed row has changed since', () => {
+  test('is recomputed when a closed row has changed', () => {
     const desk = new Desk()
     const one = sender(0, 1).say(Kind.define, { metric: 'acc', best: 'max' })
     for (let step = 0; step < 5; step++) one.log({ acc: step % 3 }, step)
@@ -49,6 +50,7 @@ describe('the best row of a metric', () => {
     expect(bestOf(desk)).toEqual({ acc: { step: 2, value: 2 } })
     desk.take(one.log({ acc: 0 }, 2))
     expect(bestOf(desk)).toEqual({ acc: undefined })
+    expect(bestOf(recompute(desk))).toEqual({ acc: { step: 1, value: 1 } })
   })
 
   test('begins anew when another measure holds from then on: that of a lower rank', () => {

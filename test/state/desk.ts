@@ -41,11 +41,16 @@ export const newState = (openRowsBytesMax = 2 ** 30, amends = false): State => n
   sealAfterMs: SEAL_AFTER, joinTimeoutMs: JOIN_TIMEOUT, openRowsBytesMax, decode: decodeBatch, amends,
 })
 
+const withoutLaunches = (draft: EntryDraft): EntryDraft => draft.type === 'note' && draft.kind === 'joined'
+  ? { ...draft, body: { ...draft.body as object, launches: undefined } } : draft
+
 /** An aggregator without sockets: append, then apply. `now` is the test's to move. */
 export class Desk {
   readonly ledger: MemoryLedger
   state: State
   now = 10_000
+  /** Writes `joined` notes as the versions did that knew no launches. */
+  isLegacy = false
   private readonly bytesMax: number
   private readonly amends: boolean
 
@@ -60,7 +65,7 @@ export class Desk {
 
   commit(drafts: readonly EntryDraft[]): void {
     const before = this.ledger.list.length
-    this.ledger.append(drafts)
+    this.ledger.append(this.isLegacy ? drafts.map(withoutLaunches) : drafts)
     for (const entry of this.ledger.entries(before + 1)) this.state.apply(entry)
   }
 

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { audit, points, rows } from '../../lib/query/export-rows.ts'
+import type { Row } from '../../lib/state/types.ts'
 import { newState } from './desk.ts'
 import { Driver, everySeed, type Knobs } from './driver.ts'
 import { Bookkeeper, difference, expectedPoints, expectedRows } from './oracle.ts'
@@ -15,6 +16,17 @@ function check(driver: Driver): void {
   expect(places(got)).toEqual(places(want))
   expect(got.map((row, i) => difference(row, want[i]!)).filter((text) => text !== '')).toEqual([])
   expect(got.every(({ sealed }) => sealed)).toBe(true)
+  // The bookkeeper does not know that a replacement's batches are held until its launch is known.
+  if (driver.knobs.legacy || driver.knobs.crash === 0) checkFates(driver, got)
+  const last = new Map(got.map((row) => [row.metric, row]))
+  const shown = new Map(desk.state.metrics(100).map((view) => [view.metric, view]))
+  expect(shown.size).toBe(last.size)
+  for (const [metric, view] of shown) expect(last.get(metric)).toMatchObject(view)
+  checkBooks(driver)
+  checkReplay(driver)
+}
+
+function checkFates({ desk, senders }: Driver, got: readonly Row[]): void {
   const naive = new Bookkeeper(desk.ledger.list, senders)
   expect(got.filter(({ amended }) => amended).map(({ metric, step }) => `${metric} ${step}`).sort())
     .toEqual([...naive.rows].filter(([, row]) => row.amended).map(([key]) => key).sort())
@@ -22,12 +34,6 @@ function check(driver: Driver): void {
     expect({ instance, ...fate }).toEqual({ instance, ...naive.fate.get(instance) })
     expect(pending).toBe(0)
   }
-  const last = new Map(got.map((row) => [row.metric, row]))
-  const shown = new Map(desk.state.metrics(100).map((view) => [view.metric, view]))
-  expect(shown.size).toBe(last.size)
-  for (const [metric, view] of shown) expect(last.get(metric)).toMatchObject(view)
-  checkBooks(driver)
-  checkReplay(driver)
 }
 
 function checkBooks({ desk, senders, keeper }: Driver): void {
@@ -67,7 +73,7 @@ const trouble: Record<string, Partial<Knobs>> = {
 describe('every point is in its row exactly once, and the books balance,', () => {
   for (const [when, knobs] of Object.entries(trouble)) {
     test(when, () => everySeed(20_261, (seed) => {
-      const driver = new Driver({ ...knobs, seed }).run()
+      const driver = new Driver({ ...knobs, seed, legacy: seed % 2 === 0 }).run()
       check(driver)
       // Who takes over from a dead life is no rival, however late the death was known.
       if (knobs.rival === undefined) expect([...driver.keeper.rejected]).toEqual([])

@@ -33,11 +33,13 @@ export interface Knobs {
   silence: number
   /** Memory for open rows, bytes. */
   bytesMax: number
+  /** As stored by a version without launches, in which resume() superseded nothing. Only then is it called. */
+  legacy: boolean
 }
 
 export const CALM: Knobs = {
   seed: 1, ranks: 4, ticks: 120, drop: 0, repeat: 0, delay: 0, restart: 0, crash: 0, rival: 0, silence: 0,
-  bytesMax: 2 ** 30,
+  bytesMax: 2 ** 30, legacy: false,
 }
 
 const TICK = 100
@@ -106,6 +108,7 @@ export class Driver {
   constructor(knobs: Partial<Knobs>, desk?: Desk) {
     this.knobs = { ...CALM, ...knobs }
     this.desk = desk ?? new Desk(undefined, this.knobs.bytesMax)
+    this.desk.isLegacy = this.knobs.legacy
     this.random = randomOf(this.knobs.seed)
     this.keeper = new LawKeeper()
     for (let rank = 0; rank < this.knobs.ranks; rank++) this.start(rank, 0, false)
@@ -150,7 +153,9 @@ export class Driver {
     const { rank } = sender.origin
     const time = this.desk.now
     const chance = this.random()
-    if (chance < 0.02) sender.say(Kind.resume, { step: life.step = Math.max(0, life.step - 5) }, time)
+    if (chance < 0.02 && this.knobs.legacy) {
+      sender.say(Kind.resume, { step: life.step = Math.max(0, life.step - 5) }, time)
+    }
     const acc = this.random() < 0.5 ? 1 : this.number()
     const values: Record<string, number> = { loss: this.number(), acc }
     if (rank === 0) values['lr'] = 0.1

@@ -38,6 +38,8 @@ function sendersOf(lives: readonly (readonly [number, readonly Call[]])[]): Send
 /** Delivers everything in an order and in batches that `choose` decides; who is replaced counts as silent. */
 function deliver(senders: readonly Sender[], choose: (n: number) => number): Desk {
   const desk = new Desk()
+  // These processes form no launches; resume.test.ts has the same law for those that do.
+  desk.isLegacy = true
   const left = [...senders]
   const order: Sender[] = []
   while (left.length > 0) order.push(...left.splice(choose(left.length), 1))

@@ -58,7 +58,7 @@ export function expectedPoints(senders: readonly Sender[], rejected: ReadonlySet
       if (!rejected.has(later.sender.instance)) superseded = true
     }
     return {
-      metric: told.metric, step: told.step, rank, value: shown(told.value),
+      metric: told.metric, role: 'default', step: told.step, rank, value: shown(told.value),
       weight: Number.isNaN(told.weight) ? null : shown(told.weight), time: told.time,
       instance: sender.instance,
       attempt: lives.filter((life) => life.origin.rank === rank).indexOf(sender) + 1,
@@ -81,7 +81,7 @@ export function expectedRows(
     const same = all.filter(({ metric }) => metric === first.metric)
     const ranks = new Set(same.map(({ sender }) => sender.origin.rank))
     out.push({
-      metric: first.metric, step: first.step, expected: ranks.size,
+      metric: first.metric, role: 'default', step: first.step, expected: ranks.size,
       ...statistics([...winners.values()], view(first.metric)),
     })
   }
@@ -90,7 +90,7 @@ export function expectedRows(
 
 export function statistics(
   row: readonly EventLog[], view: Reduce,
-): Omit<NaiveRow, 'metric' | 'step' | 'expected'> {
+): Omit<NaiveRow, 'metric' | 'role' | 'step' | 'expected'> {
   const good = row.filter(({ value }) => Number.isFinite(value))
   const values = good.map(({ value }) => value)
   const weights = good.map(({ weight }) => (weight > 0 && weight < Infinity ? weight : 1))

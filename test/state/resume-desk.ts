@@ -1,0 +1,86 @@
+import { expect } from 'vitest'
+import { audit } from '../../lib/query/audit.ts'
+import { rows } from '../../lib/query/export-rows.ts'
+import { readRows } from '../../lib/query/row-reader.ts'
+import { summarize } from '../../lib/query/summaries.ts'
+import { Kind, type Origin } from '../../lib/record/index.ts'
+import type { Row } from '../../lib/state/types.ts'
+import { Desk } from './desk.ts'
+import { originOf, Sender } from './sender.ts'
+
+let ids = 0
+
+/** A process with a clock: each record is 1 ms after the one before. */
+export class Trainer extends Sender {
+  time: number
+
+  constructor(rank: number, worldSize: number, startedAt: number, more: Partial<Origin> = {}) {
+    super(originOf((++ids).toString(16).padStart(32, '0'), rank, { worldSize, startedAt, ...more }))
+    this.time = startedAt
+  }
+
+  /** Logs at the steps `from` to `to`, inclusive. */
+  train(from: number, to: number, values: (step: number) => Record<string, number>): this {
+    for (let step = from; step <= to; step++) this.log(values(step), step, { time: ++this.time })
+    return this
+  }
+
+  resume(step: number, more: object = {}): this {
+    return this.say(Kind.resume, { step, ...more }, ++this.time)
+  }
+}
+
+export const launchOf = (size: number, startedAt: number): Trainer[] =>
+  Array.from({ length: size }, (_, rank) => new Trainer(rank, size, startedAt + rank))
+
+export const newDesk = (): Desk => new Desk(undefined, undefined, true)
+
+/** One launch, as a live aggregator sees it. */
+export function deliver(desk: Desk, launch: readonly Sender[]): Desk {
+  for (const one of launch) desk.join(one)
+  for (const one of launch) desk.take(one)
+  for (const one of launch) desk.end(one)
+  desk.decide()
+  return desk
+}
+
+/** What the aggregator's summarizer does. */
+export function recompute(desk: Desk): Desk {
+  const reading = summarize(desk.ledger, desk.state)
+  for (let next = reading.next(); ; next = reading.next()) {
+    if (next.done === true) return desk.note('summary', next.value)
+  }
+}
+
+export type Brief = [metric: string, step: number, value: Row['value'], count: number, expected: number]
+
+const brief = ({ metric, step, value, count, expected }: Row): Brief => [metric, step, value, count, expected]
+
+/** What a tracker has that follows amendments and rewinds. */
+function streamed(desk: Desk): Brief[] {
+  const kept = new Map<string, Row>()
+  const stream = readRows(desk.ledger, 1, false, () => false, ({ metric, step }) => {
+    for (const [key, row] of kept) if (row.metric === metric && row.step > step) kept.delete(key)
+  })
+  for (let { value } = stream.next(); value !== 'idle'; { value } = stream.next()) {
+    if (value !== 'busy') kept.set(`${value.row.metric} ${value.row.step}`, value.row)
+  }
+  return [...kept.values()].sort((a, b) => a.metric.localeCompare(b.metric) || a.step - b.step).map(brief)
+}
+
+/** Ends the run, checks that status, export, row stream and audit agree, and returns the rows. */
+export function finalRows(desk: Desk): Brief[] {
+  recompute(desk.drain())
+  const exported = [...rows(desk.ledger)]
+  // A row that has closed is not sent again only because one more rank begins to log its metric.
+  const sent = (all: readonly Brief[]): unknown => all.map((row) => row.slice(0, 4))
+  expect(sent(streamed(desk))).toEqual(sent(exported.map(brief)))
+  const last = new Map(exported.map((row) => [row.metric, row]))
+  const shown = desk.state.metrics(100)
+  expect(shown.map(({ metric }) => metric).sort()).toEqual([...last.keys()])
+  for (const { best: _, ...view } of shown) expect(last.get(view.metric)).toMatchObject(view)
+  expect(desk.restart().state.metrics(100)).toEqual(shown)
+  desk.ledger.facts['backends'] = JSON.stringify({ mlflow: {} })
+  expect(audit(desk.ledger)).toMatchObject({ problems: [], backends: [{ pending: 0 }, { name: 'mlflow' }] })
+  return exported.map(brief)
+}

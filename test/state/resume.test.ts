@@ -1,0 +1,181 @@
+import fc from 'fast-check'
+import { describe, expect, test } from 'vitest'
+import { histogramsOf } from '../../lib/query/counts.ts'
+import { points, rows } from '../../lib/query/export-rows.ts'
+import { histogramOf } from '../../lib/record/histogram.ts'
+import { Kind } from '../../lib/record/index.ts'
+import { largestWorldSize, launchViews } from '../../lib/state/launch-views.ts'
+import type { Desk } from './desk.ts'
+import { deliver, finalRows, launchOf, newDesk, recompute, Trainer, type Brief } from './resume-desk.ts'
+
+const loss = (value: number) => (): Record<string, number> => ({ loss: value })
+
+const span = (from: number, to: number, value: number, count: number, metric = 'loss'): Brief[] =>
+  Array.from({ length: to - from + 1 }, (_, i) => [metric, from + i, value, count, count])
+
+const bestOf = (desk: Desk): unknown => desk.state.metrics(1)[0]!.best
+
+describe('launches', () => {
+  test('a row has the values and the world size of the last launch that logged it', () => {
+    const desk = deliver(newDesk(), launchOf(4, 1000).map((one) => one.train(0, 7, loss(1))))
+    deliver(desk, launchOf(2, 2000).map((one) => one.train(4, 9, loss(2))))
+    expect(finalRows(desk)).toEqual([...span(0, 3, 1, 4), ...span(4, 9, 2, 2)])
+    expect([...points(desk.ledger)].filter(({ superseded }) => superseded)).toHaveLength(16)
+    expect(largestWorldSize(desk.state.roster, desk.state.timeline)).toBe(4)
+    expect(launchViews(desk.state.timeline).launches).toMatchObject([{ ranks: 4 }, { launch: 2, ranks: 2 }])
+  })
+
+  test('a ledger of an earlier version keeps replacing values by rank', () => {
+    const desk = newDesk()
+    desk.isLegacy = true
+    deliver(desk, launchOf(4, 1000).map((one) => one.train(0, 2, loss(1))))
+    deliver(desk, launchOf(2, 2000).map((one) => one.resume(1).train(1, 1, loss(2))))
+    expect(finalRows(desk)).toEqual([...span(0, 0, 1, 4), ...span(1, 1, 1.5, 4), ...span(2, 2, 1, 4)])
+    desk.isLegacy = false
+    deliver(desk, launchOf(2, 3000).map((one) => one.resume(1).train(1, 1, loss(3))))
+    expect(finalRows(desk)).toEqual([...span(0, 0, 1, 4), ...span(1, 1, 3, 2)])
+  })
+
+  test('rows do not wait for a rank of an earlier launch whose end is not known', () => {
+    const desk = newDesk()
+    const old = launchOf(2, 1000).map((one) => one.train(0, 1, loss(1)))
+    for (const one of old) desk.join(one).take(one)
+    const next = new Trainer(0, 1, 2000).train(2, 3, loss(2))
+    desk.end(old[0]!).join(next).take(next).decide()
+    expect([...rows(desk.ledger)].map(({ sealed }) => sealed)).toEqual([true, true, true, true])
+  })
+
+  test.each(['in reach', 'out of reach'])('one rank is replaced while the other runs on, %s', (other) => {
+    const desk = newDesk()
+    const [zero, one] = launchOf(2, 1000).map((each) => each.train(0, 3, loss(1)))
+    desk.join(zero!).join(one!).take(zero!).take(one!).end(zero!)
+    const heir = new Trainer(0, 2, 2000).resume(2).train(2, 5, loss(3))
+    desk.join(heir).take(heir)
+    if (other === 'out of reach') {
+      for (let i = 0; i < 3; i++, desk.now += 40_000) desk.decide()
+      expect(launchViews(desk.state.timeline).launches).toHaveLength(2)
+    }
+    one!.time = 2000
+    desk.take(one!.train(4, 5, loss(1))).decide()
+    expect(finalRows(desk.end(one!).end(heir))).toEqual([...span(0, 1, 1, 2), ...span(2, 5, 2, 2)])
+  })
+
+  test('a child logs for the launch of its parent', () => {
+    const desk = deliver(newDesk(), launchOf(2, 1000).map((one) => one.train(0, 0, loss(1))))
+    const [zero, one] = launchOf(2, 2000)
+    const child = new Trainer(0, 2, 2010, { shared: true, parent: zero!.instance }).train(0, 0, loss(2))
+    expect(finalRows(deliver(desk, [child, zero!, one!.train(0, 0, loss(4))]))).toEqual(span(0, 0, 3, 2))
+  })
+
+  test('pool processes never supersede each other', () => {
+    const desk = deliver(newDesk(), [new Trainer(0, 1, 1000, { pool: true }).train(0, 2, loss(1))])
+    deliver(desk, [new Trainer(0, 1, 2000, { pool: true }).resume(1).train(1, 1, loss(3))])
+    expect(finalRows(desk)).toEqual([...span(0, 0, 1, 1), ...span(1, 1, 2, 2), ...span(2, 2, 1, 1)])
+  })
+})
+
+describe('resume()', () => {
+  test('takes the last and the best value from the steps that remain', () => {
+    const first = new Trainer(0, 1, 1000).say(Kind.define, { metric: 'loss', best: 'min' })
+    const desk = deliver(newDesk(), [first.train(0, 9, (step) => ({ loss: step === 8 ? 0 : 20 - step }))])
+    expect(bestOf(desk)).toEqual({ step: 8, value: 0 })
+    const second = new Trainer(0, 1, 2000).resume(4)
+    recompute(desk.join(second).take(second))
+    expect(desk.state.metrics(1)).toMatchObject([{ step: 4, value: 16, best: { step: 4, value: 16 } }])
+    desk.take(second.train(4, 6, loss(30))).end(second)
+    expect(finalRows(desk).at(-1)).toEqual(['loss', 6, 30, 1, 1])
+    expect(bestOf(desk)).toEqual({ step: 3, value: 17 })
+  })
+
+  /** Ten epochs of 100 batches; only rank 0 validates. */
+  function epochs(ranks: readonly Trainer[], from: number, to: number, value: number): readonly Trainer[] {
+    for (let epoch = from; epoch <= to; epoch++) {
+      for (const one of ranks) one.train(100 * epoch, 100 * epoch + 99, loss(value))
+      ranks[0]!.train(epoch, epoch, () => ({ acc: value }))
+    }
+    return ranks
+  }
+
+  test.each([600, 6])('at step %i leaves the earlier part of the other axis alone', (step) => {
+    const desk = deliver(newDesk(), epochs(launchOf(2, 1000), 0, 9, 1))
+    deliver(desk, epochs(launchOf(2, 9000).map((one) => one.resume(step)), 6, 7, 2))
+    expect(finalRows(desk)).toEqual([
+      ...span(0, 5, 1, 1, 'acc'), ...span(6, 7, 2, 1, 'acc'), ...span(0, 599, 1, 2), ...span(600, 799, 2, 2),
+    ])
+  })
+
+  test('with metrics= changes no other metric of the same call', () => {
+    const desk = deliver(newDesk(), [new Trainer(0, 1, 1000).train(0, 5, () => ({ loss: 1, acc: 1 }))])
+    deliver(desk, [new Trainer(0, 1, 2000).resume(2, { metrics: ['a*'] })])
+    expect(finalRows(desk)).toEqual([...span(0, 2, 1, 1, 'acc'), ...span(0, 5, 1, 1)])
+  })
+
+  test('applies to histograms and images', () => {
+    const show = (one: Trainer, steps: readonly number[]): Trainer => steps.reduce((_, step) => one
+      .say(Kind.counts, { name: 'w', step, histogram: histogramOf([step]) })
+      .say(Kind.asset, { name: 'x', type: 'image', step, uri: `s3://${one.origin.startedAt}` }), one)
+    const desk = deliver(newDesk(), launchOf(2, 1000).map((one) => show(one, [1, 2, 3])))
+    deliver(desk, [show(new Trainer(0, 1, 2000).resume(2), [2])])
+    expect([...histogramsOf(desk.ledger)].map(({ step, ranks }) => [step, ranks])).toEqual([[1, [0, 1]], [2, [0]]])
+    expect(desk.state.runMetadata.view(desk.state.timeline).assets.newest.map(({ step, uri }) => [step, uri]))
+      .toEqual([[1, 's3://1000'], [1, 's3://1001'], [2, 's3://2000']])
+  })
+})
+
+describe('a job with restarts and rollbacks', () => {
+  const stint = fc.record({
+    back: fc.nat(6), steps: fc.integer({ min: 1, max: 7 }), callers: fc.constantFrom('all', 'one'),
+    value: fc.integer({ min: -20, max: 20 }),
+  })
+  const job = fc.array(fc.record({
+    size: fc.integer({ min: 1, max: 3 }), calls: fc.boolean(),
+    stints: fc.array(stint, { minLength: 1, maxLength: 3 }),
+  }), { minLength: 1, maxLength: 4 })
+  type Job = typeof job extends fc.Arbitrary<infer One> ? One : never
+
+  /** The oracle is a table that the job writes to as a single process would. */
+  function play(launches: Job): { trainers: Trainer[]; table: Brief[] } {
+    const table = new Map<number, Brief>()
+    const trainers: Trainer[] = []
+    let last = 0
+    launches.forEach(({ size, calls, stints }, nth) => {
+      const ranks = launchOf(size, 100_000 * (nth + 1))
+      for (const one of ranks) one.say(Kind.define, { metric: 'loss', best: 'min' })
+      stints.forEach(({ back, steps, callers, value }, i) => {
+        const from = Math.max(0, last - back)
+        // Within a launch, a rollback is to a step below the last one that it logged.
+        if (i > 0 && from === last) return
+        if (i > 0 || calls) {
+          for (const one of callers === 'all' ? ranks : ranks.slice(-1)) one.resume(from)
+          for (const step of table.keys()) if (step > from) table.delete(step)
+        }
+        last = from + steps - 1
+        for (const one of ranks) one.train(from, last, (step) => ({ loss: value + step + 2 * one.origin.rank }))
+        for (let step = from; step <= last; step++) table.set(step, ['loss', step, value + step + size - 1, size, size])
+        for (const one of ranks) one.time = one.origin.startedAt + 100 * (i + 1)
+      })
+      trainers.push(...ranks)
+    })
+    return { trainers, table: [...table.values()].sort((a, b) => a[1] - b[1]) }
+  }
+
+  test('has the rows, last and best value of a single process, in any order of arrival', () => {
+    fc.assert(fc.property(job, fc.infiniteStream(fc.nat(255)), (launches, random) => {
+      const choose = (n: number): number => (random.next().value as number) % n
+      const { trainers, table } = play(launches)
+      const desk = newDesk()
+      for (const open = [...trainers]; open.length > 0;) {
+        const at = choose(open.length)
+        const one = open[at]!
+        const acked = desk.join(one).state.acked(one.instance)
+        if (acked < one.seq) desk.take(one, Math.min(one.seq, acked + 1 + choose(9)))
+        else desk.end(open.splice(at, 1)[0]!)
+        if (choose(4) === 0) desk.decide()
+        if (choose(12) === 0) recompute(desk)
+      }
+      expect(finalRows(desk)).toEqual(table)
+      const [, step, value] = table.toSorted((a, b) => Number(a[2]) - Number(b[2]))[0]!
+      expect(bestOf(desk)).toEqual({ step, value })
+    }), { numRuns: 300 })
+  })
+})
