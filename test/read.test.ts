@@ -45,7 +45,8 @@ describe('a run', () => {
     expect([...run.points(['lr', 'x*'])].map(({ rank, value, node }) => [rank, value, node]))
       .toEqual([0, 1, 2].map(() => [1, 0.5, null]))
     expect([...run.points('loss', { rank: 0 })]).toHaveLength(3)
-    expect([...run.texts()]).toEqual([{ time: 1000, rank: 0, stream: null, line: 'naïve "text"\n' }])
+    expect([...run.texts()])
+      .toEqual([{ time: 1000, rank: 0, stream: null, line: 'naïve "text"\n', role: 'default' }])
     expect([run.metrics, run.params, run.assets, run.status.ranks]).toEqual([['loss', 'lr'], {}, [], 2])
   })
   test('that ended before its first entry has a status, and says what is not there', () => {

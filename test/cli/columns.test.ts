@@ -77,7 +77,7 @@ describe('the stream of columns', () => {
   })
   test('has texts as they were logged', () => {
     expect(read('--what', 'texts').tables).toEqual([
-      { time: [1000], rank: [0], stream: [null], line: ['naïve "text"\n'] },
+      { time: [1000], rank: [0], stream: [null], line: ['naïve "text"\n'], role: ['default'] },
     ])
   })
   test('has status and runs as JSON', () => {

@@ -59,7 +59,7 @@ test('CSV has the cells of JSON lines', () => {
   const textOf = (cell: unknown): string => Object.is(cell, -0) ? '-0' : String(cell ?? '')
   expect(lines).toEqual(jsonl().map((row) => names.map((name) => textOf(row[name])).join()))
   const points = exported('--format', 'csv', '--points').toString()
-  expect(points).toMatch(/^metric,step,rank,.*\nloss,0,0,0,2,1000,0+,1,,,\n/)
+  expect(points).toMatch(/^metric,step,rank,.*\nloss,0,0,0,2,1000,0+,1,,,,default\n/)
 })
 
 describe('what adds up over ranks', () => {

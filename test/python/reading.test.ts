@@ -29,7 +29,7 @@ run.log({"late": 3}, step=0)
 const EXPORTED = `
 import json, math, rankzero
 NUMBERS = {"NaN": math.nan, "Infinity": math.inf, "-Infinity": -math.inf}
-NAMES = ("metric", "instance", "rejected", "node")
+NAMES = ("role", "metric", "instance", "rejected", "node")
 def exact(name, value):
     if name in NAMES or value is None or isinstance(value, bool): return value
     return repr(float(NUMBERS.get(value, value)))

@@ -182,7 +182,7 @@ describe('an export', () => {
     expect([...rows(desk.ledger)][0]).toEqual({
       metric: 'm', step: 0, value: 'NaN', count: 0, expected: 1, mean: null, min: null, max: null,
       minRank: null, maxRank: null, std: null, sum: null, median: null, p95: null, last: null, nan: 1, inf: 0,
-      sealed: false, amended: false,
+      sealed: false, amended: false, role: 'default',
     })
     expect([...points(desk.ledger)].map(({ value, weight }) => [value, weight])).toEqual(
       [['NaN', null], ['Infinity', null], ['-Infinity', null], [-0, null]])
@@ -259,6 +259,6 @@ describe('an export', () => {
     expect(first).toMatchObject({ value: 2, sealed: true })
     expect(second).toMatchObject({ value: 1, count: 1, expected: 2, sealed: false })
     const shown = { value: 1, min: 1, max: 1, count: 1, expected: 2, minRank: 0, maxRank: 0, sealed: false }
-    expect(desk.state.metrics(1)).toEqual([{ metric: 'loss', step: 1, ...shown }])
+    expect(desk.state.metrics(1)).toEqual([{ metric: 'loss', role: 'default', step: 1, ...shown }])
   })
 })
