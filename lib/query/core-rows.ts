@@ -56,7 +56,8 @@ export class Rows extends Builder<typeof ROW> {
     cells.amended.set(amended.subarray(row, row + count), length)
     const weights = records.some((one) => one.weights !== null) ? records.map((one) => one.weights) : null
     for (let i = 0; i < count; i++) {
-      if (typeof view === 'string' && view !== 'rank0' && figures.take(order, row + i, columns, weights, ranks)) {
+      const isPlain = typeof view === 'string' && view !== 'rank0'
+      if (isPlain && figures.take(order, row + i, columns, weights, ranks)) {
         this.putPlain(length + i, view)
         continue
       }

@@ -201,7 +201,8 @@ export class State {
     const verdicts = members.verdicts(now, woke, false)
     const { launches } = this.timeline
     if (verdicts.length === 0) verdicts.push(...launches.verdicts(now, woke, false))
-    const seals = sealsDue({ members, launches, metrics, repeats: this.repeats, options, openBytes, now, woke })
+    const { repeats } = this
+    const seals = sealsDue({ members, launches, metrics, repeats, options, openBytes, now, woke })
     const { amended, amendedAt } = this.merge
     const due = amended >= AMEND_ROWS_MAX || now - Math.max(amendedAt, woke) >= AMEND_AFTER_MS
     if (seals.length > 0 && this.passesRewind()) return [...verdicts, ...this.amends(now), ...seals]

@@ -207,7 +207,7 @@ export type View = Reduce | MeshView
 
 export interface MeshView {
   reduce: Reduce
-  /** The `over` dimensions by `meshKeyOf` (mesh.ts), since launches can differ in their mesh. Empty: all ranks. */
+  /** The `over` dimensions by `meshKeyOf` (mesh.ts), since meshes differ by launch. Empty: all ranks. */
   over: Record<string, string[]>
   /** For a mesh whose processes declared nothing. */
   otherwise: string[]
