@@ -83,8 +83,8 @@ export class DeliveryLaw {
   }
 
   /**
-   * Differences between what was delivered and what the ledger has; '' when there is none. This tracker cannot
-   * delete, so it may keep the rows that a rewind has `superseded`.
+   * Differences between what was delivered and what the ledger has; '' when there is none. This tracker
+   * cannot delete, so it may keep the rows that a rewind has `superseded`.
    */
   compare(path: string, wanted: ReadonlyMap<string, string>, superseded: ReadonlySet<string>): string {
     const rows = this.rows.get(path) ?? new Map<string, string>()

@@ -9,7 +9,9 @@ import { fork, type ChildProcess } from 'node:child_process'
 import type { Feature } from './workload.ts'
 
 /** `features` has each feature once for every seed in which it occurred. */
-export interface Totals { seeds: number; events: number; simulated: number; synced: number; features: Feature[] }
+export interface Totals {
+  seeds: number; events: number; simulated: number; synced: number; features: Feature[]
+}
 export interface Broken { law: string; message: string }
 export interface Walked extends Totals { seed: number; violation: Broken | null }
 
@@ -31,7 +33,8 @@ export async function walkTogether(jobs: number, flagsOf: (n: number) => string[
       all.push(walked)
       return walked.violation === null ? new Promise(() => {}) : walked
     })])
-    const sum = (what: Exclude<keyof Totals, 'features'>): number => all.reduce((total, one) => total + one[what], 0)
+    const sum = (what: Exclude<keyof Totals, 'features'>): number =>
+      all.reduce((total, one) => total + one[what], 0)
     const { seed = 0, violation = null } = all.find((one) => one.violation !== null) ?? {}
     return {
       seeds: sum('seeds'), events: sum('events'), simulated: sum('simulated'), synced: sum('synced'), seed,

@@ -20,7 +20,7 @@ export const KNOBS = [
   'elastic', 'replay', 'rival', 'second-run', 'small-journal', 'small-spool', 'short-reads', 'damage',
   'backend', 'backend-busy', 'backend-fails', 'backend-hangs', 'backend-stores',
 ] as const
-/** These shape the job (workload.ts). They are drawn apart from the others, whose seeds they do not change. */
+/** These shape the job (workload.ts). They do not change which faults a seed has. */
 export const WORKLOAD_KNOBS = ['roles', 'pool', 'resize', 'rewind'] as const
 export type Knob = (typeof KNOBS)[number] | (typeof WORKLOAD_KNOBS)[number]
 export const ALL_KNOBS: readonly Knob[] = [...KNOBS, ...WORKLOAD_KNOBS]

@@ -372,7 +372,8 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     what: 'pool processes share a rank', file: 'lib/state/roles.ts',
-    find: '{ rank: next }', replace: '{ rank: 0 }', laws: ['a pool process has its own rank'], knobs: ['pool'],
+    find: '{ rank: next }', replace: '{ rank: 0 }',
+    laws: ['a pool process has its own rank'], knobs: ['pool'],
   },
   {
     what: 'a row mixes launches', file: 'lib/state/timeline.ts',

@@ -23,8 +23,8 @@ function logged(...calls: Partial<ArtifactSaid>[]) {
   }
   const { artifacts } = desk.state
   const store = (rank: number, error?: string): void => {
-    const result = error === undefined ? { list: { sha256: `${rank}`.repeat(64), bytes: 1 } } : { error }
-    artifacts.stored({ of: senders[rank]!.instance, seq: 1, files: 1, bytes: 1, ...result })
+    const result = error === undefined ? { list: { sha256: `${rank}`.repeat(64), size: 1 } } : { error }
+    artifacts.stored({ of: senders[rank]!.instance, host: 'n0', seq: 1, files: 1, bytes: 1, ...result })
   }
   return { artifacts, store }
 }
@@ -53,12 +53,12 @@ it('gives an artifact without a step the current step of its rank', () => {
 it('stops waiting for a version once it is committed', () => {
   const { artifacts, store } = logged({})
   store(0)
-  const version = { ...artifacts.due(false)[0]!, version: 'v0', files: 1, bytes: 1 }
+  const version = { ...artifacts.due(false)[0]!, version: 0, files: 1, bytes: 1 }
   artifacts.committed({ ...version, key: 'of another run' })
   expect(artifacts.due(false)).toHaveLength(1)
   artifacts.committed(version)
   expect([artifacts.due(true), artifacts.problems()]).toEqual([[], []])
-  expect(artifacts.view()).toMatchObject({ count: 1, newest: [{ name: 'net', version: 'v0', step: 5 }] })
+  expect(artifacts.view()).toMatchObject({ count: 1, newest: [{ name: 'net', version: 0, step: 5 }] })
 })
 
 it('reports the step, rank and cause of files that could not be stored', () => {
