@@ -4,7 +4,10 @@ import { Kind } from '../../lib/record/index.ts'
 import { Desk } from './desk.ts'
 import { originOf, Sender } from './sender.ts'
 
-it.each([[1, 2], [2, 1]])('takes the reduction of the lowest rank when rank %i arrives first', (...order) => {
+it.each([
+  [1, 2],
+  [2, 1],
+])('takes the reduction of the lowest rank when rank %i arrives first', (...order) => {
   const desk = new Desk()
   for (const rank of order) {
     const sender = new Sender(originOf(`${rank}`.repeat(32), rank, { worldSize: 3 }))

@@ -12,7 +12,7 @@ import { context, diskOf, me } from '../context.ts'
 import type { Process } from '../world.ts'
 import { openSync } from './fs.ts'
 
-export { markApart } from '../../../lib/journal/apart.ts'
+export { markApart, markConflict } from '../../../lib/journal/apart.ts'
 export { listJournals } from '../../../lib/journal/reader.ts'
 export { bootId, livesAs, pidNamespace, procStart } from './process.ts'
 export { removeFile } from './process.ts'
