@@ -8,7 +8,7 @@
  */
 import { createHash } from 'node:crypto'
 import type { EntryBody, JoinFacts } from '../backend/port.ts'
-import { Kind, KIND_MAX } from '../record/index.ts'
+import { Kind, KIND_MAX, KIND_VALUES_ELSEWHERE } from '../record/index.ts'
 import { jsonOf, sumOf } from '../state/payload.ts'
 import { BatchBuilder, decodeBatch, type End, type Group, type Layout, type Skip } from '../wire/index.ts'
 
@@ -117,7 +117,7 @@ export class Splitter {
     const row = new Float64Array(width)
     return Array.from(seqs, (seq, i) => ({ seq, add: () => builders.forEach((builder, part) => {
       const own = columns[part]!
-      if (own.length === 0) return builder.payload(seq, FILLER[0], times[i]!, FILLER[1])
+      if (own.length === 0) return builder.payload(seq, KIND_VALUES_ELSEWHERE, times[i]!, FILLER[1])
       for (const [to, column] of own.entries()) row[to] = values[column * count + i]!
       builder.values(seq, layout, steps[i]!, weights?.[i] ?? NaN, times[i]!, row, 0, own.length)
       sums.logged[part]! += own.length

@@ -44,6 +44,9 @@ export type Kind = (typeof Kind)[keyof typeof Kind]
 /** Readers pass on what they do not know, up to this kind: a later version's. */
 export const KIND_MAX = 63
 
+/** In one part of a split run: stands for a log() call whose metrics are all in other parts. */
+export const KIND_VALUES_ELSEWHERE = (KIND_MAX - 1) as Kind
+
 /**
  * How the values of all ranks at one step are combined. `last` is the value of the highest rank, and `rank0`
  * that of rank 0.

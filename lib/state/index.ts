@@ -21,6 +21,7 @@ import { isAccepted, isInherited, Members, renewCurrent, revive } from './member
 import { Merge, pointsFrom, shapedGroups } from './merge.ts'
 import { Metrics } from './metrics.ts'
 import { isOver, type Family, type Member } from './model.ts'
+import { noteLast } from './last-record.ts'
 import { keepNewest } from './newest.ts'
 import { Params } from './params.ts'
 import { jsonOf, sumOf } from './payload.ts'
@@ -504,17 +505,4 @@ export class State {
       }
     }
   }
-}
-
-function noteLast(member: Member, batch: Batch): void {
-  let last = 0
-  for (const { count, seqs, steps, times } of batch.groups) {
-    member.firstLoggedAt = Math.min(member.firstLoggedAt, times[0]!)
-    member.loggedAt = Math.max(member.loggedAt, times[count - 1]!)
-    if (seqs[count - 1]! < last) continue
-    last = seqs[count - 1]!
-    member.lastStep = steps[count - 1]!
-    member.lastTime = Math.max(member.lastTime ?? -Infinity, times[count - 1]!)
-  }
-  for (const { time } of batch.payloads) member.lastTime = Math.max(member.lastTime ?? -Infinity, time)
 }

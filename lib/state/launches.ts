@@ -84,19 +84,25 @@ export class Launches {
   }
 
   /**
-   * A process that still logs after the next launch has begun shows that this was only the replacement of
-   * some ranks, while the others were out of reach. Returns the launch that has been merged into its own.
+   * Two launches whose ranks logged at the same time are one: some ranks were replaced while the others were
+   * out of reach. Merges the later into the earlier and returns both. Unless `isThorough`, it only compares
+   * the process with the first one of the next launch, which is cheap enough for every batch.
    */
-  reunite(member: Member): Launch | null {
+  reunite(member: Member, isThorough: boolean): [earlier: Launch, later: Launch] | null {
     const launch = member.launch!
-    const next = launch.kind === 'ranks' ? this.byRole.get(launch.role)![launch.order + 1] : undefined
-    const first = next?.members[0]
-    if (first === undefined || next!.worldSize !== launch.worldSize) return null
-    if (isInherited(member) || isChild(member)) return null
-    if (first.rank === member.rank || !loggedTogether(member, first)) return null
-    for (const other of next!.members) this.enter(other, launch)
-    this.arrange(launch.role, this.byRole.get(launch.role)!.filter((one) => one !== next))
-    return next!
+    if (launch.kind !== 'ranks' || isInherited(member) || isChild(member)) return null
+    const all = this.byRole.get(launch.role)!
+    const isPeer = (peer: Member): boolean => peer.rank !== member.rank && !isChild(peer)
+      && !isInherited(peer) && isAccepted(peer) && loggedTogether(member, peer)
+    for (const other of [all[launch.order + 1], isThorough ? all[launch.order - 1] : undefined]) {
+      if (other?.kind !== 'ranks' || other.worldSize !== launch.worldSize) continue
+      if (!(isThorough ? other.members.some(isPeer) : isPeer(other.members[0]!))) continue
+      const [earlier, later] = precedes(launch, other) ? [launch, other] : [other, launch]
+      for (const moved of later.members) this.enter(moved, earlier)
+      this.arrange(launch.role, all.filter((one) => one !== later))
+      return [earlier, later]
+    }
+    return null
   }
 
   /** In order of start. */

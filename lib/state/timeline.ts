@@ -9,7 +9,7 @@ import { groupBy } from '../base/group-by.ts'
 import { globToRegExp } from '../record/index.ts'
 import { axisOf, isOnAxis, reachOf } from './axes.ts'
 import { Launches, precedes } from './launches.ts'
-import { isChild } from './members.ts'
+import { isAccepted, isChild } from './members.ts'
 import type { Metrics } from './metrics.ts'
 import { isOlder, type Family, type Launch, type Member, type Shape } from './model.ts'
 import { follow, movePresence, passOf, type Call, type Presence, type ShapedGroup, type Stretch } from './passes.ts'
@@ -44,9 +44,9 @@ export class Timeline {
   take(
     member: Member, batch: Batch, groups: readonly ShapedGroup[], from: number, metrics: Metrics, rewound: Rewound,
   ): void {
+    this.reunite(member, false, metrics, rewound)
     const launch = member.launch!
     const passes = member.turns.length
-    for (let other; (other = this.launches.reunite(member)) !== null;) this.unite(launch, other, metrics, rewound)
     const { calls, stretches } = follow(member, batch, groups, from)
     for (const call of calls) this.called(member, call)
     if (calls.length > 0 || stretches > 0) this.renew(launch.role, metrics, rewound)
@@ -56,6 +56,7 @@ export class Timeline {
   /** Its last pass is complete now. */
   ended(member: Member, metrics: Metrics, rewound: Rewound): void {
     if (member.launch === null) return
+    if (isAccepted(member)) this.reunite(member, true, metrics, rewound)
     this.renew(member.launch.role, metrics, rewound)
     this.report(member, member.turns.length, rewound)
   }
@@ -139,6 +140,12 @@ export class Timeline {
     }
   }
 
+  private reunite(member: Member, isThorough: boolean, metrics: Metrics, rewound: Rewound): void {
+    for (let pair; (pair = this.launches.reunite(member, isThorough)) !== null;) {
+      this.unite(...pair, metrics, rewound)
+    }
+  }
+
   /** The rows of `other` get back the values of `launch` that they had displaced. */
   private unite(launch: Launch, other: Launch, metrics: Metrics, rewound: Rewound): void {
     const moved = this.rewinds.get(other) ?? []
@@ -209,7 +216,9 @@ function abandons({ callers, launch, pass: next, step, time }: Rewind, member: M
   if (isReplaced) return true
   if (pass >= next) return false
   const start = member.turns[pass - 1]
-  if (start?.step === step || (start?.time ?? member.started) > time) return false
+  // Its own call began this pass, and its own call ends it.
+  if (start?.step === step && member.turns[pass]?.step !== null) return false
+  if ((start?.time ?? member.started) > time) return false
   // A rank that logs on without going back has not taken part in the rollback.
   return pass < member.turns.length || (member.ended !== null && member.loggedAt + member.clock.offset <= time)
 }

@@ -20,7 +20,7 @@ async function exported(): Promise<unknown[]> {
 it('two ranks that resume after four replace their rows, and the abandoned steps supply no best value', async () => {
   place = new Place()
   await train(['--nproc', '4'], 'for s in range(10): run.log({"loss": run.rank + (0 if s == 8 else 9 - s / 4)}, step=s)')
-  expect(place.picture().metrics).toMatchObject([{ step: 9, best: { step: 8, value: 1.5 } }])
+  expect(place.picture()!.metrics).toMatchObject([{ step: 9, best: { step: 8, value: 1.5 } }])
   await train(['--nproc', '2', '--resume', 'latest'],
     'if run.rank == 0: run.resume(step=4, metrics="l*")\nfor s in (4, 5, 6): run.log({"loss": 20 + run.rank}, step=s)')
   expect(await exported()).toEqual([

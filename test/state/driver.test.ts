@@ -4,6 +4,7 @@ import type { Row } from '../../lib/state/types.ts'
 import { newState } from './desk.ts'
 import { Driver, everySeed, type Knobs } from './driver.ts'
 import { Bookkeeper, difference, expectedPoints, expectedRows } from './oracle.ts'
+import { recompute } from './resume-desk.ts'
 
 function check(driver: Driver): void {
   const { desk, senders, keeper } = driver
@@ -18,6 +19,7 @@ function check(driver: Driver): void {
   expect(got.every(({ sealed }) => sealed)).toBe(true)
   // The bookkeeper does not know that a replacement's batches are held until its launch is known.
   if (driver.knobs.legacy || driver.knobs.crash === 0) checkFates(driver, got)
+  recompute(desk)
   const last = new Map(got.map((row) => [row.metric, row]))
   const shown = new Map(desk.state.metrics(100).map((view) => [view.metric, view]))
   expect(shown.size).toBe(last.size)

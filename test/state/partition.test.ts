@@ -10,6 +10,7 @@ import { Kind } from '../../lib/record/index.ts'
 import type { InstanceBooks, Row, SealBody } from '../../lib/state/types.ts'
 import { Desk, SEAL_AFTER } from './desk.ts'
 import { Driver, everySeed, randomOf, type Knobs } from './driver.ts'
+import { recompute } from './resume-desk.ts'
 import { originOf, Sender } from './sender.ts'
 import { hashed, Lines, SplitDesk } from './split.ts'
 
@@ -122,6 +123,7 @@ function expectSameDecisions(knobs: Partial<Knobs>, seed: number): void {
   const found = desk.parts.map(decisionsOf)
   expect(new Set(found.flatMap(({ seals }) => [...seals]))).toEqual(wanted.seals)
   for (const { verdicts } of found) expect(verdicts).toEqual(wanted.verdicts)
+  for (const one of [...desk.parts, desk]) recompute(one)
   expect(shownBy(desk.parts)).toEqual(shownBy([desk]))
 }
 

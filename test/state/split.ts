@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto'
 import type { EntryDraft } from '../../lib/ledger/index.ts'
-import { Kind, KIND_MAX } from '../../lib/record/index.ts'
+import { Kind, KIND_MAX, KIND_VALUES_ELSEWHERE } from '../../lib/record/index.ts'
 import type { EndedBody, NoteDraft } from '../../lib/state/types.ts'
 import { Desk } from './desk.ts'
 import { Sender, type LoggedRecord } from './sender.ts'
@@ -52,7 +52,7 @@ class Line extends Sender {
       const names = this.of.layouts[record.layout]!
       const values = record.values.filter((_, i) => this.placeOf(names[i]!) === this.partition)
       this.logged += values.length
-      return values.length === 0 ? filler : { ...record, values }
+      return values.length === 0 ? { ...filler, kind: KIND_VALUES_ELSEWHERE as typeof FILLER } : { ...record, values }
     }
     if (record.kind === Kind.layout) {
       const { id, names } = record.body as { id: number; names: string[] }
