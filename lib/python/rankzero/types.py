@@ -304,7 +304,7 @@ class Run:
         """
         raise NotImplementedError
 
-    def resume(self, step: int, *, metrics: Union[str, Sequence[str], None] = None) -> None:
+    def resume(self, step: int, metrics: Union[str, Sequence[str], None] = None) -> None:
         """Declares that training restarts from an earlier step, for example after loading a checkpoint.
 
         What the ranks of this role logged after `step` is superseded, and so are the values of `step` once it

@@ -285,7 +285,7 @@ class WorkerRun(Run, RunState):
         self._recorder.submit("define", metric, write)
 
     @_public
-    def resume(self, step: int, *, metrics: Union[str, Sequence[str], None] = None) -> None:
+    def resume(self, step: int, metrics: Union[str, Sequence[str], None] = None) -> None:
         def write() -> bool:
             number = step_of(step)
             globs = [metrics] if isinstance(metrics, str) else metrics
@@ -296,7 +296,8 @@ class WorkerRun(Run, RunState):
             self._step = number
             self._shapes.steps.rewind(number)
             self._attachments.steps.rewind(number)
-            return self._recorder.payload(Kind.resume, {"step": number, **({"metrics": globs} if is_list else {})})
+            body = {"step": number, "metrics": globs} if is_list else {"step": number}
+            return self._recorder.payload(Kind.resume, body)
 
         if self._lifecycle.autolog is not None:
             self._lifecycle.autolog.rewind(self._recorder)
