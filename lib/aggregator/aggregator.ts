@@ -299,7 +299,8 @@ export class Aggregator {
     if (isUrgent) this.pulse?.within(0)
     else if (kind !== 'seal') this.pulse?.kick()
     // The end of a run does not wait for what agents say of nodes, nor for backends, which have a bound.
-    if (kind !== 'outbox' && kind !== 'summary' && !this.state.isOfAgent(entry[0])) this.lastChange = this.clock()
+    const isNews = kind !== 'outbox' && kind !== 'summary' && !this.state.isOfAgent(entry[0])
+    if (isNews) this.lastChange = this.clock()
     if (kind === 'joined') this.endAfter = null
   }
 

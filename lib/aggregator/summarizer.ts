@@ -49,7 +49,8 @@ export class Summarizer {
       .catch((error) => this.#options.report(`cannot recompute last and best values: ${messageOf(error)}`))
       .finally(() => {
         this.#reading = null
-        this.#restUntil = monotonicMs() + Math.max(SUMMARY_REST_MS, (monotonicMs() - begun) / SUMMARY_PART_MAX)
+        this.#restUntil =
+          monotonicMs() + Math.max(SUMMARY_REST_MS, (monotonicMs() - begun) / SUMMARY_PART_MAX)
       })
   }
 
@@ -59,7 +60,9 @@ export class Summarizer {
     for (let until = monotonicMs() + SUMMARY_SLICE_MS; !this.#isClosed;) {
       const { done, value: body } = reading.next()
       if (done === true) {
-        return new Promise((resolve) => committer.push({ type: 'note', kind: 'summary', body, at: clock() }, resolve))
+        return new Promise((resolve) =>
+          committer.push({ type: 'note', kind: 'summary', body, at: clock() }, resolve),
+        )
       }
       if (monotonicMs() < until) continue
       await setImmediate()

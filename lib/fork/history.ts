@@ -4,7 +4,7 @@
  * Only the points that are in the parent's rows are copied, in order of step, and a row is never split
  * between chunks. So the fork's rows close complete, and trackers get no corrections.
  */
-import { groupBy } from '../base/group-by.ts'
+import { groupBy } from '../state/group-by.ts'
 import type { EntryDraft, Ledger } from '../ledger/index.ts'
 import { countedIn, orderOf, supersededIn, type Order } from '../query/core-order.ts'
 import { Collector, type Records } from '../query/core-records.ts'

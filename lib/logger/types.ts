@@ -351,10 +351,10 @@ export interface Run {
   define(metric: string, options: DefineOptions): void
   /**
    * Declares that training has rolled back, for example after loading a checkpoint. What the ranks of this
-   * role logged after `step` is superseded, and so are the values of `step` once it is logged again. A call on
-   * one rank is enough.
+   * role logged after `step` is superseded, and so are the values of `step` once it is logged again. A call
+   * on one rank is enough.
    * @param options.step The step to continue from, which becomes the current step.
-   * @param options.metrics Names or globs of the metrics that `step` refers to; all others are left unchanged.
+   * @param options.metrics Names or globs of the metrics that `step` refers to; no other metric changes.
    * By default it refers to the metrics on its step axis, such as batches or epochs.
    */
   resume(options: { step: number; metrics?: string | readonly string[] }): void

@@ -73,7 +73,8 @@ export function* readRows(
       const marks = amendments.length > 0 ? replacements.amended(amendments.splice(0)) : null
       if (amended.length > 0) {
         for (const read of readAmended(ledger, state, amended.splice(0), from, ranks, onRewind)) {
-          yield typeof read === 'string' || !marks!.has(read.n) ? read : { ...read, replacement: marks!.get(read.n) }
+          yield typeof read === 'string' || !marks!.has(read.n) ? read
+            : { ...read, replacement: marks!.get(read.n) }
         }
       }
       yield 'busy'
@@ -114,10 +115,12 @@ function* rowsOf(
   let n = group.first - 1
   for (const [metric, sample] of samples) {
     if (++n < from) continue
-    const row = rowOf(metric, group.step, sample, metrics.viewOf(metric), { ...CLOSED, expected: group.expected })
+    const closed = { ...CLOSED, expected: group.expected }
+    const row = rowOf(metric, group.step, sample, metrics.viewOf(metric), closed)
     const { nth, firstAt, time, isBehind, replacement } = series.get(metric)!
     const place = { nth, time, sinceMs: group.at - firstAt, isBehind, ...replacement && { replacement } }
-    yield { n, at: group.at, row, of: group.of, amends: false, ...place, ...more(metrics, metric, sample, ranks) }
+    const { at, of } = group
+    yield { n, at, row, of, amends: false, ...place, ...more(metrics, metric, sample, ranks) }
   }
 }
 

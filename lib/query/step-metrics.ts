@@ -55,12 +55,15 @@ export class StepMetrics {
       if (!metric.family.sealed.has(step)) continue
       const ranks = [...byRank].sort(([a], [b]) => a.rank - b.rank)
       // A rank that the saving launch no longer has would contribute its value from an earlier one.
-      const saver = this.#state.timeline.launches.of({ name: metric.role }).findLast(({ started }) => started < save.at)
-      const isCurrent = ({ member }: Shaped): boolean => saver === undefined || !precedes(member.launch!, saver)
+      const saver = this.#state.timeline.launches.of({ name: metric.role })
+        .findLast(({ started }) => started < save.at)
+      const isCurrent = ({ member }: Shaped): boolean =>
+        saver === undefined || !precedes(member.launch!, saver)
       let chosen = ranks.map(([rank, records]) => passes.get(rank)!.own(records.filter(isCurrent)))
       if (chosen.includes(null)) continue
       if (!chosen.some(Boolean)) chosen = ranks.map(([rank, records]) => passes.get(rank)!.borrowed(records))
-      const value = this.#merge(metric, ofLastLaunch(chosen.filter((record): record is Shaped => Boolean(record))))
+      const found = chosen.filter((record): record is Shaped => Boolean(record))
+      const value = this.#merge(metric, ofLastLaunch(found))
       if (value !== null && Number.isFinite(value)) values.push([this.#nameOf(metric), value])
     }
     return Object.fromEntries(values)

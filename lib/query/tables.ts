@@ -59,7 +59,8 @@ export function* pointTables(
   ledger: Ledger, options: ReadOptions & { rank?: number | null } = {},
 ): Generator<Table> {
   const history = historyOf(ledger, options)
-  const planFor = perFamily((order, { family }) => pointPlanOf(order, countedIn(order, family, history.timeline)))
+  const planFor = perFamily((order, { family }) =>
+    pointPlanOf(order, countedIn(order, family, history.timeline)))
   let left = entriesOf(history, options)
   let points = new Points(left, options.tableRows)
   let given = 0

@@ -10,7 +10,7 @@ import { AXIS_RATIO } from './limits.ts'
 export const scaleOf = (step: number, highest: number): number => (Math.max(step, highest) + 1) / (step + 1)
 
 /** An upper estimate of the step that an axis has come to, when the fastest axis is at `highest`. */
-export const reachOf = (scale: number, highest: number): number => AXIS_RATIO * (highest + 1) / scale
+export const reachOf = (scale: number, highest: number): number => (AXIS_RATIO * (highest + 1)) / scale
 
 /**
  * The scale of the axis that `step` is meant on: the slowest one that has come that far. A wrong guess then

@@ -29,10 +29,13 @@ export function keepBest(wanted: readonly Metric[], step: number, metrics: Metri
 }
 
 /** Of equal values, the one at the lower step. */
-export function betterOf(best: Metric['best'], step: number, value: number | null, how: Best): Metric['best'] {
+export function betterOf(
+  best: Metric['best'], step: number, value: number | null, how: Best,
+): Metric['best'] {
   if (value === null || !Number.isFinite(value)) return best
   if (best === null) return { step, value }
-  const isBetter = value === best.value ? step < best.step : how === 'max' ? value > best.value : value < best.value
+  const isBetter = value === best.value ? step < best.step
+    : how === 'max' ? value > best.value : value < best.value
   return isBetter ? { step, value } : best
 }
 

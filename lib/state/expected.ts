@@ -5,7 +5,7 @@ import type { Family, Launch, Member } from './model.ts'
 export function ranksLogging({ shapes }: Family, launch: Launch | null): number {
   if (launch === null) return 0
   if (shapes.length === 1) return shapes[0]!.launches.get(launch)?.ranks.size ?? 0
-  return new Set(shapes.flatMap(({ launches }) => [...launches.get(launch)?.ranks ?? []])).size
+  return new Set(shapes.flatMap(({ launches }) => [...(launches.get(launch)?.ranks ?? [])])).size
 }
 
 /** For a row with one value of each of these. No row waits for a particular pool process. */

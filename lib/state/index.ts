@@ -183,7 +183,9 @@ export class State {
       return []
     }
     const { ledgerBefore = null, offset = 0, ...more } = known
-    const body = { origin, first, ledgerBefore, offset, ...more, ...this.poolRanks.assign(origin), launches: true as const }
+    const body = {
+      origin, first, ledgerBefore, offset, ...more, ...this.poolRanks.assign(origin), launches: true as const,
+    }
     return [{ type: 'note', at: now, kind: 'joined', body }]
   }
 
@@ -296,7 +298,9 @@ export class State {
   }
 
   /** For lib/query: what points and rows are named and ordered by. */
-  inside(): { members: Members; metrics: Metrics; systems: Metrics; stream: RowStream | null; timeline: Timeline } {
+  inside(): {
+    members: Members; metrics: Metrics; systems: Metrics; stream: RowStream | null; timeline: Timeline
+  } {
     const { roster: members, catalogue: metrics, systems, stream, timeline } = this
     return { members, metrics, systems: systems.metrics, stream, timeline }
   }
@@ -337,7 +341,8 @@ export class State {
 
   private launch({ instance, peer }: Notes['launch']): void {
     const member = this.roster.get(instance)
-    if (member !== undefined) this.release(this.timeline.launches.decided(member, this.roster.get(peer ?? '')))
+    if (member === undefined) return
+    this.release(this.timeline.launches.decided(member, this.roster.get(peer ?? '')))
   }
 
   /** Merges the held batches of processes that now have a launch. */

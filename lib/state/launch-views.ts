@@ -10,7 +10,9 @@ const isOwn = ({ members }: Launch): boolean => !isInherited(members[0]!)
 
 /** The largest world size among the launches of the roles that created the run. */
 export function largestWorldSize(members: Members, { launches }: Timeline): number {
-  return members.mainRoles().flatMap((role) => launches.of(role))
+  return members
+    .mainRoles()
+    .flatMap((role) => launches.of(role))
     .filter((launch) => isOwn(launch) && launch.members.some(isAccepted))
     .reduce((largest, { worldSize }) => Math.max(largest, worldSize), members.worldSize())
 }
@@ -18,13 +20,28 @@ export function largestWorldSize(members: Members, { launches }: Timeline): numb
 /** Each list is absent while it would tell nothing: no role was started twice, or called `resume()`. */
 export function launchViews(timeline: Timeline): { launches?: LaunchStatus[]; rewinds?: RewindStatus[] } {
   const byRole = [...timeline.launches.byRole.values()].map((all) => all.filter(isOwn))
-  const launches = byRole.every(({ length }) => length < 2) ? [] : byRole.flat()
-    .map(({ role, order, worldSize, members: [first] }) =>
-      ({ role, launch: order + 1, ranks: worldSize, startedAt: first!.started }))
-    .sort((a, b) => a.startedAt - b.startedAt).slice(-LAUNCHES_SHOWN_MAX)
-  const rewinds = [...timeline.rewinds.values()].flat()
-    .map(({ launch: { role, order, kind }, step, time, metrics }) =>
-      ({ role, launch: kind === 'pool' ? null : order + 1, step, time, ...metrics && { metrics } }))
-    .sort((a, b) => a.time - b.time).slice(-LAUNCHES_SHOWN_MAX)
-  return { ...launches.length > 0 && { launches }, ...rewinds.length > 0 && { rewinds } }
+  const launches = byRole.every(({ length }) => length < 2)
+    ? []
+    : byRole
+        .flat()
+        .map(({ role, order, worldSize, members: [first] }) => ({
+          role,
+          launch: order + 1,
+          ranks: worldSize,
+          startedAt: first!.started,
+        }))
+        .sort((a, b) => a.startedAt - b.startedAt)
+        .slice(-LAUNCHES_SHOWN_MAX)
+  const rewinds = [...timeline.rewinds.values()]
+    .flat()
+    .map(({ launch: { role, order, kind }, step, time, metrics }) => ({
+      role,
+      launch: kind === 'pool' ? null : order + 1,
+      step,
+      time,
+      ...(metrics && { metrics }),
+    }))
+    .sort((a, b) => a.time - b.time)
+    .slice(-LAUNCHES_SHOWN_MAX)
+  return { ...(launches.length > 0 && { launches }), ...(rewinds.length > 0 && { rewinds }) }
 }

@@ -6,8 +6,9 @@
  * that was active around its start. Otherwise it joins a launch only if it ran together with one of its other
  * ranks, and starts a new one if it did not.
  *
- * Invariants: a placement is final, unless two launches prove to be one (`reunite`). What the ledger proves is placed as the ledger is applied; what needs
- * heartbeats or a timeout is placed by a `launch` note. Until then, the batches of the process are held.
+ * Invariants: a placement is final, unless two launches prove to be one (`reunite`). What the ledger proves
+ * is placed as the ledger is applied; what needs heartbeats or a timeout is placed by a `launch` note. Until
+ * then, the batches of the process are held.
  */
 import { HEIR_AFTER_MS, LAUNCH_GAP_MS, RANK_OVERLAP_MS } from './limits.ts'
 import { areKin, blurOf, hasLeft, isAccepted, isChild, isInherited, lastBeat, lastSign } from './members.ts'
@@ -26,7 +27,9 @@ interface Evidence {
 }
 
 const BY_LEDGER: Evidence = {
-  isGone: ({ ended }) => ended !== null, ranTogether: loggedTogether, isOrphan: () => false,
+  isGone: ({ ended }) => ended !== null,
+  ranTogether: loggedTogether,
+  isOrphan: () => false,
 }
 
 export class Launches {
@@ -45,7 +48,9 @@ export class Launches {
     }
     const { inherited } = member.origin
     if (inherited !== undefined) {
-      const same = this.of(role).find(({ members }) => members[0]!.origin.inherited?.launch === inherited.launch)
+      const same = this.of(role).find(
+        ({ members }) => members[0]!.origin.inherited?.launch === inherited.launch,
+      )
       return this.enter(member, same ?? this.begin(member, inherited.legacy === true ? 'legacy' : 'ranks'))
     }
     if (isLegacy) {
@@ -92,14 +97,21 @@ export class Launches {
     const launch = member.launch!
     if (launch.kind !== 'ranks' || isInherited(member) || isChild(member)) return null
     const all = this.byRole.get(launch.role)!
-    const isPeer = (peer: Member): boolean => peer.rank !== member.rank && !isChild(peer)
-      && !isInherited(peer) && isAccepted(peer) && loggedTogether(member, peer)
+    const isPeer = (peer: Member): boolean =>
+      peer.rank !== member.rank &&
+      !isChild(peer) &&
+      !isInherited(peer) &&
+      isAccepted(peer) &&
+      loggedTogether(member, peer)
     for (const other of [all[launch.order + 1], isThorough ? all[launch.order - 1] : undefined]) {
       if (other?.kind !== 'ranks' || other.worldSize !== launch.worldSize) continue
       if (!(isThorough ? other.members.some(isPeer) : isPeer(other.members[0]!))) continue
       const [earlier, later] = precedes(launch, other) ? [launch, other] : [other, launch]
       for (const moved of later.members) this.enter(moved, earlier)
-      this.arrange(launch.role, all.filter((one) => one !== later))
+      this.arrange(
+        launch.role,
+        all.filter((one) => one !== later),
+      )
       return [earlier, later]
     }
     return null
@@ -121,19 +133,24 @@ export class Launches {
   }
 
   private pendingInOrder(): Member[] {
-    return [...this.pending].filter(isAccepted).sort((a, b) => isOlder(a, b) ? -1 : 1)
+    return [...this.pending].filter(isAccepted).sort((a, b) => (isOlder(a, b) ? -1 : 1))
   }
 
   private begin(member: Member, kind: Launch['kind']): Launch {
     const launch = newLaunch(member, kind)
     const isOwn = ({ members: [first = member] }: Launch): number => Number(!isInherited(first))
     const all = [...this.of(member.rank!.role), launch]
-    this.arrange(launch.role, all.sort((a, b) => isOwn(a) - isOwn(b) || a.started - b.started))
+    this.arrange(
+      launch.role,
+      all.sort((a, b) => isOwn(a) - isOwn(b) || a.started - b.started),
+    )
     return launch
   }
 
   private arrange(role: string, all: Launch[]): void {
-    all.forEach((one, order) => { one.order = order })
+    all.forEach((one, order) => {
+      one.order = order
+    })
     this.byRole.set(role, all)
   }
 
@@ -177,15 +194,23 @@ export class Launches {
       worldSize === origin.worldSize && !isInherited(members[0]!)
     const before = all.findLast((launch) => fits(launch) && launch.started <= started)
     const after = all.find((launch) => fits(launch) && launch.started > started)
-    const isReplaced = before !== undefined && (all[before.order + 1]?.started ?? Infinity) <= started
-      && before.members.every(({ ended }) => ended !== null)
+    const isReplaced =
+      before !== undefined &&
+      (all[before.order + 1]?.started ?? Infinity) <= started &&
+      before.members.every(({ ended }) => ended !== null)
     return [isReplaced ? undefined : before, after].filter((launch) => launch !== undefined)
   }
 }
 
 const newLaunch = ({ rank, origin, started, joinedAt }: Member, kind: Launch['kind']): Launch => ({
-  role: rank!.role.name, kind, worldSize: origin.worldSize, started: kind === 'legacy' ? -Infinity : started,
-  joinedAt, order: 0, members: [], ranks: new Set(),
+  role: rank!.role.name,
+  kind,
+  worldSize: origin.worldSize,
+  started: kind === 'legacy' ? -Infinity : started,
+  joinedAt,
+  order: 0,
+  members: [],
+  ranks: new Set(),
 })
 
 /** Once `b` has logged a row, the values of `a` no longer count in it. */
@@ -194,15 +219,24 @@ export const precedes = (a: Launch, b: Launch): boolean =>
 
 /** The process of the same rank and world size that started it, or that it logs for. */
 function parentOf(member: Member): Member | undefined {
-  const lives = member.rank!.lives.filter((life) => life !== member && life.state !== 'rank-conflict' && !isInherited(life))
-  const kin = lives.find((life) => areKin(life, member) && life.origin.worldSize === member.origin.worldSize
-    && (life.launch !== null || life.instance === member.origin.parent))
+  const lives = member.rank!.lives.filter(
+    (life) => life !== member && life.state !== 'rank-conflict' && !isInherited(life),
+  )
+  const kin = lives.find(
+    (life) =>
+      areKin(life, member) &&
+      life.origin.worldSize === member.origin.worldSize &&
+      (life.launch !== null || life.instance === member.origin.parent),
+  )
   if (kin !== undefined || !isChild(member)) return kin
   return lives.findLast((life) => !isChild(life) && isOlder(life, member))
 }
 
-const isNear = ({ members }: Launch, member: Member): boolean => members.some((peer) =>
-  member.started <= lastSign(peer) + LAUNCH_GAP_MS && peer.started <= lastSign(member) + LAUNCH_GAP_MS)
+const isNear = ({ members }: Launch, member: Member): boolean =>
+  members.some(
+    (peer) =>
+      member.started <= lastSign(peer) + LAUNCH_GAP_MS && peer.started <= lastSign(member) + LAUNCH_GAP_MS,
+  )
 
 /**
  * The earlier process logged values after the later one had started, or went on to end well. Its crash does
@@ -215,5 +249,5 @@ function loggedTogether(a: Member, b: Member): boolean {
 }
 
 /** The peer is alive while the newcomer trains, although it may log nothing itself. */
-const outlived = (newcomer: Member, peer: Member): boolean => isOlder(peer, newcomer)
-  && lastBeat(peer) > newcomer.firstLoggedAt + newcomer.clock.offset + RANK_OVERLAP_MS
+const outlived = (newcomer: Member, peer: Member): boolean =>
+  isOlder(peer, newcomer) && lastBeat(peer) > newcomer.firstLoggedAt + newcomer.clock.offset + RANK_OVERLAP_MS

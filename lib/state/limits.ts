@@ -58,7 +58,7 @@ export const STREAM_ROWS = 1024
 export const [STEP_INDEX_BATCHES, STEP_INDEX_RECORDS] = [256, 65_536] as const
 /** Step ranges per entry of the index. Further layouts share a range, which only costs extra reads. */
 export const STEP_INDEX_RANGES = 8
-/** A process takes a vacant rank in a launch that was active this close (ms) to it: the default join timeout. */
+/** A process takes a vacant rank in a launch active this close (ms) to it: the default join timeout. */
 export const LAUNCH_GAP_MS = 30_000
 /** Step axes differ when one counts at least this many times as fast: an epoch has two batches or more. */
 export const AXIS_RATIO = 2

@@ -221,7 +221,8 @@ function renumber(rank: Rank): void {
 export function attemptOf(member: Member): number {
   const lives = member.seat?.lives ?? [member]
   const isMixed = lives.some(isInherited)
-  return (isMixed ? lives.filter((life) => isInherited(life) === isInherited(member)) : lives).indexOf(member) + 1
+  return (isMixed ? lives.filter((life) => isInherited(life) === isInherited(member)) : lives)
+    .indexOf(member) + 1
 }
 
 /** A fork has copied its values from the parent run. */

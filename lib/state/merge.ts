@@ -128,7 +128,8 @@ export class Merge {
       if (!family.sealed.has(step)) continue
       const count = family.metrics.length
       points += count
-      if (isReplaced(member, family, step) || this.timeline.isSuperseded(family, step, member, group.seqs[i]!)) {
+      if (isReplaced(member, family, step)
+        || this.timeline.isSuperseded(family, step, member, group.seqs[i]!)) {
         member.superseded += count
       } else {
         member.delivered += count

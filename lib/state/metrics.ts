@@ -148,7 +148,8 @@ export class Metrics {
 
 function newFamily(role: string): Family {
   return {
-    role, metrics: [], shapes: [], sealed: new StepSet(), amended: new StepSet(), firstAt: Infinity, cuts: null,
+    role, metrics: [], shapes: [], sealed: new StepSet(), amended: new StepSet(), firstAt: Infinity,
+    cuts: null,
   }
 }
 

@@ -11,10 +11,8 @@
 import type { Best, Origin } from '../record/index.ts'
 import type { BlockTable, Linked } from './block-table.ts'
 import type { Pace } from './pace.ts'
-import type { Presence, Stretch, Turn } from './passes.ts'
 import type { Sample, View } from './reduce.ts'
 import type { StepSet } from './steps.ts'
-import type { Cuts } from './timeline.ts'
 import type { EndedBody, MemberState } from './types.ts'
 
 export interface Metric {
@@ -242,4 +240,37 @@ export const isOver = ({ ended }: Member): boolean => ended !== null && ended.es
 /** Order of the lives of one rank: by start, ties by id, whatever the order of arrival. */
 export function isOlder(a: Member, b: Member): boolean {
   return a.started < b.started || (a.started === b.started && a.instance < b.instance)
+}
+
+/** The start of a pass other than the first. `step`: that of `resume()`, null if it was not called. */
+export interface Turn { seq: number; time: number; step: number | null }
+
+/** A call of `resume()`. `pass` is the one that continues after it; `time` is by the aggregator's clock. */
+export interface Call { step: number; metrics: string[] | null; pass: number; time: number }
+
+/** The steps at which one process logged one shape in one pass. */
+export interface Stretch { member: Member; pass: number; steps: StepSet; first: number; last: number }
+
+/** What one launch logged in one shape. */
+export interface Presence {
+  ranks: Set<Rank>
+  stretches: Stretch[]
+  /** The highest step, and the scale (axes.ts) when it was logged. */
+  top: number
+  scale: number
+}
+
+/** The equal calls of `resume()` in one launch. `time` is that of the latest. */
+export interface Rewind extends Call {
+  launch: Launch
+  callers: Set<Member>
+  /** How far the step axis that it refers to had come (axes.ts); Infinity for the fastest axis. */
+  reach: number
+}
+
+/** For one family, the highest step that survives. */
+export interface Cuts {
+  byRewind: Map<Rewind, number>
+  /** … the rewinds of all later launches, by `Launch.order`. */
+  byLaunch: number[]
 }

@@ -19,7 +19,9 @@ export function keepNewest(family: Family, step: number, merge: Merge): void {
   }
 }
 
-function keep(metric: Metric, step: number, { n, ranks, values, weights }: Sample, launch: Launch | null): void {
+function keep(
+  metric: Metric, step: number, { n, ranks, values, weights }: Sample, launch: Launch | null,
+): void {
   if (n === 0) return
   const newest = withRoom(metric.newest, n)
   newest.step = step
@@ -34,7 +36,9 @@ function keep(metric: Metric, step: number, { n, ranks, values, weights }: Sampl
 }
 
 /** A value that replaces what its rank had in a sealed row, or is the first of its rank there. */
-export function amendNewest(metric: Metric, step: number, member: Member, value: number, weight: number): void {
+export function amendNewest(
+  metric: Metric, step: number, member: Member, value: number, weight: number,
+): void {
   const { rank, isPool } = member.rank!
   if (!metric.shown || step < (metric.newest?.step ?? -1)) return
   const same = metric.newest?.step === step

@@ -8,33 +8,18 @@
 import { Kind } from '../record/index.ts'
 import { scaleOf } from './axes.ts'
 import { PASSES_MAX } from './limits.ts'
-import type { Launch, Member, Rank, Shape } from './model.ts'
+import type { Launch, Member, Shape, Turn, Call, Stretch, Presence } from './model.ts'
 import { jsonOf } from './payload.ts'
 import { StepSet } from './steps.ts'
 import type { Batch } from './types.ts'
 
 export type ShapedGroup = [shape: Shape, group: Batch['groups'][number]]
 
-/** The start of a pass other than the first. `step`: that of `resume()`, null if it was not called. */
-export interface Turn { seq: number; time: number; step: number | null }
-
-/** A call of `resume()`. `pass` is the one that continues after it; `time` is by the aggregator's clock. */
-export interface Call { step: number; metrics: string[] | null; pass: number; time: number }
-
-/** The steps at which one process logged one shape in one pass. */
-export interface Stretch { member: Member; pass: number; steps: StepSet; first: number; last: number }
-
-/** What one launch logged in one shape. */
-export interface Presence {
-  ranks: Set<Rank>
-  stretches: Stretch[]
-  /** The highest step, and the scale (axes.ts) when it was logged. */
-  top: number
-  scale: number
-}
-
 /** What a batch has changed, besides steps. */
-export interface Changes { calls: Call[]; stretches: number }
+export interface Changes {
+  calls: Call[]
+  stretches: number
+}
 
 /** The pass of a record. */
 export function passOf({ turns }: Member, seq: number): number {
@@ -50,18 +35,23 @@ export function passOf({ turns }: Member, seq: number): number {
 /** Takes the records with a seq ≥ `from` of a process that has a launch. */
 export function follow(member: Member, batch: Batch, groups: readonly ShapedGroup[], from: number): Changes {
   const changes: Changes = { calls: [], stretches: 0 }
-  const calls = member.launch!.kind === 'legacy' ? []
-    : batch.payloads.filter(({ kind, seq }) => kind === Kind.resume && seq >= from)
+  const calls =
+    member.launch!.kind === 'legacy'
+      ? []
+      : batch.payloads.filter(({ kind, seq }) => kind === Kind.resume && seq >= from)
   if (calls.length === 0 && groups.every((one) => ascends(member, one, from))) {
     followAscending(member, groups, changes)
     return changes
   }
-  const inOrder = calls.map(({ seq, time, body }) =>
-    ({ seq, take: () => called(member, seq, time, jsonOf(body), changes) }))
+  const inOrder = calls.map(({ seq, time, body }) => ({
+    seq,
+    take: () => called(member, seq, time, jsonOf(body), changes),
+  }))
   for (const [shape, { count, seqs, steps, times }] of groups) {
     for (let i = 0; i < count; i++) {
       const seq = seqs[i]!
-      if (seq >= from) inOrder.push({ seq, take: () => logged(member, shape, seq, times[i]!, steps[i]!, changes) })
+      if (seq >= from)
+        inOrder.push({ seq, take: () => logged(member, shape, seq, times[i]!, steps[i]!, changes) })
     }
   }
   for (const { take } of inOrder.sort((a, b) => a.seq - b.seq)) take()
@@ -81,7 +71,8 @@ function ascends(member: Member, [shape, { count, seqs, steps }]: ShapedGroup, f
 /** The usual batch, which needs no sorting by seq. */
 function followAscending(member: Member, groups: readonly ShapedGroup[], changes: Changes): void {
   let lead = groups[0]?.[1]
-  for (const [, group] of groups) if (group.steps[group.count - 1]! > lead!.steps[lead!.count - 1]!) lead = group
+  for (const [, group] of groups)
+    if (group.steps[group.count - 1]! > lead!.steps[lead!.count - 1]!) lead = group
   if (lead === undefined) return
   for (const [shape, { count, seqs, steps }] of groups) {
     const stretch = stretchOf(member, shape, steps[0]!, changes)
@@ -94,7 +85,14 @@ function followAscending(member: Member, groups: readonly ShapedGroup[], changes
   member.highest = Math.max(member.highest, lead.steps[lead.count - 1]!)
 }
 
-function logged(member: Member, shape: Shape, seq: number, time: number, step: number, changes: Changes): void {
+function logged(
+  member: Member,
+  shape: Shape,
+  seq: number,
+  time: number,
+  step: number,
+  changes: Changes,
+): void {
   const isBack = step < (member.stretches.get(shape)?.last ?? -1)
   if (isBack && member.turns.length < PASSES_MAX && member.launch!.kind !== 'legacy') {
     turn(member, { seq, time: time + member.clock.offset, step: null })
@@ -107,7 +105,11 @@ function logged(member: Member, shape: Shape, seq: number, time: number, step: n
 }
 
 function called(
-  member: Member, seq: number, at: number, { step, metrics }: Record<string, unknown>, changes: Changes,
+  member: Member,
+  seq: number,
+  at: number,
+  { step, metrics }: Record<string, unknown>,
+  changes: Changes,
 ): void {
   if (typeof step !== 'number') return
   const time = at + member.clock.offset

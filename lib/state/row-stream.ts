@@ -8,7 +8,7 @@
  * that is delivered (in the books of `local`) is in exactly one row of the stream, or waits in `changed`.
  * It keeps no rows: whoever wants them builds them while he is told.
  */
-import { groupBy } from '../base/group-by.ts'
+import { groupBy } from './group-by.ts'
 import { STREAM_ROWS } from './limits.ts'
 import type { Merge } from './merge.ts'
 import type { Family, Member, Metric } from './model.ts'
@@ -78,7 +78,8 @@ export class RowStream {
     const rewound = groupBy(this.rewinds.keys(), ({ family }) => family)
     const tails = new Map([...rewound].map(([family, metrics]) => {
       const step = metrics.reduce((lowest, metric) => Math.min(lowest, this.rewinds.get(metric)!), Infinity)
-      return [family, { step, survives: this.timeline.survivors(family, step), late: new Map<number, number[]>() }]
+      const survives = this.timeline.survivors(family, step)
+      return [family, { step, survives, late: new Map<number, number[]>() }]
     }))
     for (const group of this.lateGroups()) {
       const { step, of } = group

@@ -8,7 +8,7 @@
  * metadata. Others collapse as parameters do; of name, group and notes the word of the lowest rank holds.
  */
 import { TAGS_MAX } from '../artifact/limits.ts'
-import { groupBy } from '../base/group-by.ts'
+import { groupBy } from './group-by.ts'
 import { ASSETS_SHOWN_MAX, COUNTS_SHOWN_MAX } from './limits.ts'
 import { countsOf, identityOf, isOfStep, Kind, type Asset, type CountsOf } from '../record/index.ts'
 import type { AssetStatus, ParamStatus } from '../record/run-status.ts'
@@ -126,7 +126,8 @@ export class RunMetadata {
     const doubtful = all.filter(({ asset, member: { launch } }) =>
       isOfStep(asset) && launch !== null && timeline.hasChoices(launch))
     const hidden = new Set(doubtful)
-    for (const same of groupBy(doubtful, ({ asset: { type, name, step } }) => `${type} ${step} ${name}`).values()) {
+    const rows = groupBy(doubtful, ({ asset: { type, name, step } }) => `${type} ${step} ${name}`)
+    for (const same of rows.values()) {
       const { name, step } = same[0]!.asset
       for (const one of timeline.selectNamed(name, step!, same)) hidden.delete(one)
     }

@@ -8,18 +8,7 @@ import { betterOf } from './best.ts'
 import type { Metrics } from './metrics.ts'
 import type { Family, Member, Metric } from './model.ts'
 import { amendNewest } from './newest.ts'
-
-export interface Summary {
-  /** `Metric.id`. */
-  metric: number
-  best: Metric['best']
-  /** The highest closed row. `member` is `Member.index`. */
-  last: { step: number; points: (readonly [member: number, value: Stored, weight: Stored])[] } | null
-}
-type Stored = number | string
-
-/** `pos`: the last ledger entry that the summaries take into account. */
-export interface SummaryBody { pos: number; metrics: Summary[] }
+import type { SummaryBody } from './types.ts'
 
 export class Summaries {
   /** With the ledger position of the last change. */
@@ -35,11 +24,16 @@ export class Summaries {
 
   /** A late value changes a closed row. */
   amended(metric: Metric, step: number, member: Member, value: number, weight: number): void {
-    const { newest, family: { cuts } } = metric
+    const {
+      newest,
+      family: { cuts },
+    } = metric
     const launch = member.launch!
     // Values that are in the last row already may have to leave it.
-    const displaces = newest?.step === step && ((launch.kind !== 'pool' && newest.launch !== launch)
-      || (member.turns.length > 0 && [...cuts?.byRewind.values() ?? []].includes(step)))
+    const displaces =
+      newest?.step === step &&
+      ((launch.kind !== 'pool' && newest.launch !== launch) ||
+        (member.turns.length > 0 && [...(cuts?.byRewind.values() ?? [])].includes(step)))
     if (launch.kind === 'legacy' && !this.stale.has(metric)) metric.isBestKnown = false
     else if (displaces || this.stale.has(metric) || this.metrics.bestOf(metric) !== null) this.changed(metric)
     if (displaces) metric.newest = null

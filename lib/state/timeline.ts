@@ -5,33 +5,32 @@
  * state and every query use; and which rows a rewind has changed.
  * Invariant: it keeps no values, and nothing for each step.
  */
-import { groupBy } from '../base/group-by.ts'
+import { groupBy } from './group-by.ts'
 import { globToRegExp } from '../record/index.ts'
 import { axisOf, isOnAxis, reachOf } from './axes.ts'
 import { Launches, precedes } from './launches.ts'
 import { isAccepted, isChild } from './members.ts'
 import type { Metrics } from './metrics.ts'
-import { isOlder, type Family, type Launch, type Member, type Shape } from './model.ts'
-import { follow, movePresence, passOf, type Call, type Presence, type ShapedGroup, type Stretch } from './passes.ts'
+import {
+  isOlder,
+  type Family,
+  type Launch,
+  type Member,
+  type Shape,
+  type Call,
+  type Presence,
+  type Stretch,
+  type Rewind,
+  type Cuts,
+} from './model.ts'
+import { follow, movePresence, passOf, type ShapedGroup } from './passes.ts'
 import type { Batch } from './types.ts'
 
-/** The equal calls of `resume()` in one launch. `time` is that of the latest. */
-export interface Rewind extends Call {
-  launch: Launch
-  callers: Set<Member>
-  /** How far the step axis that it refers to had come (axes.ts); Infinity for the fastest axis. */
-  reach: number
-}
-
-/** For one family, the highest step that survives. */
-export interface Cuts {
-  byRewind: Map<Rewind, number>
-  /** … the rewinds of all later launches, by `Launch.order`. */
-  byLaunch: number[]
-}
-
 /** A record that is a candidate for a row. */
-export interface Source { member: Member; seq: number }
+export interface Source {
+  member: Member
+  seq: number
+}
 
 /** Told that rows of the family may have changed or vanished from `step` on. */
 export type Rewound = (family: Family, step: number) => void
@@ -42,7 +41,12 @@ export class Timeline {
   private readonly rewoundRoles = new Set<string>()
 
   take(
-    member: Member, batch: Batch, groups: readonly ShapedGroup[], from: number, metrics: Metrics, rewound: Rewound,
+    member: Member,
+    batch: Batch,
+    groups: readonly ShapedGroup[],
+    from: number,
+    metrics: Metrics,
+    rewound: Rewound,
   ): void {
     this.reunite(member, false, metrics, rewound)
     const launch = member.launch!
@@ -91,16 +95,24 @@ export class Timeline {
   isSuperseded(family: Family, step: number, member: Member, seq: number): boolean {
     if (!this.hasChoices(family)) return false
     if (step > this.limitOf(family, member, passOf(member, seq))) return true
-    return presencesOf(family).some(([launch, { top, stretches }]) =>
-      precedes(member.launch!, launch) && step <= top && stretches.some((one) =>
-        one.steps.has(step) && step <= this.limitOf(family, one.member, one.pass)))
+    return presencesOf(family).some(
+      ([launch, { top, stretches }]) =>
+        precedes(member.launch!, launch) &&
+        step <= top &&
+        stretches.some((one) => one.steps.has(step) && step <= this.limitOf(family, one.member, one.pass)),
+    )
   }
 
   /** A test of whether the family still has a row at a step from `from` on. */
   survivors(family: Family, from: number): (step: number) => boolean {
-    const left = presencesOf(family).flatMap(([, { top, stretches }]) => top < from ? [] : stretches)
-      .map(({ member, pass, steps }) => ({ steps, top: Math.min(steps.top, this.limitOf(family, member, pass)) }))
-      .filter(({ top }) => top >= from).sort((a, b) => b.top - a.top)
+    const left = presencesOf(family)
+      .flatMap(([, { top, stretches }]) => (top < from ? [] : stretches))
+      .map(({ member, pass, steps }) => ({
+        steps,
+        top: Math.min(steps.top, this.limitOf(family, member, pass)),
+      }))
+      .filter(({ top }) => top >= from)
+      .sort((a, b) => b.top - a.top)
     return (step) => {
       for (const { steps, top } of left) {
         if (top < step) return false
@@ -121,8 +133,8 @@ export class Timeline {
   /** After the order of the role's launches or its steps have changed. */
   renew(role: string, metrics: Metrics, rewound: Rewound): void {
     if (!this.rewoundRoles.has(role)) return
-    const all = [...this.rewinds].flatMap(([launch, rewinds]) => launch.role === role ? rewinds : [])
-    for (const globs of new Set(all.flatMap(({ metrics: globs }) => globs === null ? [] : [globs]))) {
+    const all = [...this.rewinds].flatMap(([launch, rewinds]) => (launch.role === role ? rewinds : []))
+    for (const globs of new Set(all.flatMap(({ metrics: globs }) => (globs === null ? [] : [globs])))) {
       splitBy(metrics, role, matcherOf(globs))
     }
     const families = [...metrics.families].filter((family) => family.role === role)
@@ -151,7 +163,7 @@ export class Timeline {
     const moved = this.rewinds.get(other) ?? []
     for (const rewind of moved) rewind.launch = launch
     this.rewinds.delete(other)
-    if (moved.length > 0) this.rewinds.set(launch, [...this.rewinds.get(launch) ?? [], ...moved])
+    if (moved.length > 0) this.rewinds.set(launch, [...(this.rewinds.get(launch) ?? []), ...moved])
     const lowest = new Map(metrics.shapes.map((shape) => [shape, movePresence(shape, other, launch)]))
     this.renew(launch.role, metrics, rewound)
     for (const family of metrics.families) {
@@ -176,8 +188,10 @@ export class Timeline {
   private called(member: Member, call: Call): void {
     const launch = member.launch!
     const rewinds = this.rewinds.get(launch) ?? []
-    const same = rewinds.findLast(({ step, pass, metrics }) =>
-      step === call.step && pass === call.pass && String(metrics) === String(call.metrics))
+    const same = rewinds.findLast(
+      ({ step, pass, metrics }) =>
+        step === call.step && pass === call.pass && String(metrics) === String(call.metrics),
+    )
     if (same === undefined) {
       rewinds.push({ ...call, launch, callers: new Set([member]), reach: Infinity })
     } else {
@@ -191,8 +205,8 @@ export class Timeline {
   /** Reports what rewinds of its own launch cut off the passes that the process has just left behind. */
   private report(member: Member, since: number, rewound: Rewound): void {
     if (!this.rewinds.has(member.launch!)) return
-    const isLeft = (one: Stretch): boolean => one.member.rank === member.rank
-      && (one.member !== member || one.pass >= since - 1)
+    const isLeft = (one: Stretch): boolean =>
+      one.member.rank === member.rank && (one.member !== member || one.pass >= since - 1)
     for (const shape of member.rank!.slots.keys()) {
       const stretches = shape.launches.get(member.launch!)?.stretches.filter(isLeft) ?? []
       for (const family of shape.families) {
@@ -207,12 +221,16 @@ export class Timeline {
 }
 
 /** Whether a rewind applies to a pass of a process of its own launch. */
-function abandons({ callers, launch, pass: next, step, time }: Rewind, member: Member, pass: number): boolean {
+function abandons(
+  { callers, launch, pass: next, step, time }: Rewind,
+  member: Member,
+  pass: number,
+): boolean {
   if (callers.has(member)) return pass < next
   if (launch.kind === 'pool') return false
   const { lives } = member.rank!
-  const isReplaced = !isChild(member)
-    && lives.some((life) => callers.has(life) && !isChild(life) && isOlder(member, life))
+  const isReplaced =
+    !isChild(member) && lives.some((life) => callers.has(life) && !isChild(life) && isOlder(member, life))
   if (isReplaced) return true
   if (pass >= next) return false
   const start = member.turns[pass - 1]
@@ -220,16 +238,23 @@ function abandons({ callers, launch, pass: next, step, time }: Rewind, member: M
   if (start?.step === step && member.turns[pass]?.step !== null) return false
   if ((start?.time ?? member.started) > time) return false
   // A rank that logs on without going back has not taken part in the rollback.
-  return pass < member.turns.length || (member.ended !== null && member.loggedAt + member.clock.offset <= time)
+  return (
+    pass < member.turns.length || (member.ended !== null && member.loggedAt + member.clock.offset <= time)
+  )
 }
 
 function choose<One extends Source>(
-  step: number, sources: readonly One[], limitOf: (member: Member, pass: number) => number,
+  step: number,
+  sources: readonly One[],
+  limitOf: (member: Member, pass: number) => number,
 ): One[] {
   const left: { source: One; launch: Launch; pass: number; isLast: boolean }[] = []
   let latest: Launch | null = null
   for (const source of sources) {
-    const { member, member: { launch } } = source
+    const {
+      member,
+      member: { launch },
+    } = source
     if (launch === null) continue
     const pass = passOf(member, source.seq)
     const limit = limitOf(member, pass)
@@ -240,17 +265,30 @@ function choose<One extends Source>(
   // The step of a rewind itself keeps its values only until it is logged again.
   let again = 0
   for (const { launch, pass } of left) if (launch === latest && pass > again) again = pass
-  return left.filter(({ launch, pass, isLast }) =>
-    launch.kind === 'pool' || (launch === latest && !(isLast && pass < again))).map(({ source }) => source)
+  return left
+    .filter(
+      ({ launch, pass, isLast }) =>
+        launch.kind === 'pool' || (launch === latest && !(isLast && pass < again)),
+    )
+    .map(({ source }) => source)
 }
 
-const presencesOf = ({ shapes }: Family): [Launch, Presence][] => shapes.flatMap(({ launches }) => [...launches])
+const presencesOf = ({ shapes }: Family): [Launch, Presence][] =>
+  shapes.flatMap(({ launches }) => [...launches])
 
 /** Whether anything was logged from `step` on before the rewind. */
 const hasAbandoned = (family: Family, { launch, pass, callers }: Rewind, step: number): boolean =>
-  presencesOf(family).some(([other, { top, stretches }]) => top >= step && (precedes(other, launch)
-    || (other === launch && stretches.some((one) =>
-      one.steps.top >= step && (one.pass < pass || (one.member.ended !== null && !callers.has(one.member)))))))
+  presencesOf(family).some(
+    ([other, { top, stretches }]) =>
+      top >= step &&
+      (precedes(other, launch) ||
+        (other === launch &&
+          stretches.some(
+            (one) =>
+              one.steps.top >= step &&
+              (one.pass < pass || (one.member.ended !== null && !callers.has(one.member))),
+          ))),
+  )
 
 function matcherOf(globs: readonly string[]): (name: string) => boolean {
   const patterns = globs.map(globToRegExp)
@@ -266,9 +304,13 @@ function splitBy(metrics: Metrics, role: string, matches: (name: string) => bool
 }
 
 function cutsOf(
-  families: readonly Family[], launches: readonly Launch[], rewinds: readonly Rewind[],
+  families: readonly Family[],
+  launches: readonly Launch[],
+  rewinds: readonly Rewind[],
 ): Map<Family, Cuts> {
-  const cuts = new Map(families.map((family): [Family, Cuts] => [family, { byRewind: new Map(), byLaunch: [] }]))
+  const cuts = new Map(
+    families.map((family): [Family, Cuts] => [family, { byRewind: new Map(), byLaunch: [] }]),
+  )
   const byLaunch = groupBy(rewinds, ({ launch }) => launch)
   const scales = new Map<Family, number>()
   let highest = 0
@@ -306,7 +348,10 @@ function furthest(shapes: readonly Shape[], launch: Launch): Presence | null {
 }
 
 function cut(
-  rewind: Rewind, cuts: ReadonlyMap<Family, Cuts>, scales: ReadonlyMap<Family, number>, highest: number,
+  rewind: Rewind,
+  cuts: ReadonlyMap<Family, Cuts>,
+  scales: ReadonlyMap<Family, number>,
+  highest: number,
 ): void {
   const { step, metrics } = rewind
   const axis = axisOf(step, scales.values(), highest)

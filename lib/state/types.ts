@@ -9,7 +9,6 @@ import type { RunEvent } from '../record/run-event.ts'
 import type { ForkStatus } from '../record/run-status.ts'
 import type { Batch } from '../wire/index.ts'
 import type { OutboxNote } from './delivered.ts'
-import type { SummaryBody } from './summaries.ts'
 
 export type { Batch, Entry, Row }
 
@@ -250,3 +249,16 @@ export interface Audit {
 
 /** Assets or versions at one backend: logged = delivered + rejected + pending. */
 export interface FileBooks { logged: number; delivered: number; rejected: number; pending: number }
+
+type Stored = number | string
+
+export interface Summary {
+  /** `Metric.id`. */
+  metric: number
+  best: { step: number; value: number } | null
+  /** The highest closed row. `member` is `Member.index`. */
+  last: { step: number; points: (readonly [member: number, value: Stored, weight: Stored])[] } | null
+}
+
+/** `pos`: the last ledger entry that the summaries take into account. */
+export interface SummaryBody { pos: number; metrics: Summary[] }

@@ -33,7 +33,7 @@ export interface Knobs {
   silence: number
   /** Memory for open rows, bytes. */
   bytesMax: number
-  /** As stored by a version without launches, in which resume() superseded nothing. Only then is it called. */
+  /** As stored by a version without launches, where resume() superseded nothing. Only then it is called. */
   legacy: boolean
 }
 

@@ -59,9 +59,15 @@ const brief = ({ metric, step, value, count, expected }: Row): Brief => [metric,
 /** What a tracker has that follows amendments and rewinds. */
 function streamed(desk: Desk): Brief[] {
   const kept = new Map<string, Row>()
-  const stream = readRows(desk.ledger, 1, false, () => false, ({ metric, step }) => {
-    for (const [key, row] of kept) if (row.metric === metric && row.step > step) kept.delete(key)
-  })
+  const stream = readRows(
+    desk.ledger,
+    1,
+    false,
+    () => false,
+    ({ metric, step }) => {
+      for (const [key, row] of kept) if (row.metric === metric && row.step > step) kept.delete(key)
+    },
+  )
   for (let { value } = stream.next(); value !== 'idle'; { value } = stream.next()) {
     if (value !== 'busy') kept.set(`${value.row.metric} ${value.row.step}`, value.row)
   }

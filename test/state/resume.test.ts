@@ -17,8 +17,14 @@ const bestOf = (desk: Desk): unknown => desk.state.metrics(1)[0]!.best
 
 describe('launches', () => {
   test('a row has the values and the world size of the last launch that logged it', () => {
-    const desk = deliver(newDesk(), launchOf(4, 1000).map((one) => one.train(0, 7, loss(1))))
-    deliver(desk, launchOf(2, 2000).map((one) => one.train(4, 9, loss(2))))
+    const desk = deliver(
+      newDesk(),
+      launchOf(4, 1000).map((one) => one.train(0, 7, loss(1))),
+    )
+    deliver(
+      desk,
+      launchOf(2, 2000).map((one) => one.train(4, 9, loss(2))),
+    )
     expect(finalRows(desk)).toEqual([...span(0, 3, 1, 4), ...span(4, 9, 2, 2)])
     expect([...points(desk.ledger)].filter(({ superseded }) => superseded)).toHaveLength(16)
     expect(largestWorldSize(desk.state.roster, desk.state.timeline)).toBe(4)
@@ -28,11 +34,20 @@ describe('launches', () => {
   test('a ledger of an earlier version keeps replacing values by rank', () => {
     const desk = newDesk()
     desk.isLegacy = true
-    deliver(desk, launchOf(4, 1000).map((one) => one.train(0, 2, loss(1))))
-    deliver(desk, launchOf(2, 2000).map((one) => one.resume(1).train(1, 1, loss(2))))
+    deliver(
+      desk,
+      launchOf(4, 1000).map((one) => one.train(0, 2, loss(1))),
+    )
+    deliver(
+      desk,
+      launchOf(2, 2000).map((one) => one.resume(1).train(1, 1, loss(2))),
+    )
     expect(finalRows(desk)).toEqual([...span(0, 0, 1, 4), ...span(1, 1, 1.5, 4), ...span(2, 2, 1, 4)])
     desk.isLegacy = false
-    deliver(desk, launchOf(2, 3000).map((one) => one.resume(1).train(1, 1, loss(3))))
+    deliver(
+      desk,
+      launchOf(2, 3000).map((one) => one.resume(1).train(1, 1, loss(3))),
+    )
     expect(finalRows(desk)).toEqual([...span(0, 0, 1, 4), ...span(1, 1, 3, 2)])
   })
 
@@ -61,7 +76,10 @@ describe('launches', () => {
   })
 
   test('a child logs for the launch of its parent', () => {
-    const desk = deliver(newDesk(), launchOf(2, 1000).map((one) => one.train(0, 0, loss(1))))
+    const desk = deliver(
+      newDesk(),
+      launchOf(2, 1000).map((one) => one.train(0, 0, loss(1))),
+    )
     const [zero, one] = launchOf(2, 2000)
     const child = new Trainer(0, 2, 2010, { shared: true, parent: zero!.instance }).train(0, 0, loss(2))
     expect(finalRows(deliver(desk, [child, zero!, one!.train(0, 0, loss(4))]))).toEqual(span(0, 0, 3, 2))
@@ -98,9 +116,20 @@ describe('resume()', () => {
 
   test.each([600, 6])('at step %i leaves the earlier part of the other axis alone', (step) => {
     const desk = deliver(newDesk(), epochs(launchOf(2, 1000), 0, 9, 1))
-    deliver(desk, epochs(launchOf(2, 9000).map((one) => one.resume(step)), 6, 7, 2))
+    deliver(
+      desk,
+      epochs(
+        launchOf(2, 9000).map((one) => one.resume(step)),
+        6,
+        7,
+        2,
+      ),
+    )
     expect(finalRows(desk)).toEqual([
-      ...span(0, 5, 1, 1, 'acc'), ...span(6, 7, 2, 1, 'acc'), ...span(0, 599, 1, 2), ...span(600, 799, 2, 2),
+      ...span(0, 5, 1, 1, 'acc'),
+      ...span(6, 7, 2, 1, 'acc'),
+      ...span(0, 599, 1, 2),
+      ...span(600, 799, 2, 2),
     ])
   })
 
@@ -111,26 +140,48 @@ describe('resume()', () => {
   })
 
   test('applies to histograms and images', () => {
-    const show = (one: Trainer, steps: readonly number[]): Trainer => steps.reduce((_, step) => one
-      .say(Kind.counts, { name: 'w', step, histogram: histogramOf([step]) })
-      .say(Kind.asset, { name: 'x', type: 'image', step, uri: `s3://${one.origin.startedAt}` }), one)
-    const desk = deliver(newDesk(), launchOf(2, 1000).map((one) => show(one, [1, 2, 3])))
+    const show = (one: Trainer, steps: readonly number[]): Trainer =>
+      steps.reduce(
+        (_, step) =>
+          one
+            .say(Kind.counts, { name: 'w', step, histogram: histogramOf([step]) })
+            .say(Kind.asset, { name: 'x', type: 'image', step, uri: `s3://${one.origin.startedAt}` }),
+        one,
+      )
+    const desk = deliver(
+      newDesk(),
+      launchOf(2, 1000).map((one) => show(one, [1, 2, 3])),
+    )
     deliver(desk, [show(new Trainer(0, 1, 2000).resume(2), [2])])
-    expect([...histogramsOf(desk.ledger)].map(({ step, ranks }) => [step, ranks])).toEqual([[1, [0, 1]], [2, [0]]])
-    expect(desk.state.runMetadata.view(desk.state.timeline).assets.newest.map(({ step, uri }) => [step, uri]))
-      .toEqual([[1, 's3://1000'], [1, 's3://1001'], [2, 's3://2000']])
+    expect([...histogramsOf(desk.ledger)].map(({ step, ranks }) => [step, ranks])).toEqual([
+      [1, [0, 1]],
+      [2, [0]],
+    ])
+    expect(
+      desk.state.runMetadata.view(desk.state.timeline).assets.newest.map(({ step, uri }) => [step, uri]),
+    ).toEqual([
+      [1, 's3://1000'],
+      [1, 's3://1001'],
+      [2, 's3://2000'],
+    ])
   })
 })
 
 describe('a job with restarts and rollbacks', () => {
   const stint = fc.record({
-    back: fc.nat(6), steps: fc.integer({ min: 1, max: 7 }), callers: fc.constantFrom('all', 'one'),
+    back: fc.nat(6),
+    steps: fc.integer({ min: 1, max: 7 }),
+    callers: fc.constantFrom('all', 'one'),
     value: fc.integer({ min: -20, max: 20 }),
   })
-  const job = fc.array(fc.record({
-    size: fc.integer({ min: 1, max: 3 }), calls: fc.boolean(),
-    stints: fc.array(stint, { minLength: 1, maxLength: 3 }),
-  }), { minLength: 1, maxLength: 4 })
+  const job = fc.array(
+    fc.record({
+      size: fc.integer({ min: 1, max: 3 }),
+      calls: fc.boolean(),
+      stints: fc.array(stint, { minLength: 1, maxLength: 3 }),
+    }),
+    { minLength: 1, maxLength: 4 },
+  )
   type Job = typeof job extends fc.Arbitrary<infer One> ? One : never
 
   /** The oracle is a table that the job writes to as a single process would. */
@@ -150,8 +201,10 @@ describe('a job with restarts and rollbacks', () => {
           for (const step of table.keys()) if (step > from) table.delete(step)
         }
         last = from + steps - 1
-        for (const one of ranks) one.train(from, last, (step) => ({ loss: value + step + 2 * one.origin.rank }))
-        for (let step = from; step <= last; step++) table.set(step, ['loss', step, value + step + size - 1, size, size])
+        for (const one of ranks)
+          one.train(from, last, (step) => ({ loss: value + step + 2 * one.origin.rank }))
+        for (let step = from; step <= last; step++)
+          table.set(step, ['loss', step, value + step + size - 1, size, size])
         for (const one of ranks) one.time = one.origin.startedAt + 100 * (i + 1)
       })
       trainers.push(...ranks)
@@ -160,22 +213,25 @@ describe('a job with restarts and rollbacks', () => {
   }
 
   test('has the rows, last and best value of a single process, in any order of arrival', () => {
-    fc.assert(fc.property(job, fc.infiniteStream(fc.nat(255)), (launches, random) => {
-      const choose = (n: number): number => (random.next().value as number) % n
-      const { trainers, table } = play(launches)
-      const desk = newDesk()
-      for (const open = [...trainers]; open.length > 0;) {
-        const at = choose(open.length)
-        const one = open[at]!
-        const acked = desk.join(one).state.acked(one.instance)
-        if (acked < one.seq) desk.take(one, Math.min(one.seq, acked + 1 + choose(9)))
-        else desk.end(open.splice(at, 1)[0]!)
-        if (choose(4) === 0) desk.decide()
-        if (choose(12) === 0) recompute(desk)
-      }
-      expect(finalRows(desk)).toEqual(table)
-      const [, step, value] = table.toSorted((a, b) => Number(a[2]) - Number(b[2]))[0]!
-      expect(bestOf(desk)).toEqual({ step, value })
-    }), { numRuns: 300 })
+    fc.assert(
+      fc.property(job, fc.infiniteStream(fc.nat(255)), (launches, random) => {
+        const choose = (n: number): number => (random.next().value as number) % n
+        const { trainers, table } = play(launches)
+        const desk = newDesk()
+        for (const open = [...trainers]; open.length > 0;) {
+          const at = choose(open.length)
+          const one = open[at]!
+          const acked = desk.join(one).state.acked(one.instance)
+          if (acked < one.seq) desk.take(one, Math.min(one.seq, acked + 1 + choose(9)))
+          else desk.end(open.splice(at, 1)[0]!)
+          if (choose(4) === 0) desk.decide()
+          if (choose(12) === 0) recompute(desk)
+        }
+        expect(finalRows(desk)).toEqual(table)
+        const [, step, value] = table.toSorted((a, b) => Number(a[2]) - Number(b[2]))[0]!
+        expect(bestOf(desk)).toEqual({ step, value })
+      }),
+      { numRuns: 300 },
+    )
   })
 })

@@ -52,7 +52,8 @@ class Line extends Sender {
       const names = this.of.layouts[record.layout]!
       const values = record.values.filter((_, i) => this.placeOf(names[i]!) === this.partition)
       this.logged += values.length
-      return values.length === 0 ? { ...filler, kind: KIND_VALUES_ELSEWHERE as typeof FILLER } : { ...record, values }
+      return values.length === 0 ? { ...filler, kind: KIND_VALUES_ELSEWHERE as typeof FILLER }
+        : { ...record, values }
     }
     if (record.kind === Kind.layout) {
       const { id, names } = record.body as { id: number; names: string[] }
