@@ -10,6 +10,7 @@
  */
 import { Kind } from '../record/index.ts'
 import { Blocks, openFamilies, slotsOf, widthOf } from './blocks.ts'
+import { precedes } from './launches.ts'
 import { isChild, type Members } from './members.ts'
 import { holdersOf } from './mesh.ts'
 import {
@@ -102,7 +103,7 @@ export class Merge {
     const holder = data[place + HOLDER]!
     if (holder !== 0) {
       const other = this.members.list[holder - 1]!
-      if (other === member ? seq < data[place + SEQ]! : isOlder(member, other)) {
+      if (other === member ? seq < data[place + SEQ]! : yieldsTo(member, other)) {
         member.superseded += open
         return
       }
@@ -349,7 +350,7 @@ export class Merge {
         }
         const wins = found.member === other.member
           ? seqAt(found) > seqAt(other)
-          : isOlder(other.member, found.member)
+          : yieldsTo(other.member, found.member)
         if (wins) best.set(index, found)
         const loser = wins ? other : found
         loser.member.superseded += points
@@ -374,10 +375,17 @@ function slotsInOrder(shape: Shape): Int32Array {
   return shape.ordered
 }
 
+/** Of two attempts of a rank. The launch decides first: a delayed restart may belong to an earlier one. */
+function yieldsTo(a: Member, b: Member): boolean {
+  if (a.launch === null || b.launch === null) return isOlder(a, b)
+  return precedes(a.launch, b.launch) || (!precedes(b.launch, a.launch) && isOlder(a, b))
+}
+
 /** A newer life of the rank has logged the row already. */
 function isReplaced(member: Member, family: Family, step: number): boolean {
   const { lives } = member.rank!
   for (let i = lives.length - 1; lives[i] !== member; i--) {
+    if (!yieldsTo(member, lives[i]!)) continue
     for (const shape of family.shapes) {
       if (lives[i]!.tracks.get(shape)?.steps.has(step)) return true
     }

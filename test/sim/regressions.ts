@@ -76,4 +76,8 @@ export const REGRESSIONS: readonly Regression[] = [
     seed: 20_435_165, knobs: KNOBS,
     was: 'of the simulator: a fault that struck in the instant in which faults ceased was not waited for',
   },
+  {
+    seed: 100_329, knobs: KNOBS,
+    was: 'a newer attempt in an earlier launch kept the value of the later launch from the tracker',
+  },
 ]
