@@ -23,7 +23,6 @@ import { takeVacantSlot } from './pool-slots.ts'
 import { goodWeight, newSample, reserve, type Sample } from './reduce.ts'
 import type { Repeats } from './repeats.ts'
 import { StepSet } from './steps.ts'
-import type { Summaries } from './summaries.ts'
 import type { Timeline } from './timeline.ts'
 import type { Batch } from './types.ts'
 
@@ -34,6 +33,11 @@ interface Rewind {
   step: number
 }
 
+/** Told of each value that changes a closed row (summaries.ts). */
+interface LateValues {
+  amended: (metric: Metric, step: number, member: Member, value: number, weight: number) => void
+}
+
 export class Merge {
   readonly blocks = new Blocks()
   /** Changes of sealed rows since the last `amend` note, and the time of the first. */
@@ -42,7 +46,7 @@ export class Merge {
   onAmended: ((family: Family, step: number, member: Member) => void) | null = null
   private readonly members: Members
   private readonly timeline: Timeline
-  private readonly summaries: Summaries
+  private readonly summaries: LateValues
   private readonly repeats: Repeats
   private readonly values: boolean
   private sample: Sample = newSample(64)
@@ -55,7 +59,7 @@ export class Merge {
   private readonly lateSeqs = new Map<Family, Map<number, number>>()
 
   /** `values`: false where only members and closed rows are asked for. */
-  constructor(members: Members, timeline: Timeline, summaries: Summaries, repeats: Repeats, values = true) {
+  constructor(members: Members, timeline: Timeline, summaries: LateValues, repeats: Repeats, values = true) {
     this.repeats = repeats
     this.timeline = timeline
     this.summaries = summaries
