@@ -164,6 +164,11 @@ export class Intake {
         remedy: 'start the agent with the rendezvous ID of its run',
       })
     }
+    if (hello.decision !== undefined) {
+      // A draining run has made its last decisions itself.
+      if (served.open()) this.committer.push({ type: 'note', at: now, ...hello.decision })
+      return this.committer.barrier(() => this.welcome(hello, now, new Map(), reply))
+    }
     // Only a question: what our clock says, or whether we are the head.
     if (hello.instances.length === 0) return this.welcome(hello, now, new Map(), reply)
     // A refusal is final. Without an answer, the agent waits for our exit and starts the next aggregator.
@@ -178,7 +183,7 @@ export class Intake {
     const refused = new Map<string, string>()
     const told = hello.instances.map(({ origin }) => origin)
     const origins = this.apart?.take(told) ?? told
-    for (const [i, { first, ledger, layouts, ...clocks }] of hello.instances.entries()) {
+    for (const [i, { first, ledger, layouts, rank, legacy, ...clocks }] of hello.instances.entries()) {
       const origin = origins[i]!
       const why = this.whyNot(origin)
       if (why !== null) {
@@ -188,7 +193,7 @@ export class Intake {
       // Of another node's spool: what the agent knows is its own clock.
       const clock = clocks.offset !== undefined ? { offset: clocks.offset, blur: clocks.blur }
         : origin.node === host ? { offset, blur } : { blur: CLOCK_UNKNOWN_MS }
-      const known = { ledgerBefore: ledger, ...clock, layouts }
+      const known = { ledgerBefore: ledger, ...clock, layouts, rank, legacy }
       for (const note of this.state.join(origin, first, now, known)) this.committer.push(note)
     }
     this.committer.barrier(() => this.welcome(hello, now, refused, reply))

@@ -80,6 +80,7 @@ export async function restore(
     won, backends, chosen: writeChosen(others), latest: 0,
     state: new State({
       sealAfterMs, joinTimeoutMs, openRowsBytesMax: OPEN_ROWS_BYTES_MAX, decode: decodeBatch, amends,
+      relayed: options.time != null,
     }),
   })
   const restored = empty()

@@ -13,7 +13,7 @@ import type { Asset, CountsOf, Origin } from '../record/index.ts'
 import type { Row } from '../record/row.ts'
 import type { RunEvent } from '../record/run-event.ts'
 import type { CallsStatus, Endpoint, RunStatus } from '../record/run-status.ts'
-import type { End, Layout, Skip } from '../wire/index.ts'
+import type { Decision, End, Layout, Skip } from '../wire/index.ts'
 
 /** What a backend needs to know to go on with a run, whoever serves it then. In the ledger: no secrets. */
 export type BackendPlace = Readonly<Record<string, string>>
@@ -159,6 +159,7 @@ export type EntryBody =
   | { is: 'batch'; first: number; last: number; points: number; layouts: readonly Layout[]; data: Uint8Array }
   | { is: 'skip'; body: Skip }
   | { is: 'ended'; body: End }
+  | { is: 'decision'; body: Decision }
 
 /** Records below `first` are elsewhere; offset and blur: of its clock, as in HELLO. */
 export interface JoinFacts {
@@ -167,6 +168,9 @@ export interface JoinFacts {
   offset: number
   blur: number
   layouts: Layout[]
+  /** As in the `joined` note. */
+  rank?: number | undefined
+  launches?: true | undefined
 }
 
 /** Null: nobody has named one. */

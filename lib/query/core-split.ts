@@ -49,6 +49,7 @@ export class Splitter {
     return this.#each((part) => {
       if (entry.is === 'joined') return { is: entry.is, body: this.#joined(instance, entry.body, part) }
       if (entry.is === 'skip') return { is: entry.is, body: this.#skipped(entry.body, part) }
+      if (entry.is === 'decision') return entry
       return { is: entry.is, body: this.#ended(entry.body, part) }
     })
   }

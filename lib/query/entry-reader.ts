@@ -4,7 +4,7 @@ import { KAFKA_NAMES_MAX } from './limits.ts'
 import { Kind, type Origin } from '../record/index.ts'
 import { jsonOf } from '../state/payload.ts'
 import type { Notes } from '../state/types.ts'
-import type { Layout } from '../wire/index.ts'
+import type { Decision, Layout } from '../wire/index.ts'
 import { Splitter } from './core-split.ts'
 import { outlined } from './reading.ts'
 
@@ -14,6 +14,8 @@ export function* readEntries(
 ): Generator<StreamEntry | 'busy' | 'idle', never> {
   const splitter = new Splitter(parts)
   const origins = new Map<string, Origin>()
+  // Their decisions are left out, because backends have stored positions in a stream without them.
+  const legacy = new Set<string>()
   const layouts = new Layouts()
   let session: SessionFacts = { project: null, name: null, key: null }
   let [n, pos] = [0, 0]
@@ -22,12 +24,13 @@ export function* readEntries(
       pos = entry.pos
       if (entry.type === 'note' && entry.kind === 'session') session = factsOf(entry.body)
       if (entry.type === 'note' && entry.kind === 'joined') {
-        const { origin } = entry.body as Notes['joined']
+        const { origin, launches } = entry.body as Notes['joined']
         origins.set(origin.instance, origin)
+        if (launches !== true) legacy.add(origin.instance)
       }
       const [instance, body] = bodyOf(entry, layouts)
       const origin = origins.get(instance)
-      if (body !== null && origin !== undefined) {
+      if (body !== null && origin !== undefined && !(body.is === 'decision' && legacy.has(instance))) {
         for (const [part, own] of splitter.split(instance, body).entries()) {
           if (++n >= from) yield { n, time: entry.at, part, parts, session, origin, ...own }
         }
@@ -52,9 +55,13 @@ function bodyOf(entry: Entry, known: Layouts): [instance: string, body: EntryBod
   }
   if (entry.kind === 'joined') {
     const { origin, ledgerBefore: ledger, blur = 0, layouts = [], ...rest } = entry.body as Notes['joined']
-    const { first, offset } = rest
+    const { first, offset, rank, launches } = rest
     known.learn(origin.instance, layouts)
-    return [origin.instance, { is: 'joined', body: { first, ledger, offset, blur, layouts } }]
+    return [origin.instance, { is: 'joined', body: { first, ledger, offset, blur, layouts, rank, launches } }]
+  }
+  if (entry.kind === 'launch' || entry.kind === 'heir' || entry.kind === 'conflict') {
+    const decision = { kind: entry.kind, body: entry.body } as Decision
+    return [decision.body.instance, { is: 'decision', body: decision }]
   }
   if (entry.kind !== 'skip' && entry.kind !== 'ended') return ['', null]
   const body = entry.body as Notes['skip'] & Notes['ended']

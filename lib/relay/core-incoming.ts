@@ -5,7 +5,7 @@
 import { MESSAGE_VERSION, type About } from '../backend/kafka/core-message.ts'
 import { RankzeroError } from '../base/errors.ts'
 import type { Origin } from '../record/index.ts'
-import { layoutsSchema, originSchema, peekBatch, schemas } from '../wire/index.ts'
+import { decisionSchema, layoutsSchema, originSchema, peekBatch, schemas } from '../wire/index.ts'
 import type { HelloInstance, Told } from './core-window.ts'
 
 export interface Incoming {
@@ -65,12 +65,14 @@ function itemOf(
   }
   const body = JSON.parse(text.decode(value)) as Record<string, unknown>
   if (is === 'joined') {
-    const { first, ledger, offset, blur, layouts } = body
+    const { first, ledger, offset, blur, layouts, rank, launches } = body
     const [told] = schemas.HELLO.shape.instances.parse([{
-      ...hello(Number(first)), ledger, offset, blur, layouts: layoutsSchema.parse(layouts),
+      ...hello(Number(first)), ledger, offset, blur, layouts: layoutsSchema.parse(layouts), rank,
+      legacy: launches !== true,
     }])
     return { is, instance, time, hello: told!, bytes }
   }
+  if (is === 'decision') return { is, instance, time, hello: hello(1), bytes, body: decisionSchema.parse(body) }
   if (is === 'skip') {
     const skip = schemas.SKIP.parse({ ...body, instance })
     const { from: first, to: last } = skip

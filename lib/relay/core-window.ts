@@ -7,7 +7,7 @@
  * come before the head knows him; after a lost connection everything that is not done is said again.
  */
 import { RELAY_HELLOS_MAX } from './limits.ts'
-import type { End, Hello, Skip, Welcome } from '../wire/index.ts'
+import type { Decision, End, Hello, Skip, Welcome } from '../wire/index.ts'
 
 export type HelloInstance = Hello['instances'][number]
 
@@ -22,6 +22,7 @@ export type Told = {
   | { is: 'batch'; first: number; last: number; data: Uint8Array }
   | { is: 'skip'; first: number; last: number; body: Skip }
   | { is: 'ended'; last: number; body: End }
+  | { is: 'decision'; body: Decision }
 )
 
 /** `done`: it is in a ledger for good. */
@@ -34,14 +35,17 @@ export type Said = { time: number } & (
   | { say: 'batch'; instance: string; data: Uint8Array; from: number | null }
   | { say: 'skip'; body: Skip }
   | { say: 'end'; body: End }
+  | { say: 'decision'; body: Decision }
 )
+
+type InstanceItem = Exclude<Item, { is: 'decision' }>
 
 interface Line {
   state: 'asked' | 'open'
   /** Seq that comes next. */
   next: number
   /** Sent, and not answered. */
-  flight: Item[]
+  flight: InstanceItem[]
 }
 
 /** Places of what is done are freed when there are so many more than of the rest. */
@@ -56,6 +60,8 @@ export class Window {
   #flying = 0
   #credit = 0
   readonly #lines = new Map<string, Line>()
+  /** Sent and not answered. Nothing passes it, because it decides how later records are merged. */
+  #decision: Item | null = null
 
   /** Items that are not done. */
   get size(): number { return this.#places.size }
@@ -72,6 +78,7 @@ export class Window {
     this.#at = this.#flying = 0
     this.#credit = credit
     this.#lines.clear()
+    this.#decision = null
   }
 
   /** Null: it waits for an answer, for credit or for items. */
@@ -79,8 +86,13 @@ export class Window {
     for (; this.#at < this.#items.length; this.#at++) {
       const item = this.#items[this.#at]!
       if (item === null) continue
-      const line = this.#lines.get(item.instance)
       const { time } = item
+      if (item.is === 'decision') {
+        if (this.#decision === item) return null
+        this.#decision = item
+        return { time, say: 'decision', body: item.body }
+      }
+      const line = this.#lines.get(item.instance)
       if (line === undefined) return { time, ...this.#introduce() }
       if (line.state === 'asked') return null
       if (isThere(item, line.next)) {
@@ -103,6 +115,8 @@ export class Window {
 
   /** Null: all are taken; else why one is not. */
   welcomed(instances: Welcome['instances']): string | null {
+    if (this.#decision !== null) this.#done(this.#decision)
+    this.#decision = null
     for (const { instance, acked, accepted, why } of instances) {
       const line = this.#lines.get(instance)
       if (!accepted) return why ?? 'no reason given'
@@ -128,7 +142,8 @@ export class Window {
 
   /** For an answer. */
   get isWaiting(): boolean {
-    return this.#flying > 0 || [...this.#lines.values()].some(({ state }) => state === 'asked')
+    return this.#flying > 0 || this.#decision !== null
+      || [...this.#lines.values()].some(({ state }) => state === 'asked')
   }
 
   /** Everybody who comes next, up to the first end: who follows a dead one is known after that. */
@@ -137,6 +152,7 @@ export class Window {
     for (let at = this.#at; at < this.#items.length && instances.size < RELAY_HELLOS_MAX; at++) {
       const item = this.#items[at]!
       if (item === null) continue
+      if (item.is === 'decision') break
       if (!this.#lines.has(item.instance) && !instances.has(item.instance)) {
         instances.set(item.instance, item.hello)
       }
@@ -148,7 +164,7 @@ export class Window {
     return { say: 'hello', instances: [...instances.values()] }
   }
 
-  #say(item: Exclude<Item, { is: 'joined' }>, line: Line): Said {
+  #say(item: Exclude<InstanceItem, { is: 'joined' }>, line: Line): Said {
     const from = line.next
     const { time, instance } = item
     this.#sent(item, line)
@@ -158,7 +174,7 @@ export class Window {
     return { time, say: 'batch', instance, data: item.data, from: from === item.first ? null : from }
   }
 
-  #sent(item: Item, line: Line): void {
+  #sent(item: InstanceItem, line: Line): void {
     this.#flying += item.bytes
     line.flight.push(item)
   }
@@ -178,11 +194,11 @@ export class Window {
   }
 }
 
-const isThere = (item: Item, next: number): item is Extract<Item, { is: 'joined' | 'batch' | 'skip' }> =>
+const isThere = (item: InstanceItem, next: number): item is Exclude<InstanceItem, { is: 'ended' }> =>
   item.is === 'joined' || (item.is !== 'ended' && item.last < next)
 
 /** What the topic had before this item, and has no more. */
-function gapBefore(item: Item, next: number): Skip | null {
+function gapBefore(item: InstanceItem, next: number): Skip | null {
   const to = item.is === 'joined' ? 0 : item.is === 'ended' ? item.last : item.first - 1
   if (to < next) return null
   const cause = 'not in the topic any more'

@@ -20,7 +20,7 @@ import { RELAY_AGAIN_MS, RELAY_BEATS_MAX, RELAY_BEAT_MS, RELAY_TIME_MS } from '.
 import { meetingSecretPath, readMeeting } from '../lock/index.ts'
 import { connectDealer, readKeys, type Dealer } from '../transport/index.ts'
 import {
-  decodeFrame, encodeFrame, PROTOCOL_VERSION, type Bodies, type Frame, type FrameType,
+  decodeFrame, encodeFrame, PROTOCOL_VERSION, type Bodies, type Decision, type Frame, type FrameType,
 } from '../wire/index.ts'
 import { Window, type HelloInstance, type Item, type Said } from './core-window.ts'
 
@@ -76,7 +76,7 @@ export class Link {
 
   push(item: Item): void {
     if (item.is === 'ended') this.#alive.delete(item.instance)
-    else this.#alive.add(item.instance)
+    else if (item.is !== 'decision') this.#alive.add(item.instance)
     this.isOver = false
     this.window.push(item)
     this.#pump()
@@ -205,17 +205,18 @@ export class Link {
 
   #say(said: Said): boolean {
     if (said.say === 'hello') return this.#hello(said.instances)
+    if (said.say === 'decision') return this.#hello([], said.body)
     if (said.say === 'skip') return this.#send('SKIP', said.body)
     if (said.say === 'end') return this.#send('END', said.body)
     const { instance, data, from } = said
     return this.#send('BATCH', from === null ? data : batchFrom(instance, data, from))
   }
 
-  #hello(instances: HelloInstance[]): boolean {
+  #hello(instances: HelloInstance[], decision?: Decision): boolean {
     const { meeting, run } = this.#options
     return this.#send('HELLO', {
       agent: this.#agent, host: hostname(), pid: process.pid, run, meeting, protocol: PROTOCOL_VERSION,
-      sentAt: wallMs(), instances,
+      sentAt: wallMs(), instances, decision,
     })
   }
 

@@ -175,16 +175,18 @@ export class State {
   /** What to append for an instance of a HELLO; nothing if it is known. Apply it before the first batch. */
   join(
     origin: Origin, first: number, now: number,
-    known: Partial<Pick<Notes['joined'], 'ledgerBefore' | 'offset' | 'blur' | 'layouts'>> = {},
+    known: Partial<Pick<Notes['joined'], 'ledgerBefore' | 'offset' | 'blur' | 'layouts' | 'rank'>>
+      & { legacy?: boolean | undefined } = {},
   ): NoteDraft[] {
     this.woke ??= now
     if (this.roster.get(origin.instance) !== undefined) {
       this.reannounced.add(origin.instance)
       return []
     }
-    const { ledgerBefore = null, offset = 0, ...more } = known
+    const { ledgerBefore = null, offset = 0, rank, legacy = false, ...more } = known
     const body = {
-      origin, first, ledgerBefore, offset, ...more, ...this.poolRanks.assign(origin), launches: true as const,
+      origin, first, ledgerBefore, offset, ...more, ...this.poolRanks.assign(origin),
+      ...rank !== undefined && { rank }, ...!legacy && { launches: true as const },
     }
     return [{ type: 'note', at: now, kind: 'joined', body }]
   }
@@ -203,7 +205,9 @@ export class State {
     const openBytes = this.openRowsBytes()
     const verdicts = members.verdicts(now, woke, false)
     const { launches } = this.timeline
-    if (verdicts.length === 0) verdicts.push(...launches.verdicts(now, woke, false))
+    if (verdicts.length === 0 && options.relayed !== true) {
+      verdicts.push(...launches.verdicts(now, woke, false))
+    }
     const { repeats } = this
     const seals = sealsDue({ members, launches, metrics, repeats, options, openBytes, now, woke })
     const { amended, amendedAt } = this.merge

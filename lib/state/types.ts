@@ -25,6 +25,8 @@ export interface StateOptions {
   amends?: boolean
   /** False: values are not looked at, and batches may come without; members and closed rows are the same. */
   values?: boolean
+  /** A relay's copy of a run: `launch` notes come from the original, which had the heartbeats. */
+  relayed?: boolean
 }
 
 /** A note that is ready for `Ledger.append`; `at` is the time that the decision was given. */

@@ -74,7 +74,18 @@ const helloInstance = z.object({
   /** Of a relay: what another head knew of the clock of this node, as in HELLO. */
   offset: z.optional(ms),
   blur: z.optional(span),
+  /** Of a relay: the rank that the other aggregator assigned to a pool process. */
+  rank: z.optional(whole),
+  /** Of a relay: the other aggregator knew no launches when this process joined. */
+  legacy: z.optional(z.boolean()),
 })
+
+/** A ledger note about one process that depends on heartbeats or a timeout, which a relay cannot observe. */
+export const decisionSchema = z.union([
+  z.object({ kind: z.literal('launch'), body: z.object({ instance: id, peer: z.nullable(id) }) }),
+  z.object({ kind: z.literal('heir'), body: z.object({ instance: id, after: id }) }),
+  z.object({ kind: z.literal('conflict'), body: z.object({ instance: id, holder: id }) }),
+])
 
 const hello = z.object({
   /** Random id of this agent process, hex. */
@@ -91,6 +102,8 @@ const hello = z.object({
   blur: z.optional(span),
   /** None: the sender asks where the head is, or what its clock says. */
   instances: z.array(helloInstance),
+  /** Of a relay, with no instances: WELCOME follows when the decision is durable. */
+  decision: z.optional(decisionSchema),
 })
 
 const welcomeInstance = z.object({
@@ -213,6 +226,7 @@ export const schemas = {
 } as const
 
 export type Layout = z.infer<typeof layoutsSchema>[number]
+export type Decision = z.infer<typeof decisionSchema>
 export type Hello = z.infer<typeof hello>
 export type Welcome = z.infer<typeof welcome>
 export type Skip = z.infer<typeof skip>

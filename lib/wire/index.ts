@@ -9,8 +9,8 @@
 export {
   decodeFrame, encodeFrame, FRAME_TYPES, PROTOCOL_VERSION, type Bodies, type Frame, type FrameType,
 } from './frames.ts'
-export type { Ack, End, EndRequest, Hello, Layout, Refuse, Skip, Welcome } from './bodies.ts'
-export { layoutsSchema, originSchema, schemas } from './bodies.ts'
+export type { Ack, Decision, End, EndRequest, Hello, Layout, Refuse, Skip, Welcome } from './bodies.ts'
+export { decisionSchema, layoutsSchema, originSchema, schemas } from './bodies.ts'
 export { BatchBuilder } from './batch-build.ts'
 export {
   decodeBatch, outlineBatch, peekBatch, type Batch, type BatchOutline, type Group, type GroupOutline,

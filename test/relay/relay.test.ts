@@ -3,12 +3,18 @@ import { spawnSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
+import type { StreamEntry } from '../../lib/backend/index.ts'
 import { encodeEntry, messagesOf, overMessage } from '../../lib/backend/kafka/core-message.ts'
 import type { Source, Taker, TopicMessage } from '../../lib/backend/kafka/reader.ts'
 import { readEndpoint } from '../../lib/backend/local.ts'
+import { inheritedChunks } from '../../lib/fork/history.ts'
+import { readEntries } from '../../lib/query/entry-reader.ts'
+import { rows as rowsOf } from '../../lib/query/export-rows.ts'
 import { runRelay, type RelayOptions } from '../../lib/relay/index.ts'
 import { metricOf, streamOf, valueAt, type Job } from '../backend/topic.ts'
 import { CLI, kill, Place, sleep, until } from '../scenario/harness.ts'
+import type { Desk } from '../state/desk.ts'
+import { deliver, launchOf, newDesk, Trainer } from '../state/resume-desk.ts'
 
 let place: Place
 beforeEach(() => { place = new Place() })
@@ -18,9 +24,9 @@ const JOB: Job = {
   run: '20261224-100000.000-abcdef', ranks: 4, metrics: 5, steps: 200, everyMs: 100, perBatch: 7,
 }
 
-function topicOf(job: Job, parts = 1): TopicMessage[] {
+function topicOf(job: Job, parts = 1, stream: Iterable<StreamEntry> = streamOf(job, parts)): TopicMessage[] {
   const session = { project: 'default', name: job.run, key: null }
-  const all = [...streamOf(job, parts)].flatMap((entry) => messagesOf(encodeEntry(job.run, entry)))
+  const all = [...stream].flatMap((entry) => messagesOf(encodeEntry(job.run, entry)))
   const over = Array.from({ length: parts }, (_, part) =>
     overMessage(job.run, part, parts, session, Date.now(), 'finished'))
   const next = Array.from({ length: parts }, () => 0n)
@@ -132,4 +138,54 @@ it('does not touch the run itself, nor what another relay has', async () => {
   const path = join(place.dir, JOB.run, 'endpoint.json')
   writeFileSync(path, JSON.stringify({ ...readEndpoint(join(place.dir, JOB.run)), meeting: 'f'.repeat(32) }))
   await expect(relay(new Topic(topicOf(JOB)), 0, sleep(60_000))).rejects.toThrow(/is the original run/)
+})
+
+async function expectSameRows(source: Desk): Promise<void> {
+  const stream: StreamEntry[] = []
+  for (const entry of readEntries(source.drain().ledger, 1)) {
+    if (entry === 'idle') break
+    if (entry !== 'busy') stream.push(entry)
+  }
+  expect(await relay(new Topic(topicOf(JOB, 1, stream)), 0, new Promise(() => {}))).toBe(0)
+  // Each aggregator closes rows at its own time.
+  expect(place.rows(JOB.run)).toMatchObject([...rowsOf(source.ledger)].map(({ amended: _, ...row }) => row))
+  expect(place.audit(JOB.run)).toMatchObject({ balanced: true, complete: true })
+}
+
+it('keeps a replaced rank in the launch that only heartbeats prove', async () => {
+  const source = newDesk()
+  const [silent, replaced] = launchOf(2, 1000).map((one) => one.train(0, 9, () => ({ loss: 1 })))
+  source.join(silent!).join(replaced!).take(silent!).take(replaced!).end(replaced!)
+  const heir = new Trainer(1, 2, 5000).train(5, 9, () => ({ loss: 3 }))
+  source.join(heir).take(heir)
+  source.now = 60_000
+  expect(source.beat(silent!).beat(heir).decide().map(({ kind }) => kind)).toContain('launch')
+  source.end(silent!).end(heir)
+  expect([...rowsOf(source.ledger)].at(-1)).toMatchObject({ value: 2, count: 2 })
+  await expectSameRows(source)
+})
+
+it('rebuilds a fork of a run with roles, a pool and a rewind on fewer ranks', async () => {
+  const parent = deliver(newDesk(), launchOf(3, 1000).map((one) => one.train(0, 19, () => ({ loss: 9 }))))
+  deliver(parent, launchOf(2, 2000).map((one) => one.resume(5).train(5, 12, () => ({ loss: 5 }))))
+  deliver(parent, [new Trainer(0, 1, 3000, { jobRole: 'eval' }).train(2, 3, () => ({ loss: 100 }))])
+  // The fork copies the later worker first, and nothing of the first one.
+  deliver(parent, [15, 4, 2].map((first) => new Trainer(0, 1, 3000, { jobRole: 'rollout', pool: true })
+    .train(first, 15, () => ({ reward: first }))))
+  const fork = newDesk()
+  const options = { run: JOB.run, parent: { run: 'parent', step: 10 }, clock: () => fork.now, onAsset() {} }
+  for (const chunk of inheritedChunks(parent.drain().ledger, options)) fork.commit(chunk ?? [])
+  for (const { instance, acked: seq, admitted: logged } of fork.state.roster.list) {
+    const departure = { exit: 0, signal: null, cause: 'end-record' }
+    fork.note('ended', { instance, seq, logged, lost: 0, refused: 0, departure, at: fork.now })
+  }
+  deliver(fork, [new Trainer(0, 1, 9000).train(10, 15, () => ({ loss: 2 })).resume(11)
+    .train(12, 13, () => ({ loss: 1 }))])
+  await expectSameRows(fork)
+})
+
+it('replaces values by rank in a run that was stored before launches existed', async () => {
+  const source = Object.assign(newDesk(), { isLegacy: true })
+  deliver(source, launchOf(2, 1000).map((one) => one.train(0, 3, () => ({ loss: 1 }))))
+  await expectSameRows(deliver(source, [new Trainer(0, 1, 2000).train(2, 3, () => ({ loss: 3 }))]))
 })
