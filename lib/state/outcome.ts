@@ -99,8 +99,10 @@ export function roleViews(state: State, { statuses }: RunVerdict): RoleStatus[] 
     const ranks = [...role.ranks.values()].filter(({ lives }) => !lives.every(isInherited))
     const live = ranks.filter(({ current }) => current !== null).length
     const pool = ranks.filter(({ isPool }) => isPool).length
+    // An earlier launch may have had more ranks.
+    const joined = ranks.filter(({ isPool, rank }) => !isPool && rank < worldSizeOf(role)).length
     return {
-      role: role.name, main: main.includes(role), ranks: worldSizeOf(role), joined: ranks.length - pool, pool,
+      role: role.name, main: main.includes(role), ranks: worldSizeOf(role), joined, pool,
       live, status: live > 0 ? null : statuses.get(role.name) ?? null,
     }
   }).sort((a, b) => Number(b.main) - Number(a.main) || compareRoles(a.role, b.role))

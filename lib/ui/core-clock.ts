@@ -11,15 +11,22 @@ export class StepClock {
     return this.#steps.length > 0
   }
 
-  /** `at`: ms since the epoch. A step that was there, or comes late, tells nothing new. */
-  add(step: number, at: number): void {
-    if (step <= (this.#steps.at(-1) ?? -1) || at < (this.#times.at(-1) ?? 0)) return
+  /** `at`: ms since the epoch. A step that was there, or comes late, tells nothing new: false. */
+  add(step: number, at: number): boolean {
+    if (step <= (this.#steps.at(-1) ?? -1) || at < (this.#times.at(-1) ?? 0)) return false
     this.#steps.push(step)
     this.#times.push(at)
-    if (this.#steps.length <= PLACES_MAX) return
+    if (this.#steps.length <= PLACES_MAX) return true
     const isKept = (_: number, at: number): boolean => at % 2 === 0
     this.#steps = this.#steps.filter(isKept)
     this.#times = this.#times.filter(isKept)
+    return true
+  }
+
+  /** Forgets the steps from `step` on if it was logged after a higher one, as after a rewind. */
+  goBack(step: number, at: number): void {
+    if (step >= (this.#steps.at(-1) ?? -1) || at <= this.#times.at(-1)!) return
+    this.#steps.length = this.#times.length = this.#steps.findLastIndex((one) => one < step) + 1
   }
 
   /** Between two steps there are parts of one. */

@@ -1,5 +1,6 @@
 /** When something happened to the ranks of a run: what the strip above its charts shows. Pure. */
 import { whoFailed, whoStopped } from '../launch/core-outcome.ts'
+import { rolePrefix } from '../record/role-names.ts'
 import type { MemberStatus, RunStatus } from '../record/run-status.ts'
 import { rankText } from '../state/params.ts'
 import type { Join } from './joins.ts'
@@ -17,7 +18,7 @@ export function momentsOf(status: RunStatus, joins: ReadonlyMap<string, Join>): 
   const together = Math.max(TOGETHER_MS, TOGETHER_PART * duration)
   const groups: { at: number; members: MemberStatus[] }[] = []
   for (const { at, member } of begun) {
-    const last = groups.at(-1)
+    const last = groups.findLast(({ members }) => members[0]!.role === member.role)
     const isSame = last !== undefined && at - last.at < together
       && (last.members[0]!.attempt > 1) === (member.attempt > 1)
     if (isSame) last.members.push(member)
@@ -25,7 +26,7 @@ export function momentsOf(status: RunStatus, joins: ReadonlyMap<string, Join>): 
   }
   const moments = groups.map(({ at, members }): Moment => {
     const ranks = [...new Set(members.map(({ rank }) => rank))].sort((a, b) => a - b)
-    const who = `rank${ranks.length > 1 ? 's' : ''} ${rankText(ranks)}`
+    const who = `${rolePrefix(members[0]!.role)}rank${ranks.length > 1 ? 's' : ''} ${rankText(ranks)}`
     const isAgain = members[0]!.attempt > 1
     return { at, is: isAgain ? 'again' : 'begin', text: `${who} ${isAgain ? 'restarted' : 'started'}` }
   })

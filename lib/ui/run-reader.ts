@@ -28,6 +28,8 @@ export class RunReader {
   readonly #ledger: Ledger
   readonly #rows: Generator<Read, never>
   readonly #series = new Map<string, Series>()
+  /** The role of each series of rows. */
+  readonly #roles = new Map<string, string>()
   /** Null: nobody has asked for system metrics. */
   #systems: ReturnType<typeof readSystems> | null = null
   /** When second 0 of the system metrics was, ms since the epoch. */
@@ -75,13 +77,15 @@ export class RunReader {
       const cut = series.cut(from, to, most, smoothing)
       const { step, time } = cut.columns
       // Until it is known when they were logged, rows have the time when they closed.
-      if (this.clock.isSet) for (const at of step.keys()) time[at] = this.clock.timeAt(step[at]!)
+      const clock = this.#clock.clockOf(this.#roles.get(metric)!)
+      if (clock.isSet) for (const at of step.keys()) time[at] = clock.timeAt(step[at]!)
       return cut
     }
-    const secondAt = (step: number): number => (this.clock.timeAt(step) - this.#began) / 1000
+    const { clock } = this
+    const secondAt = (step: number): number => (clock.timeAt(step) - this.#began) / 1000
     const cut = series.cut(from > 0 ? secondAt(from) : 0, to < Infinity ? secondAt(to) : to, most, smoothing)
     const { step, time } = cut.columns
-    for (const at of step.keys()) step[at] = this.clock.stepAt(time[at]!)
+    for (const at of step.keys()) step[at] = clock.stepAt(time[at]!)
     return cut
   }
 
@@ -118,6 +122,7 @@ export class RunReader {
       if (next === 'idle') break
       if (next === 'busy') await pause()
       else {
+        this.#roles.set(seriesName(next), next.row.role)
         this.#of(seriesName(next)).add(next.row, next.at)
         if (next.amends) this.#changed(seriesName(next))
       }
@@ -145,7 +150,7 @@ export class RunReader {
     for (const table of rowTables(upTo(this.#ledger, this.#pos), { series: [...fresh.keys()] })) {
       for (const row of objectsOf(table) as Iterable<Row>) {
         const series = fresh.get(`${row.metric}/role/${row.role}`) ?? fresh.get(row.metric)
-        if (row.sealed) series?.add(row, this.clock.timeAt(row.step))
+        if (row.sealed) series?.add(row, this.#clock.clockOf(row.role).timeAt(row.step))
       }
       await pause()
     }

@@ -8,6 +8,7 @@ import { Kind } from '../../lib/record/index.ts'
 import { SERIES_BUCKETS_MAX } from '../../lib/ui/limits.ts'
 import { RunData } from '../../lib/ui/run-data.ts'
 import { Desk } from '../state/desk.ts'
+import { Trainer } from '../state/resume-desk.ts'
 import { originOf, Sender } from '../state/sender.ts'
 
 let run: { id: string; dir: string }
@@ -64,4 +65,17 @@ it('keeps one name in two roles apart, also per rank', async () => {
     expect([(await chart(name)).values, (await chart(name, 0)).values]).toEqual([[value], [value]])
     expect([...(await data.map(run, name, 'value')).cells]).toEqual([value])
   }
+})
+
+it('gives each step the time at which its own role logged it last', async () => {
+  const loss = (): Record<string, number> => ({ loss: 1 })
+  const first = new Trainer(0, 1, 1000).train(0, 9, loss).train(0, 0, () => ({ epoch: 1 }))
+  deliver(first)
+  const second = new Trainer(0, 1, 2000).resume(2).train(2, 3, loss)
+  deliver(second, new Trainer(0, 1, 3000, { jobRole: 'eval' }).train(1, 2, loss))
+  const asked = { metrics: ['loss', 'loss/role/eval'], from: 0, to: Infinity, most: 99, smoothing: 0, rank: null }
+  await vi.waitFor(async () => {
+    const { series } = await data.series(run, asked)
+    expect(series.map(({ columns }) => [...columns.time])).toEqual([[1001, 1002, 2002, 2003], [3001, 3002]])
+  }, 30_000)
 })
