@@ -23,7 +23,7 @@ export function parseMesh(given: unknown, worldSize: number | null): Mesh | null
   if (mesh.length === 0 || mesh.length > MESH_DIMENSIONS_MAX) {
     throw usage(`must be an object with 1 to ${MESH_DIMENSIONS_MAX} dimensions`, EXAMPLE)
   }
-  for (const [name, size] of mesh) {
+  for (const [name, size] of mesh as [unknown, number][]) {
     if (typeof name !== 'string' || name.length > MESH_NAME_MAX || !NAME.test(name)) {
       throw usage(
         `has the invalid dimension name '${String(name).slice(0, MESH_NAME_MAX)}'`,

@@ -72,7 +72,9 @@ function itemOf(
     }])
     return { is, instance, time, hello: told!, bytes }
   }
-  if (is === 'decision') return { is, instance, time, hello: hello(1), bytes, body: decisionSchema.parse(body) }
+  if (is === 'decision') {
+    return { is, instance, time, hello: hello(1), bytes, body: decisionSchema.parse(body) }
+  }
   if (is === 'skip') {
     const skip = schemas.SKIP.parse({ ...body, instance })
     const { from: first, to: last } = skip

@@ -234,7 +234,8 @@ export class Artifacts {
     const lists = isSharded ? undefined : [...new Set(whole.map(({ part }) => part.list!.sha256))]
     if (missing.length > 0 && committed?.missing.length === 0) return null
     const said = new Set(pieces.map(({ rank }) => rank))
-    if (!isLast && missing.some((rank) => !said.has(rank) && mayStillSay(first.member.rank!.role, rank))) return null
+    const isAwaited = (rank: number): boolean => !said.has(rank) && mayStillSay(first.member.rank!.role, rank)
+    if (!isLast && missing.some(isAwaited)) return null
     return { ...describe(pieces), key: group.key, sign, missing, parts: whole, ...lists && { lists } }
   }
 

@@ -72,7 +72,8 @@ export function endFacts(state: State, isOwn: (origin: Origin) => boolean = () =
   const views = state.members().filter(({ origin }) => isOwn(origin))
   const origins = new Map(views.map((view) => [view.instance, view.origin]))
   const { workers, supervisors } = byRole(views)
-  const present = supervisors.filter(({ instance }) => state.roster.get(instance)!.index >= state.present.first)
+  const present = supervisors
+    .filter(({ instance }) => state.roster.get(instance)!.index >= state.present.first)
   // A child says nothing of how its rank ended: pools are stopped, data loaders killed.
   const own = workers.filter(({ origin }) => origin.shared !== true)
   return {

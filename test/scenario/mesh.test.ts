@@ -37,7 +37,7 @@ for reward in (1, 0, 0, 0):
     run.log({"reward": reward}, step=0)
 `
 
-it('a pipeline-parallel job has its loss, its token count, its mean reward and memory per stage', async () => {
+it('a pipeline-parallel job has its loss, token count, mean reward and memory per stage', async () => {
   const stderr = await run(8, PYTHON, script(place, PIPELINE))
   expect(stderr).toMatch(/define\('typo'\): unknown mesh dimension 'ep'.* pp, dp, tp/)
   const expected = {

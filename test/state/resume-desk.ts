@@ -84,7 +84,9 @@ export function finalRows(desk: Desk): Brief[] {
   const last = new Map(exported.map((row) => [row.metric, row]))
   const shown = desk.state.metrics(100)
   expect(shown.map(({ metric }) => metric).sort()).toEqual([...last.keys()])
-  for (const { best: _, ...view } of shown) expect(last.get(view.metric)).toMatchObject(view)
+  for (const view of shown) {
+    expect({ ...last.get(view.metric), best: null }).toMatchObject({ ...view, best: null })
+  }
   expect(desk.restart().state.metrics(100)).toEqual(shown)
   desk.ledger.facts['backends'] = JSON.stringify({ mlflow: {} })
   expect(audit(desk.ledger)).toMatchObject({ problems: [], backends: [{ pending: 0 }, { name: 'mlflow' }] })

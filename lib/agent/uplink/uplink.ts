@@ -89,7 +89,8 @@ export class Uplink {
     this.openRanks = null
     const { instance, origin: { role, rank, pool, startedAt } } = feed
     // A pool process succeeds nobody, so it need not wait for the end of an earlier one.
-    this.#do({ type: 'found', instance, rank: role === 'worker' && pool !== true ? rank : -1, startedAt, dead })
+    const hasRank = role === 'worker' && pool !== true
+    this.#do({ type: 'found', instance, rank: hasRank ? rank : -1, startedAt, dead })
   }
 
   dead(instance: InstanceId): void {
