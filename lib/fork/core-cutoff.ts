@@ -3,9 +3,12 @@
  *
  * Steps alone are not enough: an epoch counter stays below the fork step long after it, and a token counter
  * passes it early. Such series are cut at the moment when the training logged the fork step.
+ *
+ * `resume()` takes its step to be on the slowest axis that has come that far (state/axes.ts). A fork cannot:
+ * its own steps continue at the fork step, so a fork at step 5 must not inherit 5 epochs.
  */
+import { AXIS_RATIO } from '../state/limits.ts'
 import type { Member, Role } from '../state/model.ts'
-import { AXIS_FACTOR } from './limits.ts'
 
 /** `slow`: for example epochs. `fast`: for example tokens. */
 export type Axis = 'step' | 'slow' | 'fast'
@@ -46,8 +49,8 @@ export class Cutoff {
   }
 
   axisOf({ top, topInTraining }: Extent): Axis {
-    if (topInTraining > AXIS_FACTOR * (this.#top + 1)) return 'fast'
-    return AXIS_FACTOR * top < this.#top ? 'slow' : 'step'
+    if (topInTraining > AXIS_RATIO * (this.#top + 1)) return 'fast'
+    return AXIS_RATIO * top < this.#top ? 'slow' : 'step'
   }
 
   keeps(axis: Axis, member: Member, seq: number, step: number, time: number): boolean {

@@ -8,6 +8,7 @@ import { groupBy } from '../state/group-by.ts'
 import type { EntryDraft, Ledger } from '../ledger/index.ts'
 import { countedIn, orderOf, supersededIn, type Order } from '../query/core-order.ts'
 import { Collector, type Records } from '../query/core-records.ts'
+import { withMerged } from '../query/core-repeats.ts'
 import { portions, readHistory, type History } from '../query/history.ts'
 import { EXPORT_BYTES_MAX } from '../query/limits.ts'
 import { collect, outlined } from '../query/reading.ts'
@@ -134,8 +135,18 @@ class ParentReader {
 
   * #copyRows(collector: Collector, family: Family, metrics: readonly Metric[]): Generator<Chunk> {
     const order = orderOf(collector.of(family))
-    const { records, steps, starts, of, at } = order
     const counted = inRows(order, family, this.#history)
+    // A metric with `merge=` gets a record of its own per step, with the combined value and weight.
+    const isCombined = (metric: Metric): boolean => this.#history.metrics.merges.applies(metric)
+    const plain = metrics.filter((metric) => !isCombined(metric))
+    if (plain.length > 0) yield* this.#copyValues(order, counted, family, plain)
+    for (const metric of metrics.filter(isCombined)) {
+      yield* this.#copyValues(withMerged(order, metric, this.#history), counted, family, [metric])
+    }
+  }
+
+  * #copyValues(order: Order, counted: Uint8Array, family: Family, metrics: readonly Metric[]): Generator<Chunk> {
+    const { records, steps, starts, of, at } = order
     const axis = this.#cutoff.axisOf(this.#extentOfFamily(family))
     const names = metrics.map(({ name }) => name)
     const layouts = new Map<Records, number>()

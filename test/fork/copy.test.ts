@@ -68,6 +68,19 @@ it('copies the rows as the parent shows them, with launches, rewinds, roles and 
   expect([state.members(), state.worldSize(), audit(ledger).problems]).toEqual([[], 0, []])
 })
 
+it('copies what merge= made of several values in one step', async () => {
+  const ranks = [0, 1].map((rank) => sender(rank, { worldSize: 2 }))
+  for (const [rank, one] of ranks.entries()) {
+    one.say(Kind.define, { metric: 'loss', merge: 'mean' })
+    for (let step = 0; step < 4; step++) {
+      if (step === 2) one.say(Kind.define, { metric: 'tokens', merge: 'sum' })
+      for (const value of [1, 2, 6 + rank]) one.log({ loss: value, tokens: value, lr: value }, step, { weight: value })
+    }
+  }
+  const parent = writeParent(ranks)
+  expect(rowsOf((await fork(3)).ledger)).toEqual(rowsOf(parent).filter(({ step }) => Number(step) < 3))
+})
+
 it('cuts epochs and tokens at the moment of the fork step', async () => {
   const one = sender(0)
   for (let step = 0; step < 100; step++) {
