@@ -44,7 +44,10 @@ export class RunCounts {
     const changed = kept?.steps(since).flatMap((step) => this.#shown(type, name, step) ?? []) ?? []
     // What is being read now may change until it is read whole.
     const now = this.#reading === null ? this.#now : this.#now - 1
-    return { now, steps: kept?.steps() ?? [], width: kept?.width ?? 1, changed, isPart }
+    // The page keeps every step that is listed, so those that a rewind has superseded must not be.
+    const isRewound = this.#reader.state.timeline.rewinds.size > 0
+    const steps = (kept?.steps() ?? []).filter((step) => !isRewound || this.#reader.has(type, name, step))
+    return { now, steps, width: kept?.width ?? 1, changed, isPart }
   }
 
   /** At once, or as soon as nobody is reading. */

@@ -3,6 +3,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import type { Row } from '../../lib/state/types.ts'
+import { envOf, PYTHON, script as pythonScript } from '../python/kit.ts'
 import { Place } from './harness.ts'
 
 let place: Place
@@ -60,6 +61,16 @@ it('init() forks without rankzero run', async () => {
   await succeeds(['run', '--name', 'base', '--', ...script(TRAIN)])
   const fork = script('run.log({ loss: -1 })', { forkFrom: 'base', forkStep: 2 })
   await succeeds(fork)
+  await succeeds(['sync', 'latest'])
+  expect(cells(place.rows())).toEqual([[0, 0, 1, 1], [1, 10, 1, 1], [2, -1, 1, 1]])
+})
+
+it.each([
+  'import rankzero\nrun = rankzero.init(fork_from="base", fork_step=2)\nrun.log({"loss": -1})',
+  'import rankzero.wandb as wandb\nwandb.init(fork_from="base?_step=1")\nwandb.log({"loss": -1})',
+])('Python forks: %j', async (code) => {
+  await succeeds(['run', '--key', 'base', '--', ...script(TRAIN)])
+  await succeeds([PYTHON, pythonScript(place, code)], envOf(place))
   await succeeds(['sync', 'latest'])
   expect(cells(place.rows())).toEqual([[0, 0, 1, 1], [1, 10, 1, 1], [2, -1, 1, 1]])
 })

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { openLedger } from '../../lib/ledger/index.ts'
+import { histogramOf } from '../../lib/record/histogram.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { SERIES_BUCKETS_MAX } from '../../lib/ui/limits.ts'
 import { RunData } from '../../lib/ui/run-data.ts'
@@ -78,4 +79,15 @@ it('gives each step the time at which its own role logged it last', async () => 
     const { series } = await data.series(run, asked)
     expect(series.map(({ columns }) => [...columns.time])).toEqual([[1001, 1002, 2002, 2003], [3001, 3002]])
   }, 30_000)
+})
+
+it('withdraws superseded histograms from an open chart', async () => {
+  const one = new Trainer(0, 1, 1000).train(0, 3, () => ({ loss: 1 }))
+  for (let step = 0; step < 4; step++) one.say(Kind.counts, { name: 'w', step, histogram: histogramOf([1]) })
+  const expectSteps = (steps: number[]): Promise<void> => vi.waitFor(async () =>
+    expect(await data.counts(run, { type: 'histogram', name: 'w', since: 0 })).toMatchObject({ steps }), 20_000)
+  deliver(one)
+  await expectSteps([0, 1, 2, 3])
+  deliver(one.resume(1).train(2, 2, () => ({ loss: 1 })))
+  await expectSteps([0, 1])
 })
