@@ -3,6 +3,7 @@ import { basename, dirname, join } from 'node:path'
 import { messageOf, RankzeroError } from '../base/errors.ts'
 import { makeDirectory } from '../ledger/durable.ts'
 import { readJson, writeJson } from '../lock/meeting.ts'
+import { DEFAULT_ROLE } from '../record/index.ts'
 import type { Endpoint, RunStatus } from '../record/run-status.ts'
 import type { Backend } from './port.ts'
 
@@ -36,6 +37,9 @@ export const ledgerPath = (dir: string): string => join(dir, 'ledger.sqlite')
 export const statusPath = (dir: string): string => join(dir, 'status.json')
 const endpointPath = (dir: string): string => join(dir, 'endpoint.json')
 export const logPath = (dir: string, role: string): string => join(dir, 'log', `${role}.log`)
+/** The output of a role's `--nproc` workers. Jobs with different roles write at the same time. */
+export const consolePath = (dir: string, role = DEFAULT_ROLE): string =>
+  role === DEFAULT_ROLE ? join(dir, 'console') : join(dir, 'console', `role-${role}`)
 
 /** @throws RankzeroError LEDGER naming the directory. */
 export function createRunDirectory(dir: string): void {

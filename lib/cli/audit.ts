@@ -23,7 +23,7 @@ const BACKEND_COLUMNS = ['backend', 'delivered', 'superseded', 'thinned', 'rejec
 export const auditCommand = (exit: Exit): Command => command('audit')
   .summary('Verify that every logged point is accounted for')
   .description('Recount every point of a run from its ledger. Exit with 1 if the counts do not balance.')
-  .argument('[RUN]', 'Run ID, run directory, or latest', 'latest')
+  .argument('[RUN]', 'Run ID, key, name, directory, or latest', 'latest')
   .option('--json', 'Print one JSON object')
   .addHelpText('after', `
 Points per rank and attempt: logged = admitted + lost + pending

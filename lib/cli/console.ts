@@ -22,7 +22,7 @@ interface Flags extends Shared {
 export const consoleCommand = (): Command => command('console')
   .summary('Show the output of all ranks, collapsing identical lines')
   .description('Show the output of all ranks in chronological order, collapsing identical lines.')
-  .argument('[RUN]', 'Run ID, run directory, or latest', 'latest')
+  .argument('[RUN]', 'Run ID, key, name, directory, or latest', 'latest')
   .option('--follow', 'Keep printing new lines until the run ends')
   .option('--rank <N>', 'Show only lines from rank N')
   .option('--role <NAME>', 'Show only lines from this role')

@@ -29,17 +29,24 @@ export interface Attached {
 
 type Answer = Attached | { error: { code: ErrorCode; message: string; remedy: string } }
 
-/** Errors in what the user asked for. Any other failure does not stop COMMAND. */
-const STOPPING: readonly ErrorCode[] = ['USAGE', 'NO_SUCH_RUN', 'COLLISION']
+/** Errors in what the user asked for. Any other failure stops COMMAND only under `--resume must`. */
+const STOPPING: readonly ErrorCode[] = ['USAGE', 'NO_SUCH_RUN', 'COLLISION', 'LOCK_HELD']
 
 /** Identifies COMMAND among the lines of a batch script. */
-export const commandSignature = ({ command, role, sessionArgs }: SuperviseOptions): string => signatureOf([
-  ...command, ...role ? [role] : [], ...sessionArgs.filter((arg) => /^--(project|name)=/.test(arg)),
-]).join()
+export const commandSignature = ({ command, role, sessionArgs }: SuperviseOptions): string =>
+  signatureOf([
+    ...command,
+    ...(role ? [role] : []),
+    ...sessionArgs.filter((arg) => /^--(project|name)=/.test(arg)),
+  ]).join()
 
-/** Null: the job continues no run. @throws RankzeroError USAGE, NO_SUCH_RUN, COLLISION. */
+/** Null: the job continues no run. @throws RankzeroError USAGE, NO_SUCH_RUN, COLLISION, LOCK_HELD. */
 export async function attachJob(
-  part: Part, among: JobPlace, place: DaemonPlace, options: SuperviseOptions, abort: AbortSignal,
+  part: Part,
+  among: JobPlace,
+  place: DaemonPlace,
+  options: SuperviseOptions,
+  abort: AbortSignal,
 ): Promise<Attached | null> {
   const { attach: wanted, key, role, env } = options
   const isOpenedAbove = part.kind === 'join' && Boolean(env['RANKZERO_RUN'] || env['RANKZERO_MEETING'])
@@ -47,18 +54,24 @@ export async function attachJob(
     return null
   }
   const flags = {
-    ...wanted, key, role, dir: place.dir, source: 'supervisor', pid: process.pid,
+    ...wanted,
+    key,
+    role,
+    dir: place.dir,
+    source: 'supervisor',
+    pid: process.pid,
     meeting: part.kind === 'join' ? part.meeting : randomBytes(16).toString('hex'),
-    rank: among.task ?? (part.kind === 'join' ? hostname() : 0), signature: commandSignature(options),
+    rank: among.task ?? (part.kind === 'join' ? hostname() : 0),
+    signature: commandSignature(options),
     'world-size': among.task === null ? 1 : among.sizes.worldSize,
   }
-  const args = Object.entries(flags).flatMap(([name, value]) => value == null ? [] : [`--${name}=${value}`])
+  const args = Object.entries(flags).flatMap(([name, value]) => (value == null ? [] : [`--${name}=${value}`]))
   if (part.kind === 'join' && part.head !== 'here') args.push('--guest')
   const answer = await call(place, args, abort)
   if (!('error' in answer)) return answer
   const { code, message, remedy } = answer.error
   if (abort.aborted) return null
-  if (STOPPING.includes(code)) throw new RankzeroError(code, message, remedy)
+  if (STOPPING.includes(code) || wanted.resume === 'must') throw new RankzeroError(code, message, remedy)
   if (options.resume === null) say(`cannot look for a run to resume, so a new run starts: ${message}`)
   return null
 }
@@ -68,13 +81,18 @@ function call({ cli, env }: DaemonPlace, args: readonly string[], signal: AbortS
   const failed = (message: string): Answer => ({ error: { code: 'INTERNAL', message, remedy: '' } })
   return new Promise((resolve) => {
     const child = spawn(program, rest, {
-      env: { ...env, NODE_OPTIONS: undefined }, signal, stdio: ['ignore', 'pipe', 'inherit'],
+      env: { ...env, NODE_OPTIONS: undefined },
+      signal,
+      stdio: ['ignore', 'pipe', 'inherit'],
     })
     let output = ''
-    child.stdout.setEncoding('utf8').on('data', (chunk: string) => { output += chunk })
+    child.stdout.setEncoding('utf8').on('data', (chunk: string) => {
+      output += chunk
+    })
     child.on('error', (error) => resolve(failed(messageOf(error))))
     child.on('close', (status, killer) =>
-      resolve(parseJson<Answer>(output) ?? failed(`rankzero attach ended with ${killer ?? status}`)))
+      resolve(parseJson<Answer>(output) ?? failed(`rankzero attach ended with ${killer ?? status}`)),
+    )
   })
 }
 

@@ -7,7 +7,7 @@
 import { closeSync, existsSync, openSync, readdirSync, readSync } from 'node:fs'
 import { join } from 'node:path'
 import { StringDecoder } from 'node:string_decoder'
-import { ledgerPath } from '../backend/local.ts'
+import { consolePath, ledgerPath } from '../backend/local.ts'
 import { wallMs } from '../base/clock.ts'
 import { openLedger } from '../ledger/index.ts'
 import {
@@ -98,26 +98,34 @@ const voiceOf = (rank: number, source: Item['source']): number => 2 * rank + (so
 
 /** What was said, from the ledger and from the console of `--nproc`: each time what is new. */
 class Feed {
+  private readonly dir: string
   private readonly ledger: string
-  private readonly collapsed: string
   private readonly texts = new Texts()
-  /** Ranks whose output is in `collapsed` already, so that what they captured of it is not said twice. */
-  private readonly heard: ReadonlySet<number>
-  private at = 0
-  private time = 0
-  private readonly decoder = new StringDecoder()
-  private rest = ''
+  /** By role. */
+  private readonly consoles = new Map<string, ConsoleFile>()
 
   constructor(dir: string) {
+    this.dir = dir
     this.ledger = ledgerPath(dir)
-    this.collapsed = join(dir, 'console', 'collapsed.jsonl')
-    const logs = existsSync(this.collapsed) ? readdirSync(join(dir, 'console')) : []
-    this.heard = new Set(logs.map((name) => Number(/^rank-(\d+)\.log$/.exec(name)?.[1] ?? NaN)))
   }
 
   * read(): Generator<Item> {
-    if (existsSync(this.ledger) || !existsSync(this.collapsed)) yield* this.ofLedger()
-    if (existsSync(this.collapsed)) yield* this.ofConsole()
+    this.findConsoles()
+    if (existsSync(this.ledger) || this.consoles.size === 0) yield* this.ofLedger()
+    for (const file of this.consoles.values()) yield* file.read()
+  }
+
+  /** A job with another role may join while the run is followed. */
+  private findConsoles(): void {
+    const root = consolePath(this.dir)
+    const names = existsSync(root) ? readdirSync(root) : []
+    const others = names.flatMap((name) => /^role-(.+)/.exec(name)?.[1] ?? [])
+    for (const role of [DEFAULT_ROLE, ...others]) {
+      const dir = consolePath(this.dir, role)
+      if (!this.consoles.has(role) && existsSync(join(dir, COLLAPSED))) {
+        this.consoles.set(role, new ConsoleFile(dir, role))
+      }
+    }
   }
 
   /** Opened anew each time: an aggregator that closes the ledger wants to be alone with it. */
@@ -125,15 +133,34 @@ class Feed {
     const ledger = openLedger(this.ledger, { readonly: true })
     try {
       for (const text of this.texts.read(ledger)) {
-        const isLaunched = text.role === (this.texts.launchedRole ?? DEFAULT_ROLE)
-        if (text.stream === null || !isLaunched || !this.heard.has(text.rank)) yield asItem(text)
+        if (text.stream === null || !this.consoles.get(text.role)?.heard.has(text.rank)) yield asItem(text)
       }
     } finally {
       ledger.close()
     }
   }
+}
 
-  private* ofConsole(): Generator<Item> {
+const COLLAPSED = 'collapsed.jsonl'
+
+/** The output of one role's `--nproc` workers. */
+class ConsoleFile {
+  /** Ranks whose output is in the file, so that what they captured of it is not shown twice. */
+  readonly heard: ReadonlySet<number>
+  private readonly collapsed: string
+  private readonly role: string
+  private at = 0
+  private time = 0
+  private readonly decoder = new StringDecoder()
+  private rest = ''
+
+  constructor(dir: string, role: string) {
+    this.collapsed = join(dir, COLLAPSED)
+    this.role = role
+    this.heard = new Set(readdirSync(dir).map((name) => Number(/^rank-(\d+)\.log$/.exec(name)?.[1] ?? NaN)))
+  }
+
+  * read(): Generator<Item> {
     const fd = openSync(this.collapsed, 'r')
     try {
       const chunk = Buffer.allocUnsafe(64 * 1024)
@@ -147,7 +174,7 @@ class Feed {
           if (block === null) continue
           // The file is in order, and its times nearly so: a block has the time of the rank that spoke first.
           this.time = Math.max(this.time, block.time)
-          yield { ...block, role: this.texts.launchedRole ?? DEFAULT_ROLE, time: this.time, source: 'console' }
+          yield { ...block, role: this.role, time: this.time, source: 'console' }
         }
       }
     } finally {

@@ -14,6 +14,7 @@ import { closeSync } from 'node:fs'
 import { Socket } from 'node:net'
 import { join } from 'node:path'
 import { TextDecoder } from 'node:util'
+import { consolePath } from '../backend/local.ts'
 import { ask } from '../base/subprocess.ts'
 import { monotonicMs, sleep, wallMs } from '../base/clock.ts'
 import { DISK_ANSWER_MS } from '../base/limits.ts'
@@ -299,10 +300,11 @@ function fit(line: string, room: number): string {
 export const logPath = (consoleDir: string, rank: number): string => join(consoleDir, `rank-${rank}.log`)
 
 /** Makes the directory of the files, below a run directory that is there: only its head makes one. */
-export async function consoleDir(runDir: string | null): Promise<string | null> {
+export async function consoleDir(runDir: string | null, role?: string): Promise<string | null> {
   if (runDir === null) return null
-  const path = join(runDir, 'console')
-  const made = await ask(['sh', '-c', '[ -d "$1" ] || mkdir -- "$1"', 'rankzero', path], DISK_ANSWER_MS)
+  const path = consolePath(runDir, role)
+  const script = 'for dir; do [ -d "$dir" ] || mkdir -- "$dir" || [ -d "$dir" ] || exit; done'
+  const made = await ask(['sh', '-c', script, 'rankzero', consolePath(runDir), path], DISK_ANSWER_MS)
   if (made?.status === 0) return path
   const why = made === null ? 'the disk is not responding' : made.stderr.trim()
   say(`cannot save console output to ${path}: ${why}; it is only displayed`)

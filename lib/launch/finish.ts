@@ -66,9 +66,11 @@ export const isUnused = async (status: RunStatus | null): Promise<boolean> =>
   status?.state === 'ended' && status.members.length === 0
   && await jsonAside(unusedPath(status.dir)) !== null
 
-export async function removeUnused({ run, dir }: RunStatus): Promise<void> {
-  await ask(['rm', '-rf', '--', dir], DISK_ANSWER_MS)
-  say(`removed the empty run ${run}, because the script resumed another run`)
+export async function removeUnused({ run, dir }: RunStatus, cli: readonly string[]): Promise<void> {
+  const answer = await ask([...cli, 'attach', `--discard=${dir}`], DISK_ANSWER_MS)
+  const { kept = 'it could not be checked' } = parseJson<{ kept?: string | null }>(answer?.stdout ?? '') ?? {}
+  say(kept === null ? `removed the empty run ${run}, because the script resumed another run`
+    : `the script resumed another run; ${dir} was not removed, because ${kept}`)
 }
 
 /** Whether the agent of this node could be told that COMMAND has ended. */

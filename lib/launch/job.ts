@@ -149,7 +149,8 @@ export class Job {
     })
     this.log?.note({ type: 'started', command: commandLine(wordsWithoutSecrets(command)), nproc })
     if (nproc !== null && mode !== 'raw') {
-      this.console = new Console(mode, nproc, await consoleDir(await this.runDir()))
+      const files = await consoleDir(await this.runDir(), this.options.role ?? undefined)
+      this.console = new Console(mode, nproc, files)
     }
     this.workers = new Workers({
       command, nproc, onFailure, console: this.console,
@@ -224,7 +225,7 @@ export class Job {
     if (unused !== null) {
       // The watchdog would take the missing directory for a crash, and create the run again.
       this.unwatch()
-      await removeUnused(unused)
+      await removeUnused(unused, this.options.cli)
     }
     const nameless = later.filter((one) => one.run === null).length
     if (nameless > 0) {

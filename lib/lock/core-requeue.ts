@@ -22,7 +22,8 @@ export interface EarlierRun {
 
 /** The candidates, best first. `earlier`: all runs of the job, in the order in which they should be used. */
 export function continuable<Run extends EarlierRun>(
-  earlier: readonly Run[], signature: readonly string[],
+  earlier: readonly Run[],
+  signature: readonly string[],
 ): Run[] {
   const same = earlier.filter((run) => run.signature.join() === signature.join())
   if (same.length > 0) return same

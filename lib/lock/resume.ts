@@ -13,8 +13,14 @@ export const resumeDir = (parent: string): string => join(parent, `.resume-${pro
 /** Asks the aggregator of this term to listen for other nodes. */
 export const joinRequestPath = (runDir: string, term: number): string => join(runDir, `join-${term}.request`)
 
-/** Marks a run that `rankzero run` opened before the script chose to resume another one. It has no data. */
+/** Marks a run that `rankzero run` opened before the script chose to resume another one. */
 export const unusedPath = (runDir: string): string => join(runDir, 'unused.json')
+
+/** The content of that file: the directory of the resumed run, and the script's role in it. */
+export interface Unused {
+  resumed: string
+  role: string
+}
 
 /** A run that a Slurm job started. */
 export interface SlurmRun {
@@ -38,7 +44,9 @@ export function slurmJobDir(parent: string, env: Env): string {
 /** Oldest first. */
 export function readSlurmRuns(jobDir: string): SlurmRun[] {
   try {
-    return readdirSync(jobDir).filter((name) => name.endsWith('.json')).sort()
+    return readdirSync(jobDir)
+      .filter((name) => name.endsWith('.json'))
+      .sort()
       .flatMap((name) => readJson<SlurmRun>(join(jobDir, name)) ?? [])
   } catch {
     return []

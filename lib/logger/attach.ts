@@ -47,20 +47,26 @@ export function attach(request: Request, say: (line: string) => void): Attached 
       answer = ask(env, argumentsOf(request))
     } catch (error) {
       if (!(error instanceof RankzeroError) || REFUSALS.includes(error.code) || mode === 'must') throw error
-      say(`cannot look up the run to resume: ${error.message}. `
-        + `Steps start at 0, and the values may go to a new run. ${error.remedy}`)
+      say(
+        `cannot look up the run to resume: ${error.message}. ` +
+          `Steps start at 0, and the values may go to a new run. ${error.remedy}`,
+      )
     }
   }
   return {
-    meeting: answer?.meeting ?? where.meeting, run: answer?.run ?? null, resumed: answer?.resumed === true,
+    meeting: answer?.meeting ?? where.meeting,
+    run: answer?.run ?? null,
+    resumed: answer?.resumed === true,
     lastStep: answer?.lastStep ?? null,
   }
 }
 
 const wasRestarted = (count: string | undefined): boolean => Boolean(count) && count !== '0'
 
-const mayContinue = (env: NodeJS.ProcessEnv): boolean => Boolean(env.RANKZERO_RESUME || env.RANKZERO_ATTACHED)
-  || wasRestarted(env.SLURM_RESTART_COUNT) || wasRestarted(env.TORCHELASTIC_RESTART_COUNT)
+const mayContinue = (env: NodeJS.ProcessEnv): boolean =>
+  Boolean(env.RANKZERO_RESUME || env.RANKZERO_ATTACHED) ||
+  wasRestarted(env.SLURM_RESTART_COUNT) ||
+  wasRestarted(env.TORCHELASTIC_RESTART_COUNT)
 
 /** What `rankzero run` found when it started, if that still holds for this process. */
 function fromSupervisor({ env, identity, where, settings, mode }: Request): Answer | null {
@@ -75,12 +81,21 @@ function fromSupervisor({ env, identity, where, settings, mode }: Request): Answ
 function argumentsOf({ env, identity, where, settings, mode }: Request): string[] {
   const { project, key, dir } = settings
   const options = {
-    dir, meeting: where.meeting, source: where.source, rank: identity.rank, 'world-size': identity.worldSize,
-    pid: process.pid, key: key.value, project: project.origin.from === 'default' ? null : project.value,
-    role: identity.role, resume: mode ?? (env.RANKZERO_RESUME || null),
+    dir,
+    meeting: where.meeting,
+    source: where.source,
+    rank: identity.rank,
+    'world-size': identity.worldSize,
+    pid: process.pid,
+    key: key.value,
+    project: project.origin.from === 'default' ? null : project.value,
+    role: identity.role,
+    resume: mode ?? (env.RANKZERO_RESUME || null),
   }
-  const given = Object.entries(options).flatMap(([name, value]) => value == null ? [] : `--${name}=${value}`)
-  return ['attach', ...given, ...identity.pool ? ['--pool'] : [], ...isFirst(where) ? [] : ['--later']]
+  const given = Object.entries(options).flatMap(([name, value]) =>
+    value == null ? [] : `--${name}=${value}`,
+  )
+  return ['attach', ...given, ...(identity.pool ? ['--pool'] : []), ...(isFirst(where) ? [] : ['--later'])]
 }
 
 /** Runs a hidden command that answers with one line of JSON. @throws RankzeroError. */
@@ -90,10 +105,16 @@ export function ask(given: NodeJS.ProcessEnv, words: readonly string[]): Answer 
   const [command, ...args] = cliOf(given) ?? []
   if (command === undefined) throw failed('the rankzero command was not found')
   const env = {
-    ...given, NODE_OPTIONS: undefined, NODE_CHANNEL_FD: undefined, RANKZERO_OWNER: undefined,
+    ...given,
+    NODE_OPTIONS: undefined,
+    NODE_CHANNEL_FD: undefined,
+    RANKZERO_OWNER: undefined,
   }
-  const done = spawnSync(command, [...args, ...words],
-    { env, stdio: ['ignore', 'pipe', 'inherit'], encoding: 'utf8' })
+  const done = spawnSync(command, [...args, ...words], {
+    env,
+    stdio: ['ignore', 'pipe', 'inherit'],
+    encoding: 'utf8',
+  })
   if (done.error) throw failed(`the rankzero command did not start: ${done.error.message}`)
   const answer = objectOf(done.stdout)
   if (answer === null) throw failed(`rankzero ${words[0]} exited with status ${done.status ?? done.signal}`)

@@ -29,8 +29,6 @@ export class PayloadReader {
   pos = 0
   /** World size, as far as known. */
   world = 1
-  /** The role of the first supervisor; null while there is none. */
-  launchedRole: string | null = null
   private readonly kind: Kind
   private readonly speakers = new Map<string, Speaker>()
 
@@ -48,7 +46,6 @@ export class PayloadReader {
     if (kind !== 'joined') return
     const { origin, offset, rank: assigned } = body as { origin: Origin; offset: number; rank?: number }
     const rank = assigned ?? origin.rank
-    if (origin.role === 'supervisor') this.launchedRole ??= roleOf(origin)
     this.world = Math.max(this.world, origin.worldSize, (assigned ?? 0) + 1)
     if (origin.role !== 'worker' || this.speakers.has(origin.instance)) return
     const { node: host } = origin

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { isOfEntries, isOfEvents, takesFilesOnly } from '../backend/index.ts'
-import { ledgerPath } from '../backend/local.ts'
+import { consolePath, ledgerPath } from '../backend/local.ts'
 import { procStart } from '../journal/index.ts'
 import { coordinatesOf } from '../record/mesh.ts'
 import { SNAPSHOT_METRICS_MAX } from '../state/limits.ts'
@@ -102,7 +102,7 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
     dir, host: hostname(), term, state: session.state, status: session.status ?? settled?.status ?? null,
     reason: session.reason, fault: fault || null,
     ...damages.length === 0 ? {} : { damages }, ranks: largestWorldSize(state.roster, state.timeline),
-    ...launchViews(state.timeline),
+    ...launchViews(state.timeline), lastSteps: lastStepsOf(state),
     ...roles.length > 0 && { roles }, ...forkOf(state),
     startedAt: Math.min(context.startedAt, ...owners.map((view) => view.origin.startedAt)),
     endedAt: settled?.endedAt ?? endedAt, updatedAt: now,
@@ -139,6 +139,9 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
     ],
   }
 }
+
+const lastStepsOf = (state: State): RunStatus['lastSteps'] =>
+  [...state.timeline.lastSteps(state.inside().metrics.families)].map(([role, step]) => ({ role, step }))
 
 /** A relay's copy of a fork has the inherited processes, but no `fork` note. */
 function forkOf({ fork, roster }: State): Pick<RunStatus, 'fork'> {
@@ -202,10 +205,9 @@ function assetsOf(assets: OutboxView['assets']): Pick<BackendStatus, 'assets'> {
 
 /** Under --nproc, the supervisor keeps what each rank printed. */
 function withLogs(failed: Failure[], dir: string): Failure[] {
-  const kept = join(dir, 'console')
-  if (failed.length === 0 || !existsSync(kept)) return failed
+  if (failed.length === 0 || !existsSync(consolePath(dir))) return failed
   return failed.map((one) => {
-    const log = join(kept, `rank-${one.rank}.log`)
+    const log = join(consolePath(dir, one.role), `rank-${one.rank}.log`)
     const isKept = one.log === undefined && one.rank >= 0 && one.tolerated !== true && existsSync(log)
     return isKept ? { ...one, log } : one
   })

@@ -21,10 +21,6 @@ export class Texts {
     return this.said.world
   }
 
-  get launchedRole(): string | null {
-    return this.said.launchedRole
-  }
-
   /** Position of the entry that is to be read next. */
   get next(): number {
     return this.said.pos + 1

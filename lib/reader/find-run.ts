@@ -8,6 +8,7 @@ import { existsSync, lstatSync, readdirSync, realpathSync, statSync } from 'node
 import { basename, dirname, join, resolve } from 'node:path'
 import { readEndpoint, readStatus } from '../backend/local.ts'
 import { errnoOf, RankzeroError } from '../base/errors.ts'
+import { say } from '../base/terminal.ts'
 import { unusedPath } from '../lock/resume.ts'
 import { isRunId } from '../record/run-id.ts'
 import { Catalog } from './catalog.ts'
@@ -24,6 +25,8 @@ export interface FoundRun {
 const MARKS = ['ledger.sqlite', 'status.json', 'endpoint.json']
 /** An error names as many runs, the newest. */
 const NAMED_MAX = 8
+/** A key or name that is shorter than the random part of an ID may match one by chance. */
+const CHANCE_CHARS = 6
 
 /** A directory that this user may not look into is a run by its name. */
 function isRun(dir: string, closed = isRunId(basename(dir))): boolean {
@@ -55,9 +58,13 @@ export function listRuns(dir: string): FoundRun[] {
     return []
   }
   return names.filter((name) => !name.startsWith('.')).map((name) => join(parent, name))
-    .filter((path) => isRun(path) && !isSecondName(path) && !existsSync(unusedPath(path)))
+    .filter((path) => isRun(path) && !isSecondName(path) && !isUnused(path))
     .map(foundAt).sort(byAge)
 }
+
+/** Another process of the job may have logged to it after all. */
+const isUnused = (dir: string): boolean =>
+  existsSync(unusedPath(dir)) && (readStatus(dir)?.members.length ?? 0) === 0
 
 /** Of two directories of one run, the one that has its first name comes last, as if it were newer. */
 const byAge = (a: FoundRun, b: FoundRun): number => order(a.run, b.run)
@@ -71,7 +78,7 @@ function isSecondName(path: string): boolean {
 }
 
 /**
- * RUN is a run ID, a run directory, `latest`, a key, a unique name, or a unique prefix or suffix of an ID.
+ * RUN is a run ID, a run directory, `latest`, a unique prefix or suffix of an ID, a key, or a unique name.
  * @throws RankzeroError NO_SUCH_RUN, naming what is there; USAGE, naming what it may mean; NOT_READABLE.
  */
 export function findRun(dir: string, run = 'latest'): FoundRun {
@@ -89,8 +96,7 @@ function atPath(dir: string, run: string): FoundRun | null {
 
 function amongRuns(dir: string, run: string): FoundRun {
   const runs = listRuns(dir)
-  const found = run === 'latest' ? runs.at(-1)
-    : byLabel(run, runs, resolve(dir)) ?? onlyOne(run, runs, resolve(dir))
+  const found = run === 'latest' ? runs.at(-1) : byWord(run, runs, resolve(dir))
   if (found !== undefined) return found
   if (runs.length === 0) throw noRuns(dir)
   const names = runs.slice(-3).map((one) => one.run).reverse().join(', ')
@@ -99,13 +105,32 @@ function amongRuns(dir: string, run: string): FoundRun {
     + `recent runs: ${names}`)
 }
 
+/** A part of an ID that fits one run wins over a key or a name. @throws RankzeroError USAGE. */
+function byWord(word: string, runs: readonly FoundRun[], parent: string): FoundRun | undefined {
+  const ids = new Set(runs.map(({ run }) => run).filter((run) => run.startsWith(word) || run.endsWith(word)))
+  if (ids.size !== 1) return byLabel(word, runs, parent) ?? onlyOne(word, runs, parent)
+  const found = onlyOne(word, runs, parent)!
+  if (word.length >= CHANCE_CHARS) return found
+  const catalog = new Catalog(parent)
+  const isLabeled = ({ dir }: FoundRun): boolean => {
+    const labels = catalog.labelsOf(dir)
+    return labels?.key === word || labels?.name === word
+  }
+  const other = isLabeled(found) ? undefined : runs.findLast(isLabeled)
+  if (other !== undefined) {
+    say(`using run ${found.run}, whose ID matches ${JSON.stringify(word)}; `
+      + `for the run with this key or name, specify ${other.run}`)
+  }
+  return found
+}
+
 /** The newest run with this key, or else the only one with this name. @throws RankzeroError USAGE. */
 function byLabel(label: string, runs: readonly FoundRun[], parent: string): FoundRun | undefined {
-  // A run without a key or a name has its ID for both.
-  if (isRunId(label) && runs.some(({ run }) => run === label)) return undefined
   const catalog = new Catalog(parent)
   const labeled = runs.map((found) => ({ found, ...catalog.labelsOf(found.dir) }))
-  const keyed = new Map(labeled.filter(({ key }) => key === label).map((one) => [one.project, one]))
+  const keyed = new Map(labeled
+    .filter(({ key, found }) => key === label && !existsSync(unusedPath(found.dir)))
+    .map((one) => [one.project, one]))
   const named = new Map(labeled.filter(({ name }) => name === label).map((one) => [one.found.run, one]))
   const fits = [...(keyed.size > 0 ? keyed : named).values()].reverse()
   if (fits.length <= 1) return fits[0]?.found

@@ -68,6 +68,8 @@ export interface RunStatus {
   launches?: LaunchStatus[]
   /** The newest calls of `resume()`, once for all ranks. */
   rewinds?: RewindStatus[]
+  /** The highest step of each role that has a row, after rewinds. Absent in files of earlier versions. */
+  lastSteps?: { role: string; step: number }[]
   metricCount: number
   /** The newest row of each metric, as many as are shown. */
   metrics: MetricStatus[]

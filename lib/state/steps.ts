@@ -48,6 +48,15 @@ export class StepSet {
     return this.recent !== null && this.recent.has(step)
   }
 
+  /** The highest step that is at most `limit`; -1 if there is none. */
+  floor(limit: number): number {
+    if (this.top <= limit) return this.top
+    const run = this.toRuns().findLast(([start]) => start <= limit)
+    if (run === undefined) return -1
+    const [start, stride, count] = run
+    return start + stride * Math.min(count - 1, Math.floor((limit - start) / stride))
+  }
+
   toRuns(): Run[] {
     this.settle()
     const list: Run[] = []

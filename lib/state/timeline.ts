@@ -122,6 +122,25 @@ export class Timeline {
     }
   }
 
+  /** For each role that has a row, the highest step that no rewind has superseded. */
+  lastSteps(families: Iterable<Family>): Map<string, number> {
+    const last = new Map<string, number>()
+    for (const family of families) {
+      let found = last.get(family.role) ?? -1
+      // The newest launch usually has the answer, which rules out the others without a look at their ranks.
+      for (const [launch, { top, stretches }] of presencesOf(family).reverse()) {
+        const cut = launch.kind === 'pool' ? undefined : family.cuts?.byLaunch[launch.order]
+        const bound = Math.min(top, cut ?? Infinity)
+        for (const { member, pass, steps } of stretches) {
+          if (found >= bound) break
+          if (steps.top > found) found = Math.max(found, steps.floor(this.limitOf(family, member, pass)))
+        }
+      }
+      if (found >= 0) last.set(family.role, found)
+    }
+    return last
+  }
+
   /** The highest step of a pass that no rewind has superseded. */
   limitOf({ cuts }: Family, member: Member, pass: number): number {
     if (cuts === null) return Infinity

@@ -3,8 +3,11 @@ import { continuable, signatureOf } from '../../lib/lock/core-requeue.ts'
 
 /** Earlier commands that end with `!` were interrupted. */
 function matches(earlier: string[], command: string): string[] {
-  const runs = earlier.map((line) =>
-    ({ line, isFinished: !line.endsWith('!'), signature: signatureOf(line.replace('!', '').split(' ')) }))
+  const runs = earlier.map((line) => ({
+    line,
+    isFinished: !line.endsWith('!'),
+    signature: signatureOf(line.replace('!', '').split(' ')),
+  }))
   return continuable(runs, signatureOf(command.split(' '))).map(({ line }) => line)
 }
 

@@ -1,5 +1,5 @@
 /** Jobs that continue a run by its key or after a Slurm requeue, and jobs that join one with a role. */
-import { writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { Place, until, type Ended } from './harness.ts'
@@ -33,9 +33,17 @@ async function printed(job: Promise<Ended>): Promise<string> {
   return stdout.trim()
 }
 const steps = (metric: string): number[] =>
-  place.rows('k').filter((row) => row.metric === metric).map(({ step }) => step)
-const live = (count: number): Promise<boolean> => until(`${count} live ranks`, 60_000, () =>
-  place.picture()?.members.filter(({ state, lastStep }) => state === 'live' && lastStep).length === count)
+  place
+    .rows('k')
+    .filter((row) => row.metric === metric)
+    .map(({ step }) => step)
+const live = (count: number): Promise<boolean> =>
+  until(
+    `${count} live ranks`,
+    60_000,
+    () =>
+      place.picture()?.members.filter(({ state, lastStep }) => state === 'live' && lastStep).length === count,
+  )
 
 it('continues one run by key, from flags and from init(), with and without a supervisor', async () => {
   expect(await printed(place.run([...KEYED, '--', ...TRAIN]))).toBe('False None')
@@ -53,7 +61,10 @@ it('continues one run by key, from flags and from init(), with and without a sup
 it('continues each line of a requeued batch script in its own run', async () => {
   const line = (argv: string[], restarts: number): Promise<string> =>
     printed(place.run(argv, { SLURM_JOB_ID: '7', SLURM_RESTART_COUNT: `${restarts}` }))
-  const [first, second] = [['run', '--', ...TRAIN, 'a'], ['run', '--', ...TRAIN, 'b']]
+  const [first, second] = [
+    ['run', '--', ...TRAIN, 'a'],
+    ['run', '--', ...TRAIN, 'b'],
+  ]
   await line(first, 0)
   await line(second, 0)
   expect(await line(second, 1)).toBe('True 1')
@@ -76,7 +87,10 @@ it('lets an evaluation job outlive the training, which is then resumed while it 
   stop('done')
   expect(await printed(evaluation)).toBe('True None')
   expect(place.runs()).toHaveLength(1)
-  expect([steps('loss'), steps('acc')]).toEqual([[0, 1, 2, 3, 4], [0, 1, 2]])
+  expect([steps('loss'), steps('acc')]).toEqual([
+    [0, 1, 2, 3, 4],
+    [0, 1, 2],
+  ])
   expect(place.picture()).toMatchObject({ state: 'ended', status: 'finished', ranks: 1 })
 }, 120_000)
 
@@ -86,4 +100,47 @@ it('keeps the status and world size of an ended run when an evaluation job fails
   expect((await place.run([...KEYED, '--role', 'eval', '--', ...failing], { METRIC: 'acc' })).code).toBe(1)
   expect(steps('acc')).toEqual([0, 1])
   expect(place.picture()).toMatchObject({ state: 'ended', status: 'finished', ranks: 2 })
+}, 120_000)
+
+it('runs two jobs that start at the same moment one after the other', async () => {
+  const job = (): Promise<string> => printed(place.run([...KEYED, '--on-collision', 'wait', '--', ...TRAIN]))
+  expect((await Promise.all([job(), job()])).sort()).toEqual(['False None', 'True 1'])
+  expect(place.runs()).toHaveLength(1)
+  expect(steps('loss')).toEqual([0, 1, 2, 3])
+}, 120_000)
+
+it('delivers the journal of a killed job before it takes the last step', async () => {
+  const killed = place.start([...KEYED, '--', ...TRAIN], { UNTIL: 'go' })
+  await live(1)
+  const { processes, members } = place.picture()!
+  for (const { pid } of processes) process.kill(pid, 'SIGSTOP')
+  writeFileSync(join(place.root, 'go'), '')
+  // Its stopped supervisor cannot reap it.
+  await until('the exit', 60_000, () =>
+    readFileSync(`/proc/${members[0]!.pid}/stat`, 'utf8').includes(') Z '),
+  )
+  for (const { pid } of processes) process.kill(pid, 'SIGKILL')
+  await killed.ended
+  expect(await printed(place.run([...KEYED, '--', ...TRAIN]))).toBe('True 2')
+  expect(steps('loss')).toEqual([0, 1, 2, 3, 4])
+}, 120_000)
+
+it('continues the steps when torchrun restarts the ranks', async () => {
+  const attempts = 'python3 train.py; TORCHELASTIC_RESTART_COUNT=1 python3 train.py'
+  expect(
+    await printed(place.run(['run', '--', 'sh', '-c', attempts], { TORCHELASTIC_MAX_RESTARTS: '1' })),
+  ).toBe('False None\nTrue 1')
+  expect(place.rows().map(({ step }) => step)).toEqual([0, 1, 2, 3])
+}, 120_000)
+
+it('keeps the console output of each role apart, also when the script chooses the run', async () => {
+  const launch = ['--nproc', '1', '--', ...TRAIN]
+  await printed(place.run([...KEYED, ...launch]))
+  await printed(place.run([...KEYED, '--role', 'eval', ...launch]))
+  await printed(place.run(['run', ...launch], INIT))
+  expect(place.runs()).toHaveLength(1)
+  const log = (name: string): string =>
+    readFileSync(join(place.dir, place.runs()[0]!, 'console', name), 'utf8')
+  expect([log('rank-0.log'), log('role-eval/rank-0.log')]).toEqual(['False None\nTrue 1\n', 'True None\n'])
+  expect(await printed(place.run(['console', '--role', 'eval']))).toMatch(/^eval.*: True None$/)
 }, 120_000)

@@ -8,15 +8,17 @@ import { ATTACH_POLL_MS } from '../limits.ts'
 
 /** Returns `known()` as soon as that is not null; otherwise calls `decide` while holding the lock. */
 export async function exclusively<T>(
-  lockPath: string, known: () => T | null, decide: () => Promise<T>,
+  lockPath: string,
+  known: () => T | null,
+  decide: () => Promise<T>,
 ): Promise<T> {
-  for (;; await sleep(ATTACH_POLL_MS)) {
+  for (; ; await sleep(ATTACH_POLL_MS)) {
     const early = known()
     if (early !== null) return early
     const lock = tryLock(lockPath)
     if (lock === null) continue
     try {
-      return known() ?? await decide()
+      return known() ?? (await decide())
     } finally {
       lock.release()
     }

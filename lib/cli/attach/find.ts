@@ -8,7 +8,12 @@ import { RankzeroError } from '../../base/errors.ts'
 import { continuable } from '../../lock/core-requeue.ts'
 import { readJson, writeJson } from '../../lock/meeting.ts'
 import {
-  readSlurmRuns, restartCount, resumeDir, severalPath, slurmJobDir, unusedPath,
+  readSlurmRuns,
+  restartCount,
+  resumeDir,
+  severalPath,
+  slurmJobDir,
+  unusedPath,
 } from '../../lock/resume.ts'
 import { sha256 } from '../../rank/sha256.ts'
 import { Catalog } from '../../reader/catalog.ts'
@@ -39,7 +44,8 @@ export function findByKey(caller: Caller, except: string | null): FoundRun | nul
   try {
     for (const found of listRuns(place.dir).reverse()) {
       if (known !== null && found.run <= known.run) break
-      const labels = found.run === except ? null : catalog.labelsOf(found.dir)
+      const labels =
+        found.run === except || existsSync(unusedPath(found.dir)) ? null : catalog.labelsOf(found.dir)
       if (labels?.key !== key || !mayWrite(found.dir)) continue
       if (labels.project === (project ?? 'default')) return found
       if (!elsewhere.has(labels.project)) elsewhere.set(labels.project, found)
@@ -50,33 +56,43 @@ export function findByKey(caller: Caller, except: string | null): FoundRun | nul
   // A supervisor does not know the project that its script will pass to init().
   if (known !== null || project !== null || !caller.isSupervisor) return known
   if (elsewhere.size <= 1) return [...elsewhere.values()][0] ?? null
-  throw new RankzeroError('USAGE', `run key '${key}' is used in several projects: `
-    + [...elsewhere.keys()].join(', '), 'pass --project')
+  throw new RankzeroError(
+    'USAGE',
+    `run key '${key}' is used in several projects: ` + [...elsewhere.keys()].join(', '),
+    'pass --project',
+  )
 }
 
 /** Reserves a run for the key, unless a job that starts at the same time has done so. */
 export function reserve(caller: Caller, opened: FoundRun | null): Promise<FoundRun> {
   mkdirSync(resumeDir(caller.place.dir), { recursive: true, mode: 0o700 })
-  return exclusively(`${keyPath(caller)}.lock`, () => reserved(caller), async () => {
-    const run = opened?.run ?? runIdOf(wallMs(), randomBytes(3).toString('hex'))
-    const dir = join(caller.place.dir, run)
-    createRunDirectory(dir)
-    writeJson(`${keyPath(caller)}.json`, { run }, { durable: true })
-    return { run, dir }
-  })
+  return exclusively(
+    `${keyPath(caller)}.lock`,
+    () => reserved(caller),
+    async () => {
+      const run = opened?.run ?? runIdOf(wallMs(), randomBytes(3).toString('hex'))
+      const dir = join(caller.place.dir, run)
+      createRunDirectory(dir)
+      writeJson(`${keyPath(caller)}.json`, { run }, { durable: true })
+      return { run, dir }
+    },
+  )
 }
 
 /** The run that the caller's command had before Slurm requeued its job. */
 export function findRequeued({ place: { dir: parent, env }, ...caller }: Caller): FoundRun | null {
   const jobDir = slurmJobDir(parent, env)
   const restart = restartCount(env)
-  const earlier = readSlurmRuns(jobDir).filter((record) => record.restart < restart).flatMap((record) => {
-    const dir = join(parent, record.run)
-    const modified = statSync(dir, { throwIfNoEntry: false })?.mtimeMs ?? -Infinity
-    const status = readStatus(dir)
-    return wallMs() - modified > REQUEUE_AGE_MS_MAX ? []
-      : [{ ...record, dir, key: status?.key, isFinished: status?.status === 'finished' }]
-  })
+  const earlier = readSlurmRuns(jobDir)
+    .filter((record) => record.restart < restart)
+    .flatMap((record) => {
+      const dir = join(parent, record.run)
+      const modified = statSync(dir, { throwIfNoEntry: false })?.mtimeMs ?? -Infinity
+      const status = readStatus(dir)
+      return wallMs() - modified > REQUEUE_AGE_MS_MAX
+        ? []
+        : [{ ...record, dir, key: status?.key, isFinished: status?.status === 'finished' }]
+    })
   // Without a start time, older records may be of another job with this ID.
   if (earlier[0]?.jobStart === '') earlier.reverse()
   for (const { run, dir, meeting, key } of continuable(earlier, caller.signature)) {

@@ -7,9 +7,10 @@
  */
 import { dirname } from 'node:path'
 import { RankzeroError } from '../../base/errors.ts'
+import { say } from '../../base/terminal.ts'
 import { RESUME_MODES, type Attached } from '../../launch/attach.ts'
 import { writeJson } from '../../lock/meeting.ts'
-import { restartCount, unusedPath } from '../../lock/resume.ts'
+import { restartCount, unusedPath, type Unused } from '../../lock/resume.ts'
 import { sha256 } from '../../rank/sha256.ts'
 import { findRun, type FoundRun } from '../../reader/find-run.ts'
 import { findByKey, findRequeued, reserve } from './find.ts'
@@ -23,19 +24,25 @@ export interface Opened extends FoundRun {
   attached: { key: string | null; resumed: boolean } | null
 }
 
-/** @throws RankzeroError USAGE, NO_SUCH_RUN, COLLISION. */
+/** @throws RankzeroError USAGE, NO_SUCH_RUN, COLLISION, LOCK_HELD. */
 export async function attach(caller: Caller, opened: Opened | null): Promise<Attached> {
   const { meeting, key, resume } = caller
   const none = { run: null, dir: null, meeting, resumed: false, lastStep: null, key, served: false }
   const found = await choose(caller, opened)
-  if (found === null) return none
+  if (found === null) {
+    if (caller.isRemote) warnUnseen(caller)
+    return none
+  }
   const isOwn = found.run === opened?.run
   const check = (exists: boolean): void => {
     if (isOwn) return
     if (resume === 'must' && !exists) throw missing(caller)
     if (resume !== 'never' || !exists) return
-    throw new RankzeroError('COLLISION', `resume is 'never', but run ${found.run} already has key '${key}'`,
-      "choose another key, or set resume to 'allow'")
+    throw new RankzeroError(
+      'COLLISION',
+      `resume is 'never', but run ${found.run} already has key '${key}'`,
+      "choose another key, or set resume to 'allow'",
+    )
   }
   try {
     const { resumed, lastStep } = await admit(found, caller, isOwn, check)
@@ -43,7 +50,7 @@ export async function attach(caller: Caller, opened: Opened | null): Promise<Att
     if (isOwn) return { ...answer, resumed: resumed || opened.attached?.resumed === true }
     if (opened === null) return { ...answer, resumed }
     if (opened.attached === null && look(opened).status?.members.length === 0) {
-      writeJson(unusedPath(opened.dir), { resumed: found.run })
+      writeJson(unusedPath(opened.dir), { resumed: found.dir, role: caller.role } satisfies Unused)
     }
     return { ...answer, resumed, meeting: sha256(`resume\0${meeting}\0${found.run}`).slice(0, 32) }
   } catch (error) {
@@ -61,8 +68,11 @@ async function choose(caller: Caller, opened: Opened | null): Promise<FoundRun |
   if (!RESUME_MODES.includes(resume)) return named(caller, resume)
   if (key === null && resume === 'never') return opened
   if (key === null) {
-    throw new RankzeroError('USAGE', `resume is '${resume}', but no run key identifies the run to continue`,
-      'pass --key or init(key=...), or set RANKZERO_KEY')
+    throw new RankzeroError(
+      'USAGE',
+      `resume is '${resume}', but no run key identifies the run to continue`,
+      'pass --key or init(key=...), or set RANKZERO_KEY',
+    )
   }
   const found = findByKey(caller, opened?.run ?? null)
   if (found !== null || caller.isRemote) return found
@@ -70,13 +80,31 @@ async function choose(caller: Caller, opened: Opened | null): Promise<FoundRun |
   return reserve(caller, opened?.attached === null ? opened : null)
 }
 
+/** Once per node. It cannot tell a directory that is not shared from a head node that has yet to start. */
+function warnUnseen({ resume, isSupervisor, place: { dir, env } }: Caller): void {
+  const isRestart = Number(env['TORCHELASTIC_RESTART_COUNT']) > 0
+  const hasWarned = !isSupervisor && !isRestart && Boolean(env['RANKZERO_MEETING'])
+  if (hasWarned || (resume === 'never' && !isRestart) || (!isSupervisor && Number(env['LOCAL_RANK']) > 0))
+    return
+  say(
+    `this node sees no run to resume in ${dir}. If the head node resumes one, run.resumed is false here and ` +
+      'calls without a step start at 0 again; put the directory on shared storage, or pass step= to log()',
+  )
+}
+
 function named({ place, isSupervisor }: Caller, run: string): FoundRun {
   const found = findRun(place.dir, run)
   if (isSupervisor || dirname(found.dir) === place.dir) return found
-  throw new RankzeroError('USAGE', `the run to resume, ${found.dir}, is not in ${place.dir}`,
-    `set RANKZERO_DIR to ${dirname(found.dir)}`)
+  throw new RankzeroError(
+    'USAGE',
+    `the run to resume, ${found.dir}, is not in ${place.dir}`,
+    `set RANKZERO_DIR to ${dirname(found.dir)}`,
+  )
 }
 
-const missing = ({ key, project, place }: Caller): RankzeroError => new RankzeroError('NO_SUCH_RUN',
-  `resume is 'must', but no run in ${place.dir} has key '${key}' (project '${project ?? 'default'}')`,
-  "check the key, the project and the directory, or set resume to 'allow' to create the run")
+const missing = ({ key, project, place }: Caller): RankzeroError =>
+  new RankzeroError(
+    'NO_SUCH_RUN',
+    `resume is 'must', but no run in ${place.dir} has key '${key}' (project '${project ?? 'default'}')`,
+    "check the key, the project and the directory, or set resume to 'allow' to create the run",
+  )

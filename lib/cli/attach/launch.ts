@@ -8,9 +8,10 @@ import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { ledgerPath } from '../../backend/local.ts'
 import { monotonicMs, sleep, wallMs } from '../../base/clock.ts'
-import { RankzeroError } from '../../base/errors.ts'
+import { errnoOf, RankzeroError } from '../../base/errors.ts'
 import { say } from '../../base/terminal.ts'
 import { procStart } from '../../journal/index.ts'
+import { RESUME_MODES } from '../../launch/attach.ts'
 import { KEY_FREE_MS } from '../../lock/limits.ts'
 import { readJson, writeJson } from '../../lock/meeting.ts'
 import { sha256 } from '../../rank/sha256.ts'
@@ -22,7 +23,11 @@ import { createOnce, exclusively } from './exclusive.ts'
 import { currentStatus, deliverLeftovers, isHere, look, ofRole, type Look } from './look.ts'
 import type { Caller } from './types.ts'
 
-interface Process { host: string; pid: number; procStart: number }
+interface Process {
+  host: string
+  pid: number
+  procStart: number
+}
 
 export interface Launch {
   id: string
@@ -43,15 +48,25 @@ const groupOf = ({ job, worldSize, place: { env } }: Caller): string =>
 
 /**
  * `isOwn`: the caller's job is in this run already. `check` is called for a new launch only, with whether the
- * run existed, and may throw. @throws RankzeroError COLLISION.
+ * run existed, and may throw. @throws RankzeroError COLLISION, LOCK_HELD.
  */
 export function admit(
-  found: FoundRun, caller: Caller, isOwn: boolean, check: (exists: boolean) => void,
+  found: FoundRun,
+  caller: Caller,
+  isOwn: boolean,
+  check: (exists: boolean) => void,
 ): Promise<Launch> {
   const dir = join(found.dir, 'launches', sha256(caller.role).slice(0, 16))
   const path = join(dir, 'launch.json')
   mkdirSync(dir, { recursive: true })
-  const takeSeat = ({ id }: Launch): boolean => caller.isPool || createOnce(join(dir, id, caller.seat), '')
+  const takeSeat = ({ id }: Launch): boolean => {
+    try {
+      return caller.isPool || createOnce(join(dir, id, caller.seat), '')
+    } catch (error) {
+      if (errnoOf(error) === 'ENOENT') return false // A newer launch has just replaced it.
+      throw error
+    }
+  }
   const current = (): Launch | null => {
     const launch = readJson<Launch>(path)
     const isOurs = launch?.group === groupOf(caller) && !isOver(launch, look(found), caller)
@@ -60,22 +75,30 @@ export function admit(
   return exclusively(join(dir, 'lock'), current, async () => {
     const before = readJson<Launch>(path)
     const isRestart = Number(caller.place.env['TORCHELASTIC_RESTART_COUNT']) > 0
-    const resumed = isOwn ? isRestart : existsSync(ledgerPath(found.dir))
-    check(resumed)
+    const exists = (): boolean => (isOwn ? isRestart : existsSync(ledgerPath(found.dir)))
+    check(exists())
     if (!isOwn) await awaitTurn(found, caller, before)
     else if (isRestart) await awaitExits(found, caller)
-    if (resumed) await deliverLeftovers(found, caller.place)
-    const status = await currentStatus(found)
+    // A job that started at the same moment may have created the run during the wait.
+    const resumed = exists()
+    check(resumed)
+    if (resumed) await deliverLeftovers(found, caller.place, isOwn ? caller.meeting : null)
+    const status = resumed ? await currentStatus(found) : look(found).status
     const launch: Launch = {
-      id: randomBytes(8).toString('hex'), group: groupOf(caller), job: caller.job, seat: caller.seat,
-      first: { host: hostname(), pid: caller.pid, procStart: procStart(caller.pid) }, at: wallMs(),
+      id: randomBytes(8).toString('hex'),
+      group: groupOf(caller),
+      job: caller.job,
+      seat: caller.seat,
+      first: { host: hostname(), pid: caller.pid, procStart: procStart(caller.pid) },
+      at: wallMs(),
       members: ofRole(status?.members ?? [], caller.role).length,
-      resumed, lastStep: lastStepOf(status, caller.role),
+      resumed,
+      lastStep: lastStepOf(status, caller.role),
     }
     mkdirSync(join(dir, launch.id))
     takeSeat(launch)
     writeJson(path, launch)
-    if (before !== null) rmSync(join(dir, before.id), { recursive: true, force: true })
+    if (before !== null) rmSync(join(dir, before.id), { recursive: true, force: true, maxRetries: 3 })
     return launch
   })
 }
@@ -89,12 +112,14 @@ function isOver({ members, at }: Launch, { status, live }: Look, caller: Caller)
 }
 
 function lastStepOf(status: RunStatus | null, role: string): number | null {
-  // The last rows follow rewinds, which the steps of processes do not. They are complete once the run ends.
+  if (status?.lastSteps !== undefined) return status.lastSteps.find((one) => one.role === role)?.step ?? null
+  // An earlier version wrote this status. Its last rows are complete once the run has ended.
   const isComplete = status?.state === 'ended' && status.metrics.length === status.metricCount
   const rows = isComplete ? status.metrics.filter((one) => (one.role ?? DEFAULT_ROLE) === role) : []
   if (rows.length > 0) return rows.reduce((last, { step }) => Math.max(last, step), 0)
-  const logged = ofRole(status?.members ?? [], role)
-    .filter(({ lastStep, state }) => lastStep !== null && state !== 'rank-conflict')
+  const logged = ofRole(status?.members ?? [], role).filter(
+    ({ lastStep, state }) => lastStep !== null && state !== 'rank-conflict',
+  )
   return logged.length === 0 ? null : logged.reduce((last, { lastStep }) => Math.max(last, lastStep!), 0)
 }
 
@@ -109,8 +134,9 @@ function rivalOf(seen: Look, caller: Caller, before: Launch | null): Process | M
   if (caller.isPool) return null
   const isSameJob = caller.job === '' || caller.job === before?.job
   const isSameSeat = (seat: string): boolean => !isSameJob || seat === caller.seat
-  const member = ofRole(seen.live, caller.role)
-    .find(({ rank, host, pool }) => pool !== true && (isSameSeat(`${rank}`) || host === caller.seat))
+  const member = ofRole(seen.live, caller.role).find(
+    ({ rank, host, pool }) => pool !== true && (isSameSeat(`${rank}`) || host === caller.seat),
+  )
   if (member !== undefined || before === null || !isSameSeat(before.seat)) return member ?? null
   if (ofRole(seen.status?.members ?? [], caller.role).length > before.members) return null
   // It was admitted, and its ranks have not called init() yet.
@@ -139,11 +165,17 @@ async function awaitTurn(found: FoundRun, caller: Caller, before: Launch | null)
     if (!progress.has(id)) progress.set(id, logged)
     const isAlive = isHere(rival) || logged > progress.get(id)!
     if (waited < (isAlive ? ATTACH_GRACE_MS : ATTACH_REMOTE_MS)) continue
-    const what = `run ${found.run} is still running: role '${caller.role}' is held by process ${rival.pid} `
-      + `on host ${rival.host}`
+    const what =
+      `run ${found.run} is still running: role '${caller.role}' is held by process ${rival.pid} ` +
+      `on host ${rival.host}`
     if (caller.onCollision !== 'wait') {
-      throw new RankzeroError('COLLISION', what,
-        'wait for that job to end, use --on-collision wait, or join the run with another --role')
+      // COLLISION is about a key, which `--resume RUN` does not ask for.
+      const isNamed = caller.isSupervisor && caller.resume !== null && !RESUME_MODES.includes(caller.resume)
+      throw new RankzeroError(
+        isNamed ? 'LOCK_HELD' : 'COLLISION',
+        what,
+        'wait for that job to end, use --on-collision wait, or join the run with another --role',
+      )
     }
     if (!isTold) say(`${what}; waiting for it to end`)
     isTold = true

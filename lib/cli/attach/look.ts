@@ -13,7 +13,7 @@ import type { FoundRun } from '../../reader/find-run.ts'
 import { SILENT_AFTER_MS } from '../../reader/limits.ts'
 import { DEFAULT_ROLE } from '../../record/index.ts'
 import type { MemberStatus, RunStatus } from '../../record/run-status.ts'
-import { ATTACH_DELIVERY_MS, ATTACH_POLL_MS } from '../limits.ts'
+import { ATTACH_DELIVERY_MS, ATTACH_POLL_MS, ATTACH_REMOTE_MS } from '../limits.ts'
 
 export interface Look {
   status: RunStatus | null
@@ -30,8 +30,9 @@ export function look({ dir }: FoundRun): Look {
   // A network file system keeps the lock of a dead node for a while.
   const isCurrent = isServed && wallMs() - status.updatedAt < SILENT_AFTER_MS
   const unheard = new Set(status.unheard)
-  const live = status.members.filter((member) =>
-    member.state === 'live' && ((isCurrent && !unheard.has(member.instance)) || isHere(member)))
+  const live = status.members.filter(
+    (member) => member.state === 'live' && ((isCurrent && !unheard.has(member.instance)) || isHere(member)),
+  )
   return { status, isServed, live }
 }
 
@@ -41,8 +42,17 @@ export const isHere = ({ host, pid, procStart }: Pick<MemberStatus, 'host' | 'pi
 export const ofRole = (members: readonly MemberStatus[], role: string): MemberStatus[] =>
   members.filter((member) => (member.role ?? DEFAULT_ROLE) === role)
 
+/** A running aggregator replaces status.json at intervals, so data that it just took is in the next one. */
+async function awaitNextStatus(found: FoundRun): Promise<void> {
+  const seen = readStatus(found.dir)?.updatedAt
+  const isOld = ({ status, isServed }: Look): boolean => isServed && status?.updatedAt === seen
+  const until = monotonicMs() + ATTACH_REMOTE_MS
+  while (isOld(look(found)) && monotonicMs() < until) await sleep(ATTACH_POLL_MS)
+}
+
 /** After a crash, status.json may be behind the ledger. */
 export async function currentStatus(found: FoundRun): Promise<RunStatus | null> {
+  await awaitNextStatus(found)
   const { status, isServed } = look(found)
   if (isServed || status?.state === 'ended' || !existsSync(ledgerPath(found.dir))) return status
   const { LedgerStatus } = await import('../../query/status-of-ledger.ts')
@@ -53,10 +63,19 @@ export async function currentStatus(found: FoundRun): Promise<RunStatus | null> 
   }
 }
 
-/** Delivers what dead processes left on this node or in a shared spool, so that the last step includes it. */
-export async function deliverLeftovers(found: FoundRun, place: DaemonPlace): Promise<void> {
-  const left = (): string[] => readBacklog({ ...found, meeting: null, parents: [place.dir] })
-    .filter(({ isAlive }) => !isAlive).map(({ origin }) => origin.meeting)
+/**
+ * Delivers what dead processes left on this node or in a shared spool, so that the last step includes it.
+ * `own`: the rendezvous ID of restarted ranks, which may have died before they learned the run ID.
+ */
+export async function deliverLeftovers(
+  found: FoundRun,
+  place: DaemonPlace,
+  own: string | null,
+): Promise<void> {
+  const left = (): string[] =>
+    readBacklog({ ...found, meeting: own, parents: [place.dir] })
+      .filter(({ isAlive }) => !isAlive)
+      .map(({ origin }) => origin.meeting)
   const meetings = new Set(left())
   if (meetings.size === 0) return
   if (look(found).isServed) {
@@ -64,11 +83,14 @@ export async function deliverLeftovers(found: FoundRun, place: DaemonPlace): Pro
     const until = monotonicMs() + ATTACH_DELIVERY_MS
     while (left().length > 0 && monotonicMs() < until) await sleep(ATTACH_POLL_MS)
   } else {
-    const [program = '', ...args] = [...place.cli, 'sync', found.dir, '--dir', place.dir]
+    const [program, ...args] = [...place.cli, 'sync', found.dir, '--dir', place.dir]
     await new Promise((done) =>
-      execFile(program, args, { env: place.env, timeout: ATTACH_DELIVERY_MS }, done))
+      execFile(program, args, { env: place.env, timeout: ATTACH_DELIVERY_MS }, done),
+    )
   }
   if (left().length === 0) return
-  say(`run ${found.run} has undelivered data from an earlier job, so its last step may be too low; `
-    + `deliver it with: rankzero sync ${found.run} --dir ${place.dir}`)
+  say(
+    `run ${found.run} has undelivered data from an earlier job, so its last step may be too low; ` +
+      `deliver it with: rankzero sync ${found.run} --dir ${place.dir}`,
+  )
 }

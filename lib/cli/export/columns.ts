@@ -32,7 +32,7 @@ const KINDS = ['rows', 'points', 'texts', ...COUNTS, 'runs', 'status', 'use', 'a
 /** What `rankzero.read` of Python starts: hidden, since its output is for programs (frames.ts). */
 export const columnsCommand = (): Command => command('columns')
   .description('Write a run in the internal columnar format that rankzero.read() uses.')
-  .argument('[RUN]', 'Run ID, run directory, or latest', 'latest')
+  .argument('[RUN]', 'Run ID, key, name, directory, or latest', 'latest')
   .requiredOption('--what <W>', KINDS.join(', '))
   .option('--metric <GLOB>', 'Include only metrics that match GLOB; repeatable', more)
   .option('--rank <N>', 'Include only points or texts from rank N')

@@ -29,7 +29,7 @@ type Format = typeof FORMATS[number]
 export const exportCommand = (): Command => command('export')
   .summary('Export metrics as JSON Lines, CSV or Parquet')
   .description('Export the merged rows of a run, or the points of every rank, sorted by metric and step.')
-  .argument('[RUN]', 'Run ID, run directory, or latest', 'latest')
+  .argument('[RUN]', 'Run ID, key, name, directory, or latest', 'latest')
   .option('--points', 'Export the points of every rank instead of the merged rows')
   .option('--histograms', 'Export histograms merged over all ranks, one per name and step')
   .option('--confusions', 'Export confusion matrices merged over all ranks, one per name and step')

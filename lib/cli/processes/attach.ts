@@ -1,4 +1,4 @@
-/** The hidden command `rankzero attach`. It prints one JSON line: an `Attached`, or `{error}`. */
+/** The hidden command `rankzero attach`. It prints an `Attached`, `{kept}` for --discard, or `{error}`. */
 import { existsSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { messageOf, RankzeroError } from '../../base/errors.ts'
@@ -10,6 +10,7 @@ import { findSetting } from '../../config/find.ts'
 import { signatureOfProcess } from '../../lock/resume.ts'
 import { parseJson } from '../../base/subprocess.ts'
 import { DEFAULT_ROLE } from '../../record/index.ts'
+import { discardUnused } from '../attach/discard.ts'
 import { attach, type Opened } from '../attach/index.ts'
 import type { Caller } from '../attach/types.ts'
 import { runToExit } from '../to-exit.ts'
@@ -27,11 +28,20 @@ function callerOf(flags: Flags): Caller {
   const lockDirs = lockDirsOf(findSetting('lockDir', sources))
   return {
     place: { cli: ownCli(env), dir: setting(flags, 'dir'), lockDirs, env },
-    resume: text(flags, 'resume'), key: text(flags, 'key'), project: text(flags, 'project'),
-    role: text(flags, 'role') ?? DEFAULT_ROLE, onCollision: setting(flags, 'onCollision', 'on-collision'),
-    meeting, job: isTied ? meeting : '', seat: basename(seat), worldSize: numberOf(flags, 'world-size') ?? 1,
-    isPool: flags['pool'] === true, isSupervisor, isRemote: isGuest && setting(flags, 'secretFile') !== null,
-    pid, signature: text(flags, 'signature')?.split(',') ?? signatureOfProcess(pid),
+    resume: text(flags, 'resume'),
+    key: text(flags, 'key'),
+    project: text(flags, 'project'),
+    role: text(flags, 'role') ?? DEFAULT_ROLE,
+    onCollision: setting(flags, 'onCollision', 'on-collision'),
+    meeting,
+    job: isTied ? meeting : '',
+    seat: basename(seat),
+    worldSize: numberOf(flags, 'world-size') ?? 1,
+    isPool: flags['pool'] === true,
+    isSupervisor,
+    isRemote: isGuest && setting(flags, 'secretFile') !== null,
+    pid,
+    signature: text(flags, 'signature')?.split(',') ?? signatureOfProcess(pid),
   }
 }
 
@@ -46,12 +56,25 @@ function openedOf({ place: { env, dir, lockDirs }, meeting, isSupervisor }: Call
   return existsSync(runDir) ? { run, dir: runDir, attached } : null
 }
 
-async function answer(argv: readonly string[]): Promise<Attached> {
+async function answer(argv: readonly string[]): Promise<Attached | { kept: string | null }> {
   const texts = [
-    'dir', 'meeting', 'source', 'rank', 'world-size', 'pid', 'role', 'key', 'project', 'resume', 'signature',
+    'dir',
+    'meeting',
+    'source',
+    'rank',
+    'world-size',
+    'pid',
+    'role',
+    'key',
+    'project',
+    'resume',
+    'signature',
     'on-collision',
+    'discard',
   ]
   const flags = read(argv, texts, ['pool', 'later', 'guest'])
+  const unused = text(flags, 'discard')
+  if (unused !== null) return { kept: await discardUnused(unused) }
   sources.layers = readConfig(process.env).layers
   const caller = callerOf(flags)
   const attached = await attach(caller, flags['later'] === true ? null : openedOf(caller))

@@ -21,7 +21,7 @@ interface StatusFlags extends Shared {
 export const statusCommand = (): Command => command('status')
   .summary('Show the state, ranks, metrics and backends of a run')
   .description('Show the state, ranks, metrics, failures and backend backlog of a live or ended run.')
-  .argument('[RUN]', 'Run ID, run directory, or latest', 'latest')
+  .argument('[RUN]', 'Run ID, key, name, directory, or latest', 'latest')
   .option('--watch', 'Refresh until the run ends, fitting the output to the terminal')
   .option('--metric <GLOB>', 'Show only metrics that match GLOB; * also matches /')
   .option('--json', 'Print one JSON object; with --watch, print one line per change')
