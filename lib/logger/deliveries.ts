@@ -45,7 +45,11 @@ export function waitLater(delivery: Omit<Delivery, 'mark'>, exit: number): void 
   const mark = exit !== 0 && willRestart() ? null : ExitMark.open(delivery.path)
   mark?.announce()
   waiting = [...waiting.filter((one) => !settle(one)), { ...delivery, mark }]
-  for (const old of waiting.slice(0, -EXIT_RUNS_MAX)) dropMark(old)
+  for (const old of waiting.slice(0, -EXIT_RUNS_MAX)) {
+    dropMark(old)
+    old.pod?.end()
+    old.pod = null
+  }
   if (hooked) return
   hooked = true
   process.on('exit', waitForAll)

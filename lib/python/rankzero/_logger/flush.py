@@ -104,9 +104,11 @@ def wait_later(delivery: Delivery, exit: int) -> None:
             one.free()
         _waiting.append(delivery._replace(mark=mark))
         for at, old in enumerate(_waiting[:-EXIT_RUNS_MAX]):
+            _waiting[at] = old._replace(mark=None, pod=None)
             if old.mark is not None:
-                _waiting[at] = old._replace(mark=None)
                 old.mark.close()
+            if old.pod is not None:
+                old.pod.end()
 
 
 def wait_for_all(waited_s: float = 0) -> None:
