@@ -15,6 +15,7 @@ except ImportError:
     from pytorch_lightning.loggers.logger import Logger
 
 from ._logger import start
+from ._logger.resuming import begin_training
 from .types import Run
 
 __all__ = ["RankzeroLogger"]
@@ -65,9 +66,11 @@ class RankzeroLogger(Logger):  # type: ignore[misc]
     def _rewind(self, step: int) -> None:
         model, self._model = self._model(), _no_model
         trainer = getattr(model, "_trainer", None)
-        restores = trainer is not None and trainer.state.fn == "fit" and trainer.ckpt_path
-        if restores and self.experiment.resumed:
-            self.experiment.resume(step)
+        if trainer is None or trainer.state.fn != "fit":
+            return
+        # `step` may be an epoch, a validation batch or a constant 0, and would then hide valid steps.
+        batches = getattr(trainer.fit_loop.epoch_loop, "_batches_that_stepped", trainer.global_step)
+        begin_training(self.experiment, max(step, batches) if trainer.ckpt_path else None)
 
     def log_metrics(self, metrics: Mapping[str, Any], step: Optional[int] = None) -> None:
         if step is not None and self._model is not _no_model:

@@ -8,7 +8,7 @@ is missing says so once.
 import importlib
 import os
 import sys
-from typing import Any, Callable, List, Mapping, Optional, Tuple
+from typing import Any, Callable, Dict, List, Mapping, Optional, Tuple
 
 from ._base.dtensor import is_dtensor
 from ._base.values import number_of
@@ -20,8 +20,8 @@ from ._media import media
 from ._media.histogram import Bins
 
 _directories: List[str] = []
-_purged: Optional[Tuple[Any, Any]] = None
-"""Run and step of the last rewind: a second writer must not undo what the first has logged since."""
+_opened: Dict[str, Tuple[Any, Any]] = {}
+"""By directory, the run and the `purge_step` of its latest writer."""
 MODULES = ("torch.utils.tensorboard", "tensorboardX")
 OF_ANOTHER_AXIS = " vs "
 """Megatron-LM writes `lm loss` by iterations and `lm loss vs samples`: those are no steps of the run."""
@@ -30,22 +30,27 @@ OF_ANOTHER_AXIS = " vs "
 class SummaryWriter:
     """`log_dir`: the directory has no files; `comment` and what says how to write them have no meaning.
 
-    `purge_step` rewinds the run, like `Run.resume`.
+    `purge_step` rewinds the run, like `Run.resume`; in a second directory, only that directory's metrics.
     """
 
     def __init__(
         self, log_dir: Optional[str] = None, comment: Any = "", purge_step: Any = None, *_: Any, **kwargs: Any
     ) -> None:
-        global _purged
         self.log_dir = self.logdir = str(log_dir or kwargs.get("logdir") or "runs")
         if self.log_dir not in _directories:
             _directories.append(self.log_dir)
         is_first = _directories[0] == self.log_dir
         self._before = "" if is_first else "%s/" % os.path.basename(os.path.normpath(self.log_dir))
         self._run = start.init()
-        if purge_step is not None and _purged != (self._run, purge_step):
-            _purged = self._run, purge_step
-            self._run.resume(purge_step)
+        self._purge(purge_step)
+
+    def _purge(self, step: Any) -> None:
+        run, earlier_step = _opened.get(self.log_dir, (None, None))
+        _opened[self.log_dir] = self._run, step
+        # Scripts pass `purge_step=start` on a fresh start too, and to several writers of one directory.
+        has_abandoned = step != earlier_step if run is self._run else self._run.resumed
+        if step is not None and has_abandoned:
+            self._run.resume(step, self._before + "*" if self._before else None)
 
     def get_logdir(self) -> str:
         return self.log_dir

@@ -10,6 +10,7 @@ from typing import Any, Dict, Mapping, Optional
 from transformers import TrainerCallback
 
 from ._logger import start
+from ._logger.resuming import begin_training
 from .types import Run
 
 __all__ = ["RankzeroCallback"]
@@ -36,8 +37,9 @@ class RankzeroCallback(TrainerCallback):  # type: ignore[misc]
 
     def on_train_begin(self, args: Any, state: Any, control: Any, **_: Any) -> None:
         run = self._open(args)
-        if run.resumed and state.global_step > 0:
-            run.resume(state.global_step)
+        # A checkpoint of a finished training abandons nothing: later steps belong to the next stage.
+        if state.global_step < state.max_steps:
+            begin_training(run, state.global_step)
         if state.is_world_process_zero:
             run.params(args.to_sanitized_dict())
 

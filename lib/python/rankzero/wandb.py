@@ -11,14 +11,13 @@ next. Nested dicts become names with a `/`.
 import atexit
 import os
 import sys
-from contextlib import suppress
 from functools import partial
 from typing import Any, Callable, Dict, Mapping, Optional, Sequence, Tuple
 
 from ._base.interrupts import is_foreign
 from ._compat.shims import Missing, missing, say_once
 from ._compat.wandb.files import Artifact, Files
-from ._compat.wandb.identity import Target, target_of
+from ._compat.wandb.identity import Target, forget_id, target_of
 from ._compat.wandb.names import AlertLevel, Axes, Error, Plot, Settings, errors, is_disabled, termwarn, util
 from ._compat.wandb.sweeps import run_trials, sweep
 from ._logger import start
@@ -253,7 +252,7 @@ class Run(Files):
         if exit_code:
             self._ours._leave(SystemExit(exit_code))
         else:
-            self._forget_id()
+            forget_id(self._target)
         self._ours.end()
         if run is self:
             run = None
@@ -287,12 +286,6 @@ class Run(Files):
         if self._pending:
             self.log({})
         self._keep_rest()
-
-    def _forget_id(self) -> None:
-        """`resume="auto"` continues only a run that did not finish."""
-        if self._target.resume_file is not None:
-            with suppress(OSError):
-                os.unlink(self._target.resume_file)
 
     def _keep(self, name: str, value: Any) -> bool:
         """Files, and lists of them; whether it was one."""
@@ -366,6 +359,7 @@ def init(
     resume: Any = None,
     resume_from: Optional[str] = None,
     fork_from: Optional[str] = None,
+    _is_mirror: bool = False,
     **__: Any,
 ) -> Run:
     """As wandb.init. `id` is the run key. What only a wandb server knows, such as entity, is ignored."""
@@ -388,11 +382,12 @@ def init(
     else:
         asked = {"run_id": id, "resume": resume, "resume_from": resume_from, "fork_from": fork_from}
         # Each trial of a sweep is a run of its own.
-        env = {key: value for key, value in os.environ.items() if key != "WANDB_RUN_ID" or _trial is None}
-        target = target_of({**asked, "mode": mode, "dir": dir}, settings, env)
-        if id and target.options.get("key") == id and target.options.get("rank") is None:
+        if _trial is None:
+            target = target_of({**asked, "mode": mode, "dir": dir}, settings, os.environ)
+        is_own_id = _trial is not None or target.options.get("key") == str(id)
+        if id and is_own_id and target.options.get("rank") is None:
             given["name"] = given["name"] or id
-        ours = _start({**given, "config": config, "tags": tags, **target.options})
+        ours = _start({**given, "config": config, "tags": tags, **target.options}, _is_mirror)
         atexit.register(_at_exit)
         if sync_tensorboard:
             from .tensorboard import follow
@@ -404,14 +399,18 @@ def init(
     return run
 
 
-def _start(options: Dict[str, Any]) -> OurRun:
+def _start(options: Dict[str, Any], is_mirror: bool) -> OurRun:
+    """`is_mirror`: the real wandb has opened the run, whose history may be on its server only."""
     try:
         return start.init(**options)
     except RankzeroError as error:
+        if is_mirror and error.code == "NO_SUCH_RUN":
+            mode = "allow" if options.get("resume") else None
+            return _start({**options, "resume": mode, "fork_from": None, "fork_step": None}, False)
         # wandb lets a second live process write to a run. Here, it takes a rank that is free.
         if error.code == "COLLISION" and options.get("resume") != "never" and options.get("rank") is None:
             say_once("wandb", "init()", "another live job logs to this run, so their values are merged")
-            return _start({**options, "rank": "auto"})
+            return _start({**options, "rank": "auto"}, is_mirror)
         raise Error(str(error)) from error
 
 
@@ -431,7 +430,7 @@ def _at_exit() -> None:
         run._say_rest()
         lifecycle = getattr(run._ours, "_lifecycle", None)
         if not hasattr(sys, "last_value") and not getattr(lifecycle, "_exit", None):
-            run._forget_id()
+            forget_id(run._target)
 
 
 def log(data: Mapping[str, Any], step: Optional[int] = None, commit: Optional[bool] = None, **_: Any) -> None:

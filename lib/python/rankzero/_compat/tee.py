@@ -1,5 +1,6 @@
 """A tracker and rankzero at once: what a script says to its own tracker is said to the run, too."""
 import threading
+from functools import partial
 from typing import Any
 
 from .._base.patches import replace
@@ -20,7 +21,7 @@ def join(tracker: str, theirs: Any, ours: Any) -> None:
 
 
 def _join_wandb(theirs: Any, ours: Any) -> None:
-    _after(theirs, "init", ours.init)
+    _after(theirs, "init", partial(ours.init, _is_mirror=True))
     _after(theirs.Run, "log", lambda _, data, *args, **kwargs: ours.log(
         {name: _as_ours(value, ours) for name, value in data.items()}, *args, **kwargs
     ))
@@ -68,13 +69,21 @@ def _join_tensorboard(theirs: Any, ours: Any) -> None:
     writer = theirs.SummaryWriter
     if hasattr(writer, "_rankzero"):
         return
-    writer._rankzero = None
+    writer._rankzero = writer._rankzero_purge_step = None
+
+    def keep_purge_step(
+        self: Any, log_dir: Any = None, comment: Any = "", purge_step: Any = None, *_: Any, **__: Any
+    ) -> None:
+        """torch resets its own attribute before the constructor returns."""
+        self._rankzero_purge_step = purge_step
+
+    _after(writer, "__init__", keep_purge_step)
 
     def saying(name: str) -> Any:
         def say(self: Any, *args: Any, **kwargs: Any) -> None:
             if self._rankzero is None:
                 directory = getattr(self, "log_dir", None) or self.logdir
-                self._rankzero = ours.SummaryWriter(directory, purge_step=getattr(self, "purge_step", None))
+                self._rankzero = ours.SummaryWriter(directory, purge_step=self._rankzero_purge_step)
             getattr(self._rankzero, name)(*args, **kwargs)
 
         return say

@@ -1,11 +1,15 @@
-"""Validates `resume`. A port of lib/logger/resuming.ts."""
+"""Validates `resume`, as lib/logger/resuming.ts does, and rewinds runs for the framework integrations."""
 
-from typing import Any, Dict, Mapping
+from typing import Any, Dict, Mapping, Optional
+from weakref import WeakSet
 
 from .._base.settings import Settings
 from ..errors import RankzeroError
+from ..types import Run
 
 MODES = ("allow", "must", "never")
+
+_trained: "WeakSet[Run]" = WeakSet()
 
 
 def resume_request(
@@ -29,3 +33,14 @@ def resume_request(
     if mode is None and pool and settings.key is not None and not launched:
         mode = "allow"
     return {} if mode is None else {"resume": mode}
+
+
+def begin_training(run: Run, restored_step: Optional[int]) -> None:
+    """Rewinds a resumed run to the checkpoint that its first training restored, if any.
+
+    A later training in the process, such as fine-tuning the best checkpoint, must not hide the first one.
+    """
+    is_first = run not in _trained
+    _trained.add(run)
+    if is_first and run.resumed and restored_step:
+        run.resume(restored_step)

@@ -7,11 +7,13 @@ from contextlib import suppress
 from typing import Any, Dict, Mapping, NamedTuple, Optional, Tuple
 
 from ..._base.bounded_io import read_aside
+from ..._base.digest import digest_of
 from ..._base.limits import ROLE_CHARS_MAX
-from ..._base.settings import read_settings
+from ..._base.settings import read_settings, read_text
 from .names import Error, util
 
-MODES = {True: "auto", "true": "auto", "1": "auto", False: None, "false": None, "0": None}
+MODES = {True: "auto", "true": "auto", "1": "auto", False: None, "false": None, "0": None, "": None}
+KNOWN_MODES = (None, "allow", "must", "never", "auto")
 BRANCHES = ("resume_from", "fork_from")
 
 
@@ -35,7 +37,7 @@ def target_of(given: Mapping[str, Any], settings: Any, env: Mapping[str, str]) -
         sources = (given.get(name), held, env.get("WANDB_" + name.upper()) or None)
         return next((value for value in sources if value is not None), None)
 
-    run_id, mode = setting("run_id"), _mode_of(setting("resume"))
+    run_id, mode = _id_and_mode(setting("run_id"), setting("resume"))
     rewind, fork = (_moment_of(name, setting(name)) for name in BRANCHES)
     if sum(asked is not None for asked in (mode, rewind, fork)) > 1:
         raise Error("resume, resume_from and fork_from cannot be combined. Pass one of them.")
@@ -58,11 +60,13 @@ def target_of(given: Mapping[str, Any], settings: Any, env: Mapping[str, str]) -
     return Target(str(run_id) if run_id else None, options, rewind and rewind[1], file)
 
 
-def _mode_of(resume: Any) -> Optional[str]:
+def _id_and_mode(run_id: Any, resume: Any) -> Tuple[Any, Optional[str]]:
     mode = MODES.get(resume.lower() if isinstance(resume, str) else resume, resume)
-    if mode not in (None, "allow", "must", "never", "auto"):
-        raise Error("resume is %r. Pass 'allow', 'must', 'never' or 'auto'." % (resume,))
-    return mode
+    if mode in KNOWN_MODES:
+        return run_id, mode
+    if isinstance(resume, str) and run_id in (None, resume):
+        return resume, "allow"  # Scripts for earlier wandb versions pass the ID as `resume`.
+    raise Error("resume is %r. Pass 'allow', 'must', 'never' or 'auto'." % (resume,))
 
 
 def _moment_of(name: str, text: Any) -> Optional[Tuple[str, int]]:
@@ -83,6 +87,10 @@ def _by_id(run_id: str, mode: Optional[str], env: Mapping[str, str]) -> Dict[str
         with suppress(ValueError, KeyError, TypeError):
             status = json.loads(read_aside(path))
             return {"key": status["key"], "project": status["project"], "resume": mode}
+    try:
+        read_text(run_id)
+    except ValueError:
+        run_id = digest_of("wandb", ascii(run_id))
     return {"key": run_id, "resume": mode}
 
 
@@ -105,6 +113,17 @@ def _remembered_id(path: str) -> Optional[str]:
             os.link(draft, path)
         finally:
             os.unlink(draft)
+    return _id_in(path)
+
+
+def forget_id(target: Target) -> None:
+    """`resume="auto"` continues only an unfinished run. A faster rank may have begun the next one."""
+    if target.resume_file is not None and _id_in(target.resume_file) == target.id:
+        with suppress(OSError):
+            os.unlink(target.resume_file)
+
+
+def _id_in(path: str) -> Optional[str]:
     with suppress(ValueError, KeyError, TypeError):
         return str(json.loads(read_aside(path))["run_id"])
     return None
