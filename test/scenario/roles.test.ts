@@ -95,7 +95,7 @@ it('keeps the artifacts, histograms, texts and audits of two roles apart', async
   ).toEqual([1, 2])
   const run = read('latest', { dir: place.dir })
   const histograms = ['h', 'h/role/actor', 'h/role/learner'].flatMap((name) => [...run.histograms(name)])
-  expect(histograms.map(({ ranks }) => ranks).sort()).toEqual([[0], [0, 1]])
+  expect(histograms.map(({ ranks }) => ranks.join()).sort()).toEqual(['0', '0,1'])
   expect(await printed('console', '--role', 'learner')).toBe('learner rank 0: text of learner-0\n')
   expect(await printed('runs')).toMatch(/actor 2, learner 1 .*(x\/role\/learner 7|x\/role\/actor 5)/)
   expect((await printed('audit')).match(/^\w+ +\d(?= +1 +ended)/gm)?.map((line) => line.split(/ +/))).toEqual(
