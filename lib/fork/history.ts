@@ -145,7 +145,9 @@ class ParentReader {
     }
   }
 
-  * #copyValues(order: Order, counted: Uint8Array, family: Family, metrics: readonly Metric[]): Generator<Chunk> {
+  * #copyValues(
+    order: Order, counted: Uint8Array, family: Family, metrics: readonly Metric[],
+  ): Generator<Chunk> {
     const { records, steps, starts, of, at } = order
     const axis = this.#cutoff.axisOf(this.#extentOfFamily(family))
     const names = metrics.map(({ name }) => name)

@@ -56,7 +56,9 @@ export class ClockReader {
       if (entry.type === 'batch') this.#take(entry)
       else if (entry.kind === 'joined') {
         const { origin, offset } = entry.body as Notes['joined']
-        if (origin.role === 'worker') this.#workers.set(origin.instance, { origin, offset, layouts: new Map() })
+        if (origin.role === 'worker') {
+          this.#workers.set(origin.instance, { origin, offset, layouts: new Map() })
+        }
       }
       yield
     }

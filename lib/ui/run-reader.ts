@@ -1,7 +1,9 @@
 import { seriesName } from '../backend/core-series.ts'
 import type { StreamSystem } from '../backend/index.ts'
 import { monotonicMs } from '../base/clock.ts'
-import { MAP_COST_MAX, REBUILD_COST_MAX, SERIES_BUCKETS_MAX, SERIES_OF_RUN_MAX, UI_SLICE_MS } from './limits.ts'
+import {
+  MAP_COST_MAX, REBUILD_COST_MAX, SERIES_BUCKETS_MAX, SERIES_OF_RUN_MAX, UI_SLICE_MS,
+} from './limits.ts'
 import type { Ledger } from '../ledger/index.ts'
 import { observed, upTo } from '../ledger/prefix.ts'
 import { objectsOf } from '../query/core-table.ts'

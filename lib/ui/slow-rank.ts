@@ -50,7 +50,7 @@ async function verdictOf({ health, metrics, members, verdict }: FullStatus, mapO
   const slowest = slowestOf(await mapOf(metric, basis), stages)
   if (slowest === null) return verdict
   const { rank, ratio, from } = slowest
-  const text =
-    `${nameOf(rank, role)}on ${hostOf(rank, role)} takes ${ratio.toFixed(1)} × the median ${metric}${since(from)}`
+  const who = `${nameOf(rank, role)}on ${hostOf(rank, role)}`
+  const text = `${who} takes ${ratio.toFixed(1)} × the median ${metric}${since(from)}`
   return { is: 'odd', text, rank }
 }

@@ -26,7 +26,8 @@ it('names the series that MLflow, W&B and TensorBoard get', () => {
 })
 
 it('names the metrics of Comet', () => {
-  expect(streamed().flatMap((row) => metricsOf(row, 'all'))).toMatchObject(NAMES.map((metricName) => ({ metricName })))
+  expect(streamed().flatMap((row) => metricsOf(row, 'all')))
+    .toMatchObject(NAMES.map((metricName) => ({ metricName })))
 })
 
 it('names the gauges of OTLP', () => {

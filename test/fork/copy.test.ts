@@ -74,7 +74,9 @@ it('copies what merge= made of several values in one step', async () => {
     one.say(Kind.define, { metric: 'loss', merge: 'mean' })
     for (let step = 0; step < 4; step++) {
       if (step === 2) one.say(Kind.define, { metric: 'tokens', merge: 'sum' })
-      for (const value of [1, 2, 6 + rank]) one.log({ loss: value, tokens: value, lr: value }, step, { weight: value })
+      for (const value of [1, 2, 6 + rank]) {
+        one.log({ loss: value, tokens: value, lr: value }, step, { weight: value })
+      }
     }
   }
   const parent = writeParent(ranks)

@@ -74,7 +74,8 @@ it('gives each step the time at which its own role logged it last', async () => 
   deliver(first)
   const second = new Trainer(0, 1, 2000).resume(2).train(2, 3, loss)
   deliver(second, new Trainer(0, 1, 3000, { jobRole: 'eval' }).train(1, 2, loss))
-  const asked = { metrics: ['loss', 'loss/role/eval'], from: 0, to: Infinity, most: 99, smoothing: 0, rank: null }
+  const metrics = ['loss', 'loss/role/eval']
+  const asked = { metrics, from: 0, to: Infinity, most: 99, smoothing: 0, rank: null }
   await vi.waitFor(async () => {
     const { series } = await data.series(run, asked)
     expect(series.map(({ columns }) => [...columns.time])).toEqual([[1001, 1002, 2002, 2003], [3001, 3002]])
@@ -85,7 +86,8 @@ it('withdraws superseded histograms from an open chart', async () => {
   const one = new Trainer(0, 1, 1000).train(0, 3, () => ({ loss: 1 }))
   for (let step = 0; step < 4; step++) one.say(Kind.counts, { name: 'w', step, histogram: histogramOf([1]) })
   const expectSteps = (steps: number[]): Promise<void> => vi.waitFor(async () =>
-    expect(await data.counts(run, { type: 'histogram', name: 'w', since: 0 })).toMatchObject({ steps }), 20_000)
+    expect(await data.counts(run, { type: 'histogram', name: 'w', since: 0 }))
+      .toMatchObject({ steps }), 20_000)
   deliver(one)
   await expectSteps([0, 1, 2, 3])
   deliver(one.resume(1).train(2, 2, () => ({ loss: 1 })))
