@@ -116,6 +116,14 @@ describe('a job with a key', () => {
     expect(said).toEqual([expect.stringContaining('sees no run to resume')])
   })
 
+  it('warns once per node if only the script asks to resume', async () => {
+    for (const LOCAL_RANK of ['0', '1']) {
+      const env = { RANKZERO_MEETING: 'm', LOCAL_RANK }
+      await attach(caller({ isRemote: true, isSupervisor: false }, env), null)
+    }
+    expect(said).toHaveLength(1)
+  })
+
   it('collides with one that starts at the same moment, and --resume RUN reports a held lock', async () => {
     const pids = [process.pid, process.ppid]
     const results = await Promise.allSettled(pids.map((pid) => attach(caller({ pid }), null)))

@@ -83,12 +83,12 @@ async function choose(caller: Caller, opened: Opened | null): Promise<FoundRun |
 /** Once per node. It cannot tell a directory that is not shared from a head node that has yet to start. */
 function warnUnseen({ resume, isSupervisor, place: { dir, env } }: Caller): void {
   const isRestart = Number(env['TORCHELASTIC_RESTART_COUNT']) > 0
-  const hasWarned = !isSupervisor && !isRestart && Boolean(env['RANKZERO_MEETING'])
-  if (hasWarned || (resume === 'never' && !isRestart) || (!isSupervisor && Number(env['LOCAL_RANK']) > 0))
-    return
+  if (resume === 'never' && !isRestart) return
+  const hasSupervisorWarned = env['RANKZERO_MEETING'] && (env['RANKZERO_RESUME'] || restartCount(env) > 0)
+  if (!isSupervisor && (hasSupervisorWarned || Number(env['LOCAL_RANK']) > 0)) return
   say(
-    `this node sees no run to resume in ${dir}. If the head node resumes one, run.resumed is false here and ` +
-      'calls without a step start at 0 again; put the directory on shared storage, or pass step= to log()',
+    `this node sees no run to resume in ${dir}. If the head node resumes one, run.resumed is false and ` +
+      'calls without a step start at 0 here; put the directory on shared storage, or pass step= to log()',
   )
 }
 
