@@ -2,20 +2,24 @@
 import type { LaunchStatus, RewindStatus } from '../record/run-status.ts'
 import { LAUNCHES_SHOWN_MAX } from './limits.ts'
 import { isAccepted, isInherited, type Members } from './members.ts'
-import type { Launch } from './model.ts'
+import type { Launch, Role } from './model.ts'
+import { worldSizeOf } from './roles.ts'
 import type { Timeline } from './timeline.ts'
 
 /** A fork also has the launches of its parent. */
 const isOwn = ({ members }: Launch): boolean => !isInherited(members[0]!)
 
-/** The largest world size among the launches of the roles that created the run. */
-export function largestWorldSize(members: Members, { launches }: Timeline): number {
-  return members
-    .mainRoles()
-    .flatMap((role) => launches.of(role))
+/** The largest world size among the launches of one role. */
+export function largestWorldSizeOf(role: Role, { launches }: Timeline): number {
+  return launches
+    .of(role)
     .filter((launch) => isOwn(launch) && launch.members.some(isAccepted))
-    .reduce((largest, { worldSize }) => Math.max(largest, worldSize), members.worldSize())
+    .reduce((largest, { worldSize }) => Math.max(largest, worldSize), worldSizeOf(role))
 }
+
+/** The largest world size among the launches of the roles that created the run. */
+export const largestWorldSize = (members: Members, timeline: Timeline): number =>
+  Math.max(0, ...members.mainRoles().map((role) => largestWorldSizeOf(role, timeline)))
 
 /** Each list is absent while it would tell nothing: no role was started twice, or called `resume()`. */
 export function launchViews(timeline: Timeline): { launches?: LaunchStatus[]; rewinds?: RewindStatus[] } {

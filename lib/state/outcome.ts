@@ -9,6 +9,7 @@ import type { RoleStatus } from '../record/run-status.ts'
 import { runVerdict, withoutExitsOf, type RoleFacts, type RunVerdict } from '../session/core-roles.ts'
 import type { FinalStatus } from '../session/core-status.ts'
 import type { State } from './index.ts'
+import { largestWorldSizeOf } from './launch-views.ts'
 import { isInherited } from './members.ts'
 import type { Member } from './model.ts'
 import { compareRoles, roleOf, worldSizeOf } from './roles.ts'
@@ -99,10 +100,10 @@ export function roleViews(state: State, { statuses }: RunVerdict): RoleStatus[] 
     const ranks = [...role.ranks.values()].filter(({ lives }) => !lives.every(isInherited))
     const live = ranks.filter(({ current }) => current !== null).length
     const pool = ranks.filter(({ isPool }) => isPool).length
-    // An earlier launch may have had more ranks.
-    const joined = ranks.filter(({ isPool, rank }) => !isPool && rank < worldSizeOf(role)).length
+    const size = largestWorldSizeOf(role, state.timeline)
+    const joined = ranks.filter(({ isPool, rank }) => !isPool && rank < size).length
     return {
-      role: role.name, main: main.includes(role), ranks: worldSizeOf(role), joined, pool,
+      role: role.name, main: main.includes(role), ranks: size, joined, pool,
       live, status: live > 0 ? null : statuses.get(role.name) ?? null,
     }
   }).sort((a, b) => Number(b.main) - Number(a.main) || compareRoles(a.role, b.role))

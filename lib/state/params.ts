@@ -5,7 +5,8 @@
  * number of ranks; the newest life of a rank speaks for it, so the order of arrival does not matter.
  */
 import type { ParamStatus } from '../record/run-status.ts'
-import { isOlder, type Member, type Rank, type Role } from './model.ts'
+import { precedes } from './launches.ts'
+import { isOlder, type Launch, type Member, type Rank, type Role } from './model.ts'
 import { comparePrecedence, roleField } from './roles.ts'
 
 interface Param {
@@ -56,8 +57,10 @@ function withSortedKeys(_: string, value: unknown): unknown {
 
 function viewOf(key: string, param: Param, main: readonly Role[]): ParamStatus {
   const roles = new Map<Role, Map<number, number[]>>()
+  const latest = latestLaunches(param)
   for (const [rank, { id, member }] of param.said) {
     if (member.state === 'rank-conflict') continue
+    if (member.launch !== null && precedes(member.launch, latest.get(rank.role) ?? member.launch)) continue
     const ranks = roles.get(rank.role) ?? new Map<number, number[]>()
     roles.set(rank.role, ranks)
     const list = ranks.get(id)
@@ -74,6 +77,16 @@ function viewOf(key: string, param: Param, main: readonly Role[]): ParamStatus {
   return {
     key, ...valueOf(param, first[1]), ...roleField(first[0].name), ...otherRoles.length > 0 && { otherRoles },
   }
+}
+
+/** Per role, the last launch that set the key: ranks that only an earlier launch had must not outvote it. */
+function latestLaunches({ said }: Param): Map<Role, Launch> {
+  const latest = new Map<Role, Launch>()
+  for (const [{ role }, { member: { launch } }] of said) {
+    if (launch === null || launch.kind === 'pool') continue
+    if (!latest.has(role) || precedes(latest.get(role)!, launch)) latest.set(role, launch)
+  }
+  return latest
 }
 
 /** `ranks`: of one role, by the id of their value. */

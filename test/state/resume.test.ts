@@ -5,6 +5,7 @@ import { points, rows } from '../../lib/query/export-rows.ts'
 import { histogramOf } from '../../lib/record/histogram.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { largestWorldSize, launchViews } from '../../lib/state/launch-views.ts'
+import { outcomeOf, roleViews } from '../../lib/state/outcome.ts'
 import type { Desk } from './desk.ts'
 import { deliver, finalRows, launchOf, newDesk, recompute, Trainer, type Brief } from './resume-desk.ts'
 
@@ -16,6 +17,26 @@ const span = (from: number, to: number, value: number, count: number, metric = '
 const bestOf = (desk: Desk): unknown => desk.state.metrics(1)[0]!.best
 
 describe('launches', () => {
+  test('hyperparameters are those of the last launch that set them, also on fewer ranks', () => {
+    const setting = (params: object) => (one: Trainer) => one.say(Kind.params, { params }).train(0, 1, loss(1))
+    const desk = deliver(newDesk(), launchOf(8, 1000).map(setting({ batch: 32, seed: 7 })))
+    deliver(desk, launchOf(2, 2000).map(setting({ batch: 128 })))
+    expect(desk.state.params()).toEqual([
+      { key: 'batch', value: 128 },
+      { key: 'seed', value: 7 },
+    ])
+  })
+
+  test('a role keeps its largest world size when another role joins', () => {
+    const desk = deliver(newDesk(), launchOf(4, 1000).map((one) => one.train(0, 3, loss(1))))
+    deliver(desk, launchOf(2, 2000).map((one) => one.train(2, 5, loss(2))))
+    deliver(desk, [new Trainer(0, 1, 3000, { jobRole: 'eval' }).train(5, 5, loss(3))])
+    expect(roleViews(desk.state, outcomeOf(desk.state))).toMatchObject([
+      { role: 'default', ranks: 4, joined: 4 },
+      { role: 'eval', ranks: 1, joined: 1 },
+    ])
+  })
+
   test('a row has the values and the world size of the last launch that logged it', () => {
     const desk = deliver(
       newDesk(),
