@@ -217,3 +217,33 @@ comet.${start}.log_metric('loss', ${step}, step=${step})`,
     [3, 3],
   ])
 })
+
+it('resumes a run that the same process has just ended', async () => {
+  const train = script(
+    place,
+    `import rankzero
+for mode in ('allow', 'must'):
+    with rankzero.init(key='k', resume=mode) as run:
+        print(run.resumed, run.last_step)
+        run.log({'loss': 1})`,
+  )
+  expect(await job([PYTHON, train])).toBe('False None\nTrue 0')
+  expect(curve('loss')).toEqual([
+    [0, 1],
+    [1, 1],
+  ])
+})
+
+it('keeps ranks in one run when each generates its own wandb ID', async () => {
+  const train = script(
+    place,
+    `import os, time, rankzero.wandb as wandb
+wandb.init(id=wandb.util.generate_id(), resume='allow').log({'rank': int(os.environ['RANK'])})
+open(os.environ['RANK'], 'w').close()
+while not (os.path.exists('0') and os.path.exists('1')): time.sleep(0.01)`,
+  )
+  const ranks = `for rank in 0 1; do RANK=$rank LOCAL_RANK=$rank ${PYTHON} ${train} & done; wait`
+  await job(['/bin/sh', '-c', ranks], { WORLD_SIZE: '2', MASTER_ADDR: '127.0.0.1', MASTER_PORT: '29518' })
+  expect(place.runs()).toHaveLength(1)
+  expect(curve('rank')).toEqual([[0, 0.5]])
+})

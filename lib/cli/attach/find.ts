@@ -1,10 +1,12 @@
 /** Finds the run that a job continues: by its key, or by the Slurm job that was requeued. */
 import { randomBytes } from 'node:crypto'
 import { existsSync, mkdirSync, readFileSync, statSync } from 'node:fs'
+import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { createRunDirectory, readStatus } from '../../backend/local.ts'
 import { wallMs } from '../../base/clock.ts'
 import { RankzeroError } from '../../base/errors.ts'
+import { procStart } from '../../journal/index.ts'
 import { continuable } from '../../lock/core-requeue.ts'
 import { readJson, writeJson } from '../../lock/meeting.ts'
 import {
@@ -22,6 +24,7 @@ import { mayWrite } from '../../reader/permissions.ts'
 import { runIdOf } from '../../record/run-id.ts'
 import { REQUEUE_AGE_MS_MAX } from '../limits.ts'
 import { createOnce, exclusively } from './exclusive.ts'
+import { isHere } from './look.ts'
 import type { Caller } from './types.ts'
 
 const keyPath = ({ place, project, key }: Caller): string =>
@@ -63,6 +66,25 @@ export function findByKey(caller: Caller, except: string | null): FoundRun | nul
   )
 }
 
+/**
+ * The ID for a new run. Ranks of one job deliver to one run, so they share it even if each generated its own
+ * key. A later job may have the same rendezvous ID: the choice holds only while the rank that made it lives.
+ */
+async function runOfJob({ job, pid, worldSize, isSupervisor, place }: Caller): Promise<string> {
+  const fresh = runIdOf(wallMs(), randomBytes(3).toString('hex'))
+  if (job === '' || worldSize === 1 || isSupervisor) return fresh
+  const path = join(resumeDir(place.dir), `job-${sha256(job).slice(0, 32)}`)
+  const chosen = (): string | null => {
+    const choice = readJson<{ run: string; host: string; pid: number; procStart: number }>(`${path}.json`)
+    return choice !== null && choice.pid !== pid && isHere(choice) ? choice.run : null
+  }
+  return exclusively(`${path}.lock`, chosen, () => {
+    createRunDirectory(join(place.dir, fresh))
+    writeJson(`${path}.json`, { run: fresh, host: hostname(), pid, procStart: procStart(pid) })
+    return Promise.resolve(fresh)
+  })
+}
+
 /** Reserves a run for the key, unless a job that starts at the same time has done so. */
 export function reserve(caller: Caller, opened: FoundRun | null): Promise<FoundRun> {
   mkdirSync(resumeDir(caller.place.dir), { recursive: true, mode: 0o700 })
@@ -70,7 +92,7 @@ export function reserve(caller: Caller, opened: FoundRun | null): Promise<FoundR
     `${keyPath(caller)}.lock`,
     () => reserved(caller),
     async () => {
-      const run = opened?.run ?? runIdOf(wallMs(), randomBytes(3).toString('hex'))
+      const run = opened?.run ?? (await runOfJob(caller))
       const dir = join(caller.place.dir, run)
       createRunDirectory(dir)
       writeJson(`${keyPath(caller)}.json`, { run }, { durable: true })

@@ -76,6 +76,7 @@ export function admit(
     const before = readJson<Launch>(path)
     const isRestart = Number(caller.place.env['TORCHELASTIC_RESTART_COUNT']) > 0
     const exists = (): boolean => (isOwn ? isRestart : existsSync(ledgerPath(found.dir)))
+    if (!isOwn && before !== null) await awaitListed(found, caller, before)
     check(exists())
     if (!isOwn) await awaitTurn(found, caller, before)
     else if (isRestart) await awaitExits(found, caller)
@@ -129,6 +130,15 @@ async function awaitExits(found: FoundRun, { role }: Caller): Promise<void> {
   while (ofRole(look(found).live, role).length > 0 && monotonicMs() < until) await sleep(ATTACH_POLL_MS)
 }
 
+/** `end()` does not wait for delivery, so a script can be back before its previous launch is stored. */
+async function awaitListed(found: FoundRun, caller: Caller, before: Launch): Promise<void> {
+  if (caller.isSupervisor || caller.isPool) return
+  const isListed = (): boolean =>
+    ofRole(look(found).status?.members ?? [], caller.role).length > before.members
+  const until = monotonicMs() + ATTACH_REMOTE_MS
+  while (isHere(before.first) && !isListed() && monotonicMs() < until) await sleep(ATTACH_POLL_MS)
+}
+
 /** A running process that the caller would duplicate. */
 function rivalOf(seen: Look, caller: Caller, before: Launch | null): Process | MemberStatus | null {
   if (caller.isPool) return null
@@ -163,7 +173,8 @@ async function awaitTurn(found: FoundRun, caller: Caller, before: Launch | null)
     // A process on another node may have died with it. One that logs on has not.
     const [id, logged] = [`${rival.host} ${rival.pid}`, 'logged' in rival ? rival.logged : 0]
     if (!progress.has(id)) progress.set(id, logged)
-    const isAlive = isHere(rival) || logged > progress.get(id)!
+    // The caller itself has ended its previous run, and that record is on its way.
+    const isAlive = isHere(rival) ? rival.pid !== caller.pid : logged > progress.get(id)!
     if (waited < (isAlive ? ATTACH_GRACE_MS : ATTACH_REMOTE_MS)) continue
     const what =
       `run ${found.run} is still running: role '${caller.role}' is held by process ${rival.pid} ` +
