@@ -26,3 +26,6 @@ export function axisOf(step: number, scales: Iterable<number>, highest: number):
 
 export const isOnAxis = (scale: number, axis: number | null): boolean =>
   axis === null || Math.max(scale / axis, axis / scale) < AXIS_RATIO
+
+/** Whether a metric that is next logged at `next` counts on the same axis as `step`. */
+export const continuesFrom = (step: number, next: number): boolean => next >= step && next < AXIS_RATIO * step

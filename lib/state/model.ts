@@ -249,7 +249,15 @@ export interface Turn { seq: number; time: number; step: number | null }
 export interface Call { step: number; metrics: string[] | null; pass: number; time: number }
 
 /** The steps at which one process logged one shape in one pass. */
-export interface Stretch { member: Member; pass: number; steps: StepSet; first: number; last: number }
+export interface Stretch {
+  member: Member
+  pass: number
+  steps: StepSet
+  first: number
+  /** The first step above 0; Infinity until there is one. */
+  firstPositive: number
+  last: number
+}
 
 /** What one launch logged in one shape. */
 export interface Presence {

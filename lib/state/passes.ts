@@ -76,8 +76,7 @@ function followAscending(member: Member, groups: readonly ShapedGroup[], changes
   if (lead === undefined) return
   for (const [shape, { count, seqs, steps }] of groups) {
     const stretch = stretchOf(member, shape, steps[0]!, changes)
-    for (let i = 0; i < count; i++) stretch.steps.add(steps[i]!)
-    stretch.last = steps[count - 1]!
+    for (let i = 0; i < count; i++) extend(stretch, steps[i]!, changes)
     let before = lead.count - 1
     while (before >= 0 && lead.seqs[before]! > seqs[count - 1]!) before--
     reached(member, shape, stretch.last, Math.max(member.highest, before < 0 ? -1 : lead.steps[before]!))
@@ -97,9 +96,7 @@ function logged(
   if (isBack && member.turns.length < PASSES_MAX && member.launch!.kind !== 'legacy') {
     turn(member, { seq, time: time + member.clock.offset, step: null })
   }
-  const stretch = stretchOf(member, shape, step, changes)
-  stretch.steps.add(step)
-  stretch.last = step
+  extend(stretchOf(member, shape, step, changes), step, changes)
   member.highest = Math.max(member.highest, step)
   reached(member, shape, step, member.highest)
 }
@@ -127,13 +124,22 @@ function turn(member: Member, next: Turn): void {
 function stretchOf(member: Member, shape: Shape, first: number, changes: Changes): Stretch {
   const known = member.stretches.get(shape)
   if (known !== undefined) return known
-  const stretch = { member, pass: member.turns.length, steps: new StepSet(), first, last: first }
+  const pass = member.turns.length
+  const stretch = { member, pass, steps: new StepSet(), first, firstPositive: Infinity, last: first }
   member.stretches.set(shape, stretch)
   const presence = presenceOf(shape, member.launch!)
   presence.ranks.add(member.rank!)
   presence.stretches.push(stretch)
   changes.stretches++
   return stretch
+}
+
+function extend(stretch: Stretch, step: number, changes: Changes): void {
+  stretch.steps.add(step)
+  stretch.last = step
+  if (stretch.firstPositive < Infinity || step === 0) return
+  stretch.firstPositive = step
+  changes.stretches++
 }
 
 /** Moves what a launch logged in a shape to another one. Returns its lowest step; Infinity if it has none. */

@@ -7,7 +7,7 @@
  */
 import { groupBy } from './group-by.ts'
 import { globToRegExp } from '../record/index.ts'
-import { axisOf, isOnAxis, reachOf } from './axes.ts'
+import { axisOf, continuesFrom, isOnAxis, reachOf } from './axes.ts'
 import { Launches, precedes } from './launches.ts'
 import { isAccepted, isChild } from './members.ts'
 import type { Metrics } from './metrics.ts'
@@ -376,19 +376,29 @@ function cut(
   const axis = axisOf(step, scales.values(), highest)
   rewind.reach = isOnAxis(1, axis) ? Infinity : reachOf(axis!, highest)
   const matches = metrics === null ? null : matcherOf(metrics)
+  const isFaster = (scale: number): boolean => axis !== null && scale < axis && !isOnAxis(scale, axis)
+  // Early in training, a batch number can pass for an epoch. A faster metric that goes on from it shows that.
+  const isMistaken =
+    matches === null &&
+    [...scales].some(([family, scale]) => isFaster(scale) && continuesFrom(step, resumedAt(family, rewind)))
   for (const [family, { byRewind }] of cuts) {
     const isMeant = matches?.(family.metrics[0]!.name) ?? isOnAxis(scales.get(family) ?? 1, axis)
-    byRewind.set(rewind, isMeant ? step : matches === null ? resumedAt(family, rewind) : Infinity)
+    const own = matches === null && (isMistaken || !isMeant) ? resumedAt(family, rewind) : Infinity
+    byRewind.set(rewind, Math.min(own, isMeant ? step : Infinity))
   }
 }
 
-/** A metric on another axis goes back to the step at which it is first logged after the rewind. */
+/**
+ * A metric on another axis goes back to the step at which it is first logged after the rewind. Step 0 does
+ * not count, because scripts log a baseline there at every start.
+ */
 function resumedAt({ shapes }: Family, { launch, pass }: Rewind): number {
-  let found = { pass: Infinity, first: Infinity }
+  let found = { pass: Infinity, firstPositive: Infinity }
   for (const { launches } of shapes) {
     for (const one of launches.get(launch)?.stretches ?? []) {
-      if (one.pass >= pass && (one.pass - found.pass || one.first - found.first) < 0) found = one
+      if (one.pass < pass || one.firstPositive === Infinity) continue
+      if ((one.pass - found.pass || one.firstPositive - found.firstPositive) < 0) found = one
     }
   }
-  return found.first
+  return found.firstPositive
 }

@@ -154,6 +154,33 @@ describe('resume()', () => {
     ])
   })
 
+  test('at a batch that could also be an epoch drops the abandoned epochs', () => {
+    const first = new Trainer(0, 1, 1000)
+    const second = new Trainer(0, 1, 9000).resume(20)
+    for (const [one, from, to, value] of [[first, 0, 29, 1], [second, 2, 3, 2]] as const) {
+      for (let epoch = from; epoch <= to; epoch++) {
+        one.train(10 * epoch, 10 * epoch + 9, loss(value)).train(epoch, epoch, () => ({ acc: value }))
+      }
+    }
+    expect(finalRows(deliver(deliver(newDesk(), [first]), [second]))).toEqual([
+      ...span(0, 1, 1, 1, 'acc'),
+      ...span(2, 3, 2, 1, 'acc'),
+      ...span(0, 19, 1, 1),
+      ...span(20, 39, 2, 1),
+    ])
+  })
+
+  test.each([1, 1000])('keeps earlier epochs after a baseline at epoch 0, in batches of %i', (size) => {
+    const desk = deliver(newDesk(), epochs(launchOf(1, 1000), 0, 4, 1))
+    const second = new Trainer(0, 1, 9000).resume(300).train(0, 0, () => ({ acc: 9 }))
+    epochs([second], 3, 3, 2)
+    for (desk.join(second); desk.state.acked(second.instance) < second.seq; desk.decide()) {
+      desk.take(second, Math.min(second.seq, desk.state.acked(second.instance) + size))
+    }
+    const acc = [...span(0, 0, 9, 1, 'acc'), ...span(1, 2, 1, 1, 'acc'), ...span(3, 3, 2, 1, 'acc')]
+    expect(finalRows(desk)).toEqual([...acc, ...span(0, 299, 1, 1), ...span(300, 399, 2, 1)])
+  })
+
   test('with metrics= changes no other metric of the same call', () => {
     const desk = deliver(newDesk(), [new Trainer(0, 1, 1000).train(0, 5, () => ({ loss: 1, acc: 1 }))])
     deliver(desk, [new Trainer(0, 1, 2000).resume(2, { metrics: ['a*'] })])
