@@ -31,9 +31,13 @@ export interface ChildFacts {
 /** Variables of ours that hold a secret itself, as RANKZERO_SECRET_FILE does not. */
 const OURS = /^RANKZERO_.*(SECRET|TOKEN|PASSWORD|API_KEY)$/
 
+/** Sets RANKZERO_HEAD unless the user has: that value may include a port, which `host` lacks. */
+export const withHead = (env: Env, host: string | null): Env =>
+  host === null || env['RANKZERO_HEAD']?.trim() ? env : { ...env, RANKZERO_HEAD: host }
+
 /** What COMMAND sees: its own environment, less the keys of trackers, plus what finds this run. */
 export function childEnv(env: Env, facts: ChildFacts): Env {
-  const child: Env = { ...env }
+  const child: Env = { ...withHead(env, facts.head) }
   if (!facts.passKeys) {
     const isKey = (name: string): boolean => facts.secrets.includes(name) || OURS.test(name)
     for (const name of Object.keys(child).filter(isKey)) delete child[name]
@@ -41,7 +45,6 @@ export function childEnv(env: Env, facts: ChildFacts): Env {
   delete child['RANKZERO_RUN']
   if (facts.run !== null) child['RANKZERO_RUN'] = facts.run
   child['RANKZERO_MEETING'] = facts.meeting
-  if (facts.head !== null) child['RANKZERO_HEAD'] ??= facts.head
   child['RANKZERO_DIR'] = facts.dir
   if (facts.secretFile) child['RANKZERO_SECRET_FILE'] ??= facts.secretFile
   child['RANKZERO_CLI'] = JSON.stringify(facts.cli)
