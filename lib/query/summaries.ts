@@ -16,22 +16,66 @@ import { withMerged } from './core-repeats.ts'
 import { columnsOf, ranksOf, sampleOf } from './core-rows.ts'
 import { SUMMARY_BYTES_MAX, SUMMARY_SLICE_ROWS } from './limits.ts'
 import { collect } from './reading.ts'
+import type { StepSet } from '../state/steps.ts'
 import type { Summary, SummaryBody } from '../state/types.ts'
+
+interface Reading {
+  ledger: Ledger
+  state: State
+  pos: number
+  /** The steps that were closed at `pos`. */
+  sealed: ReadonlyMap<Metric, StepSet>
+  found: ReadonlyMap<Metric, Summary>
+}
 
 /** A `summary` note's body, as of the last entry applied. It yields often; `state` may move on meanwhile. */
 export function* summarize(ledger: Ledger, state: State): Generator<void, SummaryBody> {
-  const { members, metrics, timeline } = state.inside()
+  const { metrics, timeline } = state.inside()
   const { pos } = state
-  const wanted = [...state.summaries.stale.keys()]
-  const families = new Set(wanted.map(({ family }) => family))
+  const stale = [...state.summaries.stale.keys()]
+  const families = new Set(stale.map(({ family }) => family))
   const copies = new Map([...families].map((family) => [family, family.sealed.copy()]))
-  const sealed = new Map(wanted.map((metric) => [metric, copies.get(metric.family)!]))
+  const sealed = new Map(stale.map((metric) => [metric, copies.get(metric.family)!]))
   const found = new Map(
-    wanted.map((metric): [Metric, Summary] => [metric, { metric: metric.id, best: null, last: null }]),
+    stale.map((metric): [Metric, Summary] => [metric, { metric: metric.id, best: null, last: null }]),
   )
+  const reading = { ledger, state, pos, sealed, found }
+  // All rows of a long run take many readings. Without a best value, the last row is enough.
+  const lastOnly = new Map<Metric, number>()
+  const withoutBest = stale.filter((metric) => metrics.bestOf(metric) === null)
+  for (const [family, ofFamily] of groupBy(withoutBest, (metric) => metric.family)) {
+    const step = lastStepOf(sealed.get(ofFamily[0]!)!, timeline.survivors(family, 0))
+    for (const metric of ofFamily) lastOnly.set(metric, metric.shown ? step : -1)
+    yield
+  }
+  const withRow = withoutBest.filter((metric) => lastOnly.get(metric)! >= 0)
+  yield* read(reading, withRow, new Set(lastOnly.values()))
+  // Metrics with a best value, and any whose last row was not at the expected step.
+  const isLeft = (metric: Metric): boolean => (found.get(metric)!.last?.step ?? -1) !== lastOnly.get(metric)
+  yield* read(reading, stale.filter(isLeft))
+  return { pos, metrics: [...found.values()] }
+}
+
+/** The highest closed step that still has a row; -1 if there is none. */
+function lastStepOf(sealed: StepSet, survives: (step: number) => boolean): number {
+  for (const [start, stride, count] of sealed.toRuns().reverse()) {
+    for (let i = count - 1; i >= 0; i--) if (survives(start + stride * i)) return start + stride * i
+  }
+  return -1
+}
+
+/** Fills in the summaries of `wanted` from the rows at the steps `only`, or from all rows. */
+function* read(
+  { ledger, state, pos, sealed, found }: Reading,
+  wanted: readonly Metric[],
+  only?: ReadonlySet<number>,
+): Generator<void> {
+  if (wanted.length === 0) return
+  const { members, metrics, timeline } = state.inside()
   let sample = newSample(64)
   for (let from = 0; from < Infinity;) {
-    const collector = new Collector(wanted, members, { from, bytesMax: SUMMARY_BYTES_MAX })
+    const options = { from, bytesMax: SUMMARY_BYTES_MAX, ...(only && { only }) }
+    const collector = new Collector(wanted, members, options)
     yield* collect(ledger, { members, pos }, collector)
     for (const [family, ofFamily] of groupBy(wanted, (metric) => metric.family)) {
       const all = orderOf(collector.of(family))
@@ -62,5 +106,4 @@ export function* summarize(ledger: Ledger, state: State): Generator<void, Summar
     }
     from = collector.upTo
   }
-  return { pos, metrics: [...found.values()] }
 }

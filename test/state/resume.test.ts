@@ -1,7 +1,9 @@
 import fc from 'fast-check'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
+import { VALUE_BYTES } from '../../lib/query/core-records.ts'
 import { histogramsOf } from '../../lib/query/counts.ts'
 import { points, rows } from '../../lib/query/export-rows.ts'
+import { SUMMARY_BYTES_MAX } from '../../lib/query/limits.ts'
 import { histogramOf } from '../../lib/record/histogram.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { largestWorldSize, launchViews } from '../../lib/state/launch-views.ts'
@@ -124,6 +126,21 @@ describe('resume()', () => {
     desk.take(second.train(4, 6, loss(30))).end(second)
     expect(finalRows(desk).at(-1)).toEqual(['loss', 6, 30, 1, 1])
     expect(bestOf(desk)).toEqual({ step: 3, value: 17 })
+  })
+
+  test('finds the last values in one reading, even if the records exceed the memory limit', () => {
+    const wide = Object.fromEntries(Array.from({ length: 1000 }, (_, i) => [`m${i}`, i]))
+    const steps = Math.ceil(SUMMARY_BYTES_MAX / (1000 * VALUE_BYTES))
+    const [first, desk] = [new Trainer(0, 1, 1000).train(0, steps, () => wide), newDesk()]
+    desk.join(first)
+    for (let seq = 500; seq < first.seq; seq += 500) desk.take(first, seq).decide()
+    desk.take(first).end(first).decide()
+    deliver(desk, [new Trainer(0, 1, 90_000).resume(steps - 1)])
+    const readings = vi.spyOn(desk.ledger, 'entries')
+    const summary = recompute(desk).state.metrics(1000).at(-1)
+    expect(summary).toMatchObject({ metric: 'm999', step: steps - 1, value: 999 })
+    // The desk itself reads from a later position.
+    expect(readings.mock.calls.filter(([from]) => from === undefined)).toHaveLength(1)
   })
 
   /** Ten epochs of 100 batches; only rank 0 validates. */
