@@ -60,7 +60,10 @@ export interface RunStatus {
   artifacts?: ArtifactsStatus
   /** Versions and aliases that are not stored, or not yet; absent when there are none. */
   artifactProblems?: ArtifactProblem[]
-  /** Histograms and confusion matrices by name, with the highest step; absent when there are none. */
+  /**
+   * Histograms and confusion matrices by name, with the highest step logged, even if a rewind has superseded
+   * it; absent when there are none.
+   */
   counts?: CountsOf[]
   /** What made it; absent where nobody has found out, or was not to. */
   provenance?: Provenance

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { lookAt } from '../../lib/reader/live-status.ts'
 import { statusText } from '../../lib/cli/status/text.ts'
+import { verdictOf } from '../../lib/cli/status/verdict.ts'
 import { procStart } from '../../lib/journal/index.ts'
 import { GOOD_HEALTH, NO_BOOKS, type RunStatus } from '../../lib/record/run-status.ts'
 import { nodeChild } from '../ledger/processes.ts'
@@ -171,6 +172,12 @@ describe('status says what the aggregator cannot say of itself', () => {
 })
 
 describe('for people', () => {
+  test('a resumed run is at the step of its live ranks, not of an earlier launch', () => {
+    const earlier = { ...member(0, 1), state: 'ended', lastStep: 900 }
+    write({ members: [earlier, { ...member(0, process.pid), attempt: 2, lastStep: 510 }] })
+    expect(verdictOf(lookAt(found), 4200).text).toContain('at step 510,')
+  })
+
   test('one screen holds the run, its ranks and its metrics', () => {
     write({})
     const text = statusText(lookAt(found), 4200)

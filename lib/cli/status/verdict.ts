@@ -36,7 +36,10 @@ export function verdictOf(status: ShownStatus, now: number): Verdict {
     const took = duration(status.endedAt - status.startedAt)
     return { is: 'good', text: `${ranks}, ${status.status ?? 'ended'} after ${took}` }
   }
-  const step = Math.max(-1, ...status.members.map(({ lastStep }) => lastStep ?? -1))
+  // Processes of earlier launches may have come further, to steps that were abandoned.
+  const live = status.members.filter((member) => member.state === 'live')
+  const current = live.length > 0 ? live : status.members
+  const step = Math.max(-1, ...current.map(({ lastStep }) => lastStep ?? -1))
   const at = step < 0 ? '' : ` at step ${count(step)}`
   return { is: 'good', text: `${ranks}${at}, running for ${duration(now - status.startedAt)}` }
 }
