@@ -263,6 +263,8 @@ export interface Stretch {
 export interface Presence {
   ranks: Set<Rank>
   stretches: Stretch[]
+  /** The stretch that was last to get its `firstPositive`. */
+  latest: Stretch | null
   /** The highest step, and the scale (axes.ts) when it was logged. */
   top: number
   scale: number

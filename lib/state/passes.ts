@@ -18,6 +18,7 @@ export type ShapedGroup = [shape: Shape, group: Batch['groups'][number]]
 /** What a batch has changed, besides steps. */
 export interface Changes {
   calls: Call[]
+  /** New stretches that do not merely repeat one of another rank. */
   stretches: number
 }
 
@@ -76,7 +77,7 @@ function followAscending(member: Member, groups: readonly ShapedGroup[], changes
   if (lead === undefined) return
   for (const [shape, { count, seqs, steps }] of groups) {
     const stretch = stretchOf(member, shape, steps[0]!, changes)
-    for (let i = 0; i < count; i++) extend(stretch, steps[i]!, changes)
+    for (let i = 0; i < count; i++) extend(stretch, shape, steps[i]!, changes)
     let before = lead.count - 1
     while (before >= 0 && lead.seqs[before]! > seqs[count - 1]!) before--
     reached(member, shape, stretch.last, Math.max(member.highest, before < 0 ? -1 : lead.steps[before]!))
@@ -96,7 +97,7 @@ function logged(
   if (isBack && member.turns.length < PASSES_MAX && member.launch!.kind !== 'legacy') {
     turn(member, { seq, time: time + member.clock.offset, step: null })
   }
-  extend(stretchOf(member, shape, step, changes), step, changes)
+  extend(stretchOf(member, shape, step, changes), shape, step, changes)
   member.highest = Math.max(member.highest, step)
   reached(member, shape, step, member.highest)
 }
@@ -129,17 +130,18 @@ function stretchOf(member: Member, shape: Shape, first: number, changes: Changes
   member.stretches.set(shape, stretch)
   const presence = presenceOf(shape, member.launch!)
   presence.ranks.add(member.rank!)
-  presence.stretches.push(stretch)
-  changes.stretches++
+  if (presence.stretches.push(stretch) === 1) changes.stretches++
   return stretch
 }
 
-function extend(stretch: Stretch, step: number, changes: Changes): void {
+function extend(stretch: Stretch, shape: Shape, step: number, changes: Changes): void {
   stretch.steps.add(step)
   stretch.last = step
   if (stretch.firstPositive < Infinity || step === 0) return
   stretch.firstPositive = step
-  changes.stretches++
+  const presence = presenceOf(shape, stretch.member.launch!)
+  if (presence.latest?.pass !== stretch.pass || presence.latest.firstPositive !== step) changes.stretches++
+  presence.latest = stretch
 }
 
 /** Moves what a launch logged in a shape to another one. Returns its lowest step; Infinity if it has none. */
@@ -155,7 +157,8 @@ export function movePresence(shape: Shape, from: Launch, to: Launch): number {
 }
 
 function presenceOf({ launches }: Shape, launch: Launch): Presence {
-  const presence = launches.get(launch) ?? { ranks: new Set(), stretches: [], top: -1, scale: 1 }
+  const known = launches.get(launch)
+  const presence = known ?? { ranks: new Set(), stretches: [], latest: null, top: -1, scale: 1 }
   launches.set(launch, presence)
   return presence
 }

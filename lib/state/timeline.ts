@@ -39,6 +39,8 @@ export class Timeline {
   readonly launches = new Launches()
   readonly rewinds = new Map<Launch, Rewind[]>()
   private readonly rewoundRoles = new Set<string>()
+  /** Roles that have logged since their last `renew`, which takes time for every launch and family. */
+  private readonly advancedRoles = new Set<string>()
 
   take(
     member: Member,
@@ -52,8 +54,10 @@ export class Timeline {
     const launch = member.launch!
     const passes = member.turns.length
     const { calls, stretches } = follow(member, batch, groups, from)
+    const known = this.rewinds.get(launch)?.length
     for (const call of calls) this.called(member, call)
-    if (calls.length > 0 || stretches > 0) this.renew(launch.role, metrics, rewound)
+    this.advancedRoles.add(launch.role)
+    if (stretches > 0 || this.rewinds.get(launch)?.length !== known) this.renew(launch.role, metrics, rewound)
     if (calls.length > 0 || member.turns.length > passes) this.report(member, passes, rewound)
   }
 
@@ -61,7 +65,7 @@ export class Timeline {
   ended(member: Member, metrics: Metrics, rewound: Rewound): void {
     if (member.launch === null) return
     if (isAccepted(member)) this.reunite(member, true, metrics, rewound)
-    this.renew(member.launch.role, metrics, rewound)
+    if (this.advancedRoles.has(member.launch.role)) this.renew(member.launch.role, metrics, rewound)
     this.report(member, member.turns.length, rewound)
   }
 
@@ -152,6 +156,7 @@ export class Timeline {
   /** After the order of the role's launches or its steps have changed. */
   renew(role: string, metrics: Metrics, rewound: Rewound): void {
     if (!this.rewoundRoles.has(role)) return
+    this.advancedRoles.delete(role)
     const all = [...this.rewinds].flatMap(([launch, rewinds]) => (launch.role === role ? rewinds : []))
     for (const globs of new Set(all.flatMap(({ metrics: globs }) => (globs === null ? [] : [globs])))) {
       splitBy(metrics, role, matcherOf(globs))

@@ -143,6 +143,14 @@ describe('resume()', () => {
     expect(readings.mock.calls.filter(([from]) => from === undefined)).toHaveLength(1)
   })
 
+  test('recomputes the rewinds of a role a few times per launch, not for every rank', () => {
+    const desk = deliver(newDesk(), launchOf(16, 1000).map((one) => one.train(0, 5, loss(1))))
+    const renew = vi.spyOn(desk.state.timeline, 'renew')
+    deliver(desk, launchOf(16, 2000).map((one) => one.resume(3).train(3, 4, loss(2))))
+    expect(renew.mock.calls.length).toBeLessThan(4)
+    expect(finalRows(desk)).toEqual([...span(0, 2, 1, 16), ...span(3, 4, 2, 16)])
+  })
+
   /** Ten epochs of 100 batches; only rank 0 validates. */
   function epochs(ranks: readonly Trainer[], from: number, to: number, value: number): readonly Trainer[] {
     for (let epoch = from; epoch <= to; epoch++) {
