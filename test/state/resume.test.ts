@@ -20,7 +20,8 @@ const bestOf = (desk: Desk): unknown => desk.state.metrics(1)[0]!.best
 
 describe('launches', () => {
   test('hyperparameters are those of the last launch that set them, also on fewer ranks', () => {
-    const setting = (params: object) => (one: Trainer) => one.say(Kind.params, { params }).train(0, 1, loss(1))
+    const setting = (params: object) => (one: Trainer) =>
+      one.say(Kind.params, { params }).train(0, 1, loss(1))
     const desk = deliver(newDesk(), launchOf(8, 1000).map(setting({ batch: 32, seed: 7 })))
     deliver(desk, launchOf(2, 2000).map(setting({ batch: 128 })))
     expect(desk.state.params()).toEqual([
