@@ -89,7 +89,9 @@ describe.each<[string, (ranks: Trainer[]) => Desk]>([
 
   test('resume() at the current step does not hide the next rollback', () => {
     const [a, b] = pair()
-    a.resume(5).resume(2).train(2, 3, loss(2))
+    at(3000, a.resume(5).train(6, 6, loss(1)))
+      .resume(2)
+      .train(2, 3, loss(2))
     expect(final(a, b.train(2, 3, loss(20)))).toEqual([11, 11, 22, 22])
   })
 
@@ -128,6 +130,13 @@ describe.each<[string, (ranks: Trainer[]) => Desk]>([
       .resume(2)
       .train(2, 3, loss(2))
     expect(final(a, goBack(b).train(2, 3, loss(20)))).toEqual([11, 11, 22, 22])
+  })
+
+  test('a rank that has gone back keeps its new points when it later repeats a step', () => {
+    const [a, b] = pair()
+    a.train(4, 5, loss(1)).resume(2).train(2, 3, loss(2))
+    at(4000, b).train(2, 4, loss(20)).train(3, 3, loss(30))
+    expect(final(a, b)).toEqual([11, 11, 22, 32, 20])
   })
 
   test('a pool process supersedes its own points only', () => {
@@ -197,6 +206,23 @@ describe('while the job runs', () => {
       .decide()
     desk.take(a.resume(6)).end(a)
     expect(finalRows(desk).map(([, , value]) => value)).toEqual([11, 11, 11, 11, 11, 11, 10])
+  })
+
+  test('the call also removes rows of a metric that only the other rank logs', () => {
+    const [a, b] = launchOf(2, 1000)
+    a!.train(0, 5, () => ({ lr: 1 }))
+    b!.train(0, 5, loss(10)).train(2, 3, loss(20))
+    const desk = joined([a!, b!]).take(a!).take(b!)
+    desk.now += 60_000
+    desk.decide()
+    recompute(desk.take(at(3000, a!).resume(2)))
+    expect(desk.state.metrics(2).find(({ metric }) => metric === 'loss')).toMatchObject({
+      step: 3,
+      value: 20,
+    })
+    desk.end(a!).end(b!)
+    const losses = finalRows(desk).filter(([metric]) => metric === 'loss')
+    expect(losses.map(([, , value]) => value)).toEqual([10, 10, 20, 20])
   })
 
   test('a restarted rank supersedes its earlier attempt, and not the rank that trains on', () => {
