@@ -52,20 +52,24 @@ export class Forking {
   /** Only a new run is forked: a job that resumes one keeps its history. */
   #request(request: ForkRequest): void {
     const { fork, roster } = this.#target.state
-    const isResumed = roster.list.some(({ rank, ended, admitted }) =>
-      rank !== null && admitted > 0 && (ended !== null || roster.ends.length > 0))
+    const isResumed = roster.list.some(
+      ({ rank, ended, admitted }) =>
+        rank !== null && admitted > 0 && (ended !== null || roster.ends.length > 0),
+    )
     if (!this.isCopying && fork === null && !isResumed) this.#copy(request)
   }
 
   #copy(request: ForkRequest): void {
     this.isCopying = true
-    import('../fork/index.ts').then(({ copyHistory }) => copyHistory(this.#target, request))
+    import('../fork/index.ts')
+      .then(({ copyHistory }) => copyHistory(this.#target, request))
       .then(() => this.#target.state.fork?.error, messageOf)
       .then((error) => {
         if (error !== undefined) this.#report(`cannot copy the history of ${request.from}: ${error}`)
         this.isCopying = false
         this.#heldBytes = 0
         for (const retry of this.#held.splice(0)) retry()
-      }).catch((error: unknown) => this.#report(`dropped a frame: ${messageOf(error)}`))
+      })
+      .catch((error: unknown) => this.#report(`dropped a frame: ${messageOf(error)}`))
   }
 }

@@ -11,8 +11,11 @@ export function forkVariables(sources: Sources): NodeJS.ProcessEnv {
   if (from === null && step === null) return {}
   if (from === null || step === null) {
     const [given, missing] = from === null ? ['--fork-step', '--fork-from'] : ['--fork-from', '--fork-step']
-    throw new RankzeroError('USAGE', `${given} is set, but ${missing} is not`,
-      'specify both: the run to fork, and the first step that is not copied from it')
+    throw new RankzeroError(
+      'USAGE',
+      `${given} is set, but ${missing} is not`,
+      'specify both: the run to fork, and the first step that is not copied from it',
+    )
   }
   let dir = from
   try {
@@ -36,19 +39,23 @@ function isResumed(sources: Sources): boolean {
 }
 
 /** Hidden: init() reads the one line of JSON that it prints. */
-export const forkParentCommand = (): Command => command('fork-parent')
-  .description('Print the directory of the run to fork, or an error, as JSON.')
-  .requiredOption('--from <RUN>', 'Run ID, key, name or directory')
-  .action((flags: Shared & { from: string }) => {
-    process.stdout.write(`${JSON.stringify(answerFor(flags))}\n`)
-  })
+export const forkParentCommand = (): Command =>
+  command('fork-parent')
+    .description('Print the directory of the run to fork, or an error, as JSON.')
+    .requiredOption('--from <RUN>', 'Run ID, key, name or directory')
+    .action((flags: Shared & { from: string }) => {
+      process.stdout.write(`${JSON.stringify(answerFor(flags))}\n`)
+    })
 
 function answerFor(flags: Shared & { from: string }): object {
   try {
     const { run, dir } = findRun(dirOf(flags), flags.from)
     if (run !== process.env['RANKZERO_RUN']) return { dir }
-    throw new RankzeroError('USAGE', `cannot fork ${JSON.stringify(flags.from)}, which is this run itself`,
-      'specify the ID of the parent run')
+    throw new RankzeroError(
+      'USAGE',
+      `cannot fork ${JSON.stringify(flags.from)}, which is this run itself`,
+      'specify the ID of the parent run',
+    )
   } catch (error) {
     if (!(error instanceof RankzeroError)) throw error
     return { error: { code: error.code, message: error.message, remedy: error.remedy } }

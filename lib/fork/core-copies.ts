@@ -34,7 +34,9 @@ export class Copies {
 
   /** `run`: the ID of the fork. `joins`: the parent's `joined` notes, by instance. */
   constructor(
-    run: string, parent: Pick<Inheritance, 'run' | 'step'>, joins: ReadonlyMap<string, JoinedBody>,
+    run: string,
+    parent: Pick<Inheritance, 'run' | 'step'>,
+    joins: ReadonlyMap<string, JoinedBody>,
   ) {
     this.#run = run
     this.#parent = parent
@@ -42,8 +44,11 @@ export class Copies {
   }
 
   get isFull(): boolean {
-    return this.#records >= FORK_CHUNK_RECORDS || this.#values >= FORK_CHUNK_VALUES
-      || this.#bytes >= FORK_CHUNK_BYTES
+    return (
+      this.#records >= FORK_CHUNK_RECORDS ||
+      this.#values >= FORK_CHUNK_VALUES ||
+      this.#bytes >= FORK_CHUNK_BYTES
+    )
   }
 
   payload(member: Member, kind: Kind, time: number, body: Uint8Array): void {
@@ -66,7 +71,12 @@ export class Copies {
   }
 
   values(
-    member: Member, layout: number, step: number, weight: number, time: number, row: Float64Array,
+    member: Member,
+    layout: number,
+    step: number,
+    weight: number,
+    time: number,
+    row: Float64Array,
   ): void {
     const copy = this.#copyOf(member)
     this.#builderOf(copy).values(++copy.seq, layout, step, weight, time, row, 0, row.length)
@@ -101,10 +111,13 @@ export class Copies {
     const { layouts: _, ...body } = this.#joins.get(member.instance)!
     const { parent } = member.origin
     const { order: launch, kind } = member.launch!
-    const inherited = { ...this.#parent, launch, ...kind === 'legacy' && { legacy: true as const } }
+    const inherited = { ...this.#parent, launch, ...(kind === 'legacy' && { legacy: true as const }) }
     const origin = {
-      ...member.origin, instance: copy.instance, run: this.#run, inherited,
-      ...parent !== undefined && { parent: this.#renamed(parent) },
+      ...member.origin,
+      instance: copy.instance,
+      run: this.#run,
+      inherited,
+      ...(parent !== undefined && { parent: this.#renamed(parent) }),
     }
     this.#joined.push({ ...body, origin, first: 1, ledgerBefore: null, launches: true })
     return copy

@@ -14,7 +14,10 @@ import type { Member, Role } from '../state/model.ts'
 export type Axis = 'step' | 'slow' | 'fast'
 
 /** The highest step of a series, and the highest one that it had when the training logged its last step. */
-export interface Extent { top: number; topInTraining: number }
+export interface Extent {
+  top: number
+  topInTraining: number
+}
 
 export const timeOf = (member: Member, time: number): number => time + member.clock.offset
 

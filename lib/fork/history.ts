@@ -67,7 +67,7 @@ class ParentReader {
     this.#copies = new Copies(options.run, options.parent, this.#joins)
   }
 
-  * findCutoff(): Generator<void> {
+  *findCutoff(): Generator<void> {
     const metric = referenceOf(this.#history)
     if (metric === undefined) return
     for (const collector of this.#windows([metric])) {
@@ -82,7 +82,7 @@ class ParentReader {
     }
   }
 
-  * measure(): Generator<void> {
+  *measure(): Generator<void> {
     for (const [member, batch] of this.#batches()) {
       for (const group of batch.groups) {
         const shape = shapeOf(member, batch, group)
@@ -98,14 +98,21 @@ class ParentReader {
     }
   }
 
-  * copyPayloads(): Generator<Chunk> {
+  *copyPayloads(): Generator<Chunk> {
     for (const [member, batch] of this.#batches()) {
       for (const payload of batch.payloads) {
         const { seq, kind, time, body } = payload
         const item = steppedOf(member, payload)
-        const isKept = item === null ? kind === Kind.define
-          : this.#cutoff.keeps(this.#cutoff.axisOf(this.#extentOf(item.key)), member, seq, item.step, time)
-            && this.#history.timeline.selectNamed(item.name, item.step, [{ member, seq }]).length > 0
+        const isKept =
+          item === null
+            ? kind === Kind.define
+            : this.#cutoff.keeps(
+                this.#cutoff.axisOf(this.#extentOf(item.key)),
+                member,
+                seq,
+                item.step,
+                time,
+              ) && this.#history.timeline.selectNamed(item.name, item.step, [{ member, seq }]).length > 0
         if (!isKept) continue
         if (item?.asset !== undefined) this.#options.onAsset(item.asset)
         this.#copies.payload(member, kind, time, body)
@@ -115,16 +122,19 @@ class ParentReader {
     }
   }
 
-  * copyPoints(): Generator<Chunk> {
+  *copyPoints(): Generator<Chunk> {
     for (const { wanted } of portions(this.#history, { metric: '*' }, EXPORT_BYTES_MAX)) {
-      const own = wanted.filter((metric) => this.#history.metrics.list[metric.id] === metric)
+      const own = wanted
+        .filter((metric) => this.#history.metrics.list[metric.id] === metric)
         .sort((a, b) => a.id - b.id)
       // Roles keep their order, as the first one to use a name keeps it at trackers. Within a role the
       // fastest step axis comes first, so that a later resume() can tell the axes apart (state/axes.ts).
       const roles = [...new Set(own.map(({ role }) => role))]
-      const families = [...groupBy(own, ({ family }) => family)].sort(([a], [b]) =>
-        roles.indexOf(a.role) - roles.indexOf(b.role)
-        || this.#extentOfFamily(b).top - this.#extentOfFamily(a).top)
+      const families = [...groupBy(own, ({ family }) => family)].sort(
+        ([a], [b]) =>
+          roles.indexOf(a.role) - roles.indexOf(b.role) ||
+          this.#extentOfFamily(b).top - this.#extentOfFamily(a).top,
+      )
       for (const collector of this.#windows(own)) {
         if (collector === undefined) yield
         else for (const [family, metrics] of families) yield* this.#copyRows(collector, family, metrics)
@@ -133,7 +143,7 @@ class ParentReader {
     yield this.#take()
   }
 
-  * #copyRows(collector: Collector, family: Family, metrics: readonly Metric[]): Generator<Chunk> {
+  *#copyRows(collector: Collector, family: Family, metrics: readonly Metric[]): Generator<Chunk> {
     const order = orderOf(collector.of(family))
     const counted = inRows(order, family, this.#history)
     // A metric with `merge=` gets a record of its own per step, with the combined value and weight.
@@ -145,8 +155,11 @@ class ParentReader {
     }
   }
 
-  * #copyValues(
-    order: Order, counted: Uint8Array, family: Family, metrics: readonly Metric[],
+  *#copyValues(
+    order: Order,
+    counted: Uint8Array,
+    family: Family,
+    metrics: readonly Metric[],
   ): Generator<Chunk> {
     const { records, steps, starts, of, at } = order
     const axis = this.#cutoff.axisOf(this.#extentOfFamily(family))
@@ -187,7 +200,7 @@ class ParentReader {
   }
 
   /** The records of these metrics, in as many ranges of steps as memory requires. */
-  * #windows(metrics: readonly Metric[]): Generator<Collector | void> {
+  *#windows(metrics: readonly Metric[]): Generator<Collector | void> {
     for (let from = metrics.length > 0 ? 0 : Infinity; from < Infinity;) {
       const collector = new Collector(metrics, this.#history.members, { from, bytesMax: EXPORT_BYTES_MAX })
       yield* collect(this.#ledger, this.#history, collector)
@@ -197,7 +210,7 @@ class ParentReader {
   }
 
   /** Of the workers whose values are in the rows. Also collects the `joined` notes. */
-  * #batches(): Generator<[Member, BatchOutline]> {
+  *#batches(): Generator<[Member, BatchOutline]> {
     for (const entry of this.#ledger.entries()) {
       if (entry.type === 'note') {
         const body = entry.body as JoinedBody
@@ -220,13 +233,15 @@ function referenceOf({ members, metrics, totals }: History): Metric | undefined 
   for (const { tracks } of members.list) {
     for (const [shape, { steps }] of tracks) tops.set(shape, Math.max(tops.get(shape) ?? -1, steps.top))
   }
-  const candidates = [...metrics.families].filter(({ role }) => main.has(role)).map((family) => {
-    const { shapes } = family
-    const ranks = new Set(shapes.flatMap((shape) => shape.ranks)).size
-    const records = shapes.reduce((sum, shape) => sum + (totals.get(shape) ?? 0), 0)
-    const top = shapes.reduce((highest, shape) => Math.max(highest, tops.get(shape) ?? -1), -1)
-    return { family, top, rows: Math.min(top + 1, records / Math.max(1, ranks)) }
-  })
+  const candidates = [...metrics.families]
+    .filter(({ role }) => main.has(role))
+    .map((family) => {
+      const { shapes } = family
+      const ranks = new Set(shapes.flatMap((shape) => shape.ranks)).size
+      const records = shapes.reduce((sum, shape) => sum + (totals.get(shape) ?? 0), 0)
+      const top = shapes.reduce((highest, shape) => Math.max(highest, tops.get(shape) ?? -1), -1)
+      return { family, top, rows: Math.min(top + 1, records / Math.max(1, ranks)) }
+    })
   // A live run may have logged one metric of a step, and not yet the other.
   const most = candidates.reduce((highest, { rows }) => Math.max(highest, rows), 0)
   const frequent = candidates.filter(({ rows }) => rows > FREQUENT_SHARE * most)
@@ -236,14 +251,16 @@ function referenceOf({ members, metrics, totals }: History): Metric | undefined 
 /** Per entry: 1 if it is part of its row. */
 function inRows(order: Order, family: Family, { timeline }: History): Uint8Array {
   return supersededIn(order, countedIn(order, family, timeline)).map((isSuperseded, entry) =>
-    isSuperseded === 0 && isMerged(order.records[order.of[entry]!]!.member) ? 1 : 0)
+    isSuperseded === 0 && isMerged(order.records[order.of[entry]!]!.member) ? 1 : 0,
+  )
 }
 
 const isMerged = (member: Member): boolean => isAccepted(member) && member.launch !== null
 
 /** A histogram, confusion matrix or media file of a step; null for any other record. */
 function steppedOf(
-  { origin }: Member, { kind, body }: BatchPayload,
+  { origin }: Member,
+  { kind, body }: BatchPayload,
 ): { key: string; name: string; step: number; asset?: Asset } | null {
   const keyOf = (type: string, name: string): string => JSON.stringify([roleOf(origin), type, name])
   const counts = kind === Kind.counts ? countsOf(jsonOf(body)) : null

@@ -33,14 +33,20 @@ export interface ForkTarget {
 export async function copyHistory(target: ForkTarget, { from, step }: ForkRequest): Promise<void> {
   const { state, clock, commit } = target
   const note = (body: ForkBody): Promise<void> => commit([{ type: 'note', kind: 'fork', at: clock(), body }])
-  let fork: ForkBody = state.fork
-    ?? { run: basename(from), dir: from, step, ledger: '', pos: 0, state: 'copying' }
+  let fork: ForkBody = state.fork ?? {
+    run: basename(from),
+    dir: from,
+    step,
+    ledger: '',
+    pos: 0,
+    state: 'copying',
+  }
   let parent: Ledger | undefined
   try {
     parent = openToRead(from)
     if (state.fork === null) {
       const run = parent.meta()['run'] ?? fork.run
-      await note(fork = { ...fork, run, ledger: parent.id, pos: await lastPos(parent) })
+      await note((fork = { ...fork, run, ledger: parent.id, pos: await lastPos(parent) }))
     }
     if (parent.id !== fork.ledger) throw new Error(`the ledger in ${from} was replaced`)
     await copy(target, upTo(parent, fork.pos), fork)
@@ -75,8 +81,9 @@ function isStored(state: State, draft: EntryDraft): boolean {
 }
 
 function endsOf(state: State, at: number): EntryDraft[] {
-  const open = state.roster.list
-    .filter(({ origin, ended }) => origin.inherited !== undefined && ended === null)
+  const open = state.roster.list.filter(
+    ({ origin, ended }) => origin.inherited !== undefined && ended === null,
+  )
   return open.map(({ instance, acked: seq, admitted: logged }) => {
     const departure = { exit: 0, signal: null, cause: 'end-record' } as const
     const body: Notes['ended'] = { instance, seq, logged, lost: 0, refused: 0, departure, at }

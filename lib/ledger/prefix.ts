@@ -5,10 +5,11 @@ import type { Entry, Ledger } from './index.ts'
 export const upTo = (ledger: Ledger, last: number): Ledger => viewOf(ledger, (pos) => pos <= last)
 
 /** Reports the position of each entry that is read. */
-export const observed = (ledger: Ledger, onRead: (pos: number) => void): Ledger => viewOf(ledger, (pos) => {
-  onRead(pos)
-  return true
-})
+export const observed = (ledger: Ledger, onRead: (pos: number) => void): Ledger =>
+  viewOf(ledger, (pos) => {
+    onRead(pos)
+    return true
+  })
 
 function viewOf(ledger: Ledger, continues: (pos: number) => boolean): Ledger {
   function* entries(from?: number): Generator<Entry> {

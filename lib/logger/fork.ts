@@ -4,13 +4,17 @@ import { RankzeroError } from '../base/errors.ts'
 import { ask } from './attach.ts'
 import type { InitOptions } from './types.ts'
 
-interface Fork { forkFrom: string; forkStep: number }
+interface Fork {
+  forkFrom: string
+  forkStep: number
+}
 
 /** From the options, or else from the variables. @throws RankzeroError USAGE. */
 export function forkRequest(options: InitOptions, env: NodeJS.ProcessEnv): Fork | null {
   const text = env.RANKZERO_FORK_STEP || undefined
   const fromEnv = {
-    forkFrom: env.RANKZERO_FORK_FROM || undefined, forkStep: /^\d+$/.test(text ?? '') ? Number(text) : text,
+    forkFrom: env.RANKZERO_FORK_FROM || undefined,
+    forkStep: /^\d+$/.test(text ?? '') ? Number(text) : text,
   }
   const isLaunched = Boolean(env.RANKZERO_RUN || env.RANKZERO_MEETING) && fromEnv.forkFrom !== undefined
   const useEnv = isLaunched || (options.forkFrom ?? options.forkStep) === undefined
@@ -19,9 +23,11 @@ export function forkRequest(options: InitOptions, env: NodeJS.ProcessEnv): Fork 
   const isStep = typeof forkStep === 'number' && Number.isSafeInteger(forkStep) && forkStep >= 0
   if (typeof forkFrom === 'string' && forkFrom !== '' && isStep) return { forkFrom, forkStep }
   const [from, step] = useEnv ? ['RANKZERO_FORK_FROM', 'RANKZERO_FORK_STEP'] : ['forkFrom', 'forkStep']
-  throw new RankzeroError('USAGE',
+  throw new RankzeroError(
+    'USAGE',
     `init() got ${from} ${String(forkFrom).slice(0, 200)} and ${step} ${String(forkStep).slice(0, 200)}`,
-    'Pass both: the ID, key or name of a run, and a non-negative integer step.')
+    'Pass both: the ID, key or name of a run, and a non-negative integer step.',
+  )
 }
 
 /**
@@ -29,7 +35,10 @@ export function forkRequest(options: InitOptions, env: NodeJS.ProcessEnv): Fork 
  * instead of thrown.
  */
 export function findParent(
-  fork: Fork | null, env: NodeJS.ProcessEnv, dir: string, mayResume: boolean,
+  fork: Fork | null,
+  env: NodeJS.ProcessEnv,
+  dir: string,
+  mayResume: boolean,
 ): string | undefined | RankzeroError {
   if (fork === null) return undefined
   const isLaunched = Boolean(env.RANKZERO_RUN || env.RANKZERO_MEETING)

@@ -14,21 +14,30 @@ const isMode = (value: unknown): value is ResumeRequest['resume'] =>
  * @throws RankzeroError USAGE for an invalid value or combination.
  */
 export function resumeRequest(
-  options: InitOptions, env: NodeJS.ProcessEnv, settings: NamedSettings, pool: boolean,
+  options: InitOptions,
+  env: NodeJS.ProcessEnv,
+  settings: NamedSettings,
+  pool: boolean,
 ): ResumeRequest {
   let mode = options.resume
   if (mode !== undefined && !isMode(mode)) {
-    throw new RankzeroError('USAGE', `init({ resume }) is '${String(mode).slice(0, 200)}': not a resume mode`,
-      "Pass 'allow', 'must' or 'never'.")
+    throw new RankzeroError(
+      'USAGE',
+      `init({ resume }) is '${String(mode).slice(0, 200)}': not a resume mode`,
+      "Pass 'allow', 'must' or 'never'.",
+    )
   }
   const launched = Boolean(env.RANKZERO_RUN || env.RANKZERO_MEETING)
   const hasKey = settings.key.value !== null
   // Any other value of the variable names a run, for `rankzero run`.
   if (isMode(env.RANKZERO_RESUME) && (mode === undefined || launched)) mode = env.RANKZERO_RESUME
   if (mode !== undefined && !hasKey && !launched) {
-    throw new RankzeroError('USAGE', `resume is '${mode}', but there is no run key to find the run by`,
-      'Pass a key to init(), or set RANKZERO_KEY.')
+    throw new RankzeroError(
+      'USAGE',
+      `resume is '${mode}', but there is no run key to find the run by`,
+      'Pass a key to init(), or set RANKZERO_KEY.',
+    )
   }
   if (pool && hasKey && !launched) mode ??= 'allow'
-  return { ...mode && { resume: mode } }
+  return { ...(mode && { resume: mode }) }
 }

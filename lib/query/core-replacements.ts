@@ -66,5 +66,5 @@ export class Replacements {
 function marksOf(its: Rewound, cuts: boolean): Replacement {
   const { unreported } = its
   its.unreported = null
-  return { cuts, ...unreported !== null && { rewoundTo: unreported } }
+  return { cuts, ...(unreported !== null && { rewoundTo: unreported }) }
 }

@@ -14,8 +14,11 @@ export const isRoleName = (name: unknown): name is string =>
 export function isPool(given: { rank?: unknown; worldSize?: unknown; localRank?: unknown }): boolean {
   if (given.rank !== 'auto') return false
   if (given.worldSize !== undefined || given.localRank !== undefined) {
-    throw new RankzeroError('USAGE', "init({ rank: 'auto' }) cannot be combined with worldSize or localRank",
-      'A pool has no fixed size. Omit them, or pass an integer rank.')
+    throw new RankzeroError(
+      'USAGE',
+      "init({ rank: 'auto' }) cannot be combined with worldSize or localRank",
+      'A pool has no fixed size. Omit them, or pass an integer rank.',
+    )
   }
   return true
 }
@@ -28,8 +31,11 @@ export function roleOf(given: unknown, env: Env, owner: Owner | null): string | 
   const role = given ?? (env.RANKZERO_ROLE || owner?.role)
   if (role === undefined || isRoleName(role)) return role
   const place = role === given ? 'init({ role })' : 'RANKZERO_ROLE'
-  throw new RankzeroError('USAGE', `${place} is '${String(role).slice(0, 200)}': not a valid role name`,
-    `Use up to ${ROLE_CHARS_MAX} letters, digits, '_', '.' and '-', starting with a letter or digit.`)
+  throw new RankzeroError(
+    'USAGE',
+    `${place} is '${String(role).slice(0, 200)}': not a valid role name`,
+    `Use up to ${ROLE_CHARS_MAX} letters, digits, '_', '.' and '-', starting with a letter or digit.`,
+  )
 }
 
 /** Whether a child is a member of its parent's run in its own right, whatever rank it inherited. */

@@ -22,12 +22,15 @@ export const CONFLICT_FIX =
 /** The warning about processes whose points are rejected because another one holds their rank. */
 export function conflictWarning(members: readonly MemberStatus[] = []): string[] {
   // A conflict that a later attempt has replaced was reported by an earlier job.
-  const newest = new Map(members.toSorted((a, b) => a.attempt - b.attempt)
-    .map((one) => [`${one.role} ${one.rank}`, one]))
+  const newest = new Map(
+    members.toSorted((a, b) => a.attempt - b.attempt).map((one) => [`${one.role} ${one.rank}`, one]),
+  )
   const rivals = [...newest.values()].filter(({ state }) => state === 'rank-conflict')
   if (rivals.length === 0) return []
   const more = rivals.length === 1 ? '' : ` (${rivals.length} ranks are affected)`
   const { role, rank } = rivals[0]!
-  return [`rank conflict: two live processes log as ${rolePrefix(role)}rank ${rank}, so `
-    + `the points of the later one are left out of the rows${more}. ${CONFLICT_FIX}`]
+  return [
+    `rank conflict: two live processes log as ${rolePrefix(role)}rank ${rank}, so ` +
+      `the points of the later one are left out of the rows${more}. ${CONFLICT_FIX}`,
+  ]
 }

@@ -25,30 +25,40 @@ export interface RunVerdict extends Verdict {
 /** Of several main roles, the first of these that any has is the run's status. */
 const SEVERITY: readonly FinalStatus[] = ['preempted', 'failed', 'killed', 'lost', 'partial', 'finished']
 /** As a shell reports a child that a signal ended. */
-const SIGNAL_EXITS: Readonly<Record<string, number>> =
-  { SIGABRT: 134, SIGKILL: 137, SIGSEGV: 139, SIGTERM: 143 }
+const SIGNAL_EXITS: Readonly<Record<string, number>> = {
+  SIGABRT: 134,
+  SIGKILL: 137,
+  SIGSEGV: 139,
+  SIGTERM: 143,
+}
 
 /** At least one role must be a main role. */
 export function runVerdict(roles: readonly RoleFacts[]): RunVerdict {
   const parts = roles.map((facts) => {
     const { deciding, dropouts } = divided(facts)
     const own = finalStatus(deciding)
-    const tolerated = [...facts.isMain ? [] : own.failed, ...dropouts]
+    const tolerated = [...(facts.isMain ? [] : own.failed), ...dropouts]
     return { facts, deciding, own, tolerated }
   })
   const tolerated = parts.flatMap((part) => part.tolerated)
-  const statuses = new Map(parts.map(({ facts, deciding, own }) => {
-    const seen = facts.isMain ? excused(deciding.seen, tolerated) : deciding.seen
-    return [facts.role, seen === deciding.seen ? own.status : finalStatus({ ...deciding, seen }).status]
-  }))
+  const statuses = new Map(
+    parts.map(({ facts, deciding, own }) => {
+      const seen = facts.isMain ? excused(deciding.seen, tolerated) : deciding.seen
+      return [facts.role, seen === deciding.seen ? own.status : finalStatus({ ...deciding, seen }).status]
+    }),
+  )
   const main = parts.filter(({ facts }) => facts.isMain)
-  const failed = parts.flatMap(({ facts: { role, isMain }, own, tolerated }) => [
-    ...isMain ? own.failed : [], ...tolerated.map((one) => ({ ...one, tolerated: true as const })),
-  ].map((one) => role === DEFAULT_ROLE ? one : { ...one, role }))
+  const failed = parts.flatMap(({ facts: { role, isMain }, own, tolerated }) =>
+    [...(isMain ? own.failed : []), ...tolerated.map((one) => ({ ...one, tolerated: true as const }))].map(
+      (one) => (role === DEFAULT_ROLE ? one : { ...one, role }),
+    ),
+  )
   const isMixed = parts.length > 1 || tolerated.length > 0
   return {
     status: SEVERITY.find((status) => main.some(({ facts }) => statuses.get(facts.role) === status))!,
-    failed: isMixed ? failed.sort((a, b) => a.at - b.at) : failed, stopped: main[0]!.own.stopped, statuses,
+    failed: isMixed ? failed.sort((a, b) => a.at - b.at) : failed,
+    stopped: main[0]!.own.stopped,
+    statuses,
   }
 }
 
@@ -75,8 +85,11 @@ function divided(facts: RoleFacts): { deciding: EndFacts; dropouts: Failure[] } 
   return { deciding: { ...facts, members: pool, worldSize }, dropouts: [] }
 }
 
-const asGroup = (facts: EndFacts, members: readonly MemberEnd[]): EndFacts =>
-  ({ ...facts, worldSize: members.length, members: members.map((member, rank) => ({ ...member, rank })) })
+const asGroup = (facts: EndFacts, members: readonly MemberEnd[]): EndFacts => ({
+  ...facts,
+  worldSize: members.length,
+  members: members.map((member, rank) => ({ ...member, rank })),
+})
 
 /** Drops what a supervisor reported about the exits of these processes. */
 export function withoutExitsOf(seen: readonly Seen[], members: readonly MemberEnd[]): readonly Seen[] {
@@ -86,12 +99,16 @@ export function withoutExitsOf(seen: readonly Seen[], members: readonly MemberEn
 
 /** A launch script that only passes on the exit status of a tolerated failure has not failed itself. */
 function excused(seen: readonly Seen[], tolerated: readonly Failure[]): readonly Seen[] {
-  const isCutShort = seen.some(({ event }) =>
-    event.type === 'signal' || (event.type === 'worker-exit' && event.stopped))
+  const isCutShort = seen.some(
+    ({ event }) => event.type === 'signal' || (event.type === 'worker-exit' && event.stopped),
+  )
   if (tolerated.length === 0 || isCutShort) return seen
-  const isPassedOn = (event: SupervisorEvent): boolean => event.type === 'command-exit' && isFailure(event)
-    && event.exit !== null
-    && tolerated.some(({ exit, signal }) => event.exit === (exit ?? SIGNAL_EXITS[signal ?? '']))
+  const isPassedOn = (event: SupervisorEvent): boolean =>
+    event.type === 'command-exit' &&
+    isFailure(event) &&
+    event.exit !== null &&
+    tolerated.some(({ exit, signal }) => event.exit === (exit ?? SIGNAL_EXITS[signal ?? '']))
   return seen.map((one) =>
-    isPassedOn(one.event) ? { ...one, event: { type: 'command-exit', exit: 0, signal: null } } : one)
+    isPassedOn(one.event) ? { ...one, event: { type: 'command-exit', exit: 0, signal: null } } : one,
+  )
 }

@@ -37,8 +37,9 @@ export function mainTest({ roster }: State): MainTest {
     jobs.set(origin.meeting, jobs.get(origin.meeting) === true || roster.isMain(origin, main))
   }
   const first = roster.own().find(({ origin }) => origin.role !== 'agent')?.origin.meeting
-  return (origin) => roster.isMain(origin, main)
-    && (origin.role === 'worker' || origin.meeting === first || jobs.get(origin.meeting) !== false)
+  return (origin) =>
+    roster.isMain(origin, main) &&
+    (origin.role === 'worker' || origin.meeting === first || jobs.get(origin.meeting) !== false)
 }
 
 function roleFacts(state: State, isMain: MainTest): RoleFacts[] {
@@ -50,21 +51,32 @@ function roleFacts(state: State, isMain: MainTest): RoleFacts[] {
   const visitors = supervisors.filter((one) => !isMain(one)).map(roleOf)
   const names = [...new Set([...main, ...state.roster.ownRoles().map(({ name }) => name), ...visitors])]
   const all = names.map((role): RoleFacts => {
-    const isOwn = (origin: Origin): boolean => origin.role === 'worker' ? roleOf(origin) === role
-      : isMain(origin) ? main.includes(role) : roleOf(origin) === role && !main.includes(role)
+    const isOwn = (origin: Origin): boolean =>
+      origin.role === 'worker'
+        ? roleOf(origin) === role
+        : isMain(origin)
+          ? main.includes(role)
+          : roleOf(origin) === role && !main.includes(role)
     const facts = endFacts(state, isOwn)
     const isPool = ({ instance }: { instance: string }): boolean => state.roster.get(instance)!.rank!.isPool
     const known = roles.get(role)
     return {
-      ...facts, role, isMain: main.includes(role), worldSize: known === undefined ? 0 : worldSizeOf(known),
-      members: facts.members.filter((one) => !isPool(one)), pool: facts.members.filter(isPool),
+      ...facts,
+      role,
+      isMain: main.includes(role),
+      worldSize: known === undefined ? 0 : worldSizeOf(known),
+      members: facts.members.filter((one) => !isPool(one)),
+      pool: facts.members.filter(isPool),
     }
   })
   if (all.length === 1) return all
   const everyone = all.flatMap(({ members, pool }) => [...members, ...pool])
   return all.map((facts, place) => {
     const own = new Set([...facts.members, ...facts.pool])
-    const seen = withoutExitsOf(facts.seen, everyone.filter((one) => !own.has(one)))
+    const seen = withoutExitsOf(
+      facts.seen,
+      everyone.filter((one) => !own.has(one)),
+    )
     // A worker that died before it could log has no known role, and is listed once.
     const strays = new Set(facts.isMain && place > 0 ? withoutExitsOf(seen, everyone) : [])
     return { ...facts, seen: seen.filter((one) => one.event.type !== 'worker-exit' || !strays.has(one)) }
@@ -85,7 +97,7 @@ function settledOf(state: State, status: FinalStatus, isMain: MainTest): Outcome
   }
   if (main.length === 0 || main.length === owners.length) return null
   if (main.some(({ ended }) => ended === null)) return null
-  const endOf = ({ ended, clock }: Member): number => ended === null ? Infinity : ended.at + clock.offset
+  const endOf = ({ ended, clock }: Member): number => (ended === null ? Infinity : ended.at + clock.offset)
   const endedAt = Math.round(main.reduce((last, member) => Math.max(last, endOf(member)), 0))
   const isOutlasted = owners.some((member) => !isMain(member.origin) && endOf(member) > endedAt + 1)
   // Ranks that are missing may still join.
@@ -96,16 +108,24 @@ function settledOf(state: State, status: FinalStatus, isMain: MainTest): Outcome
 /** `roles` of the status; empty for a run that has only fixed ranks of the default role. */
 export function roleViews(state: State, { statuses }: RunVerdict): RoleStatus[] {
   const main = state.roster.mainRoles()
-  const views = state.roster.ownRoles().map((role): RoleStatus => {
-    const ranks = [...role.ranks.values()].filter(({ lives }) => !lives.every(isInherited))
-    const live = ranks.filter(({ current }) => current !== null).length
-    const pool = ranks.filter(({ isPool }) => isPool).length
-    const size = largestWorldSizeOf(role, state.timeline)
-    const joined = ranks.filter(({ isPool, rank }) => !isPool && rank < size).length
-    return {
-      role: role.name, main: main.includes(role), ranks: size, joined, pool,
-      live, status: live > 0 ? null : statuses.get(role.name) ?? null,
-    }
-  }).sort((a, b) => Number(b.main) - Number(a.main) || compareRoles(a.role, b.role))
+  const views = state.roster
+    .ownRoles()
+    .map((role): RoleStatus => {
+      const ranks = [...role.ranks.values()].filter(({ lives }) => !lives.every(isInherited))
+      const live = ranks.filter(({ current }) => current !== null).length
+      const pool = ranks.filter(({ isPool }) => isPool).length
+      const size = largestWorldSizeOf(role, state.timeline)
+      const joined = ranks.filter(({ isPool, rank }) => !isPool && rank < size).length
+      return {
+        role: role.name,
+        main: main.includes(role),
+        ranks: size,
+        joined,
+        pool,
+        live,
+        status: live > 0 ? null : (statuses.get(role.name) ?? null),
+      }
+    })
+    .sort((a, b) => Number(b.main) - Number(a.main) || compareRoles(a.role, b.role))
   return views.every(({ role, pool }) => role === DEFAULT_ROLE && pool === 0) ? [] : views
 }

@@ -14,15 +14,17 @@ export const roleOf = ({ jobRole }: Pick<Origin, 'jobRole'>): string => jobRole 
 export const worldSizeOf = ({ newest }: Role): number => newest?.origin.worldSize ?? 0
 
 /** `{ role }` for JSON that names only roles other than the default one. */
-export const roleField = (role: string): { role?: string } => role === DEFAULT_ROLE ? {} : { role }
+export const roleField = (role: string): { role?: string } => (role === DEFAULT_ROLE ? {} : { role })
 
 /** `rank 3`, or `rollout rank 3`. */
 export const rankLabel = (role: string | undefined, rank: number | string): string =>
   `${rolePrefix(role)}rank ${rank}`
 
 /** Of two roles that say something about the whole run, such as its name, the first one decides. */
-export const comparePrecedence = (a: Role, b: Role): number => a.generation - b.generation
-  || Number(a.newest === null) - Number(b.newest === null) || compareRoles(a.name, b.name)
+export const comparePrecedence = (a: Role, b: Role): number =>
+  a.generation - b.generation ||
+  Number(a.newest === null) - Number(b.newest === null) ||
+  compareRoles(a.name, b.name)
 
 /** The default role first, then by name, so that no order depends on which role joined first. */
 export function compareRoles(a = DEFAULT_ROLE, b = DEFAULT_ROLE): number {
@@ -33,8 +35,14 @@ export function compareRoles(a = DEFAULT_ROLE, b = DEFAULT_ROLE): number {
 export const compareRanks = (a: Rank, b: Rank): number =>
   compareRoles(a.role.name, b.role.name) || a.rank - b.rank
 
-export const newRole = (name: string): Role =>
-  ({ name, ranks: new Map(), newest: null, firstJoinAt: Infinity, nextPoolRank: 0, generation: Infinity })
+export const newRole = (name: string): Role => ({
+  name,
+  ranks: new Map(),
+  newest: null,
+  firstJoinAt: Infinity,
+  nextPoolRank: 0,
+  generation: Infinity,
+})
 
 /**
  * The roles that created the run. One job can start several at once, so the order of joining must not matter.

@@ -3,7 +3,10 @@ import { DEFAULT_ROLE } from '../record/index.ts'
 import { uniqueNames } from '../record/role-names.ts'
 import type { RunStatus } from '../record/run-status.ts'
 
-interface Named { metric: string; role?: string }
+interface Named {
+  metric: string
+  role?: string
+}
 
 export function withChartNames<One extends Named>(metrics: readonly One[]): One[] {
   const names = uniqueNames(metrics)

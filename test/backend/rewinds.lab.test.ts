@@ -33,25 +33,52 @@ it('abandoned values go, and the other role keeps its series', async () => {
   }
   expect(place.audit()).toMatchObject({ balanced: true, complete: true })
   const dir = join(place.dir, place.runs()[0]!)
-  const jsonl = readFileSync(join(dir, readdirSync(dir).find((name) => name.endsWith('.jsonl'))!), 'utf8')
+  const jsonl = readFileSync(
+    join(
+      dir,
+      readdirSync(dir).find((name) => name.endsWith('.jsonl'))!,
+    ),
+    'utf8',
+  )
   expect(jsonl.match(/"rewoundTo":\d+/g)).toEqual(['"rewoundTo":4'])
 
-  await Promise.all(['true', 'false'].map(async (isFast) => {
-    const port = await freePort()
-    const board = new Server(port, place.root, '/data/runs', [
-      '-m', 'tensorboard.main', '--logdir', dir, '--host', '127.0.0.1', '--port', `${port}`,
-      '--load_fast', isFast,
-    ])
-    boards.push(board)
-    await board.start()
-    const series = async (tag: string): Promise<number[][]> => {
-      const query = new URLSearchParams({ run: 'tensorboard', tag })
-      const answer = await fetch(`${board.url}/data/plugin/scalars/scalars?${query}`)
-      return (await answer.json() as number[][]).map((point) => point.slice(1))
-    }
-    await vi.waitFor(async () => {
-      expect(await series('loss')).toEqual([[0, 0], [1, 1], [2, 2], [3, 3], [4, -4], [6, -6], [12, -12]])
-      expect(await series('loss/role/eval')).toEqual([[8, 0.5]])
-    }, { timeout: 30_000, interval: 300 })
-  }))
+  await Promise.all(
+    ['true', 'false'].map(async (isFast) => {
+      const port = await freePort()
+      const board = new Server(port, place.root, '/data/runs', [
+        '-m',
+        'tensorboard.main',
+        '--logdir',
+        dir,
+        '--host',
+        '127.0.0.1',
+        '--port',
+        `${port}`,
+        '--load_fast',
+        isFast,
+      ])
+      boards.push(board)
+      await board.start()
+      const series = async (tag: string): Promise<number[][]> => {
+        const query = new URLSearchParams({ run: 'tensorboard', tag })
+        const answer = await fetch(`${board.url}/data/plugin/scalars/scalars?${query}`)
+        return ((await answer.json()) as number[][]).map((point) => point.slice(1))
+      }
+      await vi.waitFor(
+        async () => {
+          expect(await series('loss')).toEqual([
+            [0, 0],
+            [1, 1],
+            [2, 2],
+            [3, 3],
+            [4, -4],
+            [6, -6],
+            [12, -12],
+          ])
+          expect(await series('loss/role/eval')).toEqual([[8, 0.5]])
+        },
+        { timeout: 30_000, interval: 300 },
+      )
+    }),
+  )
 })

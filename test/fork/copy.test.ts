@@ -16,8 +16,12 @@ import { Desk, MemoryLedger } from '../state/desk.ts'
 import { originOf, Sender } from '../state/sender.ts'
 
 let dir: string
-beforeEach(() => { dir = mkdtempSync(join(tmpdir(), 'rz-fork-')) })
-afterEach(() => { rmSync(dir, { recursive: true }) })
+beforeEach(() => {
+  dir = mkdtempSync(join(tmpdir(), 'rz-fork-'))
+})
+afterEach(() => {
+  rmSync(dir, { recursive: true })
+})
 
 let instances = 0
 const sender = (rank: number, more: Partial<Origin> = {}): Sender =>
@@ -44,7 +48,8 @@ async function fork(step: number, desk = new Desk()): Promise<Desk> {
 }
 
 const rowsOf = (ledger: Ledger, metric?: string): Record<string, unknown>[] =>
-  [...rowTables(ledger, { metric })].flatMap((table) => [...objectsOf(table)])
+  [...rowTables(ledger, { metric })]
+    .flatMap((table) => [...objectsOf(table)])
     .map(({ amended: _, ...row }) => row)
 const stepsOf = (ledger: Ledger, metric: string): unknown[] => rowsOf(ledger, metric).map(({ step }) => step)
 
@@ -102,7 +107,10 @@ it('continues a copy that was interrupted after any entry', async () => {
   writeParent(ranks)
   const { ledger: whole } = await fork(steps)
   const shapeOf = (ledger: Ledger): unknown[] => {
-    const { problems, backends: [local] } = audit(ledger)
+    const {
+      problems,
+      backends: [local],
+    } = audit(ledger)
     return [problems, local!.delivered, local!.superseded, local!.pending]
   }
   expect(whole.list.filter(({ type }) => type === 'batch')).toHaveLength(4)
@@ -110,8 +118,13 @@ it('continues a copy that was interrupted after any entry', async () => {
     const part = new MemoryLedger()
     part.append(whole.list.slice(0, kept))
     const { state } = await fork(steps, new Desk(part))
-    expect([state.fork?.state, ...shapeOf(part)], `${kept} entries`)
-      .toEqual(['complete', [], 2 * steps, 0, 0])
+    expect([state.fork?.state, ...shapeOf(part)], `${kept} entries`).toEqual([
+      'complete',
+      [],
+      2 * steps,
+      0,
+      0,
+    ])
   }
 })
 

@@ -7,17 +7,22 @@ import { envOf, PYTHON, script as pythonScript } from '../python/kit.ts'
 import { Place } from './harness.ts'
 
 let place: Place
-beforeEach(() => { place = new Place() })
+beforeEach(() => {
+  place = new Place()
+})
 afterEach(() => place.dispose())
 
 const LIB = resolve(import.meta.dirname, '../../dist/index.js')
 
 function script(body: string, options: object = {}): string[] {
   const path = join(place.root, `script-${Math.random()}.mjs`)
-  writeFileSync(path, `import { init } from ${JSON.stringify(LIB)}
+  writeFileSync(
+    path,
+    `import { init } from ${JSON.stringify(LIB)}
     const run = init(${JSON.stringify(options)})
     ${body}
-    await run.end()`)
+    await run.end()`,
+  )
   return [process.execPath, path]
 }
 
@@ -44,14 +49,24 @@ it('a fork shows the steps before the fork step, once, and outlives its unchange
 
   expect(place.runs()).toHaveLength(1)
   const expected = [
-    [0, 0.5, 2, 2], [1, 10.5, 2, 2], [2, 20.5, 2, 2], [3, 30.5, 2, 2], [4, -1, 1, 1], [5, -1, 1, 1],
+    [0, 0.5, 2, 2],
+    [1, 10.5, 2, 2],
+    [2, 20.5, 2, 2],
+    [3, 30.5, 2, 2],
+    [4, -1, 1, 1],
+    [5, -1, 1, 1],
   ]
   expect(cells(place.rows())).toEqual(expected)
   const status = place.status()
   expect(status).toMatchObject({
-    status: 'finished', ranks: 1, fork: { run: parent, step: 4, state: 'complete' },
+    status: 'finished',
+    ranks: 1,
+    fork: { run: parent, step: 4, state: 'complete' },
   })
-  expect(status.members.map(({ rank, attempt }) => [rank, attempt])).toEqual([[0, 1], [0, 2]])
+  expect(status.members.map(({ rank, attempt }) => [rank, attempt])).toEqual([
+    [0, 1],
+    [0, 2],
+  ])
   expect(place.audit()).toMatchObject({ balanced: true, complete: true })
   expect(place.audit().backends.map(({ delivered }) => delivered)).toEqual([10, 10])
   expect((await place.run(['status', 'branch'])).stdout).toContain(`${parent} at step 4`)
@@ -62,7 +77,11 @@ it('init() forks without rankzero run', async () => {
   const fork = script('run.log({ loss: -1 })', { forkFrom: 'base', forkStep: 2 })
   await succeeds(fork)
   await succeeds(['sync', 'latest'])
-  expect(cells(place.rows())).toEqual([[0, 0, 1, 1], [1, 10, 1, 1], [2, -1, 1, 1]])
+  expect(cells(place.rows())).toEqual([
+    [0, 0, 1, 1],
+    [1, 10, 1, 1],
+    [2, -1, 1, 1],
+  ])
 })
 
 it.each([
@@ -72,7 +91,11 @@ it.each([
   await succeeds(['run', '--key', 'base', '--', ...script(TRAIN)])
   await succeeds([PYTHON, pythonScript(place, code)], envOf(place))
   await succeeds(['sync', 'latest'])
-  expect(cells(place.rows())).toEqual([[0, 0, 1, 1], [1, 10, 1, 1], [2, -1, 1, 1]])
+  expect(cells(place.rows())).toEqual([
+    [0, 0, 1, 1],
+    [1, 10, 1, 1],
+    [2, -1, 1, 1],
+  ])
 })
 
 it('a missing parent or half a request fails before training', async () => {
@@ -84,7 +107,10 @@ it('a missing parent or half a request fails before training', async () => {
     place.run(script('console.log("trained")'), { RANKZERO_FORK_FROM: 'nope' }),
   ])
   const causes = [
-    'no such directory', '--fork-from is not', 'no such directory', 'RANKZERO_FORK_STEP undefined',
+    'no such directory',
+    '--fork-from is not',
+    'no such directory',
+    'RANKZERO_FORK_STEP undefined',
   ]
   failures.forEach(({ code, stdout, stderr }, i) => {
     expect([code === 0, stdout]).toEqual([false, ''])

@@ -259,8 +259,9 @@ test('status, best, the row stream and export agree with each other and with an 
     }
     const stream = streamed(finish(desk, senders))
     const all = exported()
-    expect(all.map(({ step }) => step))
-      .toEqual([...new Set(calls.map(({ step }) => step))].sort((a, b) => a - b))
+    expect(all.map(({ step }) => step)).toEqual(
+      [...new Set(calls.map(({ step }) => step))].sort((a, b) => a - b),
+    )
     const check = (value: Row['value'], its: Call[]): void => {
       const wanted = expectedValue(job, its)
       if (wanted !== null && Number.isFinite(wanted)) expect(value).toBeCloseTo(wanted, 9)

@@ -31,8 +31,14 @@ describe('launches', () => {
   })
 
   test('a role keeps its largest world size when another role joins', () => {
-    const desk = deliver(newDesk(), launchOf(4, 1000).map((one) => one.train(0, 3, loss(1))))
-    deliver(desk, launchOf(2, 2000).map((one) => one.train(2, 5, loss(2))))
+    const desk = deliver(
+      newDesk(),
+      launchOf(4, 1000).map((one) => one.train(0, 3, loss(1))),
+    )
+    deliver(
+      desk,
+      launchOf(2, 2000).map((one) => one.train(2, 5, loss(2))),
+    )
     deliver(desk, [new Trainer(0, 1, 3000, { jobRole: 'eval' }).train(5, 5, loss(3))])
     expect(roleViews(desk.state, outcomeOf(desk.state))).toMatchObject([
       { role: 'default', ranks: 4, joined: 4 },
@@ -145,9 +151,15 @@ describe('resume()', () => {
   })
 
   test('recomputes the rewinds of a role a few times per launch, not for every rank', () => {
-    const desk = deliver(newDesk(), launchOf(16, 1000).map((one) => one.train(0, 5, loss(1))))
+    const desk = deliver(
+      newDesk(),
+      launchOf(16, 1000).map((one) => one.train(0, 5, loss(1))),
+    )
     const renew = vi.spyOn(desk.state.timeline, 'renew')
-    deliver(desk, launchOf(16, 2000).map((one) => one.resume(3).train(3, 4, loss(2))))
+    deliver(
+      desk,
+      launchOf(16, 2000).map((one) => one.resume(3).train(3, 4, loss(2))),
+    )
     expect(renew.mock.calls.length).toBeLessThan(4)
     expect(finalRows(desk)).toEqual([...span(0, 2, 1, 16), ...span(3, 4, 2, 16)])
   })
@@ -183,7 +195,10 @@ describe('resume()', () => {
   test('at a batch that could also be an epoch drops the abandoned epochs', () => {
     const first = new Trainer(0, 1, 1000)
     const second = new Trainer(0, 1, 9000).resume(20)
-    for (const [one, from, to, value] of [[first, 0, 29, 1], [second, 2, 3, 2]] as const) {
+    for (const [one, from, to, value] of [
+      [first, 0, 29, 1],
+      [second, 2, 3, 2],
+    ] as const) {
       for (let epoch = from; epoch <= to; epoch++) {
         one.train(10 * epoch, 10 * epoch + 9, loss(value)).train(epoch, epoch, () => ({ acc: value }))
       }

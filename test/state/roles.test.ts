@@ -32,43 +32,58 @@ describe('roles', () => {
     const [trainers, rollouts] = [group('trainer', 2), group('rollout', 3)]
     rollouts[0]!.say(Kind.define, { metric: 'x', reduce: 'sum' })
     const all = [...trainers, ...rollouts].map((one) => one.log({ x: one.origin.rank + 1 }, 0))
-    expect(shown(deskOf(all).drain())).toEqual([['rollout', 6, 3, 3], ['trainer', 1.5, 2, 2]])
+    expect(shown(deskOf(all).drain())).toEqual([
+      ['rollout', 6, 3, 3],
+      ['trainer', 1.5, 2, 2],
+    ])
   })
 
   it('does not report trainers as stragglers beside faster rollout workers', () => {
-    const paced = (senders: Sender[], stepMs: (rank: number) => number): Sender[] => senders.map((one) => {
-      const ms = stepMs(one.origin.rank)
-      for (let step = 0; step * ms < 9000; step++) one.log({ x: 1 }, step, { time: 1000 + step * ms })
-      return one
-    })
+    const paced = (senders: Sender[], stepMs: (rank: number) => number): Sender[] =>
+      senders.map((one) => {
+        const ms = stepMs(one.origin.rank)
+        for (let step = 0; step * ms < 9000; step++) one.log({ x: 1 }, step, { time: 1000 + step * ms })
+        return one
+      })
     const stragglers = (senders: Sender[]): unknown => deskOf(senders).state.health(10_000).stragglers
-    expect(stragglers(paced(group(undefined, 5), (rank) => rank < 2 ? 600 : 100))).toHaveLength(2)
-    expect(stragglers([...paced(group('trainer', 2), () => 600), ...paced(group('rollout', 3), () => 100)]))
-      .toEqual([])
-    expect(stragglers(paced(group('rollout', 3), (rank) => rank === 1 ? 600 : 100)))
-      .toMatchObject([{ role: 'rollout', rank: 1 }])
+    expect(stragglers(paced(group(undefined, 5), (rank) => (rank < 2 ? 600 : 100)))).toHaveLength(2)
+    expect(
+      stragglers([...paced(group('trainer', 2), () => 600), ...paced(group('rollout', 3), () => 100)]),
+    ).toEqual([])
+    expect(stragglers(paced(group('rollout', 3), (rank) => (rank === 1 ? 600 : 100)))).toMatchObject([
+      { role: 'rollout', rank: 1 },
+    ])
   })
 
   it('reports missing ranks of each role', () => {
     const { state } = deskOf([...group(undefined, 2), group('rollout', 3)[1]!])
-    state.heard(state.members().map(({ instance }) =>
-      ({ instance, alive: true, logged: 0, lost: 0, backlog: 0 })), 10_000 + JOIN_TIMEOUT)
-    expect(state.health(10_000 + JOIN_TIMEOUT))
-      .toMatchObject({ missing: null, missingByRole: [{ role: 'rollout', ranks: '0,2' }] })
+    state.heard(
+      state.members().map(({ instance }) => ({ instance, alive: true, logged: 0, lost: 0, backlog: 0 })),
+      10_000 + JOIN_TIMEOUT,
+    )
+    expect(state.health(10_000 + JOIN_TIMEOUT)).toMatchObject({
+      missing: null,
+      missingByRole: [{ role: 'rollout', ranks: '0,2' }],
+    })
   })
 
   it('shows the hyperparameters of the main role, and compares ranks within a role', () => {
     const all = [sender('rollout', 0), sender(undefined, 0)]
     all.forEach((one, lr) => one.say(Kind.params, { params: { lr } }))
-    expect(deskOf(all).state.params())
-      .toEqual([{ key: 'lr', value: 1, otherRoles: [{ role: 'rollout', value: 0 }] }])
+    expect(deskOf(all).state.params()).toEqual([
+      { key: 'lr', value: 1, otherRoles: [{ role: 'rollout', value: 0 }] },
+    ])
   })
 
   it.each([false, true])('takes the status from the default role (it joins last: %s)', (isLast) => {
     const [trainer, rollout] = [sender(undefined, 0), sender('rollout', 0)]
-    const desk = deskOf(isLast ? [rollout, trainer] : [trainer, rollout]).end(rollout, KILLED).end(trainer)
-    expect(outcomeOf(desk.state))
-      .toMatchObject({ status: 'finished', failed: [{ role: 'rollout', tolerated: true }] })
+    const desk = deskOf(isLast ? [rollout, trainer] : [trainer, rollout])
+      .end(rollout, KILLED)
+      .end(trainer)
+    expect(outcomeOf(desk.state)).toMatchObject({
+      status: 'finished',
+      failed: [{ role: 'rollout', tolerated: true }],
+    })
   })
 
   it('fails if either of two fixed-size roles of the creating job fails', () => {
@@ -79,7 +94,9 @@ describe('roles', () => {
 
   it.each(['finished', 'failed'])('keeps a %s run as it is through an evaluation job', (status) => {
     const [trainers, judge] = [group('trainer', 2), sender('eval', 0, OTHER_JOB)]
-    const desk = deskOf(trainers).end(trainers[0]!).end(trainers[1]!, status === 'failed' ? KILLED : {})
+    const desk = deskOf(trainers)
+      .end(trainers[0]!)
+      .end(trainers[1]!, status === 'failed' ? KILLED : {})
     desk.note('session', { state: 'ended', status, endedAt: 12_345 })
     desk.note('session', { state: 'live', status: null })
     const kept = { status, endedAt: 12_345 }
@@ -107,8 +124,10 @@ describe('pools', () => {
 
   it('assigns different ranks to workers that join in one commit', () => {
     const { state } = new Desk()
-    expect([pooled(), pooled()].flatMap(({ origin }) => state.join(origin, 1, 0)))
-      .toMatchObject([{ body: { rank: 0 } }, { body: { rank: 1 } }])
+    expect([pooled(), pooled()].flatMap(({ origin }) => state.join(origin, 1, 0))).toMatchObject([
+      { body: { rank: 0 } },
+      { body: { rank: 1 } },
+    ])
   })
 
   it('gives way to a fixed rank that joins later', () => {
@@ -119,8 +138,10 @@ describe('pools', () => {
 
   it('fails only if no worker succeeded', () => {
     const [a, b] = [pooled(), pooled()]
-    expect(outcomeOf(deskOf([a, b]).end(a, KILLED).end(b).state))
-      .toMatchObject({ status: 'finished', failed: [{ rank: 0, signal: 'SIGKILL', tolerated: true }] })
+    expect(outcomeOf(deskOf([a, b]).end(a, KILLED).end(b).state)).toMatchObject({
+      status: 'finished',
+      failed: [{ rank: 0, signal: 'SIGKILL', tolerated: true }],
+    })
     expect(outcomeOf(deskOf([a, b]).end(a, KILLED).end(b, KILLED).state).status).toBe('failed')
   })
 

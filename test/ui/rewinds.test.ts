@@ -17,7 +17,9 @@ let data: RunData
 let desk: Desk
 beforeEach(() => {
   run = { id: 'run', dir: mkdtempSync(join(tmpdir(), 'rz-ui-')) }
-  const unused = (): never => { throw new Error('nobody asks for this') }
+  const unused = (): never => {
+    throw new Error('nobody asks for this')
+  }
   data = new RunData({ dir: tmpdir(), list: () => [run], line: unused, status: unused })
   desk = new Desk()
 })
@@ -25,7 +27,6 @@ afterEach(() => {
   data.close()
   rmSync(run.dir, { recursive: true })
 })
-
 
 function deliver(...senders: Sender[]): void {
   const written = desk.ledger.list.length
@@ -37,12 +38,17 @@ function deliver(...senders: Sender[]): void {
 }
 /** As an aggregator keeps the ledger open. */
 const open: { close(): void }[] = []
-afterEach(() => { for (const ledger of open.splice(0)) ledger.close() })
+afterEach(() => {
+  for (const ledger of open.splice(0)) ledger.close()
+})
 
 const chart = (metric: string, rank: number | null = null): Promise<{ values: number[]; rows: number }> =>
   vi.waitFor(async () => {
     const asked = { metrics: [metric], from: 0, to: Infinity, most: 1e6, smoothing: 0, rank }
-    const { series: [one], isPart } = await data.series(run, asked)
+    const {
+      series: [one],
+      isPart,
+    } = await data.series(run, asked)
     expect(isPart).toBe(false)
     return { values: [...one!.columns.value], rows: one!.columns.rows.reduce((sum, n) => sum + n, 0) }
   }, 30_000)
@@ -53,8 +59,10 @@ it.each([10, 2 * SERIES_BUCKETS_MAX])('drops the superseded rows of %i from an o
   deliver(one)
   expect((await chart('loss')).rows).toBe(steps)
   deliver(one.say(Kind.resume, { step: 4 }).log({ loss: 1 }, 5))
-  await vi.waitFor(async () =>
-    expect(await chart('loss')).toEqual({ values: [1, 1, 1, 1, 1, 1], rows: 6 }), 30_000)
+  await vi.waitFor(
+    async () => expect(await chart('loss')).toEqual({ values: [1, 1, 1, 1, 1, 1], rows: 6 }),
+    30_000,
+  )
 })
 
 it('keeps one name in two roles apart, also per rank', async () => {
@@ -62,7 +70,10 @@ it('keeps one name in two roles apart, also per rank', async () => {
     new Sender(originOf('a'.repeat(32), 0, { worldSize: 1 })).log({ loss: 1 }, 0),
     new Sender(originOf('b'.repeat(32), 0, { worldSize: 1, jobRole: 'eval' })).log({ loss: 2 }, 0),
   )
-  for (const [name, value] of [['loss', 1], ['loss/role/eval', 2]] as const) {
+  for (const [name, value] of [
+    ['loss', 1],
+    ['loss/role/eval', 2],
+  ] as const) {
     expect([(await chart(name)).values, (await chart(name, 0)).values]).toEqual([[value], [value]])
     expect([...(await data.map(run, name, 'value')).cells]).toEqual([value])
   }
@@ -78,16 +89,22 @@ it('gives each step the time at which its own role logged it last', async () => 
   const asked = { metrics, from: 0, to: Infinity, most: 99, smoothing: 0, rank: null }
   await vi.waitFor(async () => {
     const { series } = await data.series(run, asked)
-    expect(series.map(({ columns }) => [...columns.time])).toEqual([[1001, 1002, 2002, 2003], [3001, 3002]])
+    expect(series.map(({ columns }) => [...columns.time])).toEqual([
+      [1001, 1002, 2002, 2003],
+      [3001, 3002],
+    ])
   }, 30_000)
 })
 
 it('withdraws superseded histograms from an open chart', async () => {
   const one = new Trainer(0, 1, 1000).train(0, 3, () => ({ loss: 1 }))
   for (let step = 0; step < 4; step++) one.say(Kind.counts, { name: 'w', step, histogram: histogramOf([1]) })
-  const expectSteps = (steps: number[]): Promise<void> => vi.waitFor(async () =>
-    expect(await data.counts(run, { type: 'histogram', name: 'w', since: 0 }))
-      .toMatchObject({ steps }), 20_000)
+  const expectSteps = (steps: number[]): Promise<void> =>
+    vi.waitFor(
+      async () =>
+        expect(await data.counts(run, { type: 'histogram', name: 'w', since: 0 })).toMatchObject({ steps }),
+      20_000,
+    )
   deliver(one)
   await expectSteps([0, 1, 2, 3])
   deliver(one.resume(1).train(2, 2, () => ({ loss: 1 })))

@@ -29,8 +29,13 @@ export function otherJobTargets(run: string, options: FollowOptions): Target[] |
   const { hostname, wide, term } = endpoint
   const isDiscoverable = hostname === node || (wide !== undefined && endpoint.widened !== true)
   if ((endpoint.meeting === meeting && isDiscoverable) || !isLocked(fencePath(runDir))) return null
-  const target = (host: string, port: number, secretFile: string): Target =>
-    ({ host, port, secretFile, mark: `${host} ${port} term ${term}`, joins: run })
+  const target = (host: string, port: number, secretFile: string): Target => ({
+    host,
+    port,
+    secretFile,
+    mark: `${host} ${port} term ${term}`,
+    joins: run,
+  })
   const secret = meetingSecretPath(lockDir, endpoint.meeting)
   if (hostname === node && existsSync(secret)) return [target(endpoint.host, endpoint.port, secret)]
   if (wide !== undefined) {
