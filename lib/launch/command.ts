@@ -32,7 +32,7 @@ export interface ChildFacts {
 const OURS = /^RANKZERO_.*(SECRET|TOKEN|PASSWORD|API_KEY)$/
 
 /** Sets RANKZERO_HEAD unless the user has: that value may include a port, which `host` lacks. */
-export const withHead = (env: Env, host: string | null): Env =>
+const withHead = (env: Env, host: string | null): Env =>
   host === null || env['RANKZERO_HEAD']?.trim() ? env : { ...env, RANKZERO_HEAD: host }
 
 /** What COMMAND sees: its own environment, less the keys of trackers, plus what finds this run. */

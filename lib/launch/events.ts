@@ -5,7 +5,6 @@ import {
   type JournalWriter,
 } from '../journal/index.ts'
 import { LOGGER_TICK_MS } from '../logger/limits.ts'
-import { withHead } from './command.ts'
 import { SUPERVISOR_RING_BYTES } from './limits.ts'
 import { headCandidates, isPodSource, type Identity } from '../rank/index.ts'
 import { DEFAULT_ROLE, Kind, type SupervisorEvent } from '../record/index.ts'
@@ -56,7 +55,7 @@ export class EventLog {
         ...(o.launch === null ? {} : { launch: o.launch }),
         ...(o.guest ? { guest: true as const } : {}), supervisors: o.supervisors,
         ...(isPodSource(o.sizes.launcher) ? { pod: true as const } : {}),
-        ...headCandidates(withHead(o.env, o.head), o.sizes),
+        ...headCandidates(o.head === null ? o.env : { ...o.env, RANKZERO_HEAD: o.head }, o.sizes),
       },
       env: o.env, overflowCap: o.overflowCap, localWorldSize: o.nproc ?? 1, ringBytes: SUPERVISOR_RING_BYTES,
     })

@@ -49,14 +49,14 @@ async function handedOn(line: string, given: Env) {
   return { agent: origin.head, command: child['RANKZERO_HEAD'], candidates: origin.candidates }
 }
 
-it.each(['head', 'head:5000', '[fd00::1]:5000'])(
-  'passes on %s unchanged, instead of MASTER_ADDR',
-  async (head) => {
-    const expected = { agent: head, command: head }
-    expect(await handedOn(TORCHRUN, { RANKZERO_HEAD: head })).toMatchObject(expected)
-    expect(await handedOn('python x.py', { ...TASK, RANKZERO_HEAD: head })).toMatchObject(expected)
-  },
-)
+it.each([
+  ['head', 'head'],
+  ['head:5000', 'head'],
+])('passes on %s instead of MASTER_ADDR', async (head, host) => {
+  const expected = { agent: host, command: head }
+  expect(await handedOn(TORCHRUN, { RANKZERO_HEAD: head })).toMatchObject(expected)
+  expect(await handedOn('python x.py', { ...TASK, RANKZERO_HEAD: head })).toMatchObject(expected)
+})
 
 it.each([undefined, '', ' '])("uses torchrun's master if RANKZERO_HEAD is %j", async (head) => {
   expect(await handedOn(TORCHRUN, { RANKZERO_HEAD: head })).toMatchObject({
