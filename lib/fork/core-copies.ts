@@ -108,7 +108,8 @@ export class Copies {
     if (known !== undefined) return known
     const copy = { instance: this.#renamed(member.instance), seq: 0, layouts: new Map<string, number>() }
     this.#copies.set(member, copy)
-    const { layouts: _, ...body } = this.#joins.get(member.instance)!
+    const body = { ...this.#joins.get(member.instance)! }
+    delete body.layouts
     const { parent } = member.origin
     const { order: launch, kind } = member.launch!
     const inherited = { ...this.#parent, launch, ...(kind === 'legacy' && { legacy: true as const }) }

@@ -34,7 +34,7 @@ it('merges trainers and rollout workers separately', async () => {
     ['rollout', 3, 1],
   ] as const) {
     expect(place.rows('latest', '--role', role)).toMatchObject(
-      Array(10).fill({ role, value, count: size, expected: size }),
+      Array.from({ length: 10 }, () => ({ role, value, count: size, expected: size })),
     )
   }
   expect((await place.run(['status'])).stdout).toMatch(/rollout: 3 of 3, finished\n +trainer: 2 of 2/)
@@ -127,14 +127,14 @@ it('puts unrelated Node and Python pool processes into the run with their key', 
       python(pool, 'run.log({"x": 6}, step=0)'),
     ].map((command) => place.run(['/bin/sh', '-c', command], env)),
   )
-  expect(done.map(({ code, stderr }) => [code, stderr])).toEqual(Array(4).fill([0, '']))
+  expect(done.map(({ code, stderr }) => [code, stderr])).toEqual(Array.from({ length: 4 }, () => [0, '']))
   await until('the run has ended', 60_000, () => place.picture()?.state === 'ended')
   expect(place.runs()).toHaveLength(1)
   expect(
     place
       .rows()
       .map(({ role, value, count }) => [role, value, count])
-      .sort(),
+      .sort(([a], [b]) => String(a).localeCompare(String(b))),
   ).toEqual([
     ['rollout', 3, 3],
     ['trainer', 10, 1],
