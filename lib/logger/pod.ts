@@ -7,7 +7,7 @@ export const OWN_RUN = 'cannot find the other pods of this job, so this pod logs
   + 'or the same secret in RANKZERO_SECRET_FILE'
 
 const CONFLICT = 'rank conflict: another live process already logs as this rank, so the points of this one '
-  + `are left out of the rows. ${CONFLICT_FIX}`
+  + `are excluded from the rows. ${CONFLICT_FIX}`
 
 export class PodNews {
   readonly #journal: { readonly path: string }

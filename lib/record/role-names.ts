@@ -31,6 +31,6 @@ export function conflictWarning(members: readonly MemberStatus[] = []): string[]
   const { role, rank } = rivals[0]!
   return [
     `rank conflict: two live processes log as ${rolePrefix(role)}rank ${rank}, so ` +
-      `the points of the later one are left out of the rows${more}. ${CONFLICT_FIX}`,
+      `the points of the later one are excluded from the rows${more}. ${CONFLICT_FIX}`,
   ]
 }

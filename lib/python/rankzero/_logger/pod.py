@@ -10,7 +10,7 @@ OWN_RUN = (
     "give all pods a shared volume for --dir (RANKZERO_DIR), or the same secret in RANKZERO_SECRET_FILE"
 )
 CONFLICT = (
-    "rank conflict: another live process already logs as this rank, so the points of this one are left out "
+    "rank conflict: another live process already logs as this rank, so the points of this one are excluded "
     'of the rows. Give each group of processes its own role, as in init(role="rollout"), or use rank="auto" '
     "for a pool"
 )
