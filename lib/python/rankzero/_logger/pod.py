@@ -11,7 +11,7 @@ OWN_RUN = (
 )
 CONFLICT = (
     "rank conflict: another live process already logs as this rank, so the points of this one are excluded "
-    'of the rows. Give each group of processes its own role, as in init(role="rollout"), or use rank="auto" '
+    'from the rows. Give each group of processes its own role, as in init(role="rollout"), or use rank="auto" '
     "for a pool"
 )
 
