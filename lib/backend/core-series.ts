@@ -58,6 +58,13 @@ export function pointsOf(streamed: SeriesRow, choice: RankSeries): Point[] {
   return points
 }
 
+/** Statistics that an earlier version of this row may have had, as with more ranks, and that it now lacks. */
+export function withdrawnOf(streamed: SeriesRow, points: readonly Point[]): string[] {
+  if (!streamed.amends) return []
+  return ['min', 'max', 'std', 'coverage'].map((what) => `${seriesName(streamed)}/${what}`)
+    .filter((name) => !streamed.has(name) && !points.some(([series]) => series === name))
+}
+
 const encoder = new TextEncoder()
 
 /** Values as items of a list of JSON. `hasLead`: the first may be sent without the others. */

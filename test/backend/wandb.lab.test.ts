@@ -82,6 +82,16 @@ it('has each step once, though the head was killed and the run went on in a seco
   expect(expectWhole(place).exit).toBe(3)
 })
 
+it('drops the statistics of several ranks from steps that one rank logs again', async () => {
+  const train = (ranks: string): string[] =>
+    ['--backend', 'wandb', '--nproc', ranks, '--', process.execPath, TRAINER]
+  expect((await place.run(['run', ...train('2')], { T_STEPS: '8' })).code).toBe(0)
+  expect((await place.run(['run', '--resume', 'latest', ...train('1')], { T_STEPS: '4' })).code).toBe(0)
+  const { history } = expectWhole(place)
+  const spread = history.map((line) => Object.keys(line).some((key) => key.endsWith('/min')))
+  expect(spread).toEqual([false, false, false, false, true, true, true, true])
+})
+
 it('is brought by `wandb sync`, and by `rankzero sync` after that has failed', async () => {
   // A stand-in: it writes down how it was called, and ends as it is told.
   const program = join(place.root, 'wandb')

@@ -24,6 +24,9 @@ const timestamp = (field: number, at: number): Bytes =>
 /** A value under its name, in a history, a summary or a configuration. */
 export const item = (name: string, json: string): Bytes => message(1, text(1, name), text(16, json))
 
+/** As an item's value, it cancels the step's earlier item of that name when the history is rewritten. */
+export const WITHDRAWN = 'null'
+
 /** The first record, which says what can read the file: as W&B's own package writes it. */
 export const headerRecord = (): Bytes =>
   record(HEADER, message(1, text(1, 'rankzero'), text(2, '0.70.0')))

@@ -14,10 +14,10 @@ import { WANDB_BATCH_BYTES, WANDB_BATCH_ROWS } from './limits.ts'
 import { sha256 } from '../../rank/sha256.ts'
 import { edgesOf } from '../../record/histogram.ts'
 import { AssetWriter } from '../asset-writer.ts'
-import { pointsOf, type RankSeries } from '../core-series.ts'
+import { pointsOf, withdrawnOf, type RankSeries } from '../core-series.ts'
 import type { Backend, BackendPlace, Capabilities, Encoded, StreamCounts, Writer } from '../port.ts'
 import { packRecords, packSteps, partOf, stepPartOf } from './core-batches.ts'
-import { item, outputRecord, statsRecord } from './core-records.ts'
+import { item, outputRecord, statsRecord, WITHDRAWN } from './core-records.ts'
 import { WandbFiles } from './files.ts'
 import type { WandbAccess } from './login.ts'
 import { WandbRun } from './run.ts'
@@ -65,8 +65,13 @@ export function wandbBackend(place: BackendPlace, runDir: string, access: WandbA
     },
     use: () => ({ fault: run.fault, warning: assets.warning, calls: null, link: run.link }),
     rows: {
-      ...writerOf(run, 'rows', steps, (row) => stepPartOf(row.n, row.row.step, row.at,
-        pointsOf(row, choice).map(([name, value]) => item(name, `${value}`)))),
+      ...writerOf(run, 'rows', steps, (row) => {
+        const points = pointsOf(row, choice)
+        return stepPartOf(row.n, row.row.step, row.at, [
+          ...points.map(([name, value]) => item(name, `${value}`)),
+          ...withdrawnOf(row, points).map((name) => item(name, WITHDRAWN)),
+        ])
+      }),
       can: { ...can, eager: true, ranks: choice !== 'none' },
       end: (status) => run.end(status),
     },

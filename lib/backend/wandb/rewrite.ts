@@ -1,7 +1,7 @@
 import { WANDB_SORT_BYTES } from './limits.ts'
 import type { LogRecord } from './core-log.ts'
 import { joinedImages } from './core-images.ts'
-import { Fields, FILES, HISTORY, historyRecord, item, OUTPUT, STATS } from './core-records.ts'
+import { Fields, FILES, HISTORY, historyRecord, item, OUTPUT, STATS, WITHDRAWN } from './core-records.ts'
 import type { LogWriter } from './run-file.ts'
 
 /** The bytes of each item under its name. */
@@ -48,7 +48,8 @@ export async function rewriteHistory(
     const steps = await stepsOf(read(first), last, places[from]!.step, places[to - 1]!.step)
     const latest = new Map<string, Buffer>()
     for (const [step, parts] of [...steps].sort(([a], [b]) => a - b)) {
-      const items = parts.length === 1 ? parts[0]! : Buffer.concat([...merged(parts).values()])
+      const isFinal = parts.length === 1 && !parts[0]!.includes(WITHDRAWN)
+      const items = isFinal ? parts[0]! : Buffer.concat([...merged(parts).values()])
       eachItem(items, (name) => latest.set(name, items))
       await out.add(historyRecord(step, [items]))
     }
@@ -87,8 +88,9 @@ function merged(parts: readonly Buffer[]): Items {
   for (const part of parts) {
     eachItem(part, (name, begin, end) => {
       const [before, now] = [all.get(name), part.subarray(begin, end)]
+      if (valueOf(now) === WITHDRAWN) all.delete(name)
       // When a step was first known is its time.
-      if (before === undefined) all.set(name, now)
+      else if (before === undefined) all.set(name, now)
       else if (!OF_TIME.includes(name)) all.set(name, imagesOf(name, before, now) ?? now)
     })
   }
