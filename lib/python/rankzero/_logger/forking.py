@@ -30,18 +30,19 @@ def fork_request(options: Mapping[str, Any], env: Mapping[str, str]) -> Optional
             step = int(step)
     if parent is None and step is None:
         return None
-    if not isinstance(parent, str) or not parent or isinstance(step, str) or step_of(step) is None:
+    number = None if isinstance(step, str) else step_of(step)
+    if not isinstance(parent, str) or not parent or number is None:
         raise RankzeroError(
             "USAGE",
             "init() got %s=%s and %s=%s" % (names[0], repr(parent)[:200], names[1], repr(step)[:200]),
             "Pass both: the ID, key or name of a run, and a non-negative integer step.",
         )
-    return Fork(parent, step_of(step))
+    return Fork(parent, number)
 
 
 def find_parent(
     fork: Optional[Fork], env: Mapping[str, str], directory: str, may_resume: bool
-) -> Union[None, str, RankzeroError]:
+) -> Union[str, RankzeroError, None]:
     """The parent's directory.
 
     If this may be a resumed fork, whose parent can be gone, the error is returned instead of raised.
@@ -51,7 +52,8 @@ def find_parent(
     if _is_launched(env) and fork.parent == env.get(VARIABLES[0]) and os.path.isabs(fork.parent):
         return fork.parent  # `rankzero run` has looked it up.
     try:
-        return ask(env, ["fork-parent", "--dir=%s" % directory, "--from=%s" % as_native(fork.parent)])["dir"]
+        answer = ask(env, ["fork-parent", "--dir=%s" % directory, "--from=%s" % as_native(fork.parent)])
+        return str(answer["dir"])
     except RankzeroError as error:
         if may_resume or _is_launched(env):
             return error
