@@ -159,6 +159,9 @@ export class Launches {
     member.launch = launch
     launch.members.push(member)
     if (!isChild(member)) launch.ranks.add(member.rank!)
+    if (!isChild(member) && launch.kind === 'ranks' && launch.worldSize === 1) {
+      launch.worldSize = member.origin.worldSize
+    }
     if (launch.kind === 'legacy' && member.rank!.role.newest === member) {
       launch.worldSize = member.origin.worldSize
     }
@@ -172,6 +175,8 @@ export class Launches {
     const isGuess = parent !== undefined && member.origin.parent !== undefined && !areKin(parent, member)
     if (isGuess && !evidence.isOrphan(member)) return null
     if (parent !== undefined) return parent.launch
+    const shared = this.withStarter(member)
+    if (shared !== undefined) return shared
     const candidates = this.around(member)
     const vacant = candidates.filter((launch) => !launch.ranks.has(member.rank!) && isNear(launch, member))
     const distance = ({ started }: Launch): number => Math.abs(started - member.started)
@@ -185,6 +190,30 @@ export class Launches {
       }
     }
     return isKnown ? 'new' : null
+  }
+
+  /**
+   * A script can call init() as rank 0 of 1 and then start its other ranks, as Lightning's DDP does. It and
+   * the first group that it starts are one launch. Undefined: not such a process; null: not known yet.
+   */
+  private withStarter(member: Member): Launch | null | undefined {
+    const { instance, origin, rank } = member
+    const isStartedBy = (one: Member, parent: string): boolean =>
+      one.origin.parent === parent && !isChild(one)
+    if (origin.worldSize === 1) {
+      // Its ranks may have been delivered before it.
+      return this.of(rank!.role).find(
+        ({ kind, worldSize, members }) =>
+          kind === 'ranks' && worldSize > 1 && isStartedBy(members[0]!, instance),
+      )
+    }
+    const starter = rank!.role.ranks.get(0)?.lives.find((life) => isStartedBy(member, life.instance))
+    if (starter?.origin.worldSize !== 1 || starter.state === 'rank-conflict') return undefined
+    const { launch } = starter
+    if (launch === null) return null
+    const isTaken = launch.members.some((one) => one.rank === rank && isStartedBy(one, starter.instance))
+    const fits = launch.kind === 'ranks' && [1, origin.worldSize].includes(launch.worldSize)
+    return fits && !isTaken ? launch : undefined
   }
 
   /** The launches of its world size that started last before it and first after it. */

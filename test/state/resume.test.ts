@@ -19,6 +19,16 @@ const span = (from: number, to: number, value: number, count: number, metric = '
 const bestOf = (desk: Desk): unknown => desk.state.metrics(1)[0]!.best
 
 describe('launches', () => {
+  test.each([false, true])(
+    'a script and the ranks that it starts are one launch (reversed: %s)',
+    (isReversed) => {
+      const script = new Trainer(0, 1, 1000).train(0, 3, loss(1))
+      const started = new Trainer(1, 2, 1002, { parent: script.origin.instance }).train(0, 3, loss(3))
+      const desk = deliver(newDesk(), isReversed ? [started, script] : [script, started])
+      expect(finalRows(desk)).toEqual(span(0, 3, 2, 2))
+    },
+  )
+
   test('hyperparameters are those of the last launch that set them, also on fewer ranks', () => {
     const setting = (params: object) => (one: Trainer) =>
       one.say(Kind.params, { params }).train(0, 1, loss(1))
