@@ -124,13 +124,15 @@ describe('a line', () => {
     await until('a call that nobody answers', 90_000, () => failed() > 0)
     expect(place.picture()!.backends[1]).toMatchObject({ state: 'retrying' })
     relay!.set({})
-    const before = (await server.desk.experiments())[0]!.life.beats
+    const beats = async (): Promise<number> => (await server.desk.experiments())[0]!.life.beats
+    const before = await beats()
+    // A heartbeat that was swallowed has to time out before the next one is sent.
+    await expect.poll(beats, { timeout: 120_000 }).toBeGreaterThan(before)
     place.stop()
     const done = await job.ended
     expect(done.code, done.stderr).toBe(0)
     const { view } = await expectWhole(server.desk, place)
     expect(view).toMatchObject({ state: 'ended', afterEnd: 0 })
-    expect(view.life.beats).toBeGreaterThan(before)
   })
 
   it('that swallows the end: the exit does not wait for it, and `sync` completes', async () => {

@@ -20,7 +20,10 @@ const seen = (what: string, check: (health: HealthStatus) => unknown, ms = 30_00
 describe('health from the stream', () => {
   it('names a rank that is slow, and params that differ', async () => {
     place = new Place()
-    const run = start(4, { T_STEPS: '400', T_SLOW: '2:70' })
+    const run = start(4, { T_STEPS: '6000', T_SLOW: '2:70' })
+    // On a busy machine, the straggler can be known before the last rank has started.
+    await until('steps of all ranks', 60_000,
+      () => place.picture()?.members.filter(({ lastStep }) => (lastStep ?? 0) > 0).length === 4)
     const { health, params } = await seen('the straggler', ({ stragglers }) => stragglers.length > 0)
     expect(health.stragglers.map(({ rank }) => rank)).toEqual([2])
     expect(health.stragglers[0]!.ratio).toBeGreaterThan(2)
