@@ -39,7 +39,7 @@ test.each([
   const trainer = language === 'Node' ? [process.execPath, TRAINER] : ['/usr/bin/python3', script]
   const client = resolve(import.meta.dirname, '../../lib/python')
   const started = place.start(['run', '--nproc', '2', '--', ...trainer], {
-    ...place.endless, T_METRICS: '2', T_RATE: '500', PYTHONPATH: client, PYTHONDONTWRITEBYTECODE: '1',
+    ...place.endless, T_METRICS: '2', T_RATE: '500', PYTHONPATH: client,
   })
   const more = async (steps: number): Promise<void> => {
     const from = [place.steps(0), place.steps(1)]

@@ -166,7 +166,7 @@ for image, channels, wanted in (
 `
 
 it('pictures are pictures', () => {
-  const env = { ...process.env, PYTHONPATH: CLIENT, PYTHONDONTWRITEBYTECODE: '1' }
+  const env = { ...process.env, PYTHONPATH: CLIENT }
   const done = spawnSync(VENV_PYTHON, ['-c', PICTURES], { encoding: 'utf8', env })
   expect([done.status, done.stdout], done.stderr).toEqual([0, ''])
 })

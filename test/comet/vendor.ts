@@ -16,7 +16,7 @@ export const API_KEY = 'vendorSecret000000000001'
 const ENV = {
   COMET_API_KEY: API_KEY, COMET_ERROR_TRACKING_ENABLE: 'false', COMET_DISABLE_ANNOUNCEMENT: 'true',
   COMET_AUTO_LOG_ENV_CPU: 'false', COMET_AUTO_LOG_ENV_GPU: 'false', COMET_AUTO_LOG_ENV_NETWORK: 'false',
-  COMET_AUTO_LOG_ENV_DISK: 'false', PYTHONDONTWRITEBYTECODE: '1', COLUMNS: '200',
+  COMET_AUTO_LOG_ENV_DISK: 'false', COLUMNS: '200',
 }
 
 /** Where it runs, and which server it meets. */

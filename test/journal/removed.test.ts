@@ -187,7 +187,7 @@ describe('an owner in Python', () => {
   async function start(dir: string, env: NodeJS.ProcessEnv): Promise<Owner> {
     const given = JSON.stringify({ instance: newInstanceId(), dir, ring: 1 << 17 })
     const child = spawn('/usr/bin/python3', [file('../python/owner.py'), given], {
-      env: { ...process.env, PYTHONPATH: file('../../lib/python'), PYTHONDONTWRITEBYTECODE: '1', ...env },
+      env: { ...process.env, PYTHONPATH: file('../../lib/python'), ...env },
       stdio: ['pipe', 'pipe', 'inherit'],
     })
     onTestFinished(() => void child.kill('SIGKILL'))

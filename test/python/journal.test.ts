@@ -9,7 +9,7 @@ import { Collector, readAll, readOverHoles, scratch, type Taken } from '../journ
 import { random, SEED } from '../scenario/harness.ts'
 import { CLIENT, PYTHON } from './kit.ts'
 
-const ENV = { ...process.env, PYTHONPATH: CLIENT, PYTHONDONTWRITEBYTECODE: '1' }
+const ENV = { ...process.env, PYTHONPATH: CLIENT }
 const file = (name: string): string => new URL(name, import.meta.url).pathname
 
 interface Facts {

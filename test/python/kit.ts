@@ -27,7 +27,7 @@ export function otherPythons(): string[] {
 /** Variables with which a Python of a place finds the client and the command line. */
 export const envOf = (place: Place): NodeJS.ProcessEnv =>
   ({
-    PYTHONPATH: CLIENT, RANKZERO_CLI: place.cli, PYTHONDONTWRITEBYTECODE: '1', RANKZERO_EXIT_TIMEOUT: '60',
+    PYTHONPATH: CLIENT, RANKZERO_CLI: place.cli, RANKZERO_EXIT_TIMEOUT: '60',
   })
 
 /** Writes a script of the place and returns its path. */
@@ -39,7 +39,7 @@ export function script(place: Place, text: string, name = 'train.py'): string {
 
 /** Runs Python code with the client at hand and returns its standard output; throws with its errors. */
 export function python(code: string, input = '', program = PYTHON): string {
-  const env = { ...process.env, PYTHONPATH: CLIENT, PYTHONDONTWRITEBYTECODE: '1' }
+  const env = { ...process.env, PYTHONPATH: CLIENT }
   const done = spawnSync(program, ['-c', code], { env, input, encoding: 'utf8', maxBuffer: 1 << 28 })
   if (done.status !== 0) throw new Error(`${program}: status ${done.status} ${done.signal}: ${done.stderr}`)
   return done.stdout
@@ -100,7 +100,7 @@ export function leave(code: string, env: NodeJS.ProcessEnv = {}, program = PYTHO
     .filter(([name]) => !/^(RANKZERO|RANK$|WORLD_SIZE|LOCAL_|SLURM|OMPI|PMI|MASTER_|VITEST)/.test(name))
   const all: Record<string, string | undefined> = {
     ...Object.fromEntries(clean), PATH: '/nowhere', HOME: dir, PYTHONPATH: CLIENT,
-    PYTHONDONTWRITEBYTECODE: '1', RANKZERO_DIR: join(dir, 'runs'), RANKZERO_SHM_DIR: join(dir, 'shm'),
+    RANKZERO_DIR: join(dir, 'runs'), RANKZERO_SHM_DIR: join(dir, 'shm'),
     ...env,
   }
   const done = spawnSync(program, [path], {
