@@ -3,6 +3,7 @@
 import { join } from 'node:path'
 import { defineConfig } from 'rolldown'
 import { processBundles } from './lib/cli/processes/bundle.js'
+import { stateFingerprint } from './lib/derived/fingerprint-plugin.js'
 import { pageBundle } from './lib/ui/page/bundle.js'
 
 const ENTRIES = [
@@ -15,7 +16,7 @@ const ENTRIES = [
 ]
 const isOurs = (id) => /^([./]|zod(\/|$))/.test(id)
 
-const shared = { platform: 'node', external: (id) => !isOurs(id) }
+const shared = { platform: 'node', external: (id) => !isOurs(id), plugins: [stateFingerprint] }
 
 const library = {
   ...shared,

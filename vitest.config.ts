@@ -1,5 +1,6 @@
 import { configDefaults, defineConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
+import { stateFingerprint } from './lib/derived/fingerprint-plugin.js'
 import { buildFor } from './test/setup/built.js'
 
 /**
@@ -72,6 +73,7 @@ delete process.env['NODE_EXTRA_CA_CERTS']
 const together = { maxWorkers: 4, sequence: { groupOrder: 2 } }
 
 export default defineConfig({
+  plugins: [stateFingerprint],
   test: {
     sequence: { sequencer: LongFirst },
     // Limits that only a hang reaches, on a busy machine too.

@@ -62,27 +62,27 @@ function whyPending(open: readonly OpenCall[]): string {
 
 /** Calls and aliases that were refused. Ranks and steps that repeat a refusal count once. */
 export class Refusals {
-  readonly #problems = new Map<string, ArtifactProblem>()
+  private readonly byMessage = new Map<string, ArtifactProblem>()
 
   get problems(): ArtifactProblem[] {
-    return [...this.#problems.values()]
+    return [...this.byMessage.values()]
   }
 
   call(rank: number, { name, step, error }: FailedCall): void {
-    this.#add(rank, name, step, `${label(name, step)} was not stored: ${error}`)
+    this.add(rank, name, step, `${label(name, step)} was not stored: ${error}`)
   }
 
   aliases(rank: number, { name, aliases }: ArtifactSaid): void {
     for (const alias of Array.isArray(aliases) ? aliases : []) {
       const why = typeof alias !== 'string' || alias === LATEST ? null : whyNoAlias(alias)
       if (why === null) continue
-      this.#add(rank, name, null, `artifact ${name} did not get the alias ${JSON.stringify(alias)}: ${why}; `
+      this.add(rank, name, null, `artifact ${name} did not get the alias ${JSON.stringify(alias)}: ${why}; `
         + 'set another with rankzero artifacts alias')
     }
   }
 
-  #add(rank: number, name: string, step: number | null, message: string): void {
-    if (this.#problems.has(message) || this.#problems.size === ARTIFACTS_SHOWN_MAX) return
-    this.#problems.set(message, { name, step, failedRanks: [rank], message })
+  private add(rank: number, name: string, step: number | null, message: string): void {
+    if (this.byMessage.has(message) || this.byMessage.size === ARTIFACTS_SHOWN_MAX) return
+    this.byMessage.set(message, { name, step, failedRanks: [rank], message })
   }
 }

@@ -74,6 +74,11 @@ export class Present {
 export class State {
   /** Position of the last entry applied. */
   pos = 0
+  /** Times of the first and of the newest entry (ms since the epoch); 0 while there is none. */
+  firstAt = 0
+  latestAt = 0
+  /** Time of the last `session` note if the run has ended, else null. */
+  endedAt: number | null = null
   /** Of the last `term` note. */
   term = 0
   /** Known instances that an agent has announced again, and whose end it will report. Not in the ledger. */
@@ -127,6 +132,8 @@ export class State {
   apply(entry: Entry, decoded?: Batch): void {
     this.pos = this.summaries.pos = entry.pos
     this.at = entry.at
+    this.firstAt ||= entry.at
+    if (entry.at > this.latestAt) this.latestAt = entry.at
     if (entry.type === 'batch') return this.batch(entry, decoded)
     try {
       this.note(entry)
@@ -153,7 +160,8 @@ export class State {
       case 'event': return this.eventLog.event(body)
       case 'session':
         this.session = { ...this.session, ...this.eventLog.session(body as Notes['session']) }
-        if (this.session['state'] === 'ended') this.runEnded(body, entry.at)
+        this.endedAt = this.session['state'] === 'ended' ? entry.at : null
+        if (this.endedAt !== null) this.runEnded(body, entry.at)
         return
       case 'fork': this.fork = body; return
       case 'aside': this.aside.push(body); return

@@ -50,9 +50,8 @@ export class Metrics {
     const known = byNames.get(key)
     if (known !== undefined) return known
     const fresh = newFamily(role)
-    const shownMax = this.shownMax
-      ?? Math.min(SNAPSHOT_METRICS_MAX, Math.max(SNAPSHOT_METRICS_MIN, SNAPSHOT_VALUES_MAX / worldSize))
-    const metrics = names.map((name) => byName.get(name) ?? this.add(name, fresh, shownMax))
+    const fitting = Math.min(SNAPSHOT_METRICS_MAX, Math.max(SNAPSHOT_METRICS_MIN, SNAPSHOT_VALUES_MAX / worldSize))
+    const metrics = names.map((name) => byName.get(name) ?? this.add(name, fresh, fitting))
     if (fresh.metrics.length > 0) this.families.add(fresh)
     const shape: Shape = {
       metrics, column: new Map(metrics.map((metric, column) => [metric, column])), families: [],
@@ -68,6 +67,18 @@ export class Metrics {
     byNames.set(key, shape)
     this.shapes.push(shape)
     return shape
+  }
+
+  /** Sets `shownMax` for the known metrics too. False: one that is to be shown has not kept its newest row. */
+  showOnly(shownMax: number | null): boolean {
+    this.shownMax = shownMax
+    for (const metric of this.list) {
+      const isWanted = shownMax === null ? metric.fitsStatus : metric.id < shownMax
+      if (isWanted && !metric.shown) return false
+      metric.shown = isWanted
+      if (!isWanted) metric.newest = null
+    }
+    return true
   }
 
   /** The family of exactly these metrics of one family: itself, or a part cut off. */
@@ -132,11 +143,11 @@ export class Metrics {
     return scope
   }
 
-  private add(name: string, family: Family, shownMax: number): Metric {
+  private add(name: string, family: Family, fitting: number): Metric {
     const id = this.list.length
     const metric: Metric = {
-      id, name, role: family.role, family, newest: null, shown: id < shownMax, reduce: null,
-      how: undefined, best: null, isBestKnown: true,
+      id, name, role: family.role, family, newest: null, shown: id < (this.shownMax ?? fitting),
+      fitsStatus: id < fitting, reduce: null, how: undefined, best: null, isBestKnown: true,
     }
     family.metrics.push(metric)
     this.list.push(metric)

@@ -26,6 +26,8 @@ export interface Metric {
   newest: Newest | null
   /** … which has room for this one. */
   shown: boolean
+  /** What `shown` is unless `Metrics.shownMax` is set. */
+  fitsStatus: boolean
   /** The declared view; null: look it up again. */
   reduce: View | null
   /** Which of its rows is the best, null: nobody asked; undefined: look it up again. */

@@ -62,20 +62,20 @@ export function mainRoles(roles: readonly Role[], named: string | null): Role[] 
 
 /** Hands out pool ranks. It runs ahead of the roles by the `joined` notes that are not committed yet. */
 export class PoolRanks {
-  readonly #roles: ReadonlyMap<string, Role>
-  readonly #next = new Map<string, number>()
+  private readonly roles: ReadonlyMap<string, Role>
+  private readonly next = new Map<string, number>()
 
   constructor(roles: ReadonlyMap<string, Role>) {
-    this.#roles = roles
+    this.roles = roles
   }
 
   /** What the `joined` note of this process says about its rank. */
   assign(origin: Origin): { rank?: number } {
     if (origin.role !== 'worker') return {}
     const role = roleOf(origin)
-    const next = Math.max(this.#next.get(role) ?? 0, this.#roles.get(role)?.nextPoolRank ?? 0)
+    const next = Math.max(this.next.get(role) ?? 0, this.roles.get(role)?.nextPoolRank ?? 0)
     const isAssigned = origin.pool === true && origin.shared !== true
-    this.#next.set(role, isAssigned ? next + 1 : Math.max(next, origin.pool === true ? 0 : origin.worldSize))
+    this.next.set(role, isAssigned ? next + 1 : Math.max(next, origin.pool === true ? 0 : origin.worldSize))
     return isAssigned ? { rank: next } : {}
   }
 }

@@ -34,7 +34,7 @@ export function assetOf(body: Record<string, unknown>): Asset | null {
 }
 
 /** A text that the lowest rank which says one decides. */
-class LowestWord {
+export class LowestWord {
   text: string | null = null
   private rank: Rank | null = null
 

@@ -10,6 +10,7 @@ import { createRequire } from 'node:module'
 import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { processBundles } from '../../lib/cli/processes/bundle.js'
+import { stateFingerprint } from '../../lib/derived/fingerprint-plugin.js'
 import { pageBundle } from '../../lib/ui/page/bundle.js'
 
 const ROOT = resolve(import.meta.dirname, '../..')
@@ -53,7 +54,7 @@ async function bundle(out, modules) {
     platform: 'node',
     external: LEFT_OUT,
     resolve: { modules: [modules] },
-    plugins: [zeromqAddon],
+    plugins: [zeromqAddon, stateFingerprint],
     // Comments with paths would differ from one checkout to the next.
     experimental: { attachDebugInfo: 'none' },
   }

@@ -1,0 +1,134 @@
+/**
+ * Reads and builds the files `derived/state-<pos>.bin`: the State of a run after the entry at `pos`.
+ *
+ * Layout: a CRC-32 of the rest (u32), a line of JSON (the header), then the deflated output of `encodeState`.
+ * A file proves its own validity, so recovery does not depend on the manifest. It is used only if it is
+ * intact, was written by this build, and the ledger still has the same entry at its position.
+ */
+import { readdirSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { deflateRawSync, inflateRawSync } from 'node:zlib'
+import { crc32 } from '../base/crc32.ts'
+import { readPlain } from '../base/files.ts'
+import type { Ledger } from '../ledger/index.ts'
+import { STATE_FINGERPRINT } from '../state/fingerprint.ts'
+import { State } from '../state/index.ts'
+import { SNAPSHOT_FILE_BYTES_MAX } from '../state/limits.ts'
+import type { TakeRows } from '../state/row-stream.ts'
+import { decodeState, encodeState, type Snapshot } from '../state/snapshot.ts'
+import type { StateOptions } from '../state/types.ts'
+
+const CRC_BYTES = 4
+const NAME = /^state-(\d+)\.bin$/
+
+export interface SnapshotHeader {
+  build: string | null
+  ledger: string
+  /** Position of the last entry that was applied. */
+  pos: number
+  /** Checksum of that entry. */
+  entry: number | null
+  /** Number of the next row of the row stream. */
+  nextRow: number
+}
+
+export interface RestoreOptions<Extra = unknown> {
+  /** Receives the rows that close after the snapshot. */
+  rows?: TakeRows | undefined
+  /** How many metrics keep their newest row; by default, as many as fit into `status.json`. */
+  shownMax?: number
+  /** Rejects snapshots before they are decoded, for example those past a position. */
+  accept?: (header: SnapshotHeader) => boolean
+  /** Rejects snapshots after they are decoded. */
+  acceptDecoded?: (snapshot: Snapshot<Extra>) => boolean
+}
+
+const folderOf = (ledger: Ledger): string => join(dirname(ledger.path), 'derived')
+
+export const snapshotPath = (ledger: Ledger, pos: number): string => join(folderOf(ledger), `state-${pos}.bin`)
+
+/** The positions of the snapshot files, valid or not, newest first. */
+export function snapshotPositions(ledger: Ledger): number[] {
+  try {
+    return readdirSync(folderOf(ledger)).flatMap((name) => NAME.exec(name)?.[1] ?? []).map(Number)
+      .sort((a, b) => b - a)
+  } catch {
+    return []
+  }
+}
+
+/**
+ * The contents of the file at `snapshotPath(ledger, state.pos)`.
+ *
+ * @param state Restored with `rows` and `shownMax: Infinity`, so that the file can serve every reader.
+ * @param extra See `encodeState`.
+ */
+export function snapshotFile(ledger: Ledger, state: State, extra?: unknown): Uint8Array {
+  const body = deflateRawSync(encodeState(state, extra), { level: 1 })
+  const header: SnapshotHeader = {
+    build: STATE_FINGERPRINT, ledger: ledger.id, pos: state.pos, entry: checksumAt(ledger, state.pos),
+    nextRow: state.inside().stream!.next,
+  }
+  const file = Buffer.concat([Buffer.alloc(CRC_BYTES), Buffer.from(`${JSON.stringify(header)}\n`), body])
+  file.writeUInt32LE(crc32(file, 0, CRC_BYTES))
+  return file
+}
+
+/** The header of the snapshot at `pos`; null if that snapshot is missing or invalid. */
+export const snapshotHeader = (ledger: Ledger, pos: number): SnapshotHeader | null =>
+  readValid(ledger, pos)?.header ?? null
+
+/**
+ * The newest valid snapshot, or an empty State. Apply `ledger.entries(state.pos + 1)` to bring it up to date.
+ */
+export const restoreState = (ledger: Ledger, options: StateOptions, restore: RestoreOptions = {}): State =>
+  restoreSnapshot(ledger, options, restore).state
+
+/** As `restoreState`, with the `extra` of the snapshot, which is undefined for an empty State. */
+export function restoreSnapshot<Extra = unknown>(
+  ledger: Ledger, options: StateOptions, restore: RestoreOptions<Extra> = {},
+): Snapshot<Extra | undefined> {
+  const { rows, shownMax = null, accept, acceptDecoded } = restore
+  for (const pos of snapshotPositions(ledger)) {
+    const file = readValid(ledger, pos)
+    if (file === null || accept?.(file.header) === false) continue
+    const snapshot = decoded<Extra>(file.body, options, rows)
+    if (snapshot?.state.inside().metrics.showOnly(shownMax) !== true) continue
+    if (acceptDecoded?.(snapshot) !== false) return snapshot
+  }
+  const state = new State(options, rows)
+  state.inside().metrics.showOnly(shownMax)
+  return { state, extra: undefined }
+}
+
+function readValid(ledger: Ledger, pos: number): { header: SnapshotHeader; body: Uint8Array } | null {
+  try {
+    const file = readPlain(snapshotPath(ledger, pos), SNAPSHOT_FILE_BYTES_MAX)
+    if (file.readUInt32LE(0) !== crc32(file, 0, CRC_BYTES)) return null
+    const end = file.indexOf('\n', CRC_BYTES)
+    const header = JSON.parse(file.toString('utf8', CRC_BYTES, end)) as SnapshotHeader
+    const isValid = header.build !== null && header.build === STATE_FINGERPRINT && header.ledger === ledger.id
+      && header.pos === pos && header.entry !== null && header.entry === checksumAt(ledger, pos)
+    return isValid ? { header, body: file.subarray(end + 1) } : null
+  } catch {
+    // The indexer may have removed it. If the ledger cannot be read, the replay reports that.
+    return null
+  }
+}
+
+function decoded<Extra>(body: Uint8Array, options: StateOptions, rows?: TakeRows): Snapshot<Extra> | null {
+  try {
+    return decodeState(inflateRawSync(body, { maxOutputLength: SNAPSHOT_FILE_BYTES_MAX }), options, rows)
+  } catch {
+    return null
+  }
+}
+
+/** Null: the ledger has no intact entry at this position. */
+function checksumAt(ledger: Ledger, pos: number): number | null {
+  const [entry] = ledger.entries(pos)
+  if (entry?.pos !== pos) return null
+  if (entry.type === 'note') return entry.kind === 'damaged' ? null : crc32(Buffer.from(JSON.stringify(entry)))
+  const { data, ...columns } = entry
+  return crc32(data, crc32(Buffer.from(JSON.stringify(columns))))
+}
