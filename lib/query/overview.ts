@@ -1,5 +1,6 @@
 /** A metric at the resolution of a chart: a bounded number of buckets that keep every extreme. */
 import type { Ledger } from '../ledger/index.ts'
+import { expectedOf } from '../state/expected.ts'
 import type { Metric } from '../state/model.ts'
 import { AT, concat, lengthOf, STRIDE, widen, widthFor, type Buckets } from './core-buckets.ts'
 import { countedIn, orderOf, winnersOf } from './core-order.ts'
@@ -7,7 +8,6 @@ import { withMerged } from './core-repeats.ts'
 import { rowBuckets } from './core-row-buckets.ts'
 import { seriesOf } from './core-series-names.ts'
 import { selections, type History } from './history.ts'
-import { rowPlanOf } from './tables.ts'
 
 export interface OverviewOptions {
   /** The most buckets to return, at least 1. */
@@ -77,7 +77,10 @@ export function* readOverviews(
   for (const { metric, collector } of selections(ledger, history, { series })) {
     const all = orderOf(collector.of(metric.family))
     const winners = winnersOf(all, countedIn(all, metric.family, history.timeline))
-    const { expected, sealed } = rowPlanOf(history, metric, winners)
+    const { records, starts, of } = winners
+    const expected = Int32Array.from(winners.steps, (_, row) => expectedOf(metric.family,
+      Array.from(of.subarray(starts[row], starts[row + 1]), (one) => records[one]!.member)))
+    const sealed = Uint8Array.from(winners.steps, (step) => Number(metric.family.sealed.has(step)))
     const rows = [...winners.steps.keys()].filter((row) =>
       winners.steps[row]! >= first && winners.steps[row]! <= last && (!options.sealedOnly || sealed[row] === 1))
     const order = withMerged(winners, metric, history)
