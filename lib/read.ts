@@ -19,6 +19,7 @@ import { confusionsOf, histogramsOf, type MergedConfusion, type MergedHistogram 
 import { openToRead } from './query/index.ts'
 import { Selection, type InNumbers } from './query/selection.ts'
 import { LedgerStatus } from './query/status-of-ledger.ts'
+import { stepsOfOptions, type StepOptions } from './query/step-options.ts'
 import { pointTables, rowTables, textTables } from './query/tables.ts'
 import type { TextRecord } from './query/texts.ts'
 import { matrixOf } from './record/confusion.ts'
@@ -33,6 +34,7 @@ export type { Pushed, RemoteArtifacts } from './reader/artifacts/remote.ts'
 export { RankzeroError } from './base/errors.ts'
 export type { MergedHistogram } from './query/counts.ts'
 export type { Selection } from './query/selection.ts'
+export type { StepOptions } from './query/step-options.ts'
 
 /**
  * One metric at one step, merged across ranks, with `metric`, `step`, `value` and statistics such as `mean`,
@@ -198,11 +200,16 @@ export class RunReader {
    * @param metric The metrics to include.
    * @param options.role Include only this role.
    * @param options.by A mesh dimension. Gives one row per coordinate, in a column of that name.
+   * @param options.steps `[first, last]`: include only these steps and those between. Null is an open end.
+   * @param options.samples Include at most this many steps per metric and role: evenly spread, with the
+   * extremes, a non-finite value, and the first and last step. The rows themselves are unchanged.
+   * @throws RankzeroError `USAGE` if `steps` or `samples` is invalid.
    */
   rows<By extends string = never>(
-    metric?: Metrics, { role, by }: { role?: string; by?: By } = {},
+    metric?: Metrics, options: { role?: string; by?: By } & StepOptions = {},
   ): Selection<MergedRow & Record<By, number | null>> {
-    return this.#select((ledger) => rowTables(ledger, { ...optionsFor(metric), role, by }))
+    const wanted = { ...optionsFor(metric), ...stepsOfOptions(options), role: options.role, by: options.by }
+    return this.#select((ledger) => rowTables(ledger, wanted))
   }
 
   /**
@@ -210,11 +217,17 @@ export class RunReader {
    * @param metric The metrics to include.
    * @param options.rank Include only this rank.
    * @param options.role Include only this role.
+   * @param options.steps `[first, last]`, as in `rows()`.
+   * @param options.samples Include the points of at most this many steps per metric and role, chosen as in
+   * `rows()` by the values of the included ranks.
+   * @throws RankzeroError `USAGE` if `steps` or `samples` is invalid.
    */
   points(
-    metric?: Metrics, { rank = null, role }: { rank?: number | null; role?: string } = {},
+    metric?: Metrics, options: { rank?: number | null; role?: string } & StepOptions = {},
   ): Selection<LoggedPoint> {
-    return this.#select((ledger) => pointTables(ledger, { ...optionsFor(metric), rank, role }))
+    const { rank, role } = options
+    const wanted = { ...optionsFor(metric), ...stepsOfOptions(options), rank, role }
+    return this.#select((ledger) => pointTables(ledger, wanted))
   }
 
   /**

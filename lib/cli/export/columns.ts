@@ -4,6 +4,7 @@ import { RankzeroError } from '../../base/errors.ts'
 import { say } from '../../base/terminal.ts'
 import type { Ledger } from '../../ledger/index.ts'
 import type { Table } from '../../query/core-table.ts'
+import { stepsOfFlags } from '../../query/step-options.ts'
 import { globToRegExp } from '../../record/index.ts'
 import { printable } from '../../base/printable.ts'
 import { command, dirOf, type Shared } from '../define.ts'
@@ -22,6 +23,8 @@ interface Flags extends Shared {
   rank?: string
   role?: string
   by?: string
+  steps?: string
+  samples?: string
   project?: string
 }
 
@@ -38,6 +41,8 @@ export const columnsCommand = (): Command => command('columns')
   .option('--rank <N>', 'Include only points or texts from rank N')
   .option('--role <NAME>', 'Include only rows, points or texts of this role')
   .option('--by <DIM>', 'With --what rows, split them by this mesh dimension')
+  .option('--steps <A:B>', 'Include only rows or points of steps A to B')
+  .option('--samples <N>', 'Include rows or points of at most N steps per metric')
   .option('--project <P>', 'With --what use, the project of the calling run')
   .action(async (run: string, flags: Flags) => {
     const { what = '', metric } = flags
@@ -108,11 +113,13 @@ async function shown(found: FoundRun, globs: readonly string[] = ['*']): Promise
 }
 
 async function tablesFrom(
-  ledger: Ledger, what: string, metric: string[] | undefined, rank: number | null, { role, by }: Flags,
+  ledger: Ledger, what: string, metric: string[] | undefined, rank: number | null, flags: Flags,
 ): Promise<Iterable<Table>> {
+  const { role, by } = flags
   const { pointTables, rowTables, textTables } = await import('../../query/tables.ts')
   if (what === 'texts') return textTables(ledger, rank, role)
   const options = {
+    ...stepsOfFlags(flags),
     metric, role, tableRows: ROWS_AT_ONCE, damaged: (what: string) => say(`damaged: ${what}`),
     unmatched: (names: readonly string[]) =>
       say(printable(noMatch(metric?.join(' '), names, 'metric', role))),

@@ -5,6 +5,7 @@ import { count, progress, say } from '../../base/terminal.ts'
 import { csvLine } from '../../record/csv.ts'
 import { printable } from '../../base/printable.ts'
 import type { Table } from '../../query/core-table.ts'
+import { stepsOfFlags, type StepSelection } from '../../query/step-options.ts'
 import { command, dirOf, type Shared } from '../define.ts'
 import { COUNTS, countsAsLines, type Counts } from './counts.ts'
 import { noMatch } from './no-match.ts'
@@ -19,6 +20,8 @@ interface Flags extends Shared {
   metric?: string
   role?: string
   by?: string
+  steps?: string
+  samples?: string
   out?: string
   json?: true
 }
@@ -38,6 +41,8 @@ export const exportCommand = (): Command => command('export')
   .option('--metric <GLOB>', 'Export only metrics that match GLOB; * also matches / (default: all but sys/)')
   .option('--role <NAME>', 'Export only the rows or points of this role')
   .option('--by <DIM>', 'Export one row per coordinate of this mesh dimension, in a column of that name')
+  .option('--steps <A:B>', 'Export only steps A to B, both included; A: and :B leave an end open')
+  .option('--samples <N>', 'Export at most N steps per metric, evenly spread and including the extremes')
   .option('--out <FILE>', 'Write to FILE atomically; - for stdout')
   .addHelpText('after', `
 Row columns:
@@ -73,6 +78,11 @@ Example:
     if (format !== 'jsonl' && counts !== null) {
       throw new RankzeroError('USAGE', `--${counts} cannot be exported as ${format}`, 'omit --format')
     }
+    const selection = stepsOfFlags(flags)
+    const limit = (['steps', 'samples'] as const).find((one) => flags[one] !== undefined)
+    if (limit !== undefined && counts !== null) {
+      throw new RankzeroError('USAGE', `--${limit} cannot be used with --${counts}`, 'omit one of them')
+    }
     if (flags.role !== undefined && counts !== null) {
       throw new RankzeroError('USAGE', `--role cannot be used with --${counts}`, 'select them with --metric')
     }
@@ -87,7 +97,7 @@ Example:
     const sink = toOut ? streamSink(process.stdout) : fileSink(resolve(flags.out!))
     const points = flags.points === true
     const { metric, role, by } = flags
-    await exportRun(found.dir, { points, counts, format, metric, role, by }, sink)
+    await exportRun(found.dir, { points, counts, format, metric, role, by, ...selection }, sink)
   })
 
 /** Null: rows or points. */
@@ -100,7 +110,7 @@ function countsOf(flags: Flags): Counts | null {
   return what === 'points' ? null : what ?? null
 }
 
-interface Wanted {
+interface Wanted extends StepSelection {
   points: boolean
   /** In place of rows and points. */
   counts: Counts | null
@@ -111,7 +121,7 @@ interface Wanted {
 }
 
 async function exportRun(
-  dir: string, { points, counts, format, metric, role, by }: Wanted, sink: Sink,
+  dir: string, { points, counts, format, metric, role, by, steps, samples }: Wanted, sink: Sink,
 ): Promise<void> {
   const { openToRead } = await import('../../query/index.ts')
   const { pointTables, rowTables } = await import('../../query/tables.ts')
@@ -119,7 +129,7 @@ async function exportRun(
   const ledger = openToRead(dir)
   try {
     const options = {
-      metric, role, by, damaged: (what: string) => say(`damaged: ${what}`),
+      metric, role, by, steps, samples, damaged: (what: string) => say(`damaged: ${what}`),
       read: (entries: number) => line.show(`rankzero: ${count(entries)} batches read`),
       unmatched: (names: readonly string[]) => {
         line.clear()

@@ -11,6 +11,7 @@ from ._reader.counts import Confusion, Histogram
 from ._reader.dataframes import library
 from ._reader.display import facts_html, last_values, rows_html
 from ._reader.frames import ask_each, ask_json, ask_table
+from ._reader.steps import step_options
 from ._reader.table import Table
 
 Path = Union[str, "os.PathLike[str]"]
@@ -99,6 +100,7 @@ class RunReader:
 
     def rows(
         self, metric: Optional[Metrics] = None, role: Optional[str] = None, by: Optional[str] = None,
+        steps: Optional[Tuple[Optional[int], Optional[int]]] = None, samples: Optional[int] = None,
     ) -> Table:
         """Returns one row of statistics over ranks per metric, role and step, sorted by these.
 
@@ -107,12 +109,20 @@ class RunReader:
                 Defaults to all but the system metrics, `sys/*`.
             role: Only this role. Defaults to all roles.
             by: A mesh dimension. Gives one row per coordinate, in a column of that name.
+            steps: `(first, last)`: only these steps and those between. None leaves an end open.
+            samples: At most this many steps per metric and role: evenly spread, with the extremes, a
+                non-finite value, and the first and last step. The rows themselves are unchanged.
+
+        Raises:
+            RankzeroError: `USAGE` if `steps` or `samples` is invalid.
         """
         split = [] if by is None else ["--by=%s" % as_native(by)]
-        return ask_table(["--what", "rows", *_options(metric), *_of_role(role), *split, "--", self.dir])
+        return ask_table(["--what", "rows", *_options(metric), *_of_role(role), *split,
+                          *step_options(steps, samples), "--", self.dir])
 
     def points(
         self, metric: Optional[Metrics] = None, rank: Optional[int] = None, role: Optional[str] = None,
+        steps: Optional[Tuple[Optional[int], Optional[int]]] = None, samples: Optional[int] = None,
     ) -> Table:
         """Returns the values of individual ranks, sorted by metric, role, step and rank.
 
@@ -120,9 +130,15 @@ class RunReader:
             metric: The metrics, as in `rows`.
             rank: Only this rank. Defaults to all ranks.
             role: Only this role. Defaults to all roles.
+            steps: `(first, last)`, as in `rows`.
+            samples: The points of at most this many steps per metric and role, chosen as in `rows` by the
+                values of the included ranks.
+
+        Raises:
+            RankzeroError: `USAGE` if `steps` or `samples` is invalid.
         """
-        return ask_table(
-            ["--what", "points", *_options(metric), *_of_rank(rank), *_of_role(role), "--", self.dir])
+        return ask_table(["--what", "points", *_options(metric), *_of_rank(rank), *_of_role(role),
+                          *step_options(steps, samples), "--", self.dir])
 
     def texts(self, rank: Optional[int] = None, role: Optional[str] = None) -> Table:
         """Returns the logged lines of text in order of arrival. The column `time` is when they were logged.
