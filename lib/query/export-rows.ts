@@ -3,18 +3,18 @@ import type { Ledger } from '../ledger/index.ts'
 import type { Point, Row } from '../state/types.ts'
 import { SPARSE } from './core-rows.ts'
 import { objectsOf } from './core-table.ts'
-import type { ReadOptions } from './history.ts'
+import type { TableOptions } from './plans.ts'
 import { pointTables, rowTables } from './tables.ts'
 
 export { audit } from './audit.ts'
 
 /** Merged rows, sorted by metric and step. */
-export function* rows(ledger: Ledger, options: ReadOptions = {}): Generator<Row> {
+export function* rows(ledger: Ledger, options: TableOptions = {}): Generator<Row> {
   for (const table of rowTables(ledger, options)) yield* objectsOf(table) as Iterable<never>
 }
 
 /** Every point of every life, sorted by metric, step, rank, attempt, seq. */
-export function* points(ledger: Ledger, options: ReadOptions = {}): Generator<Point> {
+export function* points(ledger: Ledger, options: TableOptions = {}): Generator<Point> {
   for (const table of pointTables(ledger, options)) {
     yield* objectsOf(table, undefined, SPARSE) as Iterable<never>
   }

@@ -23,3 +23,7 @@ export const SYSTEM_TOLD_GROWTH = 1 / 2000
 export const SUMMARY_BYTES_MAX = 32 * 1024 * 1024
 /** Rows that are reduced between two chances to pause: some milliseconds at 1,024 ranks. */
 export const SUMMARY_SLICE_ROWS = 256
+/** Rows that are reduced at a time to choose samples: about 0.5 MB of columns. */
+export const SAMPLE_SLICE_ROWS = 4096
+/** Families whose plans are kept during an export: metrics of a few take turns, by name. */
+export const PLANS_KEPT = 16

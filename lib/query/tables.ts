@@ -11,24 +11,28 @@ import type { Ledger } from '../ledger/index.ts'
 import type { Family, Launch, Metric } from '../state/model.ts'
 import { ranksLogging } from '../state/expected.ts'
 import { checkDimension, splitBy, withCoordinates } from './core-by-dimension.ts'
-import { countedIn, orderOf, supersededIn, winnersOf, type Order } from './core-order.ts'
-import type { Collector } from './core-records.ts'
+import { countedIn, supersededIn, winnersOf, type Order } from './core-order.ts'
 import { supersededAfterMerge, withMerged } from './core-repeats.ts'
 import { Points, Rows, TextRows, type PointPlan, type RowPlan } from './core-rows.ts'
 import type { Table } from './core-table.ts'
-import { entriesOf, historyOf, selections, type History, type ReadOptions } from './history.ts'
+import { entriesOf, historyOf, type History } from './history.ts'
+import { plansOf, type TableOptions } from './plans.ts'
 import { Texts } from './texts.ts'
 
 /** Merged rows, sorted by metric and step. */
-export function* rowTables(ledger: Ledger, options: ReadOptions = {}): Generator<Table> {
+export function* rowTables(ledger: Ledger, options: TableOptions = {}): Generator<Table> {
   const history = historyOf(ledger, options)
   const { by } = options
   if (by !== undefined) checkDimension(history.members.list, by)
-  const planFor = perFamily((order, metric): RowPlan & { coordinates?: Int32Array } => {
-    const winners = winnersOf(order, countedIn(order, metric.family, history.timeline))
-    if (by === undefined) return rowPlanOf(history, metric, winners)
-    const split = splitBy(winners, by, metric.family)
-    return { ...rowPlanOf(history, metric, split.order), ...split }
+  const plans = plansOf<RowPlan & { coordinates?: Int32Array }>(ledger, history, options, {
+    shared: (order, metric) => {
+      const winners = winnersOf(order, countedIn(order, metric.family, history.timeline))
+      if (by === undefined) return rowPlanOf(history, metric, winners)
+      const split = splitBy(winners, by, metric.family)
+      return { ...rowPlanOf(history, metric, split.order), ...split }
+    },
+    own: (shared, metric) => ({ ...shared, order: withMerged(shared.order, metric, history) }),
+    describe: (profile, metric, plan) => profile.addRows(metric, history.metrics.viewOf(metric), plan),
   })
   /** Of the rows of the current table. */
   const coordinates: number[] = []
@@ -37,9 +41,7 @@ export function* rowTables(ledger: Ledger, options: ReadOptions = {}): Generator
   let left = entriesOf(history, options)
   let rows = new Rows(left, options.tableRows)
   let given = 0
-  for (const { metric, collector } of selections(ledger, history, options)) {
-    const shared = planFor(metric, collector)
-    const plan = { ...shared, order: withMerged(shared.order, metric, history) }
+  for (const { metric, plan } of plans) {
     const view = history.metrics.viewOf(metric)
     for (let row = 0; row < plan.order.steps.length;) {
       const first = row
@@ -56,20 +58,23 @@ export function* rowTables(ledger: Ledger, options: ReadOptions = {}): Generator
 
 /** Every point of every life, sorted by metric, step, rank, attempt, seq. `rank`: only of this one. */
 export function* pointTables(
-  ledger: Ledger, options: ReadOptions & { rank?: number | null } = {},
+  ledger: Ledger, options: TableOptions & { rank?: number | null } = {},
 ): Generator<Table> {
   const history = historyOf(ledger, options)
-  const planFor = perFamily((order, { family }) =>
-    pointPlanOf(order, countedIn(order, family, history.timeline)))
+  const { rank = null } = options
+  const plans = plansOf<PointPlan>(ledger, history, options, {
+    shared: (order, { family }) => pointPlanOf(order, countedIn(order, family, history.timeline)),
+    own: (shared, metric) => options.merged === true
+      ? { ...shared, order: withMerged(shared.order, metric, history) }
+      : { ...shared, superseded: supersededAfterMerge(shared.order, metric, history, shared.superseded) },
+    describe: (profile, metric, plan) => profile.addPoints(metric, plan, rank),
+  })
   let left = entriesOf(history, options)
   let points = new Points(left, options.tableRows)
   let given = 0
-  for (const { metric, collector } of selections(ledger, history, options)) {
-    const shared = planFor(metric, collector)
-    const plan = options.merged === true ? { ...shared, order: withMerged(shared.order, metric, history) }
-      : { ...shared, superseded: supersededAfterMerge(shared.order, metric, history, shared.superseded) }
+  for (const { metric, plan } of plans) {
     for (let entry = 0; entry < plan.rows.length;) {
-      entry = points.add(metric, plan, entry, options.rank ?? null)
+      entry = points.add(metric, plan, entry, rank)
       if (points.length < points.room) continue
       yield points.table()
       given++
@@ -92,26 +97,6 @@ export function* textTables(ledger: Ledger, rank: number | null = null, role?: s
     texts = new TextRows()
   }
   if (texts.length > 0 || given === 0) yield texts.table()
-}
-
-/** Families whose plans are kept: metrics of a few take turns, by name. */
-const PLANS = 16
-
-/** Metrics of one family share a plan. */
-function perFamily<Plan>(
-  make: (order: Order, metric: Metric) => Plan,
-): (metric: Metric, collector: Collector) => Plan {
-  const plans = new Map<Family, Plan>()
-  let current: Collector | null = null
-  return (metric, collector) => {
-    const { family } = metric
-    if (current !== collector) plans.clear()
-    current = collector
-    const plan = plans.get(family) ?? make(orderOf(collector.of(family)), metric)
-    plans.set(family, plan)
-    if (plans.size > PLANS) plans.delete(plans.keys().next().value!)
-    return plan
-  }
 }
 
 function rowPlanOf({ systems, ended }: History, metric: Metric, order: Order): RowPlan {
