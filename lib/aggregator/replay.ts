@@ -1,12 +1,14 @@
 /**
- * Rebuilds the state of a run from its ledger. That can take minutes, so a long replay publishes its
- * progress, yields to the event loop, and holds the key of the aggregator that it replaces.
+ * Rebuilds the state of a run from its newest snapshot and the ledger entries after it. Without a snapshot
+ * that can take minutes, so a long replay publishes its progress, yields to the event loop, and holds the key
+ * of the aggregator that it replaces.
  */
 import { readChosen, writeChosen, type Backend } from '../backend/index.ts'
 import { localBackend, readStatus } from '../backend/local.ts'
 import { choose, openBackends } from '../backend/open.ts'
 import { monotonicMs } from '../base/clock.ts'
-import type { Entry, Ledger } from '../ledger/index.ts'
+import { restoreState } from '../derived/snapshots.ts'
+import type { Ledger } from '../ledger/index.ts'
 import { OPEN_ROWS_BYTES_MAX } from '../state/limits.ts'
 import { REPLAY_CLOCK_ENTRIES, REPLAY_REPORT_MS, REPLAY_SLICE_MS } from './limits.ts'
 import { acquireKey, type KeyHold } from '../lock/index.ts'
@@ -76,22 +78,16 @@ export async function restore(
   const local = withDiskFaults(localBackend(dir), options, won)
   const backends = [local, ...openBackends(drivers, others, { ...options, dir, keys, gate })]
   const amends = backends.some(({ rows }) => rows !== null)
-  const empty = (): Restored => ({
-    won, backends, chosen: writeChosen(others), latest: 0,
-    state: new State({
-      sealAfterMs, joinTimeoutMs, openRowsBytesMax: OPEN_ROWS_BYTES_MAX, decode: decodeBatch, amends,
-      relayed: options.time != null,
-    }),
-  })
-  const restored = empty()
-  if (ledger === null) return restored
+  const stateOptions = {
+    sealAfterMs, joinTimeoutMs, openRowsBytesMax: OPEN_ROWS_BYTES_MAX, decode: decodeBatch, amends,
+    relayed: options.time != null,
+  }
+  const restored = (state: State): Restored =>
+    ({ won, backends, chosen: writeChosen(others), latest: state.latestAt, state })
+  if (ledger === null) return restored(new State(stateOptions))
   const reporter = new ReplayReporter(options, won)
   reporter.removeFiles()
   let hold = null as Promise<KeyHold | null> | null
-  const apply = (entry: Entry): void => {
-    restored.state.apply(entry)
-    restored.latest = Math.max(restored.latest, entry.at)
-  }
   const onSlice = (done: number): void => {
     // Appending nothing returns the last position.
     const replaying = reporter.report(done, () => ledger.append([]))
@@ -100,11 +96,12 @@ export async function restore(
     hold ??= holdKey(options, won, backends)
   }
   try {
-    await replay(ledger, apply, onSlice)
-    return restored
+    const state = restoreState(ledger, stateOptions)
+    await replay(ledger, state, onSlice)
+    return restored(state)
   } catch (error) {
     ledger.close()
-    return { ...empty(), won: { ...won, ledger: null, aside: asideFor(dir, error) } }
+    return { ...restored(new State(stateOptions)), won: { ...won, ledger: null, aside: asideFor(dir, error) } }
   } finally {
     reporter.clear()
     // Without an end mark the key stays reserved for this run, whose session claims it next.
@@ -112,13 +109,11 @@ export async function restore(
   }
 }
 
-async function replay(
-  ledger: Ledger, apply: (entry: Entry) => void, onSlice: (done: number) => void,
-): Promise<void> {
-  let done = 0
+async function replay(ledger: Ledger, state: State, onSlice: (done: number) => void): Promise<void> {
+  let done = state.pos
   let sliceEnd = monotonicMs() + REPLAY_SLICE_MS
-  for (const entry of ledger.entries()) {
-    apply(entry)
+  for (const entry of ledger.entries(state.pos + 1)) {
+    state.apply(entry)
     if (++done % REPLAY_CLOCK_ENTRIES !== 0 || monotonicMs() < sliceEnd) continue
     onSlice(done)
     await new Promise((resolve) => setImmediate(resolve))

@@ -36,22 +36,24 @@ export interface RestoreOptions<Extra = unknown> {
   /** Receives the rows that close after the snapshot. */
   rows?: TakeRows | undefined
   /** How many metrics keep their newest row; by default, as many as fit into `status.json`. */
-  shownMax?: number
+  shownMax?: number | 'stored'
   /** Rejects snapshots before they are decoded, for example those past a position. */
   accept?: (header: SnapshotHeader) => boolean
   /** Rejects snapshots after they are decoded. */
   acceptDecoded?: (snapshot: Snapshot<Extra>) => boolean
 }
 
-const folderOf = (ledger: Ledger): string => join(dirname(ledger.path), 'derived')
+/** Relative to the run directory. */
+export const snapshotName = (pos: number): string => `derived/state-${pos}.bin`
 
-export const snapshotPath = (ledger: Ledger, pos: number): string => join(folderOf(ledger), `state-${pos}.bin`)
+export const snapshotPath = (ledger: Ledger, pos: number): string =>
+  join(dirname(ledger.path), snapshotName(pos))
 
 /** The positions of the snapshot files, valid or not, newest first. */
 export function snapshotPositions(ledger: Ledger): number[] {
   try {
-    return readdirSync(folderOf(ledger)).flatMap((name) => NAME.exec(name)?.[1] ?? []).map(Number)
-      .sort((a, b) => b - a)
+    return readdirSync(dirname(snapshotPath(ledger, 0))).flatMap((name) => NAME.exec(name)?.[1] ?? [])
+      .map(Number).sort((a, b) => b - a)
   } catch {
     return []
   }
@@ -60,7 +62,7 @@ export function snapshotPositions(ledger: Ledger): number[] {
 /**
  * The contents of the file at `snapshotPath(ledger, state.pos)`.
  *
- * @param state Restored with `rows` and `shownMax: Infinity`, so that the file can serve every reader.
+ * @param state See `encodeState`.
  * @param extra See `encodeState`.
  */
 export function snapshotFile(ledger: Ledger, state: State, extra?: unknown): Uint8Array {
@@ -93,11 +95,12 @@ export function restoreSnapshot<Extra = unknown>(
     const file = readValid(ledger, pos)
     if (file === null || accept?.(file.header) === false) continue
     const snapshot = decoded<Extra>(file.body, options, rows)
-    if (snapshot?.state.inside().metrics.showOnly(shownMax) !== true) continue
+    if (snapshot === null) continue
+    if (shownMax !== 'stored' && !snapshot.state.inside().metrics.showOnly(shownMax)) continue
     if (acceptDecoded?.(snapshot) !== false) return snapshot
   }
   const state = new State(options, rows)
-  state.inside().metrics.showOnly(shownMax)
+  state.inside().metrics.showOnly(shownMax === 'stored' ? Infinity : shownMax)
   return { state, extra: undefined }
 }
 

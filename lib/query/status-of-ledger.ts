@@ -12,28 +12,18 @@ import { readEndpoint } from '../backend/local.ts'
 import type { Ledger } from '../ledger/index.ts'
 import { GOOD_HEALTH, type RunStatus } from '../record/run-status.ts'
 import type { SessionNote } from '../session/index.ts'
-import type { State } from '../state/index.ts'
 import { openToRead } from './index.ts'
 import { newState } from './reading.ts'
+import { restoreReadState } from './restore.ts'
 import { statusOf, type OutboxView } from './status.ts'
 
 /** Of a session whose first note has not come yet. */
 const BEGUN = { key: '', project: '', name: '', state: 'acquiring', status: null, reason: null }
 
-/** It keeps the last row of every metric. */
-function wholeState(): State {
-  const state = newState()
-  state.inside().metrics.shownMax = Infinity
-  return state
-}
-
 export class LedgerStatus {
   readonly #dir: string
-  #state = wholeState()
+  #state = newState()
   #ledger = ''
-  #firstAt = 0
-  #lastAt = 0
-  #endedAt: number | null = null
 
   /** `dir`: run directory. */
   constructor(dir: string) {
@@ -54,26 +44,20 @@ export class LedgerStatus {
 
   #apply(ledger: Ledger): void {
     // One that could not be read was set aside, and another has begun.
-    if (ledger.id !== this.#ledger) this.#state = wholeState()
+    if (ledger.id !== this.#ledger) this.#state = restoreReadState(ledger, { shownMax: Infinity })
     this.#ledger = ledger.id
     const state = this.#state
-    for (const entry of ledger.entries(state.pos + 1)) {
-      state.apply(entry)
-      this.#firstAt ||= entry.at
-      this.#lastAt = Math.max(this.#lastAt, entry.at)
-      if (entry.type !== 'note' || entry.kind !== 'session') continue
-      this.#endedAt = state.session['state'] === 'ended' ? entry.at : null
-    }
+    for (const entry of ledger.entries(state.pos + 1)) state.apply(entry)
   }
 
   #picture(meta: Readonly<Record<string, string>>): RunStatus {
     const state = this.#state
     const picture = statusOf(state, {
       run: meta['run'] ?? '', dir: this.#dir, term: state.term,
-      startedAt: Number(meta['startedAt'] ?? this.#firstAt), endedAt: this.#endedAt,
+      startedAt: Number(meta['startedAt'] ?? state.firstAt), endedAt: state.endedAt,
       session: { ...BEGUN, ...state.session } as SessionNote, agents: [], health: GOOD_HEALTH,
       outboxes: Object.keys(readChosen(meta)).map(viewOf), denied: 0, fault: '',
-    }, this.#lastAt)
+    }, state.latestAt)
     const head = readEndpoint(this.#dir)
     const host = head?.hostname ?? [...state.heads].at(-1) ?? hostname()
     const { pid, procStart } = head ?? { pid: 0, procStart: 0 }

@@ -70,3 +70,8 @@ export const LAUNCHES_SHOWN_MAX = 1000
 export const POOL_SLOT_PROBES = 8
 /** Bytes of a state snapshot, compressed or not. A larger one is ignored, and the ledger is replayed. */
 export const SNAPSHOT_FILE_BYTES_MAX = 512 * 1024 * 1024
+/**
+ * Values (ranks times metrics) of newest rows in a state snapshot, at 24 bytes each. Beyond it, only the
+ * metrics of `status.json` keep theirs, and a status with all metrics replays the whole ledger.
+ */
+export const SNAPSHOT_NEWEST_VALUES_MAX = 1 << 19

@@ -1,0 +1,48 @@
+/** Writes a state snapshot at the end of each pass, and decides which earlier ones stay. */
+import type { DerivedFile, SectionKey } from '../derived/index.ts'
+import { restoreSnapshot, snapshotFile, snapshotName } from '../derived/snapshots.ts'
+import type { Ledger } from '../ledger/index.ts'
+import { readingOptions } from '../query/restore.ts'
+import { STATE_FINGERPRINT } from '../state/fingerprint.ts'
+import type { State } from '../state/index.ts'
+import { SNAPSHOT_NEWEST_VALUES_MAX } from '../state/limits.ts'
+import type { TakeRows } from '../state/row-stream.ts'
+import type { Part } from './part.ts'
+
+/** Oldest first. */
+type Snapshots = (DerivedFile & { pos: number })[]
+
+const SNAPSHOTS: SectionKey<Snapshots> = { name: 'snapshots', version: STATE_FINGERPRINT ?? '' }
+
+export const snapshotsPart: Part<Snapshots> = {
+  key: SNAPSHOTS,
+  begin(pass, previous) {
+    const { ledger, state, extra } = pass
+    const { metrics } = state.inside()
+    // The status that is read from the ledger shows the newest row of every metric.
+    if (previous === null) metrics.showOnly(Infinity)
+    return {
+      finish() {
+        const values = metrics.list.reduce((sum, { newest }) => sum + (newest?.n ?? 0), 0)
+        if (values > SNAPSHOT_NEWEST_VALUES_MAX) metrics.showOnly(null)
+        const file = pass.write(snapshotName(state.pos), snapshotFile(ledger, state, extra))
+        // The previous one serves readers that hold the previous manifest, and if the new one is damaged.
+        const kept = (previous ?? []).filter(({ pos }) => pos === pass.from - 1)
+        return [...kept, { ...file, pos: state.pos }]
+      },
+    }
+  },
+}
+
+export interface Restored {
+  state: State
+  extra: Record<string, unknown>
+}
+
+/** The state after the entry at `pos`, where the previous pass ended. Null: that snapshot is lost. */
+export function restoreAt(ledger: Ledger, pos: number, rows: TakeRows): Restored | null {
+  const { state, extra } = restoreSnapshot<Restored['extra']>(ledger, readingOptions(), {
+    rows, shownMax: 'stored', accept: (header) => header.pos === pos,
+  })
+  return extra === undefined ? null : { state, extra }
+}
