@@ -4,9 +4,11 @@ import { newState } from '../query/reading.ts'
 import type { State } from '../state/index.ts'
 import type { TakeRows } from '../state/row-stream.ts'
 import type { Part } from './part.ts'
+import { positionsPart } from './positions.ts'
 
 /** In the order in which they finish. A part may read the new files of those before it. */
 export const PARTS: readonly Part<unknown>[] = [
+  positionsPart,
 ]
 
 export interface Restored {

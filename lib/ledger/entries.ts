@@ -40,16 +40,18 @@ export interface DamagedBody { what: string }
 export interface Rows {
   /** Looks how many there are, wherever they lie; then tells how many of them are not among so many. */
   count(): (given: number) => number
-  /** The next LEDGER_READ_ENTRIES from this position on; fewer: there are no more. */
-  from(pos: number): SqlRow[]
+  /** The next `limit` rows from this position on; fewer: there are no more. */
+  from(pos: number, limit: number): SqlRow[]
 }
 
 /** `check` null: this ledger has no checks. */
-export function* entriesOf(rows: Rows, check: Check | null, fromPos: number): Generator<Entry> {
-  const missing = fromPos > 1 ? () => 0 : rows.count()
+export function* entriesOf(
+  rows: Rows, check: Check | null, fromPos: number, readAhead = LEDGER_READ_ENTRIES,
+): Generator<Entry> {
+  const missing = fromPos > 1 || readAhead === 1 ? () => 0 : rows.count()
   let given = 0
   for (let next = fromPos, from = fromPos; ;) {
-    const step = rows.from(from)
+    const step = rows.from(from, readAhead)
     for (const row of step) {
       const entry = entryOf(row, check)
       const { pos } = entry
@@ -64,7 +66,7 @@ export function* entriesOf(rows: Rows, check: Check | null, fromPos: number): Ge
       yield entry
       next = pos + 1
     }
-    if (step.length < LEDGER_READ_ENTRIES) {
+    if (step.length < readAhead) {
       // A cell that was zeroed has no place in the order, and no search finds it.
       const more = missing(given)
       if (more > 0) yield damaged(next, `${more} more entries exist but are out of sequence`)

@@ -13,7 +13,7 @@ import { randomBytes } from 'node:crypto'
 import { existsSync, statfsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { RankzeroError } from '../base/errors.ts'
-import { LEDGER_BUSY_MS, LEDGER_READ_ENTRIES } from './limits.ts'
+import { LEDGER_BUSY_MS } from './limits.ts'
 import { checkOf, type Check } from './check.ts'
 import { columnsOf, entriesOf, type BatchEntry, type Entry, type NoteEntry } from './entries.ts'
 import { noLocksIn, whyNoLocks } from './lockdb.ts'
@@ -38,8 +38,11 @@ export interface Ledger {
   readonly path: string
   /** Returns the pos of the last one. Throws LEDGER and keeps nothing of `entries`; may be called again. */
   append(entries: readonly EntryDraft[]): number
-  /** In order of pos. Reads in steps: an append during the iteration is allowed and seen. */
-  entries(fromPos?: number): Iterable<Entry>
+  /**
+   * In order of pos. Reads in steps: an append during the iteration is allowed and seen. Pass a `readAhead`
+   * of 1 to look up a single entry.
+   */
+  entries(fromPos?: number, readAhead?: number): Iterable<Entry>
   meta(): Record<string, string>
   setMeta(key: string, value: string): void
   /** Of the last writer that fenced the file; 0: none did. */
@@ -57,10 +60,11 @@ const CHECKPOINT_PAGES = 2000
 /** Appending needs only the right edge of each tree. The default keeps 2 to 16 MB of what was written. */
 const CACHE_PAGES = 32
 
+/** With a bare parameter as its limit, SQLite would plan the statement again at every call. */
 const readOf = (crc: string): string => `
   SELECT pos, at, instance, first_seq, last_seq, ${crc} AS crc, data FROM batches WHERE pos >= ?
   UNION ALL SELECT pos, at, kind, NULL, NULL, ${crc}, body FROM notes WHERE pos >= ?
-  ORDER BY pos LIMIT ${LEDGER_READ_ENTRIES}`
+  ORDER BY pos LIMIT ? + 0`
 
 /** Creates the file when it is not there (not when readonly). The directory must exist. */
 export function openLedger(path: string, options: LedgerOptions = {}): Ledger {
@@ -195,12 +199,12 @@ class SqliteLedger implements Ledger {
     return pos
   }
 
-  entries(fromPos = 1): Generator<Entry> {
+  entries(fromPos = 1, readAhead?: number): Generator<Entry> {
     const count = (): (given: number) => number => {
       const all = this.#count()
       return (given) => all - given
     }
-    return entriesOf({ count, from: (pos) => this.#from(pos) }, this.#check, fromPos)
+    return entriesOf({ count, from: (pos, limit) => this.#from(pos, limit) }, this.#check, fromPos, readAhead)
   }
 
   meta(): Record<string, string> {
@@ -255,9 +259,9 @@ class SqliteLedger implements Ledger {
     }
   }
 
-  #from(pos: number): SqlRow[] {
+  #from(pos: number, limit: number): SqlRow[] {
     try {
-      return this.#read.all(pos, pos)
+      return this.#read.all(pos, pos, limit)
     } catch (error) {
       throw storeError('cannot read the ledger', this.path, error)
     }

@@ -12,8 +12,8 @@ export const observed = (ledger: Ledger, onRead: (pos: number) => void): Ledger 
   })
 
 function viewOf(ledger: Ledger, continues: (pos: number) => boolean): Ledger {
-  function* entries(from?: number): Generator<Entry> {
-    for (const entry of ledger.entries(from)) {
+  function* entries(from?: number, readAhead?: number): Generator<Entry> {
+    for (const entry of ledger.entries(from, readAhead)) {
       if (!continues(entry.pos)) return
       yield entry
     }

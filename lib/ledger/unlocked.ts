@@ -10,7 +10,7 @@
  */
 import { monotonicMs, sleepSync } from '../base/clock.ts'
 import { messageOf, RankzeroError } from '../base/errors.ts'
-import { LEDGER_BUSY_MS, LEDGER_READ_ENTRIES, LEDGER_TORN_MS } from './limits.ts'
+import { LEDGER_BUSY_MS, LEDGER_TORN_MS } from './limits.ts'
 import { indexRows, lastOf, Malformed, rowsFrom, type Cell } from './btree.ts'
 import { checkOf, type Check } from './check.ts'
 import { entriesOf, passes, type Entry } from './entries.ts'
@@ -49,8 +49,9 @@ export class UnlockedLedger {
     }
   }
 
-  entries(fromPos = 1): Generator<Entry> {
-    return entriesOf({ count: () => this.#count(), from: (pos) => this.#from(pos) }, this.#check, fromPos)
+  entries(fromPos = 1, readAhead?: number): Generator<Entry> {
+    const from = (pos: number, limit: number): SqlRow[] => this.#from(pos, limit)
+    return entriesOf({ count: () => this.#count(), from }, this.#check, fromPos, readAhead)
   }
 
   /** All that are in their places come in order: only those at the end could be missed. */
@@ -60,13 +61,13 @@ export class UnlockedLedger {
     return () => strays
   }
 
-  #from(pos: number): SqlRow[] {
-    if (pos + LEDGER_READ_ENTRIES > this.#last) this.#findLast()
-    const count = Math.min(LEDGER_READ_ENTRIES, this.#last - pos + 1)
+  #from(pos: number, limit: number): SqlRow[] {
+    if (pos + limit > this.#last) this.#findLast()
+    const count = Math.min(limit, this.#last - pos + 1)
     const isWhole = (rows: SqlRow[]): boolean => rows.length === count
       && rows.every((row, i) => row['pos'] === pos + i && passes(row, this.#check))
     return count <= 0 ? [] : this.#try('cannot read the ledger', () =>
-      this.#whole((view) => merged(view, this.#roots, pos, this.#last), isWhole))
+      this.#whole((view) => merged(view, this.#roots, pos, this.#last, limit), isWhole))
   }
 
   meta(): Record<string, string> {
@@ -154,11 +155,11 @@ const metaOf = (view: View, root: number): Record<string, string> =>
   Object.fromEntries([...indexRows(view, root)].map(([key, value]) => [String(key), String(value)]))
 
 /** The next rows of both tables by their position, up to `last`. */
-function merged(view: View, { batches, notes }: Roots, from: number, last: number): SqlRow[] {
+function merged(view: View, { batches, notes }: Roots, from: number, last: number, limit: number): SqlRow[] {
   const rows: SqlRow[] = []
   const [some, others] = [rowsFrom(view, batches, from), rowsFrom(view, notes, from)]
   let [batch, note] = [next(some, last), next(others, last)]
-  while (rows.length < LEDGER_READ_ENTRIES && (batch !== null || note !== null)) {
+  while (rows.length < limit && (batch !== null || note !== null)) {
     if (note === null || (batch !== null && batch.rowid <= note.rowid)) {
       rows.push(batchRow(batch!))
       batch = next(some, last)

@@ -1,4 +1,5 @@
 import type { StreamAsset } from '../backend/index.ts'
+import { followEntries } from '../derived/positions.ts'
 import type { Ledger } from '../ledger/index.ts'
 import { identityOf, Kind } from '../record/index.ts'
 import { redactDocument } from '../record/redaction.ts'
@@ -9,18 +10,16 @@ import { PayloadReader } from './payload-reader.ts'
 export function* readAssets(ledger: Ledger, from: number): Generator<StreamAsset | 'busy' | 'idle', never> {
   const said = new PayloadReader(Kind.asset)
   const known = new Set<string>()
-  for (;;) {
-    for (const entry of ledger.entries(said.pos + 1)) {
-      for (const { rank, host, time, body } of said.take(entry)) {
-        const asset = assetOf(body)
-        if (asset === null || known.has(identityOf(asset))) continue
-        const n = known.add(identityOf(asset)).size
-        // Ledgers of earlier versions were not redacted.
-        if (n >= from) yield { n, rank, host, time, ...redactDocument(asset) }
-      }
-      yield 'busy'
+  for (const entries = followEntries(ledger, said.topics); ;) {
+    const entry = entries.next().value
+    for (const { rank, host, time, body } of entry === 'idle' ? [] : said.take(entry)) {
+      const asset = assetOf(body)
+      if (asset === null || known.has(identityOf(asset))) continue
+      const n = known.add(identityOf(asset)).size
+      // Ledgers of earlier versions were not redacted.
+      if (n >= from) yield { n, rank, host, time, ...redactDocument(asset) }
     }
-    yield 'idle'
+    yield entry === 'idle' ? entry : 'busy'
   }
 }
 

@@ -1,6 +1,8 @@
+import { entriesWith, type Topic } from '../derived/positions.ts'
 import type { Entry, Ledger } from '../ledger/index.ts'
 import { Kind } from '../record/index.ts'
-import { PayloadReader } from './payload-reader.ts'
+import type { Batch } from '../state/types.ts'
+import { PayloadReader, type PayloadCursor } from './payload-reader.ts'
 
 export interface TextRecord {
   rank: number
@@ -14,7 +16,19 @@ export interface TextRecord {
 
 /** The texts of a ledger that grows, in order of admission, each once; those of one rank in order. */
 export class Texts {
-  private readonly said = new PayloadReader(Kind.text)
+  private readonly said: PayloadReader
+
+  constructor(saved?: PayloadCursor) {
+    this.said = new PayloadReader(Kind.text, saved)
+  }
+
+  save(): PayloadCursor {
+    return this.said.save()
+  }
+
+  get topics(): readonly Topic[] {
+    return this.said.topics
+  }
 
   /** World size, as far as known. */
   get world(): number {
@@ -28,11 +42,11 @@ export class Texts {
 
   /** What came since the last call. */
   * read(ledger: Ledger): Generator<TextRecord> {
-    for (const entry of ledger.entries(this.next)) yield* this.take(entry)
+    for (const entry of entriesWith(ledger, this.topics, this.next)) yield* this.take(entry)
   }
 
-  * take(entry: Entry): Generator<TextRecord> {
-    for (const { role, rank, time, body: { line, stream, cut } } of this.said.take(entry)) {
+  * take(entry: Entry, decoded?: Batch | null): Generator<TextRecord> {
+    for (const { role, rank, time, body: { line, stream, cut } } of this.said.take(entry, decoded)) {
       if (typeof line !== 'string') continue
       const from = stream === 'stdout' || stream === 'stderr' ? stream : null
       yield { rank, time, stream: from, line: cut === true ? `${line}…` : line, role }

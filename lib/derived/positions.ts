@@ -1,0 +1,90 @@
+/** An index of the ledger positions of rare entries, so that their readers skip the batches of values. */
+import type { Entry, Ledger } from '../ledger/index.ts'
+import type { Kind } from '../record/index.ts'
+import type { Notes } from '../state/types.ts'
+import type { DerivedFile } from './files.ts'
+import { openDerived, type Derived, type SectionKey } from './manifest.ts'
+
+/** Written for almost every step, so an index of them would save nothing. */
+export const FREQUENT_NOTES = ['seal', 'outbox'] as const
+
+/** Notes of one kind, batches that have a payload of one kind, or all batches of node agents. */
+export type Topic =
+  | `note:${Exclude<keyof Notes, (typeof FREQUENT_NOTES)[number]>}`
+  | `payload:${Kind}`
+  | 'agent'
+
+export const payloadTopic = (kind: Kind): Topic => `payload:${kind}`
+
+/** Covers the entries `first` to `last`. The files of the section follow each other from position 1. */
+export interface PositionsFile extends DerivedFile {
+  first: number
+  last: number
+  topics: Topic[]
+}
+
+/** The JSON in a file: for each topic, the differences between its positions, starting from 0. */
+export type Gaps = Partial<Record<Topic, number[]>>
+
+export const POSITIONS: SectionKey<PositionsFile[]> = { name: 'positions', version: 1 }
+
+export function readGaps(derived: Derived, file: PositionsFile): Gaps | null {
+  const bytes = derived.read(file)
+  return bytes === null ? null : (JSON.parse(new TextDecoder().decode(bytes)) as Gaps)
+}
+
+/**
+ * The entries of `topics` from position `from` on, in order. Other entries come too wherever the index is
+ * missing or damaged. The ledger's last entry always comes, so the caller can continue after it.
+ */
+export function* entriesWith(ledger: Ledger, topics: readonly Topic[], from = 1): Generator<Entry> {
+  const derived = openDerived(ledger)
+  let next = from
+  for (const file of derived?.section(POSITIONS)?.data ?? []) {
+    if (file.last < next) continue
+    const positions = positionsIn(derived!, file, topics)
+    if (positions === null) yield* between(ledger, next, file.last)
+    else for (const pos of positions) if (pos >= next) yield* entryAt(ledger, pos)
+    next = file.last + 1
+  }
+  yield* ledger.entries(next)
+}
+
+/** Like `entriesWith`, without end: yields `idle` whenever it has reached the end of the ledger. */
+export function* followEntries(
+  ledger: Ledger, topics: readonly Topic[], from = 1,
+): Generator<Entry | 'idle', never> {
+  let next = from
+  // Only the first round uses the index: polling then costs no look at the manifest.
+  for (let entries: Iterable<Entry> = entriesWith(ledger, topics, from); ; entries = ledger.entries(next)) {
+    for (const entry of entries) {
+      next = entry.pos + 1
+      yield entry
+    }
+    yield 'idle'
+  }
+}
+
+/** Ascending, and ending with the last position that the file covers. */
+function positionsIn(derived: Derived, file: PositionsFile, topics: readonly Topic[]): number[] | null {
+  const gaps = topics.some((topic) => file.topics.includes(topic)) ? readGaps(derived, file) : {}
+  if (gaps === null) return null
+  const positions = new Set([file.last])
+  for (const topic of topics) {
+    let pos = 0
+    for (const gap of gaps[topic] ?? []) positions.add((pos += gap))
+  }
+  return [...positions].sort((a, b) => a - b)
+}
+
+function entryAt(ledger: Ledger, pos: number): Entry[] {
+  const [entry] = ledger.entries(pos, 1)
+  return entry === undefined ? [] : [entry]
+}
+
+function* between(ledger: Ledger, first: number, last: number): Generator<Entry> {
+  for (const entry of ledger.entries(first)) {
+    if (entry.pos > last) return
+    yield entry
+  }
+}
