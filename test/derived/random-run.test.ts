@@ -1,0 +1,25 @@
+import { expect, test } from 'vitest'
+import { audit, points, rows } from '../../lib/query/export-rows.ts'
+import { MemoryLedger } from '../state/desk.ts'
+import { randomRun } from './random-run.ts'
+
+test('random runs contain the cases that the property tests rely on', () => {
+  const found = new Set<string>()
+  for (let seed = 0; seed < 8; seed++) {
+    const ledger = new MemoryLedger()
+    ledger.append(randomRun(seed))
+    for (const row of rows(ledger, { metric: '*', damaged: () => found.add('damaged') })) {
+      if (row.amended) found.add('late')
+      if (row.nan > 0) found.add('nan')
+      if (row.role === 'actor') found.add('role')
+      if (row.metric === 'sys/cpu') found.add('system')
+    }
+    if ([...points(ledger)].some(({ superseded }) => superseded)) found.add('superseded')
+    for (const { duplicates, state } of audit(ledger).ranks) {
+      if (duplicates > 0) found.add('resent')
+      if (state === 'rank-conflict') found.add('conflict')
+    }
+  }
+  expect([...found].sort())
+    .toEqual(['conflict', 'damaged', 'late', 'nan', 'resent', 'role', 'superseded', 'system'])
+})
