@@ -25,11 +25,14 @@ export interface Rewind {
 export interface Span {
   first: number
   last: number
-  batches: number
-  records: number
-  /** Pairs of lowest and highest step, by layout: metrics may count epochs while others count iterations. */
-  ranges: Float64Array
 }
+
+/**
+ * The doubles of a span: its first and last position, then pairs of lowest and highest step, by layout
+ * (metrics may count epochs while others count iterations).
+ */
+const [FIRST, LAST, RANGES] = [0, 1, 2] as const
+const SPAN_SIZE = RANGES + 2 * STEP_INDEX_RANGES
 
 export class SavedSteps {
   /** By step, in the order of their commits. */
@@ -37,7 +40,12 @@ export class SavedSteps {
   /** Saved steps whose metrics may have changed. Whoever stores the metrics removes the step. */
   readonly stale = new Set<number>()
   readonly rewinds: Rewind[] = []
-  private readonly spans: Span[] = []
+  /** One array for all spans, because they grow with the ledger and every snapshot holds them. */
+  private spans = new Float64Array(0)
+  private used = 0
+  /** Of the last span. */
+  private batches = 0
+  private records = 0
 
   saved({ name, version, step, at, missing }: CommittedVersion): void {
     if (step === null) return
@@ -59,15 +67,15 @@ export class SavedSteps {
     }
     if (batch.groups.length === 0) return
     const span = this.spanFor(pos)
-    const { ranges } = span
+    const { spans } = this
     const hasSaves = this.saves.size > 0
     for (const { layout, count, steps } of batch.groups) {
-      const at = 2 * (layout % STEP_INDEX_RANGES)
-      span.records += count
+      const at = span + RANGES + 2 * (layout % STEP_INDEX_RANGES)
+      this.records += count
       for (let i = 0; i < count; i++) {
         const step = steps[i]!
-        if (step < ranges[at]!) ranges[at] = step
-        if (step > ranges[at + 1]!) ranges[at + 1] = step
+        if (step < spans[at]!) spans[at] = step
+        if (step > spans[at + 1]!) spans[at + 1] = step
         if (hasSaves && this.saves.has(step)) this.stale.add(step)
       }
     }
@@ -79,22 +87,36 @@ export class SavedSteps {
 
   /** The parts of the ledger that may have values of this step. */
   spansOf(step: number): Span[] {
-    return this.spans.filter(({ ranges }) => {
-      for (let at = 0; at < ranges.length; at += 2) {
-        if (ranges[at]! <= step && step <= ranges[at + 1]!) return true
-      }
-      return false
-    })
+    const { spans } = this
+    const found: Span[] = []
+    for (let span = 0; span < this.used; span += SPAN_SIZE) {
+      let at = span + RANGES
+      while (at < span + SPAN_SIZE && !(spans[at]! <= step && step <= spans[at + 1]!)) at += 2
+      if (at < span + SPAN_SIZE) found.push({ first: spans[span + FIRST]!, last: spans[span + LAST]! })
+    }
+    return found
   }
 
-  private spanFor(pos: number): Span {
-    let span = this.spans.at(-1)
-    if (span === undefined || span.batches >= STEP_INDEX_BATCHES || span.records >= STEP_INDEX_RECORDS) {
-      const ranges = new Float64Array(2 * STEP_INDEX_RANGES).map((_, i) => i % 2 === 0 ? Infinity : -Infinity)
-      this.spans.push(span = { first: pos, last: pos, batches: 0, records: 0, ranges })
+  /** Adds a batch to the last span or to a new one, and returns where that span starts. */
+  private spanFor(pos: number): number {
+    if (this.used === 0 || this.batches >= STEP_INDEX_BATCHES || this.records >= STEP_INDEX_RECORDS) {
+      this.beginSpan(pos)
     }
-    span.last = pos
-    span.batches++
-    return span
+    this.batches++
+    this.spans[this.used - SPAN_SIZE + LAST] = pos
+    return this.used - SPAN_SIZE
+  }
+
+  private beginSpan(pos: number): void {
+    const span = this.used
+    this.used += SPAN_SIZE
+    if (this.used > this.spans.length) {
+      const larger = new Float64Array(this.used + (span >> 2))
+      larger.set(this.spans)
+      this.spans = larger
+    }
+    this.spans[span + FIRST] = pos
+    for (let at = span + RANGES; at < this.used; at += 2) this.spans.set([Infinity, -Infinity], at)
+    this.batches = this.records = 0
   }
 }

@@ -9,6 +9,7 @@ import type { RunStatus } from '../../lib/record/run-status.ts'
 import type { Audit, JoinedBody } from '../../lib/state/types.ts'
 import { difference } from '../state/oracle.ts'
 import { Sender } from '../state/sender.ts'
+import { checkSnapshots } from '../state/snapshot-law.ts'
 import { figuresOf, keyOf } from './delivery-law.ts'
 import type { Job } from './job.ts'
 import { isEvident, launchesOf } from './launch-law.ts'
@@ -54,9 +55,21 @@ export function judge(scenario: Scenario): Feature[] {
     trackerAgrees(scenario, file, expected)
     features.push(...featuresOf(expected, isEvident(scenario)))
     pictureAgrees(scenario, file, books)
+    snapshotsAgree(file)
   }
   for (const job of jobs) truthful(job, scenario, contents)
   return [...new Set(features)]
+}
+
+/** The ledger ID is random by the seed. It picks the cuts, and the one ledger in 16 that there is time for. */
+function snapshotsAgree({ id, entries }: LedgerFile): void {
+  const [pick, ...cuts] = id.match(/.{8}/g)!.map((digits) => parseInt(digits, 16))
+  if (pick! % 16 !== 0) return
+  try {
+    checkSnapshots(entries, cuts.map((cut) => 1 + cut % entries.length))
+  } catch (error) {
+    broken('a snapshot plus its tail equals a replay', String(error))
+  }
 }
 
 /** A feature counts only if it made a difference to a row. `isKnown`: the launches were checked, too. */
