@@ -2,11 +2,12 @@ import { existsSync, rmSync } from 'node:fs'
 import { hostname } from 'node:os'
 import type { Backend } from '../backend/index.ts'
 import { logPath } from '../backend/local.ts'
-import { atMost, forwardClock, Pulse, ToldClock } from '../base/clock.ts'
+import { atMost, forwardClock, monotonicMs, Pulse, ToldClock } from '../base/clock.ts'
 import { Outboxes } from '../delivery/index.ts'
 import { RunEvents } from '../delivery/run-events.ts'
 import { openDiary, type Diary } from '../daemon/log.ts'
 import { messageOf } from '../base/errors.ts'
+import { IndexSchedule } from '../indexer/schedule.ts'
 import { procStart } from '../journal/index.ts'
 import { fullDiskIn } from '../ledger/full-disk.ts'
 import type { Ledger } from '../ledger/index.ts'
@@ -65,6 +66,7 @@ export class Aggregator {
   private outboxes!: Outboxes
   private versions!: Versions
   private summarizer!: Summarizer
+  private indexing!: IndexSchedule
   private forking: Forking | undefined
   private intake!: Intake
   private ears!: Ears
@@ -193,6 +195,7 @@ export class Aggregator {
     })
     this.versions = new Versions({ run, dir, state, clock, report, committer, session })
     this.summarizer = new Summarizer({ state, committer, clock, report })
+    this.indexing = new IndexSchedule({ ledger: this.ledger, pos: state.pos, term: fence.term, report })
     if (this.told === null) this.forking = new Forking({ run, dir, state, clock }, committer, report)
     if (aside !== null) {
       report(`moved the unreadable ledger to ${aside.file}: ${aside.why}; starting a new ledger`)
@@ -290,6 +293,7 @@ export class Aggregator {
 
   private applied(...entry: Parameters<State['apply']>): void {
     this.state.apply(...entry)
+    this.indexing.appended(entry[0])
     this.statusWriter.changed()
     const kind = entry[0].type === 'note' ? entry[0].kind : null
     if (entry[0].type === 'batch') this.recordsSinceTick += entry[0].lastSeq - entry[0].firstSeq + 1
@@ -333,6 +337,8 @@ export class Aggregator {
     if (this.options.closing) this.reportCatchUp()
     if (isWhole) this.versions.tick()
     if (isWhole && !this.session.closing) this.summarizer.tick()
+    // `sync` does its own indexing, with a progress bar.
+    if (isWhole && !this.options.closing) void this.indexing.tick()
     const facts = isWhole && !this.session.closing ? drainFacts(this.state, silentBefore) : null
     if (facts !== null && mayDrain({
       ...facts, now, openedAt: this.openedAt, lastChangeAt: this.lastChange, wide: this.wide,
@@ -390,6 +396,7 @@ export class Aggregator {
 
   /** Drains, seals everything, states how it ended. */
   private async finish(): Promise<void> {
+    const deadline = monotonicMs() + this.options.endMs
     try {
       this.committer.stopGrouping()
       await this.session.drain()
@@ -403,7 +410,10 @@ export class Aggregator {
         await this.runEvents.end(picture, status)
         await this.outboxes.finish(status, this.options.endMs)
       }
+      // Now, so that no tick can publish the end of the run before the final pass is written.
+      await this.indexing.stop()
       await this.session.end(status, this.endedAt)
+      await this.indexing.finish(deadline - monotonicMs())
       this.diary(`ended: ${this.session.last.status}`)
       this.stop(0)
     } catch (error) {
@@ -417,7 +427,9 @@ export class Aggregator {
     this.statusWriter.changed()
     this.diary(fault === '' ? 'the ledger is writable again'
       : `cannot write to the ledger: ${fault}; agents keep their data`)
-    if (this.isAnswered || fullDiskIn(fault) === null) return
+    if (fullDiskIn(fault) === null) return
+    void this.indexing.releaseSpace()
+    if (this.isAnswered) return
     // The start goes on when there is space again, but training must not wait for that.
     reportFailedStart(this.options, this.won, new Error(fault))
     this.answer({ error: { code: 'LEDGER', message: fault, remedy: `free space in ${this.won.dir}` } })
@@ -457,6 +469,7 @@ export class Aggregator {
     this.won.lockServers?.close()
     this.versions?.close()
     this.summarizer?.close()
+    void this.indexing?.stop()
     this.replayReporter.clear()
     if (!this.fenced && this.intake !== undefined) this.writeStatus(true, ended)
     // After the status: agents take the closed connection for the sign that it is written.

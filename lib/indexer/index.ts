@@ -3,16 +3,19 @@
  *
  * Each pass continues from the last snapshot, replays a bounded number of ledger entries in a state of its
  * own, lets every part write its files, and commits them with a new manifest. The same code serves a live
- * run, the end of a run and `sync`. Only the holder of the run's aggregator lock may call it.
+ * run, the end of a run and `sync`. Only the run's aggregator may call it, or `sync` if there is none.
  */
-import { dirname } from 'node:path'
+import { statSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { filesIn } from '../derived/files.ts'
 import {
   anchorOf, Derived, MANIFEST_FORMAT, openDerived, pinDerived, unpinDerived, type Manifest,
 } from '../derived/manifest.ts'
+import { DAMAGED } from '../ledger/entries.ts'
 import type { Entry, Ledger } from '../ledger/index.ts'
 import { decoded, newState } from '../query/reading.ts'
 import type { TakeRows } from '../state/row-stream.ts'
-import { PASS_BYTES, PASS_ENTRIES } from './limits.ts'
+import { INDEX_PROGRESS_ENTRIES, PASS_BYTES, PASS_ENTRIES } from './limits.ts'
 import { DamagedDerivedFile, type Part, type PartWriter, type Pass, type PassSize } from './part.ts'
 import { PARTS, restoreAt, type Restored } from './parts.ts'
 import { recoverStaged, Staging } from './staging.ts'
@@ -22,13 +25,26 @@ export interface IndexOptions {
   upTo?: number
   size?: PassSize
   parts?: readonly Part<unknown>[]
+  /** Does nothing if the backlog up to `upTo` is larger than this many passes. */
+  passesMax?: number
+  /** The caller's term. The indexer stops once another aggregator has taken the run. */
+  term?: number
+  /** Verifies the checksums of the existing files, and not just their sizes. */
+  checksums?: boolean
+  /** Syncs each file to disk. */
+  flush?: boolean
+  onProgress?: (pos: number) => void
 }
 
-/** Brings the derived files up to date and returns the last position that they cover. */
+/**
+ * Brings the derived files up to date and returns the last position that they cover. If any is missing or
+ * damaged, all are rebuilt, because each pass builds on the earlier ones.
+ */
 export async function indexLedger(ledger: Ledger, options: IndexOptions = {}): Promise<number> {
+  if (isTakenOver(ledger, options)) return 0
   recoverStaged(ledger)
   try {
-    return await new Indexer(ledger, options, openDerived(ledger)).run()
+    return await new Indexer(ledger, options, intactDerived(ledger, options)).run()
   } catch (error) {
     if (!(error instanceof DamagedDerivedFile)) throw error
     return await new Indexer(ledger, options, null).run()
@@ -37,7 +53,28 @@ export async function indexLedger(ledger: Ledger, options: IndexOptions = {}): P
   }
 }
 
+/** Whether the derived files are intact and cover the entry at `pos`. Writes nothing. */
+export function isIndexed(ledger: Ledger, pos: number): boolean {
+  const derived = intactDerived(ledger, { checksums: true })
+  return derived !== null && derived.manifest.pos >= pos && restoreAt(ledger, derived.manifest.pos, () => {}) !== null
+}
+
+function intactDerived(ledger: Ledger, { parts = PARTS, checksums }: IndexOptions): Derived | null {
+  const derived = openDerived(ledger)
+  if (derived === null || parts.some(({ key }) => derived.section(key) === null)) return null
+  const isIntact = filesIn(derived.manifest.sections).every((file) =>
+    statSync(join(dirname(ledger.path), file.file), { throwIfNoEntry: false })?.size === file.bytes
+    && (checksums !== true || derived.read(file) !== null))
+  return isIntact ? derived : null
+}
+
+const isTakenOver = (ledger: Ledger, { term }: IndexOptions): boolean =>
+  term !== undefined && ledger.term() > term
+
+const isDamaged = (entry: Entry): boolean => entry.type === 'note' && entry.kind === DAMAGED
+
 class Indexer {
+  readonly #options: IndexOptions
   readonly #ledger: Ledger
   readonly #parts: readonly Part<unknown>[]
   readonly #size: PassSize
@@ -47,6 +84,7 @@ class Indexer {
   #writers: PartWriter<unknown>[] = []
 
   constructor(ledger: Ledger, options: IndexOptions, derived: Derived | null) {
+    this.#options = options
     this.#ledger = ledger
     this.#parts = options.parts ?? PARTS
     this.#size = options.size ?? { entries: PASS_ENTRIES, bytes: PASS_BYTES }
@@ -54,26 +92,41 @@ class Indexer {
     const rows: TakeRows = (group, merge) => {
       for (const writer of this.#writers) writer.rows?.(group, merge)
     }
-    const isComplete = derived !== null && this.#parts.every(({ key }) => derived.section(key) !== null)
-    const restored = isComplete ? restoreAt(ledger, derived.manifest.pos, rows) : null
+    const restored = derived && restoreAt(ledger, derived.manifest.pos, rows)
     this.#manifest = restored === null ? null : derived!.manifest
     this.#restored = restored ?? { state: newState(rows), extra: {} }
   }
 
   async run(): Promise<number> {
     const { state } = this.#restored
+    if (this.#isBacklogTooLarge()) return state.pos
     for (;;) {
       const [next] = this.#ledger.entries(state.pos + 1)
       if (next === undefined || next.pos > this.#upTo) return state.pos
-      const staging = new Staging(dirname(this.#ledger.path))
+      // The ledger may yet be restored from a backup, so the damage must not be frozen into derived files.
+      if (isDamaged(next)) throw new Error(`its ledger is damaged at entry ${next.pos} (see rankzero audit)`)
+      const staging = new Staging(this.#ledger, this.#options.flush === true)
       try {
         const manifest = await this.#pass(staging)
+        if (isTakenOver(this.#ledger, this.#options)) return this.#manifest?.pos ?? 0
         staging.commit(manifest)
         this.#manifest = manifest
       } finally {
         staging.discard()
       }
     }
+  }
+
+  #isBacklogTooLarge(): boolean {
+    const [{ passesMax }, { pos }] = [this.#options, this.#restored.state]
+    if (passesMax === undefined) return false
+    if (this.#upTo - pos > passesMax * this.#size.entries) return true
+    let bytes = 0
+    for (const entry of this.#ledger.entries(pos + 1)) {
+      if (entry.type === 'batch') bytes += entry.data.length
+      if (bytes > passesMax * this.#size.bytes) return true
+    }
+    return false
   }
 
   async #pass(staging: Staging): Promise<Manifest> {
@@ -104,12 +157,13 @@ class Indexer {
     let [entries, bytes] = [0, 0]
     let last: Entry | undefined
     for (const entry of ledger.entries(from)) {
-      if (entry.pos > this.#upTo) break
+      if (entry.pos > this.#upTo || isDamaged(entry)) break
       const batch = entry.type === 'batch' ? decoded(entry.data) : null
       for (const writer of this.#writers) writer.before?.(entry, batch)
       state.apply(entry, batch ?? undefined)
       for (const writer of this.#writers) writer.after?.(entry, batch)
       last = entry
+      if (entry.pos % INDEX_PROGRESS_ENTRIES === 0) this.#options.onProgress?.(entry.pos)
       if (entry.type === 'batch') bytes += entry.data.length
       if (++entries >= size.entries || bytes >= size.bytes) break
     }

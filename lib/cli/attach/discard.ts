@@ -12,6 +12,7 @@ import { basename, dirname, join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { consolePath, readEndpoint } from '../../backend/local.ts'
 import { monotonicMs, sleep } from '../../base/clock.ts'
+import { removeDerived } from '../../indexer/staging.ts'
 import { readBacklog } from '../../launch/backlog.ts'
 import { tryLock } from '../../ledger/lockdb.ts'
 import { fencePath, readJson } from '../../lock/meeting.ts'
@@ -33,6 +34,7 @@ export async function discardUnused(dir: string): Promise<string | null> {
     const reason = await whyNeeded(dir)
     if (reason !== null) return reason
     await moveConsole(dir, unused)
+    removeDerived(dir)
     const other = readdirSync(dir).find((name) => !OWN.test(name))
     if (other !== undefined) return `it contains ${other}`
     for (const name of readdirSync(dir).filter((one) => OWN.test(one))) {

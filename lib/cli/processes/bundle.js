@@ -18,6 +18,9 @@ const dispatcher = {
   },
 }
 
+/** `indexer` is a thread of the aggregator. */
+const ENTRIES = ['run', 'agent', 'aggregator', 'attach', 'indexer']
+
 /** Modules of Node that most runs never call. Each takes 0.1 to 0.5 MB in each process that loads it. */
 const RARE = ['tls', 'tty', 'dns/promises', 'fs/promises'].join('|')
 const RARE_IMPORT = new RegExp(`^((?:const|let) node_\\w+ = )(require\\("node:(?:${RARE})"\\));$`, 'gm')
@@ -44,7 +47,7 @@ const lean = {
  * @param {import('rolldown').InputOptions} shared which packages stay outside, and where the others are
  * @returns {import('rolldown').BuildOptions[]}
  */
-export const processBundles = (dist, shared) => ['run', 'agent', 'aggregator', 'attach'].map((name) => ({
+export const processBundles = (dist, shared) => ENTRIES.map((name) => ({
   ...shared,
   input: { [`${name}/index`]: `lib/cli/processes/${name}.ts` },
   plugins: [shared.plugins, lean, name === 'run' && dispatcher],

@@ -38,6 +38,9 @@ pending, and lost. A point counts as pending until it is in the ledger, then onc
 not accepted it. Runs whose processes are still alive are skipped. The exit status is 4 if data is still
 pending.
 
+sync then builds or repairs the derived files that make long runs fast to read: snapshots, Parquet segments
+and chart summaries. If it is interrupted, the next sync continues where it stopped.
+
 The run directory may have been renamed, moved or copied since the run was killed. If there are several
 copies, one receives the pending data and the others are updated to match it.
 
@@ -69,9 +72,11 @@ Example:
       joinRuns(findRun(dir, names[0]), findRun(dirname(resolve(flags.join)), resolve(flags.join)))
     }
     const { deliverRun } = await import('./copies.ts')
+    const { reindex } = await import('./reindex.ts')
     const cli = ownCli(process.env)
     const lockDirs = lockDirsOf(findSetting('lockDir', commandSources()))
     const brought = new Set<Leftover | null>()
+    const synced: FoundRun[] = []
     const { all = false, key = null } = flags
     for (const { left, ...target } of await targets({ dir, from, names, all, key, lockDirs })) {
       const place = { cli, lockDirs, env: process.env, dir: target.parent }
@@ -82,7 +87,12 @@ Example:
       if (one.remedy !== undefined) say(`to do: ${one.remedy}`)
       const isWhole = one.pending === 0 && one.state === 'ended' && one.error === undefined
       if (one.state !== 'live' && !isWhole) exit(EXIT.pending)
+      if (one.state !== 'live' && one.run !== null && one.dir !== null) {
+        synced.push({ run: one.run, dir: one.dir })
+      }
     }
+    // Last, so that no delivery waits for it.
+    for (const found of synced) await reindex(found, lockDirs[0]!)
   })
 
 interface Wanted {

@@ -1,0 +1,113 @@
+/** `sync` builds the derived files of an old run, and repairs those that are damaged or incomplete. */
+import { existsSync } from 'node:fs'
+import { ledgerPath } from '../../backend/local.ts'
+import { monotonicMs, sleep } from '../../base/clock.ts'
+import { messageOf } from '../../base/errors.ts'
+import { printable } from '../../base/printable.ts'
+import { count, progress, say } from '../../base/terminal.ts'
+import { END_POLL_MS } from '../../delivery/limits.ts'
+import { indexLedger, isIndexed } from '../../indexer/index.ts'
+import { REPLAY_LOG_AFTER_MS, REPLAY_LOG_INTERVAL_MS } from '../../launch/limits.ts'
+import { isHeld, openLedger, type Ledger } from '../../ledger/index.ts'
+import { elect } from '../../lock/index.ts'
+import { fencePath } from '../../lock/meeting.ts'
+import type { FoundRun } from '../../reader/find-run.ts'
+import { SYNC_AGGREGATOR_EXIT_MS } from '../limits.ts'
+
+const BAR_COLUMNS = 20
+
+/**
+ * Only warns if it fails, because no data depends on it. It does not take the aggregator's lock, so the run
+ * can be resumed meanwhile; the new term then stops the indexer.
+ */
+export async function reindex({ run, dir }: FoundRun, lockDir: string): Promise<void> {
+  if (!existsSync(ledgerPath(dir))) return
+  const bar = new ProgressBar(run)
+  let ledger: Ledger | undefined
+  try {
+    if (!await untilUnlocked(dir)) return
+    ledger = openLedger(ledgerPath(dir), { readonly: true })
+    const [term, total] = [ledger.term(), lastPosition(ledger)]
+    if (isIndexed(ledger, total)) return
+    const lock = elect(lockDir, `index-${ledger.id}`)
+    if (lock === null) return say(`another rankzero sync is already indexing run ${run}`)
+    try {
+      const onProgress = (done: number): void => bar.show(done, total)
+      await indexLedger(ledger, { term, checksums: true, flush: true, onProgress })
+    } finally {
+      lock.release()
+    }
+    bar.finish(total)
+  } catch (error) {
+    bar.clear()
+    say(`cannot index run ${run}: ${messageOf(error)}. No data is lost, but reading it is slower; `
+      + 'fix the cause and run rankzero sync again')
+  } finally {
+    ledger?.close()
+  }
+}
+
+/** An aggregator releases its lock just after its final status. One that keeps it does the indexing itself. */
+async function untilUnlocked(dir: string): Promise<boolean> {
+  const until = monotonicMs() + SYNC_AGGREGATOR_EXIT_MS
+  while (isHeld(fencePath(dir))) {
+    if (monotonicMs() > until) return false
+    await sleep(END_POLL_MS)
+  }
+  return true
+}
+
+/** By binary search, since positions have no gaps. */
+function lastPosition(ledger: Ledger): number {
+  const exists = (pos: number): boolean => {
+    const [entry] = ledger.entries(pos)
+    return entry !== undefined
+  }
+  let [low, high] = [0, 2]
+  for (; exists(high); high *= 2) low = high
+  while (high - low > 1) {
+    const middle = Math.floor((low + high) / 2)
+    if (exists(middle)) low = middle
+    else high = middle
+  }
+  return low
+}
+
+/** A bar on a terminal, and an occasional line in a log. A quick build shows neither. */
+export class ProgressBar {
+  readonly #run: string
+  readonly #stream: NodeJS.WriteStream
+  readonly #line: ReturnType<typeof progress>
+  #logAt: number
+  #hasLogged = false
+
+  constructor(run: string, stream: NodeJS.WriteStream = process.stderr, afterMs?: number) {
+    this.#run = run
+    this.#stream = stream
+    this.#line = progress(stream, afterMs)
+    this.#logAt = monotonicMs() + (afterMs ?? REPLAY_LOG_AFTER_MS)
+  }
+
+  show(done: number, total: number): void {
+    const part = done / Math.max(total, done, 1)
+    const amount = `${Math.floor(100 * part)}% of ${count(total)} entries`
+    if (this.#stream.isTTY) {
+      const bar = '#'.repeat(Math.floor(BAR_COLUMNS * part)).padEnd(BAR_COLUMNS, '-')
+      return this.#line.show(`rankzero: indexing [${bar}] ${amount}: ${this.#run}`)
+    }
+    if (monotonicMs() < this.#logAt) return
+    this.#logAt = monotonicMs() + REPLAY_LOG_INTERVAL_MS
+    this.#hasLogged = true
+    this.#stream.write(`rankzero: indexing run ${printable(this.#run)}: ${amount}\n`)
+  }
+
+  finish(total: number): void {
+    this.clear()
+    this.#logAt = 0
+    if (this.#hasLogged) this.show(total, total)
+  }
+
+  clear(): void {
+    this.#line.clear()
+  }
+}

@@ -1,0 +1,78 @@
+/**
+ * Lets the indexer's worker thread read the ledger through the main thread's connection.
+ *
+ * The worker must not open the file itself. On a network disk the aggregator holds an exclusive lock, and
+ * closing any descriptor of the file in the same process would release it. Each request costs the main
+ * thread one small query, so acknowledgements are not held up.
+ */
+import { MessageChannel, receiveMessageOnPort, type MessagePort } from 'node:worker_threads'
+import { messageOf } from '../base/errors.ts'
+import type { Entry, Ledger } from '../ledger/index.ts'
+import { LEDGER_READ_ENTRIES } from '../ledger/limits.ts'
+
+/** Passed to the worker; `port` must be transferred. */
+export interface LedgerLink {
+  id: string
+  path: string
+  port: MessagePort
+  /** Set to 1 when a reply is ready. */
+  replied: Int32Array
+}
+
+type Request = { call: 'entries'; from: number; count: number } | { call: 'meta' } | { call: 'term' }
+type Reply = { value: unknown } | { error: string }
+
+/** Answers requests until `close` is called. */
+export function serveLedger(ledger: Ledger): { link: LedgerLink; close: () => void } {
+  const { port1, port2 } = new MessageChannel()
+  const replied = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT))
+  port1.on('message', (request: Request) => {
+    port1.postMessage(answer(ledger, request))
+    Atomics.store(replied, 0, 1)
+    Atomics.notify(replied, 0)
+  })
+  return { link: { id: ledger.id, path: ledger.path, port: port2, replied }, close: () => port1.close() }
+}
+
+function answer(ledger: Ledger, request: Request): Reply {
+  try {
+    if (request.call !== 'entries') return { value: ledger[request.call]() }
+    const entries: Entry[] = []
+    for (const entry of ledger.entries(request.from, request.count)) {
+      if (entries.push(entry) === request.count) break
+    }
+    return { value: entries }
+  } catch (error) {
+    return { error: messageOf(error) }
+  }
+}
+
+/** A read-only ledger whose calls block the calling thread until the main thread has answered. */
+export function remoteLedger({ id, path, port, replied }: LedgerLink): Ledger {
+  const ask = (request: Request): unknown => {
+    Atomics.store(replied, 0, 0)
+    port.postMessage(request)
+    // In a loop: the notification for the previous reply may arrive only now.
+    while (Atomics.load(replied, 0) === 0) Atomics.wait(replied, 0, 0)
+    const reply = receiveMessageOnPort(port)!.message as Reply
+    if ('error' in reply) throw new Error(reply.error)
+    return reply.value
+  }
+  const readOnly = (): never => {
+    throw new Error('the indexer cannot write to the ledger')
+  }
+  return {
+    id, path, append: readOnly, setMeta: readOnly, fence: readOnly, close: () => port.close(),
+    meta: () => ask({ call: 'meta' }) as Record<string, string>,
+    term: () => ask({ call: 'term' }) as number,
+    *entries(fromPos = 1) {
+      // Many callers want only the first entry.
+      for (let [from, count] = [fromPos, 1]; ; count = LEDGER_READ_ENTRIES) {
+        const entries = ask({ call: 'entries', from, count }) as Entry[]
+        yield* entries
+        if (entries.length < count) return
+        from = entries.at(-1)!.pos + 1
+      }
+    },
+  }
+}

@@ -1,0 +1,127 @@
+/**
+ * When an aggregator indexes its ledger: in a worker thread after every full pass of entries, and directly
+ * at the end of the run. No failure here affects the run. The indexer itself is loaded only when needed.
+ */
+import { statSync } from 'node:fs'
+import { dirname } from 'node:path'
+import { monotonicMs } from '../base/clock.ts'
+import { messageOf } from '../base/errors.ts'
+import { openDerived } from '../derived/index.ts'
+import { snapshotHeader } from '../derived/snapshots.ts'
+import type { Entry, Ledger } from '../ledger/index.ts'
+import { FINAL_PASS_MS, FINAL_PASSES_MAX, INDEX_WORKER_AFTER_MS, PASS_BYTES, PASS_ENTRIES } from './limits.ts'
+import type { PassSize } from './part.ts'
+import { removeDerived } from './staging.ts'
+
+export interface ScheduleOptions {
+  ledger: Ledger
+  /** The position of the ledger's last entry. */
+  pos: number
+  /** The aggregator's term. */
+  term: number
+  report: (line: string) => void
+  size?: PassSize
+  workerAfterMs?: number
+}
+
+export class IndexSchedule {
+  readonly #options: ScheduleOptions
+  readonly #size: PassSize
+  readonly #workerAt: number
+  readonly #stopping = new AbortController()
+  #pos: number
+  /** What has been appended since the last pass became due. */
+  #tail: PassSize = { entries: 0, bytes: 0 }
+  /** The position that the next worker indexes up to; null if none is due. */
+  #due: number | null = null
+  #worker: Promise<void> | null = null
+  #hasWarned = false
+  #isDiskFull = false
+
+  constructor(options: ScheduleOptions) {
+    this.#options = options
+    this.#size = options.size ?? { entries: PASS_ENTRIES, bytes: PASS_BYTES }
+    this.#workerAt = monotonicMs() + (options.workerAfterMs ?? INDEX_WORKER_AFTER_MS)
+    this.#pos = options.pos
+    if (options.pos > 0) this.#grow(backlogOf(options.ledger, options.pos))
+  }
+
+  appended(entry: Entry): void {
+    this.#pos = entry.pos
+    this.#grow({ entries: 1, bytes: entry.type === 'batch' ? entry.data.length : 0 })
+  }
+
+  /** Starts a worker if a pass is due. Returns the running worker, which never rejects. */
+  tick(): Promise<void> | null {
+    const [upTo, { signal }] = [this.#due, this.#stopping]
+    if (upTo === null || signal.aborted || monotonicMs() < this.#workerAt) return this.#worker
+    if (this.#worker !== null) return this.#worker
+    const { ledger, term } = this.#options
+    this.#due = null
+    this.#worker = import('./worker.ts')
+      .then(({ indexInWorker }) => indexInWorker(ledger, { upTo, term, size: this.#size }, signal))
+      .catch((error) => { if (!signal.aborted) this.#warn(error) })
+      .finally(() => { this.#worker = null })
+    return this.#worker
+  }
+
+  /** Ends a running worker and starts no other. */
+  async stop(): Promise<void> {
+    this.#stopping.abort()
+    await this.#worker
+  }
+
+  /** Indexes the rest, unless that would noticeably delay the exit. `ms` is what remains of the timeout. */
+  async finish(ms: number): Promise<void> {
+    await this.stop()
+    if (this.#isDiskFull || ms < FINAL_PASS_MS) return
+    const { ledger, term, report } = this.#options
+    const [upTo, size] = [this.#pos, this.#size]
+    try {
+      const { indexLedger } = await import('./index.ts')
+      const covered = await indexLedger(ledger, { upTo, term, size, passesMax: FINAL_PASSES_MAX })
+      if (covered < upTo) report(`the run is only partly indexed; to read it faster, ${this.#remedy()}`)
+    } catch (error) {
+      this.#warn(error)
+    }
+  }
+
+  /** The ledger cannot be written for lack of space. It gets all that the derived files occupy. */
+  async releaseSpace(): Promise<void> {
+    if (this.#isDiskFull) return
+    this.#isDiskFull = true
+    await this.stop()
+    try {
+      if (!removeDerived(dirname(this.#options.ledger.path))) return
+      this.#options.report(`deleted the derived files to make space for the ledger; later, ${this.#remedy()}`)
+    } catch (error) {
+      this.#warn(error)
+    }
+  }
+
+  #grow({ entries, bytes }: PassSize): void {
+    this.#tail.entries += entries
+    this.#tail.bytes += bytes
+    if (this.#tail.entries < this.#size.entries && this.#tail.bytes < this.#size.bytes) return
+    this.#tail = { entries: 0, bytes: 0 }
+    this.#due = this.#pos
+  }
+
+  #warn(error: unknown): void {
+    if (this.#hasWarned) return
+    this.#hasWarned = true
+    this.#options.report(`cannot index the run: ${messageOf(error)}. No data is lost, but reading and `
+      + `recovery are slower; to retry, ${this.#remedy()}`)
+  }
+
+  #remedy(): string {
+    return `run rankzero sync ${dirname(this.#options.ledger.path)}`
+  }
+}
+
+/** What earlier aggregators left unindexed. Its bytes are known only if that is the whole ledger. */
+function backlogOf(ledger: Ledger, pos: number): PassSize {
+  const covered = openDerived(ledger)?.manifest.pos ?? 0
+  if (covered > 0 && snapshotHeader(ledger, covered) !== null) return { entries: pos - covered, bytes: 0 }
+  return { entries: pos, bytes: statSync(ledger.path, { throwIfNoEntry: false })?.size ?? 0 }
+}

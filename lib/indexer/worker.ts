@@ -1,0 +1,38 @@
+/** Starts the thread that indexes a live run. It ends after its passes, which returns its memory. */
+import { Worker } from 'node:worker_threads'
+import { ownFile } from '../base/package.ts'
+import type { Ledger } from '../ledger/index.ts'
+import type { PassSize } from './part.ts'
+import { serveLedger, type LedgerLink } from './remote-ledger.ts'
+
+export interface WorkerTask {
+  upTo: number
+  term: number
+  size: PassSize
+}
+
+export type WorkerData = WorkerTask & { link: LedgerLink }
+
+/** Settles once the thread is gone. Aborting ends it at once, which is as safe as a kill. */
+export function indexInWorker(ledger: Ledger, task: WorkerTask, signal: AbortSignal): Promise<void> {
+  return new Promise((resolve, reject) => {
+    signal.throwIfAborted()
+    const { link, close } = serveLedger(ledger)
+    const workerData: WorkerData = { ...task, link }
+    try {
+      const worker = new Worker(ownFile('dist/cli/indexer/index.js'), { workerData, transferList: [link.port] })
+      const terminate = (): void => void worker.terminate()
+      let failure: Error | null = null
+      signal.addEventListener('abort', terminate)
+      worker.on('error', (error) => { failure = error }).on('exit', () => {
+        signal.removeEventListener('abort', terminate)
+        close()
+        if (failure === null) resolve()
+        else reject(failure)
+      })
+    } catch (error) {
+      close()
+      throw error
+    }
+  })
+}
