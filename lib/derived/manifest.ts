@@ -94,7 +94,7 @@ export function openDerived(ledger: Ledger): Derived | null {
   }
 }
 
-/** Makes `openDerived(ledger)` return `derived`, so that the indexer can read files before it commits them. */
+/** Makes `openDerived(ledger)` return `derived`, so that the indexer can read its uncommitted files. */
 export function pinDerived(ledger: Ledger, derived: Derived | null): void {
   pinned.set(ledger, derived)
 }
@@ -109,7 +109,7 @@ export function readManifest(path: string, ledger: Ledger): Manifest | null {
   try {
     const manifest = decodeManifest(readPlain(path, MANIFEST_BYTES_MAX))
     if (manifest?.format !== MANIFEST_FORMAT || manifest.ledger !== ledger.id) return null
-    const [entry] = ledger.entries(manifest.pos)
+    const [entry] = ledger.entries(manifest.pos, 1)
     return entry?.pos === manifest.pos && anchorOf(entry) === manifest.anchor ? manifest : null
   } catch {
     return null

@@ -56,7 +56,8 @@ export async function indexLedger(ledger: Ledger, options: IndexOptions = {}): P
 /** Whether the derived files are intact and cover the entry at `pos`. Writes nothing. */
 export function isIndexed(ledger: Ledger, pos: number): boolean {
   const derived = intactDerived(ledger, { checksums: true })
-  return derived !== null && derived.manifest.pos >= pos && restoreAt(ledger, derived.manifest.pos, () => {}) !== null
+  if (derived === null || derived.manifest.pos < pos) return false
+  return restoreAt(ledger, derived.manifest.pos, () => {}) !== null
 }
 
 function intactDerived(ledger: Ledger, { parts = PARTS, checksums }: IndexOptions): Derived | null {
@@ -101,7 +102,7 @@ class Indexer {
     const { state } = this.#restored
     if (this.#isBacklogTooLarge()) return state.pos
     for (;;) {
-      const [next] = this.#ledger.entries(state.pos + 1)
+      const [next] = this.#ledger.entries(state.pos + 1, 1)
       if (next === undefined || next.pos > this.#upTo) return state.pos
       // The ledger may yet be restored from a backup, so the damage must not be frozen into derived files.
       if (isDamaged(next)) throw new Error(`its ledger is damaged at entry ${next.pos} (see rankzero audit)`)
@@ -138,7 +139,8 @@ class Indexer {
       write: (file, data) => staging.write(file, data),
     }
     pin(previous)
-    this.#writers = this.#parts.map((part) => part.begin(pass, previous?.sections[part.key.name]?.data ?? null))
+    this.#writers = this.#parts
+      .map((part) => part.begin(pass, previous?.sections[part.key.name]?.data ?? null))
     const last = this.#replay(pass)
     let manifest: Manifest = {
       format: MANIFEST_FORMAT, ledger: ledger.id, pos: last.pos, anchor: anchorOf(last),

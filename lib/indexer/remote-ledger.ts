@@ -66,7 +66,7 @@ export function remoteLedger({ id, path, port, replied }: LedgerLink): Ledger {
     meta: () => ask({ call: 'meta' }) as Record<string, string>,
     term: () => ask({ call: 'term' }) as number,
     *entries(fromPos = 1) {
-      // Many callers want only the first entry.
+      // One entry first: many callers want no more, and a longer read from entry 1 counts the whole ledger.
       for (let [from, count] = [fromPos, 1]; ; count = LEDGER_READ_ENTRIES) {
         const entries = ask({ call: 'entries', from, count }) as Entry[]
         yield* entries

@@ -5,6 +5,9 @@ import type { Ledger } from '../ledger/index.ts'
 import type { PassSize } from './part.ts'
 import { serveLedger, type LedgerLink } from './remote-ledger.ts'
 
+/** Built from cli/processes/indexer.ts. */
+const WORKER_FILE = 'dist/cli/indexer/index.js'
+
 export interface WorkerTask {
   upTo: number
   term: number
@@ -20,7 +23,7 @@ export function indexInWorker(ledger: Ledger, task: WorkerTask, signal: AbortSig
     const { link, close } = serveLedger(ledger)
     const workerData: WorkerData = { ...task, link }
     try {
-      const worker = new Worker(ownFile('dist/cli/indexer/index.js'), { workerData, transferList: [link.port] })
+      const worker = new Worker(ownFile(WORKER_FILE), { workerData, transferList: [link.port] })
       const terminate = (): void => void worker.terminate()
       let failure: Error | null = null
       signal.addEventListener('abort', terminate)

@@ -47,7 +47,7 @@ export async function reindex({ run, dir }: FoundRun, lockDir: string): Promise<
   }
 }
 
-/** An aggregator releases its lock just after its final status. One that keeps it does the indexing itself. */
+/** An aggregator releases its lock just after its final status. One that keeps it indexes the run. */
 async function untilUnlocked(dir: string): Promise<boolean> {
   const until = monotonicMs() + SYNC_AGGREGATOR_EXIT_MS
   while (isHeld(fencePath(dir))) {
@@ -60,7 +60,7 @@ async function untilUnlocked(dir: string): Promise<boolean> {
 /** By binary search, since positions have no gaps. */
 function lastPosition(ledger: Ledger): number {
   const exists = (pos: number): boolean => {
-    const [entry] = ledger.entries(pos)
+    const [entry] = ledger.entries(pos, 1)
     return entry !== undefined
   }
   let [low, high] = [0, 2]
