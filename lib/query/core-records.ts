@@ -1,16 +1,18 @@
 /**
  * The records of some metrics, gathered from batches: what an export is made of. Pure.
  *
- * In: batches in ledger order, whose values are still in their bytes. Out: per life and shape its records, by
- * column, in order of seq.
+ * In: batches in ledger order, whose values are still in their bytes, or spans of segments. Out: per life and
+ * shape its records, by column, in order of seq.
  * Invariants: only wanted columns are decoded; what it holds stays within `bytesMax`, or within one step when
  * a single step is larger: then it keeps the lowest steps and `upTo` tells where the next reading has to go
  * on.
  */
+import type { RecordColumns, SpanRecords } from '../derived/segment-reader.ts'
+import type { StepRange } from '../derived/segment-schema.ts'
 import { shapeOf } from '../state/merge.ts'
 import type { Members } from '../state/members.ts'
 import type { Family, Member, Metric, Shape } from '../state/model.ts'
-import type { BatchOutline, GroupOutline } from '../wire/index.ts'
+import type { BatchOutline } from '../wire/index.ts'
 
 /** Step, seq, time, weight, and two places in the order. */
 export const RECORD_BYTES = 4 * 8 + 2 * 4
@@ -36,6 +38,8 @@ export interface Records {
 export interface CollectOptions {
   /** Lower steps were had before. */
   from?: number
+  /** Only lower steps are wanted. */
+  to?: number
   bytesMax?: number
   /** No other step is wanted. */
   only?: ReadonlySet<number>
@@ -50,21 +54,25 @@ export class Collector {
   /** Only steps below it were kept. */
   upTo = Infinity
   private readonly from: number
+  private readonly to: number
   private readonly bytesMax: number
   private readonly only: ReadonlySet<number> | null
+  private readonly onlySorted: Float64Array | null
   private readonly sizes: RecordCounts | null
   /** Wanted columns of each shape. */
-  private readonly wanted = new Map<Shape, boolean[]>()
+  readonly wanted = new Map<Shape, boolean[]>()
   private readonly byLife = new Map<Shape, Map<Member, Records>>()
   private readonly lives: Int32Array
   private scratch = new Float64Array(0)
 
   constructor(wanted: readonly Metric[], members: Members, options: CollectOptions = {}) {
-    const { from = 0, bytesMax = Infinity, only = null, sizes = null } = options
+    const { from = 0, to = Infinity, bytesMax = Infinity, only = null, sizes = null } = options
     this.sizes = sizes
     this.from = from
+    this.to = to
     this.bytesMax = bytesMax
     this.only = only
+    this.onlySorted = only && Float64Array.from(only).sort()
     this.lives = livesInOrder(members)
     for (const metric of wanted) {
       for (const shape of metric.family.shapes) {
@@ -80,17 +88,38 @@ export class Collector {
     for (const group of batch.groups) {
       const shape = shapeOf(member, batch, group)
       if (shape === null || group.count === 0 || !this.wanted.has(shape)) continue
+      if (group.count === 1 && !this.wants(group.steps[0]!)) continue
       const records = this.recordsOf(member, shape, group.count)
-      const isWhole = this.from === 0 && this.upTo === Infinity && this.only === null
-        && group.seqs[0]! >= first
+      const isWhole = this.wantsAll(0, Number.MAX_VALUE) && group.seqs[0]! >= first
       if (!isWhole || !this.addWhole(records, group)) this.add(records, group, first)
     }
+  }
+
+  /** Records of a wanted shape from a segment. */
+  takeSpan(span: SpanRecords): void {
+    const records = this.recordsOf(span.member, span.shape, Math.min(span.count, FIRST_SIZE))
+    if (!this.wantsAll(...span.range) || !this.addWhole(records, span)) this.add(records, span, 0)
+  }
+
+  /** Whether a wanted step lies in the range. */
+  overlaps([first, last]: StepRange): boolean {
+    const lowest = Math.max(first, this.from)
+    const step = this.onlySorted === null ? lowest : firstFrom(this.onlySorted, lowest)
+    return step <= last && step < this.to && step < this.upTo
   }
 
   /** Of all lives that logged a family, by rank and start. */
   of(family: Family): Records[] {
     return family.shapes.flatMap((shape) => [...this.byLife.get(shape)?.values() ?? []])
       .filter(({ n }) => n > 0).sort((a, b) => a.life - b.life)
+  }
+
+  private wants(step: number): boolean {
+    return step >= this.from && step < this.to && step < this.upTo && this.only?.has(step) !== false
+  }
+
+  private wantsAll(first: number, last: number): boolean {
+    return first >= this.from && last < this.to && this.upTo === Infinity && this.only === null
   }
 
   private recordsOf(member: Member, shape: Shape, count: number): Records {
@@ -109,7 +138,7 @@ export class Collector {
   }
 
   /** False when they may not all fit. */
-  private addWhole(records: Records, group: GroupOutline): boolean {
+  private addWhole(records: Records, group: RecordColumns): boolean {
     const { n } = records
     const { count } = group
     while (n + count > records.steps.length) {
@@ -127,13 +156,12 @@ export class Collector {
     return true
   }
 
-  private add(records: Records, group: GroupOutline, first: number): void {
+  private add(records: Records, group: RecordColumns, first: number): void {
     const { count, seqs, steps, times, weights } = group
     const kept: number[] = []
     for (let i = 0; i < count; i++) {
       const step = steps[i]!
-      if (step < this.from || step >= this.upTo || seqs[i]! < first) continue
-      if (this.only !== null && !this.only.has(step)) continue
+      if (seqs[i]! < first || !this.wants(step)) continue
       if (records.n === records.steps.length) {
         // Values of what has been taken so far have to be there before the upper half of the steps goes.
         this.readColumns(records, group, kept.splice(0))
@@ -152,7 +180,7 @@ export class Collector {
   }
 
   /** Values of the last records, which are those of the group at `places`. */
-  private readColumns({ n, columns }: Records, group: GroupOutline, places: readonly number[]): void {
+  private readColumns({ n, columns }: Records, group: RecordColumns, places: readonly number[]): void {
     if (places.length === 0) return
     if (this.scratch.length < group.count) this.scratch = new Float64Array(group.count)
     const from = n - places.length
@@ -196,6 +224,17 @@ export class Collector {
   private* all(): Iterable<Records> {
     for (const lives of this.byLife.values()) yield* lives.values()
   }
+}
+
+/** The lowest of the ascending steps that is at least `bound`; Infinity if there is none. */
+function firstFrom(steps: Float64Array, bound: number): number {
+  let [low, high] = [0, steps.length]
+  while (low < high) {
+    const middle = (low + high) >> 1
+    if (steps[middle]! < bound) low = middle + 1
+    else high = middle
+  }
+  return steps[low] ?? Infinity
 }
 
 /** The first weight makes a column of them. */

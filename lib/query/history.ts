@@ -6,17 +6,22 @@
  * Invariant: nothing beyond the last entry of the first reading is seen, so the same metrics give the same
  * records at any time.
  */
+import { openDerived } from '../derived/index.ts'
+import { SEGMENTS } from '../derived/segment-schema.ts'
 import type { Ledger } from '../ledger/index.ts'
 import { EXPORT_BYTES_MAX } from './limits.ts'
 import { globToRegExp } from '../record/index.ts'
+import type { State } from '../state/index.ts'
 import type { Metrics } from '../state/metrics.ts'
-import type { Member, Metric, Shape } from '../state/model.ts'
+import type { Metric, Shape } from '../state/model.ts'
 import { compareRoles } from '../state/roles.ts'
 import type { Timeline } from '../state/timeline.ts'
+import { LayoutCounts } from './core-layout-counts.ts'
 import { seriesOf } from './core-series-names.ts'
 import { damagesOf } from './damages.ts'
 import { Collector, RECORD_BYTES, VALUE_BYTES, type RecordCounts } from './core-records.ts'
-import { collect, newState, outlined, type Known } from './reading.ts'
+import { collect, outlined, type Known } from './reading.ts'
+import { restoreReadState } from './restore.ts'
 
 export interface ReadOptions {
   /** Globs, any of which may match; without one: everything but `sys/`. */
@@ -25,6 +30,8 @@ export interface ReadOptions {
   series?: readonly string[]
   /** Only metrics of this role. */
   role?: string
+  /** Only steps from the first to the last, inclusive. */
+  steps?: readonly [first: number, last: number]
   /** A mesh dimension: one row per step and coordinate. */
   by?: string
   /** Of points that `merge=` combines, the last holds the result and the others are superseded. */
@@ -62,34 +69,43 @@ export function historyOf(ledger: Ledger, options: ReadOptions = {}): History {
 
 /** `historyOf` for a caller that must stay responsive: it yields after each batch. */
 export function* readHistory(ledger: Ledger, options: ReadOptions = {}): Generator<void, History> {
-  const state = newState(undefined, false)
-  const { members, metrics, systems, timeline } = state.inside()
-  // Nobody asks for the newest row here.
-  metrics.shownMax = 0
-  const records = new Map<Shape, Map<Member, number>>()
-  const totals = new Map<Shape, number>()
-  let entries = 0
-  for (const entry of ledger.entries()) {
-    options.read?.(++entries)
-    if (entry.type === 'note') {
-      state.apply(entry)
-      continue
-    }
-    const batch = outlined(entry.data)
-    state.apply(entry, batch ?? undefined)
-    const member = members.get(entry.instance)
-    for (const { layout, count } of batch?.groups ?? []) {
-      const shape = member?.layouts.get(layout)?.shape
-      if (member === undefined || shape === undefined) continue
-      const counts = records.get(shape) ?? new Map<Member, number>()
-      records.set(shape, counts.set(member, (counts.get(member) ?? 0) + count))
-      totals.set(shape, (totals.get(shape) ?? 0) + count)
-    }
-    yield
+  return yield* new HistoryReader(ledger).advance(options)
+}
+
+/** Follows a ledger from its newest snapshot. */
+export class HistoryReader {
+  readonly state: State
+  readonly #ledger: Ledger
+  readonly #counts: LayoutCounts
+  /** The last entry in `#counts`. It differs from the state's if the newest snapshot is unusable. */
+  #counted: number
+
+  constructor(ledger: Ledger) {
+    this.#ledger = ledger
+    // Nobody asks for the newest row here.
+    this.state = restoreReadState(ledger, { shownMax: 0 }, false)
+    const segments = openDerived(ledger)?.section(SEGMENTS)
+    this.#counts = new LayoutCounts(segments?.data.counts)
+    this.#counted = segments?.pos ?? 0
   }
-  damagesOf(state, ledger.path).forEach((what) => options.damaged?.(what))
-  const ended = state.session['state'] === 'ended'
-  return { members, metrics, systems, timeline, ended, pos: state.pos, records, totals }
+
+  /** Reads to the end of the ledger, yielding after each batch. Earlier results share the changed state. */
+  * advance(options: ReadOptions = {}): Generator<void, History> {
+    const { state } = this
+    let entries = 0
+    for (const entry of this.#ledger.entries(Math.min(state.pos, this.#counted) + 1)) {
+      options.read?.(++entries)
+      const batch = entry.type === 'batch' ? outlined(entry.data) : null
+      if (entry.pos > state.pos) state.apply(entry, batch ?? undefined)
+      if (entry.pos > this.#counted && batch !== null) this.#counts.add(batch.instance, batch)
+      this.#counted = Math.max(this.#counted, entry.pos)
+      if (entry.type === 'batch') yield
+    }
+    damagesOf(state, this.#ledger.path).forEach((what) => options.damaged?.(what))
+    const { members, metrics, systems, timeline } = state.inside()
+    const ended = state.session['state'] === 'ended'
+    return { members, metrics, systems, timeline, ended, pos: state.pos, ...this.#counts.byShape(members) }
+  }
 }
 
 /** Each wanted metric with its records; one that is too large for memory comes in several parts, by step. */
@@ -97,10 +113,14 @@ export function* selections(
   ledger: Ledger, history: History, options: ReadOptions,
 ): Generator<{ metric: Metric; collector: Collector }> {
   const bytesMax = options.bytesMax ?? EXPORT_BYTES_MAX
-  for (const { wanted, bytes } of portions(history, options, bytesMax)) {
-    for (let from = 0; from < Infinity;) {
+  const { steps } = options
+  const [first, to] = [steps?.[0] ?? 0, (steps?.[1] ?? Infinity) + 1]
+  const share = steps === undefined ? 1 : shareOf(ledger, history, steps)
+  for (const { wanted, bytes } of portions(history, options, bytesMax / share)) {
+    for (let from = first; from < Infinity;) {
       // What is known to fit must never be cut by step; what does not fit grows until it is cut.
-      const limits = bytes <= bytesMax ? { sizes: history.records } : { from, bytesMax }
+      const limits = bytes > bytesMax ? { from, to, bytesMax }
+        : { from, to, ...share > 1 / 2 && { sizes: history.records } }
       const collector = new Collector(wanted, history.members, limits)
       const reading = collect(ledger, history, collector)
       while (reading.next().done !== true);
@@ -108,6 +128,14 @@ export function* selections(
       from = collector.upTo
     }
   }
+}
+
+/** An estimate of the share of all records that lie in a step range. */
+function shareOf(ledger: Ledger, history: History, [first, last]: readonly [number, number]): number {
+  const all = [...history.totals.values()].reduce((sum, count) => sum + count, 1)
+  const outside = (openDerived(ledger)?.section(SEGMENTS)?.data.files ?? [])
+    .filter(({ last: pos, steps }) => pos <= history.pos && steps && (steps[0] > last || steps[1] < first))
+  return Math.max(1, outside.reduce((rest, { records }) => rest - records, all)) / all
 }
 
 /** Consecutive metrics by name, as many at a time as fit, and the memory that their records take. */

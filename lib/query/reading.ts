@@ -4,7 +4,10 @@
  * In: a ledger, and what is known of it up to an entry. Out: its records.
  * Invariant: nothing beyond that entry is seen, so the same reading gives the same records at any time.
  */
-import type { Ledger } from '../ledger/index.ts'
+import { openDerived } from '../derived/index.ts'
+import { readSegment } from '../derived/segment-reader.ts'
+import { SEGMENTS, type SegmentFile } from '../derived/segment-schema.ts'
+import type { BatchEntry, Ledger } from '../ledger/index.ts'
 import { JOIN_TIMEOUT_MS, SEAL_AFTER_MS } from '../base/limits.ts'
 import { OPEN_ROWS_BYTES_MAX } from '../state/limits.ts'
 import type { Members } from '../state/members.ts'
@@ -30,18 +33,48 @@ export interface Known {
   pos: number
 }
 
-/** Stops for breath now and then, since a reading may take minutes. */
+/**
+ * Reads segments where it can and the ledger elsewhere: after the last segment, for one that is damaged, and
+ * for one that extends beyond `pos`. Yields now and then, since a replay may take minutes.
+ */
 export function* collect(ledger: Ledger, { members, pos }: Known, collector: Collector): Generator<void> {
-  const acked = new Map<string, number>()
-  for (const entry of ledger.entries()) {
+  const derived = openDerived(ledger)
+  const section = derived?.section(SEGMENTS)
+  for (const segment of section?.data.files ?? []) {
+    if (segment.first > pos) return
+    if (!mayHaveSteps(segment, collector)) continue
+    const spans = segment.last <= pos ? readSegment(derived!, segment, members, collector) : null
+    for (const span of spans ?? []) collector.takeSpan(span)
+    yield
+    if (spans !== null) continue
+    const resent = new Map(segment.resent)
+    const known = { members, pos: Math.min(pos, segment.last) }
+    yield* replay(ledger, segment.first, known, collector, (entry) => resent.get(entry.pos) ?? 0)
+  }
+  const acked = new Map(section?.data.acked)
+  yield* replay(ledger, (section?.pos ?? 0) + 1, { members, pos }, collector, ({ instance, lastSeq }) => {
+    const last = acked.get(instance) ?? 0
+    acked.set(instance, Math.max(last, lastSeq))
+    return last + 1
+  })
+}
+
+const mayHaveSteps = ({ steps, systemSteps }: SegmentFile, collector: Collector): boolean =>
+  (steps !== null && collector.overlaps(steps)) || (systemSteps !== null && collector.overlaps(systemSteps))
+
+/** `firstSeqOf` gives the first record of a batch that was not stored before. */
+function* replay(
+  ledger: Ledger, from: number, { members, pos }: Known, collector: Collector,
+  firstSeqOf: (entry: BatchEntry) => number,
+): Generator<void> {
+  if (from > pos) return
+  for (const entry of ledger.entries(from)) {
     if (entry.pos > pos) return
     if (entry.type === 'note') continue
     const member = members.get(entry.instance)
     const batch = outlined(entry.data)
     if (member === undefined || member.seat === null || batch === null) continue
-    const last = acked.get(entry.instance) ?? 0
-    collector.take(member, batch, last + 1)
-    acked.set(entry.instance, Math.max(last, entry.lastSeq))
+    collector.take(member, batch, firstSeqOf(entry))
     yield
   }
 }

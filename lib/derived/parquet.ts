@@ -1,0 +1,236 @@
+/**
+ * Writes Parquet files of one row group from typed arrays, and decodes their numeric columns.
+ *
+ * hyparquet supplies the page headers, the footer and the integer encoding. Its table-level functions are not
+ * used: they are asynchronous and handle each cell, null or not, as a JavaScript value. Here a float column
+ * is one copy, and nulls cost nothing.
+ */
+import { deltaBinaryUnpack } from 'hyparquet/src/delta.js'
+import type { ColumnChunk, Encoding, SchemaElement } from 'hyparquet/src/types.js'
+import { ByteWriter } from 'hyparquet-writer/src/bytewriter.js'
+import { writePageHeader } from 'hyparquet-writer/src/datapage.js'
+import { deltaBinaryPack } from 'hyparquet-writer/src/delta.js'
+import { writeMetadata } from 'hyparquet-writer/src/metadata.js'
+import { crc32 } from '../base/crc32.ts'
+import type { ByteRange } from './files.ts'
+
+/** Consecutive rows with the same value. */
+export type Repeat<T> = readonly [value: T, rows: number]
+
+export type ParquetColumn = { name: string } & (
+  /** INT64, or DOUBLE if a value is not an integer. */
+  | { type: 'integer'; values: Float64Array }
+  /** Nullable. `values` has only the rows that are `present`. `float`: FLOAT if that is exact, else DOUBLE. */
+  | { type: 'float' | 'double'; values: Float64Array; present: readonly Repeat<boolean>[] }
+  | { type: 'int32'; repeats: readonly Repeat<number>[] }
+  | { type: 'string'; repeats: readonly Repeat<string>[] }
+)
+
+/** A number stands for delta-encoded integers, and is the first of them. */
+export type Coding = 'f32' | 'f64' | 'i64' | number
+
+/** Where the non-null values of a numeric column are. A tuple, as a file may list thousands in JSON. */
+export type Chunk = [offset: number, bytes: number, crc: number, count: number, coding: Coding]
+
+const MAGIC = 0x31524150
+const TEXT = { converted_type: 'UTF8', logical_type: { type: 'STRING' } } as const
+
+interface Page {
+  type: NonNullable<SchemaElement['type']>
+  encoding: Encoding
+  data: Uint8Array
+}
+
+export class ParquetBuilder {
+  readonly #out: ByteWriter
+  readonly #rows: number
+  readonly #schema: SchemaElement[] = []
+  readonly #chunks: ColumnChunk[] = []
+
+  /** `bytesHint` avoids copies while the file grows. */
+  constructor(rows: number, bytesHint = 1024) {
+    this.#rows = rows
+    this.#out = new ByteWriter(bytesHint)
+    this.#out.appendUint32(MAGIC)
+  }
+
+  /** Returns null for a column of repeats. */
+  add(column: ParquetColumn): Chunk | null {
+    if ('repeats' in column) {
+      this.#addDictionary(column)
+      return null
+    }
+    const { name, values } = column
+    const start = this.#out.offset
+    const { coding, ...page } = column.type === 'integer' ? integerPage(values) : floatPage(values, column.type)
+    const levels = 'present' in column ? runLengths(column.present.map(([is, n]) => [+is, n]), 1) : null
+    this.#addPage(page, levels, this.#rows - values.length)
+    const { meta_data: meta } = this.#addChunk(name, page, start, start, levels !== null)
+    if (page.type === 'INT64' && values.length > 0) {
+      const [min, max] = boundsOf(values)
+      meta!.statistics = { min_value: BigInt(min), max_value: BigInt(max), null_count: 0n }
+    }
+    const { data } = page
+    return [this.#out.offset - data.length, data.length, crc32(data), values.length, coding]
+  }
+
+  /** Stores bytes that no column refers to, which other readers skip. */
+  addPrivate(data: Uint8Array): ByteRange {
+    const { offset } = this.#out
+    this.#out.appendBytes(data)
+    return { offset, bytes: data.length, crc: crc32(data) }
+  }
+
+  finish(metadata: Record<string, string> = {}): Uint8Array {
+    const [out, columns, rows] = [this.#out, this.#chunks, BigInt(this.#rows)]
+    const bytes = columns.reduce((sum, { meta_data: meta }) => sum + meta!.total_compressed_size, 0n)
+    writeMetadata(out, {
+      version: 2, created_by: 'rankzero', num_rows: rows, metadata_length: 0,
+      schema: [{ name: 'rankzero', num_children: columns.length }, ...this.#schema],
+      row_groups: rows === 0n ? [] : [{ columns, num_rows: rows, total_byte_size: bytes }],
+      key_value_metadata: Object.entries(metadata).map(([key, value]) => ({ key, value })),
+    })
+    out.appendUint32(MAGIC)
+    return out.getBytes()
+  }
+
+  #addDictionary({ name, type, repeats }: Extract<ParquetColumn, { repeats: unknown }>): void {
+    const places = new Map<string | number, number>()
+    const dictionary = new ByteWriter()
+    const indexes = repeats.map(([value, rows]): Repeat<number> => {
+      if (!places.has(value)) {
+        places.set(value, places.size)
+        const text = typeof value === 'string' ? Buffer.from(value) : null
+        dictionary.appendInt32(text?.length ?? value as number)
+        if (text !== null) dictionary.appendBytes(text)
+      }
+      return [places.get(value)!, rows]
+    })
+    const out = this.#out
+    const start = out.offset
+    writePageHeader(out, {
+      type: 'DICTIONARY_PAGE', uncompressed_page_size: dictionary.offset, compressed_page_size: dictionary.offset,
+      dictionary_page_header: { num_values: places.size, encoding: 'PLAIN' },
+    })
+    out.appendBytes(dictionary.getBytes())
+    const dataStart = out.offset
+    const bits = Math.max(1, 32 - Math.clz32(Math.max(0, places.size - 1)))
+    const data = Buffer.concat([Uint8Array.of(bits), runLengths(indexes, bits)])
+    const page: Page = { type: type === 'string' ? 'BYTE_ARRAY' : 'INT32', encoding: 'RLE_DICTIONARY', data }
+    this.#addPage(page, null, 0)
+    this.#addChunk(name, page, start, dataStart, false)
+  }
+
+  #addPage({ encoding, data }: Page, levels: Uint8Array | null, nulls: number): void {
+    const size = (levels?.length ?? 0) + data.length
+    writePageHeader(this.#out, {
+      type: 'DATA_PAGE_V2', uncompressed_page_size: size, compressed_page_size: size,
+      data_page_header_v2: {
+        num_values: this.#rows, num_rows: this.#rows, num_nulls: nulls, encoding, is_compressed: false,
+        definition_levels_byte_length: levels?.length ?? 0, repetition_levels_byte_length: 0,
+      },
+    })
+    if (levels !== null) this.#out.appendBytes(levels)
+    this.#out.appendBytes(data)
+  }
+
+  #addChunk(
+    name: string, { type, encoding }: Page, start: number, dataStart: number, isNullable: boolean,
+  ): ColumnChunk {
+    const size = BigInt(this.#out.offset - start)
+    const hasDictionary = dataStart > start
+    const chunk: ColumnChunk = {
+      file_offset: BigInt(start),
+      meta_data: {
+        type, encodings: hasDictionary ? ['PLAIN', encoding] : [encoding], path_in_schema: [name],
+        codec: 'UNCOMPRESSED', num_values: BigInt(this.#rows), total_uncompressed_size: size,
+        total_compressed_size: size, data_page_offset: BigInt(dataStart),
+        dictionary_page_offset: hasDictionary ? BigInt(start) : undefined,
+      },
+    }
+    this.#chunks.push(chunk)
+    this.#schema.push({
+      name, type, repetition_type: isNullable ? 'OPTIONAL' : 'REQUIRED', ...type === 'BYTE_ARRAY' && TEXT,
+    })
+    return chunk
+  }
+}
+
+export function encodeParquet(rows: number, columns: readonly ParquetColumn[]): Uint8Array {
+  const builder = new ParquetBuilder(rows)
+  for (const column of columns) builder.add(column)
+  return builder.finish()
+}
+
+/** `data` must start at a multiple of 8 bytes in its buffer. Little-endian machines only, as for journals. */
+export function decodeChunk(data: Uint8Array, [, , , count, coding]: Chunk): Float32Array | Float64Array {
+  const { buffer, byteOffset } = data
+  if (coding === 'f32') return new Float32Array(buffer, byteOffset, count)
+  if (coding === 'f64') return new Float64Array(buffer, byteOffset, count)
+  if (coding === 'i64') return Float64Array.from(new BigInt64Array(buffer, byteOffset, count), Number)
+  // Decoding modulo 2^32 avoids BigInt, and keeps the distances from the first value.
+  const wrapped = new Int32Array(count)
+  deltaBinaryUnpack({ view: new DataView(buffer, byteOffset, data.length), offset: 0 }, count, wrapped)
+  const values = new Float64Array(count)
+  for (let i = 0, first = wrapped[0]!; i < count; i++) values[i] = coding + (wrapped[i]! - first | 0)
+  return values
+}
+
+export function boundsOf(values: Float64Array): [min: number, max: number] {
+  let [min, max] = [Infinity, -Infinity]
+  for (let i = 0; i < values.length; i++) {
+    if (values[i]! < min) min = values[i]!
+    if (values[i]! > max) max = values[i]!
+  }
+  return [min, max]
+}
+
+const bytesOf = ({ buffer, byteOffset, byteLength }: ArrayBufferView): Uint8Array =>
+  new Uint8Array(buffer, byteOffset, byteLength)
+
+function floatPage(values: Float64Array, type: 'float' | 'double'): Page & { coding: Coding } {
+  const singles = type === 'float' ? new Float32Array(values) : null
+  return singles !== null && Buffer.compare(bytesOf(new Float64Array(singles)), bytesOf(values)) === 0
+    ? { type: 'FLOAT', encoding: 'PLAIN', coding: 'f32', data: bytesOf(singles) }
+    : { type: 'DOUBLE', encoding: 'PLAIN', coding: 'f64', data: bytesOf(values) }
+}
+
+function integerPage(values: Float64Array): Page & { coding: Coding } {
+  const first = values[0] ?? 0
+  const distances = new Int32Array(values.length)
+  let isNarrow = values.length > 0
+  for (let i = 0; i < values.length; i++) {
+    const value = values[i]!
+    if (!Number.isSafeInteger(value) || Object.is(value, -0)) return floatPage(values, 'double')
+    distances[i] = value - first
+    if (distances[i] !== value - first) isNarrow = false
+  }
+  if (!isNarrow) {
+    const data = bytesOf(BigInt64Array.from(values, (value) => BigInt(value)))
+    return { type: 'INT64', encoding: 'PLAIN', coding: 'i64', data }
+  }
+  // The library is many times faster on 32-bit values. Their deltas are the same, so only the first value,
+  // which is the last field of the header, has to be replaced.
+  const [deltas, page] = [new ByteWriter(), new ByteWriter()]
+  deltaBinaryPack(deltas, distances, 'INT64')
+  const packed = deltas.getBytes()
+  const firstAt = packed.indexOf(0)
+  page.appendBytes(packed.subarray(0, firstAt))
+  page.appendZigZag(BigInt(first))
+  page.appendBytes(packed.subarray(firstAt + 1))
+  return { type: 'INT64', encoding: 'DELTA_BINARY_PACKED', coding: first, data: page.getBytes() }
+}
+
+/** Parquet's run-length encoding of values that have `bits` bits. */
+function runLengths(repeats: readonly Repeat<number>[], bits: number): Uint8Array {
+  const out = new ByteWriter(64)
+  for (let i = 0; i < repeats.length;) {
+    const [value] = repeats[i]!
+    let rows = 0
+    while (repeats[i]?.[0] === value) rows += repeats[i++]![1]
+    if (rows === 0) continue
+    out.appendVarInt(2 * rows)
+    for (let shift = 0; shift < bits; shift += 8) out.appendUint8(value >> shift & 255)
+  }
+  return out.getBytes()
+}

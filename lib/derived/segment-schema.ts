@@ -1,0 +1,80 @@
+/**
+ * Segments are Parquet files with the records of a range of ledger positions: one row per `log()` call, and
+ * one column per metric name.
+ *
+ * Rows are sorted by shape, process and arrival, so the records of one process in one shape form a span of
+ * rows. rankzero reads a segment through an index inside the file instead of the Parquet footer: it locates
+ * the spans, has a checksum for each column, and stays cheap to parse with thousands of metrics.
+ */
+import type { Metrics } from '../state/metrics.ts'
+import type { ByteRange, DerivedFile } from './files.ts'
+import type { SectionKey } from './manifest.ts'
+import type { Chunk } from './parquet.ts'
+
+export const SEGMENTS: SectionKey<Segments> = { name: 'segments', version: 1 }
+
+export interface Segments {
+  /** Without gaps, from position 1 to the position of the section. */
+  files: SegmentFile[]
+  /** The highest sequence number of each process, by instance. */
+  acked: [instance: string, seq: number][]
+  /** How many records the batches of all segments contain, including resent ones. */
+  counts: [instance: string, layout: number, records: number][]
+}
+
+export type StepRange = readonly [first: number, last: number]
+
+export interface SegmentFile extends DerivedFile {
+  /** Ledger positions, inclusive. */
+  first: number
+  last: number
+  records: number
+  /** Null: there is no such record. System metrics have their own steps, which would widen the range. */
+  steps: StepRange | null
+  systemSteps: StepRange | null
+  /** Where the `SegmentIndex` is, as JSON. */
+  index: ByteRange
+  /** Batches that repeat records, with their first new sequence number. Needed to replay this range alone. */
+  resent: [pos: number, firstSeq: number][]
+}
+
+/** The records of one process in the shape of one of its layouts. */
+export type Span = [instance: string, layout: number, rows: number, firstStep: number, lastStep: number]
+
+export interface SegmentIndex {
+  /** In row order. */
+  spans: Span[]
+  step: Chunk
+  time: Chunk
+  seq: Chunk
+  weight: Chunk
+  /** The lengths of alternating runs of rows without and with a weight. */
+  weighted: number[]
+  /** Metric names, and the column of each. */
+  names: string[]
+  metrics: Chunk[]
+}
+
+export const FIXED_COLUMNS = ['step', 'rank', 'role', 'time', 'instance', 'seq', 'weight'] as const
+
+/** Padded so that names sort by position. */
+export const segmentName = (first: number): string => `points/${String(first).padStart(12, '0')}.parquet`
+
+/**
+ * The column of each metric name. SQL engines ignore case, so a name that matches a fixed column or an
+ * earlier metric in that way gets the suffix `#2`, `#3` and so on.
+ */
+export function columnNamesOf({ metrics, systems }: { metrics: Metrics; systems: Metrics }): Map<string, string> {
+  const taken = new Set<string>(['', ...FIXED_COLUMNS])
+  const columns = new Map<string, string>()
+  for (const { name } of [...metrics.list, ...systems.list]) {
+    if (columns.has(name)) continue
+    // UTF-8 has no lone surrogates, so names that differ only in those collide too.
+    const stored = Buffer.from(name).toString()
+    let column = stored
+    for (let n = 2; taken.has(column.toLowerCase()); n++) column = `${stored}#${n}`
+    taken.add(column.toLowerCase())
+    columns.set(name, column)
+  }
+  return columns
+}
