@@ -30,6 +30,12 @@ const LIBRARIES: Record<string, string[]> = {
   'better-sqlite3': ['ledger'],
   'commander': ['cli'],
   'hyparquet-writer': ['cli'],
+  'hyparquet-writer/src/bytewriter.js': ['derived'],
+  'hyparquet-writer/src/datapage.js': ['derived'],
+  'hyparquet-writer/src/delta.js': ['derived'],
+  'hyparquet-writer/src/metadata.js': ['derived'],
+  'hyparquet/src/delta.js': ['derived'],
+  'hyparquet/src/types.js': ['derived'],
   'kafkajs': ['backend'],
   'msgpackr': ['wire'],
   'node:sqlite': ['ledger'],
@@ -165,7 +171,7 @@ function libraryRooms(sources: Source[]): string[] {
 }
 
 function unusedDependencies(sources: Source[], dependencies: string[]): string[] {
-  const used = new Set(sources.flatMap(literalsOf))
+  const used = new Set(sources.flatMap(literalsOf).map((name) => name.replace(/\/src\/.*/, '')))
   return dependencies.filter((name) => !used.has(name)).map((name) => `package.json: nobody imports ${name}`)
 }
 

@@ -18,3 +18,10 @@ export const FINAL_PASS_MS = 3000
 export const INDEX_DISK_RESERVE_BYTES = 128 * 1024 * 1024
 /** Progress is reported after every so many entries. */
 export const INDEX_PROGRESS_ENTRIES = 256
+/**
+ * A segment ends once it has this many numbers, 8 bytes each in memory. A pass can have more, because a batch
+ * stores a constant column as one value.
+ */
+export const SEGMENT_CELLS_MAX = 3 * 2 ** 20
+/** The next pass rewrites the last segment if it is smaller than this share of a full pass. */
+export const SEGMENT_RECUT_SHARE = 1 / 8

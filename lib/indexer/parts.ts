@@ -1,12 +1,14 @@
 /** What the indexer writes. */
 import type { Part } from './part.ts'
 import { positionsPart } from './positions.ts'
+import { segmentsPart } from './segments.ts'
 import { snapshotsPart } from './snapshots.ts'
 
 export { restoreAt, type Restored } from './snapshots.ts'
 
 /** In the order in which they finish. A part may read the new files of those before it. */
 export const PARTS: readonly Part<unknown>[] = [
+  segmentsPart,
   positionsPart,
   snapshotsPart,
 ]
