@@ -4,6 +4,7 @@
  * In: results/guard.json, ratios to a peer of the same run, as often as they were measured, per machine. Out:
  * a table; 1 when a ratio is beyond its bound in each of TRIES runs. Ratios, as times are those of one
  * machine; they too differ with the processor. `--update` repeats the trials REPEATS times on this one.
+ * It also holds the growth of CPU from a short to a long run (long/guard.js), whose bounds are fixed.
  */
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -11,6 +12,7 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { format, judge, ratioOf } from './figures.js'
 import { benchPath, remove, runJson } from './kit.js'
+import { measureGrowth } from './long/guard.js'
 import { describeMachine } from './machine.js'
 import { tableOf } from './report.js'
 
@@ -100,5 +102,13 @@ async function guard() {
   if (rows.some(({ verdict }) => verdict === 'worse')) process.exitCode = 1
 }
 
+async function guardGrowth() {
+  const rows = (await measureGrowth()).map((row) => ({ ...row, verdict: judge(row.now, row) }))
+  console.log(`\n${tableOf(
+    ['CPU at 40,000 steps / at 4,000', 'bound', 'now', 'verdict'],
+    rows.map(({ name, bound, now, verdict }) => [name, format(bound), format(now), verdict]))}`)
+  if (rows.some(({ verdict }) => verdict === 'worse')) process.exitCode = 1
+}
+
 const { values } = parseArgs({ options: { update: { type: 'boolean', default: false } } })
-await (values.update ? update() : guard())
+await (values.update ? update() : guard().then(guardGrowth))

@@ -2,7 +2,7 @@
  * Brings the peers: those in Python into a virtual environment of `.cache`, those in Node, and what draws the
  * pictures, into node_modules of this folder. `npm install` of rankzero itself brings none of it. Without
  * anything to do it is over in a second. What the commands print is in `.cache/bench/install.log`.
- * `node bench/install.js checkpoints` brings only the peers of that trial; `node bench/install.js wheel`
+ * `node bench/install.js checkpoints` or `long` brings only the peers of those trials; `wheel`
  * installs this checkout as it is now, by pip, for the peer `rankzero-pip`.
  */
 import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
@@ -47,12 +47,15 @@ const installWheel = () => step('this checkout, by pip', async () => {
 })
 
 const only = process.argv.slice(2).join(' ')
-if (!['', 'checkpoints', 'wheel'].includes(only)) {
-  console.error(`bench: cannot install '${only}': give 'checkpoints', 'wheel', or no argument for all peers`)
+if (!['', 'checkpoints', 'long', 'wheel'].includes(only)) {
+  console.error(`bench: cannot install '${only}': give checkpoints, long, wheel, or no argument for all peers`)
   process.exit(2)
 }
 await whole(only === 'wheel' ? installWheel : async () => {
-  await installPython('wandb and dvc', PYTHONS.checkpoints, benchPath('requirements-checkpoints.txt'))
+  for (const [trial, what] of [['checkpoints', 'wandb and dvc'], ['long', 'pyarrow, DuckDB and TensorBoard']]) {
+    if (only !== '' && only !== trial) continue
+    await installPython(what, PYTHONS[trial], benchPath(`requirements-${trial}.txt`))
+  }
   if (only !== '') return
   const list = benchPath('requirements.txt')
   await installPython('peers in Python (torch and others)', PYTHONS.venv, list, [stubs])

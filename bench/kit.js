@@ -11,10 +11,10 @@ export const benchPath = (name) => fileURLToPath(new URL(name, import.meta.url))
 export const LIB_PYTHON = benchPath('../lib/python')
 /** With the peers in Python; made by install.js. */
 export const BENCH_PYTHON = benchPath('../.cache/bench/venv/bin/python')
-/** By what a peer `needs`. Those of the trial `checkpoints` have a small environment of their own. */
+/** By what a peer `needs`. The trials `checkpoints` and `long` have small environments of their own. */
 export const PYTHONS = {
   venv: BENCH_PYTHON, checkpoints: benchPath('../.cache/bench/checkpoints/bin/python'),
-  wheel: benchPath('../.cache/bench/wheel/bin/python'),
+  wheel: benchPath('../.cache/bench/wheel/bin/python'), long: benchPath('../.cache/bench/long/bin/python'),
 }
 /** With a PyTorch that sees a GPU, and the peers: that of install.js is made for machines without one. */
 export const GPU_PYTHON = process.env.BENCH_GPU_PYTHON || 'python3'

@@ -8,6 +8,8 @@ where we may not make one). hangPort: a port on which connections are taken and 
 each trainer was gone, CLOCK_MONOTONIC. doneNs: when the last process was. startedNs. exits: of each copy.
 limited: what was left after limitS was killed. daemons: where the plan has windowS, [from, to] since the
 start, the share of a core that agent and aggregator each took in that time, and their memory at its end.
+largestMB: peak RSS of the largest process. With sharedNetwork in the plan, the command stays in the caller's
+network, so that the caller can send it requests.
 
 We are the reaper of all orphans, so that no daemon is lost from the account.
 """
@@ -161,7 +163,7 @@ def reap(copies, exits):
 
 
 def account(plan):
-    isolated = isolate()
+    isolated = not plan.get("sharedNetwork") and isolate()
     if plan.get("hangPort"):
         if not isolated:
             sys.exit("bench: a backend that hangs needs a network of its own, and so root")
@@ -198,6 +200,7 @@ def account(plan):
         "goneNs": [gone.get(rank) for rank in range(plan["world"])], "exits": list(exits.values()),
         "cpuS": children_cpu() - cpu_before, "peakMB": peak, "processes": processes, "daemons": daemons,
         "wireBytes": loopback_bytes() - wire_before if isolated else None, "diskBytes": disk, "files": files,
+        "largestMB": resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss / 1024,
     }
 
 

@@ -1,4 +1,6 @@
 /** Trials of what only rankzero has, as data: scripts of trials/, each in a fresh process. */
+import { LONG_TRIALS } from './long/definitions.js'
+
 const lower = (unit, budget = null) => ({ unit, better: 'lower', ...budget && { budget } })
 const higher = (unit, budget) => ({ unit, better: 'higher', ...budget && { budget } })
 
@@ -50,6 +52,7 @@ const scaleTrial = ({ name, what, args }) => own({
 
 export const OWN_TRIALS = [
   ...SCALES.map(scaleTrial),
+  ...LONG_TRIALS.map(own),
   own({
     name: 'ingest', title: 'one aggregator core: admission and durable commit',
     script: 'commit.js', args: ['admit'],

@@ -1,0 +1,100 @@
+/** What users do with a long run. Each operation runs in new processes, checks its result and returns its cost. */
+import { cpSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { benchPath, CLI, importDist, readStatus } from '../kit.js'
+import { GeneratedRun, runIdAt } from './generate.js'
+import { checkChart, checkClose, checkRows, METRIC } from './values.js'
+import { PYTHON, until } from './workspace.js'
+
+const { decodeSeries, LINE } = await importDist('ui/core-frame.js')
+const { openLedger } = await importDist('ledger/index.js')
+
+/** As the dashboard's page: buckets per chart, and the pause before it asks again for a partial answer. */
+const [BUCKETS, PARTIAL_MS] = [800, 250]
+const RANKZERO = [process.execPath, CLI]
+
+export const pointsOf = ({ ranks, metrics, steps }) => ranks * metrics * steps
+
+/** Generates a finished run and syncs it once. `spareSteps` leaves time for steps that are added later. */
+export async function syncedRun(space, { ranks, metrics, steps, spareSteps = 0 }) {
+  const run = new GeneratedRun(space.newDirectory(), { ranks, metrics, plannedSteps: steps + spareSteps })
+  run.start().train(steps).finish()
+  const sync = await space.measure([...RANKZERO, 'sync', '--dir', dirname(run.dir), run.id])
+  checkClose('the number of points after sync', readStatus(run.dir).books.admitted, pointsOf(run))
+  return { run, sync }
+}
+
+/** Reads the mean loss per step with read.py: `reader` is rankzero, pyarrow or duckdb. */
+export async function readRows(space, run, { reader = 'rankzero', python = PYTHON, path = run.dir } = {}) {
+  const cost = await space.measure([python, benchPath('long/read.py'), reader, path, METRIC])
+  checkRows(run, JSON.parse(cost.output.trim().split('\n').at(-1)))
+  return cost
+}
+
+/** Starts the dashboard server and makes the page's requests until the loss chart of `ids` is complete. */
+export async function firstChart(space, run, ids = [run.id]) {
+  const isSingle = ids.length === 1
+  const query = new URLSearchParams([
+    ...ids.map((id) => ['run', id]), ['metric', METRIC], ['most', BUCKETS],
+    ...isSingle ? [] : LINE.map((field) => ['field', field]),
+  ])
+  const command = [...RANKZERO, 'ui', '--dir', dirname(run.dir), '--port', '0', '--no-token']
+  let chart
+  const cost = await space.measureServer(command, async (url) => {
+    const get = async (path) => {
+      const response = await fetch(new URL(path, url))
+      if (!response.ok) throw new Error(`${path}: ${response.status} ${await response.text()}`)
+      return response.arrayBuffer()
+    }
+    for (const path of ['./', 'page.js', 'page.css', 'api/runs?since=0']) await get(path)
+    if (isSingle) await get(`api/status?run=${run.id}`)
+    await until('the chart', async () => {
+      chart = decodeSeries(await get(`api/series?${query}`))
+      return !chart.isPart
+    }, PARTIAL_MS)
+  })
+  checkClose('the number of curves', chart.series.length, ids.length)
+  for (const series of chart.series) checkChart(run, series, isSingle ? ['value', 'min', 'max'] : ['value'])
+  return cost
+}
+
+/** Resumes the run with one Python process that logs one step of a new metric. */
+export async function resume(space, run) {
+  const before = readStatus(run.dir).books.admitted
+  const step = run.steps + before - pointsOf(run)
+  const trainer = [PYTHON, '-c', `import rankzero; rankzero.init().log({'resumed': 1.0}, step=${step})`]
+  const options = ['--dir', dirname(run.dir), '--resume', run.id]
+  const cost = await space.measure([...RANKZERO, 'run', ...options, '--', ...trainer])
+  checkClose('the number of points after the resume', readStatus(run.dir).books.admitted, before + 1)
+  return cost
+}
+
+/** Copies every file of a run under a new run ID, and returns that. */
+export function copyRun(run) {
+  const id = runIdAt(run.startedAt)
+  const dir = join(dirname(run.dir), id)
+  cpSync(run.dir, dir, { recursive: true })
+  for (const name of readdirSync(dir).filter((file) => file.endsWith('.json'))) {
+    writeFileSync(join(dir, name), readFileSync(join(dir, name), 'utf8').replaceAll(run.id, id))
+  }
+  const ledger = openLedger(join(dir, 'ledger.sqlite'))
+  ledger.setMeta('run', id)
+  ledger.close()
+  return id
+}
+
+const FILE_KINDS = {
+  ledger: /^ledger\./, segments: /^(points|superseded)\//, pyramid: /^derived\/pyramid/,
+  snapshots: /^derived\/state/, other: /^/,
+}
+
+/** Allocated bytes per point, in total and by kind of file. */
+export function diskUse(run) {
+  const use = Object.fromEntries(['total', ...Object.keys(FILE_KINDS)].map((kind) => [kind, 0]))
+  for (const path of readdirSync(run.dir, { recursive: true })) {
+    const perPoint = 512 * statSync(join(run.dir, path)).blocks / pointsOf(run)
+    use[Object.keys(FILE_KINDS).find((kind) => FILE_KINDS[kind].test(path))] += perPoint
+    use.total += perPoint
+  }
+  return use
+}
