@@ -25,3 +25,9 @@ export const INDEX_PROGRESS_ENTRIES = 256
 export const SEGMENT_CELLS_MAX = 3 * 2 ** 20
 /** The next pass rewrites the last segment if it is smaller than this share of a full pass. */
 export const SEGMENT_RECUT_SHARE = 1 / 8
+/** A file in superseded/ lists about this many points, which bounds the cost of rewriting it. */
+export const SUPERSEDED_FILE_POINTS = 256 * 1024
+/** Records that are in memory at once to find superseded points. No file spans more than these. */
+export const SUPERSEDED_READ_BYTES = 8 * 1024 * 1024
+/** Changed steps are examined in at most this many ranges, since each costs a read of its segments. */
+export const SUPERSEDED_RANGES_MAX = 4
