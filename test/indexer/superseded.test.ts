@@ -5,6 +5,9 @@ import fc from 'fast-check'
 import { parquetReadObjects } from 'hyparquet'
 import { afterAll, expect, test } from 'vitest'
 import { SUPERSEDED_FILE_POINTS } from '../../lib/indexer/limits.ts'
+import { segmentsPart } from '../../lib/indexer/segments.ts'
+import { snapshotsPart } from '../../lib/indexer/snapshots.ts'
+import { supersededPart } from '../../lib/indexer/superseded.ts'
 import type { Entry, Ledger } from '../../lib/ledger/index.ts'
 import { points, rows } from '../../lib/query/export-rows.ts'
 import { Kind } from '../../lib/record/index.ts'
@@ -12,6 +15,7 @@ import { runsWithCuts } from '../derived/random-run.ts'
 import { deliver, launchOf, newDesk } from '../state/resume-desk.ts'
 import { indexInPasses, ledgerWith, withoutDerived } from './indexed.ts'
 
+const parts = [segmentsPart, supersededPart, snapshotsPart]
 const root = mkdtempSync(join(tmpdir(), 'rz-superseded-'))
 afterAll(() => rmSync(root, { recursive: true }))
 
@@ -52,7 +56,7 @@ test('the files list what points() marks, at any moment of a live run', async ()
     withLedger([], async (ledger) => {
       for (const [i, cut] of cuts.entries()) {
         ledger.append(entries.slice(cuts[i - 1] ?? 0, cut))
-        await indexInPasses(ledger, size)
+        await indexInPasses(ledger, size, { parts })
         listed += await expectSameAsPoints(ledger)
       }
       const options = { samples: 7, steps: [3, 60] as const }
@@ -69,7 +73,7 @@ test('values that merge= combines are not listed, unlike the others of the same 
   launch[0]!.say(Kind.define, { metric: 'loss', merge: 'mean' })
   for (let i = 0; i < 3; i++) launch[0]!.train(5, 5, () => ({ loss: i, lr: i }))
   return withLedger(deliver(newDesk(), launch).drain().ledger.list, async (ledger) => {
-    await indexInPasses(ledger, 2)
+    await indexInPasses(ledger, 2, { parts })
     await expectSameAsPoints(ledger)
     expect((await read(ledger, 'superseded')).map(({ metric }) => metric)).toEqual(['lr', 'lr'])
   })
@@ -82,7 +86,7 @@ test('a long rewind takes several small files', () => {
   first[0]!.train(0, steps, () => values)
   second[0]!.resume(0)
   return withLedger(deliver(deliver(newDesk(), first), second).drain().ledger.list, async (ledger) => {
-    await indexInPasses(ledger, 1000)
+    await indexInPasses(ledger, 1000, { parts })
     const files = filesOf(ledger, 'superseded')
     expect(files).toHaveLength(3)
     expect(await read(ledger, 'superseded', ['step'])).toHaveLength(steps * 256)

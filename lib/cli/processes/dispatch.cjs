@@ -25,6 +25,8 @@ if (['run', 'agent', 'aggregator', 'attach'].includes(name)) {
   const isBusy = args.includes('--wide') || (args.includes('--resume') && !args.includes('--new'))
   if (major <= NEWEST && name !== 'attach' && !(name === 'aggregator' && isBusy)) keepV8Small()
   require(`./${name}/index.js`)
+} else if (name === 'columns') {
+  require('./columns/index.js')
 } else {
   void import('../commands.js')
 }
