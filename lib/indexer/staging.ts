@@ -20,7 +20,7 @@ import { INDEX_DISK_RESERVE_BYTES } from './limits.ts'
 const STAGING_PREFIX = 'tmp-'
 
 /** A user's own file in `points/` is never deleted. */
-const OWN_FILE = /^derived\/|\/\d{12}\.parquet$/
+const OWN_FILE = /^derived\/|\/\d{12,16}\.parquet$|^superseded\/empty\.parquet$/
 
 const stagedPath = (staging: string, file: string): string => join(staging, `${file.replace('/', '.')}.tmp`)
 
