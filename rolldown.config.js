@@ -14,7 +14,8 @@ const ENTRIES = [
   'transport/index', 'ui/core-frame', 'wire/index',
   'agent/limits', 'base/limits', 'daemon/limits', 'state/limits',
 ]
-const isOurs = (id) => /^([./]|zod(\/|$))/.test(id)
+// Segments use a few functions of hyparquet, which as packages would load a dozen modules.
+const isOurs = (id) => /^([./]|zod(\/|$)|hyparquet(-writer)?\/src\/)/.test(id)
 
 const shared = { platform: 'node', external: (id) => !isOurs(id), plugins: [stateFingerprint] }
 
