@@ -11,6 +11,7 @@ import { existsSync } from 'node:fs'
 import { ledgerPath } from '../backend/local.ts'
 import { wallMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
+import { setSegmentsAside } from '../indexer/staging.ts'
 import { setAside } from '../ledger/durable.ts'
 import { isDamaged, openLedger, type Ledger } from '../ledger/index.ts'
 import { otherRun } from '../query/index.ts'
@@ -41,5 +42,7 @@ export function asideFor(dir: string, error: unknown): Aside {
 }
 
 function putAside(dir: string, why: string): Aside {
-  return { file: setAside(ledgerPath(dir), wallMs()), why }
+  const file = setAside(ledgerPath(dir), wallMs())
+  setSegmentsAside(dir, file.slice(ledgerPath(dir).length))
+  return { file, why }
 }

@@ -22,7 +22,8 @@ const STAGING_PREFIX = 'tmp-'
 /** A user's own file in `points/` is never deleted. */
 const OWN_FILE = /^derived\/|\/\d{12,16}\.parquet$|^superseded\/empty\.parquet$/
 
-const stagedPath = (staging: string, file: string): string => join(staging, `${file.replace('/', '.')}.tmp`)
+const stagedName = (file: string): string => `${file.replace('/', '.')}.tmp`
+const stagedPath = (staging: string, file: string): string => join(staging, stagedName(file))
 
 export class Staging {
   readonly #dir: string
@@ -89,12 +90,19 @@ export function removeDerived(runDir: string): boolean {
   return hadManifest
 }
 
+/** The Parquet files of an unreadable ledger may be the only usable copy of its points, so they stay. */
+export function setSegmentsAside(runDir: string, suffix: string): void {
+  for (const directory of ['points', 'superseded'].map((name) => join(runDir, name))) {
+    if (isDirectory(directory)) renameSync(directory, directory + suffix)
+  }
+}
+
 function publish(dir: string, staging: string, manifest: Manifest): void {
   const listed = new Set(filesIn(manifest.sections).map(({ file }) => file).filter(isDerivedName))
   // First, so that a glob never sees a point both in a new segment and in one that it replaces.
   removeUnlisted(dir, listed)
-  for (const file of [...listed, MANIFEST_FILE]) {
-    if (!existsSync(stagedPath(staging, file))) continue
+  const staged = new Set(readdirSync(staging))
+  for (const file of [...listed, MANIFEST_FILE].filter((each) => staged.has(stagedName(each)))) {
     makeIfMissing(dirname(join(dir, file)))
     renameSync(stagedPath(staging, file), join(dir, file))
   }

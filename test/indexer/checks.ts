@@ -13,7 +13,8 @@ import { overviewOf } from '../../lib/query/overview.ts'
 /** Rows, points and charts of every metric. */
 export function readsOf(ledger: Ledger): string {
   const history = historyOf(ledger)
-  const charts = history.metrics.list.map((metric) => overviewOf(ledger, history, metric, { buckets: 4 }).buckets)
+  const charts = history.metrics.list
+    .map((metric) => overviewOf(ledger, history, metric, { buckets: 4 }).buckets)
   return JSON.stringify([[...rows(ledger)], [...points(ledger)], charts])
 }
 

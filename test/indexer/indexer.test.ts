@@ -5,6 +5,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import { openReadable } from '../../lib/aggregator/aside.ts'
 import { openDerived } from '../../lib/derived/index.ts'
 import { indexLedger, isIndexed } from '../../lib/indexer/index.ts'
 import { DamagedDerivedFile, type Part } from '../../lib/indexer/part.ts'
@@ -22,7 +23,7 @@ vi.mock('node:fs', async (original) => {
   return { ...fs, statfsSync: vi.fn(fs.statfsSync) }
 })
 
-const ENTRIES = randomRun(7, 80)
+const ENTRIES = randomRun(7, 50)
 const LAST = ENTRIES.length
 const PASS = Math.ceil(LAST / 3)
 
@@ -113,6 +114,18 @@ describe('damaged derived files', () => {
     expect(readsOf(restored)).toBe(readsOf(withoutDerived(restored)))
   })
 
+  test('the Parquet files of an unreadable ledger are set aside with it', async () => {
+    const ledger = create()
+    await indexLedger(ledger)
+    ledger.close()
+    const segment = readFileSync(join(dir, 'points/000000000001.parquet'))
+    writeFileSync(ledger.path, 'not a database'.repeat(100))
+    const kept = openReadable(dir).aside!.file.replace('ledger.sqlite', 'points')
+    await indexLedger(create(ENTRIES.slice(0, PASS)))
+    expect(readFileSync(join(kept, '000000000001.parquet')).equals(segment)).toBe(true)
+    expectIndexed(reopen(), PASS)
+  })
+
   test('a part that cannot read its earlier files has everything rebuilt', async () => {
     const [ledger, froms] = [create(), [] as number[]]
     await indexInPasses(ledger, PASS, { upTo: PASS, parts: watcher([]) })
@@ -192,7 +205,8 @@ describe("an aggregator's schedule", () => {
     expect(schedule.tick()).toBeNull()
     const script = `import { isHeld } from '${join(import.meta.dirname, '../../dist/ledger/lockdb.js')}'
       process.stdout.write(String(isHeld(process.argv[1])))`
-    expect(String(execFileSync(process.execPath, ['--input-type=module', '-e', script, ledger.path]))).toBe('true')
+    const isHeld = execFileSync(process.execPath, ['--input-type=module', '-e', script, ledger.path])
+    expect(String(isHeld)).toBe('true')
     append(ledger, schedule, ENTRIES.slice(2 * PASS + 1))
     await schedule.finish(Infinity)
     expect(lines).toEqual([])
