@@ -12,14 +12,25 @@ const { openLedger } = await importDist('ledger/index.js')
 /** As the dashboard's page: buckets per chart, and the pause before it asks again for a partial answer. */
 const [BUCKETS, PARTIAL_MS] = [800, 250]
 const RANKZERO = [process.execPath, CLI]
+const PROVISIONAL = { state: 'ended', status: 'finished', members: [], backends: [], processes: [] }
 
+export const aggregatorArguments = ({ meeting, id, dir }) =>
+  ['aggregator', '--meeting', meeting, '--resume', id, '--dir', dirname(dir)]
 export const pointsOf = ({ ranks, metrics, steps }) => ranks * metrics * steps
 
-/** Generates a finished run and syncs it once. `spareSteps` leaves time for steps that are added later. */
+/**
+ * Generates a finished run and syncs it once. `spareSteps` leaves time for steps that are added later.
+ *
+ * Without a status.json, sync would first replay the run and wait 15 s for its nodes, which it does not do
+ * for a real finished run. So it finds a provisional one, and an aggregator writes the real one afterwards.
+ */
 export async function syncedRun(space, { ranks, metrics, steps, spareSteps = 0 }) {
   const run = new GeneratedRun(space.newDirectory(), { ranks, metrics, plannedSteps: steps + spareSteps })
   run.start().train(steps).finish()
+  const books = { logged: 0, admitted: 0, pending: 0, lost: 0 }
+  writeFileSync(join(run.dir, 'status.json'), JSON.stringify({ ...PROVISIONAL, run: run.id, books }))
   const sync = await space.measure([...RANKZERO, 'sync', '--dir', dirname(run.dir), run.id])
+  await space.measure([...RANKZERO, ...aggregatorArguments(run), '--closing', '--alone'])
   checkClose('the number of points after sync', readStatus(run.dir).books.admitted, pointsOf(run))
   return { run, sync }
 }

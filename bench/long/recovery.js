@@ -2,8 +2,9 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, readFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import { CLI, daemonEnv, importDist } from '../kit.js'
+import { aggregatorArguments } from './operations.js'
 import { checkClose } from './values.js'
 import { until } from './workspace.js'
 
@@ -46,9 +47,8 @@ async function deliverStep(run, { port, ledger }) {
 /** Starts an aggregator as an agent would, delivers one step, and kills it. Returns the ms until the kill. */
 async function serveOneStep(space, run) {
   const started = performance.now()
-  const args = ['aggregator', '--meeting', run.meeting, '--resume', run.id, '--dir', dirname(run.dir)]
   const env = { ...process.env, ...space.env, ...memoryEnv }
-  const child = spawn(process.execPath, [CLI, ...args], { env, stdio: 'ignore' })
+  const child = spawn(process.execPath, [CLI, ...aggregatorArguments(run)], { env, stdio: 'ignore' })
   const exited = once(child, 'exit')
   const path = join(run.dir, 'endpoint.json')
   try {
