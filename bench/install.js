@@ -48,11 +48,11 @@ const installWheel = () => step('this checkout, by pip', async () => {
 
 const only = process.argv.slice(2).join(' ')
 if (!['', 'checkpoints', 'long', 'wheel'].includes(only)) {
-  console.error(`bench: cannot install '${only}': give checkpoints, long, wheel, or no argument for all peers`)
+  console.error(`bench: cannot install '${only}': give checkpoints, long, wheel, or nothing for all peers`)
   process.exit(2)
 }
 await whole(only === 'wheel' ? installWheel : async () => {
-  for (const [trial, what] of [['checkpoints', 'wandb and dvc'], ['long', 'pyarrow, DuckDB and TensorBoard']]) {
+  for (const [trial, what] of [['checkpoints', 'wandb and dvc'], ['long', 'readers of long runs']]) {
     if (only !== '' && only !== trial) continue
     await installPython(what, PYTHONS[trial], benchPath(`requirements-${trial}.txt`))
   }

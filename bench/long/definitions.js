@@ -21,12 +21,12 @@ const costMeasures = (name, limit) => ({
   [`${name}, memory`]: lower('MB', ['rows', 'first chart', 'ten runs'].includes(name) && 300),
 })
 
-export const describeShape = ({ ranks, metrics, steps }) =>
-  Object.entries({ ranks, metrics, steps }).map(([what, n]) => `${n.toLocaleString('en')} ${what}`).join(' × ')
+export const describeShape = ({ ranks, metrics, steps }) => Object.entries({ ranks, metrics, steps })
+  .map(([what, n]) => `${n.toLocaleString('en')} ${what}`).join(' × ')
 
 const table = {
-  name: 'long-table', title: 'runs of 4,000 and 40,000 steps at 2 steps/s, beside pyarrow, DuckDB and TensorBoard',
-  args: ['table'],
+  name: 'long-table', args: ['table'],
+  title: 'runs of 4,000 and 40,000 steps at 2 steps/s, beside pyarrow, DuckDB and TensorBoard',
   measures: Object.assign({}, ...TABLE_ROWS.map((name) => ({
     [`${name}, CPU of the short run`]: lower('CPU-s'), ...costMeasures(name, BASELINE_LIMITS[name]),
     [`${name}, growth`]: lower('×', GROWTH_LIMITS[name]),

@@ -4,7 +4,7 @@ import { firstChart, readRows, resume, syncedRun } from './operations.js'
 import { Workspace } from './workspace.js'
 
 const OPERATIONS = { 'rows': readRows, 'first chart': firstChart, 'resume': resume }
-/** Other load only adds CPU time, so the least of several rounds is compared. Only a failure takes them all. */
+/** Other load only adds CPU time, so the least of the rounds is compared. Only a failure takes them all. */
 const [ROUNDS_MIN, ROUNDS_MAX] = [2, 10]
 
 async function growthOf(space, runs, operation, limit) {

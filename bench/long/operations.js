@@ -1,4 +1,4 @@
-/** What users do with a long run. Each operation runs in new processes, checks its result and returns its cost. */
+/** Operations on a long run. Each runs in new processes, checks its result and returns its cost. */
 import { cpSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { benchPath, CLI, importDist, readStatus } from '../kit.js'

@@ -21,7 +21,8 @@ async function deliverStep(run, { port, ledger }) {
   const hello = {
     agent: meeting, host: 'node-0', pid: 1, run: id, meeting, protocol: PROTOCOL_VERSION, sentAt: Date.now(),
     offset: 0, blur: 1,
-    instances: workers.map(({ origin, seq, logged }) => ({ origin, first: 1, next: seq + 1, logged, ledger })),
+    instances: workers.map(({ origin, seq, logged }) =>
+      ({ origin, first: 1, next: seq + 1, logged, ledger })),
   }
   const frames = []
   const dealer = connectDealer({

@@ -55,8 +55,8 @@ async function table(space) {
   }
   const [short, { costs, disk }] = results
   const growth = Object.keys(costs).flatMap((name) => {
-    const before = medianOf(short.costs[name], 'cpu')
-    return [[`${name}, CPU of the short run`, before], [`${name}, growth`, medianOf(costs[name], 'cpu') / before]]
+    const [before, after] = [medianOf(short.costs[name], 'cpu'), medianOf(costs[name], 'cpu')]
+    return [[`${name}, CPU of the short run`, before], [`${name}, growth`, after / before]]
   })
   return { ...measuresOf(costs), ...Object.fromEntries(growth), ...disk }
 }
