@@ -7,7 +7,16 @@
  */
 import { JOIN_TIMEOUT_MS } from '../base/limits.ts'
 import type { Rank } from '../state/model.ts'
-import { StepSet } from '../state/steps.ts'
+import { StepSet, type Run } from '../state/steps.ts'
+
+/** Ranks are given by `Rank.index`. */
+export interface SavedOpenSteps {
+  firstAt: number
+  closed: Run[]
+  open: number[]
+  ranks: { rank: number; last: number; before: number }[]
+  done: number
+}
 
 export class OpenSteps {
   /** Those that were due. */
@@ -24,6 +33,26 @@ export class OpenSteps {
   /** `at`: time of its first record, ms. */
   constructor(at: number) {
     this.firstAt = at
+  }
+
+  static restore(saved: SavedOpenSteps, ranks: readonly Rank[]): OpenSteps {
+    const steps = new OpenSteps(saved.firstAt)
+    for (const [start, stride, count] of saved.closed) {
+      for (let i = 0; i < count; i++) steps.closed.add(start + stride * i)
+    }
+    for (const step of saved.open) steps.open.push(step)
+    for (const one of saved.ranks) {
+      const rank = ranks[one.rank]!
+      steps.places.set(rank, steps.ranks.push({ ...one, rank }) - 1)
+    }
+    steps.done = saved.done
+    return steps
+  }
+
+  save(): SavedOpenSteps {
+    const { firstAt, open, done } = this
+    const ranks = this.ranks.map((one) => ({ ...one, rank: one.rank.index }))
+    return { firstAt, closed: this.closed.toRuns(), open, ranks, done }
   }
 
   hear(rank: Rank, step: number): void {

@@ -9,7 +9,7 @@ import type { Replacement } from '../backend/core-series.ts'
 import type { Metric } from '../state/model.ts'
 import type { Group } from '../state/row-stream.ts'
 
-interface Rewound {
+export interface Rewound {
   /** Rows from this step on can be replaced. */
   floor: number
   /** Ascending: the steps written since the rewind, back to the newest row that closed for the first time. */
@@ -19,11 +19,16 @@ interface Rewound {
 }
 
 export class Replacements {
-  readonly #rewound = new Map<Metric, Rewound>()
+  readonly #rewound: Map<number, Rewound>
+
+  /** `rewound`: its state, by `Metric.id`, which it changes in place. */
+  constructor(rewound = new Map<number, Rewound>()) {
+    this.#rewound = rewound
+  }
 
   /** For a row that closes for the first time. */
   closed(metric: Metric, step: number): Replacement | undefined {
-    const its = this.#rewound.get(metric)
+    const its = this.#rewound.get(metric.id)
     if (its === undefined || step < its.floor || step <= (its.written.at(-1) ?? -1)) return undefined
     const marks = marksOf(its, its.written.length === 0)
     its.written = [step]
@@ -38,16 +43,16 @@ export class Replacements {
     for (const { metrics, step, first, isRewind } of groups) {
       metrics.forEach((metric, i) => {
         if (isRewind === true) {
-          const unreported = Math.min(step, this.#rewound.get(metric)?.unreported ?? step)
-          this.#rewound.set(metric, { floor: step, written: [], unreported })
+          const unreported = Math.min(step, this.#rewound.get(metric.id)?.unreported ?? step)
+          this.#rewound.set(metric.id, { floor: step, written: [], unreported })
           rows.delete(metric)
-        } else if (step >= (this.#rewound.get(metric)?.floor ?? Infinity)) {
+        } else if (step >= (this.#rewound.get(metric.id)?.floor ?? Infinity)) {
           if (rows.get(metric)?.push([first + i, step]) === undefined) rows.set(metric, [[first + i, step]])
         }
       })
     }
     for (const [metric, all] of rows) {
-      const its = this.#rewound.get(metric)!
+      const its = this.#rewound.get(metric.id)!
       const { written } = its
       const steps = new Set(all.map(([, step]) => step))
       let cuts = written.length === 0

@@ -11,6 +11,7 @@ import type { EntryBody, JoinFacts } from '../backend/port.ts'
 import { Kind, KIND_MAX, KIND_VALUES_ELSEWHERE } from '../record/index.ts'
 import { jsonOf, sumOf } from '../state/payload.ts'
 import { BatchBuilder, decodeBatch, type End, type Group, type Layout, type Skip } from '../wire/index.ts'
+import type { InstanceTotals, SplitTotals } from './core-split-totals.ts'
 
 const utf8 = new TextEncoder()
 
@@ -35,8 +36,24 @@ export class Splitter {
   readonly #columns = new Map<string, Map<number, number[][]>>()
   readonly #sums = new Map<string, Sums>()
 
-  constructor(parts: number) {
+  /** `before`: the totals of earlier entries, to continue after them. */
+  constructor(parts: number, before: SplitTotals = new Map()) {
     this.#parts = parts
+    if (parts > 1) for (const [instance, totals] of before) this.#restore(instance, totals)
+  }
+
+  #restore(instance: string, { layouts, others, lost, refused }: InstanceTotals): void {
+    const sums = this.#sumsOf(instance)
+    for (const [id, { names, records }] of layouts) {
+      this.#layout(instance, id, names).forEach((own, part) => sums.logged[part]! += records * own.length)
+    }
+    const add = (to: number[], points: ReadonlyMap<string, number>): void => {
+      for (const [metric, count] of points) to[metric === '' ? 0 : partOf(metric, this.#parts)]! += count
+    }
+    add(sums.logged, others)
+    add(sums.logged, lost)
+    add(sums.lost, lost)
+    add(sums.refused, refused)
   }
 
   /** One for each part, in order. */

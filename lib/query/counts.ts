@@ -5,15 +5,19 @@
  * Invariants: of a rank the last word on a step holds, that of its newest life first; a second process that
  * has the same rank stays out (docs/reference/rows.md). Memory is that of the records that are wanted.
  */
+import { entriesWith, payloadTopic } from '../derived/positions.ts'
 import type { Entry, Ledger } from '../ledger/index.ts'
 import { asConfusion, mergeConfusions, type Confusion } from '../record/confusion.ts'
 import { asHistogram, edgesOf, mergeHistograms, type Histogram } from '../record/histogram.ts'
 import { countsOf, globToRegExp, Kind, type CountsOf, type CountsType } from '../record/index.ts'
+import type { State } from '../state/index.ts'
 import { isAccepted } from '../state/members.ts'
 import { isOlder, type Member, type Rank } from '../state/model.ts'
 import { jsonOf } from '../state/payload.ts'
 import type { Source } from '../state/timeline.ts'
+import type { Batch, Notes } from '../state/types.ts'
 import { newState, outlined } from './reading.ts'
+import { restoreReadState } from './restore.ts'
 
 const AS = { histogram: asHistogram, confusion: asConfusion }
 
@@ -31,21 +35,40 @@ type Said = Map<number, Map<Member, Source & { text: string }>>
 /** Whether the contents of these are kept. */
 export type Wanted = (name: string, type: CountsType, step: number) => boolean
 
+/** Members are given by `Member.index`. */
+export interface SavedCounts {
+  records: { type: CountsType; name: string; step: number; member: number; seq: number; text: string }[]
+  lastSeqs: Map<number, number>
+}
+
 const decoder = new TextDecoder()
 
 export class CountsReader {
   /** Characters of all that is kept. */
   size = 0
-  readonly state = newState(undefined, false)
+  /** The first `read` may replace it with a snapshot. */
+  state: State
+  /** By `Member.index`: records up to this seq were read or skipped, and do not count if they come again. */
+  private lastSeqs = new Map<number, number>()
   private readonly wanted: Wanted
   private readonly said = { histogram: new Map<string, Said>(), confusion: new Map<string, Said>() }
 
-  constructor(wanted: Wanted = () => true) {
+  constructor(wanted: Wanted = () => true, state = newState(undefined, false)) {
     this.wanted = wanted
+    this.state = state
   }
 
   /** Reads what came since the last call; stops for breath after each entry. */
   * read(ledger: Ledger): Generator<void> {
+    if (this.state.pos === 0) {
+      this.state = restoreReadState(ledger, {}, false)
+      const { pos } = this.state
+      for (const entry of pos === 0 ? [] : entriesWith(ledger, [payloadTopic(Kind.counts), 'note:skip'])) {
+        if (entry.pos > pos) break
+        this.hear(entry, entry.type === 'batch' ? outlined(entry.data) : null)
+        yield
+      }
+    }
     for (const entry of ledger.entries(this.state.pos + 1)) {
       this.take(entry)
       yield
@@ -54,19 +77,37 @@ export class CountsReader {
 
   /** What it has heard in the entry, wanted or not. */
   take(entry: Entry): (CountsOf & { rank: Rank })[] {
-    if (entry.type === 'note') {
-      this.state.apply(entry)
-      return []
-    }
-    const member = this.state.roster.get(entry.instance)
-    const from = (member?.acked ?? 0) + 1
-    const batch = outlined(entry.data)
+    const batch = entry.type === 'batch' ? outlined(entry.data) : null
     this.state.apply(entry, batch ?? undefined)
-    const { rank = null } = member ?? {}
-    if (rank === null) return []
-    return (batch?.payloads ?? []).filter(({ seq, kind }) => kind === Kind.counts && seq >= from)
-      .map(({ seq, body }) => this.keep(member!, seq, body)).filter((counts) => counts !== null)
+    return this.hear(entry, batch)
+  }
+
+  /** As `take`, for an entry that the state has applied already. */
+  hear(entry: Entry, batch: Batch | null): (CountsOf & { rank: Rank })[] {
+    const skip = entry.type === 'note' && entry.kind === 'skip' ? entry.body as Notes['skip'] : null
+    const member = this.state.roster.get(entry.type === 'batch' ? entry.instance : skip?.instance ?? '')
+    if (member === undefined || member.rank === null) return []
+    const { index, first, rank } = member
+    const last = this.lastSeqs.get(index) ?? first - 1
+    const fresh = (batch?.payloads ?? []).filter(({ seq, kind }) => kind === Kind.counts && seq > last)
+    this.lastSeqs.set(index, Math.max(last, skip?.to ?? fresh.at(-1)?.seq ?? 0))
+    return fresh.map(({ seq, body }) => this.keep(member, seq, body)).filter((counts) => counts !== null)
       .map((counts) => ({ ...counts, rank }))
+  }
+
+  save(): SavedCounts {
+    const records = (['histogram', 'confusion'] as const).flatMap((type) =>
+      [...this.said[type]].flatMap(([name, steps]) => [...steps].flatMap(([step, lives]) =>
+        [...lives.values()].map((record) => ({ ...record, type, name, step, member: record.member.index })))))
+    return { records, lastSeqs: this.lastSeqs }
+  }
+
+  /** The state must be at the position of `save`. */
+  restore({ records, lastSeqs }: SavedCounts): void {
+    this.lastSeqs = lastSeqs
+    for (const { type, name, step, member, seq, text } of records) {
+      this.store(type, name, step, { member: this.state.roster.list[member]!, seq, text })
+    }
   }
 
   /** Grows whenever steps that were read before may have gained or lost counts without a record of theirs. */
@@ -118,14 +159,18 @@ export class CountsReader {
     if (counts === null || AS[counts.type](body[counts.type]) === null) return null
     const { type, name, step } = counts
     if (!this.wanted(name, type, step)) return counts
+    this.store(type, name, step, { member, seq, text: decoder.decode(bytes) })
+    return counts
+  }
+
+  private store(type: CountsType, name: string, step: number, record: Source & { text: string }): void {
+    const { member, text } = record
     const all = this.said[type]
     const said: Said = all.get(name) ?? new Map()
     all.set(name, said)
     const lives = said.get(step) ?? new Map<Member, Source & { text: string }>()
-    const text = decoder.decode(bytes)
     this.size += text.length - (lives.get(member)?.text.length ?? 0)
-    said.set(step, lives.set(member, { member, seq, text }))
-    return counts
+    said.set(step, lives.set(member, record))
   }
 
   private counted(type: CountsType, name: string, step: number): Source[] {

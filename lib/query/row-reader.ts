@@ -5,28 +5,29 @@
  * Invariants: the same rows under the same numbers at every reading (state/row-stream.ts); it holds as much
  * as one part of a seal, or one reading of amended steps; it stops for breath after each entry.
  * It has a State of its own: so a backend that lags or is down keeps no rows in memory, and a row that closed
- * long ago is built as one of now.
+ * long ago is built as one of now. That State starts from the newest checkpoint before the first wanted row.
  */
-import type { Replacement, SeriesRow } from '../backend/core-series.ts'
+import type { SeriesRow } from '../backend/core-series.ts'
 import type { StreamRow } from '../backend/index.ts'
 import type { Ledger } from '../ledger/index.ts'
-import { EXPORT_BYTES_MAX, ROW_TIME_AHEAD_MS } from './limits.ts'
+import { EXPORT_BYTES_MAX } from './limits.ts'
 import { jsonNumber } from '../record/index.ts'
 import { expectedOf } from '../state/expected.ts'
 import type { State } from '../state/index.ts'
 import type { Metrics } from '../state/metrics.ts'
 import type { Family, Metric } from '../state/model.ts'
 import { newSample, type Sample } from '../state/reduce.ts'
-import { inParts, type Group } from '../state/row-stream.ts'
+import { inParts, type Group, type TakeRows } from '../state/row-stream.ts'
 import { rowOf } from '../state/row.ts'
 import type { Row } from '../state/types.ts'
 import { countedIn, orderOf, sourcesAt, winnersOf, type Order } from './core-order.ts'
+import { Places, type RowCursor } from './core-places.ts'
 import { Collector } from './core-records.ts'
-import { Replacements } from './core-replacements.ts'
 import { seriesOf } from './core-series-names.ts'
 import { withMerged } from './core-repeats.ts'
 import { columnsOf, ranksOf, sampleOf } from './core-rows.ts'
-import { collect, newState } from './reading.ts'
+import { collect } from './reading.ts'
+import { restoreWithCursor } from './restore-cursor.ts'
 
 /** `busy`: ask again when others had their turn; `idle`: the ledger has no more yet. */
 export type Read = SeriesRow | 'busy' | 'idle'
@@ -44,25 +45,24 @@ const AMENDED = { sealed: true, amended: true } as const
  */
 export function* readRows(
   ledger: Ledger, from: number, ranks = false, wantsLate: (points: number) => boolean = () => false,
-  onRewind: (rewind: StreamRewind) => void = () => {},
+  onRewind?: (rewind: StreamRewind) => void,
 ): Generator<Read, never> {
   const rows: StreamRow[] = []
   const amended: Group[] = []
-  const series = new Map<Metric, Place>()
-  const replacements = new Replacements()
-  /** Of the entry that is being applied, including the groups before `from`. */
-  const amendments: Group[] = []
-  const state = newState((group, merge) => {
-    if (group.amends) amendments.push(group)
-    else for (const metric of group.metrics) follow(series, metric, group, replacements)
+  const take: TakeRows = (group, merge) => {
+    places.take(group)
     if (group.first + (group.isRewind === true ? 1 : group.metrics.length) <= from) return
     if (group.amends) amended.push(group)
     else {
       const samples = merge.rows(group.metrics[0]!.family, group.step)
       const expected = expectedOf(group.metrics[0]!.family, group.of.map((index) => members.list[index]!))
-      rows.push(...rowsOf({ ...group, expected }, samples, metrics, series, from, ranks))
+      rows.push(...rowsOf({ ...group, expected }, samples, metrics, places, from, ranks))
     }
-  })
+  }
+  // A rewind has no number, so one that precedes row `from` may also precede a checkpoint at that row.
+  const before = onRewind === undefined ? from : from - 1
+  const { state, cursor } = restoreWithCursor<RowCursor>(ledger, 'rows', before, take)
+  const places = new Places(cursor)
   const { metrics, members, stream } = state.inside()
   for (;;) {
     for (const entry of ledger.entries(state.pos + 1)) {
@@ -70,7 +70,7 @@ export function* readRows(
         state.apply(part)
         yield* rows.splice(0)
       }
-      const marks = amendments.length > 0 ? replacements.amended(amendments.splice(0)) : null
+      const marks = places.endEntry()
       if (amended.length > 0) {
         for (const read of readAmended(ledger, state, amended.splice(0), from, ranks, onRewind)) {
           yield typeof read === 'string' || !marks!.has(read.n) ? read
@@ -88,36 +88,16 @@ export function* readRows(
   }
 }
 
-interface Place {
-  nth: number; firstAt: number; time: number; last: number; isBehind: boolean
-  replacement?: Replacement | undefined
-}
-
-function follow(
-  series: Map<Metric, Place>, metric: Metric, { at, step }: Group, replacements: Replacements,
-): void {
-  const place = series.get(metric)
-  if (place === undefined) {
-    series.set(metric, { nth: 1, firstAt: at, time: at, last: step, isBehind: false })
-    return
-  }
-  place.nth++
-  place.replacement = replacements.closed(metric, step)
-  place.time = Math.max(at, Math.min(place.time + 1, at + ROW_TIME_AHEAD_MS))
-  place.isBehind = step < place.last
-  place.last = Math.max(place.last, step)
-}
-
 function* rowsOf(
   group: Group & { expected: number }, samples: Iterable<[Metric, Sample]>, metrics: Metrics,
-  series: ReadonlyMap<Metric, Place>, from: number, ranks: boolean,
+  places: Places, from: number, ranks: boolean,
 ): Iterable<StreamRow> {
   let n = group.first - 1
   for (const [metric, sample] of samples) {
     if (++n < from) continue
     const closed = { ...CLOSED, expected: group.expected }
     const row = rowOf(metric, group.step, sample, metrics.viewOf(metric), closed)
-    const { nth, firstAt, time, isBehind, replacement } = series.get(metric)!
+    const { nth, firstAt, time, isBehind, replacement } = places.of(metric)
     const place = { nth, time, sinceMs: group.at - firstAt, isBehind, ...replacement && { replacement } }
     const { at, of } = group
     yield { n, at, row, of, amends: false, ...place, ...more(metrics, metric, sample, ranks) }
@@ -139,7 +119,7 @@ function more(
 /** As the last entry that was applied left them. */
 function* readAmended(
   ledger: Ledger, state: State, groups: readonly Group[], from: number, ranks: boolean,
-  onRewind: (rewind: StreamRewind) => void,
+  onRewind: (rewind: StreamRewind) => void = () => {},
 ): Generator<Read> {
   const { members, metrics } = state.inside()
   const known = { members, pos: state.pos }

@@ -1,9 +1,11 @@
 import type { StreamSystem } from '../backend/index.ts'
+import { cursorsBefore } from '../derived/checkpoints.ts'
+import { followEntries } from '../derived/positions.ts'
 import type { Entry, Ledger } from '../ledger/index.ts'
 import { SYSTEM_TOLD_GROWTH, SYSTEM_TOLD_S } from './limits.ts'
 import { Kind } from '../record/index.ts'
 import { jsonOf } from '../state/payload.ts'
-import type { Notes } from '../state/types.ts'
+import type { Batch, Notes } from '../state/types.ts'
 import { decoded } from './reading.ts'
 
 /** An agent, by its instance. */
@@ -17,6 +19,10 @@ interface Node {
   told: Map<number, number>
 }
 
+export interface SystemCursor { n: number; nodes: Map<string, Node> }
+
+export const newSystemCursor = (): SystemCursor => ({ n: 0, nodes: new Map() })
+
 /** Single ranks' are in the export. */
 const OF_RANKS = 'sys/rank/'
 
@@ -28,26 +34,30 @@ const OF_RANKS = 'sys/rank/'
 export function* readSystems(
   ledger: Ledger, from: number, everyS = SYSTEM_TOLD_S,
 ): Generator<StreamSystem | 'busy' | 'idle', never> {
-  const nodes = new Map<string, Node>()
-  let n = 0
-  for (let pos = 0; ;) {
-    for (const entry of ledger.entries(pos + 1)) {
-      ;({ pos } = entry)
-      for (const sample of take(nodes, entry, everyS)) if (++n >= from) yield { n, ...sample }
-      yield 'busy'
+  // Checkpoints count the samples of the default interval.
+  const [saved] = everyS === SYSTEM_TOLD_S ? cursorsBefore<SystemCursor>(ledger, 'systems', from) : []
+  const cursor = saved?.cursor ?? newSystemCursor()
+  for (const entries = followEntries(ledger, ['note:joined', 'agent'], (saved?.pos ?? 0) + 1); ;) {
+    const entry = entries.next().value
+    for (const sample of entry === 'idle' ? [] : samplesOf(cursor.nodes, entry, null, everyS)) {
+      if (++cursor.n >= from) yield { n: cursor.n, ...sample }
     }
-    yield 'idle'
+    yield entry === 'idle' ? entry : 'busy'
   }
 }
 
-function* take(nodes: Map<string, Node>, entry: Entry, everyS: number): Generator<Omit<StreamSystem, 'n'>> {
+/** Advances `nodes` by one entry. `known`: its decoded batch, if the caller has it. */
+export function samplesOf(
+  nodes: Map<string, Node>, entry: Entry, known: Batch | null, everyS = SYSTEM_TOLD_S,
+): Omit<StreamSystem, 'n'>[] {
   if (entry.type === 'note') {
     if (entry.kind === 'joined') join(nodes, entry.body as Notes['joined'])
-    return
+    return []
   }
   const node = nodes.get(entry.instance)
-  const batch = node === undefined ? null : decoded(entry.data)
-  if (node === undefined || batch === null) return
+  const batch = node === undefined ? null : known ?? decoded(entry.data)
+  if (node === undefined || batch === null) return []
+  const samples: Omit<StreamSystem, 'n'>[] = []
   for (const { kind, body } of batch.payloads) if (kind === Kind.layout) learn(node, jsonOf(body))
   const hosts = new Set([...nodes.values()].map(({ host }) => host)).size
   for (const { layout, count, width, seqs, steps, times, values } of batch.groups) {
@@ -64,10 +74,11 @@ function* take(nodes: Map<string, Node>, entry: Entry, everyS: number): Generato
       })
       if (shown.length === 0) continue
       node.told.set(layout, step)
-      yield { host: node.host, time: Math.round(times[i]! + node.offset), step, values: shown }
+      samples.push({ host: node.host, time: Math.round(times[i]! + node.offset), step, values: shown })
     }
   }
   node.lastSeq = Math.max(node.lastSeq, entry.lastSeq)
+  return samples
 }
 
 function join(nodes: Map<string, Node>, { origin, offset, layouts = [] }: Notes['joined']): void {

@@ -1,0 +1,81 @@
+/** Writes the checkpoints of the backends' streams (derived/checkpoints.ts), and decides which ones stay. */
+import { serialize } from 'node:v8'
+import { deflateRawSync } from 'node:zlib'
+import { CHECKPOINTS, readCursors, type Checkpoint } from '../derived/checkpoints.ts'
+import { openDerived } from '../derived/index.ts'
+import { Places, type RowCursor } from '../query/core-places.ts'
+import { CountsStream, type CountsCursor } from '../query/counts-stream.ts'
+import { countEntry, newEntryCursor, type EntryCursor } from '../query/entry-reader.ts'
+import { newSystemCursor, samplesOf, type SystemCursor } from '../query/system-reader.ts'
+import type { TextCursor } from '../query/text-reader.ts'
+import { Texts } from '../query/texts.ts'
+import { DamagedDerivedFile, type Part, type Pass } from './part.ts'
+
+interface Cursors {
+  rows: RowCursor
+  texts: TextCursor
+  systems: SystemCursor
+  counts: CountsCursor
+  entries: EntryCursor
+}
+
+export const checkpointsPart: Part<Checkpoint[]> = {
+  key: CHECKPOINTS,
+  begin(pass, previous) {
+    const { state } = pass
+    const saved = previous === null ? null : cursorsOf(pass, previous.at(-1)!)
+    const places = new Places(saved?.rows)
+    const texts = new Texts(saved?.texts.payloads)
+    let textCount = saved?.texts.n ?? 0
+    const systems = saved?.systems ?? newSystemCursor()
+    const counts = new CountsStream(state, saved?.counts)
+    const entries = saved?.entries ?? newEntryCursor()
+    return {
+      rows: (group) => places.take(group),
+      after(entry, batch) {
+        places.endEntry()
+        systems.n += samplesOf(systems.nodes, entry, batch).length
+        countEntry(entries, entry, batch)
+        // Most entries are batches of values alone, which change neither texts nor counts.
+        if (batch?.payloads.length === 0 && !counts.isOver()) return
+        textCount += [...texts.take(entry, batch)].length
+        counts.skip(entry, batch)
+      },
+      finish() {
+        const { pos } = state
+        const cursors: Cursors = {
+          rows: places.cursor,
+          texts: { n: textCount, payloads: { ...texts.save(), pos } },
+          systems,
+          counts: counts.save(),
+          entries,
+        }
+        const file = pass.write(`derived/streams-${pos}.bin`, deflateRawSync(serialize(cursors), { level: 1 }))
+        const rows = state.inside().stream!.next - 1
+        const items = { rows, texts: textCount, systems: systems.n, counts: counts.n, entries: entries.n }
+        const all = [...(previous ?? []), { ...file, pos, items }]
+        return [...state.standings.values()].some(({ ended }) => ended === null) ? thinned(all) : all.slice(-2)
+      },
+    }
+  },
+}
+
+function cursorsOf({ ledger }: Pass, checkpoint: Checkpoint): Cursors {
+  const cursors = readCursors<Cursors>(openDerived(ledger)!, checkpoint)
+  if (cursors === null) throw new DamagedDerivedFile(checkpoint.file)
+  return cursors
+}
+
+/**
+ * Keeps a logarithmic number of checkpoints, denser toward the end. Wherever a backend stands, even halfway
+ * through catching up, it replays at most one pass or as many entries as it still has to send.
+ */
+export function thinned<T extends { pos: number }>(all: readonly T[]): T[] {
+  const end = all.at(-1)!.pos
+  const kept = all.slice(-2)
+  for (let i = all.length - 3; i >= 0; i--) {
+    const [older, newer] = [all[i - 1]?.pos ?? 0, kept[0]!.pos]
+    if (newer - older > end - newer) kept.unshift(all[i]!)
+  }
+  return kept
+}
