@@ -9,6 +9,7 @@ import { basename, dirname, join } from 'node:path'
 import { storeOf } from '../artifact/index.ts'
 import { monotonicMs } from '../base/clock.ts'
 import { errnoOf, messageOf } from '../base/errors.ts'
+import { entriesWith } from '../derived/positions.ts'
 import type { EntryDraft, Ledger } from '../ledger/index.ts'
 import { upTo } from '../ledger/prefix.ts'
 import { openToRead } from '../query/index.ts'
@@ -94,7 +95,7 @@ function endsOf(state: State, at: number): EntryDraft[] {
 async function lastPos(ledger: Ledger): Promise<number> {
   const pause = pacer()
   let pos = 0
-  for (const entry of ledger.entries()) {
+  for (const entry of entriesWith(ledger, [])) {
     pos = entry.pos
     await pause()
   }

@@ -54,7 +54,8 @@ export const checkpointsPart: Part<Checkpoint[]> = {
         const rows = state.inside().stream!.next - 1
         const items = { rows, texts: textCount, systems: systems.n, counts: counts.n, entries: entries.n }
         const all = [...(previous ?? []), { ...file, pos, items }]
-        return [...state.standings.values()].some(({ ended }) => ended === null) ? thinned(all) : all.slice(-2)
+        // A backend without a standing has received nothing, and starts from the first entry.
+        return state.standings.size > 0 ? thinned(all) : all.slice(-2)
       },
     }
   },

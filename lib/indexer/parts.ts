@@ -1,4 +1,5 @@
 /** What the indexer writes. */
+import { checkpointsPart } from './checkpoints.ts'
 import type { Part } from './part.ts'
 import { positionsPart } from './positions.ts'
 import { segmentsPart } from './segments.ts'
@@ -10,5 +11,6 @@ export { restoreAt, type Restored } from './snapshots.ts'
 export const PARTS: readonly Part<unknown>[] = [
   segmentsPart,
   positionsPart,
+  checkpointsPart,
   snapshotsPart,
 ]

@@ -1,5 +1,6 @@
 /** Writes a state snapshot at the end of each pass, and decides which earlier ones stay. */
-import type { DerivedFile, SectionKey } from '../derived/index.ts'
+import { CHECKPOINTS } from '../derived/checkpoints.ts'
+import { openDerived, type DerivedFile, type SectionKey } from '../derived/index.ts'
 import { restoreSnapshot, snapshotFile, snapshotName } from '../derived/snapshots.ts'
 import type { Ledger } from '../ledger/index.ts'
 import { readingOptions } from '../query/restore.ts'
@@ -27,7 +28,10 @@ export const snapshotsPart: Part<Snapshots> = {
         if (values > SNAPSHOT_NEWEST_VALUES_MAX) metrics.showOnly(null)
         const file = pass.write(snapshotName(state.pos), snapshotFile(ledger, state, extra))
         // The previous one serves readers that hold the previous manifest, and if the new one is damaged.
-        const kept = (previous ?? []).filter(({ pos }) => pos === pass.from - 1)
+        // Earlier ones serve backends that lag.
+        const checkpoints = openDerived(ledger)?.section(CHECKPOINTS)?.data ?? []
+        const needed = new Set([pass.from - 1, ...checkpoints.map(({ pos }) => pos)])
+        const kept = (previous ?? []).filter(({ pos }) => needed.has(pos))
         return [...kept, { ...file, pos: state.pos }]
       },
     }

@@ -42,7 +42,9 @@ export class Texts {
 
   /** What came since the last call. */
   * read(ledger: Ledger): Generator<TextRecord> {
-    for (const entry of entriesWith(ledger, this.topics, this.next)) yield* this.take(entry)
+    // Later calls poll for a few new entries, which costs less than opening the index.
+    const entries = this.next === 1 ? entriesWith(ledger, this.topics) : ledger.entries(this.next)
+    for (const entry of entries) yield* this.take(entry)
   }
 
   * take(entry: Entry, decoded?: Batch | null): Generator<TextRecord> {

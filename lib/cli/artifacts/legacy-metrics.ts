@@ -5,7 +5,7 @@
 import { ruleFor } from '../../artifact/core-retention.ts'
 import type { MetricsUpdate, Version } from '../../artifact/types.ts'
 import type { Rule } from '../../config/core-rules.ts'
-import { newState } from '../../query/reading.ts'
+import { restoreReadState } from '../../query/restore.ts'
 import { StepMetrics } from '../../query/step-metrics.ts'
 import type { FoundRun } from '../../reader/find-run.ts'
 import { neededBy } from './runs.ts'
@@ -19,8 +19,8 @@ export function recomputeMetrics(
   return runs.flatMap((found) => {
     const own = wanted.filter(({ run }) => run === found.run)
     return own.length === 0 ? [] : neededBy(found, (ledger) => {
-      const state = newState()
-      for (const entry of ledger.entries()) state.apply(entry)
+      const state = restoreReadState(ledger)
+      for (const entry of ledger.entries(state.pos + 1)) state.apply(entry)
       return own.flatMap(({ name, version, run, step }) => {
         if (step === null) return []
         const save = state.savedSteps.saves.get(step)

@@ -2,7 +2,7 @@
 import { readChosen, takesVersions } from '../../backend/index.ts'
 import { readStatus } from '../../backend/local.ts'
 import type { Ledger } from '../../ledger/index.ts'
-import { newState } from '../../query/reading.ts'
+import { restoreReadState } from '../../query/restore.ts'
 import { sideStreamOf } from '../../state/delivered.ts'
 import type { FoundRun } from '../../reader/find-run.ts'
 import { neededBy } from './runs.ts'
@@ -19,8 +19,8 @@ function mayWait({ dir }: FoundRun): boolean {
 function pendingIn(ledger: Ledger, run: string): [digest: string, reason: string][] {
   const backends = Object.keys(readChosen(ledger.meta())).filter(takesVersions)
   if (backends.length === 0) return []
-  const state = newState(undefined, false)
-  for (const entry of ledger.entries()) state.apply(entry)
+  const state = restoreReadState(ledger, {}, false)
+  for (const entry of ledger.entries(state.pos + 1)) state.apply(entry)
   return backends.flatMap((backend) => {
     const { settled } = state.standing(sideStreamOf(backend, 'versions'))
     const reason = `${backend} has not received it (rankzero sync ${run})`

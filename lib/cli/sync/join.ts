@@ -16,11 +16,9 @@ import { RankzeroError } from '../../base/errors.ts'
 import { pendingDirs } from '../../journal/index.ts'
 import { openLedger, type Entry, type Ledger } from '../../ledger/index.ts'
 import { SPOOL_PASS_BYTES } from '../../agent/limits.ts'
-import { JOIN_TIMEOUT_MS, SEAL_AFTER_MS } from '../../base/limits.ts'
-import { OPEN_ROWS_BYTES_MAX } from '../../state/limits.ts'
-import { State } from '../../state/index.ts'
+import { restoreReadState } from '../../query/restore.ts'
+import type { State } from '../../state/index.ts'
 import type { InstanceBooks, MemberView, Notes } from '../../state/types.ts'
-import { decodeBatch } from '../../wire/index.ts'
 import { parentOf, type FoundRun } from '../../reader/find-run.ts'
 
 /** @throws RankzeroError USAGE: the two are not of one run, or `into` lacks what the other begins with. */
@@ -47,11 +45,8 @@ export function joinRuns(into: FoundRun, other: FoundRun): void {
 }
 
 function stateOf(ledger: Ledger): State {
-  const state = new State({
-    sealAfterMs: SEAL_AFTER_MS, joinTimeoutMs: JOIN_TIMEOUT_MS, openRowsBytesMax: OPEN_ROWS_BYTES_MAX,
-    decode: decodeBatch,
-  })
-  for (const entry of ledger.entries()) state.apply(entry)
+  const state = restoreReadState(ledger)
+  for (const entry of ledger.entries(state.pos + 1)) state.apply(entry)
   return state
 }
 
