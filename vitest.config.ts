@@ -67,6 +67,9 @@ class LongFirst extends BaseSequencer {
 // Each of some thousand Node processes would read the machine's own CAs at its start, which takes longer than
 // all else that Node does there (0.08 s of a processor); what a test trusts, it says.
 delete process.env['NODE_EXTRA_CA_CERTS']
+// Container images often set this. Every Python process would then compile the client again (0.17 CPU s), and
+// the test packages too, which are installed without bytecode.
+delete process.env['PYTHONDONTWRITEBYTECODE']
 
 // Four files at a time: real processes wait more than they work. Every test has directories, ports and hosts
 // of its own, and none asserts a time that another one's work could stretch.
