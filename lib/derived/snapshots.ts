@@ -28,19 +28,15 @@ export interface SnapshotHeader {
   pos: number
   /** Checksum of that entry. */
   entry: number | null
-  /** Number of the next row of the row stream. */
-  nextRow: number
 }
 
-export interface RestoreOptions<Extra = unknown> {
+export interface RestoreOptions {
   /** Receives the rows that close after the snapshot. */
   rows?: TakeRows | undefined
-  /** How many metrics keep their newest row; by default, as many as fit into `status.json`. */
+  /** How many metrics keep their newest row: by default those of `status.json`, or all that are `stored`. */
   shownMax?: number | 'stored'
   /** Rejects snapshots before they are decoded, for example those past a position. */
   accept?: (header: SnapshotHeader) => boolean
-  /** Rejects snapshots after they are decoded. */
-  acceptDecoded?: (snapshot: Snapshot<Extra>) => boolean
 }
 
 /** Relative to the run directory. */
@@ -69,7 +65,6 @@ export function snapshotFile(ledger: Ledger, state: State, extra?: unknown): Uin
   const body = deflateRawSync(encodeState(state, extra), { level: 1 })
   const header: SnapshotHeader = {
     build: STATE_FINGERPRINT, ledger: ledger.id, pos: state.pos, entry: checksumAt(ledger, state.pos),
-    nextRow: state.inside().stream!.next,
   }
   const file = Buffer.concat([Buffer.alloc(CRC_BYTES), Buffer.from(`${JSON.stringify(header)}\n`), body])
   file.writeUInt32LE(crc32(file, 0, CRC_BYTES))
@@ -88,16 +83,15 @@ export const restoreState = (ledger: Ledger, options: StateOptions, restore: Res
 
 /** As `restoreState`, with the `extra` of the snapshot, which is undefined for an empty State. */
 export function restoreSnapshot<Extra = unknown>(
-  ledger: Ledger, options: StateOptions, restore: RestoreOptions<Extra> = {},
+  ledger: Ledger, options: StateOptions, restore: RestoreOptions = {},
 ): Snapshot<Extra | undefined> {
-  const { rows, shownMax = null, accept, acceptDecoded } = restore
+  const { rows, shownMax = null, accept } = restore
   for (const pos of snapshotPositions(ledger)) {
     const file = readValid(ledger, pos)
     if (file === null || accept?.(file.header) === false) continue
     const snapshot = decoded<Extra>(file.body, options, rows)
     if (snapshot === null) continue
-    if (shownMax !== 'stored' && !snapshot.state.inside().metrics.showOnly(shownMax)) continue
-    if (acceptDecoded?.(snapshot) !== false) return snapshot
+    if (shownMax === 'stored' || snapshot.state.inside().metrics.showOnly(shownMax)) return snapshot
   }
   const state = new State(options, rows)
   state.inside().metrics.showOnly(shownMax === 'stored' ? Infinity : shownMax)
@@ -129,9 +123,9 @@ function decoded<Extra>(body: Uint8Array, options: StateOptions, rows?: TakeRows
 
 /** Null: the ledger has no intact entry at this position. */
 function checksumAt(ledger: Ledger, pos: number): number | null {
-  const [entry] = ledger.entries(pos)
-  if (entry?.pos !== pos) return null
-  if (entry.type === 'note') return entry.kind === 'damaged' ? null : crc32(Buffer.from(JSON.stringify(entry)))
+  const [entry] = ledger.entries(pos, 1)
+  if (entry?.pos !== pos || (entry.type === 'note' && entry.kind === 'damaged')) return null
+  if (entry.type === 'note') return crc32(Buffer.from(JSON.stringify(entry)))
   const { data, ...columns } = entry
   return crc32(data, crc32(Buffer.from(JSON.stringify(columns))))
 }

@@ -9,23 +9,16 @@ import { readSegment } from '../derived/segment-reader.ts'
 import { SEGMENTS, type SegmentFile } from '../derived/segment-schema.ts'
 import type { Ledger } from '../ledger/index.ts'
 import type { BatchEntry } from '../ledger/ledger.ts'
-import { JOIN_TIMEOUT_MS, SEAL_AFTER_MS } from '../base/limits.ts'
-import { OPEN_ROWS_BYTES_MAX } from '../state/limits.ts'
 import type { Members } from '../state/members.ts'
 import type { TakeRows } from '../state/row-stream.ts'
 import { State } from '../state/index.ts'
 import type { Batch } from '../state/types.ts'
 import { decodeBatch, outlineBatch, type BatchOutline } from '../wire/batch-decode.ts'
 import type { Collector } from './core-records.ts'
+import { readingOptions } from './restore.ts'
 
-/**
- * For reading: it decides nothing, so the settings of the run do not matter. Without `values` it knows who
- * logged what and which rows are closed, and no more.
- */
-export const newState = (rows?: TakeRows, values = true): State => new State({
-  sealAfterMs: SEAL_AFTER_MS, joinTimeoutMs: JOIN_TIMEOUT_MS, openRowsBytesMax: OPEN_ROWS_BYTES_MAX,
-  decode: values ? decodeBatch : outlineBatch, values,
-}, rows)
+/** An empty State for reading. */
+export const newState = (rows?: TakeRows, values = true): State => new State(readingOptions(values), rows)
 
 /** What is known of the entries up to `pos`. */
 export interface Known {

@@ -69,7 +69,7 @@ export class Metrics {
     return shape
   }
 
-  /** Sets `shownMax` for the known metrics too. False: one that is to be shown has not kept its newest row. */
+  /** Applies `shownMax` to the known metrics too. False: one to be shown has not kept its newest row. */
   showOnly(shownMax: number | null): boolean {
     this.shownMax = shownMax
     for (const metric of this.list) {

@@ -56,7 +56,8 @@ export function encodeState(state: State, extra?: unknown): Uint8Array {
   }
   const substitutes = new Map<object, object>()
   for (const [object, omitted] of anchorsOf(state)) {
-    substitutes.set(object, Object.fromEntries(Object.entries(object).filter(([key]) => !omitted.includes(key))))
+    const fields = Object.entries(object).filter(([key]) => !omitted.includes(key))
+    substitutes.set(object, Object.fromEntries(fields))
   }
   for (const member of state.roster.list) substitutes.set(member, { ...member, soft: null })
   // A block shares a slab with others, most of which are closed.

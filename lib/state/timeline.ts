@@ -99,11 +99,17 @@ export class Timeline {
   isSuperseded(family: Family, step: number, member: Member, seq: number): boolean {
     if (!this.hasChoices(family)) return false
     if (step > this.limitOf(family, member, passOf(member, seq))) return true
-    return presencesOf(family).some(
-      ([launch, { top, stretches }]) =>
+    // This runs for every step that is logged again, and nearly always for the newest launch.
+    const later = this.launches.of({ name: family.role }).slice(member.launch!.order + 1)
+    const hasRow = ({ steps, member: its, pass }: Stretch): boolean =>
+      steps.has(step) && step <= this.limitOf(family, its, pass)
+    return later.some(
+      (launch) =>
         precedes(member.launch!, launch) &&
-        step <= top &&
-        stretches.some((one) => one.steps.has(step) && step <= this.limitOf(family, one.member, one.pass)),
+        family.shapes.some(({ launches }) => {
+          const presence = launches.get(launch)
+          return presence !== undefined && step <= presence.top && presence.stretches.some(hasRow)
+        }),
     )
   }
 

@@ -1,52 +1,61 @@
 import { appendFileSync, cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { crc32 } from '../../lib/base/crc32.ts'
 import { fingerprintOf } from '../../lib/derived/fingerprint-plugin.js'
 import { snapshotPath, snapshotPositions } from '../../lib/derived/snapshots.ts'
 import { snapshotsPart } from '../../lib/indexer/snapshots.ts'
-import type { Entry, Ledger } from '../../lib/ledger/index.ts'
+import { openLedger, type Entry, type Ledger } from '../../lib/ledger/index.ts'
 import { openSqlite } from '../../lib/ledger/sqlite.ts'
 import { audit } from '../../lib/query/audit.ts'
 import { restoreReadState } from '../../lib/query/restore.ts'
 import { LedgerStatus } from '../../lib/query/status-of-ledger.ts'
 import { STATE_FINGERPRINT } from '../../lib/state/fingerprint.ts'
 import type { State } from '../../lib/state/index.ts'
-import { SNAPSHOT_METRICS_MAX } from '../../lib/state/limits.ts'
+import { SNAPSHOT_METRICS_MIN } from '../../lib/state/limits.ts'
 import { indexInPasses, ledgerWith } from '../indexer/indexed.ts'
-import { launchOf, newDesk } from '../state/resume-desk.ts'
+import { newDesk, Trainer } from '../state/resume-desk.ts'
 import { viewsOf } from '../state/snapshot-law.ts'
 
-const METRICS = SNAPSHOT_METRICS_MAX + 5
+const METRICS = SNAPSHOT_METRICS_MIN + 5
 const [OLDER, NEWER] = [20, 30]
 
 function entriesOfRun(): Entry[] {
   const desk = newDesk()
-  const launch = launchOf(2, 1000)
+  // Two ranks of a job so large that status.json has room for the fewest metrics.
+  const launch = [0, 1].map((rank) => new Trainer(rank, 2500, 1000))
   for (const one of launch) desk.join(one)
   for (let step = 0; step < 12; step++) {
-    const values = Object.fromEntries(Array.from({ length: METRICS }, (_, i) => [`m${i}`, step + i]))
+    const length = step === 0 ? METRICS : 2
+    const values = Object.fromEntries(Array.from({ length }, (_, i) => [`m${i}`, step + i]))
     for (const one of launch) desk.take(one.train(step, step, () => values))
     desk.now += 100
-    desk.decide()
+    desk.drain()
   }
   return desk.ledger.list
 }
 
 const ENTRIES = entriesOfRun()
-let dir: string
+const dir = mkdtempSync(join(tmpdir(), 'snapshots-'))
 let ledger: Ledger
 
-beforeEach(async () => {
-  dir = mkdtempSync(join(tmpdir(), 'snapshots-'))
-  ledger = ledgerWith(join(dir, 'run'), ENTRIES)
-  await indexInPasses(ledger, 10, { upTo: NEWER, parts: [snapshotsPart] })
+beforeAll(async () => {
+  const original = ledgerWith(join(dir, 'original'), ENTRIES)
+  await indexInPasses(original, 10, { upTo: NEWER, parts: [snapshotsPart] })
+  original.close()
 })
+
+beforeEach(() => {
+  cpSync(join(dir, 'original'), join(dir, 'run'), { recursive: true })
+  ledger = openLedger(join(dir, 'run/ledger.sqlite'))
+})
+
+afterAll(() => rmSync(dir, { recursive: true }))
 
 afterEach(() => {
   ledger.close()
-  rmSync(dir, { recursive: true })
+  rmSync(join(dir, 'run'), { recursive: true })
 })
 
 function withTail(state: State): unknown {
@@ -117,6 +126,7 @@ test('the status from the ledger starts from a snapshot and has every metric', (
   expect(restoreReadState(ledger, { shownMax: Infinity }).pos).toBe(NEWER)
   const status = new LedgerStatus(join(dir, 'run')).read()
   expect(status.metrics).toHaveLength(METRICS)
+  expect(restoreReadState(ledger).metrics(Infinity)).toHaveLength(SNAPSHOT_METRICS_MIN)
   rmSync(join(dir, 'run/derived'), { recursive: true })
   expect(status).toEqual(new LedgerStatus(join(dir, 'run')).read())
 })

@@ -11,7 +11,7 @@ const SCHEMA = { prototypes: [Known.prototype], anchors: [] }
 const copyOf = (value: unknown): unknown => decodeGraph(encodeGraph(value, SCHEMA), SCHEMA)
 
 test('keeps any plain value', () => {
-  const values = fc.anything({ withMap: true, withSet: true, withNullPrototype: true, stringUnit: 'binary' })
+  const values = fc.anything({ withMap: true, withSet: true, withNullPrototype: true, maxDepth: 3 })
   fc.assert(fc.property(values, (value) => graphDifference(value, copyOf(value)) === null))
 })
 

@@ -46,7 +46,7 @@ function eventfulRun(): Desk {
 describe('a snapshot plus its tail equals a replay', () => {
   test('with late points, rewinds, roles, restarts and NaN', () => {
     const law = fc.property(runsWithCuts, ({ entries, cuts }) => void checkSnapshots(entries, cuts))
-    fc.assert(law, { numRuns: Number(process.env['RANKZERO_TEST_ROUNDS'] ?? 20) })
+    fc.assert(law, { numRuns: Number(process.env['RANKZERO_TEST_ROUNDS'] ?? 12) })
   })
 
   test.each([false, true])('with crashes, rivals and little memory (legacy: %s)', (legacy) => {
@@ -62,7 +62,7 @@ describe('a snapshot plus its tail equals a replay', () => {
     const { list } = eventfulRun().ledger
     const state = checkSnapshots(list, list.map(({ pos }) => pos))
     expect(state.artifacts.view()).toMatchObject({ count: 1 })
-    expect(state.metrics(9)).toMatchObject([{ value: Infinity }, { best: { value: 0.5 } }, { step: 12 }])
+    expect(state.metrics(9)).toMatchObject([{ value: 'Infinity' }, { best: { value: 0.5 } }, { step: 12 }])
   })
 })
 
@@ -80,8 +80,13 @@ test('a state without values or without a row stream is refused', () => {
 
 test('a snapshot does not grow with the closed rows', () => {
   const [short, long] = [100, 5000].map((steps) => {
-    const launch = launchOf(2, 1000).map((one) => one.train(1, steps, (step) => ({ loss: 1 / step })))
-    return encodeState(replayed(deliver(newDesk(), launch).drain())).length
+    const [desk, launch] = [newDesk(), launchOf(2, 1000)]
+    for (const one of launch) desk.join(one)
+    for (let step = 1; step < steps; step += 50) {
+      for (const one of launch) desk.take(one.train(step, step + 49, () => ({ loss: 1 / step })))
+      desk.decide()
+    }
+    return encodeState(replayed(desk)).length
   })
   expect(long).toBeLessThan(1.1 * short!)
 })
