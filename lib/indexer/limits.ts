@@ -31,3 +31,18 @@ export const SUPERSEDED_FILE_POINTS = 256 * 1024
 export const SUPERSEDED_READ_BYTES = 8 * 1024 * 1024
 /** Changed steps are examined in at most this many ranges, since each costs a read of its segments. */
 export const SUPERSEDED_RANGES_MAX = 4
+/** A run gets a pyramid once it has this many records or points. Below both, reading records is as quick. */
+export const PYRAMID_RECORDS_MIN = 65_536
+export const PYRAMID_POINTS_MIN = 4_194_304
+/** Points of a metric per bucket of the finest level. A bucket takes about 60 bytes. */
+export const PYRAMID_BUCKET_POINTS = 256
+/** Rarely logged metrics share this part of the pyramid's size, to get finer buckets than that. */
+export const PYRAMID_SPARSE_SHARE = 1 / 4
+/** Each level of the pyramid has buckets this many times as wide as the level below. A power of two. */
+export const PYRAMID_FAN_OUT = 16
+/** Buckets that are read and checked together. A level that fits into one block is the last. */
+export const PYRAMID_BLOCK_BUCKETS = 256
+/** Layers are not merged beyond this size (bytes), which bounds the work of a pass. */
+export const PYRAMID_LAYER_BYTES_MAX = 16 * 1024 * 1024
+/** Memory for the records from which buckets are computed, bytes. */
+export const PYRAMID_RECORD_BYTES_MAX = 32 * 1024 * 1024

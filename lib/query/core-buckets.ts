@@ -23,8 +23,8 @@ export const NO_BUCKETS: Buckets = new Float64Array(0)
 
 export const lengthOf = (buckets: Buckets): number => buckets.length / STRIDE
 
+/** Always a copy. */
 export function concat(parts: readonly Buckets[]): Buckets {
-  if (parts.length === 1) return parts[0]!
   const all = new Float64Array(parts.reduce((sum, { length }) => sum + length, 0))
   let at = 0
   for (const part of parts) {
@@ -48,15 +48,17 @@ function placeOf(buckets: Buckets, step: number): number {
   return low * STRIDE
 }
 
-/** How many buckets there would be at `width`. */
+/** How many buckets there are at `width`. If some are wider than that, it is a lower bound. */
 export function countAt(buckets: Buckets, width: number): number {
   let count = 0
   let end = -1
   for (let at = 0; at < buckets.length; at += STRIDE) {
-    const step = buckets[at + AT.firstStep]!
-    if (step < end) continue
-    end = (Math.floor(step / width) + 1) * width
-    count++
+    for (let field: number = AT.firstStep; field <= AT.lastStep; field++) {
+      const step = buckets[at + field]!
+      if (step < end) continue
+      end = (Math.floor(step / width) + 1) * width
+      count++
+    }
   }
   return count
 }
@@ -67,10 +69,21 @@ export function widthFor(buckets: Buckets, width: number, most: number): number 
   return width
 }
 
-/** Merges buckets of `from` steps into buckets of `to` steps. It overwrites its input. */
-export function widen(buckets: Buckets, from: number, to: number): Buckets {
+/** The longest distance between the rows of a bucket that does not fit into one of `width`; 0 if all fit. */
+export function longestUnfit(buckets: Buckets, width: number): number {
+  let longest = 0
+  for (let at = 0; at < buckets.length; at += STRIDE) {
+    const first = buckets[at + AT.firstStep]!
+    const last = buckets[at + AT.lastStep]!
+    if (Math.floor(first / width) !== Math.floor(last / width)) longest = Math.max(longest, last - first)
+  }
+  return longest
+}
+
+/** Merges buckets of any smaller widths into buckets of `to` steps. It overwrites its input. */
+export function widen(buckets: Buckets, to: number): Buckets {
   let { length } = buckets
-  for (let width = 2 * from; width <= to && length > STRIDE; width *= 2) {
+  for (let width = 2; width <= to && length > STRIDE; width *= 2) {
     let kept = 0
     let end = -1
     for (let at = 0; at < length; at += STRIDE) {

@@ -22,6 +22,11 @@ export const aligned = (ranges: readonly StepRange[], width: number): StepRange[
   union(ranges.map(([first, last]) =>
     [Math.floor(first / width) * width, (Math.floor(last / width) + 1) * width - 1]))
 
+/** Shrinks each range to the buckets of `width` steps that lie wholly inside it. */
+export const inner = (ranges: readonly StepRange[], width: number): StepRange[] =>
+  union(ranges.map(([first, last]) =>
+    [Math.ceil(first / width) * width, Math.floor((last + 1) / width) * width - 1]))
+
 /** The parts of the ranges that lie inside `bounds`. */
 export const clipped = (ranges: readonly StepRange[], bounds: StepRange): StepRange[] =>
   union(ranges.map(([first, last]) => [Math.max(first, bounds[0]), Math.min(last, bounds[1])]))

@@ -27,3 +27,9 @@ export const SUMMARY_SLICE_ROWS = 256
 export const SAMPLE_SLICE_ROWS = 4096
 /** Families whose plans are kept during an export: metrics of a few take turns, by name. */
 export const PLANS_KEPT = 16
+/** Memory for the records behind an overview, bytes. More are read in several parts. */
+export const OVERVIEW_BYTES_MAX = 128 * MiB
+/** Rows that are merged into buckets at a time, so that they stay in the CPU cache. */
+export const OVERVIEW_SLICE_ROWS = 2048
+/** Changed ranges of a family that are read separately. Closer ones are joined, since each costs a read. */
+export const CHANGED_RANGES_MAX = 8

@@ -1,13 +1,19 @@
-/** A metric at the resolution of a chart: a bounded number of buckets that keep every extreme. */
+/**
+ * A metric at the resolution of a chart: a bounded number of buckets that keep every extreme.
+ *
+ * Buckets come from the pyramid where it is current and fine enough, and from records elsewhere. The result
+ * has the same bits either way.
+ */
+import { openDerived } from '../derived/index.ts'
 import type { Ledger } from '../ledger/index.ts'
-import { expectedOf } from '../state/expected.ts'
-import type { Metric } from '../state/model.ts'
-import { AT, concat, lengthOf, STRIDE, widen, widthFor, type Buckets } from './core-buckets.ts'
-import { countedIn, orderOf, winnersOf } from './core-order.ts'
-import { withMerged } from './core-repeats.ts'
-import { rowBuckets } from './core-row-buckets.ts'
-import { seriesOf } from './core-series-names.ts'
-import { selections, type History } from './history.ts'
+import type { Family, Metric } from '../state/model.ts'
+import { changesSince } from './changes.ts'
+import { AT, lengthOf, longestUnfit, STRIDE, widen, widthFor, type Buckets } from './core-buckets.ts'
+import { ALL_STEPS, covering, without, type StepRange } from './core-ranges.ts'
+import type { History } from './history.ts'
+import { CHANGED_RANGES_MAX, OVERVIEW_BYTES_MAX } from './limits.ts'
+import { joined, openPyramid, UnreadablePyramid, type Piece, type StoredMetric } from './pyramid.ts'
+import { fill, Fold } from './record-buckets.ts'
 
 export interface OverviewOptions {
   /** The most buckets to return, at least 1. */
@@ -26,6 +32,8 @@ export interface Overview {
    */
   width: number
   length: number
+  /** The lowest step of a row that is not sealed, whether or not it is included. Infinity if there is none. */
+  openFrom: number
   /** Steps of the first and the last row. */
   firstStep: Float64Array
   lastStep: Float64Array
@@ -71,28 +79,81 @@ export function overviewOf(
 export function* readOverviews(
   ledger: Ledger, history: History, metrics: readonly Metric[], options: OverviewOptions,
 ): Generator<void, Overview[]> {
-  const [first, last] = options.steps ?? [0, Infinity]
-  const parts = new Map(metrics.map((metric): [Metric, Buckets[]] => [metric, []]))
-  const series = metrics.map((metric) => seriesOf(history.metrics, metric))
-  for (const { metric, collector } of selections(ledger, history, { series })) {
-    const all = orderOf(collector.of(metric.family))
-    const winners = winnersOf(all, countedIn(all, metric.family, history.timeline))
-    const { records, starts, of } = winners
-    const expected = Int32Array.from(winners.steps, (_, row) => expectedOf(metric.family,
-      Array.from(of.subarray(starts[row], starts[row + 1]), (one) => records[one]!.member)))
-    const sealed = Uint8Array.from(winners.steps, (step) => Number(metric.family.sealed.has(step)))
-    const rows = [...winners.steps.keys()].filter((row) =>
-      winners.steps[row]! >= first && winners.steps[row]! <= last && (!options.sealedOnly || sealed[row] === 1))
-    const order = withMerged(winners, metric, history)
-    parts.get(metric)?.push(rowBuckets(metric, history.metrics.viewOf(metric), order, expected, rows))
-    yield
-  }
-  return metrics.map((metric) => fitted(history, concat(parts.get(metric)!), 1, options.buckets))
+  const [first, last] = options.steps ?? ALL_STEPS
+  const range: StepRange = [Math.max(0, Math.ceil(first)), Math.floor(last)]
+  const most = Math.max(1, options.buckets)
+  const read = (folds: readonly Fold[]): Generator<void, void> =>
+    fill(ledger, history, folds, { bytesMax: OVERVIEW_BYTES_MAX, sealedOnly: options.sealedOnly ?? false })
+  const planOf = planner(ledger, history, range, most)
+  const plans = metrics.map((metric) => orNull(() => planOf(metric)))
+  yield* read(plans.flatMap((plan) => plan?.folds ?? []))
+  const overviews = plans.map((plan) => plan && orNull(() => fromPyramid(history, plan, most)))
+  const rest = metrics.map((metric, i) => overviews[i] === null ? new Fold(metric, range, 1, most) : null)
+  yield* read(rest.filter((fold) => fold !== null))
+  return rest.map((fold, i) => overviews[i] ?? fitted(history, fold!.buckets(), [fold!], most))
 }
 
-function fitted({ members }: History, fine: Buckets, from: number, most: number): Overview {
-  const width = widthFor(fine, from, Math.max(1, most))
-  const buckets = widen(fine, from, width)
+/** How to get one overview from the pyramid. */
+interface Plan {
+  stored: StoredMetric
+  /** Of the finest level. */
+  width: number
+  /** Where stored buckets are current, and the coarsest ones there. */
+  current: StepRange[]
+  coarsest: Piece[]
+  /** For the remaining steps. */
+  folds: Fold[]
+}
+
+function planner(
+  ledger: Ledger, history: History, range: StepRange, most: number,
+): (metric: Metric) => Plan | null {
+  const pyramid = openPyramid(openDerived(ledger))
+  if (pyramid === null) return () => null
+  const changes = changesSince(ledger, pyramid.index.marks, history)
+  const currents = new Map<Family, StepRange[]>()
+  return (metric) => {
+    const { family } = metric
+    const known = history.metrics.families.has(family) ? pyramid.familyOf(metric) : undefined
+    if (known === undefined) return null
+    const { width, open } = known
+    // So few steps certainly need finer buckets than the stored ones.
+    if (width > 1 && 2 * (range[1] - range[0]) / width + 2 <= most) return null
+    const current = currents.get(family)
+      ?? without(range, covering([...changes(family), ...open], CHANGED_RANGES_MAX))
+    currents.set(family, current)
+    const stored = pyramid.stored(metric)
+    const coarsest = stored.pieces(current, Infinity)
+    const missing = without(range, coarsest.map((piece) => piece.range))
+    return { stored, width, current, coarsest, folds: missing.map((one) => new Fold(metric, one, 1, most)) }
+  }
+}
+
+/** Descends level by level. Null: even the finest level is too coarse. */
+function fromPyramid(history: History, plan: Plan, most: number): Overview | null {
+  const { stored, width, current, folds } = plan
+  const fresh = folds.map((fold) => ({ range: fold.range, buckets: fold.buckets() }))
+  for (let [pieces, widthMax] = [plan.coarsest, Infinity]; ; pieces = stored.pieces(current, widthMax)) {
+    const buckets = joined([...pieces, ...fresh])
+    const unfit = longestUnfit(buckets, widthFor(buckets, 1, most))
+    if (unfit === 0) return fitted(history, buckets, folds, most)
+    if (widthMax === width) return null
+    widthMax = Math.max(width, unfit)
+  }
+}
+
+function orNull<T>(read: () => T): T | null {
+  try {
+    return read()
+  } catch (error) {
+    if (error instanceof UnreadablePyramid) return null
+    throw error
+  }
+}
+
+function fitted({ members }: History, fine: Buckets, folds: readonly Fold[], most: number): Overview {
+  const width = widthFor(fine, 1, most)
+  const buckets = widen(fine, width)
   const length = lengthOf(buckets)
   const columns = Object.entries(AT).map(([name, field]) => {
     const column = new Float64Array(length)
@@ -104,5 +165,6 @@ function fitted({ members }: History, fine: Buckets, from: number, most: number)
     rest.firstTime[i]! += members.list[firstMember[i]!]!.clock.offset
     rest.lastTime[i]! += members.list[lastMember[i]!]!.clock.offset
   }
-  return { width, length, ...rest }
+  const openFrom = Math.min(...folds.map(({ open }) => open?.[0] ?? Infinity))
+  return { width, length, openFrom, ...rest }
 }

@@ -99,7 +99,7 @@ export function* textTables(ledger: Ledger, rank: number | null = null, role?: s
   if (texts.length > 0 || given === 0) yield texts.table()
 }
 
-function rowPlanOf({ systems, ended }: History, metric: Metric, order: Order): RowPlan {
+export function rowPlanOf({ systems, ended }: History, metric: Metric, order: Order): RowPlan {
   const { family } = metric
   const marks = (has: (step: number) => boolean): Uint8Array => {
     const all = new Uint8Array(order.steps.length)
