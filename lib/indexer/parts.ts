@@ -2,6 +2,7 @@
 import { checkpointsPart } from './checkpoints.ts'
 import type { Part } from './part.ts'
 import { positionsPart } from './positions.ts'
+import { pyramidPart } from './pyramid.ts'
 import { segmentsPart } from './segments.ts'
 import { snapshotsPart } from './snapshots.ts'
 
@@ -10,6 +11,7 @@ export { restoreAt, type Restored } from './snapshots.ts'
 /** In the order in which they finish. A part may read the new files of those before it. */
 export const PARTS: readonly Part<unknown>[] = [
   segmentsPart,
+  pyramidPart(),
   positionsPart,
   checkpointsPart,
   snapshotsPart,
