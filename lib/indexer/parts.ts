@@ -5,12 +5,14 @@ import { positionsPart } from './positions.ts'
 import { pyramidPart } from './pyramid.ts'
 import { segmentsPart } from './segments.ts'
 import { snapshotsPart } from './snapshots.ts'
+import { supersededPart } from './superseded.ts'
 
 export { restoreAt, type Restored } from './snapshots.ts'
 
 /** In the order in which they finish. A part may read the new files of those before it. */
 export const PARTS: readonly Part<unknown>[] = [
   segmentsPart,
+  supersededPart,
   pyramidPart(),
   positionsPart,
   checkpointsPart,
