@@ -1,11 +1,10 @@
 /**
- * Writes Parquet files of one row group from typed arrays, and decodes their numeric columns.
+ * Writes Parquet files of one row group from typed arrays.
  *
  * hyparquet supplies the page headers, the footer and the integer encoding. Its table-level functions are not
  * used: they are asynchronous and handle each cell, null or not, as a JavaScript value. Here a float column
  * is one copy, and nulls cost nothing.
  */
-import { deltaBinaryUnpack } from 'hyparquet/src/delta.js'
 import type { ColumnChunk, Encoding, SchemaElement } from 'hyparquet/src/types.js'
 import { ByteWriter } from 'hyparquet-writer/src/bytewriter.js'
 import { writePageHeader } from 'hyparquet-writer/src/datapage.js'
@@ -13,6 +12,7 @@ import { deltaBinaryPack } from 'hyparquet-writer/src/delta.js'
 import { writeMetadata } from 'hyparquet-writer/src/metadata.js'
 import { crc32 } from '../base/crc32.ts'
 import type { ByteRange } from './files.ts'
+import type { Chunk, Coding } from './parquet-chunk.ts'
 
 /** Consecutive rows with the same value. */
 export type Repeat<T> = readonly [value: T, rows: number]
@@ -25,12 +25,6 @@ export type ParquetColumn = { name: string } & (
   | { type: 'int32'; repeats: readonly Repeat<number>[] }
   | { type: 'string'; repeats: readonly Repeat<string>[] }
 )
-
-/** A number stands for delta-encoded integers, and is the first of them. */
-export type Coding = 'f32' | 'f64' | 'i64' | number
-
-/** Where the non-null values of a numeric column are. A tuple, as a file may list thousands in JSON. */
-export type Chunk = [offset: number, bytes: number, crc: number, count: number, coding: Coding]
 
 const MAGIC = 0x31524150
 const TEXT = { converted_type: 'UTF8', logical_type: { type: 'STRING' } } as const
@@ -160,20 +154,6 @@ export function encodeParquet(rows: number, columns: readonly ParquetColumn[]): 
   const builder = new ParquetBuilder(rows)
   for (const column of columns) builder.add(column)
   return builder.finish()
-}
-
-/** `data` must start at a multiple of 8 bytes in its buffer. Little-endian machines only, as for journals. */
-export function decodeChunk(data: Uint8Array, [, , , count, coding]: Chunk): Float32Array | Float64Array {
-  const { buffer, byteOffset } = data
-  if (coding === 'f32') return new Float32Array(buffer, byteOffset, count)
-  if (coding === 'f64') return new Float64Array(buffer, byteOffset, count)
-  if (coding === 'i64') return Float64Array.from(new BigInt64Array(buffer, byteOffset, count), Number)
-  // Decoding modulo 2^32 avoids BigInt, and keeps the distances from the first value.
-  const wrapped = new Int32Array(count)
-  deltaBinaryUnpack({ view: new DataView(buffer, byteOffset, data.length), offset: 0 }, count, wrapped)
-  const values = new Float64Array(count)
-  for (let i = 0, first = wrapped[0]!; i < count; i++) values[i] = coding + (wrapped[i]! - first | 0)
-  return values
 }
 
 export function boundsOf(values: Float64Array): [min: number, max: number] {

@@ -3,7 +3,7 @@ import type { Members } from '../state/members.ts'
 import type { Member, Shape } from '../state/model.ts'
 import type { GroupOutline } from '../wire/index.ts'
 import type { Derived } from './manifest.ts'
-import { decodeChunk, type Chunk } from './parquet.ts'
+import { decodeChunk, type Chunk } from './parquet-chunk.ts'
 import type { SegmentFile, SegmentIndex, StepRange } from './segment-schema.ts'
 
 /** Records by column. `read` copies the values of one wanted metric. */

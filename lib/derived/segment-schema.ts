@@ -9,7 +9,7 @@
 import type { Metrics } from '../state/metrics.ts'
 import type { ByteRange, DerivedFile } from './files.ts'
 import type { SectionKey } from './manifest.ts'
-import type { Chunk } from './parquet.ts'
+import type { Chunk } from './parquet-chunk.ts'
 
 export const SEGMENTS: SectionKey<Segments> = { name: 'segments', version: 1 }
 

@@ -1,5 +1,6 @@
 /** Collects the records of one segment and encodes them as a Parquet file (see derived/segment-schema.ts). */
-import { boundsOf, ParquetBuilder, type Chunk, type Repeat } from '../derived/parquet.ts'
+import type { Chunk } from '../derived/parquet-chunk.ts'
+import { boundsOf, ParquetBuilder, type Repeat } from '../derived/parquet.ts'
 import type { SegmentFile, SegmentIndex, Span, StepRange } from '../derived/segment-schema.ts'
 import { shapeOf } from '../state/merge.ts'
 import type { Member, Shape } from '../state/model.ts'
