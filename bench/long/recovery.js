@@ -9,14 +9,14 @@ import { checkClose } from './values.js'
 import { until } from './workspace.js'
 
 const { decodeFrame, encodeFrame, PROTOCOL_VERSION } = await importDist('wire/index.js')
-const { connectDealer } = await importDist('transport/index.js')
+const { connectDealer, readKeys } = await importDist('transport/index.js')
 const memoryEnv = await daemonEnv()
 
 /** With 8 ranks, about 8,000 ledger entries: half the interval between snapshots, so the average tail. */
 export const TAIL_STEPS = 900
 
 /** Acts as the agent of all ranks: sends their next step, and waits for the acknowledgements. */
-async function deliverStep(run, { port, ledger }) {
+async function deliverStep(space, run, { port, ledger }) {
   const { id, meeting, workers } = run
   const hello = {
     agent: meeting, host: 'node-0', pid: 1, run: id, meeting, protocol: PROTOCOL_VERSION, sentAt: Date.now(),
@@ -24,9 +24,10 @@ async function deliverStep(run, { port, ledger }) {
     instances: workers.map(({ origin, seq, logged }) =>
       ({ origin, first: 1, next: seq + 1, logged, ledger })),
   }
+  const keys = readKeys(join(space.env.RANKZERO_LOCK_DIR, `meet-${meeting}.secret`))
   const frames = []
   const dealer = connectDealer({
-    host: '127.0.0.1', port, keys: null, onUp: () => dealer.send(encodeFrame('HELLO', 0, hello)),
+    host: '127.0.0.1', port, keys, onUp: () => dealer.send(encodeFrame('HELLO', 0, hello)),
     onFrame: (frame) => frames.push(decodeFrame(frame)), onDown: () => {},
   })
   try {
@@ -53,7 +54,7 @@ async function serveOneStep(space, run) {
   const exited = once(child, 'exit')
   const path = join(run.dir, 'endpoint.json')
   try {
-    await deliverStep(run, await until('the aggregator', () => {
+    await deliverStep(space, run, await until('the aggregator', () => {
       if (child.exitCode !== null) throw new Error(`the aggregator exited with ${child.exitCode}`)
       const endpoint = existsSync(path) && JSON.parse(readFileSync(path, 'utf8'))
       return endpoint.pid === child.pid && endpoint
