@@ -25,8 +25,8 @@ export interface IndexOptions {
   upTo?: number
   size?: PassSize
   parts?: readonly Part<unknown>[]
-  /** Does nothing if the backlog up to `upTo` is larger than this many passes. */
-  passesMax?: number
+  /** Does nothing if the backlog up to `upTo` is larger than this. */
+  backlogMax?: PassSize
   /** The caller's term. The indexer stops once another aggregator has taken the run. */
   term?: number
   /** Verifies the checksums of the existing files, and not just their sizes. */
@@ -119,13 +119,13 @@ class Indexer {
   }
 
   #isBacklogTooLarge(): boolean {
-    const [{ passesMax }, { pos }] = [this.#options, this.#restored.state]
-    if (passesMax === undefined) return false
-    if (this.#upTo - pos > passesMax * this.#size.entries) return true
+    const [{ backlogMax }, { pos }] = [this.#options, this.#restored.state]
+    if (backlogMax === undefined) return false
+    if (this.#upTo - pos > backlogMax.entries) return true
     let bytes = 0
     for (const entry of this.#ledger.entries(pos + 1)) {
       if (entry.type === 'batch') bytes += entry.data.length
-      if (bytes > passesMax * this.#size.bytes) return true
+      if (bytes > backlogMax.bytes) return true
     }
     return false
   }

@@ -7,11 +7,13 @@ export const PASS_BYTES = 8 * 1024 * 1024
 /** A pass rewrites the last file of the position index until it has this many bytes, then starts another. */
 export const POSITIONS_FILE_BYTES = 64 * 1024
 /** No worker starts in an aggregator's first seconds (ms): short runs need none, and recovery comes first. */
-export const INDEX_WORKER_AFTER_MS = 3000
+export const INDEX_WORKER_AFTER_MS = 10_000
 /** Added to the worker's nice value. At 19 it would never finish beside data loaders that use every core. */
 export const INDEX_WORKER_NICE = 10
 /** The end of a run indexes a backlog of at most this many passes, and leaves a larger one to `sync`. */
 export const FINAL_PASSES_MAX = 2
+/** Before INDEX_WORKER_AFTER_MS, at most this many bytes: more would take as long as the run itself. */
+export const SHORT_RUN_FINAL_BYTES = 4 * 1024 * 1024
 /** The end of a run indexes nothing if less than this (ms) is left of the exit timeout. */
 export const FINAL_PASS_MS = 3000
 /** Derived files leave this many bytes free for the ledger: hours of a typical run. */

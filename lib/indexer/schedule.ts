@@ -9,7 +9,9 @@ import { messageOf } from '../base/errors.ts'
 import { openDerived } from '../derived/index.ts'
 import { snapshotHeader } from '../derived/snapshots.ts'
 import type { Entry, Ledger } from '../ledger/index.ts'
-import { FINAL_PASS_MS, FINAL_PASSES_MAX, INDEX_WORKER_AFTER_MS, PASS_BYTES, PASS_ENTRIES } from './limits.ts'
+import {
+  FINAL_PASS_MS, FINAL_PASSES_MAX, INDEX_WORKER_AFTER_MS, PASS_BYTES, PASS_ENTRIES, SHORT_RUN_FINAL_BYTES,
+} from './limits.ts'
 import type { PassSize } from './part.ts'
 import { removeDerived } from './staging.ts'
 
@@ -35,6 +37,8 @@ export class IndexSchedule {
   /** The position that the next worker indexes up to; null if none is due. */
   #due: number | null = null
   #worker: Promise<void> | null = null
+  /** Appended since the last worker started. */
+  #unindexedBytes = 0
   #hasWarned = false
   #isDiskFull = false
 
@@ -48,7 +52,9 @@ export class IndexSchedule {
 
   appended(entry: Entry): void {
     this.#pos = entry.pos
-    this.#grow({ entries: 1, bytes: entry.type === 'batch' ? entry.data.length : 0 })
+    const bytes = entry.type === 'batch' ? entry.data.length : 0
+    this.#unindexedBytes += bytes
+    this.#grow({ entries: 1, bytes })
   }
 
   /** Starts a worker if a pass is due. Returns the running worker, which never rejects. */
@@ -58,6 +64,7 @@ export class IndexSchedule {
     if (this.#worker !== null) return this.#worker
     const { ledger, term } = this.#options
     this.#due = null
+    this.#unindexedBytes = 0
     this.#worker = import('./worker.ts')
       .then(({ indexInWorker }) => indexInWorker(ledger, { upTo, term, size: this.#size }, signal))
       .catch((error) => { if (!signal.aborted) this.#warn(error) })
@@ -77,10 +84,16 @@ export class IndexSchedule {
     if (this.#isDiskFull || ms < FINAL_PASS_MS) return
     const { ledger, term, report } = this.#options
     const [upTo, size] = [this.#pos, this.#size]
+    const backlogMax = {
+      entries: FINAL_PASSES_MAX * size.entries,
+      bytes: monotonicMs() < this.#workerAt ? SHORT_RUN_FINAL_BYTES : FINAL_PASSES_MAX * size.bytes,
+    }
     try {
-      const { indexLedger } = await import('./index.ts')
-      const covered = await indexLedger(ledger, { upTo, term, size, passesMax: FINAL_PASSES_MAX })
-      if (covered < upTo) report(`the run is only partly indexed; to read it faster, ${this.#remedy()}`)
+      // The first check spares loading the indexer and reading the backlog.
+      const covered = this.#unindexedBytes > backlogMax.bytes ? 0
+        : await (await import('./index.ts')).indexLedger(ledger, { upTo, term, size, backlogMax })
+      if (covered >= upTo) return
+      report(`too much is left to index at exit; for fast reads and all Parquet files, ${this.#remedy()}`)
     } catch (error) {
       this.#warn(error)
     }

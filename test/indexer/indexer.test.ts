@@ -8,6 +8,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { openReadable } from '../../lib/aggregator/aside.ts'
 import { openDerived } from '../../lib/derived/index.ts'
 import { indexLedger, isIndexed } from '../../lib/indexer/index.ts'
+import { SHORT_RUN_FINAL_BYTES } from '../../lib/indexer/limits.ts'
 import { DamagedDerivedFile, type Part } from '../../lib/indexer/part.ts'
 import { PARTS } from '../../lib/indexer/parts.ts'
 import { IndexSchedule } from '../../lib/indexer/schedule.ts'
@@ -230,6 +231,15 @@ describe("an aggregator's schedule", () => {
     expect(schedule.tick()).toBeNull()
     expect(lines).toEqual([expect.stringContaining(`run rankzero sync ${dir}`)])
     expect(derivedNames(dir)).toEqual([])
+  })
+
+  test.each([[0, true], [60_000, false]])('a short run skips a large final pass: %i ms', async (ms, isDone) => {
+    const ledger = create([])
+    const schedule = scheduleOf(ledger, 0, ms)
+    const batch = ENTRIES.find((entry) => entry.type === 'batch')!
+    append(ledger, schedule, [{ ...batch, pos: 1, data: new Uint8Array(SHORT_RUN_FINAL_BYTES + 1) }])
+    await schedule.finish(Infinity)
+    expect([isIndexed(ledger, 1), lines.length]).toEqual([isDone, isDone ? 0 : 1])
   })
 
   test('indexes nothing when the exit timeout is nearly over', async () => {
