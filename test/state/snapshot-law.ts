@@ -2,6 +2,7 @@
 import { deepStrictEqual, fail } from 'node:assert'
 import type { Entry } from '../../lib/ledger/index.ts'
 import { State } from '../../lib/state/index.ts'
+import type { Block } from '../../lib/state/model.ts'
 import { inParts, type TakeRows } from '../../lib/state/row-stream.ts'
 import { decodeState, encodeState } from '../../lib/state/snapshot.ts'
 import type { StateOptions } from '../../lib/state/types.ts'
@@ -18,9 +19,9 @@ const SCRATCH: Record<string, string[]> = {
 }
 
 /** A block is compared by its occupied slots: the others keep what an earlier block left in that memory. */
-function blockFields({ data, at, ...fields }: Record<string, any>): [string, unknown][] {
-  const width = 3 + fields['shape'].metrics.length
-  const slots = Array.from({ length: Math.floor(fields['size'] / width) }, (_, slot) =>
+function blockFields({ data, at, ...fields }: Block): [string, unknown][] {
+  const width = 3 + fields.shape.metrics.length
+  const slots = Array.from({ length: Math.floor(fields.size / width) }, (_, slot) =>
     [...data.subarray(at + slot * width, at + (slot + 1) * width)])
   return Object.entries({ ...fields, slots: slots.map((slot) => slot[0] === 0 ? null : slot) })
 }
@@ -28,7 +29,7 @@ function blockFields({ data, at, ...fields }: Record<string, any>): [string, unk
 function fieldsOf(object: object): [string, unknown][] {
   if (object instanceof Map || object instanceof Set) return Object.entries([...object])
   if (object instanceof RegExp) return [['text', String(object)]]
-  if ('inBucket' in object) return blockFields(object)
+  if ('inBucket' in object) return blockFields(object as Block)
   return Object.entries(object).filter(([key]) => !SCRATCH[object.constructor?.name]?.includes(key))
 }
 
