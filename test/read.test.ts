@@ -40,6 +40,14 @@ describe('a run', () => {
     ])
     expect([minRank, sealed]).toEqual([Float64Array.of(0, NaN, 1), Uint8Array.of(1, 1, 1)])
   })
+  test('has a range of steps, or samples', () => {
+    const run = read('latest', { dir })
+    expect([...run.rows('loss', { steps: [1, null] }).columns().step]).toEqual([1, 2])
+    expect([...run.points('loss', { steps: [null, 1] }).columns().step]).toEqual([0, 0, 1, 1])
+    expect([...run.rows('loss', { samples: 2 }).columns().step]).toEqual([0, 2])
+    expect([...run.points('loss', { rank: 1, samples: 1 })]).toMatchObject([{ step: 0, rank: 1 }])
+    expect(() => run.rows('loss', { steps: [2, 1] })).toThrow(expect.objectContaining({ code: 'USAGE' }))
+  })
   test('has points of every rank, texts, parameters, names of metrics and assets', () => {
     const run = read('latest', { dir })
     expect([...run.points(['lr', 'x*'])].map(({ rank, value, node }) => [rank, value, node]))

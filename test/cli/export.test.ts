@@ -62,6 +62,14 @@ test('CSV has the cells of JSON lines', () => {
   expect(points).toMatch(/^metric,step,rank,.*\nloss,0,0,0,2,1000,0+,1,,,,default\n/)
 })
 
+test('--steps and --samples apply to every format', async () => {
+  const options = ['--metric', 'loss', '--steps', '1:', '--samples', '1']
+  expect(jsonl(...options)).toMatchObject([{ step: 2 }])
+  expect(exported(...options, '--format', 'csv').toString()).toMatch(/^metric,.*\nloss,2,.*\n$/)
+  expect(await parquet(exported(...options, '--points', '--format', 'parquet')))
+    .toMatchObject([{ step: 2n, rank: 0 }, { step: 2n, rank: 1 }])
+})
+
 describe('what adds up over ranks', () => {
   test('is a line per name and step', () => {
     const [histogram, ...more] = jsonl('--histograms')
@@ -74,6 +82,7 @@ describe('what adds up over ranks', () => {
   })
   test.each([
     [['--histograms', '--format', 'csv'], '--histograms cannot be exported as csv'],
+    [['--histograms', '--steps', '1:2'], '--steps cannot be used with --histograms'],
     [['--histograms', '--points'], '--points and --histograms cannot be used together'],
     [['--confusions', '--metric', 'vql'], "no confusion matches 'vql': did you mean 'val'?"],
   ])('%j is told', (options, message) => {

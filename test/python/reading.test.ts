@@ -105,6 +105,22 @@ print(json.dumps([
     ])
   })
 
+  it('steps and samples select rows and points, and invalid ones are refused', async () => {
+    const { said } = await ask(`
+import json, rankzero
+run = rankzero.read()
+def refusal(**options):
+    try: run.rows("loss", **options)
+    except rankzero.RankzeroError as error: return error.code
+print(json.dumps([
+    run.rows("loss", steps=(${STEPS - 2}, None))["step"], run.points("loss", steps=(None, 1.0))["step"],
+    run.rows("acc", steps=[10, 20], samples=2)["value"], run.points("loss", rank=1, samples=1)["value"],
+    [refusal(steps=steps) for steps in (5, "12", (1,), (2, 1), (-1, 3), (0.5, 2), ("1", 2))]
+    + [refusal(samples=samples) for samples in (0, -1, 2.5, "3", True)],
+]))`)
+    expect(said).toEqual([[STEPS - 2, STEPS - 1], [0, 0, 1, 1], [10, 20], [2], Array(12).fill('USAGE')])
+  })
+
   it('no metric that matches: a warning, and a table that has its columns', async () => {
     const { said, stderr } = await ask(`
 import json, rankzero
