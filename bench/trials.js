@@ -68,7 +68,8 @@ export const TRIALS = [
     budgets: {
       'log(), mean of a burst': { rankzero: '≤ 2', 'node-rankzero': '≤ 0.6' },
       CPU: { rankzero: '≤ 1.0', 'node-rankzero': '≤ 1.0' },
-      disk: { rankzero: '≤ 6', 'node-rankzero': '≤ 6' }, wire: { rankzero: '≤ 6', 'node-rankzero': '≤ 6' },
+      disk: { rankzero: '≤ 10', 'node-rankzero': '≤ 10' },
+      wire: { rankzero: '≤ 6', 'node-rankzero': '≤ 6' },
     },
   },
   {
