@@ -19,7 +19,7 @@ import { confusionsOf, histogramsOf, type MergedConfusion, type MergedHistogram 
 import { openToRead } from './query/index.ts'
 import { Selection, type InNumbers } from './query/selection.ts'
 import { LedgerStatus } from './query/status-of-ledger.ts'
-import { stepsOfOptions, type StepOptions } from './query/step-options.ts'
+import { stepsOfOptions } from './query/step-options.ts'
 import { pointTables, rowTables, textTables } from './query/tables.ts'
 import type { TextRecord } from './query/texts.ts'
 import { matrixOf } from './record/confusion.ts'
@@ -34,7 +34,6 @@ export type { Pushed, RemoteArtifacts } from './reader/artifacts/remote.ts'
 export { RankzeroError } from './base/errors.ts'
 export type { MergedHistogram } from './query/counts.ts'
 export type { Selection } from './query/selection.ts'
-export type { StepOptions } from './query/step-options.ts'
 
 /**
  * One metric at one step, merged across ranks, with `metric`, `step`, `value` and statistics such as `mean`,
@@ -65,6 +64,9 @@ export type ConfusionMatrix = Omit<MergedConfusion, 'cells'> & {
  * metrics (`sys/*`) is selected.
  */
 export type Metrics = string | readonly string[]
+
+/** The first and the last step of a range, both included. Null leaves that end open. */
+export type Steps = readonly [first: number | null, last: number | null]
 
 /** Options of `read()` and `runs()`. */
 export interface ReadOptions {
@@ -206,9 +208,10 @@ export class RunReader {
    * @throws RankzeroError `USAGE` if `steps` or `samples` is invalid.
    */
   rows<By extends string = never>(
-    metric?: Metrics, options: { role?: string; by?: By } & StepOptions = {},
+    metric?: Metrics,
+    { role, by, steps, samples }: { role?: string; by?: By; steps?: Steps; samples?: number } = {},
   ): Selection<MergedRow & Record<By, number | null>> {
-    const wanted = { ...optionsFor(metric), ...stepsOfOptions(options), role: options.role, by: options.by }
+    const wanted = { ...optionsFor(metric), ...stepsOfOptions({ steps, samples }), role, by }
     return this.#select((ledger) => rowTables(ledger, wanted))
   }
 
@@ -223,10 +226,12 @@ export class RunReader {
    * @throws RankzeroError `USAGE` if `steps` or `samples` is invalid.
    */
   points(
-    metric?: Metrics, options: { rank?: number | null; role?: string } & StepOptions = {},
+    metric?: Metrics,
+    { rank, role, steps, samples }: {
+      rank?: number | null; role?: string; steps?: Steps; samples?: number
+    } = {},
   ): Selection<LoggedPoint> {
-    const { rank, role } = options
-    const wanted = { ...optionsFor(metric), ...stepsOfOptions(options), rank, role }
+    const wanted = { ...optionsFor(metric), ...stepsOfOptions({ steps, samples }), rank, role }
     return this.#select((ledger) => pointTables(ledger, wanted))
   }
 

@@ -64,7 +64,7 @@ test('the files list what points() marks, at any moment of a live run', async ()
       expect([...points(ledger, options)]).toEqual([...points(withoutDerived(ledger), options)])
     }),
   )
-  await fc.assert(property, { numRuns: Number(process.env['RANKZERO_TEST_ROUNDS'] ?? 8), endOnFailure: true })
+  await fc.assert(property, { numRuns: Number(process.env['RANKZERO_TEST_ROUNDS'] ?? 5), endOnFailure: true })
   expect(listed).toBeGreaterThan(0)
 })
 

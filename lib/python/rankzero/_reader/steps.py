@@ -1,4 +1,5 @@
 """Validates `steps=` and `samples=`, and turns them into flags of `rankzero columns`."""
+
 from typing import Any, List, Optional
 
 from ..errors import RankzeroError
@@ -26,7 +27,8 @@ def _range_option(steps: Any) -> str:
         if first is not None and last is not None and first <= last:
             return "--steps=%d:%d" % (first, last)
     raise RankzeroError(
-        "USAGE", "steps is %r" % (steps,),
+        "USAGE",
+        "steps is %r" % (steps,),
         "Pass (first, last) with whole numbers and 0 <= first <= last; None leaves an end open.",
     )
 
