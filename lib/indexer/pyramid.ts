@@ -117,7 +117,7 @@ class PyramidWriter {
 
   /**
    * Null if the family is new, or its bucket width no longer suits it, as when the step stride has changed.
-   * That is checked each time its records have doubled, so all rebuilds together cost two readings at most.
+   * That is checked each time its records have doubled, so rebuilds cost a constant amount per record.
    */
   #kept(family: Family): StoredFamily | null {
     const known = this.#old?.familyOf(family.metrics[0]!)

@@ -181,7 +181,7 @@ class Comparison {
 const stretchesOf = ({ launches }: Shape): Stretch[] =>
   [...launches.values()].flatMap(({ stretches }) => stretches)
 
-/** A baseline at step 0 and the step of a resume form a run of two, which says nothing of the steps between. */
+/** A baseline at step 0 and the step of a resume form a run of two. The steps between are not in it. */
 const rangesOf = ({ steps }: Stretch): StepRange[] =>
   steps.toRuns().flatMap(([start, stride, count]): StepRange[] => {
     const last = start + stride * (count - 1)

@@ -32,7 +32,7 @@ export interface Overview {
    */
   width: number
   length: number
-  /** The lowest step of a row that is not sealed, whether or not it is included. Infinity if there is none. */
+  /** The lowest step of a row that is not sealed, included or not. Infinity if there is none. */
   openFrom: number
   /** Steps of the first and the last row. */
   firstStep: Float64Array
@@ -59,7 +59,7 @@ export interface Overview {
   /** The number of NaN and infinite points, and the first step with one or with an infinite row value. */
   odd: Float64Array
   oddStep: Float64Array
-  /** When the lowest rank logged the first and the last row: ms since the epoch, by the aggregator's clock. */
+  /** When the lowest rank logged the first and the last row, in epoch ms by the aggregator's clock. */
   firstTime: Float64Array
   lastTime: Float64Array
 }

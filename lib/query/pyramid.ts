@@ -1,4 +1,4 @@
-/** Reads stored buckets. They describe the run at the position of the index; `changes.ts` says what is stale. */
+/** Reads stored buckets. They describe the run at the index's position; `changes.ts` says what is stale. */
 import type { Derived } from '../derived/index.ts'
 import { Layer, PYRAMID, type MetricTable, type PyramidFiles } from '../derived/pyramid.ts'
 import type { Metric } from '../state/model.ts'

@@ -65,7 +65,7 @@ export interface FillOptions {
   sealedOnly?: boolean
 }
 
-/** Reads the rows of all folds. Folds of similar ranges share a read. It yields so that the caller can pause. */
+/** Reads the rows of all folds. Similar ranges share a read. It yields so that the caller can pause. */
 export function* fill(
   ledger: Ledger, history: History, folds: readonly Fold[], { bytesMax, sealedOnly = false }: FillOptions,
 ): Generator<void, void> {

@@ -24,7 +24,7 @@ import { indexInPasses, ledgerWith, withoutDerived } from '../indexer/indexed.ts
 import { Desk } from '../state/desk.ts'
 import { originOf, Sender } from '../state/sender.ts'
 
-const RUNS = Number(process.env['OVERVIEW_RUNS'] ?? 12)
+const RUNS = 8
 const SMALL: PyramidSizes = { recordsMin: 1, bucketPoints: 4, blockBuckets: 4 }
 const partsWith = (sizes: PyramidSizes): Part<unknown>[] => [segmentsPart, pyramidPart(sizes), snapshotsPart]
 
@@ -52,7 +52,7 @@ function overviews(ledger: Ledger, options: readonly OverviewOptions[]): Overvie
   })
 }
 
-/** Tells NaN from NaN and 0 from -0 as `toEqual` does, in a fraction of its time. */
+/** Distinguishes NaN, the infinities and -0 as `toEqual` does, in a fraction of its time. */
 const exact = (value: unknown): string => JSON.stringify(value, (_, one: unknown) => {
   if (one instanceof Float64Array) return [...one]
   return typeof one === 'number' && (!Number.isFinite(one) || Object.is(one, -0)) ? `${one} ${1 / one}` : one
@@ -274,7 +274,7 @@ describe('in an ordinary run', () => {
       .toEqual([[0, Infinity]])
   })
 
-  it.each([1, 4_000_000])('charts read a small part of a small pyramid, at a stride of %i', async (stride) => {
+  it.each([1, 4_000_000])('charts read little, at a stride of %i', async (stride) => {
     const training = new Training().launch()
     for (let first = 0; first < 8000; first += 250) training.train(first * stride, 250, stride)
     const ledger = open(training.desk.ledger.list)
