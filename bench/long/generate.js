@@ -17,8 +17,16 @@ const KIND = { layout: 1, end: 10 }
 const LAYOUT = 1
 const RANKS_PER_NODE = 8
 const SYSTEM_STEPS = 10_000 / STEP_MS
-const SYSTEM_NAMES = ['cpu', 'load', 'memory', 'memory/total', 'network/rx', 'network/tx', 'disk/read',
-  'disk/write'].map((name) => `sys/${name}`)
+const SYSTEM_NAMES = [
+  'cpu',
+  'load',
+  'memory',
+  'memory/total',
+  'network/rx',
+  'network/tx',
+  'disk/read',
+  'disk/write',
+].map((name) => `sys/${name}`)
 /** A step ends up to this much late, each rank logs up to this much after it, and then the batch travels. */
 const [STEP_JITTER_MS, RANK_JITTER_MS, TRAVEL_MS] = [100, 20, 150]
 /** Large transactions, so that fsync does not dominate. */
@@ -91,7 +99,8 @@ export class GeneratedRun {
     this.#session('live', null)
     const ranks = Array.from({ length: this.ranks }, (_, rank) => rank)
     this.workers = ranks.map((rank) => this.#join('worker', rank, metricNames(this.metrics)))
-    this.#agents = ranks.filter((rank) => rank % RANKS_PER_NODE === 0)
+    this.#agents = ranks
+      .filter((rank) => rank % RANKS_PER_NODE === 0)
       .map((rank) => this.#join('agent', rank, SYSTEM_NAMES))
     return this
   }
@@ -120,7 +129,13 @@ export class GeneratedRun {
   finish() {
     const departure = { exit: 0, signal: null, cause: 'end-record' }
     for (const member of [...this.workers, ...this.#agents]) {
-      const [{ logged, origin: { instance } }, at] = [member, this.#now]
+      const [
+        {
+          logged,
+          origin: { instance },
+        },
+        at,
+      ] = [member, this.#now]
       this.#batch(member, member.payload(KIND.end, at, { exit: 0, logged, refused: 0 }))
       this.#note('ended', { instance, seq: member.seq, logged, lost: 0, refused: 0, departure, at })
     }
@@ -142,9 +157,20 @@ export class GeneratedRun {
   #join(role, rank, names) {
     const node = `node-${Math.floor(rank / RANKS_PER_NODE)}`
     const origin = {
-      instance: hex(16), meeting: this.meeting, run: this.id, role, rank, worldSize: this.ranks,
-      localRank: rank % RANKS_PER_NODE, node, bootId: node, pidns: 1, procStart: this.#term,
-      pid: (role === 'agent' ? 100_000 : 200_000) + rank, startedAt: this.#now, dir: dirname(this.dir),
+      instance: hex(16),
+      meeting: this.meeting,
+      run: this.id,
+      role,
+      rank,
+      worldSize: this.ranks,
+      localRank: rank % RANKS_PER_NODE,
+      node,
+      bootId: node,
+      pidns: 1,
+      procStart: this.#term,
+      pid: (role === 'agent' ? 100_000 : 200_000) + rank,
+      startedAt: this.#now,
+      dir: dirname(this.dir),
       cli: '',
     }
     const member = new Member(origin)
@@ -160,7 +186,7 @@ export class GeneratedRun {
 
   #session(state, status) {
     const names = { key: this.id, project: 'bench', name: this.id, keyTerm: 0, explicit: false }
-    this.#note('session', { state, ...names, status, reason: null, ...status && { endedAt: this.#now } })
+    this.#note('session', { state, ...names, status, reason: null, ...(status && { endedAt: this.#now }) })
   }
 
   #note(kind, body) {

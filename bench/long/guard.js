@@ -3,7 +3,7 @@ import { GROWTH_LIMITS, TABLE_STEPS, USUAL } from './definitions.js'
 import { firstChart, readRows, resume, syncedRun } from './operations.js'
 import { Workspace } from './workspace.js'
 
-const OPERATIONS = { 'rows': readRows, 'first chart': firstChart, 'resume': resume }
+const OPERATIONS = { rows: readRows, 'first chart': firstChart, resume: resume }
 /** Other load only adds CPU time, so the least of the rounds is compared. Only a failure takes them all. */
 const [ROUNDS_MIN, ROUNDS_MAX] = [2, 10]
 
@@ -12,17 +12,18 @@ async function growthOf(space, runs, operation, limit) {
   for (let round = 1; ; round++) {
     for (const [i, run] of runs.entries()) least[i] = Math.min(least[i], (await operation(space, run)).cpu)
     const growth = least[1] / least[0]
-    if (round === ROUNDS_MAX || round >= ROUNDS_MIN && growth <= limit) return growth
+    if (round === ROUNDS_MAX || (round >= ROUNDS_MIN && growth <= limit)) return growth
   }
 }
 
 /** Returns { name, bound, now } for each operation. */
-export const measureGrowth = () => Workspace.use(async (space) => {
-  const runs = []
-  for (const steps of TABLE_STEPS) runs.push((await syncedRun(space, { ...USUAL, steps })).run)
-  const rows = []
-  for (const [name, bound] of Object.entries(GROWTH_LIMITS)) {
-    rows.push({ name, bound, now: await growthOf(space, runs, OPERATIONS[name], bound) })
-  }
-  return rows
-})
+export const measureGrowth = () =>
+  Workspace.use(async (space) => {
+    const runs = []
+    for (const steps of TABLE_STEPS) runs.push((await syncedRun(space, { ...USUAL, steps })).run)
+    const rows = []
+    for (const [name, bound] of Object.entries(GROWTH_LIMITS)) {
+      rows.push({ name, bound, now: await growthOf(space, runs, OPERATIONS[name], bound) })
+    }
+    return rows
+  })

@@ -14,8 +14,15 @@ const [BUCKETS, PARTIAL_MS] = [800, 250]
 const RANKZERO = [process.execPath, CLI]
 const PROVISIONAL = { state: 'ended', status: 'finished', members: [], backends: [], processes: [] }
 
-export const aggregatorArguments = ({ meeting, id, dir }) =>
-  ['aggregator', '--meeting', meeting, '--resume', id, '--dir', dirname(dir)]
+export const aggregatorArguments = ({ meeting, id, dir }) => [
+  'aggregator',
+  '--meeting',
+  meeting,
+  '--resume',
+  id,
+  '--dir',
+  dirname(dir),
+]
 export const pointsOf = ({ ranks, metrics, steps }) => ranks * metrics * steps
 
 /**
@@ -46,8 +53,10 @@ export async function readRows(space, run, { reader = 'rankzero', python = PYTHO
 export async function firstChart(space, run, ids = [run.id]) {
   const isSingle = ids.length === 1
   const query = new URLSearchParams([
-    ...ids.map((id) => ['run', id]), ['metric', METRIC], ['most', BUCKETS],
-    ...isSingle ? [] : LINE.map((field) => ['field', field]),
+    ...ids.map((id) => ['run', id]),
+    ['metric', METRIC],
+    ['most', BUCKETS],
+    ...(isSingle ? [] : LINE.map((field) => ['field', field])),
   ])
   const command = [...RANKZERO, 'ui', '--dir', dirname(run.dir), '--port', '0', '--no-token']
   let chart
@@ -59,10 +68,14 @@ export async function firstChart(space, run, ids = [run.id]) {
     }
     for (const path of ['./', 'page.js', 'page.css', 'api/runs?since=0']) await get(path)
     if (isSingle) await get(`api/status?run=${run.id}`)
-    await until('the chart', async () => {
-      chart = decodeSeries(await get(`api/series?${query}`))
-      return !chart.isPart
-    }, PARTIAL_MS)
+    await until(
+      'the chart',
+      async () => {
+        chart = decodeSeries(await get(`api/series?${query}`))
+        return !chart.isPart
+      },
+      PARTIAL_MS,
+    )
   })
   checkClose('the number of curves', chart.series.length, ids.length)
   for (const series of chart.series) checkChart(run, series, isSingle ? ['value', 'min', 'max'] : ['value'])
@@ -95,15 +108,18 @@ export function copyRun(run) {
 }
 
 const FILE_KINDS = {
-  ledger: /^ledger\./, segments: /^(points|superseded)\//, pyramid: /^derived\/pyramid/,
-  snapshots: /^derived\/state/, other: /^/,
+  ledger: /^ledger\./,
+  segments: /^(points|superseded)\//,
+  pyramid: /^derived\/pyramid/,
+  snapshots: /^derived\/state/,
+  other: /^/,
 }
 
 /** Allocated bytes per point, in total and by kind of file. */
 export function diskUse(run) {
   const use = Object.fromEntries(['total', ...Object.keys(FILE_KINDS)].map((kind) => [kind, 0]))
   for (const path of readdirSync(run.dir, { recursive: true })) {
-    const perPoint = 512 * statSync(join(run.dir, path)).blocks / pointsOf(run)
+    const perPoint = (512 * statSync(join(run.dir, path)).blocks) / pointsOf(run)
     use[Object.keys(FILE_KINDS).find((kind) => FILE_KINDS[kind].test(path))] += perPoint
     use.total += perPoint
   }

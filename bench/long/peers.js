@@ -22,23 +22,29 @@ export async function parquetReaders(space, run, metrics) {
   const dir = space.newDirectory()
   const [raw, path] = [join(dir, 'records'), join(dir, 'points.parquet')]
   writeFileSync(raw, records)
-  await space.measure(
-    [python, benchPath('long/write_parquet.py'), raw, path, String(ranks), ...metricNames(metrics)])
+  await space.measure([
+    python,
+    benchPath('long/write_parquet.py'),
+    raw,
+    path,
+    String(ranks),
+    ...metricNames(metrics),
+  ])
   const readWith = (reader) => () => readRows(space, run, { reader, python, path })
   return { pyarrow: readWith('pyarrow'), DuckDB: readWith('duckdb') }
 }
 
 const CRC32C = Int32Array.from({ length: 256 }, (_, byte) => {
   let crc = byte
-  for (let bit = 0; bit < 8; bit++) crc = crc >>> 1 ^ (crc & 1 ? 0x82f63b78 : 0)
+  for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ (crc & 1 ? 0x82f63b78 : 0)
   return crc
 })
 
 /** The masked CRC-32C of the TFRecord format. */
 function maskedCrc(bytes, start, end) {
   let crc = -1
-  for (let i = start; i < end; i++) crc = CRC32C[(crc ^ bytes[i]) & 255] ^ crc >>> 8
-  return (~crc >>> 15 | ~crc << 17) + 0xa282ead8 >>> 0
+  for (let i = start; i < end; i++) crc = CRC32C[(crc ^ bytes[i]) & 255] ^ (crc >>> 8)
+  return (((~crc >>> 15) | (~crc << 17)) + 0xa282ead8) >>> 0
 }
 
 /** Writes the record of `add_scalar(tag, value, step)` at `start`, and returns its end. */
@@ -47,7 +53,7 @@ function writeEvent(bytes, start, { seconds, step, tag, value }) {
   let at = bytes.writeDoubleLE(seconds, bytes.writeUInt8(0x09, body))
   bytes[at++] = 0x10
   let rest = step
-  for (; rest > 127; rest >>>= 7) bytes[at++] = rest & 127 | 128
+  for (; rest > 127; rest >>>= 7) bytes[at++] = (rest & 127) | 128
   bytes[at++] = rest
   // Event.summary, Summary.value and Value.tag, each with its length; then Value.simple_value.
   bytes.set([0x2a, tag.length + 9, 0x0a, tag.length + 7, 0x0a, tag.length], at)
@@ -85,11 +91,15 @@ export function tensorBoardChart(space, run) {
   return space.measureServer(command, async (url) => {
     for (let rank = 0; rank < run.ranks; rank++) {
       const address = new URL(`data/plugin/scalars/scalars?run=rank-${rank}&tag=${METRIC}`, url)
-      const curve = await until("TensorBoard's chart", async () => {
-        const response = await fetch(address)
-        const points = response.ok ? await response.json() : []
-        return points.at(-1)?.[1] === run.steps - 1 && points
-      }, TENSORBOARD_POLL_MS)
+      const curve = await until(
+        "TensorBoard's chart",
+        async () => {
+          const response = await fetch(address)
+          const points = response.ok ? await response.json() : []
+          return points.at(-1)?.[1] === run.steps - 1 && points
+        },
+        TENSORBOARD_POLL_MS,
+      )
       for (const [, step, value] of curve) {
         checkClose(`TensorBoard's loss at step ${step}`, value, lossAt(run.ranks, rank, step))
       }

@@ -1,4 +1,5 @@
 """Reads the mean of one metric per step, and prints a checksum: read.py READER PATH METRIC."""
+
 import json
 import sys
 from importlib import import_module

@@ -19,16 +19,32 @@ export const TAIL_STEPS = 900
 async function deliverStep(space, run, { port, ledger }) {
   const { id, meeting, workers } = run
   const hello = {
-    agent: meeting, host: 'node-0', pid: 1, run: id, meeting, protocol: PROTOCOL_VERSION, sentAt: Date.now(),
-    offset: 0, blur: 1,
-    instances: workers.map(({ origin, seq, logged }) =>
-      ({ origin, first: 1, next: seq + 1, logged, ledger })),
+    agent: meeting,
+    host: 'node-0',
+    pid: 1,
+    run: id,
+    meeting,
+    protocol: PROTOCOL_VERSION,
+    sentAt: Date.now(),
+    offset: 0,
+    blur: 1,
+    instances: workers.map(({ origin, seq, logged }) => ({
+      origin,
+      first: 1,
+      next: seq + 1,
+      logged,
+      ledger,
+    })),
   }
   const keys = readKeys(join(space.env.RANKZERO_LOCK_DIR, `meet-${meeting}.secret`))
   const frames = []
   const dealer = connectDealer({
-    host: '127.0.0.1', port, keys, onUp: () => dealer.send(encodeFrame('HELLO', 0, hello)),
-    onFrame: (frame) => frames.push(decodeFrame(frame)), onDown: () => {},
+    host: '127.0.0.1',
+    port,
+    keys,
+    onUp: () => dealer.send(encodeFrame('HELLO', 0, hello)),
+    onFrame: (frame) => frames.push(decodeFrame(frame)),
+    onDown: () => {},
   })
   try {
     const { type, term, body } = await until('the answer to HELLO', () => frames[0], 1)
@@ -38,8 +54,10 @@ async function deliverStep(space, run, { port, ledger }) {
       dealer.send(encodeFrame('BATCH', term, run.batchOf(worker, run.steps)))
     }
     run.steps++
-    const isAcknowledged = ({ origin, seq }) => frames.some((frame) =>
-      frame.type === 'ACK' && frame.body.instance === origin.instance && frame.body.seq === seq)
+    const isAcknowledged = ({ origin, seq }) =>
+      frames.some(
+        (frame) => frame.type === 'ACK' && frame.body.instance === origin.instance && frame.body.seq === seq,
+      )
     await until('the acknowledgements', () => workers.every(isAcknowledged), 1)
   } finally {
     dealer.close()
@@ -54,11 +72,15 @@ async function serveOneStep(space, run) {
   const exited = once(child, 'exit')
   const path = join(run.dir, 'endpoint.json')
   try {
-    await deliverStep(space, run, await until('the aggregator', () => {
-      if (child.exitCode !== null) throw new Error(`the aggregator exited with ${child.exitCode}`)
-      const endpoint = existsSync(path) && JSON.parse(readFileSync(path, 'utf8'))
-      return endpoint.pid === child.pid && endpoint
-    }))
+    await deliverStep(
+      space,
+      run,
+      await until('the aggregator', () => {
+        if (child.exitCode !== null) throw new Error(`the aggregator exited with ${child.exitCode}`)
+        const endpoint = existsSync(path) && JSON.parse(readFileSync(path, 'utf8'))
+        return endpoint.pid === child.pid && endpoint
+      }),
+    )
     return performance.now() - started
   } finally {
     child.kill('SIGKILL')

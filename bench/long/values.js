@@ -20,7 +20,7 @@ const [SUM_TOLERANCE, CHART_TOLERANCE] = [1e-9, 1e-6]
 export const noiseAt = (index) => noise[index % NOISE_LENGTH]
 
 export const metricNames = (metrics) =>
-  Array.from({ length: metrics }, (_, i) => i === 0 ? METRIC : `layer_${i}/grad_norm`)
+  Array.from({ length: metrics }, (_, i) => (i === 0 ? METRIC : `layer_${i}/grad_norm`))
 
 export const lossAt = (ranks, rank, step) =>
   Math.fround(1000 / (step + 1000) + rank / 100 + noiseAt(step * ranks + rank) / 10)

@@ -10,8 +10,9 @@ const LIMIT_S = 1800
 const POLL_MS = 5
 
 /** The interpreter itself, because a version manager's shim would be measured with it. */
-export const PYTHON =
-  execFileSync('python3', ['-c', 'import sys; print(sys.executable)'], { encoding: 'utf8' }).trim()
+export const PYTHON = execFileSync('python3', ['-c', 'import sys; print(sys.executable)'], {
+  encoding: 'utf8',
+}).trim()
 
 /** Polls until `look` returns something truthy, and returns that. */
 export async function until(what, look, pollMs = POLL_MS) {
@@ -25,8 +26,12 @@ export async function until(what, look, pollMs = POLL_MS) {
 export class Workspace {
   home = mkdtempSync(join(tmpdir(), 'rankzero-bench-long-'))
   env = {
-    HOME: this.home, PYTHONPATH: LIB_PYTHON, PYTHONDONTWRITEBYTECODE: '', RANKZERO_CLI: CLI,
-    RANKZERO_LOCK_DIR: join(this.home, 'locks'), RANKZERO_SHM_DIR: join('/dev/shm', basename(this.home)),
+    HOME: this.home,
+    PYTHONPATH: LIB_PYTHON,
+    PYTHONDONTWRITEBYTECODE: '',
+    RANKZERO_CLI: CLI,
+    RANKZERO_LOCK_DIR: join(this.home, 'locks'),
+    RANKZERO_SHM_DIR: join('/dev/shm', basename(this.home)),
   }
 
   /** Calls `work` with a new workspace, and removes that afterwards. */
@@ -56,7 +61,9 @@ export class Workspace {
   async measureServer(command, visit) {
     const { ended, output } = this.#start(['sh', '-c', 'echo $$; exec "$@"', 'sh', ...command], true)
     let isOver = false
-    const over = ended.finally(() => { isOver = true })
+    const over = ended.finally(() => {
+      isOver = true
+    })
     try {
       const [url] = await until('the URL of the server', () => {
         if (isOver) throw new Error(`${command.join(' ')} exited: ${endOf(output())}`)
@@ -74,10 +81,18 @@ export class Workspace {
     const scratch = this.newDirectory()
     const log = join(scratch, 'output-0.log')
     const plan = {
-      command, copies: 1, world: 0, env: this.env, dir: scratch, scratch, limitS: LIMIT_S, sharedNetwork,
+      command,
+      copies: 1,
+      world: 0,
+      env: this.env,
+      dir: scratch,
+      scratch,
+      limitS: LIMIT_S,
+      sharedNetwork,
     }
-    const ended = runJson([PYTHON, benchPath('tree.py'), JSON.stringify(plan)])
-      .then(({ cpuS, largestMB, exits }) => ({ cpu: cpuS, memory: largestMB, exits }))
-    return { ended, output: () => existsSync(log) ? readFileSync(log, 'utf8') : '' }
+    const ended = runJson([PYTHON, benchPath('tree.py'), JSON.stringify(plan)]).then(
+      ({ cpuS, largestMB, exits }) => ({ cpu: cpuS, memory: largestMB, exits }),
+    )
+    return { ended, output: () => (existsSync(log) ? readFileSync(log, 'utf8') : '') }
   }
 }

@@ -1,4 +1,5 @@
 """Converts float32 records to Parquet with pyarrow's defaults: write_parquet.py IN OUT RANKS NAME..."""
+
 import sys
 from importlib import import_module
 from typing import Any

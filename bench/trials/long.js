@@ -29,17 +29,22 @@ async function repeat(operations) {
 const medianOf = (costs, key) => median(costs.map((cost) => cost[key]))
 
 function measuresOf(costs) {
-  return Object.fromEntries(Object.entries(costs).flatMap(([name, all]) => [
-    [`${name}, CPU`, medianOf(all, 'cpu')], [`${name}, memory`, medianOf(all, 'memory')],
-    [`${name}, relative`, medianOf(all, 'cpu') / medianOf(costs.pyarrow, 'cpu')],
-  ]))
+  return Object.fromEntries(
+    Object.entries(costs).flatMap(([name, all]) => [
+      [`${name}, CPU`, medianOf(all, 'cpu')],
+      [`${name}, memory`, medianOf(all, 'memory')],
+      [`${name}, relative`, medianOf(all, 'cpu') / medianOf(costs.pyarrow, 'cpu')],
+    ]),
+  )
 }
 
 const diskMeasures = (run) =>
   Object.fromEntries(Object.entries(diskUse(run)).map(([kind, bytes]) => [`disk, ${kind}`, bytes]))
 
-const readersOf = (space, run) =>
-  ({ 'rows': () => readRows(space, run), 'first chart': () => firstChart(space, run) })
+const readersOf = (space, run) => ({
+  rows: () => readRows(space, run),
+  'first chart': () => firstChart(space, run),
+})
 
 async function table(space) {
   const results = []
@@ -47,16 +52,20 @@ async function table(space) {
     const { run, sync } = await generate(space, { ...USUAL, steps })
     const disk = diskMeasures(run)
     const costs = {
-      ...await repeat({ ...readersOf(space, run), ...await parquetReaders(space, run, run.metrics) }),
-      ...await repeat({ resume: () => resume(space, run) }),
-      sync: [sync], TensorBoard: [await tensorBoardChart(space, run)],
+      ...(await repeat({ ...readersOf(space, run), ...(await parquetReaders(space, run, run.metrics)) })),
+      ...(await repeat({ resume: () => resume(space, run) })),
+      sync: [sync],
+      TensorBoard: [await tensorBoardChart(space, run)],
     }
     results.push({ costs, disk })
   }
   const [short, { costs, disk }] = results
   const growth = Object.keys(costs).flatMap((name) => {
     const [before, after] = [medianOf(short.costs[name], 'cpu'), medianOf(costs[name], 'cpu')]
-    return [[`${name}, CPU of the short run`, before], [`${name}, growth`, after / before]]
+    return [
+      [`${name}, CPU of the short run`, before],
+      [`${name}, growth`, after / before],
+    ]
   })
   return { ...measuresOf(costs), ...Object.fromEntries(growth), ...disk }
 }
@@ -66,7 +75,7 @@ async function recovery(space, run) {
   const times = await repeat({ short: await makeLive(space, shortRun), long: await makeLive(space, run) })
   for (const each of [shortRun, run]) await readRows(space, each)
   const [short, long] = [median(times.short), median(times.long)]
-  return { 'recovery of the short run': short, 'recovery': long, 'recovery, growth': long / short }
+  return { 'recovery of the short run': short, recovery: long, 'recovery, growth': long / short }
 }
 
 async function compare(space, run) {
@@ -82,10 +91,12 @@ async function shape(space) {
   const disk = diskMeasures(run)
   const { pyarrow } = await parquetReaders(space, run, 1)
   const costs = {
-    ...await repeat({ ...readersOf(space, run), pyarrow }), ...isDay && await compare(space, run),
-    ...await repeat({ resume: () => resume(space, run) }), sync: [sync],
+    ...(await repeat({ ...readersOf(space, run), pyarrow })),
+    ...(isDay && (await compare(space, run))),
+    ...(await repeat({ resume: () => resume(space, run) })),
+    sync: [sync],
   }
-  return { ...measuresOf(costs), ...disk, ...isDay && await recovery(space, run) }
+  return { ...measuresOf(costs), ...disk, ...(isDay && (await recovery(space, run))) }
 }
 
 report(await Workspace.use(trial === 'table' ? table : shape))

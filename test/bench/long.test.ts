@@ -10,17 +10,23 @@ const losses = (step: number): number[] => [lossAt(2, 0, step), lossAt(2, 1, ste
 const mean = (values: number[]): number => values.reduce((sum, value) => sum + value) / values.length
 
 test('rows that are missing, or at the wrong step, fail the check', () => {
-  const check = (...steps: number[]) => () => checkRows(RUN, {
-    rows: steps.length, checksum: steps.reduce((sum, step, i) => sum + (i + 1) * mean(losses(step)), 0),
-  })
+  const check =
+    (...steps: number[]) =>
+    () =>
+      checkRows(RUN, {
+        rows: steps.length,
+        checksum: steps.reduce((sum, step, i) => sum + (i + 1) * mean(losses(step)), 0),
+      })
   expect(check(0, 1, 2)).not.toThrow()
   expect(check(0, 1)).toThrow('the number of rows is 2')
   expect(check(0, 2, 1)).toThrow('the checksum of the rows')
 })
 
 test('a chart that is incomplete, or has a wrong value, fails the check', () => {
-  const check = (...value: number[]) => () =>
-    checkChart(RUN, { width: 2, length: value.length, columns: { step: [0, 2], value } }, ['value'])
+  const check =
+    (...value: number[]) =>
+    () =>
+      checkChart(RUN, { width: 2, length: value.length, columns: { step: [0, 2], value } }, ['value'])
   const first = mean([...losses(0), ...losses(1)])
   expect(check(first, mean(losses(2)))).not.toThrow()
   expect(check(first)).toThrow('the number of buckets is 1')
