@@ -95,7 +95,8 @@ function update(
   const families = [...history.metrics.families, ...history.systems.families]
   const changed = new Map(families.map((family) => [family, [...changes(family), ...alsoChanged]]))
   const dirty = covering([...changed.values()].flat(), SUPERSEDED_RANGES_MAX)
-  const outdated = previous?.files.filter(({ steps }) => overlaps(dirty, steps)).map(({ steps }) => steps) ?? []
+  const outdated =
+    previous?.files.filter(({ steps }) => overlaps(dirty, steps)).map(({ steps }) => steps) ?? []
   const files = previous?.files.filter(({ steps }) => !overlaps(dirty, steps)) ?? []
   for (const range of union([...dirty, ...outdated])) {
     // Outside the old files, a family that has not changed has nothing to list.
@@ -110,7 +111,10 @@ function update(
   return {
     files,
     empty: previous?.empty ?? pass.write('superseded/empty.parquet', encode([], [0, 0])),
-    marks: pass.write(`derived/superseded-${history.pos}.json`, Buffer.from(JSON.stringify(marksOf(history)))),
+    marks: pass.write(
+      `derived/superseded-${history.pos}.json`,
+      Buffer.from(JSON.stringify(marksOf(history))),
+    ),
   }
 }
 
@@ -142,7 +146,10 @@ function fileRanges(exclusions: readonly Exclusion[]): StepRange[] {
 /** Rows are grouped by process and metric, so that texts repeat and numbers ascend: both encode to little. */
 function encode(exclusions: readonly Exclusion[], [first, last]: StepRange): Uint8Array {
   const blocks = exclusions.flatMap(({ metrics, member, steps, seqs }) => {
-    const [from, to] = [steps.findIndex((step) => step >= first), steps.findLastIndex((step) => step <= last) + 1]
+    const [from, to] = [
+      steps.findIndex((step) => step >= first),
+      steps.findLastIndex((step) => step <= last) + 1,
+    ]
     if (from < 0 || from >= to) return []
     const numbers = { steps: steps.slice(from, to), seqs: seqs.slice(from, to) }
     return metrics.map(({ name }) => ({ name, member, ...numbers }))

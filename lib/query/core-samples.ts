@@ -20,7 +20,7 @@ export class Profile {
   /** Adds merged rows. Their steps must not be lower than those added before. */
   addRows(metric: Metric, view: View, plan: RowPlan): void {
     const total = plan.order.steps.length
-    for (let row = 0; row < total; ) {
+    for (let row = 0; row < total;) {
       const rows = new Rows(total - row, SAMPLE_SLICE_ROWS)
       row = rows.add(metric, view, plan, row)
       const { step, value, min, max, nan, inf } = rows.cells

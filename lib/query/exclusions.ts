@@ -26,16 +26,18 @@ export function* exclusionsIn(
 ): Generator<Exclusion[]> {
   const groups = new Map(families.map((family) => [family, groupsOf(family, history)]))
   const wanted = [...groups.values()].flat().map((metrics) => metrics[0]!)
-  for (let from = first; from <= last && from < Infinity; ) {
+  for (let from = first; from <= last && from < Infinity;) {
     const collector = new Collector(wanted, history.members, { from, to: last + 1, bytesMax })
     const reading = collect(ledger, history, collector)
     while (reading.next().done !== true);
     yield families.flatMap((family) => {
       const order = orderOf(collector.of(family))
       const marks = supersededIn(order, countedIn(order, family, history.timeline))
-      return groups.get(family)!.flatMap((metrics) =>
-        byProcess(order, supersededAfterMerge(order, metrics[0]!, history, marks), metrics),
-      )
+      return groups
+        .get(family)!
+        .flatMap((metrics) =>
+          byProcess(order, supersededAfterMerge(order, metrics[0]!, history, marks), metrics),
+        )
     })
     from = collector.upTo
   }

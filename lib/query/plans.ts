@@ -63,7 +63,7 @@ function* readAgain(
   only: ReadonlySet<number>,
   { bytesMax = EXPORT_BYTES_MAX }: ReadOptions,
 ): Generator<Order> {
-  for (let from = 0; from < Infinity; ) {
+  for (let from = 0; from < Infinity;) {
     const collector = new Collector([metric], history.members, { only, from, bytesMax })
     const reading = collect(ledger, history, collector)
     while (reading.next().done !== true);

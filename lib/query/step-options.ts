@@ -29,8 +29,11 @@ function rangeOf(ends: unknown): [number, number] | null {
 export function stepsOfOptions({ steps = null, samples = null }: StepOptions): StepSelection {
   const range = steps === null ? undefined : rangeOf(steps)
   if (range === null) {
-    throw new RankzeroError('USAGE', `steps is ${inspect(steps)}`,
-      'pass [first, last] with whole numbers and 0 <= first <= last; null leaves an end open')
+    throw new RankzeroError(
+      'USAGE',
+      `steps is ${inspect(steps)}`,
+      'pass [first, last] with whole numbers and 0 <= first <= last; null leaves an end open',
+    )
   }
   if (samples !== null && !(isStep(samples) && samples > 0)) {
     throw new RankzeroError('USAGE', `samples is ${inspect(samples)}`, 'pass a whole number of at least 1')
@@ -45,8 +48,11 @@ export function stepsOfFlags({ steps, samples }: { steps?: string; samples?: str
   const ends = steps?.split(':').map((end) => (end === '' ? null : numberOf(end)))
   const range = ends === undefined ? undefined : rangeOf(ends)
   if (range === null) {
-    throw new RankzeroError('USAGE', `--steps is '${steps}'`,
-      'specify FIRST:LAST with whole numbers and FIRST <= LAST, for example 100:200, 100: or :200')
+    throw new RankzeroError(
+      'USAGE',
+      `--steps is '${steps}'`,
+      'specify FIRST:LAST with whole numbers and FIRST <= LAST, for example 100:200, 100: or :200',
+    )
   }
   const count = samples === undefined ? undefined : numberOf(samples)
   if (count !== undefined && !(isStep(count) && count > 0)) {

@@ -52,17 +52,20 @@ async function expectSameAsPoints(ledger: Ledger): Promise<number> {
 
 test('the files list what points() marks, at any moment of a live run', async () => {
   let listed = 0
-  const property = fc.asyncProperty(runsWithCuts, fc.integer({ min: 8, max: 80 }), ({ entries, cuts }, size) =>
-    withLedger([], async (ledger) => {
-      for (const [i, cut] of cuts.entries()) {
-        ledger.append(entries.slice(cuts[i - 1] ?? 0, cut))
-        await indexInPasses(ledger, size, { parts })
-        listed += await expectSameAsPoints(ledger)
-      }
-      const options = { samples: 7, steps: [3, 60] as const }
-      expect([...rows(ledger, options)]).toEqual([...rows(withoutDerived(ledger), options)])
-      expect([...points(ledger, options)]).toEqual([...points(withoutDerived(ledger), options)])
-    }),
+  const property = fc.asyncProperty(
+    runsWithCuts,
+    fc.integer({ min: 8, max: 80 }),
+    ({ entries, cuts }, size) =>
+      withLedger([], async (ledger) => {
+        for (const [i, cut] of cuts.entries()) {
+          ledger.append(entries.slice(cuts[i - 1] ?? 0, cut))
+          await indexInPasses(ledger, size, { parts })
+          listed += await expectSameAsPoints(ledger)
+        }
+        const options = { samples: 7, steps: [3, 60] as const }
+        expect([...rows(ledger, options)]).toEqual([...rows(withoutDerived(ledger), options)])
+        expect([...points(ledger, options)]).toEqual([...points(withoutDerived(ledger), options)])
+      }),
   )
   await fc.assert(property, { numRuns: Number(process.env['RANKZERO_TEST_ROUNDS'] ?? 5), endOnFailure: true })
   expect(listed).toBeGreaterThan(0)

@@ -42,7 +42,10 @@ beforeAll(async () => {
   place = new Place()
   const trainer = script(place, TRAINER)
   for (const [role, ...flags] of [['default'], ['eval', '--resume', 'latest']]) {
-    const done = await place.run(['run', '--nproc', '2', ...flags, '--', VENV_PYTHON, trainer, role!], envOf(place))
+    const done = await place.run(
+      ['run', '--nproc', '2', ...flags, '--', VENV_PYTHON, trainer, role!],
+      envOf(place),
+    )
     expect(done.code, done.stderr).toBe(0)
   }
 })

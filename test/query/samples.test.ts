@@ -46,12 +46,22 @@ describe('samples', () => {
     const value = fc.oneof({ weight: 8, arbitrary: fc.integer({ min: -3, max: 3 }) }, fc.constant(NaN))
     const curve = fc.array(value, { minLength: 1, maxLength: 200, size: 'max' })
     const check = (values: number[], samples: number): void => {
-      const steps = stepsOf(rows(ledgerOf(values.length, (step) => values[step]!), { samples }))
+      const steps = stepsOf(
+        rows(
+          ledgerOf(values.length, (step) => values[step]!),
+          { samples },
+        ),
+      )
       const kept = steps.map((step) => values[step]!)
       const finite = values.filter(Number.isFinite)
       expect(steps).toHaveLength(Math.min(samples, values.length))
-      expect([steps[0], steps.at(-1), kept.includes(NaN)]).toEqual([0, values.length - 1, values.includes(NaN)])
-      if (finite.length > 0) expect(kept).toEqual(expect.arrayContaining([Math.min(...finite), Math.max(...finite)]))
+      expect([steps[0], steps.at(-1), kept.includes(NaN)]).toEqual([
+        0,
+        values.length - 1,
+        values.includes(NaN),
+      ])
+      if (finite.length > 0)
+        expect(kept).toEqual(expect.arrayContaining([Math.min(...finite), Math.max(...finite)]))
       const gap = Math.max(...steps.slice(1).map((step, i) => step - steps[i]!))
       expect(gap).toBeLessThanOrEqual(2 * Math.ceil(values.length / ((samples - 5) >> 1)))
     }
@@ -103,17 +113,27 @@ describe('steps and samples are validated', () => {
     ['5:5', [5, 5]],
   ])('--steps %s', (steps, range) => expect(stepsOfFlags({ steps }).steps).toEqual(range))
 
-  test.each(['', '5', '7:3', '-1:4', '1.5:2', 'a:b', '1:2:3', `0:${2 ** 53}`])('--steps "%s" fails', (steps) => {
-    expect(() => stepsOfFlags({ steps })).toThrow(`--steps is '${steps}'`)
-  })
+  test.each(['', '5', '7:3', '-1:4', '1.5:2', 'a:b', '1:2:3', `0:${2 ** 53}`])(
+    '--steps "%s" fails',
+    (steps) => {
+      expect(() => stepsOfFlags({ steps })).toThrow(`--steps is '${steps}'`)
+    },
+  )
 
   test.each(['', '0', '-1', '2.5', 'ten'])('--samples "%s" fails', (samples) => {
     expect(() => stepsOfFlags({ samples })).toThrow(`--samples is '${samples}'`)
   })
 
   test.each([
-    { steps: 5 }, { steps: [1] }, { steps: [2, 1] }, { steps: [-1, null] }, { steps: ['1', 2] },
-    { steps: [0, NaN] }, { samples: 0 }, { samples: 1.5 }, { samples: '3' },
+    { steps: 5 },
+    { steps: [1] },
+    { steps: [2, 1] },
+    { steps: [-1, null] },
+    { steps: ['1', 2] },
+    { steps: [0, NaN] },
+    { samples: 0 },
+    { samples: 1.5 },
+    { samples: '3' },
   ])('%o fails', (options) => {
     expect(() => stepsOfOptions(options as StepOptions)).toThrow(`${Object.keys(options)[0]} is `)
   })
