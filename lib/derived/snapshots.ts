@@ -48,8 +48,10 @@ export const snapshotPath = (ledger: Ledger, pos: number): string =>
 /** The positions of the snapshot files, valid or not, newest first. */
 export function snapshotPositions(ledger: Ledger): number[] {
   try {
-    return readdirSync(dirname(snapshotPath(ledger, 0))).flatMap((name) => NAME.exec(name)?.[1] ?? [])
-      .map(Number).sort((a, b) => b - a)
+    return readdirSync(dirname(snapshotPath(ledger, 0)))
+      .flatMap((name) => NAME.exec(name)?.[1] ?? [])
+      .map(Number)
+      .sort((a, b) => b - a)
   } catch {
     return []
   }
@@ -64,7 +66,10 @@ export function snapshotPositions(ledger: Ledger): number[] {
 export function snapshotFile(ledger: Ledger, state: State, extra?: unknown): Uint8Array {
   const body = deflateRawSync(encodeState(state, extra), { level: 1 })
   const header: SnapshotHeader = {
-    build: STATE_FINGERPRINT, ledger: ledger.id, pos: state.pos, entry: checksumAt(ledger, state.pos),
+    build: STATE_FINGERPRINT,
+    ledger: ledger.id,
+    pos: state.pos,
+    entry: checksumAt(ledger, state.pos),
   }
   const file = Buffer.concat([Buffer.alloc(CRC_BYTES), Buffer.from(`${JSON.stringify(header)}\n`), body])
   file.writeUInt32LE(crc32(file, 0, CRC_BYTES))
@@ -83,7 +88,9 @@ export const restoreState = (ledger: Ledger, options: StateOptions, restore: Res
 
 /** As `restoreState`, with the `extra` of the snapshot, which is undefined for an empty State. */
 export function restoreSnapshot<Extra = unknown>(
-  ledger: Ledger, options: StateOptions, restore: RestoreOptions = {},
+  ledger: Ledger,
+  options: StateOptions,
+  restore: RestoreOptions = {},
 ): Snapshot<Extra | undefined> {
   const { rows, shownMax = null, accept } = restore
   for (const pos of snapshotPositions(ledger)) {
@@ -104,8 +111,13 @@ function readValid(ledger: Ledger, pos: number): { header: SnapshotHeader; body:
     if (file.readUInt32LE(0) !== crc32(file, 0, CRC_BYTES)) return null
     const end = file.indexOf('\n', CRC_BYTES)
     const header = JSON.parse(file.toString('utf8', CRC_BYTES, end)) as SnapshotHeader
-    const isValid = header.build !== null && header.build === STATE_FINGERPRINT && header.ledger === ledger.id
-      && header.pos === pos && header.entry !== null && header.entry === checksumAt(ledger, pos)
+    const isValid =
+      header.build !== null &&
+      header.build === STATE_FINGERPRINT &&
+      header.ledger === ledger.id &&
+      header.pos === pos &&
+      header.entry !== null &&
+      header.entry === checksumAt(ledger, pos)
     return isValid ? { header, body: file.subarray(end + 1) } : null
   } catch {
     // The indexer may have removed it. If the ledger cannot be read, the replay reports that.

@@ -46,7 +46,9 @@ export interface Restored {
 /** The state after the entry at `pos`, where the previous pass ended. Null: that snapshot is lost. */
 export function restoreAt(ledger: Ledger, pos: number, rows: TakeRows): Restored | null {
   const { state, extra } = restoreSnapshot<Restored['extra']>(ledger, readingOptions(), {
-    rows, shownMax: 'stored', accept: (header) => header.pos === pos,
+    rows,
+    shownMax: 'stored',
+    accept: (header) => header.pos === pos,
   })
   return extra === undefined ? null : { state, extra }
 }

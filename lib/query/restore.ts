@@ -9,8 +9,11 @@ import { decodeBatch, outlineBatch } from '../wire/batch-decode.ts'
 
 /** Without `values`, a state knows who logged what and which rows are closed, and no more. */
 export const readingOptions = (values = true): StateOptions => ({
-  sealAfterMs: SEAL_AFTER_MS, joinTimeoutMs: JOIN_TIMEOUT_MS, openRowsBytesMax: OPEN_ROWS_BYTES_MAX,
-  decode: values ? decodeBatch : outlineBatch, values,
+  sealAfterMs: SEAL_AFTER_MS,
+  joinTimeoutMs: JOIN_TIMEOUT_MS,
+  openRowsBytesMax: OPEN_ROWS_BYTES_MAX,
+  decode: values ? decodeBatch : outlineBatch,
+  values,
 })
 
 /** The newest valid snapshot, or an empty State. Apply `ledger.entries(state.pos + 1)` next. */

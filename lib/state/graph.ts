@@ -36,7 +36,9 @@ const LENGTH_BYTES = 4
  * @throws TypeError for functions, symbols, bigints, unknown classes, sparse arrays and hidden properties.
  */
 export function encodeGraph(
-  root: unknown, schema: Schema, substitutes: ReadonlyMap<object, object> = new Map(),
+  root: unknown,
+  schema: Schema,
+  substitutes: ReadonlyMap<object, object> = new Map(),
 ): Uint8Array {
   return new Encoder(schema, substitutes).encode(root)
 }
@@ -92,7 +94,7 @@ class Encoder {
       return [FIRST_VIEW - view, byteLength]
     }
     if (Object.keys(object).length === 0) {
-      if (prototype === Map.prototype) return this.list(MAP, [...object as Map<unknown, unknown>].flat())
+      if (prototype === Map.prototype) return this.list(MAP, [...(object as Map<unknown, unknown>)].flat())
       if (prototype === Set.prototype) return this.list(SET, object as Set<unknown>)
       if (object instanceof RegExp && object.lastIndex === 0) return [REGEXP, object.source, object.flags]
     }
@@ -131,7 +133,7 @@ export function decodeGraph(bytes: Uint8Array, { prototypes, anchors }: Schema):
   const factories = layouts.map((layout) => factoryOf(layout, [...PLAIN, ...prototypes]))
   const nextBytes = (length: number): ArrayBuffer => {
     if (!(length >= 0 && offset + length <= bytes.length)) throw new Error('a typed array is truncated')
-    return new Uint8Array(bytes.subarray(offset, offset += length)).buffer
+    return new Uint8Array(bytes.subarray(offset, (offset += length))).buffer
   }
   const objects: unknown[] = [...CONSTANTS, ...anchors]
   for (let i = anchors.length; i < nodes.length; i++) {
@@ -170,7 +172,10 @@ function builtIn([kind, first, second]: Node, nextBytes: (length: number) => Arr
 }
 
 function fill(
-  object: unknown, node: Node, layouts: readonly Layout[], valueOf: (cell: Cell | undefined) => unknown,
+  object: unknown,
+  node: Node,
+  layouts: readonly Layout[],
+  valueOf: (cell: Cell | undefined) => unknown,
 ): void {
   const kind = node[0]
   if (kind >= 0) {

@@ -35,9 +35,34 @@ import { Timeline } from './timeline.ts'
 import type { StateOptions } from './types.ts'
 
 const CLASSES = [
-  Artifacts, Blocks, BlockTable, Declared, EventLog, Health, Launches, LowestWord, Members, Merge, MergeRules,
-  Metrics, OverDimensions, Pace, Params, PoolRanks, Present, Provenance, Refusals, Repeats, RowStream,
-  RunMetadata, SavedSteps, State, StepSet, Summaries, Systems, Timeline,
+  Artifacts,
+  Blocks,
+  BlockTable,
+  Declared,
+  EventLog,
+  Health,
+  Launches,
+  LowestWord,
+  Members,
+  Merge,
+  MergeRules,
+  Metrics,
+  OverDimensions,
+  Pace,
+  Params,
+  PoolRanks,
+  Present,
+  Provenance,
+  Refusals,
+  Repeats,
+  RowStream,
+  RunMetadata,
+  SavedSteps,
+  State,
+  StepSet,
+  Summaries,
+  Systems,
+  Timeline,
 ]
 
 export interface Snapshot<Extra = unknown> {
@@ -76,7 +101,9 @@ export function encodeState(state: State, extra?: unknown): Uint8Array {
  * @throws Error if the bytes are malformed.
  */
 export function decodeState<Extra = unknown>(
-  bytes: Uint8Array, options: StateOptions, rows?: TakeRows,
+  bytes: Uint8Array,
+  options: StateOptions,
+  rows?: TakeRows,
 ): Snapshot<Extra> {
   const state = new State(options, rows)
   return { state, extra: decodeGraph(bytes, schemaOf(state)) as Extra }

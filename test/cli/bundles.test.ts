@@ -23,8 +23,9 @@ describe.each(['run', 'agent', 'aggregator'])('the bundle of %s', (name) => {
 
 test('all bundles have the state fingerprint of the sources, so they can use the same snapshots', () => {
   const dist = join(CLI, '../..')
-  const found = readdirSync(dist, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.js'))
-    .flatMap((name) => /STATE_FINGERPRINT = (.*);/.exec(readFileSync(join(dist, name), 'utf8'))?.[1] ?? [])
+  const found = readdirSync(dist, { recursive: true, encoding: 'utf8' })
+    .filter((name) => name.endsWith('.js'))
+    .flatMap((name) => / STATE_FINGERPRINT = (.*);/.exec(readFileSync(join(dist, name), 'utf8'))?.[1] ?? [])
   expect(found.length).toBeGreaterThan(1)
   expect(new Set(found)).toEqual(new Set([`"${STATE_FINGERPRINT}"`]))
 })

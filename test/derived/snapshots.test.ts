@@ -71,11 +71,12 @@ function change(edit: (bytes: Buffer) => Uint8Array): void {
 }
 
 /** The checksum stays right, so that only the check of the contents can reject the file. */
-const rewrite = (edit: (text: string) => string): void => change((bytes) => {
-  const edited = Buffer.from(edit(bytes.toString('latin1')), 'latin1')
-  edited.writeUInt32LE(crc32(edited, 0, 4))
-  return edited
-})
+const rewrite = (edit: (text: string) => string): void =>
+  change((bytes) => {
+    const edited = Buffer.from(edit(bytes.toString('latin1')), 'latin1')
+    edited.writeUInt32LE(crc32(edited, 0, 4))
+    return edited
+  })
 
 function inLedger(sql: string): void {
   const db = openSqlite(ledger.path, { readonly: false, busyMs: 1000 })
@@ -94,13 +95,15 @@ test.each<[string, () => void]>([
   ['is missing', () => rmSync(snapshotPath(ledger, NEWER))],
   ['is empty', () => change(() => Buffer.alloc(0))],
   ['is truncated', () => change((bytes) => bytes.subarray(0, -1))],
-  ['has a changed bit', () => change((bytes) => bytes.map((byte, at) => at === 900 ? byte ^ 1 : byte))],
+  ['has a changed bit', () => change((bytes) => bytes.map((byte, at) => (at === 900 ? byte ^ 1 : byte)))],
   ['has a malformed body', () => rewrite((text) => text.slice(0, -100))],
   ['is from another build', () => rewrite((text) => text.replace(STATE_FINGERPRINT!, '0'.repeat(32)))],
   ['is from another ledger', () => rewrite((text) => text.replace(ledger.id, '0'.repeat(32)))],
   ['is from another position', () => change(() => readFileSync(snapshotPath(ledger, OLDER)))],
-  ['is past the end of the ledger', () =>
-    inLedger(`DELETE FROM batches WHERE pos >= ${NEWER}; DELETE FROM notes WHERE pos >= ${NEWER}`)],
+  [
+    'is past the end of the ledger',
+    () => inLedger(`DELETE FROM batches WHERE pos >= ${NEWER}; DELETE FROM notes WHERE pos >= ${NEWER}`),
+  ],
 ])('the older snapshot is used if the newer %s', (_, spoil) => {
   spoil()
   const state = restoreReadState(ledger)
@@ -135,7 +138,8 @@ describe('the fingerprint', () => {
   test('changes with the sources that determine a state, and only with those', () => {
     const lib = join(dir, 'lib')
     cpSync(join(import.meta.dirname, '../../lib'), lib, {
-      recursive: true, filter: (path) => !/lib\/(python|ui|cli)$/.test(path),
+      recursive: true,
+      filter: (path) => !/lib\/(python|ui|cli)$/.test(path),
     })
     appendFileSync(join(lib, 'aggregator/replay.ts'), '\n')
     const seen = new Set([fingerprintOf(lib)])

@@ -22,7 +22,11 @@ test('keeps special numbers, typed arrays, classes, cycles and identity', () => 
     numbers,
     again: numbers,
     views: [Float64Array.from(numbers).subarray(1), Int32Array.of(-1), Uint8Array.of(1), Buffer.from('abc')],
-    byObject: new Map<unknown, unknown>([[known, numbers], [numbers, undefined], [NaN, [[1]]]]),
+    byObject: new Map<unknown, unknown>([
+      [known, numbers],
+      [numbers, undefined],
+      [NaN, [[1]]],
+    ]),
     pattern: /^a.*$/su,
     loneSurrogate: '\ud800',
     fromUser: JSON.parse('{"__proto__": {"a": 1}, "constructor": 2, "7": 3}'),

@@ -9,7 +9,11 @@ import type { StateOptions } from '../../lib/state/types.ts'
 import { decodeBatch } from '../../lib/wire/index.ts'
 
 export const OPTIONS: StateOptions = {
-  sealAfterMs: 10_000, joinTimeoutMs: 30_000, openRowsBytesMax: 2 ** 30, decode: decodeBatch, amends: true,
+  sealAfterMs: 10_000,
+  joinTimeoutMs: 30_000,
+  openRowsBytesMax: 2 ** 30,
+  decode: decodeBatch,
+  amends: true,
 }
 
 /** Memory that is overwritten before it is read, by class. */
@@ -21,9 +25,10 @@ const SCRATCH: Record<string, string[]> = {
 /** A block is compared by its occupied slots: the others keep what an earlier block left in that memory. */
 function blockFields({ data, at, ...fields }: Block): [string, unknown][] {
   const width = 3 + fields.shape.metrics.length
-  const slots = Array.from({ length: Math.floor(fields.size / width) }, (_, slot) =>
-    [...data.subarray(at + slot * width, at + (slot + 1) * width)])
-  return Object.entries({ ...fields, slots: slots.map((slot) => slot[0] === 0 ? null : slot) })
+  const slots = Array.from({ length: Math.floor(fields.size / width) }, (_, slot) => [
+    ...data.subarray(at + slot * width, at + (slot + 1) * width),
+  ])
+  return Object.entries({ ...fields, slots: slots.map((slot) => (slot[0] === 0 ? null : slot)) })
 }
 
 function fieldsOf(object: object): [string, unknown][] {
@@ -63,21 +68,34 @@ export function graphDifference(expected: unknown, actual: unknown): string | nu
 
 /** Everything that an aggregator shows or decides at the time `now`. */
 export const viewsOf = (state: State, now: number): unknown => ({
-  members: state.members(), metrics: state.metrics(Infinity), books: state.books(), params: state.params(),
-  health: state.health(now), nodes: state.nodes(), bytes: state.openRowsBytes(), events: state.events,
-  metadata: state.runMetadata.provenance.view(null), decisions: state.decide(now), last: state.drain(now),
+  members: state.members(),
+  metrics: state.metrics(Infinity),
+  books: state.books(),
+  params: state.params(),
+  health: state.health(now),
+  nodes: state.nodes(),
+  bytes: state.openRowsBytes(),
+  events: state.events,
+  metadata: state.runMetadata.provenance.view(null),
+  decisions: state.decide(now),
+  last: state.drain(now),
 })
 
-const recordInto = (rows: unknown[]): TakeRows => (group, merge) => {
-  const hasValues = !group.amends && group.isRewind !== true
-  rows.push({
-    ...group, metrics: group.metrics.map(({ id }) => id),
-    values: !hasValues ? null : group.metrics.map((metric) => {
-      const { n, ranks, values, weights } = merge.column(metric, group.step)
-      return [ranks, values, weights].map((column) => [...column.subarray(0, n)])
-    }),
-  })
-}
+const recordInto =
+  (rows: unknown[]): TakeRows =>
+  (group, merge) => {
+    const hasValues = !group.amends && group.isRewind !== true
+    rows.push({
+      ...group,
+      metrics: group.metrics.map(({ id }) => id),
+      values: !hasValues
+        ? null
+        : group.metrics.map((metric) => {
+            const { n, ranks, values, weights } = merge.column(metric, group.step)
+            return [ranks, values, weights].map((column) => [...column.subarray(0, n)])
+          }),
+    })
+  }
 
 /**
  * Replays the entries twice, once going through a snapshot at each of the positions `cuts`.

@@ -22,7 +22,8 @@ function eventfulRun(): Desk {
   const desk = newDesk().note('term', { term: 1, host: 'n0' }).note('session', { state: 'live' })
   const first = launchOf(2, 1000)
   for (const one of first) {
-    one.say(Kind.open, { config: { lr: 0.1, seed: one.origin.rank } })
+    one
+      .say(Kind.open, { config: { lr: 0.1, seed: one.origin.rank } })
       .say(Kind.define, { metric: 'val*', reduce: 'max', best: 'min' })
       .say(Kind.define, { metric: 'tokens', merge: 'sum' })
       .say(Kind.facts, { name: 'a run', tags: ['t'], summary: { done: false } })
@@ -54,13 +55,19 @@ describe('a snapshot plus its tail equals a replay', () => {
       const trouble = { drop: 0.1, delay: 500, crash: 0.02, rival: 0.02, silence: 0.01, bytesMax: 4000 }
       const { list } = new Driver({ seed, legacy, ticks: 40, ...trouble }, newDesk()).run().desk.ledger
       const random = randomOf(seed)
-      checkSnapshots(list, [1, 2, 3].map(() => Math.ceil(random() * list.length)))
+      checkSnapshots(
+        list,
+        [1, 2, 3].map(() => Math.ceil(random() * list.length)),
+      )
     })
   })
 
   test('at every entry of a run with artifacts, declarations and metadata', () => {
     const { list } = eventfulRun().ledger
-    const state = checkSnapshots(list, list.map(({ pos }) => pos))
+    const state = checkSnapshots(
+      list,
+      list.map(({ pos }) => pos),
+    )
     expect(state.artifacts.view()).toMatchObject({ count: 1 })
     expect(state.metrics(9)).toMatchObject([{ value: 'Infinity' }, { best: { value: 0.5 } }, { step: 12 }])
   })
