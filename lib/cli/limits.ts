@@ -49,4 +49,4 @@ export const ATTACH_DELIVERY_MS = 120_000
 /** A run that has been idle for this long (ms) belongs to an earlier Slurm job with the same ID. */
 export const REQUEUE_AGE_MS_MAX = 30 * 24 * 3_600_000
 /** Before it indexes a run, `sync` waits this long (ms) for the run's aggregator to exit. */
-export const SYNC_AGGREGATOR_EXIT_MS = 2000
+export const SYNC_AGGREGATOR_EXIT_MS = 10_000

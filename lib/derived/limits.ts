@@ -1,4 +1,4 @@
 /** Limits of lib/derived. */
 
 /** A larger manifest (bytes) is ignored: a month of 512 ranks lists far less. */
-export const MANIFEST_BYTES_MAX = 256 * 1024 * 1024
+export const DERIVED_MANIFEST_BYTES_MAX = 256 * 1024 * 1024

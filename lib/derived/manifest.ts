@@ -10,7 +10,7 @@ import { crc32 } from '../base/crc32.ts'
 import { readPlain } from '../base/files.ts'
 import type { Entry, Ledger } from '../ledger/index.ts'
 import { isDerivedName, readChecked, readCheckedRange, type ByteRange, type DerivedFile } from './files.ts'
-import { MANIFEST_BYTES_MAX } from './limits.ts'
+import { DERIVED_MANIFEST_BYTES_MAX } from './limits.ts'
 
 export const MANIFEST_FILE = 'derived/manifest.json'
 export const MANIFEST_FORMAT = 1
@@ -107,7 +107,7 @@ export function unpinDerived(ledger: Ledger): void {
 /** Null unless the file is intact and belongs to this ledger. */
 export function readManifest(path: string, ledger: Ledger): Manifest | null {
   try {
-    const manifest = decodeManifest(readPlain(path, MANIFEST_BYTES_MAX))
+    const manifest = decodeManifest(readPlain(path, DERIVED_MANIFEST_BYTES_MAX))
     if (manifest?.format !== MANIFEST_FORMAT || manifest.ledger !== ledger.id) return null
     const [entry] = ledger.entries(manifest.pos, 1)
     return entry?.pos === manifest.pos && anchorOf(entry) === manifest.anchor ? manifest : null

@@ -14,7 +14,7 @@ import { overviewOf } from '../../lib/query/overview.ts'
 export function readsOf(ledger: Ledger): string {
   const history = historyOf(ledger)
   const charts = history.metrics.list
-    .map((metric) => overviewOf(ledger, history, metric, { buckets: 4 }).buckets)
+    .map((metric) => overviewOf(ledger, history, metric, { buckets: 4 }))
   return JSON.stringify([[...rows(ledger)], [...points(ledger)], charts])
 }
 

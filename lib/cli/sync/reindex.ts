@@ -1,6 +1,6 @@
 /** `sync` builds the derived files of an old run, and repairs those that are damaged or incomplete. */
-import { existsSync } from 'node:fs'
-import { ledgerPath } from '../../backend/local.ts'
+import { existsSync, statSync } from 'node:fs'
+import { ledgerPath, readStatus } from '../../backend/local.ts'
 import { monotonicMs, sleep } from '../../base/clock.ts'
 import { messageOf } from '../../base/errors.ts'
 import { printable } from '../../base/printable.ts'
@@ -25,11 +25,17 @@ export async function reindex({ run, dir }: FoundRun, lockDir: string): Promise<
   const bar = new ProgressBar(run)
   let ledger: Ledger | undefined
   try {
-    if (!await untilUnlocked(dir)) return
+    if (!await untilUnlocked(dir)) {
+      // One that is still delivering indexes the run itself.
+      if (readStatus(dir)?.state !== 'ended') return
+      return say(`run ${run} was not indexed, because its aggregator is still running; sync it again later`)
+    }
     ledger = openLedger(ledgerPath(dir), { readonly: true })
     const [term, total] = [ledger.term(), lastPosition(ledger)]
     if (isIndexed(ledger, total)) return
-    const lock = elect(lockDir, `index-${ledger.id}`)
+    // By directory, since copies of a run have the same ledger ID.
+    const { dev, ino } = statSync(dir, { bigint: true })
+    const lock = elect(lockDir, `index-${dev}-${ino}`)
     if (lock === null) return say(`another rankzero sync is already indexing run ${run}`)
     try {
       const onProgress = (done: number): void => bar.show(done, total)
@@ -47,11 +53,11 @@ export async function reindex({ run, dir }: FoundRun, lockDir: string): Promise<
   }
 }
 
-/** An aggregator releases its lock just after its final status. One that keeps it indexes the run. */
+/** An aggregator releases its lock just after its final status.. */
 async function untilUnlocked(dir: string): Promise<boolean> {
   const until = monotonicMs() + SYNC_AGGREGATOR_EXIT_MS
   while (isHeld(fencePath(dir))) {
-    if (monotonicMs() > until) return false
+    if (monotonicMs() > until || readStatus(dir)?.state !== 'ended') return false
     await sleep(END_POLL_MS)
   }
   return true
