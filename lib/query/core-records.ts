@@ -101,6 +101,10 @@ export class Collector {
     if (!this.wantsAll(...span.range) || !this.addWhole(records, span)) this.add(records, span, 0)
   }
 
+  wantsShape(shape: Shape): boolean {
+    return this.wanted.has(shape)
+  }
+
   /** Whether a wanted step lies in the range. */
   overlaps([first, last]: StepRange): boolean {
     const lowest = Math.max(first, this.from)

@@ -18,6 +18,7 @@ import { compareRoles } from '../state/roles.ts'
 import type { Timeline } from '../state/timeline.ts'
 import { LayoutCounts } from './core-layout-counts.ts'
 import { seriesOf } from './core-series-names.ts'
+import { TailIndex } from './core-tail-index.ts'
 import { damagesOf } from './damages.ts'
 import { Collector, RECORD_BYTES, VALUE_BYTES, type RecordCounts } from './core-records.ts'
 import { collect, outlined, type Known } from './reading.ts'
@@ -75,8 +76,11 @@ export function* readHistory(ledger: Ledger, options: ReadOptions = {}): Generat
 /** Follows a ledger from its newest snapshot. */
 export class HistoryReader {
   readonly state: State
+  /** Whether the last `advance` reached the end of the ledger. */
+  isAtEnd = false
   readonly #ledger: Ledger
   readonly #counts: LayoutCounts
+  readonly #tail: TailIndex
   /** The last entry in `#counts`. It differs from the state's if the newest snapshot is unusable. */
   #counted: number
 
@@ -87,24 +91,44 @@ export class HistoryReader {
     const segments = openDerived(ledger)?.section(SEGMENTS)
     this.#counts = new LayoutCounts(segments?.data.counts)
     this.#counted = segments?.pos ?? 0
+    this.#tail = new TailIndex(this.#counted + 1, segments?.data.acked)
   }
 
-  /** Reads to the end of the ledger, yielding after each batch. Earlier results share the changed state. */
-  * advance(options: ReadOptions = {}): Generator<void, History> {
+  /**
+   * Reads to the end of the ledger, yielding after each batch. Earlier results share the changed state.
+   *
+   * @param limit Stops early once the state has taken this many entries or bytes of batches.
+   */
+  * advance(options: ReadOptions = {}, limit = { entries: Infinity, bytes: Infinity }): Generator<void, History> {
     const { state } = this
-    let entries = 0
+    const { members, metrics, systems, timeline } = state.inside()
+    const last = state.pos + limit.entries
+    let [entries, bytes] = [0, 0]
+    this.isAtEnd = true
     for (const entry of this.#ledger.entries(Math.min(state.pos, this.#counted) + 1)) {
+      if (entry.pos > last || bytes >= limit.bytes) {
+        this.isAtEnd = false
+        break
+      }
       options.read?.(++entries)
       const batch = entry.type === 'batch' ? outlined(entry.data) : null
-      if (entry.pos > state.pos) state.apply(entry, batch ?? undefined)
-      if (entry.pos > this.#counted && batch !== null) this.#counts.add(batch.instance, batch)
+      if (entry.pos > state.pos) {
+        state.apply(entry, batch ?? undefined)
+        if (entry.type === 'batch') bytes += entry.data.length
+      }
+      if (entry.pos > this.#counted && entry.type === 'batch' && batch !== null) {
+        this.#counts.add(batch.instance, batch)
+        const member = members.get(entry.instance)
+        if (member !== undefined && member.seat !== null) this.#tail.add(entry, member, batch)
+      }
       this.#counted = Math.max(this.#counted, entry.pos)
       if (entry.type === 'batch') yield
     }
+    const tail = this.#tail
+    tail.dropUpTo(openDerived(this.#ledger)?.section(SEGMENTS)?.pos ?? 0)
     damagesOf(state, this.#ledger.path).forEach((what) => options.damaged?.(what))
-    const { members, metrics, systems, timeline } = state.inside()
     const ended = state.session['state'] === 'ended'
-    return { members, metrics, systems, timeline, ended, pos: state.pos, ...this.#counts.byShape(members) }
+    return { members, metrics, systems, timeline, ended, tail, pos: state.pos, ...this.#counts.byShape(members) }
   }
 }
 

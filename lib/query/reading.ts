@@ -15,6 +15,7 @@ import { State } from '../state/index.ts'
 import type { Batch } from '../state/types.ts'
 import { decodeBatch, outlineBatch, type BatchOutline } from '../wire/batch-decode.ts'
 import type { Collector } from './core-records.ts'
+import type { TailIndex } from './core-tail-index.ts'
 import { readingOptions } from './restore.ts'
 
 /** An empty State for reading. */
@@ -25,13 +26,15 @@ export interface Known {
   members: Members
   /** Last entry that counts. */
   pos: number
+  /** Without it, all entries after the last segment are read. */
+  tail?: TailIndex
 }
 
 /**
  * Reads segments where it can and the ledger elsewhere: after the last segment, for one that is damaged, and
  * for one that extends beyond `pos`. Yields now and then, since a replay may take minutes.
  */
-export function* collect(ledger: Ledger, { members, pos }: Known, collector: Collector): Generator<void> {
+export function* collect(ledger: Ledger, { members, pos, tail }: Known, collector: Collector): Generator<void> {
   const derived = openDerived(ledger)
   const section = derived?.section(SEGMENTS)
   for (const segment of section?.data.files ?? []) {
@@ -45,8 +48,16 @@ export function* collect(ledger: Ledger, { members, pos }: Known, collector: Col
     const known = { members, pos: Math.min(pos, segment.last) }
     yield* replay(ledger, segment.first, known, collector, (entry) => resent.get(entry.pos) ?? 0)
   }
+  const from = (section?.pos ?? 0) + 1
+  if (tail !== undefined && tail.from <= from) {
+    for (const [first, last] of tail.places(from, collector)) {
+      const known = { members, pos: Math.min(pos, last) }
+      yield* replay(ledger, first, known, collector, (entry) => tail.firstSeqAt(entry.pos))
+    }
+    return
+  }
   const acked = new Map(section?.data.acked)
-  yield* replay(ledger, (section?.pos ?? 0) + 1, { members, pos }, collector, ({ instance, lastSeq }) => {
+  yield* replay(ledger, from, { members, pos }, collector, ({ instance, lastSeq }) => {
     const last = acked.get(instance) ?? 0
     acked.set(instance, Math.max(last, lastSeq))
     return last + 1

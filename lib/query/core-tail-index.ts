@@ -1,0 +1,76 @@
+/**
+ * Which steps lie where in the part of a ledger that no segment covers. Pure.
+ *
+ * With it, a read of a few steps skips the rest of that part, which is all of a run without derived files.
+ */
+import { shapeOf } from '../state/merge.ts'
+import type { Member, Shape } from '../state/model.ts'
+import type { BatchOutline } from '../wire/index.ts'
+import type { Collector } from './core-records.ts'
+import { TAIL_BLOCK_ENTRIES } from './limits.ts'
+
+interface Block {
+  first: number
+  last: number
+  /** The lowest and highest step of each shape. Null stands for records whose shape is not known yet. */
+  steps: [shape: Shape | null, first: number, last: number][]
+}
+
+export class TailIndex {
+  /** The first ledger position that it covers. */
+  from: number
+  #blocks: Block[] = []
+  readonly #acked: Map<string, number>
+  /** By position, for the batches that begin with records that were stored before. */
+  readonly #resent = new Map<number, number>()
+
+  /** @param acked The last seq of each instance before `from`. */
+  constructor(from: number, acked: Iterable<[string, number]> = []) {
+    this.from = from
+    this.#acked = new Map(acked)
+  }
+
+  /** Batches must come in ledger order. */
+  add({ pos, lastSeq }: { pos: number; lastSeq: number }, member: Member, batch: BatchOutline): void {
+    const acked = this.#acked.get(member.instance) ?? 0
+    if (batch.firstSeq <= acked) this.#resent.set(pos, acked + 1)
+    this.#acked.set(member.instance, Math.max(acked, lastSeq))
+    let block = this.#blocks.at(-1)
+    if (block === undefined || pos >= block.first + TAIL_BLOCK_ENTRIES) {
+      this.#blocks.push(block = { first: pos, last: pos, steps: [] })
+    }
+    block.last = pos
+    for (const group of batch.groups) {
+      const shape = shapeOf(member, batch, group)
+      let range = block.steps.find(([one]) => one === shape)
+      if (range === undefined) block.steps.push(range = [shape, Infinity, -Infinity])
+      for (let i = 0; i < group.count; i++) {
+        range[1] = Math.min(range[1], group.steps[i]!)
+        range[2] = Math.max(range[2], group.steps[i]!)
+      }
+    }
+  }
+
+  /** Forgets the entries that segments have come to cover. */
+  dropUpTo(pos: number): void {
+    if (pos < this.from) return
+    this.from = pos + 1
+    this.#blocks = this.#blocks.filter(({ last }) => last > pos)
+    for (const resent of this.#resent.keys()) if (resent <= pos) this.#resent.delete(resent)
+  }
+
+  /** The first record of the batch at `pos` that was not stored before. */
+  firstSeqAt(pos: number): number {
+    return this.#resent.get(pos) ?? 0
+  }
+
+  /** Ranges of positions, from `from` on, that may hold records for the collector. */
+  * places(from: number, collector: Collector): Generator<[first: number, last: number]> {
+    for (const { first, last, steps } of this.#blocks) {
+      // The collector narrows its steps when it is full, so each block is tested only when its turn comes.
+      const isWanted = last >= from && steps.some(([shape, low, high]) =>
+        (shape === null || collector.wantsShape(shape)) && collector.overlaps([low, high]))
+      if (isWanted) yield [Math.max(from, first), last]
+    }
+  }
+}
