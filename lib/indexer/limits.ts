@@ -6,8 +6,10 @@ export const PASS_ENTRIES = 16_384
 export const PASS_BYTES = 8 * 1024 * 1024
 /** A pass rewrites the last file of the position index until it has this many bytes, then starts another. */
 export const POSITIONS_FILE_BYTES = 64 * 1024
-/** No worker starts in an aggregator's first seconds (ms): short runs need none, and recovery comes first. */
-export const INDEX_WORKER_AFTER_MS = 10_000
+/** No worker starts in an aggregator's first seconds (ms): a short run is replayed quickly anyway. */
+export const INDEX_WORKER_AFTER_MS = 30_000
+/** A resumed run's backlog waits only this long (ms), so that recovery comes first. */
+export const INDEX_CATCH_UP_AFTER_MS = 5000
 /** Added to the worker's nice value. At 19 it would never finish beside data loaders that use every core. */
 export const INDEX_WORKER_NICE = 10
 /** The end of a run indexes a backlog of at most this many passes, and leaves a larger one to `sync`. */

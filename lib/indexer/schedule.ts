@@ -10,7 +10,8 @@ import { openDerived } from '../derived/index.ts'
 import { snapshotHeader } from '../derived/snapshots.ts'
 import type { Entry, Ledger } from '../ledger/index.ts'
 import {
-  FINAL_PASS_MS, FINAL_PASSES_MAX, INDEX_WORKER_AFTER_MS, PASS_BYTES, PASS_ENTRIES, SHORT_RUN_FINAL_BYTES,
+  FINAL_PASS_MS, FINAL_PASSES_MAX, INDEX_CATCH_UP_AFTER_MS, INDEX_WORKER_AFTER_MS, PASS_BYTES, PASS_ENTRIES,
+  SHORT_RUN_FINAL_BYTES,
 } from './limits.ts'
 import type { PassSize } from './part.ts'
 import { removeDerived } from './staging.ts'
@@ -45,9 +46,10 @@ export class IndexSchedule {
   constructor(options: ScheduleOptions) {
     this.#options = options
     this.#size = options.size ?? { entries: PASS_ENTRIES, bytes: PASS_BYTES }
-    this.#workerAt = monotonicMs() + (options.workerAfterMs ?? INDEX_WORKER_AFTER_MS)
     this.#pos = options.pos
     if (options.pos > 0) this.#grow(backlogOf(options.ledger, options.pos))
+    const afterMs = this.#due === null ? INDEX_WORKER_AFTER_MS : INDEX_CATCH_UP_AFTER_MS
+    this.#workerAt = monotonicMs() + (options.workerAfterMs ?? afterMs)
   }
 
   appended(entry: Entry): void {

@@ -233,7 +233,7 @@ describe("an aggregator's schedule", () => {
     expect(derivedNames(dir)).toEqual([])
   })
 
-  test.each([[0, true], [60_000, false]])('a short run skips a large final pass: %i ms', async (ms, isDone) => {
+  test.each([[0, true], [60_000, false]])('a short run skips a large pass: %i ms', async (ms, isDone) => {
     const ledger = create([])
     const schedule = scheduleOf(ledger, 0, ms)
     const batch = ENTRIES.find((entry) => entry.type === 'batch')!

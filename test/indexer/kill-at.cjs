@@ -1,4 +1,4 @@
-// Preloaded: kills the process with SIGKILL at the KILL_AT-th change to a derived file, half-way into a write.
+// Preloaded: SIGKILL at the KILL_AT-th change to a derived file, half-way into a write.
 const fs = require('node:fs')
 const { syncBuiltinESMExports } = require('node:module')
 
