@@ -101,7 +101,8 @@ export async function restore(
     return restored(state)
   } catch (error) {
     ledger.close()
-    return { ...restored(new State(stateOptions)), won: { ...won, ledger: null, aside: asideFor(dir, error) } }
+    const aside = asideFor(dir, error)
+    return { ...restored(new State(stateOptions)), won: { ...won, ledger: null, aside } }
   } finally {
     reporter.clear()
     // Without an end mark the key stays reserved for this run, whose session claims it next.

@@ -50,7 +50,8 @@ export class Metrics {
     const known = byNames.get(key)
     if (known !== undefined) return known
     const fresh = newFamily(role)
-    const fitting = Math.min(SNAPSHOT_METRICS_MAX, Math.max(SNAPSHOT_METRICS_MIN, SNAPSHOT_VALUES_MAX / worldSize))
+    const fitting =
+      Math.min(SNAPSHOT_METRICS_MAX, Math.max(SNAPSHOT_METRICS_MIN, SNAPSHOT_VALUES_MAX / worldSize))
     const metrics = names.map((name) => byName.get(name) ?? this.add(name, fresh, fitting))
     if (fresh.metrics.length > 0) this.families.add(fresh)
     const shape: Shape = {

@@ -61,7 +61,7 @@ export function judge(scenario: Scenario): Feature[] {
   return [...new Set(features)]
 }
 
-/** The ledger ID is random by the seed. It picks the cuts, and the one ledger in 16 that there is time for. */
+/** The ledger ID is random by the seed. It picks the cuts, and one ledger in 16 to save time. */
 function snapshotsAgree({ id, entries }: LedgerFile): void {
   const [pick, ...cuts] = id.match(/.{8}/g)!.map((digits) => parseInt(digits, 16))
   if (pick! % 16 !== 0) return
