@@ -33,6 +33,7 @@ run = rankzero.read()
 os.chdir(run.dir)
 texts = lambda points: sorted("%s %d %d %r" % (p["role"], p["step"], p["rank"], p["loss"]) for p in points)
 points = run.points("loss")
+all = len(points)
 counted = [dict(p, loss=p["value"]) for p in points if not p["superseded"] and not p["rejected"]]
 `
 
@@ -56,7 +57,7 @@ test.each([
   ['polars', `${example('polars')}\nfound = loss.to_dicts()`],
   ['pyarrow', `${example('pyarrow')}\nfound = loss.to_pylist()`],
 ])('%s finds the points that count', async (_, query) => {
-  const code = `${COMPARE}\nall = len(points)\n${query}\nprint(json.dumps([texts(found), texts(counted), all]))`
+  const code = `${COMPARE}${query}\nprint(json.dumps([texts(found), texts(counted), all]))`
   const done = await place.run([VENV_PYTHON, script(place, code, 'query.py')], envOf(place))
   expect(done.code, done.stderr).toBe(0)
   const [found, counted, all] = JSON.parse(done.stdout) as [string[], string[], number]
