@@ -62,7 +62,11 @@ export class Layer {
     const blocks: MetricTable['blocks'] = []
     for (let at = 1 + 2 * ranges.length; at < all.length; at += BLOCK_NUMBERS) {
       blocks.push({
-        width: all[at]!, first: all[at + 1]!, last: all[at + 2]!, offset: all[at + 3]!, bytes: all[at + 4]!,
+        width: all[at]!,
+        first: all[at + 1]!,
+        last: all[at + 2]!,
+        offset: all[at + 3]!,
+        bytes: all[at + 4]!,
         crc: all[at + 5]!,
       })
     }
@@ -80,7 +84,11 @@ export class LayerBuilder {
   }
 
   /** The length of each block's `data` must be a multiple of 8. */
-  add(metric: number, ranges: MetricTable['ranges'], blocks: readonly (BlockSpan & { data: Uint8Array })[]): void {
+  add(
+    metric: number,
+    ranges: MetricTable['ranges'],
+    blocks: readonly (BlockSpan & { data: Uint8Array })[],
+  ): void {
     const entries = blocks.flatMap(({ width, first, last, data }) => {
       const { offset, bytes, crc } = this.#append(data)
       return [width, first, last, offset, bytes, crc]

@@ -5,7 +5,14 @@
  * similar size are merged into it, so a reader opens few files and a bucket is rewritten only a few times.
  */
 import { openDerived } from '../derived/index.ts'
-import { Layer, LayerBuilder, PYRAMID, type BlockSpan, type LayerFile, type PyramidFiles } from '../derived/pyramid.ts'
+import {
+  Layer,
+  LayerBuilder,
+  PYRAMID,
+  type BlockSpan,
+  type LayerFile,
+  type PyramidFiles,
+} from '../derived/pyramid.ts'
 import { changesSince, marksOf } from '../query/changes.ts'
 import { encodeBuckets } from '../query/core-bucket-codec.ts'
 import { AT, lengthOf, STRIDE, widen, type Buckets } from '../query/core-buckets.ts'
@@ -13,14 +20,26 @@ import { aligned, ALL_STEPS, covering, union, without } from '../query/core-rang
 import type { History } from '../query/history.ts'
 import { CHANGED_RANGES_MAX } from '../query/limits.ts'
 import {
-  joined, openPyramid, StoredMetric, UnreadablePyramid, type Piece, type Pyramid, type PyramidIndex,
+  joined,
+  openPyramid,
+  StoredMetric,
+  UnreadablePyramid,
+  type Piece,
+  type Pyramid,
+  type PyramidIndex,
   type StoredFamily,
 } from '../query/pyramid.ts'
 import { fill, Fold } from '../query/record-buckets.ts'
 import type { Family, Metric } from '../state/model.ts'
 import {
-  PYRAMID_BLOCK_BUCKETS, PYRAMID_BUCKET_POINTS, PYRAMID_FAN_OUT, PYRAMID_LAYER_BYTES_MAX, PYRAMID_POINTS_MIN,
-  PYRAMID_RECORD_BYTES_MAX, PYRAMID_RECORDS_MIN, PYRAMID_SPARSE_SHARE,
+  PYRAMID_BLOCK_BUCKETS,
+  PYRAMID_BUCKET_POINTS,
+  PYRAMID_FAN_OUT,
+  PYRAMID_LAYER_BYTES_MAX,
+  PYRAMID_POINTS_MIN,
+  PYRAMID_RECORD_BYTES_MAX,
+  PYRAMID_RECORDS_MIN,
+  PYRAMID_SPARSE_SHARE,
 } from './limits.ts'
 import { DamagedDerivedFile, type Part, type Pass } from './part.ts'
 import { historyOfPass } from './pass-history.ts'
@@ -33,7 +52,9 @@ export interface PyramidSizes {
 }
 
 const SIZES: PyramidSizes = {
-  recordsMin: PYRAMID_RECORDS_MIN, bucketPoints: PYRAMID_BUCKET_POINTS, blockBuckets: PYRAMID_BLOCK_BUCKETS,
+  recordsMin: PYRAMID_RECORDS_MIN,
+  bucketPoints: PYRAMID_BUCKET_POINTS,
+  blockBuckets: PYRAMID_BLOCK_BUCKETS,
 }
 
 export const pyramidPart = (sizes = SIZES): Part<PyramidFiles> => ({
@@ -88,10 +109,12 @@ class PyramidWriter {
     for (const [family, update] of updates) {
       const stored = this.#describe(family, update)
       index.families.push(stored)
-      family.metrics.forEach((metric, i) => contents.set(metric, {
-        width: stored.width,
-        pieces: update.folds[i]!.map((fold) => ({ range: fold.range, buckets: fold.buckets() })),
-      }))
+      family.metrics.forEach((metric, i) =>
+        contents.set(metric, {
+          width: stored.width,
+          pieces: update.folds[i]!.map((fold) => ({ range: fold.range, buckets: fold.buckets() })),
+        }),
+      )
     }
     return {
       index: pass.write(`derived/pyramid-${history.pos}.json`, Buffer.from(JSON.stringify(index))),
@@ -102,17 +125,22 @@ class PyramidWriter {
   #plan(): Map<Family, Update> {
     const history = this.#history
     const changes = changesSince(this.#pass.ledger, this.#old?.index.marks ?? null, history)
-    return new Map([...history.metrics.families].map((family): [Family, Update] => {
-      const kept = this.#kept(family)
-      if (kept === null) {
-        const most = this.#bucketsFor(this.#recordsOf(family))
-        return [family, { kept, folds: family.metrics.map((metric) => [new Fold(metric, ALL_STEPS, 1, most)]) }]
-      }
-      const { width, open } = kept
-      const ranges = covering(aligned([...changes(family), ...open], width), CHANGED_RANGES_MAX)
-      const folds = family.metrics.map((metric) => ranges.map((range) => new Fold(metric, range, width)))
-      return [family, { kept, folds }]
-    }))
+    return new Map(
+      [...history.metrics.families].map((family): [Family, Update] => {
+        const kept = this.#kept(family)
+        if (kept === null) {
+          const most = this.#bucketsFor(this.#recordsOf(family))
+          return [
+            family,
+            { kept, folds: family.metrics.map((metric) => [new Fold(metric, ALL_STEPS, 1, most)]) },
+          ]
+        }
+        const { width, open } = kept
+        const ranges = covering(aligned([...changes(family), ...open], width), CHANGED_RANGES_MAX)
+        const folds = family.metrics.map((metric) => ranges.map((range) => new Fold(metric, range, width)))
+        return [family, { kept, folds }]
+      }),
+    )
   }
 
   /**
@@ -133,9 +161,9 @@ class PyramidWriter {
    * disk and the cost of zooming below it are the same for any stride and any number of ranks.
    */
   #bucketsFor(records: number): number {
-    const allowance = PYRAMID_SPARSE_SHARE * this.#points / this.#history.metrics.list.length
+    const allowance = (PYRAMID_SPARSE_SHARE * this.#points) / this.#history.metrics.list.length
     // Widths are powers of two, so the factor centers the result on the target.
-    return Math.ceil(Math.SQRT2 * Math.max(1, records, allowance) / this.#sizes.bucketPoints)
+    return Math.ceil((Math.SQRT2 * Math.max(1, records, allowance)) / this.#sizes.bucketPoints)
   }
 
   #describe(family: Family, { kept, folds: [folds] }: Update): StoredFamily {
@@ -147,7 +175,7 @@ class PyramidWriter {
       width: kept?.width ?? folds![0]!.width,
       records,
       checkedAt: kept?.checkedAt ?? records,
-      open: folds!.flatMap(({ open }) => open === null ? [] : [open]),
+      open: folds!.flatMap(({ open }) => (open === null ? [] : [open])),
     }
   }
 
@@ -170,7 +198,10 @@ class PyramidWriter {
   #build(contents: ReadonlyMap<Metric, Content>, below: readonly Layer[]): LayerBuilder {
     const builder = new LayerBuilder(this.#history.metrics.list.length)
     for (const [metric, { width, pieces: fresh }] of contents) {
-      const rest = without(ALL_STEPS, fresh.map(({ range }) => range))
+      const rest = without(
+        ALL_STEPS,
+        fresh.map(({ range }) => range),
+      )
       const pieces = [...fresh, ...new StoredMetric(below, metric).pieces(rest, width)]
       if (pieces.length === 0) continue
       const blocks = blocksOf(joined(pieces), width, this.#sizes.blockBuckets)

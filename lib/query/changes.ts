@@ -31,7 +31,12 @@ export interface Marks {
 
 /** `launch` is -1 for a process whose records do not count. */
 type MemberMark = [
-  launch: number, rank: number, usesParentMesh: number, pass: number, duplicates: number, points: number,
+  launch: number,
+  rank: number,
+  usesParentMesh: number,
+  pass: number,
+  duplicates: number,
+  points: number,
 ]
 
 interface FamilyMark {
@@ -52,8 +57,13 @@ export function marksOf(history: History): Marks {
   return {
     pos,
     members: members.list.map(memberMark),
-    shapes: metrics.shapes.map((shape) => [...records.get(shape) ?? []]
-      .flatMap(([member, count]) => [member.index, count, member.stretches.get(shape)?.last ?? -1])),
+    shapes: metrics.shapes.map((shape) =>
+      [...(records.get(shape) ?? [])].flatMap(([member, count]) => [
+        member.index,
+        count,
+        member.stretches.get(shape)?.last ?? -1,
+      ]),
+    ),
     families: [...metrics.families].map((family) => familyMark(history, family)),
     views: Object.fromEntries(views.filter((entry): entry is [number, string] => entry[1] !== undefined)),
   }
@@ -127,15 +137,17 @@ class Comparison {
   /** Steps at which a rewind has another effect, or another number of ranks is expected. */
   #recounted(family: Family, old: FamilyMark): StepRange[] {
     const { timeline } = this.#history
-    return family.shapes.flatMap(({ launches }) => [...launches]).flatMap(([launch, { stretches }]) => {
-      if (old.ranks[launchId(launch)] !== ranksLogging(family, launch)) return stretches.flatMap(rangesOf)
-      if (family.cuts === null) return []
-      return stretches.flatMap(({ member, pass, steps }): StepRange[] => {
-        const before = old.limits[passKey(member, pass)] ?? Infinity
-        const now = timeline.limitOf(family, member, pass)
-        return before === now ? [] : [[Math.min(before, now), Math.min(steps.top, Math.max(before, now))]]
+    return family.shapes
+      .flatMap(({ launches }) => [...launches])
+      .flatMap(([launch, { stretches }]) => {
+        if (old.ranks[launchId(launch)] !== ranksLogging(family, launch)) return stretches.flatMap(rangesOf)
+        if (family.cuts === null) return []
+        return stretches.flatMap(({ member, pass, steps }): StepRange[] => {
+          const before = old.limits[passKey(member, pass)] ?? Infinity
+          const now = timeline.limitOf(family, member, pass)
+          return before === now ? [] : [[Math.min(before, now), Math.min(steps.top, Math.max(before, now))]]
+        })
       })
-    })
   }
 
   /** Whether the process has new records whose steps its stretches do not show. */
@@ -185,7 +197,12 @@ const stretchesOf = ({ launches }: Shape): Stretch[] =>
 const rangesOf = ({ steps }: Stretch): StepRange[] =>
   steps.toRuns().flatMap(([start, stride, count]): StepRange[] => {
     const last = start + stride * (count - 1)
-    return count === 2 ? [[start, start], [last, last]] : [[start, last]]
+    return count === 2
+      ? [
+          [start, start],
+          [last, last],
+        ]
+      : [[start, last]]
   })
 
 /** `order` would change when an earlier launch is delivered late. */
@@ -196,8 +213,12 @@ const passKey = ({ index }: Member, pass: number): string => `${index}:${pass}`
 function memberMark(member: Member): MemberMark {
   const { launch, seat, origin, turns, admitted, duplicates } = member
   return [
-    launch !== null && isAccepted(member) ? launchId(launch) : -1, seat?.rank ?? -1,
-    Number(placeOf(member) !== origin), turns.length, duplicates, admitted + duplicates,
+    launch !== null && isAccepted(member) ? launchId(launch) : -1,
+    seat?.rank ?? -1,
+    Number(placeOf(member) !== origin),
+    turns.length,
+    duplicates,
+    admitted + duplicates,
   ]
 }
 

@@ -11,7 +11,9 @@ const ARRAYS = [null, Uint8Array, Uint16Array, Uint32Array, Float32Array, Float6
 const [FLOAT32, FLOAT64] = [4, 5]
 /** Integers of these fields are stored as the distance from an earlier field. */
 const RELATIVE_TO = new Map<number, number>([
-  [AT.lastStep, AT.firstStep], [AT.lowStep, AT.firstStep], [AT.highStep, AT.firstStep],
+  [AT.lastStep, AT.firstStep],
+  [AT.lowStep, AT.firstStep],
+  [AT.highStep, AT.firstStep],
   [AT.lastTime, AT.firstTime],
 ])
 
@@ -61,7 +63,9 @@ export function decodeBuckets(bytes: Uint8Array): Buckets {
     const other = RELATIVE_TO.get(field)
     for (let i = 0, at = 0; i < length; i++, at += STRIDE) {
       const value = doubles[i]!
-      buckets[at + field] = isInteger ? value + base + (other === undefined ? 0 : buckets[at + other]!) : value
+      buckets[at + field] = isInteger
+        ? value + base + (other === undefined ? 0 : buckets[at + other]!)
+        : value
     }
     offset += bytesOf(type, length)
   }

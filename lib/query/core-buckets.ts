@@ -8,11 +8,29 @@
 
 /** The place of each field in a bucket. `Overview` (overview.ts) describes them. */
 export const AT = {
-  firstStep: 0, lastStep: 1, rows: 2, finite: 3, mean: 4, low: 5, lowStep: 6, high: 7, highStep: 8, last: 9,
-  min: 10, minRank: 11, max: 12, maxRank: 13, count: 14, expected: 15, odd: 16, oddStep: 17, firstTime: 18,
+  firstStep: 0,
+  lastStep: 1,
+  rows: 2,
+  finite: 3,
+  mean: 4,
+  low: 5,
+  lowStep: 6,
+  high: 7,
+  highStep: 8,
+  last: 9,
+  min: 10,
+  minRank: 11,
+  max: 12,
+  maxRank: 13,
+  count: 14,
+  expected: 15,
+  odd: 16,
+  oddStep: 17,
+  firstTime: 18,
   lastTime: 19,
   // Times are by the clocks of these members. Clock offsets are refined later, so they are added on reading.
-  firstMember: 20, lastMember: 21,
+  firstMember: 20,
+  lastMember: 21,
 } as const
 export const STRIDE = 22
 

@@ -19,13 +19,21 @@ export function union(ranges: readonly StepRange[]): StepRange[] {
 
 /** Extends each range to whole buckets of `width` steps. */
 export const aligned = (ranges: readonly StepRange[], width: number): StepRange[] =>
-  union(ranges.map(([first, last]) =>
-    [Math.floor(first / width) * width, (Math.floor(last / width) + 1) * width - 1]))
+  union(
+    ranges.map(([first, last]) => [
+      Math.floor(first / width) * width,
+      (Math.floor(last / width) + 1) * width - 1,
+    ]),
+  )
 
 /** Shrinks each range to the buckets of `width` steps that lie wholly inside it. */
 export const inner = (ranges: readonly StepRange[], width: number): StepRange[] =>
-  union(ranges.map(([first, last]) =>
-    [Math.ceil(first / width) * width, Math.floor((last + 1) / width) * width - 1]))
+  union(
+    ranges.map(([first, last]) => [
+      Math.ceil(first / width) * width,
+      Math.floor((last + 1) / width) * width - 1,
+    ]),
+  )
 
 /** The parts of the ranges that lie inside `bounds`. */
 export const clipped = (ranges: readonly StepRange[], bounds: StepRange): StepRange[] =>

@@ -12,7 +12,11 @@ import { columnsOf, ranksOf, sampleOf } from './core-rows.ts'
  * @param rows The rows of `order` to take, ascending.
  */
 export function rowBuckets(
-  metric: Metric, view: View, order: Order, expected: Int32Array, rows: readonly number[],
+  metric: Metric,
+  view: View,
+  order: Order,
+  expected: Int32Array,
+  rows: readonly number[],
 ): Buckets {
   const { records, steps, starts, of, at } = order
   const columns = columnsOf(records, metric)
@@ -57,7 +61,11 @@ export function rowBuckets(
  * the mean, or NaN if the row needs `reduce`.
  */
 function putMean(
-  all: Buckets, to: number, { starts, of, at }: Order, row: number, columns: readonly Float64Array[],
+  all: Buckets,
+  to: number,
+  { starts, of, at }: Order,
+  row: number,
+  columns: readonly Float64Array[],
   ranks: Float64Array,
 ): number {
   const from = starts[row]!

@@ -66,7 +66,10 @@ export interface Overview {
 
 /** The overview of one metric of `history`. */
 export function overviewOf(
-  ledger: Ledger, history: History, metric: Metric, options: OverviewOptions,
+  ledger: Ledger,
+  history: History,
+  metric: Metric,
+  options: OverviewOptions,
 ): Overview {
   const reading = readOverviews(ledger, history, [metric], options)
   for (;;) {
@@ -77,7 +80,10 @@ export function overviewOf(
 
 /** The overviews of several metrics, which share their reads. It yields so that the caller can pause. */
 export function* readOverviews(
-  ledger: Ledger, history: History, metrics: readonly Metric[], options: OverviewOptions,
+  ledger: Ledger,
+  history: History,
+  metrics: readonly Metric[],
+  options: OverviewOptions,
 ): Generator<void, Overview[]> {
   const [first, last] = options.steps ?? ALL_STEPS
   const range: StepRange = [Math.max(0, Math.ceil(first)), Math.floor(last)]
@@ -88,7 +94,7 @@ export function* readOverviews(
   const plans = metrics.map((metric) => orNull(() => planOf(metric)))
   yield* read(plans.flatMap((plan) => plan?.folds ?? []))
   const overviews = plans.map((plan) => plan && orNull(() => fromPyramid(history, plan, most)))
-  const rest = metrics.map((metric, i) => overviews[i] === null ? new Fold(metric, range, 1, most) : null)
+  const rest = metrics.map((metric, i) => (overviews[i] === null ? new Fold(metric, range, 1, most) : null))
   yield* read(rest.filter((fold) => fold !== null))
   return rest.map((fold, i) => overviews[i] ?? fitted(history, fold!.buckets(), [fold!], most))
 }
@@ -106,7 +112,10 @@ interface Plan {
 }
 
 function planner(
-  ledger: Ledger, history: History, range: StepRange, most: number,
+  ledger: Ledger,
+  history: History,
+  range: StepRange,
+  most: number,
 ): (metric: Metric) => Plan | null {
   const pyramid = openPyramid(openDerived(ledger))
   if (pyramid === null) return () => null
@@ -118,13 +127,16 @@ function planner(
     if (known === undefined) return null
     const { width, open } = known
     // So few steps certainly need finer buckets than the stored ones.
-    if (width > 1 && 2 * (range[1] - range[0]) / width + 2 <= most) return null
-    const current = currents.get(family)
-      ?? without(range, covering([...changes(family), ...open], CHANGED_RANGES_MAX))
+    if (width > 1 && (2 * (range[1] - range[0])) / width + 2 <= most) return null
+    const current =
+      currents.get(family) ?? without(range, covering([...changes(family), ...open], CHANGED_RANGES_MAX))
     currents.set(family, current)
     const stored = pyramid.stored(metric)
     const coarsest = stored.pieces(current, Infinity)
-    const missing = without(range, coarsest.map((piece) => piece.range))
+    const missing = without(
+      range,
+      coarsest.map((piece) => piece.range),
+    )
     return { stored, width, current, coarsest, folds: missing.map((one) => new Fold(metric, one, 1, most)) }
   }
 }

@@ -52,11 +52,14 @@ export class Pyramid {
 
   /** @throws UnreadablePyramid here and from the result, if a file is damaged or has been replaced. */
   stored(metric: Metric): StoredMetric {
-    this.#layers ??= this.#files.layers.map((file) => new Layer(file, (range) => {
-      const bytes = this.#derived.readRange(file, range)
-      if (bytes === null) throw new UnreadablePyramid(file.file)
-      return bytes
-    }))
+    this.#layers ??= this.#files.layers.map(
+      (file) =>
+        new Layer(file, (range) => {
+          const bytes = this.#derived.readRange(file, range)
+          if (bytes === null) throw new UnreadablePyramid(file.file)
+          return bytes
+        }),
+    )
     return new StoredMetric(this.#layers, metric)
   }
 }
@@ -114,7 +117,8 @@ export class StoredMetric {
 
   #read(layer: Layer, { blocks }: MetricTable, width: number, range: StepRange): Piece {
     const [first, last] = range
-    const parts = blocks.filter((one) => one.width === width && one.first <= last && one.last >= first)
+    const parts = blocks
+      .filter((one) => one.width === width && one.first <= last && one.last >= first)
       .map((block) => {
         if (!this.#decoded.has(block)) this.#decoded.set(block, decodeBuckets(layer.read(block)))
         return within(this.#decoded.get(block)!, first, last)

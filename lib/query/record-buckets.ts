@@ -51,9 +51,14 @@ export class Fold {
     const all = concat([this.#merged, ...this.#pending])
     this.width = widthFor(all, this.width, this.#most)
     const [whole] = inner([[this.range[0], last]], this.width)
-    this.#merged = whole === undefined ? all : concat([
-      within(all, 0, whole[0] - 1), widen(within(all, ...whole), this.width), within(all, whole[1] + 1, Infinity),
-    ])
+    this.#merged =
+      whole === undefined
+        ? all
+        : concat([
+            within(all, 0, whole[0] - 1),
+            widen(within(all, ...whole), this.width),
+            within(all, whole[1] + 1, Infinity),
+          ])
     this.#pending = []
     this.#pendingRows = 0
   }
@@ -67,7 +72,10 @@ export interface FillOptions {
 
 /** Reads the rows of all folds. Similar ranges share a read. It yields so that the caller can pause. */
 export function* fill(
-  ledger: Ledger, history: History, folds: readonly Fold[], { bytesMax, sealedOnly = false }: FillOptions,
+  ledger: Ledger,
+  history: History,
+  folds: readonly Fold[],
+  { bytesMax, sealedOnly = false }: FillOptions,
 ): Generator<void, void> {
   // Grouping by length keeps one long range from dragging all other metrics through the whole run.
   const byLength = groupBy(folds, ({ range: [first, last] }) => Math.floor(Math.log2(last - first + 1) / 3))
@@ -89,14 +97,21 @@ export function* fill(
 }
 
 function* fillFamily(
-  history: History, family: Family, folds: readonly Fold[], collector: Collector, sealedOnly: boolean,
+  history: History,
+  family: Family,
+  folds: readonly Fold[],
+  collector: Collector,
+  sealedOnly: boolean,
 ): Generator<void, void> {
   const all = orderOf(collector.of(family))
   const winners = winnersOf(all, countedIn(all, family, history.timeline))
   const { expected, sealed } = rowPlanOf(history, family.metrics[0]!, winners)
   const { steps } = winners
   for (const fold of folds) {
-    const { metric, range: [first, last] } = fold
+    const {
+      metric,
+      range: [first, last],
+    } = fold
     const order = withMerged(winners, metric, history)
     const view = history.metrics.viewOf(metric)
     const rows: number[] = []

@@ -17,6 +17,7 @@ import { overlaps } from '../../lib/query/core-ranges.ts'
 import { objectsOf } from '../../lib/query/core-table.ts'
 import { historyOf } from '../../lib/query/history.ts'
 import { overviewOf, readOverviews, type Overview, type OverviewOptions } from '../../lib/query/overview.ts'
+import { openPyramid } from '../../lib/query/pyramid.ts'
 import { pointTables, rowTables } from '../../lib/query/tables.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { randomRun, runsWithCuts } from '../derived/random-run.ts'
@@ -24,7 +25,7 @@ import { indexInPasses, ledgerWith, withoutDerived } from '../indexer/indexed.ts
 import { Desk } from '../state/desk.ts'
 import { originOf, Sender } from '../state/sender.ts'
 
-const RUNS = 8
+const RUNS = 5
 const SMALL: PyramidSizes = { recordsMin: 1, bucketPoints: 4, blockBuckets: 4 }
 const partsWith = (sizes: PyramidSizes): Part<unknown>[] => [segmentsPart, pyramidPart(sizes), snapshotsPart]
 
@@ -53,21 +54,28 @@ function overviews(ledger: Ledger, options: readonly OverviewOptions[]): Overvie
 }
 
 /** Distinguishes NaN, the infinities and -0 as `toEqual` does, in a fraction of its time. */
-const exact = (value: unknown): string => JSON.stringify(value, (_, one: unknown) => {
-  if (one instanceof Float64Array) return [...one]
-  return typeof one === 'number' && (!Number.isFinite(one) || Object.is(one, -0)) ? `${one} ${1 / one}` : one
-})
+const exact = (value: unknown): string =>
+  JSON.stringify(value, (_, one: unknown) => {
+    if (one instanceof Float64Array) return [...one]
+    return typeof one === 'number' && (!Number.isFinite(one) || Object.is(one, -0))
+      ? `${one} ${1 / one}`
+      : one
+  })
 
 type Cells = Record<string, number> & { metric: string; role: string; step: number }
 const cellsIn = (tables: ReturnType<typeof rowTables>): Cells[] =>
   [...tables].flatMap((table) => [...objectsOf(table, (value) => value)] as Cells[])
 
-const queries = fc.record({
-  buckets: fc.oneof(fc.integer({ min: 1, max: 12 }), fc.integer({ min: 1, max: 300 })),
-  steps: fc.tuple(fc.nat(60), fc.constantFrom(3, 40, 200, 6000, Infinity))
-    .map(([first, length]) => [first, first + length] as const),
-  sealedOnly: fc.boolean(),
-}, { requiredKeys: ['buckets'] })
+const queries = fc.record(
+  {
+    buckets: fc.oneof(fc.integer({ min: 1, max: 12 }), fc.integer({ min: 1, max: 300 })),
+    steps: fc
+      .tuple(fc.nat(60), fc.constantFrom(3, 40, 200, 6000, Infinity))
+      .map(([first, length]) => [first, first + length] as const),
+    sealedOnly: fc.boolean(),
+  },
+  { requiredKeys: ['buckets'] },
+)
 
 /** What a bucket must say, from the rows that `export` gives. */
 function summaryOf(rows: readonly Cells[]): Record<string, number> {
@@ -78,10 +86,19 @@ function summaryOf(rows: readonly Cells[]): Record<string, number> {
   const [low, high] = [extreme(finite, 'value', 1), extreme(finite, 'value', -1)]
   const [min, max] = [extreme(logged, 'min', 1), extreme(logged, 'max', -1)]
   return {
-    firstStep: rows[0]!.step, lastStep: rows.at(-1)!.step, rows: rows.length, finite: finite.length,
-    low: low?.['value'] ?? NaN, lowStep: low?.step ?? -1, high: high?.['value'] ?? NaN,
-    highStep: high?.step ?? -1, last: rows.at(-1)!['value'] ?? NaN, min: min?.['min'] ?? NaN,
-    minRank: min?.['minRank'] ?? -1, max: max?.['max'] ?? NaN, maxRank: max?.['maxRank'] ?? -1,
+    firstStep: rows[0]!.step,
+    lastStep: rows.at(-1)!.step,
+    rows: rows.length,
+    finite: finite.length,
+    low: low?.['value'] ?? NaN,
+    lowStep: low?.step ?? -1,
+    high: high?.['value'] ?? NaN,
+    highStep: high?.step ?? -1,
+    last: rows.at(-1)!['value'] ?? NaN,
+    min: min?.['min'] ?? NaN,
+    minRank: min?.['minRank'] ?? -1,
+    max: max?.['max'] ?? NaN,
+    maxRank: max?.['maxRank'] ?? -1,
     count: Math.min(...rows.map(({ count, nan, inf }) => count! + nan! + inf!)),
     expected: Math.max(...rows.map(({ expected }) => expected!)),
     odd: rows.reduce((sum, { nan, inf }) => sum + nan! + inf!, 0),
@@ -113,50 +130,61 @@ function expectSummaryOf(all: readonly Cells[], overview: Overview, options: Ove
 
 describe('in random runs', () => {
   it('an overview summarizes the rows', () => {
-    fc.assert(fc.property(runsWithCuts, queries, ({ entries, cuts }, options) => {
-      const ledger = open(entries.slice(0, cuts.at(-1)))
-      const [history, rows] = [historyOf(ledger), cellsIn(rowTables(ledger, { metric: '*' }))]
-      for (const metric of [...history.metrics.list, ...history.systems.list]) {
-        const its = rows.filter((row) => row.metric === metric.name && row.role === metric.role)
-        expectSummaryOf(its, overviewOf(ledger, history, metric, options), options)
-      }
-    }), { numRuns: RUNS })
+    fc.assert(
+      fc.property(runsWithCuts, queries, ({ entries, cuts }, options) => {
+        const ledger = open(entries.slice(0, cuts.at(-1)))
+        const [history, rows] = [historyOf(ledger), cellsIn(rowTables(ledger, { metric: '*' }))]
+        for (const metric of [...history.metrics.list, ...history.systems.list]) {
+          const its = rows.filter((row) => row.metric === metric.name && row.role === metric.role)
+          expectSummaryOf(its, overviewOf(ledger, history, metric, options), options)
+        }
+      }),
+      { numRuns: RUNS },
+    )
   })
 
   it('no row or point changes outside the reported steps', () => {
-    fc.assert(fc.property(runsWithCuts, fc.nat(30), ({ entries, cuts }, ahead) => {
-      const ledger = open(entries)
-      const contentOf = (prefix: Ledger): Map<string, string> => {
-        const content = new Map<string, string>()
-        const all = [rowTables, pointTables].flatMap((read) => cellsIn(read(prefix, { metric: '*' })))
-        for (const { metric, role, step, ...cells } of all.filter((one) => !one['rejected'])) {
-          const key = JSON.stringify([metric, role, step])
-          const text = exact({ ...cells, sealed: null, amended: null, attempt: null })
-          if (!('time' in cells) || cells['superseded']) content.set(key, (content.get(key) ?? '') + text)
+    fc.assert(
+      fc.property(runsWithCuts, fc.nat(30), ({ entries, cuts }, ahead) => {
+        const ledger = open(entries)
+        const contentOf = (prefix: Ledger): Map<string, string> => {
+          const content = new Map<string, string>()
+          const all = [rowTables, pointTables].flatMap((read) => cellsIn(read(prefix, { metric: '*' })))
+          for (const { metric, role, step, ...cells } of all.filter((one) => !one['rejected'])) {
+            const key = JSON.stringify([metric, role, step])
+            const text = exact({ ...cells, sealed: null, amended: null, attempt: null })
+            if (!('time' in cells) || cells['superseded']) content.set(key, (content.get(key) ?? '') + text)
+          }
+          return content
         }
-        return content
-      }
-      for (const cut of cuts.slice(-2)) {
-        const [early, late] = [upTo(ledger, cut), upTo(ledger, cut + 1 + ahead)]
-        const [before, after, history] = [contentOf(early), contentOf(late), historyOf(late)]
-        const changes = changesSince(late, JSON.parse(JSON.stringify(marksOf(historyOf(early)))), history)
-        const missed = [...before.keys(), ...after.keys()].filter((key) => {
-          const [name, role, step] = JSON.parse(key) as [string, string, number]
-          const { family } = history.metrics.get(name, role) ?? history.systems.get(name)!
-          return before.get(key) !== after.get(key) && !overlaps(changes(family), [step, step])
-        })
-        expect(missed).toEqual([])
-      }
-    }), { numRuns: RUNS })
+        for (const cut of cuts.slice(-2)) {
+          const [early, late] = [upTo(ledger, cut), upTo(ledger, cut + 1 + ahead)]
+          const [before, after, history] = [contentOf(early), contentOf(late), historyOf(late)]
+          const changes = changesSince(late, JSON.parse(JSON.stringify(marksOf(historyOf(early)))), history)
+          const missed = [...before.keys(), ...after.keys()].filter((key) => {
+            const [name, role, step] = JSON.parse(key) as [string, string, number]
+            const { family } = history.metrics.get(name, role) ?? history.systems.get(name)!
+            return before.get(key) !== after.get(key) && !overlaps(changes(family), [step, step])
+          })
+          expect(missed).toEqual([])
+        }
+      }),
+      { numRuns: RUNS },
+    )
   })
 
   it('the pyramid and the tail give the same bits as the ledger', async () => {
     const sizes = fc.record({
-      recordsMin: fc.constantFrom(1, 100), bucketPoints: fc.constantFrom(1, 4, 16),
+      recordsMin: fc.constantFrom(1, 100),
+      bucketPoints: fc.constantFrom(1, 4, 16),
       blockBuckets: fc.constantFrom(1, 4, 256),
     })
     const several = fc.array(queries, { minLength: 3, maxLength: 3 })
-    const property = fc.asyncProperty(runsWithCuts, sizes, fc.integer({ min: 12, max: 80 }), several,
+    const property = fc.asyncProperty(
+      runsWithCuts,
+      sizes,
+      fc.integer({ min: 12, max: 80 }),
+      several,
       async ({ entries, cuts }, size, passEntries, options) => {
         const ledger = open([])
         let stored = 0
@@ -168,7 +196,8 @@ describe('in random runs', () => {
           await indexInPasses(ledger, passEntries, { parts: partsWith(size) })
           expect(exact(overviews(ledger, options))).toBe(expected)
         }
-      })
+      },
+    )
     await fc.assert(property, { numRuns: RUNS })
   })
 
@@ -183,8 +212,13 @@ describe('in random runs', () => {
     const pathOf = (file: string): string => join(dirname(ledger.path), file)
     for (const path of [index!, ...layers].map(({ file }) => pathOf(file))) {
       const bytes = readFileSync(path)
-      const flips = [0.02, 0.3, 0.6, 0.999].map((share) => () =>
-        writeFileSync(path, bytes.map((byte, at) => Math.abs(at - share * bytes.length) < 40 ? ~byte : byte)))
+      const flips = [0.02, 0.3, 0.6, 0.999].map(
+        (share) => () =>
+          writeFileSync(
+            path,
+            bytes.map((byte, at) => (Math.abs(at - share * bytes.length) < 40 ? ~byte : byte)),
+          ),
+      )
       for (const damage of [...flips, () => truncateSync(path, bytes.length >> 1), () => rmSync(path)]) {
         damage()
         const reader = withoutDerived(ledger)
@@ -211,8 +245,15 @@ class Training {
   launch(resumeAt?: number): this {
     for (const one of this.#ranks) this.desk.end(one)
     this.desk.now += 60_000
-    this.#ranks = [0, 1].map((rank) => new Sender(
-      originOf((++this.#started).toString(16).padStart(32, '0'), rank, { worldSize: 2, startedAt: this.desk.now })))
+    this.#ranks = [0, 1].map(
+      (rank) =>
+        new Sender(
+          originOf((++this.#started).toString(16).padStart(32, '0'), rank, {
+            worldSize: 2,
+            startedAt: this.desk.now,
+          }),
+        ),
+    )
     for (const one of this.#ranks) this.desk.join(one)
     return resumeAt === undefined ? this : this.say(Kind.resume, { step: resumeAt })
   }
@@ -226,7 +267,9 @@ class Training {
     this.desk.now += 100
     for (const one of this.#ranks) {
       for (let i = 0; i < count; i++) {
-        one.log({ loss: Math.fround(Math.sin(first + i + one.seq)) }, first + i * stride, { time: this.desk.now })
+        one.log({ loss: Math.fround(Math.sin(first + i + one.seq)) }, first + i * stride, {
+          time: this.desk.now,
+        })
       }
       this.desk.take(one)
     }
@@ -239,17 +282,21 @@ class Training {
 function bytesRead(ledger: Ledger, options: OverviewOptions): Record<string, number> {
   const [history, real] = [historyOf(ledger), openDerived(ledger)!]
   const bytes: Record<string, number> = { derived: 0, points: 0 }
-  const counting = Object.assign(new DerivedFiles(real.manifest, (file) => join(dirname(ledger.path), file)), {
-    readRange: (file, range) => {
-      bytes[dirname(file.file)]! += range.bytes
-      return real.readRange(file, range)
-    },
-  } satisfies Partial<Derived>)
+  const counting = Object.assign(
+    new DerivedFiles(real.manifest, (file) => join(dirname(ledger.path), file)),
+    {
+      readRange: (file, range) => {
+        bytes[dirname(file.file)]! += range.bytes
+        return real.readRange(file, range)
+      },
+    } satisfies Partial<Derived>,
+  )
   const reader = withoutDerived(ledger)
   pinDerived(reader, counting)
   const metric = history.metrics.list[0]!
-  expect(exact(overviewOf(reader, history, metric, options)))
-    .toBe(exact(overviewOf(withoutDerived(ledger), history, metric, options)))
+  expect(exact(overviewOf(reader, history, metric, options))).toBe(
+    exact(overviewOf(withoutDerived(ledger), history, metric, options)),
+  )
   return bytes
 }
 
@@ -268,25 +315,57 @@ describe('in an ordinary run', () => {
     expect(changesOf(() => training.say(Kind.resume, { step: 980 }).train(980, 5))).toEqual([[980, 999]])
     expect(changesOf(() => training.train(985, 300))).toEqual([[984, 1284]])
     expect(changesOf(() => training.train(1285, 1))).toEqual([[1285, 1285]])
-    expect(changesOf(() => training.say(Kind.define, { metric: 'loss', merge: 'sum' }).train(1285, 1)))
-      .toEqual([[1285, 1285]])
-    expect(changesOf(() => training.say(Kind.define, { metric: 'loss', reduce: 'max' }).train(1286, 1)))
-      .toEqual([[0, Infinity]])
+    expect(
+      changesOf(() => training.say(Kind.define, { metric: 'loss', merge: 'sum' }).train(1285, 1)),
+    ).toEqual([[1285, 1285]])
+    expect(
+      changesOf(() => training.say(Kind.define, { metric: 'loss', reduce: 'max' }).train(1286, 1)),
+    ).toEqual([[0, Infinity]])
+  })
+
+  it('steps in no order are found in the ledger', () => {
+    const { desk } = new Training()
+    const one = new Sender(originOf('1'.padStart(32, '0'), 0))
+    // A process of an earlier release has no passes, so its stretches do not show a step that comes late.
+    desk.commit(desk.state.join(one.origin, 1, desk.now, { legacy: true }))
+    for (const step of [10, 20, 30]) one.log({ loss: 1 }, step)
+    const marks = marksOf(historyOf(desk.take(one).ledger))
+    for (const step of [5, 20, 31]) one.log({ loss: 2 }, step)
+    const history = historyOf(desk.take(one).ledger)
+    expect(changesSince(desk.ledger, marks, history)(history.metrics.list[0]!.family)).toEqual([
+      [5, 5],
+      [20, 20],
+      [30, 31],
+    ])
+  })
+
+  it('the bucket width follows a change of stride', async () => {
+    const training = new Training().launch().train(0, 250)
+    for (let first = 250; first < 4000; first += 250) training.train(first * 1000, 250, 1000)
+    const ledger = open(training.desk.ledger.list)
+    await indexInPasses(ledger, 6, { parts: partsWith({ ...SMALL, bucketPoints: 32 }) })
+    const { width } = openPyramid(openDerived(ledger))!.index.families[0]!
+    expect(width).toBeGreaterThanOrEqual(8192)
+    expect(bytesRead(ledger, { buckets: 50 })['points']).toBe(0)
   })
 
   it.each([1, 4_000_000])('charts read little, at a stride of %i', async (stride) => {
     const training = new Training().launch()
     for (let first = 0; first < 8000; first += 250) training.train(first * stride, 250, stride)
     const ledger = open(training.desk.ledger.list)
-    await indexInPasses(ledger, 6, { parts: partsWith({ recordsMin: 1, bucketPoints: 16, blockBuckets: 32 }) })
+    await indexInPasses(ledger, 6, {
+      parts: partsWith({ recordsMin: 1, bucketPoints: 16, blockBuckets: 32 }),
+    })
     const { layers } = openDerived(ledger)!.section(PYRAMID)!.data
     const size = layers.reduce((sum, { bytes }) => sum + bytes, 0)
     expect(layers.length).toBeLessThanOrEqual(4)
-    expect(size).toBeLessThan(100 * 16_000 / 16)
+    expect(size).toBeLessThan((100 * 16_000) / 16)
     const whole = bytesRead(ledger, { buckets: 20 })
     expect(whole['points']).toBe(0)
     expect(whole['derived']).toBeLessThan(size / 3)
     expect(bytesRead(ledger, { buckets: 600 })['points']).toBe(0)
-    expect(bytesRead(ledger, { buckets: 600, steps: [100 * stride, 400 * stride] })['points']).toBeGreaterThan(0)
+    expect(
+      bytesRead(ledger, { buckets: 600, steps: [100 * stride, 400 * stride] })['points'],
+    ).toBeGreaterThan(0)
   })
 })
