@@ -21,7 +21,7 @@ import { indexInPasses, ledgerWith, withoutDerived } from './indexed.ts'
 // A test cannot fill a disk; everything else is the real module.
 vi.mock('node:fs', async (original) => {
   const fs = await original<typeof import('node:fs')>()
-  return { ...fs, statfsSync: vi.fn(fs.statfsSync) }
+  return { ...fs, statfsSync: vi.fn<typeof fs.statfsSync>(fs.statfsSync) }
 })
 
 const ENTRIES = randomRun(7, 50)
@@ -259,7 +259,7 @@ describe("an aggregator's schedule", () => {
 
   test('leaves the last disk space to the ledger', async () => {
     const ledger = create(ENTRIES.slice(0, PASS))
-    vi.mocked(statfsSync).mockReturnValue({ ...statfsSync(dir), bsize: 4096, bavail: 1000 })
+    vi.mocked(statfsSync).mockReturnValue(Object.assign(statfsSync(dir), { bsize: 4096, bavail: 1000 }))
     await scheduleOf(ledger, PASS).finish(Infinity)
     expect(lines).toEqual([expect.stringContaining('MiB would remain free')])
     expect(derivedNames(dir)).toEqual([])
