@@ -19,8 +19,8 @@ export interface Checkpoint extends DerivedFile {
   items: Record<StreamName, number>
 }
 
-/** Oldest first. Raise the number whenever a cursor or the numbering of a stream changes. */
-export const CHECKPOINTS: SectionKey<Checkpoint[]> = { name: 'streams', version: `1 ${STATE_FINGERPRINT}` }
+/** Oldest first. The fingerprint also covers the logic of the cursors. */
+export const CHECKPOINTS: SectionKey<Checkpoint[]> = { name: 'streams', version: STATE_FINGERPRINT ?? '' }
 
 /** Null: the file is missing or damaged, or a newer Node wrote it in a format that this one cannot read. */
 export function readCursors<Cursors>(derived: Derived, checkpoint: Checkpoint): Cursors | null {

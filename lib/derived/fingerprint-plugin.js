@@ -9,7 +9,7 @@ import { dirname, join, relative } from 'node:path'
 
 const LIB = join(import.meta.dirname, '..')
 /** These modules count, and every module from which they import values. */
-const ROOTS = ['derived/snapshots.ts', 'wire/batch-decode.ts', 'ledger/entries.ts']
+const ROOTS = ['derived/snapshots.ts', 'wire/batch-decode.ts', 'ledger/entries.ts', 'indexer/checkpoints.ts']
 const VALUE_IMPORT = /^(?:import|export) (?!type )(?:[^'=]*? from )?'(\.[^']+)'/gm
 
 /**

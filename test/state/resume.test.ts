@@ -157,7 +157,7 @@ describe('resume()', () => {
     const summary = recompute(desk).state.metrics(1000).at(-1)
     expect(summary).toMatchObject({ metric: 'm999', step: steps - 1, value: 999 })
     // The desk itself reads from a later position.
-    expect(readings.mock.calls.filter(([from]) => from === undefined)).toHaveLength(1)
+    expect(readings.mock.calls.filter(([from = 1]) => from === 1)).toHaveLength(1)
   })
 
   test('recomputes the rewinds of a role a few times per launch, not for every rank', () => {
