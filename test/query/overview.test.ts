@@ -258,7 +258,7 @@ class Training {
     return resumeAt === undefined ? this : this.say(Kind.resume, { step: resumeAt })
   }
 
-  say(kind: Kind, body: Record<string, unknown>): this {
+  say(kind: Parameters<Sender['say']>[0], body: Record<string, unknown>): this {
     for (const one of this.#ranks) one.say(kind, body, this.desk.now)
     return this
   }
