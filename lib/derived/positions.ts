@@ -52,7 +52,9 @@ export function* entriesWith(ledger: Ledger, topics: readonly Topic[], from = 1)
 
 /** Like `entriesWith`, without end: yields `idle` whenever it has reached the end of the ledger. */
 export function* followEntries(
-  ledger: Ledger, topics: readonly Topic[], from = 1,
+  ledger: Ledger,
+  topics: readonly Topic[],
+  from = 1,
 ): Generator<Entry | 'idle', never> {
   let next = from
   // Only the first round uses the index: polling then costs no look at the manifest.

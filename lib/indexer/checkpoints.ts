@@ -50,7 +50,10 @@ export const checkpointsPart: Part<Checkpoint[]> = {
           counts: counts.save(),
           entries,
         }
-        const file = pass.write(`derived/streams-${pos}.bin`, deflateRawSync(serialize(cursors), { level: 1 }))
+        const file = pass.write(
+          `derived/streams-${pos}.bin`,
+          deflateRawSync(serialize(cursors), { level: 1 }),
+        )
         const rows = state.inside().stream!.next - 1
         const items = { rows, texts: textCount, systems: systems.n, counts: counts.n, entries: entries.n }
         const all = [...(previous ?? []), { ...file, pos, items }]

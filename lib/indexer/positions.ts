@@ -1,7 +1,13 @@
 /** Writes the index of rare entries (derived/positions.ts). */
 import { openDerived } from '../derived/index.ts'
 import {
-  FREQUENT_NOTES, payloadTopic, POSITIONS, readGaps, type Gaps, type PositionsFile, type Topic,
+  FREQUENT_NOTES,
+  payloadTopic,
+  POSITIONS,
+  readGaps,
+  type Gaps,
+  type PositionsFile,
+  type Topic,
 } from '../derived/positions.ts'
 import type { Entry } from '../ledger/index.ts'
 import type { State } from '../state/index.ts'

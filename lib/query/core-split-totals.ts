@@ -26,7 +26,10 @@ export type SplitTotals = Map<string, InstanceTotals>
 export function addToTotals(all: SplitTotals, instance: string, body: EntryBody, batch: Batch | null): void {
   let totals = all.get(instance)
   if (totals === undefined) {
-    all.set(instance, (totals = { layouts: new Map(), others: new Map(), lost: new Map(), refused: new Map() }))
+    all.set(
+      instance,
+      (totals = { layouts: new Map(), others: new Map(), lost: new Map(), refused: new Map() }),
+    )
   }
   if (body.is === 'joined') for (const { id, names } of body.body.layouts) define(totals, id, names)
   else if (body.is === 'skip') add(totals.others, body.body.points)

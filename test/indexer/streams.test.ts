@@ -128,21 +128,25 @@ describe('a stream that starts from a checkpoint', () => {
     const choices = fc.array(fc.noBias(fc.nat(9)), { minLength: 30, maxLength: 40 })
     const property = fc.asyncProperty(choices, fc.nat(20), async (some, tail) => {
       const ledger = await indexed(runWithPayloads(some).ledger.list, 25, tail)
-      for (const name of ['texts', 'assets', 'counts', 'systems', 'parts'] as const) expectSameItems(name, ledger)
+      for (const name of ['texts', 'assets', 'counts', 'systems', 'parts'] as const)
+        expectSameItems(name, ledger)
       expect([...histogramsOf(ledger)]).toEqual([...histogramsOf(withoutDerived(ledger))])
     })
     await fc.assert(property, { numRuns: 3 })
   })
 
-  test.each(['streams', 'state', 'positions'])('is the same when the %s files are damaged', async (prefix) => {
-    const choices = Array.from({ length: 30 }, (_, step) => step % 8)
-    const ledger = await indexed(runWithPayloads(choices).ledger.list, 60)
-    const dir = join(dirname(ledger.path), 'derived')
-    const files = readdirSync(dir).filter((name) => name.startsWith(prefix))
-    expect(files).not.toEqual([])
-    for (const name of files) truncateSync(join(dir, name), 40)
-    for (const name of ['rows', 'texts', 'assets', 'counts'] as const) expectSameItems(name, ledger)
-  })
+  test.each(['streams', 'state', 'positions'])(
+    'is the same when the %s files are damaged',
+    async (prefix) => {
+      const choices = Array.from({ length: 30 }, (_, step) => step % 8)
+      const ledger = await indexed(runWithPayloads(choices).ledger.list, 60)
+      const dir = join(dirname(ledger.path), 'derived')
+      const files = readdirSync(dir).filter((name) => name.startsWith(prefix))
+      expect(files).not.toEqual([])
+      for (const name of files) truncateSync(join(dir, name), 40)
+      for (const name of ['rows', 'texts', 'assets', 'counts'] as const) expectSameItems(name, ledger)
+    },
+  )
 })
 
 describe('the ledger entries that are read', () => {
