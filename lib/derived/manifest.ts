@@ -53,7 +53,7 @@ export class Derived {
 
   section<T>({ name, version }: SectionKey<T>): Section<T> | null {
     const section = this.manifest.sections[name]
-    return section?.version === version ? section as Section<T> : null
+    return section?.version === version ? (section as Section<T>) : null
   }
 
   /** Null: the file is missing, damaged or was replaced since. */

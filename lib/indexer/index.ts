@@ -9,7 +9,13 @@ import { statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { filesIn } from '../derived/files.ts'
 import {
-  anchorOf, Derived, MANIFEST_FORMAT, openDerived, pinDerived, unpinDerived, type Manifest,
+  anchorOf,
+  Derived,
+  MANIFEST_FORMAT,
+  openDerived,
+  pinDerived,
+  unpinDerived,
+  type Manifest,
 } from '../derived/manifest.ts'
 import { DAMAGED } from '../ledger/entries.ts'
 import type { Entry, Ledger } from '../ledger/index.ts'
@@ -63,9 +69,11 @@ export function isIndexed(ledger: Ledger, pos: number): boolean {
 function intactDerived(ledger: Ledger, { parts = PARTS, checksums }: IndexOptions): Derived | null {
   const derived = openDerived(ledger)
   if (derived === null || parts.some(({ key }) => derived.section(key) === null)) return null
-  const isIntact = filesIn(derived.manifest.sections).every((file) =>
-    statSync(join(dirname(ledger.path), file.file), { throwIfNoEntry: false })?.size === file.bytes
-    && (checksums !== true || derived.read(file) !== null))
+  const isIntact = filesIn(derived.manifest.sections).every(
+    (file) =>
+      statSync(join(dirname(ledger.path), file.file), { throwIfNoEntry: false })?.size === file.bytes &&
+      (checksums !== true || derived.read(file) !== null),
+  )
   return isIntact ? derived : null
 }
 
@@ -135,18 +143,30 @@ class Indexer {
     const pin = (manifest: Manifest | null): void =>
       pinDerived(ledger, manifest && new Derived(manifest, (file) => staging.pathOf(file)))
     const pass: Pass = {
-      ...this.#restored, ledger, from: this.#restored.state.pos + 1, size: this.#size,
+      ...this.#restored,
+      ledger,
+      from: this.#restored.state.pos + 1,
+      size: this.#size,
       write: (file, data) => staging.write(file, data),
     }
     pin(previous)
-    this.#writers = this.#parts
-      .map((part) => part.begin(pass, previous?.sections[part.key.name]?.data ?? null))
+    this.#writers = this.#parts.map((part) =>
+      part.begin(pass, previous?.sections[part.key.name]?.data ?? null),
+    )
     const last = this.#replay(pass)
     let manifest: Manifest = {
-      format: MANIFEST_FORMAT, ledger: ledger.id, pos: last.pos, anchor: anchorOf(last),
+      format: MANIFEST_FORMAT,
+      ledger: ledger.id,
+      pos: last.pos,
+      anchor: anchorOf(last),
       sections: previous?.sections ?? {},
     }
-    for (const [index, { key: { name, version } }] of this.#parts.entries()) {
+    for (const [
+      index,
+      {
+        key: { name, version },
+      },
+    ] of this.#parts.entries()) {
       const section = { version, pos: last.pos, data: await this.#writers[index]!.finish() }
       manifest = { ...manifest, sections: { ...manifest.sections, [name]: section } }
       pin(manifest)

@@ -62,7 +62,12 @@ export function remoteLedger({ id, path, port, replied }: LedgerLink): Ledger {
     throw new Error('the indexer cannot write to the ledger')
   }
   return {
-    id, path, append: readOnly, setMeta: readOnly, fence: readOnly, close: () => port.close(),
+    id,
+    path,
+    append: readOnly,
+    setMeta: readOnly,
+    fence: readOnly,
+    close: () => port.close(),
     meta: () => ask({ call: 'meta' }) as Record<string, string>,
     term: () => ask({ call: 'term' }) as number,
     *entries(fromPos = 1) {

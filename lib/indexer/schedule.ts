@@ -10,7 +10,12 @@ import { openDerived } from '../derived/index.ts'
 import { snapshotHeader } from '../derived/snapshots.ts'
 import type { Entry, Ledger } from '../ledger/index.ts'
 import {
-  FINAL_PASS_MS, FINAL_PASSES_MAX, INDEX_CATCH_UP_AFTER_MS, INDEX_WORKER_AFTER_MS, PASS_BYTES, PASS_ENTRIES,
+  FINAL_PASS_MS,
+  FINAL_PASSES_MAX,
+  INDEX_CATCH_UP_AFTER_MS,
+  INDEX_WORKER_AFTER_MS,
+  PASS_BYTES,
+  PASS_ENTRIES,
   SHORT_RUN_FINAL_BYTES,
 } from './limits.ts'
 import type { PassSize } from './part.ts'
@@ -69,8 +74,12 @@ export class IndexSchedule {
     this.#unindexedBytes = 0
     this.#worker = import('./worker.ts')
       .then(({ indexInWorker }) => indexInWorker(ledger, { upTo, term, size: this.#size }, signal))
-      .catch((error) => { if (!signal.aborted) this.#warn(error) })
-      .finally(() => { this.#worker = null })
+      .catch((error) => {
+        if (!signal.aborted) this.#warn(error)
+      })
+      .finally(() => {
+        this.#worker = null
+      })
     return this.#worker
   }
 
@@ -92,8 +101,10 @@ export class IndexSchedule {
     }
     try {
       // The first check spares loading the indexer and reading the backlog.
-      const covered = this.#unindexedBytes > backlogMax.bytes ? 0
-        : await (await import('./index.ts')).indexLedger(ledger, { upTo, term, size, backlogMax })
+      const covered =
+        this.#unindexedBytes > backlogMax.bytes
+          ? 0
+          : await (await import('./index.ts')).indexLedger(ledger, { upTo, term, size, backlogMax })
       if (covered >= upTo) return
       report(`too much is left to index at exit; for fast reads and all Parquet files, ${this.#remedy()}`)
     } catch (error) {
@@ -125,8 +136,10 @@ export class IndexSchedule {
   #warn(error: unknown): void {
     if (this.#hasWarned) return
     this.#hasWarned = true
-    this.#options.report(`cannot index the run: ${messageOf(error)}. No data is lost, but reading and `
-      + `recovery are slower; to retry, ${this.#remedy()}`)
+    this.#options.report(
+      `cannot index the run: ${messageOf(error)}. No data is lost, but reading and ` +
+        `recovery are slower; to retry, ${this.#remedy()}`,
+    )
   }
 
   #remedy(): string {

@@ -7,8 +7,17 @@
  */
 import { randomBytes } from 'node:crypto'
 import {
-  chmodSync, existsSync, lstatSync, mkdirSync, readdirSync, renameSync, rmdirSync, rmSync, statfsSync,
-  statSync, writeFileSync,
+  chmodSync,
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  renameSync,
+  rmdirSync,
+  rmSync,
+  statfsSync,
+  statSync,
+  writeFileSync,
 } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { crc32 } from '../base/crc32.ts'
@@ -98,7 +107,11 @@ export function setSegmentsAside(runDir: string, suffix: string): void {
 }
 
 function publish(dir: string, staging: string, manifest: Manifest): void {
-  const listed = new Set(filesIn(manifest.sections).map(({ file }) => file).filter(isDerivedName))
+  const listed = new Set(
+    filesIn(manifest.sections)
+      .map(({ file }) => file)
+      .filter(isDerivedName),
+  )
   // First, so that a glob never sees a point both in a new segment and in one that it replaces.
   removeUnlisted(dir, listed)
   const staged = new Set(readdirSync(staging))
@@ -122,10 +135,12 @@ function removeUnlisted(dir: string, listed: ReadonlySet<string>): void {
 const isDirectory = (path: string): boolean =>
   lstatSync(path, { throwIfNoEntry: false })?.isDirectory() === true
 
-const namesIn = (directory: string): string[] => isDirectory(directory) ? readdirSync(directory) : []
+const namesIn = (directory: string): string[] => (isDirectory(directory) ? readdirSync(directory) : [])
 
-const stagingsIn = (runDir: string): string[] => namesIn(join(runDir, 'derived'))
-  .filter((name) => name.startsWith(STAGING_PREFIX)).map((name) => join(runDir, 'derived', name))
+const stagingsIn = (runDir: string): string[] =>
+  namesIn(join(runDir, 'derived'))
+    .filter((name) => name.startsWith(STAGING_PREFIX))
+    .map((name) => join(runDir, 'derived', name))
 
 function checkSpace(dir: string, bytes: number): void {
   const { bavail, bsize, blocks } = statfsSync(dir)

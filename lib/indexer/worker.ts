@@ -27,12 +27,16 @@ export function indexInWorker(ledger: Ledger, task: WorkerTask, signal: AbortSig
       const terminate = (): void => void worker.terminate()
       let failure: Error | null = null
       signal.addEventListener('abort', terminate)
-      worker.on('error', (error) => { failure = error }).on('exit', () => {
-        signal.removeEventListener('abort', terminate)
-        close()
-        if (failure === null) resolve()
-        else reject(failure)
-      })
+      worker
+        .on('error', (error) => {
+          failure = error
+        })
+        .on('exit', () => {
+          signal.removeEventListener('abort', terminate)
+          close()
+          if (failure === null) resolve()
+          else reject(failure)
+        })
     } catch (error) {
       close()
       throw error

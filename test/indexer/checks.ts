@@ -13,20 +13,22 @@ import { overviewOf } from '../../lib/query/overview.ts'
 /** Rows, points and charts of every metric. */
 export function readsOf(ledger: Ledger): string {
   const history = historyOf(ledger)
-  const charts = history.metrics.list
-    .map((metric) => overviewOf(ledger, history, metric, { buckets: 4 }))
+  const charts = history.metrics.list.map((metric) => overviewOf(ledger, history, metric, { buckets: 4 }))
   return JSON.stringify([[...rows(ledger)], [...points(ledger)], charts])
 }
 
 /** The files below a run's derived directories, and their subdirectories. */
-export const derivedNames = (dir: string): string[] => readdirSync(dir, { recursive: true, encoding: 'utf8' })
-  .filter((name) => /^(derived|points|superseded)\//.test(name)).sort()
+export const derivedNames = (dir: string): string[] =>
+  readdirSync(dir, { recursive: true, encoding: 'utf8' })
+    .filter((name) => /^(derived|points|superseded)\//.test(name))
+    .sort()
 
 /** Differs after any write to a derived file. */
-export const stampsOf = (dir: string): string[] => derivedNames(dir).map((name) => {
-  const { ino, size, ctimeNs } = statSync(join(dir, name), { bigint: true })
-  return `${name} ${ino} ${size} ${ctimeNs}`
-})
+export const stampsOf = (dir: string): string[] =>
+  derivedNames(dir).map((name) => {
+    const { ino, size, ctimeNs } = statSync(join(dir, name), { bigint: true })
+    return `${name} ${ino} ${size} ${ctimeNs}`
+  })
 
 /** The derived files are intact, cover the ledger up to `last`, and nothing else lies among them. */
 export function expectIndexed(ledger: Ledger, last: number): void {

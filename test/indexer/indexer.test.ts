@@ -1,6 +1,14 @@
 import { execFileSync } from 'node:child_process'
 import {
-  chmodSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statfsSync, statSync, writeFileSync,
+  chmodSync,
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statfsSync,
+  statSync,
+  writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -141,7 +149,9 @@ describe('damaged derived files', () => {
 describe('the indexer', () => {
   test('continues after its last complete pass', async () => {
     const [ledger, froms] = [create(), [] as number[]]
-    const failing = watcher([], (from) => { if (from > PASS) throw new Error('interrupted') })
+    const failing = watcher([], (from) => {
+      if (from > PASS) throw new Error('interrupted')
+    })
     await expect(indexInPasses(ledger, PASS, { parts: failing })).rejects.toThrow('interrupted')
     expectIndexed(ledger, PASS)
     await indexInPasses(ledger, PASS, { parts: watcher(froms) })
@@ -151,7 +161,9 @@ describe('the indexer', () => {
   test('commits nothing once another aggregator has taken the run', async () => {
     const ledger = create()
     ledger.fence(1)
-    const parts = watcher([], (from) => { if (from > PASS) ledger.fence(2) })
+    const parts = watcher([], (from) => {
+      if (from > PASS) ledger.fence(2)
+    })
     expect(await indexInPasses(ledger, PASS, { parts, term: 1 })).toBe(PASS)
     expect(openDerived(ledger)!.manifest.pos).toBe(PASS)
   })
@@ -174,8 +186,9 @@ describe('the indexer', () => {
     writeFileSync(join(dir, 'points/cloud-1.parquet'), 'mine')
     await indexInPasses(ledger, PASS)
     expect(readFileSync(join(dir, 'points/cloud-1.parquet'), 'utf8')).toBe('mine')
-    expect(['derived', 'derived/manifest.json'].map((name) => statSync(join(dir, name)).mode & 0o777))
-      .toEqual([0o770, 0o660])
+    expect(
+      ['derived', 'derived/manifest.json'].map((name) => statSync(join(dir, name)).mode & 0o777),
+    ).toEqual([0o770, 0o660])
   })
 })
 
@@ -233,7 +246,10 @@ describe("an aggregator's schedule", () => {
     expect(derivedNames(dir)).toEqual([])
   })
 
-  test.each([[0, true], [60_000, false]])('a short run skips a large pass: %i ms', async (ms, isDone) => {
+  test.each([
+    [0, true],
+    [60_000, false],
+  ])('a short run skips a large pass: %i ms', async (ms, isDone) => {
     const ledger = create([])
     const schedule = scheduleOf(ledger, 0, ms)
     const batch = ENTRIES.find((entry) => entry.type === 'batch')!

@@ -28,7 +28,8 @@ async function withLedger<T>(use: (ledger: Ledger) => T | Promise<T>): Promise<T
 
 const sync = (killAt = 0): SpawnSyncReturns<string> =>
   spawnSync(process.execPath, ['-r', join(import.meta.dirname, 'kill-at.cjs'), CLI, 'sync', dir], {
-    encoding: 'utf8', env: { ...place.env, KILL_AT: String(killAt) },
+    encoding: 'utf8',
+    env: { ...place.env, KILL_AT: String(killAt) },
   })
 
 beforeAll(async () => {

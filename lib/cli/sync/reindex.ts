@@ -25,7 +25,7 @@ export async function reindex({ run, dir }: FoundRun, lockDir: string): Promise<
   const bar = new ProgressBar(run)
   let ledger: Ledger | undefined
   try {
-    if (!await untilUnlocked(dir)) {
+    if (!(await untilUnlocked(dir))) {
       // One that is still delivering indexes the run itself.
       if (readStatus(dir)?.state !== 'ended') return
       return say(`run ${run} was not indexed, because its aggregator is still running; sync it again later`)
@@ -46,8 +46,10 @@ export async function reindex({ run, dir }: FoundRun, lockDir: string): Promise<
     bar.finish(total)
   } catch (error) {
     bar.clear()
-    say(`cannot index run ${run}: ${messageOf(error)}. No data is lost, but reading it is slower; `
-      + 'fix the cause and run rankzero sync again')
+    say(
+      `cannot index run ${run}: ${messageOf(error)}. No data is lost, but reading it is slower; ` +
+        'fix the cause and run rankzero sync again',
+    )
   } finally {
     ledger?.close()
   }
