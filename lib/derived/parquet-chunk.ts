@@ -17,6 +17,6 @@ export function decodeChunk(data: Uint8Array, [, , , count, coding]: Chunk): Flo
   const wrapped = new Int32Array(count)
   deltaBinaryUnpack({ view: new DataView(buffer, byteOffset, data.length), offset: 0 }, count, wrapped)
   const values = new Float64Array(count)
-  for (let i = 0, first = wrapped[0]!; i < count; i++) values[i] = coding + (wrapped[i]! - first | 0)
+  for (let i = 0, first = wrapped[0]!; i < count; i++) values[i] = coding + ((wrapped[i]! - first) | 0)
   return values
 }

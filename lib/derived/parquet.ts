@@ -17,14 +17,15 @@ import type { Chunk, Coding } from './parquet-chunk.ts'
 /** Consecutive rows with the same value. */
 export type Repeat<T> = readonly [value: T, rows: number]
 
-export type ParquetColumn = { name: string } & (
+export type ParquetColumn = { name: string } &
   /** INT64, or DOUBLE if a value is not an integer. */
-  | { type: 'integer'; values: Float64Array }
-  /** Nullable. `values` has only the rows that are `present`. `float`: FLOAT if that is exact, else DOUBLE. */
-  | { type: 'float' | 'double'; values: Float64Array; present: readonly Repeat<boolean>[] }
-  | { type: 'int32'; repeats: readonly Repeat<number>[] }
-  | { type: 'string'; repeats: readonly Repeat<string>[] }
-)
+  (
+    | { type: 'integer'; values: Float64Array }
+    /** Nullable. `values` has only the `present` rows. `float`: FLOAT if that is exact, else DOUBLE. */
+    | { type: 'float' | 'double'; values: Float64Array; present: readonly Repeat<boolean>[] }
+    | { type: 'int32'; repeats: readonly Repeat<number>[] }
+    | { type: 'string'; repeats: readonly Repeat<string>[] }
+  )
 
 const MAGIC = 0x31524150
 const TEXT = { converted_type: 'UTF8', logical_type: { type: 'STRING' } } as const
@@ -56,8 +57,15 @@ export class ParquetBuilder {
     }
     const { name, values } = column
     const start = this.#out.offset
-    const { coding, ...page } = column.type === 'integer' ? integerPage(values) : floatPage(values, column.type)
-    const levels = 'present' in column ? runLengths(column.present.map(([is, n]) => [+is, n]), 1) : null
+    const { coding, ...page } =
+      column.type === 'integer' ? integerPage(values) : floatPage(values, column.type)
+    const levels =
+      'present' in column
+        ? runLengths(
+            column.present.map(([is, n]) => [+is, n]),
+            1,
+          )
+        : null
     this.#addPage(page, levels, this.#rows - values.length)
     const { meta_data: meta } = this.#addChunk(name, page, start, start, levels !== null)
     if (page.type === 'INT64' && values.length > 0) {
@@ -79,7 +87,10 @@ export class ParquetBuilder {
     const [out, columns, rows] = [this.#out, this.#chunks, BigInt(this.#rows)]
     const bytes = columns.reduce((sum, { meta_data: meta }) => sum + meta!.total_compressed_size, 0n)
     writeMetadata(out, {
-      version: 2, created_by: 'rankzero', num_rows: rows, metadata_length: 0,
+      version: 2,
+      created_by: 'rankzero',
+      num_rows: rows,
+      metadata_length: 0,
       schema: [{ name: 'rankzero', num_children: columns.length }, ...this.#schema],
       row_groups: rows === 0n ? [] : [{ columns, num_rows: rows, total_byte_size: bytes }],
       key_value_metadata: Object.entries(metadata).map(([key, value]) => ({ key, value })),
@@ -95,7 +106,7 @@ export class ParquetBuilder {
       if (!places.has(value)) {
         places.set(value, places.size)
         const text = typeof value === 'string' ? Buffer.from(value) : null
-        dictionary.appendInt32(text?.length ?? value as number)
+        dictionary.appendInt32(text?.length ?? (value as number))
         if (text !== null) dictionary.appendBytes(text)
       }
       return [places.get(value)!, rows]
@@ -103,7 +114,9 @@ export class ParquetBuilder {
     const out = this.#out
     const start = out.offset
     writePageHeader(out, {
-      type: 'DICTIONARY_PAGE', uncompressed_page_size: dictionary.offset, compressed_page_size: dictionary.offset,
+      type: 'DICTIONARY_PAGE',
+      uncompressed_page_size: dictionary.offset,
+      compressed_page_size: dictionary.offset,
       dictionary_page_header: { num_values: places.size, encoding: 'PLAIN' },
     })
     out.appendBytes(dictionary.getBytes())
@@ -118,10 +131,17 @@ export class ParquetBuilder {
   #addPage({ encoding, data }: Page, levels: Uint8Array | null, nulls: number): void {
     const size = (levels?.length ?? 0) + data.length
     writePageHeader(this.#out, {
-      type: 'DATA_PAGE_V2', uncompressed_page_size: size, compressed_page_size: size,
+      type: 'DATA_PAGE_V2',
+      uncompressed_page_size: size,
+      compressed_page_size: size,
       data_page_header_v2: {
-        num_values: this.#rows, num_rows: this.#rows, num_nulls: nulls, encoding, is_compressed: false,
-        definition_levels_byte_length: levels?.length ?? 0, repetition_levels_byte_length: 0,
+        num_values: this.#rows,
+        num_rows: this.#rows,
+        num_nulls: nulls,
+        encoding,
+        is_compressed: false,
+        definition_levels_byte_length: levels?.length ?? 0,
+        repetition_levels_byte_length: 0,
       },
     })
     if (levels !== null) this.#out.appendBytes(levels)
@@ -129,22 +149,34 @@ export class ParquetBuilder {
   }
 
   #addChunk(
-    name: string, { type, encoding }: Page, start: number, dataStart: number, isNullable: boolean,
+    name: string,
+    { type, encoding }: Page,
+    start: number,
+    dataStart: number,
+    isNullable: boolean,
   ): ColumnChunk {
     const size = BigInt(this.#out.offset - start)
     const hasDictionary = dataStart > start
     const chunk: ColumnChunk = {
       file_offset: BigInt(start),
       meta_data: {
-        type, encodings: hasDictionary ? ['PLAIN', encoding] : [encoding], path_in_schema: [name],
-        codec: 'UNCOMPRESSED', num_values: BigInt(this.#rows), total_uncompressed_size: size,
-        total_compressed_size: size, data_page_offset: BigInt(dataStart),
+        type,
+        encodings: hasDictionary ? ['PLAIN', encoding] : [encoding],
+        path_in_schema: [name],
+        codec: 'UNCOMPRESSED',
+        num_values: BigInt(this.#rows),
+        total_uncompressed_size: size,
+        total_compressed_size: size,
+        data_page_offset: BigInt(dataStart),
         dictionary_page_offset: hasDictionary ? BigInt(start) : undefined,
       },
     }
     this.#chunks.push(chunk)
     this.#schema.push({
-      name, type, repetition_type: isNullable ? 'OPTIONAL' : 'REQUIRED', ...type === 'BYTE_ARRAY' && TEXT,
+      name,
+      type,
+      repetition_type: isNullable ? 'OPTIONAL' : 'REQUIRED',
+      ...(type === 'BYTE_ARRAY' && TEXT),
     })
     return chunk
   }
@@ -210,7 +242,7 @@ function runLengths(repeats: readonly Repeat<number>[], bits: number): Uint8Arra
     while (repeats[i]?.[0] === value) rows += repeats[i++]![1]
     if (rows === 0) continue
     out.appendVarInt(2 * rows)
-    for (let shift = 0; shift < bits; shift += 8) out.appendUint8(value >> shift & 255)
+    for (let shift = 0; shift < bits; shift += 8) out.appendUint8((value >> shift) & 255)
   }
   return out.getBytes()
 }

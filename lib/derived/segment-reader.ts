@@ -30,7 +30,10 @@ type Values = Float32Array | Float64Array
 
 /** The spans that the query may need, which can contain other steps too. Null: the file cannot be used. */
 export function readSegment(
-  derived: Derived, segment: SegmentFile, members: Members, query: SegmentQuery,
+  derived: Derived,
+  segment: SegmentFile,
+  members: Members,
+  query: SegmentQuery,
 ): SpanRecords[] | null {
   const json = derived.readRange(segment, segment.index)
   if (json === null) return null
@@ -65,7 +68,10 @@ export function readSegment(
     const part = (column: Float64Array): Float64Array => column.subarray(row, row + count)
     const { firstRow, values } = starts.get(shape)!
     return {
-      ...span, steps: part(steps!), seqs: part(seqs!), times: part(times!),
+      ...span,
+      steps: part(steps!),
+      seqs: part(seqs!),
+      times: part(times!),
       weights: weights !== null && !part(weights).every(Number.isNaN) ? part(weights) : null,
       read(column, out, to) {
         const { name } = shape.metrics[column]!
@@ -92,7 +98,8 @@ function locate({ spans }: SegmentIndex, members: Members): Located[] | null {
 
 /** A column stores no nulls, so the values of a shape follow those of the earlier shapes with that name. */
 function startsOf(
-  spans: readonly Located[], columns: ReadonlyMap<string, Values>,
+  spans: readonly Located[],
+  columns: ReadonlyMap<string, Values>,
 ): Map<Shape, { firstRow: number; values: Map<string, number> }> {
   const rows = new Map<Shape, number>()
   for (const { shape, count } of spans) rows.set(shape, (rows.get(shape) ?? 0) + count)
@@ -117,7 +124,7 @@ function spread(weights: Float64Array, runs: readonly number[], rows: number): F
   if (weights.length === 0) return null
   const all = new Float64Array(rows).fill(NaN)
   for (let i = 0, row = 0, from = 0; i < runs.length; row += runs[i++]!) {
-    if (i % 2 === 1) all.set(weights.subarray(from, from += runs[i]!), row)
+    if (i % 2 === 1) all.set(weights.subarray(from, (from += runs[i]!)), row)
   }
   return all
 }

@@ -64,7 +64,13 @@ export const segmentName = (first: number): string => `points/${String(first).pa
  * The column of each metric name. SQL engines ignore case, so a name that matches a fixed column or an
  * earlier metric in that way gets the suffix `#2`, `#3` and so on.
  */
-export function columnNamesOf({ metrics, systems }: { metrics: Metrics; systems: Metrics }): Map<string, string> {
+export function columnNamesOf({
+  metrics,
+  systems,
+}: {
+  metrics: Metrics
+  systems: Metrics
+}): Map<string, string> {
   const taken = new Set<string>(['', ...FIXED_COLUMNS])
   const columns = new Map<string, string>()
   for (const { name } of [...metrics.list, ...systems.list]) {

@@ -59,7 +59,10 @@ class SpanBuffer {
   }
 }
 
-export type EncodedSegment = { data: Uint8Array } & Pick<SegmentFile, 'records' | 'steps' | 'systemSteps' | 'index'>
+export type EncodedSegment = { data: Uint8Array } & Pick<
+  SegmentFile,
+  'records' | 'steps' | 'systemSteps' | 'index'
+>
 
 export class SegmentBuffer {
   /** How many numbers it holds. */
@@ -74,9 +77,9 @@ export class SegmentBuffer {
       while (from < group.count && group.seqs[from]! < firstSeq) from++
       if (shape === null || from === group.count) continue
       let spans = this.#shapes.get(shape)
-      if (spans === undefined) this.#shapes.set(shape, spans = new Map<Member, SpanBuffer>())
+      if (spans === undefined) this.#shapes.set(shape, (spans = new Map<Member, SpanBuffer>()))
       let span = spans.get(member)
-      if (span === undefined) spans.set(member, span = new SpanBuffer(member, shape, group.layout))
+      if (span === undefined) spans.set(member, (span = new SpanBuffer(member, shape, group.layout)))
       span.add(group, from)
       this.cells += (FIXED + group.width) * (group.count - from)
     }
@@ -84,8 +87,9 @@ export class SegmentBuffer {
 
   /** `columnNames` maps metric names to column names. */
   encode(columnNames: ReadonlyMap<string, string>): EncodedSegment {
-    const spans = [...this.#shapes.values()]
-      .flatMap((ofShape) => [...ofShape.values()].sort((a, b) => a.member.index - b.member.index))
+    const spans = [...this.#shapes.values()].flatMap((ofShape) =>
+      [...ofShape.values()].sort((a, b) => a.member.index - b.member.index),
+    )
     const records = spans.reduce((sum, { rows }) => sum + rows, 0)
     const file = new ParquetBuilder(records, Float32Array.BYTES_PER_ELEMENT * (this.cells + 1024))
     const fixed = addFixedColumns(file, spans)
@@ -100,12 +104,21 @@ export class SegmentBuffer {
       present.push([false, records - end])
       const values = concat(parts.map(({ span, column }) => span.column(FIXED + column)))
       names.push(name)
-      metrics.push(file.add({
-        name: columnNames.get(name)!, type: 'float', values, present: present.filter(([, rows]) => rows > 0),
-      })!)
+      metrics.push(
+        file.add({
+          name: columnNames.get(name)!,
+          type: 'float',
+          values,
+          present: present.filter(([, rows]) => rows > 0),
+        })!,
+      )
     }
-    const listed = spans.map((span): Span =>
-      [span.member.instance, span.layout, span.rows, ...boundsOf(span.column(STEP))])
+    const listed = spans.map((span): Span => [
+      span.member.instance,
+      span.layout,
+      span.rows,
+      ...boundsOf(span.column(STEP)),
+    ])
     const contents: SegmentIndex = { spans: listed, ...fixed, names, metrics }
     const index = file.addPrivate(Buffer.from(JSON.stringify(contents)))
     const rangeOf = (isSystem: boolean): StepRange | null => {
@@ -119,7 +132,8 @@ export class SegmentBuffer {
 }
 
 function addFixedColumns(
-  file: ParquetBuilder, spans: readonly SpanBuffer[],
+  file: ParquetBuilder,
+  spans: readonly SpanBuffer[],
 ): Omit<SegmentIndex, 'spans' | 'names' | 'metrics'> {
   const whole = (column: number): Float64Array => concat(spans.map((span) => span.column(column)))
   const each = <T>(valueOf: (span: SpanBuffer) => T): Repeat<T>[] =>

@@ -1,6 +1,10 @@
 /** Writes the records of each pass to a Parquet segment. */
 import {
-  columnNamesOf, SEGMENTS, segmentName, type SegmentFile, type Segments,
+  columnNamesOf,
+  SEGMENTS,
+  segmentName,
+  type SegmentFile,
+  type Segments,
 } from '../derived/segment-schema.ts'
 import type { Entry } from '../ledger/index.ts'
 import { LayoutCounts } from '../query/core-layout-counts.ts'
@@ -27,7 +31,7 @@ class SegmentWriter implements PartWriter<Segments> {
 
   constructor(pass: Pass, previous: Segments | null) {
     this.#pass = pass
-    this.#files = [...previous?.files ?? []]
+    this.#files = [...(previous?.files ?? [])]
     this.#acked = new Map(previous?.acked)
     this.#counts = new LayoutCounts(previous?.counts)
     this.#first = pass.from
@@ -73,7 +77,13 @@ class SegmentWriter implements PartWriter<Segments> {
   #write(last: number): void {
     const [pass, first] = [this.#pass, this.#first]
     const { data, ...contents } = this.#buffer.encode(columnNamesOf(pass.state.inside()))
-    this.#files.push({ ...pass.write(segmentName(first), data), first, last, ...contents, resent: this.#resent })
+    this.#files.push({
+      ...pass.write(segmentName(first), data),
+      first,
+      last,
+      ...contents,
+      resent: this.#resent,
+    })
     this.#first = last + 1
     this.#resent = []
     this.#buffer = new SegmentBuffer()

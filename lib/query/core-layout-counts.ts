@@ -19,7 +19,8 @@ export class LayoutCounts {
 
   list(): Count[] {
     return [...this.#counts].flatMap(([instance, layouts]) =>
-      [...layouts].map(([layout, records]): Count => [instance, layout, records]))
+      [...layouts].map(([layout, records]): Count => [instance, layout, records]),
+    )
   }
 
   byShape(members: Members): { records: RecordCounts; totals: Map<Shape, number> } {
@@ -38,7 +39,7 @@ export class LayoutCounts {
 
   #add(instance: string, layout: number, records: number): void {
     let layouts = this.#counts.get(instance)
-    if (layouts === undefined) this.#counts.set(instance, layouts = new Map<number, number>())
+    if (layouts === undefined) this.#counts.set(instance, (layouts = new Map<number, number>()))
     layouts.set(layout, (layouts.get(layout) ?? 0) + records)
   }
 }

@@ -9,7 +9,7 @@
 import { openDerived } from '../derived/index.ts'
 import { SEGMENTS } from '../derived/segment-schema.ts'
 import type { Ledger } from '../ledger/index.ts'
-import { EXPORT_BYTES_MAX } from './limits.ts'
+import { EXPORT_BYTES_MAX, WINDOW_BYTES_SHARE, WINDOW_TAIL_SHARE_MAX } from './limits.ts'
 import { globToRegExp } from '../record/index.ts'
 import type { State } from '../state/index.ts'
 import type { Metrics } from '../state/metrics.ts'
@@ -19,6 +19,7 @@ import type { Timeline } from '../state/timeline.ts'
 import { LayoutCounts } from './core-layout-counts.ts'
 import { seriesOf } from './core-series-names.ts'
 import { TailIndex } from './core-tail-index.ts'
+import { sizesIn, windowsOf } from './core-windows.ts'
 import { damagesOf } from './damages.ts'
 import { Collector, RECORD_BYTES, VALUE_BYTES, type RecordCounts } from './core-records.ts'
 import { collect, outlined, type Known } from './reading.ts'
@@ -137,29 +138,32 @@ export function* selections(
   ledger: Ledger, history: History, options: ReadOptions,
 ): Generator<{ metric: Metric; collector: Collector }> {
   const bytesMax = options.bytesMax ?? EXPORT_BYTES_MAX
-  const { steps } = options
-  const [first, to] = [steps?.[0] ?? 0, (steps?.[1] ?? Infinity) + 1]
-  const share = steps === undefined ? 1 : shareOf(ledger, history, steps)
-  for (const { wanted, bytes } of portions(history, options, bytesMax / share)) {
-    for (let from = first; from < Infinity;) {
+  const { steps = [0, Infinity] } = options
+  const section = openDerived(ledger)?.section(SEGMENTS)
+  const segments = section?.data.files.filter(({ last }) => last <= history.pos) ?? []
+  const records = [...history.totals.values()].reduce((sum, count) => sum + count, 0)
+  const whole = windowsOf(segments, records, steps, Infinity)[0]!
+  // Each window replays the entries that no segment covers, so those must be few.
+  const hasShortTail = (segments.at(-1)?.last ?? 0) >= history.pos * (1 - WINDOW_TAIL_SHARE_MAX)
+  for (const { wanted, bytes } of portions(history, options, bytesMax / whole.share)) {
+    // A portion of several metrics never takes more than half, so the order by metric is kept.
+    const windows = wanted.length === 1 && hasShortTail && bytes * whole.share > bytesMax / 2
+      ? windowsOf(segments, records, steps, bytesMax * WINDOW_BYTES_SHARE / bytes) : [whole]
+    let from = steps[0]
+    for (const window of windows) {
       // What is known to fit must never be cut by step; what does not fit grows until it is cut.
-      const limits = bytes > bytesMax ? { from, to, bytesMax }
-        : { from, to, ...share > 1 / 2 && { sizes: history.records } }
-      const collector = new Collector(wanted, history.members, limits)
-      const reading = collect(ledger, history, collector)
-      while (reading.next().done !== true);
-      for (const metric of wanted) yield { metric, collector }
-      from = collector.upTo
+      const limits = bytes * window.share > bytesMax && wanted.length === 1 ? { bytesMax }
+        : { sizes: sizesIn(window, history.records) }
+      while (from < window.upTo) {
+        const to = Math.min(steps[1] + 1, window.upTo)
+        const collector = new Collector(wanted, history.members, { from, to, ...limits })
+        const reading = collect(ledger, history, collector)
+        while (reading.next().done !== true);
+        from = collector.upTo = Math.min(collector.upTo, window.upTo)
+        for (const metric of wanted) yield { metric, collector }
+      }
     }
   }
-}
-
-/** An estimate of the share of all records that lie in a step range. */
-function shareOf(ledger: Ledger, history: History, [first, last]: readonly [number, number]): number {
-  const all = [...history.totals.values()].reduce((sum, count) => sum + count, 1)
-  const outside = (openDerived(ledger)?.section(SEGMENTS)?.data.files ?? [])
-    .filter(({ last: pos, steps }) => pos <= history.pos && steps && (steps[0] > last || steps[1] < first))
-  return Math.max(1, outside.reduce((rest, { records }) => rest - records, all)) / all
 }
 
 /** Consecutive metrics by name, as many at a time as fit, and the memory that their records take. */

@@ -4,6 +4,10 @@ const MiB = 1024 * 1024
 
 /** Records that an export holds in memory at once; above it the ledger is read several times. */
 export const EXPORT_BYTES_MAX = 256 * MiB
+/** A large metric is read in step windows of this share of that, which keeps garbage and merging small. */
+export const WINDOW_BYTES_SHARE = 1 / 16
+/** Windows are used only if at most this share of the ledger's entries follows the last segment. */
+export const WINDOW_TAIL_SHARE_MAX = 1 / 16
 /** Values of metrics that a version keeps of its run. */
 export const ARTIFACT_METRICS_MAX = 1000
 /** Each message says what its records are of, up to so many names. */

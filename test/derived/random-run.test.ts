@@ -20,6 +20,14 @@ test('random runs contain the cases that the property tests rely on', () => {
       if (state === 'rank-conflict') found.add('conflict')
     }
   }
-  expect([...found].sort())
-    .toEqual(['conflict', 'damaged', 'late', 'nan', 'resent', 'role', 'superseded', 'system'])
+  expect([...found].sort()).toEqual([
+    'conflict',
+    'damaged',
+    'late',
+    'nan',
+    'resent',
+    'role',
+    'superseded',
+    'system',
+  ])
 })

@@ -77,7 +77,7 @@ class Simulation {
   private launch(name: string, step: number): void {
     for (const one of this.roles.get(name)?.ranks ?? []) this.desk.end(one)
     this.desk.now += 60_000
-    const more = { worldSize: 1 + this.below(3), ...name !== 'default' && { jobRole: name } }
+    const more = { worldSize: 1 + this.below(3), ...(name !== 'default' && { jobRole: name }) }
     const ranks = Array.from({ length: more.worldSize }, (_, rank) => this.start(rank, more))
     this.roles.set(name, { ranks, step })
     if (step === 0 || this.below(2) === 0) return
@@ -106,7 +106,7 @@ class Simulation {
   /** A second process claims a rank: its points are held, then accepted or rejected. */
   private rival({ ranks, step }: { ranks: Sender[]; step: number }): void {
     const { rank, worldSize, jobRole } = this.pick(ranks).origin
-    this.log(this.start(rank, { worldSize, ...jobRole !== undefined && { jobRole } }), SHAPES[0]!, step)
+    this.log(this.start(rank, { worldSize, ...(jobRole !== undefined && { jobRole }) }), SHAPES[0]!, step)
   }
 
   private declare(ranks: readonly Sender[]): void {
@@ -125,7 +125,13 @@ class Simulation {
 
   private damage(one: Sender): void {
     const seq = this.desk.state.acked(one.instance) + 1
-    if (seq <= one.seq) this.store(one, seq, seq, one.blob(seq, seq).map((byte) => byte ^ 1))
+    if (seq <= one.seq)
+      this.store(
+        one,
+        seq,
+        seq,
+        one.blob(seq, seq).map((byte) => byte ^ 1),
+      )
   }
 
   private store({ instance }: Sender, firstSeq: number, lastSeq: number, data: Uint8Array): void {
@@ -134,9 +140,9 @@ class Simulation {
 }
 
 /**
- * A ledger with late points, rewinds, restarts, two roles, rank conflicts, weights, changing shapes, non-finite
- * values, step and time gaps beyond 32 bits, system metrics, and resent and damaged batches. Any prefix of it is
- * a valid live run.
+ * A ledger with late points, rewinds, restarts, two roles, rank conflicts, weights, changing shapes,
+ * non-finite values, step and time gaps beyond 32 bits, system metrics, and resent and damaged batches. Any
+ * prefix of it is a valid live run.
  */
 export function randomRun(seed: number, actions = 120): Entry[] {
   const simulation = new Simulation(seed)
@@ -150,7 +156,9 @@ export const runsWithCuts: fc.Arbitrary<{ seed: number; entries: Entry[]; cuts: 
   .tuple(fc.noBias(fc.nat()), fc.array(fc.noBias(fc.nat(1000)), { minLength: 1, maxLength: 5 }))
   .map(([seed, shares]) => {
     const entries = randomRun(seed)
-    const cuts = shares.map((share) => Math.max(1, Math.round(entries.length * share / 1000)))
+    const cuts = shares.map((share) => Math.max(1, Math.round((entries.length * share) / 1000)))
     const run = { seed, entries, cuts: [...new Set(cuts)].sort((a, b) => a - b) }
-    return Object.assign(run, { [fc.toStringMethod]: () => `randomRun(${seed}) cut at ${run.cuts.join(', ')}` })
+    return Object.assign(run, {
+      [fc.toStringMethod]: () => `randomRun(${seed}) cut at ${run.cuts.join(', ')}`,
+    })
   })

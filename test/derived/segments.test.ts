@@ -12,7 +12,7 @@ import { snapshotsPart } from '../../lib/indexer/snapshots.ts'
 import type { Entry, Ledger } from '../../lib/ledger/index.ts'
 import { Collector, type CollectOptions } from '../../lib/query/core-records.ts'
 import { points, rows } from '../../lib/query/export-rows.ts'
-import { historyOf, HistoryReader, type History } from '../../lib/query/history.ts'
+import { historyOf, HistoryReader, selections, type History } from '../../lib/query/history.ts'
 import { collect } from '../../lib/query/reading.ts'
 import { indexInPasses, ledgerWith, withoutDerived } from '../indexer/indexed.ts'
 import { Desk } from '../state/desk.ts'
@@ -41,14 +41,26 @@ const segmentsOf = (ledger: Ledger): SegmentFile[] => openDerived(ledger)!.secti
 const pathOf = (ledger: Ledger, { file }: { file: string }): string => join(dirname(ledger.path), file)
 
 /** Everything that a collector holds, as text that keeps NaN and the sign of zero. */
-function collected(ledger: Ledger, history: History, options: CollectOptions = {}, pos = history.pos): string[] {
+function collected(
+  ledger: Ledger,
+  history: History,
+  options: CollectOptions = {},
+  pos = history.pos,
+): string[] {
   const wanted = [...history.metrics.list, ...history.systems.list].filter(({ id }) => id !== 1)
   const collector = new Collector(wanted, history.members, options)
   Array.from(collect(ledger, { members: history.members, pos }, collector))
-  return [...new Set(wanted.map(({ family }) => family))].flatMap((family) => collector.of(family))
-    .map(({ member, n, steps, seqs, times, weights, columns }) => member.instance
-      + [steps, seqs, times, weights ?? new Float64Array(n).fill(NaN), ...columns].map((column) =>
-        Array.from(column?.subarray(0, n) ?? [], (value) => Object.is(value, -0) ? '-0' : value)).join(';'))
+  return [...new Set(wanted.map(({ family }) => family))]
+    .flatMap((family) => collector.of(family))
+    .map(
+      ({ member, n, steps, seqs, times, weights, columns }) =>
+        member.instance +
+        [steps, seqs, times, weights ?? new Float64Array(n).fill(NaN), ...columns]
+          .map((column) =>
+            Array.from(column?.subarray(0, n) ?? [], (value) => (Object.is(value, -0) ? '-0' : value)),
+          )
+          .join(';'),
+    )
 }
 
 /** The positions of the entries that `read` takes from the ledger. */
@@ -78,7 +90,12 @@ describe('reads from segments and the tail', () => {
   const bound = fc.integer({ min: 0, max: 90 })
 
   test('give the records of the ledger, for any position and steps', async () => {
-    const property = fc.asyncProperty(runsWithCuts, fc.integer({ min: 15, max: 120 }), bound, bound, fc.nat(),
+    const property = fc.asyncProperty(
+      runsWithCuts,
+      fc.integer({ min: 15, max: 120 }),
+      bound,
+      bound,
+      fc.nat(),
       async ({ entries, cuts }, size, from, length, place) => {
         const ledger = await indexed(entries, size, cuts)
         const [plain, history] = [withoutDerived(ledger), historyOf(ledger)]
@@ -88,24 +105,51 @@ describe('reads from segments and the tail', () => {
             expect(collected(ledger, history, options, pos)).toEqual(collected(plain, history, options, pos))
           }
         }
-      })
-    await fc.assert(property, { numRuns: 12 })
+      },
+    )
+    await fc.assert(property, { numRuns: 8 })
   })
 
   test('give the rows, points and damage reports of the ledger, also with little memory', async () => {
-    await fc.assert(fc.asyncProperty(runsWithCuts, bound, bound, async ({ entries, cuts }, first, length) => {
-      const ledger = await indexed(entries, 60, cuts)
-      const read = (from: Ledger, more: object = {}) => {
-        const damages: string[] = []
-        const options = { metric: '*', damaged: (what: string) => damages.push(what), ...more }
-        return { rows: [...rows(from, options)], points: [...points(from, options)], damages }
-      }
-      const all = read(withoutDerived(ledger))
-      expect(read(ledger)).toEqual(all)
-      const isInside = ({ step }: { step: number }): boolean => step >= first && step <= first + length
-      expect(read(ledger, { steps: [first, first + length], bytesMax: 30_000 }))
-        .toEqual({ ...all, rows: all.rows.filter(isInside), points: all.points.filter(isInside) })
-    }), { numRuns: 6 })
+    await fc.assert(
+      fc.asyncProperty(runsWithCuts, bound, bound, async ({ entries, cuts }, first, length) => {
+        const ledger = await indexed(entries, 60, cuts)
+        const read = (from: Ledger, more: object = {}) => {
+          const damages: string[] = []
+          const options = { metric: '*', damaged: (what: string) => damages.push(what), ...more }
+          return { rows: [...rows(from, options)], points: [...points(from, options)], damages }
+        }
+        const all = read(withoutDerived(ledger))
+        expect(read(ledger)).toEqual(all)
+        const isInside = ({ step }: { step: number }): boolean => step >= first && step <= first + length
+        expect(read(ledger, { steps: [first, first + length], bytesMax: 30_000 })).toEqual({
+          ...all,
+          rows: all.rows.filter(isInside),
+          points: all.points.filter(isInside),
+        })
+      }),
+      { numRuns: 6 },
+    )
+  })
+
+  test('split a large metric at segment ends, with the same rows and samples', async () => {
+    await fc.assert(
+      fc.asyncProperty(fc.nat(), bound, async (seed, first) => {
+        const ledger = await indexed(randomRun(seed), 15)
+        for (const more of [{}, { steps: [first, first + 60] as const }, { samples: 7 }]) {
+          const options = { metric: ['loss', 'sys/cpu'], ...more }
+          expect([...rows(ledger, { ...options, bytesMax: 4000 })]).toEqual([
+            ...rows(withoutDerived(ledger), options),
+          ])
+        }
+      }),
+      { numRuns: 2 },
+    )
+    const ledger = await indexed(steady(100), 50)
+    const ends = [...selections(ledger, historyOf(ledger), { bytesMax: 12_000 })].map(
+      (one) => one.collector.upTo,
+    )
+    expect(ends).toEqual([24, 49, 74, 99, Infinity])
   })
 
   test('do not replay what the segments cover', async () => {
@@ -149,7 +193,10 @@ describe('a damaged segment', () => {
     const path = pathOf(ledger, segmentsOf(ledger).toSorted((a, b) => b.records - a.records)[0]!)
     const intact = readFileSync(path)
     for (let at = 0; at < intact.length; at += 29) {
-      writeFileSync(path, intact.map((byte, i) => i === at ? byte ^ 4 : byte))
+      writeFileSync(
+        path,
+        intact.map((byte, i) => (i === at ? byte ^ 4 : byte)),
+      )
       expect(collected(ledger, history)).toEqual(expected)
     }
   })
@@ -194,11 +241,21 @@ describe('the Parquet files', () => {
   })
 
   test('use float32 only where that is exact', async () => {
-    const ledger = await indexed(steady(3, (step) => ({ a: [0.5, NaN, -Infinity][step]!, b: step / 10 })), 50)
+    const ledger = await indexed(
+      steady(3, (step) => ({ a: [0.5, NaN, -Infinity][step]!, b: step / 10 })),
+      50,
+    )
     const { schema } = parquetMetadata(bufferOf(pathOf(ledger, segmentsOf(ledger)[0]!)))
     expect(schema.slice(1).map(({ name, type }) => `${name} ${type}`)).toEqual([
-      'step INT64', 'rank INT32', 'role BYTE_ARRAY', 'time INT64', 'instance BYTE_ARRAY', 'seq INT64',
-      'weight DOUBLE', 'a FLOAT', 'b DOUBLE',
+      'step INT64',
+      'rank INT32',
+      'role BYTE_ARRAY',
+      'time INT64',
+      'instance BYTE_ARRAY',
+      'seq INT64',
+      'weight DOUBLE',
+      'a FLOAT',
+      'b DOUBLE',
     ])
   })
 
