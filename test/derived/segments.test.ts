@@ -226,7 +226,8 @@ describe('the Parquet files', () => {
       for (const name of readdirSync(pathOf(ledger, { file: 'points' }))) {
         const file = bufferOf(pathOf(ledger, { file: `points/${name}` }))
         for (const row of await parquetReadObjects({ file })) {
-          const { step, rank, role, time, instance, seq: _, weight, ...values } = row
+          const { step, rank, role, time, instance, seq, weight, ...values } = row
+          expect(seq).toBeGreaterThan(0)
           for (const [column, value] of Object.entries(values).filter(([, one]) => one !== null)) {
             found.push([renamed[column] ?? column, step, rank, role, time, instance, weight, value].join())
           }
