@@ -20,7 +20,7 @@ import { readTexts } from '../../lib/query/text-reader.ts'
 import { histogramOf } from '../../lib/record/histogram.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { randomRun } from '../derived/random-run.ts'
-import { Desk, SEAL_AFTER } from '../state/desk.ts'
+import { SEAL_AFTER, type Desk } from '../state/desk.ts'
 import { launchOf, newDesk, Trainer } from '../state/resume-desk.ts'
 import { indexInPasses, ledgerWith, withoutDerived } from './indexed.ts'
 
@@ -157,7 +157,7 @@ describe('the ledger entries that are read', () => {
   beforeAll(async () => {
     // One payload of each kind in 40 steps, and a rollback near the end.
     const choices = Array.from({ length: STEPS }, (_, step) => (step % 40 < 4 ? step % 40 : -1))
-    desk = runWithPayloads(choices.with(-2, 7))
+    desk = runWithPayloads(choices.with(STEPS - 2, 7))
     ledger = await indexed(desk.ledger.list, PASS, 10)
     expect(desk.state.pos).toBeGreaterThan(10 * PASS)
   })
