@@ -7,6 +7,7 @@ import { readEntries } from '../../lib/query/entry-reader.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { BatchBuilder } from '../../lib/wire/index.ts'
 import { originOf } from '../state/sender.ts'
+import { MemoryLedger } from '../state/desk.ts'
 
 export interface Job {
   run: string
@@ -73,7 +74,7 @@ export function* ledgerOf({ run, ranks, metrics, steps, everyMs, perBatch }: Job
 
 export function* streamOf(job: Job, parts = 1): Generator<StreamEntry> {
   const all = ledgerOf(job)
-  for (const entry of readEntries({ entries: () => all }, 1, parts)) {
+  for (const entry of readEntries(Object.assign(new MemoryLedger(), { entries: () => all }), 1, parts)) {
     if (entry === 'idle') return
     if (entry !== 'busy') yield entry
   }
