@@ -6,7 +6,7 @@ import { hasRegistry } from '../artifact/registry.ts'
 import { wallMs } from '../base/clock.ts'
 import { RankzeroError } from '../base/errors.ts'
 import { count, plural, say } from '../base/terminal.ts'
-import { SAVED_RUNS_MAX, UI_PORT } from '../ui/limits.ts'
+import { ENDED_VIEWERS_MAX, SAVED_RUNS_MAX, UI_PORT } from '../ui/limits.ts'
 import { linkTo, savedPage, serve, type RunLine, type RunSource, type Verdict } from '../ui/index.ts'
 import { command, dirOf, type Shared } from './define.ts'
 import { lookAt } from '../reader/live-status.ts'
@@ -125,8 +125,15 @@ function sourceOf(dir: string, all: () => readonly FoundRun[]): RunSource {
     viewers.set(found.dir, viewer)
     return viewer
   }
+  // The viewers of the ended runs that were used last are kept too, since a page asks several times.
+  const ended = new Set<string>()
   const release = (found: FoundRun, state: string): void => {
-    if (state === 'ended') viewers.delete(found.dir)
+    ended.delete(found.dir)
+    if (state === 'ended') ended.add(found.dir)
+    for (const oldest of [...ended].slice(0, -ENDED_VIEWERS_MAX)) {
+      ended.delete(oldest)
+      viewers.delete(oldest)
+    }
   }
   return {
     dir,

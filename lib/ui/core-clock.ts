@@ -1,32 +1,24 @@
 /** At which step a run was, and when: so that what has only a time stands below the same cursor. Pure. */
 
-/** Steps are told apart well enough by this many places, whatever their number. */
-const PLACES_MAX = 8192
-
 export class StepClock {
-  #times: number[] = []
-  #steps: number[] = []
+  readonly #times: number[] = []
+  readonly #steps: number[] = []
 
-  get isSet(): boolean {
-    return this.#steps.length > 0
-  }
-
-  /** `at`: ms since the epoch. A step that was there, or comes late, tells nothing new: false. */
-  add(step: number, at: number): boolean {
-    if (step <= (this.#steps.at(-1) ?? -1) || at < (this.#times.at(-1) ?? 0)) return false
-    this.#steps.push(step)
-    this.#times.push(at)
-    if (this.#steps.length <= PLACES_MAX) return true
-    const isKept = (_: number, at: number): boolean => at % 2 === 0
-    this.#steps = this.#steps.filter(isKept)
-    this.#times = this.#times.filter(isKept)
-    return true
-  }
-
-  /** Forgets the steps from `step` on if it was logged after a higher one, as after a rewind. */
-  goBack(step: number, at: number): void {
-    if (step >= (this.#steps.at(-1) ?? -1) || at <= this.#times.at(-1)!) return
-    this.#steps.length = this.#times.length = this.#steps.findLastIndex((one) => one < step) + 1
+  /**
+   * Only the steps that lead up to the newest one count, because a restart may log some steps again.
+   *
+   * @param steps Ascending.
+   * @param times When each step was logged, in ms since the epoch.
+   */
+  constructor(steps: readonly number[] = [], times: readonly number[] = []) {
+    const newest = times.lastIndexOf(times.reduce((a, b) => Math.max(a, b), -Infinity))
+    for (let at = newest; at >= 0; at--) {
+      if (steps[at] === this.#steps.at(-1) || times[at]! > (this.#times.at(-1) ?? Infinity)) continue
+      this.#steps.push(steps[at]!)
+      this.#times.push(times[at]!)
+    }
+    this.#steps.reverse()
+    this.#times.reverse()
   }
 
   /** Between two steps there are parts of one. */

@@ -3,15 +3,15 @@ import { whoFailed, whoStopped } from '../launch/core-outcome.ts'
 import { rolePrefix } from '../record/role-names.ts'
 import type { MemberStatus, RunStatus } from '../record/run-status.ts'
 import { rankText } from '../state/params.ts'
-import type { Join } from './joins.ts'
 import type { Moment } from './types.ts'
 
 /** Ranks that begin within so many ms of each other, or within this part of the run, are one moment. */
 const [TOGETHER_MS, TOGETHER_PART] = [2000, 0.05]
 
-export function momentsOf(status: RunStatus, joins: ReadonlyMap<string, Join>): Moment[] {
+/** `starts`: when each instance started, in ms since the epoch. */
+export function momentsOf(status: RunStatus, starts: ReadonlyMap<string, number>): Moment[] {
   const begun = status.members.flatMap((member) => {
-    const at = joins.get(member.instance)?.at
+    const at = starts.get(member.instance)
     return at === undefined ? [] : [{ at, member }]
   }).sort((a, b) => a.at - b.at)
   const duration = (status.endedAt ?? status.updatedAt) - status.startedAt

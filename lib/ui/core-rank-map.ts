@@ -33,17 +33,18 @@ interface Column {
 }
 
 export class RankMapBuilder {
-  #width = 1
+  /** Steps per column. */
+  width = 1
+  readonly basis: Basis
   #columns: Column[] = []
   /** Of the step that is being told. */
   #step = -1
   #values = new Map<number, number>()
   readonly #most: number
-  readonly #basis: Basis
 
   constructor(most: number, basis: Basis) {
     this.#most = most
-    this.#basis = basis
+    this.basis = basis
   }
 
   /** Steps never go back; of one rank and step the last value holds. */
@@ -51,6 +52,28 @@ export class RankMapBuilder {
     if (step !== this.#step) this.#close()
     this.#step = step
     if (Number.isFinite(value)) this.#values.set(rank, value)
+  }
+
+  /** Drops the columns with steps from `step` on, and returns the step from which to add values again. */
+  dropFrom(step: number): number {
+    this.#close()
+    if (step > this.#step) return step
+    const begin = Math.floor(step / this.width) * this.width
+    this.#step = begin - 1
+    const count = this.#columns.length
+    this.#columns = this.#columns.filter((column) => column.step < begin)
+    if (this.width === 1 || this.#columns.length >= count / 2 || count < 4) return begin
+    // After a long rewind the remaining columns are too wide for the shorter run.
+    this.#columns = []
+    this.width = 1
+    this.#step = -1
+    return 0
+  }
+
+  /** Merges columns until each has at least so many steps. */
+  widenTo(steps: number): void {
+    this.#close()
+    while (this.width < steps) this.#widen()
   }
 
   map(metric: string): RankMap {
@@ -64,16 +87,16 @@ export class RankMapBuilder {
       }
     }
     const steps = Float64Array.from(this.#columns, ({ step }) => step)
-    return { metric, ranks, width: this.#width, steps, cells }
+    return { metric, ranks, width: this.width, steps, cells }
   }
 
   #close(): void {
     if (this.#values.size === 0) return
-    const usual = this.#basis === 'value' ? 0 : medianOf([...this.#values.values()])
+    const usual = this.basis === 'value' ? 0 : medianOf([...this.#values.values()])
     const { sums } = this.#columnOf(this.#step)
     for (const [rank, value] of this.#values) {
       const found = sums.get(rank) ?? { sum: 0, n: 0 }
-      found.sum += this.#basis !== 'ratio' ? value - usual : usual === 0 ? 1 : value / usual
+      found.sum += this.basis !== 'ratio' ? value - usual : usual === 0 ? 1 : value / usual
       found.n++
       sums.set(rank, found)
     }
@@ -82,7 +105,7 @@ export class RankMapBuilder {
   }
 
   #columnOf(step: number): Column {
-    const begin = Math.floor(step / this.#width) * this.#width
+    const begin = Math.floor(step / this.width) * this.width
     const last = this.#columns.at(-1)
     if (last?.step === begin) return last
     const column = { step: begin, sums: new Map<number, { sum: number; n: number }>() }
@@ -91,7 +114,7 @@ export class RankMapBuilder {
   }
 
   #widen(): void {
-    this.#width *= 2
+    this.width *= 2
     const narrow = this.#columns
     this.#columns = []
     for (const { step, sums } of narrow) {

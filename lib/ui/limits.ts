@@ -2,8 +2,20 @@
 
 /** First port of `rankzero ui`, and how many after it are tried when it is taken. */
 export const [UI_PORT, UI_PORTS_TRIED] = [6006, 50] as const
-/** Buckets kept of one metric, several for each column of a screen, and of all metrics of a run (200 MB). */
-export const [SERIES_BUCKETS_MAX, SERIES_OF_RUN_MAX] = [16_384, 2_000_000] as const
+/** Buckets of a zoomed chart, including the earlier rows that the strongest smoothing needs (3 MB). */
+export const SERIES_BUCKETS_MAX = 16_384
+/** Ledger entries and batch bytes that are replayed between two chart updates: more than a live run's tail. */
+export const REPLAY_SLICE = { entries: 24_576, bytes: 16 * 2 ** 20 } as const
+/** Metrics whose charts are filled during the replay of a run without derived files. */
+export const PRELOADED_METRICS_MAX = 512
+/** Buckets of each such chart, and of all of them (some 70 MB). */
+export const PRELOADED_BUCKETS = [4096, 409_600] as const
+/** Buckets of the metric that maps steps to times. Times in between are interpolated. */
+export const CLOCK_BUCKETS = 4096
+/** A chart or heatmap is dropped when no request has needed it for this long (ms). Live pages ask every 2 s. */
+export const UI_VIEW_UNSEEN_MS = 30_000
+/** Bytes of single ranks' records that are read at a time, for rank curves and heatmaps. */
+export const WINDOW_BYTES = 4 * 2 ** 20
 /** Metrics that one request may ask for: those on a screen are some dozen. */
 export const SERIES_ASKED_MAX = 256
 /** A long run is read in slices of this many ms, so that other requests are answered meanwhile … */
@@ -17,8 +29,6 @@ export const UI_READ_MS = 400
 export const [UI_RUNS_OPEN_MAX, UI_RUN_UNSEEN_MS] = [128, 30_000] as const
 /** Lines of the console that are kept of one run (some 200 MB): later ones are left out. */
 export const UI_LINES_MAX = 2_000_000
-/** Maps of ranks and curves of single ranks that are kept. */
-export const POINTS_KEPT_MAX = 8
 /** Steps of a histogram, and of a confusion matrix, that the page shows: of more, some are left out … */
 export const COUNTS_STEPS_MAX = { histogram: 128, confusion: 32 } as const
 /** … and more are where many ranks log many of them: of a run, the server keeps so many bytes of records. */
@@ -29,8 +39,10 @@ export const COUNTS_STEPS_MIN = 8
 export const BINS_SHOWN_MAX = 64
 /** Classes of a confusion matrix that fit on a screen: of more, those that are confused most. */
 export const CLASSES_SHOWN_MAX = 24
-/** Columns of a map of ranks, and the part of the time that reading it anew may take while a run goes on. */
-export const [MAP_COLUMNS_MAX, MAP_COST_MAX] = [512, 0.01] as const
+/** Columns of a map of ranks. */
+export const MAP_COLUMNS_MAX = 512
+/** A map of more points is computed from a sample of this size (about 1 s), in this many columns at most. */
+export const [MAP_POINTS_MAX, MAP_SAMPLED_COLUMNS] = [2_000_000, 256] as const
 /** A saved page: buckets of all its charts (some MB), lines of each run's console, and runs. */
 export const [SAVED_BUCKETS_MAX, SAVED_LINES_MAX, SAVED_RUNS_MAX] = [100_000, 2000, 100] as const
 /** … and steps of all histograms and confusion matrices (0.1 kB each). */
@@ -45,5 +57,5 @@ export const FILE_LISTS_KEPT_MAX = 3
 export const [LINEAGE_DEPTH_MAX, LINEAGE_WIDTH_MAX] = [4, 8] as const
 /** Points of the chart of stored bytes: about one for each pixel. */
 export const GROWTH_POINTS_MAX = 1000
-/** The share of time for reading long series again after a rewind. Their charts are inexact until then. */
-export const REBUILD_COST_MAX = 0.1
+/** Ended runs whose status stays in memory if it had to be computed from the ledger. */
+export const ENDED_VIEWERS_MAX = 4

@@ -1,149 +1,112 @@
-/**
- * What single ranks logged, which is read from the whole ledger each time: so what is asked of a run that
- * goes on is read anew only when that takes a small part of the time.
- */
-import { monotonicMs } from '../base/clock.ts'
-import { MAP_COLUMNS_MAX, MAP_COST_MAX, POINTS_KEPT_MAX, SERIES_BUCKETS_MAX } from './limits.ts'
-import type { Column, Table } from '../query/core-table.ts'
-import { openToRead } from '../query/index.ts'
-import { pointTables } from '../query/tables.ts'
-import { RankMapBuilder, type Basis } from './core-rank-map.ts'
-import type { RankMap } from './core-frame.ts'
-import { Series } from './core-series.ts'
-import { Joins } from './joins.ts'
+/** The points of single ranks, for rank curves and the heatmap. They are read a window of steps at a time. */
+import type { Ledger } from '../ledger/index.ts'
+import { AT, NO_BUCKETS, STRIDE, type Buckets } from '../query/core-buckets.ts'
+import { countedIn, orderOf, winnersOf, type Order } from '../query/core-order.ts'
+import type { StepRange } from '../query/core-ranges.ts'
+import { Collector, RECORD_BYTES, VALUE_BYTES } from '../query/core-records.ts'
+import { withMerged } from '../query/core-repeats.ts'
+import { rowBuckets } from '../query/core-row-buckets.ts'
+import { columnsOf } from '../query/core-rows.ts'
+import type { History } from '../query/history.ts'
+import { collect } from '../query/reading.ts'
+import type { Metric } from '../state/model.ts'
+import type { RankMapBuilder } from './core-rank-map.ts'
+import { WINDOW_BYTES } from './limits.ts'
 
-interface Kept {
-  value: Promise<unknown>
-  at: number
-  tookMs: number
+export interface Extent {
+  /** The lowest and highest logged step. `last` is Infinity for metrics whose steps the state does not track. */
+  first: number
+  last: number
+  /** Of all ranks together. */
+  records: number
 }
 
-export class Points {
-  readonly #kept = new Map<string, Kept>()
-
-  /** `late`: when each rank logged the metric, whatever its values. */
-  mapOf(dir: string, metric: string, basis: Basis): Promise<RankMap> {
-    return this.#keep(JSON.stringify([dir, metric, basis]), async () => {
-      const builder = new RankMapBuilder(MAP_COLUMNS_MAX, basis)
-      await read(dir, [metric], null, (point) => {
-        builder.add(point.step, point.rank, basis === 'late' ? point.time : point.value)
-      })
-      return builder.map(metric)
-    })
-  }
-
-  /** Of one rank, by metric. */
-  seriesOf(dir: string, metrics: readonly string[], rank: number): Promise<ReadonlyMap<string, Series>> {
-    return this.#keep(JSON.stringify([dir, metrics, rank]), async () => {
-      const found = new Map(metrics.map((metric) => [metric, new Series(SERIES_BUCKETS_MAX)]))
-      await read(dir, metrics, rank, ({ metric, step, value, time }) => {
-        const isOdd = !Number.isFinite(value)
-        found
-          .get(metric)!
-          .add(
-            {
-              step,
-              value,
-              min: value,
-              max: value,
-              minRank: rank,
-              maxRank: rank,
-              count: 1,
-              expected: 1,
-              nan: isOdd ? 1 : 0,
-              inf: 0,
-            },
-            time,
-          )
-      })
-      return found
-    })
-  }
-
-  #keep<Value>(key: string, make: () => Promise<Value>): Promise<Value> {
-    const begun = monotonicMs()
-    const known = this.#kept.get(key)
-    if (known !== undefined && (begun - known.at) * MAP_COST_MAX < known.tookMs) {
-      return known.value as Promise<Value>
+export function extentOf({ totals }: History, { family: { shapes } }: Metric): Extent {
+  const extent = { first: Infinity, last: -1, records: 0 }
+  for (const shape of shapes) {
+    extent.records += totals.get(shape) ?? 0
+    for (const { first, steps } of [...shape.launches.values()].flatMap(({ stretches }) => stretches)) {
+      extent.first = Math.min(extent.first, first)
+      extent.last = Math.max(extent.last, steps.top)
     }
-    const value = make()
-    const kept: Kept = { value, at: begun, tookMs: Infinity }
-    this.#kept.set(key, kept)
-    // What was not wanted for longest makes room.
-    if (this.#kept.size > POINTS_KEPT_MAX) this.#kept.delete(this.#kept.keys().next().value!)
-    value.then(
-      () => {
-        kept.at = monotonicMs()
-        kept.tookMs = kept.at - begun
-      },
-      () => this.#kept.delete(key),
-    )
-    return value
+  }
+  return extent.last < 0 ? { ...extent, first: 0, last: Infinity } : extent
+}
+
+export interface Window {
+  /** The step after the window, or Infinity if it reached the end of the range. */
+  next: number
+  /** The points that count: one per rank and step, with `merge=` applied. */
+  orderOf(metric: Metric): Order
+}
+
+/** Reads as many of the first `steps` as fit into WINDOW_BYTES. */
+export function* readWindow(
+  ledger: Ledger, history: History, metrics: readonly Metric[], [from, last]: StepRange,
+): Generator<void, Window> {
+  const extents = metrics.map((metric) => extentOf(history, metric))
+  const start = Math.max(from, Math.min(...extents.map(({ first }) => first)))
+  const bytesPerStep = extents.reduce(
+    (sum, one) => sum + (VALUE_BYTES + RECORD_BYTES / metrics.length) * one.records / (one.last - one.first + 1), 0)
+  const end = start + Math.ceil(WINDOW_BYTES / bytesPerStep)
+  const to = Math.min(last + 1, extents.some((one) => one.last >= end) ? end : Infinity)
+  // The estimate assumes evenly spaced steps. The collector's own limit covers the other runs.
+  const collector = new Collector(metrics, history.members, { from, to, bytesMax: 4 * WINDOW_BYTES })
+  yield* collect(ledger, history, collector)
+  const next = Math.min(to, collector.upTo)
+  const winners = new Map<Metric['family'], Order>()
+  return {
+    next: next > last ? Infinity : next,
+    orderOf(metric) {
+      const { family } = metric
+      if (!winners.has(family)) {
+        const all = orderOf(collector.of(family))
+        winners.set(family, winnersOf(all, countedIn(all, family, history.timeline)))
+      }
+      return withMerged(winners.get(family)!, metric, history)
+    },
   }
 }
 
-interface Point {
-  metric: string
-  step: number
-  rank: number
-  value: number
-  /** By the aggregator's clock, ms since the epoch. */
-  time: number
-}
-
-async function read(
-  dir: string,
-  metrics: readonly string[],
-  rank: number | null,
-  take: (point: Point) => void,
-): Promise<void> {
-  const ledger = openToRead(dir)
-  try {
-    const joins = new Joins().read(ledger)
-    for (const table of pointTables(ledger, { series: metrics, rank, merged: true })) {
-      takeAll(table, new Set(metrics), joins, take)
-      // Other requests have their turn.
-      await new Promise(setImmediate)
-    }
-  } finally {
-    ledger.close()
+/** One bucket for each step at which the rank has a point. */
+export function rankBuckets({ members }: History, metric: Metric, order: Order, rank: number): Buckets {
+  const isOwn = order.records.map(({ member }) => member.origin.rank === rank)
+  if (!isOwn.includes(true)) return NO_BUCKETS
+  const { length } = order.steps
+  const own: Order = {
+    // A weight has no effect on a single point.
+    records: order.records.map((one) => ({ ...one, weights: null })),
+    steps: new Float64Array(length), starts: Uint32Array.from({ length: length + 1 }, (_, row) => row),
+    of: new Int32Array(length), at: new Int32Array(length),
   }
-}
-
-function takeAll(
-  { length, columns }: Table,
-  wanted: ReadonlySet<string>,
-  joins: Joins,
-  take: (point: Point) => void,
-): void {
-  const column = (name: string): Column => columns.find((one) => one.name === name)!
-  const numbers = (name: string): ArrayLike<number> => column(name).data as Exclude<Column['data'], string[]>
-  const texts = (name: string): string[] => {
-    const found = column(name)
-    return found.type === 'dict' ? found.values : []
-  }
-  const [names, steps, ranks, values, times] = [
-    numbers('metric'),
-    numbers('step'),
-    numbers('rank'),
-    numbers('value'),
-    numbers('time'),
-  ]
-  const [superseded, rejected, instances] = [numbers('superseded'), numbers('rejected'), numbers('instance')]
-  const [roles, roleNames] = [numbers('role'), texts('role')]
-  const charts = texts('metric').map((name) =>
-    roleNames.map((role) => (wanted.has(`${name}/role/${role}`) ? `${name}/role/${role}` : name)),
-  )
-  const offsets = texts('instance').map((instance) => joins.of.get(instance)?.offset ?? 0)
+  const rows: number[] = []
   for (let row = 0; row < length; row++) {
-    const metric = charts[names[row]!]![roles[row]!]!
-    if (superseded[row] !== 0 || rejected[row]! >= 0) continue
-    take({
-      metric,
-      step: steps[row]!,
-      rank: ranks[row]!,
-      value: values[row]!,
-      time: times[row]! + offsets[instances[row]!]!,
-    })
+    for (let entry = order.starts[row]!; entry < order.starts[row + 1]!; entry++) {
+      if (!isOwn[order.of[entry]!]!) continue
+      own.steps[row] = order.steps[row]!
+      own.of[row] = order.of[entry]!
+      own.at[row] = order.at[entry]!
+      rows.push(row)
+      break
+    }
+  }
+  const buckets = rowBuckets(metric, 'mean', own, new Int32Array(length).fill(1), rows)
+  for (let at = 0; at < buckets.length; at += STRIDE) {
+    const { offset } = members.list[buckets[at + AT.firstMember]!]!.clock
+    buckets[at + AT.firstTime]! += offset
+    buckets[at + AT.lastTime]! += offset
+  }
+  return buckets
+}
+
+export function addToMap(builder: RankMapBuilder, metric: Metric, order: Order): void {
+  const { records, steps, starts, of, at } = order
+  const isLate = builder.basis === 'late'
+  const columns = isLate ? records.map(({ times }) => times) : columnsOf(records, metric)
+  for (let row = 0; row < steps.length; row++) {
+    for (let entry = starts[row]!; entry < starts[row + 1]!; entry++) {
+      const { origin, clock } = records[of[entry]!]!.member
+      builder.add(steps[row]!, origin.rank, columns[of[entry]!]![at[entry]!]! + (isLate ? clock.offset : 0))
+    }
   }
 }

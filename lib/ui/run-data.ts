@@ -2,19 +2,15 @@
 import { monotonicMs } from '../base/clock.ts'
 import { SERIES_ASKED_MAX, UI_READ_MS, UI_RUNS_OPEN_MAX, UI_RUN_UNSEEN_MS } from './limits.ts'
 import type { RunStatus } from '../record/run-status.ts'
-import { openToRead } from '../query/index.ts'
 import { assetOf, type AssetFile } from './asset.ts'
 import { RunConsole } from './console.ts'
-import type { Sent } from './core-frame.ts'
+import type { RankMap, Sent } from './core-frame.ts'
 import { momentsOf } from './core-moments.ts'
 import type { Basis } from './core-rank-map.ts'
 import { statusWithChartNames } from './core-roles.ts'
-import { Series, type Cut } from './core-series.ts'
 import { RunCounts } from './counts.ts'
-import { Joins } from './joins.ts'
-import { Points } from './points.ts'
 import { RunIndex, type RunSource } from './run-index.ts'
-import { isOfSystem, RunReader } from './run-reader.ts'
+import { RunReader } from './run-reader.ts'
 import { withSlowRank } from './slow-rank.ts'
 import type {
   CountsAnswer,
@@ -33,17 +29,12 @@ interface Open {
   at: number
   reader: RunReader
   console: RunConsole | null
-  joins: Joins
   counts: RunCounts | null
 }
-
-/** Of a metric that the run does not have, or not yet. */
-const EMPTY = new Series(1)
 
 export class RunData {
   readonly #source: RunSource
   readonly #index: RunIndex
-  readonly #points = new Points()
   /** In the order of their last use. */
   readonly #open = new Map<string, Open>()
 
@@ -66,48 +57,31 @@ export class RunData {
     const stored = (await this.#source.status(id)) as FullStatus
     if (stored.updatedAt === 0) return { ...stored, moments: [], isPart: false }
     const status = statusWithChartNames(stored)
-    const { joins, reader } = this.#of({ id, dir })
-    const ledger = openToRead(dir)
-    try {
-      joins.read(ledger)
-    } finally {
-      ledger.close()
-    }
-    // Charts come first.
-    const verdict = reader.isCaughtUp
-      ? await withSlowRank(status, (metric, basis) => this.#points.mapOf(dir, metric, basis), ms)
-      : status.verdict
-    return { ...status, verdict, moments: momentsOf(status, joins.of), isPart: !reader.isCaughtUp }
+    const { reader } = this.#of({ id, dir })
+    // The page needs the first status to draw its charts, so the heatmap behind the verdict comes later.
+    const isPart = !reader.isCaughtUp
+    const moments = momentsOf(status, await reader.starts(ms))
+    const verdict = isPart
+      ? status.verdict
+      : await withSlowRank(status, (metric, basis) => reader.map(metric, basis), ms)
+    return { ...status, verdict, moments, isPart }
   }
 
-  async series({ id, dir }: Run, asked: SeriesAsked): Promise<{ series: Sent[]; isPart: boolean }> {
-    const { metrics, from, to, most, smoothing, rank } = asked
-    const wanted = metrics.slice(0, SERIES_ASKED_MAX)
-    const sentOf = (metric: string, cut: Cut): Sent => ({
-      run: id,
-      metric,
-      length: cut.columns.step.length,
-      ...cut,
-    })
-    if (rank !== null) {
-      const its = await this.#points.seriesOf(dir, wanted, rank)
-      const series = wanted.map((metric) => sentOf(metric, its.get(metric)!.cut(from, to, most, smoothing)))
-      return { series, isPart: false }
-    }
-    const { reader } = this.#of({ id, dir })
-    const isOver = await reader.advance(UI_READ_MS, wanted.some(isOfSystem))
-    const series = wanted.map((metric) =>
-      sentOf(metric, reader.cut(metric, from, to, most, smoothing) ?? EMPTY.cut(from, to, most)),
-    )
-    return { series, isPart: !isOver }
+  /** After `ms` it returns what has been read so far, with `isPart`. */
+  async series(run: Run, asked: SeriesAsked, ms = UI_READ_MS): Promise<{ series: Sent[]; isPart: boolean }> {
+    const metrics = asked.metrics.slice(0, SERIES_ASKED_MAX)
+    const { cuts, isPart } = await this.#of(run).reader.cuts({ ...asked, metrics }, ms)
+    const series = cuts.map((cut, at) =>
+      ({ run: run.id, metric: metrics[at]!, length: cut.columns.step.length, ...cut }))
+    return { series, isPart }
   }
 
   async asset({ id, dir }: Run, sha256: string): Promise<AssetFile | null> {
     return assetOf(dir, (await this.#source.status(id)) as RunStatus, sha256)
   }
 
-  map({ dir }: Run, metric: string, basis: Basis): ReturnType<Points['mapOf']> {
-    return this.#points.mapOf(dir, metric, basis)
+  map(run: Run, metric: string, basis: Basis): Promise<RankMap> {
+    return this.#of(run).reader.map(metric, basis)
   }
 
   async counts({ id, dir }: Run, asked: CountsAsked): Promise<CountsAnswer> {
@@ -120,10 +94,9 @@ export class RunData {
     const status = (await this.#source.status(id)) as RunStatus
     const open = this.#of({ id, dir })
     const console = (open.console ??= new RunConsole(dir, status.state !== 'ended'))
-    // It knows at which step a line was said.
-    await open.reader.advance(UI_READ_MS, false)
+    const { clock, isPart } = await open.reader.clock(UI_READ_MS)
     const isOver = await console.advance(status, UI_READ_MS)
-    return console.answer(asked, open.reader.clock, !isOver)
+    return console.answer(asked, clock, isPart || !isOver)
   }
 
   close(): void {
@@ -140,7 +113,6 @@ export class RunData {
       at: 0,
       reader: new RunReader(dir),
       console: null,
-      joins: new Joins(),
       counts: null,
     }
     open.at = now

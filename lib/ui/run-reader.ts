@@ -1,196 +1,172 @@
-import { seriesName } from '../backend/core-series.ts'
-import type { StreamSystem } from '../backend/index.ts'
-import { monotonicMs } from '../base/clock.ts'
-import {
-  MAP_COST_MAX, REBUILD_COST_MAX, SERIES_BUCKETS_MAX, SERIES_OF_RUN_MAX, UI_SLICE_MS,
-} from './limits.ts'
-import type { Ledger } from '../ledger/index.ts'
-import { observed, upTo } from '../ledger/prefix.ts'
-import { objectsOf } from '../query/core-table.ts'
-import { openToRead } from '../query/index.ts'
-import { readRows, type Read } from '../query/row-reader.ts'
-import { readSystems } from '../query/system-reader.ts'
-import { rowTables } from '../query/tables.ts'
-import type { Row } from '../record/row.ts'
-import { ClockReader } from './clock-reader.ts'
-import type { StepClock } from './core-clock.ts'
-import { Series, type Cut } from './core-series.ts'
+/** The charts, heatmaps and step clock of one run. Each is read on demand and then only where it changes. */
+import { AT } from '../query/core-buckets.ts'
+import { ALL_STEPS, type StepRange } from '../query/core-ranges.ts'
+import { seriesOf } from '../query/core-series-names.ts'
+import type { History } from '../query/history.ts'
+import { roleOf } from '../state/roles.ts'
+import { columnOf, type Chart } from './core-chart.ts'
+import { StepClock } from './core-clock.ts'
+import type { RankMap } from './core-frame.ts'
+import type { Basis } from './core-rank-map.ts'
+import type { Cut } from './core-series.ts'
+import { CLOCK_BUCKETS, PRELOADED_BUCKETS, PRELOADED_METRICS_MAX, SERIES_BUCKETS_MAX } from './limits.ts'
+import { extentOf } from './points.ts'
+import { RunFollower } from './run-follower.ts'
+import type { SeriesAsked } from './types.ts'
+import { ChartView, isOfSystem, MapView, type ChartSpec } from './views.ts'
 import { within } from './within.ts'
 
-/** Measured by the agents, at each second, and of no step. */
-export const isOfSystem = (metric: string): boolean => metric.startsWith('sys/')
+/** How one chart of a request is answered. */
+interface Plan {
+  /** The requested range in the metric's own steps. */
+  steps: StepRange
+  /** All steps, merged over ranks. */
+  whole: ChartView
+  /** Finer buckets or a single rank. Null: `whole` is enough, or has not been read yet. */
+  detail: ChartView | null
+}
 
-/**
- * The rows of one run for its charts: read once, then only what is new.
- *
- * It gives way to other requests after each slice, since a long run takes seconds.
- */
 export class RunReader {
-  readonly #clock: ClockReader
-  readonly #ledger: Ledger
-  readonly #rows: Generator<Read, never>
-  readonly #series = new Map<string, Series>()
-  /** The role of each series of rows. */
-  readonly #roles = new Map<string, string>()
-  /** Null: nobody has asked for system metrics. */
-  #systems: ReturnType<typeof readSystems> | null = null
-  /** When second 0 of the system metrics was, ms since the epoch. */
-  #began = 0
-  #reading: Promise<void> | null = null
-  /** Points that came after their rows had closed; when these rows were read, and how long it took (ms). */
-  #late = { points: 0, at: -Infinity, tookMs: 0 }
-  /** The last entry that the rows were read from. */
-  #pos = 0
-  /** Series with replaced rows inside buckets of several steps, and when they may be rebuilt next (ms). */
-  readonly #stale = new Set<string>()
-  #rebuildAt = 0
-  /** It has read all that there was, at least once. */
-  isCaughtUp = false
+  readonly #follower: RunFollower
+  /** Buckets per chart, for the charts that a replay fills in advance. */
+  readonly #preloaded = new Map<string, number>()
+  #lead: ChartView | null = null
+  #clock = { of: null as Chart['buckets'] | null, clock: new StepClock() }
 
   /** @throws RankzeroError LEDGER, DAMAGED. */
   constructor(dir: string) {
-    this.#ledger = openToRead(dir)
-    const followed = observed(this.#ledger, (pos) => { this.#pos = Math.max(this.#pos, pos) })
-    this.#rows = readRows(followed, 0, false, (points) => this.#wantsLate(points), ({ series, step }) => {
-      this.#series.get(series)?.dropAfter(step)
-      this.#changed(series)
-    })
-    this.#clock = new ClockReader(this.#ledger)
+    this.#follower = new RunFollower(dir, (history) => this.#preload(history))
   }
 
-  get clock(): StepClock {
+  /** Whether the whole ledger has been read at least once. */
+  get isCaughtUp(): boolean {
+    return this.#follower.isCaughtUp
+  }
+
+  /** When each process started, by instance: ms since the epoch. It waits at most `ms` for the ledger. */
+  async starts(ms: number): Promise<Map<string, number>> {
+    await within(ms, this.#follower.update(() => []))
+    const members = this.#follower.history?.members.list ?? []
+    return new Map(members.map(({ instance, started }) => [instance, started]))
+  }
+
+  /** Maps steps to times, for console lines and system metrics. `isPart`: it took longer than `ms`. */
+  async clock(ms: number): Promise<{ clock: StepClock; isPart: boolean }> {
+    const isDone = await within(ms, this.#follower.update((history) => this.#clockViews(history)))
+    return { clock: this.#currentClock(), isPart: !isDone }
+  }
+
+  /** One cut per metric. After `ms` it returns what it has, with `isPart`. */
+  async cuts(asked: SeriesAsked, ms: number): Promise<{ cuts: Cut[]; isPart: boolean }> {
+    const { metrics, most, smoothing, rank } = asked
+    const isDone = await within(ms, this.#follower.update((history) => {
+      const clock = metrics.some(isOfSystem) ? this.#clockViews(history) : []
+      const plans = metrics.map((name) => this.#plan(name, asked))
+      return [...clock, ...plans.flatMap(({ whole, detail }) => detail === null ? [whole] : [whole, detail])]
+    }))
+    const cuts = metrics.map((name) => {
+      const { steps, whole, detail } = this.#plan(name, asked)
+      const { chart } = detail !== null && (rank !== null || detail.isCurrent || detail.chart.buckets.length > 0)
+        ? detail : whole
+      const cut = chart.cut(steps, most, smoothing)
+      return isOfSystem(name) ? this.#onTrainingSteps(cut) : cut
+    })
+    return { cuts, isPart: !isDone }
+  }
+
+  async map(metric: string, basis: Basis): Promise<RankMap> {
+    const key = JSON.stringify(['map', metric, basis])
+    const view = (): MapView => this.#follower.view(key, () => new MapView(metric, basis))
+    await this.#follower.update(() => [view()])
+    return view().builder.map(metric)
+  }
+
+  close(): void {
+    this.#follower.close()
+  }
+
+  #plan(name: string, { from, to, most, smoothing, rank }: SeriesAsked): Plan {
+    const whole = this.#whole(name, most)
+    const [first, last] = isOfSystem(name) ? this.#inSeconds(whole.chart, [from, to]) : [from, to]
+    const steps: StepRange = [Math.max(0, Math.floor(first)), Math.floor(last)]
+    const isWhole = steps[0] === 0 && last === Infinity
+    const isEnough = isWhole || !whole.isCurrent || !this.isCaughtUp || whole.chart.resolves(steps, most)
+    if (steps[0] > steps[1] || (rank === null && isEnough)) return { steps, whole, detail: null }
+    // Smoothing also needs earlier rows, which must not cost the visible ones their resolution.
+    const start = whole.chart.smoothingStart(steps[0], smoothing)
+    const earlier = most * (steps[0] - start) / (steps[1] - steps[0] + 1)
+    const buckets = Math.min(most + Math.ceil(earlier), Math.max(most, SERIES_BUCKETS_MAX))
+    const sealedOnly = rank === null && whole.spec.sealedOnly
+    return { steps, whole, detail: this.#chart(name, { steps: [start, steps[1]], buckets, rank, sealedOnly }) }
+  }
+
+  #whole(name: string, most: number): ChartView {
+    const preloaded = this.#preloaded.get(name) ?? 0
+    // Rows of system metrics are sealed only when the run ends.
+    const spec = { steps: ALL_STEPS, buckets: Math.max(most, preloaded), rank: null, sealedOnly: !isOfSystem(name) }
+    return this.#chart(name, spec, preloaded >= most)
+  }
+
+  #chart(name: string, spec: ChartSpec, isKept = false): ChartView {
+    return this.#follower.view(JSON.stringify([name, spec]), () => new ChartView(name, spec), isKept)
+  }
+
+  #preload(history: History): ChartView[] {
+    const { metrics, systems } = history
+    const all = [...metrics.list, ...systems.list.filter(({ name }) => !name.startsWith('sys/rank/'))]
+    const [most, total] = PRELOADED_BUCKETS
+    const names = all.slice(0, PRELOADED_METRICS_MAX).map((metric) => seriesOf(metrics, metric))
+    for (const name of names) {
+      if (!this.#preloaded.has(name)) this.#preloaded.set(name, Math.min(most, Math.floor(total / names.length)))
+    }
+    return [...names.map((name) => this.#whole(name, 0)), ...this.#clockViews(history, true)]
+  }
+
+  /** The metric with the highest step, of the first role to log. Pool workers are at different steps. */
+  #clockViews(history: History, isKept = false): ChartView[] {
+    const logging = history.members.list.filter(({ launch, highest }) => launch !== null && highest >= 0)
+    const member = logging.find(({ origin }) => origin.pool !== true) ?? logging[0]
+    const role = member === undefined ? null : roleOf(member.origin)
+    const [lead] = [...history.metrics.families].filter((family) => family.role === role)
+      .map(({ metrics: [metric] }) => ({ metric: metric!, ...extentOf(history, metric!) }))
+      .filter(({ records }) => records > 0).sort((a, b) => b.last - a.last || b.records - a.records)
+    if (lead === undefined) return []
+    const spec = { steps: ALL_STEPS, buckets: CLOCK_BUCKETS, rank: null, sealedOnly: false }
+    this.#lead = this.#chart(seriesOf(history.metrics, lead.metric), spec, isKept)
+    return [this.#lead]
+  }
+
+  #currentClock(): StepClock {
+    const buckets = this.#lead?.chart.buckets ?? null
+    if (buckets !== null && buckets !== this.#clock.of) {
+      const both = (first: number, last: number): number[] => {
+        const lasts = columnOf(buckets, last)
+        return [...columnOf(buckets, first)].flatMap((one, place) => [one, lasts[place]!])
+      }
+      const clock = new StepClock(both(AT.firstStep, AT.lastStep), both(AT.firstTime, AT.lastTime))
+      this.#clock = { of: buckets, clock }
+    }
     return this.#clock.clock
   }
 
-  /** Until it has all that there is now, but `ms` at most; whether it has. */
-  async advance(ms: number, withSystem: boolean): Promise<boolean> {
-    if (withSystem) this.#systems ??= readSystems(this.#ledger, 0, 1)
-    this.#reading ??= this.#read().finally(() => {
-      this.#reading = null
-    })
-    return await within(ms, this.#reading) && this.#stale.size === 0
+  /** The steps of a system metric that were sampled during these training steps. */
+  #inSeconds({ buckets }: Chart, [from, to]: StepRange): StepRange {
+    if (buckets.length === 0) return ALL_STEPS
+    const began = buckets[AT.firstTime]! - 1000 * buckets[AT.firstStep]!
+    const secondAt = (step: number): number => (this.#currentClock().timeAt(step) - began) / 1000
+    return [from > 0 ? secondAt(from) : 0, to < Infinity ? secondAt(to) : to]
   }
 
-  /** As Series.cut; null: the run has no such metric, or not yet. */
-  cut(metric: string, from: number, to: number, most: number, smoothing: number): Cut | null {
-    const series = this.#series.get(metric)
-    if (series === undefined) return null
-    if (!isOfSystem(metric)) {
-      const cut = series.cut(from, to, most, smoothing)
-      const { step, time } = cut.columns
-      // Until it is known when they were logged, rows have the time when they closed.
-      const clock = this.#clock.clockOf(this.#roles.get(metric)!)
-      if (clock.isSet) for (const at of step.keys()) time[at] = clock.timeAt(step[at]!)
-      return cut
-    }
-    const { clock } = this
-    const secondAt = (step: number): number => (clock.timeAt(step) - this.#began) / 1000
-    const cut = series.cut(from > 0 ? secondAt(from) : 0, to < Infinity ? secondAt(to) : to, most, smoothing)
-    const { step, time } = cut.columns
-    for (const at of step.keys()) step[at] = clock.stepAt(time[at]!)
-    return cut
-  }
-
-  /** At once, or as soon as nobody is reading. */
-  close(): void {
-    if (this.#reading === null) this.#end()
-    else void this.#reading.finally(() => this.#end())
-  }
-
-  #end(): void {
-    this.#rows.return(undefined as never)
-    this.#systems?.return(undefined as never)
-    this.#ledger.close()
-  }
-
-  /** These rows take a reading of the whole ledger: it may take a small part of the time. */
-  #wantsLate(points: number): boolean {
-    const now = monotonicMs()
-    const { points: known, at, tookMs } = this.#late
-    if (points === known || (now - at) * MAP_COST_MAX < tookMs) return false
-    this.#late = { points, at: now, tookMs: 0 }
-    return true
-  }
-
-  async #read(): Promise<void> {
-    let begun = monotonicMs()
-    const pause = async (): Promise<void> => {
-      if (monotonicMs() - begun <= UI_SLICE_MS) return
-      await new Promise(setImmediate)
-      begun = monotonicMs()
-    }
-    for (;;) {
-      const { value: next } = this.#rows.next()
-      if (next === 'idle') break
-      if (next === 'busy') await pause()
-      else {
-        this.#roles.set(seriesName(next), next.row.role)
-        this.#of(seriesName(next)).add(next.row, next.at)
-        if (next.amends) this.#changed(seriesName(next))
-      }
-    }
-    if (this.#stale.size > 0 && monotonicMs() >= this.#rebuildAt) await this.#rebuild(pause)
-    this.#late.tookMs ||= monotonicMs() - this.#late.at
-    for (;;) {
-      const next = this.#systems?.next().value
-      if (next === undefined || next === 'idle') break
-      if (next === 'busy') await pause()
-      else this.#addSystem(next)
-    }
-    for (const read = this.#clock.read(); read.next().done !== true;) await pause()
-    this.isCaughtUp = true
-  }
-
-  #changed(name: string): void {
-    if ((this.#series.get(name)?.width ?? 1) > 1) this.#stale.add(name)
-  }
-
-  /** A bucket cannot give back one of its rows, so these series are read again from the ledger. */
-  async #rebuild(pause: () => Promise<void>): Promise<void> {
-    const begun = monotonicMs()
-    const fresh = new Map([...this.#stale].map((name) => [name, this.#newSeries(name)]))
-    for (const table of rowTables(upTo(this.#ledger, this.#pos), { series: [...fresh.keys()] })) {
-      for (const row of objectsOf(table) as Iterable<Row>) {
-        const series = fresh.get(`${row.metric}/role/${row.role}`) ?? fresh.get(row.metric)
-        if (row.sealed) series?.add(row, this.#clock.clockOf(row.role).timeAt(row.step))
-      }
-      await pause()
-    }
-    for (const [name, series] of fresh) this.#series.set(name, series)
-    this.#stale.clear()
-    this.#rebuildAt = begun + (monotonicMs() - begun) / REBUILD_COST_MAX
-  }
-
-  #addSystem({ step, time, values }: StreamSystem): void {
-    if (this.#began === 0) this.#began = time - 1000 * step
-    for (const [metric, value] of values) {
-      this.#of(metric).add(
-        {
-          step,
-          value,
-          min: value,
-          max: value,
-          minRank: null,
-          maxRank: null,
-          count: 1,
-          expected: 1,
-          nan: 0,
-          inf: 0,
-        },
-        time,
-      )
-    }
-  }
-
-  #of(metric: string): Series {
-    let series = this.#series.get(metric)
-    if (series === undefined) this.#series.set(metric, (series = this.#newSeries(metric)))
-    return series
-  }
-
-  #newSeries(metric: string): Series {
-    // A run of very many metrics has less of each, so that all of them fit.
-    const share = Math.floor(SERIES_OF_RUN_MAX / (this.#series.size + 1))
-    return new Series(Math.min(SERIES_BUCKETS_MAX, Math.max(512, share)), isOfSystem(metric))
+  /** A system metric has nodes instead of ranks, and NaN only means that a sensor has no reading. */
+  #onTrainingSteps({ width, columns }: Cut): Cut {
+    const clock = this.#currentClock()
+    const hasValue = (_: number, place: number): boolean => !Number.isNaN(columns.value[place])
+    const all = Object.entries(columns).map(([name, column]) => [name, column.filter(hasValue)])
+    const shown = Object.fromEntries(all) as Cut['columns']
+    shown.step = shown.time.map((time) => clock.stepAt(time))
+    for (const name of ['minRank', 'maxRank'] as const) shown[name].fill(-1)
+    for (const name of ['count', 'expected'] as const) shown[name].fill(1)
+    shown.odd.fill(0)
+    return { width, columns: shown }
   }
 }

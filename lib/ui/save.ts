@@ -39,13 +39,11 @@ async function partsOf(source: RunSource, data: RunData): Promise<Map<string, Ui
   const parts = new Map<string, Uint8Array>()
   const all = source.list()
   for (const run of all) {
-    let status = (facts.status[run.id] = await data.status(run))
+    // The first status of a run leaves out the slow rank.
+    await data.status(run, Infinity)
+    const status = (facts.status[run.id] = await data.status(run, Infinity))
     if (status.updatedAt === 0) continue
-    do {
-      facts.lines[run.id] = await lastLines(data, run)
-      // Only when all rows are read does it tell what the ranks' own times say.
-      status = facts.status[run.id] = await data.status(run, Infinity)
-    } while (status.isPart)
+    facts.lines[run.id] = await lastLines(data, run)
     const names = status.metrics.map(({ metric }) => metric)
     const { metric, basis } = shownBy('', names)
     if (metric === '') continue
@@ -81,20 +79,11 @@ const chartsOf = ({ metrics, nodes = [] }: FullStatus): string[] => [
 
 async function seriesOf(data: RunData, run: Run, metrics: readonly string[], most: number): Promise<Sent[]> {
   const found: Sent[] = []
-  for (let from = 0; from < metrics.length;) {
-    const asked = metrics.slice(from, from + SERIES_ASKED_MAX)
-    const { series, isPart } = await data.series(run, {
-      metrics: asked,
-      from: 0,
-      to: Infinity,
-      most,
-      smoothing: 0,
-      rank: null,
-    })
-    // A long run is not read at once.
-    if (isPart) continue
+  for (let from = 0; from < metrics.length; from += SERIES_ASKED_MAX) {
+    const names = metrics.slice(from, from + SERIES_ASKED_MAX)
+    const asked = { metrics: names, from: 0, to: Infinity, most, smoothing: 0, rank: null }
+    const { series } = await data.series(run, asked, Infinity)
     found.push(...series.filter(({ length }) => length > 0))
-    from += asked.length
   }
   return found
 }

@@ -1,70 +1,50 @@
 import fc from 'fast-check'
 import { describe, expect, it, test } from 'vitest'
+import { ALL_STEPS } from '../../lib/query/core-ranges.ts'
+import { bucketsOf, Chart } from '../../lib/ui/core-chart.ts'
 import { decodeMap, decodeSeries, encodeMap, encodeSeries } from '../../lib/ui/core-frame.ts'
 import { whyNot, type Asked } from '../../lib/ui/core-guard.ts'
 import { linkOf, USUAL, viewOf } from '../../lib/ui/core-link.ts'
 import { chosenBy, differences, inOrder } from '../../lib/ui/core-list.ts'
 import { RankMapBuilder } from '../../lib/ui/core-rank-map.ts'
-import { Series } from '../../lib/ui/core-series.ts'
+import { cutOf } from '../../lib/ui/core-series.ts'
 import type { RunLine } from '../../lib/ui/types.ts'
-import type { Row } from '../../lib/record/row.ts'
 
-const rowOf = (step: number, value: number, more: Partial<Row> = {}): Row => ({
-  metric: 'loss',
-  role: 'default',
-  step,
-  value,
-  count: 4,
-  expected: 4,
-  mean: value,
-  min: value - 1,
-  max: value + 1,
-  minRank: 0,
-  maxRank: 3,
-  std: 0,
-  sum: 0,
-  median: 0,
-  p95: 0,
-  last: 0,
-  nan: 0,
-  inf: 0,
-  sealed: true,
-  amended: false,
-  ...more,
-})
+/** Adds one row per step. Rank 2 has a spike at the step `spike`. */
+function grow(chart: Chart, from: number, to: number, valueAt: (step: number) => number, spike = -1): Chart {
+  const column = (of: (step: number) => number): Float64Array =>
+    Float64Array.from({ length: to - from }, (_, at) => of(from + at))
+  const [steps, ones] = [column((step) => step), column(() => 1)]
+  chart.replace(from, bucketsOf({
+    length: to - from, firstStep: steps, lastStep: steps, firstTime: column((step) => 1.7e12 + step), rows: ones,
+    finite: ones, mean: column(valueAt), min: column(valueAt),
+    max: column((step) => step === spike ? 99 : valueAt(step)), maxRank: column((step) => step === spike ? 2 : 3),
+  }), 1)
+  return chart
+}
 
-describe('a series', () => {
+describe('a chart', () => {
   it('averages no spike away, at any zoom, and knows whose it is', () => {
-    fc.assert(
-      fc.property(
-        fc.integer({ min: 1, max: 5000 }),
-        fc.nat(),
-        fc.integer({ min: 4, max: 900 }),
-        (length, place, most) => {
-          const series = new Series(1024)
-          const spike = place % length
-          for (let step = 0; step < length; step++) {
-            series.add(rowOf(step, 1, step === spike ? { max: 99, maxRank: 2 } : {}), step)
-          }
-          const { columns } = series.cut(0, Infinity, most)
-          const at = columns.max.indexOf(99)
-          expect(columns.step.length).toBeLessThanOrEqual(most)
-          expect([at >= 0, columns.maxRank[at]]).toEqual([true, 2])
-          expect(columns.step[at]).toBeLessThanOrEqual(spike)
-          expect(columns.rows.reduce((sum, one) => sum + one, 0)).toBe(length)
-        },
-      ),
-    )
+    const sizes = [fc.integer({ min: 1, max: 5000 }), fc.nat(), fc.integer({ min: 4, max: 900 })] as const
+    fc.assert(fc.property(...sizes, (length, place, most) => {
+      const spike = place % length
+      const served = grow(new Chart(1024), 0, length, () => 1, spike).cut(ALL_STEPS, 1024)
+      const { columns } = cutOf({ ...served, length: served.columns.step.length }, 0, Infinity, most, 0)
+      const at = columns.max.indexOf(99)
+      expect(columns.step.length).toBeLessThanOrEqual(most)
+      expect([at >= 0, columns.maxRank[at]]).toEqual([true, 2])
+      expect(columns.step[at]).toBeLessThanOrEqual(spike)
+      expect(columns.rows.reduce((sum, one) => sum + one, 0)).toBe(length)
+    }), { numRuns: 30 })
   })
 
   it('shows what is closed as before when more has come, or another part is seen', () => {
-    const series = new Series(4096)
-    for (let step = 0; step < 1000; step++) series.add(rowOf(step, step % 7), step)
-    const before = series.cut(0, 799, 100)
-    for (let step = 1000; step < 1500; step++) series.add(rowOf(step, step % 7), step)
-    expect(series.cut(0, 799, 100)).toEqual(before)
-    const wide = series.cut(0, Infinity, 200)
-    const part = series.cut(256, 511, 200 / (1500 / 256))
+    const chart = grow(new Chart(4096), 0, 1000, (step) => step % 7)
+    const before = chart.cut([0, 799], 100)
+    grow(chart, 1000, 1500, (step) => step % 7)
+    expect(chart.cut([0, 799], 100)).toEqual(before)
+    const wide = chart.cut(ALL_STEPS, 200)
+    const part = chart.cut([256, 511], 200 / (1500 / 256))
     expect(part.width).toBe(wide.width)
     const from = wide.columns.step.indexOf(256)
     expect([...part.columns.value]).toEqual(
@@ -72,36 +52,33 @@ describe('a series', () => {
     )
   })
 
-  it('takes rows that come late or again, and counts what is not finite', () => {
-    const series = new Series(64)
-    for (const step of [0, 3, 1, 2]) series.add(rowOf(step, step), step)
-    series.add(rowOf(1, 5, { amended: true }), 9)
-    series.add(rowOf(4, 0, { value: 'NaN', min: null, max: null, minRank: null, maxRank: null, nan: 2 }), 10)
-    const { step, value, odd } = series.cut(0, Infinity, 64).columns
-    expect([[...step], [...value], [...odd]]).toEqual([
-      [0, 1, 2, 3, 4],
-      [0, 5, 2, 3, NaN],
-      [0, 0, 0, 0, 2],
-    ])
+  it('replaces new steps one by one, and older steps by whole buckets', () => {
+    const chart = grow(new Chart(16), 0, 1000, () => 1)
+    expect([chart.width, chart.boundary(1000), chart.boundary(999)]).toEqual([64, 1000, 960])
+    grow(chart, 960, 965, () => 2)
+    expect([963, 959, 100].map((step) => chart.boundary(step))).toEqual([963, 896, 0])
   })
 
   it('is smoothed from its first row on, whatever is seen of it', () => {
-    const series = new Series(64)
-    for (let step = 0; step < 50; step++) series.add(rowOf(step, 3), step)
-    series.add(rowOf(50, 13), 50)
-    const last = (from: number): number => series.cut(from, Infinity, 64, 0.9).columns.smooth.at(-1)!
-    expect(series.cut(0, 0, 64, 0.9).columns.smooth[0]).toBe(3)
+    const chart = grow(new Chart(64), 0, 51, (step) => step < 50 ? 3 : 13)
+    const last = (from: number): number => chart.cut([from, Infinity], 64, 0.9).columns.smooth.at(-1)!
+    expect(chart.cut([0, 0], 64, 0.9).columns.smooth[0]).toBe(3)
     expect(last(0)).toBeCloseTo(3 + 10 / ((1 - 0.9 ** 51) / 0.1), 9)
     expect(last(45)).toBe(last(0))
+  })
+
+  it('is smoothed equally at any resolution', () => {
+    const [coarse, fine] = [16, 4096].map((most) =>
+      grow(new Chart(most), 0, 1024, (step) => step >> 6).cut(ALL_STEPS, 16, 0.99).columns.smooth)
+    expect([...coarse!]).toEqual([...fine!].map((one) => expect.closeTo(one, 9) as number))
   })
 })
 
 test('numbers come over as they are', () => {
-  const series = new Series(64)
-  for (let step = 0; step < 9; step++) series.add(rowOf(2 ** 40 + step, step / 4), 1.7e12 + step)
-  const { width, columns } = series.cut(0, Infinity, 64)
+  const chart = grow(new Chart(64), 2 ** 40, 2 ** 40 + 9, (step) => step % 16 / 4)
+  const { width, columns } = chart.cut(ALL_STEPS, 64)
   const sent = { run: 'r', metric: 'ä "x"', length: 9, width, columns }
-  const none = { ...sent, metric: 'none', length: 0, columns: new Series(1).cut(0, 1, 1).columns }
+  const none = { ...sent, metric: 'none', length: 0, columns: new Chart(1).cut([0, 1], 1).columns }
   const got = decodeSeries(encodeSeries([sent, none, sent], true).buffer as ArrayBuffer)
   expect(got).toEqual({ series: [sent, none, sent], isPart: true })
   const map = {

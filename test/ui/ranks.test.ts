@@ -53,16 +53,14 @@ describe('a slow rank', () => {
 })
 
 test('a clock knows the step of a time, and the time of a step, whatever was logged twice', () => {
-  const clock = new StepClock()
-  for (let step = 0; step < 50_000; step++) {
-    clock.add(step, 1000 + step * 10)
-    if (step % 100 === 0) clock.add(Math.max(0, step - 50), 1000 + step * 10)
-  }
+  const steps = Array.from({ length: 6000 }, (_, at) => 10 * at)
+  // A restart logged step 300 again at the end, and left the steps from 50,000 on as they were before it.
+  const clock = new StepClock(steps, steps.map((step) => step === 300 ? 500_000 : 1000 + 10 * (step % 50_000)))
   for (const step of [0, 1, 777, 49_000]) {
     expect(clock.timeAt(step)).toBeCloseTo(1000 + step * 10, 3)
     expect(clock.stepAt(1000 + step * 10)).toBeCloseTo(step, 3)
   }
-  expect([clock.stepAt(0), clock.timeAt(1e9)]).toEqual([0, expect.closeTo(1000 + 49_999 * 10, -2)])
+  expect([clock.stepAt(0), clock.timeAt(1e9)]).toEqual([0, 1000 + 49_990 * 10])
 })
 
 test('the best of several runs: as define said, else as the name tells, else nobody knows', () => {

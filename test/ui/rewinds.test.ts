@@ -6,7 +6,6 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { openLedger } from '../../lib/ledger/index.ts'
 import { histogramOf } from '../../lib/record/histogram.ts'
 import { Kind } from '../../lib/record/index.ts'
-import { SERIES_BUCKETS_MAX } from '../../lib/ui/limits.ts'
 import { RunData } from '../../lib/ui/run-data.ts'
 import { Desk } from '../state/desk.ts'
 import { Trainer } from '../state/resume-desk.ts'
@@ -44,7 +43,7 @@ afterEach(() => {
 
 const chart = (metric: string, rank: number | null = null): Promise<{ values: number[]; rows: number }> =>
   vi.waitFor(async () => {
-    const asked = { metrics: [metric], from: 0, to: Infinity, most: 1e6, smoothing: 0, rank }
+    const asked = { metrics: [metric], from: 0, to: Infinity, most: 800, smoothing: 0, rank }
     const {
       series: [one],
       isPart,
@@ -53,7 +52,7 @@ const chart = (metric: string, rank: number | null = null): Promise<{ values: nu
     return { values: [...one!.columns.value], rows: one!.columns.rows.reduce((sum, n) => sum + n, 0) }
   }, 30_000)
 
-it.each([10, 2 * SERIES_BUCKETS_MAX])('drops the superseded rows of %i from an open chart', async (steps) => {
+it.each([10, 4000])('drops the superseded rows of %i from an open chart', async (steps) => {
   const one = new Sender(originOf('a'.repeat(32), 0, { worldSize: 1 }))
   for (let step = 0; step < steps; step++) one.log({ loss: step < 5 ? 1 : 9 }, step)
   deliver(one)

@@ -1,7 +1,7 @@
 /** How uPlot draws the curves of a run's chart. */
 import uPlot from 'uplot'
 import { placeOf, type Curve, type Curves } from './curves.ts'
-import { brief, colourOf, COLOURS } from './words.ts'
+import { brief, colourOf, COLOURS, count } from './words.ts'
 
 export const HEIGHT_PX = 190
 const MARK_PX = 4
@@ -65,7 +65,6 @@ export function optionsOf(
   heard: Heard,
 ): uPlot.Options {
   const axis = axisStyle()
-  const unit = looks.x === 'time' ? ' s' : ''
   const isMany = looks.ids.length > 1
   return {
     width,
@@ -77,7 +76,7 @@ export function optionsOf(
     // oxlint-disable-next-line typescript/no-unsafe-enum-assignment
     scales: { x: { time: false, auto: false }, y: looks.isLog ? { distr: 3 } : {} },
     axes: [
-      { ...axis, size: 26, values: (_, ticks) => ticks.map((tick) => `${brief(tick)}${unit}`) },
+      { ...axis, size: 26, space: 64, values: (_, ticks) => ticks.map((tick) => labelOf(tick, looks.x)) },
       { ...axis, size: 52, values: (_, ticks) => ticks.map((tick) => (tick === null ? '' : brief(tick))) },
     ],
     cursor: {
@@ -106,6 +105,13 @@ export function optionsOf(
       draw: [(plot) => markOdd(plot, curves.peek().runs)],
     },
   }
+}
+
+/** Far into a run, the ticks of a zoomed axis differ only in digits that `brief` drops. */
+function labelOf(tick: number, x: string): string {
+  if (x === 'step' && !Number.isInteger(tick)) return ''
+  const isExact = Math.abs(tick) < 1 || Number(brief(tick)) === tick
+  return `${isExact ? brief(tick) : count(tick)}${x === 'time' ? ' s' : ''}`
 }
 
 function linesOf({ runs, rank }: Curves, { isSmooth, ids }: Looks): Pick<uPlot.Options, 'series' | 'bands'> {

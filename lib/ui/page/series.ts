@@ -101,7 +101,7 @@ export class Rows {
       this.rows(metric).value = { runs: found, by: of(by[0]), rank: alone?.length === 0 ? null : alone }
     }
     if (answer.isLost) this.soon(NEWS_MS)
-    else if (answer.isPart) this.soon(PART_MS)
+    else if (answer.isPart || its?.isPart === true) this.soon(PART_MS)
   }
 }
 
