@@ -44,10 +44,11 @@ export interface Window {
 export function* readWindow(
   ledger: Ledger, history: History, metrics: readonly Metric[], [from, last]: StepRange,
 ): Generator<void, Window> {
-  const extents = metrics.map((metric) => extentOf(history, metric))
+  const extents = metrics.map((metric) => extentOf(history, metric)).filter((one) => one.last >= from)
   const start = Math.max(from, Math.min(...extents.map(({ first }) => first)))
-  const bytesPerStep = extents.reduce(
-    (sum, one) => sum + (VALUE_BYTES + RECORD_BYTES / metrics.length) * one.records / (one.last - one.first + 1), 0)
+  const bytes = VALUE_BYTES + RECORD_BYTES / metrics.length
+  const bytesPerStep = extents.filter(({ first }) => first <= start)
+    .reduce((sum, one) => sum + bytes * one.records / (one.last - one.first + 1), 0)
   const end = start + Math.ceil(WINDOW_BYTES / bytesPerStep)
   const to = Math.min(last + 1, extents.some((one) => one.last >= end) ? end : Infinity)
   // The estimate assumes evenly spaced steps. The collector's own limit covers the other runs.
