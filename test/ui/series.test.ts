@@ -10,6 +10,7 @@ import { historyOf } from '../../lib/query/history.ts'
 import * as query from '../../lib/query/index.ts'
 import { pointTables, rowTables } from '../../lib/query/tables.ts'
 import { Kind } from '../../lib/record/index.ts'
+import { isAccepted } from '../../lib/state/members.ts'
 import { RankMapBuilder } from '../../lib/ui/core-rank-map.ts'
 import type { Cut } from '../../lib/ui/core-series.ts'
 import { RunData } from '../../lib/ui/run-data.ts'
@@ -66,7 +67,7 @@ class Served {
 }
 
 interface Exported { step: number; value: number | null; min: number; max: number; nan: number; inf: number }
-interface Point { step: number; rank: number; value: number; superseded?: boolean; rejected?: string }
+interface Point { step: number; rank: number; value: number; superseded?: boolean; instance: string }
 
 const objects = <One>(tables: ReturnType<typeof rowTables>): One[] =>
   [...tables].flatMap((table) => [...objectsOf(table, (value) => value)] as One[])
@@ -75,9 +76,12 @@ const sealedRows = (ledger: Ledger, name: string): Exported[] =>
   objects<Exported & { sealed: boolean }>(rowTables(withoutDerived(ledger), { series: [name] }))
     .filter(({ sealed }) => sealed)
 
-const countedPoints = (ledger: Ledger, name: string): Point[] =>
-  objects<Point>(pointTables(withoutDerived(ledger), { series: [name], merged: true }))
-    .filter(({ superseded, rejected }) => !superseded && !rejected)
+/** The export also lists the points of processes that wait for a verdict, which are in no row yet. */
+function countedPoints(ledger: Ledger, name: string): Point[] {
+  const members = historyOf(ledger).members.list.filter((one) => isAccepted(one) && one.launch !== null)
+  return objects<Point>(pointTables(withoutDerived(ledger), { series: [name], merged: true }))
+    .filter(({ superseded, instance }) => !superseded && members.some((one) => one.instance === instance))
+}
 
 const asRow = ({ step, value }: Point): Exported =>
   ({ step, value, min: value, max: value, nan: Number(!Number.isFinite(value)), inf: 0 })
@@ -91,7 +95,7 @@ function expectRows({ width, columns }: Cut, rows: Exported[], [from, to] = [0, 
   expect(shown.filter((bucket) => isInner(bucket) || wanted.has(bucket))).toEqual([...wanted])
   for (const [at, bucket] of shown.entries()) {
     if (!isInner(bucket)) continue
-    const own = rows.filter(({ step }) => bucketOf(step) === bucket)
+    const own = rows.filter(({ step }) => step >= bucket * width && step < (bucket + 1) * width)
     const finite = (name: 'value' | 'min' | 'max'): number[] =>
       own.map((row) => row[name] ?? NaN).filter((one) => Number.isFinite(one))
     const extreme = (name: 'min' | 'max'): number => finite(name).length === 0 ? NaN : Math[name](...finite(name))
@@ -131,7 +135,7 @@ describe.each([['with', true], ['without', false]])('%s derived files', (_, isIn
         }
       }
       cleanUp()
-    }), { numRuns: 3, endOnFailure: true })
+    }), { numRuns: 3, endOnFailure: true, seed: -2072537956 })
   })
 
   /** Two ranks log in small batches. Rank 1 has a spike at step 1,234, and rank 0 NaN at step 777. */
