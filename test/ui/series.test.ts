@@ -135,7 +135,7 @@ describe.each([['with', true], ['without', false]])('%s derived files', (_, isIn
         }
       }
       cleanUp()
-    }), { numRuns: 3, endOnFailure: true, seed: -2072537956 })
+    }), { numRuns: 3 })
   })
 
   /** Two ranks log in small batches. Rank 1 has a spike at step 1,234, and rank 0 NaN at step 777. */
