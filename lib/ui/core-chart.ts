@@ -2,8 +2,8 @@
  * The buckets that the server keeps of one chart. Pure.
  *
  * Buckets start at multiples of their width, so neither a refresh nor a zoom moves what was drawn. The newest
- * ones stay finer than the rest, so an update of a live run reads only the new steps, however wide the chart's
- * buckets are.
+ * ones stay finer than the rest, so an update of a live run reads only the new steps, however wide the
+ * chart's buckets are.
  */
 import {
   AT, concat, countAt, lengthOf, NO_BUCKETS, STRIDE, widen, widthFor, within, type Buckets,
@@ -80,7 +80,9 @@ export class Chart {
     const width = widthFor(part, this.width, most)
     const shown = widen(part.slice(), width)
     const columns = newColumns(lengthOf(shown))
-    for (const [name, field] of Object.entries(SOURCES)) columns[name as keyof Columns] = columnOf(shown, field)
+    for (const [name, field] of Object.entries(SOURCES)) {
+      columns[name as keyof Columns] = columnOf(shown, field)
+    }
     const { buckets } = this
     const smooth = smoothed(columnOf(buckets, AT.mean), columnOf(buckets, AT.finite), smoothing)
     for (let place = 0, last = 0; place < columns.smooth.length; place++) {
@@ -102,7 +104,9 @@ export function columnOf(buckets: Buckets, field: number): Float64Array {
 }
 
 /** The inverse of `columnOf`. Fields without a column are 0. */
-export function bucketsOf(columns: { length: number } & Partial<Record<keyof typeof AT, Float64Array>>): Buckets {
+export function bucketsOf(
+  columns: { length: number } & Partial<Record<keyof typeof AT, Float64Array>>,
+): Buckets {
   const buckets = new Float64Array(columns.length * STRIDE)
   for (const [name, field] of Object.entries(AT)) {
     const column = columns[name as keyof typeof AT] ?? []

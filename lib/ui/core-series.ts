@@ -70,7 +70,7 @@ function copy(into: Columns, at: number, from: Columns, of: number): void {
 
 /**
  * The exponential moving average with weights that fall by `factor` from row to row. It is divided by the sum
- * of the weights, or it would start at 0. A bucket counts as `rows` equal values, so zooming keeps the effect.
+ * of the weights, or it would start at 0. A bucket counts as `rows` equal values, whatever the zoom.
  */
 export function smoothed(values: Float64Array, rows: Float64Array, factor: number): Float64Array {
   let [sum, weights] = [0, 0]

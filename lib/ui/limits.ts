@@ -4,7 +4,7 @@
 export const [UI_PORT, UI_PORTS_TRIED] = [6006, 50] as const
 /** Buckets of a zoomed chart, including the earlier rows that the strongest smoothing needs (3 MB). */
 export const SERIES_BUCKETS_MAX = 16_384
-/** Ledger entries and batch bytes that are replayed between two chart updates: more than a live run's tail. */
+/** Ledger entries and batch bytes replayed between two chart updates: more than a live run's tail. */
 export const REPLAY_SLICE = { entries: 24_576, bytes: 16 * 2 ** 20 } as const
 /** Metrics whose charts are filled during the replay of a run without derived files. */
 export const PRELOADED_METRICS_MAX = 512
@@ -12,7 +12,7 @@ export const PRELOADED_METRICS_MAX = 512
 export const PRELOADED_BUCKETS = [4096, 409_600] as const
 /** Buckets of the metric that maps steps to times. Times in between are interpolated. */
 export const CLOCK_BUCKETS = 4096
-/** A chart or heatmap is dropped when no request has needed it for this long (ms). Live pages ask every 2 s. */
+/** A chart or heatmap is dropped after this long (ms) without a request. Live pages ask every 2 s. */
 export const UI_VIEW_UNSEEN_MS = 30_000
 /** Bytes of single ranks' records that are read at a time, for rank curves and heatmaps. */
 export const WINDOW_BYTES = 4 * 2 ** 20

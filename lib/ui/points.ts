@@ -14,7 +14,7 @@ import type { RankMapBuilder } from './core-rank-map.ts'
 import { WINDOW_BYTES } from './limits.ts'
 
 export interface Extent {
-  /** The lowest and highest logged step. `last` is Infinity for metrics whose steps the state does not track. */
+  /** The lowest and highest logged step. `last` is Infinity if the state does not track the steps. */
   first: number
   last: number
   /** Of all ranks together. */

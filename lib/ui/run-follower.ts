@@ -1,8 +1,8 @@
 /**
  * Follows one run's ledger and keeps the requested views of it current.
  *
- * The history changes in place, so one loop alternates between advancing it and reading. A run without derived
- * files is replayed in slices, like a live run that grows quickly, so its charts fill from the first step on.
+ * The history changes in place, so one loop alternates between advancing it and reading. A run without
+ * derived files is replayed in slices, like a live run that grows quickly, so its charts fill as it is read.
  */
 import { monotonicMs } from '../base/clock.ts'
 import type { Ledger } from '../ledger/index.ts'
@@ -98,7 +98,8 @@ export class RunFollower {
     this.#invalidate(history)
     this.#isReplayed ||= !isAtEnd
     const ahead = this.#isReplayed ? this.#onReplay(history) : []
-    yield* refresh(this.#ledger, history, new Set([...ahead, ...waiters.flatMap(({ need }) => need(history))]))
+    const needed = waiters.flatMap(({ need }) => need(history))
+    yield* refresh(this.#ledger, history, new Set([...ahead, ...needed]))
     if (!isAtEnd) return
     this.#isReplayed = false
     this.isCaughtUp = true
@@ -106,7 +107,9 @@ export class RunFollower {
     this.#waiters = this.#waiters.filter((one) => !done.has(one))
     for (const { resolve } of done) resolve()
     const oldest = monotonicMs() - UI_VIEW_UNSEEN_MS
-    for (const [key, { view, isKept }] of this.#views) if (!isKept && view.usedAt < oldest) this.#views.delete(key)
+    for (const [key, { view, isKept }] of this.#views) {
+      if (!isKept && view.usedAt < oldest) this.#views.delete(key)
+    }
   }
 
   #invalidate(history: History): void {

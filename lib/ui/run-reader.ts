@@ -66,8 +66,8 @@ export class RunReader {
     }))
     const cuts = metrics.map((name) => {
       const { steps, whole, detail } = this.#plan(name, asked)
-      const { chart } = detail !== null && (rank !== null || detail.isCurrent || detail.chart.buckets.length > 0)
-        ? detail : whole
+      const hasDetail = detail !== null && (rank !== null || detail.chart.buckets.length > 0)
+      const { chart } = hasDetail || detail?.isCurrent === true ? detail : whole
       const cut = chart.cut(steps, most, smoothing)
       return isOfSystem(name) ? this.#onTrainingSteps(cut) : cut
     })
@@ -97,13 +97,15 @@ export class RunReader {
     const earlier = most * (steps[0] - start) / (steps[1] - steps[0] + 1)
     const buckets = Math.min(most + Math.ceil(earlier), Math.max(most, SERIES_BUCKETS_MAX))
     const sealedOnly = rank === null && whole.spec.sealedOnly
-    return { steps, whole, detail: this.#chart(name, { steps: [start, steps[1]], buckets, rank, sealedOnly }) }
+    const detail = this.#chart(name, { steps: [start, steps[1]], buckets, rank, sealedOnly })
+    return { steps, whole, detail }
   }
 
   #whole(name: string, most: number): ChartView {
     const preloaded = this.#preloaded.get(name) ?? 0
+    const buckets = Math.max(most, preloaded)
     // Rows of system metrics are sealed only when the run ends.
-    const spec = { steps: ALL_STEPS, buckets: Math.max(most, preloaded), rank: null, sealedOnly: !isOfSystem(name) }
+    const spec = { steps: ALL_STEPS, buckets, rank: null, sealedOnly: !isOfSystem(name) }
     return this.#chart(name, spec, preloaded >= most)
   }
 
@@ -116,9 +118,8 @@ export class RunReader {
     const all = [...metrics.list, ...systems.list.filter(({ name }) => !name.startsWith('sys/rank/'))]
     const [most, total] = PRELOADED_BUCKETS
     const names = all.slice(0, PRELOADED_METRICS_MAX).map((metric) => seriesOf(metrics, metric))
-    for (const name of names) {
-      if (!this.#preloaded.has(name)) this.#preloaded.set(name, Math.min(most, Math.floor(total / names.length)))
-    }
+    const buckets = Math.min(most, Math.floor(total / names.length))
+    for (const name of names) if (!this.#preloaded.has(name)) this.#preloaded.set(name, buckets)
     return [...names.map((name) => this.#whole(name, 0)), ...this.#clockViews(history, true)]
   }
 

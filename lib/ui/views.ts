@@ -78,7 +78,7 @@ interface Stale {
   metric: Metric
 }
 
-/** Updates merged charts completely, and rank curves and heatmaps by one window. It yields to allow pauses. */
+/** Updates merged charts completely, and rank curves and heatmaps by one window. It yields to pause. */
 export function* refresh(ledger: Ledger, history: History, views: Iterable<View>): Generator<void, void> {
   const bySpec = new Map<string, Stale[]>()
   for (const view of views) {

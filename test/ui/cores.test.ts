@@ -16,9 +16,10 @@ function grow(chart: Chart, from: number, to: number, valueAt: (step: number) =>
     Float64Array.from({ length: to - from }, (_, at) => of(from + at))
   const [steps, ones] = [column((step) => step), column(() => 1)]
   chart.replace(from, bucketsOf({
-    length: to - from, firstStep: steps, lastStep: steps, firstTime: column((step) => 1.7e12 + step), rows: ones,
-    finite: ones, mean: column(valueAt), min: column(valueAt),
-    max: column((step) => step === spike ? 99 : valueAt(step)), maxRank: column((step) => step === spike ? 2 : 3),
+    length: to - from, firstStep: steps, lastStep: steps, firstTime: column((step) => 1.7e12 + step),
+    rows: ones, finite: ones, mean: column(valueAt), min: column(valueAt),
+    max: column((step) => step === spike ? 99 : valueAt(step)),
+    maxRank: column((step) => step === spike ? 2 : 3),
   }), 1)
   return chart
 }

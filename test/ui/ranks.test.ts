@@ -55,7 +55,8 @@ describe('a slow rank', () => {
 test('a clock knows the step of a time, and the time of a step, whatever was logged twice', () => {
   const steps = Array.from({ length: 6000 }, (_, at) => 10 * at)
   // A restart logged step 300 again at the end, and left the steps from 50,000 on as they were before it.
-  const clock = new StepClock(steps, steps.map((step) => step === 300 ? 500_000 : 1000 + 10 * (step % 50_000)))
+  const times = steps.map((step) => step === 300 ? 500_000 : 1000 + 10 * (step % 50_000))
+  const clock = new StepClock(steps, times)
   for (const step of [0, 1, 777, 49_000]) {
     expect(clock.timeAt(step)).toBeCloseTo(1000 + step * 10, 3)
     expect(clock.stepAt(1000 + step * 10)).toBeCloseTo(step, 3)

@@ -67,6 +67,7 @@ class Served {
 }
 
 interface Exported { step: number; value: number | null; min: number; max: number; nan: number; inf: number }
+interface LongRun { served: Served; ranks: Sender[]; train: (from: number, to: number) => void }
 interface Point { step: number; rank: number; value: number; superseded?: boolean; instance: string }
 
 const objects = <One>(tables: ReturnType<typeof rowTables>): One[] =>
@@ -89,7 +90,8 @@ const asRow = ({ step, value }: Point): Exported =>
 /** A bucket at the edge of a zoomed chart may also hold rows outside of the range. */
 function expectRows({ width, columns }: Cut, rows: Exported[], [from, to] = [0, Infinity]): void {
   const bucketOf = (step: number): number => Math.floor(step / width)
-  const wanted = new Set(rows.filter(({ step }) => step >= from && step <= to).map(({ step }) => bucketOf(step)))
+  const inRange = rows.filter(({ step }) => step >= from && step <= to)
+  const wanted = new Set(inRange.map(({ step }) => bucketOf(step)))
   const isInner = (bucket: number): boolean => bucket * width >= from && (bucket + 1) * width - 1 <= to
   const shown = [...columns.step].map(bucketOf)
   expect(shown.filter((bucket) => isInner(bucket) || wanted.has(bucket))).toEqual([...wanted])
@@ -98,15 +100,18 @@ function expectRows({ width, columns }: Cut, rows: Exported[], [from, to] = [0, 
     const own = rows.filter(({ step }) => step >= bucket * width && step < (bucket + 1) * width)
     const finite = (name: 'value' | 'min' | 'max'): number[] =>
       own.map((row) => row[name] ?? NaN).filter((one) => Number.isFinite(one))
-    const extreme = (name: 'min' | 'max'): number => finite(name).length === 0 ? NaN : Math[name](...finite(name))
-    expect([columns.step, columns.rows, columns.odd, columns.min, columns.max].map((one) => one[at]! + 0)).toEqual([
+    const extreme = (name: 'min' | 'max'): number =>
+      finite(name).length === 0 ? NaN : Math[name](...finite(name))
+    const exact = [columns.step, columns.rows, columns.odd, columns.min, columns.max]
+    expect(exact.map((one) => one[at]! + 0)).toEqual([
       own[0]!.step, own.length, own.reduce((sum, { nan, inf }) => sum + nan + inf, 0), extreme('min') + 0,
       extreme('max') + 0,
     ])
     const values = finite('value')
     const mean = values.reduce((sum, one) => sum + one / values.length, 0)
+    const tolerance = own.length === 1 ? 0 : 1e-9 * (1 + Math.abs(mean))
     if (values.length === 0) expect(columns.value[at]).toBeNaN()
-    else expect(Math.abs(columns.value[at]! - mean)).toBeLessThanOrEqual(own.length === 1 ? 0 : 1e-9 * (1 + mean ** 2))
+    else expect(Math.abs(columns.value[at]! - mean)).toBeLessThanOrEqual(tolerance)
   }
 }
 
@@ -135,11 +140,11 @@ describe.each([['with', true], ['without', false]])('%s derived files', (_, isIn
         }
       }
       cleanUp()
-    }), { numRuns: 3 })
+    }), { numRuns: 3, endOnFailure: true })
   })
 
   /** Two ranks log in small batches. Rank 1 has a spike at step 1,234, and rank 0 NaN at step 777. */
-  async function longRun(): Promise<{ served: Served; ranks: Sender[]; train(from: number, to: number): void }> {
+  async function longRun(): Promise<LongRun> {
     const [served, desk] = [new Served(), new Desk()]
     const ranks = ['a', 'b'].map((id, rank) => new Sender(originOf(id.repeat(32), rank, { worldSize: 2 })))
     for (const one of ranks) desk.join(one)
@@ -162,7 +167,8 @@ describe.each([['with', true], ['without', false]])('%s derived files', (_, isIn
     const { served, ranks, train } = await longRun()
     const { width, columns } = await served.chart()
     const spike = columns.max.indexOf(99)
-    expect([width, columns.step[spike], columns.maxRank[spike], columns.time[spike]]).toEqual([256, 1024, 1, 1024e3])
+    expect([width, columns.step[spike], columns.maxRank[spike], columns.time[spike]])
+      .toEqual([256, 1024, 1, 1024e3])
     const zoomed = await served.chart({ from: 1230, to: 1245 })
     expect([zoomed.width, zoomed.columns.step.length, zoomed.columns.max[4]]).toEqual([1, 16, 99])
     expect([...(await served.chart({ from: 1233, to: 1235, rank: 1 })).columns.value]).toEqual([2, 99, 4])
@@ -224,7 +230,8 @@ describe.each([['with', true], ['without', false]])('%s derived files', (_, isIn
     const smooth = sealedRows(served.ledger, 'loss').map(({ value }) =>
       (sum = 0.99 * sum + value!) / (weights = 0.99 * weights + 1))
     const { columns } = await served.chart({ from: 1300, to: 1309, smoothing: 0.99 })
-    expect([...columns.smooth]).toEqual(smooth.slice(1300, 1310).map((one) => expect.closeTo(one, 3) as number))
+    expect([...columns.smooth])
+      .toEqual(smooth.slice(1300, 1310).map((one) => expect.closeTo(one, 3) as number))
   })
 
   it('samples the heatmap of a run with many points', async () => {
