@@ -140,7 +140,7 @@ it('names the slow rank, and shows from where on it is slow', async () => {
   // From a cell of the slow part to what that rank logged and said there.
   const box = (await page.locator('.cells canvas').boundingBox())!
   await page.mouse.click(box.x + 0.7 * box.width, box.y + ((SLOW.rank + 0.5) / RANKS) * box.height)
-  await page.getByRole('button', { name: `charts of rank ${SLOW.rank}` }).click()
+  await page.locator('.map').getByRole('button', { name: `charts of rank ${SLOW.rank}` }).click()
   await expect
     .poll(() => viewer.chart('time/compute').locator('.single').textContent())
     .toContain(`rank ${SLOW.rank}:`)
