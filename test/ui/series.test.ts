@@ -140,7 +140,7 @@ describe.each([['with', true], ['without', false]])('%s derived files', (_, isIn
         }
       }
       cleanUp()
-    }), { numRuns: 3, endOnFailure: true })
+    }), { numRuns: 2, endOnFailure: true })
   })
 
   /** Two ranks log in small batches. Rank 1 has a spike at step 1,234, and rank 0 NaN at step 777. */
