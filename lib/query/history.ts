@@ -100,7 +100,9 @@ export class HistoryReader {
    *
    * @param limit Stops early once the state has taken this many entries or bytes of batches.
    */
-  * advance(options: ReadOptions = {}, limit = { entries: Infinity, bytes: Infinity }): Generator<void, History> {
+  * advance(
+    options: ReadOptions = {}, limit = { entries: Infinity, bytes: Infinity },
+  ): Generator<void, History> {
     const { state } = this
     const { members, metrics, systems, timeline } = state.inside()
     const last = state.pos + limit.entries
@@ -129,7 +131,8 @@ export class HistoryReader {
     tail.dropUpTo(openDerived(this.#ledger)?.section(SEGMENTS)?.pos ?? 0)
     damagesOf(state, this.#ledger.path).forEach((what) => options.damaged?.(what))
     const ended = state.session['state'] === 'ended'
-    return { members, metrics, systems, timeline, ended, tail, pos: state.pos, ...this.#counts.byShape(members) }
+    const counts = this.#counts.byShape(members)
+    return { members, metrics, systems, timeline, ended, tail, pos: state.pos, ...counts }
   }
 }
 

@@ -37,5 +37,5 @@ export const OVERVIEW_BYTES_MAX = 128 * MiB
 export const OVERVIEW_SLICE_ROWS = 2048
 /** Changed ranges of a family that are read separately. Closer ones are joined, since each costs a read. */
 export const CHANGED_RANGES_MAX = 8
-/** Ledger entries whose steps are indexed together. An update of a live chart reads one or two such blocks. */
+/** Ledger entries whose steps are indexed together. An update of a live chart reads one or two blocks. */
 export const TAIL_BLOCK_ENTRIES = 128

@@ -34,7 +34,9 @@ export interface Known {
  * Reads segments where it can and the ledger elsewhere: after the last segment, for one that is damaged, and
  * for one that extends beyond `pos`. Yields now and then, since a replay may take minutes.
  */
-export function* collect(ledger: Ledger, { members, pos, tail }: Known, collector: Collector): Generator<void> {
+export function* collect(
+  ledger: Ledger, { members, pos, tail }: Known, collector: Collector,
+): Generator<void> {
   const derived = openDerived(ledger)
   const section = derived?.section(SEGMENTS)
   for (const segment of section?.data.files ?? []) {
