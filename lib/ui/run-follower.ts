@@ -19,8 +19,8 @@ export type Need = (history: History) => View[]
 
 interface Waiter {
   need: Need
-  resolve(): void
-  reject(error: unknown): void
+  resolve: () => void
+  reject: (error: unknown) => void
 }
 
 export class RunFollower {

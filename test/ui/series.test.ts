@@ -30,6 +30,9 @@ vi.mock(import('../../lib/ui/limits.ts'), async (original) => ({
   MAP_SAMPLED_COLUMNS: 16 as never,
 }))
 
+const unused = (): never => {
+  throw new Error('charts need no status')
+}
 const cleanups: (() => void)[] = []
 const cleanUp = (): void => cleanups.splice(0).forEach((one) => one())
 afterEach(cleanUp)
@@ -38,7 +41,7 @@ afterEach(cleanUp)
 class Served {
   readonly run = { id: 'run', dir: mkdtempSync(join(tmpdir(), 'rz-ui-')) }
   readonly ledger = ledgerWith(this.run.dir, [])
-  readonly data = new RunData({ dir: tmpdir(), list: () => [this.run], line: vi.fn(), status: vi.fn() })
+  readonly data = new RunData({ dir: tmpdir(), list: () => [this.run], line: unused, status: unused })
   #written = 0
 
   constructor() {
