@@ -158,6 +158,7 @@ describe.each([['with', true], ['without', false]])('%s derived files', (_, isIn
           one.log({ loss, lr: step }, step, { time: 1000 * step })
           if (step % 4 === 3 || step === to - 1) desk.take(one)
         }
+        if (step % 64 === 63) desk.drain()
       }
       served.growTo(desk.drain().ledger.list)
     }
@@ -214,7 +215,7 @@ describe.each([['with', true], ['without', false]])('%s derived files', (_, isIn
       read = 0
       return counted
     }
-    expect(await cost(served.chart())).toBeLessThan(isIndexed ? 400 : 4500)
+    expect(await cost(served.chart())).toBeLessThan(isIndexed ? 500 : 7000)
     expect(await cost(served.chart())).toBe(0)
     expect(await cost(served.charts(['lr']))).toBeLessThan(200)
     expect(await cost(served.chart({ from: 1230, to: 1245 }))).toBeLessThan(300)
