@@ -120,11 +120,11 @@ export class RunReader {
     const names = all.slice(0, PRELOADED_METRICS_MAX).map((metric) => seriesOf(metrics, metric))
     const buckets = Math.min(most, Math.floor(total / names.length))
     for (const name of names) if (!this.#preloaded.has(name)) this.#preloaded.set(name, buckets)
-    return [...names.map((name) => this.#whole(name, 0)), ...this.#clockViews(history, true)]
+    return names.map((name) => this.#whole(name, 0))
   }
 
   /** The metric with the highest step, of the first role to log. Pool workers are at different steps. */
-  #clockViews(history: History, isKept = false): ChartView[] {
+  #clockViews(history: History): ChartView[] {
     const logging = history.members.list.filter(({ launch, highest }) => launch !== null && highest >= 0)
     const member = logging.find(({ origin }) => origin.pool !== true) ?? logging[0]
     const role = member === undefined ? null : roleOf(member.origin)
@@ -133,7 +133,9 @@ export class RunReader {
       .filter(({ records }) => records > 0).sort((a, b) => b.last - a.last || b.records - a.records)
     if (lead === undefined) return []
     const spec = { steps: ALL_STEPS, buckets: CLOCK_BUCKETS, rank: null, sealedOnly: false }
-    this.#lead = this.#chart(seriesOf(history.metrics, lead.metric), spec, isKept)
+    const name = seriesOf(history.metrics, lead.metric)
+    // Without derived files, a chart of its own would cost another replay.
+    this.#lead = this.#preloaded.has(name) ? this.#whole(name, 0) : this.#chart(name, spec)
     return [this.#lead]
   }
 
