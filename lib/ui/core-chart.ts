@@ -9,7 +9,7 @@ import {
   AT, concat, countAt, lengthOf, NO_BUCKETS, STRIDE, widen, widthFor, within, type Buckets,
 } from '../query/core-buckets.ts'
 import type { StepRange } from '../query/core-ranges.ts'
-import { newColumns, smoothed, type Columns, type Cut } from './core-series.ts'
+import { factorPerRow, newColumns, smoothed, type Columns, type Cut } from './core-series.ts'
 
 /** Smoothing ignores the rows that together have less than this weight. */
 const WEIGHT_IGNORED = 1e-4
@@ -62,9 +62,11 @@ export class Chart {
     return this.width === 1 || countAt(this.#covering(steps), this.width) > most
   }
 
-  /** The first step whose row still affects the smoothed value at `step`. */
-  smoothingStart(step: number, factor: number): number {
-    if (factor === 0) return step
+  /** The first step whose row still affects the smoothed values of `steps`. */
+  smoothingStart(steps: StepRange, smoothing: number): number {
+    const [step] = steps
+    if (smoothing === 0) return step
+    const factor = factorPerRow(smoothing, columnOf(this.#covering(steps), AT.rows))
     const before = within(this.buckets, 0, floorTo(step, this.width) - 1)
     let rows = Math.log(WEIGHT_IGNORED) / Math.log(factor)
     for (let at = before.length - STRIDE; at >= 0; at -= STRIDE) {
@@ -84,7 +86,8 @@ export class Chart {
       columns[name as keyof Columns] = columnOf(shown, field)
     }
     const { buckets } = this
-    const smooth = smoothed(columnOf(buckets, AT.mean), columnOf(buckets, AT.finite), smoothing)
+    const factor = factorPerRow(smoothing, columns.rows)
+    const smooth = smoothed(columnOf(buckets, AT.mean), columnOf(buckets, AT.finite), factor)
     for (let place = 0, last = 0; place < columns.smooth.length; place++) {
       while (buckets[last * STRIDE + AT.lastStep]! < shown[place * STRIDE + AT.lastStep]!) last++
       columns.smooth[place] = smooth[last]!

@@ -4,6 +4,8 @@
  * A bucket holds all rows of `width` steps, from a multiple of `width` on. It keeps their lowest and highest
  * value with the ranks, so no spike is averaged away.
  */
+import { SMOOTHED_ROWS_MAX } from './limits.ts'
+
 export const FIELDS = [
   'step',
   'time',
@@ -31,13 +33,14 @@ interface Kept extends Cut {
 
 /**
  * Rows with `from` ≤ step ≤ `to`, in at most `most` buckets. `smoothing`, 0 to 1: of `smooth`, which is
- * worked out before anything is joined or cut off, so that it does not depend on what is seen.
+ * worked out before anything is joined or cut off, so that it includes the earlier rows.
  */
 export function cutOf(kept: Kept, from: number, to: number, most: number, smoothing: number): Cut {
-  kept.columns.smooth = smoothed(kept.columns.value, kept.columns.rows, smoothing)
   let { width } = kept
   const begin = placeOf(kept, Math.floor(Math.max(0, from) / width))
   const end = to === Infinity ? kept.length : placeOf(kept, Math.floor(to / width) + 1)
+  const { value, rows } = kept.columns
+  kept.columns.smooth = smoothed(value, rows, factorPerRow(smoothing, rows.subarray(begin, end)))
   const part = slice(kept.columns, begin, end)
   let columns = part
   while (columns.step.length > most) columns = joined(part, (width *= 2))
@@ -66,6 +69,17 @@ const slice = (columns: Columns, begin: number, end: number): Columns =>
 
 function copy(into: Columns, at: number, from: Columns, of: number): void {
   for (const field of FIELDS) into[field][at] = from[field][of]!
+}
+
+/**
+ * Beyond SMOOTHED_ROWS_MAX visible rows, `smoothing` applies to groups of 2, 4, 8… rows. Applied to each row,
+ * it would have no visible effect on points that already average thousands of them.
+ *
+ * @param rows The number of rows in each visible bucket.
+ */
+export function factorPerRow(smoothing: number, rows: Float64Array): number {
+  const groups = rows.reduce((sum, one) => sum + one, 0) / SMOOTHED_ROWS_MAX
+  return groups <= 1 ? smoothing : smoothing ** (1 / 2 ** Math.ceil(Math.log2(groups)))
 }
 
 /**

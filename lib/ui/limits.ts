@@ -4,12 +4,17 @@
 export const [UI_PORT, UI_PORTS_TRIED] = [6006, 50] as const
 /** Buckets of a zoomed chart, including the earlier rows that the strongest smoothing needs (3 MB). */
 export const SERIES_BUCKETS_MAX = 16_384
+/** Smoothing applies per row up to this many visible rows: 20 to 40 for each point of a chart. */
+export const SMOOTHED_ROWS_MAX = 16_384
 /** Ledger entries and batch bytes replayed between two chart updates: more than a live run's tail. */
 export const REPLAY_SLICE = { entries: 24_576, bytes: 16 * 2 ** 20 } as const
 /** Metrics whose charts are filled during the replay of a run without derived files. */
 export const PRELOADED_METRICS_MAX = 512
-/** Buckets of each such chart, and of all of them (some 70 MB). */
-export const PRELOADED_BUCKETS = [4096, 409_600] as const
+/**
+ * Buckets of each such chart, and of all of them (some 70 MB). The page asks for 800. Many more would be
+ * finer than the pyramid of a partly indexed run, and need its records of all metrics in memory.
+ */
+export const PRELOADED_BUCKETS = [1024, 409_600] as const
 /** Buckets of the metric that maps steps to times. Times in between are interpolated. */
 export const CLOCK_BUCKETS = 4096
 /** A chart or heatmap is dropped after this long (ms) without a request. Live pages ask every 2 s. */

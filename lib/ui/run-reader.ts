@@ -93,7 +93,7 @@ export class RunReader {
     const isEnough = isWhole || !whole.isCurrent || !this.isCaughtUp || whole.chart.resolves(steps, most)
     if (steps[0] > steps[1] || (rank === null && isEnough)) return { steps, whole, detail: null }
     // Smoothing also needs earlier rows, which must not cost the visible ones their resolution.
-    const start = whole.chart.smoothingStart(steps[0], smoothing)
+    const start = whole.chart.smoothingStart(steps, smoothing)
     const earlier = most * (steps[0] - start) / (steps[1] - steps[0] + 1)
     const buckets = Math.min(most + Math.ceil(earlier), Math.max(most, SERIES_BUCKETS_MAX))
     const sealedOnly = rank === null && whole.spec.sealedOnly

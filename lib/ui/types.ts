@@ -69,7 +69,10 @@ export interface FullStatus extends RunStatus {
   isPart: boolean
 }
 
-/** `GET api/series?run=…` */
+/**
+ * `GET api/series?run=…`. An answer with `isPart` may lack later steps, and the client should ask again. That
+ * happens during the replay of a run without derived files, and for a `rank` of any long run.
+ */
 export interface SeriesAsked {
   metrics: readonly string[]
   /** Steps. */
@@ -77,7 +80,7 @@ export interface SeriesAsked {
   to: number
   /** Buckets of one metric. */
   most: number
-  /** 0 to 1. */
+  /** The factor of an exponential moving average, 0 to 1. See `factorPerRow`. */
   smoothing: number
   /** Null: merged over ranks. */
   rank: number | null

@@ -175,7 +175,7 @@ function readValues(reader: Reader, begun: Begun, weighted: boolean): Group {
 const NO_VALUES = new Float64Array(0)
 
 function passValues(reader: Reader, begun: Begun, weighted: boolean): GroupOutline {
-  const { count, width } = begun
+  const { layout, count, width, seqs, steps, times } = begun
   const tagsAt = reader.take((width + (weighted ? 1 : 0) + 3) >> 2)
   const places = new Uint32Array(width)
   for (let c = 0; c < width; c++) places[c] = reader.take(sizeOf(tagOf(reader, tagsAt, c), count))
@@ -185,7 +185,8 @@ function passValues(reader: Reader, begun: Begun, weighted: boolean): GroupOutli
     reader.at = places[column]!
     readColumn(reader, tagOf(reader, tagsAt, column), out, to, count)
   }
-  return { ...begun, weights, values: NO_VALUES, read }
+  // A spread of `begun` would cost more than the rest of a small batch.
+  return { layout, count, width, seqs, steps, times, weights, values: NO_VALUES, read }
 }
 
 /** Ascending within a group, inside the batch, and not in another group. */

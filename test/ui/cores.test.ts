@@ -68,6 +68,18 @@ describe('a chart', () => {
     expect(last(45)).toBe(last(0))
   })
 
+  it('is smoothed visibly at any length, served or saved, and per row when zoomed in', () => {
+    const chart = grow(new Chart(1024), 0, 65_536, (step) => step < 65_536 - 64 ? 0 : 1)
+    const { width, columns } = chart.cut(ALL_STEPS, 1024, 0.97)
+    const saved = (from: number): number => cutOf(
+      { width, columns: { ...columns }, length: 1024 }, from, Infinity, 1024, 0.97,
+    ).columns.smooth.at(-1)!
+    expect(columns.smooth.at(-1)).toBeCloseTo(1 - 0.97 ** (64 / 4), 9)
+    expect(saved(0)).toBeCloseTo(1 - 0.97 ** (64 / 4), 9)
+    expect(chart.cut([60_000, Infinity], 1024, 0.97).columns.smooth.at(-1)).toBeCloseTo(1 - 0.97 ** 64, 9)
+    expect(saved(60_000)).toBeCloseTo(1 - 0.97 ** 64, 9)
+  })
+
   it('is smoothed equally at any resolution', () => {
     const [coarse, fine] = [16, 4096].map((most) =>
       grow(new Chart(most), 0, 1024, (step) => step >> 6).cut(ALL_STEPS, 16, 0.99).columns.smooth)
