@@ -14,7 +14,7 @@ import { openLedger, tryLock, type Entry, type Ledger } from '../../ledger/index
 import { LEDGER_READ_ENTRIES } from '../../ledger/limits.ts'
 import { fencePath, findMoved } from '../../lock/meeting.ts'
 import { openToRead } from '../../query/index.ts'
-import { deliver, isDelivered, type Delivered, type Target } from './deliver.ts'
+import { deliver, isDelivered, isSame, type Delivered, type Target } from './deliver.ts'
 import { formerOf, parentOf, type FoundRun } from '../../reader/find-run.ts'
 
 /** As `deliver`, but that a copy leaves it to the directory where its run goes on, and then follows. */
@@ -45,11 +45,6 @@ export function homeOf({ run, dir }: FoundRun, lockDirs: readonly string[]): Fou
   const home = [findMoved(lockDirs, here.ledger)?.dir, here.dir]
     .find((one) => one !== undefined && readEndpoint(one)?.ledger === here.ledger)
   return home === undefined || isSame(home, dir) ? null : { run, dir: home }
-}
-
-function isSame(a: string, b: string): boolean {
-  const [one, other] = [statSync(a), statSync(b)]
-  return one.dev === other.dev && one.ino === other.ino
 }
 
 /** Makes a copy equal to its run. @throws RankzeroError LOCK_HELD, USAGE: it has gone on by itself. */

@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs'
+import { existsSync, statSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { jsonAside } from '../../base/subprocess.ts'
@@ -207,7 +207,7 @@ async function serve(
     // Whoever has just taken the run says where it is, or is gone, as soon as it is ready.
     for (;; await sleep(SYNC_AGAIN_MS)) {
       const opened = await openRun(place, args, waiting, new AbortController().signal)
-      const dir = opened?.dir ?? findMeeting(place.lockDirs, meeting)?.dir
+      const dir = opened?.dir ?? servedDir(findMeeting(place.lockDirs, meeting), runDir)
       if (dir !== undefined) return dir
       // One that is replaying is waited for without starting further aggregators beside it.
       while (!await timeout.hasExpired() && timeout.isReplaying) await sleep(SYNC_AGAIN_MS)
@@ -219,10 +219,28 @@ async function serve(
   } catch (error) {
     const other = findMeeting(place.lockDirs, meeting)
     if (other === null || !isAlive(other.pid, other.procStart)) throw error
-    return other.dir
+    const dir = servedDir(other, runDir)
+    if (dir === undefined) throw error
+    return dir
   } finally {
     timeout.close()
   }
+}
+
+/**
+ * Copies of a run share its rendezvous ID, so the aggregator that holds the ID may be serving another one.
+ * @throws RankzeroError LOCK_HELD in that case, because none of its work reaches `runDir`.
+ */
+function servedDir(holder: Endpoint | null, runDir: string | null): string | undefined {
+  if (holder === null || runDir === null || isSame(holder.dir, runDir)) return holder?.dir
+  if (!isAlive(holder.pid, holder.procStart)) return undefined
+  throw new RankzeroError('LOCK_HELD', `not synced, because ${holder.dir} is using the same rendezvous ID`,
+    'run rankzero sync again when that run or its sync has ended')
+}
+
+export function isSame(a: string, b: string): boolean {
+  const [one, other] = [a, b].map((dir) => statSync(dir, { throwIfNoEntry: false }))
+  return one !== undefined && one.dev === other?.dev && one.ino === other.ino
 }
 
 /** As long as anything moves; what does not move for SYNC_STALL_MS is left pending. */

@@ -54,46 +54,48 @@ If the head node is permanently lost:
 
 Example:
   rankzero sync --all --dir ./rankzero`)
-  .action(async (names: string[], flags: Flags) => {
-    if (flags.key !== undefined && names.length !== 1) {
-      throw new RankzeroError('USAGE', '--key needs one RUN', 'specify the run whose key was refused')
+  .action((names: string[], flags: Flags) => sync(names, flags, exit))
+
+async function sync(names: string[], flags: Flags, exit: Exit): Promise<void> {
+  if (flags.key !== undefined && names.length !== 1) {
+    throw new RankzeroError('USAGE', '--key needs one RUN', 'specify the run whose key was refused')
+  }
+  if (flags.all === true && names.length > 0) {
+    throw new RankzeroError('USAGE', `--all and RUN ${names[0]} cannot be used together`,
+      'use only one of them')
+  }
+  const dir = dirOf(flags)
+  const from = flags.from === undefined ? null : resolve(flags.from)
+  if (flags.join !== undefined) {
+    if (names.length !== 1) {
+      throw new RankzeroError('USAGE', '--join needs one RUN', 'specify the run to merge into')
     }
-    if (flags.all === true && names.length > 0) {
-      throw new RankzeroError('USAGE', `--all and RUN ${names[0]} cannot be used together`,
-        'use only one of them')
+    const { joinRuns } = await import('./join.ts')
+    joinRuns(findRun(dir, names[0]), findRun(dirname(resolve(flags.join)), resolve(flags.join)))
+  }
+  const { deliverRun } = await import('./copies.ts')
+  const { reindex } = await import('./reindex.ts')
+  const cli = ownCli(process.env)
+  const lockDirs = lockDirsOf(findSetting('lockDir', commandSources()))
+  const brought = new Set<Leftover | null>()
+  const synced: FoundRun[] = []
+  const { all = false, key = null } = flags
+  for (const { left, ...target } of await targets({ dir, from, names, all, key, lockDirs })) {
+    const place = { cli, lockDirs, env: process.env, dir: target.parent }
+    // Two directories of one run name the same.
+    const one = await deliverRun(place, { ...target, left: brought.has(left) ? null : left })
+    brought.add(left)
+    process.stdout.write(flags.json === true ? `${JSON.stringify(one)}\n` : line(printableAll(one)))
+    if (one.remedy !== undefined) say(`to do: ${one.remedy}`)
+    const isWhole = one.pending === 0 && one.state === 'ended' && one.error === undefined
+    if (one.state !== 'live' && !isWhole) exit(EXIT.pending)
+    if (one.state !== 'live' && one.run !== null && one.dir !== null) {
+      synced.push({ run: one.run, dir: one.dir })
     }
-    const dir = dirOf(flags)
-    const from = flags.from === undefined ? null : resolve(flags.from)
-    if (flags.join !== undefined) {
-      if (names.length !== 1) {
-        throw new RankzeroError('USAGE', '--join needs one RUN', 'specify the run to merge into')
-      }
-      const { joinRuns } = await import('./join.ts')
-      joinRuns(findRun(dir, names[0]), findRun(dirname(resolve(flags.join)), resolve(flags.join)))
-    }
-    const { deliverRun } = await import('./copies.ts')
-    const { reindex } = await import('./reindex.ts')
-    const cli = ownCli(process.env)
-    const lockDirs = lockDirsOf(findSetting('lockDir', commandSources()))
-    const brought = new Set<Leftover | null>()
-    const synced: FoundRun[] = []
-    const { all = false, key = null } = flags
-    for (const { left, ...target } of await targets({ dir, from, names, all, key, lockDirs })) {
-      const place = { cli, lockDirs, env: process.env, dir: target.parent }
-      // Two directories of one run name the same.
-      const one = await deliverRun(place, { ...target, left: brought.has(left) ? null : left })
-      brought.add(left)
-      process.stdout.write(flags.json === true ? `${JSON.stringify(one)}\n` : line(printableAll(one)))
-      if (one.remedy !== undefined) say(`to do: ${one.remedy}`)
-      const isWhole = one.pending === 0 && one.state === 'ended' && one.error === undefined
-      if (one.state !== 'live' && !isWhole) exit(EXIT.pending)
-      if (one.state !== 'live' && one.run !== null && one.dir !== null) {
-        synced.push({ run: one.run, dir: one.dir })
-      }
-    }
-    // Last, so that no delivery waits for it.
-    for (const found of synced) await reindex(found, lockDirs[0]!)
-  })
+  }
+  // Last, so that no delivery waits for it.
+  for (const found of synced) await reindex(found, lockDirs[0]!)
+}
 
 interface Wanted {
   dir: string

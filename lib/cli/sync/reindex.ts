@@ -9,10 +9,10 @@ import { END_POLL_MS } from '../../delivery/limits.ts'
 import { indexLedger, isIndexed } from '../../indexer/index.ts'
 import { REPLAY_LOG_AFTER_MS, REPLAY_LOG_INTERVAL_MS } from '../../launch/limits.ts'
 import { isHeld, openLedger, type Ledger } from '../../ledger/index.ts'
-import { elect } from '../../lock/index.ts'
+import { elect, type Election } from '../../lock/index.ts'
 import { fencePath } from '../../lock/meeting.ts'
 import type { FoundRun } from '../../reader/find-run.ts'
-import { SYNC_AGGREGATOR_EXIT_MS } from '../limits.ts'
+import { SYNC_AGAIN_MS, SYNC_AGGREGATOR_EXIT_MS } from '../limits.ts'
 
 const BAR_COLUMNS = 20
 
@@ -26,20 +26,19 @@ export async function reindex({ run, dir }: FoundRun, lockDir: string): Promise<
   let ledger: Ledger | undefined
   try {
     if (!(await untilUnlocked(dir))) {
-      // One that is still delivering indexes the run itself.
-      if (readStatus(dir)?.state !== 'ended') return
       return say(`run ${run} was not indexed, because its aggregator is still running; sync it again later`)
     }
     ledger = openLedger(ledgerPath(dir), { readonly: true })
     const [term, total] = [ledger.term(), lastPosition(ledger)]
     if (isIndexed(ledger, total)) return
-    // By directory, since copies of a run have the same ledger ID.
-    const { dev, ino } = statSync(dir, { bigint: true })
-    const lock = elect(lockDir, `index-${dev}-${ino}`)
-    if (lock === null) return say(`another rankzero sync is already indexing run ${run}`)
+    const lock = await lockIndex({ run, dir }, lockDir)
     try {
       const onProgress = (done: number): void => bar.show(done, total)
-      await indexLedger(ledger, { term, checksums: true, flush: true, onProgress })
+      const covered = await indexLedger(ledger, { term, checksums: true, flush: true, onProgress })
+      if (covered < total) {
+        bar.clear()
+        return say(`run ${run} was not fully indexed, because it was resumed; sync it again after it ends`)
+      }
     } finally {
       lock.release()
     }
@@ -55,7 +54,18 @@ export async function reindex({ run, dir }: FoundRun, lockDir: string): Promise<
   }
 }
 
-/** An aggregator releases its lock just after its final status.. */
+/** Waits for another sync of this directory, so that the files are complete when either one returns. */
+async function lockIndex({ run, dir }: FoundRun, lockDir: string): Promise<Election> {
+  // By directory, since copies of a run have the same ledger ID.
+  const { dev, ino } = statSync(dir, { bigint: true })
+  const name = `index-${dev}-${ino}`
+  let lock = elect(lockDir, name)
+  if (lock === null) say(`waiting for another rankzero sync that is indexing run ${run}`)
+  for (; lock === null; lock = elect(lockDir, name)) await sleep(SYNC_AGAIN_MS)
+  return lock
+}
+
+/** An aggregator releases its lock just after its final status. */
 async function untilUnlocked(dir: string): Promise<boolean> {
   const until = monotonicMs() + SYNC_AGGREGATOR_EXIT_MS
   while (isHeld(fencePath(dir))) {
