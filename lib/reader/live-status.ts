@@ -21,6 +21,8 @@ export interface ShownStatus extends RunStatus {
   processes: (ProcessStatus & { alive: boolean | null })[]
   /** What to do when the run cannot end by itself. */
   remedy?: string
+  /** Set by `rankzero status` if the run has ended and its derived files lack points. */
+  unindexed?: true
 }
 
 /** The aggregator's picture, with what it cannot know: whether it and its peers still live. */

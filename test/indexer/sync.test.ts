@@ -1,13 +1,19 @@
 /** Derived files as real processes write them: at the end of `rankzero run`, and in `rankzero sync`. */
-import { spawnSync, type SpawnSyncReturns } from 'node:child_process'
-import { cpSync, rmSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { spawn, spawnSync, type SpawnSyncReturns } from 'node:child_process'
+import { once } from 'node:events'
+import { cpSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { basename, join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { readEndpoint } from '../../lib/backend/local.ts'
 import { ProgressBar } from '../../lib/cli/sync/reindex.ts'
 import { openDerived } from '../../lib/derived/index.ts'
 import { indexLedger, isIndexed } from '../../lib/indexer/index.ts'
 import { recoverStaged, removeDerived } from '../../lib/indexer/staging.ts'
+import { procStart } from '../../lib/journal/index.ts'
 import { openLedger, type Ledger } from '../../lib/ledger/index.ts'
+import { elect, headLockName, removeMeeting, writeMeeting } from '../../lib/lock/index.ts'
+import { isUnindexed } from '../../lib/query/unindexed.ts'
+import { meetingOfRun } from '../../lib/rank/index.ts'
 import { CLI, Place, TRAINER, until } from '../scenario/harness.ts'
 import { expectIndexed, readsOf, stampsOf } from './checks.ts'
 import { indexInPasses, withoutDerived } from './indexed.ts'
@@ -57,6 +63,50 @@ test('sync only warns if it cannot index, and indexes a run that has no derived 
   expect(sync()).toMatchObject({ status: 0, stderr: expect.stringContaining('cannot index run') })
   rmSync(join(dir, 'derived'))
   expect(sync().status).toBe(0)
+  await withLedger((ledger) => expectIndexed(ledger, last))
+})
+
+test('status names sync while the Parquet files of an ended run are incomplete', async () => {
+  const status = async (): Promise<string> => (await place.run(['status', dir])).stdout
+  expect(await status()).not.toContain('rankzero sync')
+  rmSync(join(dir, 'points'), { recursive: true })
+  expect(await status()).toContain(`incomplete; to build the files, run: rankzero sync ${dir}`)
+  removeDerived(dir)
+  expect(isUnindexed(dir)).toBe(true)
+  const batch = await withLedger((ledger) => [...ledger.entries()].findLast(({ type }) => type === 'batch')!)
+  await withLedger((ledger) => indexLedger(ledger, { upTo: batch.pos - 1 }))
+  expect(place.json(['status', dir, '--json'])).toMatchObject({ unindexed: true })
+  await withLedger((ledger) => indexLedger(ledger))
+  expect(isUnindexed(dir)).toBe(false)
+})
+
+test('sync does not report the result of another copy whose aggregator holds the rendezvous ID', async () => {
+  const copy = join(place.root, 'copy', basename(dir))
+  cpSync(join(dir, 'ledger.sqlite'), join(copy, 'ledger.sqlite'))
+  const meeting = meetingOfRun(basename(dir), process.getuid!())
+  const lock = elect(place.locks, headLockName(meeting))!
+  const { pid } = process
+  writeMeeting(place.locks, { ...readEndpoint(dir)!, meeting, pid, procStart: procStart(pid) })
+  try {
+    const { code, stdout } = await place.run(['sync', copy, '--json'])
+    expect(JSON.parse(stdout)).toMatchObject({ dir: copy, delivered: 0, error: expect.stringContaining(dir) })
+    expect(code).toBe(4)
+  } finally {
+    removeMeeting(place.locks, meeting)
+    lock.release()
+  }
+})
+
+test('sync waits for another one that is indexing the directory, and finishes its work', async () => {
+  removeDerived(dir)
+  const { dev, ino } = statSync(dir, { bigint: true })
+  const lock = elect(place.locks, `index-${dev}-${ino}`)!
+  const child = spawn(process.execPath, [CLI, 'sync', dir], { env: place.env })
+  const exited = once(child, 'exit')
+  const [said] = await once(child.stderr, 'data')
+  lock.release()
+  expect(await exited).toEqual([0, null])
+  expect(String(said)).toContain('waiting for another rankzero sync')
   await withLedger((ledger) => expectIndexed(ledger, last))
 })
 

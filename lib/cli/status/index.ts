@@ -59,8 +59,18 @@ Example:
     const view: View = { found, json: flags.json === true, glob: flags.metric }
     const viewer = new Viewer(found, flags.metric ?? (view.json ? '*' : undefined))
     if (flags.watch === true) return watch(view, viewer)
-    process.stdout.write(shown(view, await viewer.picture()).text)
+    process.stdout.write(shown(view, await pictureOf(found, viewer)).text)
   })
+
+/** Checked here and not stored in status.json, because derived files can be built or deleted at any time. */
+async function pictureOf(
+  { dir }: FoundRun, viewer: Viewer,
+): Promise<(RunStatus & Pick<ShownStatus, 'unindexed'>) | null> {
+  const picture = await viewer.picture()
+  if (picture?.state !== 'ended') return picture
+  const { isUnindexed } = await import('../../query/unindexed.ts')
+  return isUnindexed(dir) ? { ...picture, unindexed: true } : picture
+}
 
 export interface View {
   found: FoundRun
@@ -115,7 +125,7 @@ async function watch(view: View, viewer: Viewer): Promise<void> {
   for (let last = ''; ; ) {
     const begun = monotonicMs()
     const size = redraw ? sizeOf(process.stdout) : undefined
-    const { status, text } = shown({ ...view, size }, await viewer.picture())
+    const { status, text } = shown({ ...view, size }, await pictureOf(view.found, viewer))
     const mark = JSON.stringify([
       status.state, status.books, status.failed.length, status.members.length, troublesOf(status),
     ])

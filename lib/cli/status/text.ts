@@ -101,6 +101,8 @@ function troubleFields(status: ShownStatus): Field[] {
     ...(status.fault === null ? [] : [['fault', style('red', status.fault)] satisfies Field]),
     ...(status.reason === null ? []
       : [['refused', refusal(status.reason, status)] satisfies Field]),
+    ...(status.unindexed === undefined ? []
+      : [['parquet', `incomplete; to build the files, run: rankzero sync ${status.dir}`] satisfies Field]),
     ...(status.remedy === undefined ? [] : [['to do', status.remedy] satisfies Field]),
   ]
 }
