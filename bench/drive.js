@@ -49,11 +49,11 @@ function valuesOf(rank) {
 }
 
 /** Calls steps(first, last) in turns, with the pauses of the plan; how many steps there were. */
-async function pace({ rate, steps: last, burst, pauseMs }, steps, until) {
+async function pace({ rate, steps: last, stepsMin, burst, pauseMs }, steps, until) {
   const size = rate ? 1 : burst || CHUNK
   const begun = performance.now()
   let step = 0
-  while (step < last && performance.now() < until) {
+  while (step < last && (step < stepsMin || performance.now() < until)) {
     if (rate) await sleep(Math.max(0, begun + 1000 * step / rate - performance.now()))
     const end = Math.min(last, step + size)
     steps(step, end)

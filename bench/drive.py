@@ -4,7 +4,7 @@ In: a plan as JSON in argv[1]: peer, dir (the peer's files), scratch (ours), met
 (at most, null: no limit), warmup (steps), rate (steps/s; 0: as fast as it goes), burst and pauseMs (with rate
 0: a pause after each burst), whole (a burst is timed as one, each call is told as its mean), kill (SIGKILL to
 itself after the last step). Out: rank-<r>.json in scratch; with "count": true instead, the points that can be
-read back, on stdout. Times are CLOCK_MONOTONIC in ns.
+read back, on stdout. Times are CLOCK_MONOTONIC in ns. The first stepsMin steps ignore the limit of seconds.
 
 The line that is timed is written out as a user writes it: a dict of names and values.
 """
@@ -66,7 +66,7 @@ def pace(plan, steps, deadline):
     rate, last = plan["rate"], plan["steps"]
     size = 1 if rate else plan["burst"] or CHUNK
     begun, step = time.monotonic(), 0
-    while step < last and time.monotonic() < deadline:
+    while step < last and (step < plan["stepsMin"] or time.monotonic() < deadline):
         if rate:
             time.sleep(max(0, begun + step / rate - time.monotonic()))
         steps(step, min(last, step + size))

@@ -4,7 +4,7 @@
  * In: results/guard.json, ratios to a peer of the same run, as often as they were measured, per machine. Out:
  * a table; 1 when a ratio is beyond its bound in each of TRIES runs. Ratios, as times are those of one
  * machine; they too differ with the processor. `--update` repeats the trials REPEATS times on this one.
- * It also holds the growth of CPU from a short to a long run (long/guard.js), whose bounds are fixed.
+ * It also holds the growth of CPU from a short to a long run, and that run's disk use (long/guard.js).
  */
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -105,7 +105,7 @@ async function guard() {
 async function guardGrowth() {
   const rows = (await measureGrowth()).map((row) => ({ ...row, verdict: judge(row.now, row) }))
   console.log(`\n${tableOf(
-    ['CPU at 40,000 steps / at 4,000', 'bound', 'now', 'verdict'],
+    ['run of 40,000 steps', 'bound', 'now', 'verdict'],
     rows.map(({ name, bound, now, verdict }) => [name, format(bound), format(now), verdict]))}`)
   if (rows.some(({ verdict }) => verdict === 'worse')) process.exitCode = 1
 }

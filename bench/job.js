@@ -71,7 +71,8 @@ export async function runJob(peer, { count = false, ...given }) {
   try {
     const settleMs = peer.daemons ? SETTLE_MS : 0
     const steps = Math.min(given.steps, peer.stepsMax ?? Infinity)
-    const plan = { ...PLAN, settleMs, ...given, steps, peer: peer.file, dir: files, scratch }
+    const stepsMin = peer.file === 'rankzero' ? given.ownStepsMin ?? 0 : 0
+    const plan = { ...PLAN, settleMs, ...given, steps, stepsMin, peer: peer.file, dir: files, scratch }
     const driver = [...driverOf(peer, plan.script, plan.device, plan.driver), JSON.stringify(plan)]
     const wrapper = peer.wrap?.(plan.world, plan.metrics) ?? []
     const env = { ...environmentOf(peer, places, plan.network), ...plan.env }

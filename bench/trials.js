@@ -30,6 +30,11 @@ const PACES = {
 }
 /** As between training steps, but enough of them for figures beyond doubt, and none in overflow. */
 const BURSTS = { steps: 500_000, seconds: 3, burst: 500, pauseMs: 5, whole: true, warmup: 1 }
+/**
+ * A short run is indexed at exit only below SHORT_RUN_FINAL_BYTES. With 10 metrics, this many steps exceed
+ * that, so the result does not depend on how many steps a busy machine manages in the time limit.
+ */
+const OWN_STEPS_MIN = 125_000
 
 const metricsOf = (metrics) => metrics === 1 ? '1 metric' : `${metrics.toLocaleString('en')} metrics`
 
@@ -62,14 +67,16 @@ export const TRIALS = [
     title: 'what the whole process tree uses, and how long it takes to start and to end, 10 metrics',
     canonical: true,
     peers: WORKING,
-    jobs: { idle: { metrics: 10, steps: 20, rate: 20 }, full: { ...BURSTS, metrics: 10 } },
+    jobs: {
+      idle: { metrics: 10, steps: 20, rate: 20 },
+      full: { ...BURSTS, metrics: 10, ownStepsMin: OWN_STEPS_MIN },
+    },
     fixed: ['rate'],
     measures: { ...TREE, ...EXIT },
     budgets: {
       'log(), mean of a burst': { rankzero: '≤ 2', 'node-rankzero': '≤ 0.6' },
       CPU: { rankzero: '≤ 1.0', 'node-rankzero': '≤ 1.0' },
-      disk: { rankzero: '≤ 10', 'node-rankzero': '≤ 10' },
-      wire: { rankzero: '≤ 6', 'node-rankzero': '≤ 6' },
+      disk: { rankzero: '≤ 6', 'node-rankzero': '≤ 6' }, wire: { rankzero: '≤ 6', 'node-rankzero': '≤ 6' },
     },
   },
   {
