@@ -37,13 +37,13 @@ export class TailIndex {
     this.#acked.set(member.instance, Math.max(acked, lastSeq))
     let block = this.#blocks.at(-1)
     if (block === undefined || pos >= block.first + TAIL_BLOCK_ENTRIES) {
-      this.#blocks.push(block = { first: pos, last: pos, steps: [] })
+      this.#blocks.push((block = { first: pos, last: pos, steps: [] }))
     }
     block.last = pos
     for (const group of batch.groups) {
       const shape = shapeOf(member, batch, group)
       let range = block.steps.find(([one]) => one === shape)
-      if (range === undefined) block.steps.push(range = [shape, Infinity, -Infinity])
+      if (range === undefined) block.steps.push((range = [shape, Infinity, -Infinity]))
       for (let i = 0; i < group.count; i++) {
         range[1] = Math.min(range[1], group.steps[i]!)
         range[2] = Math.max(range[2], group.steps[i]!)
@@ -65,11 +65,15 @@ export class TailIndex {
   }
 
   /** Ranges of positions, from `from` on, that may hold records for the collector. */
-  * places(from: number, collector: Collector): Generator<[first: number, last: number]> {
+  *places(from: number, collector: Collector): Generator<[first: number, last: number]> {
     for (const { first, last, steps } of this.#blocks) {
       // The collector narrows its steps when it is full, so each block is tested only when its turn comes.
-      const isWanted = last >= from && steps.some(([shape, low, high]) =>
-        (shape === null || collector.wantsShape(shape)) && collector.overlaps([low, high]))
+      const isWanted =
+        last >= from &&
+        steps.some(
+          ([shape, low, high]) =>
+            (shape === null || collector.wantsShape(shape)) && collector.overlaps([low, high]),
+        )
       if (isWanted) yield [Math.max(from, first), last]
     }
   }

@@ -88,7 +88,7 @@ export function* refresh(ledger: Ledger, history: History, views: Iterable<View>
     else if (view instanceof MapView) yield* refreshMap(ledger, history, view, metric)
     else if (view instanceof ChartView) {
       const key = JSON.stringify(view.spec)
-      bySpec.set(key, [...bySpec.get(key) ?? [], { view, metric }])
+      bySpec.set(key, [...(bySpec.get(key) ?? []), { view, metric }])
     }
   }
   for (const stale of bySpec.values()) {
@@ -119,7 +119,12 @@ function sharedStart(group: readonly Stale[]): number {
 }
 
 function* refreshCharts(ledger: Ledger, history: History, group: readonly Stale[]): Generator<void, void> {
-  const { steps: [first, last], buckets, rank, sealedOnly } = group[0]!.view.spec
+  const {
+    steps: [first, last],
+    buckets,
+    rank,
+    sealedOnly,
+  } = group[0]!.view.spec
   const from = sharedStart(group)
   const steps: StepRange = [Math.max(first, from), last]
   const metrics = [...new Set(group.map(({ metric }) => metric))]
@@ -157,7 +162,10 @@ function* refreshMap(ledger: Ledger, history: History, view: MapView, metric: Me
   const { width } = builder
   const start = Math.max(first, from)
   const column = Math.floor(start / width) * width
-  const end = Math.min(column + width, Math.max(first, column) + Math.ceil(width * MAP_POINTS_MAX / records))
+  const end = Math.min(
+    column + width,
+    Math.max(first, column) + Math.ceil((width * MAP_POINTS_MAX) / records),
+  )
   const window = start < end ? yield* readWindow(ledger, history, [metric], [start, end - 1]) : null
   if (window !== null) addToMap(builder, metric, window.orderOf(metric))
   view.staleFrom = Math.min(window?.next ?? Infinity, column + width > last ? Infinity : column + width)

@@ -26,6 +26,7 @@ if (['run', 'agent', 'aggregator', 'attach'].includes(name)) {
   if (major <= NEWEST && name !== 'attach' && !(name === 'aggregator' && isBusy)) keepV8Small()
   require(`./${name}/index.js`)
 } else if (name === 'columns') {
+  // oxlint-disable-next-line import/no-unassigned-import -- Loading the entry point runs it.
   require('./columns/index.js')
 } else {
   void import('../commands.js')
