@@ -28,6 +28,12 @@ interface Located extends Pick<SpanRecords, 'member' | 'shape' | 'range' | 'coun
 
 type Values = Float32Array | Float64Array
 
+/** Null: the file cannot be used. */
+export function readSegmentIndex(derived: Derived, segment: SegmentFile): SegmentIndex | null {
+  const json = derived.readRange(segment, segment.index)
+  return json && (JSON.parse(new TextDecoder().decode(json)) as SegmentIndex)
+}
+
 /** The spans that the query may need, which can contain other steps too. Null: the file cannot be used. */
 export function readSegment(
   derived: Derived,
@@ -35,9 +41,8 @@ export function readSegment(
   members: Members,
   query: SegmentQuery,
 ): SpanRecords[] | null {
-  const json = derived.readRange(segment, segment.index)
-  if (json === null) return null
-  const index = JSON.parse(new TextDecoder().decode(json)) as SegmentIndex
+  const index = readSegmentIndex(derived, segment)
+  if (index === null) return null
   const all = locate(index, members)
   if (all === null) return null
   const spans = all.filter(({ shape, range }) => query.wanted.has(shape) && query.overlaps(range))

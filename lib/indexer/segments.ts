@@ -1,4 +1,6 @@
 /** Writes the records of each pass to a Parquet segment. */
+import { openDerived } from '../derived/index.ts'
+import { readSegmentIndex } from '../derived/segment-reader.ts'
 import {
   columnNamesOf,
   SEGMENTS,
@@ -9,6 +11,7 @@ import {
 import type { Entry } from '../ledger/index.ts'
 import { LayoutCounts } from '../query/core-layout-counts.ts'
 import { decoded } from '../query/reading.ts'
+import type { Member } from '../state/model.ts'
 import type { Batch } from '../state/types.ts'
 import { SEGMENT_CELLS_MAX, SEGMENT_RECUT_SHARE } from './limits.ts'
 import type { Part, PartWriter, Pass } from './part.ts'
@@ -19,11 +22,16 @@ export const segmentsPart: Part<Segments> = {
   begin: (pass, previous) => new SegmentWriter(pass, previous),
 }
 
+/** The ledger entries of a segment. */
+type Extent = Pick<SegmentFile, 'first' | 'last' | 'resent'>
+
 class SegmentWriter implements PartWriter<Segments> {
   readonly #pass: Pass
   readonly #files: SegmentFile[]
   readonly #acked: Map<string, number>
   readonly #counts: LayoutCounts
+  /** The rank that each pool process had when a segment first could contain it. */
+  readonly #poolRanks = new Map<Member, number>()
   /** Of the segment that is being filled. */
   #first: number
   #resent: SegmentFile['resent'] = []
@@ -35,6 +43,7 @@ class SegmentWriter implements PartWriter<Segments> {
     this.#acked = new Map(previous?.acked)
     this.#counts = new LayoutCounts(previous?.counts)
     this.#first = pass.from
+    this.#notePoolRanks()
     const last = this.#files.at(-1)
     const { entries, bytes } = pass.size
     if (last === undefined || last.last - last.first >= entries * SEGMENT_RECUT_SHARE) return
@@ -57,35 +66,58 @@ class SegmentWriter implements PartWriter<Segments> {
   finish(): Segments {
     const { pos } = this.#pass.state
     if (this.#first <= pos) this.#write(pos)
-    return { files: this.#files, acked: [...this.#acked], counts: this.#counts.list() }
+    return { files: this.#withCurrentRanks(), acked: [...this.#acked], counts: this.#counts.list() }
   }
 
   /** Continues a small segment under its name, so that a run that is often resumed has few files. */
-  #reopen({ first, last, resent }: SegmentFile): void {
+  #reopen(segment: SegmentFile): void {
+    this.#first = segment.first
+    this.#resent = [...segment.resent]
+    this.#buffer = this.#replay(segment)
+  }
+
+  #write(last: number): void {
+    this.#files.push(this.#encode(this.#buffer, { first: this.#first, last, resent: this.#resent }))
+    this.#notePoolRanks()
+    this.#first = last + 1
+    this.#resent = []
+    this.#buffer = new SegmentBuffer()
+  }
+
+  #notePoolRanks(): void {
+    for (const member of this.#pass.state.roster.list) {
+      if (member.rank?.isPool !== true || this.#poolRanks.has(member)) continue
+      this.#poolRanks.set(member, member.origin.rank)
+    }
+  }
+
+  /** A pool process is renumbered when a fixed rank joins with its number. That outdates the rank column. */
+  #withCurrentRanks(): SegmentFile[] {
+    const moved = [...this.#poolRanks].filter(([{ origin }, rank]) => origin.rank !== rank)
+    if (moved.length === 0) return this.#files
+    const instances = new Set(moved.map(([{ instance }]) => instance))
+    const derived = openDerived(this.#pass.ledger)
+    return this.#files.map((segment) => {
+      const index = derived && readSegmentIndex(derived, segment)
+      const isOutdated = index?.spans.some(([instance]) => instances.has(instance)) ?? true
+      return isOutdated ? this.#encode(this.#replay(segment), segment) : segment
+    })
+  }
+
+  #replay({ first, last, resent }: Extent): SegmentBuffer {
     const { ledger, state } = this.#pass
-    const firstSeqs = new Map(resent)
-    this.#first = first
-    this.#resent = [...resent]
+    const [buffer, firstSeqs] = [new SegmentBuffer(), new Map(resent)]
     for (const entry of ledger.entries(first)) {
       if (entry.pos > last) break
       if (entry.type === 'note') continue
       const [member, batch] = [state.roster.get(entry.instance), decoded(entry.data)]
-      if (member?.seat && batch !== null) this.#buffer.add(member, batch, firstSeqs.get(entry.pos) ?? 0)
+      if (member?.seat && batch !== null) buffer.add(member, batch, firstSeqs.get(entry.pos) ?? 0)
     }
+    return buffer
   }
 
-  #write(last: number): void {
-    const [pass, first] = [this.#pass, this.#first]
-    const { data, ...contents } = this.#buffer.encode(columnNamesOf(pass.state.inside()))
-    this.#files.push({
-      ...pass.write(segmentName(first), data),
-      first,
-      last,
-      ...contents,
-      resent: this.#resent,
-    })
-    this.#first = last + 1
-    this.#resent = []
-    this.#buffer = new SegmentBuffer()
+  #encode(buffer: SegmentBuffer, { first, last, resent }: Extent): SegmentFile {
+    const { data, ...contents } = buffer.encode(columnNamesOf(this.#pass.state.inside()))
+    return { ...this.#pass.write(segmentName(first), data), first, last, ...contents, resent }
   }
 }

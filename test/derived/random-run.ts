@@ -1,13 +1,22 @@
 /** Random ledgers with everything that derived files must reproduce, for property tests. */
 import fc from 'fast-check'
-import type { Entry } from '../../lib/ledger/index.ts'
-import { Kind, type Origin } from '../../lib/record/index.ts'
-import { Desk, SEAL_AFTER } from '../state/desk.ts'
+import { inheritedChunks } from '../../lib/fork/history.ts'
+import type { Entry, Ledger } from '../../lib/ledger/index.ts'
+import { Kind, MERGES, type Mesh, type Origin } from '../../lib/record/index.ts'
+import { sealsAll } from '../../lib/state/seal.ts'
+import { Desk, SEAL_AFTER, type MemoryLedger } from '../state/desk.ts'
 import { originOf, Sender } from '../state/sender.ts'
 
 /** Overlapping name lists, with names that collide with a fixed Parquet column or differ only by case. */
 const SHAPES = [['loss', 'lr'], ['loss'], ['lr', 'loss', 'acc'], ['eval/loss'], ['Loss', 'time', 'step']]
 const SPECIAL = [NaN, Infinity, -Infinity, -0, 0.1, 1e300]
+const MESHES: Mesh[] = [
+  [
+    ['pp', 2],
+    ['dp', 2],
+  ],
+  [['dp', 2]],
+]
 const START = 1_793_491_200_000
 
 class Simulation {
@@ -17,15 +26,17 @@ class Simulation {
   /** The current launch of each role, and its next step. */
   private readonly roles = new Map<string, { ranks: Sender[]; step: number }>()
   private readonly agent: Sender
+  private readonly pool: Sender[] = []
   private samples = 0
 
-  constructor(seed: number) {
+  constructor(seed: number, parent?: Ledger) {
     const numbers = fc.sample(fc.noBias(fc.nat(2 ** 30 - 1)), { seed, numRuns: 4093 })
     let used = 0
     this.random = () => numbers[used++ % numbers.length]! / 2 ** 30
     this.desk.now = START
+    const step = parent === undefined ? 0 : this.inherit(parent)
     this.agent = this.start(0, { role: 'agent' })
-    this.launch('default', 0)
+    this.launch('default', step)
   }
 
   act(): void {
@@ -33,7 +44,10 @@ class Simulation {
     desk.now += 1 + this.below(700)
     const [name, role] = this.pick([...this.roles])
     const dice = this.below(100)
-    if (dice < 50) this.train(role)
+    if (dice < 42) this.train(role)
+    else if (dice < 45) this.work(name, role.step)
+    else if (dice < 48) this.repeat(role)
+    else if (dice < 50) this.merge(role.ranks)
     else if (dice < 72) for (const one of this.all) this.deliver(one)
     else if (dice < 76) this.log(this.pick(role.ranks), this.pick(SHAPES), this.below(role.step + 1))
     else if (dice < 80) this.rewind(role)
@@ -51,6 +65,29 @@ class Simulation {
   finish(): void {
     for (const one of this.all) this.desk.take(one).end(one)
     this.desk.drain().note('session', { state: 'ended' })
+  }
+
+  /** Copies the parent's first steps, and returns the step to continue at. */
+  private inherit(parent: Ledger): number {
+    const { desk } = this
+    const step = 1 + this.below(40)
+    desk.now = Math.max(...[...parent.entries()].map(({ at }) => at)) + 60_000
+    const fork = { run: 'parent', dir: '/runs/parent', step, ledger: parent.id, pos: 0 }
+    desk.note('fork', { ...fork, state: 'copying' })
+    for (const chunk of inheritedChunks(parent, {
+      run: 'fork',
+      parent: { run: fork.run, step },
+      clock: () => desk.now,
+      onAsset: () => {},
+    })) {
+      desk.commit(chunk ?? [])
+      desk.commit(sealsAll(desk.state.inside().metrics, desk.now))
+    }
+    for (const { origin, acked, admitted } of desk.state.roster.list) {
+      desk.end(new Sender(origin), { seq: acked, logged: admitted })
+    }
+    desk.note('fork', { ...fork, state: 'complete' })
+    return step
   }
 
   private below(bound: number): number {
@@ -77,7 +114,9 @@ class Simulation {
   private launch(name: string, step: number): void {
     for (const one of this.roles.get(name)?.ranks ?? []) this.desk.end(one)
     this.desk.now += 60_000
-    const more = { worldSize: 1 + this.below(3), ...(name !== 'default' && { jobRole: name }) }
+    const mesh = this.below(3) === 0 ? this.pick(MESHES) : undefined
+    const worldSize = mesh?.reduce((product, [, size]) => product * size, 1) ?? 1 + this.below(3)
+    const more = { worldSize, ...(mesh && { mesh }), ...(name !== 'default' && { jobRole: name }) }
     const ranks = Array.from({ length: more.worldSize }, (_, rank) => this.start(rank, more))
     this.roles.set(name, { ranks, step })
     if (step === 0 || this.below(2) === 0) return
@@ -97,6 +136,27 @@ class Simulation {
     }
   }
 
+  /** A pool process logs. It is renumbered if a later launch of its role needs its rank. */
+  private work(name: string, step: number): void {
+    if (this.pool.length === 0 || this.below(2) === 0) {
+      const role = name === 'default' ? {} : { jobRole: name }
+      this.pool.push(this.start(0, { pool: true, worldSize: 1, ...role }))
+    }
+    const one = this.pick(this.pool)
+    for (let i = this.below(4); i >= 0; i--) this.log(one, this.pick(SHAPES), Math.max(0, step - i))
+    if (this.below(2) === 0) this.desk.take(one)
+  }
+
+  /** Several values in one step, as with gradient accumulation. */
+  private repeat({ ranks, step }: { ranks: Sender[]; step: number }): void {
+    for (const one of ranks) for (let i = this.below(3); i >= 0; i--) this.log(one, SHAPES[0]!, step)
+  }
+
+  private merge(ranks: readonly Sender[]): void {
+    const body = { metric: this.pick(['loss', 'lr', '*']), merge: this.pick(MERGES) }
+    for (const one of ranks.slice(this.below(2))) one.say(Kind.define, body, this.desk.now)
+  }
+
   private rewind(role: { ranks: Sender[]; step: number }): void {
     role.step = Math.max(0, role.step - this.below(20))
     if (this.below(4) === 0) return
@@ -110,7 +170,11 @@ class Simulation {
   }
 
   private declare(ranks: readonly Sender[]): void {
-    const body = { metric: this.pick(['loss', 'lr', '*']), reduce: this.pick(['sum', 'max', 'rank0']) }
+    const body = {
+      metric: this.pick(['loss', 'lr', '*']),
+      reduce: this.pick(['sum', 'max', 'rank0', 'mean']),
+      ...(ranks[0]!.origin.mesh && { over: this.pick([[], ['dp'], ['pp']]) }),
+    }
     for (const one of ranks) one.say(Kind.define, body, this.desk.now)
   }
 
@@ -141,14 +205,19 @@ class Simulation {
 
 /**
  * A ledger with late points, rewinds, restarts, two roles, rank conflicts, weights, changing shapes,
- * non-finite values, step and time gaps beyond 32 bits, system metrics, and resent and damaged batches. Any
- * prefix of it is a valid live run.
+ * non-finite values, step and time gaps beyond 32 bits, system metrics, resent and damaged batches, meshes,
+ * pools and changing definitions. Every fourth seed gives a fork. Any prefix of it is a valid live run.
  */
 export function randomRun(seed: number, actions = 120): Entry[] {
-  const simulation = new Simulation(seed)
+  const parent = seed % 4 === 2 ? simulate(seed + 1, actions / 2) : undefined
+  return simulate(seed, actions, parent).list
+}
+
+function simulate(seed: number, actions: number, parent?: Ledger): MemoryLedger {
+  const simulation = new Simulation(seed, parent)
   for (let i = 0; i < actions; i++) simulation.act()
   simulation.finish()
-  return simulation.desk.ledger.list
+  return simulation.desk.ledger
 }
 
 /** A run, and ascending entry counts at which to cut it. */

@@ -6,6 +6,7 @@ import { parquetMetadata, parquetReadObjects } from 'hyparquet'
 import { afterEach, describe, expect, test } from 'vitest'
 import { openDerived } from '../../lib/derived/index.ts'
 import { SEGMENTS, type SegmentFile } from '../../lib/derived/segment-schema.ts'
+import { inheritedChunks } from '../../lib/fork/history.ts'
 import { SEGMENT_CELLS_MAX } from '../../lib/indexer/limits.ts'
 import { segmentsPart } from '../../lib/indexer/segments.ts'
 import { snapshotsPart } from '../../lib/indexer/snapshots.ts'
@@ -17,6 +18,7 @@ import { collect } from '../../lib/query/reading.ts'
 import { indexInPasses, ledgerWith, withoutDerived } from '../indexer/indexed.ts'
 import { Desk } from '../state/desk.ts'
 import { deliver, launchOf } from '../state/resume-desk.ts'
+import { originOf, Sender } from '../state/sender.ts'
 import { randomRun, runsWithCuts } from './random-run.ts'
 
 const parts = [segmentsPart, snapshotsPart]
@@ -152,6 +154,24 @@ describe('reads from segments and the tail', () => {
     expect(ends).toEqual([24, 49, 74, 99, Infinity])
   })
 
+  test('give the same rows by mesh coordinate, merged points and forks', async () => {
+    await fc.assert(
+      fc.asyncProperty(runsWithCuts, bound, async ({ entries, cuts }, step) => {
+        const ledger = await indexed(entries, 40, cuts)
+        const hasMesh = historyOf(ledger).members.list.some(({ origin }) => origin.mesh !== undefined)
+        const fork = { run: 'fork', parent: { run: 'parent', step }, clock: () => 1, onAsset: () => {} }
+        const split = hasMesh ? { by: 'dp' } : {}
+        const read = (from: Ledger) => ({
+          rows: [split, { ...split, samples: 5 }].map((options) => [...rows(from, options)]),
+          points: [...points(from, { merged: true, steps: [step, Infinity] })],
+          fork: [...inheritedChunks(from, fork)].flatMap((chunk) => chunk ?? []),
+        })
+        expect(read(ledger)).toEqual(read(withoutDerived(ledger)))
+      }),
+      { numRuns: 3 },
+    )
+  })
+
   test('do not replay what the segments cover', async () => {
     const ledger = await indexed(steady(100), 50)
     const history = historyOf(ledger)
@@ -239,6 +259,21 @@ describe('the Parquet files', () => {
       })
       expect(found.sort()).toEqual(expected.sort())
     }
+  })
+
+  test('have the new rank of a pool process whose number a fixed rank has taken', async () => {
+    const worker = new Sender(originOf('a'.repeat(32), 0, { pool: true, worldSize: 1 }))
+    const desk = new Desk().join(worker)
+    for (let step = 0; step < 20; step++) desk.take(worker.log({ reward: step }, step))
+    const { list } = deliver(desk, [launchOf(1, 2000)[0]!.train(0, 0, () => ({ loss: 1 }))]).ledger
+    const ledger = await indexed(list, 8)
+    const ranks: unknown[] = []
+    for (const segment of segmentsOf(ledger)) {
+      const found = await parquetReadObjects({ file: bufferOf(pathOf(ledger, segment)) })
+      ranks.push(...found.filter(({ instance }) => instance === worker.instance).map(({ rank }) => rank))
+    }
+    expect(ranks).toEqual(Array(20).fill(1))
+    expect(entriesRead(ledger, () => [...rows(ledger)]).filter((pos) => pos < list.length)).toEqual([])
   })
 
   test('use float32 only where that is exact', async () => {
