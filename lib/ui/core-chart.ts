@@ -6,7 +6,16 @@
  * chart's buckets are.
  */
 import {
-  AT, concat, countAt, lengthOf, NO_BUCKETS, STRIDE, widen, widthFor, within, type Buckets,
+  AT,
+  concat,
+  countAt,
+  lengthOf,
+  NO_BUCKETS,
+  STRIDE,
+  widen,
+  widthFor,
+  within,
+  type Buckets,
 } from '../query/core-buckets.ts'
 import type { StepRange } from '../query/core-ranges.ts'
 import { factorPerRow, newColumns, smoothed, type Columns, type Cut } from './core-series.ts'
@@ -16,8 +25,17 @@ const WEIGHT_IGNORED = 1e-4
 
 /** The field of a bucket behind each column. */
 const SOURCES = {
-  step: AT.firstStep, time: AT.firstTime, value: AT.mean, min: AT.min, max: AT.max, minRank: AT.minRank,
-  maxRank: AT.maxRank, count: AT.count, expected: AT.expected, odd: AT.odd, rows: AT.rows,
+  step: AT.firstStep,
+  time: AT.firstTime,
+  value: AT.mean,
+  min: AT.min,
+  max: AT.max,
+  minRank: AT.minRank,
+  maxRank: AT.maxRank,
+  count: AT.count,
+  expected: AT.expected,
+  odd: AT.odd,
+  rows: AT.rows,
 } as const
 
 const floorTo = (step: number, width: number): number => Math.floor(step / width) * width

@@ -22,7 +22,7 @@ import { originOf, Sender } from '../state/sender.ts'
 
 // Small limits let short runs take the paths of long ones.
 vi.mock(import('../../lib/ui/limits.ts'), async (original) => ({
-  ...await original(),
+  ...(await original()),
   REPLAY_SLICE: { entries: 200, bytes: Infinity } as never,
   PRELOADED_BUCKETS: [64, 4096] as never,
   WINDOW_BYTES: 8192,
@@ -69,26 +69,51 @@ class Served {
   }
 }
 
-interface Exported { step: number; value: number | null; min: number; max: number; nan: number; inf: number }
-interface LongRun { served: Served; ranks: Sender[]; train: (from: number, to: number) => void }
-interface Point { step: number; rank: number; value: number; superseded?: boolean; instance: string }
+interface Exported {
+  step: number
+  value: number | null
+  min: number
+  max: number
+  nan: number
+  inf: number
+}
+interface LongRun {
+  served: Served
+  ranks: Sender[]
+  train: (from: number, to: number) => void
+}
+interface Point {
+  step: number
+  rank: number
+  value: number
+  superseded?: boolean
+  instance: string
+}
 
 const objects = <One>(tables: ReturnType<typeof rowTables>): One[] =>
   [...tables].flatMap((table) => [...objectsOf(table, (value) => value)] as One[])
 
 const sealedRows = (ledger: Ledger, name: string): Exported[] =>
-  objects<Exported & { sealed: boolean }>(rowTables(withoutDerived(ledger), { series: [name] }))
-    .filter(({ sealed }) => sealed)
+  objects<Exported & { sealed: boolean }>(rowTables(withoutDerived(ledger), { series: [name] })).filter(
+    ({ sealed }) => sealed,
+  )
 
 /** The export also lists the points of processes that wait for a verdict, which are in no row yet. */
 function countedPoints(ledger: Ledger, name: string): Point[] {
   const members = historyOf(ledger).members.list.filter((one) => isAccepted(one) && one.launch !== null)
-  return objects<Point>(pointTables(withoutDerived(ledger), { series: [name], merged: true }))
-    .filter(({ superseded, instance }) => !superseded && members.some((one) => one.instance === instance))
+  return objects<Point>(pointTables(withoutDerived(ledger), { series: [name], merged: true })).filter(
+    ({ superseded, instance }) => !superseded && members.some((one) => one.instance === instance),
+  )
 }
 
-const asRow = ({ step, value }: Point): Exported =>
-  ({ step, value, min: value, max: value, nan: Number(!Number.isFinite(value)), inf: 0 })
+const asRow = ({ step, value }: Point): Exported => ({
+  step,
+  value,
+  min: value,
+  max: value,
+  nan: Number(!Number.isFinite(value)),
+  inf: 0,
+})
 
 /** A bucket at the edge of a zoomed chart may also hold rows outside of the range. */
 function expectRows({ width, columns }: Cut, rows: Exported[], [from, to] = [0, Infinity]): void {
@@ -107,7 +132,10 @@ function expectRows({ width, columns }: Cut, rows: Exported[], [from, to] = [0, 
       finite(name).length === 0 ? NaN : Math[name](...finite(name))
     const exact = [columns.step, columns.rows, columns.odd, columns.min, columns.max]
     expect(exact.map((one) => one[at]! + 0)).toEqual([
-      own[0]!.step, own.length, own.reduce((sum, { nan, inf }) => sum + nan + inf, 0), extreme('min') + 0,
+      own[0]!.step,
+      own.length,
+      own.reduce((sum, { nan, inf }) => sum + nan + inf, 0),
+      extreme('min') + 0,
       extreme('max') + 0,
     ])
     const values = finite('value')
@@ -118,32 +146,38 @@ function expectRows({ width, columns }: Cut, rows: Exported[], [from, to] = [0, 
   }
 }
 
-describe.each([['with', true], ['without', false]])('%s derived files', (_, isIndexed) => {
+describe.each([
+  ['with', true],
+  ['without', false],
+])('%s derived files', (_, isIndexed) => {
   it('serves the exported values at each point of a random run', async () => {
     const names = ['loss', 'acc', 'eval/loss', 'loss/role/actor']
-    await fc.assert(fc.asyncProperty(runsWithCuts, async ({ entries, cuts }) => {
-      const served = new Served()
-      for (const cut of [...cuts, entries.length]) {
-        served.growTo(entries.slice(0, cut))
-        if (isIndexed) await indexInPasses(served.ledger, 60, { upTo: Math.floor(0.9 * cut) })
-        const whole = await served.charts(names)
-        const zoomed = await served.charts(names, { from: 21, to: 77 })
-        const ofRank = await served.charts(names, { rank: 1 })
-        const { metrics } = historyOf(served.ledger)
-        for (const [at, name] of names.entries()) {
-          // The export knows the first role to log a name only by the plain name.
-          if (name.endsWith('/actor') && metrics.get('loss')?.role === 'actor') continue
-          const [rows, points] = [sealedRows(served.ledger, name), countedPoints(served.ledger, name)]
-          expectRows(whole[at]!, rows)
-          expectRows(zoomed[at]!, rows, [21, 77])
-          expectRows(ofRank[at]!, points.filter(({ rank }) => rank === 1).map(asRow))
-          const builder = new RankMapBuilder(512, 'value')
-          for (const { step, rank, value } of points) builder.add(step, rank, value)
-          expect(await served.data.map(served.run, name, 'value')).toEqual(builder.map(name))
+    await fc.assert(
+      fc.asyncProperty(runsWithCuts, async ({ entries, cuts }) => {
+        const served = new Served()
+        for (const cut of [...cuts, entries.length]) {
+          served.growTo(entries.slice(0, cut))
+          if (isIndexed) await indexInPasses(served.ledger, 60, { upTo: Math.floor(0.9 * cut) })
+          const whole = await served.charts(names)
+          const zoomed = await served.charts(names, { from: 21, to: 77 })
+          const ofRank = await served.charts(names, { rank: 1 })
+          const { metrics } = historyOf(served.ledger)
+          for (const [at, name] of names.entries()) {
+            // The export knows the first role to log a name only by the plain name.
+            if (name.endsWith('/actor') && metrics.get('loss')?.role === 'actor') continue
+            const [rows, points] = [sealedRows(served.ledger, name), countedPoints(served.ledger, name)]
+            expectRows(whole[at]!, rows)
+            expectRows(zoomed[at]!, rows, [21, 77])
+            expectRows(ofRank[at]!, points.filter(({ rank }) => rank === 1).map(asRow))
+            const builder = new RankMapBuilder(512, 'value')
+            for (const { step, rank, value } of points) builder.add(step, rank, value)
+            expect(await served.data.map(served.run, name, 'value')).toEqual(builder.map(name))
+          }
         }
-      }
-      cleanUp()
-    }), { numRuns: 2, endOnFailure: true })
+        cleanUp()
+      }),
+      { numRuns: 2, endOnFailure: true },
+    )
   })
 
   /** Two ranks log in small batches. Rank 1 has a spike at step 1,234, and rank 0 NaN at step 777. */
@@ -154,7 +188,7 @@ describe.each([['with', true], ['without', false]])('%s derived files', (_, isIn
     const train = (from: number, to: number): void => {
       for (let step = from; step < to; step++) {
         for (const [rank, one] of ranks.entries()) {
-          const loss = step === 1234 && rank === 1 ? 99 : step === 777 && rank === 0 ? NaN : step % 7 + rank
+          const loss = step === 1234 && rank === 1 ? 99 : step === 777 && rank === 0 ? NaN : (step % 7) + rank
           one.log({ loss, lr: step }, step, { time: 1000 * step })
           if (step % 4 === 3 || step === to - 1) desk.take(one)
         }
@@ -171,8 +205,9 @@ describe.each([['with', true], ['without', false]])('%s derived files', (_, isIn
     const { served, ranks, train } = await longRun()
     const { width, columns } = await served.chart()
     const spike = columns.max.indexOf(99)
-    expect([width, columns.step[spike], columns.maxRank[spike], columns.time[spike]])
-      .toEqual([256, 1024, 1, 1024e3])
+    expect([width, columns.step[spike], columns.maxRank[spike], columns.time[spike]]).toEqual([
+      256, 1024, 1, 1024e3,
+    ])
     const zoomed = await served.chart({ from: 1230, to: 1245 })
     expect([zoomed.width, zoomed.columns.step.length, zoomed.columns.max[4]]).toEqual([1, 16, 99])
     expect([...(await served.chart({ from: 1233, to: 1235, rank: 1 })).columns.value]).toEqual([2, 99, 4])
@@ -183,7 +218,11 @@ describe.each([['with', true], ['without', false]])('%s derived files', (_, isIn
       const points = countedPoints(served.ledger, 'loss').filter(({ rank }) => rank === 0)
       expectRows(await served.chart({ rank: 0 }), points.map(asRow))
     }
-    for (const [from, to] of [[3000, 3001], [3001, 3070], [3070, 4200]] as const) {
+    for (const [from, to] of [
+      [3000, 3001],
+      [3001, 3070],
+      [3070, 4200],
+    ] as const) {
       train(from, to)
       await expectCurrent()
     }
@@ -200,7 +239,7 @@ describe.each([['with', true], ['without', false]])('%s derived files', (_, isIn
       const ledger = open(dir)
       const entries = ledger.entries.bind(ledger)
       return Object.assign(ledger, {
-        * entries(...place: Parameters<Ledger['entries']>) {
+        *entries(...place: Parameters<Ledger['entries']>) {
           for (const entry of entries(...place)) {
             read++
             yield entry
@@ -231,11 +270,13 @@ describe.each([['with', true], ['without', false]])('%s derived files', (_, isIn
   it('smooths a zoomed chart with the rows before it', async () => {
     const { served } = await longRun()
     let [sum, weights] = [0, 0]
-    const smooth = sealedRows(served.ledger, 'loss').map(({ value }) =>
-      (sum = 0.99 * sum + value!) / (weights = 0.99 * weights + 1))
+    const smooth = sealedRows(served.ledger, 'loss').map(
+      ({ value }) => (sum = 0.99 * sum + value!) / (weights = 0.99 * weights + 1),
+    )
     const { columns } = await served.chart({ from: 1300, to: 1309, smoothing: 0.99 })
-    expect([...columns.smooth])
-      .toEqual(smooth.slice(1300, 1310).map((one) => expect.closeTo(one, 3) as number))
+    expect([...columns.smooth]).toEqual(
+      smooth.slice(1300, 1310).map((one) => expect.closeTo(one, 3) as number),
+    )
   })
 
   it('samples the heatmap of a run with many points', async () => {
@@ -247,7 +288,7 @@ describe.each([['with', true], ['without', false]])('%s derived files', (_, isIn
       expect(columns.length).toBeLessThanOrEqual(16)
       // `lr` is the step, so each cell is the mean of the steps that were read.
       const last = columns.length - 1
-      expect(cells[last]! - columns[last]!).toBe((Math.ceil(width * 1000 / steps) - 1) / 2)
+      expect(cells[last]! - columns[last]!).toBe((Math.ceil((width * 1000) / steps) - 1) / 2)
     }
   })
 
@@ -261,7 +302,10 @@ describe.each([['with', true], ['without', false]])('%s derived files', (_, isIn
     }
     served.growTo(desk.join(worker).join(agent).take(worker).take(agent).drain().ledger.list)
     if (isIndexed) await indexInPasses(served.ledger, 100)
-    const [{ columns }] = await served.charts(['sys/cpu'], { from: 500, to: 530 }) as [Cut]
-    expect([[...columns.step], [...columns.value]]).toEqual([[500, 520, 530], [50, 52, 53]])
+    const [{ columns }] = (await served.charts(['sys/cpu'], { from: 500, to: 530 })) as [Cut]
+    expect([[...columns.step], [...columns.value]]).toEqual([
+      [500, 520, 530],
+      [50, 52, 53],
+    ])
   })
 })
