@@ -5,7 +5,6 @@
  * and counts also need the state snapshot of the same position, which is kept as long as the checkpoint.
  */
 import { deserialize } from 'node:v8'
-import { inflateRawSync } from 'node:zlib'
 import type { Ledger } from '../ledger/index.ts'
 import { STATE_FINGERPRINT } from '../state/fingerprint.ts'
 import type { DerivedFile } from './files.ts'
@@ -26,7 +25,7 @@ export const CHECKPOINTS: SectionKey<Checkpoint[]> = { name: 'streams', version:
 export function readCursors<Cursors>(derived: Derived, checkpoint: Checkpoint): Cursors | null {
   const bytes = derived.read(checkpoint)
   try {
-    return bytes === null ? null : (deserialize(inflateRawSync(bytes)) as Cursors)
+    return bytes === null ? null : (deserialize(bytes) as Cursors)
   } catch {
     return null
   }

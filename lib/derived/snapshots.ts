@@ -1,13 +1,12 @@
 /**
  * Reads and builds the files `derived/state-<pos>.bin`: the State of a run after the entry at `pos`.
  *
- * Layout: a CRC-32 of the rest (u32), a line of JSON (the header), then the deflated output of `encodeState`.
+ * Layout: a CRC-32 of the rest (u32), a line of JSON (the header), then the output of `encodeState`.
  * A file proves its own validity, so recovery does not depend on the manifest. It is used only if it is
  * intact, was written by this build, and the ledger still has the same entry at its position.
  */
 import { readdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { deflateRawSync, inflateRawSync } from 'node:zlib'
 import { crc32 } from '../base/crc32.ts'
 import { readPlain } from '../base/files.ts'
 import type { Ledger } from '../ledger/index.ts'
@@ -64,7 +63,7 @@ export function snapshotPositions(ledger: Ledger): number[] {
  * @param extra See `encodeState`.
  */
 export function snapshotFile(ledger: Ledger, state: State, extra?: unknown): Uint8Array {
-  const body = deflateRawSync(encodeState(state, extra), { level: 1 })
+  const body = encodeState(state, extra)
   const header: SnapshotHeader = {
     build: STATE_FINGERPRINT,
     ledger: ledger.id,
@@ -127,7 +126,7 @@ function readValid(ledger: Ledger, pos: number): { header: SnapshotHeader; body:
 
 function decoded<Extra>(body: Uint8Array, options: StateOptions, rows?: TakeRows): Snapshot<Extra> | null {
   try {
-    return decodeState(inflateRawSync(body, { maxOutputLength: SNAPSHOT_FILE_BYTES_MAX }), options, rows)
+    return decodeState(body, options, rows)
   } catch {
     return null
   }

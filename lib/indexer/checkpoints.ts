@@ -1,6 +1,5 @@
 /** Writes the checkpoints of the backends' streams (derived/checkpoints.ts), and decides which ones stay. */
 import { serialize } from 'node:v8'
-import { deflateRawSync } from 'node:zlib'
 import { CHECKPOINTS, readCursors, type Checkpoint } from '../derived/checkpoints.ts'
 import { openDerived } from '../derived/index.ts'
 import { Places, type RowCursor } from '../query/core-places.ts'
@@ -50,10 +49,7 @@ export const checkpointsPart: Part<Checkpoint[]> = {
           counts: counts.save(),
           entries,
         }
-        const file = pass.write(
-          `derived/streams-${pos}.bin`,
-          deflateRawSync(serialize(cursors), { level: 1 }),
-        )
+        const file = pass.write(`derived/streams-${pos}.bin`, serialize(cursors))
         const rows = state.inside().stream!.next - 1
         const items = { rows, texts: textCount, systems: systems.n, counts: counts.n, entries: entries.n }
         const all = [...(previous ?? []), { ...file, pos, items }]

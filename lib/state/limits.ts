@@ -68,7 +68,7 @@ export const PASSES_MAX = 1000
 export const LAUNCHES_SHOWN_MAX = 1000
 /** Slots that a new pool process tries to reuse: enough to keep most in use, at a constant cost per join. */
 export const POOL_SLOT_PROBES = 8
-/** Bytes of a state snapshot, compressed or not. A larger one is ignored, and the ledger is replayed. */
+/** Bytes of a state snapshot. A larger one is ignored, and the ledger is replayed. */
 export const SNAPSHOT_FILE_BYTES_MAX = 512 * 1024 * 1024
 /**
  * Values (ranks times metrics) of newest rows in a state snapshot, at 24 bytes each. Beyond it, only the
