@@ -18,7 +18,7 @@ const README_CODE_BEFORE = 40
 
 /** From the ground up: a folder or entry point of lib/ imports only itself and what precedes it here. */
 const ORDER = [
-  'base', 'rank', 'record', 'http', 'config', 'journal', 'daemon', 'ledger', 's3', 'artifact',
+  'base', 'rank', 'record', 'diagnosis', 'http', 'config', 'journal', 'daemon', 'ledger', 's3', 'artifact',
   'logger', 'wire', 'lock', 'transport', 'agent', 'backend', 'session', 'state', 'derived', 'query',
   'delivery', 'fork', 'indexer', 'aggregator', 'launch', 'reader', 'read.ts', 'relay', 'ui', 'cli',
   'index.ts',
@@ -48,7 +48,7 @@ const LIBRARIES: Record<string, string[]> = {
   'zod': ['config'],
   'zod/mini': ['wire'],
 }
-const PURE = ['rank', 'record', 'state', 'wire']
+const PURE = ['rank', 'record', 'diagnosis', 'state', 'wire']
 const PURE_FILES = /\/(core[^/]*|limits|base\/(errors|crc32|printable|proc-stat))\.ts$/
 /** Folders of independent modules, without a main file. */
 const TOOLBOXES = ['base', 'daemon', 'reader']

@@ -139,6 +139,15 @@ const OF_NODES = {
     help: 'record provenance: command, git commit and diff, packages and GPUs',
     no: 'do not record provenance (command, git commit and diff, packages and GPUs)',
   }),
+  diagnosis: flag({
+    flag: '--no-diagnosis', env: ['RANKZERO_DIAGNOSIS'], initial: true, handOn: ['flag', 'file'],
+    help: 'diagnose hangs, stragglers, crashes and numerical faults in Python ranks',
+    no: 'disable diagnosis (hangs, stragglers, crashes, numerical faults and goodput)',
+  }),
+  onHang: choice('report', 'abort')({
+    flag: '--on-hang <how>', env: ['RANKZERO_ON_HANG'], initial: 'report', handOn: ['flag', 'file'],
+    help: 'choose what happens when the job hangs: report it, or abort the job after saving its stacks',
+  }),
   lockDir: path({
     env: ['RANKZERO_LOCK_DIR'], initial: () => usualLockDirs()[0]!, shown: '~/.rankzero/locks',
     help: 'directory for run key locks; collisions are detected between runs that share it',

@@ -125,6 +125,7 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
     ...provenance === null ? {} : { provenance },
     metricCount: state.metricCount(), metrics: state.metrics(SNAPSHOT_METRICS_MAX),
     books: total, health: context.health, ...(nodes.length === 0 ? {} : { nodes }),
+    findings: state.findings.list(),
     clocks: clocksOf(agents),
     denied: context.denied,
     backends: [

@@ -1,6 +1,7 @@
 /** What a run shows of itself: the shape of `status --json` and of the files that carry it. */
 
 import type { ArtifactProblem, ReferenceRead } from './artifact.ts'
+import type { Finding } from './diagnosis.ts'
 import type { Asset, CountsOf } from './index.ts'
 import type { Provenance } from './provenance.ts'
 
@@ -78,6 +79,8 @@ export interface RunStatus {
   metrics: MetricStatus[]
   books: BooksStatus
   health: HealthStatus
+  /** Oldest first. Absent only in files of earlier versions; readers show an empty array then. */
+  findings?: Finding[]
   /** Newest system metrics of each node, by lowest rank; absent when there are none. */
   nodes?: NodeStatus[]
   backends: BackendStatus[]

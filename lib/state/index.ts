@@ -16,6 +16,7 @@ import { keepBest, withBest } from './best.ts'
 import { booksOf } from './books.ts'
 import { applyNote, newStanding, type Standing } from './delivered.ts'
 import { EventLog } from './event-log.ts'
+import { Findings } from './findings.ts'
 import { Health } from './health.ts'
 import { isAccepted, isInherited, Members, renewCurrent, revive } from './members.ts'
 import { Merge, pointsFrom, shapedGroups } from './merge.ts'
@@ -89,6 +90,7 @@ export class State {
   session: Readonly<Record<string, unknown>> = {}
   readonly events: EventView[] = []
   readonly eventLog = new EventLog()
+  readonly findings = new Findings()
   readonly present = new Present()
   /** How each backend that rows are sent to stands. */
   readonly standings = new Map<string, Standing>()
@@ -158,6 +160,12 @@ export class State {
       case 'amend': return this.amend(entry.at)
       case 'outbox': return applyNote(this.standing((body as Notes['outbox']).backend), body)
       case 'event': return this.eventLog.event(body)
+      case 'finding': return this.findings.take(body)
+      case 'totals': {
+        const { detector, totals } = body as Notes['totals']
+        this.findings.totals.set(detector, totals)
+        return
+      }
       case 'session':
         this.session = { ...this.session, ...this.eventLog.session(body as Notes['session']) }
         this.endedAt = this.session['state'] === 'ended' ? entry.at : null

@@ -11,6 +11,7 @@ import { BlockTable } from './block-table.ts'
 import { Blocks } from './blocks.ts'
 import { Declared } from './declared.ts'
 import { EventLog } from './event-log.ts'
+import { Findings } from './findings.ts'
 import { decodeGraph, encodeGraph, type Schema } from './graph.ts'
 import { Health } from './health.ts'
 import { Present, State } from './index.ts'
@@ -40,6 +41,7 @@ const CLASSES = [
   BlockTable,
   Declared,
   EventLog,
+  Findings,
   Health,
   Launches,
   LowestWord,

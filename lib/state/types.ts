@@ -3,6 +3,7 @@
  */
 import type { DamagedBody, Entry } from '../ledger/index.ts'
 import type { ArtifactPart, ArtifactProblem, CommittedVersion } from '../record/artifact.ts'
+import type { Finding } from '../record/diagnosis.ts'
 import type { Departure, InstanceId, LostPoints, Origin } from '../record/index.ts'
 import type { Row } from '../record/row.ts'
 import type { RunEvent } from '../record/run-event.ts'
@@ -62,6 +63,10 @@ export interface Notes {
   session: Record<string, unknown>
   /** Somebody is to be told; before anybody is. */
   event: RunEvent
+  /** Replaces an earlier finding with the same ID. */
+  finding: Finding
+  /** What a detector keeps across restarts of the aggregator. Replaces its earlier totals. */
+  totals: { detector: string; totals: unknown }
   /** `host`: of the aggregator that holds it; `supervised`: a supervisor started it, and is to join. */
   term: { term: number; host?: string; supervised?: boolean }
   /** Files of a version that the head has had stored itself, since their agent had left. */

@@ -1,0 +1,12 @@
+/**
+ * Diagnosis: turns observations of training processes into findings. Pure.
+ *
+ * In: observations from heartbeats, and the time. Out: findings to store, and requests to agents.
+ */
+import type { Detector } from './types.ts'
+
+/** In the order in which they run. Causes come before their consequences, which they suppress. */
+export function createDetectors(): Detector[] {
+  const detectors: Detector[] = []
+  return detectors
+}

@@ -1,0 +1,76 @@
+/** The contract between the aggregator and the detectors. */
+import type { Finding, ProbeIdentity, ProbeRecord, ProcessFacts } from '../record/diagnosis.ts'
+import type { Failure } from '../record/run-status.ts'
+
+/** The current view of one probed process. The same object is updated between checks. */
+export interface ObservedProcess extends ProbeIdentity {
+  /** Identifies the start of the job that it belongs to. It survives a restart of the aggregator. */
+  launch: string
+  /** Its pipeline stage, 0 without a pipeline. */
+  stage: number
+  alive: boolean
+  /** Its agent sends no heartbeats, so the fields below are stale: the process is unknown, not stuck. */
+  silent: boolean
+  /** When `counters` and `os` arrived, by the aggregator's clock. */
+  observedAt: number
+  /** When it was first reported dead, by the aggregator's clock. */
+  diedAt: number | null
+  /** Add this to a time of its host to get the aggregator's time (ms). */
+  clockOffsetMs: number
+  counters: Readonly<Record<string, number>>
+  os: Readonly<ProcessFacts>
+  /** The records that arrived since the previous check, in order. A detector keeps what it needs of them. */
+  records: readonly ProbeRecord[]
+  /** The newest record of each type, and when it arrived. */
+  latest: ReadonlyMap<string, { record: ProbeRecord; at: number }>
+}
+
+/** The processes of one role that were started together, so at most one per rank. */
+export interface Launch {
+  id: string
+  role: string
+  worldSize: number
+  /** In order of rank, dead ones included. Ranks that have no probe, or not yet, are missing. */
+  processes: readonly ObservedProcess[]
+  /** `processes` by pipeline stage. Only processes of one stage do comparable work. */
+  stages: readonly (readonly ObservedProcess[])[]
+}
+
+export interface DetectorInput {
+  /** The aggregator's clock, in ms since the epoch. */
+  now: number
+  /** This is the last check: the run is ending, and no answer to a request will arrive. */
+  final: boolean
+  /** Oldest first. */
+  launches: readonly Launch[]
+  /** All findings of the run, including those that earlier detectors raised in this check. */
+  findings: readonly Finding[]
+  /** What this detector last stored as `totals`, also before a restart of the aggregator. */
+  totals: unknown
+  /** `failed` of the status: what supervisors and loggers know about failed processes. */
+  failures: () => readonly Failure[]
+  onHang: 'report' | 'abort'
+}
+
+/** `at` is set when the ID is first seen. */
+export type FindingDraft = Omit<Finding, 'at' | 'resolvedAt'>
+
+export interface Verdict {
+  /** New or changed findings. Repeating one costs nothing; repeating a resolved one reopens it. */
+  findings?: readonly FindingDraft[]
+  /** IDs of findings whose problem has gone away. They stay listed, with `resolvedAt`. */
+  resolve?: readonly string[]
+  /** IDs of processes that should answer with a `stack` record. Every mention is a new request. */
+  stacks?: readonly string[]
+  /** IDs of processes to end, once the findings of this check are durable. */
+  abort?: readonly string[]
+  /** Small JSON to store in the ledger under the detector's name. Every change costs a ledger entry. */
+  totals?: unknown
+}
+
+/** One instance serves one aggregator process. It may keep state, but reads no clock and does no I/O. */
+export interface Detector {
+  readonly name: string
+  /** Called about once a second while the run has probes, and once at its end. */
+  check(input: DetectorInput): Verdict
+}

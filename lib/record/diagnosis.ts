@@ -1,0 +1,116 @@
+/** The vocabulary of diagnosis: what probes observe in training processes, and what detectors conclude. */
+import type { Mesh } from './index.ts'
+
+export type FindingKind =
+  | 'straggler'
+  | 'hang'
+  | 'nonfinite'
+  | 'crash'
+  | 'drift'
+  | 'duplicate_data'
+  | 'memory_leak'
+  | 'alert'
+
+export type FindingLevel = 'info' | 'warning' | 'error'
+
+export interface StackFrame {
+  file: string
+  line: number
+  function: string
+}
+
+/** The Python stack of the main thread, shared by all of `ranks`. */
+export interface Stack {
+  /** Absent for the default role. */
+  role?: string
+  ranks: number[]
+  /** Outermost first, as in a traceback. Empty if the stack could not be read. */
+  frames: StackFrame[]
+  /** The collective that these ranks wait in. */
+  collective?: string
+  /** Why there are no frames. */
+  error?: string
+}
+
+/** One diagnosed problem, as listed in `findings` of the status. */
+export interface Finding {
+  /** Derived from the fault itself, so that a restarted aggregator arrives at the same ID. */
+  id: string
+  kind: FindingKind
+  level: FindingLevel
+  /** The culprits in ascending order, never ranks that only wait for them. Empty: the origin is unknown. */
+  ranks: number[]
+  /** Absent for the default role. */
+  role?: string
+  /** Counts optimizer steps as the script does. Null if unknown. */
+  step: number | null
+  message: string
+  /** When it was first raised, in ms since the epoch. */
+  at: number
+  /** When the problem went away, in ms since the epoch. */
+  resolvedAt?: number
+  /** Of a straggler: where it loses the time. */
+  phase?: 'data' | 'compute' | 'gc'
+  /** Of a hang. */
+  stacks?: Stack[]
+  /** Of a crash. */
+  traceback?: string
+  /** Of an alert. */
+  title?: string
+}
+
+/** Who a probe runs in. */
+export interface ProbeIdentity {
+  /** Unique among all processes of a run. */
+  id: string
+  host: string
+  /** As the process sees it, which may be in another PID namespace than its agent. */
+  pid: number
+  rank: number
+  worldSize: number
+  /** `DEFAULT_ROLE` if the process names none. */
+  role: string
+  mesh?: Mesh
+  /** Row-major position in `mesh`. Absent if it equals `rank`. */
+  meshIndex?: number
+  /** In ms since the epoch, by the clock of `host`. */
+  startedAt: number
+}
+
+/** What /proc says about a process. A field is absent if it cannot be read. */
+export interface ProcessFacts {
+  /** One letter, such as `R` (running), `D` (waiting for I/O) or `T` (stopped). */
+  state?: string
+  rssBytes?: number
+  /** User and system time of all threads and of reaped children. */
+  cpuMs?: number
+  /** User and system time of the main thread. */
+  mainCpuMs?: number
+  /** Bytes that the main thread has passed to read and write calls. */
+  ioBytes?: number
+}
+
+/** One JSON record of a probe. The detector that knows `type` must validate the other fields. */
+export interface ProbeRecord {
+  type: string
+  [field: string]: unknown
+}
+
+/** One look of an agent at a probed process. */
+export interface Observation {
+  identity: ProbeIdentity
+  alive: boolean
+  /** The probe's live counters, by name. */
+  counters: Record<string, number>
+  os: ProcessFacts
+  /** Consecutive records, of which the first has number `from`. The process's first record has number 0. */
+  records: ProbeRecord[]
+  from: number
+}
+
+/** What the aggregator asks an agent to do to a probed process. */
+export interface ProbeRequest {
+  action: 'stack' | 'abort'
+  /** `ProbeIdentity.id`. */
+  process: string
+}
