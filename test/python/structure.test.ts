@@ -14,6 +14,7 @@ const LAYERS = [
   ['_base'],
   ['_journal'],
   ['_rank'],
+  ['_diagnosis'],
   ['_media'],
   ['_reader', 'reading'],
   ['_logger', 'types'],

@@ -1,0 +1,69 @@
+"""Writes the files that format.py describes. No descriptor stays open, except the one that `mmap` keeps."""
+import json
+import mmap
+import os
+import struct
+from contextlib import suppress
+from typing import Any, Mapping
+
+from .._base.process import own_directory, remove_file, write_whole
+from . import format
+from .limits import RECORD_BYTES_MAX, RECORDS_FILE_BYTES
+
+
+class ProbeFiles:
+    """The directory of one probe. Its methods raise OSError if shared memory is full or missing."""
+
+    def __init__(self, parent: str, identity: Mapping[str, Any]) -> None:
+        own_directory(parent)
+        final = os.path.join(parent, identity["instance"] + format.SUFFIX)
+        self.directory = final + ".tmp"
+        self._number = self._bytes = 0
+        os.mkdir(self.directory, 0o700)
+        try:
+            self.counters = self._map_counters()
+            self.write_identity(identity)
+            os.rename(self.directory, final)
+        except OSError:
+            remove_directory(self.directory)
+            raise
+        self.directory = final
+
+    def _map_counters(self) -> Any:
+        values = [float("nan") if name in format.UNKNOWN_AT_START else 0.0 for name in format.COUNTERS]
+        # Written, not truncated: a store to an unallocated page of a full tmpfs would raise SIGBUS.
+        self._write(format.COUNTERS_FILE, struct.pack("<%dd" % len(values), *values), os.O_EXCL)
+        with open(os.path.join(self.directory, format.COUNTERS_FILE), "r+b") as file:
+            return memoryview(mmap.mmap(file.fileno(), 0)).cast("d")
+
+    def write_identity(self, identity: Mapping[str, Any]) -> None:
+        content = json.dumps({"version": format.VERSION, **identity, "counters": format.COUNTERS})
+        path = os.path.join(self.directory, format.IDENTITY_FILE)
+        self._write(format.IDENTITY_FILE + ".tmp", content.encode(), os.O_TRUNC)
+        os.rename(path + ".tmp", path)
+
+    def append(self, record: Mapping[str, Any]) -> None:
+        """Raises ValueError for a record that is too large or holds a NaN, which JSON cannot represent."""
+        line = json.dumps(record, separators=(",", ":"), allow_nan=False).encode() + b"\n"
+        if len(line) > RECORD_BYTES_MAX:
+            raise ValueError("a '%s' record exceeds %d bytes" % (record["type"], RECORD_BYTES_MAX))
+        if self._bytes >= RECORDS_FILE_BYTES:
+            self._number, self._bytes = self._number + 1, 0
+            remove_file(os.path.join(self.directory, format.RECORDS_FILE % (self._number - 2)))
+        self._bytes += len(line)
+        self._write(format.RECORDS_FILE % self._number, line, os.O_APPEND)
+
+    def _write(self, name: str, content: bytes, flag: int) -> None:
+        fd = os.open(os.path.join(self.directory, name), os.O_WRONLY | os.O_CREAT | flag, 0o600)
+        try:
+            write_whole(fd, content)
+        finally:
+            os.close(fd)
+
+
+def remove_directory(directory: str) -> None:
+    """Removes the directory of a probe, if it exists."""
+    with suppress(OSError):
+        for name in os.listdir(directory):
+            remove_file(os.path.join(directory, name))
+        os.rmdir(directory)

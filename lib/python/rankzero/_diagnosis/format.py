@@ -1,0 +1,49 @@
+"""The files of a probe, which the node's agent reads.
+
+Each rank process has a directory `<instance>.probe` in shared memory:
+
+- `identity.json` describes the process and lists the counter names. It is replaced atomically.
+- `counters` holds little-endian float64 values in that order. NaN means unknown. It stays readable while the
+  process is stopped or holds the GIL.
+- `records-<n>.jsonl` holds one JSON object per line, with `type`, `at` and `step`. The last two are kept.
+
+The agent removes the directory after the process has ended. A directory that disappears earlier belonged to a
+launcher or a wrapper script, not to a rank.
+"""
+
+VERSION = 1
+SUFFIX = ".probe"
+IDENTITY_FILE = "identity.json"
+COUNTERS_FILE = "counters"
+RECORDS_FILE = "records-%d.jsonl"
+
+COUNTERS = (
+    "steps", "stepOffset", "stepAt", "firstStepAt", "batches", "forwards", "backwards", "collectives",
+    "waiting", "loading", "compiling", "group", "exited",
+    "wallMs", "dataMs", "gcMs", "computeMs", "waitMs", "compileMs",
+)
+UNKNOWN_AT_START = ("stepOffset", "stepAt", "firstStepAt")
+
+STEPS = COUNTERS.index("steps")
+"""Optimizer steps that this process has completed, which is also the index of the step in progress."""
+STEP_OFFSET = COUNTERS.index("stepOffset")
+"""The script's step number minus `steps`. Known only on ranks that log."""
+STEP_AT = COUNTERS.index("stepAt")
+FIRST_STEP_AT = COUNTERS.index("firstStepAt")
+"""When the last and the first step ended, in milliseconds since the epoch."""
+BATCHES = COUNTERS.index("batches")
+FORWARDS = COUNTERS.index("forwards")
+"""Forward passes through DDP or FSDP2. Bare modules are not counted: a global hook would affect Dynamo."""
+BACKWARDS = COUNTERS.index("backwards")
+COLLECTIVES = COUNTERS.index("collectives")
+"""Completed calls that may wait for other ranks."""
+WAITING = COUNTERS.index("waiting")
+LOADING = COUNTERS.index("loading")
+COMPILING = COUNTERS.index("compiling")
+"""1 while the process is in a collective, a DataLoader or `torch.compile`, respectively."""
+GROUP = COUNTERS.index("group")
+"""The state of the default process group: 0, or one of the following."""
+GROUP_JOINING, GROUP_READY, GROUP_DESTROYED = 1, 2, 3
+EXITED = COUNTERS.index("exited")
+TOTALS = COUNTERS.index("wallMs")
+"""The first of six totals over all timing samples, in the order of a sample's columns."""

@@ -1,0 +1,18 @@
+"""Limits of the probe."""
+
+RECORD_BYTES_MAX = 64 * 1024
+"""Bytes in one record: enough for a long traceback, and small enough for a heartbeat."""
+RECORDS_FILE_BYTES = 256 * 1024
+"""Bytes after which the next records file begins. It holds about a minute of timing at the highest rate."""
+REASON_CHARS_MAX = 300
+"""Characters of the error that disabled a check."""
+SAMPLE_S_MIN = 0.01
+"""Seconds that a timing sample covers at least. Faster steps share a sample, which bounds the data rate."""
+TIMING_EVERY_S = 0.5
+"""Seconds between timing records, a little less than the agent's heartbeat interval."""
+OPTIMIZER_SWITCH_STEPS = 16
+"""Steps of another optimizer after which an idle main optimizer is replaced. GANs use ratios up to 5:1."""
+CUDA_SPANS_MAX = 256
+"""Waits per step that get CUDA events. A step with more has no sample, since each event takes microseconds."""
+CUDA_STEPS_MAX = 64
+"""Steps whose CUDA events may be outstanding. The launch queue keeps the host closer than this."""

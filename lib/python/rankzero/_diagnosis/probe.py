@@ -1,0 +1,95 @@
+"""The probe of one rank process: its counters, its records, and the events that checks subscribe to."""
+import time
+from contextlib import suppress
+from typing import Any, Callable, Dict, List, Set, Tuple
+
+from . import format
+from .files import ProbeFiles
+from .limits import REASON_CHARS_MAX
+
+EVENTS = {
+    "torch": "(torch): PyTorch is imported.",
+    "group": "(): init_process_group has returned.",
+    "destroy": "(): destroy_process_group is about to run.",
+    "model": "(ddp): DistributedDataParallel has wrapped a model.",
+    "optimizer": "(optimizer): an optimizer has completed its first step.",
+    "batch": "(batch): a DataLoader has returned a batch.",
+    "gradient": "(gradient): the local gradient of the first trainable parameter, before any averaging.",
+    "step": "(optimizer): a step has ended. `Probe.step` is still that step.",
+    "exit": "(): the interpreter is exiting.",
+    "before_fork": "(): the process is about to fork. Python 3.12 warns if a thread is running then.",
+    "after_fork": "(): in the parent, after a fork.",
+    "close": "(): in a forked child, or when the probe is withdrawn. Release descriptors and handlers.",
+}
+Callback = Callable[..., Any]
+
+
+class Probe:
+    """Only the constructor raises. A check that fails is turned off, and training continues."""
+
+    def __init__(self, parent: str, identity: Dict[str, Any]) -> None:
+        self.identity = identity
+        self._files = ProbeFiles(parent, identity)
+        self.directory = self._files.directory
+        """Checks may keep files of their own here."""
+        self.counters: Any = self._files.counters
+        """Indexed by the constants of format.py."""
+        self.is_closed = False
+        self.disabled: Set[str] = set()
+        self._callbacks: Dict[str, List[Tuple[str, Callback]]] = {event: [] for event in EVENTS}
+
+    @property
+    def step(self) -> int:
+        """The index of the step in progress, counted from the start of this process."""
+        return int(self.counters[format.STEPS])
+
+    def on(self, event: str, callback: Callback) -> None:
+        """Subscribes to one of EVENTS. The callback's module names the check that it belongs to."""
+        check = getattr(callback, "func", callback).__module__.rpartition(".")[2]
+        self._callbacks[event].append((check, callback))
+
+    def off(self, event: str, callback: Callback) -> None:
+        """Ends a subscription."""
+        self._callbacks[event] = [each for each in self._callbacks[event] if each[1] != callback]
+
+    def fire(self, event: str, *args: Any) -> None:
+        for check, callback in self._callbacks[event]:
+            try:
+                callback(*args)
+            except Exception as error:
+                self.disable(check, error)
+
+    def emit(self, type: str, **fields: Any) -> None:
+        """Appends a record. `at` and `step` default to the current time and step."""
+        if self.is_closed:
+            return
+        try:
+            self._files.append({"type": type, "at": round(time.time() * 1000), "step": self.step, **fields})
+        except OSError:
+            pass  # Shared memory is full, or the directory is gone. Observations are soft state.
+        except (TypeError, ValueError) as error:
+            self.disable(type, error)
+
+    def disable(self, check: str, reason: object) -> None:
+        """Ends the subscriptions of a check, except for its cleanup, and records why."""
+        for event, callbacks in self._callbacks.items():
+            if event != "close":
+                self._callbacks[event] = [each for each in callbacks if each[0] != check]
+        if check not in self.disabled:
+            self.disabled.add(check)
+            text = reason if isinstance(reason, str) else "%s: %s" % (type(reason).__name__, reason)
+            self.emit("disabled", check=check, reason=text[:REASON_CHARS_MAX])
+
+    def identify(self, identity: Dict[str, Any]) -> None:
+        """Publishes a more exact identity."""
+        self.identity = identity
+        with suppress(OSError):
+            self._files.write_identity(identity)
+
+    def close(self) -> None:
+        """Stops writing, and leaves the files as they are."""
+        self.is_closed = True
+        self.counters = list(self.counters)
+        self._files.counters = None  # The last reference to the mapping.
+        self.fire("close")
+        self._callbacks = {event: [] for event in EVENTS}
