@@ -31,6 +31,7 @@ import type { NoteDraft } from '../state/types.ts'
 import { encodeFrame, type Bodies, type EndRequest, type FrameType } from '../wire/index.ts'
 import { Committer } from './commit.ts'
 import { Wake } from './core-wake.ts'
+import { Diagnosis } from './diagnosis.ts'
 import { reportFailedStart } from './disk-fault.ts'
 import { Forking } from './forking.ts'
 import { Intake } from './intake.ts'
@@ -68,6 +69,7 @@ export class Aggregator {
   private summarizer!: Summarizer
   private indexing!: IndexSchedule
   private forking: Forking | undefined
+  private diagnosis: Diagnosis | undefined
   private intake!: Intake
   private ears!: Ears
   private fault = ''
@@ -197,6 +199,8 @@ export class Aggregator {
     this.summarizer = new Summarizer({ state, committer, clock, report })
     this.indexing = new IndexSchedule({ ledger: this.ledger, pos: state.pos, term: fence.term, report })
     if (this.told === null) this.forking = new Forking({ run, dir, state, clock }, committer, report)
+    const { diagnosis = true, onHang = 'report' } = this.options
+    if (diagnosis) this.diagnosis = new Diagnosis({ dir, state, committer, clock, report, onHang })
     if (aside !== null) {
       report(`moved the unreadable ledger to ${aside.file}: ${aside.why}; starting a new ledger`)
       committer.push({ type: 'note', kind: 'aside', body: aside, at: this.openedAt })
@@ -237,6 +241,7 @@ export class Aggregator {
     this.intake = new Intake({
       run, dir, meeting, term, apart, ledger: this.ledger.id, startedAt: this.startedAt,
       key: () => session.last.key, state: () => session.state, forking: this.forking,
+      diagnosis: this.diagnosis,
       open: () => session.state === 'live' || session.state === 'refused',
       tell: (time) => this.told?.tell(time), requestEnd: (endAfter) => this.requestEnd(endAfter),
     }, this.state, this.committer, this.diary)
@@ -332,6 +337,7 @@ export class Aggregator {
       for (const note of lostMembers(this.state, lost)) this.committer.push(note)
       isWhole = this.committer.flush()
     }
+    if (isWhole && !this.session.closing) this.diagnosis?.tick()
     this.adoptAsked()
     if (this.mayDeliver()) this.outboxes.tick()
     if (this.options.closing) this.reportCatchUp()
@@ -401,6 +407,7 @@ export class Aggregator {
       this.committer.stopGrouping()
       await this.session.drain()
       await sealAll(this.state, this.committer, this.clock)
+      if (this.diagnosis?.finish() === true) await this.committer.settled()
       await this.summarizer.finish()
       await this.versions.finish(this.options.endMs)
       this.endedAt = this.clock()

@@ -21,6 +21,7 @@ import {
 import type { Committer } from './commit.ts'
 import { admit } from './core-admit.ts'
 import { Apart } from './core-apart.ts'
+import type { Diagnosis } from './diagnosis.ts'
 import type { Forking } from './forking.ts'
 
 /** What the intake needs to know of the run it serves. */
@@ -47,6 +48,8 @@ export interface Served {
   state: () => string
   /** Absent for a relay's copy of a run, which gets a fork's history from the topic. */
   forking?: Forking | undefined
+  /** Absent if diagnosis is turned off. */
+  diagnosis?: Diagnosis | undefined
   /** A trainer waits at its exit for the end of the run. */
   requestEnd?: (endAfter: EndRequest) => void
 }
@@ -124,7 +127,7 @@ export class Intake {
     } else if (frame.type === 'SKIP') this.skip(frame.body, now, reply)
     else if (frame.type === 'END') this.end(frame.body, now, reply)
     else if (frame.type === 'BEAT' && 'instances' in frame.body) {
-      const { instances, agent, offset, denied, sentAt, time, endAfter } = frame.body
+      const { instances, agent, offset, denied, sentAt, time, endAfter, probes } = frame.body
       if (time !== undefined) this.served.tell?.(time)
       // A relay speaks for whom it has seen until it sees his end.
       this.state.heard(instances, time === undefined ? now : Infinity, sentAt)
@@ -138,7 +141,9 @@ export class Intake {
       const conflicts = instances.map(({ instance }) => instance)
         .filter((instance) => this.state.roster.get(instance)?.state === 'rank-conflict')
       const rejected = conflicts.length === 0 ? {} : { conflicts }
-      reply('BEAT', { sentAt, now, state: this.served.state(), ...open, ...rejected })
+      const replies = probes && this.served.diagnosis?.observe(probes, now, offset ?? 0)
+      const probed = replies === undefined ? {} : { probes: replies }
+      reply('BEAT', { sentAt, now, state: this.served.state(), ...open, ...rejected, ...probed })
     }
   }
 

@@ -58,3 +58,9 @@ export const SUMMARY_REST_MS = 1000
 export const SUMMARY_PART_MAX = 0.1
 /** The run directory is checked this often (ms) for a job that wants to join from another node. */
 export const REQUESTS_POLL_MS = 1000
+/** The detectors run this often (ms) while the run has probes … */
+export const DIAGNOSIS_INTERVAL_MS = 1000
+/** … but for at most this part of the time. */
+export const DIAGNOSIS_PART_MAX = 0.1
+/** `rankzero stacks` gets the stacks that arrive within this time (ms): two heartbeats and a slow probe. */
+export const STACKS_WAIT_MS = 6000

@@ -52,6 +52,9 @@ export interface AggregatorOptions {
   onCollision: 'fail' | 'wait' | 'rename'
   sealAfterMs: number
   joinTimeoutMs: number
+  /** The settings of the same names. Absent: diagnosis is on, and a hang is only reported. */
+  diagnosis?: boolean
+  onHang?: 'report' | 'abort'
   /** One pod has the run to itself, unless it is there already and has not begun so. */
   apart?: boolean
   /** Several nodes may take part: listen for them too. */

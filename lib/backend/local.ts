@@ -30,7 +30,7 @@ export function localBackend(dir: string): Backend {
 }
 
 /** Who may read the ledger sees the run: it holds all that the picture shows. */
-const readersOf = (ledger: string): number =>
+export const readersOf = (ledger: string): number =>
   0o600 | ((statSync(ledger, { throwIfNoEntry: false })?.mode ?? 0) & 0o044)
 
 export const ledgerPath = (dir: string): string => join(dir, 'ledger.sqlite')

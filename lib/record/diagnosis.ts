@@ -70,6 +70,8 @@ export interface ProbeIdentity {
   worldSize: number
   /** `DEFAULT_ROLE` if the process names none. */
   role: string
+  /** Equal for all ranks of one start of a job. It differs after a restart, if the launcher tells. */
+  start?: string
   mesh?: Mesh
   /** Row-major position in `mesh`. Absent if it equals `rank`. */
   meshIndex?: number
@@ -103,9 +105,17 @@ export interface Observation {
   /** The probe's live counters, by name. */
   counters: Record<string, number>
   os: ProcessFacts
-  /** Consecutive records, of which the first has number `from`. The process's first record has number 0. */
-  records: ProbeRecord[]
-  from: number
+  /** Each `ProbeRecord` as JSON, with a number that grows from record to record. They may be sent again. */
+  records: [number: number, json: string][]
+}
+
+/** The aggregator's answer to an observation. */
+export interface ProbeReply {
+  /** `ProbeIdentity.id`. */
+  id: string
+  /** The detectors have seen the records below this number. */
+  checked: number
+  actions?: ProbeRequest['action'][]
 }
 
 /** What the aggregator asks an agent to do to a probed process. */
@@ -113,4 +123,18 @@ export interface ProbeRequest {
   action: 'stack' | 'abort'
   /** `ProbeIdentity.id`. */
   process: string
+}
+
+/** The aggregator's answer to `rankzero stacks`. */
+export interface StacksAnswer {
+  /** When the aggregator took the request, in ms since the epoch. */
+  at: number
+  /** Of every launch that is still running, in order of rank. */
+  processes: (Pick<ProbeIdentity, 'role' | 'rank' | 'host' | 'pid'> &
+    Pick<Observation, 'alive' | 'counters' | 'os'> & {
+      /** Its agent sends no heartbeats. */
+      silent: boolean
+      /** The probe's `stack` record. Null if it did not answer in time. */
+      stack: ProbeRecord | null
+    })[]
 }

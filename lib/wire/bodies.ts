@@ -1,6 +1,7 @@
 /** The bodies of the control frames: one zod schema each, and the types that follow from them. */
 import * as z from 'zod/mini'
 import { WORLD_SIZE_MAX } from '../base/limits.ts'
+import type { Observation, ProbeIdentity, ProbeReply } from '../record/diagnosis.ts'
 import type { Origin } from '../record/index.ts'
 
 // The small form of zod, which agent and aggregator load in a fraction of the time, has no messages built in.
@@ -151,6 +152,39 @@ const ack = z.object({
 
 const endRequest = z.enum(['all-ranks', 'joined-ranks'])
 
+export const probeIdentitySchema: z.ZodMiniType<ProbeIdentity> = z.object({
+  id: text.check(z.minLength(1)),
+  host: text,
+  pid: whole,
+  rank: whole,
+  worldSize: whole.check(z.lte(WORLD_SIZE_MAX)),
+  role: text,
+  start: z.optional(text),
+  mesh: z.optional(z.array(z.tuple([text, whole.check(z.gte(1))]))),
+  meshIndex: z.optional(whole),
+  startedAt: ms,
+})
+
+const observation: z.ZodMiniType<Observation> = z.object({
+  identity: probeIdentitySchema,
+  alive: z.boolean(),
+  counters: z.record(text, z.number()),
+  os: z.object({
+    state: z.optional(text),
+    rssBytes: z.optional(z.number()),
+    cpuMs: z.optional(ms),
+    mainCpuMs: z.optional(ms),
+    ioBytes: z.optional(z.number()),
+  }),
+  records: z.array(z.tuple([whole, text])),
+})
+
+const probeReply: z.ZodMiniType<ProbeReply> = z.object({
+  id: text,
+  checked: whole,
+  actions: z.optional(z.array(z.enum(['stack', 'abort']))),
+})
+
 /** Agent to aggregator. */
 const beatUp = z.object({
   sentAt: ms,
@@ -164,6 +198,8 @@ const beatUp = z.object({
   denied: z.optional(whole),
   /** A trainer waits at its exit: the run is to end as soon as these ranks have ended. */
   endAfter: z.optional(endRequest),
+  /** The probed processes of this node. */
+  probes: z.optional(z.array(observation)),
   instances: z.array(z.object({
     instance: id,
     alive: z.boolean(),
@@ -182,6 +218,8 @@ const beatDown = z.object({
   openRanks: z.optional(z.nullable(z.enum(['running', 'missing', 'other-jobs']))),
   /** Instances of the heartbeat whose rank another process holds. */
   conflicts: z.optional(z.array(id)),
+  /** One for each entry in `probes` of the heartbeat. */
+  probes: z.optional(z.array(probeReply)),
 })
 
 const end = z.object({

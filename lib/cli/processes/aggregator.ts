@@ -70,7 +70,7 @@ async function serve(argv: readonly string[], tell: (line: object) => void): Pro
     backends: setting(flags, 'backend'), settings: backendSettings(process.env, config.layers),
     keys: (names) => keysOf(names, remarks), debug: setting(flags, 'debug'), remarks, endMs: endMs(flags),
     wide: flags['wide'] === true, secretFile: setting(flags, 'secretFile'), shmDir: shmDir(process.env),
-    created: recorderOf(flags),
+    created: recorderOf(flags), diagnosis: setting(flags, 'diagnosis'), onHang: setting(flags, 'onHang'),
     tell: (line: ReadyLine) => tell(line.ready ? { ready: { ...line.ready, locks } } : line),
   })
 }

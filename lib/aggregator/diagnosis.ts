@@ -1,0 +1,142 @@
+/**
+ * Connects the detectors (lib/diagnosis) to heartbeats, the ledger and `rankzero stacks`.
+ * Nothing here throws: a failure of diagnosis must not harm the run.
+ */
+import { existsSync, rmSync } from 'node:fs'
+import { ledgerPath, readersOf } from '../backend/local.ts'
+import { atMost } from '../base/clock.ts'
+import { messageOf } from '../base/errors.ts'
+import { Engine } from '../diagnosis/engine/engine.ts'
+import { createDetectors } from '../diagnosis/index.ts'
+import type { DetectorInput, ObservedProcess } from '../diagnosis/types.ts'
+import { writeJson } from '../lock/index.ts'
+import { stacksAnswerPath, stacksRequestPath } from '../lock/stack-request.ts'
+import type { Observation, ProbeReply, ProbeRequest, StacksAnswer } from '../record/diagnosis.ts'
+import type { State } from '../state/index.ts'
+import { outcomeOf } from '../state/outcome.ts'
+import type { Committer } from './commit.ts'
+import { DIAGNOSIS_INTERVAL_MS, DIAGNOSIS_PART_MAX, REQUESTS_POLL_MS, STACKS_WAIT_MS } from './limits.ts'
+
+export interface DiagnosisOptions {
+  /** Run directory. */
+  dir: string
+  state: State
+  committer: Committer
+  clock: () => number
+  report: (line: string) => void
+  onHang: DetectorInput['onHang']
+}
+
+export class Diagnosis {
+  readonly #options: DiagnosisOptions
+  readonly #engine: Engine
+  /** By process, until the next heartbeat of its agent. */
+  readonly #requests = new Map<string, Set<ProbeRequest['action']>>()
+  readonly #reported = new Set<string>()
+  readonly #checkIfDue = atMost(DIAGNOSIS_INTERVAL_MS, DIAGNOSIS_PART_MAX, () => this.#check(false))
+  readonly #lookIfDue = atMost(REQUESTS_POLL_MS, 1, () => this.#lookForStacksRequest())
+  /** The `rankzero stacks` that is being served. */
+  #asked: { at: number; processes: ObservedProcess[] } | null = null
+
+  constructor(options: DiagnosisOptions) {
+    const { state, clock, onHang } = options
+    this.#options = options
+    this.#engine = new Engine({
+      detectors: createDetectors(),
+      stored: state.findings,
+      openedAt: clock(),
+      failures: () => outcomeOf(state).failed,
+      onHang,
+    })
+  }
+
+  /**
+   * Takes the observations of one heartbeat.
+   *
+   * @param clockOffsetMs The aggregator's clock minus the agent's.
+   */
+  observe(observations: readonly Observation[], now: number, clockOffsetMs: number): ProbeReply[] {
+    return observations.map((observation) => {
+      const { id } = observation.identity
+      const checked = this.#engine.processes.observe(observation, now, clockOffsetMs)
+      const actions = this.#requests.get(id)
+      this.#requests.delete(id)
+      return { id, checked, ...(actions !== undefined && { actions: [...actions] }) }
+    })
+  }
+
+  tick(): void {
+    this.#guarded(() => {
+      if (!this.#engine.processes.isEmpty) this.#checkIfDue()
+      if (this.#asked === null) this.#lookIfDue()
+      this.#answerStacksRequest()
+    })
+  }
+
+  /** The last check, after every process has ended. False if there was nothing to check. */
+  finish(): boolean {
+    if (this.#engine.processes.isEmpty) return false
+    this.#guarded(() => this.#check(true))
+    return true
+  }
+
+  #check(final: boolean): void {
+    const { committer, clock, report } = this.#options
+    const at = clock()
+    const { findings, totals, requests, problems } = this.#engine.check(at, final)
+    problems.forEach(report)
+    for (const body of totals) committer.push({ type: 'note', kind: 'totals', body, at })
+    for (const body of findings) committer.push({ type: 'note', kind: 'finding', body, at })
+    // A job is aborted only when the finding that explains it is durable.
+    if (requests.length > 0) committer.barrier(() => requests.forEach((request) => this.#request(request)))
+  }
+
+  #request({ process, action }: ProbeRequest): void {
+    if (this.#engine.processes.get(process)?.alive !== true) return
+    this.#requests.set(process, (this.#requests.get(process) ?? new Set<typeof action>()).add(action))
+  }
+
+  #lookForStacksRequest(): void {
+    const path = stacksRequestPath(this.#options.dir)
+    if (!existsSync(path)) return
+    rmSync(path, { force: true })
+    const at = this.#options.clock()
+    const launches = this.#engine.processes.launches(at)
+    // A launch whose processes are all dead or unknown has been replaced, or has no stacks to give.
+    const live = launches.filter(({ processes }) => processes.some(({ alive, silent }) => alive && !silent))
+    this.#asked = { at, processes: live.flatMap(({ processes }) => processes) }
+    for (const { id } of this.#asked.processes) this.#request({ process: id, action: 'stack' })
+  }
+
+  #answerStacksRequest(): void {
+    if (this.#asked === null) return
+    const { dir, clock } = this.#options
+    const { at, processes } = this.#asked
+    const stackOf = ({ latest }: ObservedProcess): StacksAnswer['processes'][number]['stack'] => {
+      const stack = latest.get('stack')
+      return stack !== undefined && stack.at > at ? stack.record : null
+    }
+    const isAwaited = (one: ObservedProcess): boolean =>
+      one.alive && !one.silent && one.os.state !== 'T' && stackOf(one) === null
+    if (processes.some(isAwaited) && clock() - at < STACKS_WAIT_MS) return
+    this.#asked = null
+    const answer: StacksAnswer = {
+      at,
+      processes: processes.map((one) => {
+        const { role, rank, host, pid, alive, silent, counters, os } = one
+        return { role, rank, host, pid, alive, silent, counters, os, stack: stackOf(one) }
+      }),
+    }
+    writeJson(stacksAnswerPath(dir), answer, { mode: readersOf(ledgerPath(dir)) })
+  }
+
+  #guarded(act: () => void): void {
+    try {
+      act()
+    } catch (error) {
+      const line = `diagnosis failed, so findings may be missing: ${messageOf(error)}`
+      if (!this.#reported.has(line)) this.#options.report(line)
+      this.#reported.add(line)
+    }
+  }
+}

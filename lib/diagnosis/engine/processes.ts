@@ -1,0 +1,184 @@
+/** The newest observation of every probed process, grouped into launches. Soft state. Pure. */
+import type { Observation, ProbeIdentity, ProbeRecord } from '../../record/diagnosis.ts'
+import { indexAlong, PIPELINE_DIMENSION } from '../../record/mesh.ts'
+import type { Launch, ObservedProcess } from '../types.ts'
+import {
+  LAUNCH_JOIN_MS,
+  LAUNCH_SPREAD_MS,
+  LAUNCHES_MAX,
+  PROCESS_SILENT_MS,
+  RECORD_TYPES_MAX,
+  RECORDS_PER_CHECK_MAX,
+} from './limits.ts'
+
+/** What the ledger keeps of a launch, so that its ID survives a restart of the aggregator. */
+export interface StoredLaunch {
+  id: string
+  key: string
+  startedAt: number
+}
+
+interface Tracked {
+  view: ObservedProcess & { records: ProbeRecord[]; latest: Map<string, { record: ProbeRecord; at: number }> }
+  /** The number after the last record that has arrived, and after the last one that detectors have seen. */
+  received: number
+  checked: number
+}
+
+interface Group extends StoredLaunch {
+  byRank: Map<number, ObservedProcess>
+  /** Null after a process has joined or changed its stage. */
+  view: Launch | null
+}
+
+const keyOf = ({ role, worldSize, start = '' }: ProbeIdentity): string => `${role} ${worldSize} ${start}`
+
+export class Processes {
+  readonly #tracked = new Map<string, Tracked>()
+  readonly #groups: Group[]
+  readonly #openedAt: number
+
+  /**
+   * @param stored `storedLaunches()` of the previous aggregator.
+   * @param openedAt When this aggregator started.
+   */
+  constructor(stored: readonly StoredLaunch[], openedAt: number) {
+    this.#groups = stored.map((launch) => ({ ...launch, byRank: new Map(), view: null }))
+    this.#openedAt = openedAt
+  }
+
+  get isEmpty(): boolean {
+    return this.#tracked.size === 0
+  }
+
+  get(id: string): ObservedProcess | undefined {
+    return this.#tracked.get(id)?.view
+  }
+
+  /**
+   * @param clockOffsetMs The aggregator's clock minus that of the process's host.
+   * @returns The number below which the agent may forget the process's records.
+   */
+  observe(observation: Observation, now: number, clockOffsetMs = 0): number {
+    const { identity, alive, counters, os, records } = observation
+    const tracked = this.#tracked.get(identity.id) ?? this.#add(identity, now, clockOffsetMs)
+    const { view } = tracked
+    // A script declares its mesh after it has started.
+    if (identity.mesh !== undefined) this.#place(view, identity)
+    Object.assign(view, { alive, counters, os, clockOffsetMs, observedAt: now })
+    view.diedAt = alive ? null : (view.diedAt ?? now)
+    for (const [number, json] of records) {
+      if (number < tracked.received) continue
+      tracked.received = number + 1
+      const record = parseRecord(json)
+      if (record === null) continue
+      if (view.records.push(record) > RECORDS_PER_CHECK_MAX) view.records.shift()
+      if (view.latest.size < RECORD_TYPES_MAX || view.latest.has(record.type)) {
+        view.latest.set(record.type, { record, at: now })
+      }
+    }
+    return tracked.checked
+  }
+
+  /** Oldest first. */
+  launches(now: number): Launch[] {
+    for (const { view } of this.#tracked.values()) {
+      view.silent = view.alive && now - view.observedAt >= PROCESS_SILENT_MS
+    }
+    return this.#groups.filter(({ byRank }) => byRank.size > 0).map((group) => (group.view ??= viewOf(group)))
+  }
+
+  /** The detectors have seen all records so far. */
+  checked(): void {
+    for (const tracked of this.#tracked.values()) {
+      tracked.checked = tracked.received
+      if (tracked.view.records.length > 0) tracked.view.records = []
+    }
+  }
+
+  storedLaunches(): StoredLaunch[] {
+    return this.#groups.map(({ id, key, startedAt }) => ({ id, key, startedAt }))
+  }
+
+  #add(identity: ProbeIdentity, now: number, clockOffsetMs: number): Tracked {
+    const startedAt = identity.startedAt + clockOffsetMs
+    const group = this.#groupFor(identity, startedAt) ?? this.#newGroup(identity, startedAt, now)
+    const view: Tracked['view'] = {
+      ...identity,
+      launch: group.id,
+      stage: 0,
+      alive: true,
+      silent: false,
+      observedAt: now,
+      diedAt: null,
+      clockOffsetMs,
+      counters: {},
+      os: {},
+      records: [],
+      latest: new Map(),
+    }
+    group.byRank.set(identity.rank, view)
+    group.view = null
+    const tracked = { view, received: 0, checked: 0 }
+    this.#tracked.set(identity.id, tracked)
+    return tracked
+  }
+
+  #place(view: ObservedProcess, identity: ProbeIdentity): void {
+    Object.assign(view, identity)
+    const stage = indexAlong(identity, [PIPELINE_DIMENSION]) ?? 0
+    if (stage === view.stage) return
+    view.stage = stage
+    this.#groups.find(({ id }) => id === view.launch)!.view = null
+  }
+
+  /** Of the launches that lack this rank, the one that started at the most similar time. */
+  #groupFor(identity: ProbeIdentity, startedAt: number): Group | undefined {
+    const distance = (group: Group): number => Math.abs(group.startedAt - startedAt)
+    const isOpen = (group: Group): boolean => {
+      if (group.byRank.size === 0) return startedAt < this.#openedAt && distance(group) <= LAUNCH_SPREAD_MS
+      return !group.byRank.has(identity.rank) && !isOver(group, startedAt - LAUNCH_JOIN_MS)
+    }
+    const key = keyOf(identity)
+    const open = this.#groups.filter((group) => group.key === key && isOpen(group))
+    return open.sort((a, b) => distance(a) - distance(b))[0]
+  }
+
+  #newGroup(identity: ProbeIdentity, startedAt: number, now: number): Group {
+    if (this.#groups.length >= LAUNCHES_MAX) this.#forgetOne(now)
+    const group = { id: identity.id, key: keyOf(identity), startedAt, byRank: new Map(), view: null }
+    this.#groups.push(group)
+    this.#groups.sort((a, b) => a.startedAt - b.startedAt)
+    return group
+  }
+
+  #forgetOne(now: number): void {
+    const index = this.#groups.findIndex((group) => isOver(group, now - PROCESS_SILENT_MS))
+    if (index < 0) return
+    for (const { id } of this.#groups.splice(index, 1)[0]!.byRank.values()) this.#tracked.delete(id)
+  }
+}
+
+/** None of its processes has been seen alive since `time`. */
+function isOver({ byRank }: Group, time: number): boolean {
+  for (const { diedAt, observedAt } of byRank.values()) if ((diedAt ?? observedAt) >= time) return false
+  return true
+}
+
+function viewOf({ id, byRank }: Group): Launch {
+  const processes = [...byRank.values()].sort((a, b) => a.rank - b.rank)
+  const { role, worldSize } = processes[0]!
+  const numbers = [...new Set(processes.map(({ stage }) => stage))].sort((a, b) => a - b)
+  const stages = numbers.map((number) => processes.filter(({ stage }) => stage === number))
+  return { id, role, worldSize, processes, stages }
+}
+
+/** Null unless `json` is an object with a `type`. */
+export function parseRecord(json: string): ProbeRecord | null {
+  try {
+    const record = JSON.parse(json) as Partial<ProbeRecord> | null
+    return typeof record?.type === 'string' ? (record as ProbeRecord) : null
+  } catch {
+    return null
+  }
+}
