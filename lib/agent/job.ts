@@ -12,6 +12,7 @@ import { shmDir } from '../journal/index.ts'
 import { elect, type Election } from '../lock/index.ts'
 import { Arrivals } from './arrivals.ts'
 import { Notes } from './notes.ts'
+import { removeEndedProbes } from './probes/probes.ts'
 import { pendingOf, Shift, type AgentOptions } from './shift.ts'
 
 /** The lock directory may be shared by nodes (a home directory): each has its own agent. */
@@ -50,6 +51,7 @@ export class JobAgent {
       await this.#over
     } finally {
       this.#arrivals.onWaiting = () => {}
+      removeEndedProbes(shmDir(this.#options.env), this.#options.meeting, this.#options.node)
       // The supervisor removes it when COMMAND is over.
       if (!this.#arrivals.supervised) rmSync(this.#begun, { force: true })
     }

@@ -10,7 +10,7 @@
 import type { Storer } from '../artifact/storer.ts'
 import { wallMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
-import { markApart, pendingDirs, type JournalReader } from '../journal/index.ts'
+import { markApart, pendingDirs, shmDir, type JournalReader } from '../journal/index.ts'
 import { BEAT_INTERVAL_MS, DRAIN_BUSY_MS, SCAN_INTERVAL_MS } from './limits.ts'
 import type { InstanceId, Origin } from '../record/index.ts'
 import type { Welcome } from '../wire/index.ts'
@@ -24,6 +24,7 @@ import { Exits } from './exits.ts'
 import { Feed } from './feed.ts'
 import { HeadKeeper, type HeadStart } from './failover/head.ts'
 import { Notes } from './notes.ts'
+import { Probes } from './probes/probes.ts'
 import { Provenance } from './provenance/provenance.ts'
 import { Seeker } from './discovery/seek.ts'
 import { Spool } from './spool/spool.ts'
@@ -125,8 +126,10 @@ export class Shift {
     this.#artifacts = new Artifacts({ dir, node, notes, storer: options.storer ?? null })
     this.#seeker = new Seeker({ meeting, dir, lockDir, node, secretFile, notes })
     const seeker = this.#seeker
+    const owners = (): Origin[] => this.#owned().map(({ origin }) => origin)
     this.#uplink = new Uplink({
       meeting, get run() { return seeker.joins ?? run }, seeker, feeds, notes,
+      probes: new Probes({ shm: shmDir(env), meeting, node, notes, owners }),
       welcomed: (body) => this.#welcomed(body),
       done: (feed) => this.#remove(feed),
       freed: () => this.#drain.resume(this.#now()),
@@ -144,9 +147,13 @@ export class Shift {
       this.#uplink, this.#seeker, adopter, notes, options.exitTimeoutMs, start)
     this.#drain = new Drain({
       feeds, uplink: this.#uplink, deaths: this.#deaths, spool: this.#spool, notes, overflowCap,
-      mayEnd: (feed, at) => feed.origin.role !== 'worker' || this.#termAt !== null
-        || !(this.#provenance.isAwaited(at, this.#system.isHeard) || this.#artifacts.isAwaited(feed, at)),
+      mayEnd: (feed, at) => !this.#isAwaited(feed, at) && this.#uplink.flushProbes(at),
     })
+  }
+
+  #isAwaited(feed: Feed, now: number): boolean {
+    if (feed.origin.role !== 'worker' || this.#termAt !== null) return false
+    return this.#provenance.isAwaited(now, this.#system.isHeard) || this.#artifacts.isAwaited(feed, now)
   }
 
   /** Whether a rank on this node has this run open. */

@@ -13,6 +13,7 @@ import { writeJson } from '../lock/index.ts'
 import { stacksAnswerPath, stacksRequestPath } from '../lock/stack-request.ts'
 import type { Observation, ProbeReply, ProbeRequest, StacksAnswer } from '../record/diagnosis.ts'
 import type { State } from '../state/index.ts'
+import type { Member } from '../state/model.ts'
 import { outcomeOf } from '../state/outcome.ts'
 import type { Committer } from './commit.ts'
 import { DIAGNOSIS_INTERVAL_MS, DIAGNOSIS_PART_MAX, REQUESTS_POLL_MS, STACKS_WAIT_MS } from './limits.ts'
@@ -57,7 +58,9 @@ export class Diagnosis {
    */
   observe(observations: readonly Observation[], now: number, clockOffsetMs: number): ProbeReply[] {
     return observations.map((observation) => {
-      const { id } = observation.identity
+      const { id, pool, journal = '' } = observation.identity
+      const assigned = pool === true ? this.#options.state.roster.get(journal)?.rank?.rank : undefined
+      if (assigned !== undefined) observation.identity.rank = assigned
       const checked = this.#engine.processes.observe(observation, now, clockOffsetMs)
       const actions = this.#requests.get(id)
       this.#requests.delete(id)
@@ -67,7 +70,7 @@ export class Diagnosis {
 
   tick(): void {
     this.#guarded(() => {
-      if (!this.#engine.processes.isEmpty) this.#checkIfDue()
+      if (this.#hasInput) this.#checkIfDue()
       if (this.#asked === null) this.#lookIfDue()
       this.#answerStacksRequest()
     })
@@ -75,9 +78,16 @@ export class Diagnosis {
 
   /** The last check, after every process has ended. False if there was nothing to check. */
   finish(): boolean {
-    if (this.#engine.processes.isEmpty) return false
+    if (!this.#hasInput && outcomeOf(this.#options.state).failed.length === 0) return false
     this.#guarded(() => this.#check(true))
     return true
+  }
+
+  /** A run without probes is checked too once a rank has failed. */
+  get #hasInput(): boolean {
+    const isFailed = ({ ended, origin }: Member): boolean =>
+      ended !== null && origin.role === 'worker' && ended.departure.exit !== 0
+    return !this.#engine.processes.isEmpty || this.#options.state.roster.list.some(isFailed)
   }
 
   #check(final: boolean): void {

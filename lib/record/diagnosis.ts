@@ -72,6 +72,10 @@ export interface ProbeIdentity {
   role: string
   /** Equal for all ranks of one start of a job. It differs after a restart, if the launcher tells. */
   start?: string
+  /** The instance of its logger, once it has called `init()`. */
+  journal?: string
+  /** The aggregator assigns its rank. */
+  pool?: true
   mesh?: Mesh
   /** Row-major position in `mesh`. Absent if it equals `rank`. */
   meshIndex?: number
@@ -102,6 +106,8 @@ export interface ProbeRecord {
 export interface Observation {
   identity: ProbeIdentity
   alive: boolean
+  /** The process turned out to be a launcher or a wrapper script, not a rank. */
+  withdrawn?: true
   /** The probe's live counters, by name. */
   counters: Record<string, number>
   os: ProcessFacts

@@ -160,14 +160,28 @@ export const probeIdentitySchema: z.ZodMiniType<ProbeIdentity> = z.object({
   worldSize: whole.check(z.lte(WORLD_SIZE_MAX)),
   role: text,
   start: z.optional(text),
+  journal: z.optional(text),
+  pool: z.optional(z.literal(true)),
   mesh: z.optional(z.array(z.tuple([text, whole.check(z.gte(1))]))),
   meshIndex: z.optional(whole),
   startedAt: ms,
 })
 
+/** The fields of a probe's identity.json that only its agent needs. */
+export const probeFileSchema = z.looseObject({
+  version: z.literal(1),
+  meeting: id,
+  job: z.nullish(id),
+  procStart: whole,
+  pidns: whole,
+  bootId: text,
+  counters: z.array(text),
+})
+
 const observation: z.ZodMiniType<Observation> = z.object({
   identity: probeIdentitySchema,
   alive: z.boolean(),
+  withdrawn: z.optional(z.literal(true)),
   counters: z.record(text, z.number()),
   os: z.object({
     state: z.optional(text),

@@ -24,6 +24,7 @@ import { UplinkCore, type UplinkEffect, type UplinkEvent } from './core-uplink.t
 import type { Feed } from '../feed.ts'
 import { markConflict } from '../../journal/index.ts'
 import type { Notes } from '../notes.ts'
+import type { Probes } from '../probes/probes.ts'
 import type { Seeker } from '../discovery/seek.ts'
 import { bytesOf } from '../unit.ts'
 
@@ -33,6 +34,7 @@ export interface UplinkOptions {
   seeker: Seeker
   feeds: ReadonlyMap<InstanceId, Feed>
   notes: Notes
+  probes: Probes
   welcomed(body: Welcome): void
   /** The END is durable at the head. */
   done(feed: Feed): void
@@ -52,6 +54,7 @@ export class Uplink {
   /** Where the connection goes, or is to go next. */
   #target: Target | null = null
   #beatAt = 0
+  #probesReadAt = -Infinity
   /** The present connection was welcomed. */
   #served = false
   readonly #hellos = new Trips()
@@ -74,6 +77,16 @@ export class Uplink {
   /** A trainer waits at its exit: asks the aggregator to end the run as soon as these ranks have ended. */
   requestEnd(endAfter: EndRequest, now: number): void {
     if (this.core.live) this.#beat(now, endAfter)
+  }
+
+  /**
+   * Sends what the probes have left to say. Called before an END, which may end the run: frames arrive in
+   * order. False if not everything could be sent.
+   */
+  flushProbes(now: number): boolean {
+    this.#readProbes(now)
+    while (this.#options.probes.hasNews) if (!this.#beat(now)) return false
+    return true
   }
 
   /** Looks for the head while there is no connection. */
@@ -144,7 +157,9 @@ export class Uplink {
   #carry(effect: UplinkEffect): void {
     const { feeds, notes } = this.#options
     switch (effect.do) {
-      case 'connect': return this.#connect()
+      case 'connect':
+        this.#options.probes.rewind()
+        return this.#connect()
       case 'close': return this.close()
       case 'hello': return this.#hello(effect.instances)
       case 'end': return this.#end(effect.instance)
@@ -214,6 +229,7 @@ export class Uplink {
         if ('now' in body && trip !== null) this.#clock.sample(body.sentAt, body.now, trip)
         if ('now' in body && body.openRanks !== undefined) this.openRanks = body.openRanks
         if ('now' in body) this.#markConflicts(body.conflicts)
+        if ('now' in body && body.probes !== undefined) this.#options.probes.replied(body.probes)
         this.#do({ type: 'beat', term })
       } else if (type === 'REFUSE') this.#do({ type: 'refuse', body })
       else if (type === 'REDIRECT') {
@@ -262,6 +278,8 @@ export class Uplink {
     const feed = this.#options.feeds.get(instance)
     const last = this.#lasts.get(instance)
     if (!feed || !last) return
+    // After a reconnect, the END is repeated before the next heartbeat is due.
+    if (this.#options.probes.hasNews) this.flushProbes(monotonicMs())
     const counters = feed.counters()
     const { seq, departure, at } = last
     const estimated = feed.isPart(seq) ? { estimated: true } : {}
@@ -281,8 +299,17 @@ export class Uplink {
     }
   }
 
-  #beat(now: number, endAfter?: EndRequest): void {
+  /** Once per round, however many processes end in it. */
+  #readProbes(now: number): void {
+    if (now !== this.#probesReadAt) this.#options.probes.read()
+    this.#probesReadAt = now
+  }
+
+  /** False if the socket did not take it. */
+  #beat(now: number, endAfter?: EndRequest): boolean {
     this.#beatAt = now
+    this.#readProbes(now)
+    const probes = this.#options.probes.observations()
     const instances = [...this.#options.feeds.values()].map((feed) => {
       const { seq, logged, lost } = feed.counters()
       const backlog = Math.max(0, seq - this.core.acked(feed.instance))
@@ -293,7 +320,10 @@ export class Uplink {
     const told = { ...offset === undefined ? {} : { offset }, ...denied > 0 ? { denied } : {} }
     const agent = Object.keys(told).length > 0 ? { agent: this.#agent } : {}
     const sentAt = this.#beats.ask(wallMs(), monotonicMs())
-    this.#send('BEAT', { sentAt, ...agent, ...told, ...endAfter && { endAfter }, instances })
+    const more = { ...endAfter && { endAfter }, ...probes.length > 0 && { probes } }
+    const isSent = this.#send('BEAT', { sentAt, ...agent, ...told, ...more, instances })
+    if (!isSent) this.#options.probes.rewind()
+    return isSent
   }
 
   /** Our own node has one clock. */

@@ -54,7 +54,8 @@ export class Engine {
     const outcome: Outcome = { findings: [], totals: [], requests: [], problems: [] }
     const launches = this.processes.launches(now)
     this.#log.adopt(stored.list())
-    if (launches.length > 0) this.#store(LAUNCHES, this.processes.storedLaunches(), outcome)
+    const storedLaunches = this.processes.storedLaunches()
+    if (storedLaunches.length > 0) this.#store(LAUNCHES, storedLaunches, outcome)
     for (const detector of this.#detectors) {
       const totals: unknown = JSON.parse(this.#totals.get(detector.name) ?? 'null') ?? undefined
       const input = { now, final, launches, findings: this.#log.list(), totals, failures, onHang }

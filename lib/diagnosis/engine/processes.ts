@@ -31,7 +31,11 @@ interface Group extends StoredLaunch {
   view: Launch | null
 }
 
-const keyOf = ({ role, worldSize, start = '' }: ProbeIdentity): string => `${role} ${worldSize} ${start}`
+/** Only processes with equal keys can share a launch. A process without peers has one to itself. */
+const keyOf = ({ role, worldSize, start = '' }: ProbeIdentity): string =>
+  worldSize > 1 ? `${role} ${worldSize} ${start}` : ''
+
+const placeOf = (identity: ProbeIdentity): string => `${identity.role} ${identity.rank} ${keyOf(identity)}`
 
 export class Processes {
   readonly #tracked = new Map<string, Tracked>()
@@ -61,11 +65,15 @@ export class Processes {
    */
   observe(observation: Observation, now: number, clockOffsetMs = 0): number {
     const { identity, alive, counters, os, records } = observation
+    const known = this.#tracked.get(identity.id)?.view
+    // Until `init()`, a probe knows only what the environment says.
+    const hasMoved = known !== undefined && placeOf(known) !== placeOf(identity)
+    if (known !== undefined && (hasMoved || observation.withdrawn === true)) this.#remove(known)
+    if (observation.withdrawn === true) return (records.at(-1)?.[0] ?? -1) + 1
     const tracked = this.#tracked.get(identity.id) ?? this.#add(identity, now, clockOffsetMs)
     const { view } = tracked
-    // A script declares its mesh after it has started.
-    if (identity.mesh !== undefined) this.#place(view, identity)
-    Object.assign(view, { alive, counters, os, clockOffsetMs, observedAt: now })
+    this.#place(view, indexAlong(identity, [PIPELINE_DIMENSION]) ?? 0)
+    Object.assign(view, identity, { alive, counters, os, clockOffsetMs, observedAt: now })
     view.diedAt = alive ? null : (view.diedAt ?? now)
     for (const [number, json] of records) {
       if (number < tracked.received) continue
@@ -97,7 +105,7 @@ export class Processes {
   }
 
   storedLaunches(): StoredLaunch[] {
-    return this.#groups.map(({ id, key, startedAt }) => ({ id, key, startedAt }))
+    return this.#groups.filter(({ key }) => key !== '').map(({ id, key, startedAt }) => ({ id, key, startedAt }))
   }
 
   #add(identity: ProbeIdentity, now: number, clockOffsetMs: number): Tracked {
@@ -124,9 +132,17 @@ export class Processes {
     return tracked
   }
 
-  #place(view: ObservedProcess, identity: ProbeIdentity): void {
-    Object.assign(view, identity)
-    const stage = indexAlong(identity, [PIPELINE_DIMENSION]) ?? 0
+  #remove({ id, rank, launch }: ObservedProcess): void {
+    const index = this.#groups.findIndex((group) => group.id === launch)
+    const group = this.#groups[index]!
+    this.#tracked.delete(id)
+    group.byRank.delete(rank)
+    group.view = null
+    if (group.byRank.size === 0) this.#groups.splice(index, 1)
+  }
+
+  /** A script declares its mesh after it has started. */
+  #place(view: ObservedProcess, stage: number): void {
     if (stage === view.stage) return
     view.stage = stage
     this.#groups.find(({ id }) => id === view.launch)!.view = null
@@ -140,13 +156,17 @@ export class Processes {
       return !group.byRank.has(identity.rank) && !isOver(group, startedAt - LAUNCH_JOIN_MS)
     }
     const key = keyOf(identity)
+    if (key === '') return undefined
     const open = this.#groups.filter((group) => group.key === key && isOpen(group))
     return open.sort((a, b) => distance(a) - distance(b))[0]
   }
 
   #newGroup(identity: ProbeIdentity, startedAt: number, now: number): Group {
     if (this.#groups.length >= LAUNCHES_MAX) this.#forgetOne(now)
-    const group = { id: identity.id, key: keyOf(identity), startedAt, byRank: new Map(), view: null }
+    let id = identity.id
+    // A process that has moved may have named the launch that it left.
+    while (this.#groups.some((group) => group.id === id)) id += '+'
+    const group = { id, key: keyOf(identity), startedAt, byRank: new Map(), view: null }
     this.#groups.push(group)
     this.#groups.sort((a, b) => a.startedAt - b.startedAt)
     return group

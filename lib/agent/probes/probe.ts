@@ -1,0 +1,109 @@
+/** Reads the counters and records of one probe. Its files may be damaged, or vanish at any moment. */
+import { closeSync, fstatSync, readdirSync, readSync } from 'node:fs'
+import { join } from 'node:path'
+import { openOwn, readOwn } from '../../base/files.ts'
+import { parseRecord } from '../../diagnosis/engine/processes.ts'
+import type { Observation, ProbeRequest } from '../../record/diagnosis.ts'
+import { RecordQueue } from './core-record-queue.ts'
+import { presenceOf, type Presence, type ProbeHeader } from './identity.ts'
+import { COUNTERS_MAX, RECORDS_FILE_BYTES_MAX } from './limits.ts'
+import { processFacts } from './process-facts.ts'
+
+/** Between the numbers of two lines there is room for this many records that the agent adds itself. */
+const NUMBERS_PER_BYTE = 64
+
+export function readCounters(directory: string, names: readonly string[]): Record<string, number> {
+  const bytes = readOwn(join(directory, 'counters'), 8 * COUNTERS_MAX)
+  const present = names.slice(0, Math.floor(bytes.length / 8))
+  const values = present.map((name, i) => [name, bytes.readDoubleLE(8 * i)] as const)
+  return Object.fromEntries(values.filter(([, value]) => Number.isFinite(value)))
+}
+
+export class Probe {
+  readonly directory: string
+  readonly records = new RecordQueue()
+  header: ProbeHeader
+  presence: Presence = { alive: true, pid: null }
+  /** The process turned out to be no rank. */
+  isWithdrawn = false
+  /** What the present connection knows about its end. */
+  end: 'unsent' | 'sent' | 'received' = 'unsent'
+  readonly #since: number
+  #counters: Observation['counters'] = {}
+  #os: Observation['os'] = {}
+  #file = 0
+  #offset = 0
+
+  /** @param since Records before this time (ms since the epoch) belong to an earlier run of the process. */
+  constructor(directory: string, header: ProbeHeader, since: number) {
+    this.directory = directory
+    this.header = header
+    this.#since = since
+  }
+
+  /** Nothing about it will change any more. */
+  get isOver(): boolean {
+    return this.presence.alive === false || this.isWithdrawn
+  }
+
+  /** It has done nothing that only a rank does. */
+  get isIdle(): boolean {
+    const { steps = 0, group = 0 } = this.#counters
+    return steps === 0 && group === 0 && this.header.identity.journal === undefined
+  }
+
+  /** @throws The system's error if a file cannot be read. */
+  read(): void {
+    // First, so that nothing can follow the records of a process that is found dead.
+    this.presence = presenceOf(this.directory, this.header)
+    if (this.presence.pid !== null) this.#os = processFacts(this.presence.pid)
+    this.#readRecords()
+    this.#counters = readCounters(this.directory, this.header.counters)
+    if (this.presence.alive === null && this.#counters['exited'] === 1) this.presence.alive = false
+  }
+
+  request(_action: ProbeRequest['action']): void {}
+
+  /** @param chars How much of its records may be included. */
+  observation(chars: number): Observation {
+    const records = this.records.take(chars)
+    // A detector that sees a process dead must have all its records.
+    const isEnd = this.isOver && !this.records.hasUnsent
+    if (isEnd && this.end === 'unsent') this.end = 'sent'
+    const { identity } = this.header
+    const observation = { identity, alive: !isEnd, counters: this.#counters, os: this.#os, records }
+    return this.isWithdrawn ? { ...observation, withdrawn: true } : observation
+  }
+
+  #readRecords(): void {
+    const files = readdirSync(this.directory)
+      .map((name) => Number(/^records-(\d{1,7})\.jsonl$/.exec(name)?.[1]))
+      .filter((file) => file >= this.#file)
+    for (const file of files.sort((a, b) => a - b)) {
+      if (file !== this.#file) [this.#file, this.#offset] = [file, 0]
+      const bytes = readFrom(join(this.directory, `records-${file}.jsonl`), this.#offset)
+      // A line without its newline is still being written.
+      for (let start = 0, end; (end = bytes.indexOf('\n', start)) >= 0; start = end + 1) {
+        this.#offset += end + 1 - start
+        this.#addLine(bytes.toString('utf8', start, end))
+      }
+    }
+  }
+
+  #addLine(json: string): void {
+    const record = parseRecord(json)
+    if (record === null || Number(record['at']) < this.#since) return
+    const place = this.#file * RECORDS_FILE_BYTES_MAX + this.#offset
+    this.records.add(record.type, json, place * NUMBERS_PER_BYTE)
+  }
+}
+
+function readFrom(path: string, offset: number): Buffer {
+  const fd = openOwn(path, 'r')
+  try {
+    const bytes = Buffer.alloc(Math.max(0, Math.min(fstatSync(fd).size, RECORDS_FILE_BYTES_MAX) - offset))
+    return bytes.length === 0 ? bytes : bytes.subarray(0, readSync(fd, bytes, 0, bytes.length, offset))
+  } finally {
+    closeSync(fd)
+  }
+}

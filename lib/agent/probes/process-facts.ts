@@ -1,0 +1,31 @@
+/** What /proc says about a probed process. It needs no ptrace rights and no cooperation of the process. */
+import { readFileSync } from 'node:fs'
+import { parseProcStat, type ProcStat } from '../../base/proc-stat.ts'
+import type { ProcessFacts } from '../../record/diagnosis.ts'
+
+/** /proc counts time in units of USER_HZ, which is 100 on every architecture that Node supports. */
+const MS_PER_TICK = 10
+
+function read(path: string): string {
+  try {
+    return readFileSync(path, 'latin1')
+  } catch {
+    return ''
+  }
+}
+
+/** @param directory That of a process or thread in /proc. */
+export const statOf = (directory: string): ProcStat | null => parseProcStat(read(`${directory}/stat`))
+
+export function processFacts(pid: number): ProcessFacts {
+  const mainThread = `/proc/${pid}/task/${pid}`
+  const [whole, main] = [statOf(`/proc/${pid}`), statOf(mainThread)]
+  const rssKiB = /^VmRSS:\s+(\d+)/m.exec(read(`/proc/${pid}/status`))?.[1]
+  const io = /^rchar: (\d+)\nwchar: (\d+)/.exec(read(`${mainThread}/io`))
+  return {
+    ...(whole !== null && { state: whole.state, cpuMs: whole.cpuTicks * MS_PER_TICK }),
+    ...(main !== null && { mainCpuMs: main.cpuTicks * MS_PER_TICK }),
+    ...(rssKiB !== undefined && { rssBytes: Number(rssKiB) * 1024 }),
+    ...(io !== null && { ioBytes: Number(io[1]) + Number(io[2]) }),
+  }
+}
