@@ -126,7 +126,7 @@ export function superviseOptions(
     lockDirs: lockDirsOf(findSetting('lockDir', sources)),
     onFailure: get('onFailure'), forwardSignals: forward === null ? 'auto' : forward ? 'always' : 'never',
     exitTimeoutMs: get('exitTimeoutMs'), overflowCap: get('overflowCap'), passKeys: get('passKeys'),
-    pythonPath: get('pythonPath'), take: get('take'),
+    pythonPath: get('pythonPath'), take: get('take'), diagnosis: get('diagnosis'),
   }
 }
 

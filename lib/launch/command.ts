@@ -24,7 +24,7 @@ export interface ChildFacts {
   secrets: readonly string[]
   /** Directory of our Python client; null: PYTHONPATH stays as it is. */
   python: string | null
-  /** Directory that takes over other trackers in Python; null: nobody wants that. */
+  /** Directory of the sitecustomize that starts diagnosis and serves `--take`. Null if neither is on. */
   taker: string | null
 }
 

@@ -56,6 +56,7 @@ export interface SuperviseOptions {
   overflowCap: number
   passKeys: boolean
   pythonPath: boolean
+  diagnosis: boolean
   /** Trackers that our Python client takes over in COMMAND. */
   take: readonly string[]
   /** Names of variables that hold keys of trackers. */
@@ -145,7 +146,8 @@ export class Job {
     const supervisor = supervisorMark()
     const child = childEnv(env, {
       run, meeting, head, secretFile, dir, cli, supervisor, passKeys, secrets,
-      python: pythonPath ? pythonDir() : null, taker: take.length > 0 ? takerDir() : null,
+      python: pythonPath ? pythonDir() : null,
+      taker: take.length > 0 || (pythonPath && this.options.diagnosis) ? takerDir() : null,
     })
     this.log?.note({ type: 'started', command: commandLine(wordsWithoutSecrets(command)), nproc })
     if (nproc !== null && mode !== 'raw') {

@@ -1,23 +1,22 @@
-"""For `rankzero run --take wandb,tensorboard`: scripts that nobody may edit log into the run, too.
+"""Starts diagnosis, and redirects the trackers of `--take`, in scripts that nobody has to edit.
 
-Python imports this by itself, since the supervisor puts its folder first on PYTHONPATH. In: RANKZERO_TAKE,
-names of trackers, with a `+` behind a name if the script's own tracker goes on beside rankzero. Invariants:
-nothing is imported before the script does; whatever goes wrong here, the script runs as it would without.
+Python imports this file by itself, since `rankzero run` puts its folder first on PYTHONPATH. RANKZERO_TAKE
+names the trackers, with a `+` after a name if the script's own tracker continues next to rankzero.
+
+Every Python process of the job runs this file, so it must be fast and valid in any version of Python.
+Whatever goes wrong here, the script runs as it would without it.
 """
 
-import importlib
-import importlib.abc
-import importlib.machinery
-import importlib.util
 import os
 import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
+ALIAS = "_rankzero_probe"
 MODULES = {"wandb": ("wandb",), "tensorboard": ("tensorboardX", "torch.utils.tensorboard")}
 TAKEN = [name.strip() for name in os.environ.get("RANKZERO_TAKE", "").split(",") if name.strip()]
 
 
-class Taker(importlib.abc.MetaPathFinder, importlib.abc.Loader):
+class Taker:
     """Finds the modules of the trackers before anybody else does."""
 
     def __init__(self, tracker, is_beside):
@@ -29,9 +28,16 @@ class Taker(importlib.abc.MetaPathFinder, importlib.abc.Loader):
         is_below = name.startswith("wandb.") and self._tracker == "wandb" and not self._is_beside
         if self._busy or not (is_below or name in MODULES[self._tracker]):
             return None
+        import importlib.util
+
         return importlib.util.spec_from_loader(name, self)
 
+    def create_module(self, spec):
+        return None
+
     def exec_module(self, module):
+        import importlib
+
         name = module.__name__
         if name.startswith("wandb."):
             ours = importlib.import_module("rankzero.wandb")
@@ -52,16 +58,36 @@ class Taker(importlib.abc.MetaPathFinder, importlib.abc.Loader):
             self._busy = False
 
 
+def start_diagnosis():
+    """Loads the package under an alias, without its `__init__`.
+
+    That skips the logger, and leaves the name `rankzero` to the version that the script imports.
+    """
+    package = sys.modules[ALIAS] = type(sys)(ALIAS)
+    package.__path__ = [os.path.join(os.path.dirname(HERE), "rankzero")]
+    __import__(ALIAS + "._diagnosis.boot", fromlist=["boot"]).boot()
+
+
 def go_on():
     """Python imports only the first sitecustomize that it finds: the next one has its turn, too."""
-    paths = [path for path in sys.path if os.path.abspath(path) != HERE]
-    spec = importlib.machinery.PathFinder.find_spec("sitecustomize", paths)
-    if spec is not None and spec.loader is not None:
-        module = importlib.util.module_from_spec(spec)
-        spec.loader.exec_module(module)
+    sys.path[:] = [path for path in sys.path if os.path.abspath(path) != HERE]
+    ours = sys.modules.pop("sitecustomize")
+    try:
+        __import__("sitecustomize")
+    except ImportError as error:
+        if getattr(error, "name", "sitecustomize") != "sitecustomize":
+            raise
+    finally:
+        sys.modules.setdefault("sitecustomize", ours)
 
 
+IS_SUPPORTED = sys.version_info >= (3, 8)
 for each in TAKEN:
-    if each.rstrip("+") in MODULES:
+    if IS_SUPPORTED and each.rstrip("+") in MODULES:
         sys.meta_path.insert(0, Taker(each.rstrip("+"), each.endswith("+")))
+if IS_SUPPORTED and os.name == "posix" and ALIAS not in sys.modules:
+    try:
+        start_diagnosis()
+    except Exception:
+        sys.modules.pop(ALIAS + "._diagnosis.start", None)
 go_on()

@@ -1,10 +1,11 @@
-"""Writes the files that format.py describes. No descriptor stays open, except the one that `mmap` keeps."""
+"""Writes the files that format.py describes."""
+import fcntl
 import json
 import mmap
 import os
 import struct
 from contextlib import suppress
-from typing import Any, Mapping
+from typing import Any, Mapping, Tuple
 
 from .._base.process import own_directory, remove_file, write_whole
 from . import format
@@ -19,12 +20,17 @@ class ProbeFiles:
         final = os.path.join(parent, identity["instance"] + format.SUFFIX)
         self.directory = final + ".tmp"
         self._number = self._bytes = 0
+        self._lock = -1
         os.mkdir(self.directory, 0o700)
         try:
             self.counters = self._map_counters()
             self.write_identity(identity)
+            lock = os.path.join(self.directory, format.LOCK_FILE)
+            self._lock = os.open(lock, os.O_RDWR | os.O_CREAT, 0o600)
+            fcntl.lockf(self._lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
             os.rename(self.directory, final)
         except OSError:
+            self.close()
             remove_directory(self.directory)
             raise
         self.directory = final
@@ -35,6 +41,12 @@ class ProbeFiles:
         self._write(format.COUNTERS_FILE, struct.pack("<%dd" % len(values), *values), os.O_EXCL)
         with open(os.path.join(self.directory, format.COUNTERS_FILE), "r+b") as file:
             return memoryview(mmap.mmap(file.fileno(), 0)).cast("d")
+
+    def close(self) -> None:
+        """Drops the mapping and the lock."""
+        self.counters = None
+        with suppress(OSError):
+            os.close(self._lock)
 
     def write_identity(self, identity: Mapping[str, Any]) -> None:
         content = json.dumps({"version": format.VERSION, **identity, "counters": format.COUNTERS})
@@ -59,6 +71,15 @@ class ProbeFiles:
             write_whole(fd, content)
         finally:
             os.close(fd)
+
+
+def read_counters(directory: str) -> Tuple[float, ...]:
+    """The counters of another process's probe. Empty if it is gone."""
+    try:
+        with open(os.path.join(directory, format.COUNTERS_FILE), "rb") as file:
+            return struct.unpack("<%dd" % len(format.COUNTERS), file.read())
+    except (OSError, struct.error):
+        return ()
 
 
 def remove_directory(directory: str) -> None:

@@ -5,6 +5,7 @@ Each rank process has a directory `<instance>.probe` in shared memory:
 - `identity.json` describes the process and lists the counter names. It is replaced atomically.
 - `counters` holds little-endian float64 values in that order. NaN means unknown. It stays readable while the
   process is stopped or holds the GIL.
+- `lock` has a POSIX lock while the process lives, which also works across PID namespaces.
 - `records-<n>.jsonl` holds one JSON object per line, with `type`, `at` and `step`. The last two are kept.
 
 The agent removes the directory after the process has ended. A directory that disappears earlier belonged to a
@@ -15,11 +16,12 @@ VERSION = 1
 SUFFIX = ".probe"
 IDENTITY_FILE = "identity.json"
 COUNTERS_FILE = "counters"
+LOCK_FILE = "lock"
 RECORDS_FILE = "records-%d.jsonl"
 
 COUNTERS = (
     "steps", "stepOffset", "stepAt", "firstStepAt", "batches", "forwards", "backwards", "collectives",
-    "waiting", "loading", "compiling", "group", "exited",
+    "waiting", "loading", "compiling", "group", "logging", "exited",
     "wallMs", "dataMs", "gcMs", "computeMs", "waitMs", "compileMs",
 )
 UNKNOWN_AT_START = ("stepOffset", "stepAt", "firstStepAt")
@@ -44,6 +46,8 @@ COMPILING = COUNTERS.index("compiling")
 GROUP = COUNTERS.index("group")
 """The state of the default process group: 0, or one of the following."""
 GROUP_JOINING, GROUP_READY, GROUP_DESTROYED = 1, 2, 3
+LOGGING = COUNTERS.index("logging")
+"""1 once the process has called `init()`."""
 EXITED = COUNTERS.index("exited")
 TOTALS = COUNTERS.index("wallMs")
 """The first of six totals over all timing samples, in the order of a sample's columns."""

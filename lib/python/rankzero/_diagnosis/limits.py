@@ -14,5 +14,9 @@ OPTIMIZER_SWITCH_STEPS = 16
 """Steps of another optimizer after which an idle main optimizer is replaced. GANs use ratios up to 5:1."""
 CUDA_SPANS_MAX = 256
 """Waits per step that get CUDA events. A step with more has no sample, since each event takes microseconds."""
+CUDA_S_PER_SPAN = 0.005
+"""Seconds of step time that allow one such wait. Two events take about 20 µs, or 0.4 % of this."""
+CUDA_SPANS_MIN = 8
+"""Waits that get events however short the step is: enough for DDP and a few collectives of the script."""
 CUDA_STEPS_MAX = 64
 """Steps whose CUDA events may be outstanding. The launch queue keeps the host closer than this."""

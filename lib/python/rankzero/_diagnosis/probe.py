@@ -90,6 +90,6 @@ class Probe:
         """Stops writing, and leaves the files as they are."""
         self.is_closed = True
         self.counters = list(self.counters)
-        self._files.counters = None  # The last reference to the mapping.
+        self._files.close()
         self.fire("close")
         self._callbacks = {event: [] for event in EVENTS}

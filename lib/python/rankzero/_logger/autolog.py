@@ -57,6 +57,7 @@ class Auto:
         self._last = -1
         self._assumed = 0
         """The step at which a resumed run goes on, until the script names one."""
+        self._is_numbered = False
 
     def install(self) -> None:
         torch = self._torch
@@ -103,10 +104,16 @@ class Auto:
         if run is not self._run:
             self._run, self._waiting, self._ended, self._last = run, {}, 0.0, -1
             self._assumed = run._first_step
+            self._is_numbered = False
         now = perf_counter()
         try:
             if self._waiting:
                 self.flush(run._recorder)
+            if not self._ended and self._is_numbered:
+                self._last += 1  # The first step of an optimizer has no record, but it counts.
+            elif self._ended and not self._is_numbered:
+                self._is_numbered = True
+                self._last = self._assumed if run._step == self._assumed else 0
             if self._ended:
                 rate = optimizer.param_groups[0]["lr"]
                 self._waiting = values = {
@@ -144,7 +151,7 @@ class Auto:
     def rewind(self, recorder: Recorder) -> None:
         """Training goes back, and the count of steps with it."""
         self.flush(recorder)
-        self._last, self._assumed = -1, 0
+        self._last, self._assumed, self._is_numbered = -1, 0, True
 
     def flush(self, recorder: Recorder) -> None:
         """The step is that of the script's last call; if it has not logged since, the one after the last."""

@@ -26,7 +26,7 @@ from .._rank.rendezvous import head_candidates
 from .._rank.select_run import Where
 from .._rank.supervisor_env import is_supervised
 from ..errors import RankzeroError
-from . import exit_hooks
+from . import diagnosis, exit_hooks
 from .agent import AgentKeeper, KeeperOptions
 from .attach import Attached
 from .lifecycle import RunFacts
@@ -105,6 +105,7 @@ def open_worker(
     opened.role = identity.role
     _continue(opened, found.resumed, found.last_step, request.get("forkStep"))
     opened._dimensions = [name for name, _ in identity.mesh.get("mesh", ())]
+    diagnosis.join(opened, origin, env)
     opened._lifecycle.start(bool(options["capture"]))
     exit_hooks.watch(opened)
     return opened

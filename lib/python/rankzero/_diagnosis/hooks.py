@@ -1,0 +1,182 @@
+"""The hooks in PyTorch. They are installed once per process, and do nothing while it has no probe."""
+import sys
+from contextlib import suppress
+from typing import Any, Callable, Optional, Tuple
+
+from .._base.patches import replace
+from . import format
+from .imports import when_imported
+from .patching import FAILED, Patcher, drop_frame
+from .probe import Probe
+from .training import Training
+
+COLLECTIVES = (
+    "_allgather_base", "_reduce_scatter_base", "all_gather_single", "all_gather_single_coalesced",
+    "all_to_all_single", "allgather", "allgather_coalesced", "allgather_into_tensor_coalesced", "allreduce",
+    "allreduce_coalesced", "alltoall", "alltoall_base", "barrier", "broadcast", "gather", "gather_single",
+    "monitored_barrier", "recv", "recv_anysource", "reduce", "reduce_scatter", "reduce_scatter_single",
+    "reduce_scatter_single_coalesced", "reduce_scatter_tensor_coalesced", "scatter", "send",
+    "_end_coalescing",
+)
+"""Methods of ProcessGroup in any version. Dynamo recognizes the functions of `torch.distributed` by identity,
+so those stay as they are."""
+FSDP = "torch.distributed.fsdp._fully_shard."
+GROUP_MODULES = ("torch.distributed", "torch.distributed.distributed_c10d", "torch.distributed.device_mesh")
+
+METHODS = (
+    # Check, module, class, method, and the methods of Training that run before and after it.
+    ("data", "torch.utils.data.dataloader", "_BaseDataLoaderIter", "__next__", "enter_data", "leave_data"),
+    ("timing", "torch.distributed", "Work", "wait", "enter_wait", "leave_wait"),
+    ("timing", "torch._C", "Future", "wait", "enter_wait", "leave_wait"),
+    ("timing", "torch.nn.parallel", "DistributedDataParallel", "__init__", "enter_wait", "leave_wait"),
+    ("timing", "torch.nn.parallel", "DistributedDataParallel", "_pre_forward", "enter_ddp", "leave_wait"),
+    ("timing", "torch.distributed._functional_collectives", "AsyncCollectiveTensor", "trigger_wait",
+     "enter_wait", "leave_wait"),
+    ("timing", FSDP + "_fsdp_param_group", "FSDPParamGroup", "wait_for_unshard", "enter_fsdp", "leave_wait"),
+    ("timing", FSDP + "_fsdp_param_group", "FSDPParamGroup", "finalize_backward", "enter_wait", "leave_wait"),
+    ("compilation", "torch._dynamo.callback", "CompilationCallbackHandler", "run_start_callbacks",
+     "enter_compile", None),
+    ("compilation", "torch._dynamo.callback", "CompilationCallbackHandler", "run_end_callbacks",
+     "leave_compile", None),
+)
+
+
+class TorchHooks:
+    def __init__(
+        self, torch: Any, on_group: Callable[[Optional[Tuple[int, int]]], None], on_step: Callable[[], None],
+        logged_step: Callable[[], int],
+    ) -> None:
+        """`on_group` and `on_step` may start a probe and attach it. `on_step` is for the first step only."""
+        self._torch, self._on_group, self._on_step = torch, on_group, on_step
+        self._logged_step = logged_step
+        self._training: Optional[Training] = None
+        self._has_stepped = self._has_methods = False
+        self._problem: Optional[Exception] = None
+        try:
+            self._patcher = Patcher(torch)
+            self._watch_optimizers()
+            if torch.distributed.is_available():
+                self._watch_groups(torch.distributed)
+        except Exception as error:
+            self._problem = error
+
+    def attach(self, probe: Probe) -> None:
+        if self._training is not None:
+            return
+        if self._problem is not None:
+            probe.disable("torch", self._problem)
+            return
+        self._training = Training(self._torch, probe, self._patcher, self._logged_step)
+        if not self._has_methods:
+            self._has_methods = True
+            self._wrap_methods()
+        probe.fire("torch", self._torch)
+        if self._torch.distributed.is_available() and self._torch.distributed.is_initialized():
+            probe.counters[format.GROUP] = format.GROUP_READY
+            probe.fire("group")
+
+    def detach(self) -> None:
+        self._training, self._has_stepped = None, False
+
+    def _wrap_methods(self) -> None:
+        is_distributed = self._torch.distributed.is_available()
+        group = self._torch.distributed.ProcessGroup if is_distributed else None
+        collectives = [
+            ("timing", "torch.distributed", "ProcessGroup", name, "enter_wait", "leave_wait")
+            for name in COLLECTIVES if hasattr(group, name)
+        ]
+        for row in (*METHODS, *collectives):
+            if is_distributed or row[0] != "timing":
+                self._wrap_method(*row)
+
+    def _wrap_method(
+        self, check: str, module: str, owner: str, name: str, enter: str, leave: Optional[str]
+    ) -> None:
+        on_enter, on_leave = getattr(Training, enter), leave and getattr(Training, leave)
+
+        def before(target: Any) -> Optional[Training]:
+            training = self._training
+            try:
+                return training if training is not None and on_enter(training, target) else None
+            except Exception as error:
+                self._disable(check, error)
+                return None
+
+        def after(training: Optional[Training], result: Any) -> None:
+            try:
+                if on_leave and training is not None and training is self._training:
+                    on_leave(training, result)
+            except Exception as error:
+                self._disable(check, error)
+
+        def install(loaded: Any) -> None:
+            try:
+                self._patcher.surround(getattr(loaded, owner), name, before, after)
+            except Exception as error:
+                self._disable(check, error)
+
+        when_imported(module, install)
+
+    def _disable(self, check: str, error: Exception) -> None:
+        if self._training is not None:
+            self._training.probe.disable(check, error)
+
+    def _watch_optimizers(self) -> None:
+        is_traced = self._patcher.is_traced
+
+        def after_step(optimizer: Any, args: Any, kwargs: Any) -> None:
+            if is_traced():
+                return
+            try:
+                if not self._has_stepped:
+                    self._on_step()
+                    self._has_stepped = True
+                if self._training is not None:
+                    self._training.after_step(optimizer)
+            except Exception as error:
+                self._has_stepped = True
+                self._disable("timing", error)
+
+        self._patcher.hide(after_step)
+        sys.modules["torch.optim.optimizer"].register_optimizer_step_post_hook(after_step)
+
+    def _watch_groups(self, dist: Any) -> None:
+        init, destroy = dist.init_process_group, dist.destroy_process_group
+
+        def init_process_group(*args: Any, **kwargs: Any) -> Any:
+            given = {**dict(zip(("backend", "init_method", "timeout", "world_size", "rank"), args)), **kwargs}
+            self._set_group(format.GROUP_JOINING, lambda: (int(given["rank"]), int(given["world_size"])))
+            result = FAILED
+            try:
+                result = init(*args, **kwargs)
+                return result
+            except BaseException as error:
+                drop_frame(error)
+                raise
+            finally:
+                if dist.is_initialized():
+                    self._set_group(format.GROUP_READY, lambda: (dist.get_rank(), dist.get_world_size()))
+                if result is not FAILED and self._training is not None:
+                    self._training.probe.fire("group")
+
+        def destroy_process_group(group: Any = None) -> Any:
+            if self._training is not None and (group is None or group is dist.group.WORLD):
+                self._training.probe.fire("destroy")
+                self._training.probe.counters[format.GROUP] = format.GROUP_DESTROYED
+            return destroy(group)
+
+        for original, wrapper in ((init, init_process_group), (destroy, destroy_process_group)):
+            name = wrapper.__name__
+            replace(dist, name, wrapper)
+            for module in map(sys.modules.get, GROUP_MODULES):
+                if getattr(module, name, None) is original:
+                    setattr(module, name, wrapper)
+
+    def _set_group(self, state: int, place: Callable[[], Tuple[int, int]]) -> None:
+        group = None
+        with suppress(Exception):  # The arguments are optional.
+            group = place()
+        with suppress(Exception):
+            self._on_group(group)
+        if self._training is not None:
+            self._training.probe.counters[format.GROUP] = state

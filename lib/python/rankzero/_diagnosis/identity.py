@@ -1,0 +1,76 @@
+"""The identity of a probe: which rank of which job this process is."""
+import os
+import re
+import sys
+import time
+from typing import Any, Dict, Mapping, Optional, Tuple
+
+from .._base.process import content_of, read_facts
+from .._rank.detect import DEFAULT_ROLE, SINGLE, identify
+from .._rank.launchers import LAUNCHER_NAMES
+from .._rank.role import role_of
+
+Fields = Dict[str, Any]
+
+LAUNCHER_MODULES = re.compile(
+    r"torch\.distributed\.(run|launch)|(accelerate\.commands|deepspeed\.launcher|horovod\.runner)\.[\w.]+"
+)
+FROM_ORIGIN = ("rank", "worldSize", "localRank", "meeting", "job", "dir", "mesh", "meshIndex")
+"""The fields that a journal's origin and a probe's identity share."""
+
+
+def from_environment(group: Optional[Tuple[int, int]] = None) -> Tuple[Fields, bool]:
+    """The identity of a process that has not called `init()`, and whether a launcher gave it a rank.
+
+    Args:
+        group: The rank and world size of the default process group. They win over a smaller world, since
+            `torch.multiprocessing.spawn` starts several ranks with the variables of one task.
+    """
+    env = os.environ
+    found = identify(env, read_facts())
+    rank, world_size, local_rank = found.rank, found.world_size, found.local_rank
+    if group is not None and 0 <= group[0] < group[1] and group[1] > world_size:
+        rank, world_size, local_rank = group[0], group[1], group[0]
+    fields = {
+        "rank": rank, "worldSize": world_size, "localRank": local_rank, "role": role_of(None, env, None),
+        "pool": False, "meeting": env.get("RANKZERO_MEETING"), "dir": env.get("RANKZERO_DIR"),
+    }
+    return {**fields, **_launch(env)}, found.source != SINGLE
+
+
+def from_origin(origin: Mapping[str, Any], env: Mapping[str, str]) -> Fields:
+    """The identity that `init()` resolved."""
+    return {
+        **{name: origin[name] for name in FROM_ORIGIN if name in origin}, **_launch(env),
+        "role": origin.get("jobRole", DEFAULT_ROLE), "pool": origin.get("pool", False),
+        "journal": origin["instance"],
+    }
+
+
+def of_process() -> Fields:
+    """The fields that stay the same for the life of a probe."""
+    facts = read_facts()
+    return {
+        "instance": os.urandom(16).hex(), "pid": facts.pid, "procStart": facts.proc_start,
+        "pidns": facts.pidns, "bootId": facts.boot_id, "node": os.uname().nodename,
+        "startedAt": round(time.time() * 1000),
+    }
+
+
+def _launch(env: Mapping[str, str]) -> Fields:
+    restart = env.get("TORCHELASTIC_RESTART_COUNT", "")
+    supervisor = env.get("RANKZERO_SUPERVISOR")
+    return {
+        "restart": int(restart) if restart.isascii() and restart.isdigit() else 0,
+        **({"masterPort": env["MASTER_PORT"]} if env.get("MASTER_PORT") else {}),
+        **({"launch": supervisor} if supervisor else {}),
+    }
+
+
+def is_launcher() -> bool:
+    """Whether this interpreter runs a known launcher. Under `srun`, one has rank variables of its own."""
+    script = os.path.basename(getattr(sys, "argv", [""])[0])
+    if script != "-m":
+        return script in LAUNCHER_NAMES
+    words = getattr(sys, "orig_argv", None) or content_of("/proc/self/cmdline").split("\0")
+    return any(flag == "-m" and LAUNCHER_MODULES.fullmatch(name) for flag, name in zip(words, words[1:]))

@@ -1,0 +1,168 @@
+"""Starts the probe of this process, once there is evidence that the process is a rank.
+
+The evidence is, from weakest to strongest: rank variables at start-up, an optimizer step, a call of
+`init_process_group`, and a call of `init()`. A probe that rests on variables alone is provisional: if a
+descendant turns out to be a rank, this process was a launcher or a wrapper, and its probe is withdrawn.
+"""
+import atexit
+import os
+import sys
+from contextlib import suppress
+from importlib import import_module
+from typing import Any, Callable, Mapping, Optional, Tuple
+
+from . import format, identity
+from .boot import MARK, read_mark, signature
+from .files import read_counters, remove_directory
+from .hooks import TorchHooks
+from .imports import when_imported
+from .probe import Probe
+
+PLUGINS = ("crash", "hang", "numerics")
+"""Modules with an `install(probe)` function."""
+
+_probe: Optional[Probe] = None
+_hooks: Optional[TorchHooks] = None
+_logged_step: Optional[Callable[[], int]] = None
+_has_handlers = False
+
+
+def current() -> Optional[Probe]:
+    """The probe of this process, if it has one."""
+    return _probe
+
+
+def at_startup() -> None:
+    """Starts a provisional probe if a launcher gave this process a rank."""
+    pid, _, directory = read_mark()
+    if pid == str(os.getpid()):  # The process has replaced its program with exec.
+        del os.environ[MARK]
+        _withdraw(directory)
+    if identity.is_launcher() or _ancestor_has(format.GROUP, format.STEPS):
+        return
+    fields, is_launched = identity.from_environment()
+    if is_launched:
+        _begin(fields, os.environ)
+
+
+def join(origin: Mapping[str, Any], env: Mapping[str, str], logged_step: Callable[[], int]) -> None:
+    """Called by `init()`, possibly by that of another version of rankzero: keep the signature.
+
+    Args:
+        origin: The origin of the run's journal.
+        env: The environment, completed with the variables of the supervisor.
+        logged_step: Returns the step of the script's last `log()` call, or -1.
+    """
+    global _logged_step
+    _logged_step = logged_step
+    _begin(identity.from_origin(origin, env), env).counters[format.LOGGING] = 1
+    when_imported("torch", watch)
+
+
+def watch(torch: Any) -> None:
+    """Installs the hooks that notice when a process with PyTorch becomes a rank."""
+    global _hooks
+    if _hooks is None:
+        _hooks = TorchHooks(torch, _on_group, _on_step, lambda: _logged_step() if _logged_step else -1)
+    if _probe is not None:
+        _hooks.attach(_probe)
+
+
+def _on_group(group: Optional[Tuple[int, int]]) -> None:
+    # The child of a training rank may have a group of its own, as that of an asynchronous checkpoint has.
+    if _probe is None and _ancestor_has(format.GROUP, format.STEPS):
+        return
+    if _probe is None or not _probe.counters[format.LOGGING]:
+        _begin_under_supervisor(group)
+
+
+def _on_step() -> None:
+    if _probe is None and _ancestor_has(format.GROUP, format.STEPS, format.LOGGING):
+        return
+    if _probe is None or not os.path.isdir(_probe.directory):
+        _begin_under_supervisor(None)
+
+
+def _begin_under_supervisor(group: Optional[Tuple[int, int]]) -> None:
+    if "RANKZERO_MEETING" in os.environ:
+        _begin(identity.from_environment(group)[0], os.environ)
+
+
+def _ancestor_has(*counters: int) -> bool:
+    """Whether the probe of an ancestor in this job has one of these counters set."""
+    pid, inherited, directory = read_mark()
+    if not directory or pid == str(os.getpid()) or inherited.split(",")[0] != signature().split(",")[0]:
+        return False
+    values = read_counters(directory)
+    return bool(values) and any(values[index] for index in counters)
+
+
+def _withdraw(directory: str) -> None:
+    if directory.endswith(format.SUFFIX):
+        remove_directory(directory)
+
+
+def _begin(fields: identity.Fields, env: Mapping[str, str]) -> Probe:
+    """Starts the probe, or updates its identity."""
+    global _probe
+    if _probe is not None and not os.path.isdir(_probe.directory):
+        _close()  # A child withdrew it, but this process is a rank too, as Lightning's rank 0 is.
+    if _probe is not None:
+        process = {name: _probe.identity[name] for name in identity.of_process()}
+        _probe.identify({**process, **fields})
+        return _probe
+    _, inherited, directory = read_mark()
+    is_same_job = inherited.split(",")[0] == signature().split(",")[0]
+    if is_same_job and not _ancestor_has(format.GROUP, format.STEPS, format.LOGGING):
+        _withdraw(directory)
+    parent = env.get("RANKZERO_SHM_DIR") or "/dev/shm/rankzero-%d" % os.getuid()
+    _probe = probe = Probe(os.path.abspath(parent), {**identity.of_process(), **fields})
+    os.environ[MARK] = "%d|%s|%s" % (os.getpid(), signature(), probe.directory)
+    _install_handlers()
+    for name in PLUGINS:
+        try:
+            import_module("." + name, __package__).install(probe)
+        except Exception as error:
+            probe.disable(name, error)
+    if _hooks is not None:
+        _hooks.attach(probe)
+    return probe
+
+
+def _install_handlers() -> None:
+    global _has_handlers
+    if not _has_handlers:
+        _has_handlers = True
+        atexit.register(_at_exit)
+        os.register_at_fork(
+            before=lambda: _fire("before_fork"), after_in_parent=lambda: _fire("after_fork"),
+            after_in_child=_close,
+        )
+
+
+def _fire(event: str) -> None:
+    if _probe is not None:
+        _probe.fire(event)
+
+
+def _at_exit() -> None:
+    # A fork in C code runs no handlers.
+    if _probe is not None and _probe.identity["pid"] == os.getpid():
+        _probe.fire("exit")
+        _probe.counters[format.EXITED] = 1
+        # Without a supervisor, the agent leaves with the run. After a crash, it stays for the records.
+        if "launch" not in _probe.identity and not hasattr(sys, "last_value"):
+            _withdraw(_probe.directory)
+
+
+def _close() -> None:
+    global _probe, _logged_step
+    probe, _probe = _probe, None
+    if probe is None:
+        return
+    if probe.identity["pid"] != os.getpid():
+        _logged_step = None
+    if _hooks is not None:
+        _hooks.detach()
+    with suppress(Exception):
+        probe.close()

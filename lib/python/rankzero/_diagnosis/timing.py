@@ -1,0 +1,136 @@
+"""Splits the wall time of each step into data, GC, compute, waiting for other ranks, and compilation.
+
+Every moment counts once: a collection inside a DataLoader is GC, and a collective inside one is waiting.
+Compute is the remainder. This module does not depend on PyTorch.
+"""
+import time
+from typing import Any, Callable, List, Optional
+
+from . import format
+from .gc_clock import GcClock
+from .limits import SAMPLE_S_MIN, TIMING_EVERY_S
+from .probe import Probe
+
+Sample = List[float]
+"""First step, number of steps, and the seconds of wall time, data, GC, compute, waiting and compilation."""
+
+
+class Phase:
+    """The time in one kind of call, without the phases inside it. Calls may nest."""
+
+    def __init__(self, timer: "StepTimer", flag: int) -> None:
+        self._timer, self._flag = timer, flag
+        self.seconds = self._begun = 0.0
+        self.depth = 0
+
+    def enter(self) -> None:
+        self.depth += 1
+        if self.depth == 1:
+            self._timer.counters[self._flag] = 1
+            self._begun = self._timer.unclaimed()
+
+    def leave(self) -> None:
+        if self.depth == 1:
+            seconds = self._timer.unclaimed() - self._begun
+            self.seconds += seconds
+            self._timer.claimed += seconds
+            self._timer.counters[self._flag] = 0
+        if self.depth:
+            self.depth -= 1
+
+    def abandon(self) -> None:
+        """Forgets a call whose end was not seen, because an exception skipped it."""
+        self.depth = self._timer.counters[self._flag] = 0
+
+
+class StepTimer:
+    def __init__(self, probe: Probe, now: Callable[[], float] = time.perf_counter) -> None:
+        self._probe, self._now = probe, now
+        self.counters = probe.counters
+        self._gc = GcClock()
+        self.claimed = 0.0
+        """Seconds in all phases so far."""
+        self.data = Phase(self, format.LOADING)
+        self.wait = Phase(self, format.WAITING)
+        self.compile = Phase(self, format.COMPILING)
+        self.device: Any = None
+        """A `CudaClock`, if the model is on a GPU."""
+        self._ended: Optional[float] = None
+        self._gc_before = self._flushed = 0.0
+        self._samples: List[Sample] = []
+        probe.on("exit", self.flush)
+        probe.on("destroy", self.flush)
+        probe.on("close", self._gc.close)
+
+    def unclaimed(self) -> float:
+        """A clock that excludes GC and finished phases."""
+        return self._now() - self.claimed - self._gc.seconds[0]
+
+    def end_step(self) -> None:
+        """Takes the sample of the current step. The first step has none, since its start is unknown."""
+        now, gc_total = self._now(), self._gc.seconds[0]
+        sample = None
+        if self._ended is not None:
+            wall, gc = now - self._ended, gc_total - self._gc_before
+            data, wait, compiling = self.data.seconds, self.wait.seconds, self.compile.seconds
+            compute = max(0.0, wall - data - gc - wait - compiling)
+            sample = [self._probe.step, 1, wall, data, gc, compute, wait, compiling]
+        self._ended, self._gc_before = now, gc_total
+        self.data.seconds = self.wait.seconds = self.compile.seconds = 0.0
+        if self.device is not None:
+            for finished in self.device.end_step(sample):
+                self._add(finished)
+        elif sample is not None:
+            self._add(sample)
+        if now - self._flushed >= TIMING_EVERY_S:
+            self._flushed = now
+            self.flush()
+
+    def skip_step(self) -> None:
+        """Takes no sample of the current step."""
+        self._ended = None
+
+    def _add(self, sample: Sample) -> None:
+        last = self._samples[-1] if self._samples else None
+        if last and last[2] < SAMPLE_S_MIN and sample[2] < SAMPLE_S_MIN and last[0] + last[1] == sample[0]:
+            for column in range(1, len(sample)):
+                last[column] += sample[column]
+        else:
+            self._samples.append(sample)
+
+    def flush(self) -> None:
+        """Writes the samples that were taken since the last record, and adds them to the totals."""
+        samples, self._samples = self._samples, []
+        if not samples:
+            return
+        for index, column in enumerate(list(zip(*samples))[2:], format.TOTALS):
+            self.counters[index] += 1000 * sum(column)
+        rows = [[*each[:2], *[int(1e5 * seconds + 0.5) / 100 for seconds in each[2:]]] for each in samples]
+        self._probe.emit("timing", clock="host" if self.device is None else "cuda", samples=rows)
+
+
+class StepAnchor:
+    """Finds the script's own step number, which does not start at 0 after a resume.
+
+    Scripts also log by epoch or by token count. So a logged step counts only if it has advanced exactly as
+    the optimizer has.
+    """
+
+    def __init__(self, counters: Any, logged_step: Callable[[], int]) -> None:
+        self._counters, self._logged_step = counters, logged_step
+        self._logged = -1
+        self._offset: Optional[float] = None
+        self.seen_at = -1.0
+        """The step in which `observe` was last called."""
+
+    def observe(self, is_step_end: bool) -> None:
+        """Call once per step, as early as possible: the last `log()` then belongs to the previous step."""
+        self.seen_at = steps = self._counters[format.STEPS]
+        logged = self._logged_step()
+        if logged == self._logged or logged < 0:
+            return
+        offset = logged - (steps - 1)
+        if offset == self._offset:
+            # At the end of a step, a script that logs before optimizer.step() is one ahead.
+            self._counters[format.STEP_OFFSET] = 0 if is_step_end and offset == 1 else offset
+        self._logged, self._offset = logged, offset

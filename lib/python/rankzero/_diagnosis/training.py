@@ -1,0 +1,175 @@
+"""Turns the calls that hooks.py intercepts into counters, timing and the events of the probe."""
+import time
+from threading import get_ident
+from typing import Any, Callable, List
+from weakref import WeakKeyDictionary, WeakSet, ref
+
+from . import format
+from .cuda_clock import CudaClock
+from .limits import OPTIMIZER_SWITCH_STEPS
+from .patching import FAILED, Patcher
+from .probe import Probe
+from .timing import StepAnchor, StepTimer
+
+
+class Training:
+    """The state of one probe in PyTorch. An `enter_` method returns whether its `leave_` method must run."""
+
+    def __init__(self, torch: Any, probe: Probe, patcher: Patcher, logged_step: Callable[[], int]) -> None:
+        self.probe = probe
+        self._torch, self._patcher = torch, patcher
+        self._timer = StepTimer(probe)
+        self._counters = probe.counters
+        self._anchor = StepAnchor(probe.counters, logged_step)
+        self._thread = get_ident()
+        """The thread that steps the optimizer. Other threads prefetch or save, and do not hold it up."""
+        self._main: Callable[[], Any] = lambda: None
+        """The optimizer whose steps are counted. Of several, it is the one that stepped first."""
+        self._others: "WeakKeyDictionary[Any, List[int]]" = WeakKeyDictionary()
+        """For each optimizer: the step in which it was last seen, and its own steps during that step."""
+        self._models: "WeakSet[Any]" = WeakSet()
+        self._is_capturing: Callable[[], bool] = bool
+        patcher.hide(self._begin_reduction, self._end_reduction)
+
+    def enter_data(self, _: Any) -> bool:
+        if get_ident() == self._thread:
+            self._timer.data.enter()
+        return True
+
+    def leave_data(self, batch: Any) -> None:
+        if get_ident() == self._thread:
+            self._timer.data.leave()
+        if batch is not FAILED:
+            self._counters[format.BATCHES] += 1
+            if self._anchor.seen_at != self._counters[format.STEPS]:
+                self._anchor.observe(is_step_end=False)
+            self.probe.fire("batch", batch)
+
+    def enter_wait(self, _: Any = None) -> bool:
+        # On a GPU, the backward pass has its own thread, which the training thread waits for.
+        if get_ident() != self._thread and self._torch._C._current_graph_task_id() < 0:
+            return False
+        timer = self._timer
+        if timer.device is not None and timer.wait.depth == 0:
+            timer.device.mark_wait()
+        timer.wait.enter()
+        return True
+
+    def leave_wait(self, _: Any = None) -> None:
+        timer = self._timer
+        timer.wait.leave()
+        if timer.wait.depth == 0:
+            self._counters[format.COLLECTIVES] += 1
+            if timer.device is not None:
+                timer.device.mark_wait()
+
+    def enter_ddp(self, model: Any) -> bool:
+        """DDP broadcasts buffers before the forward pass."""
+        self._counters[format.FORWARDS] += 1
+        # Here and not in the constructor, which may have run before init(), and which a copy skips.
+        if model not in self._models:
+            self._models.add(model)
+            trainable = [each for each in model.parameters() if each.requires_grad]
+            self._watch_gradient(trainable[0], is_first=True, is_reduced=True)
+            if model.find_unused_parameters and len(trainable) > 1:
+                self._watch_gradient(trainable[-1], is_first=False, is_reduced=True)
+            self.probe.fire("model", model)
+        return self.enter_wait()
+
+    def enter_fsdp(self, _: Any) -> bool:
+        self._counters[format.FORWARDS] += 1
+        return self.enter_wait()
+
+    def enter_compile(self, _: Any) -> None:
+        self._timer.compile.enter()
+
+    def leave_compile(self, _: Any) -> None:
+        self._timer.compile.leave()
+
+    def _watch_gradient(self, parameter: Any, is_first: bool, is_reduced: bool) -> None:
+        probe, is_traced = self.probe, self._patcher.is_traced
+        queue = self._torch.autograd.Variable._execution_engine.queue_callback
+        is_reported = is_first and type(parameter) is self._torch.nn.Parameter
+
+        def on_gradient(gradient: Any) -> None:
+            if is_traced() or probe.is_closed:
+                return
+            try:
+                self._counters[format.BACKWARDS] += is_first
+                if is_reported and gradient is not None and not self._is_capturing():
+                    probe.fire("gradient", gradient)
+                if is_reduced:
+                    queue(self._begin_reduction)
+            except Exception as error:
+                probe.disable("timing", error)
+
+        if parameter.is_cuda:
+            self._is_capturing = self._torch.cuda.is_current_stream_capturing
+        self._patcher.hide(on_gradient)
+        # Otherwise, pickling the parameter would warn that the hook is left out.
+        parameter.register_hook(self._torch.utils.hooks.unserializable_hook(on_gradient))
+
+    def _begin_reduction(self) -> None:
+        """Runs when all local gradients are computed.
+
+        Autograd runs its final callbacks in order. DDP queues the one that waits for the all-reduce after
+        the last gradient, so it runs after this one and before the one that is queued here.
+        """
+        try:
+            if self.enter_wait():
+                self._torch.autograd.Variable._execution_engine.queue_callback(self._end_reduction)
+        except Exception as error:
+            self.probe.disable("timing", error)
+
+    def _end_reduction(self) -> None:
+        try:
+            self.leave_wait()
+        except Exception as error:
+            self.probe.disable("timing", error)
+
+    def after_step(self, optimizer: Any) -> None:
+        if optimizer is not self._main() and not self._becomes_main(optimizer):
+            return
+        counters, timer = self._counters, self._timer
+        self._thread = get_ident()
+        if self._anchor.seen_at != counters[format.STEPS]:
+            self._anchor.observe(is_step_end=True)
+        try:
+            if timer.wait.depth:
+                timer.wait.abandon()
+            # With a wait that is not measured, a rank that waits would look slow.
+            if "timing" not in self.probe.disabled:
+                timer.end_step()
+        finally:
+            self.probe.fire("step", optimizer)
+            counters[format.STEP_AT] = now = 1000 * time.time()
+            if not counters[format.STEPS]:
+                counters[format.FIRST_STEP_AT] = now
+            counters[format.STEPS] += 1
+
+    def _becomes_main(self, optimizer: Any) -> bool:
+        """The main optimizer is replaced when it is gone or idle, as after a warm-up phase."""
+        if optimizer not in self._others:
+            self.probe.fire("optimizer", optimizer)
+        step = self.probe.step
+        seen = self._others.setdefault(optimizer, [step, 0])
+        seen[:] = step, seen[1] + 1 if seen[0] == step else 1
+        if self._main() is not None and seen[1] < OPTIMIZER_SWITCH_STEPS:
+            return False
+        self._counters[format.STEPS] += seen[1] - 1
+        if seen[1] > 1:
+            self._timer.skip_step()
+        self._main = ref(optimizer)
+        parameters = (each for group in optimizer.param_groups for each in group["params"])
+        first = next((each for each in parameters if each.requires_grad), None)
+        if first is not None and first.is_cuda and self._timer.device is None:
+            self._timer.device = CudaClock(self._torch.cuda, first.device)
+        if first is not None and not self._models and not _is_watched(first):
+            self._watch_gradient(first, is_first=True, is_reduced=False)
+        return True
+
+
+def _is_watched(parameter: Any) -> bool:
+    """Scripts may create a new optimizer for the same parameters in every epoch."""
+    hooks = parameter._backward_hooks or {}
+    return any(getattr(hook, "__module__", "") == __name__ for hook in hooks.values())

@@ -1,0 +1,28 @@
+"""Connects a run to the diagnosis probe of this process."""
+import sys
+from contextlib import suppress
+from typing import Any, Mapping
+from weakref import ref
+
+from .._diagnosis.boot import is_enabled
+
+STARTED_BY_SUPERVISOR = "_rankzero_probe._diagnosis.boot"
+"""Under `rankzero run`, sitecustomize has loaded the probe under this alias. A process has only one probe."""
+
+
+def join(run: Any, origin: Mapping[str, Any], env: Mapping[str, str]) -> None:
+    """Starts the probe, or gives a running one the identity that `init()` resolved. Never raises."""
+    if not is_enabled(env):
+        return
+    weak = ref(run)
+    with suppress(Exception):
+        _start().join(origin, env, lambda: getattr(weak(), "_step", -1))
+
+
+def _start() -> Any:
+    boot = sys.modules.get(STARTED_BY_SUPERVISOR)
+    if boot is not None:
+        return boot.load_start()
+    from .._diagnosis import start
+
+    return start
