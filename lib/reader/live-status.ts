@@ -19,6 +19,7 @@ export interface ShownStatus extends RunStatus {
    */
   state: string
   processes: (ProcessStatus & { alive: boolean | null })[]
+  findings: NonNullable<RunStatus['findings']>
   /** What to do when the run cannot end by itself. */
   remedy?: string
   /** Set by `rankzero status` if the run has ended and its derived files lack points. */
@@ -28,7 +29,7 @@ export interface ShownStatus extends RunStatus {
 /** The aggregator's picture, with what it cannot know: whether it and its peers still live. */
 export function lookAt(found: FoundRun, picture = readStatus(found.dir)): ShownStatus {
   // It may have been moved since.
-  const status = { ...picture ?? unknown(found), dir: found.dir }
+  const status = { ...picture ?? unknown(found), dir: found.dir, findings: picture?.findings ?? [] }
   const processes = status.processes
     .map((one) => ({ ...one, alive: one.pid === 0 ? null : processAlive(one) }))
   const ageMs = Math.max(0, wallMs() - status.updatedAt)

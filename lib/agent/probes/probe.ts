@@ -52,6 +52,13 @@ export class Probe {
     return steps === 0 && group === 0 && this.header.identity.journal === undefined
   }
 
+  /** The process has removed its directory: it was no rank, or it has exited without a supervisor. */
+  vanished(): void {
+    this.isWithdrawn = this.isIdle
+    this.presence = { alive: false, pid: null }
+    this.#counters = { ...this.#counters, exited: 1 }
+  }
+
   /** @throws The system's error if a file cannot be read. */
   read(): void {
     // First, so that nothing can follow the records of a process that is found dead.

@@ -53,7 +53,7 @@ export class Probes {
     for (const probe of this.#probes.values()) {
       if (probe.isOver) continue
       this.#attempt(probe.directory, () => probe.read())
-      if (!this.#versions.has(probe.directory) && !existsSync(probe.directory)) probe.isWithdrawn = true
+      if (!this.#versions.has(probe.directory) && !existsSync(probe.directory)) probe.vanished()
     }
     this.#withdrawWrappers()
     const over = [...this.#probes.values()].filter((probe) => probe.isOver && probe.end !== 'unsent')
