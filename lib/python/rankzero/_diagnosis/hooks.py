@@ -159,11 +159,12 @@ class TorchHooks:
                 if result is not FAILED and self._training is not None:
                     self._training.probe.fire("group")
 
-        def destroy_process_group(group: Any = None) -> Any:
+        def destroy_process_group(*args: Any, **kwargs: Any) -> Any:
+            group = args[0] if args else kwargs.get("group")
             if self._training is not None and (group is None or group is dist.group.WORLD):
                 self._training.probe.fire("destroy")
                 self._training.probe.counters[format.GROUP] = format.GROUP_DESTROYED
-            return destroy(group)
+            return destroy(*args, **kwargs)
 
         for original, wrapper in ((init, init_process_group), (destroy, destroy_process_group)):
             name = wrapper.__name__

@@ -131,7 +131,9 @@ class Training:
         if optimizer is not self._main() and not self._becomes_main(optimizer):
             return
         counters, timer = self._counters, self._timer
-        self._thread = get_ident()
+        # An optimizer may also step inside the backward pass, on a thread of autograd.
+        if get_ident() != self._thread and self._torch._C._current_graph_task_id() < 0:
+            self._thread = get_ident()
         if self._anchor.seen_at != counters[format.STEPS]:
             self._anchor.observe(is_step_end=True)
         try:
