@@ -35,6 +35,9 @@ const TRACKERS = ['test/trackers/*.test.ts']
 /** Real Slurm and Ray jobs that are requeued and lose workers: `npm run clusters`. */
 const CLUSTERS = ['test/clusters/*.test.ts']
 
+/** PyTorch jobs with injected faults: `npm run diagnosis`. */
+const DIAGNOSIS = ['test/diagnosis/*.jobs.test.ts']
+
 /**
  * They take minutes: one that began last would keep us waiting for it alone. The first of them need nothing
  * of provision.js, which is at work on a fresh machine; those with Horovod come when it is built.
@@ -47,8 +50,8 @@ const FIRST = [
 ]
 
 /**
- * `quick` is `npm test`, `long` is what that leaves out, `frameworks`, `trackers` and `clusters` are alone;
- * by hand, vitest has all else.
+ * `quick` is `npm test`, `long` is what that leaves out, `frameworks`, `trackers`, `clusters` and
+ * `diagnosis` are alone; by hand, vitest has all else.
  */
 const part = process.env['RANKZERO_TESTS']
 const not = [...configDefaults.exclude, ...process.env['RANKZERO_TEST_SCALE'] ? [] : SCALE]
@@ -100,6 +103,12 @@ export default defineConfig({
           testTimeout: 900_000, hookTimeout: 1_800_000,
         },
       },
+    ] : part === 'diagnosis' ? [
+      // One at a time: the ranks of another job would be noise in the step times.
+      {
+        extends: true,
+        test: { name: 'diagnosis', include: DIAGNOSIS, maxWorkers: 1, setupFiles: 'test/setup/lab.ts' },
+      },
     ] : part === 'frameworks' ? [
       // One at a time: each has four ranks, which import more than any other test; some are compiled first.
       {
@@ -115,7 +124,7 @@ export default defineConfig({
         test: {
           ...together, name: 'core', include: part === 'long' ? LONG : ['test/**/*.test.ts'],
           exclude: [
-            ...not, ...LAB, ...ALONE, ...FRAMEWORKS, ...TRACKERS, ...CLUSTERS,
+            ...not, ...LAB, ...ALONE, ...FRAMEWORKS, ...TRACKERS, ...CLUSTERS, ...DIAGNOSIS,
             ...part === 'quick' ? LONG : [],
           ],
         },
