@@ -145,11 +145,22 @@ def _fire(event: str) -> None:
         _probe.fire(event)
 
 
-def _at_exit() -> None:
+def before_run_ends() -> None:
+    """Called at exit before the logger ends its run. Without a supervisor, later records would be too late."""
+    if _probe is not None and "launch" not in _probe.identity:
+        _mark_exit(_probe)
+
+
+def _mark_exit(probe: Probe) -> None:
     # A fork in C code runs no handlers.
+    if probe.identity["pid"] == os.getpid() and not probe.counters[format.EXITED]:
+        probe.fire("exit")
+        probe.counters[format.EXITED] = 1
+
+
+def _at_exit() -> None:
     if _probe is not None and _probe.identity["pid"] == os.getpid():
-        _probe.fire("exit")
-        _probe.counters[format.EXITED] = 1
+        _mark_exit(_probe)
         # Without a supervisor, the agent leaves with the run. After a crash, it stays for the records.
         if "launch" not in _probe.identity and not hasattr(sys, "last_value"):
             _withdraw(_probe.directory)

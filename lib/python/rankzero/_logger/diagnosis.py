@@ -19,6 +19,14 @@ def join(run: Any, origin: Mapping[str, Any], env: Mapping[str, str]) -> None:
         _start().join(origin, env, lambda: getattr(weak(), "_step", -1))
 
 
+def before_run_ends() -> None:
+    """At exit, lets a probe that `init()` started write its last records. Never raises."""
+    start = sys.modules.get(__name__.rsplit(".", 2)[0] + "._diagnosis.start")
+    if start is not None:
+        with suppress(Exception):
+            start.before_run_ends()
+
+
 def _start() -> Any:
     boot = sys.modules.get(STARTED_BY_SUPERVISOR)
     if boot is not None:

@@ -19,7 +19,7 @@ from typing import Any, Callable, Optional
 from .._base.patches import replace
 from .._journal import forks
 from ..types import Run
-from . import flush, sigterm
+from . import diagnosis, flush, sigterm
 from .lifecycle import exit_of
 from .worker_run import WorkerRun
 
@@ -62,6 +62,7 @@ def _install() -> None:
 def _at_exit() -> None:
     forks.check()
     if _run is not None:
+        diagnosis.before_run_ends()
         _run._lifecycle.finish(at_exit=True)
     _wait_after_children()
 
