@@ -37,11 +37,11 @@ function writeProbe(fields: Record<string, unknown> = {}) {
   const instance = newInstanceId()
   const directory = join(place.shm, `${instance}.probe`)
   const identify = (more: Record<string, unknown>): void => {
-    const process_ = { pid: process.pid, procStart: procStart(process.pid), pidns: pidNamespace() }
+    const own = { pid: process.pid, procStart: procStart(process.pid), pidns: pidNamespace() }
     const identity = {
-      ...{ version: 1, instance, ...process_, bootId: bootId(), node: hostname(), startedAt: 2000 },
-      ...{ rank: 0, worldSize: 1, role: 'default', pool: false, meeting: place.options.meeting },
-      ...{ counters: ['steps', 'stepOffset'], ...fields, ...more },
+      version: 1, instance, ...own, bootId: bootId(), node: hostname(), startedAt: 2000,
+      rank: 0, worldSize: 1, role: 'default', pool: false, meeting: place.options.meeting,
+      counters: ['steps', 'stepOffset'], ...fields, ...more,
     }
     writeFileSync(join(directory, 'new'), JSON.stringify(identity))
     renameSync(join(directory, 'new'), join(directory, 'identity.json'))

@@ -146,7 +146,7 @@ def _fire(event: str) -> None:
 
 
 def before_run_ends() -> None:
-    """Called at exit before the logger ends its run. Without a supervisor, later records would be too late."""
+    """Called at exit before the logger ends its run. Without a supervisor, later records come too late."""
     if _probe is not None and "launch" not in _probe.identity:
         _mark_exit(_probe)
 
