@@ -95,14 +95,14 @@ export function settled(record: Departure | null, kernel: Departure | null): Dep
   return { ...(knows ? record : kernel), ...(kernel.log === undefined ? {} : { log: kernel.log }) }
 }
 
-function fromPidfd(pidfd: number): Departure | null {
+export function fromPidfd(pidfd: number): Departure | null {
   if (pidfd < 0) return null
   const { exited, exit, signal } = native.pidfdExit(pidfd)
   return exited && (exit !== null || signal !== null) ? { exit, signal, cause: 'pidfd' } : null
 }
 
 /** A dead process that nobody reaped still has its status in the last field of /proc/<pid>/stat. */
-function fromZombie({ pid, procStart: start }: Origin): Departure | null {
+export function fromZombie({ pid, procStart: start }: Pick<Origin, 'pid' | 'procStart'>): Departure | null {
   let text: string
   try {
     text = readFileSync(`/proc/${pid}/stat`, 'latin1')

@@ -47,6 +47,11 @@ export class Diagnosis {
       stored: state.findings,
       openedAt: clock(),
       failures: () => outcomeOf(state).failed,
+      ending: () => {
+        const { stopped, status } = outcomeOf(state)
+        const since = state.eventLog.began
+        return { stopped, hasFailed: status === 'failed', worldSize: state.worldSize(), since }
+      },
       onHang,
     })
   }

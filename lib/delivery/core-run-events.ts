@@ -5,7 +5,8 @@
  * Invariants: asked again after what it said is in the ledger, it says nothing; a life of the run has one
  * `live`, one `failure` at most, one `ended` unless its end changes; `sync` begins no life.
  */
-import { FAILURES_TOGETHER_MS } from '../session/limits.ts'
+import { blameOf } from '../record/blame.ts'
+import { CULPRIT_WAIT_MS, FAILURES_TOGETHER_MS } from '../session/limits.ts'
 import { EVENTS_MAX, EVENT_FAILURES_MAX, EVENT_METRICS_MAX } from './limits.ts'
 import type { RunEvent, RunSummary } from '../record/run-event.ts'
 import type { RunStatus } from '../record/run-status.ts'
@@ -49,11 +50,13 @@ export function eventsDue(facts: EventFacts): Due[] {
   return due
 }
 
-/** Who failed first is known when all that were seen together are. */
-function firstFailure({ picture: { failed }, began, status, now }: EventFacts): RunEvent['failure'] {
+/** Who failed first is known when all that were seen together are, unless all of them look like victims. */
+function firstFailure({ picture: { failed, findings = [] }, began, status, now }: EventFacts): RunEvent['failure'] {
   const first = failed.find(({ at, tolerated }) => at >= began && tolerated !== true)
   if (first === undefined) return undefined
-  return status !== null || now - first.at >= FAILURES_TOGETHER_MS ? first : undefined
+  const isCulprit = findings.some(({ failure }) => failure?.pid === first.pid && failure.host === first.host)
+  const waitMs = blameOf(first) === 'own' || first.cause === 'node-lost' ? FAILURES_TOGETHER_MS : CULPRIT_WAIT_MS
+  return status !== null || isCulprit || now - first.at >= waitMs ? first : undefined
 }
 
 function isNewHang({ picture: { health: { hang } }, told, stood }: EventFacts): boolean {

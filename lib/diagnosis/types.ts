@@ -1,6 +1,6 @@
 /** The contract between the aggregator and the detectors. */
 import type { Finding, ProbeIdentity, ProbeRecord, ProcessFacts } from '../record/diagnosis.ts'
-import type { Failure } from '../record/run-status.ts'
+import type { Failure, StopStatus } from '../record/run-status.ts'
 
 /** The current view of one probed process. The same object is updated between checks. */
 export interface ObservedProcess extends ProbeIdentity {
@@ -36,6 +36,18 @@ export interface Launch {
   stages: readonly (readonly ObservedProcess[])[]
 }
 
+/** What supervisors and loggers know about the run as a whole. */
+export interface RunEnding {
+  /** The signal that stopped the job from outside. */
+  stopped: StopStatus | null
+  /** Its status would be `failed` if it ended now. */
+  hasFailed: boolean
+  /** Of the main role's loggers. */
+  worldSize: number
+  /** When the run was last resumed after it had ended, or -Infinity. */
+  since: number
+}
+
 export interface DetectorInput {
   /** The aggregator's clock, in ms since the epoch. */
   now: number
@@ -49,6 +61,8 @@ export interface DetectorInput {
   totals: unknown
   /** `failed` of the status: what supervisors and loggers know about failed processes. */
   failures: () => readonly Failure[]
+  /** Absent where nothing is known. */
+  ending?: () => RunEnding
   onHang: 'report' | 'abort'
 }
 

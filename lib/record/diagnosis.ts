@@ -1,4 +1,5 @@
 /** The vocabulary of diagnosis: what probes observe in training processes, and what detectors conclude. */
+import type { Failure } from './failure.ts'
 import type { Mesh } from './index.ts'
 
 export type FindingKind =
@@ -55,6 +56,8 @@ export interface Finding {
   stacks?: Stack[]
   /** Of a crash. */
   traceback?: string
+  /** Of a crash with a known origin: how the first culprit failed. */
+  failure?: Failure
   /** Of an alert. */
   title?: string
 }
@@ -94,6 +97,9 @@ export interface ProcessFacts {
   mainCpuMs?: number
   /** Bytes that the main thread has passed to read and write calls. */
   ioBytes?: number
+  /** Of a dead process: its exit status, or the signal that ended it. */
+  exit?: number
+  signal?: string
 }
 
 /** One JSON record of a probe. The detector that knows `type` must validate the other fields. */

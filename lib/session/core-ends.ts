@@ -191,8 +191,10 @@ export class Ends {
     const exact = told?.pid === member.pid
     const { departure, endRecord: record } = member
     const { error, log } = departure ?? {}
+    // An end record can arrive before the agent has seen the process go.
+    const seenAt = member.endedAt ?? parent?.at ?? member.lastTime ?? member.startedAt ?? 0
     const base = {
-      at: exact ? parent!.at : member.endedAt ?? parent?.at ?? 0, exact, stopped: told?.stopped ?? false,
+      at: exact ? parent!.at : seenAt, exact, stopped: told?.stopped ?? false,
       ...(error === undefined ? {} : { error }), ...(log === undefined ? {} : { log }),
     }
     if (record?.signal !== undefined) {

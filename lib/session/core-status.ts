@@ -6,7 +6,8 @@
  * Invariants: a failure that a later attempt of the same rank made good stays listed as recovered; workers
  * that we stopped ourselves are no failures.
  */
-import { FAILURES_TOGETHER_MS } from './limits.ts'
+import { CULPRIT_WAIT_MS, FAILURES_TOGETHER_MS } from './limits.ts'
+import { blameOf, type Blame } from '../record/blame.ts'
 import type { Failure, StopStatus } from '../record/run-status.ts'
 import { Ends, isFailure, isLoss, type EndFacts } from './core-ends.ts'
 
@@ -78,6 +79,7 @@ interface Placed {
   failure: Failure
   /** The best that is known of the moment, in a clock of its node. */
   moment: number
+  startedAt?: number
 }
 
 /** In time order; a worker that died before it could log is known from its supervisor alone. */
@@ -87,9 +89,9 @@ function failures(ends: Ends): Failure[] {
     if (member.state === 'conflict') continue
     const left = ends.left(member)
     if (left === null || left.stopped || !isLoss(left, ends.vanished(member, left))) continue
-    const { rank, host, pid, lastStep, lastTime } = member
+    const { rank, host, pid, lastStep, lastTime, startedAt } = member
     const { exit, signal, cause, error, log, at, exact } = left
-    list.push({ moment: exact ? at : lastTime ?? at, failure: {
+    list.push({ moment: exact ? at : lastTime ?? at, startedAt, failure: {
       rank, host, pid, exit, signal, cause, ...(error === undefined ? {} : { error }),
       ...(log === undefined ? {} : { log }), lastStep, at, recovered: ends.recovered(member),
     } })
@@ -104,9 +106,11 @@ function failures(ends: Ends): Failure[] {
   return inOrder(list)
 }
 
+const BLAME_ORDER: readonly Blame[] = ['own', 'unclear', 'peer', 'stopped']
+
 /**
  * Deaths are seen in rounds, and a launcher stops the others of a failed rank within a second. Among those
- * that were seen together, who was stopped comes last, then the last sign of life decides.
+ * that were seen together, causes come before consequences, then the last sign of life decides.
  */
 function inOrder(list: Placed[]): Failure[] {
   list.sort((a, b) => a.failure.at - b.failure.at)
@@ -114,11 +118,20 @@ function inOrder(list: Placed[]): Failure[] {
   for (const one of list) {
     const group = groups.at(-1)
     const before = group?.at(-1)?.failure.at ?? -Infinity
-    if (one.failure.at - before <= FAILURES_TOGETHER_MS) group!.push(one)
+    if (one.failure.at - before <= FAILURES_TOGETHER_MS || explains(one, group ?? [])) group!.push(one)
     else groups.push([one])
   }
-  const told = ({ failure }: Placed): number => Number(failure.signal === 'SIGTERM')
+  const told = ({ failure }: Placed): number => BLAME_ORDER.indexOf(blameOf(failure))
   return groups.flatMap((group) => group.sort((a, b) =>
     told(a) - told(b) || a.moment - b.moment || a.failure.at - b.failure.at
     || a.failure.rank - b.failure.rank)).map(({ failure }) => failure)
+}
+
+/** Whether a process that fails late is what a group of ranks with broken collectives had lost. */
+function explains({ failure, startedAt = Infinity }: Placed, group: readonly Placed[]): boolean {
+  const first = group[0]?.failure
+  if (first === undefined || startedAt > first.at || failure.at - first.at > CULPRIT_WAIT_MS) return false
+  // By then, a SIGKILL is the launcher's.
+  if (blameOf(failure) !== 'own' || (failure.signal !== null && failure.error === undefined)) return false
+  return blameOf(first) === 'peer' && group.every((one) => blameOf(one.failure) !== 'own')
 }

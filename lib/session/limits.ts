@@ -11,6 +11,13 @@ export const NODE_LOST_MS = 15_000
  * ms, and launchers stop the others at once.
  */
 export const FAILURES_TOGETHER_MS = 1000
+/** A failure may be timed this much (ms) later than those that it caused: a look and a heartbeat. */
+export const FAILURE_SEEN_LATE_MS = 2000
+/**
+ * The rank that broke a collective may be reported this long (ms) after the ranks that lost it: it is still
+ * cleaning up, and torchrun waits 30 s before it kills.
+ */
+export const CULPRIT_WAIT_MS = 35_000
 /** All instances ended and nobody new for this long (ms): an unsupervised run drains. */
 export const RUN_LINGER_MS = 750
 /**

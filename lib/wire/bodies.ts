@@ -189,6 +189,8 @@ const observation: z.ZodMiniType<Observation> = z.object({
     cpuMs: z.optional(ms),
     mainCpuMs: z.optional(ms),
     ioBytes: z.optional(z.number()),
+    exit: z.optional(whole),
+    signal: z.optional(text),
   }),
   records: z.array(z.tuple([whole, text])),
 })

@@ -1,10 +1,14 @@
 /** Reads the counters and records of one probe. Its files may be damaged, or vanish at any moment. */
 import { closeSync, fstatSync, readdirSync, readSync } from 'node:fs'
 import { join } from 'node:path'
+import { monotonicMs } from '../../base/clock.ts'
 import { openOwn, readOwn } from '../../base/files.ts'
 import { parseRecord } from '../../diagnosis/engine/processes.ts'
 import type { Observation, ProbeRequest } from '../../record/diagnosis.ts'
+import { secretsOf } from '../../record/secret-names.ts'
+import { withoutSecrets } from '../../record/secrets.ts'
 import { RecordQueue } from './core-record-queue.ts'
+import { exitStatus, watchExit } from './exit-status.ts'
 import { presenceOf, type Presence, type ProbeHeader } from './identity.ts'
 import { COUNTERS_MAX, RECORDS_FILE_BYTES_MAX } from './limits.ts'
 import { processFacts } from './process-facts.ts'
@@ -64,6 +68,7 @@ export class Probe {
     // First, so that nothing can follow the records of a process that is found dead.
     this.presence = presenceOf(this.directory, this.header)
     if (this.presence.pid !== null) this.#os = processFacts(this.presence.pid)
+    this.#readExit()
     this.#readRecords()
     this.#counters = readCounters(this.directory, this.header.counters)
     if (this.presence.alive === null && this.#counters['exited'] === 1) this.presence.alive = false
@@ -80,6 +85,16 @@ export class Probe {
     const { identity } = this.header
     const observation = { identity, alive: !isEnd, counters: this.#counters, os: this.#os, records }
     return this.isWithdrawn ? { ...observation, withdrawn: true } : observation
+  }
+
+  /** A process counts as alive until the kernel has its exit status. */
+  #readExit(): void {
+    const { alive, pid } = this.presence
+    if (alive === true && pid !== null) watchExit(this.directory, pid)
+    if (alive !== false) return
+    const status = exitStatus(this.directory, monotonicMs())
+    if (status === null) this.presence = { alive: true, pid: null }
+    else this.#os = { ...this.#os, ...status }
   }
 
   #readRecords(): void {
@@ -101,7 +116,9 @@ export class Probe {
     const record = parseRecord(json)
     if (record === null || Number(record['at']) < this.#since) return
     const place = this.#file * RECORDS_FILE_BYTES_MAX + this.#offset
-    this.records.add(record.type, json, place * NUMBERS_PER_BYTE)
+    // Only this node knows the credentials in its environment, and exceptions tend to quote them.
+    const safe = record.type === 'crash' ? JSON.stringify(withoutSecrets(record, secretsOf(process.env))) : json
+    this.records.add(record.type, safe, place * NUMBERS_PER_BYTE)
   }
 }
 

@@ -20,3 +20,9 @@ CUDA_SPANS_MIN = 8
 """Waits that get events however short the step is: enough for DDP and a few collectives of the script."""
 CUDA_STEPS_MAX = 64
 """Steps whose CUDA events may be outstanding. The launch queue keeps the host closer than this."""
+TRACEBACK_BYTES_MAX = 32 * 1024
+"""Bytes of a traceback as JSON, about 150 frames. With the messages, it fits into one record."""
+CHAIN_LENGTH_MAX = 8
+"""Chained exceptions whose type and message are recorded, to recognize errors that another rank caused."""
+ERROR_MESSAGE_BYTES_MAX = 2000
+"""Bytes of the message of each, as JSON."""

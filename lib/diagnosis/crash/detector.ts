@@ -1,0 +1,161 @@
+/** Raises one finding per failed attempt, for the ranks that failed first. Pure. */
+import { DEFAULT_ROLE } from '../../record/index.ts'
+import type { Failure } from '../../record/run-status.ts'
+import { withoutSecrets } from '../../record/secrets.ts'
+import { scriptStep } from '../steps.ts'
+import type { Detector, DetectorInput, FindingDraft, Launch, RunEnding, Verdict } from '../types.ts'
+import { ATTEMPT_GAP_MS, DEATH_LAG_MS, ORIGIN_WAIT_MS, SETTLE_MS } from './limits.ts'
+import { crashMessage } from './message.ts'
+import { originOf, type Origin } from './origin.ts'
+import { suspectOfFailure, suspectOfProcess, type Suspect } from './suspects.ts'
+
+const LAUNCH_PREFIX = 'crash:launch:'
+const UNKNOWN_ENDING: RunEnding = { stopped: null, hasFailed: false, worldSize: 0, since: -Infinity }
+
+/** One start of the ranks of a role. */
+interface Case {
+  id: string
+  suspects: Suspect[]
+  /** Absent for ranks without probes. */
+  launch?: Launch
+}
+
+const keyOf = ({ host, pid, rank }: Pick<Failure, 'host' | 'pid' | 'rank'>): string => `${host} ${pid} ${rank}`
+
+export class CrashDetector implements Detector {
+  readonly name = 'crash'
+  /** By case: when it first looked like a crash. */
+  readonly #noticedAt = new Map<string, number>()
+
+  check(input: DetectorInput): Verdict {
+    const failures = input.failures()
+    const listed = new Map(failures.map((failure) => [keyOf(failure), failure]))
+    const probed = input.launches.map((launch) => caseOfLaunch(launch, listed))
+    if (failures.length === 0 && probed.every(({ suspects }) => suspects.length === 0)) return {}
+    const ending = input.ending?.() ?? UNKNOWN_ENDING
+    const cases = [...probed, ...casesWithoutProbes(failures, probed, input, ending)]
+    return { findings: cases.flatMap((one) => this.#judge(one, input, ending) ?? []) }
+  }
+
+  #judge({ id, launch, suspects: all }: Case, input: DetectorInput, ending: RunEnding): FindingDraft | null {
+    const { now, final, findings } = input
+    const processes = launch?.processes ?? []
+    const offset = processes.find(({ host }) => host === ending.stopped?.host)?.clockOffsetMs ?? 0
+    const stoppedAt = (ending.stopped?.at ?? Infinity) + offset
+    const suspects = all.filter(({ at, failure }) => at < stoppedAt && failure.tolerated !== true)
+    const hasFailed = final && ending.hasFailed
+    const worldSize = launch?.worldSize ?? ending.worldSize
+    const ranks = new Set(all.map(({ failure }) => failure.rank))
+    const hasCleanExit = processes.some(({ alive, rank }) => !alive && !ranks.has(rank))
+    const origin = originOf({ suspects, worldSize, hasCleanExit, hasFailed })
+    if (origin === null) return null
+    // Launch scripts run helpers such as `python -c "import torch"`, and go on when they fail.
+    const isHelper = worldSize === 1 && origin.first.step === null && origin.first.failure.cause === 'probe'
+    if (isHelper && !(hasFailed && launch === input.launches.at(-1))) return null
+
+    const isKnown = origin.culprits.length > 0
+    if (!isKnown && origin.first.at + DEATH_LAG_MS >= stoppedAt) return null
+    if (followsHang(origin, launch, input)) return null
+    const noticedAt = this.#noticedAt.get(id) ?? now
+    this.#noticedAt.set(id, noticedAt)
+    const isOver = processes.length >= worldSize && processes.every(({ alive }) => !alive)
+    const isSure = isKnown && origin.first.blame === 'own' && !processes.some(({ silent }) => silent)
+    if (!final && !isOver && now - noticedAt < (isSure ? SETTLE_MS : ORIGIN_WAIT_MS)) return null
+
+    const draft = draftOf(id, origin, launch)
+    // A restarted aggregator no longer sees the processes that died before it started.
+    const known = findings.find((finding) => finding.id === id)
+    const isLater = (draft.failure?.at ?? Infinity) >= (known?.failure?.at ?? Infinity)
+    return isLater && known?.ranks.some((rank) => !draft.ranks.includes(rank)) === true ? null : draft
+  }
+}
+
+function caseOfLaunch(launch: Launch, listed: ReadonlyMap<string, Failure>): Case {
+  const suspects = launch.processes.flatMap((process) => {
+    const failure = listed.get(keyOf(process))
+    // A restarted container repeats host names and PIDs.
+    const isOwn = failure !== undefined && failure.at >= process.startedAt
+    return suspectOfProcess(process, isOwn ? failure : undefined) ?? []
+  })
+  return { id: LAUNCH_PREFIX + launch.id, launch, suspects }
+}
+
+/**
+ * Groups the failures of processes without a probe into attempts. One that belongs to a probed launch, such as
+ * a rank that died during start-up, is added to that case instead.
+ */
+function casesWithoutProbes(
+  failures: readonly Failure[],
+  probed: readonly Case[],
+  { findings, launches }: DetectorInput,
+  { since }: RunEnding,
+): Case[] {
+  const seen = new Set(launches.flatMap(({ processes }) => processes.map(keyOf)))
+  const cases: Case[] = []
+  const open = new Map<string, { one: Case; ranks: Set<number>; at: number }>()
+  for (const failure of failures) {
+    const { role = DEFAULT_ROLE, rank, at, tolerated } = failure
+    if (seen.has(keyOf(failure)) || at < since || rank < 0 || tolerated === true) continue
+    const home = probed.findLast(({ launch }) => launch!.role === role && wasRunningAt(launch!, at))
+    if (home !== undefined) {
+      // With a probe of that rank, this is the wrapper script around it.
+      if (!home.launch!.processes.some((one) => one.rank === rank)) home.suspects.push(suspectOfFailure(failure))
+      continue
+    }
+    const isExplained = findings.some(
+      (one) =>
+        one.id.startsWith(LAUNCH_PREFIX) && one.role === failure.role && Math.abs(one.at - at) <= ATTEMPT_GAP_MS,
+    )
+    if (isExplained) continue
+    let last = open.get(role)
+    if (last === undefined || last.ranks.has(rank) || at - last.at > ATTEMPT_GAP_MS) {
+      const earlier = cases.filter(({ suspects }) => suspects[0]!.failure.role === failure.role).length
+      const id = `crash:${role}:${Math.max(0, since)}:${earlier}`
+      last = { one: { id, suspects: [] }, ranks: new Set(), at }
+      open.set(role, last)
+      cases.push(last.one)
+    }
+    last.one.suspects.push(suspectOfFailure(failure))
+    last.ranks.add(rank)
+    last.at = at
+  }
+  return cases
+}
+
+const wasRunningAt = ({ processes }: Launch, at: number): boolean =>
+  processes.some(({ startedAt }) => startedAt <= at + ATTEMPT_GAP_MS) &&
+  processes.some(({ diedAt }) => (diedAt ?? Infinity) + DEATH_LAG_MS >= at)
+
+/** Timeouts, and the kills of `--on-hang abort`, are consequences of a hang that is reported already. */
+function followsHang({ culprits, first }: Origin, launch: Launch | undefined, input: DetectorInput): boolean {
+  if (culprits.length > 0 && input.onHang !== 'abort') return false
+  const starts = launch?.processes.map(({ startedAt, clockOffsetMs }) => startedAt + clockOffsetMs)
+  const begun = starts?.reduce((a, b) => Math.min(a, b)) ?? first.at - ATTEMPT_GAP_MS
+  return input.findings.some(
+    ({ kind, role, at, resolvedAt = Infinity }) =>
+      kind === 'hang' &&
+      role === first.failure.role &&
+      at >= begun &&
+      at <= first.at + DEATH_LAG_MS &&
+      resolvedAt >= first.at - DEATH_LAG_MS,
+  )
+}
+
+function draftOf(id: string, origin: Origin, launch: Launch | undefined): FindingDraft {
+  const { failure: raw, step: own, traceback } = origin.first
+  // Before the message is cut, which could leave half of a secret.
+  const failure = { ...raw, recovered: false, ...(raw.error && { error: withoutSecrets(raw.error) }) }
+  const ranks = origin.culprits.map((one) => one.failure.rank).sort((a, b) => a - b)
+  const step = own !== null && launch !== undefined ? scriptStep(launch, own) : failure.lastStep
+  return {
+    id,
+    kind: 'crash',
+    level: 'error',
+    ranks,
+    ...(failure.role !== undefined && { role: failure.role }),
+    step,
+    message: crashMessage({ ...origin, first: { ...origin.first, failure } }, ranks, step),
+    ...(traceback !== undefined && { traceback }),
+    ...(ranks.length > 0 && { failure }),
+  }
+}

@@ -1,0 +1,152 @@
+"""Records how a rank fails, as early as that is known, so that the first failure of a job can be told.
+
+A `crash` record describes an exception or a call of `sys.exit()`; one without fields withdraws it. An `exit`
+record says that the process ended by itself. No exception or frame is kept, since they hold tensors.
+"""
+import builtins
+import os
+import sys
+import threading
+import time
+from contextlib import suppress
+from typing import Any, Callable, Dict, List, Optional
+
+from .._base.patches import replace
+from .probe import Probe
+from .tracebacks import describe
+
+BEFORE_OTHER_FINALIZERS = 101
+"""Those of multiprocessing's queues and managers may wait for their peers."""
+
+
+def install(probe: Probe) -> None:
+    crashes = Crashes(probe)
+    probe.on("group", crashes.on_group)
+    probe.on("destroy", crashes.on_destroy)
+    probe.on("exit", crashes.on_exit)
+    crashes.precede(sys, "excepthook", lambda kind, error, traceback: crashes.on_uncaught(error))
+    crashes.precede(sys, "exit", crashes.on_sys_exit)
+    crashes.precede(os, "_exit", crashes.on_exit)
+    quitter = type(getattr(builtins, "exit", None))
+    if quitter.__module__ == "_sitebuiltins":
+        crashes.precede(quitter, "__call__", lambda _, code=None: crashes.on_sys_exit(code))
+    process = sys.modules.get("multiprocessing.process")
+    if process is not None:
+        crashes.watch_multiprocessing(process)
+
+
+class Crashes:
+    def __init__(self, probe: Probe) -> None:
+        self._probe = probe
+        self._pid = os.getpid()
+        # An exception that is being handled around the training is no failure: `except ImportError: train()`.
+        self._handled = [_identify(sys.exc_info()[1])]
+        self._reported: Optional[Dict[str, Any]] = None
+        self._exiting: Optional[Dict[str, Any]] = None
+        """The last call of `sys.exit()`. It is reported at the exit, because it may be caught."""
+
+    def precede(self, owner: Any, name: str, observer: Callable[..., None]) -> None:
+        """Calls `observer` before a function, with the same arguments."""
+        original = getattr(owner, name)
+
+        def wrapper(*args: Any, **kwargs: Any) -> Any:
+            self._guarded(observer, *args, **kwargs)
+            return original(*args, **kwargs)
+
+        replace(owner, name, wrapper)
+
+    def _guarded(self, observer: Callable[..., None], *args: Any, **kwargs: Any) -> None:
+        if os.getpid() == self._pid and not self._probe.is_closed:
+            with suppress(Exception):
+                observer(*args, **kwargs)
+
+    def watch_multiprocessing(self, process: Any) -> None:
+        """A child of multiprocessing calls no excepthook, but runs finalizers while its exception propagates."""
+        if process.parent_process() is not None:
+            from multiprocessing.util import Finalize
+
+            Finalize(None, self._guarded, (self._on_finalize,), exitpriority=BEFORE_OTHER_FINALIZERS)
+
+    def _on_finalize(self) -> None:
+        error = sys.exc_info()[1]
+        if error is not None:
+            self.on_uncaught(error)
+
+    def on_group(self) -> None:
+        """The script has recovered from whatever it destroyed an earlier group for."""
+        self._handled[1:] = [_identify(sys.exc_info()[1])]
+        self._exiting = None
+        if self._reported is not None:
+            self._reported = None
+            self._probe.emit("crash")
+
+    def on_destroy(self) -> None:
+        """The other ranks fail from here on, and the launcher may kill this one before it prints anything."""
+        error = sys.exc_info()[1]
+        if error is not None and _identify(error) not in self._handled:
+            self._report(self._record(error), uncaught=False)
+
+    def on_uncaught(self, error: BaseException) -> None:
+        # A prompt, or `code.interact()`, shows an exception and goes on.
+        if not hasattr(sys, "ps1") and threading.current_thread() is threading.main_thread():
+            self._exiting = None
+            self._report(self._record(error), uncaught=True)
+
+    def on_sys_exit(self, status: Any = None) -> None:
+        if threading.current_thread() is not threading.main_thread():
+            return
+        stack = _callers()
+        # multiprocessing passes on the status of the script's own call.
+        if self._exiting is None or not stack or stack[-1][0].f_globals.get("__package__") != "multiprocessing":
+            error = SystemExit(status)
+            error.__context__ = sys.exc_info()[1]
+            self._exiting = self._record(error, stack)
+
+    def on_exit(self, status: Optional[int] = None) -> None:
+        """`status` is that of `os._exit()`. The interpreter shows its own to nobody."""
+        error = sys.exc_info()[1]
+        if status and error is not None and _identify(error) not in self._handled:
+            self._report(self._record(error), uncaught=True)
+        elif self._exiting is not None and self._exiting["step"] == self._probe.step:
+            self._report(self._exiting, uncaught=False)
+        self._exiting = None
+        self._probe.emit("exit", exit=None if status is None else int(status) & 255)
+
+    def _record(self, error: BaseException, stack: Optional[List[Any]] = None) -> Dict[str, Any]:
+        is_handled = _identify(error.__context__) in self._handled
+        now = round(time.time() * 1000)
+        return {"at": now, "step": self._probe.step, **describe(error, stack, with_context=not is_handled)}
+
+    def _report(self, record: Dict[str, Any], uncaught: bool) -> None:
+        earlier = self._reported
+        if record["exit"] == 0:
+            if earlier is not None and not earlier["uncaught"]:
+                self._reported = None
+                self._probe.emit("crash")
+            return
+        if earlier is not None and earlier["step"] == record["step"]:
+            # The failure began with the first exception, whatever goes wrong in the cleanup.
+            first = earlier["errors"][:1]
+            is_same = first == record["errors"][:1]
+            if is_same or not record["errors"] or (first and first[0] in record["errors"]):
+                record = {**(record if is_same else earlier), "at": earlier["at"]}
+                uncaught = uncaught or earlier["uncaught"]
+        self._reported = {**record, "uncaught": uncaught}
+        self._probe.emit("crash", **self._reported)
+
+
+def _identify(error: Optional[BaseException]) -> Any:
+    """Tells exceptions apart without keeping them alive."""
+    return id(error), type(error), id(getattr(error, "args", None))
+
+
+def _callers() -> List[Any]:
+    """(frame, line) of the script's stack, outermost first, without rankzero's wrappers."""
+    package = os.path.dirname(os.path.dirname(__file__)) + os.sep
+    frame: Any = sys._getframe()
+    stack = []
+    while frame is not None:
+        if not frame.f_code.co_filename.startswith(package):
+            stack.append((frame, frame.f_lineno))
+        frame = frame.f_back
+    return stack[::-1]

@@ -1,0 +1,23 @@
+/** A failed process, as listed in `failed` of the status and in a crash finding. */
+
+export interface Failure {
+  /** Absent for the default role. */
+  role?: string
+  /** -1: COMMAND itself. */
+  rank: number
+  host: string
+  pid: number
+  exit: number | null
+  signal: string | null
+  /** Who knew. */
+  cause: string
+  error?: { type: string; message: string }
+  /** Where its output, or its exception, is; on `host`. */
+  log?: string
+  lastStep: number | null
+  at: number
+  /** A later attempt of the rank went well. */
+  recovered: boolean
+  /** It does not affect the run's status: the process was in a pool, or not of a main role. */
+  tolerated?: true
+}
