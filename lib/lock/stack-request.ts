@@ -25,7 +25,7 @@ export async function requestStacks(
   // The clocks of two hosts cannot be compared, so a new answer is one that differs from the last.
   const previous = readAnswer(runDir)?.at
   writeFileSync(stacksRequestPath(runDir), '')
-  for (const deadline = monotonicMs() + timeoutMs; monotonicMs() < deadline; ) {
+  for (const deadline = monotonicMs() + timeoutMs; monotonicMs() < deadline;) {
     await sleep(STACKS_POLL_MS)
     const answer = readAnswer(runDir)
     if (answer !== null && answer.at !== previous) return answer

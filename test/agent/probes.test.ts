@@ -39,15 +39,28 @@ function writeProbe(fields: Record<string, unknown> = {}) {
   const identify = (more: Record<string, unknown>): void => {
     const own = { pid: process.pid, procStart: procStart(process.pid), pidns: pidNamespace() }
     const identity = {
-      version: 1, instance, ...own, bootId: bootId(), node: hostname(), startedAt: 2000,
-      rank: 0, worldSize: 1, role: 'default', pool: false, meeting: place.options.meeting,
-      counters: ['steps', 'stepOffset'], ...fields, ...more,
+      version: 1,
+      instance,
+      ...own,
+      bootId: bootId(),
+      node: hostname(),
+      startedAt: 2000,
+      rank: 0,
+      worldSize: 1,
+      role: 'default',
+      pool: false,
+      meeting: place.options.meeting,
+      counters: ['steps', 'stepOffset'],
+      ...fields,
+      ...more,
     }
     writeFileSync(join(directory, 'new'), JSON.stringify(identity))
     renameSync(join(directory, 'new'), join(directory, 'identity.json'))
   }
-  const count = (steps: number): void => writeFileSync(join(directory, 'counters'), Float64Array.of(steps, NaN))
-  const append = (text: string, file = 0): void => appendFileSync(join(directory, `records-${file}.jsonl`), text)
+  const count = (steps: number): void =>
+    writeFileSync(join(directory, 'counters'), Float64Array.of(steps, NaN))
+  const append = (text: string, file = 0): void =>
+    appendFileSync(join(directory, `records-${file}.jsonl`), text)
   const emit = (record: object, file = 0): void => append(`${JSON.stringify(record)}\n`, file)
   mkdirSync(directory)
   identify({})
@@ -58,11 +71,14 @@ function writeProbe(fields: Record<string, unknown> = {}) {
 /** What the aggregator would receive. */
 function heartbeat(from = probes): Observation[] {
   from.read()
-  const { body } = decodeFrame(encodeFrame('BEAT', 1, { sentAt: 0, instances: [], probes: from.observations() }))
+  const { body } = decodeFrame(
+    encodeFrame('BEAT', 1, { sentAt: 0, instances: [], probes: from.observations() }),
+  )
   return (body as { probes: Observation[] }).probes
 }
 
-const recordsOf = ({ records }: Observation): unknown[] => records.map(([, json]) => JSON.parse(json) as unknown)
+const recordsOf = ({ records }: Observation): unknown[] =>
+  records.map(([, json]) => JSON.parse(json) as unknown)
 const confirm = ({ identity: { id }, records }: Observation): void =>
   probes.replied([{ id, checked: (records.at(-1)?.[0] ?? -1) + 1 }])
 
@@ -150,7 +166,8 @@ test('a process that begins a later run moves there, without the records of the 
 
 test('in another PID namespace, the lock tells whether a process lives, and which it is', async () => {
   const probe = writeProbe({ pid: 1, pidns: 1 })
-  const hold = 'import fcntl, sys; f = open(sys.argv[1], "w"); fcntl.lockf(f, fcntl.LOCK_EX); print(); input()'
+  const hold =
+    'import fcntl, sys; f = open(sys.argv[1], "w"); fcntl.lockf(f, fcntl.LOCK_EX); print(); input()'
   expect(heartbeat()).toEqual([])
   const child = spawn('python3', ['-u', '-c', hold, join(probe.directory, 'lock')])
   await once(child.stdout, 'data')
@@ -166,7 +183,9 @@ test('in another PID namespace, the lock tells whether a process lives, and whic
 test('a leaving agent removes only the ended probes of its own job', () => {
   const { meeting } = place.options
   const other = 'f'.repeat(32)
-  const all = [DEAD, { ...DEAD, job: meeting, meeting: other }, {}, { ...DEAD, meeting: other }].map(writeProbe)
+  const all = [DEAD, { ...DEAD, job: meeting, meeting: other }, {}, { ...DEAD, meeting: other }].map(
+    writeProbe,
+  )
   removeEndedProbes(place.shm, meeting, hostname())
   expect(all.map(({ directory }) => existsSync(directory))).toEqual([false, false, true, true])
 })

@@ -41,7 +41,8 @@ function aggregator(checks: Detector['check'][] = [], ledger = new Findings(), o
     for (const { detector, totals } of outcome.totals) ledger.totals.set(detector, totals)
     return outcome
   }
-  const members = (now: number) => engine.processes.launches(now).map((one) => one.processes.map(({ id }) => id))
+  const members = (now: number) =>
+    engine.processes.launches(now).map((one) => one.processes.map(({ id }) => id))
   return { processes: engine.processes, check, ledger, members }
 }
 

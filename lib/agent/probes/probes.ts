@@ -9,7 +9,14 @@ import { messageOf } from '../../base/errors.ts'
 import type { Observation, ProbeReply } from '../../record/diagnosis.ts'
 import type { Origin } from '../../record/index.ts'
 import type { Notes } from '../notes.ts'
-import { identityPath, listProbes, presenceOf, readHeader, removeProbe, type ProbeHeader } from './identity.ts'
+import {
+  identityPath,
+  listProbes,
+  presenceOf,
+  readHeader,
+  removeProbe,
+  type ProbeHeader,
+} from './identity.ts'
 import { ABANDONED_AFTER_MS, DEAD_PROBES_MAX, HEARTBEAT_CHARS_MAX, LIVE_PROBES_MAX } from './limits.ts'
 import { Probe, readCounters } from './probe.ts'
 
@@ -36,7 +43,9 @@ export class Probes {
 
   /** Whether the aggregator lacks a record, or the end of a process. */
   get hasNews(): boolean {
-    return this.#reported().some((probe) => probe.records.hasUnsent || (probe.isOver && probe.end === 'unsent'))
+    return this.#reported().some(
+      (probe) => probe.records.hasUnsent || (probe.isOver && probe.end === 'unsent'),
+    )
   }
 
   /** Brings all probes up to date. */
@@ -65,7 +74,8 @@ export class Probes {
     let chars = HEARTBEAT_CHARS_MAX
     // A wrapper gives up its rank before its child takes it, and a restart comes after what it replaces.
     const order = (a: Probe, b: Probe): number =>
-      Number(b.isWithdrawn) - Number(a.isWithdrawn) || a.header.identity.startedAt - b.header.identity.startedAt
+      Number(b.isWithdrawn) - Number(a.isWithdrawn) ||
+      a.header.identity.startedAt - b.header.identity.startedAt
     return this.#reported()
       .sort(order)
       .map((probe) => {
@@ -81,7 +91,8 @@ export class Probes {
       const probe = byId.get(id)
       if (probe === undefined) continue
       probe.records.checked(checked)
-      if (!probe.isOver) for (const action of actions) this.#attempt(probe.directory, () => probe.request(action))
+      if (!probe.isOver)
+        for (const action of actions) this.#attempt(probe.directory, () => probe.request(action))
       if (probe.end !== 'sent' || !probe.records.isChecked) continue
       probe.end = 'received'
       if (probe.presence.alive === false) removeProbe(probe.directory)

@@ -20,7 +20,9 @@ export const statOf = (directory: string): ProcStat | null => parseProcStat(read
 export function processFacts(pid: number): ProcessFacts {
   const mainThread = `/proc/${pid}/task/${pid}`
   const [whole, main] = [statOf(`/proc/${pid}`), statOf(mainThread)]
-  const rssKiB = /^VmRSS:\s+(\d+)/m.exec(read(`/proc/${pid}/status`))?.[1]
+  const status = read(`/proc/${pid}/status`)
+  // Anonymous memory where the kernel tells it: journals and memory-mapped datasets are no leak.
+  const rssKiB = (/^RssAnon:\s+(\d+)/m.exec(status) ?? /^VmRSS:\s+(\d+)/m.exec(status))?.[1]
   const io = /^rchar: (\d+)\nwchar: (\d+)/.exec(read(`${mainThread}/io`))
   return {
     ...(whole !== null && { state: whole.state, cpuMs: whole.cpuTicks * MS_PER_TICK }),

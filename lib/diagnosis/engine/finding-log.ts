@@ -55,7 +55,8 @@ export class FindingLog {
     if (entry === undefined || entry.finding.resolvedAt !== undefined) return
     Object.assign(entry, { finding: { ...entry.finding, resolvedAt: now }, draft: '' })
     // Storing the end of a problem is never put off. Reopening it is, which bounds a flapping finding.
-    if ((JSON.parse(entry.stored || '{}') as Partial<Finding>).resolvedAt === undefined) entry.nextUpdateAt = 0
+    if ((JSON.parse(entry.stored || '{}') as Partial<Finding>).resolvedAt === undefined)
+      entry.nextUpdateAt = 0
     this.#changed.add(entry)
   }
 

@@ -105,7 +105,9 @@ export class Processes {
   }
 
   storedLaunches(): StoredLaunch[] {
-    return this.#groups.filter(({ key }) => key !== '').map(({ id, key, startedAt }) => ({ id, key, startedAt }))
+    return this.#groups
+      .filter(({ key }) => key !== '')
+      .map(({ id, key, startedAt }) => ({ id, key, startedAt }))
   }
 
   #add(identity: ProbeIdentity, now: number, clockOffsetMs: number): Tracked {
