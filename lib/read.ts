@@ -24,6 +24,7 @@ import { pointTables, rowTables, textTables } from './query/tables.ts'
 import type { TextRecord } from './query/texts.ts'
 import { matrixOf } from './record/confusion.ts'
 import { uniqueNames } from './record/role-names.ts'
+import type { Finding } from './record/diagnosis.ts'
 import type { AssetStatus } from './record/run-status.ts'
 import type { Row } from './record/row.ts'
 import type { Point } from './state/types.ts'
@@ -33,6 +34,7 @@ export type { Artifacts } from './reader/artifacts/reader.ts'
 export type { Pushed, RemoteArtifacts } from './reader/artifacts/remote.ts'
 export { RankzeroError } from './base/errors.ts'
 export type { MergedHistogram } from './query/counts.ts'
+export type { Finding, FindingKind, FindingLevel, Stack, StackFrame } from './record/diagnosis.ts'
 export type { Selection } from './query/selection.ts'
 
 /**
@@ -167,6 +169,11 @@ export class RunReader {
       ...metrics.flatMap(({ value }, at) => value === null ? [] : [[names[at], Number(value)]]),
       ...summary.map(({ key, value }) => [key, value]),
     ]) as Record<string, unknown>
+  }
+
+  /** Diagnosed problems and alerts, oldest first. Their fields are described in docs/guide/diagnosis.md. */
+  get findings(): Finding[] {
+    return this.status.findings ?? []
   }
 
   /** Tags of the run. */

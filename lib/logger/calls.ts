@@ -29,6 +29,8 @@ type Any = <T extends unknown[]>(
 
 const LOG: Takes = [['values'], ['step', 'weight']]
 
+const ALERT = 'title, text, level, wait'
+
 const ARTIFACT: Takes = [['name', 'path'], ['type', 'step', 'aliases', 'metadata', 'sharded', 'policy']]
 
 /** `dir`: parent of the run directories. `runDir`: once it is known. */
@@ -50,6 +52,9 @@ export function callsOf(
     log,
     params: any('params', [['values']], (values: never) => recorder.params(values)),
     text: any('text', [['line']], (line: never) => recorder.text(line)),
+    // An object in second place, such as an Error, is the text and not the options.
+    alert: (...given: unknown[]) => given.length === 0 ? recorder.misuse('alert', ALERT, [], 'title')
+      : recorder.alert(given[0], { text: given[1], level: given[2], wait: given[3] }),
     asset: any('asset', [['source'], ['name', 'type', 'step', 'metadata']],
       (source: never, options: never) => recorder.asset(dir, source, options)),
     artifact: (...given: unknown[]) => {

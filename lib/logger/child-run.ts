@@ -19,6 +19,7 @@ export class ChildRun implements Run {
   readonly log: Run['log'] = (...args) => this.#opened().log(...args)
   readonly params: Run['params'] = (...args) => this.#opened().params(...args)
   readonly text: Run['text'] = (...args) => this.#opened().text(...args)
+  readonly alert: Run['alert'] = (...args) => this.#opened().alert(...args)
   readonly asset: Run['asset'] = (...args) => this.#opened().asset(...args)
   readonly artifact: Run['artifact'] = (...args) => this.#opened().artifact(...args)
   readonly use: Run['use'] = (...args) => this.#opened().use(...args)

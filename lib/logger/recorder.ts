@@ -7,12 +7,13 @@
  * call to finish). It starts no agent and installs no hook: worker-run.ts does.
  */
 import { Buffer } from 'node:buffer'
-import { wallMs } from '../base/clock.ts'
+import { monotonicMs, wallMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import type { JournalWriter } from '../journal/index.ts'
 import { RECORD_BYTES_MAX } from '../journal/limits.ts'
 import { REENTRANT_MAX } from './limits.ts'
 import { BESTS, Kind, MERGES, REDUCES, type Bodies, type Mesh } from '../record/index.ts'
+import { AlertLimiter, type AlertOptions } from './alerts.ts'
 import { assetBody, isFacts } from './assets.ts'
 import { overOf, unknownDimension } from './mesh.ts'
 import { cutText, jsonBytes, plain } from './plain.ts'
@@ -44,6 +45,7 @@ export class Recorder {
   #nested: (() => void)[] = []
   #nestedLeft = REENTRANT_MAX
   #ended = false
+  #alerts: AlertLimiter | null = null
   /** What init() says, until a full disk has room for it. */
   #begin: [Kind, object][] = []
   /** The current one: that of the last log(), or of a resume() since; -1 before the first. */
@@ -122,6 +124,14 @@ export class Recorder {
     this.#between(what, null, () => {
       const copy = plain(body(), (why) => this.refusals.placeholder(what, why))
       return isFacts(copy) && jsonBytes(copy) <= PARAMS_BYTES_MAX && this.#payload(Kind.facts, copy)
+    })
+  }
+
+  alert(title: unknown, options: AlertOptions): void {
+    this.#between('alert', title, () => {
+      this.#alerts ??= new AlertLimiter((line) => this.refusals.warn(line))
+      const body = this.#alerts.admit(title, options, this.#step, monotonicMs())
+      return body === null || this.#payload(Kind.facts, body)
     })
   }
 
@@ -214,6 +224,8 @@ export class Recorder {
     this.#runNested()
     this.#journal.tick(wallMs(), true)
     this.report()
+    const dropped = this.#alerts?.takeDropped()
+    if (dropped) this.#payload(Kind.facts, dropped)
     this.#ended = true
     const { logged } = this.#journal
     const how = { exit, ...error && { error }, ...signal && { signal } }

@@ -47,6 +47,7 @@ const NOTES = {
   'run.summary': ['the value is not stored', 'Use a key of 1 to 1,024 characters, and a value below 1 MB.'],
   tags: ['the tags were not logged', 'Pass a list of at most 1,000 strings to run.tags().'],
   name: ['it was not logged', 'Pass a string to run.name().'],
+  alert: ['it was not sent', 'Pass strings to run.alert(title, text, level).'],
   full: ['the journal is full, so it was not logged',
     'Run rankzero doctor to check that the agent is running.'],
 } as const satisfies Record<string, readonly [string, string]>

@@ -18,6 +18,7 @@ export class SilentRun implements Run {
   readonly log: Run['log'] = () => {}
   readonly params: Run['params'] = () => {}
   readonly text: Run['text'] = () => {}
+  readonly alert: Run['alert'] = () => {}
   readonly asset: Run['asset'] = () => {}
   readonly artifact: Run['artifact'] = () => NONE
   readonly use: Run['use'] = () => null

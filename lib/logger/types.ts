@@ -248,6 +248,15 @@ export interface Run {
    */
   text(line: string): void
   /**
+   * Raises an alert, which is listed among the run's findings, printed on stderr and sent to the webhook.
+   * Ranks that raise the same title and level within a minute share one alert.
+   * @param title A short, constant description. Put values that change into `text`.
+   * @param text Details. The text of the first rank is shown.
+   * @param level The severity. Defaults to `info`.
+   * @param wait Seconds during which repeats of this title and level are dropped and counted. Defaults to 60.
+   */
+  alert(title: string, text?: string, level?: 'info' | 'warning' | 'error', wait?: number): void
+  /**
    * Attaches a file to the run. The call blocks while the content is copied, and warns if the file is
    * unreadable or changes during the copy. Identical assets from several ranks are stored once.
    * @param source A path, bytes or a reference.

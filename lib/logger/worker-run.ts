@@ -76,6 +76,7 @@ export class WorkerRun implements Run {
   readonly log: Run['log']
   readonly params: Run['params']
   readonly text: Run['text']
+  readonly alert: Run['alert']
   readonly asset: Run['asset']
   readonly artifact: Run['artifact']
   readonly use: Run['use']
@@ -127,6 +128,7 @@ export class WorkerRun implements Run {
     this.log = calls.log
     this.params = calls.params
     this.text = calls.text
+    this.alert = calls.alert
     this.asset = calls.asset
     this.artifact = calls.artifact
     this.use = calls.use
@@ -173,6 +175,7 @@ export class WorkerRun implements Run {
     this.#journal.tick(wallMs())
     this.#keeper.look(wallMs())
     this.#pod?.look()
+    for (const line of this.#keeper.takeFindings(this.#facts.isSupervised)) sayLine(null, line)
   }
 
   #tell(): void {

@@ -125,7 +125,7 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
     ...provenance === null ? {} : { provenance },
     metricCount: state.metricCount(), metrics: state.metrics(SNAPSHOT_METRICS_MAX),
     books: total, health: context.health, ...(nodes.length === 0 ? {} : { nodes }),
-    findings: state.findings.list(),
+    findings: findingsOf(state), ...state.alerts.dropped > 0 && { alertsDropped: state.alerts.dropped },
     clocks: clocksOf(agents),
     denied: context.denied,
     backends: [
@@ -253,3 +253,7 @@ function sum(books: readonly (InstanceBooks | undefined)[]): BooksStatus {
   }
   return total
 }
+
+/** Diagnoses and alerts, oldest first. */
+export const findingsOf = ({ findings, alerts }: State): NonNullable<RunStatus['findings']> =>
+  [...findings.list(), ...alerts.list()].sort((a, b) => a.at - b.at)

@@ -90,6 +90,9 @@ export interface Bodies {
   facts: {
     name?: string; group?: string; notes?: string; tags?: string[]; others?: Record<string, unknown>
     summary?: Record<string, unknown>; provenance?: Told
+    alert?: { title: string; text: string; level: string; step: number | null }
+    /** Calls of `alert()` that the process has dropped since its last such record. */
+    alertsDropped?: number
   }
   artifact: ArtifactBody
   counts: { name: string; step: number } & ({ histogram: Histogram } | { confusion: Confusion })

@@ -10,8 +10,8 @@ import { HIDDEN } from './secret-names.ts'
 import { withoutSecrets } from './secrets.ts'
 
 const USER_FIELDS: ReadonlySet<string> = new Set([
-  'command', 'config', 'error', 'group', 'launch', 'line', 'metadata', 'notes', 'others', 'params', 'reason',
-  'remote', 'summary', 'tags', 'text', 'unlisted',
+  'alert', 'command', 'config', 'error', 'group', 'launch', 'line', 'metadata', 'notes', 'others', 'params',
+  'reason', 'remote', 'summary', 'tags', 'text', 'unlisted',
 ])
 
 /** A reference that is listed by its URI; without a user or a query it has no place for a credential. */

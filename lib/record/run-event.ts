@@ -1,3 +1,4 @@
+import type { Finding } from './diagnosis.ts'
 import type { Failure, HealthStatus, JsonNumber } from './run-status.ts'
 
 /** A change of a run that somebody is told of, as it is in the ledger and in a webhook's body. */
@@ -8,7 +9,7 @@ export interface RunEvent {
   n: number
   /** When it was decided, by the head's clock: ms since the epoch. */
   at: number
-  event: 'live' | 'failure' | 'stalled' | 'ended'
+  event: 'live' | 'failure' | 'stalled' | 'finding' | 'ended'
   run: string
   key: string
   project: string
@@ -22,9 +23,15 @@ export interface RunEvent {
   failure?: Failure
   /** Of `stalled`: which ranks, since which step. */
   stalled?: NonNullable<HealthStatus['hang']>
+  /** Of `finding`; also of the `failure` or `stalled` that it explains. Each is sent in one event only. */
+  finding?: Finding
   /** Of `ended`. */
   status?: string
   summary?: RunSummary
+  /** The event as a Slack message. These three are absent in events that earlier versions have stored. */
+  text?: string
+  mrkdwn?: false
+  parse?: 'none'
 }
 
 export interface RunSummary {

@@ -81,6 +81,10 @@ export interface RunStatus {
   health: HealthStatus
   /** Oldest first. Absent only in files of earlier versions; readers show an empty array then. */
   findings?: Finding[]
+  /** Calls of `alert()` that were rate-limited, and old alerts that are no longer listed. Absent if none. */
+  alertsDropped?: number
+  /** In the last status of a run without a supervisor: IDs of findings for the trainer to print at exit. */
+  findingsAtExit?: string[]
   /** Newest system metrics of each node, by lowest rank; absent when there are none. */
   nodes?: NodeStatus[]
   backends: BackendStatus[]

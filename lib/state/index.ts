@@ -11,6 +11,7 @@ import { WORLD_SIZE_MAX } from '../base/limits.ts'
 import { AMEND_AFTER_MS, AMEND_ROWS_MAX, DAMAGES_MAX, SEAL_STEPS_MAX } from './limits.ts'
 import { Kind, type Origin } from '../record/index.ts'
 import type { HealthStatus, MetricStatus, NodeStatus, ParamStatus } from '../record/run-status.ts'
+import { Alerts } from './alerts.ts'
 import { Artifacts } from './artifacts.ts'
 import { keepBest, withBest } from './best.ts'
 import { booksOf } from './books.ts'
@@ -91,6 +92,7 @@ export class State {
   readonly events: EventView[] = []
   readonly eventLog = new EventLog()
   readonly findings = new Findings()
+  readonly alerts = new Alerts()
   readonly present = new Present()
   /** How each backend that rows are sent to stands. */
   readonly standings = new Map<string, Standing>()
@@ -447,6 +449,10 @@ export class State {
         continue
       }
       const body = jsonOf(bytes)
+      if (kind === Kind.facts && member.rank !== null) {
+        const { role: { name: role }, rank } = member.rank
+        this.alerts.take(body, { role, rank, calledAt: time + member.clock.offset, at: this.at })
+      }
       if (kind === Kind.params) this.collapsed.set(member, body.params)
       else if (kind === Kind.lost) member.lostInBand += sumOf(body.points)
       else if (kind === Kind.refused) member.refused += sumOf(body.values)

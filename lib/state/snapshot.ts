@@ -5,6 +5,7 @@
  * Every field is stored unless it is named here, so a new field needs no change in this file. A new class
  * must be added to CLASSES, and it must not have #private fields, which the encoder cannot see.
  */
+import { Alerts } from './alerts.ts'
 import { Refusals } from './artifact-problems.ts'
 import { Artifacts } from './artifacts.ts'
 import { BlockTable } from './block-table.ts'
@@ -36,6 +37,7 @@ import { Timeline } from './timeline.ts'
 import type { StateOptions } from './types.ts'
 
 const CLASSES = [
+  Alerts,
   Artifacts,
   Blocks,
   BlockTable,

@@ -10,6 +10,7 @@ from ._reader.charts import charts_html
 from ._reader.counts import Confusion, Histogram
 from ._reader.dataframes import library
 from ._reader.display import facts_html, last_values, rows_html
+from ._reader.findings import Finding as Finding
 from ._reader.frames import ask_each, ask_json, ask_table
 from ._reader.steps import step_options
 from ._reader.table import Table
@@ -68,6 +69,15 @@ class RunReader:
         status = self.status
         last = {name: float(value) for name, value in _last_of(status) if value is not None}
         return {**last, **{each["key"]: each["value"] for each in status.get("summary", ())}}
+
+    @property
+    def findings(self) -> List[Finding]:
+        """Diagnosed problems and alerts, oldest first.
+
+        Each is a dict with `id`, `kind`, `level`, `ranks` (the culprits), `step`, `message` and `at` (Unix
+        time in ms). A hang also has `stacks`, and a crash has a `traceback`.
+        """
+        return list(self.status.get("findings") or [])
 
     @property
     def group(self) -> Optional[str]:

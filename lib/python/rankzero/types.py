@@ -108,6 +108,19 @@ class Run:
         """
         raise NotImplementedError
 
+    def alert(self, title: str, text: str = "", level: str = "info", wait: float = 60) -> None:
+        """Raises an alert, which is listed among the findings, printed on stderr and sent to the webhook.
+
+        Ranks that raise the same title and level within a minute share one alert.
+
+        Args:
+            title: A short, constant description. Put values that change into `text`.
+            text: Details. The text of the first rank is shown.
+            level: `info`, `warning` or `error`.
+            wait: Seconds during which repeats of this title and level are dropped and counted.
+        """
+        raise NotImplementedError
+
     def asset(
         self, source: Any, name: Optional[str] = None, type: str = "asset", step: Optional[int] = None,
         metadata: Optional[Mapping[str, Any]] = None,
@@ -404,6 +417,9 @@ class SilentRun(Run):
         pass
 
     def text(self, /, *_: Any, **__: Any) -> None:
+        pass
+
+    def alert(self, /, *_: Any, **__: Any) -> None:
         pass
 
     def asset(self, /, *_: Any, **__: Any) -> None:

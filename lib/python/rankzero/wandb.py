@@ -273,7 +273,11 @@ class Run(Files):
         if step_metric is not None:
             self._axes.define(name, getattr(step_metric, "name", step_metric))
 
-    def alert(self, title: str, text: str = "", *_: Any, **__: Any) -> None:
+    def alert(
+        self, title: str, text: str = "", level: Any = None, wait_duration: Any = None, *_: Any, **__: Any
+    ) -> None:
+        self._ours.alert(title, text, level, wait_duration)
+        # Trackers get no findings, and only this line has the text of each rank.
         self._ours.text("%s: %s" % (title, text))
 
     def watch(self, *_: Any, **__: Any) -> None:

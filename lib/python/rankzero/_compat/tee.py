@@ -25,7 +25,7 @@ def _join_wandb(theirs: Any, ours: Any) -> None:
     _after(theirs.Run, "log", lambda _, data, *args, **kwargs: ours.log(
         {name: _as_ours(value, ours) for name, value in data.items()}, *args, **kwargs
     ))
-    for name in ("finish", "define_metric", "save"):
+    for name in ("finish", "define_metric", "save", "alert"):
         if hasattr(theirs.Run, name):
             _after(theirs.Run, name, _of_module(ours, name))
     for name in ("update", "__setitem__", "__setattr__"):

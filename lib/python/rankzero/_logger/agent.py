@@ -66,6 +66,17 @@ class AgentKeeper:
             if text is not None:
                 self._options.say(text)
 
+    def take_findings(self, is_supervised: Callable[[], bool]) -> List[str]:
+        """Returns the lines about findings that this process must print. A live supervisor prints them all."""
+        shm = shm_dir(self._options.env)
+        directory = os.path.join(shm, self._options.meeting + ".notices")
+        is_near = shm.startswith("/dev/shm/") or os.path.dirname(self._journal.path) == shm
+        if not is_near or not os.path.exists(directory) or is_supervised():
+            return []
+        from .._journal.notices import take_notices  # Lazy, since few runs have findings.
+
+        return take_notices(directory)
+
     def look(self, now: int) -> None:
         """Starts an agent when none has stamped its beat for BEAT_STALE_MS; then with doubling pauses.
 

@@ -3,7 +3,8 @@
 Slow work, such as copying files and counting values, happens outside the lock that log() needs.
 """
 from functools import partial
-from typing import Any, Callable, Dict, Iterable, Mapping, Optional, Set, Tuple
+from time import monotonic
+from typing import TYPE_CHECKING, Any, Callable, Dict, Iterable, Mapping, Optional, Set, Tuple
 
 from .._base.format import Kind, json_bytes
 from .._base.interrupts import is_foreign
@@ -15,6 +16,9 @@ from .._media.assets import asset_body, is_facts
 from .recorder import PAYLOAD_BYTES_MAX, Recorder
 from .steps import Steps, next_step, take
 from .versions import NONE, Artifact, artifact_body, failed_body, use_body
+
+if TYPE_CHECKING:
+    from .alerts import AlertLimiter
 
 NAME_BYTES_MAX = 12 * NAME_CODEPOINTS_MAX + 100
 """The size of a name in JSON, with a step."""
@@ -37,6 +41,7 @@ class Attachments:
         self.assigned: Dict[str, Any] = {}
         """Values that were assigned to `run.summary`."""
         self.last_artifact: Optional[str] = None
+        self._alerts: Optional[AlertLimiter] = None
 
     def params(self, values: Mapping[str, Any]) -> None:
         recorder = self._recorder
@@ -59,6 +64,24 @@ class Attachments:
 
     def text(self, line: str) -> None:
         self._recorder.submit("text", line, lambda: self._recorder.payload(Kind.text, cut_text(str(line))))
+
+    def alert(self, title: Any, text: Any, level: Any, wait: Any) -> None:
+        from .alerts import AlertLimiter  # Lazy, for a fast start-up.
+
+        recorder = self._recorder
+
+        def write() -> bool:
+            self._alerts = self._alerts or AlertLimiter(recorder.refusals.warn)
+            body = self._alerts.admit(title, text, level, wait, recorder.state._step, monotonic())
+            return body is None or recorder.payload(Kind.facts, body)
+
+        recorder.submit("alert", title, write)
+
+    def write_dropped_alerts(self) -> None:
+        """Called at the end of the run, with `_busy` set."""
+        body = None if self._alerts is None else self._alerts.take_dropped()
+        if body:
+            self._recorder.payload(Kind.facts, body)
 
     def assign(self, key: str, value: Any) -> None:
         """Stores `run.summary[key] = value`."""

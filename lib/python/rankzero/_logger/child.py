@@ -75,6 +75,9 @@ class ChildRun(Run):
     def text(self, /, *args: Any, **kwargs: Any) -> None:
         self._opened().text(*args, **kwargs)
 
+    def alert(self, /, *args: Any, **kwargs: Any) -> None:
+        self._opened().alert(*args, **kwargs)
+
     def asset(self, /, *args: Any, **kwargs: Any) -> None:
         self._opened().asset(*args, **kwargs)
 

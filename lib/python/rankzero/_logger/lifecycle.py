@@ -176,6 +176,8 @@ class Lifecycle:
                 self._recorder.print_warnings()
                 if self._pod is not None and not self._ending:
                     self._pod.look()
+                for line in self.keeper.take_findings(self.facts.is_supervised):
+                    say_line(None, line)
             except Exception as error:
                 self._say("the background thread hit an error and continues: %r" % error)
 
@@ -306,6 +308,7 @@ class Lifecycle:
                     recorder.run_nested()
                 self._journal.tick()
                 self._write_report()
+                self._attachments.write_dropped_alerts()
                 body: Dict[str, Any] = {"exit": exit} if signal is None else {"exit": None, "signal": signal}
                 if error is not None:
                     body["error"] = error

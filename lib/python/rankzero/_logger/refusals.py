@@ -55,6 +55,7 @@ NOTES = {
     "other": ("it was not logged", "Call run.other(key, value) with a JSON-serializable value."),
     "tags": ("the tags were not logged", "Pass a list of at most 1,000 strings to run.tags()."),
     "name": ("it was not logged", "Pass a str to run.name()."),
+    "alert": ("it was not sent", "Pass strings to run.alert(title, text, level)."),
     "full": ("the journal is full, so it was not logged",
              "Run rankzero doctor to check that the agent is running."),
 }

@@ -314,6 +314,10 @@ class WorkerRun(Run, RunState):
         self._attachments.text(line)
 
     @_public
+    def alert(self, title: str, text: str = "", level: str = "info", wait: float = 60) -> None:
+        self._attachments.alert(title, text, level, wait)
+
+    @_public
     def asset(
         self, source: Any, name: Optional[str] = None, type: str = "asset", step: Optional[int] = None,
         metadata: Optional[Mapping[str, Any]] = None,

@@ -1,0 +1,36 @@
+/** Prints each finding of a job on stderr once: when it happens, or else at exit. */
+import { wallMs } from '../base/clock.ts'
+import { say } from '../base/terminal.ts'
+import { shmDir } from '../journal/index.ts'
+import { noticesPath, takeNotices } from '../journal/notices.ts'
+import { findingLine } from '../record/finding-text.ts'
+import type { RunStatus } from '../record/run-status.ts'
+
+export class FindingPrinter {
+  readonly #shm: string
+  readonly #startedAt = wallMs()
+  /** Meeting and ID, because IDs are unique only within a run. */
+  readonly #printed = new Set<string>()
+
+  constructor(env: NodeJS.ProcessEnv) {
+    this.#shm = shmDir(env)
+  }
+
+  look(meeting: string): void {
+    for (const { id, line } of takeNotices(noticesPath(this.#shm, meeting))) this.#print(meeting, id, line)
+  }
+
+  /** Prints what is left. Findings from before this job belong to an earlier launch. */
+  finish(meeting: string, status: RunStatus | null): void {
+    this.look(meeting)
+    for (const finding of status?.findings ?? []) {
+      if (finding.at >= this.#startedAt) this.#print(meeting, finding.id, findingLine(finding))
+    }
+  }
+
+  #print(meeting: string, id: string, line: string): void {
+    const key = `${meeting} ${id}`
+    if (!this.#printed.has(key)) say(line)
+    this.#printed.add(key)
+  }
+}

@@ -1,0 +1,53 @@
+/** Findings as people read them, the same on stderr, in `status`, in the dashboard and in webhooks. Pure. */
+import { FINDING_LEVELS, type Finding, type Stack } from './diagnosis.ts'
+import { FINDING_LINE_CHARS_MAX } from './limits.ts'
+import { rankText, rolePrefix } from './role-names.ts'
+
+/** At most `max` UTF-16 units; a cut is marked and never splits a character. */
+export const shorten = (text: string, max: number): string =>
+  text.length <= max ? text : `${text.slice(0, max - 1).replace(/[\ud800-\udbff]$/, '')}…`
+
+const LABELS: Readonly<Record<string, string>> = {
+  nonfinite: 'NaN/Inf',
+  duplicate_data: 'duplicate data',
+  memory_leak: 'memory leak',
+}
+
+export const findingLabel = ({ kind }: Finding): string => LABELS[kind] ?? kind
+
+const ranksText = ({ role, ranks }: Pick<Stack, 'role' | 'ranks'>): string =>
+  `${rolePrefix(role)}rank${ranks.length === 1 ? '' : 's'} ${rankText(ranks)}`
+
+/** Detectors name ranks and step in their messages; a script's alert does not. */
+export function findingMessage(finding: Finding): string {
+  const { kind, message, level, step } = finding
+  if (kind !== 'alert') return message
+  return `${message} (${level}, ${ranksText(finding)}${step === null ? '' : `, step ${step}`})`
+}
+
+/** One line of bounded length. It may still hold control characters. */
+export const findingLine = (finding: Finding): string =>
+  `${findingLabel(finding)}: ${shorten(findingMessage(finding).replace(/\s+/g, ' '), FINDING_LINE_CHARS_MAX)}`
+
+/** The traceback, or the stacks with the culprits' first. Each has a heading and lines, innermost last. */
+export function findingDetails(finding: Finding): { heading: string; lines: string[] }[] {
+  const { traceback = '', stacks = [], ranks } = finding
+  if (traceback !== '') return [{ heading: 'traceback', lines: traceback.trimEnd().split('\n') }]
+  const isCulprit = (stack: Stack): number => Number(stack.ranks.some((rank) => ranks.includes(rank)))
+  return stacks
+    .toSorted((a, b) => isCulprit(b) - isCulprit(a))
+    .map((stack) => ({
+      heading: `stack of ${ranksText(stack)}${stack.collective === undefined ? '' : `, in ${stack.collective}`}`,
+      lines:
+        stack.frames.length === 0
+          ? [stack.error ?? 'the stack could not be read']
+          : stack.frames.map(({ file, line, function: name }) => `File "${file}", line ${line}, in ${name}`),
+    }))
+}
+
+/** Open problems before resolved ones, then the higher level, diagnoses before alerts, and the newer. */
+export function byUrgency(findings: readonly Finding[]): Finding[] {
+  const weightOf = ({ resolvedAt, level, kind }: Finding): number =>
+    (resolvedAt === undefined ? 6 : 0) + 2 * FINDING_LEVELS.indexOf(level) + Number(kind !== 'alert')
+  return findings.toSorted((a, b) => weightOf(b) - weightOf(a) || b.at - a.at)
+}
