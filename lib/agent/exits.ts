@@ -6,11 +6,14 @@
  */
 import { dirname, join } from 'node:path'
 import { wallMs } from '../base/clock.ts'
+import { printable } from '../base/printable.ts'
 import { ExitMark } from '../journal/exit-mark.ts'
 import { procStart } from '../journal/index.ts'
 import { EXIT_REMOTE_POLL_MS, EXIT_REPORT_MS } from './limits.ts'
 import { readJson } from '../lock/index.ts'
 import { artifactReport } from '../record/artifact-report.ts'
+import { findingLine } from '../record/finding-text.ts'
+import { byUrgency } from '../record/findings.ts'
 import type { Origin } from '../record/index.ts'
 import { conflictWarning } from '../record/role-names.ts'
 import type { RunStatus } from '../record/run-status.ts'
@@ -43,6 +46,8 @@ export class Exits {
   readonly #options: ExitsOptions
   readonly #waiters = new Set<Waiter>()
   #askedAt = -Infinity
+  /** Directory of the last run whose findings a trainer was given to print. */
+  #reportedDir = ''
   /** The run has ended while a trainer was exiting, so no further rank is expected. */
   isOver = false
 
@@ -79,7 +84,7 @@ export class Exits {
       const since = mark.exitingSince
       if (waiter.dir !== dir || this.#isAggregatorGone(waiter)) {
         this.isOver = since !== null
-        this.#release(waiter, isAggregatorLocal ? joined(finalReport(waiter.dir)) : '')
+        this.#release(waiter, isAggregatorLocal ? joined(this.#finalReport(waiter)) : '')
         continue
       }
       const action = procStart(origin.pid) !== origin.procStart ? 'release'
@@ -102,6 +107,16 @@ export class Exits {
 
   close(): void {
     for (const waiter of this.#waiters) this.#release(waiter, '')
+  }
+
+  /** Findings come last, because a long report is cut. Only one trainer prints them. */
+  #finalReport({ dir }: Waiter): string[] {
+    const status = readStatus(dir)
+    if (status === null) return []
+    const left = this.#reportedDir === dir ? [] : status.findingsAtExit ?? []
+    this.#reportedDir = dir
+    const findings = (status.findings ?? []).filter(({ id }) => left.includes(id))
+    return [...finalReport(status, dir), ...byUrgency(findings).map((one) => printable(findingLine(one)))]
   }
 
   /** It writes the final status, then closes its sockets, then frees its lock. */
@@ -175,9 +190,7 @@ function rankReport({ dir, origin }: Waiter): string[] {
 }
 
 /** What the trainer should print about a run whose aggregator is gone. */
-function finalReport(dir: string): string[] {
-  const status = readStatus(dir)
-  if (status === null) return []
+function finalReport(status: RunStatus, dir: string): string[] {
   const artifacts = artifactReport(status.run, status.artifactProblems)
   return [warningOf(status, dir), ...conflictWarning(status.members), ...artifacts].filter(Boolean)
 }

@@ -1,8 +1,9 @@
 /** Passes each new finding on to the job's stderr (journal/notices.ts). Nothing here throws. */
 import { printable } from '../base/printable.ts'
 import { closeNotices, postNotice } from '../journal/notices.ts'
-import { isSettled, type Finding } from '../record/diagnosis.ts'
+import type { Finding } from '../record/diagnosis.ts'
 import { findingLine } from '../record/finding-text.ts'
+import { isSettled } from '../record/findings.ts'
 
 export class Announcer {
   readonly #directory: string

@@ -59,3 +59,9 @@ export const EVENT_FAILURES_MAX = 10
 export const EVENT_METRICS_MAX = 50
 /** Ranks that stand again and again are told of until a run has so many events: all are kept in memory. */
 export const EVENTS_MAX = 1000
+/** Alerts of a run that are sent as events. The rest of EVENTS_MAX is kept for stalls. */
+export const ALERT_EVENTS_MAX = EVENTS_MAX / 2
+/** A crash finding waits this long (ms) to be sent with its `failure` event, which not every crash has. */
+export const FAILURE_EVENT_WAIT_MS = 10_000
+/** Project and name are cut to this (characters) in the text of an event. */
+export const EVENT_NAME_CHARS_MAX = 200

@@ -3,6 +3,8 @@ import type { StreamEvent } from '../backend/index.ts'
 import type { RunEvent } from '../record/run-event.ts'
 import type { RunStatus } from '../record/run-status.ts'
 import type { State } from '../state/index.ts'
+import { slackFields } from './core-event-text.ts'
+import { withFindings } from './core-finding-events.ts'
 import { eventsDue } from './core-run-events.ts'
 
 export interface RunEventsOptions {
@@ -48,10 +50,12 @@ export class RunEvents {
     const { stood } = this
     const now = clock()
     const { events: told, before, began } = state.eventLog
-    const due = eventsDue({ picture, told, before, began, stood, closing, status, now })
+    const facts = { picture, told, before, began, stood, closing, status, now }
+    const due = withFindings(eventsDue(facts), facts)
     if (due.length === 0) return
     this.busy = true
-    due.forEach((one, i) => commit({ id: randomUUID(), n: told.length + 1 + i, at: now, ...one }))
+    due.forEach((one, i) =>
+      commit({ id: randomUUID(), n: told.length + 1 + i, at: now, ...one, ...slackFields(one) }))
     await barrier()
     this.busy = false
   }

@@ -5,8 +5,8 @@
  * file prints it: once per job, however many ranks look.
  */
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, unlinkSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { readOwn } from '../base/files.ts'
+import { dirname, join } from 'node:path'
+import { readOwn, whyNotOurs } from '../base/files.ts'
 import { JSON_FILE_BYTES_MAX } from '../base/limits.ts'
 
 export interface Notice {
@@ -20,9 +20,12 @@ export const noticesPath = (shm: string, meeting: string): string => join(shm, `
 
 /**
  * @param order Notices are printed in ascending order.
- * @throws Error if shared memory is full or not writable.
+ * @throws Error if shared memory is full, or belongs to another user.
  */
 export function postNotice(directory: string, order: number, notice: Notice): void {
+  mkdirSync(dirname(directory), { recursive: true, mode: 0o700 })
+  const why = whyNotOurs(dirname(directory))
+  if (why !== null) throw new Error(why)
   mkdirSync(directory, { recursive: true, mode: 0o700 })
   const path = join(directory, String(order).padStart(16, '0'))
   writeFileSync(`${path}.tmp`, JSON.stringify(notice), { mode: 0o600 })

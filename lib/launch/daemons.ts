@@ -121,6 +121,8 @@ export interface Watched {
   ended: () => Promise<boolean>
   /** Further runs of the job are open, so the agent may not. */
   goesOn: () => boolean
+  /** Called at each look, so that other periodic work needs no timer of its own. */
+  onLook?: () => void
 }
 
 /** Looks at both daemons every WATCH_INTERVAL_MS and starts again what died. Returns what ends the watch. */
@@ -146,6 +148,7 @@ export function watchDaemons(watched: Watched): () => void {
     if (aggregatorDue && !ended) startAggregatorAgain(place, meeting, run)
   }
   const timer = setInterval(() => {
+    watched.onLook?.()
     if (busy) return
     busy = true
     void look().finally(() => { busy = false })

@@ -20,6 +20,7 @@ import {
 } from './core-outcome.ts'
 import { startAgent, watchDaemons, type DaemonPlace } from './daemons.ts'
 import { EventLog, type Sizes } from './events.ts'
+import { FindingPrinter } from './findings.ts'
 import { awaitDelivered, awaitEnd, isUnused, removeUnused, report, reportLeft } from './finish.ts'
 import { meetingAside } from './meeting.ts'
 import type { Run } from './open.ts'
@@ -91,6 +92,7 @@ export class Job {
   private readonly among: JobPlace
   private readonly log: EventLog | null
   private readonly runs: Runs
+  private readonly findings: FindingPrinter
   private readonly unwatch: () => void
   private readonly naming: NodeJS.Timeout
   private workers: Workers | null = null
@@ -119,6 +121,7 @@ export class Job {
     const hint = remoteHint(call, IN_ALLOCATION.some((name) => options.env[name] !== undefined))
     if (hint !== null) say(hint)
     this.before = before
+    this.findings = new FindingPrinter(options.env)
     this.log = this.openLog()
     this.runs = new Runs({
       job: run.meeting, path: jobRunsPath(options.env, run.meeting), dir: options.dir,
@@ -131,6 +134,7 @@ export class Job {
       place, run: run.run, meeting: run.meeting, aggregatorPid: run.guest || run.joined ? null : run.pid ?? 0,
       beat: () => this.runs.beat(),
       goesOn: () => this.runs.later.size > 0,
+      onLook: () => this.printFindings(),
       ended: async () => {
         const dir = await this.runDir()
         return dir !== null && (await jsonAside<RunStatus>(statusPath(dir)))?.state === 'ended'
@@ -214,6 +218,7 @@ export class Job {
     const name = run.run ?? this.named ?? ''
     const told = { run: name, dir, status, exits: own, signal, failedBefore, lockless, meeting: run.meeting }
     const unused = await isUnused(status) ? status : null
+    this.findings.finish(run.meeting, status)
     if (unused === null) report(told)
     if (status?.state !== 'ended') await reportReplay(this.place.lockDirs, run.meeting)
     for (const one of later) {
@@ -222,6 +227,7 @@ export class Job {
       if (name === null) continue
       const status = await awaitEnd(async () => join(dir, name), left(), one.meeting)
       const own = one === later.at(-1) ? exits : []
+      this.findings.finish(one.meeting, status)
       report({ run: name, dir, status, exits: own, signal: null, failedBefore: null, meeting: one.meeting })
     }
     if (unused !== null) {
@@ -234,6 +240,12 @@ export class Job {
       say(`the data of ${plural(nameless, 'later run')} is still pending on this node; deliver it `
         + `with: rankzero sync --all --dir ${dir}`)
     }
+  }
+
+  /** Of the supervisors of a job, only the head's prints, so that it knows at exit what is left. */
+  private printFindings(): void {
+    if (this.run.guest && !this.isApart) return
+    for (const meeting of [this.run.meeting, ...this.runs.later.keys()]) this.findings.look(meeting)
   }
 
   private async delivered(until: number): Promise<void> {

@@ -1,5 +1,6 @@
 /** Validates and rate-limits the `run.alert()` calls of a process. Python's twin is `_logger/alerts.py`. */
-import { FINDING_LEVELS, type FindingLevel } from '../record/diagnosis.ts'
+import type { FindingLevel } from '../record/diagnosis.ts'
+import { FINDING_LEVELS } from '../record/findings.ts'
 import type { Bodies } from '../record/index.ts'
 import { ALERT_CHARS_MAX, ALERT_WINDOW_MS, ALERTS_PER_WINDOW_MAX, ALERT_TITLES_MAX } from './limits.ts'
 

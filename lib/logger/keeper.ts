@@ -1,8 +1,10 @@
 /** Keeps an agent running for this journal: looks at its beat, starts one when there is none. */
+import { existsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { AGENT_START_PAUSE_MS_MAX, BEAT_STALE_MS } from './limits.ts'
 import { diskFaultText, readDiskFault } from '../journal/disk-fault.ts'
 import { isInMemory, shmDir, type JournalWriter } from '../journal/index.ts'
+import { noticesPath, takeNotices } from '../journal/notices.ts'
 import { spawnDaemon } from '../daemon/spawn.ts'
 
 export interface KeeperOptions {
@@ -40,6 +42,15 @@ export class AgentKeeper {
     const shm = shmDir(env)
     const fault = isInMemory(shm) || dirname(this.#journal.path) === shm ? readDiskFault(shm, meeting) : null
     if (fault !== null) say(diskFaultText(fault))
+  }
+
+  /** The lines about findings that this process must print. A live supervisor prints them all. */
+  takeFindings(isSupervised: () => boolean): string[] {
+    const shm = shmDir(this.#options.env)
+    const directory = noticesPath(shm, this.#options.meeting)
+    // The journal is only put into a directory that is ours and that answers.
+    if (dirname(this.#journal.path) !== shm || !existsSync(directory) || isSupervised()) return []
+    return takeNotices(directory).map(({ line }) => line)
   }
 
   /**

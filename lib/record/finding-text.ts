@@ -1,5 +1,5 @@
 /** Findings as people read them, the same on stderr, in `status`, in the dashboard and in webhooks. Pure. */
-import { FINDING_LEVELS, type Finding, type Stack } from './diagnosis.ts'
+import type { Finding, Stack } from './diagnosis.ts'
 import { FINDING_LINE_CHARS_MAX } from './limits.ts'
 import { rankText, rolePrefix } from './role-names.ts'
 
@@ -43,11 +43,4 @@ export function findingDetails(finding: Finding): { heading: string; lines: stri
           ? [stack.error ?? 'the stack could not be read']
           : stack.frames.map(({ file, line, function: name }) => `File "${file}", line ${line}, in ${name}`),
     }))
-}
-
-/** Open problems before resolved ones, then the higher level, diagnoses before alerts, and the newer. */
-export function byUrgency(findings: readonly Finding[]): Finding[] {
-  const weightOf = ({ resolvedAt, level, kind }: Finding): number =>
-    (resolvedAt === undefined ? 6 : 0) + 2 * FINDING_LEVELS.indexOf(level) + Number(kind !== 'alert')
-  return findings.toSorted((a, b) => weightOf(b) - weightOf(a) || b.at - a.at)
 }

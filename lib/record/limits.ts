@@ -12,3 +12,7 @@ export const CONSOLE_LINE_CHARS_MAX = 16 * KiB
 export const CONSOLE_SETTLE_MS = 100
 /** Rows that a cursor may come back to: more bars than a screen has lines. */
 export const CONSOLE_ROWS_MAX = 64
+/** A finding is announced this long (ms) after it was raised: a few heartbeats. */
+export const FINDING_SETTLE_MS = 2000
+/** A finding's message is cut to this (characters) where it has one line. Slack shows 4,000. */
+export const FINDING_LINE_CHARS_MAX = 1000

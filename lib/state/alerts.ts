@@ -1,6 +1,7 @@
 /** Turns the `run.alert()` calls of all ranks into findings, one for the ranks that raise the same. Pure. */
-import { FINDING_LEVELS, type Finding } from '../record/diagnosis.ts'
+import type { Finding } from '../record/diagnosis.ts'
 import { shorten } from '../record/finding-text.ts'
+import { FINDING_LEVELS } from '../record/findings.ts'
 import { DEFAULT_ROLE } from '../record/index.ts'
 import {
   ALERT_TEXT_CHARS_MAX,

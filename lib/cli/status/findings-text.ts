@@ -2,7 +2,8 @@
 import { printable } from '../../base/printable.ts'
 import { plural } from '../../base/terminal.ts'
 import type { Finding } from '../../record/diagnosis.ts'
-import { byUrgency, findingDetails, findingLine } from '../../record/finding-text.ts'
+import { findingDetails, findingLine } from '../../record/finding-text.ts'
+import { byUrgency } from '../../record/findings.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import { duration, style } from '../io/output.ts'
 

@@ -89,7 +89,9 @@ export function shown(
     if (json) return { status, text: `${JSON.stringify(status)}\n` }
     // Notes may have several lines, and a field has one.
     const notes = status.notes?.replaceAll(/\s+/g, ' ')
-    const [printable, now] = [printableAll({ ...status, ...notes && { notes } }), wallMs()]
+    // Findings are made printable line by line, where they are shown.
+    const printable = { ...printableAll({ ...status, ...notes && { notes } }), findings: status.findings }
+    const now = wallMs()
     const text = size === undefined ? statusText(printable, now, glob)
       : statusScreen(printable, now, size, glob)
     return { status, text }
@@ -109,9 +111,10 @@ function lookWithDisk(found: FoundRun, picture?: RunStatus | null): ShownStatus 
 }
 
 /** What is wrong, without the numbers that change all the time. */
-function troublesOf({ health }: ShownStatus): unknown {
+function troublesOf({ health, findings }: ShownStatus): unknown {
   return [
     health?.missing, health?.hang?.ranks, health?.stragglers.map(({ rank }) => rank), health?.firstNaN.length,
+    findings?.map(({ id, resolvedAt }) => [id, resolvedAt]),
   ]
 }
 

@@ -15,7 +15,9 @@ import {
 export interface Size { rows: number; columns: number }
 
 /** They come first, in this order. */
-const FIRST = ['run', 'state', 'fault', 'refused', 'to do', 'health', 'failed', 'damaged', 'ranks', 'points']
+const FIRST = [
+  'run', 'state', 'fault', 'refused', 'to do', 'findings', 'health', 'failed', 'damaged', 'ranks', 'points',
+]
 /** With ranks there are always some metrics: an empty line, the head, two of them. */
 const METRIC_LINES_MIN = 4
 const LABEL_CELLS = 11

@@ -6,6 +6,7 @@ import type {
 import { artifactFields } from './artifacts-text.ts'
 import { size } from '../artifacts/text.ts'
 import { callFields } from './calls-text.ts'
+import { findingFields } from './findings-text.ts'
 import { healthFields, paramsText, short } from './health-text.ts'
 import { nodeFields } from './node-text.ts'
 import { provenanceFields } from './provenance-text.ts'
@@ -27,7 +28,7 @@ export type Field = [name: string, text: string]
 
 /** A run on one screen: who it is, how it stands, then what is wrong, then ranks and metrics. */
 export function statusText(status: ShownStatus, now: number, glob?: string): string {
-  const head = fieldsOf(status, now).map((field) => `${fieldLine(field)}\n`).join('')
+  const head = fieldsOf(status, now, true).map((field) => `${fieldLine(field)}\n`).join('')
   const { members, failed, metrics } = status
   // Who named them wants to see them.
   const listed = glob === undefined ? LISTED_MAX : Infinity
@@ -43,7 +44,7 @@ export const noMetric = (glob: string): string => `no metric matches ${glob}`
 export const fieldLine = ([name, text]: Field): string => `${style('dim', name.padEnd(9))}  ${text}`
 
 /** What is said of a run beside its tables. A field without a name goes on with the one before. */
-export function fieldsOf(status: ShownStatus, now: number): Field[] {
+export function fieldsOf(status: ShownStatus, now: number, withDetails = false): Field[] {
   const { members, clocks = [], denied = 0 } = status
   const live = members.filter((member) => member.state === 'live').length
   const joined = new Set(members.map((member) => member.rank)).size
@@ -54,6 +55,7 @@ export function fieldsOf(status: ShownStatus, now: number): Field[] {
     ['run', `${style('bold', status.run)}${title === '' ? '' : `  ${title}`}`],
     ['state', `${paint(status.state)}${status.status === null ? '' : `, ${paint(status.status)}`}`
       + timeOf(status, now)],
+    ...findingFields(status, now, withDetails),
     ['key', status.key],
     ...forkFields(status),
     ...describedFields(status),

@@ -2,7 +2,8 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import type { Finding } from '../../record/diagnosis.ts'
-import { byUrgency, findingDetails, findingLabel, findingMessage } from '../../record/finding-text.ts'
+import { findingDetails, findingLabel, findingMessage } from '../../record/finding-text.ts'
+import { byUrgency } from '../../record/findings.ts'
 import type { FullStatus } from '../types.ts'
 import { clock, count, dateTime, duration } from './words.ts'
 

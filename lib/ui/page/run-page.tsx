@@ -12,6 +12,7 @@ import { Chart } from './chart.tsx'
 import { Compare } from './compare.tsx'
 import { Console } from './console.tsx'
 import { Counts } from './counts.tsx'
+import { Findings } from './findings.tsx'
 import { smoother } from './keys.tsx'
 import { Medium, shelvesOf } from './media.tsx'
 import { Ranks } from './ranks.tsx'
@@ -47,6 +48,7 @@ export function RunPage({ ids }: { ids: readonly string[] }): JSX.Element {
       {runs.value.size > 0 && opened.value.length === 0 && (
         <p class="problem">Run {ids.join(', ')} was not found in this directory.</p>
       )}
+      {status.value !== null && <Findings status={status.value} />}
       {status.value !== null && <Strip status={status.value} rows={rows} />}
       <nav class="bar">
         {TABS.filter(hasTab).map((name) => (

@@ -67,11 +67,11 @@ class AgentKeeper:
                 self._options.say(text)
 
     def take_findings(self, is_supervised: Callable[[], bool]) -> List[str]:
-        """Returns the lines about findings that this process must print. A live supervisor prints them all."""
+        """Returns the lines about findings that this process must print: none under a live supervisor."""
         shm = shm_dir(self._options.env)
         directory = os.path.join(shm, self._options.meeting + ".notices")
-        is_near = shm.startswith("/dev/shm/") or os.path.dirname(self._journal.path) == shm
-        if not is_near or not os.path.exists(directory) or is_supervised():
+        # The journal is only put into a directory that is ours and that answers.
+        if os.path.dirname(self._journal.path) != shm or not os.path.exists(directory) or is_supervised():
             return []
         from .._journal.notices import take_notices  # Lazy, since few runs have findings.
 

@@ -1,0 +1,16 @@
+/** Which findings come first, and when one is ready to be announced. Pure. */
+import type { Finding, FindingLevel } from './diagnosis.ts'
+import { FINDING_SETTLE_MS } from './limits.ts'
+
+/** In ascending order of severity. */
+export const FINDING_LEVELS: readonly FindingLevel[] = ['info', 'warning', 'error']
+
+/** A finding is announced only once, so its details and the other ranks of an alert get time to arrive. */
+export const isSettled = ({ at }: Finding, now: number): boolean => now - at >= FINDING_SETTLE_MS
+
+/** Open problems before resolved ones, then the higher level, diagnoses before alerts, and the newer. */
+export function byUrgency(findings: readonly Finding[]): Finding[] {
+  const weightOf = ({ resolvedAt, level, kind }: Finding): number =>
+    (resolvedAt === undefined ? 6 : 0) + 2 * FINDING_LEVELS.indexOf(level) + Number(kind !== 'alert')
+  return findings.toSorted((a, b) => weightOf(b) - weightOf(a) || b.at - a.at)
+}
