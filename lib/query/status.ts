@@ -75,6 +75,7 @@ export interface StatusContext {
   denied: number
   /** Of who reads files of versions for the head; absent, and 0: nobody does. */
   signs?: number
+  findingsAtExit?: string[]
   /** Why the ledger takes nothing now, '' when it does. */
   fault: string
 }
@@ -126,6 +127,7 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
     metricCount: state.metricCount(), metrics: state.metrics(SNAPSHOT_METRICS_MAX),
     books: total, health: context.health, ...(nodes.length === 0 ? {} : { nodes }),
     findings: findingsOf(state), ...state.alerts.dropped > 0 && { alertsDropped: state.alerts.dropped },
+    ...context.findingsAtExit?.length ? { findingsAtExit: context.findingsAtExit } : {},
     clocks: clocksOf(agents),
     denied: context.denied,
     backends: [
