@@ -1,5 +1,6 @@
 /** The contract between the aggregator and the detectors. */
 import type { Finding, ProbeIdentity, ProbeRecord, ProcessFacts } from '../record/diagnosis.ts'
+import type { LoggedNonfinite } from '../record/nonfinite.ts'
 import type { Failure, StopStatus } from '../record/run-status.ts'
 
 /** The current view of one probed process. The same object is updated between checks. */
@@ -63,6 +64,8 @@ export interface DetectorInput {
   failures: () => readonly Failure[]
   /** Absent where nothing is known. */
   ending?: () => RunEnding
+  /** The metrics that were first to have a NaN or infinity. */
+  loggedNonfinite?: () => readonly LoggedNonfinite[]
   onHang: 'report' | 'abort'
 }
 

@@ -15,7 +15,8 @@ export interface Stored {
   totals: ReadonlyMap<string, unknown>
 }
 
-export interface EngineOptions extends Pick<DetectorInput, 'failures' | 'ending' | 'onHang'> {
+export interface EngineOptions
+  extends Pick<DetectorInput, 'failures' | 'ending' | 'loggedNonfinite' | 'onHang'> {
   detectors: readonly Detector[]
   stored: Stored
   /** When this aggregator started. */
@@ -50,7 +51,7 @@ export class Engine {
 
   /** @param final The run is ending. */
   check(now: number, final = false): Outcome {
-    const { stored, failures, ending, onHang } = this.#options
+    const { stored, failures, ending, loggedNonfinite, onHang } = this.#options
     const outcome: Outcome = { findings: [], totals: [], requests: [], problems: [] }
     const launches = this.processes.launches(now)
     this.#log.adopt(stored.list())
@@ -58,7 +59,8 @@ export class Engine {
     if (storedLaunches.length > 0) this.#store(LAUNCHES, storedLaunches, outcome)
     for (const detector of this.#detectors) {
       const totals: unknown = JSON.parse(this.#totals.get(detector.name) ?? 'null') ?? undefined
-      const input = { now, final, launches, findings: this.#log.list(), totals, failures, ending, onHang }
+      const findings = this.#log.list()
+      const input = { now, final, launches, findings, totals, failures, ending, loggedNonfinite, onHang }
       try {
         this.#run(detector, input, outcome)
       } catch (error) {

@@ -23,8 +23,9 @@ COUNTERS = (
     "steps", "stepOffset", "stepAt", "firstStepAt", "batches", "forwards", "backwards", "collectives",
     "waiting", "loading", "compiling", "group", "logging", "exited",
     "wallMs", "dataMs", "gcMs", "computeMs", "waitMs", "compileMs",
+    "finiteStep",
 )
-UNKNOWN_AT_START = ("stepOffset", "stepAt", "firstStepAt")
+UNKNOWN_AT_START = ("finiteStep", "stepOffset", "stepAt", "firstStepAt")
 
 STEPS = COUNTERS.index("steps")
 """Optimizer steps that this process has completed, which is also the index of the step in progress."""
@@ -49,5 +50,7 @@ GROUP_JOINING, GROUP_READY, GROUP_DESTROYED = 1, 2, 3
 LOGGING = COUNTERS.index("logging")
 """1 once the process has called `init()`."""
 EXITED = COUNTERS.index("exited")
+FINITE_STEP = COUNTERS.index("finiteStep")
+"""The last step whose local gradient was finite. It stops once the parameters are not."""
 TOTALS = COUNTERS.index("wallMs")
 """The first of six totals over all timing samples, in the order of a sample's columns."""

@@ -26,3 +26,23 @@ CHAIN_LENGTH_MAX = 8
 """Chained exceptions whose type and message are recorded, to recognize errors that another rank caused."""
 ERROR_MESSAGE_BYTES_MAX = 2000
 """Bytes of the message of each, as JSON."""
+WATCHED_VALUES_MAX = 32 * 1024
+"""Values in the parameter that is checked for NaNs in every step. Summing them takes a few microseconds."""
+CHECKSUM_VALUES = 128
+"""Values of a tensor that a checksum covers at least. A tensor with fewer than twice as many is read whole."""
+READINGS_PENDING_MAX = 64
+"""Readings of one check that may be on their way from a device. Further ones are skipped."""
+REPLICA_EVERY_STEPS = 25
+"""Steps between checksums of the parameters."""
+REPLICA_EVERY_S_MIN = 0.25
+"""Seconds between them on a fast job, which bounds the data rate."""
+REPLICA_TENSORS = 16
+"""Tensors in one checksum. Each costs a few operator calls."""
+BATCH_STEPS = 16
+"""Steps at the start of a process whose batches get a checksum."""
+BATCHES_PER_STEP_MAX = 128
+"""Batches in one of those steps. A step with more is not compared."""
+BATCH_PARTS_MAX = 32
+"""Tensors, containers and other values of one batch that are read."""
+BATCH_TEXT_CHARS = 256
+"""Characters of a string in a batch that are read."""

@@ -12,6 +12,7 @@ EVENTS = {
     "group": "(): init_process_group has returned.",
     "destroy": "(): destroy_process_group is about to run.",
     "model": "(ddp): DistributedDataParallel has wrapped a model.",
+    "sharded": "(group): FSDP2 is about to use a parameter group for the first time.",
     "optimizer": "(optimizer): an optimizer has completed its first step.",
     "batch": "(batch): a DataLoader has returned a batch.",
     "gradient": "(gradient): the local gradient of the first trainable parameter, before any averaging.",

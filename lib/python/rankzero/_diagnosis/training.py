@@ -27,6 +27,7 @@ class Training:
         """The optimizer whose steps are counted. Of several, it is the one that stepped first."""
         self._others: "WeakKeyDictionary[Any, List[int]]" = WeakKeyDictionary()
         """For each optimizer: the step in which it was last seen, and its own steps during that step."""
+        self._fsdp_groups: "WeakSet[Any]" = WeakSet()
         self._models: "WeakSet[Any]" = WeakSet()
         self._is_capturing: Callable[[], bool] = bool
         patcher.hide(self._begin_reduction, self._end_reduction)
@@ -76,7 +77,10 @@ class Training:
             self.probe.fire("model", model)
         return self.enter_wait()
 
-    def enter_fsdp(self, _: Any) -> bool:
+    def enter_fsdp(self, group: Any) -> bool:
+        if group not in self._fsdp_groups:
+            self._fsdp_groups.add(group)
+            self.probe.fire("sharded", group)
         self._counters[format.FORWARDS] += 1
         return self.enter_wait()
 

@@ -14,10 +14,10 @@ from typing import Any, Callable, Dict, Optional
 from weakref import ref
 
 from .._base import active_run
+from .._base.device import never_free, without_stop
 from .._base.patches import replace
 from .._base.values import replicated_tensor
 from .._journal import forks
-from .device import never_free, without_stop
 from .recorder import Recorder
 
 OPTIMIZERS = "torch.optim.optimizer"

@@ -7,10 +7,10 @@ number of pending points, which count as lost if the process is killed.
 from time import monotonic, sleep
 from typing import Any, Dict, List, Optional, Sequence, Set, Tuple
 
+from .._base.device import Arriving, never_free
 from .._base.interrupts import is_foreign
 from .._base.limits import EXIT_POLL_MS
 from .._journal.writer import now_ms
-from .device import Arriving, never_free
 from .recorder import Recorder
 from .shapes import Shape, Shapes
 

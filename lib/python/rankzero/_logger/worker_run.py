@@ -30,6 +30,7 @@ from typing import (
     cast,
 )
 
+from .._base.device import Arriving, begin
 from .._base.format import Kind
 from .._base.limits import EXIT_POLL_MS, ID_WAIT_MS, STEP_MAX
 from .._base.values import is_name, items_of, number_of, step_of
@@ -42,7 +43,6 @@ from ..types import MERGES, REDUCES, Run
 from .agent import AgentKeeper
 from .arguments import LOG_TAKES, forgiving, sort_out
 from .attachments import Attachments
-from .device import Arriving, begin
 from .lifecycle import Lifecycle, RunFacts
 from .pending_values import Call, PendingValues
 from .recorder import Recorder, sets_busy

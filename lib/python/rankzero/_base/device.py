@@ -8,9 +8,9 @@ import sys
 from time import monotonic, sleep
 from typing import Any, Callable, Dict, List, Optional, Tuple, Union
 
-from .._base.interrupts import is_foreign
-from .._base.limits import EXIT_POLL_MS
-from .._base.values import number_of, replicated_tensor
+from .interrupts import is_foreign
+from .limits import EXIT_POLL_MS
+from .values import number_of, replicated_tensor
 
 NOT_YET = 0x7FF85A5A5A5A5A5B
 """Bits of a double that no device has written yet: a NaN that comes of no calculation."""

@@ -1,0 +1,30 @@
+/** Thresholds of the detectors for non-finite values, drift, duplicate data and memory leaks. */
+
+const MIB = 2 ** 20
+
+/** Evidence of other ranks is awaited this long (ms). It takes a heartbeat or two on a busy node. */
+export const EVIDENCE_WAIT_MS = 10_000
+/** Checks in a row in which the same parameters differ before that is reported as drift. */
+export const DRIFT_CHECKS = 2
+/** Incomplete replica checks kept per launch. A rank that is further ahead is not in step with the others. */
+export const PENDING_CHECKS_MAX = 64
+/** Sets of replicas that are tracked per launch. Ranks with equal gradients by chance each form one. */
+export const REPLICA_SETS_MAX = 4096
+/** Of the 16 recorded steps, so many must have different batches. Fewer suggest synthetic data. */
+export const DISTINCT_BATCHES_MIN = 9
+/** Local gradients of the same batch agree within this fraction, even with nondeterministic kernels. */
+export const GRADIENT_TOLERANCE = 0.01
+/** Steps before memory is judged: the allocator, the optimizer's state and compilation fill it at first. */
+export const LEAK_WARMUP_STEPS = 10
+/** Steps that a stretch spans at least, so that a long evaluation or checkpoint falls into a single one. */
+export const LEAK_STRETCH_STEPS = 4
+/** Stretches in a row in which memory must grow. */
+export const LEAK_STRETCHES = 4
+/** The length of a stretch (ms), and the growth (bytes) over all stretches that counts as a leak. */
+export const LEAK_SCALES = [
+  { stretchMs: 4000, bytes: 24 * MIB },
+  { stretchMs: 120_000, bytes: 128 * MIB },
+  { stretchMs: 1_800_000, bytes: 256 * MIB },
+] as const
+/** A leak grows at least this many times as fast as its peers, and within this factor in every stretch. */
+export const LEAK_RATIO = 4

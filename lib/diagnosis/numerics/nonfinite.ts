@@ -1,0 +1,82 @@
+/** Finds the rank and the step at which a NaN or infinity arose, before gradients were averaged. */
+import { scriptStep } from '../steps.ts'
+import type { Detector, DetectorInput, FindingDraft, Launch, ObservedProcess, Verdict } from '../types.ts'
+import { EVIDENCE_WAIT_MS } from './limits.ts'
+import { loggedFindings } from './logged.ts'
+import { modelDimensionsOf, numberOf, rankList, ranksOf, roleField } from './peers.ts'
+
+/** A rank's parameters have become non-finite. */
+interface Report {
+  process: ObservedProcess
+  at: number
+  /** The first step that is known to be affected. */
+  step: number
+  /** Its own gradient was non-finite at `step`. */
+  isLocal: boolean
+  hasSubgroups: boolean
+}
+
+function reportOf(process: ObservedProcess): Report[] {
+  const latest = process.latest.get('nonfinite')
+  const localStep = numberOf(latest?.record['localStep'])
+  const step = localStep ?? numberOf(latest?.record['step'])
+  if (latest === undefined || step === null) return []
+  const hasSubgroups = latest.record['subgroups'] === true
+  return [{ process, at: latest.at, step, isLocal: localStep !== null, hasSubgroups }]
+}
+
+/** The counter stops when a rank reports, so it does not matter whether it or the record arrives first. */
+function isCleared({ counters }: ObservedProcess, step: number): boolean {
+  const hasLeftBefore = counters['exited'] === 1 && (counters['steps'] ?? 0) < step
+  return hasLeftBefore || (counters['finiteStep'] ?? -1) >= step
+}
+
+/** Null while there is no report, or while the evidence of other ranks may still arrive. */
+export function originOf(launch: Launch, now: number, final: boolean): FindingDraft | null {
+  const reports = launch.processes.flatMap(reportOf)
+  if (reports.length === 0) return null
+  const first = Math.min(...reports.map(({ step }) => step))
+  const sources = reports.filter(({ step, isLocal }) => isLocal && step === first)
+  const reported = new Set(reports.map(({ process }) => process))
+  const cleared = launch.processes.filter((process) => isCleared(process, first))
+  const heard = new Set([...reported, ...cleared]).size
+  const waitedMs = now - Math.min(...reports.map(({ at }) => at))
+  if (heard < launch.worldSize && !final && waitedMs < EVIDENCE_WAIT_MS) return null
+
+  const step = scriptStep(launch, first)
+  const finding = (ranks: number[], message: string): FindingDraft => {
+    const id = `nonfinite:${launch.id}`
+    return { id, kind: 'nonfinite', level: 'error', ranks, ...roleField(launch.role), step, message }
+  }
+  const ranks = ranksOf(sources.map(({ process }) => process))
+  const where = `The gradient became NaN or infinite on ${rankList(ranks)} at step ${step}`
+  if (launch.worldSize === 1 && ranks.length === 1) return finding(ranks, `${where}.`)
+  if (ranks.length === 0) {
+    return finding([], `Parameters became NaN or infinite at step ${step}; origin unknown.`)
+  }
+  if (ranks.length === launch.worldSize) {
+    return finding([], `The gradient became NaN or infinite on all ranks at step ${step}; origin unknown.`)
+  }
+  if (ranks.length + cleared.length < launch.worldSize) {
+    return finding([], `${where}; origin unknown, because not all other ranks could be checked.`)
+  }
+  // Tensor- and pipeline-parallel ranks pass a NaN to each other within the step.
+  const isSplit = sources.some((one) => one.hasSubgroups || modelDimensionsOf(one.process).length > 0)
+  if (ranks.length > 1 && isSplit) {
+    return finding([], `${where}; origin unknown, because these ranks may exchange activations.`)
+  }
+  return finding(ranks, `${where}, before averaging. On the other ranks it was still finite.`)
+}
+
+export class NonfiniteDetector implements Detector {
+  readonly name = 'nonfinite'
+
+  check(input: DetectorInput): Verdict {
+    const { launches, now, final, findings } = input
+    const drafts = launches.flatMap((launch) => originOf(launch, now, final) ?? [])
+    // Evidence is soft state. After a restart of the aggregator, a part of it must not replace the whole.
+    const isWeaker = ({ id, ranks }: FindingDraft): boolean =>
+      ranks.length === 0 && findings.some((known) => known.id === id && known.ranks.length > 0)
+    return { findings: [...drafts, ...loggedFindings(input)].filter((draft) => !isWeaker(draft)) }
+  }
+}

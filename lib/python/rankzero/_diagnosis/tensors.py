@@ -1,0 +1,73 @@
+"""Reads a bounded part of a tensor without changing it and without waiting for its device."""
+from collections import deque
+from typing import Any, Callable, Deque, List, Optional, Sequence, Tuple
+
+from .._base.device import Arriving, copy_of
+from .limits import CHECKSUM_VALUES, READINGS_PENDING_MAX
+
+Numbers = List[Optional[float]]
+
+
+class Readings:
+    """Scalars on their way from a device. Callbacks run in order: at once on a CPU, in a later step on a GPU."""
+
+    def __init__(self) -> None:
+        self._pending: Deque[Tuple[List[Any], Callable[[Numbers], None]]] = deque()
+
+    def read(self, scalars: Sequence[Any], callback: Callable[[Numbers], None]) -> None:
+        """Passes the values to `callback`, with None for one that is missing or cannot be read."""
+        if len(self._pending) < READINGS_PENDING_MAX:
+            values = [each if each is None else each.item() if each.is_cpu else copy_of(each) for each in scalars]
+            self._pending.append((values, callback))
+        self.poll()
+
+    def poll(self) -> None:
+        while self._pending:
+            values, callback = self._pending[0]
+            if any(isinstance(each, Arriving) and not each.is_there() for each in values):
+                return
+            self._pending.popleft()
+            callback([each.read(0)[0] if isinstance(each, Arriving) else each for each in values])
+
+
+def trainable(optimizer: Any) -> List[Any]:
+    return [each for group in optimizer.param_groups for each in group["params"] if each.requires_grad]
+
+
+def is_plain(torch: Any, tensor: Any) -> bool:
+    """False for subclasses, whose operations may run collectives, and for devices that compute lazily."""
+    return (
+        type(tensor) in (torch.Tensor, torch.nn.Parameter)
+        and tensor.layout == torch.strided
+        and not tensor.is_nested
+        and (tensor.is_cpu or tensor.device.type in ("cuda", "xpu"))
+    )
+
+
+def is_capturing(torch: Any, tensor: Any) -> bool:
+    """Whether an operation on this tensor would become part of a CUDA graph."""
+    return bool(tensor.is_cuda and torch.cuda.is_current_stream_capturing())
+
+
+def sample(torch: Any, tensor: Any) -> Any:
+    """A view of evenly spaced values, or None if the tensor is empty or has gaps in memory."""
+    size = tensor.numel()
+    if size == 0 or not (tensor.is_contiguous() or tensor.is_contiguous(memory_format=torch.channels_last)):
+        return None
+    # An even stride would hit the same few columns in every row.
+    stride = (size // CHECKSUM_VALUES) | 1
+    return tensor.detach().as_strided(((size - 1) // stride + 1,), (stride,))
+
+
+def checksum(torch: Any, tensors: Sequence[Any]) -> Any:
+    """The integer sum of the bits of sampled values, as a scalar on their device. None without any values.
+
+    A floating-point sum would round small differences away. This one is exact, also as a double.
+    """
+    views = [sample(torch, each) for each in tensors if is_plain(torch, each) and each.is_floating_point()]
+    views = [each for each in views if each is not None]
+    if not views or is_capturing(torch, views[0]):
+        return None
+    device = views[0].device
+    values = torch.cat([each.float() for each in views if each.device == device])
+    return values.view(torch.int32).sum(dtype=torch.int64)
