@@ -4,10 +4,11 @@
  * In: observations from heartbeats, and the time. Out: findings to store, and requests to agents.
  */
 import { CrashDetector } from './crash/detector.ts'
+import { GoodputTracker } from './goodput/spans.ts'
 import type { Detector } from './types.ts'
 
 /** In the order in which they run. Causes come before their consequences, which they suppress. */
 export function createDetectors(): Detector[] {
   const detectors: Detector[] = [new CrashDetector()]
-  return detectors
+  return [...detectors, new GoodputTracker()]
 }

@@ -62,6 +62,31 @@ export interface Finding {
   title?: string
 }
 
+/** Where the wall time of a run went. `usefulMs` and all of `lostMs` add up to `wallMs`. */
+export interface Goodput {
+  /** The role whose steps count. Absent for the default role. */
+  role?: string
+  /** `usefulMs / wallMs`. */
+  share: number
+  wallMs: number
+  usefulMs: number
+  lostMs: {
+    /** From the start of the run to the end of its first step. */
+    startup: number
+    stragglers: number
+    hangs: number
+    /** From the last step of one launch to the end of the first step of the next. */
+    restarts: number
+    /** Steps whose result a restart discarded. */
+    repeatedSteps: number
+    /** Long pauses between steps, such as checkpoints and evaluation, and the time after the last step. */
+    other: number
+  }
+  restarts: number
+  /** Null if a launch logged no step numbers. Its repeated steps then count as useful. */
+  repeatedSteps: number | null
+}
+
 /** Who a probe runs in. */
 export interface ProbeIdentity {
   /** Unique among all processes of a run. */
