@@ -109,6 +109,11 @@ export const OWN_TRIALS = [
     measures: { 'run time, no-op log': lower('s'), 'run time, logging': lower('s'), 'ratio': lower('×') },
   }),
   own({
+    name: 'diagnosis', title: 'CPU of a DDP rank per step of 50 ms, with diagnosis and without it',
+    script: 'diagnosis.js', needs: 'venv',
+    measures: { 'CPU, off': lower('µs'), 'CPU, on': lower('µs'), 'overhead': lower('% of a step', '≤ 0.5') },
+  }),
+  own({
     name: 'server', title: '2 computing workers, and a Comet server that is well or ill', script: 'server.js',
     measures: Object.fromEntries([
       ['no backend, loop', lower('s')],

@@ -1,6 +1,7 @@
 // Data-parallel training on the handwritten digits, one process per rank:
 //   npx rankzero run --nproc 4 --project digits -- node examples/digits/train.js
 // Every rank logs what it sees of its own shard; rankzero makes one session of it.
+import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { init } from 'rankzero'
 import { joinGroup } from './allreduce.js'
@@ -10,8 +11,11 @@ import { accumulate, accuracy, initialParameters, norm, PARAMETERS } from './mod
 const SAMPLES_PER_SHARE = 8
 const LEARNING_RATE = 0.5
 const SEED = 7
+const FAULT_STEP = 120
+const STEP_MS = 3
 
-const { values: flags } = parseArgs({ options: { epochs: { type: 'string', default: '25' } } })
+const options = { epochs: { type: 'string', default: '25' }, fault: { type: 'string' } }
+const { values: flags } = parseArgs({ options })
 const epochs = Number(flags.epochs)
 
 const run = init({ project: 'digits' })
@@ -34,15 +38,24 @@ const group = await joinGroup({
   port: Number(process.env.MASTER_PORT ?? 29500),
 })
 
+/** For `rankzero demo --fault`: from FAULT_STEP on, something is wrong with the last rank. */
+async function injectFault(step) {
+  const isFaulty = run.rank === run.worldSize - 1 && step >= FAULT_STEP
+  if (flags.fault === 'straggler') await sleep(isFaulty ? 8 * STEP_MS : STEP_MS)
+  if (flags.fault === 'crash' && isFaulty) throw new Error('shard-0007.tar is truncated')
+}
+
 /** One step on this rank's batch. The last cell of the reduced vector counts samples: all weigh the same. */
 async function trainStep(batch, step) {
   const started = performance.now()
+  if (flags.fault !== undefined) await injectFault(step)
   const gradient = new Float64Array(PARAMETERS + 1)
   const { loss, correct } = accumulate(parameters, batch, gradient)
   const ownNorm = norm(gradient) / batch.length
   gradient[PARAMETERS] = batch.length
   const computed = performance.now()
-  await group.sum(gradient)
+  // Only PyTorch ranks have their collectives timed. A slow Node rank shows only if nobody waits for it.
+  if (flags.fault !== 'straggler') await group.sum(gradient)
   const scale = LEARNING_RATE / gradient[PARAMETERS]
   for (let i = 0; i < PARAMETERS; i++) parameters[i] -= scale * gradient[i]
   run.log({
@@ -75,5 +88,6 @@ for (let epoch = 1; epoch <= epochs; epoch++) {
   run.log({ 'test/accuracy': score }, { step: step - 1 })
   showProgress(epoch, loss, score)
 }
+if (flags.fault === 'straggler') await group.sum(new Float64Array(1))
 group.close()
 await run.end()

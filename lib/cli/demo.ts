@@ -7,12 +7,13 @@
 import { spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { dirname } from 'node:path'
-import type { Command } from 'commander'
+import { Option, type Command } from 'commander'
 import { ledgerPath, readStatus } from '../backend/local.ts'
 import { findSetting } from '../config/find.ts'
 import { EXIT, RankzeroError } from '../base/errors.ts'
 import { installation } from '../base/installation.ts'
 import { commandLine } from '../launch/command.ts'
+import { printable } from '../base/printable.ts'
 import { count } from '../base/terminal.ts'
 import { DEMO_BYTES_MIN, DEMO_WORKERS, DEMO_WORKERS_MAX } from './limits.ts'
 import { ownFile } from '../base/package.ts'
@@ -23,24 +24,27 @@ import { look } from './doctor/places.ts'
 import { table } from './io/output.ts'
 import { commandSources } from './options/sources.ts'
 
-interface Flags extends Shared { nproc: string }
+interface Flags extends Shared { nproc: string; fault?: string }
 
 export const demoCommand = (exit: Exit): Command => command('demo')
   .summary('Train a small example model and show the merged metrics')
   .description('Train a handwritten-digit classifier for a few seconds and show the metrics of all ranks '
     + 'as one run. The demo needs only this installation and a writable directory.')
   .option('--nproc <N>', 'Number of workers', String(DEMO_WORKERS))
+  .addOption(new Option('--fault <KIND>', 'Inject a fault into the last rank and show its diagnosis')
+    .choices(['straggler', 'crash']))
   .addHelpText('after', `
 The training script is ${ownFile('examples/digits/train.js')}.
 The exit status is that of the run.
 
-Example:
-  rankzero demo --nproc 2 --dir /tmp/first`)
+Examples:
+  rankzero demo --nproc 2 --dir /tmp/first
+  rankzero demo --fault straggler`)
   .action(async (flags: Flags) => {
     const nproc = workersOf(flags.nproc)
     const dir = dirOf(flags)
     mustHaveRoom(dir)
-    const { status, run } = await train(nproc, dir)
+    const { status, run } = await train(nproc, dir, flags.fault)
     exit(status)
     // Where nothing is merged, the run has said why.
     if (run !== null && existsSync(ledgerPath(run.dir))) {
@@ -69,10 +73,10 @@ function mustHaveRoom(dir: string): void {
 interface Trained { status: number; run: { id: string; dir: string } | null }
 
 /** The first line on stderr names the run; all of them pass through. */
-async function train(nproc: number, dir: string): Promise<Trained> {
+async function train(nproc: number, dir: string, fault?: string): Promise<Trained> {
   const [program, ...words] = [
     ...ownCli(process.env), 'run', '--nproc', String(nproc), '--project', 'digits', '--dir', dir, '--',
-    process.execPath, ownFile('examples/digits/train.js'),
+    process.execPath, ownFile('examples/digits/train.js'), ...fault === undefined ? [] : ['--fault', fault],
   ]
   const child = spawn(program, words, { stdio: ['inherit', 'inherit', 'pipe'] })
   // Ctrl-C reaches the run by itself, and its end is ours.
@@ -117,6 +121,7 @@ async function resultText(id: string, dir: string): Promise<string> {
     return [
       '', ...metricLines(rows(ledger)), '',
       ...slowestLine(points(ledger, { metric: 'time/compute_ms' })),
+      ...(picture?.findings ?? []).map(({ message }) => `  finding        ${printable(message)}`),
       `  points         ${total('logged')} logged, ${merged} merged, ${total('lost')} lost`,
       `  status         ${picture?.status ?? 'not ended'}, ${picture?.ranks ?? ranks.length} ranks`,
       `  run directory  ${dir}`,

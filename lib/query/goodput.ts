@@ -13,7 +13,7 @@ export function goodputField(
 ): Pick<RunStatus, 'goodput'> {
   const totals = state.findings.totals.get(GOODPUT)
   if (totals === undefined) return {}
-  const main = state.roster.mainRoles()
+  const main = state.roster.mainRoles().map(({ name }) => name)
   const goodput = goodputOf({
     ...times,
     totals,

@@ -7,6 +7,7 @@ import { checkNames } from '../options/backend-names.ts'
 import { command, dirOf, type Shared } from '../define.ts'
 import type { Diagnosis } from './index.ts'
 import { style, table } from '../io/output.ts'
+import { torchText } from './torch.ts'
 
 interface Flags extends Shared {
   backend?: string
@@ -23,6 +24,9 @@ The report shows the rank, the world size and the variables that set them; launc
 resource limits; whether an aggregator responds, and its clock offset; and the directories that a run uses.
 Findings follow, most severe first and each with a fix: error (runs will fail), warning (runs are degraded),
 and info.
+
+If Python has PyTorch, doctor trains a tiny model for a few seconds and lists the diagnosis checks that do not
+work with that version.
 
 With --backend comet, it also shows the server version, the proxy, whether the API key is valid, the workspace
 and project, the server's clock offset, and the remaining rate limit if the server reports it.
@@ -89,6 +93,7 @@ function diagnosisText(one: Diagnosis): string {
     ['launched', launched === null ? 'directly (no launcher)' : `by ${launched.name} (pid ${launched.pid})`],
     ['launchers', launchers === '' ? 'none on PATH' : launchers],
     ['python', pythonText(one.python)],
+    ...one.torch === null ? [] : [['pytorch', torchText(one.torch)] satisfies [string, string]],
     ['limits', limitsText(one.limits)],
     ...one.head.asked.map((asked): [string, string] => ['head', askedText(asked)]),
     ...one.lockServers.map(({ server, version }): [string, string] =>

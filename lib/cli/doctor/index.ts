@@ -24,6 +24,7 @@ import {
 } from './places.ts'
 import { findLaunchers, launchedBy, launcherFindings, type Program } from './programs.ts'
 import { findPython, pythonFindings, type Python } from './python.ts'
+import { checkTorch, torchFindings, type TorchChecks } from './torch.ts'
 
 /** `doctor --json`. */
 export interface Diagnosis {
@@ -44,6 +45,8 @@ export interface Diagnosis {
   /** Those on PATH. */
   launchers: Program[]
   python: Python | null
+  /** Null without PyTorch, or with diagnosis turned off. */
+  torch: TorchChecks | null
   head: HeadFacts
   native: 'addon' | 'twin'
   places: Place[]
@@ -76,10 +79,11 @@ export async function diagnose(
   const named = headCandidates(env, identity)
   const addsClient = findSetting('pythonPath', commandSources()).value
   const libraries = await libraryFindings()
-  const [launchers, python, head, backends, servers] = await Promise.all([
+  const isDiagnosing = findSetting('diagnosis', commandSources()).value
+  const [launchers, python, head, backends, servers, torch] = await Promise.all([
     findLaunchers(env), findPython(env, addsClient),
     askForHead(named, { meeting: meeting.meeting, dir, lockDirs }), checkBackends(names, commandSources()),
-    askLockServers(commandSources()),
+    askLockServers(commandSources()), isDiagnosing ? checkTorch(env) : null,
   ])
   const { rank, worldSize, localRank, localWorldSize, nodeRank, source, conflicts, rejected } = identity
   const findings: Finding[] = [
@@ -91,7 +95,8 @@ export async function diagnose(
     ...limitFindings(limits, named.head !== undefined || named.candidates !== undefined),
     ...head.findings, ...backends.flatMap(({ findings }) => findings),
     ...launcherFindings(launchers),
-    ...pythonFindings(python), ...waitingFindings(dir, env), ...storeFindings(dir),
+    ...pythonFindings(python), ...torchFindings(torch, isDiagnosing),
+    ...waitingFindings(dir, env), ...storeFindings(dir),
   ]
   const order = ['error', 'warning', 'info']
   const { by, path } = installation()
@@ -99,7 +104,7 @@ export async function diagnose(
     rank, worldSize, localRank, localWorldSize, nodeRank, node: hostname(), source,
     variables: Object.fromEntries(identity.variables.map((name) => [name, env[name] ?? ''])),
     conflicts, rejected, meeting: meeting.meeting, meetingFrom: meeting.from,
-    launchedBy: above, launchers, python, head: head.facts, native: native.kind, places,
+    launchedBy: above, launchers, python, torch, head: head.facts, native: native.kind, places,
     lockServers: servers.lockServers, limits,
     versions: { rankzero: ownVersion(), node: process.versions.node }, installed: { by, path }, backends,
     findings: findings.sort((a, b) => order.indexOf(a.level) - order.indexOf(b.level)),

@@ -82,9 +82,11 @@ function interpreterOf(script: string): string | null {
 }
 
 /** What it prints, '' when it fails or prints nothing in time. */
-export function answer(path: string, args: readonly string[], env: NodeJS.ProcessEnv): Promise<string> {
+export function answer(
+  path: string, args: readonly string[], env: NodeJS.ProcessEnv, timeout = PROGRAM_ANSWER_MS,
+): Promise<string> {
   return new Promise((resolve) => {
-    const options = { env, timeout: PROGRAM_ANSWER_MS, killSignal: 'SIGKILL', maxBuffer: 2 ** 20 } as const
+    const options = { env, timeout, killSignal: 'SIGKILL', maxBuffer: 2 ** 20 } as const
     try {
       execFile(path, args, options, (error, stdout, stderr) =>
         resolve(error !== null ? '' : stdout.trim() === '' ? stderr : stdout))
