@@ -1,0 +1,180 @@
+/** Finds hangs: pauses in which no rank makes progress while some wait in a collective. */
+import type { Finding } from '../../record/diagnosis.ts'
+import { DEFAULT_ROLE } from '../../record/index.ts'
+import { groupStacks, STOPPED, type RankStack } from '../../record/stacks.ts'
+import { scriptStep } from '../steps.ts'
+import type { Detector, DetectorInput, FindingDraft, Launch, Verdict } from '../types.ts'
+import { blame, describe, type Blame } from './blame.ts'
+import * as limits from './limits.ts'
+import { RankWatch } from './rank-watch.ts'
+
+type Actions = { [Name in 'findings' | 'resolve' | 'stacks' | 'abort']: NonNullable<Verdict[Name]>[number][] }
+
+const idPrefix = (launch: Launch): string => `hang:${launch.id}:`
+
+export class HangDetector implements Detector {
+  readonly name = 'hang'
+  #watches = new Map<string, LaunchWatch>()
+
+  check(input: DetectorInput): Verdict {
+    const actions: Actions = { findings: [], resolve: [], stacks: [], abort: [] }
+    const open = input.findings.filter(({ kind, resolvedAt }) => kind === 'hang' && resolvedAt === undefined)
+    const watches = new Map<string, LaunchWatch>()
+    for (const launch of input.launches) {
+      if (launch.worldSize < 2 || !launch.processes.some(({ alive }) => alive)) continue
+      const watch = this.#watches.get(launch.id) ?? new LaunchWatch()
+      watches.set(launch.id, watch)
+      watch.check(launch, open.find(({ id }) => id.startsWith(idPrefix(launch))), input, actions)
+    }
+    this.#watches = watches
+    for (const finding of open) if (wasRestarted(finding, input.launches)) actions.resolve.push(finding.id)
+    return actions
+  }
+}
+
+/** The hung launch is gone, and a later one trains. */
+function wasRestarted({ id, at, role = DEFAULT_ROLE }: Finding, launches: readonly Launch[]): boolean {
+  const hung = launches.find((launch) => id.startsWith(idPrefix(launch)))
+  if (hung?.processes.some(({ alive, silent }) => alive && !silent) === true) return false
+  const trains = ({ startedAt, clockOffsetMs, counters }: Launch['processes'][number]): boolean =>
+    startedAt + clockOffsetMs > at && (counters['steps'] ?? 0) > 0
+  return launches.some((launch) => launch !== hung && launch.role === role && launch.processes.some(trains))
+}
+
+class LaunchWatch {
+  readonly #ranks = new Map<string, RankWatch>()
+  /** When the present pause began. */
+  #since = 0
+  #checkedAt = -Infinity
+  #longestPause = 0
+  /** The work of each rank when the open finding was first seen. */
+  #hungAt: Map<RankWatch, number> | null = null
+
+  check(launch: Launch, open: Finding | undefined, input: DetectorInput, actions: Actions): void {
+    const { now, final } = input
+    const ranks = launch.processes.map((process) => {
+      if (!this.#ranks.has(process.id)) this.#ranks.set(process.id, new RankWatch(process))
+      return this.#ranks.get(process.id)!
+    })
+    const stuck = open === undefined ? [] : ranks.filter((rank) => isStuckCulprit(rank, open))
+    const moved = new Set(ranks.filter((rank) => rank.update(now)))
+    const isFirst = this.#checkedAt === -Infinity
+    const wasAway = now - this.#checkedAt > limits.CHECK_GAP_MS
+    this.#checkedAt = now
+    if (open?.aborted === true) {
+      // Repeated until it has worked, since a request is lost with its connection.
+      actions.abort.push(...livingIds(launch))
+    } else if (open !== undefined && this.#hasRecovered(ranks, !isFirst && stuck.some((one) => moved.has(one)))) {
+      actions.resolve.push(open.id)
+      this.#longestPause = Math.max(this.#longestPause, now - (open.since ?? open.at))
+    }
+    if (open === undefined) this.#hungAt = null
+    if (moved.size > 0 || wasAway || !canHang(ranks)) {
+      this.#since = now
+      for (const rank of ranks) rank.reset(now)
+    } else if (open === undefined && !final && now - this.#since >= limits.SUSPECT_MS) {
+      this.#investigate(launch, ranks, input, actions)
+    }
+  }
+
+  /** A collective that times out advances the counters by one, so one is not enough. */
+  #hasRecovered(ranks: readonly RankWatch[], hasCulpritMoved: boolean): boolean {
+    const hungAt = (this.#hungAt ??= new Map(ranks.map((rank) => [rank, rank.work])))
+    if (ranks.some((rank) => rank.work - (hungAt.get(rank) ?? rank.work) > 1)) return true
+    return hasCulpritMoved && ranks.every(({ process }) => process.alive)
+  }
+
+  #investigate(launch: Launch, ranks: readonly RankWatch[], input: DetectorInput, actions: Actions): void {
+    const { now, onHang } = input
+    const pause = now - this.#since
+    const running = ranks.filter(({ process, isStopped }) => process.alive && !isStopped)
+    const interval = Math.min(limits.SAMPLE_MS_MAX, Math.max(limits.SAMPLE_MS, limits.SAMPLE_SHARE * pause))
+    for (const rank of running.filter(({ askedAt }) => now - askedAt >= interval)) {
+      rank.askedAt = now
+      actions.stacks.push(rank.process.id)
+    }
+    if (running.some(({ samples }) => samples < limits.SAMPLES_MIN) || hasCrashed(launch, this.#since, input)) return
+    const found = blameOf(launch, ranks)
+    if (found === null || pause < this.#patience(found, ranks)) return
+    const isAborting = onHang === 'abort'
+    actions.findings.push(findingOf(launch, ranks, found, this.#since, isAborting))
+    this.#hungAt = new Map(ranks.map((rank) => [rank, rank.work]))
+    if (isAborting) actions.abort.push(...livingIds(launch))
+  }
+
+  /** How long a pause must last to be a hang. */
+  #patience({ cause }: Blame, ranks: readonly RankWatch[]): number {
+    const { steps = 0, wallMs = 0, compileMs = 0 } = ranks[0]!.process.counters
+    const meanStepMs = steps > 1 ? (wallMs - compileMs) / (steps - 1) : 0
+    const mayBeWorking = ranks.some((rank) => rank.collective === undefined && rank.mayBeWorking)
+    return Math.max(
+      cause === 'unknown' ? limits.UNKNOWN_ORIGIN_MS : limits.HANG_MS,
+      mayBeWorking ? limits.PATIENT_MS : 0,
+      limits.HANG_STEPS * meanStepMs,
+      Math.min(limits.PATIENT_MS, limits.HANG_PAUSES * this.#longestPause),
+    )
+  }
+}
+
+const livingIds = ({ processes }: Launch): string[] => processes.filter(({ alive }) => alive).map(({ id }) => id)
+
+const isStuckCulprit = (rank: RankWatch, { ranks }: Finding): boolean =>
+  rank.collective === undefined && ranks.includes(rank.process.rank)
+
+/** False while a rank's state is unknown, a person holds a rank, or the whole job is suspended. */
+function canHang(ranks: readonly RankWatch[]): boolean {
+  if (ranks.some((rank) => rank.process.silent || rank.isAttended)) return false
+  return ranks.some(({ process, isStopped }) => process.alive && !isStopped && (process.counters['group'] ?? 0) > 0)
+}
+
+/** Ranks that wait for a crashed one are a consequence of the crash. */
+function hasCrashed(launch: Launch, since: number, { findings }: DetectorInput): boolean {
+  if (launch.processes.some(({ alive, counters }) => !alive && counters['exited'] !== 1)) return true
+  const started = Math.min(since, ...launch.processes.map((one) => one.startedAt + one.clockOffsetMs))
+  const hasDeaths = launch.processes.some(({ alive }) => !alive)
+  const from = hasDeaths ? started : since - limits.SUSPECT_MS
+  return findings.some(({ kind, at, role = DEFAULT_ROLE }) => kind === 'crash' && role === launch.role && at >= from)
+}
+
+/** Ranks without a probe may be working, unless the job has not even connected. */
+function blameOf(launch: Launch, ranks: readonly RankWatch[]): Blame | null {
+  const found = blame(ranks)
+  if (found === null || ranks.length >= launch.worldSize) return found
+  const isConnecting = found.waiting.every(({ process }) => process.counters['group'] === 1)
+  return isConnecting ? { ...found, cause: 'unknown', culprits: [] } : null
+}
+
+function findingOf(
+  launch: Launch,
+  ranks: readonly RankWatch[],
+  found: Blame,
+  since: number,
+  isAborting: boolean,
+): FindingDraft {
+  const { steps = 0 } = (found.culprits[0] ?? found.waiting[0]!).process.counters
+  // Zero also means that the script has no PyTorch optimizer.
+  const step = steps === 0 ? null : scriptStep(launch, steps)
+  const seen = new Set(launch.processes.map(({ rank }) => rank))
+  const unseen = Array.from({ length: launch.worldSize }, (_, rank) => rank).filter((rank) => !seen.has(rank))
+  const culprits = found.culprits.map(({ process }) => process.rank)
+  const stacks = groupStacks(ranks.map(stackOf))
+  const hasCulprit = (stack: (typeof stacks)[number]): number => Number(culprits.includes(stack.ranks[0]!))
+  return {
+    id: `${idPrefix(launch)}${ranks.reduce((sum, { work }) => sum + work, 0)}`,
+    kind: 'hang',
+    level: 'error',
+    ranks: culprits,
+    ...(launch.role !== DEFAULT_ROLE && { role: launch.role }),
+    step,
+    message: `${describe(found, step, unseen)}${isAborting ? '. Aborting the job (--on-hang abort)' : ''}`,
+    stacks: stacks.sort((a, b) => hasCulprit(b) - hasCulprit(a)).slice(0, limits.STACK_GROUPS_MAX),
+    since,
+    ...(isAborting && { aborted: true }),
+  }
+}
+
+function stackOf({ process, sample, collective, isStopped }: RankWatch): RankStack {
+  const { rank, role, alive } = process
+  if (!alive || isStopped) return { rank, role, frames: [], error: alive ? STOPPED : 'the process has exited' }
+  return { rank, role, frames: sample?.frames ?? [], collective, error: sample?.error }
+}

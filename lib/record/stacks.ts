@@ -1,0 +1,89 @@
+/** The `stack` record of a probe, and how stacks are read and grouped. */
+import type { ProbeRecord, Stack, StackFrame } from './diagnosis.ts'
+import { DEFAULT_ROLE } from './index.ts'
+
+/** The oldest unfinished collective of a rank, according to PyTorch's Flight Recorder. */
+export interface PendingCollective {
+  name: string
+  /** The name of its process group. */
+  group: string
+  /** Its sequence number in the group. Absent for point-to-point calls. */
+  number?: number
+  /** The ranks of the group. Absent if these are all ranks. */
+  members?: number[]
+}
+
+/** Cumulative work of a process's other threads and of its descendants. */
+export interface HelperWork {
+  cpuMs: number
+  ioBytes: number
+}
+
+export interface StackSample {
+  /** Outermost first. */
+  frames: StackFrame[]
+  /** Null if there is none, and absent if that is unknown. */
+  pending?: PendingCollective | null
+  /** The main thread reads standard input. */
+  prompt?: boolean
+  /** Why there are no frames. */
+  error?: string
+  helpers?: HelperWork
+}
+
+export const STOPPED = 'the process is stopped'
+
+const OWN_FILE = /\/rankzero\/_(?:diagnosis|base)\//
+const INSTALLED_FILE = /\/(?:site|dist)-packages\//
+const STANDARD_FILE = /^<|\/lib(?:64)?\/python\d[\d.t]*\/(?!(?:site|dist)-packages\/)/
+const FRAMEWORK_FILE = /-packages\/torch\/|\/torchinductor_|\/rankzero\/(?:_\w+\/)?\w+\.py$/
+const C10D_FILE = /\/torch\/distributed\/distributed_c10d\.py$/
+
+const isFrame = (frame: Partial<StackFrame> | null): frame is StackFrame =>
+  typeof frame?.file === 'string' && typeof frame.function === 'string' && typeof frame.line === 'number'
+
+/** Omits the frames of the probe's own wrappers. */
+export function stackSampleOf(record: ProbeRecord): StackSample {
+  const frames = Array.isArray(record['frames']) ? record['frames'].filter(isFrame) : []
+  return { ...(record as Partial<StackSample>), frames: frames.filter(({ file }) => !OWN_FILE.test(file)) }
+}
+
+/** The innermost frame of the user's code. If the trainer itself is installed, that of any package. */
+export function userFrame(frames: readonly StackFrame[]): StackFrame | undefined {
+  const candidates = frames.filter(({ file }) => !STANDARD_FILE.test(file) && !FRAMEWORK_FILE.test(file))
+  return candidates.findLast(({ file }) => !INSTALLED_FILE.test(file)) ?? candidates.at(-1) ?? frames.at(-1)
+}
+
+/** The collective that a rank waits in, or undefined if it does not wait for other ranks. */
+export function collectiveOf(
+  sample: StackSample,
+  counters: Readonly<Record<string, number>>,
+): string | undefined {
+  if (sample.pending) return sample.pending.name
+  if (counters['group'] === 1) return 'init_process_group'
+  const call = sample.frames.find(({ file }) => C10D_FILE.test(file))
+  if (call !== undefined) return call.function.replace(/^_+/, '')
+  return (counters['waiting'] ?? 0) > 0 ? 'a collective' : undefined
+}
+
+export interface RankStack extends Omit<Stack, 'ranks'> {
+  rank: number
+}
+
+/** Merges equal stacks. The smallest groups come first, because they are the likely culprits. */
+export function groupStacks(stacks: readonly RankStack[]): Stack[] {
+  const groups = new Map<string, Stack>()
+  for (const { rank, role = DEFAULT_ROLE, frames, collective, error } of stacks) {
+    const key = JSON.stringify([role, collective, error, frames])
+    const group = groups.get(key) ?? {
+      ...(role !== DEFAULT_ROLE && { role }),
+      ranks: [],
+      frames,
+      ...(collective !== undefined && { collective }),
+      ...(error !== undefined && { error }),
+    }
+    group.ranks.push(rank)
+    groups.set(key, group)
+  }
+  return [...groups.values()].sort((a, b) => a.ranks.length - b.ranks.length)
+}
