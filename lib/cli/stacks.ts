@@ -68,5 +68,5 @@ function stackOf({ role, rank, host, alive, silent, counters, os, stack }: Stack
 function stackText({ role, ranks, frames, collective, error }: Stack): string {
   const detail = error === undefined ? (collective === undefined ? '' : `: in ${collective}`) : `: ${error}`
   const lines = frames.map(({ file, line, function: name }) => `  File "${file}", line ${line}, in ${name}\n`)
-  return `${style('bold', `${rolePrefix(role)}${ranksText(ranks)}`)}${detail}\n${lines.join('')}`
+  return `${style('bold', `${rolePrefix(role)}${ranksText(ranks, Infinity)}`)}${detail}\n${lines.join('')}`
 }

@@ -1,0 +1,245 @@
+/** The hang detector on synthetic observations, through the aggregator's engine. */
+import { describe, expect, it } from 'vitest'
+import { Engine } from '../../lib/diagnosis/engine/engine.ts'
+import { HangDetector } from '../../lib/diagnosis/hang/index.ts'
+import type { Finding, Observation, StackFrame } from '../../lib/record/diagnosis.ts'
+import { userFrame, type PendingCollective, type StackSample } from '../../lib/record/stacks.ts'
+
+const TORCH = '/venv/lib/python3.11/site-packages/torch'
+const frame = (name: string, line = 47, file = '/src/train.py'): StackFrame => ({ file, line, function: name })
+const MAIN = frame('main', 9)
+
+class Rank {
+  alive = true
+  isReported = true
+  counters: Record<string, number> = { steps: 35, group: 2, waiting: 0, collectives: 70, batches: 35 }
+  os = { state: 'S', ioBytes: 0, mainCpuMs: 0 }
+  helpers = { cpuMs: 0, ioBytes: 0 }
+  stack: StackSample = { frames: [MAIN, frame('read_shard')], pending: null }
+
+  wait(name = 'all_reduce', more: Partial<PendingCollective> = {}): void {
+    this.counters['waiting'] = 1
+    const frames = [MAIN, frame('train', 20), frame('backward', 5, `${TORCH}/_tensor.py`)]
+    this.stack = { frames, pending: { name, group: '0', number: 71, ...more } }
+  }
+}
+
+/** All ranks but `absent` wait in an all-reduce. */
+class Job {
+  readonly ranks: Rank[]
+  readonly findings = new Map<string, Finding>()
+  readonly aborted = new Set<string>()
+  now = 1000
+  requests = 0
+  #engine!: Engine
+  #asked = new Set<string>()
+  readonly #totals = new Map<string, unknown>()
+  readonly #onHang: 'report' | 'abort'
+
+  constructor(size: number, absent: number[], onHang: 'report' | 'abort' = 'report') {
+    this.ranks = Array.from({ length: size }, () => new Rank())
+    for (const [number, rank] of this.ranks.entries()) if (!absent.includes(number)) rank.wait()
+    this.#onHang = onHang
+    this.restartAggregator()
+  }
+
+  restartAggregator(): void {
+    const stored = { list: () => [...this.findings.values()], totals: this.#totals }
+    const options = { stored, openedAt: this.now, failures: () => [], onHang: this.#onHang }
+    this.#engine = new Engine({ ...options, detectors: [new HangDetector()] })
+  }
+
+  run(seconds: number, everySecond: (second: number) => void = () => {}): Finding[] {
+    for (let second = 0; second < seconds; second++) {
+      this.now += 1000
+      everySecond(second)
+      for (const [number, rank] of this.ranks.entries()) {
+        if (rank.isReported) this.#engine.processes.observe(this.#observe(rank, number), this.now)
+      }
+      const { findings, requests, totals, problems } = this.#engine.check(this.now)
+      expect(problems).toEqual([])
+      for (const finding of findings) this.findings.set(finding.id, finding)
+      for (const one of totals) this.#totals.set(one.detector, one.totals)
+      this.#asked = new Set(requests.filter(({ action }) => action === 'stack').map(({ process }) => process))
+      for (const { action, process } of requests) if (action === 'abort') this.aborted.add(process)
+      this.requests += this.#asked.size
+    }
+    return [...this.findings.values()]
+  }
+
+  step(): void {
+    for (const { counters } of this.ranks) for (const name of ['steps', 'collectives']) counters[name]!++
+  }
+
+  #observe({ alive, counters, os, stack, helpers }: Rank, rank: number): Observation {
+    const [id, worldSize] = [`p${rank}`, this.ranks.length]
+    const identity = { id, host: 'h', pid: rank, rank, worldSize, role: 'default', startedAt: 0 }
+    const records: Observation['records'] = []
+    if (this.#asked.has(id)) records.push([this.now, JSON.stringify({ type: 'stack', ...stack, helpers })])
+    return { identity, alive, counters: { ...counters }, os: { ...os }, records }
+  }
+}
+
+describe('a hang', () => {
+  it('is blamed on the one of 1,024 ranks that has not joined, within 30 s', () => {
+    const job = new Job(1024, [700])
+    expect(job.run(15)).toEqual([])
+    const [finding, ...others] = job.run(10)
+    expect(others).toEqual([])
+    expect(finding).toMatchObject({
+      ranks: [700],
+      step: 35,
+      message: 'Rank 700 is stuck in read_shard (train.py:47) at step 35; ranks 0–699, 701–1023 wait in all_reduce',
+    })
+    expect(finding!.stacks!.map(({ ranks }) => ranks.length)).toEqual([1, 1023])
+    expect(job.aborted.size).toBe(0)
+  })
+
+  it('is blamed on those that have not joined, even if they are the majority', () => {
+    expect(new Job(4, [0, 1, 3]).run(25)).toMatchObject([{ ranks: [0, 1, 3] }])
+  })
+
+  it('is blamed on the minority in another collective, and on nobody in a tie', () => {
+    const [three, two] = [new Job(3, []), new Job(2, [])]
+    for (const { ranks } of [three, two]) ranks[0]!.wait('barrier')
+    expect(three.run(25)).toMatchObject([
+      { ranks: [0], message: 'Rank 0 calls barrier in train (train.py:20) at step 35; ranks 1–2 wait in all_reduce' },
+    ])
+    const both = /origin unknown: rank 0 waits in barrier.*; rank 1 waits in all_reduce/
+    expect(two.run(25)).toMatchObject([{ ranks: [], message: expect.stringMatching(both) }])
+  })
+
+  it('is not blamed on a rank that waits in another group, nor on one that nobody waits for', () => {
+    const job = new Job(5, [3, 4])
+    for (const rank of [0, 1]) job.ranks[rank]!.wait('all_reduce', { group: 'dp', members: [0, 1, 2] })
+    job.ranks[2]!.wait('all_gather', { group: 'tp', members: [2, 3] })
+    expect(job.run(25)).toMatchObject([{ ranks: [3] }])
+  })
+
+  it('is blamed on a stopped process, also inside the collective', () => {
+    const job = new Job(3, [])
+    job.ranks[1]!.os.state = 'T'
+    expect(job.run(25)).toMatchObject([{ ranks: [1], message: expect.stringContaining('Rank 1 is stopped') }])
+  })
+
+  it('is found when the others spin in a device synchronization instead of a wrapped call', () => {
+    const job = new Job(3, [2])
+    for (const { counters } of job.ranks) counters['waiting'] = 0
+    const spin = (): void => job.ranks.slice(0, 2).forEach(({ os }) => (os.mainCpuMs += 1000))
+    expect(job.run(25, spin)).toMatchObject([{ ranks: [2] }])
+  })
+
+  it('is found in init_process_group, where a rank that never started is not accused', () => {
+    const [stuck, missing] = [new Job(3, [0, 1, 2]), new Job(3, [0, 1, 2])]
+    for (const { ranks } of [stuck, missing]) {
+      for (const [number, rank] of ranks.entries()) rank.counters = { steps: 0, group: number < 2 ? 1 : 0 }
+    }
+    missing.ranks[2]!.isReported = false
+    const message = 'Rank 2 is stuck in read_shard (train.py:47); ranks 0–1 wait in init_process_group'
+    expect(stuck.run(25)).toMatchObject([{ ranks: [2], step: null, message }])
+    expect(missing.run(100)).toEqual([])
+    expect(missing.run(40)).toMatchObject([{ ranks: [], message: expect.stringContaining('about rank 2') }])
+  })
+
+  it('has an unknown origin, and takes longer, if all ranks wait in the same collective', () => {
+    const job = new Job(3, [])
+    expect(job.run(100)).toEqual([])
+    expect(job.run(40)).toMatchObject([{ ranks: [], message: expect.stringContaining('origin unknown') }])
+  })
+
+  it('takes longer if the culprit uses CPU at one line, which may be one long computation', () => {
+    const job = new Job(3, [2])
+    const spin = (): void => void (job.ranks[2]!.os.mainCpuMs += 1000)
+    expect(job.run(280, spin)).toEqual([])
+    expect(job.run(40, spin)).toMatchObject([{ ranks: [2] }])
+  })
+
+  it('takes three steps if steps are slow', () => {
+    const job = new Job(3, [2])
+    for (const { counters } of job.ranks) counters['wallMs'] = 34 * 40_000
+    expect(job.run(110)).toEqual([])
+    expect(job.run(20)).toHaveLength(1)
+  })
+
+  it('survives a restart of the aggregator, is resolved by progress, and teaches patience', () => {
+    const job = new Job(3, [2])
+    job.run(25)
+    job.restartAggregator()
+    expect(job.run(30).map(({ resolvedAt }) => resolvedAt)).toEqual([undefined])
+    job.step()
+    expect(job.run(1)).toMatchObject([{ since: 2000, resolvedAt: job.now }])
+    expect(job.run(100)).toHaveLength(1)
+    expect(job.run(20)).toHaveLength(2)
+  })
+
+  it('is not resolved when the collective of the others times out', () => {
+    const job = new Job(3, [2])
+    job.run(25)
+    Object.assign(job.ranks[0]!.counters, { waiting: 0, collectives: 71 })
+    expect(job.run(5).map(({ resolvedAt }) => resolvedAt)).toEqual([undefined])
+  })
+
+  it('ends every rank with --on-hang abort, but not before it has their stacks', () => {
+    const job = new Job(3, [2], 'abort')
+    job.run(25, () => expect(job.aborted.size).toBe(3 * job.findings.size))
+    expect(job.run(1)).toMatchObject([{ aborted: true, stacks: [{ ranks: [2] }, { ranks: [0, 1] }] }])
+    expect([...job.aborted]).toEqual(['p0', 'p1', 'p2'])
+  })
+})
+
+describe('no hang', () => {
+  const pdb = frame('interaction', 1, '/usr/lib/python3.11/pdb.py')
+  const call = frame('_call_impl', 1, `${TORCH}/nn/modules/module.py`)
+  it.each<[string, (rank: Rank, second: number) => unknown]>([
+    ['evaluates', ({ counters }) => counters['batches']!++],
+    ['runs a bare module on a device', (rank, t) => (rank.stack.frames = [call, frame('forward', t % 7)])],
+    ['saves to a slow disk', ({ os }) => (os.ioBytes += 4096)],
+    ['downloads in other threads', ({ helpers }) => (helpers.ioBytes += 100_000)],
+    ['waits for compile workers', ({ helpers }) => (helpers.cpuMs += 300)],
+    ['computes in Python', (rank, t) => [(rank.os.mainCpuMs += 50), (rank.stack.frames = [frame('f', t % 7)])]],
+    ['is in a debugger', (rank) => (rank.stack.frames = [MAIN, pdb])],
+    ['is traced', ({ os }) => (os.state = 't')],
+    ['asks for input', ({ stack }) => (stack.prompt = true)],
+    ['is on a node without heartbeats', (rank, t) => (rank.isReported = t < 2)],
+    ['has no probe', (rank) => (rank.isReported = false)],
+    ['was killed', (rank) => (rank.alive = false)],
+  ])('while the others wait for a rank that %s', (_, act) => {
+    const job = new Job(3, [0], 'abort')
+    expect(job.run(400, (second) => act(job.ranks[0]!, second))).toEqual([])
+  })
+
+  it('while all ranks are idle, nor when the first of them reaches the next collective', () => {
+    const job = new Job(3, [0, 1, 2])
+    job.run(600)
+    expect(job.requests).toBeLessThan(3 * 50)
+    job.ranks[0]!.wait()
+    expect(job.run(10)).toEqual([])
+  })
+
+  it('while the whole job is suspended, nor while it wakes up', () => {
+    const job = new Job(3, [])
+    for (const { os } of job.ranks) os.state = 'T'
+    job.run(200)
+    job.ranks[0]!.os.state = 'S'
+    expect(job.run(10)).toEqual([])
+  })
+
+  it('after a crash of the rank that the others wait for', () => {
+    const job = new Job(3, [2])
+    job.findings.set('c', { id: 'c', kind: 'crash', level: 'error', ranks: [2], step: 35, message: '', at: 2000 })
+    expect(job.run(60).map(({ kind }) => kind)).toEqual(['crash'])
+  })
+
+  it('and no request for stacks while 1,024 ranks train', () => {
+    const job = new Job(1024, [5])
+    expect(job.run(25, () => job.step())).toEqual([])
+    expect(job.requests).toBe(0)
+  })
+})
+
+it('names the innermost frame of the script, or of the installed trainer', () => {
+  const library = frame('fit', 1, '/venv/lib/python3.11/site-packages/trainer/loop.py')
+  const inner = [frame('load', 1, `${TORCH}/hub.py`), frame('recv', 1, '/usr/lib/python3.11/socket.py')]
+  expect(userFrame([MAIN, library, ...inner])).toBe(MAIN)
+  expect(userFrame([frame('run', 1, '<frozen runpy>'), library, ...inner])).toBe(library)
+})
