@@ -7,6 +7,7 @@ import { parseRecord } from '../../diagnosis/engine/processes.ts'
 import type { Observation, ProbeRequest } from '../../record/diagnosis.ts'
 import { secretsOf } from '../../record/secret-names.ts'
 import { withoutSecrets } from '../../record/secrets.ts'
+import { ProbeControl } from './control.ts'
 import { RecordQueue } from './core-record-queue.ts'
 import { exitStatus, watchExit } from './exit-status.ts'
 import { presenceOf, type Presence, type ProbeHeader } from './identity.ts'
@@ -35,6 +36,7 @@ export class Probe {
   readonly #since: number
   #counters: Observation['counters'] = {}
   #os: Observation['os'] = {}
+  #control: ProbeControl | null = null
   #file = 0
   #offset = 0
 
@@ -70,11 +72,16 @@ export class Probe {
     if (this.presence.pid !== null) this.#os = processFacts(this.presence.pid)
     this.#readExit()
     this.#readRecords()
+    for (const one of this.#control?.poll(monotonicMs()) ?? []) this.records.add(one.type, JSON.stringify(one))
     this.#counters = readCounters(this.directory, this.header.counters)
     if (this.presence.alive === null && this.#counters['exited'] === 1) this.presence.alive = false
   }
 
-  request(_action: ProbeRequest['action']): void {}
+  request(action: ProbeRequest['action']): void {
+    const { directory, presence } = this
+    this.#control ??= new ProbeControl({ directory, pid: presence.pid, procStart: this.header.procStart })
+    this.#control.request(action)
+  }
 
   /** @param chars How much of its records may be included. */
   observation(chars: number): Observation {
