@@ -5,10 +5,11 @@
  */
 import { CrashDetector } from './crash/detector.ts'
 import { GoodputTracker } from './goodput/spans.ts'
+import { HangDetector } from './hang/index.ts'
 import type { Detector } from './types.ts'
 
 /** In the order in which they run. Causes come before their consequences, which they suppress. */
 export function createDetectors(): Detector[] {
-  const detectors: Detector[] = [new CrashDetector()]
+  const detectors: Detector[] = [new CrashDetector(), new HangDetector()]
   return [...detectors, new GoodputTracker()]
 }

@@ -54,6 +54,10 @@ export interface Finding {
   phase?: 'data' | 'compute' | 'gc'
   /** Of a hang. */
   stacks?: Stack[]
+  /** Of a hang: when a rank last made progress, in ms since the epoch. */
+  since?: number
+  /** Of a hang: `--on-hang abort` has ended the job. */
+  aborted?: true
   /** Of a crash. */
   traceback?: string
   /** Of a crash with a known origin: how the first culprit failed. */
