@@ -8,7 +8,7 @@ from . import format
 from .imports import when_imported
 from .patching import FAILED, Patcher, drop_frame
 from .probe import Probe
-from .training import Training
+from .training import Training, compiled_step
 
 COLLECTIVES = (
     "_allgather_base", "_reduce_scatter_base", "all_gather_single", "all_gather_single_coalesced",
@@ -76,7 +76,7 @@ class TorchHooks:
             probe.fire("group")
 
     def detach(self) -> None:
-        self._training, self._has_stepped = None, False
+        self._training, self._has_stepped, compiled_step.optimizer = None, False, None
 
     def _wrap_methods(self) -> None:
         is_distributed = self._torch.distributed.is_available()
@@ -96,8 +96,12 @@ class TorchHooks:
 
         def before(target: Any) -> Optional[Training]:
             training = self._training
+            if training is None:
+                return None
             try:
-                return training if training is not None and on_enter(training, target) else None
+                if compiled_step.optimizer is not None:
+                    training.after_compiled_step()
+                return training if on_enter(training, target) else None
             except Exception as error:
                 self._disable(check, error)
                 return None
@@ -126,6 +130,7 @@ class TorchHooks:
 
         def after_step(optimizer: Any, args: Any, kwargs: Any) -> None:
             if is_traced():
+                compiled_step.optimizer = optimizer
                 return
             try:
                 if not self._has_stepped:

@@ -12,6 +12,18 @@ from .probe import Probe
 from .timing import StepAnchor, StepTimer
 
 
+class CompiledStep:
+    """Where a compiled `optimizer.step()` leaves its optimizer, so that the next eager hook ends the step.
+
+    Dynamo replays an assignment after its graph, without a graph break or a guard on the value.
+    """
+
+    optimizer: Any = None
+
+
+compiled_step = CompiledStep()
+
+
 class Training:
     """The state of one probe in PyTorch. An `enter_` method returns whether its `leave_` method must run."""
 
@@ -47,8 +59,7 @@ class Training:
             self.probe.fire("batch", batch)
 
     def enter_wait(self, _: Any = None) -> bool:
-        # On a GPU, the backward pass has its own thread, which the training thread waits for.
-        if get_ident() != self._thread and self._torch._C._current_graph_task_id() < 0:
+        if not self._is_training_thread():
             return False
         timer = self._timer
         if timer.device is not None and timer.wait.depth == 0:
@@ -99,6 +110,8 @@ class Training:
             if is_traced() or probe.is_closed:
                 return
             try:
+                if compiled_step.optimizer is not None:
+                    self.after_compiled_step()
                 self._counters[format.BACKWARDS] += is_first
                 if is_reported and gradient is not None and not self._is_capturing():
                     probe.fire("gradient", gradient)
@@ -131,12 +144,20 @@ class Training:
         except Exception as error:
             self.probe.disable("timing", error)
 
+    def after_compiled_step(self) -> None:
+        if self._is_training_thread():
+            optimizer, compiled_step.optimizer = compiled_step.optimizer, None
+            self.after_step(optimizer)
+
+    def _is_training_thread(self) -> bool:
+        # On a GPU, the backward pass has its own thread, which the training thread waits for.
+        return get_ident() == self._thread or self._torch._C._current_graph_task_id() >= 0
+
     def after_step(self, optimizer: Any) -> None:
         if optimizer is not self._main() and not self._becomes_main(optimizer):
             return
         counters, timer = self._counters, self._timer
-        # An optimizer may also step inside the backward pass, on a thread of autograd.
-        if get_ident() != self._thread and self._torch._C._current_graph_task_id() < 0:
+        if not self._is_training_thread():
             self._thread = get_ident()
         if self._anchor.seen_at != counters[format.STEPS]:
             self._anchor.observe(is_step_end=True)
