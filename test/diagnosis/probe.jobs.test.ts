@@ -45,6 +45,11 @@ it('counts batches, forward passes and backward passes with accumulation', () =>
   expect(probesOf('accumulation')[0]!.counters).toMatchObject({ batches: 12, forwards: 12, backwards: 12 })
 })
 
+it('counts compilation separately, and only where it happens', () => {
+  const compiles = TRAINING.filter((job) => probesOf(job)[0]!.counters['compileMs']! > 0)
+  expect(compiles).toEqual(['compiled'])
+})
+
 it('leaves no trace in a pickled model', () => {
   expect(resultsOf(on, 'ddp')).toMatchObject([{ isPortable: true }, { isPortable: true }])
 })

@@ -3,6 +3,7 @@ import contextlib
 import copy
 import hashlib
 import io
+import itertools
 import json
 import os
 import sys
@@ -104,7 +105,6 @@ def by_hand() -> Dict[str, Any]:
 def compiled() -> Dict[str, Any]:
     """Compiles DDP, the optimizer, a collective, and a function that breaks the graph to load a batch."""
     model = torch.compile(DistributedDataParallel(network()), backend="aot_eager")
-    result = train(model, lambda optimizer: torch.compile(optimizer.step, backend="eager"))
 
     def reduce(tensor: Any) -> Any:
         dist.all_reduce(tensor)
@@ -112,8 +112,18 @@ def compiled() -> Dict[str, Any]:
 
     loader = iter(batches())
     load = torch.compile(lambda: next(loader).sin(), backend="eager")
-    for _ in range(3):
-        torch.compile(reduce, backend="eager", fullgraph=True)(load())
+
+    def stepper(optimizer: Any) -> Callable[[], None]:
+        compiled_step, calls = torch.compile(optimizer.step, backend="eager"), itertools.count()
+
+        def step() -> None:
+            if next(calls) >= 2:  # Late, so that a timing sample includes the compilation.
+                torch.compile(reduce, backend="eager", fullgraph=True)(load())
+            compiled_step()
+
+        return step
+
+    result = train(model, stepper)
     counters = torch._dynamo.utils.counters
     breaks, graphs = sum(counters["graph_break"].values()), counters["stats"]["unique_graphs"]
     return {**result, "breaks": breaks, "graphs": graphs}

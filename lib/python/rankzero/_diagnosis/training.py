@@ -41,7 +41,6 @@ class Training:
         """For each optimizer: the step in which it was last seen, and its own steps during that step."""
         self._fsdp_groups: "WeakSet[Any]" = WeakSet()
         self._models: "WeakSet[Any]" = WeakSet()
-        self._is_capturing: Callable[[], bool] = bool
         patcher.hide(self._begin_reduction, self._end_reduction)
 
     def enter_data(self, _: Any) -> bool:
@@ -104,24 +103,19 @@ class Training:
     def _watch_gradient(self, parameter: Any, is_first: bool, is_reduced: bool) -> None:
         probe, is_traced = self.probe, self._patcher.is_traced
         queue = self._torch.autograd.Variable._execution_engine.queue_callback
-        is_reported = is_first and type(parameter) is self._torch.nn.Parameter
 
-        def on_gradient(gradient: Any) -> None:
+        def on_gradient(_: Any) -> None:
             if is_traced() or probe.is_closed:
                 return
             try:
                 if compiled_step.optimizer is not None:
                     self.after_compiled_step()
                 self._counters[format.BACKWARDS] += is_first
-                if is_reported and gradient is not None and not self._is_capturing():
-                    probe.fire("gradient", gradient)
                 if is_reduced:
                     queue(self._begin_reduction)
             except Exception as error:
                 probe.disable("timing", error)
 
-        if parameter.is_cuda:
-            self._is_capturing = self._torch.cuda.is_current_stream_capturing
         self._patcher.hide(on_gradient)
         # Otherwise, pickling the parameter would warn that the hook is left out.
         parameter.register_hook(self._torch.utils.hooks.unserializable_hook(on_gradient))
