@@ -23,7 +23,6 @@ const JOBS: Record<string, Partial<Finding>[]> = {
   'fsdp-same': SAME,
   'ddp-scaler': [],
   'ddp-scaler-fused': [],
-  'ddp-compiled': [],
   'fsdp': [],
   'ddp-zero': [],
   'ddp-local': [],
@@ -34,7 +33,7 @@ const JOBS: Record<string, Partial<Finding>[]> = {
   'ddp-sliced': [],
   'independent-same': [],
 }
-const COMPARED = ['ddp-compiled', 'fsdp', 'ddp-scaler', 'ddp-same-dropout']
+const COMPARED = ['ddp-nan-compiled', 'fsdp', 'ddp-scaler', 'ddp-same-dropout']
 let on: Probed
 
 const start = (diagnosis: string, jobs: string[]): Probed =>

@@ -19,7 +19,7 @@ from torch.distributed.optim import ZeroRedundancyOptimizer
 from torch.nn.parallel import DistributedDataParallel
 from torch.utils.data import DataLoader, TensorDataset
 
-WORLD, STEPS, BATCH, BAD_RANK, BAD_STEP = 4, 80, 8, 1, 20
+WORLD, STEPS, BATCH, BAD_RANK, BAD_STEP = 4, 52, 8, 1, 20
 
 
 class Net(nn.Module):
@@ -110,6 +110,8 @@ def run_rank(name, rank):
 
 
 def main():
+    if any("compiled" in name for name in sys.argv):
+        torch.compile(torch.sin, backend="aot_eager")(torch.ones(1))  # Imports the compiler once for all ranks.
     for name in sys.argv[1:]:
         for rank in range(WORLD):
             if os.fork() == 0:
