@@ -60,7 +60,7 @@ test('a job that dies at once has its traceback in the final status, unless diag
 test('without a supervisor, a crash belongs to the run that was open', async () => {
   const command = script(`
 import rankzero
-rankzero.init(name="first").finish()
+rankzero.init(name="first").end()
 rankzero.init(name="second").log({"loss": 1.0}, step=0)
 raise KeyError("shard")
 `)
