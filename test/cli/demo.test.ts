@@ -60,9 +60,16 @@ describe('demo', () => {
     expect(stdout).toMatch(/^ {2}train\/loss +\d+ /m)
     expect(stdout).toMatch(/^ {2}points +([\d,]+) logged, \1 merged, 0 lost$/m)
     expect(stdout).toMatch(/^ {2}status +finished, 2 ranks$/m)
+    expect(stdout).not.toContain('finding')
     expect(stdout).toContain(`  run directory  ${dir}/`)
     const next = /^ {2}next steps +npx rankzero (status \S+)$/m.exec(stdout)![1]!
     expect((await rankzero(next.split(' '))).stdout).toMatch(/state +ended, finished/)
+  })
+
+  test('--fault crash shows the rank that failed first', async () => {
+    const { code, stdout } = await rankzero(['demo', '--nproc', '2', '--fault', 'crash'])
+    expect(code).toBe(1)
+    expect(stdout).toMatch(/^ {2}finding +Rank 1 .*shard-0007\.tar is truncated/m)
   })
 
   test('names a run elsewhere by its directory, and ends with the status of the run', async () => {

@@ -145,17 +145,17 @@ test('without logged steps, repeated steps are unknown and the share is an upper
 })
 
 test('a hang counts from the last step, whether the job recovers or is restarted', () => {
-  const hung = () => new Job().launch(0).steps(50).wait(20_000).find('hang').wait(40_000)
+  const hung = () => new Job().launch(0).steps(50).wait(20_000).find('hang', { since: T0 + 5000 }).wait(40_000)
   expect(hung().live()!.lostMs.hangs).toBeGreaterThan(55_000)
   const restarted = hung().stop('kill').wait(2000).launch(50).steps(50).end()!
   expect(restarted.lostMs).toEqual({ ...NOTHING, startup: 100, hangs: 60_000, restarts: 2100 })
   const recovered = new Job().launch(0).steps(50).wait(20_000)
-    .find('hang', { resolvedAt: T0 + 65_000 }).wait(40_000).steps(50).end()!
+    .find('hang', { since: T0 + 5000, resolvedAt: T0 + 65_000 }).wait(40_000).steps(50).end()!
   expect(recovered).toMatchObject({ usefulMs: 9900, lostMs: { ...NOTHING, startup: 100, hangs: 60_000 } })
 })
 
 test('a hang before the first step is not start-up', () => {
-  const job = new Job().launch(0).wait(20_000).find('hang').wait(40_000).stop('kill')
+  const job = new Job().launch(0).wait(40_000).find('hang', { since: T0 + 20_000 }).wait(20_000).stop('kill')
   expect(job.live()).toBeNull()
   expect(job.launch(0).steps(50).end()!.lostMs).toEqual({ ...NOTHING, startup: 20_100, hangs: 40_000 })
 })

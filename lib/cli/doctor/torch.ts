@@ -28,6 +28,7 @@ const LOST: Record<string, string> = {
   torch: 'steps are not observed, so only crashes and logged values are diagnosed',
   timing: 'stragglers behind collectives are not found',
   data: 'time in a DataLoader counts as compute, and duplicate data is not found',
+  flight_recorder: 'the collectives of a hang are known only from Python stacks',
   compilation: 'time in torch.compile counts as compute',
 }
 

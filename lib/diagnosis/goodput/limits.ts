@@ -12,8 +12,6 @@ export const SPANS_MAX = 256
 export const PAUSE_MS_MIN = 2000
 /** … and by this many usual steps contains other work, such as a checkpoint or an evaluation. */
 export const PAUSE_STEPS_MIN = 10
-/** A hang is reported within this time (ms). An older part of the same stall was a pause that made progress. */
-export const HANG_NOTICED_MS = 30_000
 /** Times of different hosts and processes that should be equal may differ by this much (ms). */
 export const CLOCK_SLACK_MS = 2000
 /** A rank that logged steps but started this far (ms) outside every observed launch had no probe. */

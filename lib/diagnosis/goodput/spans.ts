@@ -7,7 +7,7 @@ import type { Finding } from '../../record/diagnosis.ts'
 import { DEFAULT_ROLE } from '../../record/index.ts'
 import type { Detector, DetectorInput, Launch, ObservedProcess, Verdict } from '../types.ts'
 import {
-  HANG_NOTICED_MS, PAUSE_MS_MIN, PAUSE_STEPS_MIN, SPANS_MAX, STORE_EVERY_MS_MAX, STORE_EVERY_MS_MIN,
+  PAUSE_MS_MIN, PAUSE_STEPS_MIN, SPANS_MAX, STORE_EVERY_MS_MAX, STORE_EVERY_MS_MIN,
   STORE_EVERY_PART,
 } from './limits.ts'
 
@@ -93,8 +93,7 @@ function follow(span: Span, { processes }: Launch, findings: readonly Finding[])
   const hang = findings.find(({ kind, role = DEFAULT_ROLE, at, resolvedAt = Infinity }) =>
     kind === 'hang' && role === span.role && at >= span.startedAt && resolvedAt > seenBefore)
   if (hang === undefined || hasAdvanced || span.seenAt === seenBefore) return
-  // Without a step, nothing tells where start-up ended and the hang began.
-  const since = span.steps === 0 ? hang.at : Math.max(span.lastStepAt, hang.at - HANG_NOTICED_MS)
+  const since = Math.max(span.lastStepAt, hang.since ?? hang.at)
   const until = Math.min(span.seenAt, hang.resolvedAt ?? Infinity)
   span.hangMs.afterSteps = Math.max(span.hangMs.afterSteps, Math.round(until - since))
 }

@@ -11,6 +11,7 @@ from typing import Any, Dict
 
 from . import format, start
 from .boot import MARK
+from .flight_recorder import pending_collective
 from .hooks import METHODS
 from .probe import Probe
 
@@ -35,7 +36,7 @@ def _report(torch: Any) -> Dict[str, Any]:
     start.join({"instance": "0" * 32, "rank": 0, "worldSize": 2}, os.environ, lambda: -1)
     probe = start.current()
     assert probe is not None
-    _train(torch)
+    _train(torch, probe)
     # A hook is installed, and can fail, only when its module is imported.
     for _, module, *_ in METHODS:
         try:
@@ -48,7 +49,7 @@ def _report(torch: Any) -> Dict[str, Any]:
     return {"version": torch.__version__, "off": off}
 
 
-def _train(torch: Any) -> None:
+def _train(torch: Any, probe: Probe) -> None:
     dist = torch.distributed
     model = torch.nn.Linear(4, 1)
     if dist.is_available():
@@ -60,6 +61,9 @@ def _train(torch: Any) -> None:
         model(batch).square().mean().backward()
         optimizer.step()
     if dist.is_available():
+        # A probe reads it only during a hang.
+        if not pending_collective(include_nccl=True):
+            probe.disable("flight_recorder", "it is missing or empty; TORCH_FR_BUFFER_SIZE must not be 0")
         dist.destroy_process_group()
 
 
