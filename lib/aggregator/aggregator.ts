@@ -137,6 +137,7 @@ export class Aggregator {
     }, last)
     this.statusWriter = new StatusWriter({
       state, backends: this.backends, clock: this.clock, context: () => this.statusContext(),
+      health: (now) => this.diagnosis?.health(now) ?? state.health(now),
     })
     this.runEvents = new RunEvents({
       state: this.state, closing: options.closing, clock: this.clock, barrier: () => this.committer.settled(),

@@ -6,15 +6,18 @@ import { existsSync, rmSync } from 'node:fs'
 import { ledgerPath, readersOf } from '../backend/local.ts'
 import { atMost } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
+import { Activity } from '../diagnosis/activity.ts'
 import { Engine } from '../diagnosis/engine/engine.ts'
 import { createDetectors } from '../diagnosis/index.ts'
 import type { DetectorInput, ObservedProcess } from '../diagnosis/types.ts'
 import { writeJson } from '../lock/index.ts'
 import { stacksAnswerPath, stacksRequestPath } from '../lock/stack-request.ts'
 import type { Observation, ProbeReply, ProbeRequest, StacksAnswer } from '../record/diagnosis.ts'
+import type { HealthStatus } from '../record/run-status.ts'
 import type { State } from '../state/index.ts'
 import type { Member } from '../state/model.ts'
 import { outcomeOf } from '../state/outcome.ts'
+import { loggedPacesOf } from '../state/runners.ts'
 import type { Committer } from './commit.ts'
 import { DIAGNOSIS_INTERVAL_MS, DIAGNOSIS_PART_MAX, REQUESTS_POLL_MS, STACKS_WAIT_MS } from './limits.ts'
 
@@ -36,6 +39,9 @@ export class Diagnosis {
   readonly #reported = new Set<string>()
   readonly #checkIfDue = atMost(DIAGNOSIS_INTERVAL_MS, DIAGNOSIS_PART_MAX, () => this.#check(false))
   readonly #lookIfDue = atMost(REQUESTS_POLL_MS, 1, () => this.#lookForStacksRequest())
+  readonly #activity = new Activity()
+  /** `health` last listed a straggler, which may be a rank without a probe. */
+  #hasStragglers = false
   /** The `rankzero stacks` that is being served. */
   #asked: { at: number; processes: ObservedProcess[] } | null = null
 
@@ -52,6 +58,7 @@ export class Diagnosis {
         const since = state.eventLog.began
         return { stopped, hasFailed: status === 'failed', worldSize: state.worldSize(), since }
       },
+      paces: () => loggedPacesOf(state.roster),
       onHang,
     })
   }
@@ -73,9 +80,17 @@ export class Diagnosis {
     })
   }
 
+  /** `health` of the status, with what the probes add to it. */
+  health(now: number): HealthStatus {
+    const activity = this.#activity.update(this.#engine.processes.launches(now))
+    const health = this.#options.state.health(now, activity)
+    this.#hasStragglers = health.stragglers.length > 0
+    return health
+  }
+
   tick(): void {
     this.#guarded(() => {
-      if (this.#hasInput) this.#checkIfDue()
+      if (this.#hasInput || this.#hasStragglers) this.#checkIfDue()
       if (this.#asked === null) this.#lookIfDue()
       this.#answerStacksRequest()
     })
@@ -83,7 +98,8 @@ export class Diagnosis {
 
   /** The last check, after every process has ended. False if there was nothing to check. */
   finish(): boolean {
-    if (!this.#hasInput && outcomeOf(this.#options.state).failed.length === 0) return false
+    const hasSlowRank = loggedPacesOf(this.#options.state.roster).some(({ isBehind }) => isBehind)
+    if (!this.#hasInput && !hasSlowRank && outcomeOf(this.#options.state).failed.length === 0) return false
     this.#guarded(() => this.#check(true))
     return true
   }

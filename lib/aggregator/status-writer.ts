@@ -11,6 +11,7 @@ export interface StatusWriterOptions {
   /** All of them, `local` too: that one writes `status.json`. */
   backends: readonly Backend[]
   clock: () => number
+  health: (now: number) => HealthStatus
   context: () => Omit<StatusContext, 'health'>
 }
 
@@ -51,11 +52,11 @@ export class StatusWriter {
    * other hosts see that its aggregator lives: so there is after HEALTH_INTERVAL_MS, too.
    */
   mustWrite(isEnded: boolean): boolean {
-    const { clock, state } = this.options
+    const { clock, health } = this.options
     const now = clock()
     if (now - this.examinedAt >= HEALTH_INTERVAL_MS || isEnded) {
       this.examinedAt = now
-      this.health = state.health(now)
+      this.health = health(now)
       this.isDue = true
     }
     return this.isDue

@@ -1,5 +1,5 @@
 /** The contract between the aggregator and the detectors. */
-import type { Finding, ProbeIdentity, ProbeRecord, ProcessFacts } from '../record/diagnosis.ts'
+import type { Finding, LoggedPace, ProbeIdentity, ProbeRecord, ProcessFacts } from '../record/diagnosis.ts'
 import type { LoggedNonfinite } from '../record/nonfinite.ts'
 import type { Failure, StopStatus } from '../record/run-status.ts'
 
@@ -66,6 +66,8 @@ export interface DetectorInput {
   ending?: () => RunEnding
   /** The metrics that were first to have a NaN or infinity. */
   loggedNonfinite?: () => readonly LoggedNonfinite[]
+  /** How fast each rank logs, also one without a probe. */
+  paces?: (() => readonly LoggedPace[]) | undefined
   onHang: 'report' | 'abort'
 }
 

@@ -52,6 +52,13 @@ export interface Finding {
   resolvedAt?: number
   /** Of a straggler: where it loses the time. */
   phase?: 'data' | 'compute' | 'gc'
+  /** Of a straggler: its own time per step, divided by that of the other ranks. */
+  ratio?: number
+  /** Of a straggler: what it adds to a step, in ms and as a part of the step (0 to 1). */
+  costMs?: number
+  share?: number
+  /** Of a straggler: the time that the job has lost to it so far. It adds up over findings. */
+  lostMs?: number
   /** Of a hang. */
   stacks?: Stack[]
   /** Of a hang: when a rank last made progress, in ms since the epoch. */
@@ -91,6 +98,26 @@ export interface Goodput {
   repeatedSteps: number | null
 }
 
+/** How fast a rank logs its steps, compared with the others of its role and pipeline stage. */
+export interface LoggedPace {
+  /** Of its logger. */
+  instance: string
+  role: string
+  rank: number
+  host: string
+  isLive: boolean
+  /** It is slower than the others, and has fallen behind them or ended after them. */
+  isBehind: boolean
+  /** Median time of its newest steps, and that of the typical rank. */
+  stepMs: number
+  usualMs: number
+  /** Its first slow step. Null if unknown. */
+  slowSince: number | null
+  /** Since then, or else over all its steps: its mean step time, and its total excess over `usualMs`. */
+  meanMs: number
+  lostMs: number
+}
+
 /** Who a probe runs in. */
 export interface ProbeIdentity {
   /** Unique among all processes of a run. */
@@ -124,6 +151,8 @@ export interface ProcessFacts {
   cpuMs?: number
   /** User and system time of the main thread. */
   mainCpuMs?: number
+  /** Time in which the main thread was runnable, but waited for a CPU. */
+  runDelayMs?: number
   /** Bytes that the main thread has passed to read and write calls. */
   ioBytes?: number
   /** Of a dead process: its exit status, or the signal that ended it. */

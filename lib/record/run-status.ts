@@ -369,6 +369,8 @@ export interface HealthStatus {
     forMs: number
     /** Highest step of the other ranks; null: all ranks have stopped. */
     others: number | null
+    /** The ID of the finding that this repeats. */
+    finding?: string
   } | null
   /** Per metric the first value that is not finite, by step, then rank. */
   firstNaN: OddValue[]
@@ -387,6 +389,8 @@ export interface Straggler {
   stepMs?: number
   /** It keeps up, since the others wait for it: how much later than they it logs a step, ms. */
   lateMs?: number
+  /** The ID of the finding that this repeats. */
+  finding?: string
 }
 
 export interface OddValue {
@@ -395,6 +399,8 @@ export interface OddValue {
   rank: number
   step: number
   kind: 'NaN' | 'Infinity' | '-Infinity'
+  /** `rank` logged the value, but may have received it from another rank through averaging. */
+  originUnknown?: true
 }
 
 export const GOOD_HEALTH: Readonly<HealthStatus> = {

@@ -7,20 +7,22 @@
  * comparison each, and at most PACE_STEPS records per layout beside that.
  * It decides nothing: no seal, no end depends on it.
  */
+import type { RoleActivity } from '../diagnosis/activity.ts'
+import type { Finding } from '../record/diagnosis.ts'
 import {
   HANG_AFTER_MS, HANG_ALL_AFTER_MS, HANG_FACTOR, HEIR_AFTER_MS, LATE_MS_MIN, LOCKSTEP_MIN, PACE_MIN,
-  PACE_STEPS, STRAGGLER_BEHIND_MS, STRAGGLER_RATIO,
+  PACE_STEPS, STRAGGLER_RATIO,
 } from './limits.ts'
 import { DEFAULT_ROLE, jsonNumber, Kind } from '../record/index.ts'
-import { indexAlong, PIPELINE_DIMENSION } from '../record/mesh.ts'
 import type { HealthStatus, OddValue, Straggler } from '../record/run-status.ts'
 import type { Members } from './members.ts'
 import { shapeOf } from './merge.ts'
-import { isOlder, type Member, type Metric, type Rank, type Role } from './model.ts'
+import { isOlder, type Member, type Metric, type Role, type Shape } from './model.ts'
 import { lower, Pace } from './pace.ts'
 import { rankText } from './params.ts'
 import { jsonOf } from './payload.ts'
 import { compareRoles, roleField, worldSizeOf } from './roles.ts'
+import { callsLog, isLive, offsetOf, pacesOf, runnersOf, stagesOf, type Runner } from './runners.ts'
 import type { Batch } from './types.ts'
 
 type Group = Batch['groups'][number]
@@ -31,17 +33,8 @@ interface Odd {
   step: number
   seq: number
   value: number
-}
-
-/** A rank with a pace, as it stands now. Times are in the aggregator's clock. */
-interface Runner {
-  rank: number
-  member: Member
-  pace: Pace
-  offset: number
-  /** Usual time of one step, and between two records, ms. */
-  stepMs: number
-  pauseMs: number
+  /** Another rank has one at the same step. */
+  isTied: boolean
 }
 
 export interface HealthFacts {
@@ -52,6 +45,11 @@ export interface HealthFacts {
   joinTimeoutMs: number
   /** The session is draining or ended: nobody joins any more. */
   over: boolean
+  /** The run has ended without knowing how some of its ranks did. */
+  isPartial: boolean
+  findings: readonly Finding[]
+  /** By role; absent for a role without probes. */
+  activity: ReadonlyMap<string, RoleActivity>
 }
 
 export class Health {
@@ -75,7 +73,9 @@ export class Health {
         if (seqs[i]! >= first) pace.reached(steps[i]!, times[i]!)
       }
       const shape = shapeOf(member, batch, group)
-      if (shape !== null) this.scan(member, shape.metrics, group)
+      if (shape === null) continue
+      if (count > 0 && seqs[0]! >= first) pace.logged(shape, count)
+      this.scan(member, shape.metrics, group)
     }
   }
 
@@ -90,9 +90,10 @@ export class Health {
       lag: lagOf(facts),
       stragglers: roles.flatMap(({ stragglers }) => stragglers).sort((a, b) => b.ratio - a.ratio),
       hang: roles.find(({ hang }) => hang !== null)?.hang ?? null,
-      firstNaN: [...this.odd].map(([metric, { member, step, value }]) => ({
-        metric: metric.name, ...roleField(metric.role), rank: member.origin.rank, step,
-        kind: jsonNumber(value) as OddValue['kind'],
+      firstNaN: [...this.odd].map(([metric, odd]) => ({
+        metric: metric.name, ...roleField(metric.role), rank: odd.member.origin.rank, step: odd.step,
+        kind: jsonNumber(odd.value) as OddValue['kind'],
+        ...!isOrigin(metric, odd, facts) && { originUnknown: true as const },
       })).sort((a, b) => a.step - b.step || (a.metric < b.metric ? -1 : 1)),
       missing: main.length === 0 ? null : roles[0]!.missing,
       ...missingByRole.some(({ role }) => role !== DEFAULT_ROLE) && { missingByRole },
@@ -104,8 +105,11 @@ export class Health {
       const value = values[at]!
       if (value - value === 0) continue
       const [metric, i] = [metrics[Math.floor(at / count)]!, at % count]
-      const found = { member, step: steps[i]!, seq: seqs[i]!, value }
+      const found = { member, step: steps[i]!, seq: seqs[i]!, value, isTied: false }
       const known = this.odd.get(metric)
+      if (known?.step === found.step) {
+        found.isTied = known.isTied ||= known.member.origin.rank !== member.origin.rank
+      }
       if (known === undefined || isBefore(found, known)) this.odd.set(metric, found)
     }
   }
@@ -113,16 +117,52 @@ export class Health {
 
 type Findings = { role: string } & Pick<HealthStatus, 'stragglers' | 'hang' | 'missing'>
 
-/** Pool processes work at their own pace and may idle, so only fixed ranks are judged. */
+/** Findings come first. Log times are used only for what the role's probes cannot tell. */
 function findingsOf(role: Role, facts: HealthFacts): Findings {
-  const fixed = [...role.ranks.values()].filter(({ isPool }) => !isPool).sort((a, b) => a.rank - b.rank)
-  const runners = runnersOf(fixed)
-  const [named, hang] = [roleField(role.name), hangOf(runners, facts)]
+  const [named, activity] = [roleField(role.name), facts.activity.get(role.name)]
+  const open = facts.findings.filter((one) => isOfRole(one, role.name) && one.resolvedAt === undefined)
+  const runners = runnersOf(role)
+  const logged = activity?.isTimed === true ? [] : stagesOf(runners).flatMap(stragglersOf)
+  const diagnosed = open.filter(({ kind, ranks }) =>
+    kind === 'straggler' && !logged.some(({ rank }) => rank === ranks[0]))
+  const stragglers = [...logged, ...diagnosed.map(stragglerOfFinding)]
+  const hung = facts.over ? undefined : open.findLast(({ kind }) => kind === 'hang')
+  const hang = hung !== undefined ? hangOfFinding(hung, role, facts.now)
+    : activity?.isGrouped === true ? null : hangOf(role, runners.filter(isLive), facts)
   return {
-    role: role.name,
-    stragglers: stagesOf(runners).flatMap(stragglersOf).map((one) => ({ ...named, ...one })),
+    role: role.name, stragglers: stragglers.map((one) => ({ ...named, ...one })),
     hang: hang && { ...named, ...hang }, missing: missingOf(role, facts),
   }
+}
+
+const isOfRole = ({ role = DEFAULT_ROLE }: Finding, name: string): boolean => role === name
+
+const allRanksOf = (role: Role): string => rankText([...Array(worldSizeOf(role)).keys()])
+
+const stragglerOfFinding = ({ id, ranks, ratio = 1 }: Finding): Straggler =>
+  ({ rank: ranks[0]!, ratio, finding: id })
+
+function hangOfFinding({ id, ranks, step, at }: Finding, role: Role, now: number): HealthStatus['hang'] {
+  const sinceStep = Math.max(0, (step ?? 0) - 1)
+  const isKnown = ranks.length > 0
+  return {
+    ranks: isKnown ? rankText(ranks) : allRanksOf(role), sinceStep, forMs: Math.max(0, Math.round(now - at)),
+    others: isKnown ? sinceStep : null, finding: id,
+  }
+}
+
+/**
+ * Averaging spreads a NaN within one step. So the rank that logged it first is its origin only if it was
+ * alone, another rank has logged the metric that far, and no finding names a different rank.
+ */
+function isOrigin(metric: Metric, { member, step, isTied }: Odd, { findings }: HealthFacts): boolean {
+  const { role, rank } = member.rank ?? {}
+  if (role === undefined || (role.ranks.size === 1 && worldSizeOf(role) <= 1)) return true
+  const clears = (finding: Finding): boolean => finding.kind === 'nonfinite' && isOfRole(finding, role.name)
+    && (finding.step ?? step) <= step && !finding.ranks.includes(rank!)
+  if (isTied || findings.some(clears)) return false
+  return metric.family.shapes.some((shape) => shape.column.has(metric) && shape.ranks.some((other) =>
+    other !== member.rank && other.lives.some(({ tracks }) => (tracks.get(shape)?.progress ?? -1) >= step)))
 }
 
 /** By step, then rank, then life: whatever the order of arrival. */
@@ -133,28 +173,6 @@ function isBefore(a: Odd, b: Odd): boolean {
   return ranks < 0 || (ranks === 0 && isOlder(a.member, b.member))
 }
 
-/** Live ranks that logged enough steps to be judged. */
-function runnersOf(ranks: readonly Rank[]): Runner[] {
-  const runners: Runner[] = []
-  for (const { rank, current } of ranks) {
-    if (current === null || current.pace === null || !current.pace.known) continue
-    const { stepMs, pauseMs } = current.pace.usual()
-    runners.push({ rank, member: current, pace: current.pace, offset: offsetOf(current), stepMs, pauseMs })
-  }
-  return runners
-}
-
-/** Pipeline stages do different work, and log a step at different times. Without a mesh, one group. */
-function stagesOf(runners: readonly Runner[]): Runner[][] {
-  const stages = new Map<number | null, Runner[]>()
-  for (const runner of runners) {
-    const stage = indexAlong(runner.member.origin, [PIPELINE_DIMENSION])
-    if (!stages.has(stage)) stages.set(stage, [])
-    stages.get(stage)!.push(runner)
-  }
-  return [...stages.values()]
-}
-
 /**
  * Two signs. Without synchronisation a slow rank falls behind: its steps take longer than those of the
  * others. With it (DDP) all steps take the same time, as everybody waits for the slowest; it shows by logging
@@ -162,22 +180,20 @@ function stagesOf(runners: readonly Runner[]): Runner[][] {
  * run freely differ by when they began.
  */
 function stragglersOf(runners: readonly Runner[]): Straggler[] {
-  if (runners.length < 2) return []
-  const usual = lower(runners.map(({ stepMs }) => stepMs))
-  const front = upper(runners.map(({ pace }) => pace.top))
-  const lates = inLockstep(runners) ? latenessOf(runners) : null
-  const found: Straggler[] = []
-  runners.forEach(({ rank, stepMs, pace }, i) => {
-    const ratio = stepMs / usual
-    const behindMs = (front - pace.top) * stepMs
-    const lateMs = lates?.[i] ?? 0
-    if (ratio > STRAGGLER_RATIO && behindMs >= STRAGGLER_BEHIND_MS) {
-      found.push({ rank, ratio: round(ratio, 2), stepMs: round(stepMs, 1) })
-    } else if (lateMs >= LATE_MS_MIN && lateMs < usual && usual / (usual - lateMs) > STRAGGLER_RATIO) {
-      found.push({ rank, ratio: round(usual / (usual - lateMs), 2), lateMs: round(lateMs, 1) })
+  const behind = pacesOf(runners).filter((pace) => pace.isLive && pace.isBehind)
+  const found: Straggler[] = behind.map(({ rank, stepMs, usualMs }) =>
+    ({ rank, ratio: round(stepMs / usualMs, 2), stepMs: round(stepMs, 1) }))
+  const logging = runners.filter((runner) => isLive(runner) && callsLog(runner))
+  if (logging.length < 2 || !inLockstep(logging)) return found
+  const usual = lower(logging.map(({ stepMs }) => stepMs))
+  latenessOf(logging).forEach((lateMs, i) => {
+    const [{ rank }, ratio] = [logging[i]!, usual / (usual - lateMs)]
+    if (lateMs < LATE_MS_MIN || lateMs >= usual || ratio <= STRAGGLER_RATIO) return
+    if (!behind.some((one) => one.rank === rank)) {
+      found.push({ rank, ratio: round(ratio, 2), lateMs: round(lateMs, 1) })
     }
   })
-  return found.sort((a, b) => b.ratio - a.ratio || a.rank - b.rank)
+  return found
 }
 
 /** For long enough, and still no rank is ahead. */
@@ -207,41 +223,67 @@ function latenessOf(runners: readonly Runner[]): number[] {
 }
 
 /**
- * A rank has stopped when it was silent for many times its usual pause. Under synchronous training the others
- * stop with it: then those are meant that lack a step which others have. All of them at one step may as well
- * be an evaluation, so that takes longer to tell.
+ * A rank has stopped when it was silent for many times its usual pause. It is named only if another rank has
+ * logged a step that it lacks: a rank that waits is silent too. Otherwise this may as well be an evaluation,
+ * so that takes longer to tell, and a probe that shows work rules it out.
  */
-function hangOf(runners: readonly Runner[], { now, woke }: HealthFacts): HealthStatus['hang'] {
+function hangOf(role: Role, runners: readonly Runner[], facts: HealthFacts): HealthStatus['hang'] {
+  const { now, woke } = facts
+  const workedAt = facts.activity.get(role.name)?.workedAt ?? new Map<number, number>()
   const heard = runners.filter(({ member }) => member.soft === null || now - member.soft.at < HEIR_AFTER_MS)
   const silence = ({ member, offset }: Runner): number => now - Math.max(member.lastTime! + offset, woke)
-  const stopped = heard.filter((runner) =>
-    silence(runner) > Math.max(HANG_AFTER_MS, HANG_FACTOR * runner.pauseMs) && !isOnItsWay(runner.member))
-  if (stopped.length === 0) return null
-  const top = Math.max(...heard.map(({ pace }) => pace.top))
-  let ranks = stopped
-  if (stopped.length === heard.length) {
-    const behind = stopped.filter(({ pace }) => pace.top < top)
-    if (behind.length > 0) ranks = behind
-    else if (Math.max(...stopped.map(silence)) < HANG_ALL_AFTER_MS) return null
+  const stopped = new Set(heard.filter((runner) =>
+    silence(runner) > Math.max(HANG_AFTER_MS, HANG_FACTOR * runner.pauseMs) && !isOnItsWay(runner.member)))
+  if (stopped.size === 0) return null
+  const isIdle = (rank: number): boolean => now - (workedAt.get(rank) ?? -Infinity) > HANG_AFTER_MS
+  const behind = stagesOf(heard)
+    .flatMap((stage) => lackingSteps(stage).filter((runner) => stopped.has(runner) && isIdle(runner.rank)))
+    .sort((a, b) => a.rank - b.rank)
+  const ranks = behind.length > 0 ? behind : heard
+  const sinceStep = Math.min(...ranks.map(({ pace }) => pace.top))
+  const forMs = Math.round(Math.max(...ranks.map(silence)))
+  if (behind.length > 0 && behind.length < heard.length) {
+    const others = Math.max(...heard.map(({ pace }) => pace.top))
+    return { ranks: rankText(behind.map(({ rank }) => rank)), sinceStep, forMs, others }
   }
-  return {
-    ranks: rankText(ranks.map(({ rank }) => rank)), sinceStep: Math.min(...ranks.map(({ pace }) => pace.top)),
-    forMs: Math.round(Math.max(...ranks.map(silence))), others: ranks.length === heard.length ? null : top,
-  }
+  if (stopped.size < heard.length || forMs < HANG_ALL_AFTER_MS || ![...workedAt.keys()].every(isIdle)) return null
+  return { ranks: allRanksOf(role), sinceStep, forMs, others: null }
+}
+
+/** Those whose next record was due at a step at which another rank has logged the same metrics. */
+function lackingSteps(stage: readonly Runner[]): Runner[] {
+  return [stage.filter(callsLog), stage.filter((runner) => !callsLog(runner))].flatMap((alike) => {
+    const fronts = new Map<Shape, number>()
+    for (const { member } of alike) {
+      for (const [shape, { progress }] of member.tracks) {
+        fronts.set(shape, Math.max(progress, fronts.get(shape) ?? -1))
+      }
+    }
+    return alike.filter(({ member, pace, pauseMs, stepMs }) => {
+      const due = pace.top + Math.max(1, Math.round(pauseMs / stepMs) || 1)
+      return [...member.tracks.keys()].some((shape) => fronts.get(shape)! >= due)
+    })
+  })
 }
 
 /** Its agent knows of more than has come. */
 const isOnItsWay = ({ soft, admitted }: Member): boolean =>
   soft !== null && soft.logged - soft.lost > admitted
 
-/** Ranks that never came, and live ones of whose agent nothing was heard for as long. */
-function missingOf(role: Role, { now, woke, joinTimeoutMs, over }: HealthFacts): string | null {
+/**
+ * Ranks that never came, and live ones of whose agent nothing was heard for as long. A rank is free not to log:
+ * most scripts log on rank 0 only, and a rank with a probe is known to have started.
+ */
+function missingOf(role: Role, facts: HealthFacts): string | null {
+  const { now, woke, joinTimeoutMs, over, isPartial } = facts
+  const isRankZeroOnly = role.ranks.size === 1 && role.ranks.has(0) && !isPartial
+  const probed = facts.activity.get(role.name)?.workedAt
   const missing: number[] = []
   const waited = over || now - Math.max(role.firstJoinAt, woke) >= joinTimeoutMs
   for (let rank = 0; rank < worldSizeOf(role); rank++) {
     const known = role.ranks.get(rank)
     if (known === undefined || known.isPool) {
-      if (waited) missing.push(rank)
+      if (waited && !isRankZeroOnly && probed?.has(rank) !== true) missing.push(rank)
       continue
     }
     const { current } = known
@@ -260,14 +302,6 @@ function lagOf({ members, now }: HealthFacts): HealthStatus['lag'] {
     if (lag === null || ms > lag.ms) lag = { ...roleField(role.name), rank, ms }
   }
   return lag
-}
-
-/** Aggregator's clock minus the node's. */
-const offsetOf = ({ started, origin }: Member): number => started - origin.startedAt
-
-function upper(values: readonly number[]): number {
-  const sorted = Float64Array.from(values).sort()
-  return sorted[sorted.length >> 1]!
 }
 
 const round = (value: number, digits: number): number => Number(value.toFixed(digits))

@@ -18,7 +18,7 @@ import { booksOf } from './books.ts'
 import { applyNote, newStanding, type Standing } from './delivered.ts'
 import { EventLog } from './event-log.ts'
 import { Findings } from './findings.ts'
-import { Health } from './health.ts'
+import { Health, type HealthFacts } from './health.ts'
 import { isAccepted, isInherited, Members, renewCurrent, revive } from './members.ts'
 import { Merge, pointsFrom, shapedGroups } from './merge.ts'
 import { Metrics } from './metrics.ts'
@@ -298,10 +298,14 @@ export class State {
     return this.collapsed.view(this.roster.mainRoles())
   }
 
-  health(now: number): HealthStatus {
+  /** @param activity What probes show, by role. Only a live aggregator knows it. */
+  health(now: number, activity: HealthFacts['activity'] = new Map()): HealthStatus {
     const { roster: members, woke, options: { joinTimeoutMs } } = this
     const over = ['draining', 'ended'].includes(String(this.session['state']))
-    return this.wellbeing.view({ members, now, woke: woke ?? -Infinity, joinTimeoutMs, over })
+    const [findings, isPartial] = [this.findings.list(), this.session['status'] === 'partial']
+    return this.wellbeing.view({
+      members, now, woke: woke ?? -Infinity, joinTimeoutMs, over, isPartial, findings, activity,
+    })
   }
 
   openRowsBytes(): number {

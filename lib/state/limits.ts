@@ -25,6 +25,8 @@ export const HEIR_AFTER_MS = 5000
  */
 export const PACE_STEPS = 16
 export const PACE_MIN = 8
+/** A step is still normal if it takes this part longer than usual: half way to a straggler. */
+export const PACE_SLACK = 0.25
 /** A rank is a straggler when its own part of a step takes this many times as long as that of the others. */
 export const STRAGGLER_RATIO = 1.5
 /** … and it is this far behind (ms): twice the time that records may be on their way. */

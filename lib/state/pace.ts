@@ -1,10 +1,22 @@
-import { PACE_MIN, PACE_STEPS } from './limits.ts'
+import { PACE_MIN, PACE_SLACK, PACE_STEPS, STRAGGLER_RATIO } from './limits.ts'
+import type { Shape } from './model.ts'
 
 /** When one life of a rank first logged each of its newest steps. */
 export class Pace {
   /** Highest step since the last declared rewind. */
   top = -1
+  /** When it logged `top`. */
+  topAt = 0
   private began = -1
+  private firstStep = 0
+  private firstAt = 0
+  /** The last step that it reached at its normal pace, when, and that pace in ms per step. */
+  private normalStep = 0
+  private normalAt = 0
+  private normalMs = 0
+  /** The time (ms) by which it has exceeded that pace since then: a CUSUM, which is 0 while all is normal. */
+  private surplus = 0
+  private readonly records = new Map<Shape, number>()
   private count = 0
   private readonly steps = new Float64Array(PACE_STEPS)
   private readonly times = new Float64Array(PACE_STEPS)
@@ -19,13 +31,61 @@ export class Pace {
     const at = this.count++ % PACE_STEPS
     this.steps[at] = step
     this.times[at] = time
+    if (this.count === 1) [this.firstStep, this.firstAt] = [step, time]
+    if (this.count === PACE_MIN) this.normalMs = this.usual().stepMs
+    if (this.count > PACE_MIN) this.follow(step - this.top, time - this.topAt)
     this.top = step
+    this.topAt = time
+    if (this.surplus > 0) return
+    this.normalStep = step
+    this.normalAt = time
+  }
+
+  private follow(steps: number, ms: number): void {
+    const slack = PACE_SLACK * this.normalMs * steps
+    // The cap lets one long pause be forgotten within PACE_STEPS records.
+    const surplus = this.surplus + ms - this.normalMs * steps - slack
+    this.surplus = Math.max(0, Math.min(surplus, PACE_STEPS * slack))
+    if (this.surplus === 0) this.normalMs += (ms / steps - this.normalMs) / PACE_STEPS
+  }
+
+  /**
+   * The newest steps in which it has been slower than `usualMs` per step, or else all its steps.
+   * `slowSince` is the first of them, and null if the times do not show where it became slow.
+   */
+  slowStretch(usualMs: number, stepMs: number): { slowSince: number | null; steps: number; ms: number } {
+    const slowMs = STRAGGLER_RATIO * usualMs
+    const recent = { steps: this.top - this.normalStep, ms: this.topAt - this.normalAt }
+    if (this.normalMs <= slowMs && recent.ms > slowMs * recent.steps) {
+      return { slowSince: this.normalStep + 1, ...recent }
+    }
+    const whole = { steps: this.top - this.firstStep, ms: this.topAt - this.firstAt }
+    const wasAlwaysSlow = whole.ms / whole.steps > Math.max(slowMs, (1 - PACE_SLACK) * stepMs)
+    return { slowSince: wasAlwaysSlow ? this.began : null, ...whole }
+  }
+
+  logged(shape: Shape, records: number): void {
+    this.records.set(shape, (this.records.get(shape) ?? 0) + records)
+  }
+
+  /** Undefined if it has logged nothing since a rewind. */
+  commonestShape(): Shape | undefined {
+    let [found, most]: [Shape | undefined, number] = [undefined, 0]
+    for (const [shape, records] of this.records) if (records > most) [found, most] = [shape, records]
+    return found
+  }
+
+  /** Infinity if it does not log `shape`. */
+  stepsPerRecord(shape: Shape): number {
+    return (this.length + 1) / (this.records.get(shape) ?? 0)
   }
 
   rewind(step: number): void {
     this.top = step - 1
     this.began = -1
     this.count = 0
+    this.surplus = 0
+    this.records.clear()
   }
 
   /** From its first step to the newest. */

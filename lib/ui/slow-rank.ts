@@ -41,6 +41,8 @@ async function verdictOf({ health, metrics, members, verdict }: FullStatus, mapO
     metrics.map((one) => one.metric),
   )
   if (verdict.is !== 'good' || basis !== 'ratio') return verdict
+  // Under DDP a backward pass includes the wait for the others, so the ranks that wait would look slow.
+  if (/backward/i.test(metric)) return verdict
   const role = metrics.find((one) => one.metric === metric)?.role
   const stages = new Map<number, number>()
   for (const { rank, mesh } of ofRole(members, role)) {

@@ -188,6 +188,7 @@ const observation: z.ZodMiniType<Observation> = z.object({
     rssBytes: z.optional(z.number()),
     cpuMs: z.optional(ms),
     mainCpuMs: z.optional(ms),
+    runDelayMs: z.optional(ms),
     ioBytes: z.optional(z.number()),
     exit: z.optional(whole),
     signal: z.optional(text),

@@ -144,7 +144,7 @@ describe('the first value that is not finite', () => {
     senders[0]!.log({ loss: 1, acc: -Infinity }, 9)
     for (const sender of [...senders].reverse()) desk.take(sender)
     expect(desk.state.health(desk.now).firstNaN).toEqual([
-      { metric: 'loss', rank: 1, step: 7, kind: 'NaN' },
+      { metric: 'loss', rank: 1, step: 7, kind: 'NaN', originUnknown: true },
       { metric: 'acc', rank: 2, step: 8, kind: 'Infinity' },
     ])
     const replayed = newState()

@@ -24,9 +24,11 @@ export function processFacts(pid: number): ProcessFacts {
   // Anonymous memory where the kernel tells it: journals and memory-mapped datasets are no leak.
   const rssKiB = (/^RssAnon:\s+(\d+)/m.exec(status) ?? /^VmRSS:\s+(\d+)/m.exec(status))?.[1]
   const io = /^rchar: (\d+)\nwchar: (\d+)/.exec(read(`${mainThread}/io`))
+  const delayNs = /^\d+ (\d+)/.exec(read(`${mainThread}/schedstat`))?.[1]
   return {
     ...(whole !== null && { state: whole.state, cpuMs: whole.cpuTicks * MS_PER_TICK }),
     ...(main !== null && { mainCpuMs: main.cpuTicks * MS_PER_TICK }),
+    ...(delayNs !== undefined && { runDelayMs: Math.round(Number(delayNs) / 1e6) }),
     ...(rssKiB !== undefined && { rssBytes: Number(rssKiB) * 1024 }),
     ...(io !== null && { ioBytes: Number(io[1]) + Number(io[2]) }),
   }

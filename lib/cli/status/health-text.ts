@@ -13,15 +13,22 @@ type Field = [string, string]
 
 /** Nothing when all is well; a status of an older version has no `health`. */
 export function healthFields(status: { state: string; health?: HealthStatus }): Field[] {
-  const isHang = (status.health?.hang ?? null) !== null
+  const isHang = status.health !== undefined && withoutFindings(status.health).hang !== null
   return healthLines(status).map((line, at) =>
     [at === 0 ? 'health' : '', at === 0 && isHang ? style('red', line) : line])
 }
 
+/** Entries that repeat a finding are shown as that finding. */
+export const withoutFindings = (health: HealthStatus): HealthStatus => ({
+  ...health,
+  hang: health.hang?.finding === undefined ? health.hang : null,
+  stragglers: health.stragglers.filter(({ finding }) => finding === undefined),
+})
+
 /** The worst first. */
 export function healthLines({ health, state }: { state: string; health?: HealthStatus }): string[] {
   if (health === undefined) return []
-  const { missing, hang, stragglers, firstNaN } = health
+  const { missing, hang, stragglers, firstNaN } = withoutFindings(health)
   const lines = hang === null ? [] : [hangText(hang)]
   const how = state === 'ended' ? 'never joined' : 'never joined, or no longer reporting'
   const absent = health.missingByRole ?? (missing === null ? [] : [{ role: undefined, ranks: missing }])
@@ -43,8 +50,10 @@ function stragglerText({ role, rank, ratio, stepMs, lateMs }: Straggler): string
     + `${ratio.toFixed(1)} × the typical step time (${why})`
 }
 
-const oddText = ({ metric, role, rank, step, kind }: OddValue): string =>
-  `first ${kind} in ${metric}: ${rolePrefix(role)}rank ${rank}, step ${count(step)}`
+const oddText = ({ metric, role, rank, step, kind, originUnknown }: OddValue): string =>
+  originUnknown === true
+    ? `first ${kind} in ${metric}: ${rolePrefix(role)}step ${count(step)} (origin unknown from this metric)`
+    : `first ${kind} in ${metric}: ${rolePrefix(role)}rank ${rank}, step ${count(step)}`
 
 const ranksOf = (ranks: string): string => `rank${/[-,]/.test(ranks) ? 's' : ''} ${ranks}`
 

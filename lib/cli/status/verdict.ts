@@ -2,7 +2,7 @@
 import { whoFailed, whoStopped } from '../../launch/core-outcome.ts'
 import { count, plural } from '../../base/terminal.ts'
 import type { Verdict } from '../../ui/types.ts'
-import { healthLines } from './health-text.ts'
+import { healthLines, withoutFindings } from './health-text.ts'
 import type { ShownStatus } from '../../reader/live-status.ts'
 import { duration } from '../io/output.ts'
 
@@ -22,12 +22,12 @@ export function verdictOf(status: ShownStatus, now: number): Verdict {
   if (state in OVER) return { is: 'bad', text: [OVER[state], remedy].filter(Boolean).join('; ') }
   const [worst] = healthLines(status)
   if (worst !== undefined) {
-    const { hang, missing, stragglers, firstNaN } = status.health
+    const { hang, missing, stragglers, firstNaN } = withoutFindings(status.health)
     const first = hang !== null || missing !== null ? undefined : (stragglers[0] ?? firstNaN[0])
     return {
       is: hang === null ? 'odd' : 'bad',
       text: worst,
-      ...(first !== undefined && { rank: first.rank }),
+      ...(first !== undefined && !('originUnknown' in first) && { rank: first.rank }),
     }
   }
   if (status.startedAt === 0) return { is: 'good', text: 'the run is starting' }

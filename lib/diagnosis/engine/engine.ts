@@ -16,7 +16,7 @@ export interface Stored {
 }
 
 export interface EngineOptions
-  extends Pick<DetectorInput, 'failures' | 'ending' | 'loggedNonfinite' | 'onHang'> {
+  extends Pick<DetectorInput, 'failures' | 'ending' | 'loggedNonfinite' | 'onHang' | 'paces'> {
   detectors: readonly Detector[]
   stored: Stored
   /** When this aggregator started. */
@@ -51,7 +51,8 @@ export class Engine {
 
   /** @param final The run is ending. */
   check(now: number, final = false): Outcome {
-    const { stored, failures, ending, loggedNonfinite, onHang } = this.#options
+    const { stored, failures, ending, loggedNonfinite, onHang, paces } = this.#options
+    const sources = { failures, ending, loggedNonfinite, onHang, paces }
     const outcome: Outcome = { findings: [], totals: [], requests: [], problems: [] }
     const launches = this.processes.launches(now)
     this.#log.adopt(stored.list())
@@ -60,7 +61,7 @@ export class Engine {
     for (const detector of this.#detectors) {
       const totals: unknown = JSON.parse(this.#totals.get(detector.name) ?? 'null') ?? undefined
       const findings = this.#log.list()
-      const input = { now, final, launches, findings, totals, failures, ending, loggedNonfinite, onHang }
+      const input = { now, final, launches, findings, totals, ...sources }
       try {
         this.#run(detector, input, outcome)
       } catch (error) {

@@ -133,7 +133,8 @@ function Values({
         {first !== undefined && (
           <em>
             {' '}
-            · first {first.kind}: rank {first.rank}, step {count(first.step)}
+            · first {first.kind}: {first.originUnknown !== true && `rank ${first.rank}, `}step{' '}
+            {count(first.step)}
           </em>
         )}
         {max[at]! > min[at]!
