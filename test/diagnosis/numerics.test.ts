@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { EVIDENCE_WAIT_MS } from '../../lib/diagnosis/numerics/limits.ts'
+import { EVIDENCE_WAIT_MS, LOGGED_WAIT_MS } from '../../lib/diagnosis/numerics/limits.ts'
 import type { Finding } from '../../lib/record/diagnosis.ts'
 import type { Mesh } from '../../lib/record/index.ts'
 import type { LoggedNonfinite } from '../../lib/record/nonfinite.ts'
@@ -53,7 +53,8 @@ describe('a logged NaN', () => {
     const job = new Job(4)
     const base = { role: 'default', metric: 'loss', kind: 'NaN', step: 7, ranks: [2], worldSize: 4 } as const
     job.logged = values.map((value) => ({ ...base, ranks: [2], finiteRanks: 3, awaitedRanks: 0, ...value }))
-    return job.tick(() => ({ counters: { steps } }))
+    expect(job.tick()).toEqual([])
+    return job.tick(() => ({ counters: { steps } }), { ms: LOGGED_WAIT_MS })
   }
 
   test('names the rank of the earliest value', () => {

@@ -4,6 +4,8 @@ const MIB = 2 ** 20
 
 /** Evidence of other ranks is awaited this long (ms). It takes a heartbeat or two on a busy node. */
 export const EVIDENCE_WAIT_MS = 10_000
+/** A logged NaN is judged after this time (ms), in which probes and the values of other ranks arrive. */
+export const LOGGED_WAIT_MS = 3000
 /** Checks in a row in which the same parameters differ before that is reported as drift. */
 export const DRIFT_CHECKS = 2
 /** Incomplete replica checks kept per launch. A rank that is further ahead is not in step with the others. */

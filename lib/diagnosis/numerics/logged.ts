@@ -1,6 +1,6 @@
 /** The origin of a NaN or infinity in a job without PyTorch, judged by the values that its ranks log. */
 import type { LoggedNonfinite } from '../../record/nonfinite.ts'
-import type { DetectorInput, FindingDraft } from '../types.ts'
+import type { FindingDraft } from '../types.ts'
 import { modelDimensionsOf, partition, rankList, roleField } from './peers.ts'
 
 /** Scripts log NaN as a placeholder for other metrics, and start a best loss at infinity. */
@@ -22,11 +22,7 @@ function findingOf(value: LoggedNonfinite): FindingDraft {
 }
 
 /** At most one finding per role, for its earliest value. */
-export function loggedFindings({ launches, loggedNonfinite, final }: DetectorInput): FindingDraft[] {
-  // Gradients are better evidence, and tell a loss scaler's overflow from a fault.
-  const probed = launches.filter(({ processes }) => processes.some(({ counters }) => counters['steps']))
-  const roles = new Set(probed.map(({ role }) => role))
-  const values = (loggedNonfinite?.() ?? []).filter(({ role }) => !roles.has(role))
+export function loggedFindings(values: readonly LoggedNonfinite[], final: boolean): FindingDraft[] {
   return partition(values, ({ role }) => role).flatMap((ofRole) => {
     const relevant = ofRole.filter((value) => hasOrigin(value) || isTrainingLoss(value.metric))
     const step = Math.min(...relevant.map((value) => value.step))

@@ -1,7 +1,7 @@
 /** Finds the rank and the step at which a NaN or infinity arose, before gradients were averaged. */
 import { scriptStep } from '../steps.ts'
 import type { Detector, DetectorInput, FindingDraft, Launch, ObservedProcess, Verdict } from '../types.ts'
-import { EVIDENCE_WAIT_MS } from './limits.ts'
+import { EVIDENCE_WAIT_MS, LOGGED_WAIT_MS } from './limits.ts'
 import { loggedFindings } from './logged.ts'
 import { modelDimensionsOf, numberOf, rankList, ranksOf, roleField } from './peers.ts'
 
@@ -70,13 +70,23 @@ export function originOf(launch: Launch, now: number, final: boolean): FindingDr
 
 export class NonfiniteDetector implements Detector {
   readonly name = 'nonfinite'
+  /** When a logged value was first seen. */
+  #loggedAt: number | null = null
 
-  check(input: DetectorInput): Verdict {
-    const { launches, now, final, findings } = input
+  check({ launches, now, final, findings, totals, loggedNonfinite }: DetectorInput): Verdict {
     const drafts = launches.flatMap((launch) => originOf(launch, now, final) ?? [])
+    // Where gradients are watched, logged values are ignored: they cannot tell a loss scaler's overflow from
+    // a fault. These roles are stored, because a restarted aggregator may never hear of their probes.
+    const stepping = launches.filter(({ processes }) => processes.some(({ counters }) => counters['steps']))
+    const roles = new Set([...((totals ?? []) as string[]), ...stepping.map(({ role }) => role)])
+    const values = (loggedNonfinite?.() ?? []).filter(({ role }) => !roles.has(role))
+    if (values.length > 0) {
+      this.#loggedAt ??= now
+      if (final || now - this.#loggedAt >= LOGGED_WAIT_MS) drafts.push(...loggedFindings(values, final))
+    }
     // Evidence is soft state. After a restart of the aggregator, a part of it must not replace the whole.
     const isWeaker = ({ id, ranks }: FindingDraft): boolean =>
       ranks.length === 0 && findings.some((known) => known.id === id && known.ranks.length > 0)
-    return { findings: [...drafts, ...loggedFindings(input)].filter((draft) => !isWeaker(draft)) }
+    return { findings: drafts.filter((one) => !isWeaker(one)), ...(roles.size > 0 && { totals: [...roles] }) }
   }
 }
