@@ -2,6 +2,7 @@
 import { SRUN_END_MS, SRUN_SURE_MS } from './limits.ts'
 import { isSlurmStep } from '../rank/launchers.ts'
 import type { Env } from '../rank/index.ts'
+import { blameOf } from '../record/blame.ts'
 import type { SupervisorEvent } from '../record/index.ts'
 import { rolePrefix } from '../record/role-names.ts'
 import type { Failure, StopStatus } from '../record/run-status.ts'
@@ -58,7 +59,8 @@ export function whoFailed(failed: Failed): string {
   const who = failed.rank < 0 ? 'COMMAND' : `${rolePrefix(failed.role)}rank ${failed.rank}`
   const step = failed.lastStep === null ? 'no step logged' : `last step ${failed.lastStep}`
   const how = `${who} on ${failed.host} (pid ${failed.pid}) ${howItLeft(failed)}`
-  return failed.rank < 0 ? how : `${how}, ${step}`
+  const origin = blameOf(failed) === 'peer' ? '; the origin is probably another rank' : ''
+  return failed.rank < 0 ? how : `${how}, ${step}${origin}`
 }
 
 /** Of a run that was ended from outside, or went on to its end all the same. */

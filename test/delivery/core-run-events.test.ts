@@ -43,6 +43,14 @@ class Run {
 }
 
 describe('events', () => {
+  it('do not name a rank whose collective broke while its culprit may still be reported', () => {
+    const run = new Run()
+    const victim = { ...failure(0, 900), error: { type: 'RuntimeError', message: 'Connection closed by peer' } }
+    expect(run.look(10_000, { failed: [victim] })).toEqual(['live'])
+    expect(run.look(11_000, { failed: [failure(2, 890), victim] })).toEqual(['failure'])
+    expect(run.ledger.events.at(-1)!.failure!.rank).toBe(2)
+  })
+
   it('are live, first failure, stalled, ended, each once', () => {
     const run = new Run()
     expect(run.look(10)).toEqual(['live'])

@@ -20,3 +20,7 @@ export const LIVE_PROBES_MAX = 512
 export const DEAD_PROBES_MAX = 64
 /** The directory of another job's dead probe is removed after this long (ms): its own agent is gone. */
 export const ABANDONED_AFTER_MS = 600_000
+/** After reaping a rank, a launcher gets this long (ms) to leave its exit status: until the next look. */
+export const LAUNCHER_STATUS_WAIT_MS = 100
+/** That file holds one number or signal name (bytes). */
+export const LAUNCHER_STATUS_BYTES_MAX = 64

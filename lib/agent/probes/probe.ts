@@ -99,7 +99,8 @@ export class Probe {
     const { alive, pid } = this.presence
     if (alive === true && pid !== null) watchExit(this.directory, pid)
     if (alive !== false) return
-    const status = exitStatus(this.directory, monotonicMs())
+    const hasExited = readCounters(this.directory, this.header.counters)['exited'] === 1
+    const status = exitStatus(this.directory, monotonicMs(), hasExited)
     if (status === null) this.presence = { alive: true, pid: null }
     else this.#os = { ...this.#os, ...status }
   }

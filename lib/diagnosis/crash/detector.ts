@@ -26,6 +26,7 @@ export class CrashDetector implements Detector {
   readonly name = 'crash'
   /** By case: when it first looked like a crash. */
   readonly #noticedAt = new Map<string, number>()
+  readonly #raised = new Set<string>()
 
   check(input: DetectorInput): Verdict {
     const failures = input.failures()
@@ -62,11 +63,10 @@ export class CrashDetector implements Detector {
     const isSure = isKnown && origin.first.blame === 'own' && !processes.some(({ silent }) => silent)
     if (!final && !isOver && now - noticedAt < (isSure ? SETTLE_MS : ORIGIN_WAIT_MS)) return null
 
-    const draft = draftOf(id, origin, launch)
     // A restarted aggregator no longer sees the processes that died before it started.
-    const known = findings.find((finding) => finding.id === id)
-    const isLater = (draft.failure?.at ?? Infinity) >= (known?.failure?.at ?? Infinity)
-    return isLater && known?.ranks.some((rank) => !draft.ranks.includes(rank)) === true ? null : draft
+    if (!this.#raised.has(id) && findings.some((one) => one.id === id && one.ranks.length > 0)) return null
+    this.#raised.add(id)
+    return draftOf(id, origin, launch)
   }
 }
 

@@ -28,7 +28,7 @@ export function originOf(attempt: Attempt): Origin | null {
   if (attempt.worldSize === 1) return { culprits: [suspects[0]!], first: suspects[0]! }
 
   const own = suspects.filter(({ blame }) => blame === 'own')
-  const kills = own.filter(isKill).filter((one) => one.at <= all[0]!.at + DEATH_LAG_MS)
+  const kills = own.filter((one) => isKill(one) && !isLaunchersKill(one, all))
   const first = firstOwn(own, kills, all)
   if (first !== undefined) return { culprits: [first, ...own.filter((one) => isAlike(one, first))], first }
   if (wasStoppedFirst(all)) return null
@@ -43,6 +43,14 @@ export function originOf(attempt: Attempt): Origin | null {
 /** Launchers send SIGKILL too, so it takes more to blame a rank for it. */
 const isKill = ({ failure, traceback }: Suspect): boolean =>
   failure.signal === 'SIGKILL' && traceback === undefined
+
+/** It came well after the first failure, or after a SIGTERM on its node. */
+const isLaunchersKill = (kill: Suspect, all: readonly Suspect[]): boolean =>
+  kill.at > all[0]!.at + DEATH_LAG_MS ||
+  all.some(
+    ({ blame, failure, diedAt }) =>
+      blame === 'stopped' && failure.host === kill.failure.host && (diedAt ?? Infinity) < (kill.diedAt ?? kill.at),
+  )
 
 /** The first exception, exit status or fatal signal, unless a SIGKILL came before it. */
 function firstOwn(own: Suspect[], kills: Suspect[], all: Suspect[]): Suspect | undefined {
@@ -75,6 +83,9 @@ function wasStoppedFirst(all: readonly Suspect[]): boolean {
   const stopped = all.filter(({ blame }) => blame === 'stopped')
   if (stopped.length === 0) return false
   const rest = all.filter(({ blame }) => blame !== 'stopped')
+  // A rank with no known status was probably stopped too.
+  if (rest.every(({ isCertain }) => !isCertain)) return true
+  if (stopped[0]!.traceback !== undefined && stopped[0]!.at < rest[0]!.at && !rest.some(isKill)) return true
   const deaths = (some: Suspect[]): number => some.reduce((min, one) => Math.min(min, one.diedAt ?? min), Infinity)
   // A launcher's SIGTERM follows a SIGKILL, or a death of unknown cause, too closely to tell their order.
   if (rest.some((one) => one.blame === 'unclear' || isKill(one))) return stopped[0]!.at < rest[0]!.at - DEATH_LAG_MS

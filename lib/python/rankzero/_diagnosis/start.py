@@ -13,6 +13,7 @@ from typing import Any, Callable, Mapping, Optional, Tuple
 
 from . import format, identity
 from .boot import MARK, read_mark, signature
+from .children import watch_children
 from .files import read_counters, remove_directory
 from .hooks import TorchHooks
 from .imports import when_imported
@@ -64,6 +65,7 @@ def watch(torch: Any) -> None:
     global _hooks
     if _hooks is None:
         _hooks = TorchHooks(torch, _on_group, _on_step, lambda: _logged_step() if _logged_step else -1)
+        watch_children(_shm_directory(os.environ))
     if _probe is not None:
         _hooks.attach(_probe)
 
@@ -115,8 +117,7 @@ def _begin(fields: identity.Fields, env: Mapping[str, str]) -> Probe:
     is_same_job = inherited.split(",")[0] == signature().split(",")[0]
     if is_same_job and not _ancestor_has(format.GROUP, format.STEPS, format.LOGGING):
         _withdraw(directory)
-    parent = env.get("RANKZERO_SHM_DIR") or "/dev/shm/rankzero-%d" % os.getuid()
-    _probe = probe = Probe(os.path.abspath(parent), {**identity.of_process(), **fields})
+    _probe = probe = Probe(_shm_directory(env), {**identity.of_process(), **fields})
     os.environ[MARK] = "%d|%s|%s" % (os.getpid(), signature(), probe.directory)
     _install_handlers()
     for name in PLUGINS:
@@ -127,6 +128,10 @@ def _begin(fields: identity.Fields, env: Mapping[str, str]) -> Probe:
     if _hooks is not None:
         _hooks.attach(probe)
     return probe
+
+
+def _shm_directory(env: Mapping[str, str]) -> str:
+    return os.path.abspath(env.get("RANKZERO_SHM_DIR") or "/dev/shm/rankzero-%d" % os.getuid())
 
 
 def _install_handlers() -> None:
