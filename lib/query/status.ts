@@ -6,18 +6,19 @@ import { consolePath, ledgerPath } from '../backend/local.ts'
 import { procStart } from '../journal/index.ts'
 import { coordinatesOf } from '../record/mesh.ts'
 import { SNAPSHOT_METRICS_MAX } from '../state/limits.ts'
-import type { Origin } from '../record/index.ts'
+import { DEFAULT_ROLE, type Origin } from '../record/index.ts'
 import {
   NO_BOOKS, type BackendStatus, type BooksStatus, type CallsStatus, type ClockStatus, type Failure,
   type HealthStatus, type MemberStatus, type ProcessStatus, type RunStatus,
 } from '../record/run-status.ts'
+import { withCulprits } from '../session/core-culprits.ts'
 import type { SessionNote } from '../session/index.ts'
 import type { Standing } from '../state/delivered.ts'
 import { sideStreamOf } from '../state/delivered.ts'
 import type { State } from '../state/index.ts'
 import { largestWorldSize, launchViews } from '../state/launch-views.ts'
 import { isInherited } from '../state/members.ts'
-import { mainTest, outcomeOf, roleViews } from '../state/outcome.ts'
+import { mainTest, outcomeOf, roleViews, type Outcome } from '../state/outcome.ts'
 import { roleField, roleOf } from '../state/roles.ts'
 import { byRole } from '../state/session-facts.ts'
 import type { InstanceBooks, MemberView } from '../state/types.ts'
@@ -95,7 +96,8 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
   const owners = [...workers, ...supervisors]
   const nodes = state.nodes()
   const outcome = outcomeOf(state)
-  const { failed, stopped, settled } = outcome
+  const { stopped, settled } = outcome
+  const failed = failuresOf(state, outcome)
   const roles = roleViews(state, outcome)
   const total = sum([...books.values()])
   return {
@@ -204,6 +206,14 @@ function assetsOf(assets: OutboxView['assets']): Pick<BackendStatus, 'assets'> {
   const { pending, rejected, bytes } = assets
   if (pending + rejected + bytes === 0) return {}
   return { assets: { pending, ...rejected === 0 ? {} : { rejected }, bytes } }
+}
+
+function failuresOf(state: State, { failed, status }: Outcome): Failure[] {
+  const main = state.roster.mainRoles().map(({ name }) => name)
+  return withCulprits(failed, state.findings.list(), (culprit) => {
+    const isMain = main.length === 0 || main.includes(culprit.role ?? DEFAULT_ROLE)
+    return isMain ? { ...culprit, recovered: status === 'finished' } : { ...culprit, tolerated: true }
+  })
 }
 
 /** Under --nproc, the supervisor keeps what each rank printed. */

@@ -2,8 +2,11 @@
 
 import type { ArtifactProblem, ReferenceRead } from './artifact.ts'
 import type { Finding } from './diagnosis.ts'
+import type { Failure } from './failure.ts'
 import type { Asset, CountsOf } from './index.ts'
 import type { Provenance } from './provenance.ts'
+
+export type { Failure }
 
 /** Points of JSON: NaN and infinities are strings. */
 export type JsonNumber = number | string | null
@@ -225,28 +228,6 @@ export interface ClockStatus {
   /** Clock of the head less clock of this node (ms); null on the head's own node. */
   offsetMs: number | null
   agentPid: number
-}
-
-export interface Failure {
-  /** Absent for the default role. */
-  role?: string
-  /** -1: COMMAND itself. */
-  rank: number
-  host: string
-  pid: number
-  exit: number | null
-  signal: string | null
-  /** Who knew. */
-  cause: string
-  error?: { type: string; message: string }
-  /** Where its output, or its exception, is; on `host`. */
-  log?: string
-  lastStep: number | null
-  at: number
-  /** A later attempt of the rank went well. */
-  recovered: boolean
-  /** It does not affect the run's status: the process was in a pool, or not of a main role. */
-  tolerated?: true
 }
 
 export interface ProcessStatus {
