@@ -24,7 +24,7 @@ import { pointTables, rowTables, textTables } from './query/tables.ts'
 import type { TextRecord } from './query/texts.ts'
 import { matrixOf } from './record/confusion.ts'
 import { uniqueNames } from './record/role-names.ts'
-import type { Finding } from './record/diagnosis.ts'
+import type { Finding, Goodput } from './record/diagnosis.ts'
 import type { AssetStatus } from './record/run-status.ts'
 import type { Row } from './record/row.ts'
 import type { Point } from './state/types.ts'
@@ -34,7 +34,7 @@ export type { Artifacts } from './reader/artifacts/reader.ts'
 export type { Pushed, RemoteArtifacts } from './reader/artifacts/remote.ts'
 export { RankzeroError } from './base/errors.ts'
 export type { MergedHistogram } from './query/counts.ts'
-export type { Finding, FindingKind, FindingLevel, Stack, StackFrame } from './record/diagnosis.ts'
+export type { Finding, FindingKind, FindingLevel, Goodput, Stack, StackFrame } from './record/diagnosis.ts'
 export type { Selection } from './query/selection.ts'
 
 /**
@@ -174,6 +174,11 @@ export class RunReader {
   /** Diagnosed problems and alerts, oldest first. Their fields are described in docs/guide/diagnosis.md. */
   get findings(): Finding[] {
     return this.status.findings ?? []
+  }
+
+  /** The share of wall time in useful steps, and where the rest went. Null where it cannot be known. */
+  get goodput(): Goodput | null {
+    return this.status.goodput ?? null
   }
 
   /** Tags of the run. */

@@ -23,6 +23,7 @@ import { roleField, roleOf } from '../state/roles.ts'
 import { byRole } from '../state/session-facts.ts'
 import type { InstanceBooks, MemberView } from '../state/types.ts'
 import { damagesOf } from './damages.ts'
+import { goodputField } from './goodput.ts'
 import { versionBooksOf } from './version-reader.ts'
 
 /** An agent, as its last HELLO named it. */
@@ -100,6 +101,8 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
   const failed = failuresOf(state, outcome)
   const roles = roleViews(state, outcome)
   const total = sum([...books.values()])
+  const startedAt = Math.min(context.startedAt, ...owners.map((view) => view.origin.startedAt))
+  const times = { startedAt, endedAt: settled?.endedAt ?? endedAt }
   return {
     run, key: session.key, project: session.project, name: beside.name ?? session.name,
     dir, host: hostname(), term, state: session.state, status: session.status ?? settled?.status ?? null,
@@ -107,8 +110,7 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
     ...damages.length === 0 ? {} : { damages }, ranks: largestWorldSize(state.roster, state.timeline),
     ...launchViews(state.timeline), lastSteps: lastStepsOf(state),
     ...roles.length > 0 && { roles }, ...forkOf(state),
-    startedAt: Math.min(context.startedAt, ...owners.map((view) => view.origin.startedAt)),
-    endedAt: settled?.endedAt ?? endedAt, updatedAt: now,
+    ...times, updatedAt: now, ...goodputField(state, workers, times),
     failed: withLogs(failed, dir), ...stopped === null ? {} : { stopped },
     processes: [
       ...supervisors.map(({ origin }) => processOf('supervisor', origin)),

@@ -7,6 +7,7 @@ import { artifactFields } from './artifacts-text.ts'
 import { size } from '../artifacts/text.ts'
 import { callFields } from './calls-text.ts'
 import { findingFields } from './findings-text.ts'
+import { goodputFields } from './goodput-text.ts'
 import { healthFields, paramsText, short } from './health-text.ts'
 import { nodeFields } from './node-text.ts'
 import { provenanceFields } from './provenance-text.ts'
@@ -61,6 +62,7 @@ export function fieldsOf(status: ShownStatus, now: number, withDetails = false):
     ...describedFields(status),
     ...status.roles !== undefined ? roleFields(status.roles)
       : [['ranks', `${joined} of ${status.ranks}${live > 0 ? `, ${live} live` : ''}`] satisfies Field],
+    ...goodputFields(status.goodput),
     ['points', pointsLine(status.books)],
     ...artifactFields(status.artifacts),
     ...status.backends.flatMap((backend): Field[] =>

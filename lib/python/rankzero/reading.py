@@ -80,6 +80,15 @@ class RunReader:
         return list(self.status.get("findings") or [])
 
     @property
+    def goodput(self) -> Optional[Dict[str, Any]]:
+        """The share of wall time in useful steps, and where the rest went. None where it cannot be known.
+
+        A dict with `share` (0 to 1), `wallMs`, `usefulMs`, `lostMs` by cause, `restarts` and `repeatedSteps`.
+        """
+        goodput: Optional[Dict[str, Any]] = self.status.get("goodput")
+        return goodput
+
+    @property
     def group(self) -> Optional[str]:
         """The group of the run, such as a sweep."""
         return self.status.get("group")
