@@ -9,6 +9,7 @@ import { openDiary, type Diary } from '../daemon/log.ts'
 import { messageOf } from '../base/errors.ts'
 import { IndexSchedule } from '../indexer/schedule.ts'
 import { procStart } from '../journal/index.ts'
+import { noticesPath } from '../journal/notices.ts'
 import { fullDiskIn } from '../ledger/full-disk.ts'
 import type { Ledger } from '../ledger/index.ts'
 import { END_POLL_MS } from '../delivery/limits.ts'
@@ -19,7 +20,7 @@ import {
 } from './limits.ts'
 import { removeMeeting, removeShared, writeMeeting } from '../lock/index.ts'
 import { joinRequestPath, unusedPath } from '../lock/resume.ts'
-import type { StatusContext } from '../query/status.ts'
+import { findingsOf, type StatusContext } from '../query/status.ts'
 import type { Endpoint, RunStatus } from '../record/run-status.ts'
 import { mayDrain } from '../session/core-session.ts'
 import { Session, type SessionNote } from '../session/index.ts'
@@ -29,6 +30,7 @@ import { outcomeOf } from '../state/outcome.ts'
 import { askedByInit, drainFacts, headNames, unsaid } from '../state/session-facts.ts'
 import type { NoteDraft } from '../state/types.ts'
 import { encodeFrame, type Bodies, type EndRequest, type FrameType } from '../wire/index.ts'
+import { Announcer } from './announcer.ts'
 import { Committer } from './commit.ts'
 import { Wake } from './core-wake.ts'
 import { Diagnosis } from './diagnosis.ts'
@@ -70,6 +72,8 @@ export class Aggregator {
   private indexing!: IndexSchedule
   private forking: Forking | undefined
   private diagnosis: Diagnosis | undefined
+  private announcer: Announcer | undefined
+  private findingsAtExit: string[] = []
   private intake!: Intake
   private ears!: Ears
   private fault = ''
@@ -202,6 +206,10 @@ export class Aggregator {
     if (this.told === null) this.forking = new Forking({ run, dir, state, clock }, committer, report)
     const { diagnosis = true, onHang = 'report' } = this.options
     if (diagnosis) this.diagnosis = new Diagnosis({ dir, state, committer, clock, report, onHang })
+    const { shmDir, closing } = this.options
+    if (shmDir !== undefined && !closing) {
+      this.announcer = new Announcer(noticesPath(shmDir, meeting), findingsOf(state))
+    }
     if (aside !== null) {
       report(`moved the unreadable ledger to ${aside.file}: ${aside.why}; starting a new ledger`)
       committer.push({ type: 'note', kind: 'aside', body: aside, at: this.openedAt })
@@ -420,6 +428,7 @@ export class Aggregator {
       }
       // Now, so that no tick can publish the end of the run before the final pass is written.
       await this.indexing.stop()
+      this.closeAnnouncer()
       await this.session.end(status, this.endedAt)
       await this.indexing.finish(deadline - monotonicMs())
       this.diary(`ended: ${this.session.last.status}`)
@@ -428,6 +437,13 @@ export class Aggregator {
       this.diary(`cannot finish the run: ${messageOf(error)}; run rankzero sync ${this.won.run}`)
       this.stop(1)
     }
+  }
+
+  /** The last status lists what a trainer has to print at exit. A supervisor knows that by itself. */
+  private closeAnnouncer(): void {
+    const left = this.announcer?.close(findingsOf(this.state)) ?? []
+    this.announcer = undefined
+    if (!this.options.supervised) this.findingsAtExit = left
   }
 
   private faulted(fault: string): void {
@@ -459,15 +475,16 @@ export class Aggregator {
     // `rankzero run` returns on the last status, and a copy that is made then must find the ledger at rest.
     if (isLast) this.ledger.close()
     const status = this.statusWriter.write()
+    this.announcer?.look(status.findings ?? [], this.clock())
     if (this.session.state === 'live' && this.mayDeliver()) this.runEvents.look(status)
     return status
   }
 
   private statusContext(): Omit<StatusContext, 'health'> {
-    const { won: { run, dir }, fence: { term }, startedAt, endedAt, fault, denied } = this
+    const { won: { run, dir }, fence: { term }, startedAt, endedAt, fault, denied, findingsAtExit } = this
     const [agents, outboxes] = [[...this.intake.agents.values()], this.outboxes.views()]
     const [session, { signs }] = [this.session.last, this.versions]
-    return { run, dir, term, startedAt, endedAt, fault, denied, agents, outboxes, session, signs }
+    return { run, dir, term, startedAt, endedAt, fault, denied, agents, outboxes, session, signs, findingsAtExit }
   }
 
   private close(): void {

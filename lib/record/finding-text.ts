@@ -1,7 +1,8 @@
 /** Findings as people read them, the same on stderr, in `status`, in the dashboard and in webhooks. Pure. */
 import type { Finding, Stack } from './diagnosis.ts'
 import { FINDING_LINE_CHARS_MAX } from './limits.ts'
-import { rankText, rolePrefix } from './role-names.ts'
+import { ranksText } from './rank-text.ts'
+import { rolePrefix } from './role-names.ts'
 
 /** At most `max` UTF-16 units; a cut is marked and never splits a character. */
 export const shorten = (text: string, max: number): string =>
@@ -15,19 +16,26 @@ const LABELS: Readonly<Record<string, string>> = {
 
 export const findingLabel = ({ kind }: Finding): string => LABELS[kind] ?? kind
 
-const ranksText = ({ role, ranks }: Pick<Stack, 'role' | 'ranks'>): string =>
-  `${rolePrefix(role)}rank${ranks.length === 1 ? '' : 's'} ${rankText(ranks)}`
+const whoOf = ({ role, ranks }: Pick<Stack, 'role' | 'ranks'>): string =>
+  `${rolePrefix(role)}${ranksText(ranks)}`
 
 /** Detectors name ranks and step in their messages; a script's alert does not. */
 export function findingMessage(finding: Finding): string {
   const { kind, message, level, step } = finding
   if (kind !== 'alert') return message
-  return `${message} (${level}, ${ranksText(finding)}${step === null ? '' : `, step ${step}`})`
+  return `${message} (${level}, ${whoOf(finding)}${step === null ? '' : `, step ${step}`})`
 }
 
 /** One line of bounded length. It may still hold control characters. */
 export const findingLine = (finding: Finding): string =>
   `${findingLabel(finding)}: ${shorten(findingMessage(finding).replace(/\s+/g, ' '), FINDING_LINE_CHARS_MAX)}`
+
+/** Only the kind, the culprits and the step, for a heading above the whole message. */
+export function findingSummary(finding: Finding): string {
+  const { ranks, step } = finding
+  const who = ranks.length === 0 ? 'origin unknown' : whoOf(finding)
+  return `${findingLabel(finding)}: ${who}${step === null ? '' : `, step ${step}`}`
+}
 
 /** The traceback, or the stacks with the culprits' first. Each has a heading and lines, innermost last. */
 export function findingDetails(finding: Finding): { heading: string; lines: string[] }[] {
@@ -37,7 +45,7 @@ export function findingDetails(finding: Finding): { heading: string; lines: stri
   return stacks
     .toSorted((a, b) => isCulprit(b) - isCulprit(a))
     .map((stack) => ({
-      heading: `stack of ${ranksText(stack)}${stack.collective === undefined ? '' : `, in ${stack.collective}`}`,
+      heading: `stack of ${whoOf(stack)}${stack.collective === undefined ? '' : `, in ${stack.collective}`}`,
       lines:
         stack.frames.length === 0
           ? [stack.error ?? 'the stack could not be read']

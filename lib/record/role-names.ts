@@ -34,14 +34,3 @@ export function conflictWarning(members: readonly MemberStatus[] = []): string[]
       `the points of the later one are excluded from the rows${more}. ${CONFLICT_FIX}`,
   ]
 }
-
-/** Ascending ranks as `0-63,70`. */
-export function rankText(ranks: readonly number[]): string {
-  const parts: string[] = []
-  for (let i = 0; i < ranks.length; i++) {
-    const from = ranks[i]!
-    while (i + 1 < ranks.length && ranks[i + 1] === ranks[i]! + 1) i++
-    parts.push(from === ranks[i] ? `${from}` : `${from}-${ranks[i]}`)
-  }
-  return parts.join(',')
-}

@@ -4,13 +4,10 @@
  * In: `params` bodies and the config of `open` records. Out: a view. Equal values are kept once, whatever the
  * number of ranks; the newest life of a rank speaks for it, so the order of arrival does not matter.
  */
-import { rankText } from '../record/role-names.ts'
 import type { ParamStatus } from '../record/run-status.ts'
 import { precedes } from './launches.ts'
 import { isOlder, type Launch, type Member, type Rank, type Role } from './model.ts'
 import { comparePrecedence, roleField } from './roles.ts'
-
-export { rankText }
 
 interface Param {
   /** Distinct values as JSON, and the id of each spelling of them. */
@@ -103,4 +100,15 @@ function valueOf(
     { value: JSON.parse(value) as unknown, ranks: rankText(list) }))
   const value = said[0]?.value ?? null
   return said.length < 2 ? { value } : { value, divergence: said }
+}
+
+/** Ascending ranks as `0-63,70`. */
+export function rankText(ranks: readonly number[]): string {
+  const parts: string[] = []
+  for (let i = 0; i < ranks.length; i++) {
+    const from = ranks[i]!
+    while (i + 1 < ranks.length && ranks[i + 1] === ranks[i]! + 1) i++
+    parts.push(from === ranks[i] ? `${from}` : `${from}-${ranks[i]}`)
+  }
+  return parts.join(',')
 }

@@ -150,7 +150,7 @@ describe('the text of status', () => {
     expect(linesOf({ findings }).slice(2, 8)).toEqual([
       'findings   hang: Rank 2: hang. [5.0 s ago]',
       'stack of rank 2:', 'File "train.py", line 47, in read_shard',
-      'stack of ranks 0-1, in all_reduce:', 'no answer',
+      'stack of ranks 0–1, in all_reduce:', 'no answer',
       'straggler: Rank 2: straggler. [5.0 s ago, resolved after 2.0 s]',
     ])
     expect(verdictOf({ ...STATUS, findings }, 5000)).toEqual({ is: 'bad', text: 'hang: rank 2, step 35', rank: 2 })

@@ -53,7 +53,7 @@ it('reports an alert of all ranks once, while the job runs or at its exit, and n
   const resumed = await place.run(['run', '--resume', run.id, '--', process.execPath, SCRIPT], {
     T_CODE: `run.alert('new')`,
   })
-  expect(alertLines(resumed.stderr)).toEqual(['alert: new (info, rank 0)'])
+  expect(alertLines(resumed.stderr)).toEqual(['alert: new (info, rank 0, step 8)'])
   expect(events.slice(4).map(({ event, finding }) => finding?.title ?? event)).toEqual(['live', 'new', 'ended'])
   expect(readdirSync(place.shm).filter((name) => name.endsWith('.notices'))).toEqual([])
 }, 120_000)

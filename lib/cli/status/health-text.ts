@@ -1,5 +1,6 @@
 /** The part of `rankzero status` that says what is wrong while a run goes on, and what ranks disagree on. */
 import { count } from '../../base/terminal.ts'
+import type { Finding } from '../../record/diagnosis.ts'
 import { rolePrefix } from '../../record/role-names.ts'
 import type { HealthStatus, OddValue, ParamStatus, Straggler } from '../../record/run-status.ts'
 import { duration, style } from '../io/output.ts'
@@ -10,25 +11,29 @@ const LISTED_MAX = 16
 const VALUE_CHARS_MAX = 60
 
 type Field = [string, string]
+interface Examined { state: string; health?: HealthStatus; findings?: Finding[] }
 
 /** Nothing when all is well; a status of an older version has no `health`. */
-export function healthFields(status: { state: string; health?: HealthStatus }): Field[] {
+export function healthFields(status: Examined): Field[] {
   const isHang = status.health !== undefined && withoutFindings(status.health).hang !== null
   return healthLines(status).map((line, at) =>
     [at === 0 ? 'health' : '', at === 0 && isHang ? style('red', line) : line])
 }
 
 /** Entries that repeat a finding are shown as that finding. */
-export const withoutFindings = (health: HealthStatus): HealthStatus => ({
+export const withoutFindings = (health: HealthStatus, findings: readonly Finding[] = []): HealthStatus => ({
   ...health,
   hang: health.hang?.finding === undefined ? health.hang : null,
   stragglers: health.stragglers.filter(({ finding }) => finding === undefined),
+  // From its origin on, a NaN spreads to other ranks and metrics.
+  firstNaN: health.firstNaN.filter((odd) => !findings.some(({ kind, role, step }) =>
+    kind === 'nonfinite' && role === odd.role && (step ?? 0) <= odd.step)),
 })
 
 /** The worst first. */
-export function healthLines({ health, state }: { state: string; health?: HealthStatus }): string[] {
+export function healthLines({ health, state, findings }: Examined): string[] {
   if (health === undefined) return []
-  const { missing, hang, stragglers, firstNaN } = withoutFindings(health)
+  const { missing, hang, stragglers, firstNaN } = withoutFindings(health, findings)
   const lines = hang === null ? [] : [hangText(hang)]
   const how = state === 'ended' ? 'never joined' : 'never joined, or no longer reporting'
   const absent = health.missingByRole ?? (missing === null ? [] : [{ role: undefined, ranks: missing }])

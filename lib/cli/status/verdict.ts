@@ -1,6 +1,9 @@
 /** A run in one sentence: the worst that is known of it, in the words of `rankzero status`. */
 import { whoFailed, whoStopped } from '../../launch/core-outcome.ts'
 import { count, plural } from '../../base/terminal.ts'
+import type { Finding } from '../../record/diagnosis.ts'
+import { findingSummary } from '../../record/finding-text.ts'
+import { byUrgency } from '../../record/findings.ts'
 import type { Verdict } from '../../ui/types.ts'
 import { healthLines, withoutFindings } from './health-text.ts'
 import type { ShownStatus } from '../../reader/live-status.ts'
@@ -13,6 +16,10 @@ const OVER: Readonly<Record<string, string>> = {
 
 export function verdictOf(status: ShownStatus, now: number): Verdict {
   const { state, failed, stopped, reason, fault, damages = [], remedy } = status
+  const open = openFindings(status)
+  // Ranks that time out or are killed in a hang are not its cause.
+  const hung = open.find(({ kind }) => kind === 'hang')
+  if (hung !== undefined && !(state in OVER)) return verdictOfFinding(hung)
   const failure = failed.find(({ recovered, tolerated }) => !recovered && tolerated !== true)
   if (failure !== undefined)
     return { is: 'bad', text: whoFailed(failure), ...(failure.rank >= 0 && { rank: failure.rank }) }
@@ -20,9 +27,10 @@ export function verdictOf(status: ShownStatus, now: number): Verdict {
   const trouble = [reason, fault, ...damages].find((one) => one !== null)
   if (trouble !== undefined && trouble !== null) return { is: 'bad', text: trouble }
   if (state in OVER) return { is: 'bad', text: [OVER[state], remedy].filter(Boolean).join('; ') }
+  if (open[0] !== undefined) return verdictOfFinding(open[0])
   const [worst] = healthLines(status)
   if (worst !== undefined) {
-    const { hang, missing, stragglers, firstNaN } = withoutFindings(status.health)
+    const { hang, missing, stragglers, firstNaN } = withoutFindings(status.health, status.findings)
     const first = hang !== null || missing !== null ? undefined : (stragglers[0] ?? firstNaN[0])
     return {
       is: hang === null ? 'odd' : 'bad',
@@ -42,4 +50,16 @@ export function verdictOf(status: ShownStatus, now: number): Verdict {
   const step = Math.max(-1, ...current.map(({ lastStep }) => lastStep ?? -1))
   const at = step < 0 ? '' : ` at step ${count(step)}`
   return { is: 'good', text: `${ranks}${at}, running for ${duration(now - status.startedAt)}` }
+}
+
+/** The most urgent first. A crash is judged by its failure, and an alert says nothing about health. */
+function openFindings({ findings = [], status }: ShownStatus): Finding[] {
+  const ignored = status === 'finished' ? ['crash', 'alert', 'hang'] : ['crash', 'alert']
+  return byUrgency(findings).filter(({ kind, resolvedAt }) => resolvedAt === undefined && !ignored.includes(kind))
+}
+
+function verdictOfFinding(finding: Finding): Verdict {
+  const { level, ranks } = finding
+  const text = findingSummary(finding)
+  return { is: level === 'error' ? 'bad' : 'odd', text, ...(ranks.length === 1 && { rank: ranks[0]! }) }
 }

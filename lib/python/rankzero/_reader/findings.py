@@ -1,6 +1,6 @@
 """The types of `RunReader.findings`, as in lib/record/diagnosis.ts."""
 
-from typing import List, Literal, Optional, TypedDict
+from typing import Any, Dict, List, Literal, Optional, TypedDict
 
 
 class StackFrame(TypedDict):
@@ -43,6 +43,8 @@ class Finding(_RequiredFinding, total=False):
     share: float
     ratio: float
     stacks: List[Stack]
+    since: float
     aborted: bool
     traceback: str
+    failure: Dict[str, Any]
     title: str
