@@ -142,11 +142,12 @@ const allRanksOf = (role: Role): string => rankText([...Array(worldSizeOf(role))
 const stragglerOfFinding = ({ id, ranks, ratio = 1 }: Finding): Straggler =>
   ({ rank: ranks[0]!, ratio, finding: id })
 
-function hangOfFinding({ id, ranks, step, at }: Finding, role: Role, now: number): HealthStatus['hang'] {
+function hangOfFinding(finding: Finding, role: Role, now: number): HealthStatus['hang'] {
+  const { id, ranks, step, since = finding.at } = finding
   const sinceStep = Math.max(0, (step ?? 0) - 1)
   const isKnown = ranks.length > 0
   return {
-    ranks: isKnown ? rankText(ranks) : allRanksOf(role), sinceStep, forMs: Math.max(0, Math.round(now - at)),
+    ranks: isKnown ? rankText(ranks) : allRanksOf(role), sinceStep, forMs: Math.max(0, Math.round(now - since)),
     others: isKnown ? sinceStep : null, finding: id,
   }
 }

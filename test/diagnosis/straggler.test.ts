@@ -67,6 +67,15 @@ class Job {
     return this
   }
 
+  restartJob(): this {
+    this.check(true)
+    this.step = 0
+    for (const one of this.#ranks) {
+      one.identity = { ...one.identity, id: `${one.identity.id}b`, startedAt: this.now }
+    }
+    return this
+  }
+
   restartAggregator(): this {
     this.#engine = this.#newEngine()
     return this
@@ -153,6 +162,11 @@ test('a finding survives a restart of the aggregator, and is resolved when the r
   expectOnly(job, 2, 35, 'data')
   job.train(20, () => false)
   expect(job.findings).toMatchObject([{ step: 35, resolvedAt: expect.any(Number) }])
+})
+
+test('a restart of the job resolves the finding', () => {
+  const job = new Job(3).train(12, (rank) => rank === 2 && { data: 100 }).restartJob()
+  expect(job.train(2, () => false).findings).toMatchObject([{ ranks: [2], resolvedAt: expect.any(Number) }])
 })
 
 test('ranks are compared within their role and pipeline stage', () => {

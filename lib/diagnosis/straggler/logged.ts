@@ -1,5 +1,6 @@
 /** Finds stragglers among ranks that have no timing records (Node, plain Python), from their log times. Pure. */
-import type { LoggedPace } from '../../record/diagnosis.ts'
+import type { Finding, LoggedPace } from '../../record/diagnosis.ts'
+import { DEFAULT_ROLE } from '../../record/index.ts'
 import type { Detector, DetectorInput, FindingDraft, Launch, Verdict } from '../types.ts'
 import { ratioOf, stragglerFinding } from './finding.ts'
 import {
@@ -58,10 +59,16 @@ export class LoggedStragglers implements Detector {
       const slow = { id, role, rank, host, step, phase: null, measure: 'wall time' as const, ...figures }
       verdict.findings.push({ ...stragglerFinding(slow), lostMs })
     }
+    for (const finding of findings) if (wasRestarted(finding, all)) verdict.resolve.push(finding.id)
     this.#since = since
     return verdict
   }
 }
+
+/** Another process logs as this rank now. */
+const wasRestarted = ({ id, ranks, role = DEFAULT_ROLE }: Finding, paces: readonly LoggedPace[]): boolean =>
+  id.startsWith(PREFIX)
+  && paces.some((pace) => pace.rank === ranks[0] && pace.role === role && id !== PREFIX + pace.instance)
 
 const isSlowEnough = ({ rank, isBehind, stepMs, usualMs }: LoggedPace): boolean =>
   isBehind && stepMs - usualMs >= (rank === 0 ? RANK_ZERO_ALLOWANCE_MS : EXCESS_MS_MIN)

@@ -23,6 +23,7 @@ import {
   SUSPECTS_MAX,
   TIERS,
 } from './limits.ts'
+import { isTimed } from './logged.ts'
 import { Series } from './series.ts'
 
 /** A slowdown that is being watched, or has been reported. Times are in `Series.trainedMs`. */
@@ -60,6 +61,10 @@ export class TimedStragglers implements Detector {
     const verdict = { findings: [] as FindingDraft[], resolve: [] as string[] }
     for (const launch of launches) {
       const stages = launch.stages.map((stage) => this.#update(stage))
+      if (wasRestarted(launch, launches)) {
+        verdict.resolve.push(...launch.processes.map(idOf).filter((id) => isOpen(known.get(id))))
+        continue
+      }
       // A hang explains more than a slowdown does, and its step is no measure of speed.
       if (findings.some((finding) => isOpenHang(finding, launch))) continue
       if (!final && launch.processes.every(({ alive, records }) => !alive && records.length === 0)) {
@@ -85,7 +90,8 @@ export class TimedStragglers implements Detector {
     for (const process of stage) {
       let watched = this.#watched.get(process)
       if (watched === undefined) {
-        if (!process.latest.has('timing')) continue
+        // Pool processes work at their own pace.
+        if (!process.latest.has('timing') || process.pool === true) continue
         this.#watched.set(process, (watched = { process, series: new Series(), episode: null }))
       }
       watched.series.update(process)
@@ -97,6 +103,11 @@ export class TimedStragglers implements Detector {
 
 const isOpen = (finding: Finding | undefined): finding is Finding =>
   finding !== undefined && finding.resolvedAt === undefined
+
+/** It has ended, and a later launch of its role trains, maybe on other nodes. */
+const wasRestarted = (launch: Launch, launches: readonly Launch[]): boolean =>
+  launch.processes.every(({ alive }) => !alive)
+  && isTimed(launches.slice(launches.indexOf(launch) + 1), launch.role)
 
 /** A hang of an earlier launch may have stayed open. */
 const isOpenHang = (finding: Finding, { role, processes }: Launch): boolean =>
