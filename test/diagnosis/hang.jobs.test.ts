@@ -12,7 +12,6 @@ afterEach(() => world.dispose())
 it.each([
   ['hold_gil', /^Rank 1 is stuck in hold_gil /],
   ['stop', /^Rank 1 is stopped /],
-  ['resolve_host', /^Rank 1 is stuck in read_shard .* wait in init_process_group/],
 ])('aborts a job that hangs in %s, and records the hang as the cause', async (fault, message) => {
   const place = (world = new Place())
   const { code, stderr } = await startJob(place, fault, '--on-hang', 'abort').ended
@@ -21,6 +20,14 @@ it.each([
   expect(status).toBe('failed')
   expect(findings).toMatchObject([{ kind: 'hang', ranks: [1], aborted: true, message: expect.stringMatching(message) }])
   expect(findings[0]!.stacks).toHaveLength(2)
+})
+
+it('finds the rank that does not reach init_process_group', async () => {
+  const place = (world = new Place())
+  const torchrun = [join(VENV, 'torchrun'), '--standalone', '--local-addr=127.0.0.1', '--nproc-per-node=2']
+  place.start(['run', '--', ...torchrun, HANG_TRAINER, 'resolve_host'], { GLOO_SOCKET_IFNAME: 'lo' })
+  const message = /^Rank 1 is stuck in read_shard .*; rank 0 waits in init_process_group$/
+  expect(await firstFinding(place)).toMatchObject({ ranks: [1], step: null, message: expect.stringMatching(message) })
 })
 
 it.each(['download', 'preprocess'])('finds no hang while a rank waits for its %s', async (fault) => {

@@ -179,6 +179,22 @@ describe('a hang', () => {
     expect(job.run(5).map(({ resolvedAt }) => resolvedAt)).toEqual([undefined])
   })
 
+  it('is not resolved by a culprit that polls a file, or leaves its loader with an exception', () => {
+    const job = new Job(3, [2])
+    const culprit = job.ranks[2]!
+    culprit.counters['loading'] = 1
+    job.run(200, () => (culprit.os.ioBytes += 200))
+    culprit.counters['loading'] = 0
+    expect(job.run(5).map(({ resolvedAt }) => resolvedAt)).toEqual([undefined])
+  })
+
+  it.each(['<frozen importlib._bootstrap>', `${TORCH}/serialization.py`])('takes longer inside %s', (file) => {
+    const job = new Job(3, [2])
+    job.ranks[2]!.stack.frames.push(frame('call', 1, file))
+    expect(job.run(280)).toEqual([])
+    expect(job.run(40)).toHaveLength(1)
+  })
+
   it('ends every rank with --on-hang abort, but not before it has their stacks', () => {
     const job = new Job(3, [2], 'abort')
     job.run(25, () => expect(job.aborted.size).toBe(3 * job.findings.size))

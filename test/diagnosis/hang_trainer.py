@@ -2,6 +2,7 @@
 
 With FORK=N it is its own launcher, which saves importing PyTorch N times.
 """
+
 import ctypes
 import os
 import signal
@@ -80,7 +81,9 @@ def main() -> int:
 
     with socket.socket() as free:
         free.bind(("127.0.0.1", 0))
-        os.environ.update(WORLD_SIZE=str(size), MASTER_ADDR="127.0.0.1", MASTER_PORT=str(free.getsockname()[1]))
+        os.environ.update(
+            WORLD_SIZE=str(size), MASTER_ADDR="127.0.0.1", MASTER_PORT=str(free.getsockname()[1])
+        )
     for rank in range(size):
         if os.fork() == 0:
             os.environ["RANK"] = str(rank)

@@ -57,19 +57,20 @@ class LaunchWatch {
       return this.#ranks.get(process.id)!
     })
     const stuck = open === undefined ? [] : ranks.filter((rank) => isStuckCulprit(rank, open))
-    const moved = new Set(ranks.filter((rank) => rank.update(now)))
-    const isFirst = this.#checkedAt === -Infinity
+    const changes = new Map(ranks.map((rank) => [rank, rank.update(now)]))
+    const isStill = [...changes.values()].every((change) => change === 'still')
+    const hasCulpritWorked = this.#hungAt !== null && stuck.some((rank) => changes.get(rank) === 'worked')
     const wasAway = now - this.#checkedAt > limits.CHECK_GAP_MS
     this.#checkedAt = now
     if (open?.aborted === true) {
       // Repeated until it has worked, since a request is lost with its connection.
       actions.abort.push(...livingIds(launch))
-    } else if (open !== undefined && this.#hasRecovered(ranks, !isFirst && stuck.some((one) => moved.has(one)))) {
+    } else if (open !== undefined && this.#hasRecovered(ranks, hasCulpritWorked)) {
       actions.resolve.push(open.id)
       this.#longestPause = Math.max(this.#longestPause, now - (open.since ?? open.at))
     }
     if (open === undefined) this.#hungAt = null
-    if (moved.size > 0 || wasAway || !canHang(ranks)) {
+    if (!isStill || wasAway || !canHang(ranks)) {
       this.#since = now
       for (const rank of ranks) rank.reset(now)
     } else if (open === undefined && !final && now - this.#since >= limits.SUSPECT_MS) {
@@ -78,10 +79,10 @@ class LaunchWatch {
   }
 
   /** A collective that times out advances the counters by one, so one is not enough. */
-  #hasRecovered(ranks: readonly RankWatch[], hasCulpritMoved: boolean): boolean {
+  #hasRecovered(ranks: readonly RankWatch[], hasCulpritWorked: boolean): boolean {
     const hungAt = (this.#hungAt ??= new Map(ranks.map((rank) => [rank, rank.work])))
     if (ranks.some((rank) => rank.work - (hungAt.get(rank) ?? rank.work) > 1)) return true
-    return hasCulpritMoved && ranks.every(({ process }) => process.alive)
+    return hasCulpritWorked && ranks.every(({ process }) => process.alive)
   }
 
   #investigate(launch: Launch, ranks: readonly RankWatch[], input: DetectorInput, actions: Actions): void {

@@ -22,7 +22,7 @@ export const SAMPLE_MS_MAX = 30_000
 export const SAMPLES_MIN = 2
 /** After a longer gap between checks, the aggregator itself was suspended and knows nothing of that time. */
 export const CHECK_GAP_MS = 10_000
-/** Bytes of main-thread I/O that count as progress. Polling a small file or printing a line takes fewer. */
+/** Bytes of main-thread I/O within HANG_MS that count as progress. Polling a small file takes fewer. */
 export const MAIN_IO_BYTES = 16 * 1024
 /** The share of a core above which the main thread is busy. A loop that polls and sleeps uses far less. */
 export const MAIN_CPU_SHARE = 0.01

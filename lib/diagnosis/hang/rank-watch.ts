@@ -7,7 +7,7 @@ import {
   type StackSample,
 } from '../../record/stacks.ts'
 import type { ObservedProcess } from '../types.ts'
-import { HELPER_CPU_SHARE, HELPER_IO_RATE, MAIN_CPU_SHARE, MAIN_IO_BYTES, RATE_MS_MIN } from './limits.ts'
+import { HANG_MS, HELPER_CPU_SHARE, HELPER_IO_RATE, MAIN_CPU_SHARE, MAIN_IO_BYTES, RATE_MS_MIN } from './limits.ts'
 
 const WORK_COUNTERS = ['steps', 'batches', 'forwards', 'backwards', 'collectives']
 const STATE_COUNTERS = ['waiting', 'loading', 'compiling', 'group']
@@ -17,6 +17,9 @@ const PAUSED_FUNCTION = /^_?do_wait_suspend$|^_input_request$/
 const MODULE_FILE = /\/torch\/nn\/modules\/module\.py$/
 /** One write, fsync or copy of these can take minutes, and /proc counts its bytes only at its end. */
 const SAVING_FILE = /\/torch\/(?:serialization\.py$|distributed\/checkpoint\/)|\/safetensors\/|\/shutil\.py$/
+
+/** Loading a large library from a cold network disk only causes page faults, which /proc does not count. */
+const IMPORTING_FILE = /^<frozen importlib|\/ctypes\/__init__\.py$/
 
 const isAttended = ({ file, function: name }: StackSample['frames'][number]): boolean =>
   DEBUGGER_FILE.test(file) || PAUSED_FUNCTION.test(name)
@@ -30,8 +33,10 @@ export class RankWatch {
   askedAt = -Infinity
   /** The Flight Recorder is not read for every stack, so this may come from an earlier one. */
   pending: PendingCollective | null | undefined
-  #counters = ''
-  #start: { at: number; ioBytes: number; cpuMs: number } = { at: 0, ioBytes: 0, cpuMs: 0 }
+  #work = 0
+  #state = ''
+  #start = { at: 0, cpuMs: 0 }
+  #io = { at: 0, bytes: 0 }
   #helpers: (HelperWork & { at: number }) | undefined
   #hasMoved = false
 
@@ -65,31 +70,42 @@ export class RankWatch {
     const { alive, os, counters } = this.process
     if (this.isStopped || !alive) return false
     if (os.ioBytes === undefined || counters['compiling'] === 1 || this.#isBusy()) return true
-    return this.sample?.frames.some(({ file }) => SAVING_FILE.test(file)) === true
+    const frames = this.sample?.frames ?? []
+    if (frames.length === 0) return counters['group'] === 0
+    return IMPORTING_FILE.test(frames.at(-1)!.file) || frames.some(({ file }) => SAVING_FILE.test(file))
   }
 
   /** Starts a new pause. */
   reset(now: number): void {
     const { ioBytes = 0, mainCpuMs = 0 } = this.process.os
-    this.#start = { at: now, ioBytes, cpuMs: mainCpuMs }
+    this.#start = { at: now, cpuMs: mainCpuMs }
+    this.#io = { at: now, bytes: ioBytes }
     this.sample = null
     this.samples = 0
     this.pending = this.#helpers = undefined
     this.#hasMoved = false
   }
 
-  /** Takes the newest observation. True if it shows progress. */
-  update(now: number): boolean {
-    const { counters, os, records } = this.process
-    const previous = this.#counters
-    this.#counters = `${this.work} ${STATE_COUNTERS.map((name) => counters[name]).join()}`
+  /** Takes the newest observation. `moved`: it has entered or left a call, which an exception also does. */
+  update(now: number): 'worked' | 'moved' | 'still' {
+    const { counters, records } = this.process
+    const [work, state] = [this.#work, this.#state]
+    this.#work = this.work
+    this.#state = STATE_COUNTERS.map((name) => counters[name]).join()
     const record = records.findLast(({ type }) => type === 'stack')
     const hasWorked = record !== undefined && this.#takeSample(stackSampleOf(record), now)
-    if (this.#counters !== previous || hasWorked) return true
+    if (this.#work !== work || hasWorked) return 'worked'
     // A rank that waits may spin, or exchange keep-alives with the store.
-    if (this.collective !== undefined) return false
-    const hasIo = (os.ioBytes ?? 0) - this.#start.ioBytes >= MAIN_IO_BYTES
-    return hasIo || (this.#hasMoved && this.#isBusy())
+    const isWaiting = this.collective !== undefined
+    if (!isWaiting && (this.#hasIo(now) || (this.#hasMoved && this.#isBusy()))) return 'worked'
+    return this.#state === state ? 'still' : 'moved'
+  }
+
+  #hasIo(now: number): boolean {
+    const { ioBytes = 0 } = this.process.os
+    if (ioBytes - this.#io.bytes >= MAIN_IO_BYTES) return true
+    if (now - this.#io.at >= HANG_MS) this.#io = { at: now, bytes: ioBytes }
+    return false
   }
 
   #takeSample(sample: StackSample, now: number): boolean {

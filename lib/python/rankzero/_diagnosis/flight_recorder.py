@@ -2,6 +2,7 @@
 
 The API is private, and a full recorder takes about 30 ms to read, so only blocked ranks are asked.
 """
+
 import json
 import sys
 from typing import Any, Dict, List

@@ -4,6 +4,8 @@ A thread sleeps on the FIFO `requests` and answers in `stack.json`. It cannot ru
 the GIL. For that case `faulthandler` writes to `stack.txt` on the signal that the file `signal` names.
 Stacks hold only file names, line numbers and function names, never source text or values.
 """
+
+import _thread
 import faulthandler
 import json
 import os
@@ -12,7 +14,7 @@ import sys
 import threading
 import time
 from contextlib import suppress
-from types import FrameType
+from types import BuiltinFunctionType, FrameType
 from typing import Any, Dict, List, Optional, Tuple
 
 from . import format
@@ -47,7 +49,7 @@ class Responder:
     def __init__(self, probe: Probe) -> None:
         self._probe = probe
         self._pid = os.getpid()
-        self._thread: Optional[threading.Thread] = None
+        self._ended: Optional[threading.Event] = None
         self._signal = self._dump = -1
         self._is_closed = self._is_exiting = False
         self._previous: Optional[Tuple[Any, ...]] = None
@@ -73,15 +75,18 @@ class Responder:
             file.write(str(number))
 
     def start(self) -> None:
-        if self._thread is None and not self._is_closed and not self._is_exiting:
-            self._thread = threading.Thread(target=self._serve, name="rankzero-stacks", daemon=True)
-            self._thread.start()
+        # Under gevent or eventlet it would be a greenlet, and its blocking read would stop the script.
+        is_native = isinstance(_thread.start_new_thread, BuiltinFunctionType)
+        if is_native and self._ended is None and not self._is_closed and not self._is_exiting:
+            self._ended = threading.Event()
+            # Not a threading.Thread: a script that joins all of threading.enumerate() would never exit.
+            _thread.start_new_thread(self._run, (self._ended,))
 
     def stop(self) -> None:
-        thread, self._thread = self._thread, None
-        if thread is not None and self._owns_fifo():
+        ended, self._ended = self._ended, None
+        if ended is not None and self._owns_fifo():
             os.write(self._fifo, QUIT)
-            thread.join(JOIN_S)
+            ended.wait(JOIN_S)
 
     def exiting(self) -> None:
         """A daemon thread that is inside PyTorch when the interpreter finalizes aborts the process."""
@@ -107,14 +112,16 @@ class Responder:
         except OSError:
             return False
 
+    def _run(self, ended: threading.Event) -> None:
+        with suppress(Exception):
+            # Signals for the process must keep interrupting the main thread.
+            signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals())
+            self._serve()
+        ended.set()
+
     def _serve(self) -> None:
-        # Signals for the process must keep interrupting the main thread.
-        signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals())
         while self._owns_fifo():
-            try:
-                requests = os.read(self._fifo, 4096)
-            except OSError:
-                return
+            requests = os.read(self._fifo, 4096)
             if ABORT in requests:
                 os.kill(os.getpid(), signal.SIGKILL)
             if requests.strip(QUIT):
@@ -161,11 +168,11 @@ def _frames(frame: Optional[FrameType]) -> List[Dict[str, Any]]:
 
 def _reads_stdin(frame: Optional[FrameType]) -> bool:
     """Whether the current line uses `input` or `stdin`. Built-in functions have no frame to recognize."""
-    import dis
-
     names = ("input", "stdin")
     if frame is None or not set(names) & set(frame.f_code.co_names):
         return False
+    import dis
+
     starts, line = dict(dis.findlinestarts(frame.f_code)), None
     for instruction in dis.get_instructions(frame.f_code):
         line = starts.get(instruction.offset, line)
