@@ -59,6 +59,7 @@ export class Diagnosis {
         return { stopped, hasFailed: status === 'failed', worldSize: state.worldSize(), since }
       },
       paces: () => loggedPacesOf(state.roster),
+      loggedNonfinite: () => state.loggedNonfinite(),
       onHang,
     })
   }
@@ -104,11 +105,12 @@ export class Diagnosis {
     return true
   }
 
-  /** A run without probes is checked too once a rank has failed. */
+  /** A run without probes is checked too once a rank has failed or logged a NaN. */
   get #hasInput(): boolean {
     const isFailed = ({ ended, origin }: Member): boolean =>
       ended !== null && origin.role === 'worker' && ended.departure.exit !== 0
-    return !this.#engine.processes.isEmpty || this.#options.state.roster.list.some(isFailed)
+    const { state } = this.#options
+    return !this.#engine.processes.isEmpty || state.hasNonfinite || state.roster.list.some(isFailed)
   }
 
   #check(final: boolean): void {

@@ -6,13 +6,18 @@
 import { CrashDetector } from './crash/detector.ts'
 import { GoodputTracker } from './goodput/spans.ts'
 import { HangDetector } from './hang/index.ts'
+import { DriftDetector } from './numerics/drift.ts'
+import { DuplicateDataDetector } from './numerics/duplicate-data.ts'
+import { MemoryLeakDetector } from './numerics/memory-leak.ts'
+import { NonfiniteDetector } from './numerics/nonfinite.ts'
 import { LoggedStragglers } from './straggler/logged.ts'
 import { TimedStragglers } from './straggler/timed.ts'
 import type { Detector } from './types.ts'
 
 /** In the order in which they run. Causes come before their consequences, which they suppress. */
 export function createDetectors(): Detector[] {
-  const detectors: Detector[] = [new CrashDetector(), new HangDetector()]
+  const detectors: Detector[] = [new CrashDetector(), new NonfiniteDetector(), new HangDetector()]
   detectors.push(new TimedStragglers(), new LoggedStragglers())
+  detectors.push(new DriftDetector(), new DuplicateDataDetector(), new MemoryLeakDetector())
   return [...detectors, new GoodputTracker()]
 }

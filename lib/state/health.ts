@@ -11,13 +11,15 @@ import type { RoleActivity } from '../diagnosis/activity.ts'
 import type { Finding } from '../record/diagnosis.ts'
 import {
   HANG_AFTER_MS, HANG_ALL_AFTER_MS, HANG_FACTOR, HEIR_AFTER_MS, LATE_MS_MIN, LOCKSTEP_MIN, PACE_MIN,
-  PACE_STEPS, STRAGGLER_RATIO,
+  NONFINITE_METRICS_MAX, PACE_STEPS, STRAGGLER_RATIO,
 } from './limits.ts'
 import { DEFAULT_ROLE, jsonNumber, Kind } from '../record/index.ts'
+import type { LoggedNonfinite } from '../record/nonfinite.ts'
 import type { HealthStatus, OddValue, Straggler } from '../record/run-status.ts'
 import type { Members } from './members.ts'
 import { shapeOf } from './merge.ts'
 import { isOlder, type Member, type Metric, type Role, type Shape } from './model.ts'
+import { compareWithPeers, type FirstNonfinite } from './nonfinite.ts'
 import { lower, Pace } from './pace.ts'
 import { rankText } from './params.ts'
 import { jsonOf } from './payload.ts'
@@ -28,13 +30,8 @@ import type { Batch } from './types.ts'
 type Group = Batch['groups'][number]
 
 /** A value that is not finite, and what orders it among others of its metric. */
-interface Odd {
-  member: Member
-  step: number
+interface Odd extends FirstNonfinite {
   seq: number
-  value: number
-  /** Another rank has one at the same step. */
-  isTied: boolean
 }
 
 export interface HealthFacts {
@@ -100,16 +97,24 @@ export class Health {
     }
   }
 
+  get hasNonfinite(): boolean {
+    return this.odd.size > 0
+  }
+
+  loggedNonfinite(members: readonly Member[]): LoggedNonfinite[] {
+    const earliest = [...this.odd].sort(([, a], [, b]) => a.step - b.step).slice(0, NONFINITE_METRICS_MAX)
+    return earliest.map(([metric, odd]) => compareWithPeers(metric, odd, members))
+  }
+
   private scan(member: Member, metrics: readonly Metric[], { count, values, steps, seqs }: Group): void {
     for (let at = 0; at < values.length; at++) {
       const value = values[at]!
       if (value - value === 0) continue
       const [metric, i] = [metrics[Math.floor(at / count)]!, at % count]
-      const found = { member, step: steps[i]!, seq: seqs[i]!, value, isTied: false }
-      const known = this.odd.get(metric)
-      if (known?.step === found.step) {
-        found.isTied = known.isTied ||= known.member.origin.rank !== member.origin.rank
-      }
+      const [known, step] = [this.odd.get(metric), steps[i]!]
+      if (known !== undefined && known.step < step) continue
+      const ranks = (known?.step === step ? known.ranks : new Set<number>()).add(member.origin.rank)
+      const found = { member, step, seq: seqs[i]!, value, ranks }
       if (known === undefined || isBefore(found, known)) this.odd.set(metric, found)
     }
   }
@@ -156,12 +161,12 @@ function hangOfFinding(finding: Finding, role: Role, now: number): HealthStatus[
  * Averaging spreads a NaN within one step. So the rank that logged it first is its origin only if it was
  * alone, another rank has logged the metric that far, and no finding names a different rank.
  */
-function isOrigin(metric: Metric, { member, step, isTied }: Odd, { findings }: HealthFacts): boolean {
+function isOrigin(metric: Metric, { member, step, ranks }: Odd, { findings }: HealthFacts): boolean {
   const { role, rank } = member.rank ?? {}
   if (role === undefined || (role.ranks.size === 1 && worldSizeOf(role) <= 1)) return true
   const clears = (finding: Finding): boolean => finding.kind === 'nonfinite' && isOfRole(finding, role.name)
     && (finding.step ?? step) <= step && !finding.ranks.includes(rank!)
-  if (isTied || findings.some(clears)) return false
+  if (ranks.size > 1 || findings.some(clears)) return false
   return metric.family.shapes.some((shape) => shape.column.has(metric) && shape.ranks.some((other) =>
     other !== member.rank && other.lives.some(({ tracks }) => (tracks.get(shape)?.progress ?? -1) >= step)))
 }

@@ -10,6 +10,7 @@ import { messageOf, RankzeroError } from '../base/errors.ts'
 import { WORLD_SIZE_MAX } from '../base/limits.ts'
 import { AMEND_AFTER_MS, AMEND_ROWS_MAX, DAMAGES_MAX, SEAL_STEPS_MAX } from './limits.ts'
 import { Kind, type Origin } from '../record/index.ts'
+import type { LoggedNonfinite } from '../record/nonfinite.ts'
 import type { HealthStatus, MetricStatus, NodeStatus, ParamStatus } from '../record/run-status.ts'
 import { Alerts } from './alerts.ts'
 import { Artifacts } from './artifacts.ts'
@@ -306,6 +307,14 @@ export class State {
     return this.wellbeing.view({
       members, now, woke: woke ?? -Infinity, joinTimeoutMs, over, isPartial, findings, activity,
     })
+  }
+
+  get hasNonfinite(): boolean {
+    return this.wellbeing.hasNonfinite
+  }
+
+  loggedNonfinite(): LoggedNonfinite[] {
+    return this.wellbeing.loggedNonfinite(this.roster.list)
   }
 
   openRowsBytes(): number {

@@ -85,3 +85,5 @@ export const ALERTS_PER_WINDOW_MAX = 10
 export const ALERTS_LISTED_MAX = 100
 /** Longer titles and texts of alerts are cut (characters). */
 export const [ALERT_TITLE_CHARS_MAX, ALERT_TEXT_CHARS_MAX] = [256, 4096] as const
+/** Metrics whose first NaN is compared across ranks. Each costs a pass over all members in every check. */
+export const NONFINITE_METRICS_MAX = 32

@@ -17,7 +17,7 @@ export function compareWithPeers(
   { member, step, value, ranks }: FirstNonfinite,
   members: readonly Member[],
 ): LoggedNonfinite {
-  const shapes = metric.family.shapes.filter(({ metrics }) => metrics.includes(metric))
+  const shapes = metric.family.shapes.filter(({ column }) => column.has(metric))
   let [finiteRanks, awaitedRanks] = [0, 0]
   for (const peer of members) {
     if (peer.launch !== member.launch || ranks.has(peer.origin.rank)) continue

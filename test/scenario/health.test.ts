@@ -70,6 +70,7 @@ describe('health from the stream', () => {
       lag: null, stragglers: [], hang: null, missing: '1',
       firstNaN: [{ metric: 'loss', rank: 2, step: 17, kind: 'NaN' }],
     })
+    expect(status.findings).toMatchObject([{ kind: 'nonfinite', ranks: [2], step: 17 }])
     const text = (await place.run(['status'])).stdout
     expect(text).toMatch(/^health +rank 1 missing: never joined\n +first NaN in loss: rank 2, step 17$/m)
   })
