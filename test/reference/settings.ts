@@ -16,6 +16,7 @@ const VARIABLES: readonly (readonly [string, string])[] = [
     + '`RANKZERO_LOCAL_RANK` and `RANKZERO_LOCAL_WORLD_SIZE`'],
   ['RANKZERO_PARENT_PID', 'Process that set the rank variables. They apply only to its descendants'],
   ['RANKZERO_OWNER', 'Set by `init()` to the process that owns this rank. Its children log to its run'],
+  ['RANKZERO_PROBE', 'Set by diagnosis in each rank, so that its children are not taken for ranks'],
   ['RANKZERO_WORKDIR', 'Directory where the run started. Daemons read `.env` and `.comet.config` from it'],
   ['RANKZERO_NATIVE', 'Set to `0` to disable the native addon and the Python C writer'],
 ]

@@ -4,8 +4,8 @@ import functools
 import types
 from typing import Any, Callable, Dict, Tuple
 
-_replaced_builtins: Dict[int, Tuple[Any, Callable[..., Any]]] = {}
-"""By id of the original: the original, which keeps the id valid, and its replacement."""
+_replaced_builtins: Dict[int, Tuple[Any, Any, str]] = {}
+"""By id of the original: the original, which keeps the id valid, and where it was replaced."""
 
 
 def replace(owner: Any, name: str, wrapper: Callable[..., Any]) -> None:
@@ -22,7 +22,7 @@ def replace(owner: Any, name: str, wrapper: Callable[..., Any]) -> None:
     else:
         wrapper.__module__, wrapper.__qualname__ = owner.__name__, name
     if isinstance(original, types.BuiltinFunctionType):
-        _replaced_builtins[id(original)] = (original, wrapper)
+        _replaced_builtins[id(original)] = (original, owner, name)
         copyreg.dispatch_table.setdefault(types.BuiltinFunctionType, _reduce_builtin)
     setattr(owner, name, wrapper)
 
@@ -32,5 +32,5 @@ def _reduce_builtin(function: Any) -> Any:
     from copy import copy  # Trainers start without it.
 
     replaced = _replaced_builtins.get(id(function))
-    # copy() returns a function unchanged.
-    return function.__reduce__() if replaced is None else (copy, (replaced[1],))
+    # copy() returns a function unchanged. The replacement is looked up, since it may have been wrapped again.
+    return function.__reduce__() if replaced is None else (copy, (getattr(*replaced[1:]),))

@@ -3,6 +3,9 @@ import json
 import os
 import signal
 import sys
+
+# Not lazily: this import runs eval(), after which Python would no longer die of an uncaught Ctrl-C.
+import traceback
 from typing import Any, Dict, List, Optional, Tuple
 
 from .limits import CHAIN_LENGTH_MAX, ERROR_MESSAGE_BYTES_MAX, TRACEBACK_BYTES_MAX
@@ -21,8 +24,6 @@ def describe(error: BaseException, stack: Optional[Stack], with_context: bool) -
         stack: Where it is about to be raised, if it has no traceback yet.
         with_context: Whether the exception that was being handled at the time is part of the failure.
     """
-    import traceback  # Lazy, since most processes never fail.
-
     chain = _chain(error) if with_context else [error]
     stacks = [_with_callers(list(traceback.walk_tb(each.__traceback__))) for each in chain]
     if stack is not None:
