@@ -52,17 +52,35 @@ async function ask(found: FoundRun): Promise<StacksAnswer> {
   )
   if (answer === null) return fail('its aggregator did not answer', 'check the run with rankzero status')
   if (answer.processes.length > 0) return answer
-  return fail('none of its processes has a probe', 'stacks need running Python ranks, with diagnosis turned on')
+  return fail(
+    'none of its processes has a probe',
+    'stacks need running Python ranks, with diagnosis turned on',
+  )
 }
 
-function stackOf({ role, rank, host, alive, silent, counters, os, stack }: StacksAnswer['processes'][0]): RankStack {
+function stackOf({
+  role,
+  rank,
+  host,
+  alive,
+  silent,
+  counters,
+  os,
+  stack,
+}: StacksAnswer['processes'][0]): RankStack {
   const without = (error: string): RankStack => ({ role, rank, frames: [], error })
   if (!alive) return without('the process has exited')
   if (silent) return without(`node ${host} sends no heartbeats`)
   if (os.state === 'T') return without(STOPPED)
   if (stack === null) return without('the process did not answer')
   const sample = stackSampleOf(stack)
-  return { role, rank, frames: sample.frames, collective: collectiveOf(sample, counters), error: sample.error }
+  return {
+    role,
+    rank,
+    frames: sample.frames,
+    collective: collectiveOf(sample, counters),
+    error: sample.error,
+  }
 }
 
 function stackText({ role, ranks, frames, collective, error }: Stack): string {

@@ -9,7 +9,9 @@ export function ranksText(ranks: readonly number[], rangesMax = RANGES_MAX): str
     if (last?.[1] === rank - 1) last[1] = rank
     else ranges.push([rank, rank])
   }
-  const shown = ranges.slice(0, rangesMax).map(([first, last]) => (first === last ? first : `${first}–${last}`))
+  const shown = ranges
+    .slice(0, rangesMax)
+    .map(([first, last]) => (first === last ? first : `${first}–${last}`))
   const more = ranges.slice(rangesMax).reduce((sum, [first, last]) => sum + last - first + 1, 0)
   return `${ranks.length === 1 ? 'rank' : 'ranks'} ${shown.join(', ')}${more > 0 ? ` and ${more} more` : ''}`
 }

@@ -53,7 +53,8 @@ it('sends one signal to a process that holds the GIL, however often it is asked'
   const target = await start('hold_gil()')
   const control = new ProbeControl(target)
   let now = 0
-  const innermost = async (): Promise<unknown> => (await stackOf(control, () => (now += 500))).frames.at(-1)?.function
+  const innermost = async (): Promise<unknown> =>
+    (await stackOf(control, () => (now += 500))).frames.at(-1)?.function
   for (let i = 0; i < 3; i++) await expect.poll(innermost).toBe('hold_gil')
   expect(readFileSync(join(target.directory, 'stack.txt'), 'utf8').match(/^Stack/gm)).toHaveLength(1)
 })
@@ -61,7 +62,9 @@ it('sends one signal to a process that holds the GIL, however often it is asked'
 it('sends no signal to a process without the handler, nor to another one with its PID', async () => {
   const target = await start('faulthandler.unregister(signal.SIGRTMIN + hang.SIGNAL_OFFSET); hold_gil()')
   let now = 0
-  expect(await stackOf(new ProbeControl(target), () => (now += 500))).toMatchObject({ error: expect.any(String) })
+  expect(await stackOf(new ProbeControl(target), () => (now += 500))).toMatchObject({
+    error: expect.any(String),
+  })
   new ProbeControl({ ...target, procStart: target.procStart - 1 }).request('abort')
   child.kill('SIGTERM')
   expect(await once(child, 'exit')).toEqual([null, 'SIGTERM'])

@@ -18,7 +18,9 @@ it.each([
   expect(code, stderr).toBe(1)
   const { status, findings } = place.status()
   expect(status).toBe('failed')
-  expect(findings).toMatchObject([{ kind: 'hang', ranks: [1], aborted: true, message: expect.stringMatching(message) }])
+  expect(findings).toMatchObject([
+    { kind: 'hang', ranks: [1], aborted: true, message: expect.stringMatching(message) },
+  ])
   expect(findings[0]!.stacks).toHaveLength(2)
 })
 
@@ -27,7 +29,11 @@ it('finds the rank that does not reach init_process_group', async () => {
   const torchrun = [join(VENV, 'torchrun'), '--standalone', '--local-addr=127.0.0.1', '--nproc-per-node=2']
   place.start(['run', '--', ...torchrun, HANG_TRAINER, 'resolve_host'], { GLOO_SOCKET_IFNAME: 'lo' })
   const message = /^Rank 1 is stuck in read_shard .*; rank 0 waits in init_process_group$/
-  expect(await firstFinding(place)).toMatchObject({ ranks: [1], step: null, message: expect.stringMatching(message) })
+  expect(await firstFinding(place)).toMatchObject({
+    ranks: [1],
+    step: null,
+    message: expect.stringMatching(message),
+  })
 })
 
 it.each(['download', 'preprocess'])('finds no hang while a rank waits for its %s', async (fault) => {

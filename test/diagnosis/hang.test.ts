@@ -6,7 +6,11 @@ import type { Finding, Observation, StackFrame } from '../../lib/record/diagnosi
 import { userFrame, type PendingCollective, type StackSample } from '../../lib/record/stacks.ts'
 
 const TORCH = '/venv/lib/python3.11/site-packages/torch'
-const frame = (name: string, line = 47, file = '/src/train.py'): StackFrame => ({ file, line, function: name })
+const frame = (name: string, line = 47, file = '/src/train.py'): StackFrame => ({
+  file,
+  line,
+  function: name,
+})
 const MAIN = frame('main', 9)
 
 class Rank {
@@ -89,7 +93,8 @@ describe('a hang', () => {
     expect(finding).toMatchObject({
       ranks: [700],
       step: 35,
-      message: 'Rank 700 is stuck in read_shard (train.py:47) at step 35; ranks 0–699, 701–1023 wait in all_reduce',
+      message:
+        'Rank 700 is stuck in read_shard (train.py:47) at step 35; ranks 0–699, 701–1023 wait in all_reduce',
     })
     expect(finding!.stacks!.map(({ ranks }) => ranks.length)).toEqual([1, 1023])
     expect(job.aborted.size).toBe(0)
@@ -103,7 +108,10 @@ describe('a hang', () => {
     const [three, two] = [new Job(3, []), new Job(2, [])]
     for (const { ranks } of [three, two]) ranks[0]!.wait('barrier')
     expect(three.run(25)).toMatchObject([
-      { ranks: [0], message: 'Rank 0 calls barrier in train (train.py:20) at step 35; ranks 1–2 wait in all_reduce' },
+      {
+        ranks: [0],
+        message: 'Rank 0 calls barrier in train (train.py:20) at step 35; ranks 1–2 wait in all_reduce',
+      },
     ])
     const both = /origin unknown: rank 0 waits in barrier.*; rank 1 waits in all_reduce/
     expect(two.run(25)).toMatchObject([{ ranks: [], message: expect.stringMatching(both) }])
@@ -188,12 +196,15 @@ describe('a hang', () => {
     expect(job.run(5).map(({ resolvedAt }) => resolvedAt)).toEqual([undefined])
   })
 
-  it.each(['<frozen importlib._bootstrap>', `${TORCH}/serialization.py`])('takes longer inside %s', (file) => {
-    const job = new Job(3, [2])
-    job.ranks[2]!.stack.frames.push(frame('call', 1, file))
-    expect(job.run(280)).toEqual([])
-    expect(job.run(40)).toHaveLength(1)
-  })
+  it.each(['<frozen importlib._bootstrap>', `${TORCH}/serialization.py`])(
+    'takes longer inside %s',
+    (file) => {
+      const job = new Job(3, [2])
+      job.ranks[2]!.stack.frames.push(frame('call', 1, file))
+      expect(job.run(280)).toEqual([])
+      expect(job.run(40)).toHaveLength(1)
+    },
+  )
 
   it('ends every rank with --on-hang abort, but not before it has their stacks', () => {
     const job = new Job(3, [2], 'abort')
@@ -212,7 +223,10 @@ describe('no hang', () => {
     ['saves to a slow disk', ({ os }) => (os.ioBytes += 4096)],
     ['downloads in other threads', ({ helpers }) => (helpers.ioBytes += 100_000)],
     ['waits for compile workers', ({ helpers }) => (helpers.cpuMs += 300)],
-    ['computes in Python', (rank, t) => [(rank.os.mainCpuMs += 50), (rank.stack.frames = [frame('f', t % 7)])]],
+    [
+      'computes in Python',
+      (rank, t) => [(rank.os.mainCpuMs += 50), (rank.stack.frames = [frame('f', t % 7)])],
+    ],
     ['is in a debugger', (rank) => (rank.stack.frames = [MAIN, pdb])],
     ['is traced', ({ os }) => (os.state = 't')],
     ['asks for input', ({ stack }) => (stack.prompt = true)],
@@ -242,7 +256,15 @@ describe('no hang', () => {
 
   it('after a crash of the rank that the others wait for', () => {
     const job = new Job(3, [2])
-    job.findings.set('c', { id: 'c', kind: 'crash', level: 'error', ranks: [2], step: 35, message: '', at: 2000 })
+    job.findings.set('c', {
+      id: 'c',
+      kind: 'crash',
+      level: 'error',
+      ranks: [2],
+      step: 35,
+      message: '',
+      at: 2000,
+    })
     expect(job.run(60).map(({ kind }) => kind)).toEqual(['crash'])
   })
 

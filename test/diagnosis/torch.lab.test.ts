@@ -12,8 +12,13 @@ afterEach(() => place.dispose())
 
 it('reports a hang, shows the stacks, and resolves the hang when the job continues', async () => {
   const job = startJob(place, 'read_shard')
-  const message = /^Rank 1 is stuck in read_shard \(hang_trainer\.py:\d+\) at step 5; ranks 0, 2 wait in all_reduce$/
-  expect(await firstFinding(place)).toMatchObject({ ranks: [1], step: 5, message: expect.stringMatching(message) })
+  const message =
+    /^Rank 1 is stuck in read_shard \(hang_trainer\.py:\d+\) at step 5; ranks 0, 2 wait in all_reduce$/
+  expect(await firstFinding(place)).toMatchObject({
+    ranks: [1],
+    step: 5,
+    message: expect.stringMatching(message),
+  })
 
   const { stdout } = await place.run(['stacks'])
   expect(stdout).toMatch(/^rank 1\n[^]*, in read_shard\n[^]*\nranks 0, 2: in all_reduce\n/)
@@ -24,5 +29,8 @@ it('reports a hang, shows the stacks, and resolves the hang when the job continu
   writeFileSync(join(place.root, 'continue'), '')
   expect((await job.ended).code).toBe(0)
   expect(place.status().findings).toMatchObject([{ kind: 'hang', resolvedAt: expect.any(Number) }])
-  expect(await place.run(['stacks'])).toMatchObject({ code: 2, stderr: expect.stringContaining('no longer running') })
+  expect(await place.run(['stacks'])).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining('no longer running'),
+  })
 })

@@ -138,7 +138,9 @@ function read(path: string): string {
 /** Parses the output of Python's faulthandler, which lists the innermost frame first. */
 function parseDump(text: string): StackFrame[] {
   const lines = [...text.matchAll(/^ {2}File "(.*)", line (\d+|\?+) in (.*)\n/gm)]
-  return lines.map(([, file, line, name]) => ({ file: file!, line: Number(line) || 0, function: name! })).reverse()
+  return lines
+    .map(([, file, line, name]) => ({ file: file!, line: Number(line) || 0, function: name! }))
+    .reverse()
 }
 
 function workOf(procDir: string): HelperWork {

@@ -48,7 +48,10 @@ function mismatch(waiting: readonly RankWatch[]): Blame | null {
     if (others.length === 0) continue
     const size = peers[0]!.pending!.members?.length ?? peers[0]!.process.worldSize
     const culprits = new Set(2 * largest.length > size ? others.flat() : [])
-    const [odd, rest] = [waiting.filter((one) => culprits.has(one)), waiting.filter((one) => !culprits.has(one))]
+    const [odd, rest] = [
+      waiting.filter((one) => culprits.has(one)),
+      waiting.filter((one) => !culprits.has(one)),
+    ]
     return { cause: 'mismatch', culprits: odd, waiting: rest }
   }
   return null
@@ -89,7 +92,11 @@ function clauses(groups: readonly RankWatch[][], clause: (ranks: RankWatch[]) =>
  * @param step Null if unknown.
  * @param unseen Ranks without a probe.
  */
-export function describe({ culprits, waiting }: Blame, step: number | null, unseen: readonly number[]): string {
+export function describe(
+  { culprits, waiting }: Blame,
+  step: number | null,
+  unseen: readonly number[],
+): string {
   const when = step === null ? '' : ` at step ${step}`
   const isUnknown = culprits.length === 0
   const waits = clauses(

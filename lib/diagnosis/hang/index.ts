@@ -24,7 +24,12 @@ export class HangDetector implements Detector {
       if (launch.worldSize < 2 || !launch.processes.some(({ alive }) => alive)) continue
       const watch = this.#watches.get(launch.id) ?? new LaunchWatch()
       watches.set(launch.id, watch)
-      watch.check(launch, open.find(({ id }) => id.startsWith(idPrefix(launch))), input, actions)
+      watch.check(
+        launch,
+        open.find(({ id }) => id.startsWith(idPrefix(launch))),
+        input,
+        actions,
+      )
     }
     this.#watches = watches
     for (const finding of open) if (wasRestarted(finding, input.launches)) actions.resolve.push(finding.id)
@@ -94,7 +99,9 @@ class LaunchWatch {
       rank.askedAt = now
       actions.stacks.push(rank.process.id)
     }
-    if (running.some(({ samples }) => samples < limits.SAMPLES_MIN) || hasCrashed(launch, this.#since, input)) return
+    if (pause < limits.HANG_MS) return
+    if (running.some(({ samples }) => samples < limits.SAMPLES_MIN) || hasCrashed(launch, this.#since, input))
+      return
     const found = blameOf(launch, ranks)
     if (found === null || pause < this.#patience(found, ranks)) return
     const isAborting = onHang === 'abort'
@@ -117,7 +124,8 @@ class LaunchWatch {
   }
 }
 
-const livingIds = ({ processes }: Launch): string[] => processes.filter(({ alive }) => alive).map(({ id }) => id)
+const livingIds = ({ processes }: Launch): string[] =>
+  processes.filter(({ alive }) => alive).map(({ id }) => id)
 
 const isStuckCulprit = (rank: RankWatch, { ranks }: Finding): boolean =>
   rank.collective === undefined && ranks.includes(rank.process.rank)
@@ -125,7 +133,9 @@ const isStuckCulprit = (rank: RankWatch, { ranks }: Finding): boolean =>
 /** False while a rank's state is unknown, a person holds a rank, or the whole job is suspended. */
 function canHang(ranks: readonly RankWatch[]): boolean {
   if (ranks.some((rank) => rank.process.silent || rank.isAttended)) return false
-  return ranks.some(({ process, isStopped }) => process.alive && !isStopped && (process.counters['group'] ?? 0) > 0)
+  return ranks.some(
+    ({ process, isStopped }) => process.alive && !isStopped && (process.counters['group'] ?? 0) > 0,
+  )
 }
 
 /** Ranks that wait for a crashed one are a consequence of the crash. */
@@ -134,7 +144,9 @@ function hasCrashed(launch: Launch, since: number, { findings }: DetectorInput):
   const started = Math.min(since, ...launch.processes.map((one) => one.startedAt + one.clockOffsetMs))
   const hasDeaths = launch.processes.some(({ alive }) => !alive)
   const from = hasDeaths ? started : since - limits.SUSPECT_MS
-  return findings.some(({ kind, at, role = DEFAULT_ROLE }) => kind === 'crash' && role === launch.role && at >= from)
+  return findings.some(
+    ({ kind, at, role = DEFAULT_ROLE }) => kind === 'crash' && role === launch.role && at >= from,
+  )
 }
 
 /** Ranks without a probe may be working, unless the job has not even connected. */
@@ -176,6 +188,7 @@ function findingOf(
 
 function stackOf({ process, sample, collective, isStopped }: RankWatch): RankStack {
   const { rank, role, alive } = process
-  if (!alive || isStopped) return { rank, role, frames: [], error: alive ? STOPPED : 'the process has exited' }
+  if (!alive || isStopped)
+    return { rank, role, frames: [], error: alive ? STOPPED : 'the process has exited' }
   return { rank, role, frames: sample?.frames ?? [], collective, error: sample?.error }
 }

@@ -7,7 +7,14 @@ import {
   type StackSample,
 } from '../../record/stacks.ts'
 import type { ObservedProcess } from '../types.ts'
-import { HANG_MS, HELPER_CPU_SHARE, HELPER_IO_RATE, MAIN_CPU_SHARE, MAIN_IO_BYTES, RATE_MS_MIN } from './limits.ts'
+import {
+  HANG_MS,
+  HELPER_CPU_SHARE,
+  HELPER_IO_RATE,
+  MAIN_CPU_SHARE,
+  MAIN_IO_BYTES,
+  RATE_MS_MIN,
+} from './limits.ts'
 
 const WORK_COUNTERS = ['steps', 'batches', 'forwards', 'backwards', 'collectives']
 const STATE_COUNTERS = ['waiting', 'loading', 'compiling', 'group']
@@ -62,7 +69,9 @@ export class RankWatch {
   /** A person holds it in a debugger or at a prompt. */
   get isAttended(): boolean {
     const { sample } = this
-    return this.process.os.state === 't' || sample?.prompt === true || sample?.frames.some(isAttended) === true
+    return (
+      this.process.os.state === 't' || sample?.prompt === true || sample?.frames.some(isAttended) === true
+    )
   }
 
   /** It shows no progress, but may be working in a way that cannot be seen. */
