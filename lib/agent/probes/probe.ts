@@ -72,7 +72,8 @@ export class Probe {
     if (this.presence.pid !== null) this.#os = processFacts(this.presence.pid)
     this.#readExit()
     this.#readRecords()
-    for (const one of this.#control?.poll(monotonicMs()) ?? []) this.records.add(one.type, JSON.stringify(one))
+    const answers = this.#control?.poll(monotonicMs()) ?? []
+    for (const answer of answers) this.records.add(answer.type, JSON.stringify(answer))
     this.#counters = readCounters(this.directory, this.header.counters)
     if (this.presence.alive === null && this.#counters['exited'] === 1) this.presence.alive = false
   }
