@@ -4,6 +4,7 @@
  * Invariant: a job with another role changes neither the status nor the end time of the main role, while it
  * runs or afterwards.
  */
+import { withoutAborted } from '../record/aborted.ts'
 import { DEFAULT_ROLE, type Origin } from '../record/index.ts'
 import type { RoleStatus } from '../record/run-status.ts'
 import { runVerdict, withoutExitsOf, type RoleFacts, type RunVerdict } from '../session/core-roles.ts'
@@ -23,7 +24,8 @@ export interface Outcome extends RunVerdict {
 export function outcomeOf(state: State): Outcome {
   const isMain = mainTest(state)
   const verdict = runVerdict(roleFacts(state, isMain))
-  return { ...verdict, settled: settledOf(state, verdict.status, isMain) }
+  const failed = withoutAborted(verdict.failed, state.findings.list())
+  return { ...verdict, failed, settled: settledOf(state, verdict.status, isMain) }
 }
 
 type MainTest = (origin: Origin) => boolean

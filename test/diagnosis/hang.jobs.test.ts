@@ -16,8 +16,9 @@ it.each([
   const place = (world = new Place())
   const { code, stderr } = await startJob(place, fault, '--on-hang', 'abort').ended
   expect(code, stderr).toBe(1)
-  const { status, findings } = place.status()
-  expect(status).toBe('failed')
+  expect(stderr).toContain('aborted after a hang')
+  const { status, failed, findings } = place.status()
+  expect([status, failed]).toEqual(['failed', []])
   expect(findings).toMatchObject([
     { kind: 'hang', ranks: [1], aborted: true, message: expect.stringMatching(message) },
   ])

@@ -2,7 +2,9 @@
 import { describe, expect, it } from 'vitest'
 import { Engine } from '../../lib/diagnosis/engine/engine.ts'
 import { HangDetector } from '../../lib/diagnosis/hang/index.ts'
+import { withoutAborted } from '../../lib/record/aborted.ts'
 import type { Finding, Observation, StackFrame } from '../../lib/record/diagnosis.ts'
+import type { Failure } from '../../lib/record/run-status.ts'
 import { userFrame, type PendingCollective, type StackSample } from '../../lib/record/stacks.ts'
 
 const TORCH = '/venv/lib/python3.11/site-packages/torch'
@@ -94,7 +96,8 @@ describe('a hang', () => {
       ranks: [700],
       step: 35,
       message:
-        'Rank 700 is stuck in read_shard (train.py:47) at step 35; ranks 0–699, 701–1023 wait in all_reduce',
+        'Rank 700 is stuck in read_shard (train.py:47) at step 35; ' +
+        'ranks 0–699, 701–1023 wait in all_reduce',
     })
     expect(finding!.stacks!.map(({ ranks }) => ranks.length)).toEqual([1, 1023])
     expect(job.aborted.size).toBe(0)
@@ -280,4 +283,18 @@ it('names the innermost frame of the script, or of the installed trainer', () =>
   const inner = [frame('load', 1, `${TORCH}/hub.py`), frame('recv', 1, '/usr/lib/python3.11/socket.py')]
   expect(userFrame([MAIN, library, ...inner])).toBe(MAIN)
   expect(userFrame([frame('run', 1, '<frozen runpy>'), library, ...inner])).toBe(library)
+})
+
+it('does not list aborted ranks as failed, but those that fail before or after the restart', () => {
+  const hang = { kind: 'hang', aborted: true, since: 100_000, at: 120_000 } as Finding
+  const times = [
+    [0, 50_000],
+    [0, 121_000],
+    [1, 122_000],
+    [1, 130_000],
+    [2, 200_000],
+  ]
+  const failed = times.map(([rank, at]) => ({ rank, at }) as Failure)
+  expect(withoutAborted(failed, [hang]).map(({ at }) => at)).toEqual([50_000, 130_000, 200_000])
+  expect(withoutAborted(failed, [{ ...hang, aborted: undefined }])).toEqual(failed)
 })

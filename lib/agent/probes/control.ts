@@ -160,7 +160,7 @@ function childrenOf(pid: number): number[] {
   }
 }
 
-/** Downloads, checkpoints and compilation often run in other threads or processes while the main one waits. */
+/** Downloads, checkpoints and compilation often run in other threads or processes. */
 function helperWork(pid: number): HelperWork {
   const main = workOf(`/proc/${pid}/task/${pid}`)
   const total = { cpuMs: -main.cpuMs, ioBytes: -main.ioBytes }

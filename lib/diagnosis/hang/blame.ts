@@ -59,7 +59,8 @@ function mismatch(waiting: readonly RankWatch[]): Blame | null {
 
 function subject(ranks: readonly RankWatch[], singular: string, plural: string): string {
   const numbers = ranks.map(({ process }) => process.rank)
-  return `${rolePrefix(ranks[0]!.process.role)}${ranksText(numbers)} ${ranks.length === 1 ? singular : plural}`
+  const verb = ranks.length === 1 ? singular : plural
+  return `${rolePrefix(ranks[0]!.process.role)}${ranksText(numbers)} ${verb}`
 }
 
 /** Such as `read_shard (train.py:47)`. Empty without a stack. */
