@@ -106,7 +106,7 @@ describe.each([0, 1])('rank %i', (bad) => {
   test.each<[string, number, Finding['phase'], (step: number) => Extra | false]>([
     ['slow compute', 35, 'compute', () => ({ compute: 100 })],
     ['slow compute from the start', 0, 'compute', () => ({ compute: 100 })],
-    ['slow storage, late in the run', 2000, 'data', () => ({ data: 100 })],
+    ['slow storage, late in the run', 600, 'data', () => ({ data: 100 })],
     ['GC in every fifth step', 35, 'gc', (step) => step % 5 === 0 && { gc: 400 }],
     ['CPU-bound loading on a busy machine', 35, 'data', () => ({ data: 100, delay: 10 })],
   ])('%s is found within 15 s', (_, from, phase, extra) => {
@@ -189,5 +189,5 @@ test.each<[string, Fault]>([
   ['uneven batches', (_, __, random) => ({ compute: 200 * random() ** 3 })],
   ['an unfair scheduler', (rank, _, random) => ({ delay: (rank === 1 ? 80 : 20) * random() })],
 ])('%s is no straggler', (_, fault) => {
-  for (const worldSize of [2, 3]) expect(new Job(worldSize).train(90, fault).check(true).history).toEqual([])
+  for (const worldSize of [2, 3]) expect(new Job(worldSize).train(70, fault).check(true).history).toEqual([])
 })

@@ -46,8 +46,8 @@ afterAll(async () => {
 
 it.each([
   [0, /^rank 1 on \S+ \(pid \d+\) was killed by SIGKILL, last step 49/],
-  [1, /^first NaN in loss: rank 2, step 7/],
-  [2, /^rank 0 is a straggler: [\d.]+ × the typical step time .*, since step (2[5-9]|3[0-4])\d on \S/],
+  [1, /^NaN\/Inf: rank 2, step 7/],
+  [2, /^straggler: rank 0, step (2[5-9]|3[0-4])\d\b/],
   [3, /^rank 2 stopped: no record for .*, last step 99/],
 ])('run %i: %s', async (at, expected) => {
   const run = place.runs()[at]!
