@@ -8,6 +8,7 @@ import { TwoHosts } from '../scenario/two-hosts.ts'
 
 const SCRIPT = `
 import os, time
+os.chdir(os.path.dirname(__file__))
 def wait_for_stop():
     while not os.path.exists("stop"):
         time.sleep(0.05)
@@ -23,8 +24,8 @@ test('a rank on another node, in its own PID namespace, is observed until it cra
   writeFileSync(join(place.root, 'train.py'), SCRIPT)
   const jobs = [[], ['unshare', '--pid', '--fork', '--mount-proc']].map((wrapper, rank) => {
     const launcher = { RANK: `${rank}`, WORLD_SIZE: '2', MASTER_ADDR: net.name(0), MASTER_PORT: '29511' }
-    const argv = [process.execPath, CLI, 'run', '--', ...wrapper, 'python3', 'train.py']
-    return net.start(rank, argv, { ...two.envOf(rank), ...launcher }, place.root)
+    const argv = [process.execPath, CLI, 'run', '--', ...wrapper, 'python3', join(place.root, 'train.py')]
+    return net.start(rank, argv, { ...two.envOf(rank), ...launcher })
   })
   const run = await until('the run', 60_000, () => place.runs()[0])
   const processes = async () => (await requestStacks(join(place.dir, run)))?.processes
