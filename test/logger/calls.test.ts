@@ -71,7 +71,8 @@ describe('the others', () => {
   })
 
   it.each([
-    'params', 'text', 'alert', 'asset', 'html', 'other', 'tags', 'name', 'define', 'resume', 'image', 'figure',
+    'params', 'text', 'alert', 'asset', 'html', 'other', 'tags', 'name', 'define', 'resume', 'image',
+    'figure',
     'audio', 'table',
   ])(
     '%s() never throws, and writes nothing without arguments', (name) => {

@@ -16,7 +16,7 @@ afterEach(() => place.dispose())
 
 const alertLines = (stderr: string): string[] => stderr.match(/alert: .*/g) ?? []
 
-it('reports an alert of all ranks once, while the job runs or at its exit, and not after a resume', async () => {
+it('reports an alert of all ranks once, live or at exit, and not after a resume', async () => {
   const events: RunEvent[] = []
   const server = createServer((request, response) => {
     void json(request).then((body) => response.end(String(events.push(body as RunEvent))))
@@ -29,7 +29,8 @@ it('reports an alert of all ranks once, while the job runs or at its exit, and n
   })
   const T_CODE = `const { existsSync } = await import('node:fs')
     run.log({ loss: 1 }, 7)
-    for (let i = 0; i < 100; i++) run.alert('<!here> spike', 'at https://me:hunter2pw@db.test\\x1b', 'warning')
+    for (let i = 0; i < 100; i++)
+      run.alert('<!here> spike', 'at https://me:hunter2pw@db.test\\x1b', 'warning')
     while (!existsSync('stop')) await sleep(20)
     if (run.rank === 1) run.alert('last', new Error('words'), 'error')
     run.alert(Object.create(null))`
@@ -84,6 +85,8 @@ rankzero.run.alert("odd", None, level=5, wait="soon")
     'alert: odd (warning, rank 0)',
   ])
   expect(stderr).toMatch(/more than 10 alerts[^]*level must be[^]*wait must be/)
-  const reader = 'import rankzero; run = rankzero.read(); print(run.findings[0]["title"], run.status["alertsDropped"])'
+  const reader = `import rankzero
+run = rankzero.read()
+print(run.findings[0]["title"], run.status["alertsDropped"])`
   expect((await place.run(['/usr/bin/env', 'python3', '-c', reader])).stdout).toBe('Low accuracy 4\n')
 }, 120_000)

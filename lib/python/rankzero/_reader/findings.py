@@ -24,7 +24,9 @@ class Stack(_RequiredStack, total=False):
 
 class _RequiredFinding(TypedDict):
     id: str
-    kind: Literal["straggler", "hang", "nonfinite", "crash", "drift", "duplicate_data", "memory_leak", "alert"]
+    kind: Literal[
+        "straggler", "hang", "nonfinite", "crash", "drift", "duplicate_data", "memory_leak", "alert"
+    ]
     level: Literal["info", "warning", "error"]
     ranks: List[int]
     step: Optional[int]
