@@ -152,8 +152,8 @@ function hangOfFinding(finding: Finding, role: Role, now: number): HealthStatus[
   const sinceStep = Math.max(0, (step ?? 0) - 1)
   const isKnown = ranks.length > 0
   return {
-    ranks: isKnown ? rankText(ranks) : allRanksOf(role), sinceStep, forMs: Math.max(0, Math.round(now - since)),
-    others: isKnown ? sinceStep : null, finding: id,
+    ranks: isKnown ? rankText(ranks) : allRanksOf(role), sinceStep,
+    forMs: Math.max(0, Math.round(now - since)), others: isKnown ? sinceStep : null, finding: id,
   }
 }
 
@@ -252,7 +252,8 @@ function hangOf(role: Role, runners: readonly Runner[], facts: HealthFacts): Hea
     const others = Math.max(...heard.map(({ pace }) => pace.top))
     return { ranks: rankText(behind.map(({ rank }) => rank)), sinceStep, forMs, others }
   }
-  if (stopped.size < heard.length || forMs < HANG_ALL_AFTER_MS || ![...workedAt.keys()].every(isIdle)) return null
+  if (stopped.size < heard.length || forMs < HANG_ALL_AFTER_MS) return null
+  if (![...workedAt.keys()].every(isIdle)) return null
   return { ranks: allRanksOf(role), sinceStep, forMs, others: null }
 }
 
@@ -277,7 +278,7 @@ const isOnItsWay = ({ soft, admitted }: Member): boolean =>
   soft !== null && soft.logged - soft.lost > admitted
 
 /**
- * Ranks that never came, and live ones of whose agent nothing was heard for as long. A rank is free not to log:
+ * Ranks that never came, and live ones of whose agent nothing was heard for as long. A rank need not log:
  * most scripts log on rank 0 only, and a rank with a probe is known to have started.
  */
 function missingOf(role: Role, facts: HealthFacts): string | null {

@@ -27,16 +27,19 @@ export const isLive = ({ member }: Runner): boolean => member.rank!.current === 
 
 /** False if it has only automatic metrics, whose steps may be numbered differently from the script's. */
 export const callsLog = ({ member }: Runner): boolean =>
-  [...member.tracks.keys()].some(({ metrics }) => metrics.some(({ name }) => !name.startsWith(AUTOMATIC_PREFIX)))
+  [...member.tracks.keys()].some(({ metrics }) =>
+    metrics.some(({ name }) => !name.startsWith(AUTOMATIC_PREFIX)),
+  )
 
 /**
- * In order of rank: the live ones, and those of the newest launch that have ended, since fast ranks end first.
+ * In order of rank: the live ones, and the ended ones of the newest launch, since fast ranks end first.
  * Pool processes work at their own pace and may idle, so they are left out.
  */
 export function runnersOf(role: Role): Runner[] {
   const runners: Runner[] = []
   for (const { rank, current, lives, isPool } of role.ranks.values()) {
-    const member = current ?? lives.findLast((life) => isAccepted(life) && life.launch === role.newest?.launch)
+    const member =
+      current ?? lives.findLast((life) => isAccepted(life) && life.launch === role.newest?.launch)
     if (isPool || member?.pace?.known !== true) continue
     runners.push({ rank, member, pace: member.pace, offset: offsetOf(member), ...member.pace.usual() })
   }

@@ -38,11 +38,10 @@ async function verdictOf({ health, metrics, members, verdict }: FullStatus, mapO
   // Where all wait for the slowest, only the part of a step that is a rank's own tells it from the others.
   const { metric, basis } = shownBy(
     '',
-    metrics.map((one) => one.metric),
+    // Under DDP a backward pass includes the wait for the others, so the ranks that wait would look slow.
+    metrics.map((one) => one.metric).filter((name) => !/backward/i.test(name)),
   )
   if (verdict.is !== 'good' || basis !== 'ratio') return verdict
-  // Under DDP a backward pass includes the wait for the others, so the ranks that wait would look slow.
-  if (/backward/i.test(metric)) return verdict
   const role = metrics.find((one) => one.metric === metric)?.role
   const stages = new Map<number, number>()
   for (const { rank, mesh } of ofRole(members, role)) {

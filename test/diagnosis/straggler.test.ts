@@ -126,7 +126,9 @@ test('one of 1,024 noisy ranks is found, with what it costs', () => {
   }))
   expectOnly(job.check(true), 700, 40, 'compute')
   const [{ message, costMs, share, lostMs }] = job.findings as [Finding]
-  expect(message).toMatch(/^Rank 700 on node87 is slow in compute since step 40: 12\d ms of own work per step/)
+  expect(message).toMatch(
+    /^Rank 700 on node87 is slow in compute since step 40: 12\d ms of own work per step/,
+  )
   expect(costMs).toBeCloseTo(100, -1)
   expect(share).toBeCloseTo(0.81, 1)
   expect(lostMs! / (100 * (job.step - 40))).toBeCloseTo(1, 1)
@@ -134,14 +136,18 @@ test('one of 1,024 noisy ranks is found, with what it costs', () => {
 
 test('a slow node is reported rank by rank, and its loss is counted once', () => {
   const job = new Job(16).train(12, (rank) => rank >= 8 && { compute: 100 }).check(true)
-  expect(job.findings.flatMap(({ ranks }) => ranks).sort((a, b) => a - b)).toEqual([8, 9, 10, 11, 12, 13, 14, 15])
+  expect(job.findings.flatMap(({ ranks }) => ranks).sort((a, b) => a - b)).toEqual([
+    8, 9, 10, 11, 12, 13, 14, 15,
+  ])
   const lostMs = job.findings.reduce((sum, finding) => sum + finding.lostMs!, 0)
   expect(lostMs / (100 * job.step)).toBeCloseTo(1, 0)
 })
 
 test('an evaluation shortly before does not move the first slow step or the phase', () => {
-  const job = new Job(3).train(50, (rank, step) =>
-    rank === 0 && { compute: step === 50 ? 35_000 : 0, data: step >= 90 ? 100 : 0 })
+  const job = new Job(3).train(
+    50,
+    (rank, step) => rank === 0 && { compute: step === 50 ? 35_000 : 0, data: step >= 90 ? 100 : 0 },
+  )
   expectOnly(job, 0, 90, 'data')
 })
 
@@ -171,7 +177,12 @@ test('a restart of the job resolves the finding', () => {
 
 test('ranks are compared within their role and pipeline stage', () => {
   const heavy: Fault = (rank) => rank >= 2 && { compute: rank === 3 ? 400 : 100 }
-  const staged = new Job(4, () => ({ mesh: [['pp', 2], ['dp', 2]] }))
+  const staged = new Job(4, () => ({
+    mesh: [
+      ['pp', 2],
+      ['dp', 2],
+    ],
+  }))
   expectOnly(staged.train(15, heavy), 3, 0, 'compute')
   const roles = new Job(4, (rank) => ({ role: rank < 2 ? 'actor' : 'learner', rank: rank % 2, worldSize: 2 }))
   expect(roles.train(15, heavy).findings).toMatchObject([{ role: 'learner', ranks: [1] }])
@@ -179,7 +190,10 @@ test('ranks are compared within their role and pipeline stage', () => {
 
 test.each<[string, Fault]>([
   ['one evaluation on rank 0', (rank, step) => rank === 0 && step === 50 && { compute: 30_000, data: 5000 }],
-  ['regular evaluation on rank 0', (rank, step) => rank === 0 && step % 20 === 0 && { data: 900, compute: 90 }],
+  [
+    'regular evaluation on rank 0',
+    (rank, step) => rank === 0 && step % 20 === 0 && { data: 900, compute: 90 },
+  ],
   ['regular checkpoints', (rank, step) => rank < 2 && step % 10 === 0 && { compute: 2000 }],
   ['logging on rank 0 in every step', (rank) => rank === 0 && { compute: 15 }],
   ['a cold cache at the start', (rank, step) => rank === 1 && step < 30 && { data: 150 }],

@@ -34,7 +34,7 @@ class Job {
   }
 
   find(finding: Partial<Finding>): this {
-    this.desk.note('finding', { id: 'f', level: 'error', message: '', at: T, ...finding } as Finding)
+    this.desk.note('finding', { id: 'f', level: 'error', message: '', at: T, ...finding })
     return this
   }
 
@@ -74,12 +74,17 @@ describe('hang', () => {
   })
 
   test('when all pause at one step, the first to pass the timeout is not blamed', () => {
-    const job = new Job(3).steps(20, (sender, rank, step) => sender.log({ loss: 1 }, step, at(step + rank / 4)))
+    const job = new Job(3).steps(20, (sender, rank, step) =>
+      sender.log({ loss: 1 }, step, at(step + rank / 4)),
+    )
     expect(job.health(11_910).hang).toBeNull()
   })
 
   test('if only rank 0 logs, its silence is that of all ranks', () => {
-    const job = new Job(3).steps(20, (sender, rank, step) => rank === 0 && sender.log({ x: 1 }, step, at(step)))
+    const job = new Job(3).steps(
+      20,
+      (sender, rank, step) => rank === 0 && sender.log({ x: 1 }, step, at(step)),
+    )
     expect(job.health(70_000).hang).toMatchObject({ ranks: '0-2', others: null })
   })
 
@@ -100,7 +105,9 @@ describe('hang', () => {
 
 describe('the origin of a NaN is unknown', () => {
   const logNaN = (job: Job, ranks: number[]): Job =>
-    job.steps(5, (sender, rank, step) => sender.log({ x: step === 3 && ranks.includes(rank) ? NaN : 1 }, step))
+    job.steps(5, (sender, rank, step) =>
+      sender.log({ x: step === 3 && ranks.includes(rank) ? NaN : 1 }, step),
+    )
 
   test('if several ranks log it at one step', () => {
     expect(logNaN(new Job(3), [0, 1, 2]).health(0).firstNaN).toMatchObject([{ step: 3, originUnknown: true }])
@@ -131,7 +138,8 @@ describe('stragglers from log times', () => {
   const paced = (steps: number, stepMs: (rank: number, step: number) => number): Job => {
     const times = [T, T, T]
     return new Job(3).steps(steps, (sender, rank, step) =>
-      sender.log({ loss: 1 }, step, { time: (times[rank]! += stepMs(rank, step) + ((step * 7 + rank) % 3)) }))
+      sender.log({ loss: 1 }, step, { time: (times[rank]! += stepMs(rank, step) + ((step * 7 + rank) % 3)) }),
+    )
   }
 
   test.each([0, 120])('a rank that is 4 times slower from step %i is found after the end', (from) => {

@@ -46,7 +46,13 @@ export function excessOf(samples: readonly Sample[], peers: readonly (readonly S
     if (2 * known.length < peers.length) return []
     const usual = lowerMedian(known.map(ownOf))
     const { data, gc, compute } = known.find((times) => ownOf(times) === usual)!
-    return { ...sample, usual, data: sample.data - data, gc: sample.gc - gc, compute: sample.compute - compute }
+    return {
+      ...sample,
+      usual,
+      data: sample.data - data,
+      gc: sample.gc - gc,
+      compute: sample.compute - compute,
+    }
   })
 }
 
@@ -99,7 +105,10 @@ function steadySince(excess: readonly Excess[]): number | null {
 /** The first of a series of similar pauses in `phase` that is still going on. */
 function pausesSince(excess: readonly Excess[], phase: Phase): number | null {
   const lengthOf = (sample: Excess): number => sample[phase] * sample.steps
-  const longest = excess.slice(-PAUSE_SAMPLES).map(lengthOf).sort((a, b) => b - a)
+  const longest = excess
+    .slice(-PAUSE_SAMPLES)
+    .map(lengthOf)
+    .sort((a, b) => b - a)
   const typical = longest[PAUSES_MIN - 1] ?? 0
   if (typical < EXCESS_MS_MIN) return null
   const pauses = excess.flatMap((sample, index) => (lengthOf(sample) > typical / 2 ? index : []))
@@ -112,7 +121,12 @@ function pausesSince(excess: readonly Excess[], phase: Phase): number | null {
 }
 
 /** Null if the excess since `from` is too small to matter. */
-function describe(excess: readonly Excess[], from: number | null, rank: number, peerMean: PeerMean): Slowdown | null {
+function describe(
+  excess: readonly Excess[],
+  from: number | null,
+  rank: number,
+  peerMean: PeerMean,
+): Slowdown | null {
   if (from === null) return null
   const since = excess.slice(from)
   const worst = since.reduce((a, b) => (ownOf(b) * b.steps > ownOf(a) * a.steps ? b : a))

@@ -1,6 +1,7 @@
 /** The finding for a slow rank. Pure. */
 import { DEFAULT_ROLE } from '../../record/index.ts'
 import type { FindingDraft } from '../types.ts'
+import { RESTATE_FACTOR } from './limits.ts'
 import type { Phase } from './series.ts'
 
 export interface SlowRank {
@@ -32,6 +33,10 @@ const USUAL_MS_MIN = 0.01
 export const ratioOf = ({ usualMs, excessMs }: Pick<SlowRank, 'usualMs' | 'excessMs'>): number =>
   1 + excessMs / Math.max(usualMs, USUAL_MS_MIN)
 
+/** A message whose figures changed in every check would be hard to read. */
+export const isUpToDate = ({ costMs = 0 }: FindingDraft, excessMs: number): boolean =>
+  Math.max(excessMs / costMs, costMs / excessMs) < RESTATE_FACTOR
+
 const rounded = (value: number): number => Number(value.toFixed(2))
 
 const timeText = (ms: number): string =>
@@ -44,10 +49,10 @@ export function stragglerFinding(slow: SlowRank): FindingDraft {
   const where = phase === null ? '' : ` in ${PHASE_NAMES[phase]}`
   const since = step === null ? '' : ` since step ${step}`
   const message =
-    `${who} on ${host} is slow${where}${since}: ${timeText(usualMs + excessMs)} of ${measure} per step, `
-    + `against ${timeText(usualMs)} on the other ranks. `
-    + `This costs ${timeText(excessMs)} per step (${Math.round(100 * share)}%).`
-    + (slow.isStarved === true ? ' It mostly waits for a free CPU core.' : '')
+    `${who} on ${host} is slow${where}${since}: ${timeText(usualMs + excessMs)} of ${measure} per step, ` +
+    `against ${timeText(usualMs)} on the other ranks. ` +
+    `This costs ${timeText(excessMs)} per step (${Math.round(100 * share)}%).` +
+    (slow.isStarved === true ? ' It mostly waits for a free CPU core.' : '')
   return {
     id,
     kind: 'straggler',

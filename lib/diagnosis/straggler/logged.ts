@@ -1,15 +1,14 @@
-/** Finds stragglers among ranks that have no timing records (Node, plain Python), from their log times. Pure. */
+/** Finds stragglers from log times, among ranks without timing records (Node, plain Python). Pure. */
 import type { Finding, LoggedPace } from '../../record/diagnosis.ts'
 import { DEFAULT_ROLE } from '../../record/index.ts'
 import type { Detector, DetectorInput, FindingDraft, Launch, Verdict } from '../types.ts'
-import { ratioOf, stragglerFinding } from './finding.ts'
+import { isUpToDate, ratioOf, stragglerFinding } from './finding.ts'
 import {
   EXCESS_MS_MIN,
   LOGGED_FOR_MS,
   LOGGED_RATIO_MIN,
   RANK_ZERO_ALLOWANCE_MS,
   RECOVERED_AFTER_MS,
-  RESTATE_FACTOR,
   SUSPECTS_MAX,
 } from './limits.ts'
 
@@ -17,8 +16,8 @@ const PREFIX = 'straggler:logged:'
 
 /** Probes time the steps of this role, which is more exact than log times. */
 export const isTimed = (launches: readonly Launch[], role: string): boolean =>
-  launches.findLast((launch) => launch.role === role)?.processes.some(({ latest }) => latest.has('timing'))
-  ?? false
+  launches.findLast((launch) => launch.role === role)?.processes.some(({ latest }) => latest.has('timing')) ??
+  false
 
 export class LoggedStragglers implements Detector {
   readonly name = 'logged-straggler'
@@ -50,9 +49,8 @@ export class LoggedStragglers implements Detector {
       if (!(isOpen || isClear || hasLasted) || verdict.findings.length >= SUSPECTS_MAX) continue
       // The run ends with its slowest rank, so the others add nothing to the loss.
       const lostMs = Math.max(known?.lostMs ?? 0, verdict.findings.length === 0 ? Math.round(pace.lostMs) : 0)
-      if (isOpen && Math.abs(Math.log(figures.excessMs / (known.costMs ?? 0))) < Math.log(RESTATE_FACTOR)) {
-        const { at: _, ...draft } = known
-        verdict.findings.push({ ...draft, lostMs })
+      if (isOpen && isUpToDate(known, figures.excessMs)) {
+        verdict.findings.push({ ...known, lostMs })
         continue
       }
       const step = isOpen ? known.step : pace.slowSince
@@ -67,8 +65,8 @@ export class LoggedStragglers implements Detector {
 
 /** Another process logs as this rank now. */
 const wasRestarted = ({ id, ranks, role = DEFAULT_ROLE }: Finding, paces: readonly LoggedPace[]): boolean =>
-  id.startsWith(PREFIX)
-  && paces.some((pace) => pace.rank === ranks[0] && pace.role === role && id !== PREFIX + pace.instance)
+  id.startsWith(PREFIX) &&
+  paces.some((pace) => pace.rank === ranks[0] && pace.role === role && id !== PREFIX + pace.instance)
 
 const isSlowEnough = ({ rank, isBehind, stepMs, usualMs }: LoggedPace): boolean =>
   isBehind && stepMs - usualMs >= (rank === 0 ? RANK_ZERO_ALLOWANCE_MS : EXCESS_MS_MIN)

@@ -22,7 +22,7 @@ const [STEP, STEPS, WALL, DATA, GC, COMPUTE, WIDTH] = [0, 1, 2, 3, 4, 5, 6]
 export class Series {
   /** Times of different clocks (host, CUDA) are not comparable. */
   clock: unknown
-  /** Wall time of all samples so far. It stands still during a hang, so it measures how long a state lasts. */
+  /** Wall time of all samples so far. Unlike the clock, it stands still during a hang. */
   trainedMs = 0
   /** The step after the newest sample. */
   nextStep = 0

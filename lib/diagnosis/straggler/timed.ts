@@ -9,14 +9,13 @@ import { DEFAULT_ROLE } from '../../record/index.ts'
 import { scriptStep } from '../steps.ts'
 import type { Detector, DetectorInput, FindingDraft, Launch, ObservedProcess, Verdict } from '../types.ts'
 import { excessOf, lowerMedian, slowdownOf, type Slowdown } from './compare.ts'
-import { ratioOf, stragglerFinding } from './finding.ts'
+import { isUpToDate, ratioOf, stragglerFinding } from './finding.ts'
 import {
   ENDED_TIER,
   PAUSE_SAMPLES,
   PEERS_MAX,
   RECENT_SAMPLES,
   RECOVERED_AFTER_MS,
-  RESTATE_FACTOR,
   SLOW_SAMPLES_MIN,
   STARVED_SHARE,
   STARVED_TIER,
@@ -106,15 +105,15 @@ const isOpen = (finding: Finding | undefined): finding is Finding =>
 
 /** It has ended, and a later launch of its role trains, maybe on other nodes. */
 const wasRestarted = (launch: Launch, launches: readonly Launch[]): boolean =>
-  launch.processes.every(({ alive }) => !alive)
-  && isTimed(launches.slice(launches.indexOf(launch) + 1), launch.role)
+  launch.processes.every(({ alive }) => !alive) &&
+  isTimed(launches.slice(launches.indexOf(launch) + 1), launch.role)
 
 /** A hang of an earlier launch may have stayed open. */
 const isOpenHang = (finding: Finding, { role, processes }: Launch): boolean =>
-  finding.kind === 'hang'
-  && isOpen(finding)
-  && (finding.role ?? DEFAULT_ROLE) === role
-  && processes.some(({ startedAt, clockOffsetMs }) => startedAt + clockOffsetMs <= finding.at)
+  finding.kind === 'hang' &&
+  isOpen(finding) &&
+  (finding.role ?? DEFAULT_ROLE) === role &&
+  processes.some(({ startedAt, clockOffsetMs }) => startedAt + clockOffsetMs <= finding.at)
 
 /** The ranks of one stage that are slow now. Starts or continues their episodes. */
 function slowOf(stage: readonly Watched[]): Slow[] {
@@ -143,8 +142,12 @@ function slowOf(stage: readonly Watched[]): Slow[] {
     const { series, process } = watched
     const peers = typical.filter((peer) => peer.series !== series && peer.series.clock === series.clock)
     if (peers.length === 0) return []
-    const excess = excessOf(series.samples(), peers.map(({ samples }) => samples))
-    const peerMean = (count: number): number => lowerMedian(peers.map((peer) => peer.series.usualOwnMs(count)))
+    const excess = excessOf(
+      series.samples(),
+      peers.map(({ samples }) => samples),
+    )
+    const peerMean = (count: number): number =>
+      lowerMedian(peers.map((peer) => peer.series.usualOwnMs(count)))
     const slowdown = slowdownOf(excess, process.rank, peerMean)
     if (slowdown === null) return []
     const step = slowdown.from > 0 ? excess[slowdown.from]!.step : series.isComplete ? 0 : null
@@ -197,16 +200,20 @@ function report(
   const episode = watched.episode!
   if (!isOpen(known) && !isConfirmed(slow, final)) return null
   const steps =
-    episode.countedTo === null ? (series.trainedMs - episode.beganAt) / wallMs : series.nextStep - episode.countedTo
+    episode.countedTo === null
+      ? (series.trainedMs - episode.beganAt) / wallMs
+      : series.nextStep - episode.countedTo
   episode.countedTo = series.nextStep
   const lostMs = Math.round((known?.lostMs ?? 0) + (isSlowest ? steps * excessMs : 0))
-  if (isOpen(known) && Math.abs(Math.log(excessMs / (known.costMs ?? 0))) < Math.log(RESTATE_FACTOR)) {
-    const { at: _, ...draft } = known
-    return { ...draft, lostMs }
+  if (isOpen(known) && isUpToDate(known, excessMs)) {
+    return { ...known, lostMs }
   }
   const { role, rank, host } = process
   const step = isOpen(known) ? known.step : episode.step === null ? null : scriptStep(launch, episode.step)
   const isStarved = slow.delayMs >= STARVED_SHARE * excessMs
   const figures = { usualMs, excessMs, wallMs, isStarved, phase: slow.phase }
-  return { ...stragglerFinding({ id: idOf(process), role, rank, host, step, measure: 'own work', ...figures }), lostMs }
+  return {
+    ...stragglerFinding({ id: idOf(process), role, rank, host, step, measure: 'own work', ...figures }),
+    lostMs,
+  }
 }
