@@ -72,6 +72,7 @@ describe('health from the stream', () => {
     })
     expect(status.findings).toMatchObject([{ kind: 'nonfinite', ranks: [2], step: 17 }])
     const text = (await place.run(['status'])).stdout
-    expect(text).toMatch(/^health +rank 1 missing: never joined\n +first NaN in loss: rank 2, step 17$/m)
+    expect(text).toMatch(/^health +rank 1 missing: never joined$/m)
+    expect(text).toMatch(/^findings +NaN\/Inf: loss became NaN on rank 2 at step 17\./m)
   })
 })
