@@ -51,11 +51,13 @@ export function eventsDue(facts: EventFacts): Due[] {
 }
 
 /** Who failed first is known when all that were seen together are, unless all of them look like victims. */
-function firstFailure({ picture: { failed, findings = [] }, began, status, now }: EventFacts): RunEvent['failure'] {
+function firstFailure({ picture, began, status, now }: EventFacts): RunEvent['failure'] {
+  const { failed, findings = [] } = picture
   const first = failed.find(({ at, tolerated }) => at >= began && tolerated !== true)
   if (first === undefined) return undefined
   const isCulprit = findings.some(({ failure }) => failure?.pid === first.pid && failure.host === first.host)
-  const waitMs = blameOf(first) === 'own' || first.cause === 'node-lost' ? FAILURES_TOGETHER_MS : CULPRIT_WAIT_MS
+  const isCause = blameOf(first) === 'own' || first.cause === 'node-lost'
+  const waitMs = isCause ? FAILURES_TOGETHER_MS : CULPRIT_WAIT_MS
   return status !== null || isCulprit || now - first.at >= waitMs ? first : undefined
 }
 

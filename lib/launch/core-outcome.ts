@@ -70,7 +70,8 @@ export const whoStopped = ({ signal, host, by }: StopStatus): string =>
 function howItLeft({ exit, signal, error, cause }: Failed): string {
   if (cause === 'node-lost') return 'was lost with its node'
   const thrown = error === undefined ? '' : ` (${error.type}: ${firstLine(error.message)})`
-  if (signal !== null) return thrown === '' ? `was killed by ${signal}` : `failed${thrown}, then got ${signal}`
+  if (signal !== null && thrown !== '') return `failed${thrown}, then was killed by ${signal}`
+  if (signal !== null) return `was killed by ${signal}`
   if (cause === 'probe' && exit === null && thrown !== '') return `failed${thrown}`
   return exit === null ? `exited with an unknown status${thrown}` : `exited with status ${exit}${thrown}`
 }

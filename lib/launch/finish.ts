@@ -300,8 +300,9 @@ function firstFailure({ status, exits, signal, failedBefore }: Told): First | nu
   if (signal !== null && own === null) return status?.status === 'failed' ? listed : null
   if (own === null || own.rank < 0) return listed ?? (own?.signal != null ? local(own, null) : null)
   // The first to exit is not always the first to fail.
-  const isCulprit = status?.findings?.some(({ failure }) => failure !== undefined && failure.pid === listed?.pid)
-  if (isCulprit === true && exits.some(({ pid }) => pid === listed!.pid)) return listed
+  const crash = status?.findings?.find(({ failure }) => (failure?.at ?? 0) >= performance.timeOrigin)?.failure
+  const culprit = status?.failed.findLast(({ host, pid }) => host === crash?.host && pid === crash.pid)
+  if (culprit !== undefined) return culprit
   const lastStep = status?.members.find((member) => member.pid === own.pid)?.lastStep ?? null
   return listed?.pid === own.pid ? listed : local(own, lastStep)
 }

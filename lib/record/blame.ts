@@ -27,11 +27,14 @@ const STOP_EXITS = [129, 130, 143]
 
 /** @param chain An exception and those that led to it. */
 export function blameOfErrors(chain: readonly Thrown[]): Blame {
-  if (chain.some(({ type, message }) => STOP_TYPES.test(type) || STOP_MESSAGES.test(message))) return 'stopped'
+  if (chain.some(({ type, message }) => STOP_TYPES.test(type) || STOP_MESSAGES.test(message)))
+    return 'stopped'
   const isPeer = ({ type, message }: Thrown): boolean =>
     PEER_TYPES.test(type) || PEER_MESSAGES.some((pattern) => pattern.test(message))
   if (chain.some(isPeer)) return 'peer'
-  const isNetwork = chain.some(({ type, message }) => NETWORK_TYPES.test(type) || NETWORK_MESSAGES.test(message))
+  const isNetwork = chain.some(
+    ({ type, message }) => NETWORK_TYPES.test(type) || NETWORK_MESSAGES.test(message),
+  )
   return isNetwork ? 'unclear' : 'own'
 }
 

@@ -6,7 +6,7 @@ import { FAILURE_SEEN_LATE_MS } from './limits.ts'
 /**
  * Puts the culprit of each crash before the other failures of its attempt, with its exception.
  *
- * @param complete Fills in a culprit that is not listed, because it never called `init()` or is still running.
+ * @param complete Fills in a culprit that is not listed: it never called `init()`, or is still running.
  */
 export function withCulprits(
   failed: readonly Failure[],

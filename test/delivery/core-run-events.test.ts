@@ -45,7 +45,8 @@ class Run {
 describe('events', () => {
   it('do not name a rank whose collective broke while its culprit may still be reported', () => {
     const run = new Run()
-    const victim = { ...failure(0, 900), error: { type: 'RuntimeError', message: 'Connection closed by peer' } }
+    const error = { type: 'RuntimeError', message: 'Connection closed by peer' }
+    const victim = { ...failure(0, 900), error }
     expect(run.look(10_000, { failed: [victim] })).toEqual(['live'])
     expect(run.look(11_000, { failed: [failure(2, 890), victim] })).toEqual(['failure'])
     expect(run.ledger.events.at(-1)!.failure!.rank).toBe(2)

@@ -13,7 +13,10 @@ beforeEach(() => {
 afterEach(() => place.dispose())
 
 /** Rank 1 runs `fault` once rank 0 runs `other`. */
-async function crash(fault: string, other = 'time.sleep(600)'): Promise<{ findings: Finding[]; stderr: string }> {
+async function crash(
+  fault: string,
+  other = 'time.sleep(600)',
+): Promise<{ findings: Finding[]; stderr: string }> {
   const script = `import os, signal, sys, time
 def load():
     ${fault.replaceAll('\n', '\n    ')}
@@ -60,7 +63,9 @@ raise ValueError('bad batch')`,
     `while not os.path.exists('broken'): time.sleep(0.01)
 raise RuntimeError('Connection closed by peer')`,
   )
-  expect(findings).toMatchObject([{ ranks: [1], traceback: expect.stringContaining('ValueError: bad batch') }])
+  expect(findings).toMatchObject([
+    { ranks: [1], traceback: expect.stringContaining('ValueError: bad batch') },
+  ])
   expect(place.picture()!.failed).toMatchObject([{ rank: 1, error: { type: 'ValueError' } }, { rank: 0 }])
   expect(stderr).toMatch(/first failure: rank 1 .*ValueError: bad batch/)
 })

@@ -37,7 +37,9 @@ it.each([
     const { code, stderr } = await place.run(['run', '--', ...LAUNCHERS[launcher], how], env)
     expect(code, stderr).not.toBe(0)
     const { findings, failed } = place.status()
-    expect(findings, stderr).toMatchObject([{ kind: 'crash', ranks, message: expect.stringMatching(message) }])
+    expect(findings, stderr).toMatchObject([
+      { kind: 'crash', ranks, message: expect.stringMatching(message) },
+    ])
     expect(ranks).toContain(failed[0]!.rank)
     expect(stderr).toContain(`first failure: rank ${failed[0]!.rank} `)
   },

@@ -48,7 +48,6 @@ class Job {
   readonly history: Finding[] = []
   readonly failures: Failure[] = []
   readonly ending: RunEnding
-  onHang: 'report' | 'abort' = 'report'
   readonly ranksPerNode: number
   #engine!: Engine
   #ends = new Map<number, End>()
@@ -75,7 +74,7 @@ class Job {
       openedAt,
       failures: () => this.failures,
       ending: () => this.ending,
-      onHang: this.onHang,
+      onHang: 'report',
     })
   }
 
@@ -94,7 +93,12 @@ class Job {
     for (let rank = 0; this.#hasProbes && rank < this.#size; rank++) {
       if (this.#known.has(rank)) continue
       const { records = [], os } = this.#ends.get(rank) ?? {}
-      const place = { host: `node${Math.floor(rank / this.ranksPerNode)}`, pid: 100 + rank, rank, worldSize: this.#size }
+      const place = {
+        host: `node${Math.floor(rank / this.ranksPerNode)}`,
+        pid: 100 + rank,
+        rank,
+        worldSize: this.#size,
+      }
       const identity = { ...place, id: name + rank, role: DEFAULT_ROLE, start: name, startedAt: at }
       const lines = records.map((record, i): [number, string] => [i, JSON.stringify(record)])
       const counters = { steps: 35, group: 2 }
@@ -130,7 +134,7 @@ describe('the culprit', () => {
     'an exception in flight, then SIGTERM': { records: [inFlight], os: { signal: 'SIGTERM' } },
     'an exception in flight, still alive': { records: [inFlight] },
     'an exit status': { records: [{ type: 'exit', at: T, exit: null }], os: { exit: 3 } },
-    'SIGKILL': killed('SIGKILL'),
+    SIGKILL: killed('SIGKILL'),
     'a segfault': killed('SIGSEGV'),
     'an unknown status': VANISHED,
     'a network error of its own': fails(RESET, T),
@@ -167,7 +171,9 @@ describe('the culprit', () => {
     const error = { type: 'OSError', message: 'cannot read https://ada:hunter2secret@host/shard\nmore' }
     const [finding] = verdict([fails(GLOO, T + 5), fails(error, T)])
     expect(finding).toMatchObject({ ranks: [1], step: 35, level: 'error', failure: { pid: 101, exit: 1 } })
-    expect(finding!.message).toMatch(/^Rank 1 failed in forward \(train\.py:47\) at step 35: OSError: .*shard$/)
+    expect(finding!.message).toMatch(
+      /^Rank 1 failed in forward \(train\.py:47\) at step 35: OSError: .*shard$/,
+    )
     expect(finding!.traceback).toContain('Traceback of')
     expect(JSON.stringify(finding)).not.toContain('hunter2secret')
   })
@@ -175,7 +181,10 @@ describe('the culprit', () => {
   it('is every rank with the same exception, but none with a later, different one', () => {
     const own = (rank: number): End => fails({ type: 'KeyError', message: `shard ${rank}` }, T + rank)
     const [finding] = verdict([own(0), own(1), fails(SHAPE, T + 50), own(3)])
-    expect(finding).toMatchObject({ ranks: [0, 1, 3], message: expect.stringMatching(/^Ranks 0–1, 3 failed/) })
+    expect(finding).toMatchObject({
+      ranks: [0, 1, 3],
+      message: expect.stringMatching(/^Ranks 0–1, 3 failed/),
+    })
   })
 
   it('is not a rank that wraps a connection error in its own exception', () => {
@@ -196,7 +205,10 @@ describe('the culprit', () => {
 
   it('is not a rank that was handling an exception while another really failed', () => {
     const handling = { records: [raises(RESET, T - 9000, { uncaught: false })], os: { signal: 'SIGTERM' } }
-    const stopping = { ...handling, records: [raises({ type: 'Done', message: '' }, T - 9000, { uncaught: false })] }
+    const stopping = {
+      ...handling,
+      records: [raises({ type: 'Done', message: '' }, T - 9000, { uncaught: false })],
+    }
     expect(culprits(verdict([handling, stopping, fails(SHAPE, T)]))).toEqual([[2]])
   })
 
@@ -274,16 +286,22 @@ describe('no crash', () => {
   })
 
   it('when a hung job is aborted, or times out', () => {
-    for (const onHang of ['abort', 'report'] as const) {
+    for (const aborted of [true, undefined] as const) {
       const job = new Job(2)
-      job.onHang = onHang
-      job.restartAggregator(T - 500)
-      job.stored.take({ id: 'h', kind: 'hang', level: 'error', ranks: [1], step: 35, message: '', at: T - 500 })
-      job.end(T + 300, { 0: fails(GLOO, T), 1: onHang === 'abort' ? killed('SIGKILL') : {} })
+      job.stored.take({
+        id: 'h',
+        kind: 'hang',
+        level: 'error',
+        ranks: [1],
+        step: 35,
+        message: '',
+        at: T - 500,
+        aborted,
+      })
+      job.end(T + 300, { 0: fails(GLOO, T), 1: aborted ? killed('SIGKILL') : {} })
       expect(job.finish()).toEqual([])
     }
   })
-
 })
 
 describe('each failed attempt has one finding', () => {

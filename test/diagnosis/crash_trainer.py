@@ -1,4 +1,5 @@
 """A DDP job that never imports rankzero, in which rank 1 fails at step 20 in the way that argv[1] names."""
+
 import ctypes
 import os
 import signal

@@ -56,11 +56,13 @@ it('lists a broken collective after the rank that broke it, unless that belongs 
 })
 
 it('puts the culprit of each crash finding first in its attempt', () => {
-  const list = failed(ended(0, 1000, { error: GLOO }), ended(1, 5000, { exit: 143 }), ended(2, 90_000, { exit: 1 }))
+  const later = ended(2, 90_000, { exit: 1 })
+  const list = failed(ended(0, 1000, { error: GLOO }), ended(1, 5000, { exit: 143 }), later)
   const error = { type: 'ValueError', message: 'bad batch' }
   const crash = (failure: Failure): Finding =>
     ({ id: `${failure.at}`, kind: 'crash', level: 'error', ranks: [], step: 9, message: '', at: 0, failure })
-  const findings = [crash({ ...list[1]!, at: 990, error }), crash({ ...list[2]!, rank: 3, pid: 7, at: 89_000 })]
+  const unlisted = { ...list[2]!, rank: 3, pid: 7, at: 89_000 }
+  const findings = [crash({ ...list[1]!, at: 990, error }), crash(unlisted)]
   const result = withCulprits(list, findings, (culprit) => ({ ...culprit, recovered: true }))
   expect(order(result)).toEqual([1, 0, 3, 2])
   expect(result).toMatchObject([{ exit: 143, error }, {}, { recovered: true }, {}])

@@ -1,6 +1,6 @@
 /**
- * How a probed process ended, from the kernel or from its launcher. Only that tells an out-of-memory kill from
- * the SIGTERM that the other ranks then receive.
+ * How a probed process ended, from the kernel or from its launcher. Only that tells an out-of-memory kill
+ * from the SIGTERM that the other ranks then receive.
  */
 import { closeSync, existsSync } from 'node:fs'
 import { join } from 'node:path'

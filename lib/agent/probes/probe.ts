@@ -126,7 +126,8 @@ export class Probe {
     if (record === null || Number(record['at']) < this.#since) return
     const place = this.#file * RECORDS_FILE_BYTES_MAX + this.#offset
     // Only this node knows the credentials in its environment, and exceptions tend to quote them.
-    const safe = record.type === 'crash' ? JSON.stringify(withoutSecrets(record, secretsOf(process.env))) : json
+    const isCrash = record.type === 'crash'
+    const safe = isCrash ? JSON.stringify(withoutSecrets(record, secretsOf(process.env))) : json
     this.records.add(record.type, safe, place * NUMBERS_PER_BYTE)
   }
 }

@@ -21,6 +21,8 @@ export function verdictOf(status: ShownStatus, now: number): Verdict {
   const hung = open.find(({ kind }) => kind === 'hang')
   if (hung !== undefined && !(state in OVER)) return verdictOfFinding(hung)
   const failure = failed.find(({ recovered, tolerated }) => !recovered && tolerated !== true)
+  const unknown = open.findLast(({ kind, ranks }) => kind === 'crash' && ranks.length === 0)
+  if (failure !== undefined && unknown !== undefined) return verdictOfFinding(unknown)
   if (failure !== undefined)
     return { is: 'bad', text: whoFailed(failure), ...(failure.rank >= 0 && { rank: failure.rank }) }
   if (stopped !== undefined) return { is: 'odd', text: whoStopped(stopped) }

@@ -20,7 +20,8 @@ interface Case {
   launch?: Launch
 }
 
-const keyOf = ({ host, pid, rank }: Pick<Failure, 'host' | 'pid' | 'rank'>): string => `${host} ${pid} ${rank}`
+const keyOf = ({ host, pid, rank }: Pick<Failure, 'host' | 'pid' | 'rank'>): string =>
+  `${host} ${pid} ${rank}`
 
 export class CrashDetector implements Detector {
   readonly name = 'crash'
@@ -81,8 +82,8 @@ function caseOfLaunch(launch: Launch, listed: ReadonlyMap<string, Failure>): Cas
 }
 
 /**
- * Groups the failures of processes without a probe into attempts. One that belongs to a probed launch, such as
- * a rank that died during start-up, is added to that case instead.
+ * Groups the failures of processes without a probe into attempts. One that belongs to a probed launch,
+ * such as a rank that died during start-up, is added to that case instead.
  */
 function casesWithoutProbes(
   failures: readonly Failure[],
@@ -99,12 +100,15 @@ function casesWithoutProbes(
     const home = probed.findLast(({ launch }) => launch!.role === role && wasRunningAt(launch!, at))
     if (home !== undefined) {
       // With a probe of that rank, this is the wrapper script around it.
-      if (!home.launch!.processes.some((one) => one.rank === rank)) home.suspects.push(suspectOfFailure(failure))
+      if (!home.launch!.processes.some((one) => one.rank === rank))
+        home.suspects.push(suspectOfFailure(failure))
       continue
     }
     const isExplained = findings.some(
       (one) =>
-        one.id.startsWith(LAUNCH_PREFIX) && one.role === failure.role && Math.abs(one.at - at) <= ATTEMPT_GAP_MS,
+        one.id.startsWith(LAUNCH_PREFIX) &&
+        one.role === failure.role &&
+        Math.abs(one.at - at) <= ATTEMPT_GAP_MS,
     )
     if (isExplained) continue
     let last = open.get(role)
@@ -128,12 +132,12 @@ const wasRunningAt = ({ processes }: Launch, at: number): boolean =>
 
 /** Timeouts, and the kills of `--on-hang abort`, are consequences of a hang that is reported already. */
 function followsHang({ culprits, first }: Origin, launch: Launch | undefined, input: DetectorInput): boolean {
-  if (culprits.length > 0 && input.onHang !== 'abort') return false
   const starts = launch?.processes.map(({ startedAt, clockOffsetMs }) => startedAt + clockOffsetMs)
   const begun = starts?.reduce((a, b) => Math.min(a, b)) ?? first.at - ATTEMPT_GAP_MS
   return input.findings.some(
-    ({ kind, role, at, resolvedAt = Infinity }) =>
+    ({ kind, role, at, aborted, resolvedAt = Infinity }) =>
       kind === 'hang' &&
+      (aborted === true || culprits.length === 0) &&
       role === first.failure.role &&
       at >= begun &&
       at <= first.at + DEATH_LAG_MS &&

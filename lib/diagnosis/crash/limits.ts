@@ -10,5 +10,3 @@ export const ORIGIN_WAIT_MS = 35_000
 export const ATTEMPT_GAP_MS = 60_000
 /** Characters of an exception's message in the message of a finding. The traceback has the rest. */
 export const ERROR_CHARS_MAX = 200
-/** Ranges of ranks that a message lists. */
-export const RANGES_MAX = 8

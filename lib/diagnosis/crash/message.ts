@@ -1,6 +1,7 @@
 /** The message of a crash finding. Pure. */
+import { ranksText } from '../../record/rank-text.ts'
 import { rolePrefix } from '../../record/role-names.ts'
-import { ERROR_CHARS_MAX, RANGES_MAX } from './limits.ts'
+import { ERROR_CHARS_MAX } from './limits.ts'
 import type { Origin } from './origin.ts'
 import type { Suspect } from './suspects.ts'
 
@@ -9,12 +10,14 @@ export function crashMessage({ first }: Origin, ranks: readonly number[], step: 
   const { failure, frame } = first
   const when = step === null ? '' : ` at step ${step}`
   if (ranks.length === 0) return `The job failed${when}, origin unknown: ${symptom(first)}`
-  const who = `${rolePrefix(failure.role)}${ranks.length === 1 ? 'rank' : 'ranks'} ${rangesOf(ranks)}`
+  const who = `${rolePrefix(failure.role)}${ranksText(ranks)}`
   const subject = failure.role === undefined ? `R${who.slice(1)}` : who
-  const where = frame === undefined ? '' : ` in ${frame.function} (${frame.file.split('/').at(-1)}:${frame.line})`
+  const where =
+    frame === undefined ? '' : ` in ${frame.function} (${frame.file.split('/').at(-1)}:${frame.line})`
   const { error, signal, exit, cause } = failure
   if (signal !== null && first.traceback === undefined) {
-    const hint = signal === 'SIGKILL' ? `; check the kernel log of ${failure.host} for an out-of-memory kill` : ''
+    const hint =
+      signal === 'SIGKILL' ? `; check the kernel log of ${failure.host} for an out-of-memory kill` : ''
     return `${subject} was killed by ${signal}${when}${hint}.`
   }
   if (error !== undefined) return `${subject} failed${where}${when}: ${errorText(error)}`
@@ -36,12 +39,4 @@ function errorText({ type, message }: { type: string; message: string }): string
   const line = message.trim().split('\n', 1)[0]!
   const text = line.length > ERROR_CHARS_MAX ? `${line.slice(0, ERROR_CHARS_MAX)}…` : line
   return text === '' ? type : `${type}: ${text}`
-}
-
-function rangesOf(ranks: readonly number[]): string {
-  const starts = ranks.filter((rank, i) => ranks[i - 1] !== rank - 1)
-  const ends = ranks.filter((rank, i) => ranks[i + 1] !== rank + 1)
-  const ranges = starts.map((start, i) => (start === ends[i] ? `${start}` : `${start}–${ends[i]}`))
-  if (ranges.length <= RANGES_MAX) return ranges.join(', ')
-  return `${ranges.slice(0, RANGES_MAX).join(', ')}, … (${ranks.length} in all)`
 }

@@ -36,7 +36,8 @@ export function originOf(attempt: Attempt): Origin | null {
   const only = kills.length === 1 ? kills[0] : soleCandidate(candidates, attempt)
   if (only !== undefined) return { culprits: [only], first: only }
   const isLost = ({ failure }: Suspect): boolean => failure.cause === 'node-lost'
-  if (candidates.length > 0 && candidates.every(isLost)) return { culprits: candidates, first: candidates[0]! }
+  if (candidates.length > 0 && candidates.every(isLost))
+    return { culprits: candidates, first: candidates[0]! }
   return { culprits: [], first: kills[0] ?? suspects.find(({ isCertain }) => isCertain) ?? suspects[0]! }
 }
 
@@ -49,7 +50,9 @@ const isLaunchersKill = (kill: Suspect, all: readonly Suspect[]): boolean =>
   kill.at > all[0]!.at + DEATH_LAG_MS ||
   all.some(
     ({ blame, failure, diedAt }) =>
-      blame === 'stopped' && failure.host === kill.failure.host && (diedAt ?? Infinity) < (kill.diedAt ?? kill.at),
+      blame === 'stopped' &&
+      failure.host === kill.failure.host &&
+      (diedAt ?? Infinity) < (kill.diedAt ?? kill.at),
   )
 
 /** The first exception, exit status or fatal signal, unless a SIGKILL came before it. */
@@ -86,9 +89,11 @@ function wasStoppedFirst(all: readonly Suspect[]): boolean {
   // A rank with no known status was probably stopped too.
   if (rest.every(({ isCertain }) => !isCertain)) return true
   if (stopped[0]!.traceback !== undefined && stopped[0]!.at < rest[0]!.at && !rest.some(isKill)) return true
-  const deaths = (some: Suspect[]): number => some.reduce((min, one) => Math.min(min, one.diedAt ?? min), Infinity)
+  const deaths = (some: Suspect[]): number =>
+    some.reduce((min, one) => Math.min(min, one.diedAt ?? min), Infinity)
   // A launcher's SIGTERM follows a SIGKILL, or a death of unknown cause, too closely to tell their order.
-  if (rest.some((one) => one.blame === 'unclear' || isKill(one))) return stopped[0]!.at < rest[0]!.at - DEATH_LAG_MS
+  if (rest.some((one) => one.blame === 'unclear' || isKill(one)))
+    return stopped[0]!.at < rest[0]!.at - DEATH_LAG_MS
   return stopped[0]!.at < rest[0]!.at || deaths(stopped) <= deaths(rest)
 }
 

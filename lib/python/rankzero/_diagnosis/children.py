@@ -1,8 +1,9 @@
 """In a Python launcher such as torchrun, leaves the exit status of a failed rank in that rank's probe.
 
-Before Linux 6.15 only a parent learns how a process ended, and a rank that the kernel killed looks the same to
-the agent as the ranks that the launcher then stops.
+Before Linux 6.15 only a parent learns how a process ended, and a rank that the kernel killed looks the same
+to the agent as the ranks that the launcher then stops.
 """
+
 import json
 import os
 import signal

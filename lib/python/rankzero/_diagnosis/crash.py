@@ -3,6 +3,7 @@
 A `crash` record describes an exception or a call of `sys.exit()`; one without fields withdraws it. An `exit`
 record says that the process ended by itself. No exception or frame is kept, since they hold tensors.
 """
+
 import builtins
 import os
 import sys
@@ -61,7 +62,7 @@ class Crashes:
                 observer(*args, **kwargs)
 
     def watch_multiprocessing(self, process: Any) -> None:
-        """A child of multiprocessing calls no excepthook, but runs finalizers while its exception propagates."""
+        """Its children call no excepthook, but run finalizers while their exception propagates."""
         if process.parent_process() is not None:
             from multiprocessing.util import Finalize
 
@@ -97,7 +98,11 @@ class Crashes:
             return
         stack = _callers()
         # multiprocessing passes on the status of the script's own call.
-        if self._exiting is None or not stack or stack[-1][0].f_globals.get("__package__") != "multiprocessing":
+        if (
+            self._exiting is None
+            or not stack
+            or stack[-1][0].f_globals.get("__package__") != "multiprocessing"
+        ):
             error = SystemExit(status)
             error.__context__ = sys.exc_info()[1]
             self._exiting = self._record(error, stack)

@@ -1,4 +1,5 @@
 """Describes an exception for a `crash` record, within the size of one record."""
+
 import json
 import os
 import signal
@@ -34,14 +35,16 @@ def describe(error: BaseException, stack: Optional[Stack], with_context: bool) -
     # `except Exception: sys.exit(1)` reports the exception, not the exit.
     shown = 0 if has_text or len(chain) == 1 else 1
     if isinstance(error, SystemExit) and shown == 0:
-        lines = traceback.format_exception(type(chain[1]), chain[1], chain[1].__traceback__) if chain[1:] else []
+        lines = (
+            traceback.format_exception(type(chain[1]), chain[1], chain[1].__traceback__) if chain[1:] else []
+        )
         lines += ["Traceback (most recent call last):\n", *traceback.StackSummary.extract(stacks[0]).format()]
         lines += traceback.format_exception_only(SystemExit, error)
     else:
         lines = traceback.format_exception(type(chain[shown]), chain[shown], chain[shown].__traceback__)
     record = {
         "exit": status,
-        "errors": [_summary(each) for each in chain[0 if has_text else 1:]],
+        "errors": [_summary(each) for each in chain[0 if has_text else 1 :]],
         "signaled": any(_is_in_handler(each) for each in stacks),
         "traceback": _shorten("".join(lines), TRACEBACK_BYTES_MAX),
     }
@@ -87,11 +90,11 @@ def _summary(error: BaseException) -> Dict[str, str]:
 
 
 def _shorten(text: str, size: int) -> str:
-    """Cuts the middle until the JSON has at most `size` bytes. Cuts at spaces, to leave no part of a secret."""
+    """Cuts the middle until the JSON fits `size` bytes: at spaces, to leave no part of a secret."""
     short, keep = text, min(len(text), size) // 2
     while len(short) > size or len(json.dumps(short)) > size:
         keep = keep * 3 // 4
-        head, tail = text[:keep].rpartition(" ")[0], text[len(text) - keep:].partition(" ")[2]
+        head, tail = text[:keep].rpartition(" ")[0], text[len(text) - keep :].partition(" ")[2]
         short = "%s\n[%d characters omitted]\n%s" % (head, len(text) - len(head) - len(tail), tail)
     return short
 
@@ -111,7 +114,9 @@ def _script_frame(stack: Stack) -> Optional[Dict[str, Any]]:
     standard = os.path.dirname(getattr(os, "__file__", sys.prefix)) + os.sep
 
     def is_script(file: str) -> bool:
-        return not (file.startswith((standard, "<")) or "/site-packages/" in file or "/dist-packages/" in file)
+        return not (
+            file.startswith((standard, "<")) or "/site-packages/" in file or "/dist-packages/" in file
+        )
 
     frames = [each for each in stack if is_script(each[0].f_code.co_filename)] or stack
     if not frames:
