@@ -23,7 +23,7 @@ const JOBS: Record<string, Partial<Finding>[]> = {
   'fsdp-same': SAME,
   'ddp-scaler': [],
   'ddp-scaler-fused': [],
-  'fsdp': [],
+  fsdp: [],
   'ddp-zero': [],
   'ddp-local': [],
   'ddp-localhook': [],

@@ -75,7 +75,9 @@ describe('a logged NaN', () => {
 describe('drift', () => {
   function check(job: Job, number: number, of: (rank: number) => object): Finding[] {
     const base = { type: 'replica', check: number, step: 25 * number, layout: 1, parameters: number }
-    return job.tick((rank) => ({ records: [{ ...base, gradients: 100 + number, group: GROUP, ...of(rank) }] }))
+    return job.tick((rank) => ({
+      records: [{ ...base, gradients: 100 + number, group: GROUP, ...of(rank) }],
+    }))
   }
   const twice = (of: (rank: number) => object, job = new Job(WORLD)): Finding[] => {
     expect(check(job, 1, of)).toEqual([])
@@ -96,7 +98,10 @@ describe('drift', () => {
   })
 
   test.each<[string, (rank: number) => object]>([
-    ['shards in groups of their own', (rank) => ({ group: { id: rank % 2, size: 512 }, parameters: rank % 2 })],
+    [
+      'shards in groups of their own',
+      (rank) => ({ group: { id: rank % 2, size: 512 }, parameters: rank % 2 }),
+    ],
     ['local SGD', (rank) => ({ group: null, parameters: rank, gradients: rank })],
     ['a constant gradient', (rank) => ({ group: null, parameters: rank, gradients: 5 })],
     ['malformed records', (rank) => ({ group: 'x', parameters: [rank] })],
@@ -143,7 +148,12 @@ describe('a memory leak', () => {
   type Usage = (rank: number, second: number) => number
 
   /** The second at which it is found, with the finding. A step takes 25 ms. */
-  function firstFinding(world: number, seconds: number, mib: Usage, stepsAt = (second: number) => 40 * second) {
+  function firstFinding(
+    world: number,
+    seconds: number,
+    mib: Usage,
+    stepsAt = (second: number) => 40 * second,
+  ) {
     const job = new Job(world)
     const ms = seconds > 1000 ? 10_000 : 1000
     for (let second = 0; second < seconds; second += ms / 1000) {

@@ -111,7 +111,8 @@ def run_rank(name, rank):
 
 def main():
     if any("compiled" in name for name in sys.argv):
-        torch.compile(torch.sin, backend="aot_eager")(torch.ones(1))  # Imports the compiler once for all ranks.
+        # Imports the compiler once for all ranks.
+        torch.compile(torch.sin, backend="aot_eager")(torch.ones(1))
     for name in sys.argv[1:]:
         for rank in range(WORLD):
             if os.fork() == 0:

@@ -1,9 +1,10 @@
 /** Finds replicas whose parameters differ although they must be equal. */
 import type { Finding } from '../../record/diagnosis.ts'
+import { ranksText } from '../../record/rank-text.ts'
 import { scriptStep } from '../steps.ts'
 import type { Detector, DetectorInput, FindingDraft, Launch, Verdict } from '../types.ts'
 import { DRIFT_CHECKS, EVIDENCE_WAIT_MS, PENDING_CHECKS_MAX, REPLICA_SETS_MAX } from './limits.ts'
-import { type Group, groupOf, numberOf, partition, rankList, ranksOf, roleField } from './peers.ts'
+import { type Group, groupOf, numberOf, partition, ranksOf, roleField } from './peers.ts'
 
 /** One rank's checksums of one window of tensors. */
 interface Sample {
@@ -37,9 +38,9 @@ function findingOf(id: string, launch: Launch, set: readonly Sample[], step: num
   const majority = partition(set, (one) => one.parameters).find(({ length }) => 2 * length > set.length)
   const ranks = majority ? ranksOf(set.filter((one) => one.parameters !== majority[0]!.parameters)) : []
   const message = majority
-    ? `The parameters of ${rankList(ranks)} differ from those of the other ${majority.length} replicas, ` +
+    ? `The parameters of ${ranksText(ranks)} differ from those of the other ${majority.length} replicas, ` +
       `first seen at step ${step}. Look for an update that only some ranks make.`
-    : `The parameters of ${rankList(ranksOf(set))} differ, first seen at step ${step}; origin unknown. ` +
+    : `The parameters of ${ranksText(ranksOf(set))} differ, first seen at step ${step}; origin unknown. ` +
       'Check that the replicas start out equal and that gradients are averaged.'
   return { id, kind: 'drift', level: 'warning', ranks, ...roleField(launch.role), step, message }
 }
@@ -111,7 +112,9 @@ export class DriftDetector implements Detector {
 
   check(input: DetectorInput): Verdict {
     const verdict: Changes = { findings: [], resolve: [] }
-    this.#launches = new Map(input.launches.map(({ id }) => [id, this.#launches.get(id) ?? new LaunchDrift()]))
+    this.#launches = new Map(
+      input.launches.map(({ id }) => [id, this.#launches.get(id) ?? new LaunchDrift()]),
+    )
     for (const launch of input.launches) {
       // NaNs have many bit patterns, and spread to the replicas at different times.
       const hasNaN =

@@ -1,7 +1,8 @@
 /** Finds data-parallel ranks that train on the same batches. */
+import { ranksText } from '../../record/rank-text.ts'
 import type { Detector, DetectorInput, FindingDraft, Launch, ObservedProcess, Verdict } from '../types.ts'
 import { DISTINCT_BATCHES_MIN, EVIDENCE_WAIT_MS, GRADIENT_TOLERANCE } from './limits.ts'
-import { groupOf, modelPartOf, numberOf, partition, rankList, ranksOf, roleField } from './peers.ts'
+import { groupOf, modelPartOf, numberOf, partition, ranksOf, roleField } from './peers.ts'
 
 /** The first steps of one rank. */
 interface Reader {
@@ -56,7 +57,8 @@ export function duplicatesOf(launch: Launch, now: number, final: boolean): Findi
     .filter(({ length }) => length > 1)
   const [first] = sets
   if (first === undefined) return null
-  const more = sets.length > 1 ? `, as in ${sets.length - 1} more ${sets.length > 2 ? 'sets' : 'set'} of ranks` : ''
+  const more = sets.length > 1 ? ` (one of ${sets.length} such sets of ranks)` : ''
+  const where = `${ranksText(ranksOf(first))}${more}`
   return {
     id: `duplicate_data:${launch.id}`,
     kind: 'duplicate_data',
@@ -65,7 +67,7 @@ export function duplicatesOf(launch: Launch, now: number, final: boolean): Findi
     ...roleField(launch.role),
     step: null,
     message:
-      `The first ${first[0]!.batches.length} steps had the same batches on ${rankList(ranksOf(first))}${more}. ` +
+      `The first ${first[0]!.batches.length} steps had the same batches on ${where}. ` +
       'Give each rank its own shard, for example with DistributedSampler.',
   }
 }

@@ -1,7 +1,8 @@
 /** The origin of a NaN or infinity in a job without PyTorch, judged by the values that its ranks log. */
 import type { LoggedNonfinite } from '../../record/nonfinite.ts'
+import { ranksText } from '../../record/rank-text.ts'
 import type { FindingDraft } from '../types.ts'
-import { modelDimensionsOf, partition, rankList, roleField } from './peers.ts'
+import { modelDimensionsOf, partition, roleField } from './peers.ts'
 
 /** Scripts log NaN as a placeholder for other metrics, and start a best loss at infinity. */
 const isTrainingLoss = (metric: string): boolean =>
@@ -14,9 +15,10 @@ function findingOf(value: LoggedNonfinite): FindingDraft {
   const { role, metric, kind, step } = value
   const ranks = hasOrigin(value) || value.worldSize === 1 ? value.ranks : []
   const others = value.finiteRanks > 0 ? ' On the other ranks it was still finite.' : ''
-  const message = ranks.length > 0
-    ? `${metric} became ${kind} on ${rankList(ranks)} at step ${step}.${others}`
-    : `${metric} became ${kind} at step ${step}; origin unknown.`
+  const message =
+    ranks.length > 0
+      ? `${metric} became ${kind} on ${ranksText(ranks)} at step ${step}.${others}`
+      : `${metric} became ${kind} at step ${step}; origin unknown.`
   const id = `nonfinite:logged:${role}`
   return { id, kind: 'nonfinite', level: 'error', ranks, ...roleField(role), step, message }
 }

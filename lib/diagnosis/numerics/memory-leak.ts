@@ -4,9 +4,10 @@
  * Time is divided into stretches, on several scales. The lowest reading of each stretch is its floor, which
  * temporary allocations do not move.
  */
+import { ranksText } from '../../record/rank-text.ts'
 import type { Detector, DetectorInput, FindingDraft, Launch, ObservedProcess, Verdict } from '../types.ts'
 import { LEAK_RATIO, LEAK_SCALES, LEAK_STRETCH_STEPS, LEAK_STRETCHES, LEAK_WARMUP_STEPS } from './limits.ts'
-import { rankList, ranksOf, roleField } from './peers.ts'
+import { ranksOf, roleField } from './peers.ts'
 
 interface Reading {
   rank: number
@@ -105,8 +106,8 @@ function findingOf(id: string, { role }: Launch, leaks: readonly Leak[]): Findin
   const ranks = [...new Set(ranksOf(leaks))]
   const perStep = sizeText(lowerMedian(leaks.map(({ bytesPerStep }) => bytesPerStep)))
   const message =
-    `Host memory keeps growing on ${rankList(ranks)}, by about ${perStep} per step, unlike on the other ranks. ` +
-    'Look for tensors or batches that are kept from step to step.'
+    `Host memory keeps growing on ${ranksText(ranks)}, by about ${perStep} per step, ` +
+    'unlike on the other ranks. Look for tensors or batches that are kept from step to step.'
   return { id, kind: 'memory_leak', level: 'warning', ranks, ...roleField(role), step: null, message }
 }
 

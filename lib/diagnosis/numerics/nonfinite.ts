@@ -1,9 +1,10 @@
 /** Finds the rank and the step at which a NaN or infinity arose, before gradients were averaged. */
+import { ranksText } from '../../record/rank-text.ts'
 import { scriptStep } from '../steps.ts'
 import type { Detector, DetectorInput, FindingDraft, Launch, ObservedProcess, Verdict } from '../types.ts'
 import { EVIDENCE_WAIT_MS, LOGGED_WAIT_MS } from './limits.ts'
 import { loggedFindings } from './logged.ts'
-import { modelDimensionsOf, numberOf, rankList, ranksOf, roleField } from './peers.ts'
+import { modelDimensionsOf, numberOf, ranksOf, roleField } from './peers.ts'
 
 /** A rank's parameters have become non-finite. */
 interface Report {
@@ -49,7 +50,7 @@ export function originOf(launch: Launch, now: number, final: boolean): FindingDr
     return { id, kind: 'nonfinite', level: 'error', ranks, ...roleField(launch.role), step, message }
   }
   const ranks = ranksOf(sources.map(({ process }) => process))
-  const where = `The gradient became NaN or infinite on ${rankList(ranks)} at step ${step}`
+  const where = `The gradient became NaN or infinite on ${ranksText(ranks)} at step ${step}`
   if (launch.worldSize === 1 && ranks.length === 1) return finding(ranks, `${where}.`)
   if (ranks.length === 0) {
     return finding([], `Parameters became NaN or infinite at step ${step}; origin unknown.`)

@@ -3,7 +3,6 @@ import { DEFAULT_ROLE } from '../../record/index.ts'
 import { dimensionsOf, indexAlong, type MeshPlace } from '../../record/mesh.ts'
 
 const DATA_DIMENSION = /^(dp|ddp|fsdp|data|replica|shard)/
-const RANGES_MAX = 8
 
 /** A process group, as a probe describes it. */
 export interface Group {
@@ -42,17 +41,3 @@ export const ranksOf = (items: readonly { rank: number }[]): number[] =>
   items.map(({ rank }) => rank).sort((a, b) => a - b)
 
 export const roleField = (role: string): { role?: string } => (role === DEFAULT_ROLE ? {} : { role })
-
-/** "rank 2" or "ranks 0–3, 7". */
-export function rankList(ranks: readonly number[]): string {
-  const ranges: [first: number, last: number][] = []
-  for (const rank of ranks) {
-    const last = ranges.at(-1)
-    if (last?.[1] === rank - 1) last[1] = rank
-    else ranges.push([rank, rank])
-  }
-  const shown = ranges.slice(0, RANGES_MAX)
-  const text = shown.map(([first, last]) => (first === last ? first : `${first}–${last}`)).join(', ')
-  const more = ranks.filter((rank) => rank > (shown.at(-1)?.[1] ?? 0)).length
-  return `${ranks.length === 1 ? 'rank' : 'ranks'} ${text}${more > 0 ? ` and ${more} more` : ''}`
-}

@@ -1,4 +1,4 @@
-"""Records checksums of the first training batches, by which the aggregator finds ranks that read the same data.
+"""Records checksums of the first training batches, which reveal ranks that read the same data.
 
 The checksum of a step covers every batch that was loaded during it, so a validation batch that all ranks
 share cannot make their steps look alike.

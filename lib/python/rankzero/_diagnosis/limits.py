@@ -29,7 +29,7 @@ ERROR_MESSAGE_BYTES_MAX = 2000
 WATCHED_VALUES_MAX = 32 * 1024
 """Values in the parameter that is checked for NaNs in every step. Summing them takes a few microseconds."""
 CHECKSUM_VALUES = 128
-"""Values of a tensor that a checksum covers at least. A tensor with fewer than twice as many is read whole."""
+"""Values of a tensor that a checksum covers at least. One with fewer than twice as many is read whole."""
 READINGS_PENDING_MAX = 64
 """Readings of one check that may be on their way from a device. Further ones are skipped."""
 REPLICA_EVERY_STEPS = 25

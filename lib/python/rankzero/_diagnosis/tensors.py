@@ -9,7 +9,7 @@ Numbers = List[Optional[float]]
 
 
 class Readings:
-    """Scalars on their way from a device. Callbacks run in order: at once on a CPU, in a later step on a GPU."""
+    """Scalars on their way from a device. Callbacks run in order: at once on a CPU, later on a GPU."""
 
     def __init__(self) -> None:
         self._pending: Deque[Tuple[List[Any], Callable[[Numbers], None]]] = deque()
@@ -17,8 +17,7 @@ class Readings:
     def read(self, scalars: Sequence[Any], callback: Callable[[Numbers], None]) -> None:
         """Passes the values to `callback`, with None for one that is missing or cannot be read."""
         if len(self._pending) < READINGS_PENDING_MAX:
-            values = [each if each is None else each.item() if each.is_cpu else copy_of(each) for each in scalars]
-            self._pending.append((values, callback))
+            self._pending.append(([None if each is None else _begin(each) for each in scalars], callback))
         self.poll()
 
     def poll(self) -> None:
@@ -28,6 +27,10 @@ class Readings:
                 return
             self._pending.popleft()
             callback([each.read(0)[0] if isinstance(each, Arriving) else each for each in values])
+
+
+def _begin(scalar: Any) -> Any:
+    return scalar.item() if scalar.is_cpu else copy_of(scalar)
 
 
 def trainable(optimizer: Any) -> List[Any]:
