@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { scratch } from '../journal/helpers.ts'
-import { CLIENT, otherPythons, PYTHON } from '../python/kit.ts'
+import { CLIENT, leave, otherPythons, PYTHON } from '../python/kit.ts'
 import { probed, SUPERVISED_PATH } from './probe-kit.ts'
 
 const RANK = { RANK: '1', LOCAL_RANK: '1', WORLD_SIZE: '4' }
@@ -101,8 +101,9 @@ print({each.rank or each.local[0] for each in LAUNCHERS} == set(RANK_VARIABLES))
   })
 
   const OLD = ['2.7.18', '3.6.15'].map((version) => `/root/.pyenv/versions/${version}/bin/python`)
+    .filter((path) => existsSync(path))
 
-  it.each([PYTHON, ...OLD.filter(existsSync)])("keeps the user's sitecustomize and package in %s", (program) => {
+  it.each([PYTHON, ...OLD])("keeps the user's sitecustomize and package in %s", (program) => {
     const dir = scratch()
     fileIn(dir, 'sitecustomize.py', 'OWNER = "user"')
     fileIn(dir, 'rankzero/__init__.py', 'OWNER = "other version"')
@@ -131,4 +132,18 @@ print({each.rank or each.local[0] for each in LAUNCHERS} == set(RANK_VARIABLES))
 it('passes the unit tests of records and timing', () => {
   const { stderr } = probed([join(import.meta.dirname, 'probe_units.py')], { PYTHONPATH: CLIENT })
   expect(stderr).toMatch(/Ran \d\d tests.*\n\nOK\n$/)
+})
+
+it('numbers the torch/ metrics of a rank that never logs as the script numbers its steps', () => {
+  const { journals } = leave(`import rankzero
+from rankzero._logger.autolog import Auto
+class Optimizer:
+    param_groups = [{"lr": 0.1}]
+run, optimizer = rankzero.init(), Optimizer()
+run._lifecycle.autolog = auto = Auto(None)
+auto._look_at = float("inf")
+for step in range(4):
+    auto._after_step(optimizer)
+run.end()`)
+  expect(journals[0]!.logged.map(([step]) => step)).toEqual([1, 2, 3])
 })

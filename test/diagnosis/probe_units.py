@@ -78,7 +78,8 @@ class Timing(WithProbe):
         for ms in (4, 4, 4, 4, 100, 4):
             self.now += ms / 1000
             self.end_step()
-        self.assertEqual([each[:3] for each in self.samples()], [[1, 3, 12], [4, 1, 4], [5, 1, 100], [6, 1, 4]])
+        walls = [each[:3] for each in self.samples()]
+        self.assertEqual(walls, [[1, 3, 12], [4, 1, 4], [5, 1, 100], [6, 1, 4]])
 
 
 class GarbageCollection(unittest.TestCase):
