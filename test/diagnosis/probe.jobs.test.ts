@@ -9,13 +9,18 @@ const JOBS = [...TRAINING, 'subclass']
 let on: Probed
 let off: Probed
 
-const start = (diagnosis: string): Probed => probed(
-  [join(import.meta.dirname, 'probe_trainer.py'), ...JOBS],
-  { RANKZERO_DIAGNOSIS: diagnosis, GLOO_SOCKET_IFNAME: 'lo', OMP_NUM_THREADS: '1' },
-  VENV_PYTHON,
-)
-const resultsOf = ({ stdout }: Probed, job: string): unknown[] => stdout.split('\n').toSorted()
-  .filter((line) => line.startsWith(`{"job": "${job}"`)).map((line) => JSON.parse(line) as unknown)
+const start = (diagnosis: string): Probed =>
+  probed(
+    [join(import.meta.dirname, 'probe_trainer.py'), ...JOBS],
+    { RANKZERO_DIAGNOSIS: diagnosis, GLOO_SOCKET_IFNAME: 'lo', OMP_NUM_THREADS: '1' },
+    VENV_PYTHON,
+  )
+const resultsOf = ({ stdout }: Probed, job: string): unknown[] =>
+  stdout
+    .split('\n')
+    .toSorted()
+    .filter((line) => line.startsWith(`{"job": "${job}"`))
+    .map((line) => JSON.parse(line) as unknown)
 const probesOf = (job: string): LeftProbe[] => on.probes.filter(({ identity }) => identity['role'] === job)
 
 beforeAll(() => {

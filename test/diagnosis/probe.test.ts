@@ -47,7 +47,17 @@ print(sorted(name for name in sys.modules if name not in ("__future__", "sitecus
 rankzero.init(role="actor", mesh={"dp": 2, "tp": 2})
 os._exit(0)`
     expect(run(code, { ...RANK, PATH: '/nowhere' }).probes).toMatchObject([
-      { identity: { rank: 1, role: 'actor', mesh: [['dp', 2], ['tp', 2]] }, counters: { logging: 1 } },
+      {
+        identity: {
+          rank: 1,
+          role: 'actor',
+          mesh: [
+            ['dp', 2],
+            ['tp', 2],
+          ],
+        },
+        counters: { logging: 1 },
+      },
     ])
   })
 
@@ -81,7 +91,10 @@ for rank in "01":
     env = dict(os.environ, RANK=rank, LOCAL_RANK=rank, WORLD_SIZE="4")
     subprocess.run([sys.executable, "-c", "pass"], env=env, check=True)`
     const ranks = run(code, TASK).probes.map(({ identity }) => [identity.rank, identity.worldSize])
-    expect(ranks).toEqual([[0, 4], [1, 4]])
+    expect(ranks).toEqual([
+      [0, 4],
+      [1, 4],
+    ])
   })
 
   it('gives none to a known launcher', () => {
@@ -100,7 +113,8 @@ print({each.rank or each.local[0] for each in LAUNCHERS} == set(RANK_VARIABLES))
     expect(run(code, {}).stdout).toBe('True\n')
   })
 
-  const OLD = ['2.7.18', '3.6.15'].map((version) => `/root/.pyenv/versions/${version}/bin/python`)
+  const OLD = ['2.7.18', '3.6.15']
+    .map((version) => `/root/.pyenv/versions/${version}/bin/python`)
     .filter((path) => existsSync(path))
 
   it.each([PYTHON, ...OLD])("keeps the user's sitecustomize and package in %s", (program) => {

@@ -1,4 +1,5 @@
 """Two-rank jobs for probe.jobs.test.ts, one per argument. Each rank prints a line of JSON."""
+
 import contextlib
 import copy
 import hashlib
@@ -131,6 +132,7 @@ def compiled() -> Dict[str, Any]:
 
 def subclass() -> Dict[str, Any]:
     """pybind11 must not mistake a wrapper for an override, and a traceback must not show one."""
+
     class Group(dist.ProcessGroup):
         pass
 
@@ -156,7 +158,7 @@ def main() -> None:
                 dist.destroy_process_group()
                 os.write(1, (json.dumps({"job": name, "rank": rank, **result}) + "\n").encode())
                 os._exit(0)
-        if any([os.wait()[1] for _ in range(2)]):
+        if sum(os.wait()[1] for _ in range(2)):
             sys.exit("%s failed" % name)
 
 

@@ -1,4 +1,5 @@
 """Unit tests of the probe's records and timing, with a simulated clock and GPU. Run by probe.test.ts."""
+
 import gc
 import json
 import math
@@ -66,8 +67,15 @@ class Timing(WithProbe):
     def test_counts_nested_phases_once(self) -> None:
         data, wait, compiling = self.timer.data, self.timer.wait, self.timer.compile
         for ms, call in (
-            (1, data.enter), (2, wait.enter), (4, wait.enter), (8, wait.leave), (16, wait.leave),
-            (32, data.leave), (64, compiling.enter), (128, compiling.leave), (256, self.end_step),
+            (1, data.enter),
+            (2, wait.enter),
+            (4, wait.enter),
+            (8, wait.leave),
+            (16, wait.leave),
+            (32, data.leave),
+            (64, compiling.enter),
+            (128, compiling.leave),
+            (256, self.end_step),
         ):
             self.now += ms / 1000
             call()

@@ -2,6 +2,7 @@
 
 Every Python process under `rankzero run` loads this file, so it imports nothing that takes time.
 """
+
 from __future__ import annotations
 
 import os
@@ -15,8 +16,18 @@ if TYPE_CHECKING:
 MARK = "RANKZERO_PROBE"
 """`<pid>|<signature>|<directory>` of the probe of this process or its nearest ancestor."""
 RANK_VARIABLES = (
-    "RANKZERO_RANK", "RANK", "LOCAL_RANK", "HOROVOD_RANK", "OMPI_COMM_WORLD_RANK", "JSM_NAMESPACE_RANK",
-    "PALS_RANKID", "MV2_COMM_WORLD_RANK", "PMI_RANK", "FLUX_TASK_RANK", "SLURM_PROCID", "JAX_PROCESS_ID",
+    "RANKZERO_RANK",
+    "RANK",
+    "LOCAL_RANK",
+    "HOROVOD_RANK",
+    "OMPI_COMM_WORLD_RANK",
+    "JSM_NAMESPACE_RANK",
+    "PALS_RANKID",
+    "MV2_COMM_WORLD_RANK",
+    "PMI_RANK",
+    "FLUX_TASK_RANK",
+    "SLURM_PROCID",
+    "JAX_PROCESS_ID",
 )
 """Every launcher of _rank/launchers.py sets one of these."""
 

@@ -3,6 +3,7 @@
 Events are recorded on the training stream at the end of each step and around each wait. They are read in a
 later step, once `query()` says that the device has passed them, so nothing synchronizes.
 """
+
 from collections import deque
 from typing import Any, Deque, List, NamedTuple, Optional
 

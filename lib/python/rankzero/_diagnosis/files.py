@@ -1,4 +1,5 @@
 """Writes the files that format.py describes."""
+
 import fcntl
 import json
 import mmap

@@ -20,9 +20,26 @@ LOCK_FILE = "lock"
 RECORDS_FILE = "records-%d.jsonl"
 
 COUNTERS = (
-    "steps", "stepOffset", "stepAt", "firstStepAt", "batches", "forwards", "backwards", "collectives",
-    "waiting", "loading", "compiling", "group", "logging", "exited",
-    "wallMs", "dataMs", "gcMs", "computeMs", "waitMs", "compileMs",
+    "steps",
+    "stepOffset",
+    "stepAt",
+    "firstStepAt",
+    "batches",
+    "forwards",
+    "backwards",
+    "collectives",
+    "waiting",
+    "loading",
+    "compiling",
+    "group",
+    "logging",
+    "exited",
+    "wallMs",
+    "dataMs",
+    "gcMs",
+    "computeMs",
+    "waitMs",
+    "compileMs",
     "finiteStep",
 )
 UNKNOWN_AT_START = ("finiteStep", "stepOffset", "stepAt", "firstStepAt")

@@ -4,6 +4,7 @@ Python runs signal handlers in any Python function, and ignores exceptions from 
 callback written in Python would therefore swallow the KeyboardInterrupt or SystemExit of a signal that
 arrives during a collection. Dynamo would also try to compile it. So the callbacks are made of built-ins.
 """
+
 import gc
 from collections import deque
 from functools import partial
@@ -28,7 +29,8 @@ class GcClock:
         now = iter(perf_counter, None)
         durations = map(sub, now, map(itemgetter(0), repeat(started)))
         self._callbacks = [
-            _callback("start", now, started), _callback("stop", accumulate(durations), self.seconds),
+            _callback("start", now, started),
+            _callback("stop", accumulate(durations), self.seconds),
         ]
         gc.callbacks.extend(self._callbacks)
 

@@ -1,4 +1,5 @@
 """The hooks in PyTorch. They are installed once per process, and do nothing while it has no probe."""
+
 import sys
 from contextlib import suppress
 from typing import Any, Callable, Optional, Tuple
@@ -11,11 +12,32 @@ from .probe import Probe
 from .training import Training, compiled_step
 
 COLLECTIVES = (
-    "_allgather_base", "_reduce_scatter_base", "all_gather_single", "all_gather_single_coalesced",
-    "all_to_all_single", "allgather", "allgather_coalesced", "allgather_into_tensor_coalesced", "allreduce",
-    "allreduce_coalesced", "alltoall", "alltoall_base", "barrier", "broadcast", "gather", "gather_single",
-    "monitored_barrier", "recv", "recv_anysource", "reduce", "reduce_scatter", "reduce_scatter_single",
-    "reduce_scatter_single_coalesced", "reduce_scatter_tensor_coalesced", "scatter", "send",
+    "_allgather_base",
+    "_reduce_scatter_base",
+    "all_gather_single",
+    "all_gather_single_coalesced",
+    "all_to_all_single",
+    "allgather",
+    "allgather_coalesced",
+    "allgather_into_tensor_coalesced",
+    "allreduce",
+    "allreduce_coalesced",
+    "alltoall",
+    "alltoall_base",
+    "barrier",
+    "broadcast",
+    "gather",
+    "gather_single",
+    "monitored_barrier",
+    "recv",
+    "recv_anysource",
+    "reduce",
+    "reduce_scatter",
+    "reduce_scatter_single",
+    "reduce_scatter_single_coalesced",
+    "reduce_scatter_tensor_coalesced",
+    "scatter",
+    "send",
     "_end_coalescing",
 )
 """Methods of ProcessGroup in any version. Dynamo recognizes the functions of `torch.distributed` by identity,
@@ -30,20 +52,41 @@ METHODS = (
     ("timing", "torch._C", "Future", "wait", "enter_wait", "leave_wait"),
     ("timing", "torch.nn.parallel", "DistributedDataParallel", "__init__", "enter_wait", "leave_wait"),
     ("timing", "torch.nn.parallel", "DistributedDataParallel", "_pre_forward", "enter_ddp", "leave_wait"),
-    ("timing", "torch.distributed._functional_collectives", "AsyncCollectiveTensor", "trigger_wait",
-     "enter_wait", "leave_wait"),
+    (
+        "timing",
+        "torch.distributed._functional_collectives",
+        "AsyncCollectiveTensor",
+        "trigger_wait",
+        "enter_wait",
+        "leave_wait",
+    ),
     ("timing", FSDP + "_fsdp_param_group", "FSDPParamGroup", "wait_for_unshard", "enter_fsdp", "leave_wait"),
     ("timing", FSDP + "_fsdp_param_group", "FSDPParamGroup", "finalize_backward", "enter_wait", "leave_wait"),
-    ("compilation", "torch._dynamo.callback", "CompilationCallbackHandler", "run_start_callbacks",
-     "enter_compile", None),
-    ("compilation", "torch._dynamo.callback", "CompilationCallbackHandler", "run_end_callbacks",
-     "leave_compile", None),
+    (
+        "compilation",
+        "torch._dynamo.callback",
+        "CompilationCallbackHandler",
+        "run_start_callbacks",
+        "enter_compile",
+        None,
+    ),
+    (
+        "compilation",
+        "torch._dynamo.callback",
+        "CompilationCallbackHandler",
+        "run_end_callbacks",
+        "leave_compile",
+        None,
+    ),
 )
 
 
 class TorchHooks:
     def __init__(
-        self, torch: Any, on_group: Callable[[Optional[Tuple[int, int]]], None], on_step: Callable[[], None],
+        self,
+        torch: Any,
+        on_group: Callable[[Optional[Tuple[int, int]]], None],
+        on_step: Callable[[], None],
         logged_step: Callable[[], int],
     ) -> None:
         """`on_group` and `on_step` may start a probe and attach it. `on_step` is for the first step only."""
@@ -83,7 +126,8 @@ class TorchHooks:
         group = self._torch.distributed.ProcessGroup if is_distributed else None
         collectives = [
             ("timing", "torch.distributed", "ProcessGroup", name, "enter_wait", "leave_wait")
-            for name in COLLECTIVES if hasattr(group, name)
+            for name in COLLECTIVES
+            if hasattr(group, name)
         ]
         for row in (*METHODS, *collectives):
             if is_distributed or row[0] != "timing":

@@ -1,4 +1,5 @@
 """The identity of a probe: which rank of which job this process is."""
+
 import os
 import re
 import sys
@@ -32,8 +33,13 @@ def from_environment(group: Optional[Tuple[int, int]] = None) -> Tuple[Fields, b
     if group is not None and 0 <= group[0] < group[1] and group[1] > world_size:
         rank, world_size, local_rank = group[0], group[1], group[0]
     fields = {
-        "rank": rank, "worldSize": world_size, "localRank": local_rank, "role": role_of(None, env, None),
-        "pool": False, "meeting": env.get("RANKZERO_MEETING"), "dir": env.get("RANKZERO_DIR"),
+        "rank": rank,
+        "worldSize": world_size,
+        "localRank": local_rank,
+        "role": role_of(None, env, None),
+        "pool": False,
+        "meeting": env.get("RANKZERO_MEETING"),
+        "dir": env.get("RANKZERO_DIR"),
     }
     return {**fields, **_launch(env)}, found.source != SINGLE
 
@@ -41,8 +47,10 @@ def from_environment(group: Optional[Tuple[int, int]] = None) -> Tuple[Fields, b
 def from_origin(origin: Mapping[str, Any], env: Mapping[str, str]) -> Fields:
     """The identity that `init()` resolved."""
     return {
-        **{name: origin[name] for name in FROM_ORIGIN if name in origin}, **_launch(env),
-        "role": origin.get("jobRole", DEFAULT_ROLE), "pool": origin.get("pool", False),
+        **{name: origin[name] for name in FROM_ORIGIN if name in origin},
+        **_launch(env),
+        "role": origin.get("jobRole", DEFAULT_ROLE),
+        "pool": origin.get("pool", False),
         "journal": origin["instance"],
     }
 
@@ -51,8 +59,12 @@ def of_process() -> Fields:
     """The fields that stay the same for the life of a probe."""
     facts = read_facts()
     return {
-        "instance": os.urandom(16).hex(), "pid": facts.pid, "procStart": facts.proc_start,
-        "pidns": facts.pidns, "bootId": facts.boot_id, "node": os.uname().nodename,
+        "instance": os.urandom(16).hex(),
+        "pid": facts.pid,
+        "procStart": facts.proc_start,
+        "pidns": facts.pidns,
+        "bootId": facts.boot_id,
+        "node": os.uname().nodename,
         "startedAt": round(time.time() * 1000),
     }
 

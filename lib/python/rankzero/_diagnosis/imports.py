@@ -2,6 +2,7 @@
 
 Every Python process under `rankzero run` loads this file, so it imports nothing that takes time.
 """
+
 from __future__ import annotations
 
 import sys

@@ -1,4 +1,5 @@
 """Wraps PyTorch functions so that Dynamo, pybind11 and tracebacks behave as they do without the wrapper."""
+
 from types import CodeType
 from typing import Any, Callable
 

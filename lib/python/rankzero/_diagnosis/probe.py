@@ -1,4 +1,5 @@
 """The probe of one rank process: its counters, its records, and the events that checks subscribe to."""
+
 import time
 from contextlib import suppress
 from typing import Any, Callable, Dict, List, Set, Tuple

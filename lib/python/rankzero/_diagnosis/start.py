@@ -4,6 +4,7 @@ The evidence is, from weakest to strongest: rank variables at start-up, an optim
 `init_process_group`, and a call of `init()`. A probe that rests on variables alone is provisional: if a
 descendant turns out to be a rank, this process was a launcher or a wrapper, and its probe is withdrawn.
 """
+
 import atexit
 import os
 import sys
@@ -140,7 +141,8 @@ def _install_handlers() -> None:
         _has_handlers = True
         atexit.register(_at_exit)
         os.register_at_fork(
-            before=lambda: _fire("before_fork"), after_in_parent=lambda: _fire("after_fork"),
+            before=lambda: _fire("before_fork"),
+            after_in_parent=lambda: _fire("after_fork"),
             after_in_child=_close,
         )
 

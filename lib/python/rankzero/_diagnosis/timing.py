@@ -3,6 +3,7 @@
 Every moment counts once: a collection inside a DataLoader is GC, and a collective inside one is waiting.
 Compute is the remainder. This module does not depend on PyTorch.
 """
+
 import time
 from typing import Any, Callable, List, Optional
 

@@ -1,4 +1,5 @@
 """Turns the calls that hooks.py intercepts into counters, timing and the events of the probe."""
+
 import time
 from threading import get_ident
 from typing import Any, Callable, List
@@ -37,10 +38,10 @@ class Training:
         """The thread that steps the optimizer. Other threads prefetch or save, and do not hold it up."""
         self._main: Callable[[], Any] = lambda: None
         """The optimizer whose steps are counted. Of several, it is the one that stepped first."""
-        self._others: "WeakKeyDictionary[Any, List[int]]" = WeakKeyDictionary()
+        self._others: WeakKeyDictionary[Any, List[int]] = WeakKeyDictionary()
         """For each optimizer: the step in which it was last seen, and its own steps during that step."""
-        self._fsdp_groups: "WeakSet[Any]" = WeakSet()
-        self._models: "WeakSet[Any]" = WeakSet()
+        self._fsdp_groups: WeakSet[Any] = WeakSet()
+        self._models: WeakSet[Any] = WeakSet()
         patcher.hide(self._begin_reduction, self._end_reduction)
 
     def enter_data(self, _: Any) -> bool:

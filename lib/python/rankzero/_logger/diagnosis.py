@@ -1,4 +1,5 @@
 """Connects a run to the diagnosis probe of this process."""
+
 import sys
 from contextlib import suppress
 from typing import Any, Mapping
