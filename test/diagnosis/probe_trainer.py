@@ -11,7 +11,7 @@ import sys
 import time
 import traceback
 import warnings
-from typing import Any, Callable, Dict
+from typing import Any, Callable, Dict, List
 
 import torch
 import torch._dynamo
@@ -133,11 +133,15 @@ def compiled() -> Dict[str, Any]:
 def subclass() -> Dict[str, Any]:
     """pybind11 must not mistake a wrapper for an override, and a traceback must not show one."""
 
-    class Group(dist.ProcessGroup):
+    class Group(dist.ProcessGroup):  # type: ignore[misc]
         pass
 
     errors = []
-    for call in (lambda: Group(0, 1).allreduce([torch.ones(1)]), lambda: dist.Work.wait("no work")):
+    calls: List[Callable[[], Any]] = [
+        lambda: Group(0, 1).allreduce([torch.ones(1)]),
+        lambda: dist.Work.wait("no work"),
+    ]
+    for call in calls:
         try:
             call()
         except Exception as error:

@@ -111,7 +111,7 @@ class Anchor(unittest.TestCase):
         for step in range(len(logged)):
             counters[format.STEPS] = step
             anchor.observe(is_step_end)
-        return counters[format.STEP_OFFSET]
+        return float(counters[format.STEP_OFFSET])
 
     def test_follows_a_resumed_script(self) -> None:
         self.assertEqual(self.offset([-1, 50, 51]), 50)
@@ -173,7 +173,7 @@ class Cuda(unittest.TestCase):
             self.gpu.enqueued_ms += 250
             self.clock.mark_wait()
         self.gpu.stream = "main"
-        return self.clock.end_step([index, 1, 0.3, 0.25, 0, 0.05, 0, 0])
+        return list(self.clock.end_step([index, 1, 0.3, 0.25, 0, 0.05, 0, 0]))
 
     def test_reads_steps_once_the_device_has_finished_them(self) -> None:
         self.assertEqual(self.step(1) + self.step(2, wait_stream="side") + self.step(3), [])
