@@ -1,11 +1,12 @@
 import { expect, test } from 'vitest'
 import { Activity } from '../../lib/diagnosis/activity.ts'
 import { Processes } from '../../lib/diagnosis/engine/processes.ts'
+import type { Observation } from '../../lib/record/diagnosis.ts'
 
 test('batches, I/O and CPU time count as work, but polling does not', () => {
   const [processes, activity] = [new Processes([], 0), new Activity()]
   const observe = (second: number): ReadonlyMap<number, number> => {
-    const ranks = [
+    const ranks: Pick<Observation, 'counters' | 'os'>[] = [
       { counters: { batches: second }, os: {} },
       { counters: {}, os: { ioBytes: 4096 * second } },
       { counters: {}, os: { mainCpuMs: 500 * second } },

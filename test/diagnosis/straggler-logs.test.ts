@@ -23,5 +23,5 @@ test.each<[string, (place: Place) => string[]]>([
   const { state, findings, health } = place.status()
   expect(state).toBe('ended')
   expect(findings).toMatchObject([{ kind: 'straggler', ranks: [1] }])
-  expect(health.stragglers).toMatchObject([{ rank: 1, finding: findings[0]!.id }])
+  expect(health.stragglers).toMatchObject([{ rank: 1, finding: findings![0]!.id }])
 })

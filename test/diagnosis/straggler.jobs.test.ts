@@ -45,7 +45,7 @@ test('a straggler on another node is named with its phase and step, also after t
     const env = { ...two.envOf(rank), ...launcher, GLOO_SOCKET_IFNAME: 'eth0', OMP_NUM_THREADS: '1' }
     return net.start(rank, [process.execPath, CLI, 'run', '--', VENV_PYTHON, 'train.py'], env, place.root)
   })
-  const finding = await until('the finding', 240_000, () => place.picture()?.findings[0])
+  const finding = await until('the finding', 240_000, () => place.picture()?.findings?.[0])
   expect(finding).toMatchObject({ kind: 'straggler', ranks: [1], phase: 'data' })
   expect(finding.message).toContain(net.name(1))
   expect(Math.abs(finding.step! - 60)).toBeLessThanOrEqual(20)
