@@ -70,15 +70,22 @@ export class Diagnosis {
    * @param clockOffsetMs The aggregator's clock minus the agent's.
    */
   observe(observations: readonly Observation[], now: number, clockOffsetMs: number): ProbeReply[] {
-    return observations.map((observation) => {
-      const { id, pool, journal = '' } = observation.identity
-      const assigned = pool === true ? this.#options.state.roster.get(journal)?.rank?.rank : undefined
-      if (assigned !== undefined) observation.identity.rank = assigned
-      const checked = this.#engine.processes.observe(observation, now, clockOffsetMs)
-      const actions = this.#requests.get(id)
-      this.#requests.delete(id)
-      return { id, checked, ...(actions !== undefined && { actions: [...actions] }) }
+    const replies: ProbeReply[] = []
+    // An exception would refuse the heartbeat, and with it the connection that carries the metrics.
+    this.#guarded(() => {
+      for (const observation of observations) replies.push(this.#observeOne(observation, now, clockOffsetMs))
     })
+    return replies
+  }
+
+  #observeOne(observation: Observation, now: number, clockOffsetMs: number): ProbeReply {
+    const { id, pool, journal = '' } = observation.identity
+    const assigned = pool === true ? this.#options.state.roster.get(journal)?.rank?.rank : undefined
+    if (assigned !== undefined) observation.identity.rank = assigned
+    const checked = this.#engine.processes.observe(observation, now, clockOffsetMs)
+    const actions = this.#requests.get(id)
+    this.#requests.delete(id)
+    return { id, checked, ...(actions !== undefined && { actions: [...actions] }) }
   }
 
   /** `health` of the status, with what the probes add to it. */
