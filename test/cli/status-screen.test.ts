@@ -22,7 +22,7 @@ function statusOf(ranks: number, metrics: number, more: Partial<ShownStatus> = {
     state: 'live', status: null, reason: null, fault: null,
     ranks, startedAt: NOW - 5000, endedAt: null, updatedAt: NOW,
     failed: [], processes: [], members, params: [], metricCount: metrics, metrics: rows,
-    backends: [], books: NO_BOOKS, health: GOOD_HEALTH, ...more,
+    backends: [], books: NO_BOOKS, health: GOOD_HEALTH, findings: [], ...more,
   }
 }
 

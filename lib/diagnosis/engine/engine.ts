@@ -15,8 +15,10 @@ export interface Stored {
   totals: ReadonlyMap<string, unknown>
 }
 
-export interface EngineOptions
-  extends Pick<DetectorInput, 'failures' | 'ending' | 'loggedNonfinite' | 'onHang' | 'paces'> {
+export interface EngineOptions extends Pick<
+  DetectorInput,
+  'failures' | 'ending' | 'loggedNonfinite' | 'onHang' | 'paces'
+> {
   detectors: readonly Detector[]
   stored: Stored
   /** When this aggregator started. */
@@ -80,7 +82,9 @@ export class Engine {
     for (const draft of findings) {
       if (this.#log.raise(draft, input.now) || this.#overflowed.has(draft.kind)) continue
       this.#overflowed.add(draft.kind)
-      outcome.problems.push(`the run has ${FINDINGS_PER_KIND_MAX} ${draft.kind} findings; dropping later ones`)
+      outcome.problems.push(
+        `the run has ${FINDINGS_PER_KIND_MAX} ${draft.kind} findings; dropping later ones`,
+      )
     }
     for (const id of resolve) this.#log.resolve(id, input.now)
     for (const process of stacks) outcome.requests.push({ action: 'stack', process })
