@@ -2,6 +2,7 @@
 
 A name is a way of training and any number of options, joined by "-". Faults occur on rank 1 at step 20.
 """
+
 import contextlib
 import hashlib
 import json
@@ -20,6 +21,8 @@ from torch.nn.parallel import DistributedDataParallel
 from torch.utils.data import DataLoader, TensorDataset
 
 WORLD, STEPS, BATCH, BAD_RANK, BAD_STEP = 4, 52, 8, 1, 20
+JOBS_AT_ONCE = 6
+"""Ranks spend most of their time waiting for each other."""
 
 
 class Net(nn.Module):
@@ -39,7 +42,8 @@ def batches(job, rank):
     random = torch.Generator().manual_seed(shard)
     size = BATCH if "constant" in job else 2 * STEPS * BATCH
     data = TensorDataset(
-        torch.randint(2100, (size,), generator=random), torch.randn(size, 16, generator=random),
+        torch.randint(2100, (size,), generator=random),
+        torch.randn(size, 16, generator=random),
         torch.randn(size, 4, generator=random),
     )
     while True:
@@ -109,21 +113,29 @@ def run_rank(name, rank):
     dist.barrier()
 
 
+def fork_rank(name, rank):
+    pid = os.fork()
+    if pid == 0:
+        try:
+            run_rank(name, rank)
+        except BaseException:
+            traceback.print_exc()
+            os._exit(1)
+        os._exit(0)
+    return pid
+
+
 def main():
     if any("compiled" in name for name in sys.argv):
         # Imports the compiler once for all ranks.
         torch.compile(torch.sin, backend="aot_eager")(torch.ones(1))
-    for name in sys.argv[1:]:
-        for rank in range(WORLD):
-            if os.fork() == 0:
-                try:
-                    run_rank(name, rank)
-                except BaseException:
-                    traceback.print_exc()
-                    os._exit(1)
-                os._exit(0)
-        if any([os.wait()[1] for _ in range(WORLD)]):
-            sys.exit(f"{name} failed")
+    names = sys.argv[1:]
+    for first in range(0, len(names), JOBS_AT_ONCE):
+        batch = names[first : first + JOBS_AT_ONCE]
+        pids = [fork_rank(name, rank) for name in batch for rank in range(WORLD)]
+        statuses = [os.waitpid(pid, 0)[1] for pid in pids]
+        if any(statuses):
+            sys.exit(f"one of {batch} failed")
 
 
 if __name__ == "__main__":

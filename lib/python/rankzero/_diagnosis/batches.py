@@ -3,6 +3,7 @@
 The checksum of a step covers every batch that was loaded during it, so a validation batch that all ranks
 share cannot make their steps look alike.
 """
+
 from collections.abc import Mapping
 from math import isfinite
 from typing import Any, Dict, List, Optional

@@ -4,6 +4,7 @@ It watches one small parameter near the input, whose gradient depends on almost 
 pass. Nothing is reported until the parameter itself is damaged: GradScaler and other loss scalers overflow by
 design, and skip the update.
 """
+
 from functools import partial
 from math import isfinite, isnan
 from typing import Any, Callable, Optional
@@ -21,7 +22,7 @@ class NonfiniteCheck:
         self._probe, self._torch, self._patcher = probe, torch, Patcher(torch)
         self._readings = Readings()
         self._optimizer: Callable[[], Any] = lambda: None
-        self._fsdp_groups: "WeakSet[Any]" = WeakSet()
+        self._fsdp_groups: WeakSet[Any] = WeakSet()
         # A weak reference would make `torch.utils.swap_tensors` refuse the parameter.
         self._parameter: Any = None
         self._hook: Any = None

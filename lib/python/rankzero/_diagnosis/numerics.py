@@ -2,6 +2,7 @@
 
 The checks only read tensors. They compare nothing between ranks: the aggregator does that.
 """
+
 from typing import Any
 
 from .probe import Probe

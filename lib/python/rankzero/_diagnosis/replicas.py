@@ -3,6 +3,7 @@
 All ranks sample the same values at the same step. A large model is divided into windows of a few tensors, and
 each check covers one window, so that its cost does not depend on the size of the model.
 """
+
 from time import monotonic
 from typing import Any, Dict, List, Optional, Sequence
 from weakref import WeakKeyDictionary, WeakSet
@@ -39,10 +40,10 @@ class ReplicaCheck:
     def __init__(self, probe: Probe, torch: Any) -> None:
         self._probe, self._torch = probe, torch
         self._readings = Readings()
-        self._models: "WeakSet[Any]" = WeakSet()
-        self._schedules: "WeakKeyDictionary[Any, _Schedule]" = WeakKeyDictionary()
-        self._groups: "WeakKeyDictionary[Any, Dict[str, int]]" = WeakKeyDictionary()
-        self._members: "WeakKeyDictionary[Any, Any]" = WeakKeyDictionary()
+        self._models: WeakSet[Any] = WeakSet()
+        self._schedules: WeakKeyDictionary[Any, _Schedule] = WeakKeyDictionary()
+        self._groups: WeakKeyDictionary[Any, Dict[str, int]] = WeakKeyDictionary()
+        self._members: WeakKeyDictionary[Any, Any] = WeakKeyDictionary()
         """For each DDP model, the `id` of every parameter that it averages."""
         probe.on("model", self._on_model)
         probe.on("step", self._on_step)

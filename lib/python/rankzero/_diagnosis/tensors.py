@@ -1,4 +1,5 @@
 """Reads a bounded part of a tensor without changing it and without waiting for its device."""
+
 from collections import deque
 from typing import Any, Callable, Deque, List, Optional, Sequence, Tuple
 
