@@ -8,7 +8,7 @@ import { withFindings } from './core-finding-events.ts'
 import { eventsDue } from './core-run-events.ts'
 
 export interface RunEventsOptions {
-  state: State
+  state: Pick<State, 'eventLog'>
   /** Some backend takes events. */
   isHeard: boolean
   closing: boolean

@@ -57,7 +57,9 @@ function namesIn(directory: string): string[] {
   try {
     // It hardly ever exists, and an exception costs far more than a look.
     if (!existsSync(directory)) return []
-    return readdirSync(directory).filter((name) => name.endsWith('.json')).sort()
+    return readdirSync(directory)
+      .filter((name) => name.endsWith('.json'))
+      .sort()
   } catch {
     return []
   }

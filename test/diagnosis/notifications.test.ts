@@ -16,21 +16,64 @@ import type { RunEvent } from '../../lib/record/run-event.ts'
 import { GOOD_HEALTH, NO_BOOKS, type Failure, type RunStatus } from '../../lib/record/run-status.ts'
 import { Alerts } from '../../lib/state/alerts.ts'
 import { EventLog } from '../../lib/state/event-log.ts'
-import type { State } from '../../lib/state/index.ts'
 
 const STATUS: RunStatus = {
-  run: 'r', key: 'k', project: 'p', name: 'n', dir: '/d', host: 'h', term: 1, state: 'live', status: null,
-  reason: null, fault: null, ranks: 3, startedAt: 1, endedAt: null, updatedAt: 1, failed: [], processes: [],
-  members: [], params: [], metricCount: 0, metrics: [], books: NO_BOOKS, health: GOOD_HEALTH, backends: [],
+  run: 'r',
+  key: 'k',
+  project: 'p',
+  name: 'n',
+  dir: '/d',
+  host: 'h',
+  term: 1,
+  state: 'live',
+  status: null,
+  reason: null,
+  fault: null,
+  ranks: 3,
+  startedAt: 1,
+  endedAt: null,
+  updatedAt: 1,
+  failed: [],
+  processes: [],
+  members: [],
+  params: [],
+  metricCount: 0,
+  metrics: [],
+  books: NO_BOOKS,
+  health: GOOD_HEALTH,
+  backends: [],
 }
 const FAILURE: Failure = {
-  rank: 2, host: 'h', pid: 7, exit: 1, signal: null, cause: 'parent', lastStep: 1, at: 0, recovered: false,
+  rank: 2,
+  host: 'h',
+  pid: 7,
+  exit: 1,
+  signal: null,
+  cause: 'parent',
+  lastStep: 1,
+  at: 0,
+  recovered: false,
 }
-const finding = (kind: Finding['kind'], more: Partial<Finding> = {}): Finding =>
-  ({ id: kind, kind, level: 'error', ranks: [2], step: 35, message: `Rank 2: ${kind}.`, at: 0, ...more })
+const finding = (kind: Finding['kind'], more: Partial<Finding> = {}): Finding => ({
+  id: kind,
+  kind,
+  level: 'error',
+  ranks: [2],
+  step: 35,
+  message: `Rank 2: ${kind}.`,
+  at: 0,
+  ...more,
+})
 
 describe('the alerts of a run', () => {
-  const raise = (alerts: Alerts, rank: number, at: number, title = 't', level = 'info', role = 'default'): void =>
+  const raise = (
+    alerts: Alerts,
+    rank: number,
+    at: number,
+    title = 't',
+    level = 'info',
+    role = 'default',
+  ): void =>
     alerts.take({ alert: { title, text: `of ${rank}`, level, step: 3 } }, { role, rank, calledAt: at, at })
 
   it('are one finding for 1,024 ranks, and one more each time that the ranks raise it again', () => {
@@ -70,19 +113,26 @@ describe('the alerts of a run', () => {
 
 describe('webhook events', () => {
   /** Each look is made by a new aggregator, which knows only the ledger. */
-  async function eventsOf(looks: [now: number, status: Partial<RunStatus>, end?: string][]): Promise<RunEvent[]> {
+  async function eventsOf(
+    looks: [now: number, status: Partial<RunStatus>, end?: string][],
+  ): Promise<RunEvent[]> {
     const eventLog = new EventLog()
     for (const [now, more, end] of looks) {
       const events = new RunEvents({
-        state: { eventLog } as State, isHeard: true, closing: false, clock: () => now,
-        commit: (event) => eventLog.event(event), barrier: () => Promise.resolve(),
+        state: { eventLog },
+        isHeard: true,
+        closing: false,
+        clock: () => now,
+        commit: (event) => eventLog.event(event),
+        barrier: () => Promise.resolve(),
       })
       if (end === undefined) events.look({ ...STATUS, ...more })
       else await events.end({ ...STATUS, ...more }, end)
     }
     return eventLog.events
   }
-  const brief = (events: RunEvent[]): string[] => events.map((one) => `${one.event} ${one.finding?.id ?? '-'}`)
+  const brief = (events: RunEvent[]): string[] =>
+    events.map((one) => `${one.event} ${one.finding?.id ?? '-'}`)
 
   it('carry a finding once, when it has settled or the run ends', async () => {
     const [early, whole] = [finding('straggler'), finding('straggler', { phase: 'data' })]
@@ -95,7 +145,9 @@ describe('webhook events', () => {
     expect(brief(events)).toEqual(['live -', 'finding straggler', 'finding drift', 'ended -'])
     expect(events[1]?.finding).toEqual(whole)
     expect(events.map(({ text }) => text)).toEqual([
-      'p/n (r): started on h', 'p/n (r): straggler: Rank 2: straggler.', 'p/n (r): drift: Rank 2: drift.',
+      'p/n (r): started on h',
+      'p/n (r): straggler: Rank 2: straggler.',
+      'p/n (r): drift: Rank 2: drift.',
       'p/n (r): ended with status finished',
     ])
   })
@@ -118,7 +170,9 @@ describe('webhook events', () => {
     const [, event] = await eventsOf([[5000, { name: '<@U1>', findings }]])
     expect(event).toMatchObject({
       text: 'p/&lt;@U1&gt; (r): drift: &lt;!channel&gt; &amp; &lt;http://a.test|b&gt;\\u001b[2J',
-      mrkdwn: false, parse: 'none', name: '<@U1>',
+      mrkdwn: false,
+      parse: 'none',
+      name: '<@U1>',
     })
   })
 })
@@ -141,19 +195,30 @@ describe('the lines for stderr', () => {
 
 describe('the text of status', () => {
   const linesOf = (more: Partial<RunStatus>): string[] =>
-    stripVTControlCharacters(statusText({ ...STATUS, ...more }, 5000)).split('\n').map((line) => line.trim())
+    stripVTControlCharacters(statusText({ ...STATUS, ...more }, 5000))
+      .split('\n')
+      .map((line) => line.trim())
   const frames = [{ file: 'train.py', line: 47, function: 'read_shard' }]
-  const stacks = [{ ranks: [0, 1], frames: [], collective: 'all_reduce', error: 'no answer' }, { ranks: [2], frames }]
+  const stacks = [
+    { ranks: [0, 1], frames: [], collective: 'all_reduce', error: 'no answer' },
+    { ranks: [2], frames },
+  ]
 
   it('begins with open findings, and with the stack of the culprit', () => {
     const findings = [finding('straggler', { resolvedAt: 2000 }), finding('hang', { stacks })]
     expect(linesOf({ findings }).slice(2, 8)).toEqual([
       'findings   hang: Rank 2: hang. [5.0 s ago]',
-      'stack of rank 2:', 'File "train.py", line 47, in read_shard',
-      'stack of ranks 0–1, in all_reduce:', 'no answer',
+      'stack of rank 2:',
+      'File "train.py", line 47, in read_shard',
+      'stack of ranks 0–1, in all_reduce:',
+      'no answer',
       'straggler: Rank 2: straggler. [5.0 s ago, resolved after 2.0 s]',
     ])
-    expect(verdictOf({ ...STATUS, findings }, 5000)).toEqual({ is: 'bad', text: 'hang: rank 2, step 35', rank: 2 })
+    expect(verdictOf({ ...STATUS, findings }, 5000)).toEqual({
+      is: 'bad',
+      text: 'hang: rank 2, step 35',
+      rank: 2,
+    })
     expect(verdictOf({ ...STATUS, findings: findings.slice(0, 1) }, 5000).is).toBe('good')
   })
 

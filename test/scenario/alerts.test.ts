@@ -24,7 +24,9 @@ it('reports an alert of all ranks once, live or at exit, and not after a resume'
   await new Promise<void>((done) => server.listen(0, '127.0.0.1', done))
   onTestFinished(() => void server.close())
   place = new Place({
-    RANKZERO_BACKEND: 'webhook', RANKZERO_WEBHOOK_SECRET: 'between-us', RANKZERO_DIAGNOSIS: 'off',
+    RANKZERO_BACKEND: 'webhook',
+    RANKZERO_WEBHOOK_SECRET: 'between-us',
+    RANKZERO_DIAGNOSIS: 'off',
     RANKZERO_WEBHOOK_URL: `http://127.0.0.1:${(server.address() as AddressInfo).port}/`,
   })
   const T_CODE = `const { existsSync } = await import('node:fs')
@@ -40,7 +42,9 @@ it('reports an alert of all ranks once, live or at exit, and not after a resume'
   const { code, stderr } = await job.ended
   expect(code, stderr).toBe(0)
   expect(alertLines(stderr)).toEqual([
-    expect.stringMatching(/^alert: <!here> spike: at https:.*db\.test\\u001b \(warning, ranks? .*, step 7\)$/),
+    expect.stringMatching(
+      /^alert: <!here> spike: at https:.*db\.test\\u001b \(warning, ranks? .*, step 7\)$/,
+    ),
     'alert: last: Error: words (error, rank 1, step 7)',
   ])
   expect(stderr).toContain('it was not sent')
@@ -55,13 +59,19 @@ it('reports an alert of all ranks once, live or at exit, and not after a resume'
     T_CODE: `run.alert('new')`,
   })
   expect(alertLines(resumed.stderr)).toEqual(['alert: new (info, rank 0, step 8)'])
-  expect(events.slice(4).map(({ event, finding }) => finding?.title ?? event)).toEqual(['live', 'new', 'ended'])
+  expect(events.slice(4).map(({ event, finding }) => finding?.title ?? event)).toEqual([
+    'live',
+    'new',
+    'ended',
+  ])
   expect(readdirSync(place.shm).filter((name) => name.endsWith('.notices'))).toEqual([])
 }, 120_000)
 
 it('prints the alerts of wandb.alert() and run.alert() without a supervisor', async () => {
   place = new Place({ PYTHONPATH: resolve(import.meta.dirname, '../../lib/python'), RANKZERO_CLI: CLI })
-  writeFileSync(join(place.root, 'train.py'), `
+  writeFileSync(
+    join(place.root, 'train.py'),
+    `
 import datetime, os, time
 import rankzero, rankzero.wandb as wandb
 wandb.init()
@@ -73,7 +83,8 @@ while not os.path.exists("stop"):
 for n in range(12):
     rankzero.run.alert("again", n, level="ERROR", wait=0)
 rankzero.run.alert("odd", None, level=5, wait="soon")
-`)
+`,
+  )
   const job = place.start(['/usr/bin/env', 'python3', 'train.py'])
   await until('the alert', 60_000, () => alertLines(job.stderr()).length > 0)
   place.stop()
