@@ -76,8 +76,9 @@ interface Trained { status: number; run: { id: string; dir: string } | null }
 async function train(nproc: number, dir: string, fault?: string): Promise<Trained> {
   const [program, ...words] = [
     ...ownCli(process.env), 'run', '--nproc', String(nproc), '--project', 'digits', '--dir', dir, '--',
-    process.execPath, ownFile('examples/digits/train.js'), ...fault === undefined ? [] : ['--fault', fault],
+    process.execPath, ownFile('examples/digits/train.js'),
   ]
+  if (fault !== undefined) words.push('--fault', fault)
   const child = spawn(program, words, { stdio: ['inherit', 'inherit', 'pipe'] })
   // Ctrl-C reaches the run by itself, and its end is ours.
   const release = passOn(['SIGTERM', 'SIGHUP'], (name) => child.kill(name))
