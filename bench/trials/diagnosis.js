@@ -1,5 +1,6 @@
 // What the probe of diagnosis costs a rank: CPU time per 50 ms step of a DDP job, with it and without it.
-// Both jobs run at once, so that they share the machine's noise. The optional argument is a Python with PyTorch.
+// Both jobs run at once, so that they share the machine's noise.
+// The optional argument is a Python with PyTorch.
 import { execFile } from 'node:child_process'
 import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -18,13 +19,14 @@ async function microsPerStep(isOn) {
   const env = { ...process.env, RANKZERO_DIAGNOSIS: isOn ? 'on' : 'off', OMP_NUM_THREADS: '1' }
   const { stdout } = await promisify(execFile)(process.execPath, command, { env })
   const ranks = stdout.match(/\{.*?\}/g).map((line) => JSON.parse(line))
-  if (ranks.some(({ isProbed }) => isProbed !== isOn)) throw new Error(`diagnosis is not ${env.RANKZERO_DIAGNOSIS}`)
+  if (ranks.some(({ isProbed }) => isProbed !== isOn))
+    throw new Error(`diagnosis is not ${env.RANKZERO_DIAGNOSIS}`)
   return ranks.reduce((sum, { micros }) => sum + micros, 0) / ranks.length
 }
 
 try {
   const [off, on] = await Promise.all([microsPerStep(false), microsPerStep(true)])
-  report({ 'CPU, off': off, 'CPU, on': on, 'overhead': (100 * (on - off)) / STEP_MICROS })
+  report({ 'CPU, off': off, 'CPU, on': on, overhead: (100 * (on - off)) / STEP_MICROS })
 } finally {
   remove(dir)
 }

@@ -2,6 +2,7 @@
 
 A sleep stands in for the GPU. It also lets caches go cold, and keeps periodic work at its real rate.
 """
+
 import json
 import os
 import time

@@ -1,7 +1,8 @@
 """A DDP job in which one rank develops a fault. It does not import rankzero.
 
-    rankzero run -- torchrun --nproc-per-node 4 faults.py --fault hang
+rankzero run -- torchrun --nproc-per-node 4 faults.py --fault hang
 """
+
 import argparse
 import math
 import threading
@@ -10,7 +11,7 @@ import time
 import torch
 import torch.distributed as dist
 from torch.nn.functional import cross_entropy
-from torch.utils.data import DataLoader, Dataset
+from torch.utils.data import DataLoader
 
 BATCH, FEATURES, CLASSES = 16, 32, 4
 STEP_S = 0.03
@@ -26,14 +27,14 @@ def read_shard(fault: str) -> torch.Tensor:
     return torch.randn(BATCH, FEATURES) * (math.nan if fault == "nan" else 1)
 
 
-class Shards(Dataset):
+class Shards:
     """One batch per step."""
 
     def __init__(self, args: argparse.Namespace) -> None:
         self.args = args
 
     def __len__(self) -> int:
-        return self.args.steps
+        return int(self.args.steps)
 
     def __getitem__(self, step: int) -> torch.Tensor:
         is_faulty = dist.get_rank() == self.args.rank and step >= self.args.step

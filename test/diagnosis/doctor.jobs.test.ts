@@ -21,7 +21,9 @@ test('all checks work with the supported PyTorch', async () => {
 test('a missing private API is named with its check', async () => {
   const remove = 'import torch._dynamo.callback as c\ndel c.CompilationCallbackHandler.run_end_callbacks\n'
   const findings = torchFindings(await checkTorch(withFile('sitecustomize.py', remove)), true)
-  expect(findings.map(({ what }) => what)).toEqual([expect.stringMatching(/'compilation' is off.*run_end_callbacks/)])
+  expect(findings.map(({ what }) => what)).toEqual([
+    expect.stringMatching(/'compilation' is off.*run_end_callbacks/),
+  ])
 })
 
 test('a PyTorch that cannot be imported is reported as untested', async () => {

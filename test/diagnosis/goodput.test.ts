@@ -37,7 +37,13 @@ class Job {
     this.#offset = clockOffsetMs
     this.#ranks = Array.from({ length: worldSize }, (_, rank) => ({
       identity: {
-        id: `${start}-${rank}`, host: 'h', pid: 1, rank, worldSize, role, start,
+        id: `${start}-${rank}`,
+        host: 'h',
+        pid: 1,
+        rank,
+        worldSize,
+        role,
+        start,
         startedAt: this.now - clockOffsetMs,
       },
       alive: true,
@@ -97,8 +103,13 @@ class Job {
 
   live(more: Partial<RunFacts> = {}): Goodput | null {
     return goodputOf({
-      totals: this.ledger.totals.get(GOODPUT), findings: this.ledger.list(), startedAt: T0, endedAt: null,
-      isMain: () => true, loggers: () => [], ...more,
+      totals: this.ledger.totals.get(GOODPUT),
+      findings: this.ledger.list(),
+      startedAt: T0,
+      endedAt: null,
+      isMain: () => true,
+      loggers: () => [],
+      ...more,
     })
   }
 
@@ -110,20 +121,36 @@ class Job {
 
 const NOTHING = { startup: 0, stragglers: 0, hangs: 0, restarts: 0, repeatedSteps: 0, other: 0 }
 
-const killedAt90 = (worldSize = 2): Job => new Job().wait(2000).launch(0, { worldSize }).wait(3000).steps(90)
-  .stop('kill').wait(1000).launch(50, { worldSize, clockOffsetMs: 86_400_000 }).wait(3000).steps(100)
+const killedAt90 = (worldSize = 2): Job =>
+  new Job()
+    .wait(2000)
+    .launch(0, { worldSize })
+    .wait(3000)
+    .steps(90)
+    .stop('kill')
+    .wait(1000)
+    .launch(50, { worldSize, clockOffsetMs: 86_400_000 })
+    .wait(3000)
+    .steps(100)
 
-test.each([2, 1024])('%i ranks, killed at step 90 and restarted from step 50, repeat 40 steps', (worldSize) => {
-  const goodput = killedAt90(worldSize).wait(500).stop('exit').end()!
-  expect(goodput).toEqual({
-    share: 14_800 / 28_500, wallMs: 28_500, usefulMs: 14_800, restarts: 1, repeatedSteps: 40,
-    lostMs: { ...NOTHING, startup: 5100, restarts: 4100, repeatedSteps: 4000, other: 500 },
-  })
-  expect(goodputFields(goodput)).toEqual([
-    ['goodput', '51.9%: 14.8 s of 28.5 s in useful steps'],
-    ['', 'lost: start-up 5.1 s, 1 restart 4.1 s, 40 repeated steps 4.0 s, other 500 ms'],
-  ])
-})
+test.each([2, 1024])(
+  '%i ranks, killed at step 90 and restarted from step 50, repeat 40 steps',
+  (worldSize) => {
+    const goodput = killedAt90(worldSize).wait(500).stop('exit').end()!
+    expect(goodput).toEqual({
+      share: 14_800 / 28_500,
+      wallMs: 28_500,
+      usefulMs: 14_800,
+      restarts: 1,
+      repeatedSteps: 40,
+      lostMs: { ...NOTHING, startup: 5100, restarts: 4100, repeatedSteps: 4000, other: 500 },
+    })
+    expect(goodputFields(goodput)).toEqual([
+      ['goodput', '51.9%: 14.8 s of 28.5 s in useful steps'],
+      ['', 'lost: start-up 5.1 s, 1 restart 4.1 s, 40 repeated steps 4.0 s, other 500 ms'],
+    ])
+  },
+)
 
 test('a rewind past several launches discards the steps of each', () => {
   const goodput = killedAt90().stop('kill').launch(20).steps(10).end()!
@@ -145,22 +172,39 @@ test('without logged steps, repeated steps are unknown and the share is an upper
 })
 
 test('a hang counts from the last step, whether the job recovers or is restarted', () => {
-  const hung = () => new Job().launch(0).steps(50).wait(20_000).find('hang', { since: T0 + 5000 }).wait(40_000)
+  const hung = () =>
+    new Job()
+      .launch(0)
+      .steps(50)
+      .wait(20_000)
+      .find('hang', { since: T0 + 5000 })
+      .wait(40_000)
   expect(hung().live()!.lostMs.hangs).toBeGreaterThan(55_000)
   const restarted = hung().stop('kill').wait(2000).launch(50).steps(50).end()!
   expect(restarted.lostMs).toEqual({ ...NOTHING, startup: 100, hangs: 60_000, restarts: 2100 })
-  const recovered = new Job().launch(0).steps(50).wait(20_000)
-    .find('hang', { since: T0 + 5000, resolvedAt: T0 + 65_000 }).wait(40_000).steps(50).end()!
+  const recovered = new Job()
+    .launch(0)
+    .steps(50)
+    .wait(20_000)
+    .find('hang', { since: T0 + 5000, resolvedAt: T0 + 65_000 })
+    .wait(40_000)
+    .steps(50)
+    .end()!
   expect(recovered).toMatchObject({ usefulMs: 9900, lostMs: { ...NOTHING, startup: 100, hangs: 60_000 } })
 })
 
 test('a hang before the first step is not start-up', () => {
-  const job = new Job().launch(0).wait(40_000).find('hang', { since: T0 + 20_000 }).wait(20_000).stop('kill')
+  const job = new Job()
+    .launch(0)
+    .wait(40_000)
+    .find('hang', { since: T0 + 20_000 })
+    .wait(20_000)
+    .stop('kill')
   expect(job.live()).toBeNull()
   expect(job.launch(0).steps(50).end()!.lostMs).toEqual({ ...NOTHING, startup: 20_100, hangs: 40_000 })
 })
 
-test('a checkpoint is other time, a straggler costs what its finding says, and slower steps are useful', () => {
+test('checkpoints and stragglers are lost time, but steps that stay slow are useful', () => {
   const start = () => new Job().launch(0).steps(55)
   expect(start().wait(35_000).steps(50).end()).toMatchObject({ usefulMs: 10_400, lostMs: { other: 35_000 } })
   const slowed = start().steps(50, 400).find('straggler', { lostMs: 15_000 }).end()
@@ -187,30 +231,53 @@ test('an hour of training costs few ledger entries, and none after the job has e
   expect(job.wait(600_000).writes).toBe(writes)
 })
 
-const events = fc.array(fc.oneof(
-  fc.tuple(fc.nat(60), fc.integer({ min: 1, max: 900 })).map(([n, ms]) => (job: Job) => job.steps(n, ms)),
-  fc.nat(20_000).map((ms) => (job: Job) => job.wait(ms)),
-  fc.option(fc.nat(200)).map((step) => (job: Job) => job.stop('kill').launch(step)),
-  fc.constant((job: Job) => job.find('hang')),
-  fc.nat(50_000).map((lostMs) => (job: Job) => job.find('straggler', { lostMs })),
-  fc.constant((job: Job) => job.restartAggregator()),
-), { maxLength: 20 })
+const events = fc.array(
+  fc.oneof(
+    fc.tuple(fc.nat(60), fc.integer({ min: 1, max: 900 })).map(
+      ([n, ms]) =>
+        (job: Job) =>
+          job.steps(n, ms),
+    ),
+    fc.nat(20_000).map((ms) => (job: Job) => job.wait(ms)),
+    fc.option(fc.nat(200)).map((step) => (job: Job) => job.stop('kill').launch(step)),
+    fc.constant((job: Job) => job.find('hang')),
+    fc.nat(50_000).map((lostMs) => (job: Job) => job.find('straggler', { lostMs })),
+    fc.constant((job: Job) => job.restartAggregator()),
+  ),
+  { maxLength: 20 },
+)
 
 test('the parts are whole, not negative, and add up to the wall time', () => {
-  fc.assert(fc.property(events, (history) => {
-    const job = history.reduce((one, event) => event(one), new Job().launch(0).steps(2))
-    const { wallMs, usefulMs, lostMs } = job.end()!
-    const parts = [usefulMs, ...Object.values(lostMs)]
-    expect(parts.filter((ms) => !Number.isInteger(ms) || ms < 0)).toEqual([])
-    expect([wallMs, parts.reduce((a, b) => a + b)]).toEqual([job.now - T0, job.now - T0])
-  }))
+  fc.assert(
+    fc.property(events, (history) => {
+      const job = history.reduce((one, event) => event(one), new Job().launch(0).steps(2))
+      const { wallMs, usefulMs, lostMs } = job.end()!
+      const parts = [usefulMs, ...Object.values(lostMs)]
+      expect(parts.filter((ms) => !Number.isInteger(ms) || ms < 0)).toEqual([])
+      expect([wallMs, parts.reduce((a, b) => a + b)]).toEqual([job.now - T0, job.now - T0])
+    }),
+  )
 })
 
 test('a restart of the aggregator changes nothing', () => {
-  fc.assert(fc.property(fc.integer({ min: 1, max: 89 }), fc.integer({ min: 1, max: 99 }), (first, second) => {
-    const job = new Job().wait(2000).launch(0).wait(3000)
-    job.steps(first).restartAggregator().steps(90 - first).stop('kill').restartAggregator()
-    job.wait(1000).launch(50).wait(3000).steps(second).restartAggregator().steps(100 - second)
-    expect(job.end()).toEqual(killedAt90().end())
-  }), { numRuns: 30 })
+  fc.assert(
+    fc.property(fc.integer({ min: 1, max: 89 }), fc.integer({ min: 1, max: 99 }), (first, second) => {
+      const job = new Job().wait(2000).launch(0).wait(3000)
+      job
+        .steps(first)
+        .restartAggregator()
+        .steps(90 - first)
+        .stop('kill')
+        .restartAggregator()
+      job
+        .wait(1000)
+        .launch(50)
+        .wait(3000)
+        .steps(second)
+        .restartAggregator()
+        .steps(100 - second)
+      expect(job.end()).toEqual(killedAt90().end())
+    }),
+    { numRuns: 30 },
+  )
 })

@@ -54,7 +54,9 @@ export async function checkTorch(env: NodeJS.ProcessEnv): Promise<TorchChecks | 
 export function torchFindings(torch: TorchChecks | null, isEnabled: boolean): Finding[] {
   if (!isEnabled) {
     const what = 'diagnosis is turned off, so hangs, stragglers and crashes are not traced to a rank'
-    return [{ level: 'info', what, remedy: 'to turn it on, unset the diagnosis setting (RANKZERO_DIAGNOSIS)' }]
+    return [
+      { level: 'info', what, remedy: 'to turn it on, unset the diagnosis setting (RANKZERO_DIAGNOSIS)' },
+    ]
   }
   if (torch?.error !== undefined) {
     const what = `the diagnosis checks could not be tested with PyTorch: ${torch.error}`
@@ -62,8 +64,9 @@ export function torchFindings(torch: TorchChecks | null, isEnabled: boolean): Fi
   }
   return Object.entries(torch?.off ?? {}).map(([check, reason]) => ({
     level: 'warning',
-    what: `the diagnosis check '${check}' is off with PyTorch ${torch!.version} (${reason})`
-      + (check in LOST ? `: ${LOST[check]}` : ''),
+    what:
+      `the diagnosis check '${check}' is off with PyTorch ${torch!.version} (${reason})` +
+      (check in LOST ? `: ${LOST[check]}` : ''),
     remedy: 'upgrade rankzero or PyTorch; training and logging are not affected',
   }))
 }

@@ -11,13 +11,18 @@ export function goodputFields(goodput: Goodput | undefined): Field[] {
     ['stragglers', lostMs.stragglers],
     ['hangs', lostMs.hangs],
     [plural(restarts, 'restart'), lostMs.restarts],
-    [repeatedSteps === null ? 'repeated steps' : plural(repeatedSteps, 'repeated step'), lostMs.repeatedSteps],
+    [
+      repeatedSteps === null ? 'repeated steps' : plural(repeatedSteps, 'repeated step'),
+      lostMs.repeatedSteps,
+    ],
     ['other', lostMs.other],
   ]
   const lost = causes.filter(([, ms]) => ms > 0).map(([cause, ms]) => `${cause} ${duration(ms)}`)
   const percent = `${repeatedSteps === null ? 'at most ' : ''}${(100 * share).toFixed(1)}%`
   const steps = `useful steps${role === undefined ? '' : ` of ${role}`}`
-  const fields: Field[] = [['goodput', `${percent}: ${duration(usefulMs)} of ${duration(wallMs)} in ${steps}`]]
+  const fields: Field[] = [
+    ['goodput', `${percent}: ${duration(usefulMs)} of ${duration(wallMs)} in ${steps}`],
+  ]
   if (lost.length > 0) fields.push(['', `lost: ${lost.join(', ')}`])
   if (repeatedSteps === null) fields.push(['', 'repeated steps are unknown: a launch logged no step numbers'])
   return fields

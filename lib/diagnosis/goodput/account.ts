@@ -85,8 +85,13 @@ const overlap = (spans: readonly Span[]): boolean =>
   spans.slice(1).some((span, index) => span.firstStepAt < spans[index]!.lastStepAt - CLOCK_SLACK_MS)
 
 const hasUnobservedLaunch = (spans: readonly Span[], { loggers }: RunFacts): boolean =>
-  loggers().some(({ role, startedAt }) => role === spans[0]!.role &&
-    !spans.some((span) => startedAt > span.startedAt - UNOBSERVED_MS && startedAt < span.seenAt + UNOBSERVED_MS))
+  loggers().some(
+    ({ role, startedAt }) =>
+      role === spans[0]!.role &&
+      !spans.some(
+        (span) => startedAt > span.startedAt - UNOBSERVED_MS && startedAt < span.seenAt + UNOBSERVED_MS,
+      ),
+  )
 
 const during = (findings: readonly Finding[], span: Span, next: Span | undefined): Finding[] =>
   findings.filter(({ at }) => at >= span.firstStepAt && at < (next?.firstStepAt ?? Infinity))
@@ -94,7 +99,7 @@ const during = (findings: readonly Finding[], span: Span, next: Span | undefined
 const stragglerMs = (findings: readonly Finding[]): number =>
   findings.reduce((sum, { kind, lostMs = 0 }) => sum + (kind === 'straggler' ? lostMs : 0), 0)
 
-/** For each launch, how many of its steps a later launch had to repeat. Null where step numbers are unknown. */
+/** How many steps of each launch a later one had to repeat. Null where step numbers are unknown. */
 function discardedSteps(spans: readonly Span[], findings: readonly Finding[]): (number | null)[] {
   const discarded: (number | null)[] = spans.map(() => 0)
   let resumedAt = Infinity

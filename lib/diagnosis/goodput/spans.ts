@@ -7,7 +7,11 @@ import type { Finding } from '../../record/diagnosis.ts'
 import { DEFAULT_ROLE } from '../../record/index.ts'
 import type { Detector, DetectorInput, Launch, ObservedProcess, Verdict } from '../types.ts'
 import {
-  PAUSE_MS_MIN, PAUSE_STEPS_MIN, SPANS_MAX, STORE_EVERY_MS_MAX, STORE_EVERY_MS_MIN,
+  PAUSE_MS_MIN,
+  PAUSE_STEPS_MIN,
+  SPANS_MAX,
+  STORE_EVERY_MS_MAX,
+  STORE_EVERY_MS_MIN,
   STORE_EVERY_PART,
 } from './limits.ts'
 
@@ -73,8 +77,18 @@ function newSpan({ id, role, worldSize, processes }: Launch): Span {
   const starts = processes.map((one) => one.startedAt + one.clockOffsetMs)
   const startedAt = Math.round(starts.reduce((a, b) => Math.min(a, b)))
   return {
-    launch: id, role, worldSize, startedAt, seenAt: startedAt, end: null,
-    steps: 0, firstStep: null, firstStepAt: startedAt, lastStepAt: startedAt, stepMs: 0, pauseMs: 0,
+    launch: id,
+    role,
+    worldSize,
+    startedAt,
+    seenAt: startedAt,
+    end: null,
+    steps: 0,
+    firstStep: null,
+    firstStepAt: startedAt,
+    lastStepAt: startedAt,
+    stepMs: 0,
+    pauseMs: 0,
     hangMs: { beforeSteps: 0, betweenSteps: 0, afterSteps: 0 },
   }
 }
@@ -90,8 +104,10 @@ function follow(span: Span, { processes }: Launch, findings: readonly Finding[])
   const hasExited = processes.every(({ counters }) => counters['exited'] === 1)
   span.end = processes.some(({ alive }) => alive) ? null : hasExited ? 'exited' : 'killed'
 
-  const hang = findings.find(({ kind, role = DEFAULT_ROLE, at, resolvedAt = Infinity }) =>
-    kind === 'hang' && role === span.role && at >= span.startedAt && resolvedAt > seenBefore)
+  const hang = findings.find(
+    ({ kind, role = DEFAULT_ROLE, at, resolvedAt = Infinity }) =>
+      kind === 'hang' && role === span.role && at >= span.startedAt && resolvedAt > seenBefore,
+  )
   if (hang === undefined || hasAdvanced || span.seenAt === seenBefore) return
   const since = Math.max(span.lastStepAt, hang.since ?? hang.at)
   const until = Math.min(span.seenAt, hang.resolvedAt ?? Infinity)
@@ -124,7 +140,8 @@ function advance(span: Span, { counters, clockOffsetMs }: ObservedProcess): bool
   const hung = Math.min(hangMs.afterSteps, elapsed)
   const late = elapsed - hung - count * span.stepMs
   // Many steps pass unseen while the aggregator restarts. Their being a little slower is no pause.
-  const isPause = span.stepMs > 0 && late > Math.max(PAUSE_MS_MIN, Math.max(PAUSE_STEPS_MIN, count) * span.stepMs)
+  const isPause =
+    span.stepMs > 0 && late > Math.max(PAUSE_MS_MIN, Math.max(PAUSE_STEPS_MIN, count) * span.stepMs)
   if (isPause) span.pauseMs += Math.round(late)
   // The pause counts here, so that steps that stay this long are not all taken for pauses.
   if (hung === 0) span.stepMs = Number((elapsed / count).toPrecision(4))

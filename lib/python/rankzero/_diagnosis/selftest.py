@@ -2,6 +2,7 @@
 
 Running the checks is the only test that cannot drift from the private PyTorch APIs that they use.
 """
+
 import json
 import os
 import tempfile
