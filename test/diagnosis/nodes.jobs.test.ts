@@ -1,4 +1,4 @@
-/** Observations across network and PID namespaces, with Python ranks that use neither PyTorch nor a logger. */
+/** Observations across network and PID namespaces, with Python ranks that have no PyTorch and no logger. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
