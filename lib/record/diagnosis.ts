@@ -2,6 +2,7 @@
 import type { Failure } from './failure.ts'
 import type { Mesh } from './index.ts'
 
+/** What a finding is about. */
 export type FindingKind =
   | 'straggler'
   | 'hang'
@@ -12,11 +13,16 @@ export type FindingKind =
   | 'memory_leak'
   | 'alert'
 
+/** How urgent a finding is. */
 export type FindingLevel = 'info' | 'warning' | 'error'
 
+/** One call in a Python stack. */
 export interface StackFrame {
+  /** The path of the source file. */
   file: string
+  /** The line that is running, from 1. */
   line: number
+  /** The name of the function. */
   function: string
 }
 
@@ -24,6 +30,7 @@ export interface StackFrame {
 export interface Stack {
   /** Absent for the default role. */
   role?: string
+  /** In ascending order. */
   ranks: number[]
   /** Outermost first, as in a traceback. Empty if the stack could not be read. */
   frames: StackFrame[]
@@ -37,7 +44,9 @@ export interface Stack {
 export interface Finding {
   /** Derived from the fault itself, so that a restarted aggregator arrives at the same ID. */
   id: string
+  /** What it is about. */
   kind: FindingKind
+  /** How urgent it is. */
   level: FindingLevel
   /** The culprits in ascending order, never ranks that only wait for them. Empty: the origin is unknown. */
   ranks: number[]
@@ -45,6 +54,7 @@ export interface Finding {
   role?: string
   /** Counts optimizer steps as the script does. Null if unknown. */
   step: number | null
+  /** The finding in words. */
   message: string
   /** When it was first raised, in ms since the epoch. */
   at: number
@@ -54,8 +64,9 @@ export interface Finding {
   phase?: 'data' | 'compute' | 'gc'
   /** Of a straggler: its own time per step, divided by that of the other ranks. */
   ratio?: number
-  /** Of a straggler: what it adds to a step, in ms and as a part of the step (0 to 1). */
+  /** Of a straggler: what it adds to a step, in ms. */
   costMs?: number
+  /** Of a straggler: `costMs` as a part of the step, from 0 to 1. */
   share?: number
   /** Of a straggler: the time that the job has lost to it so far. It adds up over findings. */
   lostMs?: number
@@ -79,12 +90,17 @@ export interface Goodput {
   role?: string
   /** `usefulMs / wallMs`. */
   share: number
+  /** From the start of the run to its end, or to its last stored progress. */
   wallMs: number
+  /** Time in steps whose result was kept. */
   usefulMs: number
+  /** The remaining time, by cause. */
   lostMs: {
     /** From the start of the run to the end of its first step. */
     startup: number
+    /** The sum of `lostMs` of the straggler findings. */
     stragglers: number
+    /** From the last progress before each hang to its end. */
     hangs: number
     /** From the last step of one launch to the end of the first step of the next. */
     restarts: number
@@ -93,6 +109,7 @@ export interface Goodput {
     /** Long pauses between steps, such as checkpoints and evaluation, and the time after the last step. */
     other: number
   }
+  /** Launches with steps, not counting the first. */
   restarts: number
   /** Null if a launch logged no step numbers. Its repeated steps then count as useful. */
   repeatedSteps: number | null

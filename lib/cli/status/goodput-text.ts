@@ -1,7 +1,8 @@
 import { plural } from '../../base/terminal.ts'
 import type { Goodput } from '../../record/diagnosis.ts'
 import { duration } from '../io/output.ts'
-import type { Field } from './text.ts'
+
+type Field = [name: string, text: string]
 
 export function goodputFields(goodput: Goodput | undefined): Field[] {
   if (goodput === undefined) return []
