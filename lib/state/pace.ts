@@ -1,5 +1,7 @@
 import { PACE_MIN, PACE_SLACK, PACE_STEPS, STRAGGLER_RATIO } from './limits.ts'
-import type { Shape } from './model.ts'
+
+/** A set of metrics that are logged together (model.ts). Only its identity matters here. */
+type Shape = object
 
 /** When one life of a rank first logged each of its newest steps. */
 export class Pace {

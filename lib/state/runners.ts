@@ -3,7 +3,7 @@ import type { LoggedPace } from '../record/diagnosis.ts'
 import { indexAlong, PIPELINE_DIMENSION } from '../record/mesh.ts'
 import { STRAGGLER_BEHIND_MS, STRAGGLER_RATIO } from './limits.ts'
 import { isAccepted, type Members } from './members.ts'
-import type { Member, Role, Shape } from './model.ts'
+import type { Member, Role } from './model.ts'
 import { lower, type Pace } from './pace.ts'
 
 /** Metrics that the PyTorch hooks log by themselves. */
@@ -67,7 +67,7 @@ export function pacesOf(runners: readonly Runner[]): LoggedPace[] {
   const usualMs = lower(runners.map(({ stepMs }) => stepMs))
   const front = -lower(runners.map(({ pace }) => -pace.top))
   const lastAt = lower(runners.map(({ pace, offset }) => pace.topAt + offset))
-  const usualCallMs = new Map<Shape, number>()
+  const usualCallMs = new Map<object, number>()
   const hasSlowCalls = (runner: Runner): boolean => {
     // Without `step=`, every call is a step, so a rank that makes extra calls only seems to be faster.
     const shape = runner.pace.commonestShape()
