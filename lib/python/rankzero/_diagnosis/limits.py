@@ -13,7 +13,7 @@ TIMING_EVERY_S = 0.5
 OPTIMIZER_SWITCH_STEPS = 16
 """Steps of another optimizer after which an idle main optimizer is replaced. GANs use ratios up to 5:1."""
 CUDA_SPANS_MAX = 256
-"""Waits per step that get CUDA events. A step with more has no sample, since each event takes microseconds."""
+"""Waits per step that get CUDA events. A step with more has no sample, since events are not free."""
 CUDA_S_PER_SPAN = 0.005
 """Seconds of step time that allow one such wait. Two events take about 20 µs, or 0.4 % of this."""
 CUDA_SPANS_MIN = 8
