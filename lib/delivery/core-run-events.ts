@@ -6,8 +6,8 @@
  * `live`, one `failure` at most, one `ended` unless its end changes; `sync` begins no life.
  */
 import { blameOf } from '../record/blame.ts'
-import { CULPRIT_WAIT_MS, FAILURES_TOGETHER_MS } from '../session/limits.ts'
-import { EVENTS_MAX, EVENT_FAILURES_MAX, EVENT_METRICS_MAX } from './limits.ts'
+import { CULPRIT_WAIT_MS } from '../session/limits.ts'
+import { CRASH_FINDING_WAIT_MS, EVENTS_MAX, EVENT_FAILURES_MAX, EVENT_METRICS_MAX } from './limits.ts'
 import type { RunEvent, RunSummary } from '../record/run-event.ts'
 import type { RunStatus } from '../record/run-status.ts'
 
@@ -50,15 +50,16 @@ export function eventsDue(facts: EventFacts): Due[] {
   return due
 }
 
-/** Who failed first is known when all that were seen together are, unless all of them look like victims. */
+/** The crash finding knows best who failed first. Not every failure gets one, so the wait is limited. */
 function firstFailure({ picture, began, status, now }: EventFacts): RunEvent['failure'] {
   const { failed, findings = [] } = picture
   const first = failed.find(({ at, tolerated }) => at >= began && tolerated !== true)
   if (first === undefined) return undefined
-  const isCulprit = findings.some(({ failure }) => failure?.pid === first.pid && failure.host === first.host)
+  const isDiagnosed = findings.some(({ kind, at, role, ranks }) => kind === 'crash' && at >= began
+    && role === first.role && (ranks.length === 0 || ranks.includes(first.rank)))
   const isCause = blameOf(first) === 'own' || first.cause === 'node-lost'
-  const waitMs = isCause ? FAILURES_TOGETHER_MS : CULPRIT_WAIT_MS
-  return status !== null || isCulprit || now - first.at >= waitMs ? first : undefined
+  const waitMs = isCause ? CRASH_FINDING_WAIT_MS : CULPRIT_WAIT_MS
+  return status !== null || isDiagnosed || now - first.at >= waitMs ? first : undefined
 }
 
 function isNewHang({ picture: { health: { hang } }, told, stood }: EventFacts): boolean {

@@ -65,3 +65,5 @@ export const ALERT_EVENTS_MAX = EVENTS_MAX / 2
 export const FAILURE_EVENT_WAIT_MS = 10_000
 /** Project and name are cut to this (characters) in the text of an event. */
 export const EVENT_NAME_CHARS_MAX = 200
+/** A `failure` event waits this long (ms) for its crash finding, which normally takes about 4 s. */
+export const CRASH_FINDING_WAIT_MS = 10_000

@@ -2,6 +2,7 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { eventsDue, type EventFacts } from '../../lib/delivery/core-run-events.ts'
+import type { Finding } from '../../lib/record/diagnosis.ts'
 import type { RunEvent } from '../../lib/record/run-event.ts'
 import { GOOD_HEALTH, NO_BOOKS, type Failure, type RunStatus } from '../../lib/record/run-status.ts'
 import { EventLog } from '../../lib/state/event-log.ts'
@@ -13,6 +14,9 @@ const PICTURE: RunStatus = {
 }
 const failure = (rank: number, at: number): Failure => ({
   rank, host: 'h', pid: rank, exit: 1, signal: null, cause: 'parent', lastStep: 1, at, recovered: false,
+})
+const crashOf = (first: Failure): Finding => ({
+  id: 'c', kind: 'crash', level: 'error', ranks: [first.rank], step: 1, message: '', at: 0, failure: first,
 })
 const hang = (sinceStep: number): RunStatus['health'] =>
   ({ ...GOOD_HEALTH, hang: { ranks: '1', sinceStep, forMs: 1, others: 9 } })
@@ -47,8 +51,8 @@ describe('events', () => {
     const run = new Run()
     const error = { type: 'RuntimeError', message: 'Connection closed by peer' }
     const victim = { ...failure(0, 900), error }
-    expect(run.look(10_000, { failed: [victim] })).toEqual(['live'])
-    expect(run.look(11_000, { failed: [failure(2, 890), victim] })).toEqual(['failure'])
+    expect(run.look(20_000, { failed: [victim] })).toEqual(['live'])
+    expect(run.look(21_000, { failed: [failure(2, 890), victim] })).toEqual(['failure'])
     expect(run.ledger.events.at(-1)!.failure!.rank).toBe(2)
   })
 
@@ -58,7 +62,8 @@ describe('events', () => {
     expect(run.look(20)).toEqual([])
     expect(run.look(1000, { failed: [failure(1, 900)] })).toEqual([])
     // Somebody who failed before was seen after.
-    expect(run.look(2500, { failed: [failure(0, 890), failure(1, 900)] })).toEqual(['failure'])
+    const findings = [crashOf(failure(0, 890))]
+    expect(run.look(2500, { failed: [failure(0, 890), failure(1, 900)], findings })).toEqual(['failure'])
     expect(run.ledger.events[1]!.failure!.rank).toBe(0)
     expect(run.look(3000, { health: hang(7) })).toEqual(['stalled'])
     expect(run.look(3001, { health: hang(7) })).toEqual([])
@@ -90,7 +95,7 @@ describe('events', () => {
   it('of a run that is resumed begin anew, with its own failures', () => {
     const run = new Run()
     run.look(10)
-    run.look(5000, { failed: [failure(1, 20), failure(0, 30)] })
+    run.look(5000, { failed: [failure(1, 20), failure(0, 30)], findings: [crashOf(failure(1, 20))] })
     run.look(5001, {}, 'failed')
     run.end()
     // One that comes too late, and `sync`, serve the run that was.
@@ -101,8 +106,8 @@ describe('events', () => {
     expect(run.look(6003)).toEqual([])
     run.ledger.joined('worker', 6900)
     expect(run.look(7000, { failed: [failure(1, 20), failure(0, 30)] })).toEqual(['live'])
-    expect(run.look(9999, { failed: [failure(1, 20), failure(1, 6950)] })).toEqual(['failure'])
-    expect(run.look(10_000, {}, 'failed')).toEqual(['ended'])
+    expect(run.look(16_999, { failed: [failure(1, 20), failure(1, 6950)] })).toEqual(['failure'])
+    expect(run.look(17_000, {}, 'failed')).toEqual(['ended'])
   })
 
   it('of `sync` are what an aggregator that is gone had not told', () => {
