@@ -13,4 +13,4 @@ export function startJob(place: Place, fault: string, ...flags: string[]): Start
 }
 
 export const firstFinding = (place: Place): Promise<Finding> =>
-  until('a finding', 200_000, () => place.runs().length > 0 && place.picture()?.findings[0])
+  until('a finding', 200_000, () => place.runs().length > 0 && place.picture()?.findings?.[0])

@@ -22,7 +22,7 @@ it.each([
   expect(findings).toMatchObject([
     { kind: 'hang', ranks: [1], aborted: true, message: expect.stringMatching(message) },
   ])
-  expect(findings[0]!.stacks).toHaveLength(2)
+  expect(findings![0]!.stacks).toHaveLength(2)
 })
 
 it('finds the rank that does not reach init_process_group', async () => {
