@@ -9,6 +9,7 @@ import { TwoHosts } from '../scenario/two-hosts.ts'
 /** It never imports rankzero, and averages its gradients by hand. */
 const SCRIPT = `
 import os, time, torch, torch.distributed as dist
+os.chdir(os.path.dirname(__file__))
 
 class Samples(torch.utils.data.IterableDataset):
     def __iter__(self):
@@ -39,11 +40,12 @@ test('a straggler on another node is named with its phase and step, also after t
   const two = await TwoHosts.make({ shared: false, metrics: 0, steps: 0, rate: 0 })
   onTestFinished(() => two.dispose())
   const { place, net } = two
-  writeFileSync(join(place.root, 'train.py'), SCRIPT)
+  const path = join(place.root, 'train.py')
+  writeFileSync(path, SCRIPT)
   const jobs = [0, 1].map((rank) => {
     const launcher = { RANK: `${rank}`, WORLD_SIZE: '2', MASTER_ADDR: net.name(0), MASTER_PORT: '29512' }
     const env = { ...two.envOf(rank), ...launcher, GLOO_SOCKET_IFNAME: 'eth0', OMP_NUM_THREADS: '1' }
-    return net.start(rank, [process.execPath, CLI, 'run', '--', VENV_PYTHON, 'train.py'], env, place.root)
+    return net.start(rank, [process.execPath, CLI, 'run', '--', VENV_PYTHON, path], env)
   })
   const finding = await until('the finding', 240_000, () => place.picture()?.findings?.[0])
   expect(finding).toMatchObject({ kind: 'straggler', ranks: [1], phase: 'data' })
