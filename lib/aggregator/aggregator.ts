@@ -484,7 +484,9 @@ export class Aggregator {
     const { won: { run, dir }, fence: { term }, startedAt, endedAt, fault, denied, findingsAtExit } = this
     const [agents, outboxes] = [[...this.intake.agents.values()], this.outboxes.views()]
     const [session, { signs }] = [this.session.last, this.versions]
-    return { run, dir, term, startedAt, endedAt, fault, denied, agents, outboxes, session, signs, findingsAtExit }
+    return {
+      run, dir, term, startedAt, endedAt, fault, denied, agents, outboxes, session, signs, findingsAtExit,
+    }
   }
 
   private close(): void {
