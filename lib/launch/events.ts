@@ -27,10 +27,14 @@ export interface EventLogOptions {
   launch: string | null
   /** Host that has the head, when it is not this one. */
   head: string | null
+  /** See `JobPlace`. */
+  rendezvous?: string | undefined
   supervisors: number
   sizes: Sizes
   jobRole?: string
 }
+
+const SEVERAL_NODES = { worldSize: 2, localWorldSize: 1 }
 
 /** The supervisor's own journal: what it saw goes the road that every rank's values go. */
 export class EventLog {
@@ -55,6 +59,8 @@ export class EventLog {
         ...(o.launch === null ? {} : { launch: o.launch }),
         ...(o.guest ? { guest: true as const } : {}), supervisors: o.supervisors,
         ...(isPodSource(o.sizes.launcher) ? { pod: true as const } : {}),
+        // Ranks that never call init() have no journal that could name this host.
+        ...o.rendezvous && headCandidates({ MASTER_ADDR: o.rendezvous }, SEVERAL_NODES),
         ...headCandidates(o.head === null ? o.env : { ...o.env, RANKZERO_HEAD: o.head }, o.sizes),
       },
       env: o.env, overflowCap: o.overflowCap, localWorldSize: o.nproc ?? 1, ringBytes: SUPERVISOR_RING_BYTES,

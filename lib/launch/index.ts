@@ -13,7 +13,7 @@
 import { constants } from 'node:os'
 import { isSupervised, readFacts, withoutEndedRun } from '../logger/facts.ts'
 import { identify } from '../rank/index.ts'
-import { callsLauncher } from './core-command.ts'
+import { callsLauncher, torchNodesOf } from './core-command.ts'
 import { attachedVariable, attachJob, commandSignature, type Attached } from './attach.ts'
 import { statusOf } from './core-outcome.ts'
 import { partOf, type Part } from './core-part.ts'
@@ -104,9 +104,11 @@ async function placeOf(options: SuperviseOptions): Promise<{ part: Part; among: 
   const here = typeof head === 'object' && await namesThisHost(head.host)
   const isTask = identity.worldSize > 1 && !callsLauncher(command, env)
   const { worldSize, localWorldSize } = identity
+  const isTorchHead = part.wide && !isTask && (here || head === 'here')
+  const rendezvous = isTorchHead ? torchNodesOf(command, env, true)?.endpoint?.host : undefined
   return {
     part: here ? { ...part, head: 'here' } : part,
-    among: { task: isTask ? identity.rank : null, supervisors, again,
+    among: { task: isTask ? identity.rank : null, supervisors, again, rendezvous,
       sizes: isTask ? identity : { worldSize, localWorldSize },
     },
   }

@@ -69,6 +69,8 @@ export interface SuperviseOptions {
 
 /** What a job knows of its place among others. */
 export interface JobPlace {
+  /** On the head node of a multi-node torchrun: the host at which the other nodes look for it. */
+  rendezvous?: string | undefined
   /** The rank that COMMAND is, when a launcher above us started it as one of several. */
   task: number | null
   /** Supervisors of this job, as far as known. */
@@ -316,12 +318,12 @@ export class Job {
   private logOf(meeting: string): EventLog {
     const { env, dir, cli, nproc, overflowCap } = this.options
     const { run, meeting: job, guest } = this.run
-    const { supervisors, sizes, again } = this.among
+    const { supervisors, sizes, again, rendezvous } = this.among
     const isFirst = meeting === job
     return new EventLog({
       jobRole: this.options.role ?? undefined,
       env, run: isFirst ? run : null, meeting, job, dir, cli, nproc, overflowCap, guest,
-      head: guest ? this.run.head : null, launch: again ? null : supervisorMark(), sizes,
+      head: guest ? this.run.head : null, launch: again ? null : supervisorMark(), sizes, rendezvous,
       // On nodes that have no rank in a later run, no supervisor knows of it.
       supervisors: isFirst ? supervisors : 1,
     })
