@@ -59,8 +59,16 @@ it('puts the culprit of each crash finding first in its attempt', () => {
   const later = ended(2, 90_000, { exit: 1 })
   const list = failed(ended(0, 1000, { error: GLOO }), ended(1, 5000, { exit: 143 }), later)
   const error = { type: 'ValueError', message: 'bad batch' }
-  const crash = (failure: Failure): Finding =>
-    ({ id: `${failure.at}`, kind: 'crash', level: 'error', ranks: [], step: 9, message: '', at: 0, failure })
+  const crash = (failure: Failure): Finding => ({
+    id: `${failure.at}`,
+    kind: 'crash',
+    level: 'error',
+    ranks: [],
+    step: 9,
+    message: '',
+    at: 0,
+    failure,
+  })
   const unlisted = { ...list[2]!, rank: 3, pid: 7, at: 89_000 }
   const findings = [crash({ ...list[1]!, at: 990, error }), crash(unlisted)]
   const result = withCulprits(list, findings, (culprit) => ({ ...culprit, recovered: true }))
