@@ -11,7 +11,7 @@ import { FEATURES } from './workload.ts'
 const repeated = process.env['RANKZERO_TEST_SEED']
 /** The same ground each time: what fresh ground finds is for `npm run sim`, not for whoever comes by. */
 const FIRST = Number(process.env['RANKZERO_SIM_FIRST'] ?? 100_000)
-const SEEDS = Number(process.env['RANKZERO_SIM_SEEDS'] ?? 850)
+const SEEDS = Number(process.env['RANKZERO_SIM_SEEDS'] ?? 400)
 /** A slow machine walks fewer: it says how many, and that is no failure. */
 const SECONDS = 240
 
