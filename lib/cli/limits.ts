@@ -12,7 +12,7 @@ const MiB = 1024 * 1024
 export const FOREIGN_HEAD_MS = 5000
 /** `doctor` asks programs for their versions, all at once, for so long (ms); a cold Python takes seconds. */
 export const PROGRAM_ANSWER_MS = 10_000
-/** Its test of the diagnosis checks may take this long (ms): importing PyTorch from a network disk is slow. */
+/** Timeout (ms) of the test of the diagnosis checks: importing PyTorch from a network disk is slow. */
 export const TORCH_ANSWER_MS = 60_000
 /** `sync` tries again this often (ms) to take a run that another process took, and has not opened. */
 export const SYNC_AGAIN_MS = 250

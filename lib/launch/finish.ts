@@ -222,8 +222,9 @@ export function report(told: Told): void {
   const isAborted = told.status?.failed.length === 0 && told.status.status === 'failed'
     && told.status.findings?.some(({ aborted }) => aborted === true)
   if (isAborted) say('the job was aborted after a hang; see its cause with: rankzero status')
-  else if (failed !== null) say(`${failed.recovered ? 'recovered from' : 'first failure'}: ${howItFailed(failed)}`)
-  else if (told.signal !== null) say(howItStopped(told.signal, told))
+  else if (failed !== null) {
+    say(`${failed.recovered ? 'recovered from' : 'first failure'}: ${howItFailed(failed)}`)
+  } else if (told.signal !== null) say(howItStopped(told.signal, told))
   const { run, dir, lockless } = told
   const { status, fullDisk } = withLocalFacts(told)
   const sync = syncCall(run, dir, lockless)

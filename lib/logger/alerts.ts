@@ -2,7 +2,8 @@
 import type { FindingLevel } from '../record/diagnosis.ts'
 import { FINDING_LEVELS } from '../record/findings.ts'
 import type { Bodies } from '../record/index.ts'
-import { ALERT_CHARS_MAX, ALERT_WINDOW_MS, ALERTS_PER_WINDOW_MAX, ALERT_TITLES_MAX } from './limits.ts'
+import { ALERT_WINDOW_MS, ALERTS_PER_WINDOW_MAX } from '../record/limits.ts'
+import { ALERT_CHARS_MAX, ALERT_TITLES_MAX } from './limits.ts'
 
 /** The arguments of `run.alert()` after the title, not validated yet. */
 export type AlertOptions = Partial<Record<'text' | 'level' | 'wait', unknown>>

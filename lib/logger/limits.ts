@@ -45,10 +45,6 @@ export const EXIT_RUNS_MAX = 64
 /** Dimensions of a mesh, and characters of a name. Each process's origin carries them. */
 export const MESH_DIMENSIONS_MAX = 16
 export const MESH_NAME_MAX = 64
-/** The default wait (ms) before an alert may be repeated, as in W&B. Also the window of the rate limit. */
-export const ALERT_WINDOW_MS = 60_000
-/** Alerts of one level that a process records per window, so that a loop cannot fill the ledger. */
-export const ALERTS_PER_WINDOW_MAX = 10
 /** Titles whose last use is remembered; beyond this, the oldest is forgotten. */
 export const ALERT_TITLES_MAX = 1000
 /** Characters of a title or text that are recorded. The run shows fewer, and cuts after redaction. */

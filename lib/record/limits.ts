@@ -16,3 +16,8 @@ export const CONSOLE_ROWS_MAX = 64
 export const FINDING_SETTLE_MS = 2000
 /** A finding's message is cut to this (characters) where it has one line. Slack shows 4,000. */
 export const FINDING_LINE_CHARS_MAX = 1000
+
+/** Window (ms) in which equal alerts are merged and the rate limit counts. W&B's default `wait_duration`. */
+export const ALERT_WINDOW_MS = 60_000
+/** Alerts of one level per window, for a process and for the run: more would flood a chat channel. */
+export const ALERTS_PER_WINDOW_MAX = 10

@@ -1,15 +1,10 @@
 /** Turns the `run.alert()` calls of all ranks into findings, one for the ranks that raise the same. Pure. */
+import { ALERT_WINDOW_MS, ALERTS_PER_WINDOW_MAX } from '../record/limits.ts'
 import type { Finding } from '../record/diagnosis.ts'
 import { shorten } from '../record/finding-text.ts'
 import { FINDING_LEVELS } from '../record/findings.ts'
 import { DEFAULT_ROLE } from '../record/index.ts'
-import {
-  ALERT_TEXT_CHARS_MAX,
-  ALERT_TITLE_CHARS_MAX,
-  ALERT_WINDOW_MS,
-  ALERTS_LISTED_MAX,
-  ALERTS_PER_WINDOW_MAX,
-} from './limits.ts'
+import { ALERT_TEXT_CHARS_MAX, ALERT_TITLE_CHARS_MAX, ALERTS_LISTED_MAX } from './limits.ts'
 
 /** Who raised an alert, and when. */
 export interface AlertSource {

@@ -77,10 +77,6 @@ export const SNAPSHOT_FILE_BYTES_MAX = 512 * 1024 * 1024
  * metrics of `status.json` keep theirs, and a status with all metrics replays the whole ledger.
  */
 export const SNAPSHOT_NEWEST_VALUES_MAX = 1 << 19
-/** Ranks that raise one alert within this time (ms) share a finding. Also the window of the rate limit. */
-export const ALERT_WINDOW_MS = 60_000
-/** Alerts of one level that a run takes per window: more would flood a chat channel. */
-export const ALERTS_PER_WINDOW_MAX = 10
 /** Alerts that are listed; older ones are counted as dropped. Each is repeated in every status file. */
 export const ALERTS_LISTED_MAX = 100
 /** Longer titles and texts of alerts are cut (characters). */

@@ -194,8 +194,9 @@ describe('the lines for stderr', () => {
 })
 
 describe('the text of status', () => {
+  const shown = (more: Partial<RunStatus>) => ({ ...STATUS, findings: [], ...more, processes: [] })
   const linesOf = (more: Partial<RunStatus>): string[] =>
-    stripVTControlCharacters(statusText({ ...STATUS, ...more }, 5000))
+    stripVTControlCharacters(statusText(shown(more), 5000))
       .split('\n')
       .map((line) => line.trim())
   const frames = [{ file: 'train.py', line: 47, function: 'read_shard' }]
@@ -214,12 +215,12 @@ describe('the text of status', () => {
       'no answer',
       'straggler: Rank 2: straggler. [5.0 s ago, resolved after 2.0 s]',
     ])
-    expect(verdictOf({ ...STATUS, findings }, 5000)).toEqual({
+    expect(verdictOf(shown({ findings }), 5000)).toEqual({
       is: 'bad',
       text: 'hang: rank 2, step 35',
       rank: 2,
     })
-    expect(verdictOf({ ...STATUS, findings: findings.slice(0, 1) }, 5000).is).toBe('good')
+    expect(verdictOf(shown({ findings: findings.slice(0, 1) }), 5000).is).toBe('good')
   })
 
   it('shows the end of a traceback line by line, without control characters', () => {

@@ -55,7 +55,7 @@ export function verdictOf(status: ShownStatus, now: number): Verdict {
 }
 
 /** The most urgent first. A crash is judged by its failure, and an alert says nothing about health. */
-function openFindings({ findings = [], status }: ShownStatus): Finding[] {
+function openFindings({ findings, status }: ShownStatus): Finding[] {
   const ignored = status === 'finished' ? ['crash', 'alert', 'hang'] : ['crash', 'alert']
   return byUrgency(findings)
     .filter(({ kind, resolvedAt }) => resolvedAt === undefined && !ignored.includes(kind))
