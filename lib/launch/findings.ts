@@ -1,7 +1,8 @@
 /** Prints each finding of a job on stderr once: when it happens, or else at exit. */
 import { wallMs } from '../base/clock.ts'
+import { answered } from '../base/subprocess.ts'
 import { say } from '../base/terminal.ts'
-import { shmDir } from '../journal/index.ts'
+import { isInMemory, shmDir } from '../journal/index.ts'
 import { noticesPath, takeNotices } from '../journal/notices.ts'
 import { findingLine } from '../record/finding-text.ts'
 import type { RunStatus } from '../record/run-status.ts'
@@ -11,12 +12,21 @@ export class FindingPrinter {
   readonly #startedAt = wallMs()
   /** Meeting and ID, because IDs are unique only within a run. */
   readonly #printed = new Set<string>()
+  /** Reading a disk that hangs would block the supervisor, so a directory on a disk has to respond first. */
+  #isResponding: boolean
 
   constructor(env: NodeJS.ProcessEnv) {
     this.#shm = shmDir(env)
+    this.#isResponding = isInMemory(this.#shm)
+    if (!this.#isResponding)
+      void answered(this.#shm).then(
+        () => (this.#isResponding = true),
+        () => {},
+      )
   }
 
   look(meeting: string): void {
+    if (!this.#isResponding) return
     for (const { id, line } of takeNotices(noticesPath(this.#shm, meeting))) this.#print(meeting, id, line)
   }
 

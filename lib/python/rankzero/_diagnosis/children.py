@@ -13,6 +13,7 @@ from typing import Any
 from .._base.patches import replace
 from .._base.process import pid_namespace
 from . import format
+from .files import responds
 from .imports import when_imported
 from .patching import drop_frame
 
@@ -21,6 +22,8 @@ STATUS_FILE = "exit-status.json"
 
 def watch_children(parent: str) -> None:
     """`parent` is the directory that holds the probes."""
+    if not responds(parent):
+        return
     when_imported("subprocess", lambda module: _watch(module.Popen, parent))
     when_imported("multiprocessing.popen_fork", lambda module: _watch(module.Popen, parent))
 

@@ -6,17 +6,27 @@ import mmap
 import os
 import struct
 from contextlib import suppress
+from functools import lru_cache
 from typing import Any, Mapping, Tuple
 
+from .._base.bounded_io import answers
 from .._base.process import own_directory, remove_file, write_whole
 from . import format
 from .limits import RECORD_BYTES_MAX, RECORDS_FILE_BYTES
+
+
+@lru_cache(maxsize=None)
+def responds(directory: str) -> bool:
+    """RANKZERO_SHM_DIR may be on a disk, and touching one that hangs would stop the script."""
+    return directory.startswith("/dev/shm/") or answers(directory)
 
 
 class ProbeFiles:
     """The directory of one probe. Its methods raise OSError if shared memory is full or missing."""
 
     def __init__(self, parent: str, identity: Mapping[str, Any]) -> None:
+        if not responds(parent):
+            raise OSError("%s is not responding" % parent)
         own_directory(parent)
         final = os.path.join(parent, identity["instance"] + format.SUFFIX)
         self.directory = final + ".tmp"
