@@ -31,6 +31,9 @@ const JOBS: Record<string, Partial<Finding>[]> = {
   'ddp-validate': [],
   'ddp-constant': [],
   'ddp-sliced': [],
+  'ddp-sliced-dropout': [],
+  'hand-sliced-dropout': [],
+  'ddp-picked-dropout': [],
   'independent-same': [],
 }
 const COMPARED = ['ddp-nan-compiled', 'fsdp', 'ddp-scaler', 'ddp-same-dropout']

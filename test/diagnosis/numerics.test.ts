@@ -139,6 +139,10 @@ describe('duplicate data', () => {
     ['independent runs', () => reading(0, { group: null })],
     ['a few synthetic batches', () => reading(0, { batches: steps((step) => step % 4) })],
     ['slices of one batch', (rank) => reading(0, { localSums: steps(() => 1.02 ** rank) })],
+    [
+      'slices, where one rank has a whole batch and dropout',
+      (rank) => reading(0, { localSums: steps(() => 1.02 ** rank), random: rank === 0 ? 7 : null }),
+    ],
   ])('is not found in %s', (_, see, mesh) => {
     expect(new Job(WORLD, mesh).tick(see)).toEqual([])
   })

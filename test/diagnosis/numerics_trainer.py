@@ -21,6 +21,7 @@ from torch.nn.parallel import DistributedDataParallel
 from torch.utils.data import DataLoader, TensorDataset
 
 WORLD, STEPS, BATCH, BAD_RANK, BAD_STEP = 4, 52, 8, 1, 20
+SAME_DATA = {"same", "sliced", "picked", "constant"}
 JOBS_AT_ONCE = 6
 """Ranks spend most of their time waiting for each other."""
 
@@ -38,7 +39,7 @@ class Net(nn.Module):
 
 
 def batches(job, rank):
-    shard = 0 if {"same", "sliced", "constant"} & job else rank % 2 if "pairs" in job else rank
+    shard = 0 if SAME_DATA & job else rank % 2 if "pairs" in job else rank
     random = torch.Generator().manual_seed(shard)
     size = BATCH if "constant" in job else 2 * STEPS * BATCH
     data = TensorDataset(
@@ -81,7 +82,8 @@ def train(job, rank):
     for step in range(STEPS):
         is_bad = step == BAD_STEP and (rank == BAD_RANK or "all" in job)
         for part in range(accumulate):
-            tokens, noise, target = next(data)
+            batch = [next(data) for _ in range(WORLD)][rank] if "picked" in job else next(data)
+            tokens, noise, target = batch
             if is_bad and part == 0 and "nan" in job:
                 noise[0, 0] = float("nan")
             is_local = "ddp" in job and (part < accumulate - 1 or ("local" in job and step > 10))

@@ -14,7 +14,7 @@ interface Reader {
   batches: (number | null)[]
   /** The sum of a gradient before averaging, per step. */
   localSums: (number | null)[]
-  /** The state of its random number generator, if steps draw from it. */
+  /** The state of its random number generator, if steps draw from it and the model gets whole batches. */
   random: number | null
 }
 
@@ -37,7 +37,7 @@ const hasVariedBatches = ({ batches }: Reader): boolean =>
 /** Ranks may load the same batch and each take a slice of it. Then their gradients differ. */
 function mayHaveSameInput(a: Reader, b: Reader): boolean {
   // With dropout and a seed per rank, gradients differ in any case.
-  if (a.random !== b.random) return true
+  if (a.random !== null && b.random !== null && a.random !== b.random) return true
   const differing = a.localSums.filter((sum, i) => {
     const other = b.localSums[i] ?? null
     return sum !== null && other !== null && Math.abs(sum - other) > GRADIENT_TOLERANCE * Math.abs(sum)

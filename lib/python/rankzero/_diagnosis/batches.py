@@ -29,26 +29,36 @@ class BatchCheck:
         self._random: Optional[int] = None
         """The state of the random number generator, if a step has drawn from it after loading its batch."""
         self._device: Any = None
+        self._shape: Any = None
+        """The shape of the latest batch, until the model receives it."""
+        self._loaded = self._unsliced = 0
         probe.on("batch", self._on_batch)
+        probe.on("inputs", self._on_inputs)
         probe.on("step", self._on_step)
 
     def _on_batch(self, batch: Any) -> None:
         if not self._torch.is_grad_enabled():
             return
         self._count += 1
+        self._loaded += 1
         if self._count <= BATCHES_PER_STEP_MAX:
             self._crc = self._checksum(batch, self._crc)
             self._state_at_batch = self._random_state()
+            self._shape = self._largest_shape(batch)
+
+    def _on_inputs(self, inputs: Any) -> None:
+        if self._shape is not None and self._largest_shape(inputs) == self._shape:
+            self._unsliced += 1
+            self._shape = None
+
+    def _largest_shape(self, value: Any) -> Any:
+        shapes = [part.shape for part in _parts_of(value) if is_plain(self._torch, part)]
+        return max(shapes, key=self._torch.Size.numel, default=None)
 
     def _checksum(self, batch: Any, crc: int) -> int:
-        torch, parts = self._torch, [batch]
-        for part in parts:
-            room = max(0, BATCH_PARTS_MAX - len(parts))
-            if isinstance(part, Mapping):
-                parts.extend(value for _, value in zip(range(room), part.values()))
-            elif type(part) in (list, tuple) or hasattr(type(part), "_fields"):
-                parts.extend(part[:room])
-            elif isinstance(part, (str, bytes)):
+        torch = self._torch
+        for part in _parts_of(batch):
+            if isinstance(part, (str, bytes)):
                 crc = crc32(ascii(part[:BATCH_TEXT_CHARS]).encode(), crc)
             elif isinstance(part, (int, float)):
                 crc = crc32(repr(part).encode(), crc)
@@ -80,6 +90,7 @@ class BatchCheck:
             self._device = next((each.device for each in trainable(optimizer)), None)
         if len(self._steps) == BATCH_STEPS:
             self._probe.off("batch", self._on_batch)
+            self._probe.off("inputs", self._on_inputs)
             if any(self._steps):
                 self._report(trainable(optimizer))
 
@@ -92,7 +103,9 @@ class BatchCheck:
         if group is None and communicates and all(is_whole(torch, each) for each in parameters):
             spread = parameters[:: -(-len(parameters) // REPLICA_TENSORS) | 1]
             averaged = checksum(torch, gradients_of(spread))
-        fields = {"batches": self._steps, "group": group, "random": self._random}
+        # Random numbers explain different gradients only if the rank does not pick its own part of the data.
+        random = self._random if 2 * self._unsliced > self._loaded else None
+        fields = {"batches": self._steps, "group": group, "random": random}
 
         def emit(numbers: Numbers) -> None:
             local = [each if each is not None and isfinite(each) else None for each in numbers[1:]]
@@ -116,3 +129,15 @@ class BatchCheck:
             if not inner.is_shard(0) or not all(placement.is_replicate() for placement in outer):
                 return None
         return group_of(mesh.mesh.flatten().tolist())
+
+
+def _parts_of(value: Any) -> List[Any]:
+    """The value and what its containers hold, breadth first."""
+    parts = [value]
+    for part in parts:
+        room = max(0, BATCH_PARTS_MAX - len(parts))
+        if isinstance(part, Mapping):
+            parts.extend(each for _, each in zip(range(room), part.values()))
+        elif type(part) in (list, tuple) or hasattr(type(part), "_fields"):
+            parts.extend(part[:room])
+    return parts

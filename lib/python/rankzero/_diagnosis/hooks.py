@@ -51,7 +51,7 @@ METHODS = (
     ("timing", "torch.distributed", "Work", "wait", "enter_wait", "leave_wait"),
     ("timing", "torch._C", "Future", "wait", "enter_wait", "leave_wait"),
     ("timing", "torch.nn.parallel", "DistributedDataParallel", "__init__", "enter_wait", "leave_wait"),
-    ("timing", "torch.nn.parallel", "DistributedDataParallel", "_pre_forward", "enter_ddp", "leave_wait"),
+    ("timing", "torch.nn.parallel", "DistributedDataParallel", "_pre_forward", "enter_ddp", "leave_ddp"),
     (
         "timing",
         "torch.distributed._functional_collectives",

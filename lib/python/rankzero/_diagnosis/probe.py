@@ -16,6 +16,7 @@ EVENTS = {
     "sharded": "(group): FSDP2 is about to use a parameter group for the first time.",
     "optimizer": "(optimizer): an optimizer has completed its first step.",
     "batch": "(batch): a DataLoader has returned a batch.",
+    "inputs": "(inputs): DistributedDataParallel is about to call its model with (args, kwargs).",
     "step": "(optimizer): a step has ended. `Probe.step` is still that step.",
     "exit": "(): the interpreter is exiting.",
     "before_fork": "(): the process is about to fork. Python 3.12 warns if a thread is running then.",

@@ -88,6 +88,10 @@ class Training:
             self.probe.fire("model", model)
         return self.enter_wait()
 
+    def leave_ddp(self, inputs: Any) -> None:
+        self.leave_wait()
+        self.probe.fire("inputs", inputs)
+
     def enter_fsdp(self, group: Any) -> bool:
         if group not in self._fsdp_groups:
             self._fsdp_groups.add(group)
