@@ -42,6 +42,7 @@ COLLECTIVES = (
 )
 """Methods of ProcessGroup in any version. Dynamo recognizes the functions of `torch.distributed` by identity,
 so those stay as they are."""
+DDP = ("torch.nn.parallel", "DistributedDataParallel")
 FSDP = "torch.distributed.fsdp._fully_shard."
 GROUP_MODULES = ("torch.distributed", "torch.distributed.distributed_c10d", "torch.distributed.device_mesh")
 
@@ -50,8 +51,8 @@ METHODS = (
     ("data", "torch.utils.data.dataloader", "_BaseDataLoaderIter", "__next__", "enter_data", "leave_data"),
     ("timing", "torch.distributed", "Work", "wait", "enter_wait", "leave_wait"),
     ("timing", "torch._C", "Future", "wait", "enter_wait", "leave_wait"),
-    ("timing", "torch.nn.parallel", "DistributedDataParallel", "__init__", "enter_wait", "leave_wait"),
-    ("timing", "torch.nn.parallel", "DistributedDataParallel", "_pre_forward", "enter_ddp", "leave_ddp"),
+    ("timing", *DDP, "__init__", "enter_ddp_init", "leave_ddp_init"),
+    ("timing", *DDP, "_pre_forward", "enter_ddp", "leave_ddp"),
     (
         "timing",
         "torch.distributed._functional_collectives",

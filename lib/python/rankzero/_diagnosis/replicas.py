@@ -45,6 +45,8 @@ class ReplicaCheck:
         self._groups: WeakKeyDictionary[Any, Dict[str, int]] = WeakKeyDictionary()
         self._members: WeakKeyDictionary[Any, Any] = WeakKeyDictionary()
         """For each DDP model, the `id` of every parameter that it averages."""
+        # A script that calls `model.module` never runs the wrapper's forward pass.
+        probe.on("wrapped", self._on_model)
         probe.on("model", self._on_model)
         probe.on("step", self._on_step)
 

@@ -42,6 +42,8 @@ class Training:
         """For each optimizer: the step in which it was last seen, and its own steps during that step."""
         self._fsdp_groups: WeakSet[Any] = WeakSet()
         self._models: WeakSet[Any] = WeakSet()
+        self._wrapping: Callable[[], Any] = lambda: None
+        """The DDP model whose constructor is running."""
         patcher.hide(self._begin_reduction, self._end_reduction)
 
     def enter_data(self, _: Any) -> bool:
@@ -74,6 +76,17 @@ class Training:
             self._counters[format.COLLECTIVES] += 1
             if timer.device is not None:
                 timer.device.mark_wait()
+
+    def enter_ddp_init(self, model: Any) -> bool:
+        if not self.enter_wait():
+            return False
+        self._wrapping = ref(model)
+        return True
+
+    def leave_ddp_init(self, result: Any) -> None:
+        self.leave_wait()
+        if result is not FAILED:
+            self.probe.fire("wrapped", self._wrapping())
 
     def enter_ddp(self, model: Any) -> bool:
         """DDP broadcasts buffers before the forward pass."""
