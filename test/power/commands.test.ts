@@ -70,11 +70,13 @@ const CASES: [what: string, damage: () => void, told: Told[]][] = [
   }, kept(['sync', 0, /ended, finished: \d+ points/])],
 ]
 
-test.each(CASES)('with %s', async (_, damage, told) => {
+test.each(CASES)('with %s', async (what, damage, told) => {
   // Whoever served it last may still close its files.
   rmSync(dir, { recursive: true, maxRetries: 50, retryDelay: 100 })
   cpSync(join(place.root, 'whole'), dir, { recursive: true })
   damage()
+  // With intact derived files, export never reads the damaged entry.
+  if (what === 'a damaged note') rmSync(at('derived'), { recursive: true, force: true })
   const run = ([command]: Told): Promise<Ended> => place.run([command, dir])
   const looks = told.filter(([command]) => command !== 'sync')
   const answers = await Promise.all(looks.map(run))

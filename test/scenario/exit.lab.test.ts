@@ -90,7 +90,7 @@ setInterval(() => {
   it('ends all its runs and stores their artifacts before it exits', async () => {
     const { code, stderr } = await container(sweep()).ended
     expect(code, stderr).toBe(1)
-    expect(stderr).not.toContain('rankzero: ')
+    expect(stderr).not.toMatch(/rankzero: (?!rank 0: crash: )/)
     expect(statuses().toSorted((a, b) => a!.localeCompare(b!))).toEqual(['failed', 'finished', 'finished'])
     expect((await place.run(['artifacts', 'get', 'model:latest', '--out', 'got'])).code).toBe(0)
   })

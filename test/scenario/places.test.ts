@@ -1,4 +1,4 @@
-import { mkdirSync, readFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, describe, expect, it } from 'vitest'
 import { openSqlite } from '../../lib/ledger/sqlite.ts'
@@ -172,6 +172,8 @@ describe('a ledger with one row of batches removed by hand', () => {
         (SELECT max(pos) FROM batches WHERE instance = ? AND last_seq - first_seq > 9)`,
     ).run(victim.instance)
     db.close()
+    // The derived files still have the removed points.
+    rmSync(join(place.dir, place.runs()[0]!, 'derived'), { recursive: true, force: true })
     const points = victim.admitted - place.points().filter((point) => point.rank === 1).length
     expect(points).toBeGreaterThan(0)
     const audited = await place.run(['audit'])
