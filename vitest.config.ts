@@ -32,6 +32,13 @@ const FRAMEWORKS = ['test/frameworks/*.test.ts']
 /** Trackers at full size, with servers that are killed, refuse and hang: `npm run trackers`. */
 const TRACKERS = ['test/trackers/*.test.ts']
 
+/** Slow runs of real frameworks, examples and fault drills that do not fit into CI: `npm run acceptance`. */
+const ACCEPTANCE = [
+  'test/python/{device,frameworks,rewinds}.lab.test.ts', 'test/launchers/{examples,kubernetes}.test.ts',
+  'test/comet/{archive.lab,limits,network,versions.lab}.test.ts', 'test/sim/mutations.test.ts',
+  'test/drill/drills.lab.test.ts',
+]
+
 /** Real Slurm and Ray jobs that are requeued and lose workers: `npm run clusters`. */
 const CLUSTERS = ['test/clusters/*.test.ts']
 
@@ -54,7 +61,10 @@ const FIRST = [
  * `diagnosis` are alone; by hand, vitest has all else.
  */
 const part = process.env['RANKZERO_TESTS']
-const not = [...configDefaults.exclude, ...process.env['RANKZERO_TEST_SCALE'] ? [] : SCALE]
+const not = [
+  ...configDefaults.exclude, ...process.env['RANKZERO_TEST_SCALE'] ? [] : SCALE,
+  ...part === 'long' ? ACCEPTANCE : [],
+]
 
 class LongFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
@@ -94,6 +104,11 @@ export default defineConfig({
           name: 'trackers', include: TRACKERS, maxWorkers: 1, setupFiles: 'test/setup/lab.ts',
           testTimeout: 900_000, hookTimeout: 900_000,
         },
+      },
+    ] : part === 'acceptance' ? [
+      {
+        extends: true,
+        test: { ...together, name: 'acceptance', include: ACCEPTANCE, setupFiles: 'test/setup/lab.ts' },
       },
     ] : part === 'clusters' ? [
       {
