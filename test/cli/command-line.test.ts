@@ -30,7 +30,7 @@ describe('--help', () => {
     const { code, out, err } = rankzero(name, '--help')
     expect([code, err]).toEqual([0, ''])
     expect(out).toMatch(/^ {2}--dir <D>/m)
-    expect(out).toMatch(new RegExp(`^Example:\n {2}rankzero ${name} `, 'm'))
+    expect(out).toMatch(new RegExp(`^Examples?:\n {2}rankzero ${name} `, 'm'))
     if (name !== 'run' && name !== 'demo') expect(out).toMatch(/^ {2}--json/m)
   })
   test('of COMMAND is COMMAND\'s own', () => {
