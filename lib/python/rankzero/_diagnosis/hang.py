@@ -71,7 +71,7 @@ class Responder:
         # Walking the frames of other threads from a signal handler can crash (CPython issue 116008).
         faulthandler.register(number, self._dump, all_threads=False)
         self._signal = number
-        with open(self._path("signal"), "w") as file:
+        with open(self._path("signal"), "w", opener=_private) as file:
             file.write(str(number))
 
     def start(self) -> None:
@@ -141,7 +141,7 @@ class Responder:
             # NCCL's recorder queries CUDA events, which would invalidate a graph capture in progress.
             record.update(pending_collective(include_nccl=position == self._previous))
         self._previous = position
-        with open(self._path("stack.tmp"), "w") as file:
+        with open(self._path("stack.tmp"), "w", opener=_private) as file:
             json.dump(record, file)
         os.rename(self._path("stack.tmp"), self._path("stack.json"))
 
@@ -150,6 +150,10 @@ class Responder:
         frame, counters = _main_frame(), self._probe.counters
         place = (id(frame.f_code), frame.f_lasti) if frame is not None else None
         return place, counters[format.STEPS], counters[format.COLLECTIVES]
+
+
+def _private(path: str, flags: int) -> int:
+    return os.open(path, flags, 0o600)
 
 
 def _main_frame() -> Optional[FrameType]:
