@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { afterEach, expect, it } from 'vitest'
 import { kill, random, SEED, sleep, type Place } from '../scenario/harness.ts'
 import { cometPlace, expectWhole, script } from './kit.ts'
+import { HOSTED_BUDGETS } from './knobs.ts'
 import { spawnStandIn } from './process.ts'
 
 const KILLS = Number(process.env['RANKZERO_TEST_KILLS'] ?? 5)
@@ -32,12 +33,20 @@ function stages(next: () => number): Stage[] {
   return [...instants, ...shuffled.map(({ stage }) => stage)].slice(0, Math.max(1, KILLS - END.length))
 }
 
+/**
+ * Metric values per minute, for client and server. The job logs 300 values per second, twice the default
+ * budget's refill rate, so slow restarts would cause downsampling. restart.test.ts covers the default budget.
+ */
+const METRIC_LIMIT = 1_200_000
+/** Steps logged without a pause: more than the default budget sends in full, however fast the machine is. */
+const BURST_STEPS = 1200
+
 const CODE = `const { existsSync } = process.getBuiltinModule('node:fs')
   run.params({ lr: 0.1, opt: { name: 'adam' } })
   for (let step = 0; !existsSync(process.env.T_STOP); step++) {
     run.log({ a: step + run.rank, same: step }, { step })
     if (step % 50 === 0) run.text('at ' + step)
-    await sleep(20)
+    if (step >= ${BURST_STEPS}) await sleep(20)
   }`
 
 let place: Place
@@ -71,8 +80,9 @@ async function struck(stage: Stage, next: () => number): Promise<void> {
 let seen = 0
 
 it(`one experiment, whole and ended, after ${KILLS} kills (seed ${SEED})`, async () => {
-  server = await spawnStandIn({ knobs: { beatMs: 60_000 } })
-  place = cometPlace(server.url, { RANKZERO_TAGS: 'a,b' })
+  const budgets = { ...HOSTED_BUDGETS, metric: { max: METRIC_LIMIT, windowMs: 60_000 } }
+  server = await spawnStandIn({ knobs: { beatMs: 60_000, budgets } })
+  place = cometPlace(server.url, { RANKZERO_TAGS: 'a,b', RANKZERO_COMET_METRICS: `${METRIC_LIMIT}/60` })
   const next = random(SEED)
   const stop = join(place.root, 'stop')
   const job = place.start(script(2, '--exit-timeout', '280'), { T_CODE: CODE, T_STOP: stop })

@@ -96,7 +96,10 @@ export async function expectWhole(desk: RemoteDesk, place: Place): Promise<{ vie
   const wanted = wantedOf(place.rows())
   const missing = [...wanted].filter(([name]) => !values.has(name)).map(([name]) => name)
   const other = [...values].filter(([name, value]) => !Object.is(wanted.get(name), value))
-  expect({ missing: missing.slice(0, 3), other: other.slice(0, 3), count: values.size })
+  // Tells downsampling under a rate limit from data loss.
+  const { shortened = 0, thinned = 0 } = place.picture()?.backends[1] ?? {}
+  const hint = `the run reports ${shortened} shortened rows and ${thinned} thinned points`
+  expect({ missing: missing.slice(0, 3), other: other.slice(0, 3), count: values.size }, hint)
     .toEqual({ missing: [], other: [], count: wanted.size })
   return { view, twice }
 }
