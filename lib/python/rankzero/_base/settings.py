@@ -7,7 +7,7 @@ import re
 from typing import Any, Callable, Dict, List, Mapping, NamedTuple, Optional, Tuple
 
 from .limits import EXIT_TIMEOUT_MS, OVERFLOW_CAP_BYTES
-from .texts import as_native, as_utf8
+from .texts import as_native, path_bytes
 
 Env = Mapping[str, str]
 
@@ -130,11 +130,12 @@ class _Finder:
 
 def _shared_directory(path: str, say: Callable[[str], None]) -> str:
     """The directory that Node opens for `path`: it cannot name one that is not valid UTF-8."""
-    shared = as_native(as_utf8(path))
-    if shared != path:
+    raw = path_bytes(path)
+    text = raw.decode("utf-8", "replace")
+    if text.encode("utf-8") != raw:
         say("the path %r is not valid UTF-8, so runs are stored in %s instead. Set RANKZERO_DIR to choose "
-            "another directory." % (os.fsencode(path), as_utf8(path)))
-    return shared
+            "another directory." % (raw, text))
+    return as_native(text)
 
 
 def read_settings(code: Dict[str, Any], env: Env, say: Callable[[str], None]) -> Settings:

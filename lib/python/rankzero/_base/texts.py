@@ -21,6 +21,18 @@ def as_native(text: str) -> str:
         return os.fsdecode(text.encode("utf-8", "replace"))
 
 
+def path_bytes(path: str) -> bytes:
+    """Like os.fsencode, but text that the locale cannot encode, even a lone surrogate, becomes UTF-8."""
+    try:
+        return os.fsencode(path)
+    except UnicodeEncodeError:
+        pass
+    try:
+        return path.encode("utf-8", "surrogateescape")
+    except UnicodeEncodeError:
+        return path.encode("utf-8", "surrogatepass")
+
+
 def encodable(argument: str) -> str:
     """An argument for a command: unchanged if the locale can encode it, as it can any path, else as UTF-8."""
     try:

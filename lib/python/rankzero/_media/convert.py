@@ -20,7 +20,7 @@ def comet_key(key: str) -> str:
     """As lib/backend/comet names the experiment: keys are global to the server."""
     if re.fullmatch("[0-9A-Za-z]{32,50}", key):
         return key
-    return hashlib.sha256(key.encode("utf-8")).hexdigest()[:40]
+    return hashlib.sha256(key.encode("utf-8", "replace")).hexdigest()[:40]
 
 
 def content_of(data: Any) -> Any:

@@ -84,7 +84,8 @@ class Files:
 
     def _answer(self, name: Optional[str], step: Optional[int]) -> Dict[str, str]:
         """What scripts read of it: an id, which is ours and not Comet's."""
-        key = hashlib.md5(("%s %s" % (name, self._step if step is None else step)).encode()).hexdigest()
+        text = "%s %s" % (name, self._step if step is None else step)
+        key = hashlib.md5(text.encode("utf-8", "replace")).hexdigest()
         return {"api": "", "web": "", "assetId": key, "imageId": key}
 
     def _merged(
