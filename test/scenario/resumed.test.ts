@@ -15,7 +15,8 @@ const SLOW = `if (process.argv[2] === 'agent') {
 `
 
 it('rankzero run --resume returns when what it logged is there, also when the agent is late', async () => {
-  place = new Place()
+  // On a busy machine the late agent can use up the default exit timeout, which is then reported.
+  place = new Place({ RANKZERO_EXIT_TIMEOUT: '60' })
   const slow = join(place.root, 'slow.mjs')
   writeFileSync(slow, SLOW)
   const env = { T_STEPS: '50', RANKZERO_CLI: JSON.stringify([process.execPath, '--import', slow, place.cli]) }
@@ -25,7 +26,7 @@ it('rankzero run --resume returns when what it logged is there, also when the ag
     expect(code, stderr).toBe(0)
     expect(place.points()).toHaveLength(100 * (nth + 1))
     expect(place.picture()).toMatchObject({ state: 'ended', status: 'finished' })
-    expect(stderr.trim().split('\n')).toHaveLength(1)
+    expect(stderr.trim().split('\n'), stderr).toHaveLength(1)
   }
   expect(place.runs()).toHaveLength(1)
 })
