@@ -1,3 +1,5 @@
+import { spawnSync } from 'node:child_process'
+import { delimiter, dirname } from 'node:path'
 import { configDefaults, defineConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
 import { stateFingerprint } from './lib/derived/fingerprint-plugin.js'
@@ -36,7 +38,13 @@ const TRACKERS = ['test/trackers/*.test.ts']
 const ACCEPTANCE = [
   'test/python/{device,frameworks,rewinds}.lab.test.ts', 'test/launchers/{examples,kubernetes}.test.ts',
   'test/comet/{archive.lab,limits,network,versions.lab}.test.ts', 'test/sim/mutations.test.ts',
-  'test/drill/drills.lab.test.ts',
+  'test/drill/drills.lab.test.ts', 'test/comet/{faults,offline,proxies}.lab.test.ts',
+  'test/pypi/installed.lab.test.ts',
+]
+/** CI runs some cases of these files, and `npm run acceptance` all of them (test/setup/suite.ts). */
+const PARTLY_IN_CI = [
+  'test/launchers/{ddp,events,jobs}.test.ts', 'test/backend/mlflow.lab.test.ts', 'test/sim/sim.test.ts',
+  'test/scenario/nodes*.test.ts',
 ]
 
 /** Real Slurm and Ray jobs that are requeued and lose workers: `npm run clusters`. */
@@ -47,7 +55,7 @@ const DIAGNOSIS = ['test/diagnosis/*.jobs.test.ts']
 
 /**
  * They take minutes: one that began last would keep us waiting for it alone. The first of them need nothing
- * of provision.js, which is at work on a fresh machine; those with Horovod come when it is built.
+ * of provision.js, which is at work on a fresh machine.
  */
 const FIRST = [
   'sim/sim', 'fuzz/', 'sim/mutations', 'scenario/deaths', 'drill/drills', 'launchers/ddp', 'launchers/events',
@@ -83,6 +91,14 @@ delete process.env['NODE_EXTRA_CA_CERTS']
 // Container images often set this. Every Python process would then compile the client again (0.17 CPU s), and
 // the test packages too, which are installed without bytecode.
 delete process.env['PYTHONDONTWRITEBYTECODE']
+// A version manager's shim, such as pyenv's, costs as much CPU as the start of the Python behind it.
+const python = spawnSync('python3', ['-c', 'import sys; print(sys.executable)'], { encoding: 'utf8' })
+const path = (process.env['PATH'] ?? '').split(delimiter)
+const pythonDir = python.status === 0 ? dirname(python.stdout.trim()) : null
+const shimsAt = path.findIndex((folder) => folder.endsWith('/shims'))
+if (pythonDir !== null && shimsAt >= 0 && !path.includes(pythonDir)) {
+  process.env['PATH'] = path.toSpliced(shimsAt, 0, pythonDir).join(delimiter)
+}
 
 // Four files at a time: real processes wait more than they work. Every test has directories, ports and hosts
 // of its own, and none asserts a time that another one's work could stretch.
@@ -108,7 +124,10 @@ export default defineConfig({
     ] : part === 'acceptance' ? [
       {
         extends: true,
-        test: { ...together, name: 'acceptance', include: ACCEPTANCE, setupFiles: 'test/setup/lab.ts' },
+        test: {
+          ...together, name: 'acceptance', include: [...ACCEPTANCE, ...PARTLY_IN_CI],
+          setupFiles: 'test/setup/lab.ts',
+        },
       },
     ] : part === 'clusters' ? [
       {

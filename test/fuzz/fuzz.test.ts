@@ -10,7 +10,7 @@ import { fuzz, mutateBytes, type Target } from './kit.ts'
 import { BYTE_TARGETS, removeScratch as removeBytes } from './targets.ts'
 import { removeScratch as removeText, TEXT_TARGETS } from './targets-text.ts'
 
-const SECONDS = Number(process.env['RANKZERO_FUZZ_SECONDS'] ?? 5)
+const SECONDS = Number(process.env['RANKZERO_FUZZ_SECONDS'] ?? 2)
 const SEED = Number(process.env['RANKZERO_FUZZ_SEED'] ?? Date.now() % 1e9)
 const ONLY = (process.env['RANKZERO_FUZZ_TARGETS'] ?? '').split(' ').filter(Boolean)
 const chosen = (name: string): boolean => ONLY.length === 0 || ONLY.includes(name)

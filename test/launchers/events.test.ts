@@ -5,7 +5,8 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { kill, type Place } from '../scenario/harness.ts'
 import { PROVIDED_MS_MAX, provided } from '../setup/provided.ts'
-import { Job, launcherPlace, LAUNCHERS } from './kit.ts'
+import { IS_ACCEPTANCE } from '../setup/suite.ts'
+import { Job, launcherPlace, LAUNCHERS, TESTED_LAUNCHERS } from './kit.ts'
 import { slurm, type Slurm } from './slurm.ts'
 
 /** Ended by what happens to it, never by itself. */
@@ -13,7 +14,7 @@ const ENDLESS = '1000000'
 
 let cluster: Slurm
 let place: Place
-beforeAll(() => provided('complete'), PROVIDED_MS_MAX)
+beforeAll(() => provided(IS_ACCEPTANCE ? 'complete' : 'base'), PROVIDED_MS_MAX)
 beforeAll(async () => {
   cluster = await slurm()
 })
@@ -24,9 +25,8 @@ const start = (launcher: keyof typeof LAUNCHERS, env: NodeJS.ProcessEnv = {}): J
   place = launcherPlace(cluster.env)
   return new Job(place, LAUNCHERS[launcher]!, { T_STEPS: '200', ...env })
 }
-const every = Object.entries(LAUNCHERS)
 
-describe.each(every)('%s', (name, { exit }) => {
+describe.each(TESTED_LAUNCHERS)('%s', (name, { exit }) => {
   it('has an exception in rank 2', async () => {
     const job = start(name, { T_RAISE: '2:30' })
     const { code, screen } = await job.ended
@@ -62,7 +62,7 @@ describe.each(every)('%s', (name, { exit }) => {
   })
 })
 
-describe.each(every.filter(([name]) => name.startsWith('srun')))('%s', (name) => {
+describe.each(TESTED_LAUNCHERS.filter(([name]) => name.startsWith('srun')))('%s', (name) => {
   it('is cancelled', async () => {
     const job = start(name, { T_STEPS: ENDLESS })
     await job.reached(30)

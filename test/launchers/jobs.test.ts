@@ -4,7 +4,10 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { CLI, kill, sleep, until, type Place } from '../scenario/harness.ts'
 import { hosts, type Hosts } from '../setup/netns.ts'
 import { PROVIDED_MS_MAX, provided } from '../setup/provided.ts'
-import { alone, Job, launcherPlace, LAUNCHERS, PYTHON, type Launcher, WORKER } from './kit.ts'
+import { IS_ACCEPTANCE } from '../setup/suite.ts'
+import {
+  alone, Job, launcherPlace, LAUNCHERS, PYTHON, TESTED_LAUNCHERS, type Launcher, WORKER,
+} from './kit.ts'
 import { slurm, type Slurm } from './slurm.ts'
 
 /** Of a cgroup's end: everything gets SIGTERM, and what is there after this (ms) SIGKILL. */
@@ -14,7 +17,7 @@ const RUN = [process.execPath, CLI, 'run', '--exit-timeout', '30', '--']
 let cluster: Slurm
 let place: Place
 let net: Hosts | null = null
-beforeAll(() => provided('complete'), PROVIDED_MS_MAX)
+beforeAll(() => provided(IS_ACCEPTANCE ? 'complete' : 'base'), PROVIDED_MS_MAX)
 beforeAll(async () => {
   cluster = await slurm()
 })
@@ -46,7 +49,7 @@ describe('rankzero run as the task of the launcher', () => {
 })
 
 describe('without rankzero run', () => {
-  it.each(Object.entries(LAUNCHERS))('%s: the workers make one run', async (_, launcher) => {
+  it.each(TESTED_LAUNCHERS)('%s: the workers make one run', async (_, launcher) => {
     place = launcherPlace({ ...cluster.env, ...alone })
     const job = begin(launcher, launcher.argv)
     const { code, screen } = await job.ended

@@ -1,7 +1,8 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, describe, expect, it } from 'vitest'
-import { kill, ROUNDS, sleep, until } from './harness.ts'
+import { IS_ACCEPTANCE } from '../setup/suite.ts'
+import { kill, sleep, until } from './harness.ts'
 import { TwoHosts, type Job } from './two-hosts.ts'
 
 let two: TwoHosts
@@ -77,16 +78,15 @@ async function killed(of: Job, kind: string, host: number): Promise<void> {
   await two.expectWhole()
 }
 
-// Sharing nothing is the hardest and meets every event; the others meet those where sharing is in the way.
-// More rounds than usual: all of them everywhere.
+// Sharing nothing is the hardest case and meets every event. In CI, the others meet one event each.
 const SHARING: Record<string, { of: Job; events: RegExp }> = {
-  'the run directory': { of: job, events: /are one run$|at the end|aggregator/ },
+  'the run directory': { of: job, events: /aggregator/ },
   'nothing': { of: NOTHING, events: /./ },
-  'everything': { of: { ...job, home: 'one' }, events: /are one run|agent/ },
+  'everything': { of: { ...job, home: 'one' }, events: /are one run$/ },
 }
 
 describe.each(Object.entries(SHARING))('two nodes that share %s', (_, { of, events }) => {
-  const wanted = Object.entries(EVENTS).filter(([name]) => ROUNDS > 3 || events.test(name))
+  const wanted = Object.entries(EVENTS).filter(([name]) => IS_ACCEPTANCE || events.test(name))
   it.each(wanted)('%s', (_name, run) => run(of))
 })
 

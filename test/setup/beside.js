@@ -12,7 +12,8 @@ const ended = async (child) => (await once(child, 'exit'))[0] ?? 1
 
 /** Its process and the status to come, once it is known that there is work; null when there is none. */
 async function begin() {
-  const child = fork(join(import.meta.dirname, 'provision.js'))
+  const flags = process.env.RANKZERO_TESTS === 'acceptance' ? ['--horovod'] : []
+  const child = fork(join(import.meta.dirname, 'provision.js'), flags)
   const status = ended(child)
   const first = await Promise.race([once(child, 'message'), status])
   if (typeof first !== 'number') return { pid: child.pid, status }

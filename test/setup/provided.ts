@@ -15,7 +15,8 @@ export async function provided(what: 'base' | 'complete'): Promise<void> {
     // It may have ended between the two looks.
     if (!runs && existsSync(stamp)) return
     if (!runs || performance.now() > end) {
-      throw new Error(`${stamp} is not there: node test/setup/provision.js makes it; what it did last is in`
+      const command = `node test/setup/provision.js${what === 'complete' ? ' --horovod' : ''}`
+      throw new Error(`${stamp} is not there: ${command} makes it; what it did last is in`
         + ' .cache/provision.log; `npm test` needs nothing of it')
     }
     await sleep(LOOK_MS)

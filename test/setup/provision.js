@@ -2,6 +2,7 @@
  * Provides what `npm run test:long` needs beyond `npm install`: launchers by apt, Python parts in `.cache` of
  * the checkout. Without anything to do it is over in a second. Where it may not install system packages (it
  * is not root, or not on Debian) it says what to install, and ends with 1.
+ * With --horovod it also compiles Horovod, which takes minutes and is only for `npm run acceptance`.
  * Tests may run meanwhile: stamps.js says what is there already.
  * What the commands print is in `.cache/provision.log`.
  */
@@ -16,6 +17,7 @@ import { ask, keyOf, makeSteps } from './steps.js'
 
 const here = import.meta.dirname
 const python = join(VENV, 'bin/python')
+const withHorovod = process.argv.includes('--horovod')
 const APT_MS = 300_000
 /** 40 s by themselves; five minutes were seen beside twenty other processes. */
 const PIP_MS = 900_000
@@ -23,12 +25,14 @@ const HOROVOD_MS = 1_200_000
 
 /** A command, or a file, and the Debian package that has it. */
 const SYSTEM = {
-  'mpirun.openmpi': 'openmpi-bin', 'mpicc.openmpi': 'libopenmpi-dev', 'mpirun.mpich': 'mpich',
+  'mpirun.openmpi': 'openmpi-bin', 'mpirun.mpich': 'mpich',
   'slurmctld': 'slurmctld', 'slurmd': 'slurmd', 'srun': 'slurm-client', 'munged': 'munge',
   'tinyproxy': 'tinyproxy', 'squid': 'squid-openssl', 'etcd': 'etcd-server',
   'chromium': 'chromium', 'ip': 'iproute2', 'iptables': 'iptables', 'nsenter': 'util-linux', 'ps': 'procps',
-  'gcc': 'gcc', 'g++': 'g++', 'make': 'make', 'cmake': 'cmake', 'readelf': 'binutils', 'python3': 'python3',
+  'gcc': 'gcc', 'g++': 'g++', 'make': 'make', 'readelf': 'binutils', 'python3': 'python3',
 }
+
+const TRIPLET = { x64: 'x86_64-linux-gnu', arm64: 'aarch64-linux-gnu' }[arch()]
 
 function onPath(command) {
   const folders = [...(process.env.PATH ?? '').split(':'), '/usr/sbin', '/sbin']
@@ -44,6 +48,11 @@ function onPath(command) {
 
 function missingPackages() {
   const missing = Object.entries(SYSTEM).filter(([command]) => !onPath(command)).map(([, name]) => name)
+  if (withHorovod && !onPath('cmake')) missing.push('cmake')
+  // Debian ships the compiler wrapper without the headers.
+  const headers = existsSync('/etc/debian_version')
+    ? existsSync(`/usr/lib/${TRIPLET}/openmpi/include/mpi.h`) : onPath('mpicc.openmpi')
+  if (withHorovod && !headers) missing.push('libopenmpi-dev')
   // A Python of one's own (pyenv) has both; Debian's has them in packages apart.
   const include = 'sysconfig.get_path("include") + "/Python.h"'
   const both = ask(`import ensurepip, sysconfig; open(${include}); print("both")`) === 'both'
@@ -90,10 +99,9 @@ const horovod = (folder) => step('Horovod', async () => {
 /** mpi4py's wheel asks for MPICH by the name of its ABI, which Debian has under another. */
 function linkMpich() {
   const folder = join(CACHE, 'mpich')
-  const triplet = { x64: 'x86_64-linux-gnu', arm64: 'aarch64-linux-gnu' }[arch()]
   mkdirSync(folder, { recursive: true })
   rmSync(join(folder, 'libmpi.so.12'), { force: true })
-  symlinkSync(`/usr/lib/${triplet}/libmpich.so.12`, join(folder, 'libmpi.so.12'))
+  symlinkSync(`/usr/lib/${TRIPLET}/libmpich.so.12`, join(folder, 'libmpi.so.12'))
 }
 
 async function provide(packages) {
@@ -105,6 +113,7 @@ async function provide(packages) {
   await Promise.all([stubs(), wheels()])
   linkMpich()
   stamp('base')
+  if (!withHorovod) return
   const torch = readFileSync(LISTS[0], 'utf8').match(/^torch==.*$/m)[0]
   await horovod(join(CACHE, 'wheels', keyOf([join(here, 'horovod.sh')], torch)))
   stamp('complete')
@@ -119,7 +128,7 @@ function stamp(what) {
 // --- the whole
 
 const packages = missingPackages()
-const complete = existsSync(stampOf('complete'))
+const complete = existsSync(stampOf(withHorovod ? 'complete' : 'base'))
 if (complete) relocate(join(VENV, 'bin'))
 if (packages.length === 0 && complete) process.exit(0)
 

@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { rmSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { IS_ACCEPTANCE } from '../setup/suite.ts'
 import { bundled, simulate } from './kit.ts'
 import { WORKLOAD_KNOBS } from './knobs.ts'
 import { REGRESSIONS } from './regressions.ts'
@@ -11,7 +12,7 @@ import { FEATURES } from './workload.ts'
 const repeated = process.env['RANKZERO_TEST_SEED']
 /** The same ground each time: what fresh ground finds is for `npm run sim`, not for whoever comes by. */
 const FIRST = Number(process.env['RANKZERO_SIM_FIRST'] ?? 100_000)
-const SEEDS = Number(process.env['RANKZERO_SIM_SEEDS'] ?? 400)
+const SEEDS = Number(process.env['RANKZERO_SIM_SEEDS'] ?? (IS_ACCEPTANCE ? 400 : 80))
 /** A slow machine walks fewer: it says how many, and that is no failure. */
 const SECONDS = 240
 
