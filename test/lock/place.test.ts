@@ -45,7 +45,7 @@ class User {
 }
 
 const NODE = [process.execPath, TRAINER]
-const STEPS = { T_METRICS: '1', T_STEPS: '20' }
+const STEPS = { T_METRICS: '1', T_STEPS: '20', RANKZERO_EXIT_TIMEOUT: '60' }
 const TEXT = 'import rankzero\nwith rankzero.init() as run:\n'
   + '    for i in range(20): run.log({"a": i}, step=i)\n'
 

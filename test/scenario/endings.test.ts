@@ -8,7 +8,7 @@ const SCRIPT = join(import.meta.dirname, 'script.js')
 const LOGS = 'import os, rankzero\nrun = rankzero.init()\nfor s in range(50): run.log({"x": s}, step=s)\n'
 
 let place: Place
-beforeEach(() => { place = new Place() })
+beforeEach(() => { place = new Place({ RANKZERO_EXIT_TIMEOUT: '60' }) })
 afterEach(() => place.dispose())
 
 it.each([

@@ -117,7 +117,7 @@ function node(options: object, code: string): string {
 
 it('puts unrelated Node and Python pool processes into the run with their key', async () => {
   place = new Place({ PYTHONPATH })
-  const env = { RANKZERO_CLI: place.cli }
+  const env = { RANKZERO_CLI: place.cli, RANKZERO_EXIT_TIMEOUT: '60' }
   const pool = { key: 'k', role: 'rollout', rank: 'auto' }
   const done = await Promise.all(
     [

@@ -37,7 +37,7 @@ describe('system metrics of real processes', () => {
   })
 
   it('go on under a new instance when the agent was killed, and nobody waits for the old one', async () => {
-    place = new Place({ RANKZERO_SYSTEM_METRICS: '1s' })
+    place = new Place({ RANKZERO_SYSTEM_METRICS: '1s', RANKZERO_EXIT_TIMEOUT: '60' })
     const run = place.start(['run', '--nproc', '2', '--', NODE, TRAINER], { T_RATE: '100', ...place.endless })
     await until('a sample', 60_000, () => place.runs().length > 0 && place.picture()?.nodes !== undefined)
     expect((await place.run(['status'])).stdout)
