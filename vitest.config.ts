@@ -36,15 +36,16 @@ const TRACKERS = ['test/trackers/*.test.ts']
 
 /** Slow runs of real frameworks, examples and fault drills that do not fit into CI: `npm run acceptance`. */
 const ACCEPTANCE = [
-  'test/python/{device,frameworks,rewinds}.lab.test.ts', 'test/launchers/{examples,kubernetes}.test.ts',
+  'test/python/{device,frameworks,notebook,rewinds}.lab.test.ts',
+  'test/launchers/{examples,kubernetes}.test.ts',
   'test/comet/{archive.lab,limits,network,versions.lab}.test.ts', 'test/sim/mutations.test.ts',
   'test/drill/drills.lab.test.ts', 'test/comet/{faults,offline,proxies}.lab.test.ts',
   'test/pypi/installed.lab.test.ts',
 ]
 /** CI runs some cases of these files, and `npm run acceptance` all of them (test/setup/suite.ts). */
 const PARTLY_IN_CI = [
-  'test/launchers/{ddp,events,jobs}.test.ts', 'test/backend/mlflow.lab.test.ts', 'test/sim/sim.test.ts',
-  'test/scenario/nodes*.test.ts',
+  'test/launchers/{ddp,events,jobs,pods}.test.ts', 'test/backend/mlflow.lab.test.ts',
+  'test/sim/sim.test.ts', 'test/scenario/nodes*.test.ts',
 ]
 
 /** Real Slurm and Ray jobs that are requeued and lose workers: `npm run clusters`. */

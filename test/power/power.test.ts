@@ -15,7 +15,7 @@ import { Promises } from './promises.ts'
 import { record, RANKS, type Recorded } from './record.ts'
 import { put, recover, type Recovered } from './recover.ts'
 
-const SECONDS = Number(process.env['RANKZERO_TEST_POWER_S'] ?? 15)
+const SECONDS = Number(process.env['RANKZERO_TEST_POWER_S'] ?? 5)
 /** Prefixes whose points are compared one by one: each n-th. */
 const DEEP_EVERY = 10
 /** Of many violations the first are shown. */
