@@ -67,7 +67,7 @@ function expectTrained({ code, stdout, stderr }: Ended, steps: number): void {
 describe('the digits under DDP', () => {
   afterEach(() => place?.dispose())
 
-  acceptanceIt('python -m torch.distributed.run: per-rank losses, and the mean that DDP computes', async () => {
+  acceptanceIt('python -m torch.distributed.run: per-rank losses and the mean of DDP', async () => {
     const launcher = [PYTHON, '-m', 'torch.distributed.run', '--master-port=29731']
     expectTrained(await train(launcher, ['--steps', '30']), 30)
   })

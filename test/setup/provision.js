@@ -25,14 +25,12 @@ const HOROVOD_MS = 1_200_000
 
 /** A command, or a file, and the Debian package that has it. */
 const SYSTEM = {
-  'mpirun.openmpi': 'openmpi-bin', 'mpirun.mpich': 'mpich',
+  'mpirun.openmpi': 'openmpi-bin', 'mpicc.openmpi': 'libopenmpi-dev', 'mpirun.mpich': 'mpich',
   'slurmctld': 'slurmctld', 'slurmd': 'slurmd', 'srun': 'slurm-client', 'munged': 'munge',
   'tinyproxy': 'tinyproxy', 'squid': 'squid-openssl', 'etcd': 'etcd-server',
   'chromium': 'chromium', 'ip': 'iproute2', 'iptables': 'iptables', 'nsenter': 'util-linux', 'ps': 'procps',
   'gcc': 'gcc', 'g++': 'g++', 'make': 'make', 'readelf': 'binutils', 'python3': 'python3',
 }
-
-const TRIPLET = { x64: 'x86_64-linux-gnu', arm64: 'aarch64-linux-gnu' }[arch()]
 
 function onPath(command) {
   const folders = [...(process.env.PATH ?? '').split(':'), '/usr/sbin', '/sbin']
@@ -49,10 +47,6 @@ function onPath(command) {
 function missingPackages() {
   const missing = Object.entries(SYSTEM).filter(([command]) => !onPath(command)).map(([, name]) => name)
   if (withHorovod && !onPath('cmake')) missing.push('cmake')
-  // Debian ships the compiler wrapper without the headers.
-  const headers = existsSync('/etc/debian_version')
-    ? existsSync(`/usr/lib/${TRIPLET}/openmpi/include/mpi.h`) : onPath('mpicc.openmpi')
-  if (withHorovod && !headers) missing.push('libopenmpi-dev')
   // A Python of one's own (pyenv) has both; Debian's has them in packages apart.
   const include = 'sysconfig.get_path("include") + "/Python.h"'
   const both = ask(`import ensurepip, sysconfig; open(${include}); print("both")`) === 'both'
@@ -99,9 +93,10 @@ const horovod = (folder) => step('Horovod', async () => {
 /** mpi4py's wheel asks for MPICH by the name of its ABI, which Debian has under another. */
 function linkMpich() {
   const folder = join(CACHE, 'mpich')
+  const triplet = { x64: 'x86_64-linux-gnu', arm64: 'aarch64-linux-gnu' }[arch()]
   mkdirSync(folder, { recursive: true })
   rmSync(join(folder, 'libmpi.so.12'), { force: true })
-  symlinkSync(`/usr/lib/${TRIPLET}/libmpich.so.12`, join(folder, 'libmpi.so.12'))
+  symlinkSync(`/usr/lib/${triplet}/libmpich.so.12`, join(folder, 'libmpi.so.12'))
 }
 
 async function provide(packages) {
