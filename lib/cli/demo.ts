@@ -119,12 +119,13 @@ async function resultText(id: string, dir: string): Promise<string> {
       count(ranks.reduce((sum, rank) => sum + rank[field], 0))
     const merged = count(backends.find(({ name }) => name === 'local')?.delivered ?? 0)
     const picture = readStatus(dir)
+    const size = picture?.ranks ?? ranks.length
     return [
       '', ...metricLines(rows(ledger)), '',
       ...slowestLine(points(ledger, { metric: 'time/compute_ms' })),
       ...(picture?.findings ?? []).map(({ message }) => `  finding        ${printable(message)}`),
       `  points         ${total('logged')} logged, ${merged} merged, ${total('lost')} lost`,
-      `  status         ${picture?.status ?? 'not ended'}, ${picture?.ranks ?? ranks.length} ranks`,
+      `  status         ${picture?.status ?? 'not ended'}${size === 0 ? '' : `, ${size} ranks`}`,
       `  run directory  ${dir}`,
       ...nextLines(id, dir), '',
     ].join('\n')

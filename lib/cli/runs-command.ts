@@ -68,7 +68,8 @@ function rowOf(one: RunSummary): (string | null)[] {
   return [
     run, status ?? state, [project, name].filter((part) => part !== '').join(' · ') || null,
     group, durationMs === null ? null : duration(durationMs),
-    one.roles === undefined ? count(ranks) : roleSizes(one.roles), count(books?.logged ?? 0),
+    one.roles !== undefined ? roleSizes(one.roles) : ranks === 0 ? null : count(ranks),
+    count(books?.logged ?? 0),
     why ?? [...values, ...more].join(', '),
   ]
 }

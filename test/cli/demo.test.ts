@@ -78,7 +78,7 @@ describe('demo', () => {
     const dir = join(place.root, 'else where')
     const done = await rankzero(['demo', '--nproc', '1', '--dir', dir], { NODE_OPTIONS: `--require=${fail}` })
     expect(done.code, done.stderr).toBe(7)
-    expect(done.stdout).toMatch(/^ {2}status +failed, 0 ranks$/m)
+    expect(done.stdout).toMatch(/^ {2}status +failed$/m)
     expect(done.stdout).toContain(`npx rankzero status '${dir}/`)
   })
 

@@ -2,6 +2,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
+import { verdictOf } from '../../lib/cli/status/verdict.ts'
 import type { Finding } from '../../lib/record/diagnosis.ts'
 import { PYTHON } from '../python/kit.ts'
 import { Place } from '../scenario/harness.ts'
@@ -74,6 +75,17 @@ it('finds no crash in a caught sys.exit() or in os._exit(0)', async () => {
   const { findings } = await crash('try: sys.exit(2)\nexcept SystemExit: pass', 'os._exit(0)')
   expect(place.picture()).toMatchObject({ status: 'finished', failed: [] })
   expect(findings).toEqual([])
+})
+
+it('omits the number of ranks if none calls init()', async () => {
+  await crash('pass', 'pass')
+  const [status, runs] = await Promise.all([place.run(['status']), place.run(['runs'])])
+  expect(status.stdout).toMatch(/^state +ended, finished/m)
+  expect(status.stdout).not.toMatch(/^ranks/m)
+  expect(runs.stdout).toMatch(/ m?s +– +0$/m)
+  expect(place.status().ranks).toBe(0)
+  const { text } = verdictOf({ ...place.status(), findings: [], processes: [] }, Date.now())
+  expect(text).toMatch(/^finished after /)
 })
 
 it('finds no crash in an exit from a signal handler', async () => {

@@ -61,6 +61,7 @@ export function fieldsOf(status: ShownStatus, now: number, withDetails = false):
     ...forkFields(status),
     ...describedFields(status),
     ...status.roles !== undefined ? roleFields(status.roles)
+      : status.ranks === 0 && joined === 0 ? [] // No rank has called init(), so their number is unknown.
       : [['ranks', `${joined} of ${status.ranks}${live > 0 ? `, ${live} live` : ''}`] satisfies Field],
     ...goodputFields(status.goodput),
     ['points', pointsLine(status.books)],

@@ -41,17 +41,19 @@ export function verdictOf(status: ShownStatus, now: number): Verdict {
     }
   }
   if (status.startedAt === 0) return { is: 'good', text: 'the run is starting' }
-  const ranks = plural(status.ranks, 'rank')
+  // The number of ranks is unknown until one of them calls init().
+  const ranks = status.ranks === 0 ? '' : plural(status.ranks, 'rank')
+  const good = (...parts: string[]): Verdict => ({ is: 'good', text: parts.filter(Boolean).join(', ') })
   if (status.endedAt !== null) {
     const took = duration(status.endedAt - status.startedAt)
-    return { is: 'good', text: `${ranks}, ${status.status ?? 'ended'} after ${took}` }
+    return good(ranks, `${status.status ?? 'ended'} after ${took}`)
   }
   // Processes of earlier launches may have come further, to steps that were abandoned.
   const live = status.members.filter((member) => member.state === 'live')
   const current = live.length > 0 ? live : status.members
   const step = Math.max(-1, ...current.map(({ lastStep }) => lastStep ?? -1))
   const at = step < 0 ? '' : ` at step ${count(step)}`
-  return { is: 'good', text: `${ranks}${at}, running for ${duration(now - status.startedAt)}` }
+  return good(`${ranks}${at}`.trim(), `running for ${duration(now - status.startedAt)}`)
 }
 
 /** The most urgent first. A crash is judged by its failure, and an alert says nothing about health. */

@@ -170,7 +170,7 @@ function Line({ run, isChosen, isHere }: { run: RunLine; isChosen: boolean; isHe
       </span>
       <span>{since(startedAt)}</span>
       <span>{duration(durationMs)}</span>
-      <span>{count(ranks)}</span>
+      <span>{ranks === 0 ? '' : count(ranks)}</span>
       <span>{count(points)}</span>
       {metrics.value.map((metric) => (
         <span key={metric}>{brief(run.metrics.find((one) => one.metric === metric)?.value)}</span>
