@@ -146,6 +146,7 @@ export class Aggregator {
     this.runEvents = new RunEvents({
       state: this.state, closing: options.closing, clock: this.clock, barrier: () => this.committer.settled(),
       isHeard: this.backends.some(({ events }) => events !== undefined),
+      evidence: () => options.diagnosis === false ? 'none' : this.diagnosis?.evidence ?? 'probes',
       commit: (body) => this.committer.push({ type: 'note', kind: 'event', body, at: body.at }),
     })
   }

@@ -6,6 +6,7 @@ import { existsSync, rmSync } from 'node:fs'
 import { ledgerPath, readersOf } from '../backend/local.ts'
 import { atMost } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
+import type { CrashEvidence } from '../delivery/core-run-events.ts'
 import { Activity } from '../diagnosis/activity.ts'
 import { Engine } from '../diagnosis/engine/engine.ts'
 import { createDetectors } from '../diagnosis/index.ts'
@@ -110,6 +111,10 @@ export class Diagnosis {
     if (!this.#hasInput && !hasSlowRank && outcomeOf(this.#options.state).failed.length === 0) return false
     this.#guarded(() => this.#check(true))
     return true
+  }
+
+  get evidence(): CrashEvidence {
+    return this.#engine.processes.isEmpty ? 'failures' : 'probes'
   }
 
   /** A run without probes is checked too once a rank has failed or logged a NaN. */

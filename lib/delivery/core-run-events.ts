@@ -6,12 +6,15 @@
  * `live`, one `failure` at most, one `ended` unless its end changes; `sync` begins no life.
  */
 import { blameOf } from '../record/blame.ts'
-import { CULPRIT_WAIT_MS } from '../session/limits.ts'
+import { CULPRIT_WAIT_MS, FAILURES_TOGETHER_MS } from '../session/limits.ts'
 import { CRASH_FINDING_WAIT_MS, EVENTS_MAX, EVENT_FAILURES_MAX, EVENT_METRICS_MAX } from './limits.ts'
 import type { RunEvent, RunSummary } from '../record/run-event.ts'
-import type { RunStatus } from '../record/run-status.ts'
+import type { Failure, RunStatus } from '../record/run-status.ts'
 
 export type Due = Omit<RunEvent, 'id' | 'n' | 'at'>
+
+/** What crash findings can be based on: nothing, the reported failures alone, or probes as well. */
+export type CrashEvidence = 'none' | 'failures' | 'probes'
 
 export interface EventFacts {
   picture: RunStatus
@@ -27,6 +30,7 @@ export interface EventFacts {
   closing: boolean
   /** Final status, once nothing more can come. */
   status: string | null
+  evidence: CrashEvidence
   now: number
 }
 
@@ -51,15 +55,24 @@ export function eventsDue(facts: EventFacts): Due[] {
 }
 
 /** The crash finding knows best who failed first. Not every failure gets one, so the wait is limited. */
-function firstFailure({ picture, began, status, now }: EventFacts): RunEvent['failure'] {
+function firstFailure({ picture, began, status, evidence, now }: EventFacts): RunEvent['failure'] {
   const { failed, findings = [] } = picture
   const first = failed.find(({ at, tolerated }) => at >= began && tolerated !== true)
   if (first === undefined) return undefined
   const isDiagnosed = findings.some(({ kind, at, role, ranks }) => kind === 'crash' && at >= began
     && role === first.role && (ranks.length === 0 || ranks.includes(first.rank)))
-  const isCause = blameOf(first) === 'own' || first.cause === 'node-lost'
-  const waitMs = isCause ? CRASH_FINDING_WAIT_MS : CULPRIT_WAIT_MS
-  return status !== null || isDiagnosed || now - first.at >= waitMs ? first : undefined
+  return status !== null || isDiagnosed || now - first.at >= waitMsOf(first, evidence) ? first : undefined
+}
+
+function waitMsOf(first: Failure, evidence: CrashEvidence): number {
+  const blame = blameOf(first)
+  // Even without a finding, the rank that broke the collective moves to the front once it has exited.
+  if (blame === 'peer') return CULPRIT_WAIT_MS
+  const isLost = first.cause === 'node-lost'
+  // Without probes, the crash detector needs a rank that has ended, and was not stopped from outside.
+  const isSuspect = first.rank >= 0 && !isLost && blame !== 'stopped'
+  if (evidence === 'none' || (evidence === 'failures' && !isSuspect)) return FAILURES_TOGETHER_MS
+  return blame === 'own' || isLost ? CRASH_FINDING_WAIT_MS : CULPRIT_WAIT_MS
 }
 
 function isNewHang({ picture: { health: { hang } }, told, stood }: EventFacts): boolean {

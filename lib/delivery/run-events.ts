@@ -5,13 +5,14 @@ import type { RunStatus } from '../record/run-status.ts'
 import type { State } from '../state/index.ts'
 import { slackFields } from './core-event-text.ts'
 import { withFindings } from './core-finding-events.ts'
-import { eventsDue } from './core-run-events.ts'
+import { eventsDue, type CrashEvidence } from './core-run-events.ts'
 
 export interface RunEventsOptions {
   state: Pick<State, 'eventLog'>
   /** Some backend takes events. */
   isHeard: boolean
   closing: boolean
+  evidence: () => CrashEvidence
   clock: () => number
   commit: (event: RunEvent) => void
   /** Resolves when all that was committed is durable and applied. */
@@ -46,11 +47,11 @@ export class RunEvents {
   }
 
   private async tell(picture: RunStatus, status: string | null): Promise<void> {
-    const { state, closing, clock, commit, barrier } = this.options
+    const { state, closing, evidence, clock, commit, barrier } = this.options
     const { stood } = this
     const now = clock()
     const { events: told, before, began } = state.eventLog
-    const facts = { picture, told, before, began, stood, closing, status, now }
+    const facts = { picture, told, before, began, stood, closing, status, evidence: evidence(), now }
     const due = withFindings(eventsDue(facts), facts)
     if (due.length === 0) return
     this.busy = true

@@ -26,11 +26,14 @@ class Run {
   readonly ledger = new EventLog()
   private stood: boolean | null = null
   private n = 0
+  evidence: EventFacts['evidence'] = 'probes'
 
   look(now: number, more: Partial<RunStatus> = {}, status: string | null = null, closing = false): string[] {
     const picture = { ...PICTURE, ...more }
     const { events: told, before, began } = this.ledger
-    const facts: EventFacts = { picture, told, before, began, stood: this.stood, closing, status, now }
+    const facts: EventFacts = {
+      picture, told, before, began, stood: this.stood, closing, status, evidence: this.evidence, now,
+    }
     const due = eventsDue(facts)
     for (const one of due) {
       this.ledger.event({ id: `${++this.n}`, n: told.length + 1, at: now, ...one })
@@ -47,6 +50,23 @@ class Run {
 }
 
 describe('events', () => {
+  const stopped = { exit: null, signal: 'SIGTERM' }
+  it.each([
+    ['none', {}, 1000],
+    ['none', { exit: null }, 1000],
+    ['none', { error: { type: 'DistBackendError', message: '' } }, 35_000],
+    ['failures', stopped, 1000],
+    ['failures', { exit: null, cause: 'node-lost' }, 1000],
+    ['failures', { rank: -1 }, 1000],
+    ['failures', {}, 10_000],
+    ['probes', stopped, 35_000],
+  ] as const)('with the evidence %s, hold back the failure %j for %i ms', (evidence, how, ms) => {
+    const run = Object.assign(new Run(), { evidence })
+    const failed = [{ ...failure(1, 0), ...how }]
+    expect(run.look(ms - 1, { failed })).toEqual(['live'])
+    expect(run.look(ms, { failed })).toEqual(['failure'])
+  })
+
   it('do not name a rank whose collective broke while its culprit may still be reported', () => {
     const run = new Run()
     const error = { type: 'RuntimeError', message: 'Connection closed by peer' }

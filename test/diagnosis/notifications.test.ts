@@ -122,6 +122,7 @@ describe('webhook events', () => {
         state: { eventLog },
         isHeard: true,
         closing: false,
+        evidence: () => 'probes',
         clock: () => now,
         commit: (event) => eventLog.event(event),
         barrier: () => Promise.resolve(),
