@@ -8,10 +8,14 @@ const isMendable = ({ status }: Answer): boolean =>
   (status >= 300 && status < 400) || [401, 403, 404, 407].includes(status)
 
 /** `now`: ms since the epoch. */
-export const webhookOutcome = (got: Answer | Failure, now: number): Outcome =>
-  outcomeOf(got, isAnswer(got) ? `the receiver responded with HTTP ${got.status}` : failureOf(got), now, {
-    mendable: isMendable,
-  })
+export const webhookOutcome = (got: Answer | Failure, now: number, isUnsigned = false): Outcome =>
+  outcomeOf(got, isAnswer(got) ? answerText(got, isUnsigned) : failureOf(got), now, { mendable: isMendable })
+
+function answerText({ status }: Answer, isUnsigned: boolean): string {
+  const hint = isUnsigned && [400, 401, 403].includes(status)
+    ? '; if it requires a signature, set RANKZERO_WEBHOOK_SECRET' : ''
+  return `the receiver responded with HTTP ${status}${hint}`
+}
 
 /** Its own message may name the receiver, whose URL may be a secret; a variable of a proxy is none. */
 function failureOf(got: Failure): string {

@@ -1,5 +1,6 @@
 /**
- * `webhook`: one POST per change of the run, signed (docs/reference/webhook.md). It gets no rows.
+ * `webhook`: one POST per change of the run, signed if a secret is set (docs/reference/webhook.md).
+ * It gets no rows.
  *
  * At least once, in order, as the same bytes: an event has its id from the ledger, so a repeat is known by
  * it. Time and signature are of the sending, for receivers that refuse what is old.
@@ -28,10 +29,10 @@ export function webhookBackend({ webhookUrl, webhookSecret }: Keys, connect: Con
     const got = await client.call({
       method: 'POST', path: '', name: 'webhook', body, headers: {
         'content-type': 'application/json', 'rankzero-id': id, 'rankzero-timestamp': timestamp,
-        'rankzero-signature': `v1=${signatureOf(secret, timestamp, body)}`,
+        ...secret !== '' && { 'rankzero-signature': `v1=${signatureOf(secret, timestamp, body)}` },
       },
     }, signal)
-    return webhookOutcome(got, wallMs())
+    return webhookOutcome(got, wallMs(), secret === '')
   }
 
   const done = { is: 'done' } as const

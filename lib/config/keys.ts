@@ -77,7 +77,7 @@ async function take(name: KeyName, ref: KeyRef, env: Env): Promise<string> {
 /** Before COMMAND starts: what is sure to fail. @throws RankzeroError CONFIG. */
 export function checkKey(name: KeyName, sources: Sources, needed: boolean): void {
   const { value: ref, origin: { place } } = findSetting(name, sources)
-  if (ref === null && needed) {
+  if (ref === null && needed && !settingOf(name).optional) {
     throw new RankzeroError('CONFIG', `${name} is required but not set`,
       `set ${settingOf(name).env[0]}, or add it to the configuration file (docs/reference/configuration.md)`)
   }

@@ -219,7 +219,8 @@ const OF_BACKENDS = {
     help: 'URL that the webhook backend posts to; treated as a secret because it may contain a token',
   }),
   webhookSecret: key({
-    env: ['RANKZERO_WEBHOOK_SECRET'], initial: null, help: 'secret used to sign webhook requests',
+    env: ['RANKZERO_WEBHOOK_SECRET'], initial: null, optional: true,
+    help: 'secret used to sign webhook requests; without it they are unsigned',
   }),
 }
 

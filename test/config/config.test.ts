@@ -168,8 +168,10 @@ describe('a key', () => {
     const sources = { env, layers: read().layers }
     expect(() => checkKey('cometApiKey', sources, false)).toThrow(/NOT_THERE is not set/)
     expect(() => checkKey('webhookUrl', sources, false)).toThrow(/is not a file/)
-    expect(() => checkKey('webhookSecret', sources, true)).toThrow(/webhookSecret is required/)
-    expect(() => checkKey('webhookSecret', sources, false)).not.toThrow()
+    expect(() => checkKey('webhookSecret', sources, true)).not.toThrow()
+    const unset = { env: {}, layers: [] }
+    expect(() => checkKey('webhookUrl', unset, true)).toThrow(/webhookUrl is required/)
+    expect(() => checkKey('webhookUrl', unset, false)).not.toThrow()
   })
 })
 

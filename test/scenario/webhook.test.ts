@@ -1,9 +1,10 @@
 /** Backend webhook with the receiver of examples/webhook: who goes away when, and what it has heard then. */
 import { createHmac } from 'node:crypto'
-import { readFileSync, writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { createServer as createHttpServer, type IncomingHttpHeaders } from 'node:http'
 import { createServer, type AddressInfo } from 'node:net'
 import { join, resolve } from 'node:path'
-import { afterEach, describe, expect, it } from 'vitest'
+import { afterEach, describe, expect, it, onTestFinished } from 'vitest'
 import type { RunEvent } from '../../lib/record/run-event.ts'
 import { ledgerPath } from '../../lib/backend/local.ts'
 import { openLedger } from '../../lib/ledger/index.ts'
@@ -147,6 +148,33 @@ describe('backend webhook', () => {
     expect((await place.run(['sync'])).code).toBe(0)
     expect(heard()).toHaveLength(2)
   }, 180_000)
+})
+
+describe('backend webhook without a secret', () => {
+  it('posts unsigned, keeps the URL private, and explains a refusal', async () => {
+    const headers: IncomingHttpHeaders[] = []
+    const server = createHttpServer((request, response) => {
+      request.resume()
+      response.writeHead(headers.push(request.headers) === 1 ? 200 : 401).end(request.url)
+    })
+    await new Promise<void>((done) => server.listen(0, '127.0.0.1', done))
+    onTestFinished(() => void server.close())
+    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/services/canary4711`
+    place = new Place({ RANKZERO_BACKEND: 'webhook', RANKZERO_WEBHOOK_URL: url, RANKZERO_EXIT_TIMEOUT: '2' })
+    const job = place.start(['run', '--', process.execPath, SCRIPT], { T_CODE: `run.alert('spike')
+      const { existsSync } = await import('node:fs')
+      while (!existsSync('stop')) await sleep(20)` })
+    const fault = await until('the refusal', 60_000, () => place.picture()?.backends[1]?.fault)
+    expect(fault).toMatch(/HTTP 401; .*set RANKZERO_WEBHOOK_SECRET/)
+    place.stop()
+    const { code, stderr } = await job.ended
+    expect(code, stderr).toBe(0)
+    expect(headers[0]).toHaveProperty('rankzero-id')
+    expect(headers[0]).not.toHaveProperty('rankzero-signature')
+    const files = readdirSync(place.dir, { recursive: true, encoding: 'utf8' })
+      .filter((name) => /\.(log|json)$/.test(name)).map((name) => readFileSync(join(place.dir, name), 'utf8'))
+    expect(stderr + files.join()).not.toContain('canary4711')
+  }, 120_000)
 })
 
 describe('backend webhook by https', () => {
