@@ -18,7 +18,7 @@ import { statusPath } from '../backend/local.ts'
 import { unusedPath } from '../lock/resume.ts'
 import { artifactReport } from '../record/artifact-report.ts'
 import { conflictWarning } from '../record/role-names.ts'
-import type { BackendStatus, RunStatus } from '../record/run-status.ts'
+import type { BackendStatus, Failure, RunStatus } from '../record/run-status.ts'
 
 /**
  * Until the session of the run has ended, at most `timeoutMs`; shows what is still on its way.
@@ -223,7 +223,8 @@ export function report(told: Told): void {
     && told.status.findings?.some(({ aborted }) => aborted === true)
   if (isAborted) say('the job was aborted after a hang; see its cause with: rankzero status')
   else if (failed !== null) {
-    say(`${failed.recovered ? 'recovered from' : 'first failure'}: ${howItFailed(failed)}`)
+    const how = howItFailed({ ...failed, isOriginUnknown: isOriginUnknown(told.status) })
+    say(`${failed.recovered ? 'recovered from' : 'first failure'}: ${how}`)
   } else if (told.signal !== null) say(howItStopped(told.signal, told))
   const { run, dir, lockless } = told
   const { status, fullDisk } = withLocalFacts(told)
@@ -296,16 +297,31 @@ type First = Failed & { recovered: boolean }
 
 function firstFailure({ status, exits, signal, failedBefore }: Told): First | null {
   const own = signal === null ? exits.find((exit) => isFailure(exit) && !exit.stopped) ?? null : failedBefore
-  const listed = status?.failed.find((failure) => !failure.recovered) ?? status?.failed[0] ?? null
+  // The first to exit is not always the first to fail.
+  const culprits = culpritsOf(status)
+  const known = [...culprits, ...status?.failed ?? []]
+  const listed = known.find((failure) => !failure.recovered) ?? known[0] ?? null
   // The signal may be the launcher's, because somebody else had failed.
   if (signal !== null && own === null) return status?.status === 'failed' ? listed : null
   if (own === null || own.rank < 0) return listed ?? (own?.signal != null ? local(own, null) : null)
-  // The first to exit is not always the first to fail.
-  const crash = status?.findings?.find(({ failure }) => (failure?.at ?? 0) >= performance.timeOrigin)?.failure
-  const culprit = status?.failed.findLast(({ host, pid }) => host === crash?.host && pid === crash.pid)
-  if (culprit !== undefined) return culprit
+  if (culprits[0] !== undefined) return culprits[0]
   const lastStep = status?.members.find((member) => member.pid === own.pid)?.lastStep ?? null
   return listed?.pid === own.pid ? listed : local(own, lastStep)
+}
+
+/** The entries of `failed` that this job's crash findings name. Ranks in PID namespaces may share a PID. */
+function culpritsOf(status: RunStatus | null): Failure[] {
+  return (status?.findings ?? []).flatMap(({ failure: crash }) => {
+    if (crash === undefined || crash.at < performance.timeOrigin) return []
+    return status?.failed.findLast(({ role, rank, host, pid }) =>
+      role === crash.role && rank === crash.rank && host === crash.host && pid === crash.pid) ?? []
+  })
+}
+
+/** This job has crashed, and no finding names a rank. */
+function isOriginUnknown(status: RunStatus | null): boolean {
+  const crashes = status?.findings?.filter(({ kind, at }) => kind === 'crash' && at >= performance.timeOrigin)
+  return crashes?.[0] !== undefined && crashes.every(({ ranks }) => ranks.length === 0)
 }
 
 const local = ({ rank, pid, exit, signal }: Exit, lastStep: number | null): First =>

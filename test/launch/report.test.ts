@@ -29,3 +29,28 @@ it('names a failure that a restart recovered from', () => {
   const status = { state: 'ended', status: 'finished', failed, backends: [], books: { pending: 0, lost: 0 } }
   expect(printed({ status: status as unknown as RunStatus })).toMatch(/recovered from: rank 1/)
 })
+
+const failure = (rank: number, at = Date.now()) =>
+  ({ rank, host: 'n0', pid: 1, exit: 1, signal: null, lastStep: 4, at, recovered: false })
+
+/** The report after a crash finding that names `culprit`. `rank` exited first; -1 is a launcher. */
+function afterCrash(failed: object[], culprit: { rank: number } | undefined, rank: number): string {
+  const findings = [{ kind: 'crash', at: Date.now(), ranks: culprit ? [culprit.rank] : [], failure: culprit }]
+  const status = { state: 'ended', status: 'failed', failed, findings, backends: [], members: [], books: {} }
+  const exits = [{ rank, pid: 9, exit: 1, signal: null, stopped: false }]
+  return printed({ status, exits } as unknown as Partial<Told>)
+}
+
+it('names the rank of the crash finding when ranks in PID namespaces share a PID', () => {
+  const failed = [failure(0), failure(1)]
+  expect(afterCrash(failed, failed[0], 1)).toMatch(/first failure: rank 0 .*last step 4\n/)
+})
+
+it('names the rank of the crash finding, not a failure from before the run was resumed', () => {
+  const failed = [failure(0, 5), failure(1)]
+  expect(afterCrash(failed, failed[1], -1)).toContain('first failure: rank 1 ')
+})
+
+it('does not claim an origin that the crash finding does not know', () => {
+  expect(afterCrash([failure(0), failure(1)], undefined, -1)).toContain('; the origin may be another rank')
+})
