@@ -4,6 +4,7 @@
  * In: `params` bodies and the config of `open` records. Out: a view. Equal values are kept once, whatever the
  * number of ranks; the newest life of a rank speaks for it, so the order of arrival does not matter.
  */
+import { rankRanges } from '../record/rank-text.ts'
 import type { ParamStatus } from '../record/run-status.ts'
 import { precedes } from './launches.ts'
 import { isOlder, type Launch, type Member, type Rank, type Role } from './model.ts'
@@ -104,11 +105,5 @@ function valueOf(
 
 /** Ascending ranks as `0-63,70`. */
 export function rankText(ranks: readonly number[]): string {
-  const parts: string[] = []
-  for (let i = 0; i < ranks.length; i++) {
-    const from = ranks[i]!
-    while (i + 1 < ranks.length && ranks[i + 1] === ranks[i]! + 1) i++
-    parts.push(from === ranks[i] ? `${from}` : `${from}-${ranks[i]}`)
-  }
-  return parts.join(',')
+  return rankRanges(ranks).map(([first, last]) => first === last ? first : `${first}-${last}`).join(',')
 }

@@ -9,7 +9,7 @@ from contextlib import suppress
 from functools import lru_cache
 from typing import Any, Mapping, Tuple
 
-from .._base.bounded_io import answers
+from .._base.bounded_io import answers, is_in_memory
 from .._base.process import own_directory, remove_file, write_whole
 from . import format
 from .limits import RECORD_BYTES_MAX, RECORDS_FILE_BYTES
@@ -18,7 +18,7 @@ from .limits import RECORD_BYTES_MAX, RECORDS_FILE_BYTES
 @lru_cache(maxsize=None)
 def responds(directory: str) -> bool:
     """RANKZERO_SHM_DIR may be on a disk, and touching one that hangs would stop the script."""
-    return directory.startswith("/dev/shm/") or answers(directory)
+    return is_in_memory(directory) or answers(directory)
 
 
 class ProbeFiles:

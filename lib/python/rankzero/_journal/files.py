@@ -12,7 +12,7 @@ from typing import Any, Callable, Dict, List, Mapping, NamedTuple, Optional, Tup
 if sys.platform != "win32":
     import fcntl
 
-from .._base.bounded_io import answers
+from .._base.bounded_io import answers, is_in_memory
 from .._base.format import LOCK_NONE, LOCK_POSIX, OWNER_AT, TEXT_AT, encode_header
 from .._base.limits import RING_BYTES, SEGMENT_BYTES, SHM_FACTOR, SHM_FREE_BYTES_MIN
 from .._base.process import (
@@ -145,11 +145,6 @@ def find_place(
         "JOURNAL", "cannot create a journal in any of these directories (%s)" % "; ".join(refusals),
         "Make one of them writable, or set RANKZERO_SHM_DIR or RANKZERO_DIR to a writable directory.",
     )
-
-
-def is_in_memory(directory: str) -> bool:
-    """By its name alone: asking the file system is what may hang."""
-    return directory.startswith("/dev/shm/")
 
 
 def _is_roomy(directory: str, size: int, ranks: int) -> bool:

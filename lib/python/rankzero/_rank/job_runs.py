@@ -7,9 +7,10 @@ import json
 import os
 from typing import List, Mapping
 
+from .._base.bounded_io import is_in_memory
 from .._base.limits import JOB_RUNS_BYTES_MAX
 from .._base.process import own_directory
-from .._journal.files import is_in_memory, shm_dir
+from .._journal.files import shm_dir
 from .job import JobRun
 
 
