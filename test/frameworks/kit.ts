@@ -54,7 +54,9 @@ export class Scripts extends Place {
   /** `rankzero run OPTIONS -- COMMAND`; the client is found as by anybody who has not installed it. */
   async supervised(options: string[], command: string[], env: NodeJS.ProcessEnv = {}): Promise<Ended> {
     const own = { ...envOf(this), ...COMPILED, PYTHONPATH: undefined, ...env }
-    return ok(await this.run(['run', ...options, '--', ...command], own, this.folder))
+    const done = ok(await this.run(['run', ...options, '--', ...command], own, this.folder))
+    this.expectNoFindings()
+    return done
   }
 
   /** The command alone, with rankzero installed: `init()` starts what it needs, and the run ends after it. */
@@ -63,7 +65,13 @@ export class Scripts extends Place {
     // A place takes what is no path for a command of rankzero.
     const done = ok(await this.run(['/usr/bin/env', ...command], own, this.folder))
     await until('the end of the run', END_MS_MAX, () => this.picture()?.state === 'ended')
+    this.expectNoFindings()
     return done
+  }
+
+  /** Every script is healthy, so any finding is a false alarm. */
+  private expectNoFindings(): void {
+    for (const run of this.runs()) expect(this.picture(run)?.findings, `findings of ${run}`).toEqual([])
   }
 
   /** The command with `rankzero run` or without, as the test's title says. */

@@ -30,10 +30,11 @@ function examplePlace(env: NodeJS.ProcessEnv = {}): Place {
   return place
 }
 
-/** One finished run of these ranks, in which the loss fell. */
+/** One finished run of these ranks, in which the loss fell and diagnosis found nothing. */
 function expectTrained(ranks: number): void {
   expect(place.runs()).toHaveLength(1)
   expect(place.status()).toMatchObject({ status: 'finished', ranks, project: 'digits', failed: [] })
+  expect(place.status().findings).toEqual([])
   expect(place.audit()).toMatchObject({ balanced: true, complete: true })
   const rows = place.rows('latest', '--metric', 'train/loss')
   expect(rows.every(({ count, expected }) => count === ranks && expected === ranks)).toBe(true)
