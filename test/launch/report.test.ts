@@ -30,8 +30,16 @@ it('names a failure that a restart recovered from', () => {
   expect(printed({ status: status as unknown as RunStatus })).toMatch(/recovered from: rank 1/)
 })
 
-const failure = (rank: number, at = Date.now()) =>
-  ({ rank, host: 'n0', pid: 1, exit: 1, signal: null, lastStep: 4, at, recovered: false })
+const failure = (rank: number, at = Date.now()) => ({
+  rank,
+  host: 'n0',
+  pid: 1,
+  exit: 1,
+  signal: null,
+  lastStep: 4,
+  at,
+  recovered: false,
+})
 
 /** The report after a crash finding that names `culprit`. `rank` exited first; -1 is a launcher. */
 function afterCrash(failed: object[], culprit: { rank: number } | undefined, rank: number): string {
