@@ -4,6 +4,4 @@ import { it } from 'vitest'
 export const IS_ACCEPTANCE = process.env['RANKZERO_TESTS'] === 'acceptance'
 
 /** A test that exists only in `npm run acceptance`. */
-export function acceptanceIt(name: string, test: () => Promise<void>): void {
-  if (IS_ACCEPTANCE) it(name, test)
-}
+export const acceptanceIt: (name: string, test: () => Promise<void>) => void = IS_ACCEPTANCE ? it : () => {}
