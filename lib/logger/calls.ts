@@ -82,7 +82,7 @@ export function callsOf(
     tags: any('tags', [['tags']],
       (tags: string[]) => recorder.facts('tags', () => ({ tags: [tags].flat(2) }))),
     name: any('name', [['text']], (text: string) => recorder.facts('name', () => ({ name: text }))),
-    define: any('define', [['metric'], ['reduce', 'best', 'over', 'merge']],
+    define: any('define', [['metric'], ['reduce', 'best', 'over', 'merge', 'stepMetric']],
       (metric: never, options: never) => recorder.define(metric, options)),
     resume: any('resume', [[], ['step', 'metrics']], (options: never) => recorder.resume(options)),
   }

@@ -137,12 +137,13 @@ export class Recorder {
 
   define(metric: string, options: DefineOptions): void {
     this.#between('define', metric, () => {
-      const { best, merge } = options
+      const { best, merge, stepMetric } = options
       const over = options.over === undefined ? undefined : overOf(options.over)
       const { reduce = over && 'mean' } = options
       const isKnown = (reduce === undefined || REDUCES.includes(reduce!))
         && (best === undefined || BESTS.includes(best)) && (merge === undefined || MERGES.includes(merge))
-      const isEmpty = (reduce ?? best ?? merge) === undefined
+        && (stepMetric === undefined || isName(stepMetric))
+      const isEmpty = (reduce ?? best ?? merge ?? stepMetric) === undefined
       if (!isName(metric) || !isKnown || over === null || isEmpty) return false
       const unknown = over && this.#mesh !== undefined ? unknownDimension(metric, over, this.#mesh) : null
       if (unknown !== null) {
@@ -152,6 +153,7 @@ export class Recorder {
       if (best !== undefined) this.#shapes.defineBest(metric, best)
       return this.#payload(Kind.define, {
         metric, ...reduce && { reduce }, ...best && { best }, ...over && { over }, ...merge && { merge },
+        ...stepMetric && { stepMetric },
       })
     })
   }

@@ -90,6 +90,8 @@ export interface DefineOptions {
    * `mean`, `sum`, `min` or `max`.
    */
   merge?: MergeMode
+  /** The metric to plot this one against, such as `epoch`. Values keep their steps. `_step` is the step. */
+  stepMetric?: string
 }
 
 /** A path, the content as bytes, or a reference to data stored elsewhere. */
@@ -355,7 +357,7 @@ export interface Run {
   /**
    * Configures how a metric is aggregated.
    * @param metric Metric name or pattern, in which `*` matches any characters.
-   * @param options The reduction across ranks and within a step, and which value is the best.
+   * @param options The reduction across ranks and within a step, the best value and the x axis.
    */
   define(metric: string, options: DefineOptions): void
   /**

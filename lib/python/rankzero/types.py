@@ -303,8 +303,9 @@ class Run:
     def define(
         self, metric: str, reduce: Optional[str] = None, best: Optional[str] = None,
         over: Union[str, Sequence[str], None] = None, merge: Optional[str] = None,
+        step_metric: Optional[str] = None,
     ) -> None:
-        """Sets how a metric is reduced over ranks and within a step, and which of its values is the best.
+        """Sets how a metric is reduced over ranks and within a step, its best value and its x axis.
 
         Args:
             metric: The name of the metric. `*` matches any characters.
@@ -314,6 +315,8 @@ class Run:
                 over the other dimensions.
             merge: How to combine several values that this process logs in one step from now on: `last` (the
                 default), `mean`, `sum`, `min` or `max`.
+            step_metric: The name of the metric to plot this one against, such as `epoch`. Values keep their
+                steps. `_step` selects the step again.
         """
         raise NotImplementedError
 

@@ -258,14 +258,16 @@ class WorkerRun(Run, RunState):
     def define(
         self, metric: str, reduce: Optional[str] = None, best: Optional[str] = None,
         over: Union[str, Sequence[str], None] = None, merge: Optional[str] = None,
+        step_metric: Optional[str] = None,
     ) -> None:
         def write() -> bool:
-            # A call that sets only best or merge keeps the reduction.
-            how = reduce or (None if (best or merge) and over is None else "mean")
+            # A call that sets only best, merge or step_metric keeps the reduction.
+            how = reduce or (None if (best or merge or step_metric) and over is None else "mean")
             body: Dict[str, Any] = {"metric": metric, "reduce": how, "best": best or None, "merge": merge}
             is_known = how in (None, *REDUCES) and best in (None, *BESTS) and merge in (None, *MERGES)
-            if not is_name(metric) or not is_known:
+            if not is_name(metric) or not is_known or not (step_metric is None or is_name(step_metric)):
                 return False
+            body["stepMetric"] = step_metric
             if over is not None:
                 from .._rank.mesh import over_of, unknown_dimension
 
