@@ -17,16 +17,19 @@ TAKEN = [name.strip() for name in os.environ.get("RANKZERO_TAKE", "").split(",")
 
 
 class Taker:
-    """Finds the modules of the trackers before anybody else does."""
+    """Finds the modules of the trackers before anybody else does.
+
+    `load(name, is_beside)` in the tracker's `take.py` returns the module that the script gets. While it runs,
+    importing `name` gives the installed package.
+    """
 
     def __init__(self, tracker, is_beside):
         self._tracker = tracker
         self._is_beside = is_beside
-        self._busy = False
+        self._loading = set()
 
     def find_spec(self, name, path=None, target=None):
-        is_below = name.startswith("wandb.") and self._tracker == "wandb" and not self._is_beside
-        if self._busy or not (is_below or name in MODULES[self._tracker]):
+        if name in self._loading or name not in MODULES[self._tracker]:
             return None
         import importlib.util
 
@@ -39,23 +42,13 @@ class Taker:
         import importlib
 
         name = module.__name__
-        if name.startswith("wandb."):
-            ours = importlib.import_module("rankzero.wandb")
-            return importlib.import_module("rankzero._compat.wandb.submodules").fill(module, ours)
-        self._busy = True
+        self._loading.add(name)
         try:
-            ours = importlib.import_module("rankzero.%s" % self._tracker)
-            if self._is_beside:
-                del sys.modules[name]
-                theirs = importlib.import_module(name)
-                importlib.import_module("rankzero._compat.tee").join(self._tracker, theirs, ours)
-                sys.modules[name] = theirs
-            else:
-                # Who imports it gets what is found here. With a path, modules below it are asked for.
-                sys.modules[name] = ours
-                ours.__path__ = []
+            del sys.modules[name]
+            take = importlib.import_module("rankzero._compat.%s.take" % self._tracker)
+            sys.modules[name] = take.load(name, self._is_beside)
         finally:
-            self._busy = False
+            self._loading.discard(name)
 
 
 def start_diagnosis():
