@@ -355,6 +355,9 @@ class Run:
         except Exception as error:
             say_once("rankzero", str(name), "%s: %s" % (type(error).__name__, error))
 
+    def _refuse(self, cause: str, values: Mapping[str, Any]) -> None:
+        """Counts and reports values that a drop-in does not store. `cause` is one of `refusals.CAUSES`."""
+
     def _leave(self, error: Optional[BaseException]) -> None:
         self.end()
 

@@ -19,7 +19,8 @@ from ._compat.shims import Missing, missing, say_once
 from ._compat.wandb.files import Artifact, Files
 from ._compat.wandb.identity import Target, forget_id, target_of
 from ._compat.wandb.names import AlertLevel, Axes, Error, Plot, Settings, errors, is_disabled, termwarn, util
-from ._compat.wandb.sweeps import run_trials, sweep
+from ._compat.wandb.sweeps import run_agent, sweep
+from ._compat.wandb import sweeps
 from ._logger import start
 from ._logger.config import Config
 from ._media import media
@@ -40,9 +41,6 @@ config: Any = {}
 summary: Any = {}
 plot = Plot()
 termerror = termlog = termwarn
-
-_trial: Optional[Tuple[str, Dict[str, Any]]] = None
-"""The sweep that this run is of, and the parameters that it has chosen."""
 
 VARIABLES = {
     "project": "WANDB_PROJECT", "name": "WANDB_NAME", "notes": "WANDB_NOTES", "group": "WANDB_RUN_GROUP",
@@ -375,9 +373,9 @@ def init(
     given: Dict[str, Any] = {"project": project, "name": name, "notes": notes, "group": group}
     for option, variable in VARIABLES.items():
         given[option] = given[option] or os.environ.get(variable)
-    if _trial is not None:
-        given["group"] = given["group"] or _trial[0]
-        config = {**Config(config, lambda _: None), **_trial[1]}
+    if sweeps.trial is not None:
+        given["group"] = given["group"] or sweeps.trial[0]
+        config = {**Config(config, lambda _: None), **sweeps.trial[1]}
     tags = list(tags or filter(None, os.environ.get("WANDB_TAGS", "").split(",")))
     target = Target(id, {}, None, None)
     if is_disabled(mode, settings, os.environ):
@@ -386,9 +384,9 @@ def init(
     else:
         asked = {"run_id": id, "resume": resume, "resume_from": resume_from, "fork_from": fork_from}
         # Each trial of a sweep is a run of its own.
-        if _trial is None:
+        if sweeps.trial is None:
             target = target_of({**asked, "mode": mode, "dir": dir}, settings, os.environ)
-        is_own_id = _trial is not None or target.options.get("key") == str(id)
+        is_own_id = sweeps.trial is not None or target.options.get("key") == str(id)
         if id and is_own_id and target.options.get("rank") is None:
             given["name"] = given["name"] or id
         ours = _start({**given, "config": config, "tags": tags, **target.options}, _is_mirror)
@@ -420,12 +418,7 @@ def _start(options: Dict[str, Any], is_mirror: bool) -> OurRun:
 
 def agent(sweep_id: str, function: Any = None, *_: Any, count: Optional[int] = None, **__: Any) -> None:
     """Each trial is a run of its own."""
-    global _trial
-    for trial in run_trials(sweep_id, function, count):
-        finish()
-        _trial = sweep_id, trial
-    finish()
-    _trial = None
+    run_agent(sweep_id, function, count, finish)
 
 
 def _at_exit() -> None:

@@ -4,7 +4,7 @@ A child that is only forked or imports the program again, such as a data loader'
 nothing.
 """
 import threading
-from typing import Any, Callable, Dict, Optional
+from typing import Any, Callable, Dict, Mapping, Optional
 
 from .._journal import forks
 from ..types import Run
@@ -115,6 +115,9 @@ class ChildRun(Run):
         if self._target is not None:
             self._target.end(*args, **kwargs)
         self._on_end()
+
+    def _refuse(self, cause: str, values: Mapping[str, Any]) -> None:
+        self._opened()._refuse(cause, values)
 
     def _leave(self, error: Optional[BaseException]) -> None:
         if self._target is not None:

@@ -20,6 +20,8 @@ CAUSES = {
               "Use a fixed set of names; do not put a step or an ID in a name."),
     "values": ("log() was not given a dict of metrics", "Call run.log({'loss': 0.5}, step=step)."),
     "step": ("a step must be an integer from 0 to 2^53-1", "Pass an integer in that range as step=."),
+    "earlier step": ("the metric already has a value at this step or a later one",
+                     "As in wandb, steps must increase; use define_metric(step_metric=) for another x axis."),
     "nested": ("too many nested log() calls", "Do not log from item() or __del__."),
     "ended": ("the run has already ended", "Log before run.end(), or call init() to start a new run."),
 }

@@ -381,6 +381,12 @@ class WorkerRun(Run, RunState):
     def _assign(self, key: str, value: Any) -> None:
         self._attachments.assign(key, value)
 
+    @_fork_aware
+    def _refuse(self, cause: str, values: Mapping[str, Any]) -> None:
+        with self._recorder.lock:
+            for name, value in values.items():
+                self._recorder.refuse(cause, name, value)
+
     def _leave(self, error: Optional[BaseException]) -> None:
         self._lifecycle.leave(error)
 

@@ -29,13 +29,18 @@ class Target(NamedTuple):
     """Where `resume="auto"` keeps the ID until the run has finished."""
 
 
+def setting_of(name: str, given: Mapping[str, Any], settings: Any, env: Mapping[str, str]) -> Any:
+    """A wandb setting: the argument of `init()`, else the field of `settings`, else the variable."""
+    held = settings.get(name) if isinstance(settings, dict) else getattr(settings, name, None)
+    sources = (given.get(name), held, env.get("WANDB_" + name.upper()) or None)
+    return next((value for value in sources if value is not None), None)
+
+
 def target_of(given: Mapping[str, Any], settings: Any, env: Mapping[str, str]) -> Target:
     """`given`: the arguments of `wandb.init()`, with `id` as `run_id`. Raises `wandb.Error` as wandb does."""
 
     def setting(name: str) -> Any:
-        held = settings.get(name) if isinstance(settings, dict) else getattr(settings, name, None)
-        sources = (given.get(name), held, env.get("WANDB_" + name.upper()) or None)
-        return next((value for value in sources if value is not None), None)
+        return setting_of(name, given, settings, env)
 
     run_id, mode = _id_and_mode(setting("run_id"), setting("resume"))
     rewind, fork = (_moment_of(name, setting(name)) for name in BRANCHES)

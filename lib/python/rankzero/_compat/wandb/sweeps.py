@@ -11,7 +11,7 @@ import random
 import traceback
 from hashlib import sha256
 from itertools import islice, product
-from typing import Any, Callable, Dict, Iterator, Mapping, Optional
+from typing import Any, Callable, Dict, Iterator, Mapping, Optional, Tuple
 
 from ..._base.values import plain
 from ..shims import say_once
@@ -22,6 +22,8 @@ COUNT = 20
 Trial = Dict[str, Any]
 
 _sweeps: Dict[str, Mapping[str, Any]] = {}
+trial: Optional[Tuple[str, Trial]] = None
+"""The ID of the running sweep, and the parameters of its current trial."""
 
 
 def sweep(sweep: Any = None, *_: Any, **__: Any) -> str:
@@ -32,17 +34,29 @@ def sweep(sweep: Any = None, *_: Any, **__: Any) -> str:
     return key
 
 
-def run_trials(key: str, function: Optional[Callable[[], Any]], count: Optional[int]) -> Iterator[Trial]:
-    """Yields the parameters of each trial before its function is called. What one raises ends that trial."""
+def run_agent(
+    key: str, function: Optional[Callable[[], Any]], count: Optional[int], finish: Callable[..., Any]
+) -> None:
+    """`wandb.agent()`. `finish` is `wandb.finish`. An exception fails its trial, and the sweep continues."""
+    global trial
     config = _sweeps.get(key)
     if config is None or function is None:
         return say_once("wandb", "agent", "it requires a function and a sweep created in this process")
-    for trial in islice(_trials(config, key), COUNT if count is None else count):
-        yield trial
-        try:
-            function()
-        except Exception:
-            traceback.print_exc()
+    if count is None and config.get("method") != "grid":
+        count = config.get("run_cap", COUNT)
+    finish()
+    try:
+        for parameters in islice(_trials(config, key), count or config.get("run_cap", count)):
+            trial = key, parameters
+            try:
+                function()
+            except Exception:
+                traceback.print_exc()
+                finish(exit_code=1)
+            else:
+                finish()
+    finally:
+        trial = None
 
 
 def _trials(config: Mapping[str, Any], key: str) -> Iterator[Trial]:

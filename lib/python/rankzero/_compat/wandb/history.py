@@ -1,0 +1,141 @@
+"""The rows and steps of `wandb.log()`.
+
+wandb collects the values of a step in a row and writes the row when it is committed. Here every call is
+written at once, at the step of its row, where a later value of a metric replaces an earlier one. The result
+is the same, and an uncommitted row survives SIGKILL.
+"""
+
+import threading
+from typing import Any, Callable, Dict, Mapping, Optional, Tuple
+
+from ..._base.limits import STEP_MAX
+from ..._base.values import DEPTH_MAX, number_of, step_of
+from ...types import Run as OurRun
+from ..shims import say_once
+from .metrics import Definitions
+from .summary import ON_DEVICE, SummaryStore
+
+NUMBERS = frozenset((float, int, bool))
+
+StoreMedia = Callable[[str, Any, int], bool]
+"""Takes a name, a value and a step. Returns whether the value was media, which it has then stored."""
+
+
+class History:
+    def __init__(
+        self, run: OurRun, step: int, summary: SummaryStore, definitions: Definitions,
+        store_media: StoreMedia, is_shared: bool,
+    ) -> None:
+        self.step = step
+        """The step of the current row."""
+        self.lock = threading.RLock()
+        self._run = run
+        self._summary = summary
+        self._definitions = definitions
+        self._store_media = store_media
+        self._is_shared = is_shared
+        self._last_steps: Dict[str, int] = {}
+        """The last step of each metric, among the values that wandb would keep."""
+
+    def log(self, data: Mapping[str, Any], step: Any = None, commit: Optional[bool] = None) -> None:
+        """As `wandb.log()`, but it warns where wandb raises.
+
+        Args:
+            data: Metric names and their values. Nested dicts are flattened with `/`.
+            step: The step of the values. A higher step than the current one commits the current row.
+            commit: Whether to commit the row and advance the step. Defaults to True without `step`.
+        """
+        if step is not None and not (type(step) is int and 0 <= step <= STEP_MAX):
+            step = _whole_step(step)
+        is_plain = type(data) is dict and NUMBERS.issuperset(map(type, data.values()))
+        if not is_plain:
+            if not hasattr(data, "items"):
+                return self._run.log(data)  # It reports the wrong argument.
+            data = self._flatten(data, (), {})
+        with self.lock:
+            at = self.step
+            if step is not None and step != at:
+                if step < at:
+                    return self._log_late(data, step)
+                self.commit()
+                at = self.step = step
+            is_commit = step is None if commit is None else commit
+            if is_commit:
+                self.step = at + 1
+            if is_plain:
+                self._run.log(data, step=at)
+            else:
+                data = self._write(data, at)
+            self._last_steps.update(dict.fromkeys(data, at))
+            summary = self._summary
+            if is_commit and not summary.row:
+                summary.commit(data)
+                summary.last["_step"] = at
+                return None
+            summary.row.update(data)
+            summary.row["_step"] = at
+            if is_commit:
+                self.commit()
+
+    def commit(self) -> None:
+        """Adds the current row to the summary."""
+        row, self._summary.row = self._summary.row, {}
+        self._summary.commit(row)
+
+    def _log_late(self, data: Mapping[str, Any], step: int) -> None:
+        """wandb ignores a call below the current step. Its values are kept unless they could replace one."""
+        taken = {name: value for name, value in data.items() if self._last_steps.get(name, -1) >= step}
+        self._write({name: value for name, value in data.items() if name not in taken}, step)
+        if taken and self._is_shared:
+            self.log(taken)  # In shared mode, wandb ignores the step and keeps the values.
+        elif taken:
+            self._run._refuse("earlier step", taken)
+
+    def _flatten(self, data: Any, path: Tuple[str, ...], flat: Dict[str, Any]) -> Dict[str, Any]:
+        for key, value in list(data.items()):
+            below = (*path, str(key))
+            if type(value) not in NUMBERS and isinstance(value, Mapping) and len(below) < DEPTH_MAX:
+                self._flatten(value, below, flat)
+                continue
+            name = "/".join(below)
+            if path and name not in self._summary.paths:
+                self._summary.paths[name] = below
+                self._definitions.add_nested(name, below)
+            if name in flat:
+                self._run._refuse("duplicate", {name: flat[name]})
+            flat[name] = value
+        return flat
+
+    def _write(self, data: Mapping[str, Any], step: int) -> Dict[str, Any]:
+        """Stores values of any type, and returns what the summary shows of them."""
+        numbers: Dict[str, Any] = {}
+        shown: Dict[str, Any] = {}
+        for name, value in data.items():
+            if type(value) in NUMBERS:
+                numbers[name] = shown[name] = value
+            elif isinstance(value, str):
+                self._run.text("%s: %s" % (name, value))
+                shown[name] = value
+            elif value is None:
+                shown[name] = None
+            elif not self._store_media(name, value, step):
+                numbers[name] = value
+                shown[name] = self._shown(name, value)
+        if numbers:
+            self._run.log(numbers, step=step)
+        return shown
+
+    def _shown(self, name: str, value: Any) -> Any:
+        if type(value).__module__ == "numpy" and getattr(value, "shape", None) == ():
+            return value.item()
+        return number_of(value)[0] if self._definitions.summary_of(name) else ON_DEVICE
+
+
+def _whole_step(step: Any) -> Optional[int]:
+    whole = step_of(step)
+    if whole is None:
+        number = number_of(step)[0]
+        whole = int(number) if number is not None and 0 <= number <= STEP_MAX else None
+        instead = "the next step is used" if whole is None else "it is rounded down"
+        say_once("wandb", "log(step=)", "%.40r is not an integer from 0 to 2^53-1, so %s" % (step, instead))
+    return whole

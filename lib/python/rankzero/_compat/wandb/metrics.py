@@ -1,0 +1,88 @@
+"""wandb's `define_metric()`, as declarations of a rankzero run."""
+
+from typing import Any, Dict, NamedTuple, Optional, Sequence, Tuple
+
+from ...types import Run as OurRun
+from ..shims import say_once
+
+SUMMARIES = ("min", "max", "mean", "first", "last", "none")
+GOALS = {"minimize": "min", "min": "min", "maximize": "max", "max": "max"}
+
+
+class Metric(NamedTuple):
+    """What `define_metric()` returns. It can be passed as the `step_metric` of another metric."""
+
+    name: str
+    step_metric: Optional[str] = None
+    summary: Tuple[str, ...] = ()
+    goal: Optional[str] = None
+
+
+class Definitions:
+    def __init__(self, run: OurRun) -> None:
+        self._run = run
+        self._metrics: Dict[str, Metric] = {}
+        self._dotted: Dict[str, str] = {}
+        """wandb's name of each nested metric (`val.loss`), by its name in rankzero (`val/loss`)."""
+        self._summaries: Dict[str, Tuple[str, ...]] = {}
+        """A cache of `summary_of`."""
+
+    def define(self, name: str, step_metric: Any, summary: Any, goal: Any, overwrite: Any) -> Metric:
+        """As in wandb, a second definition of a name adds to the first, unless `overwrite` is set."""
+        goal = GOALS.get(str(goal).lower())
+        before = Metric(name) if overwrite else self._metrics.get(name, Metric(name))
+        metric = self._metrics[name] = Metric(
+            name, getattr(step_metric, "name", step_metric) or before.step_metric,
+            _kinds_of(summary, goal) or before.summary, goal or before.goal,
+        )
+        self._summaries = {}
+        self._declare(name, metric)
+        for nested in list(self._dotted):
+            self._declare_nested(nested)
+        return metric
+
+    def add_nested(self, name: str, path: Sequence[str]) -> None:
+        """Applies the definitions that spell the new nested metric `name` with dots."""
+        dotted = self._dotted[name] = ".".join(path)
+        self._summaries.pop(name, None)
+        self._declare_nested(name)
+        for metric in list(self._metrics.values()):
+            if metric.step_metric == dotted:
+                self._declare(metric.name, metric)
+
+    def summary_of(self, name: str) -> Tuple[str, ...]:
+        kinds = self._summaries.get(name)
+        if kinds is None:
+            metric = self._find(name) or self._find(self._dotted.get(name, name))
+            kinds = self._summaries[name] = () if metric is None else metric.summary
+        return kinds
+
+    def _find(self, name: str) -> Optional[Metric]:
+        """By name, or else by the longest glob. wandb allows `*` only at the end."""
+        if name in self._metrics:
+            return self._metrics[name]
+        globs = [glob for glob in list(self._metrics) if glob[-1:] == "*" and name.startswith(glob[:-1])]
+        return self._metrics[max(globs, key=len)] if globs else None
+
+    def _declare_nested(self, name: str) -> None:
+        metric = self._find(self._dotted[name])
+        if metric is not None and "." in metric.name:
+            self._declare(name, metric)
+
+    def _declare(self, name: str, metric: Metric) -> None:
+        best = metric.goal or next((kind for kind in metric.summary if kind in ("min", "max")), None)
+        axis = metric.step_metric
+        if axis is not None and "." in axis:
+            axis = next((nested for nested, dotted in list(self._dotted.items()) if dotted == axis), axis)
+        if best is not None or axis is not None:
+            self._run.define(name, best=best, step_metric=axis)
+
+
+def _kinds_of(summary: Any, goal: Optional[str]) -> Tuple[str, ...]:
+    words = summary.split(",") if isinstance(summary, str) else list(summary or ())
+    # `best` and `copy` are from earlier wandb versions.
+    kinds = [str(word).strip().lower() for word in words]
+    kinds = [goal or "min" if kind == "best" else kind for kind in kinds if kind not in ("", "copy")]
+    for kind in set(kinds).difference(SUMMARIES):
+        say_once("wandb", "define_metric(summary=%r)" % kind, "it is ignored: use " + ", ".join(SUMMARIES))
+    return tuple(kind for kind in dict.fromkeys(kinds) if kind in SUMMARIES)

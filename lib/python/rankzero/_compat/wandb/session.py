@@ -1,0 +1,196 @@
+"""One wandb run on a rankzero run. The tap of the real wandb and the stand-in are front ends of it."""
+
+import atexit
+import os
+import sys
+import threading
+from functools import partial
+from typing import Any, Callable, Dict, List, Mapping, Optional, Sequence
+
+from ..._logger import start
+from ..._logger.config import Config
+from ...errors import RankzeroError
+from ...types import Run as OurRun
+from ...types import SilentRun
+from ..shims import say_once
+from . import media, sweeps
+from .history import History
+from .identity import Target, forget_id, setting_of, target_of
+from .metrics import Definitions, Metric
+from .names import Error, is_disabled
+from .summary import Summary, SummaryStore
+
+VARIABLES = {
+    "project": "WANDB_PROJECT", "name": "WANDB_NAME", "notes": "WANDB_NOTES", "group": "WANDB_RUN_GROUP",
+}
+
+active: List["Session"] = []
+"""The unfinished sessions of this process, oldest first."""
+
+
+class Session:
+    """Create it with `Session.open()`.
+
+    Attributes:
+        run: The rankzero run.
+        log: `log(data, step=None, commit=None)`, as in wandb.
+        summary: wandb's `run.summary`.
+        described: The project, name, notes, group and tags, from arguments or the environment.
+        starting_step: The step of the first row.
+        sweep_id: The local sweep that this run is a trial of, or None.
+        before_finish: Functions to call once before the run ends, also at process exit.
+    """
+
+    def __init__(self, run: OurRun, target: Target, described: Dict[str, Any], is_shared: bool) -> None:
+        self.run = run
+        self.described = described
+        self.sweep_id = sweeps.trial and sweeps.trial[0]
+        self.before_finish: List[Callable[[], None]] = []
+        self.starting_step = run._first_step
+        if target.rewind_to is not None:
+            run.resume(target.rewind_to)
+            self.starting_step = target.rewind_to + 1
+        self._target = target
+        self._pid = os.getpid()
+        self._definitions = Definitions(run)
+        self._store = SummaryStore(run, self._definitions)
+        self._history = History(
+            run, self.starting_step, self._store, self._definitions, partial(media.store, self), is_shared
+        )
+        self.log = self._history.log
+        self.summary = Summary(self._store)
+
+    @classmethod
+    def open(cls, options: Mapping[str, Any], is_mirror: bool = False) -> "Session":
+        """Starts a run. While other sessions are active, it is a separate run, as with `create_new`.
+
+        Args:
+            options: The keyword arguments of `wandb.init()`. `settings` is a dict or has attributes. What
+                is missing is read from the `WANDB_*` variables. `reinit` is left to the caller.
+            is_mirror: Whether the real wandb logs too. A run to resume may then exist only on its server.
+
+        Raises:
+            Error: The run cannot be resumed or forked as requested.
+        """
+        settings, run_id, config = options.get("settings"), options.get("id"), options.get("config")
+        described = _described(options)
+        if sweeps.trial is not None:
+            described["group"] = described["group"] or sweeps.trial[0]
+            config = {**Config(config, lambda _: None), **sweeps.trial[1]}
+        target = Target(run_id, {}, None, None)
+        if is_disabled(options.get("mode"), settings, os.environ):
+            run: OurRun = SilentRun(0, 1, 0, "")
+            run._config = Config(config, run.params)
+        else:
+            # Each trial of a sweep is a run of its own.
+            if sweeps.trial is None:
+                target = target_of({**options, "run_id": run_id}, settings, os.environ)
+            is_own_id = sweeps.trial is not None or target.options.get("key") == str(run_id)
+            if run_id and is_own_id and target.options.get("rank") is None:
+                described["name"] = described["name"] or run_id
+            run = _start({**described, "config": config, **target.options}, is_mirror)
+        session = cls(run, target, described, setting_of("mode", options, settings, os.environ) == "shared")
+        active.append(session)
+        # Exit handlers run in reverse order, so this one must be registered after the run's own.
+        atexit.unregister(_at_exit)
+        atexit.register(_at_exit)
+        return session
+
+    @property
+    def id(self) -> str:
+        return self._target.id or self.run.id or "run"
+
+    @property
+    def step(self) -> int:
+        """The step of the next `log()` without a step."""
+        return self._history.step
+
+    def define_metric(
+        self, name: str, step_metric: Any = None, summary: Any = None, goal: Optional[str] = None,
+        overwrite: Optional[bool] = None,
+    ) -> Metric:
+        """As in wandb.
+
+        Args:
+            name: A metric name, or a prefix followed by `*`.
+            step_metric: The metric that is its x axis, or that metric's definition.
+            summary: `min`, `max`, `mean`, `first`, `last` or `none`; several as a list or comma-separated.
+            goal: `minimize` or `maximize`.
+            overwrite: Whether to replace an earlier definition of `name`, instead of adding to it.
+        """
+        metric = self._definitions.define(str(name), step_metric, summary, goal, overwrite)
+        if metric.summary:
+            self._store.is_plain = False
+        return metric
+
+    def update_config(self, values: Any) -> None:
+        """Sets and logs hyperparameters. `run.config` has all of them."""
+        self.run.config.update(values)
+
+    def alert(self, title: str, text: str = "", level: Any = None, wait_duration: Any = None) -> None:
+        """As in wandb; `wait_duration` is in seconds or a timedelta."""
+        self.run.alert(title, text, level, wait_duration)
+        # Trackers get no findings, and only this line has the text of each rank.
+        self.run.text("%s: %s" % (title, text))
+
+    def finish(self, exit_code: Optional[int] = None, error: Optional[BaseException] = None) -> None:
+        """Ends the run, as failed if there is an `error` or a nonzero `exit_code`. Idempotent."""
+        if self not in active:
+            return
+        active.remove(self)
+        self._complete()
+        if error is not None or exit_code:
+            self.run._leave(error or SystemExit(exit_code))
+        else:
+            forget_id(self._target)
+        self.run.end()
+
+    def _complete(self) -> None:
+        while self.before_finish:
+            self.before_finish.pop(0)()
+        self._history.commit()
+        # A forked child has a copy of the summary, which the parent goes on to change.
+        if self._pid == os.getpid():
+            self._store.save()
+
+
+def _described(options: Mapping[str, Any]) -> Dict[str, Any]:
+    def given(name: str) -> Any:
+        setting = name if name == "project" else "run_" + name
+        return options.get(name) or setting_of(setting, {}, options.get("settings"), {})
+
+    described = {name: given(name) or os.environ.get(variable) for name, variable in VARIABLES.items()}
+    tags: Sequence[str] = given("tags") or os.environ.get("WANDB_TAGS", "").split(",")
+    return {**described, "tags": [tags] if isinstance(tags, str) else [tag for tag in tags if tag]}
+
+
+def _start(options: Dict[str, Any], is_mirror: bool) -> OurRun:
+    try:
+        return start.init(**options)
+    except RankzeroError as error:
+        if is_mirror and error.code == "NO_SUCH_RUN":
+            mode = "allow" if options.get("resume") else None
+            return _start({**options, "resume": mode, "fork_from": None, "fork_step": None}, False)
+        # wandb lets a second live process write to a run. Here, it takes a rank that is free.
+        if error.code == "COLLISION" and options.get("resume") != "never" and options.get("rank") is None:
+            say_once("wandb", "init()", "another live job logs to this run, so their values are merged")
+            return _start({**options, "rank": "auto"}, is_mirror)
+        raise Error(str(error)) from error
+
+
+def _at_exit() -> None:
+    for session in list(active):
+        session._complete()
+        lifecycle = getattr(session.run, "_lifecycle", None)
+        if not hasattr(sys, "last_value") and not getattr(lifecycle, "_exit", None):
+            forget_id(session._target)
+
+
+def _after_fork() -> None:
+    """Another thread may have held the lock."""
+    for session in active:
+        session._history.lock = threading.RLock()
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_after_fork)
