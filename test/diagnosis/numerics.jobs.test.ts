@@ -15,6 +15,9 @@ const JOBS: Record<string, Partial<Finding>[]> = {
   'hand-nan': NAN,
   'fsdp-nan': NAN,
   'ddp-nan-all': [{ kind: 'nonfinite', ranks: [], step: 20 }],
+  // The update damages the parameters while all gradients are finite.
+  'ddp-update-all': [{ kind: 'nonfinite', ranks: [], step: 20 }],
+  'ddp-update-all-last': [{ kind: 'nonfinite', ranks: [], step: 20 }],
   'ddp-drift': DRIFT,
   'hand-drift': DRIFT,
   'ddp-bypass': [{ kind: 'drift', ranks: [] }],

@@ -92,9 +92,13 @@ def train(job, rank):
                 scaler.scale(loss * 1e38 if is_bad and "scaler" in job else loss).backward()
         if "hand" in job and not ("local" in job and step > 10):
             average(each.grad for each in net.parameters())
+        if is_bad and "update" in job:
+            optimizer.param_groups[0]["lr"] = float("nan")
         scaler.step(optimizer)
         scaler.update()
         optimizer.zero_grad()
+        if is_bad and "last" in job:
+            break
         if {"local", "localhook"} & job and step % 16 == 0:
             average(each.data for each in net.parameters())
         if is_bad and "drift" in job:
@@ -113,6 +117,8 @@ def run_rank(name, rank):
     graphs = [counters["stats"]["unique_graphs"], sum(counters["graph_break"].values())]
     os.write(1, (json.dumps([name, rank, weights, graphs]) + "\n").encode())
     dist.barrier()
+    if "last" in name:
+        dist.destroy_process_group()
 
 
 def fork_rank(name, rank):

@@ -79,6 +79,8 @@ class BatchCheck:
     def _on_step(self, optimizer: Any) -> None:
         if len(self._steps) == BATCH_STEPS:
             self._readings.poll()
+            if self._readings.is_idle:
+                self._probe.off("step", self._on_step)
             return
         state = self._random_state() if self._count else None
         if self._state_at_batch is not None and state is not None and state != self._state_at_batch:

@@ -28,14 +28,16 @@ ERROR_MESSAGE_BYTES_MAX = 2000
 """Bytes of the message of each, as JSON."""
 WATCHED_VALUES_MAX = 32 * 1024
 """Values in the parameter that is checked for NaNs in every step. Summing them takes a few microseconds."""
+PARAMETER_SKIPS_MAX = 63
+"""Consecutive steps in which that parameter is not read, because its gradient is known to be finite."""
 CHECKSUM_VALUES = 128
 """Values of a tensor that a checksum covers at least. One with fewer than twice as many is read whole."""
 READINGS_PENDING_MAX = 64
 """Readings of one check that may be on their way from a device. Further ones are skipped."""
 REPLICA_EVERY_STEPS = 25
 """Steps between checksums of the parameters."""
-REPLICA_EVERY_S_MIN = 0.25
-"""Seconds between them on a fast job, which bounds the data rate."""
+REPLICA_EVERY_S_MIN = 2.0
+"""Seconds between them on a fast job. One takes almost 1 ms with cold caches."""
 REPLICA_TENSORS = 16
 """Tensors in one checksum. Each costs a few operator calls."""
 BATCH_STEPS = 16

@@ -3,6 +3,9 @@
 It watches one small parameter near the input, whose gradient depends on almost the whole forward and backward
 pass. Nothing is reported until the parameter itself is damaged: GradScaler and other loss scalers overflow by
 design, and skip the update.
+
+A damaged parameter stays damaged and makes its next gradient non-finite. So on a CPU, where the gradient's
+sum is known at once, most steps do not read the parameter.
 """
 
 from functools import partial
@@ -11,7 +14,7 @@ from typing import Any, Callable, Optional
 from weakref import WeakSet, ref
 
 from . import format
-from .limits import WATCHED_VALUES_MAX
+from .limits import PARAMETER_SKIPS_MAX, WATCHED_VALUES_MAX
 from .patching import Patcher
 from .probe import Probe
 from .tensors import Numbers, Readings, is_capturing, is_plain, trainable
@@ -32,9 +35,13 @@ class NonfiniteCheck:
         self._since: Optional[int] = None
         """The first of the latest consecutive steps with a non-finite local gradient."""
         self._was_finite = self._is_done = False
+        self._skips_left = 0
+        self._skipped: Optional[float] = None
+        """The step that has just ended, if the parameter was not read after it."""
         probe.on("model", self._on_model)
         probe.on("sharded", self._on_sharded)
         probe.on("step", self._on_step)
+        probe.on("destroy", self._catch_up)
         probe.on("exit", self._on_exit)
 
     def _on_model(self, model: Any) -> None:
@@ -46,7 +53,13 @@ class NonfiniteCheck:
         self._fsdp_groups.add(group)
 
     def _on_exit(self) -> None:
+        self._catch_up()
         self._readings.poll()
+
+    def _catch_up(self) -> None:
+        """Reads the parameter as the last step left it, so that damage is attributed to that step."""
+        if self._skipped is not None:
+            self._read(int(self._skipped), None)
 
     def _watch(self, parameters: Any) -> None:
         torch = self._torch
@@ -71,14 +84,22 @@ class NonfiniteCheck:
 
     def _gradient_hook(self) -> Any:
         torch, is_traced = self._torch, self._patcher.is_traced
+        tensor, strided, float32 = torch.Tensor, torch.strided, torch.float32
 
         def on_gradient(gradient: Any) -> None:
             if is_traced():
                 return
             try:
-                if is_plain(torch, gradient) and not is_capturing(torch, gradient):
-                    total = gradient.detach().sum(dtype=torch.float32)
-                    self._sum = total if self._sum is None else self._sum + total
+                if type(gradient) is tensor and gradient.is_cpu and gradient.layout is strided:
+                    values = gradient.detach() if gradient.requires_grad else gradient
+                    total = values.sum(dtype=float32).item()
+                    if not isfinite(total):
+                        self._catch_up()
+                elif is_plain(torch, gradient) and not is_capturing(torch, gradient):
+                    total = gradient.detach().sum(dtype=float32)
+                else:
+                    return
+                self._sum = total if self._sum is None else self._sum + total
             except Exception as error:
                 self._probe.disable("nonfinite", error)
 
@@ -86,7 +107,14 @@ class NonfiniteCheck:
         return torch.utils.hooks.unserializable_hook(on_gradient)
 
     def _on_step(self, optimizer: Any) -> None:
-        self.local_sum, self._sum = self._sum, None
+        total = self.local_sum = self._sum
+        self._sum = None
+        if self._skips_left and type(total) is float and isfinite(total) and optimizer is self._optimizer():
+            counters = self._probe.counters
+            counters[format.FINITE_STEP] = self._skipped = counters[format.STEPS]
+            self._skips_left -= 1
+            self._since = None
+            return
         if self._is_done:
             self._unhook()
             return
@@ -96,6 +124,10 @@ class NonfiniteCheck:
             if not any(each is self._parameter for each in parameters):
                 self.local_sum = None
                 self._watch(parameters)
+        self._read(self._probe.step, self.local_sum)
+
+    def _read(self, step: int, gradient_sum: Any) -> None:
+        self._skips_left, self._skipped = 0, None
         if self._parameter is None:
             return
         values = _local(self._parameter).detach()
@@ -103,8 +135,8 @@ class NonfiniteCheck:
             return
         if values.numel() > WATCHED_VALUES_MAX:
             values = values[(0,) * (values.dim() - 1)][:WATCHED_VALUES_MAX]
-        scalars = (self.local_sum, values.sum(dtype=self._torch.float32))
-        self._readings.read(scalars, partial(self._judge, self._probe.step))
+        scalars = (gradient_sum, values.sum(dtype=self._torch.float32))
+        self._readings.read(scalars, partial(self._judge, step))
 
     def _judge(self, step: int, numbers: Numbers) -> None:
         gradient, parameter = numbers
@@ -118,7 +150,7 @@ class NonfiniteCheck:
         if parameter is None:
             return
         if isfinite(parameter):
-            self._was_finite = True
+            self._was_finite, self._skips_left = True, PARAMETER_SKIPS_MAX
         # A parameter may hold infinities from the start, as a mask.
         elif self._was_finite or isnan(parameter):
             self._is_done = True

@@ -5,8 +5,8 @@ each check covers one window, so that its cost does not depend on the size of th
 """
 
 from time import monotonic
-from typing import Any, Dict, List, Optional, Sequence
-from weakref import WeakKeyDictionary, WeakSet
+from typing import Any, Callable, Dict, List, Optional, Sequence
+from weakref import WeakKeyDictionary, WeakSet, ref
 from zlib import crc32
 
 from .limits import REPLICA_EVERY_S_MIN, REPLICA_EVERY_STEPS, REPLICA_TENSORS
@@ -42,6 +42,9 @@ class ReplicaCheck:
         self._readings = Readings()
         self._models: WeakSet[Any] = WeakSet()
         self._schedules: WeakKeyDictionary[Any, _Schedule] = WeakKeyDictionary()
+        self._optimizer: Callable[[], Any] = lambda: None
+        self._schedule = _Schedule()
+        """That of the optimizer that stepped last."""
         self._groups: WeakKeyDictionary[Any, Dict[str, int]] = WeakKeyDictionary()
         self._members: WeakKeyDictionary[Any, Any] = WeakKeyDictionary()
         """For each DDP model, the `id` of every parameter that it averages."""
@@ -65,8 +68,10 @@ class ReplicaCheck:
 
     def _on_step(self, optimizer: Any) -> None:
         self._readings.poll()
-        schedule = self._schedules.get(optimizer) or self._schedules.setdefault(optimizer, _Schedule())
-        number = schedule.due()
+        if optimizer is not self._optimizer():
+            self._optimizer = ref(optimizer)
+            self._schedule = self._schedules.setdefault(optimizer, _Schedule())
+        number = self._schedule.due()
         if number is not None and self._probe.identity.get("worldSize", 1) > 1:
             self._check(optimizer, number)
 

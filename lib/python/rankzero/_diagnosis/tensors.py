@@ -21,6 +21,10 @@ class Readings:
             self._pending.append(([None if each is None else _begin(each) for each in scalars], callback))
         self.poll()
 
+    @property
+    def is_idle(self) -> bool:
+        return not self._pending
+
     def poll(self) -> None:
         while self._pending:
             values, callback = self._pending[0]
@@ -31,6 +35,8 @@ class Readings:
 
 
 def _begin(scalar: Any) -> Any:
+    if isinstance(scalar, float):
+        return scalar
     return scalar.item() if scalar.is_cpu else copy_of(scalar)
 
 

@@ -17,38 +17,45 @@ Sample = List[float]
 
 
 class Phase:
-    """The time in one kind of call, without the phases inside it. Calls may nest."""
+    """The time in one kind of call, without the phases inside it. Calls may nest.
+
+    Its clock excludes GC and finished phases.
+    """
+
+    __slots__ = ("_begun", "_counters", "_flag", "_gc", "_now", "_timer", "depth", "seconds")
 
     def __init__(self, timer: "StepTimer", flag: int) -> None:
         self._timer, self._flag = timer, flag
+        self._counters, self._now, self._gc = timer.counters, timer.now, timer.gc_seconds
         self.seconds = self._begun = 0.0
         self.depth = 0
 
     def enter(self) -> None:
         self.depth += 1
         if self.depth == 1:
-            self._timer.counters[self._flag] = 1
-            self._begun = self._timer.unclaimed()
+            self._counters[self._flag] = 1.0
+            self._begun = self._now() - self._timer.claimed - self._gc[0]
 
     def leave(self) -> None:
         if self.depth == 1:
-            seconds = self._timer.unclaimed() - self._begun
+            seconds = self._now() - self._timer.claimed - self._gc[0] - self._begun
             self.seconds += seconds
             self._timer.claimed += seconds
-            self._timer.counters[self._flag] = 0
+            self._counters[self._flag] = 0.0
         if self.depth:
             self.depth -= 1
 
     def abandon(self) -> None:
         """Forgets a call whose end was not seen, because an exception skipped it."""
-        self.depth = self._timer.counters[self._flag] = 0
+        self.depth = self._counters[self._flag] = 0
 
 
 class StepTimer:
     def __init__(self, probe: Probe, now: Callable[[], float] = time.perf_counter) -> None:
-        self._probe, self._now = probe, now
+        self._probe, self.now = probe, now
         self.counters = probe.counters
         self._gc = GcClock()
+        self.gc_seconds = self._gc.seconds
         self.claimed = 0.0
         """Seconds in all phases so far."""
         self.data = Phase(self, format.LOADING)
@@ -63,19 +70,15 @@ class StepTimer:
         probe.on("destroy", self.flush)
         probe.on("close", self._gc.close)
 
-    def unclaimed(self) -> float:
-        """A clock that excludes GC and finished phases."""
-        return self._now() - self.claimed - self._gc.seconds[0]
-
     def end_step(self) -> None:
         """Takes the sample of the current step. The first step has none, since its start is unknown."""
-        now, gc_total = self._now(), self._gc.seconds[0]
+        now, gc_total = self.now(), self.gc_seconds[0]
         sample = None
         if self._ended is not None:
             wall, gc = now - self._ended, gc_total - self._gc_before
             data, wait, compiling = self.data.seconds, self.wait.seconds, self.compile.seconds
-            compute = max(0.0, wall - data - gc - wait - compiling)
-            sample = [self._probe.step, 1, wall, data, gc, compute, wait, compiling]
+            rest, step = wall - data - gc - wait - compiling, int(self.counters[format.STEPS])
+            sample = [step, 1, wall, data, gc, rest if rest > 0.0 else 0.0, wait, compiling]
         self._ended, self._gc_before = now, gc_total
         self.data.seconds = self.wait.seconds = self.compile.seconds = 0.0
         if self.device is not None:

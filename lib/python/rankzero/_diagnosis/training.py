@@ -1,4 +1,7 @@
-"""Turns the calls that hooks.py intercepts into counters, timing and the events of the probe."""
+"""Turns the calls that hooks.py intercepts into counters, timing and the events of the probe.
+
+Most of this runs in every step with cold CPU caches, where each Python call costs microseconds.
+"""
 
 import time
 from threading import get_ident
@@ -42,6 +45,7 @@ class Training:
         """For each optimizer: the step in which it was last seen, and its own steps during that step."""
         self._fsdp_groups: WeakSet[Any] = WeakSet()
         self._models: WeakSet[Any] = WeakSet()
+        self._last_model: Callable[[], Any] = lambda: None
         self._wrapping: Callable[[], Any] = lambda: None
         """The DDP model whose constructor is running."""
         patcher.hide(self._begin_reduction, self._end_reduction)
@@ -61,7 +65,7 @@ class Training:
             self.probe.fire("batch", batch)
 
     def enter_wait(self, _: Any = None) -> bool:
-        if not self._is_training_thread():
+        if get_ident() != self._thread and not self._is_training_thread():
             return False
         timer = self._timer
         if timer.device is not None and timer.wait.depth == 0:
@@ -92,6 +96,12 @@ class Training:
         """DDP broadcasts buffers before the forward pass."""
         self._counters[format.FORWARDS] += 1
         # Here and not in the constructor, which may have run before init(), and which a copy skips.
+        if model is not self._last_model():
+            self._watch_model(model)
+        return self.enter_wait()
+
+    def _watch_model(self, model: Any) -> None:
+        self._last_model = ref(model)
         if model not in self._models:
             self._models.add(model)
             trainable = [each for each in model.parameters() if each.requires_grad]
@@ -99,7 +109,6 @@ class Training:
             if model.find_unused_parameters and len(trainable) > 1:
                 self._watch_gradient(trainable[-1], is_first=False, is_reduced=True)
             self.probe.fire("model", model)
-        return self.enter_wait()
 
     def leave_ddp(self, inputs: Any) -> None:
         self.leave_wait()
@@ -169,7 +178,7 @@ class Training:
         if optimizer is not self._main() and not self._becomes_main(optimizer):
             return
         counters, timer = self._counters, self._timer
-        if not self._is_training_thread():
+        if get_ident() != self._thread and not self._is_training_thread():
             self._thread = get_ident()
         if self._anchor.seen_at != counters[format.STEPS]:
             self._anchor.observe(is_step_end=True)
