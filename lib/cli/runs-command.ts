@@ -5,6 +5,7 @@ import { command, dirOf, type Shared } from './define.ts'
 import { brief, duration, table } from './io/output.ts'
 import { summaries, type RunSummary } from '../reader/run-list.ts'
 import { noRuns } from '../reader/find-run.ts'
+import { short } from './status/health-text.ts'
 import { roleSizes } from './status/roles-text.ts'
 import { streamSink } from './io/sink.ts'
 
@@ -15,8 +16,10 @@ interface Flags extends Shared {
 
 /** In a line for people; --json has all. */
 const VALUES_SHOWN = 3
-const COLUMNS = ['run', 'state', 'name', 'group', 'time', 'ranks', 'points', 'last values']
-const GROUP = COLUMNS.indexOf('group')
+const SUMMARY_CHARS_MAX = 24
+const COLUMNS = ['run', 'state', 'name', 'group', 'time', 'ranks', 'points', 'last values', 'summary']
+/** Shown only if a run has a value. */
+const OPTIONAL = ['group', 'summary']
 
 export const runsCommand = (): Command => command('runs')
   .summary('List runs with their latest metric values')
@@ -32,6 +35,7 @@ Columns:
   time    duration so far
   ranks   world size; for a run with roles, the size of each
   points  number of points logged by all ranks
+  summary values assigned to run.summary; shown only if a run has any
 
 Example:
   rankzero runs --metric 'val/*'`)
@@ -55,8 +59,16 @@ Example:
   })
 
 function tableOf(rows: (string | null)[][]): string {
-  if (rows.some((row) => row[GROUP] !== null)) return table(COLUMNS, rows)
-  return table(COLUMNS.toSpliced(GROUP, 1), rows.map((row) => row.toSpliced(GROUP, 1)))
+  const shown = COLUMNS.map((name, at) => !OPTIONAL.includes(name) || rows.some((row) => row[at] !== null))
+  return table(COLUMNS.filter((_, at) => shown[at]), rows.map((row) => row.filter((_, at) => shown[at])))
+}
+
+function summaryCell(summary: RunSummary['summary']): string | null {
+  const all = Object.entries(summary)
+  const values = all.slice(0, VALUES_SHOWN).map(([key, value]) =>
+    `${key} ${typeof value === 'number' ? brief(value) : short(value, SUMMARY_CHARS_MAX)}`)
+  const more = all.length > VALUES_SHOWN ? [`… ${count(all.length - VALUES_SHOWN)} more`] : []
+  return [...values, ...more].join(', ') || null
 }
 
 function rowOf(one: RunSummary): (string | null)[] {
@@ -71,5 +83,6 @@ function rowOf(one: RunSummary): (string | null)[] {
     one.roles !== undefined ? roleSizes(one.roles) : ranks === 0 ? null : count(ranks),
     count(books?.logged ?? 0),
     why ?? [...values, ...more].join(', '),
+    summaryCell(one.summary),
   ]
 }

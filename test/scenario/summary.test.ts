@@ -81,3 +81,14 @@ it('all metrics are listed without the ledger, and with it for a run of an earli
   writeFileSync(file!, JSON.stringify({ ...status, metrics: status.metrics.slice(0, 200) }))
   expectAllMetrics()
 })
+
+it('the table of runs shows summary values, and data frames flatten nested values', async () => {
+  const { stdout } = await place.run(['runs'])
+  expect(stdout).toMatch(/last values +summary\n/)
+  expect(stdout).toContain('by_rank 0, hf_token ***, model {"path":"best.pt"}, … 1 more')
+  const read = await place.run(['/usr/bin/env', PYTHON, '-c', READER], envOf(place))
+  expect(JSON.parse(read.stdout)[1]).toMatchObject({
+    'params.optimizer.lr': 1, 'params.optimizer.eps': 2, 'summary.model.path': 'best.pt',
+    'summary.model': '{"path": "best.pt"}',
+  })
+})

@@ -212,7 +212,8 @@ class Runs(List[RunReader]):
 
         The columns are `run`, `state`, `status`, `project`, `name`, `group`, `ranks`, `startedAt` (Unix time
         in ms) and `durationMs`, then hyperparameters (`params.lr`), last values (`metrics.loss`), best values
-        (`best.loss`) and values assigned to `run.summary` (`summary.test/acc`).
+        (`best.loss`) and values assigned to `run.summary` (`summary.test/acc`). Nested values are flattened
+        (`params.optimizer.lr`); lists and whole mappings are JSON text.
         """
         return library("pandas").DataFrame(list(map(_facts, self._summaries)))
 
@@ -225,15 +226,26 @@ class Runs(List[RunReader]):
 def _facts(summary: Dict[str, Any]) -> Dict[str, Any]:
     facts = {name: summary[name] for name in OF_A_RUN}
     for section in ("params", "summary"):
-        for name, value in summary.get(section, {}).items():
-            # A list or an object could be neither grouped nor sorted.
-            facts["%s.%s" % (section, name)] = json.dumps(value) if isinstance(value, (dict, list)) else value
+        facts.update(_flattened(section, summary.get(section, {})))
     for each in summary["metrics"]:
         # What is not finite is its name.
         facts["metrics.%s" % each["metric"]] = None if each["value"] is None else float(each["value"])
         if "best" in each:
             facts["best.%s" % each["metric"]] = float(each["best"]["value"])
     return facts
+
+
+def _flattened(prefix: str, values: Dict[str, Any]) -> Dict[str, Any]:
+    """One column per value at any depth. A name that contains a dot wins over a nested value of that path."""
+    columns: Dict[str, Any] = {}
+    for name, value in values.items():
+        column = "%s.%s" % (prefix, name)
+        # A list or an object could be neither grouped nor sorted.
+        columns[column] = json.dumps(value) if isinstance(value, (dict, list)) else value
+        if isinstance(value, dict):
+            for nested, each in _flattened(column, value).items():
+                columns.setdefault(nested, each)
+    return columns
 
 
 def _shown(status: Dict[str, Any]) -> List[Tuple[str, Any]]:
