@@ -55,6 +55,17 @@ export type LoggedPoint = InNumbers<Omit<Point, 'superseded' | 'rejected' | 'nod
   node: string | null
 }
 
+/** The columns that the option `x` adds to rows and points. */
+export interface XColumns {
+  /**
+   * The value of the metric's x axis at this step, or else its latest earlier value; null if there is none.
+   * For a metric without a declared axis, the step.
+   */
+  x: number | null
+  /** The name of the axis, or null. */
+  stepMetric: string | null
+}
+
 /** A confusion matrix merged across ranks, with `name`, `step`, `ranks` and `labels`. */
 export type ConfusionMatrix = Omit<MergedConfusion, 'cells'> & {
   /** `matrix[i][j]` counts the samples of class `i` that were predicted as class `j`. */
@@ -217,13 +228,14 @@ export class RunReader {
    * @param options.steps `[first, last]`: include only these steps and those between. Null is an open end.
    * @param options.samples Include at most this many steps per metric and role: evenly spread, with the
    * extremes, a non-finite value, and the first and last step. The rows themselves are unchanged.
+   * @param options.x Add the columns `x` and `stepMetric`, for the axis that `define()` declared.
    * @throws RankzeroError `USAGE` if `steps` or `samples` is invalid.
    */
-  rows<By extends string = never>(
+  rows<By extends string = never, X extends boolean = false>(
     metric?: Metrics,
-    { role, by, steps, samples }: { role?: string; by?: By; steps?: Steps; samples?: number } = {},
-  ): Selection<MergedRow & Record<By, number | null>> {
-    const wanted = { ...optionsFor(metric), ...stepsOfOptions({ steps, samples }), role, by }
+    { role, by, steps, samples, x }: { role?: string; by?: By; steps?: Steps; samples?: number; x?: X } = {},
+  ): Selection<MergedRow & Record<By, number | null> & (X extends true ? XColumns : unknown)> {
+    const wanted = { ...optionsFor(metric), ...stepsOfOptions({ steps, samples }), role, by, x }
     return this.#select((ledger) => rowTables(ledger, wanted))
   }
 
@@ -235,15 +247,16 @@ export class RunReader {
    * @param options.steps `[first, last]`, as in `rows()`.
    * @param options.samples Include the points of at most this many steps per metric and role, chosen as in
    * `rows()` by the values of the included ranks.
+   * @param options.x Add the columns `x` and `stepMetric`, as in `rows()`.
    * @throws RankzeroError `USAGE` if `steps` or `samples` is invalid.
    */
-  points(
+  points<X extends boolean = false>(
     metric?: Metrics,
-    { rank, role, steps, samples }: {
-      rank?: number | null; role?: string; steps?: Steps; samples?: number
+    { rank, role, steps, samples, x }: {
+      rank?: number | null; role?: string; steps?: Steps; samples?: number; x?: X
     } = {},
-  ): Selection<LoggedPoint> {
-    const wanted = { ...optionsFor(metric), ...stepsOfOptions({ steps, samples }), rank, role }
+  ): Selection<LoggedPoint & (X extends true ? XColumns : unknown)> {
+    const wanted = { ...optionsFor(metric), ...stepsOfOptions({ steps, samples }), rank, role, x }
     return this.#select((ledger) => pointTables(ledger, wanted))
   }
 

@@ -25,9 +25,27 @@ export interface SeriesRow extends StreamRow {
   /** `<metric>/role/<role>`; absent for the first role that used the name. */
   series?: string
   replacement?: Replacement | undefined
+  /**
+   * Present if trackers with integer steps get this series by its declared x axis. Null: this row's x is
+   * missing, fractional, or not above the earlier ones.
+   */
+  x?: number | null
 }
 
 export const seriesName = ({ series, row }: SeriesRow): string => series ?? row.metric
+
+/**
+ * The row as a tracker with integer steps gets it. A row that has no place on the x axis of its series goes
+ * to `<metric>/by_step` at its own step, so no value is lost and no series has two scales.
+ */
+export function onIntegerSteps(streamed: SeriesRow): SeriesRow {
+  const { x, row, has } = streamed
+  if (x === undefined) return streamed
+  if (x !== null) return { ...streamed, row: { ...row, step: x } }
+  let series = `${seriesName(streamed)}/by_step`
+  while (has(series)) series += '_'
+  return { ...streamed, series }
+}
 
 /** The value comes first, if there is one. */
 export function pointsOf(streamed: SeriesRow, choice: RankSeries): Point[] {

@@ -23,14 +23,14 @@ export const checkpointsPart: Part<Checkpoint[]> = {
   begin(pass, previous) {
     const { state } = pass
     const saved = previous === null ? null : cursorsOf(pass, previous.at(-1)!)
-    const places = new Places(saved?.rows)
+    const places = new Places(state.inside().metrics, saved?.rows)
     const texts = new Texts(saved?.texts.payloads)
     let textCount = saved?.texts.n ?? 0
     const systems = saved?.systems ?? newSystemCursor()
     const counts = new CountsStream(state, saved?.counts)
     const entries = saved?.entries ?? newEntryCursor()
     return {
-      rows: (group) => places.take(group),
+      rows: (group, merge) => places.take(group, merge),
       after(entry, batch) {
         places.endEntry()
         systems.n += samplesOf(systems.nodes, entry, batch).length

@@ -32,7 +32,7 @@ const NOTES = {
     'Pass a plain object smaller than 1 MB to run.params().'],
   define: ['the metric definition is invalid and was ignored',
     'Pass a metric name with reduce (mean, sum, min, max, last or rank0), over (mesh dimensions), '
-      + 'merge (last, mean, sum, min or max) or best (min or max).'],
+      + 'merge (last, mean, sum, min or max), best (min or max) or stepMetric (a metric name).'],
   resume: [
     'the call was ignored',
     'Call run.resume({ step }) with an integer from 0 to 2^53-1. metrics takes a glob or an array of globs.',

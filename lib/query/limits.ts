@@ -39,3 +39,5 @@ export const OVERVIEW_SLICE_ROWS = 2048
 export const CHANGED_RANGES_MAX = 8
 /** Ledger entries whose steps are indexed together. An update of a live chart reads one or two blocks. */
 export const TAIL_BLOCK_ENTRIES = 128
+/** Newest values of an x axis kept for the row stream, besides those that open rows need (16 bytes each). */
+export const AXIS_VALUES_KEPT = 4096

@@ -11,6 +11,8 @@ import { collect } from './reading.ts'
 export interface TableOptions extends ReadOptions {
   /** At most this many steps per metric and role. */
   samples?: number
+  /** Adds the columns `x` and `stepMetric`. */
+  x?: boolean | undefined
 }
 
 export interface Planner<Plan> {

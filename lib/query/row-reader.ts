@@ -50,7 +50,7 @@ export function* readRows(
   const rows: StreamRow[] = []
   const amended: Group[] = []
   const take: TakeRows = (group, merge) => {
-    places.take(group)
+    places.take(group, merge)
     if (group.first + (group.isRewind === true ? 1 : group.metrics.length) <= from) return
     if (group.amends) amended.push(group)
     else {
@@ -62,8 +62,8 @@ export function* readRows(
   // A rewind has no number, so one that precedes row `from` may also precede a checkpoint at that row.
   const before = onRewind === undefined ? from : from - 1
   const { state, cursor } = restoreWithCursor<RowCursor>(ledger, 'rows', before, take)
-  const places = new Places(cursor)
   const { metrics, members, stream } = state.inside()
+  const places = new Places(metrics, cursor)
   for (;;) {
     for (const entry of ledger.entries(state.pos + 1)) {
       for (const part of inParts(entry)) {
@@ -73,8 +73,12 @@ export function* readRows(
       const marks = places.endEntry()
       if (amended.length > 0) {
         for (const read of readAmended(ledger, state, amended.splice(0), from, ranks, onRewind)) {
-          yield typeof read === 'string' || !marks!.has(read.n) ? read
-            : { ...read, replacement: marks!.get(read.n) }
+          if (typeof read === 'string') yield read
+          else {
+            const { axis } = places.of(metrics.get(read.row.metric, read.row.role)!) ?? {}
+            const replacement = marks!.get(read.n)
+            yield { ...read, ...replacement && { replacement }, ...axis && { x: null } }
+          }
         }
       }
       yield 'busy'
@@ -97,10 +101,11 @@ function* rowsOf(
     if (++n < from) continue
     const closed = { ...CLOSED, expected: group.expected }
     const row = rowOf(metric, group.step, sample, metrics.viewOf(metric), closed)
-    const { nth, firstAt, time, isBehind, replacement } = places.of(metric)
+    const { nth, firstAt, time, isBehind, replacement, axis } = places.of(metric)
     const place = { nth, time, sinceMs: group.at - firstAt, isBehind, ...replacement && { replacement } }
     const { at, of } = group
-    yield { n, at, row, of, amends: false, ...place, ...more(metrics, metric, sample, ranks) }
+    const x = axis && { x: axis.x }
+    yield { n, at, row, of, amends: false, ...place, ...x, ...more(metrics, metric, sample, ranks) }
   }
 }
 

@@ -14,14 +14,31 @@ import { checkDimension, splitBy, withCoordinates } from './core-by-dimension.ts
 import { countedIn, supersededIn, winnersOf, type Order } from './core-order.ts'
 import { supersededAfterMerge, withMerged } from './core-repeats.ts'
 import { Points, Rows, TextRows, type PointPlan, type RowPlan } from './core-rows.ts'
+import { seriesOf } from './core-series-names.ts'
 import type { Table } from './core-table.ts'
 import { entriesOf, historyOf, type History } from './history.ts'
 import { plansOf, type TableOptions } from './plans.ts'
 import { Texts } from './texts.ts'
+import { checkXColumns, withX } from './x-column.ts'
 
 /** Merged rows, sorted by metric and step. */
 export function* rowTables(ledger: Ledger, options: TableOptions = {}): Generator<Table> {
+  if (options.x === true) checkXColumns(options.by)
   const history = historyOf(ledger, options)
+  yield* withWantedX(ledger, history, options, rowTablesOf(ledger, history, options))
+}
+
+function withWantedX(
+  ledger: Ledger, history: History, { x, steps, bytesMax }: TableOptions, tables: Iterable<Table>,
+): Iterable<Table> {
+  if (x !== true) return tables
+  // The x of the first wanted step may have been logged at any earlier one.
+  const options = { steps: [0, steps?.[1] ?? Infinity] as const, bytesMax }
+  return withX(tables, history, (axis) =>
+    rowTablesOf(ledger, history, { ...options, series: [seriesOf(history.metrics, axis)] }))
+}
+
+function* rowTablesOf(ledger: Ledger, history: History, options: TableOptions): Generator<Table> {
   const { by } = options
   if (by !== undefined) checkDimension(history.members.list, by)
   const plans = plansOf<RowPlan & { coordinates?: Int32Array }>(ledger, history, options, {
@@ -61,6 +78,12 @@ export function* pointTables(
   ledger: Ledger, options: TableOptions & { rank?: number | null } = {},
 ): Generator<Table> {
   const history = historyOf(ledger, options)
+  yield* withWantedX(ledger, history, options, pointTablesOf(ledger, history, options))
+}
+
+function* pointTablesOf(
+  ledger: Ledger, history: History, options: TableOptions & { rank?: number | null },
+): Generator<Table> {
   const { rank = null } = options
   const plans = plansOf<PointPlan>(ledger, history, options, {
     shared: (order, { family }) => pointPlanOf(order, countedIn(order, family, history.timeline)),

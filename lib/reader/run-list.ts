@@ -48,7 +48,7 @@ export interface RunSummary {
 }
 
 /** `metric` is `<name>/role/<role>` where an earlier role has the same name. */
-export type LastValue = Pick<MetricStatus, 'metric' | 'role' | 'step' | 'value' | 'best'>
+export type LastValue = Pick<MetricStatus, 'metric' | 'role' | 'step' | 'value' | 'best' | 'stepMetric'>
 
 /** `glob`: which metrics. Null: those in status.json, for which no ledger is replayed. */
 export async function* summaries(dir: string, glob: string | null = '*'): AsyncGenerator<RunSummary> {
@@ -85,8 +85,10 @@ function asSummary(found: FoundRun, picture: RunStatus | null): RunSummary {
     ...roles !== undefined && { roles },
     params: Object.fromEntries(params.map(({ key, value }) => [key, value])),
     summary: Object.fromEntries(summary.map(({ key, value }) => [key, value])),
-    metrics: metrics.map(({ role, step, value, best }, at) =>
-      ({ metric: names[at]!, ...roles !== undefined && { role }, step, value, ...best && { best } })),
+    metrics: metrics.map(({ role, step, value, best, stepMetric }, at) => ({
+      metric: names[at]!, ...roles !== undefined && { role }, step, value, ...best && { best },
+      ...stepMetric && { stepMetric },
+    })),
     metricCount,
   }
 }

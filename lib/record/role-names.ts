@@ -16,6 +16,18 @@ export function uniqueNames(metrics: readonly { metric: string; role?: string }[
   })
 }
 
+/** The declared x axis of each metric, as `uniqueNames` calls it. Undefined unless its own role logs it. */
+export function uniqueAxisNames(
+  metrics: readonly { metric: string; role?: string; stepMetric?: string }[],
+): (string | undefined)[] {
+  const names = uniqueNames(metrics)
+  const roles = new Map(metrics.map(({ role = DEFAULT_ROLE }, at) => [names[at]!, role]))
+  return metrics.map(({ stepMetric, role = DEFAULT_ROLE }) => {
+    if (stepMetric === undefined) return undefined
+    return [stepMetric, `${stepMetric}/role/${role}`].find((name) => roles.get(name) === role)
+  })
+}
+
 export const CONFLICT_FIX =
   'Give each group of processes its own role, as in init(role="rollout"), or use rank="auto" for a pool'
 

@@ -17,6 +17,9 @@ import type { View } from './reduce.ts'
 import { roleOf } from './roles.ts'
 import { StepSet } from './steps.ts'
 
+/** As a `stepMetric`, it selects the step, as in W&B. */
+const STEP_AXIS = '_step'
+
 /** The metrics of one role, and what its ranks declared about them. */
 interface Scope {
   byName: Map<string, Metric>
@@ -24,6 +27,9 @@ interface Scope {
   reduces: Declared<Reduce>
   overs: OverDimensions
   bests: Declared<Best>
+  stepMetrics: Declared<string>
+  /** Every name that was ever declared as an x axis. */
+  axes: Set<string>
 }
 
 export class Metrics {
@@ -37,6 +43,8 @@ export class Metrics {
   private readonly firsts = new Map<string, Metric>()
   /** Some metric has one, or will. */
   hasBests = false
+  /** Whether any role has declared an x axis. */
+  hasStepMetrics = false
 
   /** Without a role: the metric of the role that was first to use the name. */
   get(name: string, role?: string): Metric | undefined {
@@ -102,10 +110,15 @@ export class Metrics {
     return cut
   }
 
-  /** `reduce`, `over`, `best`: of a `define` record; what is not known is left out. */
-  declare(member: Member, seq: number, { metric: glob, reduce, over, best }: Record<string, unknown>): void {
+  /** `reduce`, `over`, `best`, `stepMetric`: of a `define` record; what is not known is left out. */
+  declare(member: Member, seq: number, body: Record<string, unknown>): void {
+    const { metric: glob, reduce, over, best, stepMetric } = body
     if (typeof glob !== 'string') return
-    const { reduces, overs, bests } = this.scope(roleOf(member.origin))
+    const { reduces, overs, bests, stepMetrics, axes } = this.scope(roleOf(member.origin))
+    if (typeof stepMetric === 'string' && stepMetrics.declare(member, seq, glob, stepMetric)) {
+      axes.add(stepMetric)
+      this.hasStepMetrics = true
+    }
     const isView = REDUCES.includes(reduce as Reduce)
       && reduces.declare(member, seq, glob, reduce as Reduce)
     const isOver = REDUCES.includes(reduce as Reduce) && overs.declare(member, seq, glob, over)
@@ -135,10 +148,20 @@ export class Metrics {
     return metric.how
   }
 
+  /** The name of its x axis; null for the step. A pattern such as `*` may match the axis itself. */
+  stepMetricOf({ name, role }: Metric): string | null {
+    const axis = this.scope(role).stepMetrics.of(name)
+    return axis === name || axis === STEP_AXIS ? null : axis
+  }
+
+  isAxis({ name, role }: Metric): boolean {
+    return this.scope(role).axes.has(name)
+  }
+
   private scope(role: string): Scope {
     const scope = this.scopes.get(role) ?? {
       byName: new Map(), byNames: new Map(), reduces: new Declared(), overs: new OverDimensions(),
-      bests: new Declared(),
+      bests: new Declared(), stepMetrics: new Declared(), axes: new Set(),
     }
     this.scopes.set(role, scope)
     return scope

@@ -45,7 +45,9 @@ export function metricView(metric: Metric, merge: Merge, metrics: Metrics, role:
   const shown = shownOf(sealed ? newest.step : step, sample, metrics.viewOf(metric))
   const pooled = sample.ranks.subarray(0, sample.n).filter((rank) => role.ranks.get(rank)?.isPool).length
   const expected = ranksLogging(family, sealed ? newest.launch : merge.pickedLaunch()) + pooled
-  return { metric: name, role: metric.role, ...shown, expected, sealed, ...bestView(metric) }
+  const stepMetric = metrics.stepMetricOf(metric)
+  const axis = stepMetric === null ? {} : { stepMetric }
+  return { metric: name, role: metric.role, ...shown, expected, sealed, ...bestView(metric), ...axis }
 }
 
 /** The highest open row that has a value; -1 if there is none. */

@@ -19,7 +19,7 @@ export interface View {
   filter: string
   /** Column of the list; with `-` in front the highest is first. */
   sort: string
-  /** What charts go by: `step`, `time`, or a metric. */
+  /** What charts go by: `step`, `time`, or a metric; '': each uses its declared axis, or the step. */
   x: string
   /** Steps that are seen; null: all, also those to come. */
   from: number | null
@@ -38,7 +38,7 @@ export interface View {
 }
 
 export const USUAL: Readonly<View> = {
-  runs: [], tab: 'charts', chosen: [], filter: '', sort: '-startedAt', x: 'step', from: null, to: null,
+  runs: [], tab: 'charts', chosen: [], filter: '', sort: '-startedAt', x: '', from: null, to: null,
   smooth: 0, isLog: false, rank: null, step: null, map: '', order: 'rank', artifact: null, page: 0,
 }
 const TABS: readonly string[] = ['charts', 'ranks', 'console', 'system', 'artifacts', 'about']

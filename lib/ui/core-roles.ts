@@ -1,16 +1,21 @@
 /** Gives each chart its own name when several roles log one metric. Pure. */
 import { DEFAULT_ROLE } from '../record/index.ts'
-import { uniqueNames } from '../record/role-names.ts'
+import { uniqueAxisNames, uniqueNames } from '../record/role-names.ts'
 import type { RunStatus } from '../record/run-status.ts'
 
 interface Named {
   metric: string
   role?: string
+  stepMetric?: string
 }
 
 export function withChartNames<One extends Named>(metrics: readonly One[]): One[] {
-  const names = uniqueNames(metrics)
-  return metrics.map((one, i) => ({ ...one, metric: names[i]! }))
+  const [names, axes] = [uniqueNames(metrics), uniqueAxisNames(metrics)]
+  return metrics.map((one, i) => ({
+    ...one,
+    metric: names[i]!,
+    ...(one.stepMetric && { stepMetric: axes[i] }),
+  }))
 }
 
 export function statusWithChartNames<Status extends RunStatus>(status: Status): Status {

@@ -33,7 +33,14 @@ export interface RunLine {
   /** Logged by all ranks. */
   points: number
   verdict: Verdict
-  metrics: { metric: string; step: number; value: number | string | null; best?: number }[]
+  metrics: {
+    metric: string
+    step: number
+    value: number | string | null
+    best?: number
+    /** The chart name of its declared x axis. */
+    stepMetric?: string
+  }[]
   params: Record<string, unknown>
   /** Values that were assigned to `run.summary`. */
   summary?: Record<string, unknown>

@@ -112,3 +112,18 @@ acceptanceIt('registers a model once, though answers are lost and a second run l
     tags: { 'epoch': '3', 'checked': 'yes', 'rankzero.version': 'net:1', 'rankzero.step': '5' },
   }])
 })
+
+it('uses a whole-numbered x axis as the step, and keeps values that repeat an x', async () => {
+  place = new Place({ RANKZERO_MLFLOW_URL: server.url })
+  const code = `
+import rankzero
+run = rankzero.init(project="axes")
+run.define("*", step_metric="train/global_step")
+for step, x in enumerate([10, 20, 20]):
+    run.log({"loss": step, "train/global_step": x}, step=step)`
+  const done = await place.run(['run', '--backend', 'mlflow', '--', 'python3', '-c', code])
+  expect(done.code, done.stderr).toBe(0)
+  const { series } = read(server, 'axes')[0]!
+  const pairs = (name: string) => series[name]!.map(([step, value]) => [step, Number(value)])
+  expect([pairs('loss'), pairs('loss/by_step')]).toEqual([[[10, 0], [20, 1]], [[2, 2]]])
+})

@@ -53,6 +53,7 @@ while (data := store.scan_data()) is not None:
     elif kind == "output_raw": out["output"].append(record.output_raw.line)
     elif kind == "stats": out["stats"].append(values(record.stats.item))
     elif kind == "files": out["files"] += [item.path for item in record.files.files]
+    elif kind == "metric": out.setdefault("axes", {})[record.metric.name] = record.metric.step_metric
     elif kind == "exit": out["exit"] = record.exit.exit_code
 # JSON of JavaScript has no NaN.
 print(json.dumps(json.loads(json.dumps(out), parse_constant=str)))`
@@ -68,6 +69,8 @@ export interface WandbRead {
   stats: Record<string, number>[]
   files: string[]
   exit?: number
+  /** The `step_metric` of each metric that has one. */
+  axes?: Record<string, string>
 }
 
 /** `dir`: a run directory of W&B. */

@@ -124,6 +124,24 @@ describe('a stream that starts from a checkpoint', () => {
     await fc.assert(property, { numRuns: 4 })
   })
 
+  test('has the x values of a full replay', async () => {
+    const desk = newDesk()
+    const trainer = new Trainer(0, 1, desk.now).say(Kind.define, { metric: '*', stepMetric: 'epoch' })
+    desk.join(trainer)
+    for (let step = 0; step < 40; step++) {
+      if (step % 8 === 0) trainer.train(step, step, () => ({ epoch: step / 8 }))
+      if (step % 4 === 3) trainer.train(step, step, () => ({ acc: step }))
+      desk.take(trainer.train(step, step, () => ({ loss: step })))
+      desk.now += SEAL_AFTER
+      desk.decide()
+    }
+    const ledger = await indexed(desk.drain().ledger.list, 15)
+    const rows = itemsOf(STREAMS.rows, ledger) as { row: { metric: string }; x?: number | null }[]
+    const xs = rows.filter(({ row }) => row.metric === 'acc').map(({ x }) => x)
+    expect(xs).toEqual([0, null, 1, null, 2, null, 3, null, 4, null])
+    expectSameItems('rows', ledger)
+  })
+
   test('has the texts, assets, counts, system metrics and entries of a full replay', async () => {
     const choices = fc.array(fc.noBias(fc.nat(9)), { minLength: 30, maxLength: 40 })
     const property = fc.asyncProperty(choices, fc.nat(20), async (some, tail) => {

@@ -1,5 +1,6 @@
 /** What charts draw when they go by another metric than the step. */
-import { expect, test, vi } from 'vitest'
+import { beforeEach, expect, test, vi } from 'vitest'
+import { aligned, axisOf, metricOfAxis } from '../../lib/ui/core-axis.ts'
 import { FIELDS } from '../../lib/ui/core-series.ts'
 
 const sent = (run: string, metric: string, value: number) => ({
@@ -10,12 +11,49 @@ const sent = (run: string, metric: string, value: number) => ({
   columns: Object.fromEntries(FIELDS.map((field) => [field, Float64Array.of(field === 'step' ? 0 : value)])),
 })
 
-test('a chart by another metric goes by the same run, also where a run lacks that metric', async () => {
+beforeEach(() => {
   // The store of the page looks for saved data when it is loaded.
   vi.stubGlobal('document', { getElementById: () => null, body: { dataset: {} } })
   vi.stubGlobal('location', new URL('http://127.0.0.1/'))
+})
+
+test('a chart by another metric goes by the same run, also where a run lacks that metric', async () => {
   const { curvesOf } = await import('../../lib/ui/page/curves.ts')
   const runs = [sent('a', 'loss', 1), sent('b', 'loss', 2)]
   const drawn = curvesOf({ runs, by: [sent('b', 'epoch', 7)], rank: null } as never, 'epoch')
   expect(drawn.runs.map(({ run, xs }) => [run, [...xs]])).toEqual([['a', []], ['b', [7]]])
+})
+
+const series = (metric: string, steps: number[], values: number[]) => ({
+  ...sent('a', metric, 0),
+  length: steps.length,
+  columns: Object.fromEntries(
+    FIELDS.map((field) => [field, Float64Array.from(field === 'step' ? steps : values)]),
+  ),
+})
+const declaring = (stepMetric?: string) => ({ metrics: [{ metric: 'loss', step: 0, value: 0, stepMetric }] })
+
+test('a chart uses the axis that all its runs declare, unless one is selected', () => {
+  expect(metricOfAxis(axisOf('', 'loss', [declaring('time'), { metrics: [] }]))).toBe('time')
+  expect(axisOf('', 'loss', [declaring('epoch'), declaring()])).toBe('step')
+  expect(axisOf('step', 'loss', [declaring('epoch')])).toBe('step')
+})
+
+test('a zoomed chart takes its x from before the zoom, and one without any x uses the step', async () => {
+  const { curvesOf, stepsWithin } = await import('../../lib/ui/page/curves.ts')
+  const axis = axisOf('', 'loss', [declaring('epoch')])
+  const by = [series('epoch', [7], [0.5])]
+  const shown = { runs: [series('loss', [5, 6, 7], [1, 2, 3])], axis, by, rank: null }
+  const { runs } = curvesOf({ ...shown, earlier: [series('epoch', [0, 2], [1, 2])] } as never)
+  expect([[...runs[0]!.xs], [...runs[0]!.columns.value]]).toEqual([[0.5, 2, 2], [3, 1, 2]])
+  expect(stepsWithin(runs, 1, 3)).toEqual([5, 6])
+  expect(curvesOf({ ...shown, by: [] } as never).axis).toBe('step')
+})
+
+test('compared curves keep every value of a repeated x', () => {
+  expect(aligned([[[1, 1, 2], [10, 11, 12]], [[1, 1.5], [20, 21]]])).toEqual([
+    [1, 1, 1.5, 2],
+    [10, 11, undefined, 12],
+    [20, undefined, 21, undefined],
+  ])
 })

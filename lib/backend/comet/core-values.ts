@@ -4,7 +4,7 @@
  * In: one row, one text. Out: its values, each a point of a series.
  */
 import type { StreamRow, StreamSystem, StreamText } from '../port.ts'
-import { pointsOf, type RankSeries } from '../core-series.ts'
+import { onIntegerSteps, pointsOf, type RankSeries } from '../core-series.ts'
 import { ownedLine } from '../core-text.ts'
 import { nameOf } from './core-names.ts'
 
@@ -25,11 +25,13 @@ export interface OutputLine {
   offset: number
 }
 
-export const metricsOf = (streamed: StreamRow, choice: RankSeries): MetricValue[] =>
-  pointsOf(streamed, choice).map(([name, metricValue]) => ({
-    metricName: nameOf(name), metricValue, step: streamed.row.step, epoch: null, context: null,
+export function metricsOf(streamed: StreamRow, choice: RankSeries): MetricValue[] {
+  const placed = onIntegerSteps(streamed)
+  return pointsOf(placed, choice).map(([name, metricValue]) => ({
+    metricName: nameOf(name), metricValue, step: placed.row.step, epoch: null, context: null,
     timestamp: streamed.at,
   }))
+}
 
 /** One series for each node: `sys/<host>/cpu`. */
 export const systemOf = ({ host, time, step, values }: StreamSystem): MetricValue[] =>

@@ -11,7 +11,7 @@ import type { BackendSettings } from '../../config/settings.ts'
 import type { Connect, HttpClient } from '../../http/index.ts'
 import { MLFLOW_AGE_MS, MLFLOW_BATCH_BYTES, MLFLOW_BATCH_METRICS } from './limits.ts'
 import { AssetWriter } from '../asset-writer.ts'
-import { encoded, pointsOf, type Point, type RankSeries } from '../core-series.ts'
+import { encoded, onIntegerSteps, pointsOf, type Point, type RankSeries } from '../core-series.ts'
 import type { Backend, BackendPlace, Capabilities, Encoded, Writer } from '../port.ts'
 import { withReceipt } from '../receipt.ts'
 import { VersionWriter } from '../version-writer.ts'
@@ -65,8 +65,11 @@ export function mlflowBackend(place: BackendPlace, dir: string, access: MlflowAc
       return { fault, warning, calls: client.calls.view(), link: page }
     },
     rows: {
-      ...metricWriter(run, ({ row, ...more }) =>
-        encoded(metricsOf(pointsOf({ row, ...more }, choice), row.step, more.at), row.value !== null)),
+      ...metricWriter(run, (streamed) => {
+        const placed = onIntegerSteps(streamed)
+        const { row, at } = placed
+        return encoded(metricsOf(pointsOf(placed, choice), row.step, at), row.value !== null)
+      }),
       end: (status, signal) => run.end(status, signal),
     },
     systems: metricWriter(run, ({ host, time, step, values }) => {

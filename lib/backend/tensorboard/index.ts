@@ -14,7 +14,7 @@ import { OUTBOX_AGE_MS } from '../limits.ts'
 import { TENSORBOARD_BATCH_BYTES, TENSORBOARD_BATCH_ROWS, TENSORBOARD_RANKS_MAX } from './limits.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import { AppendFile } from '../append-file.ts'
-import { pointsOf, type Point, type RankSeries } from '../core-series.ts'
+import { onIntegerSteps, pointsOf, type Point, type RankSeries } from '../core-series.ts'
 import type { Backend, BackendPlace, Capabilities, Writer } from '../port.ts'
 import {
   hparamsRecords, histogramRecord, rowRecord, scalarsRecord, versionRecord, type Hparam,
@@ -51,7 +51,8 @@ export function tensorboardBackend(place: BackendPlace, runDir: string): Backend
       fault: hparams.fault, warning: ranks?.isCut ? cut : '', calls: null,
       link: `tensorboard --logdir ${logdir}`,
     }),
-    rows: ranks ?? writerOf(fileIn(), (row) => {
+    rows: ranks ?? writerOf(fileIn(), (streamed) => {
+      const row = onIntegerSteps(streamed)
       const points = pointsOf(row, choice)
       return points.length === 0 ? null : rowRecord(row, points)
     }),

@@ -3,7 +3,7 @@ import {
   TENSORBOARD_BATCH_BYTES, TENSORBOARD_BATCH_ROWS, TENSORBOARD_FILES_OPEN, TENSORBOARD_RANKS_MAX,
 } from './limits.ts'
 import type { AppendFile } from '../append-file.ts'
-import { pointsOf, seriesName } from '../core-series.ts'
+import { onIntegerSteps, pointsOf, seriesName } from '../core-series.ts'
 import type { Cursor, Outcome, StreamRow, Writer } from '../port.ts'
 import { rowRecord } from './core-events.ts'
 
@@ -34,7 +34,8 @@ export class RankWriter implements Writer<StreamRow> {
     this.fileOf = fileOf
   }
 
-  encode = (each: StreamRow): { data: Uint8Array; values: number } => {
+  encode = (streamed: StreamRow): { data: Uint8Array; values: number } => {
+    const each = onIntegerSteps(streamed)
     const { ranks = [] } = each
     const points = pointsOf(each, 'none')
     const parts = points.length === 0 ? [] : framed(0, rowRecord(each, points))

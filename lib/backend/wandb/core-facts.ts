@@ -3,7 +3,7 @@
  *
  * In: the picture of the run, and its place. Out: the content of records.
  */
-import { uniqueNames } from '../../record/role-names.ts'
+import { uniqueAxisNames, uniqueNames } from '../../record/role-names.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import type { BackendPlace } from '../port.ts'
 import {
@@ -50,6 +50,22 @@ export const requirementsOf = ({ provenance }: RunStatus): string =>
 /** What is newest of the metrics that a picture shows, and what was said of the run. */
 export const shownOf = ({ metrics }: RunStatus): Uint8Array[] => uniqueNames(metrics)
   .flatMap((name, i) => metrics[i]!.value === null ? [] : [item(name, `${metrics[i]!.value}`)])
+
+/** W&B has these in every step of the history, so they are axes without being logged. */
+const OWN_AXES: readonly (string | undefined)[] = ['_runtime', '_timestamp']
+
+/** The declared x axis of each metric that has one. The statistics over its ranks have the same. */
+export function axesOf({ metrics, ranks }: RunStatus): Map<string, string> {
+  const [names, axes] = [uniqueNames(metrics), uniqueAxisNames(metrics)]
+  const taken = new Set(names)
+  return new Map(names.flatMap((name, at) => {
+    const { stepMetric } = metrics[at]!
+    const axis = OWN_AXES.includes(stepMetric) ? stepMetric : axes[at]
+    if (axis === undefined) return []
+    const derived = ranks > 1 ? ['min', 'max', 'std', 'coverage'].map((what) => `${name}/${what}`) : []
+    return [name, ...derived.filter((one) => !taken.has(one))].map((one) => [one, axis] as const)
+  }))
+}
 
 /** What a script says of the run as a whole, and the assets that are elsewhere. */
 export const saidOf = ({ others = [], summary = [], assets }: RunStatus): Uint8Array[] => [

@@ -12,7 +12,7 @@ type Bytes = Uint8Array
 
 /** Field numbers of Record. */
 export const [HISTORY, SUMMARY, CONFIG, FILES, STATS] = [2, 3, 5, 6, 7] as const
-export const [OUTPUT, RUN, EXIT, MARK] = [13, 17, 18, 19] as const
+export const [METRIC, OUTPUT, RUN, EXIT, MARK] = [12, 13, 17, 18, 19] as const
 export const [HEADER, FOOTER, PREEMPTING, ENVIRONMENT] = [21, 22, 23, 26] as const
 
 const record = (field: number, ...fields: readonly Bytes[]): Bytes => message(field, ...fields)
@@ -37,6 +37,10 @@ export const nothingRecord = (): Bytes => record(FOOTER)
 /** One step of the history. Its number comes first, where it is found fast. */
 export const historyRecord = (step: number, items: readonly Bytes[]): Bytes =>
   record(HISTORY, message(2, whole(1, step)), ...items)
+
+/** As `define_metric(name, step_metric=axis)` writes it: with the options `step_sync` and `defined`. */
+export const metricRecord = (name: string, axis: string): Bytes =>
+  record(METRIC, text(1, name), text(4, axis), message(6, whole(1, 1), whole(3, 1)))
 
 /** Newest values. */
 export const summaryRecord = (items: readonly Bytes[]): Bytes => record(SUMMARY, ...items)

@@ -16,9 +16,11 @@ const OF_TIME: readonly string[] = ['_step', '_timestamp', '_runtime']
  * its server wants, since it draws metrics over each other only where they are in one record. While a run
  * goes on, its metrics are known at different moments, so that a step has several records. The last value of
  * a metric holds. Memory is bounded, however long the run is. Out: the newest value of each metric.
+ * `axes`: the x axis of each metric that has one.
  */
 export async function rewriteHistory(
   read: (at: number) => AsyncIterable<LogRecord>, begin: number, out: LogWriter,
+  axes: ReadonlyMap<string, string> = new Map(),
 ): Promise<Items> {
   const places: { step: number; at: number; bytes: number }[] = []
   const files = new Set<string>()
@@ -35,6 +37,7 @@ export async function rewriteHistory(
   }
   places.sort((a, b) => a.step - b.step)
   const newest: Items = new Map()
+  const missingAxes = stepSync(axes)
   for (let from = 0; from < places.length;) {
     // As many steps as memory has room for; they are close to one another in the file, mostly.
     let [to, bytes, first, last] = [from, 0, Infinity, 0]
@@ -51,12 +54,33 @@ export async function rewriteHistory(
       const isFinal = parts.length === 1 && !parts[0]!.includes(WITHDRAWN)
       const items = isFinal ? parts[0]! : Buffer.concat([...merged(parts).values()])
       eachItem(items, (name) => latest.set(name, items))
-      await out.add(historyRecord(step, [items]))
+      await out.add(historyRecord(step, [items, ...missingAxes(items)]))
     }
     for (const [name, items] of latest) newest.set(name, Uint8Array.from(merged([items]).get(name)!))
     from = to
   }
   return newest
+}
+
+/**
+ * W&B plots a value only if its step also has the x axis, so its client repeats the axis's latest value
+ * (`step_sync`). The result takes the items of each step in order, and returns those to add.
+ */
+function stepSync(axes: ReadonlyMap<string, string>): (items: Buffer) => Uint8Array[] {
+  if (axes.size === 0) return () => []
+  const names = new Set(axes.values())
+  const latest: Items = new Map()
+  return (items) => {
+    const [needed, present] = [new Set<string>(), new Set<string>()]
+    eachItem(items, (name, begin, end) => {
+      const axis = axes.get(name)
+      if (axis !== undefined) needed.add(axis)
+      if (!names.has(name)) return
+      present.add(name)
+      latest.set(name, items.subarray(begin, end))
+    })
+    return [...needed].flatMap((axis) => (present.has(axis) ? [] : (latest.get(axis) ?? [])))
+  }
 }
 
 /** By step, the items of each record that it has. */

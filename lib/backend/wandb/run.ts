@@ -5,9 +5,10 @@ import { WANDB_TELL_MS } from './limits.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import type { BackendPlace, Outcome } from '../port.ts'
 import { LOG_HEAD } from './core-log.ts'
-import { endOf, environmentOf, requirementsOf, runFactsOf, saidOf, shownOf } from './core-facts.ts'
+import { axesOf, endOf, environmentOf, requirementsOf, runFactsOf, saidOf, shownOf } from './core-facts.ts'
 import {
-  configRecord, environmentRecord, fileRecord, headerRecord, item, OF_WANDB, runRecord, summaryRecord,
+  configRecord, environmentRecord, fileRecord, headerRecord, item, metricRecord, OF_WANDB, runRecord,
+  summaryRecord,
 } from './core-records.ts'
 import { rewriteHistory } from './rewrite.ts'
 import { RunFile, type Ending } from './run-file.ts'
@@ -22,6 +23,7 @@ export class WandbRun {
   private readonly upload: Upload
   private picture: RunStatus | null = null
   private told = ''
+  private readonly toldAxes = new Map<string, string>()
   private toldAt = -Infinity
 
   constructor(place: BackendPlace, upload: Upload) {
@@ -46,9 +48,14 @@ export class WandbRun {
     const shown = shownOf(picture)
     const facts = runFactsOf(picture, this.place)
     const news = JSON.stringify([{ ...facts, config: [...facts.config] }, Buffer.concat(shown).toString()])
-    if (news === this.told) return
+    const axes = [...axesOf(picture)].filter(([name, axis]) => this.toldAxes.get(name) !== axis)
+    if (news === this.told && axes.length === 0) return
+    for (const [name, axis] of axes) this.toldAxes.set(name, axis)
     this.told = news
-    void this.file.tell([runRecord(facts), configRecord(facts.config), summaryRecord(shown)])
+    void this.file.tell([
+      runRecord(facts), configRecord(facts.config), ...axes.map(([name, axis]) => metricRecord(name, axis)),
+      summaryRecord(shown),
+    ])
   }
 
   /** The file is closed, and brought to W&B where that is possible: to be asked until it is there. */
@@ -89,7 +96,9 @@ export class WandbRun {
           await writeFile(join(this.place['dir']!, 'files', REQUIREMENTS), packages)
           await out.add(fileRecord(REQUIREMENTS, OF_WANDB))
         }
-        newest = await rewriteHistory(read, LOG_HEAD.length, out)
+        const axes = axesOf(picture)
+        for (const [name, axis] of axes) await out.add(metricRecord(name, axis))
+        newest = await rewriteHistory(read, LOG_HEAD.length, out, axes)
       },
       last: () => this.ending(picture, status, [...newest.values()]),
     })

@@ -25,6 +25,7 @@ interface Flags extends Shared {
   by?: string
   steps?: string
   samples?: string
+  withX?: true
   project?: string
 }
 
@@ -43,6 +44,7 @@ export const columnsCommand = (): Command => command('columns')
   .option('--by <DIM>', 'With --what rows, split them by this mesh dimension')
   .option('--steps <A:B>', 'Include only rows or points of steps A to B')
   .option('--samples <N>', 'Include rows or points of at most N steps per metric')
+  .option('--with-x', 'Add the columns x and stepMetric to rows or points')
   .option('--project <P>', 'With --what use, the project of the calling run')
   .action(async (run: string, flags: Flags) => {
     const { what = '', metric } = flags
@@ -119,7 +121,7 @@ async function tablesFrom(
   const { pointTables, rowTables, textTables } = await import('../../query/tables.ts')
   if (what === 'texts') return textTables(ledger, rank, role)
   const options = {
-    ...stepsOfFlags(flags),
+    ...stepsOfFlags(flags), x: flags.withX,
     metric, role, tableRows: ROWS_AT_ONCE, damaged: (what: string) => say(`damaged: ${what}`),
     unmatched: (names: readonly string[]) =>
       say(printable(noMatch(metric?.join(' '), names, 'metric', role))),

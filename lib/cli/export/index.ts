@@ -22,6 +22,7 @@ interface Flags extends Shared {
   by?: string
   steps?: string
   samples?: string
+  withX?: true
   out?: string
   json?: true
 }
@@ -29,22 +30,7 @@ interface Flags extends Shared {
 const FORMATS = ['jsonl', 'csv', 'parquet'] as const
 type Format = typeof FORMATS[number]
 
-export const exportCommand = (): Command => command('export')
-  .summary('Export metrics as JSON Lines, CSV or Parquet')
-  .description('Export the merged rows of a run, or the points of every rank, sorted by metric and step.')
-  .argument('[RUN]', 'Run ID, key, name, directory, or latest', 'latest')
-  .option('--points', 'Export the points of every rank instead of the merged rows')
-  .option('--histograms', 'Export histograms merged over all ranks, one per name and step')
-  .option('--confusions', 'Export confusion matrices merged over all ranks, one per name and step')
-  .option('--format <F>', 'Output format: jsonl, csv or parquet', 'jsonl')
-  .option('--json', 'Same as --format jsonl')
-  .option('--metric <GLOB>', 'Export only metrics that match GLOB; * also matches / (default: all but sys/)')
-  .option('--role <NAME>', 'Export only the rows or points of this role')
-  .option('--by <DIM>', 'Export one row per coordinate of this mesh dimension, in a column of that name')
-  .option('--steps <A:B>', 'Export only steps A to B, both included; A: and :B leave an end open')
-  .option('--samples <N>', 'Export at most N steps per metric, evenly spread and including the extremes')
-  .option('--out <FILE>', 'Write to FILE atomically; - for stdout')
-  .addHelpText('after', `
+const HELP = `
 Row columns:
   metric, step      metric name and step
   value             the metric's reduction over ranks (the mean, unless defined otherwise)
@@ -64,11 +50,33 @@ Point columns:
   rejected          why the point is not part of any row
   node              the node of a sys/ point
 
+With --with-x:
+  x                 the value of the metric's x axis at this step or before it; without an axis, the step
+  stepMetric        the name of that axis
+
 In CSV, text that a spreadsheet would evaluate as a formula is prefixed with '; strip one ' when you read it.
 Parquet preserves types and nulls, and loads fastest in pandas, Polars, DuckDB and Spark.
 
 Example:
-  rankzero export latest --metric 'loss*' --format csv --out loss.csv`)
+  rankzero export latest --metric 'loss*' --format csv --out loss.csv`
+
+export const exportCommand = (): Command => command('export')
+  .summary('Export metrics as JSON Lines, CSV or Parquet')
+  .description('Export the merged rows of a run, or the points of every rank, sorted by metric and step.')
+  .argument('[RUN]', 'Run ID, key, name, directory, or latest', 'latest')
+  .option('--points', 'Export the points of every rank instead of the merged rows')
+  .option('--histograms', 'Export histograms merged over all ranks, one per name and step')
+  .option('--confusions', 'Export confusion matrices merged over all ranks, one per name and step')
+  .option('--format <F>', 'Output format: jsonl, csv or parquet', 'jsonl')
+  .option('--json', 'Same as --format jsonl')
+  .option('--metric <GLOB>', 'Export only metrics that match GLOB; * also matches / (default: all but sys/)')
+  .option('--role <NAME>', 'Export only the rows or points of this role')
+  .option('--by <DIM>', 'Export one row per coordinate of this mesh dimension, in a column of that name')
+  .option('--steps <A:B>', 'Export only steps A to B, both included; A: and :B leave an end open')
+  .option('--samples <N>', 'Export at most N steps per metric, evenly spread and including the extremes')
+  .option('--with-x', 'Add the columns x and stepMetric, for the x axis that define() declared')
+  .option('--out <FILE>', 'Write to FILE atomically; - for stdout')
+  .addHelpText('after', HELP)
   .action(async (run: string, flags: Flags) => {
     const format = flags.json === true ? 'jsonl' : FORMATS.find((one) => one === (flags.format ?? 'jsonl'))
     if (format === undefined) {
@@ -83,6 +91,9 @@ Example:
     if (limit !== undefined && counts !== null) {
       throw new RankzeroError('USAGE', `--${limit} cannot be used with --${counts}`, 'omit one of them')
     }
+    if (flags.withX === true && counts !== null) {
+      throw new RankzeroError('USAGE', `--with-x cannot be used with --${counts}`, 'omit one of them')
+    }
     if (flags.role !== undefined && counts !== null) {
       throw new RankzeroError('USAGE', `--role cannot be used with --${counts}`, 'select them with --metric')
     }
@@ -96,8 +107,8 @@ Example:
     const found = findRun(dirOf(flags), run)
     const sink = toOut ? streamSink(process.stdout) : fileSink(resolve(flags.out!))
     const points = flags.points === true
-    const { metric, role, by } = flags
-    await exportRun(found.dir, { points, counts, format, metric, role, by, ...selection }, sink)
+    const { metric, role, by, withX: x } = flags
+    await exportRun(found.dir, { points, counts, format, metric, role, by, x, ...selection }, sink)
   })
 
 /** Null: rows or points. */
@@ -118,10 +129,11 @@ interface Wanted extends StepSelection {
   metric?: string
   role?: string
   by?: string
+  x?: boolean
 }
 
 async function exportRun(
-  dir: string, { points, counts, format, metric, role, by, steps, samples }: Wanted, sink: Sink,
+  dir: string, { points, counts, format, metric, role, by, x, steps, samples }: Wanted, sink: Sink,
 ): Promise<void> {
   const { openToRead } = await import('../../query/index.ts')
   const { pointTables, rowTables } = await import('../../query/tables.ts')
@@ -129,7 +141,7 @@ async function exportRun(
   const ledger = openToRead(dir)
   try {
     const options = {
-      metric, role, by, steps, samples, damaged: (what: string) => say(`damaged: ${what}`),
+      metric, role, by, x, steps, samples, damaged: (what: string) => say(`damaged: ${what}`),
       read: (entries: number) => line.show(`rankzero: ${count(entries)} batches read`),
       unmatched: (names: readonly string[]) => {
         line.clear()

@@ -120,6 +120,7 @@ class RunReader:
     def rows(
         self, metric: Optional[Metrics] = None, role: Optional[str] = None, by: Optional[str] = None,
         steps: Optional[Tuple[Optional[int], Optional[int]]] = None, samples: Optional[int] = None,
+        x: bool = False,
     ) -> Table:
         """Returns one row of statistics over ranks per metric, role and step, sorted by these.
 
@@ -131,17 +132,20 @@ class RunReader:
             steps: `(first, last)`: only these steps and those between. None leaves an end open.
             samples: At most this many steps per metric and role: evenly spread, with the extremes, a
                 non-finite value, and the first and last step. The rows themselves are unchanged.
+            x: Adds the columns `x` and `stepMetric`: the value and the name of the axis that
+                `define(step_metric=...)` declared. For a metric without one, `x` is the step.
 
         Raises:
             RankzeroError: `USAGE` if `steps` or `samples` is invalid.
         """
         split = [] if by is None else ["--by=%s" % as_native(by)]
         return ask_table(["--what", "rows", *_options(metric), *_of_role(role), *split,
-                          *step_options(steps, samples), "--", self.dir])
+                          *step_options(steps, samples), *_with_x(x), "--", self.dir])
 
     def points(
         self, metric: Optional[Metrics] = None, rank: Optional[int] = None, role: Optional[str] = None,
         steps: Optional[Tuple[Optional[int], Optional[int]]] = None, samples: Optional[int] = None,
+        x: bool = False,
     ) -> Table:
         """Returns the values of individual ranks, sorted by metric, role, step and rank.
 
@@ -152,12 +156,13 @@ class RunReader:
             steps: `(first, last)`, as in `rows`.
             samples: The points of at most this many steps per metric and role, chosen as in `rows` by the
                 values of the included ranks.
+            x: Adds the columns `x` and `stepMetric`, as in `rows`.
 
         Raises:
             RankzeroError: `USAGE` if `steps` or `samples` is invalid.
         """
         return ask_table(["--what", "points", *_options(metric), *_of_rank(rank), *_of_role(role),
-                          *step_options(steps, samples), "--", self.dir])
+                          *step_options(steps, samples), *_with_x(x), "--", self.dir])
 
     def texts(self, rank: Optional[int] = None, role: Optional[str] = None) -> Table:
         """Returns the logged lines of text in order of arrival. The column `time` is when they were logged.
@@ -264,6 +269,10 @@ def _last_of(status: Dict[str, Any]) -> List[Tuple[str, Any]]:
 
 def _in_a_cell(values: List[Tuple[str, Any]]) -> str:
     return ", ".join("%s %s" % each for each in last_values(values))
+
+
+def _with_x(x: bool) -> List[str]:
+    return ["--with-x"] if x else []
 
 
 def _of_rank(rank: Optional[int]) -> List[str]:

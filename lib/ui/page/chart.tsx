@@ -6,8 +6,9 @@ import { computed, signal } from '@preact/signals'
 import type { JSX } from 'preact'
 import { useEffect, useMemo, useRef } from 'preact/hooks'
 import type { OddValue } from '../../record/run-status.ts'
-import { curvesOf, placeOf, type Curve, type Curves } from './curves.ts'
-import { cursor, Drawing } from './drawing.ts'
+import { isDeclared, metricOfAxis } from '../core-axis.ts'
+import { curvesOf, placeAt, type Curve, type Curves } from './curves.ts'
+import { cursorOf, Drawing } from './drawing.ts'
 import { SIGHT, type Rows } from './series.ts'
 import { runs, view } from './store.ts'
 import { brief, colourOf, count } from './words.ts'
@@ -27,10 +28,7 @@ export function Chart({
   const box = useRef<HTMLDivElement>(null)
   const near = useMemo(() => signal<string | null>(null), [metric])
   const hasFocus = useMemo(() => signal(false), [metric])
-  const curves = useMemo(
-    () => computed(() => curvesOf(rows.rows(metric).value, view.value.x)),
-    [metric, rows],
-  )
+  const curves = useMemo(() => computed(() => curvesOf(rows.rows(metric).value)), [metric, rows])
   const drawing = useRef<Drawing | null>(null)
   useEffect(() => {
     const its = (drawing.current = new Drawing(box.current!, curves, near))
@@ -85,15 +83,17 @@ function Title({
   isRead: boolean
   odd: OddValue | undefined
 }): JSX.Element {
-  const { runs: all, rank } = curves
+  const { axis, runs: all, rank } = curves
+  const pointed = cursorOf(axis).value
   const isOne = view.value.runs.length === 1
   return (
     <h3 title={metric} aria-live={isRead ? 'polite' : 'off'}>
       <span class="metric">{metric}</span>
-      {isOne && all[0] !== undefined && <Values curve={all[0]} odd={odd} />}
+      {isDeclared(axis) && <small class="axis">by {metricOfAxis(axis)}</small>}
+      {isOne && all[0] !== undefined && <Values curve={all[0]} axis={axis} odd={odd} />}
       {rank !== null && (
         <span class="single">
-          rank {view.value.rank}: {brief(rank.columns.value[placeOf(rank.xs, cursor.value)])}
+          rank {view.value.rank}: {brief(rank.columns.value[placeAt(rank, pointed)])}
         </span>
       )}
       {!isOne
@@ -103,7 +103,7 @@ function Title({
             <span key={curve.run}>
               <i class="colour" style={{ background: colourOf(view.value.runs.indexOf(curve.run)) }} />{' '}
               {near !== null && `${runs.value.get(curve.run)?.name || curve.run} `}
-              {brief(curve.columns.value[placeOf(curve.xs, cursor.value)])}
+              {brief(curve.columns.value[placeAt(curve, pointed)])}
             </span>
           ))}
       {!isOne && near === null && all.length > VALUES_SHOWN && (
@@ -114,19 +114,23 @@ function Title({
 }
 
 function Values({
-  curve: { xs, columns },
+  curve,
+  axis,
   odd: first,
 }: {
   curve: Curve
+  axis: string
   odd: OddValue | undefined
 }): JSX.Element {
-  const at = placeOf(xs, cursor.value)
+  const { xs, columns } = curve
+  const at = placeAt(curve, cursorOf(axis).value)
   const { value, min, max, minRank, maxRank, step, odd, count: ranks, expected } = columns
   const of = (rank: number): string => (rank < 0 ? '' : ` (rank ${rank})`)
   return (
     <>
       <b>{brief(value[at])}</b>
       <small>
+        {isDeclared(axis) && `${metricOfAxis(axis)} ${brief(xs[at])} · `}
         step {count(Math.floor(step[at]!))}
         {ranks[at]! < expected[at]! && ` · ${ranks[at]} of ${expected[at]} ranks`}
         {odd[at]! > 0 && <em> · {odd[at]} NaN or Inf</em>}

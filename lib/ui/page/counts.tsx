@@ -41,7 +41,7 @@ function Histogram({ run, of }: Of): JSX.Element {
   )
   const reach = useMemo(() => reachOf(shown), [shown])
   // Where charts go by steps, all of them have one cursor.
-  const pointed = x === 'step' ? cursor : own
+  const pointed = x === 'step' || x === '' ? cursor : own
   const one = shown[placeAt(shown, pointed.value)]
   return (
     <section class="chart" ref={box}>

@@ -1,12 +1,22 @@
 /** A chart on the screen, drawn anew when its rows, the view or its width change. */
 import { signal, type ReadonlySignal, type Signal } from '@preact/signals'
 import uPlot from 'uplot'
-import { placeOf, type Curves } from './curves.ts'
+import { isDeclared } from '../core-axis.ts'
+import { stepsWithin, type Curves } from './curves.ts'
 import { dataOf, HEIGHT_PX, moveCursor, optionsOf, type Heard, type Looks } from './plot.ts'
 import { go, view } from './store.ts'
 
-/** Where the pointer is, in what the charts go by; null: nowhere. All charts share it. */
+/** Where the pointer is, in what the charts go by; null: nowhere. Charts share it. */
 export const cursor = signal<number | null>(null)
+
+const declaredCursors = new Map<string, Signal<number | null>>()
+
+/** Charts with a declared axis share a cursor only with those that have the same axis. */
+export function cursorOf(axis: string): Signal<number | null> {
+  if (!isDeclared(axis)) return cursor
+  if (!declaredCursors.has(axis)) declaredCursors.set(axis, signal(null))
+  return declaredCursors.get(axis)!
+}
 
 export class Drawing {
   readonly #place: HTMLElement
@@ -23,7 +33,7 @@ export class Drawing {
     this.#heard = {
       chosen: (from, to) => this.#zoom(from, to),
       pointed: (at) => {
-        cursor.value = at
+        cursorOf(curves.peek().axis).value = at
       },
       near: (run) => {
         near.value = run
@@ -50,8 +60,8 @@ export class Drawing {
   #draw(): void {
     const curves = this.#curves.peek()
     if (curves.runs.length === 0) return
-    const { runs: ids, x, isLog, smooth } = view.peek()
-    const looks = { x, isLog, isSmooth: smooth > 0, ids }
+    const { runs: ids, isLog, smooth } = view.peek()
+    const looks = { x: curves.axis, isLog, isSmooth: smooth > 0, ids }
     const kind = kindOf(curves, looks)
     const data = dataOf(curves, looks)
     if (kind === this.#kind) this.#plot!.setData(data, false)
@@ -61,14 +71,13 @@ export class Drawing {
       this.#plot = new uPlot(options, data, this.#place)
     }
     this.#kind = kind
-    follow(this.#plot!)
+    follow(this.#plot!, curves.axis)
   }
 
   #zoom(from: number, to: number): void {
-    const { xs, columns } = this.#curves.peek().runs[0]!
-    const isByStep = view.peek().x === 'step'
-    const stepAt = (x: number): number => (isByStep ? Math.round(x) : columns.step[placeOf(xs, x)]!)
-    go({ from: stepAt(from), to: stepAt(to) })
+    const { axis, runs } = this.#curves.peek()
+    const steps = axis === 'step' ? [Math.round(from), Math.round(to)] : stepsWithin(runs, from, to)
+    if (steps !== null) go({ from: steps[0], to: steps[1] })
   }
 }
 
@@ -82,10 +91,12 @@ const kindOf = ({ runs: all, rank }: Curves, looks: Looks): string =>
   ])
 
 /** Steps that were chosen stay in sight whatever comes; else the chart follows the run. */
-function follow(plot: uPlot): void {
-  const { x, from, to } = view.peek()
+function follow(plot: uPlot, x: string): void {
+  const { from, to } = view.peek()
   const [xs] = plot.data
   const [first, last] = [xs[0] ?? 0, xs.at(-1) ?? 1]
+  // All values may share one x, such as those of the first epoch.
+  if (x !== 'step' && first === last) return plot.setScale('x', { min: first - 1, max: last + 1 })
   plot.setScale('x', {
     min: x === 'step' && from !== null ? from : first,
     max: x === 'step' && to !== null ? to : Math.max(last, first + 1e-9),

@@ -1,5 +1,6 @@
 /** How uPlot draws the curves of a run's chart. */
 import uPlot from 'uplot'
+import { aligned, isDeclared, metricOfAxis, type Plotted } from '../core-axis.ts'
 import { placeOf, type Curve, type Curves } from './curves.ts'
 import { brief, colourOf, COLOURS, count } from './words.ts'
 
@@ -38,8 +39,10 @@ export function dataOf({ runs, rank }: Curves, { isLog, isSmooth, ids }: Looks):
   const shown = (column: Float64Array): (number | null)[] =>
     Array.from(column, (one) => (Number.isFinite(one) && !(isLog && one <= 0) ? one : null))
   if (ids.length > 1) {
-    const tables = runs.map(({ xs, columns }) => [xs, shown(isSmooth ? columns.smooth : columns.value)])
-    return uPlot.join(tables as uPlot.AlignedData[])
+    const tables = runs.map(
+      ({ xs, columns }): Plotted => [xs, shown(isSmooth ? columns.smooth : columns.value)],
+    )
+    return aligned(tables)
   }
   const {
     xs,
@@ -47,14 +50,14 @@ export function dataOf({ runs, rank }: Curves, { isLog, isSmooth, ids }: Looks):
   } = runs[0]!
   const hasBand = isWithin(runs[0]!)
   const none = Array.from(value, () => null)
-  const one = [
+  const one: Plotted = [
     xs,
     hasBand ? shown(max) : none,
     hasBand ? shown(min) : none,
     shown(value),
     ...(isSmooth ? [shown(smooth)] : []),
-  ] as uPlot.AlignedData
-  return rank === null ? one : uPlot.join([one, [rank.xs, shown(rank.columns.value)] as uPlot.AlignedData])
+  ]
+  return rank === null ? (one as uPlot.AlignedData) : aligned([one, [rank.xs, shown(rank.columns.value)]])
 }
 
 /** `curves`: as they are when it draws. */
@@ -80,7 +83,7 @@ export function optionsOf(
       { ...axis, size: 52, values: (_, ticks) => ticks.map((tick) => (tick === null ? '' : brief(tick))) },
     ],
     cursor: {
-      sync: { key: 'run' },
+      sync: { key: isDeclared(looks.x) ? looks.x : 'run' },
       points: { size: 5, one: isMany },
       drag: { x: true, y: false, setScale: false },
       ...(isMany && { focus: { prox: 24 } }),
@@ -114,8 +117,13 @@ function labelOf(tick: number, x: string): string {
   return `${isExact ? brief(tick) : count(tick)}${x === 'time' ? ' s' : ''}`
 }
 
-function linesOf({ runs, rank }: Curves, { isSmooth, ids }: Looks): Pick<uPlot.Options, 'series' | 'bands'> {
+function linesOf(
+  { runs, rank }: Curves,
+  { x, isSmooth, ids }: Looks,
+): Pick<uPlot.Options, 'series' | 'bands'> {
   const plain = { points: { show: false }, spanGaps: true }
+  // Values with the same x lie on one vertical line, so they get markers where there is room for them.
+  const marked = metricOfAxis(x) === null ? plain : { ...plain, points: { size: MARK_PX } }
   if (ids.length > 1) {
     return {
       bands: [],
@@ -124,7 +132,7 @@ function linesOf({ runs, rank }: Curves, { isSmooth, ids }: Looks): Pick<uPlot.O
         ...runs.map(({ run }): uPlot.Series => {
           const at = ids.indexOf(run)
           return {
-            ...plain,
+            ...marked,
             stroke: colourOf(at),
             width: ids.length > COLOURS.length ? 1.1 : 1.6,
             ...(at >= COLOURS.length && { dash: [6, 4] }),
@@ -140,7 +148,7 @@ function linesOf({ runs, rank }: Curves, { isSmooth, ids }: Looks): Pick<uPlot.O
       {},
       { ...plain, stroke: band!, width: 1 },
       { ...plain, stroke: band!, width: 1 },
-      { ...plain, stroke: isSmooth ? band! : line!, width: isSmooth ? 1 : 1.6 },
+      { ...marked, stroke: isSmooth ? band! : line!, width: isSmooth ? 1 : 1.6 },
       ...(isSmooth ? [{ ...plain, stroke: line!, width: 1.8 }] : []),
       ...(rank === null ? [] : [{ ...plain, stroke: single!, width: 1.8 }]),
     ],

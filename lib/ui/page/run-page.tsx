@@ -130,6 +130,7 @@ function AboutRank({ rank }: { rank: number }): JSX.Element {
 function Controls(): JSX.Element {
   const { smooth, isLog, x, from, to, rank } = view.value
   const metrics = metricsOf(opened.value)
+  const hasAxes = opened.value.some((run) => run.metrics.some(({ stepMetric }) => stepMetric !== undefined))
   return (
     <span class="controls">
       {rank !== null && (
@@ -144,10 +145,11 @@ function Controls(): JSX.Element {
       )}
       <select
         aria-label="x-axis"
-        value={x}
+        value={x === 'step' && !hasAxes ? '' : x}
         onChange={(event) => go({ x: event.currentTarget.value })}
       >
-        <option value="step">x: step</option>
+        <option value="">x: {hasAxes ? 'declared axes' : 'step'}</option>
+        {hasAxes && <option value="step">x: step</option>}
         <option value="time">x: time</option>
         {metrics.map((name) => (
           <option key={name} value={name}>

@@ -3,6 +3,7 @@
  * and again while a run goes on. What was drawn stays until its successor is there.
  */
 import { effect, signal, type Signal } from '@preact/signals'
+import { axisOf, metricOfAxis } from '../core-axis.ts'
 import { LINE, type Sent } from '../core-frame.ts'
 import type { View } from '../core-link.ts'
 import type { SeriesAsked } from '../types.ts'
@@ -20,13 +21,17 @@ const MANY = 10
 export interface Shown {
   /** One per run, in the order of the runs. */
   runs: readonly Sent[]
-  /** What the charts go by, where that is a metric. */
+  /** As `axisOf` names it. */
+  axis: string
+  /** The values of that axis, if it is a metric. */
   by: readonly Sent[]
+  /** Its values before the steps in view, since the first rows in view may take their x from those. */
+  earlier?: readonly Sent[]
   /** Of the rank that is looked at. */
   rank: Sent | null
 }
 
-const NOTHING: Shown = { runs: [], by: [], rank: null }
+const NOTHING: Shown = { runs: [], axis: 'step', by: [], rank: null }
 type Asked = Omit<SeriesAsked, 'metrics' | 'rank'>
 
 export class Rows {
@@ -77,7 +82,9 @@ export class Rows {
     const now = view.peek()
     const { x, from, to, smooth, rank } = now
     const key = (this.#asked = keyOf(now))
-    const by = x === 'step' || x === 'time' ? [] : [x]
+    const lines = this.#ids.flatMap((id) => runs.peek().get(id) ?? [])
+    const axes = new Map(metrics.map((metric) => [metric, axisOf(x, metric, lines)]))
+    const by = [...new Set([...axes.values()].flatMap((axis) => metricOfAxis(axis) ?? []))]
     const asked: Asked = {
       from: from === null ? 0 : Math.floor(from),
       to: to === null ? Infinity : Math.ceil(to),
@@ -88,20 +95,30 @@ export class Rows {
     const fields = !isMany
       ? []
       : [...LINE, ...(x === 'time' ? ['time'] : []), ...(smooth > 0 ? ['smooth'] : [])]
-    const answer = await seriesOf(this.#ids, [...metrics, ...by], asked, null, fields)
+    const answer = await seriesOf(this.#ids, [...new Set([...metrics, ...by])], asked, null, fields)
+    const before = { ...asked, from: 0, to: asked.from - 1 }
+    const earlier =
+      by.length > 0 && asked.from > 0 ? await seriesOf(this.#ids, by, before, null, fields) : null
     const isAlone = rank !== null && !isMany && !client.isSaved
     const its = isAlone ? await seriesOf(this.#ids, metrics, asked, rank, []) : null
     // Somebody has zoomed on meanwhile: the next answer is on its way.
     if (key !== this.#asked) return
-    const of = (name: string | undefined): Sent[] => answer.series.filter(({ metric }) => metric === name)
-    for (const metric of metrics) {
+    const of = (name: string | null, all = answer.series): Sent[] =>
+      all.filter(({ metric }) => metric === name)
+    for (const [metric, axis] of axes) {
       const found = of(metric)
       if (found.length === 0) continue
       const alone = its?.series.find((one) => one.metric === metric) ?? null
-      this.rows(metric).value = { runs: found, by: of(by[0]), rank: alone?.length === 0 ? null : alone }
+      this.rows(metric).value = {
+        runs: found,
+        axis,
+        by: of(metricOfAxis(axis)),
+        earlier: of(metricOfAxis(axis), earlier?.series ?? []),
+        rank: alone?.length === 0 ? null : alone,
+      }
     }
     if (answer.isLost) this.soon(NEWS_MS)
-    else if (answer.isPart || its?.isPart === true) this.soon(PART_MS)
+    else if (answer.isPart || its?.isPart === true || earlier?.isPart === true) this.soon(PART_MS)
   }
 }
 

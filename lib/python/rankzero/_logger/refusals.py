@@ -40,7 +40,8 @@ NOTES = {
                "Pass a dict smaller than 1 MB to run.params()."),
     "define": ("the metric definition is invalid and was ignored",
                "Pass a metric name with reduce (mean, sum, min, max, last or rank0), over (mesh "
-               "dimensions), merge (last, mean, sum, min or max) or best (min or max)."),
+               "dimensions), merge (last, mean, sum, min or max), best (min or max) or step_metric (a "
+               "metric name)."),
     "summary": ("values that the device is still computing are missing",
                 "Check the output for the first device error."),
     "resume": (
