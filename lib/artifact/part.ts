@@ -16,7 +16,8 @@ import {
 } from './limits.ts'
 import { native } from '../base/native.ts'
 import {
-  ownerOf, type ArtifactPart, type ArtifactSaid, type Inventory, type InventoryFile, type PartFile,
+  ownerOf, type ArtifactPart, type ArtifactSaid, type Inventory, type InventoryFile, type InventoryReference,
+  type PartFile,
   type UnsettledFile,
 } from '../record/artifact.ts'
 import { suggestedRank } from './core-shards.ts'
@@ -157,7 +158,14 @@ async function storeInventory(job: Job, inventory: Inventory): Promise<StoredPar
       unsettled.push({ path: entry.name, duringCall: entry.state === 'busy', error })
     }
   }
+  let unlisted: string | undefined
+  for (const reference of inventory.references ?? []) {
+    const listed = await placed(job, reference)
+    for (const file of listed.files) files.push(file)
+    unlisted ??= listed.unlisted
+  }
   return {
+    ...unlisted && { unlisted },
     ...summarize(job.parent, files), sharded, ...sharded && source !== undefined && { source },
     ...unsettled.length > 0 && { unsettled },
   }
@@ -265,6 +273,17 @@ async function withoutPath(said: ArtifactSaid, onBytes: (count: number) => void)
     if (isRead) throw error
     return { files: asSaid, unlisted: messageOf(error) }
   }
+}
+
+/** The files of a reference, at the paths that wandb gives them. */
+async function placed({ said, onBytes }: Job, { uri, name, size }: InventoryReference): Promise<Listed> {
+  const listed = await withoutPath({ ...said, uri, size }, onBytes)
+  const files = listed.files.map((file) => {
+    const below = file.path.split('/').slice(1)
+    const parts = below.length === 0 ? [name ?? file.path] : name === null ? below : [name, ...below]
+    return { ...file, path: parts.join('/') }
+  })
+  return { ...listed, files }
 }
 
 /** Records of earlier versions have no inventory, so only the time of a file shows a change. */

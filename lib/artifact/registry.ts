@@ -104,6 +104,12 @@ export class Registry {
     return this.#file.read(() => versionsWhere(this.#file, where, ...given.map(([, value]) => value)))
   }
 
+  /** The version numbers that a project has ever had for a name, in order. */
+  numbersOf({ project, name }: Version): number[] {
+    const sql = 'SELECT version FROM versions WHERE name = ? AND project = ? ORDER BY version'
+    return this.#file.read(() => this.#file.all(sql, name, project)).map((row) => Number(row['version']))
+  }
+
   /** By path. @throws RankzeroError DAMAGED: a manifest is not there, or is another. */
   files({ digest }: Version): ArtifactFile[] {
     return filesIn(this.parent, digest)

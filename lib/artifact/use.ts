@@ -11,7 +11,7 @@ import { errnoOf, RankzeroError } from '../base/errors.ts'
 import { removeAbandoned, temporaryPath } from '../base/temporary.ts'
 import { contentPath, storeOf, type Content } from './index.ts'
 import { LAID_OUT } from './laid-out.ts'
-import { hasRegistry, openRegistry, type ArtifactFile } from './registry.ts'
+import { hasRegistry, openRegistry, type ArtifactFile, type Registry, type Version } from './registry.ts'
 import { makeDirectories, modesOf } from './sharing.ts'
 import { isIntact, markUsed, REPAIR } from './usage.ts'
 
@@ -30,6 +30,30 @@ const DIGEST_CHARS = 12
  * @throws RankzeroError USAGE: there is no such version, or several; DAMAGED: files of it are missing.
  */
 export function useVersion(parent: string, reference: string, project?: string): InUse {
+  return withVersion(parent, reference, project, (registry, version) => {
+    const { name, digest } = version
+    // An incomplete one may get more files.
+    const path = join(parent, LAID_OUT, name, `${version.version}-${digest.slice(0, DIGEST_CHARS)}`)
+    link(parent, path, registry.files(version))
+    return { version: `${name}:${version.version}`, digest, path }
+  })
+}
+
+export interface Described extends Version {
+  entries: ArtifactFile[]
+  /** wandb and Comet count versions per project, so their numbers are positions in this list. */
+  numbers: number[]
+}
+
+/** For the wandb and Comet drop-ins. @throws RankzeroError USAGE, as `useVersion`. */
+export const describeVersion = (parent: string, reference: string, project?: string): Described =>
+  withVersion(parent, reference, project, (registry, version) =>
+    ({ ...version, entries: registry.files(version), numbers: registry.numbersOf(version) }))
+
+function withVersion<T>(
+  parent: string, reference: string, project: string | undefined,
+  work: (registry: Registry, version: Version) => T,
+): T {
   const registry = hasRegistry(parent) ? openRegistry(parent) : null
   try {
     const version = registry?.find(reference, project) ?? null
@@ -37,11 +61,7 @@ export function useVersion(parent: string, reference: string, project?: string):
       throw new RankzeroError('USAGE', `version ${JSON.stringify(reference)} not found in ${parent}`,
         'see rankzero artifacts list')
     }
-    const { name, digest } = version
-    // An incomplete one may get more files.
-    const path = join(parent, LAID_OUT, name, `${version.version}-${digest.slice(0, DIGEST_CHARS)}`)
-    link(parent, path, registry!.files(version))
-    return { version: `${name}:${version.version}`, digest, path }
+    return work(registry!, version)
   } finally {
     registry?.close()
   }

@@ -28,6 +28,16 @@ export interface Inventory {
   isFile: boolean
   sharded: boolean
   files: InventoryFile[]
+  /** External data that belongs to the same version, as in an artifact of wandb or Comet. */
+  references?: InventoryReference[]
+}
+
+export interface InventoryReference {
+  uri: string
+  /** Path of the file, or of the directory of its files. Null: the file's own name, or the top level. */
+  name: string | null
+  /** If known, the URI is a single object and is not listed. */
+  size: number | null
 }
 
 /** A file of a sharded artifact that changed before it was safe, and may be another rank's. */

@@ -53,7 +53,8 @@ it('comet_ml: all that scripts import, and one line for what is missing', async 
       ['comet: integration: it is not supported', 'comet: Optimizer: it is not supported'])
     const { name, tags, assets, counts } = place.status()
     expect([name, tags]).toEqual(['n', ['t']])
-    expect(assets!.newest.map((one) => one.name).sort()).toEqual(['digits/train.py', 'picture'])
+    expect(assets!.newest.map((one) => one.name).sort()).toEqual(['picture'])
+    expect(place.status().artifacts!.newest).toMatchObject([{ name: 'digits', version: 1, files: 1 }])
     expect(counts).toEqual([{ type: 'confusion', name: 'confusion-matrix.json', step: 0 }])
     expect(place.points().map(({ metric, step, value }) => [metric, step, value])).toEqual([['loss', 3, 1.5]])
   } finally {
@@ -161,7 +162,8 @@ it('wandb: a sweep, files that come late, steps of another metric, and a run tha
       const steps = (metric: string): number[] =>
         place.points(run, '--metric', metric).map(({ step }) => step)
       expect([steps('val/loss'), steps('loss'), steps('waits')]).toEqual([[0, 1], [0, 1, 2, 4, 5, 6], [8]])
-      expect(assets!.newest.map(({ name }) => name).sort()).toEqual(['data/a.json', 'late.txt', 'model.txt'])
+      expect(assets!.newest.map(({ name }) => name).sort()).toEqual(['late.txt', 'model.txt'])
+      expect(place.status(run).artifacts!.newest).toMatchObject([{ name: 'data', version: 1, files: 1 }])
     }
   } finally {
     place.dispose()

@@ -45,18 +45,11 @@ print(run.dir)
   expect(stderr).toContain(`remains at ${dir}/final.pt`)
 })
 
-it('copies a large artifact out of a temporary directory, and survives an unusable dir', async () => {
+it('survives an unusable dir', async () => {
   const { stdout, stderr } = await take(`
-import tempfile, wandb
-from rankzero._compat import large_files
-large_files.ASSET_BYTES_MAX = 3
-run = wandb.init(dir=__file__)
-with tempfile.TemporaryDirectory() as folder:
-    open(folder + "/weights", "w").write("large")
-    run.log_model(folder, "model")
-print(run.dir)
+import wandb
+print(wandb.init(dir=__file__).dir)
 `)
-  expect(readFileSync(new URL(place.status().assets!.newest[0]!.uri!), 'utf8')).toBe('large')
   expect(dirname(stdout.trim())).toBe(join(place.dir, '.wandb'))
   expect(statSync(stdout.trim()).isDirectory()).toBe(true)
   expect(stderr).toMatch(/run\.dir: .*set WANDB_DIR/)

@@ -31,7 +31,7 @@ interface Flags extends Shared {
 
 /** They fit into the pipe that frames.py makes: it reads them while the next ones are worked out. */
 const ROWS_AT_ONCE = 8192
-const KINDS = ['rows', 'points', 'texts', ...COUNTS, 'runs', 'status', 'use', 'assets']
+const KINDS = ['rows', 'points', 'texts', ...COUNTS, 'runs', 'status', 'use', 'version', 'assets']
 
 /** What `rankzero.read` of Python starts: hidden, since its output is for programs (frames.ts). */
 export const columnsCommand = (): Command => command('columns')
@@ -53,10 +53,11 @@ export const columnsCommand = (): Command => command('columns')
     }
     const rank = rankOf(what, flags.rank)
     if (what === 'runs') return write(await listed(dirOf(flags), metric))
-    if (what === 'use') {
-      const { useVersion } = await import('../../artifact/use.ts')
+    if (what === 'use' || what === 'version') {
+      const { describeVersion, useVersion } = await import('../../artifact/use.ts')
       const { value } = findSetting('project', { ...commandSources(), flags: { project: flags.project } })
-      return write(jsonFrame(useVersion(dirOf(flags), run, value ?? undefined)))
+      const answer = what === 'use' ? useVersion : describeVersion
+      return write(jsonFrame(answer(dirOf(flags), run, value ?? undefined)))
     }
     const found = findRun(dirOf(flags), run)
     if (what === 'status') return write(await shown(found, metric))

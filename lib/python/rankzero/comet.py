@@ -16,9 +16,11 @@ from typing import Any, Dict, Iterator, List, Mapping, Optional
 
 from ._base.bounded_io import read_aside
 from ._base.values import number_of
+from ._compat.comet import artifacts
+from ._compat.comet.artifacts import Artifact
 from ._compat.comet.files import Files, safe
 from ._compat.comet.methods import METHODS
-from ._compat.comet.names import API, Artifact, ConfusionMatrix, ExperimentConfig, login
+from ._compat.comet.names import API, ConfusionMatrix, ExperimentConfig, login
 from ._compat.shims import environment, missing
 from ._logger.start import init
 from ._media.convert import comet_key
@@ -154,10 +156,16 @@ class Experiment(Files):
         self.log_other("system/%s" % key, value)
 
     @safe
-    def log_artifact(self, artifact: Artifact) -> Artifact:
-        for name, content in artifact.files.items():
-            self._asset(content, "%s/%s" % (artifact.name, name), artifact.artifact_type)
-        return artifact
+    def log_artifact(self, artifact: Artifact) -> Any:
+        return artifacts.log_artifact(self._run, artifact)
+
+    @safe
+    def get_artifact(
+        self, artifact_name: str, workspace: Optional[str] = None, version_or_alias: Optional[str] = None
+    ) -> Any:
+        if self._run is None:
+            return None
+        return artifacts.get_artifact(self._run, artifact_name, version_or_alias)
 
     def create_confusion_matrix(
         self, y_true: Any = None, y_predicted: Any = None, *_: Any, **more: Any

@@ -51,6 +51,10 @@ DAEMON_MEMORY = (
 ARTIFACT_NAME_CHARS_MAX = 255
 ARTIFACT_ERROR_CHARS_MAX = 2000
 ARTIFACT_WAIT_MS = 250
+ARTIFACT_IMPLICIT_WAIT_S = 600
+"""A drop-in waits this long for a version that a call needs: enough to hash hundreds of gigabytes."""
+ARTIFACT_UNSEEN_WAIT_S = 30
+"""A node that sees no status.json for this long does not share the run directory, and stops waiting."""
 ARTIFACT_TICK_MS = 20
 ARTIFACT_SKIPPED_MAX = 50
 SNAPSHOT_RESERVE_BYTES = 1024 * MIB

@@ -15,7 +15,7 @@ from .._journal.writer import now_ms
 from .._media.assets import asset_body, is_facts
 from .recorder import PAYLOAD_BYTES_MAX, Recorder
 from .steps import Steps, next_step, take
-from .versions import NONE, Artifact, artifact_body, failed_body, use_body
+from .versions import NONE, Artifact, Assembled, artifact_body, failed_body, use_body
 
 if TYPE_CHECKING:
     from .alerts import AlertLimiter
@@ -138,7 +138,9 @@ class Attachments:
                 return NONE
             body = artifact_body(self._dir, name, path, kind, step, aliases, metadata, sharded, policy)
             if "path" in body:
-                body.update(self._snapshot(name, body["path"], body.get("sharded"), policy != "immutable"))
+                more = (path.references, path.on_fallback) if isinstance(path, Assembled) else ()
+                copy = policy != "immutable"
+                body.update(self._snapshot(name, body["path"], body.get("sharded"), copy, *more))
                 body["path"] = as_utf8(body["path"])
         except Exception as error:
             failed = failed_body(name, step, self._fail("artifact", error))
@@ -147,7 +149,7 @@ class Attachments:
             return NONE
         with recorder.lock:
             self.last_artifact = name
-            self._number_call(name, body)
+            self._number_call(name, body, takes_step=not isinstance(path, Assembled))
         self._submit("artifact", Kind.artifact, body)
         # A sharded call that only this rank repeats is not committed before the run ends.
         repeat = None if body.get("sharded") else body["repeat"]
@@ -191,7 +193,7 @@ class Attachments:
 
         recorder.submit(what, None, write)
 
-    def _number_call(self, name: str, body: Dict[str, Any]) -> None:
+    def _number_call(self, name: str, body: Dict[str, Any], takes_step: bool) -> None:
         """Adds the fields that match the calls of different ranks, and the default step."""
         step, current = body["step"], self._recorder.state._step
         count = self._calls.get((name, step), 0)
@@ -203,11 +205,14 @@ class Attachments:
         if current < 0:
             self._saved_first.add(name)
         elif name in self._saved_first:
-            self._recorder.refusals.warn("artifact %s: %s" % (name, UNKNOWN_STEP))
+            if takes_step:  # The calls of wandb and Comet have no such argument.
+                self._recorder.refusals.warn("artifact %s: %s" % (name, UNKNOWN_STEP))
         else:
             body["current"] = current
 
-    def _snapshot(self, name: str, path: str, sharded: Optional[bool], copy: bool) -> Dict[str, Any]:
+    def _snapshot(
+        self, name: str, path: str, sharded: Optional[bool], copy: bool, *more: Any
+    ) -> Dict[str, Any]:
         from .._media.snapshot import take_snapshot  # Lazy, for a fast start-up.
 
         recorder = self._recorder
@@ -216,7 +221,8 @@ class Attachments:
             with recorder.lock:
                 recorder.refusals.warn("artifact %s: %s" % (name, message))
 
-        return take_snapshot(path, self._dir, recorder.journal.instance, recorder.rank, sharded, copy, warn)
+        instance = recorder.journal.instance
+        return take_snapshot(path, self._dir, instance, recorder.rank, sharded, copy, warn, *more)
 
     def _submit(self, what: str, kind: int, body: Dict[str, Any]) -> None:
         self._recorder.submit(what, None, lambda: self._recorder.payload(kind, body))

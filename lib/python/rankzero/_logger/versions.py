@@ -7,7 +7,7 @@ import json
 import os
 import re
 from time import monotonic, sleep
-from typing import Any, Callable, Dict, Iterable, Mapping, Optional, Tuple
+from typing import Any, Callable, Dict, Iterable, Mapping, Optional, Sequence, Tuple
 
 from .._base.limits import ARTIFACT_ERROR_CHARS_MAX, ARTIFACT_NAME_CHARS_MAX, ARTIFACT_WAIT_MS
 from .._base.texts import as_native, as_utf8
@@ -87,6 +87,16 @@ class Artifact:
 
 NONE = Artifact(lambda: None, "", None, 0, 0)
 """Of a call that says nothing."""
+
+
+class Assembled:
+    """Base of a path-like source that a drop-in assembles from several files and references."""
+
+    references: Sequence[Dict[str, Any]] = ()
+    is_read_in_place = False
+
+    def on_fallback(self) -> None:
+        self.is_read_in_place = True
 
 
 def why_no_name(name: Any) -> Optional[str]:

@@ -29,7 +29,8 @@ Skipped = List[Tuple[str, str]]
 
 def take_snapshot(
     path: str, parent: str, instance: str, rank: int, sharded: Optional[bool], copy: bool,
-    warn: Callable[[str], None],
+    warn: Callable[[str], None], references: Sequence[Dict[str, Any]] = (),
+    on_fallback: Callable[[], None] = lambda: None,
 ) -> Dict[str, Any]:
     """Returns the fields for the record. Raises if the files cannot make a version.
 
@@ -41,6 +42,8 @@ def take_snapshot(
         sharded: Whether every rank contributes a part. None: the file names decide.
         copy: False lists the files only, as `policy="immutable"` asks.
         warn: Receives warnings for stderr.
+        references: InventoryReference objects of lib/record/artifact.ts.
+        on_fallback: Called if the files cannot be copied, and will be read in place.
     """
     store = os.path.join(parent, ".assets")
     found, sharded, skipped = _list_files(path, store, rank, sharded)
@@ -57,7 +60,8 @@ def take_snapshot(
 
     def inventory_of(files: List[Entry]) -> Dict[str, Any]:
         source = "%s-%d" % (scope_of(root), root.st_ino)
-        return {"source": source, "isFile": stat.S_ISREG(root.st_mode), "sharded": sharded, "files": files}
+        listed = {"source": source, "isFile": stat.S_ISREG(root.st_mode), "sharded": sharded, "files": files}
+        return {**listed, "references": references} if references else listed
 
     sources = [
         Source(file, facts, {"name": name, "size": facts.st_size, "scope": scope_of(facts),
@@ -74,6 +78,7 @@ def take_snapshot(
             except OSError as error:
                 warn('cannot take a snapshot of %s: %s. Falling back to policy "immutable": do not change '
                      "or delete the files until wait() returns, or no version is created" % (path, error))
+                on_fallback()
                 shutil.rmtree(directory, ignore_errors=True)
                 _make_directory(store, directory)
         listed = inventory_of([source.entry for source in sources])

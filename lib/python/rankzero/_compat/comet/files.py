@@ -10,6 +10,8 @@ from ..._base.interrupts import is_foreign
 from ..._base.messages import say_line
 from ..._media import convert as made
 from ...types import Run
+from ..large_files import is_too_large
+from .artifacts import log_model_version
 from .names import ConfusionMatrix
 
 F = TypeVar("F", bound=Callable[..., Any])
@@ -143,15 +145,24 @@ class Files:
         self, name: str, file_or_folder: Any, file_name: Optional[str] = None, overwrite: bool = False,
         metadata: Optional[Dict[str, Any]] = None, copy_to_tmp: bool = True, prepend_folder_name: bool = True,
     ) -> Any:
-        """The metadata `model` says which model a file belongs to."""
-        if isinstance(file_or_folder, (str, os.PathLike)) and os.path.isdir(file_or_folder):
+        """Logs a version. Comet builds its models from `model-element` assets, so these are logged too."""
+        is_path = isinstance(file_or_folder, (str, os.PathLike))
+        is_folder = is_path and os.path.isdir(file_or_folder)
+        if is_folder:
             folder = os.fspath(file_or_folder)
             before = os.path.basename(os.path.abspath(folder)) if prepend_folder_name else ""
-            return self._folder(folder, "model-element", None, metadata, True, before, model=str(name))
-        content = made.content_of(file_or_folder)
-        if file_name is None and isinstance(content, bytes):
-            file_name = str(name)
-        return self._asset(content, file_name, "model-element", None, metadata, model=str(name))
+            paths = made.files_below(folder)
+            files = {os.path.join(before, os.path.relpath(path, folder)): path for path in paths}
+        else:
+            own = os.path.basename(file_or_folder) if is_path else str(name)
+            files = {file_name or own: made.content_of(file_or_folder)}
+        log_model_version(self._run, str(name), files, metadata)
+        for each, source in files.items():
+            if is_too_large(source):
+                self._say_once("log_model", "a file over 2 GiB is stored only in the artifact version")
+            else:
+                self._asset(source, each, "model-element", None, metadata, model=str(name))
+        return None if is_folder else self._answer(next(iter(files)), None)
 
     @safe
     def log_remote_asset(

@@ -9,7 +9,6 @@ SDK = "3.58.8"
 SAME, DIFFERENT, MISSING = "same", "different", "missing"
 
 _NO_SERVER = "ranks do not connect to Comet: open the run in the Comet UI"
-_NO_ARTIFACTS = "Comet artifacts cannot be downloaded: `run.use()` reads rankzero's artifact versions"
 _NO_MODELS = "ranks do not connect to Comet: register the model in the Comet UI"
 _PACKAGES = "rankzero records the installed Python packages automatically"
 _LOCAL_ID = "the returned asset ID is not Comet's"
@@ -27,7 +26,7 @@ METHODS: Dict[str, Tuple[str, str]] = {
     "display_project": (MISSING, _NO_SERVER),
     "end": (DIFFERENT, "ends this rank; the run ends when all ranks have ended"),
     "flush": (DIFFERENT, "does nothing: data is in the journal once a logging call returns"),
-    "get_artifact": (MISSING, _NO_ARTIFACTS),
+    "get_artifact": (DIFFERENT, "reads the local artifact store; warns and returns None if not found"),
     "get_callback": (DIFFERENT, "returns rankzero's callback for `keras` or `transformers`"),
     "get_hf_dataset": (MISSING, "not supported: load the dataset with the `datasets` library"),
     "get_keras_callback": (DIFFERENT, 'same as `get_callback("keras")`'),
@@ -37,7 +36,7 @@ METHODS: Dict[str, Tuple[str, str]] = {
     "get_other": (DIFFERENT, "returns the value logged by this rank"),
     "get_parameter": (DIFFERENT, "returns the value logged by this rank"),
     "get_tags": (DIFFERENT, "returns the tags added by this rank"),
-    "log_artifact": (DIFFERENT, "stores the files as unversioned assets; use `run.artifact()` for versions"),
+    "log_artifact": (DIFFERENT, "creates a rankzero artifact version; unchanged files create no new one"),
     "log_asset": (DIFFERENT, "blocks while the file is copied; identical files are stored once"),
     "log_asset_data": (DIFFERENT, _LOCAL_ID),
     "log_asset_folder": (DIFFERENT, "returns None; asset names start with the folder name"),
@@ -59,7 +58,7 @@ METHODS: Dict[str, Tuple[str, str]] = {
     "log_image": (DIFFERENT, "accepts arrays, tensors, PIL images and files; no annotations or scaling"),
     "log_metric": (DIFFERENT, "merged across ranks; numbers only; the epoch is a separate metric"),
     "log_metrics": (DIFFERENT, "see `log_metric`; `prefix` becomes part of the name"),
-    "log_model": (DIFFERENT, "identical files from several ranks are stored once"),
+    "log_model": (DIFFERENT, "each call also creates an artifact version of type `model`"),
     "log_notebook": (DIFFERENT, "stores the file unchanged"),
     "log_optimization": (MISSING, "not supported: use `log_parameters` and `log_metric`"),
     "log_other": (DIFFERENT, "values that differ between ranks are shown per rank"),

@@ -1,7 +1,6 @@
 """What scripts import from comet_ml beside Experiment; rankzero.comet has all of it."""
 from typing import Any, List, Optional, Sequence
 
-from ..bundles import Bundle
 from ..shims import Missing, say_once
 
 
@@ -30,22 +29,6 @@ class ConfusionMatrix:
     def compute_matrix(self, y_true: Any, y_predicted: Any, *_: Any, **__: Any) -> None:
         self.true += list(y_true)
         self.predicted += list(y_predicted)
-
-
-class Artifact(Bundle):
-    """Experiment.log_artifact() keeps its files as assets."""
-
-    tracker = "comet"
-
-    def __init__(self, name: str, artifact_type: str = "dataset", *_: Any, **__: Any) -> None:
-        super().__init__(name, artifact_type)
-        self.artifact_type = artifact_type
-
-    def add(self, local_path_or_data: Any, logical_path: Optional[str] = None, *_: Any, **__: Any) -> None:
-        self.include(local_path_or_data, logical_path)
-
-    def add_remote(self, uri: str, logical_path: Optional[str] = None, *_: Any, **__: Any) -> None:
-        self.refer(uri, logical_path)
 
 
 def login(*_: Any, **__: Any) -> None:

@@ -4,6 +4,7 @@ import json
 import os
 import weakref
 from contextlib import suppress
+from importlib import import_module
 from typing import Any, Callable, Optional, Tuple
 
 from ..._base.interrupts import is_foreign
@@ -111,11 +112,11 @@ def _remover(path: str) -> Callable[[], None]:
 def _plotly_page(path: str) -> Optional[bytes]:
     """wandb keeps the figure as JSON, which the dashboard cannot draw."""
     try:
-        from plotly.graph_objects import Figure
+        plotly = import_module("plotly.graph_objects")
     except ImportError:
         return None
     with open(path, encoding="utf-8") as file:
-        return media.page_of(Figure(json.load(file), skip_invalid=True))
+        return media.page_of(plotly.Figure(json.load(file), skip_invalid=True))
 
 
 def _is_figure(value: Any) -> bool:

@@ -1,6 +1,7 @@
 """The media classes of the wandb stand-in. media.py stores them, and those of the real package."""
 
 import os
+from importlib import import_module
 from typing import Any, Callable, Dict, Iterator, List, Optional, Sequence, Tuple
 
 from ..._base.interrupts import is_foreign
@@ -52,7 +53,7 @@ class Media:
     suffix = ""
 
     def __init__(self, data: Any = None, caption: Optional[str] = None, **more: Any) -> None:
-        self.data = more.get("data_or_path") if data is None else data
+        self.data: Any = more.get("data_or_path") if data is None else data
         self.caption = caption
 
     def source(self) -> Any:
@@ -155,7 +156,7 @@ class Table(Media):
         self, columns: Optional[Sequence[Any]] = None, data: Any = None, rows: Any = None,
         dataframe: Any = None, **_: Any,
     ) -> None:
-        given = next((one for one in (dataframe, data, rows) if one is not None), [])
+        given: Any = next((one for one in (dataframe, data, rows) if one is not None), [])
         if type(given) in (list, tuple):
             given = [list(row) if type(row) in (list, tuple) else row for row in given]
         super().__init__(given)
@@ -168,7 +169,8 @@ class Table(Media):
             self.data = [list(row) for row in self.data.itertuples(index=False)]
         elif not isinstance(self.data, list) or (self.data and not isinstance(self.data[0], list)):
             self.data = [list(row) for row in self.data]
-        return self.data  # type: ignore[no-any-return]
+        rows: List[List[Any]] = self.data
+        return rows
 
     def _names(self) -> List[Any]:
         rows = self._rows()
@@ -213,9 +215,7 @@ class Table(Media):
         return enumerate(self._rows())
 
     def get_dataframe(self) -> Any:
-        import pandas
-
-        return pandas.DataFrame.from_records(self._rows(), columns=self._names())
+        return import_module("pandas").DataFrame.from_records(self._rows(), columns=self._names())
 
     def cast(self, *_: Any, **__: Any) -> None:
         missing("wandb", "Table.cast")

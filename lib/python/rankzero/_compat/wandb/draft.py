@@ -1,0 +1,126 @@
+"""The stand-in's `wandb.Artifact` before it is logged. logged.py adds the methods that read a version."""
+
+import json
+import os
+from contextlib import contextmanager
+from typing import Any, Dict, Iterator, Optional
+
+from ..._base.interrupts import is_foreign
+from ..._base.values import plain
+from .. import staging
+from ..shims import missing, say_once
+from ..versions import Contents
+from .media import file_of
+from .media_types import Table, is_file_cell
+
+TABLE_SUFFIX = ".table.json"
+
+
+class Artifact:
+    """As wandb.Artifact: the files of a version that `run.log_artifact()` will log."""
+
+    def __init__(
+        self,
+        name: str,
+        type: str = "unspecified",
+        description: Optional[str] = None,
+        metadata: Any = None,
+        *_: Any,
+        **__: Any,
+    ) -> None:
+        self._name = name
+        self.type = type
+        self.description = description
+        self.metadata = dict(metadata or {})
+        self._contents = Contents()
+
+    @property
+    def name(self) -> str:
+        return self._name
+
+    def add_file(self, local_path: Any, name: Optional[str] = None, *_: Any, **options: Any) -> None:
+        """As in wandb, the file is copied now, unless `policy="immutable"`."""
+        self._contents.add(local_path, name, copy=options.get("policy") != "immutable")
+
+    add_dir = add_file
+
+    def add_reference(self, uri: Any, name: Optional[str] = None, *_: Any, **__: Any) -> None:
+        add_reference(self._contents, uri, name)
+
+    def add(self, obj: Any, name: str, **_: Any) -> None:
+        """Adds a table, in wandb's format, or another media object."""
+        try:
+            if isinstance(obj, Table):
+                rows = [
+                    [self._cell("media/%s/%d/%d" % (name, y, x), cell) for x, cell in enumerate(row)]
+                    for y, row in obj.iterrows()
+                ]
+                table = {"_type": "table", "columns": obj._names(), "data": rows}
+                self._contents.add(json.dumps(table, default=_json_of).encode(), name + TABLE_SUFFIX, False)
+            else:
+                self._add_media(name, obj)
+        except Exception as error:
+            if is_foreign(error):
+                raise
+            say_once("wandb", "Artifact.add(%r)" % name, "the object is not stored: %s" % error)
+
+    def __setitem__(self, name: str, obj: Any) -> None:
+        self.add(obj, name)
+
+    @contextmanager
+    def new_file(self, name: str, mode: str = "w", encoding: Optional[str] = None, **_: Any) -> Iterator[Any]:
+        path = staging.new_path()
+        with open(path, mode, encoding=None if "b" in mode else encoding or "utf-8") as file:
+            yield file
+        self._contents.add(path, name, copy=False)
+
+    def remove(self, item: str) -> None:
+        """Removes a file, or a directory with its files."""
+        below = os.path.join(item, "")
+        for name in [name for name in self._contents.files if name == item or name.startswith(below)]:
+            staging.release(self._contents.files.pop(name))
+
+    def is_draft(self) -> bool:
+        return True
+
+    def wait(self, *_: Any, **__: Any) -> "Artifact":
+        return self
+
+    def save(self, *_: Any, **__: Any) -> None:
+        """Logs the artifact to the active run."""
+        from ..._base import active_run
+        from .artifacts import log_artifact
+
+        run = active_run.get()
+        if run is None:
+            return say_once("wandb", "Artifact.save()", "no run is active: call wandb.init() first")
+        log_artifact(run, self)
+
+    def _add_media(self, name: str, value: Any) -> str:
+        path, _, source = file_of(name, value, self._add_media)
+        self._contents.add(source, path, copy=True)
+        return path
+
+    def _cell(self, name: str, cell: Any) -> Any:
+        if not is_file_cell(cell):
+            return cell
+        described: Dict[str, Any] = {"_type": "%s-file" % cell.kind, "path": self._add_media(name, cell)}
+        return described if cell.caption is None else {**described, "caption": cell.caption}
+
+    def __getattr__(self, name: str) -> Any:
+        if name.startswith("_"):
+            raise AttributeError(name)
+        return missing("wandb", "Artifact.%s" % name)
+
+
+def add_reference(contents: Contents, uri: Any, name: Any) -> None:
+    """`uri` may be an entry of another version, whose file is then shared with it."""
+    stored = getattr(uri, "stored_path", None)
+    if stored is not None:
+        contents.add(stored, name or uri.path, copy=False)
+    else:
+        contents.refer(getattr(uri, "ref", None) or uri, name)
+
+
+def _json_of(value: Any) -> Any:
+    return value.tolist() if hasattr(value, "tolist") else plain(value)
