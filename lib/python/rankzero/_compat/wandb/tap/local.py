@@ -1,0 +1,231 @@
+"""Keeps the real wandb inside the process under `--take wandb`: no wandb-core, login, network or telemetry.
+
+Every run is an offline run to wandb, whose service connection is replaced.
+"""
+
+import os
+from contextlib import nullcontext
+from itertools import count
+from typing import Any, Callable, List, Optional
+
+from ...._base.patches import replace
+from ...shims import Missing, say_once
+from .. import artifacts, sweeps
+from ..session import Session
+from . import service
+from .patching import find, guarded, report, skip, wrap
+from .recorder import ATTRIBUTE, recorder_of
+from .service import warn_no_server
+
+RUN = "sdk.wandb_run:Run"
+INIT = "sdk.wandb_init:_WandbInit"
+REQUIRED = (
+    *service.REQUIRED,
+    *("%s.%s" % (INIT, name) for name in ("maybe_login", "set_run_id", "setup_run_log_directory")),
+    *("%s.%s" % (RUN, name) for name in ("_console_start", "_summary_get_current_summary_callback")),
+    "sdk.wandb_setup:_WandbSetup.asyncer",
+    "sdk.lib.import_hooks:register_post_import_hook",
+)
+
+
+def install() -> None:
+    _disconnect()
+    _replace_server_calls()
+    run, init = find(RUN), find(INIT)
+    skip(run, "_header", "_console_start", "_register_telemetry_import_hooks")
+    skip(find("sdk.wandb_init"), "_monkeypatch_tensorboard")
+    # The session decides the ID, and with it the run's directory.
+    replace(init, "set_run_id", _set_provisional_id)
+    replace(init, "setup_run_log_directory", lambda *_: nullcontext())
+    replace(run, "log", _fast_log(run.log))
+    wrap(run, "_summary_get_current_summary_callback", _read_summary)
+    _answer(run, "step", lambda recorder: recorder.session.step)
+    _answer(run, "offline", lambda recorder: recorder.mode in ("offline", "dryrun"))
+    for name in ("url", "project_url", "sweep_url"):
+        _answer(run, name, _url)
+    wrap(find(""), "_attach", _attach)
+    wrap(find(""), "termwarn", _warn)
+    artifacts.install()
+
+
+def configure(settings: Any) -> None:
+    """Changes the settings of a run that is about to start."""
+    if settings.mode != "disabled":
+        settings.mode = "offline"
+        # rankzero records the commit and the packages itself.
+        settings.disable_git = True
+        settings.x_save_requirements = False
+
+
+def adopt(run: Any, session: Session) -> None:
+    """Gives the run the identity and the config of its session."""
+    settings = run._settings
+    settings.run_id = run._attach_id = session.id
+    settings.run_name = session.described["name"] or session.id
+    settings.run_group = session.described["group"]
+    settings.sweep_id = session.sweep_id
+    settings.resumed = bool(session.run.resumed)
+    if "_starting_step" in vars(run):
+        run._starting_step = session.starting_step
+    if sweeps.trial is not None:
+        run._config.merge_locked(sweeps.trial[1], user="sweep", _allow_val_change=True)
+    _create_directory(settings)
+
+
+def _create_directory(settings: Any) -> None:
+    """Ranks share the ID, and each stores the files of its directory, so each needs its own."""
+    for suffix in count(1):
+        try:
+            return os.makedirs(settings.files_dir)
+        except FileExistsError:
+            if not hasattr(settings, "x_sync_dir_suffix"):
+                return None
+            settings.x_sync_dir_suffix = str(suffix)
+
+
+def _disconnect() -> None:
+    wandb = find("")
+    find(service.CONNECTION).connect_to_service = service.Service
+    replace(find("env"), "error_reporting_enabled", lambda: False)
+    (find("analytics.opentelemetry.opentelemetry_proxy:disable") or (lambda: None))()
+    skip(find(INIT), "maybe_login")
+    skip(find("integration.weave"), "init_weave_if_imported")
+    for owner in (wandb, wandb.sdk, find("sdk.wandb_login")):
+        replace(owner, "login", lambda *_, **__: True)
+
+
+def _replace_server_calls() -> None:
+    wandb, run = find(""), find(RUN)
+    for owner in (wandb, wandb.sdk):
+        replace(owner, "sweep", lambda *args, **kwargs: sweeps.sweep(*args, **kwargs))
+        replace(owner, "controller", lambda *_, **__: _unavailable("controller()"))
+    replace(wandb, "agent", _agent)
+    for owner in (wandb, find("sdk.wandb_run")):
+        replace(owner, "restore", lambda *args, **kwargs: _restore(*args, **kwargs))
+    replace(run, "link_artifact", _link_artifact)
+    replace(run, "link_model", _link_model)
+    for name in ("use_artifact", "use_model"):
+        replace(run, name, _of_artifacts(name))
+    wrap(run, "_config_artifact_callback", _config_artifact)
+    # Importing the public API now would slow down every script.
+    find("sdk.lib.import_hooks:register_post_import_hook")(_replace_api, "rankzero", "wandb.apis.public")
+
+
+def _replace_api(module: Any) -> None:
+    module.Api.__new__ = staticmethod(lambda *_, **__: _unavailable("Api()"))
+
+
+def _unavailable(what: str) -> Missing:
+    warn_no_server(what)
+    return Missing("wandb." + what)
+
+
+def _warn(original: Callable[..., None], /, *args: Any, **kwargs: Any) -> None:
+    """Older versions say that an offline run cannot be resumed, but the session resumes it."""
+    if not (args and str(args[0]).startswith("`resume` will be ignored")):
+        original(*args, **kwargs)
+
+
+def _set_provisional_id(_: Any, settings: Any) -> None:
+    if settings.run_id is None and settings.resume_from is not None:
+        settings.run_id = settings.resume_from.run
+    settings.run_id = settings.run_id or find("sdk.lib.runid:generate_id")()
+
+
+def _fast_log(original: Callable[..., None]) -> Callable[..., None]:
+    """wandb's decorators and telemetry around `log()` cost more than recording the values."""
+
+    def log(self: Any, data: Any, step: Any = None, commit: Optional[bool] = None, **more: Any) -> None:
+        recorder = self.__dict__.get(ATTRIBUTE)
+        if recorder is None or more or self._is_finished or type(data) is not dict:
+            return original(self, data, step, commit, **more)
+        try:
+            recorder.log(data, step, commit)
+        except Exception as error:
+            report("log()", error)
+
+    return log
+
+
+def _read_summary(original: Callable[..., Any], run: Any) -> Any:
+    recorder = recorder_of(run)
+    if recorder is None or run._is_finished:
+        return original(run)
+    return guarded("run.summary", recorder.session.summary._as_dict) or {}
+
+
+def _answer(owner: Any, name: str, read: Callable[[Any], Any]) -> None:
+    """Replaces a property of `wandb.Run` with a function of the run's recorder."""
+    original = getattr(owner, name, None)
+    if original is None:
+        return
+
+    def get(run: Any) -> Any:
+        if recorder_of(run) is None and not hasattr(run, "_settings"):
+            find(":_attach")(run=run)  # It was unpickled in a child process.
+        recorder = recorder_of(run)
+        return original.fget(run) if recorder is None else read(recorder)
+
+    setattr(owner, name, property(get, doc=original.__doc__))
+
+
+def _url(recorder: Any) -> str:
+    folder = recorder.session.run.dir
+    return "" if folder is None else "file://%s" % folder
+
+
+def _attach(original: Callable[..., Any], /, *args: Any, run: Any = None, **kwargs: Any) -> Any:
+    """A forked child keeps its copy of the run, whose session follows the fork by itself."""
+    if run is None or recorder_of(run) is None:
+        return original(*args, run=run, **kwargs)
+    run._attach_pid = os.getpid()
+    return run
+
+
+def _agent(
+    sweep_id: str, function: Any = None, entity: Any = None, project: Any = None, count: Any = None, **_: Any
+) -> None:
+    sweeps.run_agent(sweep_id, function, count, find(":finish"))
+
+
+def _restore(name: str, run_path: Any = None, replace: bool = False, root: Any = None) -> Any:
+    """Opens a file that is already there, as wandb does. It cannot download one."""
+    run = find(":run")
+    path = os.path.join(root or (os.getcwd() if run is None else run.dir), name)
+    if os.path.exists(path):
+        return open(path)
+    return warn_no_server("restore()")
+
+
+def _link_artifact(run: Any, artifact: Any, target_path: str, aliases: Optional[List[str]] = None) -> Any:
+    say_once("wandb", "link_artifact()", "there is no registry, so the artifact is only stored with the run")
+    if artifact.is_draft() and not artifact._final:
+        run.log_artifact(artifact, aliases=aliases)
+    return artifact
+
+
+def _link_model(
+    run: Any, path: Any, registered_model_name: str, name: Optional[str] = None, aliases: Any = None
+) -> Any:
+    say_once("wandb", "link_model()", "there is no registry, so the model is only stored with the run")
+    return run.log_artifact(path, name=name or registered_model_name, type="model", aliases=aliases)
+
+
+def _of_artifacts(name: str) -> Callable[..., Any]:
+    def use(run: Any, *args: Any, use_as: Any = None, **kwargs: Any) -> Any:
+        recorder = recorder_of(run)
+        if recorder is None:
+            return None
+        for keyword in ("artifact_or_name", "name"):
+            args = (kwargs.pop(keyword), *args) if keyword in kwargs else args
+        return getattr(artifacts, name)(recorder.session.run, *args, **kwargs)
+
+    return use
+
+
+def _config_artifact(original: Callable[..., Any], run: Any, key: str, value: Any) -> Any:
+    """wandb resolves a `wandb-artifact://` string in the config on its server."""
+    if isinstance(value, find(":Artifact")):
+        return original(run, key, value)
+    warn_no_server("an artifact reference in the config")
+    return value
