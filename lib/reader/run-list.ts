@@ -40,6 +40,8 @@ export interface RunSummary {
   params: Record<string, unknown>
   /** Values that were assigned to `run.summary`. */
   summary: Record<string, unknown>
+  /** Values of `run.other()`. Absent when there are none. */
+  others?: Record<string, unknown>
   /** All that match the glob; without one, those in status.json. */
   metrics: LastValue[]
   /** How many metrics match; without a glob, how many the run has. */
@@ -73,7 +75,7 @@ const NOTHING = {
 function asSummary(found: FoundRun, picture: RunStatus | null): RunSummary {
   const {
     state, status, project, name, group = null, notes = null, tags = [], startedAt, endedAt, updatedAt, ranks,
-    books, params, summary = [], metrics, metricCount, roles,
+    books, params, summary = [], metrics, metricCount, roles, others,
   } = lookAt(found, picture)
   const names = uniqueNames(metrics)
   const isOver = state === 'interrupted' || state === 'silent'
@@ -85,6 +87,7 @@ function asSummary(found: FoundRun, picture: RunStatus | null): RunSummary {
     ...roles !== undefined && { roles },
     params: Object.fromEntries(params.map(({ key, value }) => [key, value])),
     summary: Object.fromEntries(summary.map(({ key, value }) => [key, value])),
+    ...others && { others: Object.fromEntries(others.map(({ key, value }) => [key, value])) },
     metrics: metrics.map(({ role, step, value, best, stepMetric }, at) => ({
       metric: names[at]!, ...roles !== undefined && { role }, step, value, ...best && { best },
       ...stepMetric && { stepMetric },

@@ -1,5 +1,6 @@
 /** MLflow by its variable alone: scripts, autolog(), and frameworks that report to it. */
 import { expect, it } from 'vitest'
+import { logToBothStores } from './mlflow-kit.ts'
 import { ofEachAge, onEach, upTo } from './kit.ts'
 
 const env = { MLFLOW_TRACKING_URI: 'rankzero://' }
@@ -75,6 +76,11 @@ with mlflow.start_run(run_id=run.info.run_id):
 })
 
 ofEachAge('mlflow', (scripts) => {
+  it('generated calls give the same data as in the store of MLflow', async () => {
+    const { expected, actual } = await logToBothStores(scripts(), 100, 12, 3)
+    expect(actual).toEqual(expected)
+  })
+
   it('a file is read back at once, with the content that was logged last', async () => {
     const place = scripts()
     const { stdout } = await place.alone([place.python, '-c', `

@@ -52,7 +52,8 @@ const PLUGS = {
   accelerate: ['accelerate'], '_compat/tee': ['numpy'], keras: ['keras'], lightgbm: ['socket'],
   lightning: ['lightning', 'pytorch_lightning'], mlflow: ['mlflow'], mlflow_artifacts: ['mlflow'],
   '_compat/mlflow/experiments': ['mlflow'], '_compat/mlflow/models': ['mlflow'],
-  '_compat/mlflow/runs': ['mlflow'],
+  '_compat/mlflow/runs': ['mlflow'], '_compat/mlflow/registry': ['mlflow'],
+  '_compat/mlflow/unsupported': ['mlflow'], '_compat/mlflow/writer': ['mlflow'],
   transformers: ['transformers'], xgboost: ['xgboost'],
 }
 

@@ -1,61 +1,38 @@
-"""MLflow's tracking API as a way into rankzero: `MLFLOW_TRACKING_URI=rankzero://`, and nothing else.
+"""A tracking store for MLflow that logs to rankzero: set `MLFLOW_TRACKING_URI=rankzero://`.
 
-In: what any code says to MLflow, on every rank that says it: scripts, frameworks, `mlflow.*.autolog()`. Out:
-one run of rankzero. MLflow finds Store by the entry point `mlflow.tracking_store`; its base class
-(mlflow/store/tracking/abstract_store.py, 2.9 to 3.18) says what each method takes.
+MLflow finds `Store` by the entry point `mlflow.tracking_store`. Its base class
+(mlflow/store/tracking/abstract_store.py, 2.9 to 3.18) describes the arguments of each method.
 
-An experiment is a project; a run of MLflow is a run of rankzero, with the same id on all ranks. A nested run,
-such as a trial within a sweep, is a part of the run around it: its name stands before its metrics. What is
-read back comes from the run as a whole: values are those over all ranks.
+An experiment is a project, and an MLflow run is a rankzero run, with the same ID on all ranks. A nested or
+parallel run is a part of the run that is open: its name precedes its metrics, parameters and tags.
 """
 
+import re
 import sys
-from typing import Any, Dict, Iterable, List, Optional, Sequence
+from typing import Any, Dict, Iterable, List, Optional, Sequence, Set
 
-from mlflow.entities import LifecycleStage, Metric, Param, Run, RunInfo, RunStatus, RunTag
-from mlflow.exceptions import MlflowException
-from mlflow.protos.databricks_pb2 import RESOURCE_DOES_NOT_EXIST
+from mlflow.entities import LifecycleStage, Metric, Run, RunInfo, RunStatus
 from mlflow.store.entities.paged_list import PagedList
 from mlflow.store.tracking.abstract_store import AbstractStore
 from mlflow.utils.search_utils import SearchUtils
 
-from ._compat.mlflow.experiments import Experiments, now, unsupported
-from ._compat.mlflow.models import Models
-from ._compat.mlflow.runs import DEFAULT, id_of, info_of, known_runs, run_of, series_of, settle
+from ._compat.mlflow.experiments import Experiments, now
+from ._compat.mlflow.models import Models, score_model
+from ._compat.mlflow.record import Record, all_records, lock, record_of
+from ._compat.mlflow.runs import DEFAULT, Snapshot, blank_info, experiment_id_of, history_of, host_of, settle
+from ._compat.mlflow.unsupported import complete, not_found
+from ._compat.mlflow.writer import NAME_TAG, Host, Writer
 from ._compat.shims import say_once
 from ._logger import current, start
-from .types import Run as OurRun
+from ._logger.child import ChildRun
 
-NAME_TAG = "mlflow.runName"
 NOTE_TAG = "mlflow.note.content"
-OVER = ("FINISHED", "FAILED", "KILLED")
+PARENT_TAG = "mlflow.parentRunId"
+RUN_ID = re.compile(r"\d{8}-\d{6}-\w+")
 
 
 class Failed(Exception):
     """Why a run that MLflow calls failed has failed."""
-
-
-class Own:
-    """A run that this process logs."""
-
-    def __init__(self, run: OurRun, whole: str, info: Dict[str, Any], prefix: str) -> None:
-        self.run = run
-        self.whole = whole
-        """Id of the run that it is, or is a part of."""
-        self.info = info
-        self.prefix = prefix
-        """Of the metrics of a nested run."""
-        self.metrics: Dict[str, Metric] = {}
-        """The last of each."""
-        self.read: Optional[int] = None
-        """Time of metrics that were read back: all have that of the beginning."""
-        self.params: Dict[str, str] = {}
-        self.tags: Dict[str, str] = {}
-
-    def entity(self) -> Run:
-        params = [Param(key, value) for key, value in self.params.items()]
-        tags = [RunTag(key, value) for key, value in self.tags.items()]
-        return run_of(info_of(**self.info), list(self.metrics.values()), params, tags)
 
 
 class Store(Models, Experiments, AbstractStore):  # type: ignore[misc]
@@ -63,7 +40,9 @@ class Store(Models, Experiments, AbstractStore):  # type: ignore[misc]
 
     def __init__(self, store_uri: Optional[str] = None, artifact_uri: Optional[str] = None) -> None:
         super().__init__()
-        self._own: Dict[str, Own] = {}
+        self._writers: Dict[str, Writer] = {}
+        self._created: Set[str] = set()
+        self._host: Optional[Host] = None
 
     # --- runs
 
@@ -75,61 +54,59 @@ class Store(Models, Experiments, AbstractStore):  # type: ignore[misc]
         tags: Optional[List[Any]],
         run_name: str,
     ) -> Run:
-        experiment = self.get_experiment(experiment_id or "0")
+        experiment_id = self.get_experiment(experiment_id or "0").experiment_id
         given = {tag.key: tag.value for tag in tags or []}
         name = run_name or given.get(NAME_TAG) or ""
-        around = next((own for own in self._own.values() if own.info["status"] == "RUNNING"), None)
-        if around is None:
-            # The one before is over: MLflow may have said so several times, and gone on with it.
-            current.end()
-            project = None if experiment.name == DEFAULT else experiment.name
-            run = start.init(project=project, name=name or None, notes=given.get(NOTE_TAG))
-            whole = key = id_of(run)
-            prefix = ""
-        else:
-            run, whole, nth = around.run, around.whole, len(self._own)
-            key = "%s-%d" % (around.info["run_id"], nth)
-            prefix = "%s%s/" % (around.prefix, name or "run %d" % nth)
-        info = _info(key, experiment.experiment_id, user_id, start_time, name)
-        own = self._own[key] = Own(run, whole, info, prefix)
-        self._take_tags(own, given)
-        return own.entity()
+        with lock():
+            host = self._open_host()
+            parent = self._writers.get(given.get(PARENT_TAG, ""))
+            parent = parent if parent is not None and parent.host is host else None
+            is_part = host is not None and (parent is not None or self._is_busy(host))
+            if host is None or not is_part:
+                # MLflow may end a run several times and go on with it, so only the next one ends it for good.
+                current.end()
+                host = self._start(experiment_id, name, given.get(NOTE_TAG))
+            key, prefix = host.id, ""
+            if is_part or host.is_parents:
+                nth = host.number("run")
+                key = "%s-%d" % (host.id, nth)
+                outer = "" if parent is None else parent.prefix
+                prefix = host.unique("prefix", outer + (name or "run %d" % nth)) + "/"
+            writer = self._writers[key] = Writer(record_of(key), host, prefix)
+            writer.is_running = True
+            self._created.add(key)
+            info = blank_info(key)
+            info.update(experiment_id=experiment_id, user_id=user_id or "", run_name=name)
+            writer.record.write("info", info={**info, "start_time": start_time or now()})
+            self._set_tags(writer.record, given)
+        return self.get_run(key)
 
     def get_run(self, run_id: str) -> Run:
-        own = self._own.get(run_id)
-        if own is not None:
-            return own.entity()
-        for known in known_runs():
-            if known.id == run_id:
-                return known.entity()
-        # Of a run that has just begun, another rank may have told us before the directory does.
-        run = start.init()
-        if id_of(run) != run_id:
-            raise MlflowException(
-                "Run '%s' was not found in the rankzero runs directory." % run_id, RESOURCE_DOES_NOT_EXIST
-            )
-        return self._join(run, run_id, None).entity()
+        snapshot = Snapshot()
+        record = self._existing(run_id, snapshot)
+        if run_id not in self._writers:
+            snapshot.await_ends([record])
+        return self._entity(record, snapshot)
 
     def update_run_info(
         self, run_id: str, run_status: Any, end_time: Optional[int], run_name: Optional[str]
     ) -> RunInfo:
-        own = self._writable(run_id)
-        if run_name:
-            own.info["run_name"] = run_name
-            own.run.name(run_name)
-        if run_status is not None:
-            status = own.info["status"] = RunStatus.to_string(run_status)
-            own.info["end_time"] = end_time
-            # Who finishes may go on, as Lightning does after fit(): the run ends with its process, or when
-            # the next one begins.
-            if status in ("FAILED", "KILLED") and own.prefix == "":
-                own.run._leave(sys.exc_info()[1] or Failed("the MLflow run ended with status %s" % status))
-        return info_of(**own.info)
+        record = self._existing(run_id)
+        with lock():
+            if run_name:
+                self._set_tags(record, {NAME_TAG: run_name})
+            if run_status is not None:
+                self._set_status(record, RunStatus.to_string(run_status), end_time)
+        if run_status is not None and isinstance(start.current(), ChildRun):
+            settle(start.current())  # The parent may read this run next, and cannot wait for our journal.
+        return self._entity(record, Snapshot()).info
 
     def delete_run(self, run_id: str) -> None:
-        raise unsupported("does not support deleting runs: remove the run directory instead")
+        self._existing(run_id).write("info", info={"lifecycle_stage": LifecycleStage.DELETED})
+        say_once("mlflow", "delete_run", "the run is hidden from MLflow's searches, but its data is kept")
 
-    restore_run = delete_run
+    def restore_run(self, run_id: str) -> None:
+        self._existing(run_id).write("info", info={"lifecycle_stage": LifecycleStage.ACTIVE})
 
     def _search_runs(
         self,
@@ -140,12 +117,21 @@ class Store(Models, Experiments, AbstractStore):  # type: ignore[misc]
         order_by: Any,
         page_token: Optional[str],
     ) -> Any:
-        wanted = set(map(str, experiment_ids))
-        all_runs = [own.entity() for own in self._own.values()]
-        all_runs += [known.entity() for known in known_runs() if known.id not in self._own]
-        found = SearchUtils.filter(
-            [run for run in all_runs if run.info.experiment_id in wanted], filter_string
-        )
+        wanted, snapshot, records = set(map(str, experiment_ids)), Snapshot(), all_records()
+        snapshot.await_ends([record for record in records if record.id not in self._writers])
+        # The records of a run outlive its directory.
+        hosts = {*snapshot.runs, *self._created}
+        keys = {one.id for one in records if one.info and host_of(one.id) in hosts} | self._created
+        keys |= set(snapshot.runs) - {run for record in records for run in record.continuations}
+        runs = []
+        for key in sorted(keys):
+            run = self._entity(record_of(key), snapshot)
+            # `rankzero run --project` overrides the experiment, and the run is found under both.
+            project = snapshot.runs.get(key, {}).get("project")
+            is_wanted = run.info.experiment_id in wanted or (project and experiment_id_of(project) in wanted)
+            if is_wanted and LifecycleStage.matches_view_type(run_view_type, run.info.lifecycle_stage):
+                runs.append(run)
+        found = SearchUtils.filter(runs, filter_string)
         return SearchUtils.paginate(SearchUtils.sort(found, order_by), page_token, max_results)
 
     # --- what is logged
@@ -153,24 +139,18 @@ class Store(Models, Experiments, AbstractStore):  # type: ignore[misc]
     def log_batch(
         self, run_id: str, metrics: Sequence[Any], params: Sequence[Any], tags: Sequence[Any]
     ) -> None:
-        own = self._writable(run_id)
-        by_step: Dict[Optional[int], Dict[str, Any]] = {}
-        for metric in metrics:
-            # With a model, MLflow logs again what it has read.
-            if getattr(metric, "model_id", None) and metric.timestamp == own.read:
-                continue
-            # Who gives no step means the next one each time: MLflow makes 0 of it, and tells them apart by
-            # time.
-            before = own.metrics.get(metric.key)
-            step = None if metric.step == 0 and before is not None and before.step == 0 else metric.step
-            by_step.setdefault(step, {})[own.prefix + metric.key] = metric.value
-            own.metrics[metric.key] = metric
-        for step, values in by_step.items():
-            own.run.log(values, step=step)
-        if params:
-            own.params.update((param.key, str(param.value)) for param in params)
-            own.run.params({own.prefix + param.key: _typed(param.value) for param in params})
-        self._take_tags(own, {tag.key: tag.value for tag in tags})
+        with lock():
+            if metrics or params:
+                writer = self._writer(run_id)
+                scores = [metric for metric in metrics if getattr(metric, "model_id", None)]
+                for metric in scores:
+                    score_model(run_id, metric)
+                # With a model, MLflow logs again what it has read.
+                copies = {id(metric) for metric in scores if metric.timestamp == writer.read}
+                writer.log_metrics(metric for metric in metrics if id(metric) not in copies)
+                writer.log_params(params)
+            if tags:
+                self._set_tags(self._existing(run_id), {tag.key: tag.value for tag in tags})
 
     def get_metric_history(
         self,
@@ -179,93 +159,118 @@ class Store(Models, Experiments, AbstractStore):  # type: ignore[misc]
         max_results: Optional[int] = None,
         page_token: Optional[str] = None,
     ) -> Any:
-        own = self._own.get(run_id)
-        if own is None:
-            return PagedList(series_of(run_id, metric_key, metric_key), None)
-        settle(own.run)
-        series = series_of(own.whole, own.prefix + metric_key, metric_key)
-        own.read = series[0].timestamp if series else None
-        return PagedList(series, None)
+        record = self._existing(run_id)
+        settle(start.current())
+        # Rows have no time of their own. MLflow sorts by step where times are equal.
+        began = record.info.get("start_time") or Snapshot().info(record)["start_time"]
+        if run_id in self._writers:
+            self._writers[run_id].read = began
+        points = history_of(record, metric_key)
+        return PagedList([Metric(metric_key, value, began, step) for step, value in points], None)
 
     def log_inputs(self, run_id: str, datasets: Optional[Sequence[Any]] = None, models: Any = None) -> None:
-        own = self._writable(run_id)
         for each in datasets or []:
             use = next((tag.value for tag in each.tags if tag.key == "mlflow.data.context"), "dataset")
-            own.run.other("%s%s" % (own.prefix, use), "%s %s" % (each.dataset.name, each.dataset.digest))
+            with lock():
+                self._writer(run_id).log_dataset(use, "%s %s" % (each.dataset.name, each.dataset.digest))
 
     def delete_tag(self, run_id: str, key: str) -> None:
-        self._writable(run_id).tags.pop(key, None)
-
-    def link_traces_to_run(self, trace_ids: List[str], run_id: str) -> None:
-        raise unsupported("does not support traces")
+        record = self._existing(run_id)
+        with lock():
+            writer = self._writers.get(run_id)
+            if writer is not None and writer.host.is_open():
+                writer.delete_tag(key)
+            record.write("tags", key=key)
 
     def record_logged_model(self, run_id: str, mlflow_model: Any) -> None:
         """MLflow 2 says here which files are a model: they are assets already."""
 
-    def _writable(self, run_id: str) -> Own:
-        """Also of a run that another process began: `start_run(run_id=…)`."""
-        own = self._own.get(run_id)
-        if own is not None:
-            return own
-        before = self.get_run(run_id)
-        if run_id in self._own:
-            return self._own[run_id]
-        experiment = self.get_experiment(before.info.experiment_id)
-        project = None if experiment.name == DEFAULT else experiment.name
-        run = start.init(project=project, name=before.info.run_name or None)
-        if id_of(run) != run_id:
-            say_once("mlflow", run_id, "that run has ended, so new data is logged to run %s" % id_of(run))
-        return self._join(run, run_id, before)
+    def _model_location(self, experiment_id: str, name: str) -> str:
+        with lock():
+            host = self._open_host() or self._start(experiment_id, "")
+            return "rankzero:/%s/models/%s" % (host.id, host.unique("model", name))
 
-    def _join(self, run: OurRun, run_id: str, before: Optional[Run]) -> Own:
-        info = _info(run_id, "0", "", 0, "")
-        if before is not None:
-            info.update((name, getattr(before.info, name)) for name in info)
-        info.update(status="RUNNING", end_time=None, artifact_uri=_artifacts_of(id_of(run)))
-        own = self._own[run_id] = Own(run, id_of(run), info, "")
-        if before is not None:
-            own.metrics.update((metric.key, metric) for metric in before.data._metric_objs)
-            own.params.update(before.data.params)
-            own.tags.update(before.data.tags)
-        return own
+    def _entity(self, record: Record, snapshot: Snapshot) -> Run:
+        writer = self._writers.get(record.id)
+        return snapshot.entity(record, None if writer is None else writer.latest, record.id in self._created)
 
-    def _take_tags(self, own: Own, tags: Dict[str, str]) -> None:
-        own.tags.update(tags)
-        for key, value in tags.items():
-            if key == NAME_TAG and own.prefix == "":
-                own.info["run_name"] = value
-                own.run.name(value)
-            elif not key.startswith("mlflow."):
-                own.run.other(own.prefix + key, value)
+    def _existing(self, run_id: str, snapshot: Optional[Snapshot] = None) -> Record:
+        record = record_of(run_id)
+        if record.info or run_id in self._writers or run_id in (snapshot or Snapshot()).runs:
+            return record
+        # Another rank may have sent the ID of a run that has just begun, before this node's directory has it.
+        if RUN_ID.fullmatch(host_of(run_id)):
+            with lock():
+                if (self._open_host() or self._start("0", "")).id == host_of(run_id):
+                    return record
+        raise not_found("Run '%s'" % run_id)
+
+    def _set_tags(self, record: Record, tags: Dict[str, str]) -> None:
+        """Tagging a run that has ended starts no rankzero run."""
+        writer = self._writers.get(record.id)
+        for key, text in tags.items():
+            if writer is not None and writer.host.is_open():
+                writer.set_tag(key, str(text))
+            else:
+                record.write("tags", key=key, text=str(text))
+        if NAME_TAG in tags:
+            record.write("info", info={"run_name": tags[NAME_TAG]})
+
+    def _set_status(self, record: Record, status: str, end_time: Optional[int]) -> None:
+        writer = self._writer(record.id) if status == "RUNNING" else self._writers.get(record.id)
+        if writer is not None and status != "RUNNING":
+            writer.note_final()
+        record.write("info", info={"status": status, "end_time": end_time})
+        if writer is None:
+            return
+        # A finished run may go on, as in Lightning after fit(): it ends with its process or the next run.
+        host, writer.is_running = writer.host, status == "RUNNING"
+        if status in ("FAILED", "KILLED") and writer.prefix == "":
+            host.failure = sys.exc_info()[1] or Failed("the MLflow run ended with status %s" % status)
+        if host.failure is not None and not self._is_busy(host):
+            failure, host.failure = host.failure, None
+            host.run._leave(failure)
+
+    def _writer(self, run_id: str) -> Writer:
+        """Also for a run that another process created, or whose rankzero run has ended."""
+        writer = self._writers.get(run_id)
+        if writer is not None and writer.host.is_open():
+            return writer
+        snapshot = Snapshot()
+        record = self._existing(run_id, snapshot)
+        info = snapshot.info(record)
+        host, prefix = self._open_host(), ""
+        if host is None:
+            is_unused = start.current() is None
+            host = self._start(info["experiment_id"], info["run_name"])
+            if is_unused and not host.is_parents and host.id != host_of(run_id):
+                record.write("continued", run=host.id)
+        is_shared = host.is_parents or any(each.host is host for each in self._writers.values())
+        if host.id in record.prefixes or host.id == run_id:
+            prefix = record.prefixes.get(host.id, "")
+        elif is_shared or host.id == host_of(run_id):
+            prefix = host.unique("prefix", info["run_name"] or run_id) + "/"
+        if host.id != host_of(run_id):
+            say_once("mlflow", run_id, "that run has ended, so new data is logged to run %s" % host.id)
+        if writer is None:
+            writer = self._writers[run_id] = Writer(record, host, prefix)
+        else:
+            writer.join(host, prefix)
+        return writer
+
+    def _open_host(self) -> Optional[Host]:
+        return self._host if self._host is not None and self._host.is_open() else None
+
+    def _is_busy(self, host: Host) -> bool:
+        return any(writer.is_running and writer.host is host for writer in self._writers.values())
+
+    def _start(self, experiment_id: str, name: str, notes: Optional[str] = None) -> Host:
+        if self._host is not None:
+            self._host.series.clear()
+        experiment = self.get_experiment(experiment_id).name
+        project = None if experiment == DEFAULT else experiment
+        self._host = Host(start.current() or start.init(project=project, name=name or None, notes=notes))
+        return self._host
 
 
-def _artifacts_of(run_id: str) -> str:
-    return "rankzero:/%s/artifacts" % run_id
-
-
-def _info(run_id: str, experiment_id: str, user_id: str, start_time: int, name: str) -> Dict[str, Any]:
-    return {
-        "run_id": run_id,
-        "experiment_id": experiment_id,
-        "user_id": user_id or "",
-        "status": "RUNNING",
-        "start_time": start_time or now(),
-        "end_time": None,
-        "lifecycle_stage": LifecycleStage.ACTIVE,
-        "artifact_uri": _artifacts_of(run_id),
-        "run_name": name,
-    }
-
-
-def _typed(value: Any) -> Any:
-    """MLflow makes text of all: numbers are numbers again where nothing of the text gets lost."""
-    if not isinstance(value, str):
-        return value
-    for kind in (int, float):
-        try:
-            number = kind(value)
-        except ValueError:
-            continue
-        if repr(number) == value:
-            return number
-    return {"True": True, "False": False, "None": None}.get(value, value)
+complete(Store)

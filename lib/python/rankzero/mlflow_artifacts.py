@@ -13,11 +13,17 @@ from mlflow.entities import FileInfo
 from mlflow.store.artifact.artifact_repo import ArtifactRepository
 
 from ._compat.large_files import log_copy
-from ._compat.mlflow.runs import id_of, settle
+from ._compat.mlflow.record import record_of
+from ._compat.mlflow.runs import host_of, settle
+from ._compat.mlflow.writer import Host
+from ._compat.shims import say_once
 from ._logger import start
 from ._media.assets import path_of
 from ._reader.frames import ask_json
 from .errors import RankzeroError
+
+PARTS = "mlflow-runs/"
+"""The folder for the files of nested, parallel and resumed runs."""
 
 
 class Artifacts(ArtifactRepository):  # type: ignore[misc]
@@ -26,19 +32,20 @@ class Artifacts(ArtifactRepository):  # type: ignore[misc]
     def __init__(self, artifact_uri: str, *args: Any, **kwargs: Any) -> None:
         super().__init__(artifact_uri, *args, **kwargs)
         run, _, folder = artifact_uri.partition(":")[2].lstrip("/").partition("/")
-        # A nested run is a part of the one around it.
-        self._run = "-".join(run.split("-")[:3])
+        self._id, self._run = run, host_of(run)
         first, _, rest = folder.partition("/")
         self._folder = rest if first == "artifacts" else folder
+        self._root = "" if run == self._run else "%s%s/" % (PARTS, run[len(self._run) + 1 :])
 
     def log_artifact(self, local_file: str, artifact_path: Optional[str] = None) -> None:
-        run = start.current()
-        if run is None or id_of(run) != self._run:
-            raise RankzeroError(
-                "USAGE", "run %s is not active in this process" % self._run,
-                "Log artifacts before the run ends."
-            )
-        log_copy(run, local_file, self._name(artifact_path, os.path.basename(local_file)))
+        run = Host(start.current() or start.init())
+        root = self._root
+        if run.id != self._run:
+            root, record = "%s%s/" % (PARTS, self._id), record_of(self._id)
+            if run.id not in record.folders:
+                record.write("files", run=run.id, folder=root)
+            say_once("mlflow", self._id, "that run has ended, so new data is logged to run %s" % run.id)
+        log_copy(run.run, local_file, root + self._name(artifact_path, os.path.basename(local_file)))
 
     def log_artifacts(self, local_dir: str, artifact_path: Optional[str] = None) -> None:
         for folder, _, names in os.walk(local_dir):
@@ -75,11 +82,15 @@ class Artifacts(ArtifactRepository):  # type: ignore[misc]
 
     def _assets(self) -> Dict[str, Any]:
         """The last of each name, from the ledger: the status may not have what was logged a moment ago."""
-        run = start.current()
-        if run is not None:
-            settle(run)
-        found = ask_json(["--what", "assets", "--", self._run.replace("_", ".")])
-        return {each["name"]: {**each, "path": _path(found["store"], each)} for each in found["assets"]}
+        settle(start.current())
+        assets = {}
+        for run, root in [(self._run, self._root), *record_of(self._id).folders.items()]:
+            found = ask_json(["--what", "assets", "--", run.replace("_", ".")])
+            for each in found["assets"]:
+                name = each["name"]
+                if name.startswith(root) and (root or not name.startswith(PARTS)):
+                    assets[name[len(root) :]] = {**each, "path": _path(found["store"], each)}
+        return assets
 
 
 def _path(store: str, asset: Dict[str, Any]) -> str:

@@ -16,10 +16,7 @@ from mlflow.protos.databricks_pb2 import RESOURCE_ALREADY_EXISTS, RESOURCE_DOES_
 from mlflow.store.entities.paged_list import PagedList
 from mlflow.utils.search_utils import SearchUtils
 
-from ..._base.process import read_facts
-from ..._base.settings import read_settings
-from ..._rank.supervisor_env import with_supervisor_above
-from ...errors import RankzeroError
+from .events import runs_dir
 from .runs import DEFAULT, experiment_id_of, known_runs
 
 FOLDER = ".experiments"
@@ -93,14 +90,6 @@ class Experiments:
         left = {name: value for name, value in found.tags.items() if name != key}
         self._keep(str(experiment_id), found._replace(tags=left))
 
-    def delete_experiment(self, experiment_id: str) -> None:
-        raise unsupported("does not support deleting experiments: remove the run directories instead")
-
-    restore_experiment = delete_experiment
-
-    def rename_experiment(self, experiment_id: str, new_name: str) -> None:
-        raise unsupported("does not support renaming experiments")
-
     def _find(self, key: str) -> Optional[Found]:
         found = self._experiments.get(key) or _read(key) or _of_runs().get(key)
         if found is not None:
@@ -123,13 +112,8 @@ def now() -> int:
     return int(time.time() * 1000)
 
 
-def unsupported(what: str) -> RankzeroError:
-    return RankzeroError("USAGE", "rankzero %s" % what, "Use an MLflow server for this operation.")
-
-
 def _folder() -> str:
-    env = with_supervisor_above(os.environ, read_facts())
-    return os.path.join(read_settings({}, env, lambda line: None).dir, FOLDER)
+    return os.path.join(runs_dir(), FOLDER)
 
 
 def _kept() -> Iterator[str]:
@@ -150,9 +134,9 @@ def _read(key: str) -> Optional[Found]:
 def _of_runs() -> Dict[str, Found]:
     """Each project of the directory is one, whoever logged its runs."""
     return {
-        experiment_id_of(run.project): Found(run.project, {}, run.summary["startedAt"])
-        for run in known_runs()
-        if run.project
+        experiment_id_of(run["project"]): Found(run["project"], {}, run["startedAt"])
+        for run in known_runs().values()
+        if run["project"]
     }
 
 

@@ -1,27 +1,32 @@
-"""Runs of rankzero as MLflow reads them: what other processes have logged, and what ranks have logged
-together.
-
-In: the directory of runs. Out: entities of MLflow.
-"""
+"""Reads runs as MLflow entities, from their records and from the rankzero runs that have their data."""
 
 import uuid
 from hashlib import sha256
 from inspect import signature
-from time import monotonic, sleep
-from typing import Any, Dict, List, NamedTuple, Optional
+from time import monotonic, sleep, time
+from typing import Any, Dict, List, Mapping, Optional, Set, Tuple
 
 from mlflow.entities import LifecycleStage, Metric, Param, Run, RunData, RunInfo, RunInputs, RunTag
 
+from ..._logger.child import ChildRun
 from ..._logger.worker_run import WorkerRun
+from ..._reader.frames import ask_table
 from ...errors import RankzeroError
-from ...reading import list_runs, read_run
+from ...reading import list_runs
 from ...types import Run as OurRun
+from .record import Place, Record, all_records
+from .series import Point
 
 DEFAULT = "Default"
 SETTLE_S = 10.0
 """What was logged is read back once it has arrived: normally within half a second."""
 POLL_S = 0.02
+STATUS_POLL_S = 0.2
+"""Between readings of the directory, each of which starts a process."""
 STATUSES = {"finished": "FINISHED", "failed": "FAILED", None: "RUNNING"}
+SECTIONS = {"params": "params", "tags": "others"}
+
+Summary = Dict[str, Any]
 
 
 def experiment_id_of(project: str) -> str:
@@ -36,35 +41,126 @@ def id_of(run: OurRun) -> str:
     return uuid.uuid4().hex if run.id is None else run.id.replace(".", "_")
 
 
-class Known(NamedTuple):
-    """A run of the directory."""
+def known_runs() -> Dict[str, Summary]:
+    """The readable runs of the directory, by their MLflow ID."""
+    try:
+        runs = list_runs(None)
+    except RankzeroError:
+        return {}  # There is none yet.
+    return {each["run"].replace(".", "_"): each for each in runs._summaries if each["startedAt"] is not None}
 
-    id: str
-    project: str
-    summary: Dict[str, Any]
 
-    def entity(self) -> Run:
-        each = self.summary
-        ended = None if each["durationMs"] is None else each["startedAt"] + each["durationMs"]
-        status = "RUNNING" if each["state"] != "ended" else STATUSES.get(each["status"], "KILLED")
-        info = info_of(
-            run_id=self.id,
-            experiment_id=experiment_id_of(self.project),
-            user_id="",
-            status=status,
-            start_time=each["startedAt"] or 0,
-            end_time=ended,
-            lifecycle_stage=LifecycleStage.ACTIVE,
-            artifact_uri="rankzero:/%s/artifacts" % self.id,
-            run_name=each["name"],
+class Snapshot:
+    """The directory of runs at one moment. It is read only if an answer needs it."""
+
+    def __init__(self) -> None:
+        self._runs: Optional[Dict[str, Summary]] = None
+        self._last: Dict[str, Dict[str, Point]] = {}
+        self._taken: Optional[Set[Tuple[str, Place]]] = None
+
+    @property
+    def runs(self) -> Dict[str, Summary]:
+        if self._runs is None:
+            self._runs = known_runs()
+        return self._runs
+
+    def await_ends(self, records: List[Record]) -> None:
+        """A sweep reads its trials as soon as their processes have ended them, before the status has them."""
+        until = monotonic() + SETTLE_S
+        recent = [one for one in records if 0 <= time() - (one.info.get("end_time") or 0) / 1000 < SETTLE_S]
+        while monotonic() < until and any(self._is_behind(record) for record in recent):
+            sleep(STATUS_POLL_S)
+            self._runs, self._last = None, {}
+
+    def _is_behind(self, record: Record) -> bool:
+        return any(
+            self.runs.get(run, {}).get("state") != "ended" and name not in self._section(run, kind)
+            for kind, (run, name) in list(record.places)
+            if kind in SECTIONS or (kind == "metrics" and not record.final)
         )
-        metrics = [
-            Metric(one["metric"], float(one["value"]), ended or 0, one["step"])
-            for one in each["metrics"]
-            if one["value"] is not None
-        ]
-        params = [Param(key, str(value)) for key, value in each["params"].items()]
-        return run_of(info, metrics, params, [RunTag("mlflow.runName", each["name"])])
+
+    def info(self, record: Record) -> Dict[str, Any]:
+        """The arguments of `RunInfo` for a run that another process logs."""
+        info = {**blank_info(record.id), **record.info}
+        run = self.runs.get(record.id)
+        if run is not None:
+            project = experiment_id_of(run["project"])
+            info = {**info, "experiment_id": project, "start_time": run["startedAt"], **record.info}
+            info["run_name"] = info["run_name"] or run["name"]
+        host = self.runs.get(([record.id, *record.prefixes])[-1])
+        # A process that crashed has not set the status.
+        if host is not None and host["state"] == "ended" and info["status"] == "RUNNING":
+            info["status"] = STATUSES.get(host["status"], "KILLED")
+            info["end_time"] = host["startedAt"] + (host["durationMs"] or 0)
+        return info
+
+    def entity(self, record: Record, own: Optional[Mapping[str, Metric]] = None, is_new: bool = False) -> Run:
+        """`own`: the latest metrics that this process logged. `is_new`: this process created the run."""
+        info = {**blank_info(record.id), **record.info} if is_new else self.info(record)
+        places = dict(record.metrics)
+        if not is_new:
+            for key, place in self._unrecorded(record, "metrics").items():
+                places[key] = [place, *places.get(key, [])]
+        metrics = dict(own or {})
+        for key, each in places.items():
+            last = None if key in metrics and len(each) == 1 else self._latest(record, each)
+            final = record.final.get(key)
+            if final is not None and (last is None or final[0] >= last[0]):
+                last = final
+            if last is not None and (key not in metrics or last[0] > metrics[key].step):
+                metrics[key] = Metric(key, last[1], info["end_time"] or info["start_time"], last[0])
+        params = [Param(*each) for each in self.texts(record, "params", is_new).items()]
+        named = {"mlflow.runName": info["run_name"]} if info["run_name"] else {}
+        tags = [RunTag(*each) for each in {**named, **self.texts(record, "tags", is_new)}.items()]
+        data = RunData(list(metrics.values()), params, tags)
+        # MLflow 3.0 reads the datasets of a run without asking whether there are any.
+        return Run(info_of(**info), data, RunInputs(dataset_inputs=[]))
+
+    def texts(self, record: Record, kind: str, is_new: bool) -> Dict[str, str]:
+        places = {} if is_new else self._unrecorded(record, kind)
+        texts = {key: self._text(kind, place) for key, place in places.items()}
+        for key, (place, text) in list(record.values[kind].items()):
+            texts[key] = self._text(kind, place) if text is None and place is not None else text
+        return {key: text for key, text in texts.items() if text is not None}
+
+    def _text(self, kind: str, place: Place) -> Optional[str]:
+        values = self._section(place[0], kind)
+        is_absent = place[1] not in values or (kind == "tags" and values[place[1]] is None)
+        return None if is_absent else str(values[place[1]])
+
+    def _latest(self, record: Record, places: List[Place]) -> Optional[Point]:
+        each = [record.repeats(at).last(self._section(at[0], "metrics").get(at[1])) for at in places]
+        return max(filter(None, reversed(each)), key=lambda point: point[0], default=None)
+
+    def _section(self, run_id: str, kind: str) -> Dict[str, Any]:
+        run = self.runs.get(run_id, {})
+        if kind != "metrics":
+            return run.get(SECTIONS[kind]) or {}
+        if run_id not in self._last:
+            found = [one for one in run.get("metrics", ()) if one["value"] is not None]
+            self._last[run_id] = {one["metric"]: (one["step"], float(one["value"])) for one in found}
+        return self._last[run_id]
+
+    def _unrecorded(self, record: Record, kind: str) -> Dict[str, Place]:
+        """What the rankzero run of the same ID has from another API, or from a version without records."""
+        if self._taken is None:
+            self._taken = _taken()
+        places = [(record.id, name) for name in self._section(record.id, kind)]
+        return {place[1]: place for place in places if (kind, place) not in self._taken}
+
+
+def blank_info(run_id: str) -> Dict[str, Any]:
+    return {
+        "run_id": run_id,
+        "experiment_id": "0",
+        "user_id": "",
+        "status": "RUNNING",
+        "start_time": 0,
+        "end_time": None,
+        "lifecycle_stage": LifecycleStage.ACTIVE,
+        "artifact_uri": "rankzero:/%s/artifacts" % run_id,
+        "run_name": "",
+    }
 
 
 def info_of(**facts: Any) -> RunInfo:
@@ -73,39 +169,37 @@ def info_of(**facts: Any) -> RunInfo:
     return RunInfo(**older, **facts)
 
 
-def run_of(info: RunInfo, metrics: List[Metric], params: List[Param], tags: List[RunTag]) -> Run:
-    """MLflow 3.0 reads the data sets of a run without asking whether there are any."""
-    return Run(info, RunData(metrics, params, tags), RunInputs(dataset_inputs=[]))
+def history_of(record: Record, key: str) -> List[Point]:
+    """All values of a metric, merged over ranks and sorted by step."""
+    places = record.metrics.get(key, [])
+    # A part has no run of its own, and a run that MLflow did not create may have unrecorded values.
+    if host_of(record.id) == record.id and all(run != record.id for run, _ in places):
+        own = (record.id, key)
+        places = places if ("metrics", own) in _taken() else [own, *places]
+    points = [point for place in places for point in record.repeats(place).history(_stored(place))]
+    return sorted(points, key=lambda point: point[0])
 
 
-def known_runs() -> List[Known]:
-    """Those of the directory that can be read."""
-    try:
-        runs = list_runs(None)
-    except RankzeroError:
-        return []  # There is none yet.
-    return [
-        Known(each["run"].replace(".", "_"), each["project"], each)
-        for each in runs._summaries
-        if each["startedAt"] is not None
-    ]
+def host_of(run_id: str) -> str:
+    """The rankzero run in which an MLflow run was created: the ID of a part is its host's and a number."""
+    return "-".join(run_id.split("-")[:3])
 
 
-def series_of(run_id: str, metric: str, shown: str) -> List[Metric]:
-    """Values over all ranks, in order of their steps. `shown`: the name that MLflow knows the metric by."""
-    run = read_run(run_id.replace("_", "."), None)
-    began = run.status["startedAt"]
-    # Rows have no time of their own: MLflow sorts by step where times are equal.
-    return [
-        Metric(shown, float(row["value"]), began, row["step"])
-        for row in run.rows(metric)
-        if row["value"] is not None
-    ]
+def _taken() -> Set[Tuple[str, Place]]:
+    return {place for record in all_records() for place in list(record.places)}
 
 
-def settle(run: OurRun) -> None:
+def _stored(place: Place) -> List[Point]:
+    run, name = place
+    rows = ask_table(["--what", "rows", "--metric=%s" % name, "--", run.replace("_", ".")])
+    found = (row for row in rows if row["metric"] == name and row["value"] is not None)
+    return [(row["step"], float(row["value"])) for row in found]
+
+
+def settle(run: Optional[OurRun]) -> None:
     """Until what this process has logged can be read, or SETTLE_S."""
     until = monotonic() + SETTLE_S
-    journal: Optional[Any] = run._journal if isinstance(run, WorkerRun) else None
+    target = run._target if isinstance(run, ChildRun) else run
+    journal: Optional[Any] = target._journal if isinstance(target, WorkerRun) else None
     while journal is not None and journal.acked() < journal.seq() and monotonic() < until:
         sleep(POLL_S)

@@ -1,0 +1,136 @@
+"""The record of an MLflow run: its attributes, and where in rankzero's runs its data is stored.
+
+It is the sum of the events of all processes. For text that is stored in a run, an event has only the place,
+because the run's copy is the one from which secrets are removed.
+"""
+
+import os
+import threading
+from typing import Any, Dict, List, NamedTuple, Optional, Set, Tuple
+
+from .events import Event, EventLog, stored_ids
+from .series import Point, Repeats
+
+Place = Tuple[str, str]
+"""The ID of a rankzero run, and a name in it."""
+
+MODEL_PREFIX = "m-"
+
+
+class Value(NamedTuple):
+    """A parameter or tag. A deleted tag has neither field."""
+
+    place: Optional[Place]
+    text: Optional[str]
+
+
+class Record:
+    def __init__(self, key: str) -> None:
+        self.id = key
+        self.info: Dict[str, Any] = {}
+        """Arguments of `RunInfo`, or of `LoggedModel` for a model."""
+        self.values: Dict[str, Dict[str, Value]] = {"params": {}, "tags": {}}
+        self.places: Set[Tuple[str, Place]] = set()
+        """Every place that was ever written to, with its kind."""
+        self.metrics: Dict[str, List[Place]] = {}
+        self.prefixes: Dict[str, str] = {}
+        """For each rankzero run that has data of this one, what its names start with."""
+        self.continuations: List[str] = []
+        """Rankzero runs that were started only to continue this one."""
+        self.folders: Dict[str, str] = {}
+        """For each later rankzero run that has files of this one, their folder."""
+        self.final: Dict[str, Point] = {}
+        """The latest metrics when a single rank ended the run. The status of a live run has them later."""
+        self.scores: List[Dict[str, Any]] = []
+        """The metrics of a model, as arguments of `Metric`."""
+        self._repeats: Dict[Place, Dict[int, Repeats]] = {}
+        self._times: Dict[Tuple[str, str], int] = {}
+        self._log = EventLog(key)
+
+    def write(self, kind: str, known: Optional[str] = None, **fields: Any) -> None:
+        """Stores and applies an event. `known` is text that only this process remembers."""
+        with lock():
+            event = self._log.append({"is": kind, **fields})
+            self._apply(event if known is None else {**event, "text": known}, is_own=True)
+
+    def refresh(self) -> "Record":
+        with lock():
+            for event in self._log.unread():
+                self._apply(event, is_own=False)
+        return self
+
+    def repeats(self, place: Place, rank: Optional[int] = None) -> Repeats:
+        """Those of `rank`, by default of the lowest rank that has any."""
+        by_rank = self._repeats.get(place, {})
+        return by_rank.get(min(by_rank, default=0) if rank is None else rank) or Repeats()
+
+    def _apply(self, event: Event, is_own: bool) -> None:
+        kind = event["is"]
+        place = (event["place"][0], event["place"][1]) if "place" in event else None
+        if place is not None:
+            self.places.add(("tags" if kind == "datasets" else kind, place))
+        if kind == "info":
+            for name, value in event["info"].items():
+                if self._is_newest((kind, name), event, is_own):
+                    self.info[name] = value
+        elif kind in self.values:
+            before = self.values[kind].get(event["key"])
+            # Ranks log the same values, and this rank's text is at hand before the run has it.
+            is_echo = not is_own and place is not None and before is not None and before.place == place
+            if self._is_newest((kind, event["key"]), event, is_own) and not (is_echo and "text" not in event):
+                self.values[kind][event["key"]] = Value(place, event.get("text"))
+        elif kind == "metrics" and place is not None:
+            if place not in self.metrics.setdefault(event["key"], []):
+                self.metrics[event["key"]].append(place)
+        elif kind == "repeat" and place is not None:
+            self._repeats.setdefault(place, {}).setdefault(event["rank"], Repeats()).apply(event)
+            self.final.clear()
+        elif kind == "final":
+            self.final = {key: (step, value) for key, (step, value) in event["metrics"].items()}
+        elif kind == "joined":
+            self.final.clear()
+            self.prefixes.setdefault(event["run"], event["prefix"])
+        elif kind == "continued":
+            self.continuations.append(event["run"])
+        elif kind == "files":
+            self.folders[event["run"]] = event["folder"]
+        elif kind == "score":
+            self.scores.append(event["metric"])
+
+    def _is_newest(self, what: Tuple[str, str], event: Event, is_own: bool) -> bool:
+        if not is_own and event["time"] < self._times.get(what, 0):
+            return False
+        self._times[what] = event["time"]
+        return True
+
+
+_records: Dict[str, Record] = {}
+_lock = threading.RLock()
+
+
+def lock() -> "threading.RLock":
+    """Guards all state of the plug-in: MLflow calls it from user threads and from its logging queue."""
+    return _lock
+
+
+def _renew_lock() -> None:
+    global _lock
+    _lock = threading.RLock()
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_renew_lock)
+
+
+def record_of(key: str) -> Record:
+    """The current record of a run or model. It is empty if nothing was written for that ID."""
+    with lock():
+        if key not in _records:
+            _records[key] = Record(key)
+        return _records[key].refresh()
+
+
+def all_records(of_models: bool = False) -> List[Record]:
+    with lock():
+        keys = dict.fromkeys([*stored_ids(), *_records])
+    return [record_of(key) for key in keys if key.startswith(MODEL_PREFIX) == of_models]
