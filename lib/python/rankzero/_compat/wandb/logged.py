@@ -111,8 +111,11 @@ class Logged:
     @property
     def aliases(self) -> List[str]:
         if self._given_aliases is None:
-            is_stored = self._rankzero.is_stored()
-            self._given_aliases = list(map(original, self._rankzero.facts["aliases"] if is_stored else ()))
+            self._given_aliases = []
+            if self._rankzero.is_stored():
+                facts = self._rankzero.facts
+                latest = ["latest"] if facts["version"] == facts["numbers"][-1] else []
+                self._given_aliases = [*map(original, facts["aliases"]), *latest]
         return self._given_aliases
 
     @aliases.setter
