@@ -2,9 +2,10 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import { ofEachAge, onEach, upTo } from './kit.ts'
+import { ofEachAge, onEach, upTo, type Scripts } from './kit.ts'
 
 const CALLBACKS = join(import.meta.dirname, 'wandb_callbacks.py')
+const CASES = join(import.meta.dirname, 'wandb_cases.py')
 
 ofEachAge('wandb', (scripts) => {
   it("Stable-Baselines3 trains to the end with wandb's own callback, which saves the model", async () => {
@@ -23,6 +24,7 @@ ofEachAge('wandb', (scripts) => {
     writeFileSync(join(place.root, 'empty/wandb/__init__.py'), '')
     const env = { PYTHONPATH: join(place.root, 'empty') }
     const { stderr } = await place.supervised(['--take', 'wandb'], [place.python, CALLBACKS, 'sb3'], env)
+    expect(stderr).toMatch(/is not supported .* so rankzero\.wandb takes its place/)
     expect(stderr).toMatch(/sb3\.WandbCallback: .*saves no model/)
   })
 
@@ -84,5 +86,57 @@ ofEachAge('wandb', (scripts) => {
     await place.supervised(['--take', 'wandb'], place.torchrun(4, 'transformers_digits.py'), env)
     expect(place.stepsOf('train/loss')).toEqual({ 0: upTo(8, 5, 5) })
     expect(place.status()).toMatchObject({ status: 'finished', project: 'digits' })
+  })
+})
+
+const runCase = (place: Scripts, ...args: string[]): ReturnType<Scripts['supervised']> =>
+  place.supervised(['--take', 'wandb'], [place.python, CASES, ...args])
+
+ofEachAge('wandb-alone', (scripts) => {
+  it('records watch(), tensors, plots and alerts', async () => {
+    const place = scripts()
+    const { stderr } = await place.run(['run', '--take', 'wandb', '--', place.python, CASES, 'watch'])
+    expect(stderr).not.toMatch(/shown once|Traceback/)
+    expect(place.stepsOf('loss')).toEqual({ 0: [0, 1] })
+    expect(place.status().counts).toContainEqual(expect.objectContaining({ name: 'gradients/weight' }))
+    expect(place.assets()).toEqual([expect.stringContaining('curve')])
+    expect(JSON.stringify(place.status().findings)).toContain('two steps')
+  })
+
+  it('runs a sweep locally, with locked parameters', async () => {
+    const place = scripts()
+    expect((await runCase(place, 'sweep')).stdout).toBe('1 True\n2 True\n')
+    const values = place.runs().flatMap((run) => place.points(run, '--metric', 'lr')).map((one) => one.value)
+    expect(new Set(values)).toEqual(new Set([1, 2]))
+  })
+
+  it('resumes and rewinds a run', async () => {
+    const place = scripts()
+    const start = async (...args: string[]): Promise<string> =>
+      (await runCase(place, 'branch', ...args)).stdout
+    expect(await start('id=base')).toBe('False 0\n')
+    expect(await start('id=base', 'resume=must')).toBe('True 3\n')
+    expect(await start('resume_from=base?_step=1')).toBe('True 2\n')
+    // The exported points include the superseded ones.
+    expect(place.stepsOf('loss')).toEqual({ 0: [0, 1, 2, 2, 3, 3, 4, 4, 5] })
+  })
+
+  it('logs in shared mode', async () => {
+    const place = scripts()
+    await runCase(place, 'branch', 'id=base', 'mode=shared')
+    expect(place.stepsOf('loss')).toEqual({ 0: upTo(3) })
+  })
+
+  it('records nothing in disabled mode', async () => {
+    const place = scripts()
+    expect((await runCase(place, 'disabled')).stdout).toBe('True 1\n')
+    expect(place.metrics()).toEqual([])
+  })
+
+  it.each([[0, 'finished'], [3, 'failed']])('keeps exit status %d', async (code, status) => {
+    const place = scripts()
+    const done = await place.run(['run', '--take', 'wandb', '--', place.python, CASES, 'leave', `${code}`])
+    expect(done.code).toBe(code)
+    expect(place.status().status).toBe(status)
   })
 })
