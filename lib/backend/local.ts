@@ -60,7 +60,7 @@ export function createRunDirectory(dir: string): void {
  * The default directory appears inside the user's project, where `git add .` would commit checkpoints and
  * linters would walk through runs. A directory that also holds files of the user is left as it is.
  */
-function hideFromGit(parent: string): void {
+export function hideFromGit(parent: string): void {
   const path = join(parent, '.gitignore')
   if (basename(parent) !== 'rankzero' || existsSync(path)) return
   try {

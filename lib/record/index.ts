@@ -77,7 +77,9 @@ export interface Bodies {
   /** `stream`: captured from there; without it, said by `run.text`. */
   text: { line: string; cut?: boolean; stream?: 'stdout' | 'stderr' }
   /** How rows are shown over ranks, which of them is the best one, or both. */
-  define: { metric: string; reduce?: Reduce; best?: Best; over?: string[]; merge?: MergeMode }
+  define: {
+    metric: string; reduce?: Reduce; best?: Best; over?: string[]; merge?: MergeMode; stepMetric?: string
+  }
   resume: { step: number; metrics?: string[] }
   /** Points that log() accepted and that no room was left for, since the last such record. */
   lost: { points: Record<string, number>; cause: string }

@@ -8,7 +8,7 @@ import { crc32c } from './core-crc32c.ts'
 import { bytes, double, doubles, float, message, text, whole } from '../core-proto.ts'
 
 /** As the format has it, since a crc of data that holds crcs is of little use. */
-function masked(data: Uint8Array): number {
+export function masked(data: Uint8Array): number {
   const crc = crc32c(data)
   return (((crc >>> 15) | (crc << 17)) + 0xa282ead8) >>> 0
 }

@@ -6,7 +6,7 @@
  */
 import { crc32 } from '../../base/crc32.ts'
 
-const BLOCK = 32_768
+export const BLOCK = 32_768
 /** Of a piece: checksum, length, type. */
 const HEAD = 7
 const [FULL, FIRST, MIDDLE, LAST] = [1, 2, 3, 4] as const

@@ -1,0 +1,151 @@
+/**
+ * Turns TensorBoard event directories and `.wandb` files into runs.
+ *
+ * A run is written to a hidden directory and renamed when it is complete. If its source has grown, it is
+ * rebuilt in the same way, because later records can change earlier ones.
+ */
+import { createHash } from 'node:crypto'
+import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs'
+import { basename, join } from 'node:path'
+import { createRunDirectory, hideFromGit, writeStatus } from '../backend/local.ts'
+import { messageOf, RankzeroError } from '../base/errors.ts'
+import { indexLedger } from '../indexer/index.ts'
+import { syncDirectory } from '../ledger/durable.ts'
+import { elect, writeJson } from '../lock/index.ts'
+import { runIdOf } from '../record/run-id.ts'
+import type { Skipped } from './core-report.ts'
+import { findSources, type OnProblem } from './find.ts'
+import {
+  earlierRunOf,
+  importedRuns,
+  manifestPath,
+  updateOf,
+  wasContinued,
+  type ImportedRun,
+} from './history.ts'
+import { importEvents } from './tensorboard.ts'
+import type { Format, Source } from './types.ts'
+import { importWandb } from './wandb.ts'
+import { IMPORT_TERM, RunWriter, startOf, type Destination } from './writer.ts'
+
+export { skippedText } from './core-report.ts'
+
+export interface ImportOptions {
+  /** The directory that contains the runs. */
+  dir: string
+  /** For runs whose source names no project. */
+  project: string
+  /** Called for each file or run that cannot be imported. The others still are. */
+  onProblem: OnProblem
+}
+
+export interface ImportResult {
+  run: string
+  dir: string
+  source: string
+  format: Format
+  result: 'imported' | 'updated' | 'unchanged'
+  /** The fields below describe this import, so they are empty for an unchanged run. */
+  points: number
+  warnings: string[]
+  skipped: Skipped[]
+}
+
+type Written = Pick<ImportResult, 'points' | 'warnings' | 'skipped'>
+
+/** The prefix of a run directory that is being replaced. */
+const REPLACED = 'replaced-'
+
+/** @throws RankzeroError USAGE if a path does not exist; LOCK_HELD if another import uses the directory. */
+export async function* importPaths(
+  paths: readonly string[],
+  options: ImportOptions,
+): AsyncGenerator<ImportResult> {
+  const { dir: parent, onProblem } = options
+  const sources = findSources(paths, onProblem)
+  if (sources.length === 0) return
+  const work = join(parent, `.import-${process.getuid?.() ?? 0}`)
+  const staging = join(work, 'run')
+  mkdirSync(parent, { recursive: true })
+  hideFromGit(parent)
+  const lock = elect(work, 'import')
+  if (lock === null) {
+    throw new RankzeroError('LOCK_HELD', `another import is writing to ${parent}`, 'wait for it to finish')
+  }
+  try {
+    cleanUp(work, parent)
+    const runs = importedRuns(parent)
+    for (const source of sources) {
+      try {
+        yield await importSource(source, runs, { parent, staging, work, project: options.project })
+      } catch (error) {
+        const remedy = error instanceof RankzeroError ? `; ${error.remedy}` : ''
+        onProblem(`cannot import ${source.path}: ${messageOf(error)}${remedy}`)
+      } finally {
+        cleanUp(work, parent)
+      }
+    }
+  } finally {
+    lock.release()
+  }
+}
+
+/** Also completes what an interrupted import left: a run that was moved away is put back. */
+function cleanUp(work: string, parent: string): void {
+  for (const name of readdirSync(work).filter((one) => one.startsWith(REPLACED))) {
+    const dir = join(parent, name.slice(REPLACED.length))
+    if (existsSync(dir)) rmSync(join(work, name), { recursive: true })
+    else renameSync(join(work, name), dir)
+  }
+  rmSync(join(work, 'run'), { recursive: true, force: true })
+}
+
+async function importSource(
+  found: Source,
+  runs: ImportedRun[],
+  place: Pick<Destination, 'parent' | 'staging'> & { work: string; project: string },
+): Promise<ImportResult> {
+  const earlier = earlierRunOf(found, runs)
+  const run = earlier?.run ?? newRunId(found)
+  const dir = earlier?.dir ?? join(place.parent, run)
+  const about = { run, dir, source: found.path, format: found.format }
+  const source = earlier === undefined ? found : updateOf(found, earlier)
+  if (source === null) return { ...about, result: 'unchanged', points: 0, warnings: [], skipped: [] }
+  const written = await write(source, { ...place, run, dir }, place.project)
+  if (earlier !== undefined) {
+    if (wasContinued(dir)) throw new Error(`run ${run} was resumed during the import, and was not updated`)
+    renameSync(dir, join(place.work, REPLACED + basename(dir)))
+  }
+  renameSync(place.staging, dir)
+  syncDirectory(place.parent)
+  if (earlier === undefined) runs.push({ run, dir, source })
+  else earlier.source = source
+  return { ...about, result: earlier === undefined ? 'imported' : 'updated', ...written }
+}
+
+function newRunId(source: Source): string {
+  const digest = createHash('sha256').update(source.files.map(({ id }) => id).join())
+  return runIdOf(startOf(source), digest.digest('hex').slice(0, 6))
+}
+
+async function write(source: Source, destination: Destination, project: string): Promise<Written> {
+  const { staging } = destination
+  createRunDirectory(staging)
+  source.assignedProject ??= source.project || project
+  const writer = new RunWriter(destination, source)
+  try {
+    writer.begin()
+    const status = writer.end((source.format === 'wandb' ? importWandb : importEvents)(source, writer))
+    writeStatus(staging, status)
+    writeJson(manifestPath(staging), source, { durable: true })
+    await indexLedger(writer.ledger, { term: IMPORT_TERM, flush: true }).catch((error: unknown) => {
+      writer.report.warn(
+        `cannot index the run: ${messageOf(error)}; no data is lost, and rankzero sync retries`,
+      )
+    })
+    const { warnings, skipped } = writer.report
+    return { points: status.books.admitted, warnings, skipped }
+  } finally {
+    writer.ledger.close()
+  }
+}

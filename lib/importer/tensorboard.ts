@@ -1,0 +1,161 @@
+/** Imports TensorBoard event files (tensorboard/compat/proto: event.proto and summary.proto). */
+import type { Message } from './core-message.ts'
+import { numbersOf, stringsOf } from './core-tensor.ts'
+import { findInRecords, readFile, recordsOf } from './records.ts'
+import type { Source, SourceFile } from './types.ts'
+import type { RunWriter } from './writer.ts'
+
+export const EVENT = { wallTime: 1, step: 2, summary: 5, sessionLog: 7 } as const
+export const SUMMARY_VALUE = 1
+export const VALUE = { tag: 1, simple: 2, image: 4, histogram: 5, audio: 6, tensor: 8, metadata: 9 } as const
+const HISTOGRAM = { min: 1, max: 2, sum: 4, squares: 5, limits: 6, counts: 7 } as const
+/** Of Summary.Image and Summary.Audio. */
+const ENCODED = 4
+const SESSION_START = 1
+const HPARAMS = { start: 3, end: 4, failure: 2 } as const
+const UNSUPPORTED_EVENTS = [
+  [4, 'graphs'],
+  [6, 'log messages'],
+  [8, 'run metadata'],
+  [9, 'graphs'],
+] as const
+
+/** Returns the exit status. */
+export function importEvents({ files }: Source, writer: RunWriter): number {
+  const importer = new EventImporter(writer)
+  // `add_scalars` and `add_hparams` write directories of their own, which TensorBoard does not purge.
+  const isMain = (file: SourceFile): boolean => file.series === undefined && file.isHparams === undefined
+  const limits = purgeLimits(files.filter(isMain))
+  let starts = 0
+  for (const file of files) {
+    readFile('tensorboard', file, writer.report, (event) => {
+      if (isMain(file) && isStart(event)) starts++
+      importer.event(event, file, isMain(file) ? (limits[starts] ?? Infinity) : Infinity)
+    })
+  }
+  return importer.hasFailed ? 1 : 0
+}
+
+const isStart = (event: Message): boolean =>
+  event.has(EVENT.sessionLog) && event.message(EVENT.sessionLog).number(1) === SESSION_START
+
+/**
+ * A SessionLog.START discards the earlier events from its step on. Element `i` is the lowest discarded step
+ * for the events that follow `i` starts.
+ */
+function purgeLimits(files: readonly SourceFile[]): number[] {
+  const steps: number[] = []
+  for (const file of files) {
+    findInRecords(recordsOf('tensorboard', file), (event) => {
+      if (isStart(event)) steps.push(event.number(EVENT.step))
+    })
+  }
+  for (let i = steps.length - 2; i >= 0; i--) steps[i] = Math.min(steps[i]!, steps[i + 1]!)
+  return steps
+}
+
+class EventImporter {
+  hasFailed = false
+  readonly #writer: RunWriter
+  /** By tag. Writers may omit the metadata from all but the first value of a tag. */
+  readonly #plugins = new Map<string, string>()
+
+  constructor(writer: RunWriter) {
+    this.#writer = writer
+  }
+
+  event(event: Message, file: SourceFile, purgedFrom: number): void {
+    const writer = this.#writer
+    writer.at(event.number(EVENT.wallTime) * 1000)
+    for (const [field, what] of UNSUPPORTED_EVENTS) if (event.has(field)) writer.report.skip(what)
+    const step = event.number(EVENT.step)
+    for (const value of event.message(EVENT.summary).messages(SUMMARY_VALUE)) {
+      const tag = value.text(VALUE.tag)
+      const pluginData = value.has(VALUE.metadata) ? value.message(VALUE.metadata).message(1) : null
+      if (pluginData?.has(1) === true && !this.#plugins.has(tag)) this.#plugins.set(tag, pluginData.text(1))
+      const plugin = this.#plugins.get(tag) ?? ''
+      if (plugin === 'hparams' && pluginData !== null) this.#hparams(pluginData.message(2))
+      else if (step >= purgedFrom) writer.report.skip('values purged by a restart', tag)
+      else if (!this.#scalar(tag, step, value, plugin, file) && !this.#other(tag, step, value, plugin)) {
+        writer.report.skip(plugin === '' ? 'tensors' : `${plugin} summaries`, tag)
+      }
+    }
+  }
+
+  #scalar(tag: string, step: number, value: Message, plugin: string, file: SourceFile): boolean {
+    const fromTensor = (): number[] => (plugin === 'scalars' ? numbersOf(value.message(VALUE.tensor)) : [])
+    const numbers = value.has(VALUE.simple) ? [value.number(VALUE.simple)] : fromTensor()
+    if (numbers.length !== 1) return false
+    const name = file.series === undefined ? tag : `${tag}/${file.series}`
+    if (file.isHparams === true) this.#writer.fields('summary', [[name, numbers[0]]])
+    else this.#writer.values(step, [[name, numbers[0]!]])
+    return true
+  }
+
+  /** False if the value is of an unsupported kind. */
+  #other(tag: string, step: number, value: Message, plugin: string): boolean {
+    const tensor = value.message(VALUE.tensor)
+    const strings = stringsOf(tensor)
+    if (value.has(VALUE.histogram)) this.#histogram(tag, step, value.message(VALUE.histogram))
+    else if (value.has(VALUE.image))
+      this.#media(tag, 'image', step, [value.message(VALUE.image).bytes(ENCODED)])
+    else if (value.has(VALUE.audio))
+      this.#media(tag, 'audio', step, [value.message(VALUE.audio).bytes(ENCODED)])
+    // The first two strings are the width and the height.
+    else if (plugin === 'images') this.#media(tag, 'image', step, strings.slice(2))
+    // Each clip is followed by its label.
+    else if (plugin === 'audio')
+      this.#media(
+        tag,
+        'audio',
+        step,
+        strings.filter((_, i) => i % 2 === 0),
+      )
+    else if (plugin === 'histograms') this.#buckets(tag, step, numbersOf(tensor))
+    else if (plugin === 'text') this.#texts(tag.replace(/\/text_summary$/, ''), strings)
+    else return false
+    return true
+  }
+
+  #texts(tag: string, texts: readonly Buffer[]): void {
+    for (const text of texts) this.#writer.text(`${tag}: ${text.toString()}`)
+  }
+
+  #media(tag: string, type: string, step: number, contents: readonly Buffer[]): void {
+    contents.forEach((content, i) => {
+      this.#writer.asset(contents.length === 1 ? tag : `${tag}/${i}`, type, step, content)
+    })
+  }
+
+  /** Each bucket has only its upper limit, and the outer ones may lie far beyond the values. */
+  #histogram(tag: string, step: number, histogram: Message): void {
+    const [min, max] = [histogram.number(HISTOGRAM.min), histogram.number(HISTOGRAM.max)]
+    const limits = histogram.numbers(HISTOGRAM.limits, 'double')
+    const edges = [min, ...limits.map((limit) => Math.min(max, Math.max(min, limit)))]
+    const sums = { sum: histogram.number(HISTOGRAM.sum), squares: histogram.number(HISTOGRAM.squares) }
+    this.#writer.histogram(tag, step, histogram.numbers(HISTOGRAM.counts, 'double'), edges, sums)
+  }
+
+  /** Rows of left edge, right edge and count. */
+  #buckets(tag: string, step: number, rows: readonly number[]): void {
+    const column = (index: number): number[] => rows.filter((_, i) => i % 3 === index)
+    this.#writer.histogram(tag, step, column(2), [rows[0] ?? 0, ...column(1)])
+  }
+
+  /** tensorboard/plugins/hparams/plugin_data.proto */
+  #hparams(data: Message): void {
+    const entries = [...data.message(HPARAMS.start).messages(1)]
+    this.#writer.fields(
+      'params',
+      entries.map((entry) => [entry.text(1), hparamOf(entry.message(2))]),
+    )
+    if (data.has(HPARAMS.end)) this.hasFailed = data.message(HPARAMS.end).number(1) === HPARAMS.failure
+  }
+}
+
+/** google.protobuf.Value. TensorBoard's writers accept only numbers, strings and booleans. */
+function hparamOf(value: Message): number | string | boolean | null {
+  if (value.has(2)) return value.number(2)
+  if (value.has(3)) return value.text(3)
+  return value.has(4) ? value.number(4) !== 0 : null
+}
