@@ -161,7 +161,7 @@ it('wandb: a sweep, files that come late, steps of another metric, and a run tha
       expect(status).toBe('finished')
       const steps = (metric: string): number[] =>
         place.points(run, '--metric', metric).map(({ step }) => step)
-      expect([steps('val/loss'), steps('loss'), steps('waits')]).toEqual([[0, 1], [0, 1, 2, 4, 5, 6], [8]])
+      expect([steps('val/loss'), steps('loss'), steps('waits')]).toEqual([[3, 7], [0, 1, 2, 4, 5, 6], [8]])
       expect(assets!.newest.map(({ name }) => name).sort()).toEqual(['late.txt', 'model.txt'])
       expect(place.status(run).artifacts!.newest).toMatchObject([{ name: 'data', version: 1, files: 1 }])
     }

@@ -35,6 +35,14 @@ class Taker:
 
         return importlib.util.spec_from_loader(name, self)
 
+    def find_distributions(self, context=None):
+        """For `importlib.metadata`. Only a lookup by name is answered, so pip lists no wandb."""
+        if self._tracker != "wandb" or self._is_beside or getattr(context, "name", None) != "wandb":
+            return iter(())
+        from rankzero._compat.wandb.distribution import find
+
+        return iter(find(context))
+
     def create_module(self, spec):
         return None
 

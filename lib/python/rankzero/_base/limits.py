@@ -68,3 +68,6 @@ ALERT_WINDOW_MS = 60_000
 ALERTS_PER_WINDOW_MAX = 10
 ALERT_TITLES_MAX = 1000
 ALERT_CHARS_MAX = 8192
+
+WANDB_SUMMARY_BATCH_VALUES = 2048
+"""Values of `wandb.log()` that are aggregated at once: about 100 kB, and a pause of well under 1 ms."""

@@ -155,6 +155,8 @@ class Auto:
 
     def flush(self, recorder: Recorder) -> None:
         """The step is that of the script's last call; if it has not logged since, the one after the last."""
+        if recorder.state is not self._run:
+            return
         values, self._waiting = self._waiting, {}
         if not values:
             return

@@ -13,8 +13,9 @@ import atexit
 import builtins
 import sys
 import threading
+from contextlib import suppress
 from time import monotonic
-from typing import Any, Callable, Optional
+from typing import Any, Callable, List, Optional
 
 from .._base.patches import replace
 from .._journal import forks
@@ -23,22 +24,30 @@ from . import diagnosis, flush, sigterm
 from .lifecycle import exit_of
 from .worker_run import WorkerRun
 
+BEFORE_QUEUES = 100
+"""Finalizers of queues and managers have a priority of at most 10, and may wait for their peers."""
 AFTER_CHILDREN = -1
 """multiprocessing runs finalizers with a negative priority after it has joined its children."""
 
-_run: Optional[WorkerRun] = None
+_runs: List[WorkerRun] = []
+"""The open runs. There are several only after `start.init_separate()`."""
 _on_fork: Optional[Callable[[Optional[Run]], Optional[Run]]] = None
 _installed = False
 
 
-def watch(run: Optional[WorkerRun]) -> None:
-    """From now on this run is told; None: nobody is."""
-    global _run
-    _run = run
-    if run is not None:
-        _install()
-        _watch_multiprocessing_child()
-        _watch_sigterm(run)
+def watch(run: WorkerRun) -> None:
+    """From now on this run is told, until it ends."""
+    _runs.append(run)
+    _install()
+    _watch_multiprocessing_child(run)
+    _watch_sigterm(run)
+
+
+def forget_ended() -> None:
+    for run in list(_runs):
+        if run._lifecycle._ending:
+            with suppress(ValueError):  # Another thread was faster.
+                _runs.remove(run)
 
 
 def at_fork(forget: Callable[[Optional[Run]], Optional[Run]]) -> None:
@@ -61,9 +70,10 @@ def _install() -> None:
 
 def _at_exit() -> None:
     forks.check()
-    if _run is not None:
+    if _runs:
         diagnosis.before_run_ends()
-        _run._lifecycle.finish(at_exit=True)
+    for run in list(_runs):
+        run._lifecycle.finish(at_exit=True)
     _wait_after_children()
 
 
@@ -90,38 +100,35 @@ def _watch_sigterm(run: WorkerRun) -> None:
 
 
 def _on_sigterm() -> None:
-    begun, run = monotonic(), _run
-    if run is not None:
+    begun = monotonic()
+    for run in list(_runs):
         run._lifecycle.terminate()
     flush.wait_for_all(monotonic() - begun)
 
 
 def _in_child() -> None:
-    global _run
-    run, _run = _run, None
+    runs = list(_runs)
+    _runs.clear()
     flush.forget()
-    if run is not None:
+    for run in runs:
         run._lifecycle.detach()
-    heir = _on_fork(run) if _on_fork is not None else None
-    if run is not None:
-        run._heir = heir
+    if _on_fork is not None:
+        _on_fork(None)
+        for run in runs:
+            run._heir = _on_fork(run)
 
 
-def _watch_multiprocessing_child() -> None:
+def _watch_multiprocessing_child(run: WorkerRun) -> None:
     process = sys.modules.get("multiprocessing.process")
     parent = getattr(process, "parent_process", None)
     if parent is None or parent() is None:
         return
     from multiprocessing.util import Finalize
 
-    run = _run
-
     def leave() -> None:
-        if run is not None:
-            run._leave(sys.exc_info()[1])
+        run._leave(sys.exc_info()[1])
 
-    # Before those of queues and managers (they have 10 and less): these may wait for their peers.
-    Finalize(None, leave, exitpriority=100)
+    Finalize(None, leave, exitpriority=BEFORE_QUEUES)
     Finalize(None, _wait, exitpriority=AFTER_CHILDREN)
 
 
@@ -129,8 +136,9 @@ def _chain_excepthook() -> None:
     before = sys.excepthook
 
     def excepthook(kind: Any, error: Any, traceback: Any) -> None:
-        if _run is not None and isinstance(error, BaseException):
-            _run._lifecycle.note(exit_of(error), error)
+        if isinstance(error, BaseException):
+            for run in list(_runs):
+                run._lifecycle.note(exit_of(error), error)
         before(kind, error, traceback)
 
     replace(sys, "excepthook", excepthook)
@@ -140,8 +148,9 @@ def _chain_threading_excepthook() -> None:
     before = threading.excepthook
 
     def excepthook(args: Any) -> None:
-        if _run is not None and args.exc_value is not None and not isinstance(args.exc_value, SystemExit):
-            _run._lifecycle.note(None, args.exc_value)
+        if args.exc_value is not None and not isinstance(args.exc_value, SystemExit):
+            for run in list(_runs):
+                run._lifecycle.note(None, args.exc_value)
         before(args)
 
     replace(threading, "excepthook", excepthook)
@@ -168,8 +177,9 @@ def _chain_exits() -> None:
 
 def _note_exit(status: Any) -> None:
     """In other threads sys.exit ends the thread alone."""
-    if _run is None or threading.current_thread() is not threading.main_thread():
+    if not _runs or threading.current_thread() is not threading.main_thread():
         return
     code = exit_of(SystemExit(status))
     error = sys.exc_info()[1] if code != 0 else None
-    _run._lifecycle.note(code, None if error is _run._lifecycle.handled_before else error)
+    for run in list(_runs):
+        run._lifecycle.note(code, None if error is run._lifecycle.handled_before else error)

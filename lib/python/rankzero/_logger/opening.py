@@ -72,10 +72,13 @@ def open_worker(
     }
     local_world = identity.local_world_size or identity.world_size
     journal = open_journal(JournalOptions(origin, env, settings.overflow_cap, local_world, RING_BYTES, say))
-    before = leave_mark(format_owner(Owner(
+    owner = Owner(
         facts.pid, identity.rank, identity.world_size, identity.local_rank, place.meeting,
         journal.instance, place.job, named, settings.dir, identity.role, identity.pool, found.last_step,
-    )))
+    )
+    # Programs that this process starts belong to its active run.
+    is_separate = bool(options.get("is_separate"))
+    before = None if is_separate else leave_mark(format_owner(owner))
     select_run.begin(place, identity, named)
     supervised = is_supervised(env)
     if not supervised:
@@ -92,7 +95,8 @@ def open_worker(
 
     def leave(exit: int) -> None:
         on_end()
-        leave_mark(before)
+        if not is_separate:
+            leave_mark(before)
         select_run.end(place, identity, named, exit)
 
     body = {**_open_body(identity, settings, options["config"], say), **request, **runtime(env)}
@@ -105,7 +109,11 @@ def open_worker(
     opened.role = identity.role
     _continue(opened, found.resumed, found.last_step, request.get("forkStep"))
     opened._dimensions = [name for name, _ in identity.mesh.get("mesh", ())]
-    diagnosis.join(opened, origin, env)
+    if is_separate:
+        opened._separate = owner
+    else:
+        opened._mark_above = before
+        diagnosis.join(opened, origin, env)
     opened._lifecycle.start(bool(options["capture"]))
     exit_hooks.watch(opened)
     return opened
@@ -139,7 +147,7 @@ def open_child(who: Who, owner: Owner, options: Mapping[str, Any]) -> WorkerRun:
     opened = WorkerRun(RunFacts(
         owner.rank, owner.world_size, owner.local_rank, node, directory, None, body,
         {"tags": tags} if tags else {}, EXIT_TIMEOUT_MS, False, lambda: True,
-        lambda exit: exit_hooks.watch(None),
+        lambda exit: exit_hooks.forget_ended(),
     ), journal, keeper)
     opened.role = owner.role
     _continue(opened, owner.last_step is not None, owner.last_step, None)

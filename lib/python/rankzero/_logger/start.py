@@ -1,4 +1,4 @@
-"""init(): who am I, and which run is this? A process has one run at a time.
+"""init(): who am I, and which run is this? A process has one active run at a time.
 
 After `end()`, init() begins the next run (job.py). A child that inherited its parent's rank logs into its
 parent's run, or, if it names an experiment of its own, into one of its own (child.py).
@@ -9,7 +9,7 @@ import os
 import re
 import sys
 import threading
-from typing import Any, Dict, Mapping, Optional, Sequence, Union
+from typing import Any, Callable, Dict, Mapping, Optional, Sequence, Union
 
 from .._base import active_run
 from .._base.bounded_io import read_aside
@@ -26,6 +26,7 @@ from .._rank.detect import (
 )
 from .._rank.job import named_of, names_another, names_another_key
 from .._rank.launchers import TORCH_ENV
+from .._rank.owner import VARIABLE as OWNER_VARIABLE
 from .._rank.owner import with_mark
 from .._rank.process_group import ask_initialised
 from .._rank.role import is_pool, is_separate_from, role_of
@@ -139,6 +140,22 @@ def _active_or_new(options: Dict[str, Any]) -> Run:
         return run
 
 
+def init_separate(**given: Any) -> Run:
+    """Starts a further run beside the open ones, for drop-ins whose tracker allows several at once.
+
+    It takes the arguments of `init()`. The run does not become the active one: `init()`, automatic logging
+    and programs that this process starts do not use it. All ranks must start their runs in the same order.
+    """
+    options = {**dict.fromkeys(init.__code__.co_varnames[:init.__code__.co_argcount]), **given}
+    forks.check()
+    with _opening:
+        run = _start({**options, "is_separate": True})
+        if options["config"] is not None:
+            run._config = Config(options["config"], run.params)
+        exit_hooks.at_fork(_forget)
+        return run
+
+
 def current() -> Optional[Run]:
     """The open run of this process, or of its parent if that forked it; None: there is none."""
     forks.check()
@@ -177,7 +194,11 @@ def _given(options: Dict[str, Any]) -> str:
 
 def _close() -> None:
     active_run.opened = active_run.inherited = None
-    exit_hooks.watch(None)
+    exit_hooks.forget_ended()
+
+
+def _closer(options: Mapping[str, Any]) -> Callable[[], None]:
+    return exit_hooks.forget_ended if options.get("is_separate") else _close
 
 
 def _forget(run: Optional[Run]) -> Optional[Run]:
@@ -187,26 +208,29 @@ def _forget(run: Optional[Run]) -> Optional[Run]:
     active_run.opened = None
     select_run.forget()
     parent = os.getppid()
+    separate: Optional[Owner] = getattr(run, "_separate", None)
 
     def begin() -> Run:
         who = _who({}, Explicit())
         # The parent may be gone by now.
-        owner = parse_owner(who.env, who.facts._replace(pid=parent))
+        owner = separate or parse_owner(who.env, who.facts._replace(pid=parent))
         return SilentRun(0, 1, 0, "") if owner is None else open_child(who, owner, {})
 
     heir: Optional[Run] = active_run.inherited
     if run is not None:
-        heir = ChildRun(run.rank, run.world_size, run.local_rank, run.node, begin, _close)
+        close = _closer({"is_separate": separate})
+        heir = ChildRun(run.rank, run.world_size, run.local_rank, run.node, begin, close)
         heir.role, heir.resumed, heir.last_step = run.role, run.resumed, run.last_step
         heir._parent, heir._config = run, Config(run._config, heir.params)
-        active_run.inherited = heir
+        if separate is None:
+            active_run.inherited = heir
     return heir
 
 
 def _start(options: Dict[str, Any]) -> Run:
     if sys.platform == "win32":
         say_line(None, "Windows is not supported: nothing is recorded. Use Linux or macOS, or WSL.")
-        return SilentRun(0, 1, 0, "", _close)
+        return SilentRun(0, 1, 0, "", _closer(options))
     who = _who(options, Explicit(options["rank"], options["world_size"], options["local_rank"]))
     owner = parse_owner(who.env, who.facts)
     # Our own mark is of a run that is over.
@@ -250,6 +274,8 @@ def _shared_key(who: Who, options: Mapping[str, Any]) -> Optional[str]:
 def _who(options: Mapping[str, Any], explicit: Explicit) -> Who:
     facts = read_facts()
     env = with_mark(with_supervisor_above(_environment(), facts))
+    if options.get("is_separate") and getattr(active_run.opened, "_mark_above", None):
+        env[OWNER_VARIABLE] = active_run.opened._mark_above
     pool = is_pool(explicit)
     role = role_of(options.get("role"), env, parse_owner(env, facts))
     identity = identify(env, facts, Explicit(0, 1) if pool else explicit)._replace(role=role, pool=pool)
@@ -280,7 +306,7 @@ def _has_its_rank(owner: Owner, identity: Identity) -> bool:
 def _child_of(who: Who, owner: Owner, options: Mapping[str, Any]) -> Run:
     """Opens nothing before it logs: a data loader imports the program again, and calls init(), too."""
     heir: Optional[Run] = active_run.inherited
-    is_parents = not names_another(who.named, owner.named)
+    is_parents = not options.get("is_separate") and not names_another(who.named, owner.named)
     if is_parents and heir is not None:
         return heir
 
@@ -295,7 +321,7 @@ def _child_of(who: Who, owner: Owner, options: Mapping[str, Any]) -> Run:
 
     if not is_parents and any(options[name] is not None for name in ("resume", "fork_from", "fork_step")):
         return begin()  # It may raise, which log() must not.
-    child = ChildRun(owner.rank, owner.world_size, owner.local_rank, who.node, begin, _close)
+    child = ChildRun(owner.rank, owner.world_size, owner.local_rank, who.node, begin, _closer(options))
     child.role = owner.role
     if is_parents:
         child.resumed, child.last_step = owner.last_step is not None, owner.last_step
@@ -333,7 +359,7 @@ def _begin(who: Who, place: select_run.Where, options: Mapping[str, Any]) -> Run
     if fork is not None:
         request.update({"forkStep": fork.step}, **({"forkFrom": parent} if isinstance(parent, str) else {}))
     place = place._replace(meeting=found.meeting)
-    return open_worker(who._replace(env=env), place, settings, options, request, found, _close)
+    return open_worker(who._replace(env=env), place, settings, options, request, found, _closer(options))
 
 
 def _environment() -> Dict[str, str]:

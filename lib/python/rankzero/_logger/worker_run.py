@@ -39,6 +39,7 @@ from .._journal.forks import unforked
 from .._journal.layouts import Layout
 from .._journal.native import RunState, writer
 from .._journal.writer import Journal
+from .._rank.detect import Owner
 from ..types import MERGES, REDUCES, Run
 from .agent import AgentKeeper
 from .arguments import LOG_TAKES, forgiving, sort_out
@@ -74,6 +75,10 @@ def _public(method: Method) -> Method:
 class WorkerRun(Run, RunState):
     _heir: Optional[Run] = None
     """Set in a forked child. log() looks at it only on its slow path."""
+    _separate: Optional[Owner] = None
+    """For a run of `init_separate()`, what a forked child needs to log to it."""
+    _mark_above: Optional[str] = None
+    """The mark of the logger above this process, which the mark of this run hides."""
     _dimensions: Optional[Sequence[str]] = None
     """The names in `init(mesh=)`. None in a child process, which does not know its parent's."""
 

@@ -5,7 +5,6 @@ written at once, at the step of its row, where a later value of a metric replace
 is the same, and an uncommitted row survives SIGKILL.
 """
 
-import threading
 from typing import Any, Callable, Dict, Mapping, Optional, Tuple
 
 from ..._base.limits import STEP_MAX
@@ -28,7 +27,7 @@ class History:
     ) -> None:
         self.step = step
         """The step of the current row."""
-        self.lock = threading.RLock()
+        self._row_step = step
         self._run = run
         self._summary = summary
         self._definitions = definitions
@@ -52,12 +51,14 @@ class History:
             if not hasattr(data, "items"):
                 return self._run.log(data)  # It reports the wrong argument.
             data = self._flatten(data, (), {})
-        with self.lock:
+        summary = self._summary
+        with summary.lock:
             at = self.step
             if step is not None and step != at:
                 if step < at:
                     return self._log_late(data, step)
-                self.commit()
+                if summary.row:
+                    self.commit()
                 at = self.step = step
             is_commit = step is None if commit is None else commit
             if is_commit:
@@ -67,20 +68,19 @@ class History:
             else:
                 data = self._write(data, at)
             self._last_steps.update(dict.fromkeys(data, at))
-            summary = self._summary
+            self._row_step = at
             if is_commit and not summary.row:
-                summary.commit(data)
-                summary.last["_step"] = at
-                return None
+                return summary.commit(data, at)
             summary.row.update(data)
-            summary.row["_step"] = at
             if is_commit:
                 self.commit()
 
     def commit(self) -> None:
         """Adds the current row to the summary."""
-        row, self._summary.row = self._summary.row, {}
-        self._summary.commit(row)
+        with self._summary.lock:
+            row, self._summary.row = self._summary.row, {}
+            if row:
+                self._summary.commit(row, self._row_step)
 
     def _log_late(self, data: Mapping[str, Any], step: int) -> None:
         """wandb ignores a call below the current step. Its values are kept unless they could replace one."""

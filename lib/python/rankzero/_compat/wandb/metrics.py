@@ -33,7 +33,7 @@ class Definitions:
         before = Metric(name) if overwrite else self._metrics.get(name, Metric(name))
         metric = self._metrics[name] = Metric(
             name, getattr(step_metric, "name", step_metric) or before.step_metric,
-            _kinds_of(summary, goal) or before.summary, goal or before.goal,
+            tuple(dict.fromkeys(before.summary + _kinds_of(summary, goal))), goal or before.goal,
         )
         self._summaries = {}
         self._declare(name, metric)

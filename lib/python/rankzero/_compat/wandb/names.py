@@ -2,11 +2,12 @@
 
 import sys
 import uuid
-from fnmatch import fnmatchcase
-from typing import Any, Dict, List, Mapping, Tuple
+from typing import Any, Mapping
 
-from ..._base.values import step_of
 from ..shims import Missing, missing
+
+VERSION = "0.32.0"
+"""The wandb release that the stand-in follows."""
 
 
 class Error(Exception):
@@ -73,27 +74,3 @@ def is_disabled(mode: Any, settings: Any, env: Mapping[str, str]) -> bool:
     if mode or asked or env.get("WANDB_MODE"):
         return (mode or asked or env.get("WANDB_MODE")) == "disabled"
     return env.get("WANDB_DISABLED", "").lower() in ("1", "true", "yes")
-
-
-class Axes:
-    """Metrics that are drawn over another one: `define_metric("val/*", step_metric="epoch")`."""
-
-    def __init__(self) -> None:
-        self._of: List[Tuple[str, str]] = []
-        self._at: Dict[str, int] = {}
-        """The last step of each axis."""
-
-    def define(self, pattern: str, axis: str) -> None:
-        self._of.append((pattern, axis))
-
-    def by_step(self, values: Mapping[str, Any], step: int) -> Dict[int, Dict[str, Any]]:
-        """`step`: of the metrics without an axis, and of those whose axis has no whole number yet."""
-        for _, axis in self._of:
-            at = step_of(values[axis]) if axis in values else None
-            if at is not None:
-                self._at[axis] = at
-        found: Dict[int, Dict[str, Any]] = {}
-        for name, value in values.items():
-            axes = (axis for pattern, axis in self._of if fnmatchcase(name, pattern))
-            found.setdefault(self._at.get(next(axes, ""), step), {})[name] = value
-        return found

@@ -1,19 +1,23 @@
 """One wandb run on a rankzero run. The tap of the real wandb and the stand-in are front ends of it."""
 
 import atexit
+import json
 import os
 import sys
 import threading
+from contextlib import suppress
 from functools import partial
-from typing import Any, Callable, Dict, List, Mapping, Optional, Sequence
+from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Sequence
 
-from ..._logger import start
+from ..._base.bounded_io import read_aside
+from ..._logger import exit_hooks, start
 from ..._logger.config import Config
 from ...errors import RankzeroError
 from ...types import Run as OurRun
 from ...types import SilentRun
 from ..shims import say_once
 from . import media, sweeps
+from .config import WandbConfig
 from .history import History
 from .identity import Target, forget_id, setting_of, target_of
 from .metrics import Definitions, Metric
@@ -50,7 +54,9 @@ class Session:
         if target.rewind_to is not None:
             run.resume(target.rewind_to)
             self.starting_step = target.rewind_to + 1
+        run._config = WandbConfig(run.config, run.params, sweeps.trial[1] if sweeps.trial else ())
         self._target = target
+        self._is_finished = False
         self._pid = os.getpid()
         self._definitions = Definitions(run)
         self._store = SummaryStore(run, self._definitions)
@@ -90,10 +96,17 @@ class Session:
                 described["name"] = described["name"] or run_id
             run = _start({**described, "config": config, **target.options}, is_mirror)
         session = cls(run, target, described, setting_of("mode", options, settings, os.environ) == "shared")
-        active.append(session)
-        # Exit handlers run in reverse order, so this one must be registered after the run's own.
-        atexit.unregister(_at_exit)
-        atexit.register(_at_exit)
+        if run.resumed:
+            session._restore()
+        session._activate()
+        return session
+
+    @classmethod
+    def attach(cls, run: OurRun, run_id: str, described: Dict[str, Any], step: int, config: Any) -> "Session":
+        """A child process's view of its parent's session, which was at `step`."""
+        run._config = Config(config, run.params)
+        session = cls(run, Target(run_id, {}, None, None), described, False)
+        session._history.step = step
         return session
 
     @property
@@ -118,10 +131,7 @@ class Session:
             goal: `minimize` or `maximize`.
             overwrite: Whether to replace an earlier definition of `name`, instead of adding to it.
         """
-        metric = self._definitions.define(str(name), step_metric, summary, goal, overwrite)
-        if metric.summary:
-            self._store.is_plain = False
-        return metric
+        return self._definitions.define(str(name), step_metric, summary, goal, overwrite)
 
     def update_config(self, values: Any) -> None:
         """Sets and logs hyperparameters. `run.config` has all of them."""
@@ -135,15 +145,39 @@ class Session:
 
     def finish(self, exit_code: Optional[int] = None, error: Optional[BaseException] = None) -> None:
         """Ends the run, as failed if there is an `error` or a nonzero `exit_code`. Idempotent."""
-        if self not in active:
+        if self._is_finished:
             return
-        active.remove(self)
+        self._is_finished = True
+        if self in active:
+            active.remove(self)
         self._complete()
         if error is not None or exit_code:
             self.run._leave(error or SystemExit(exit_code))
         else:
             forget_id(self._target)
         self.run.end()
+
+    def _activate(self) -> None:
+        active.append(self)
+        # Exit handlers run in reverse order, so this one must be registered after the run's own.
+        atexit.unregister(_at_exit)
+        atexit.register(_at_exit)
+        process = sys.modules.get("multiprocessing.process")
+        if process is not None and process.parent_process() is not None:
+            from multiprocessing.util import Finalize
+
+            # These children run no exit handlers.
+            Finalize(None, _at_exit, exitpriority=exit_hooks.BEFORE_QUEUES + 1)
+
+    def _restore(self) -> None:
+        """A resumed wandb run has its earlier config and summary. They need the run directory."""
+        with suppress(ValueError, KeyError, TypeError):
+            status = json.loads(read_aside(os.path.join(self.run.dir or "", "status.json")))
+            for name, value in _agreed(status["params"]).items():
+                dict.setdefault(self.run.config, name, value)
+            is_rewound = self._target.rewind_to is not None
+            metrics = [one for one in status["metrics"] if one["role"] == self.run.role and not is_rewound]
+            self._store.restore(metrics, _agreed(status.get("summary", ())))
 
     def _complete(self) -> None:
         while self.before_finish:
@@ -152,6 +186,11 @@ class Session:
         # A forked child has a copy of the summary, which the parent goes on to change.
         if self._pid == os.getpid():
             self._store.save()
+
+
+def _agreed(entries: Iterable[Mapping[str, Any]]) -> Dict[str, Any]:
+    """Parameters or summary values of a run status. Where ranks disagree, none is this rank's for sure."""
+    return {one["key"]: one["value"] for one in entries if "divergence" not in one}
 
 
 def _described(options: Mapping[str, Any]) -> Dict[str, Any]:
@@ -166,7 +205,7 @@ def _described(options: Mapping[str, Any]) -> Dict[str, Any]:
 
 def _start(options: Dict[str, Any], is_mirror: bool) -> OurRun:
     try:
-        return start.init(**options)
+        return start.init_separate(**options) if active and start.current() else start.init(**options)
     except RankzeroError as error:
         if is_mirror and error.code == "NO_SUCH_RUN":
             mode = "allow" if options.get("resume") else None
@@ -189,7 +228,7 @@ def _at_exit() -> None:
 def _after_fork() -> None:
     """Another thread may have held the lock."""
     for session in active:
-        session._history.lock = threading.RLock()
+        session._store.lock = threading.RLock()
 
 
 if hasattr(os, "register_at_fork"):

@@ -1,13 +1,18 @@
 """wandb's `run.summary`: the last committed values, assigned values, and aggregates of `define_metric`."""
 
-from math import isnan
-from typing import Any, Dict, Iterator, Mapping, MutableMapping, Set, Tuple
+import threading
+from contextlib import suppress
+from math import nan
+from typing import Any, Dict, Iterator, List, Mapping, MutableMapping, Sequence, Set, Tuple
 
+from ..._base.limits import WANDB_SUMMARY_BATCH_VALUES
 from ...types import Run as OurRun
-from .metrics import Definitions
+from .metrics import SUMMARIES, Definitions
 
 ON_DEVICE: Any = object()
 """In place of a tensor: keeping it would keep its graph alive, and reading it would wait for the device."""
+
+AGGREGATED = frozenset((float, int))
 
 Path = Tuple[str, ...]
 
@@ -15,20 +20,25 @@ Path = Tuple[str, ...]
 class Aggregate:
     """The statistics of one metric that `define_metric(summary=...)` can select."""
 
-    def __init__(self, first: float) -> None:
-        self.values = {"min": first, "max": first, "mean": first, "first": first, "last": first}
-        self._count = 1
-        self._total = first
+    __slots__ = ("min", "max", "first", "_count", "_total")
 
-    def add(self, number: float) -> None:
-        values = self.values
-        self._count += 1
-        self._total += number
-        values.update(mean=self._total / self._count, last=number)
-        if isnan(values["min"]) or number < values["min"]:
-            values["min"] = number
-        if isnan(values["max"]) or number > values["max"]:
-            values["max"] = number
+    def __init__(self, first: float) -> None:
+        self.min = self.max = self.first = first
+        self._count = 0
+        self._total = 0.0
+
+    @property
+    def mean(self) -> float:
+        return self._total / self._count if self._count else nan
+
+    def add(self, numbers: Sequence[float]) -> None:
+        """As in wandb, a NaN makes the minimum, maximum and mean NaN."""
+        total = sum(numbers, 0.0)
+        self._count += len(numbers)
+        self._total += total
+        if total != total and any(number != number for number in numbers):
+            self.min = self.max = nan
+        self.min, self.max = min(self.min, *numbers), max(self.max, *numbers)
 
 
 class SummaryStore:
@@ -41,38 +51,60 @@ class SummaryStore:
         """Logged but not committed. wandb adds a row to the summary when it commits the row."""
         self.paths: Dict[str, Path] = {}
         """The keys in nested dicts that a metric name stands for."""
-        self.is_plain = True
-        """Whether a commit only has to update `last`."""
+        self.lock = threading.RLock()
+        """Guards this store and the step of the history."""
         self._definitions = definitions
         self._assigned: Dict[str, Any] = {}
         self._outdated: Set[str] = set()
         """Keys whose assigned value the run has stored, and that were logged since."""
         self._aggregates: Dict[str, Aggregate] = {}
+        self._batch: Dict[Tuple[str, ...], List[Tuple[Any, ...]]] = {}
+        """Committed rows by their names. wandb aggregates every metric, also before it is defined; doing
+        that by column keeps it off the hot path."""
+        self._batch_values = 0
 
-    def commit(self, row: Mapping[str, Any]) -> None:
+    def commit(self, row: Mapping[str, Any], step: int) -> None:
+        """Call it with `lock` held."""
         self.last.update(row)
-        if self.is_plain:
-            return
-        for name, value in row.items():
-            if self._assigned:
+        self.last["_step"] = step
+        self._batch.setdefault(tuple(row), []).append(tuple(row.values()))
+        self._batch_values += len(row) + 1
+        if self._batch_values >= WANDB_SUMMARY_BATCH_VALUES:
+            self._aggregate()
+        if self._assigned and (self.paths or not self._assigned.keys().isdisjoint(row)):
+            for name in row:
                 self._supersede(name)
-            if self._definitions.summary_of(name) and isinstance(value, (int, float)):
-                if name in self._aggregates:
-                    self._aggregates[name].add(value)
-                else:
-                    self._aggregates[name] = Aggregate(value)
+
+    def _aggregate(self) -> None:
+        with self.lock:
+            batch, self._batch, self._batch_values = self._batch, {}, 0
+            for names, rows in batch.items():
+                for name, column in zip(names, zip(*rows)):
+                    if not AGGREGATED.issuperset(map(type, column)):
+                        column = tuple(value for value in column if type(value) in AGGREGATED)
+                    if column and name not in self._aggregates:
+                        self._aggregates[name] = Aggregate(column[0])
+                    if column:
+                        with suppress(OverflowError):  # An int beyond the range of floats.
+                            self._aggregates[name].add(column)
+
+    def _selected(self, name: str, last: Any) -> Dict[str, Any]:
+        """The aggregates that `define_metric` selects for a metric."""
+        kinds, aggregate = self._definitions.summary_of(name), self._aggregates.get(name)
+        if aggregate is None:
+            return {}
+        return {kind: last if kind == "last" else getattr(aggregate, kind) for kind in kinds}
 
     def read(self) -> Dict[str, Any]:
+        self._aggregate()
         tree: Dict[str, Any] = {}
         last = dict(self.last)
         arrived = dict(self.run.summary.items()) if any(one is ON_DEVICE for one in last.values()) else {}
         for name, value in last.items():
-            kinds = self._definitions.summary_of(name)
-            if "none" in kinds or (value is ON_DEVICE and name not in arrived):
+            if "none" in self._definitions.summary_of(name) or (value is ON_DEVICE and name not in arrived):
                 continue
-            if kinds and name in self._aggregates:
-                value = {kind: self._aggregates[name].values[kind] for kind in kinds}
-            _put(tree, self.paths.get(name, (name,)), arrived[name] if value is ON_DEVICE else value)
+            value = arrived[name] if value is ON_DEVICE else value
+            _put(tree, self.paths.get(name, (name,)), self._selected(name, value) or value)
         for key, value in list(self._assigned.items()):
             tree[key] = _merged(value, tree.get(key))
         return tree
@@ -83,7 +115,6 @@ class SummaryStore:
         _put(holder, path, _merged(value, None))
         self._forget(key)
         self._assigned[key] = holder[key]
-        self.is_plain = False
         self._store(key, holder[key])
 
     def remove(self, path: Path) -> None:
@@ -97,19 +128,34 @@ class SummaryStore:
             self._store(path[0], None)
         self._forget(path[0])
 
+    def restore(self, metrics: Sequence[Mapping[str, Any]], stored: Mapping[str, Any]) -> None:
+        """Takes over the `metrics` and the summary of a resumed run's status."""
+        assigned = {key: value for key, value in stored.items() if value is not None}
+        for metric in metrics:
+            name = metric["metric"]
+            saved = {kind: assigned.pop("%s.%s" % (name, kind), None) for kind in SUMMARIES}
+            if type(metric["value"]) not in AGGREGATED:
+                continue
+            self.last[name] = metric["value"]
+            known = (saved["first"], saved["min"], saved["max"], metric.get("best", {}).get("value"))
+            numbers: List[Any] = [one for one in (*known, metric["value"]) if type(one) in AGGREGATED]
+            aggregate = self._aggregates[name] = Aggregate(numbers[0])
+            aggregate.min, aggregate.max = min(numbers), max(numbers)
+        self._assigned.update(assigned)
+
     def save(self) -> None:
         """Stores what the run cannot derive from its metrics: strings, aggregates, replaced assignments."""
-        tree = self.read() if self._outdated else {}
+        tree = self.read()
         for key in list(self._outdated):
             self._store(key, tree.get(key))
         for name, value in list(self.last.items()):
-            kinds = self._definitions.summary_of(name)
-            if "none" in kinds:
+            if "none" in self._definitions.summary_of(name):
                 continue
-            if isinstance(value, (str, list)):
+            if isinstance(value, str):
                 self.run.summary[name] = value
-            for kind in kinds if name in self._aggregates else ():
-                self.run.summary["%s.%s" % (name, kind)] = self._aggregates[name].values[kind]
+            for kind, number in self._selected(name, value).items():
+                if number is not ON_DEVICE:
+                    self.run.summary["%s.%s" % (name, kind)] = number
 
     def _store(self, key: str, value: Any) -> None:
         self._outdated.discard(key)
@@ -125,6 +171,7 @@ class SummaryStore:
                 del self._assigned[path[0]]
 
     def _forget(self, key: str) -> None:
+        self._aggregate()
         self._assigned.pop(key, None)
         for name in [key, *(name for name, path in list(self.paths.items()) if path[0] == key)]:
             self.last.pop(name, None)
