@@ -1,6 +1,8 @@
 /** Numbers, times and runs as people read them. */
 import type { RunLine } from '../types.ts'
 
+export { formatDuration as duration, formatDuration, formatValue } from '../core-units.ts'
+
 export function brief(value: number | string | null | undefined): string {
   if (value === null || value === undefined) return '–'
   if (typeof value === 'string') return value
@@ -13,15 +15,6 @@ export function brief(value: number | string | null | undefined): string {
 }
 
 export const count = (value: number): string => value.toLocaleString('en-US')
-
-export function duration(ms: number | null): string {
-  if (ms === null) return '–'
-  const s = ms / 1000
-  if (s < 60) return `${s < 10 ? s.toFixed(1) : Math.round(s)} s`
-  const [min, h] = [Math.floor(s / 60), Math.floor(s / 3600)]
-  if (h === 0) return `${min} min`
-  return h < 48 ? `${h} h ${min % 60} min` : `${Math.floor(h / 24)} d ${h % 24} h`
-}
 
 export function since(ms: number | null, now = Date.now()): string {
   if (ms === null) return '–'
