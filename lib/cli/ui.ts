@@ -171,6 +171,7 @@ async function lineOf(found: FoundRun, viewer: Viewer): Promise<RunLine> {
     group,
     tags,
     notes,
+    archived: rest.archived,
     startedAt,
     durationMs,
     verdict,

@@ -1,12 +1,13 @@
 /**
  * The keys and names of the runs in a directory. They come from status.json, which runs of every release
- * have. A cache, validated by modification times, reduces a search to one `stat` per run.
+ * have. A cache, validated by modification times, reduces a search to two `stat` calls per run.
  */
 import { mkdirSync, readFileSync, statSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { readEndpoint, readStatus, statusPath } from '../backend/local.ts'
 import { replaceFile } from '../base/temporary.ts'
 import { resumeDir } from '../lock/resume.ts'
+import { editsPath, readEdits } from './edits.ts'
 
 export interface Labels {
   project: string
@@ -33,15 +34,16 @@ export class Catalog {
 
   /** Null if the run has no readable status yet. */
   labelsOf(dir: string): Labels | null {
-    const stamp = stampOf(statusPath(dir))
+    const stamp = stampOf(statusPath(dir)) + stampOf(editsPath(dir))
     const cached = this.#cached.get(basename(dir))
     if (cached?.[0] === stamp) return cached[1]
     const status = readStatus(dir)
+    const name = readEdits(dir)?.name ?? status?.name ?? ''
     if (status === null) {
       const key = readEndpoint(dir)?.key
-      return key === undefined ? null : { project: 'default', key, name: '' }
+      return key === undefined ? null : { project: 'default', key, name }
     }
-    const labels = { project: status.project, key: status.key, name: status.name }
+    const labels = { project: status.project, key: status.key, name }
     this.#cached.set(basename(dir), [stamp, labels])
     this.#isChanged = true
     return labels

@@ -9,6 +9,7 @@ import { fencePath } from '../lock/meeting.ts'
 import {
   GOOD_HEALTH, NO_BOOKS, type MemberStatus, type ProcessStatus, type RunStatus,
 } from '../record/run-status.ts'
+import { readEdits, withEdits } from './edits.ts'
 import { mayRead, mayWrite } from './permissions.ts'
 import { nameOf, parentOf, type FoundRun } from './find-run.ts'
 
@@ -24,12 +25,15 @@ export interface ShownStatus extends RunStatus {
   remedy?: string
   /** Set by `rankzero status` if the run has ended and its derived files lack points. */
   unindexed?: true
+  /** Set by `rankzero archive`. */
+  archived?: true
 }
 
 /** The aggregator's picture, with what it cannot know: whether it and its peers still live. */
 export function lookAt(found: FoundRun, picture = readStatus(found.dir)): ShownStatus {
+  const edited = withEdits(picture ?? unknown(found), readEdits(found.dir))
   // It may have been moved since.
-  const status = { ...picture ?? unknown(found), dir: found.dir, findings: picture?.findings ?? [] }
+  const status = { ...edited, dir: found.dir, findings: picture?.findings ?? [] }
   const processes = status.processes
     .map((one) => ({ ...one, alive: one.pid === 0 ? null : processAlive(one) }))
   const ageMs = Math.max(0, wallMs() - status.updatedAt)

@@ -27,6 +27,8 @@ export interface RunSummary {
   group: string | null
   notes: string | null
   tags: string[]
+  /** Set by `rankzero archive`; otherwise absent. */
+  archived?: true
   /** ms since the epoch; null: not known. */
   startedAt: number | null
   endedAt: number | null
@@ -75,7 +77,7 @@ const NOTHING = {
 function asSummary(found: FoundRun, picture: RunStatus | null): RunSummary {
   const {
     state, status, project, name, group = null, notes = null, tags = [], startedAt, endedAt, updatedAt, ranks,
-    books, params, summary = [], metrics, metricCount, roles, others,
+    books, params, summary = [], metrics, metricCount, roles, others, archived,
   } = lookAt(found, picture)
   const names = uniqueNames(metrics)
   const isOver = state === 'interrupted' || state === 'silent'
@@ -85,6 +87,7 @@ function asSummary(found: FoundRun, picture: RunStatus | null): RunSummary {
     group, notes, tags, startedAt: startedAt || null, endedAt,
     durationMs: startedAt === 0 ? null : Math.max(0, until - startedAt), ranks, books,
     ...roles !== undefined && { roles },
+    ...archived && { archived },
     params: Object.fromEntries(params.map(({ key, value }) => [key, value])),
     summary: Object.fromEntries(summary.map(({ key, value }) => [key, value])),
     ...others && { others: Object.fromEntries(others.map(({ key, value }) => [key, value])) },

@@ -26,6 +26,8 @@ export interface RunLine {
   group: string | null
   tags: string[]
   notes: string | null
+  /** Lists hide the run unless archived runs are asked for. */
+  archived?: boolean
   /** ms since the epoch; null: not known. */
   startedAt: number | null
   durationMs: number | null
