@@ -179,6 +179,6 @@ async function lineOf(found: FoundRun, viewer: Viewer): Promise<RunLine> {
     points: rest.books?.logged ?? 0,
     params: rest.params,
     summary: rest.summary,
-    metrics: rest.metrics.map(({ best, ...last }) => ({ ...last, best: best?.value })),
+    metrics: rest.metrics.map(({ best, ...last }) => ({ ...last, best: best?.value, bestStep: best?.step })),
   }
 }

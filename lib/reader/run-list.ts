@@ -52,7 +52,8 @@ export interface RunSummary {
 }
 
 /** `metric` is `<name>/role/<role>` where an earlier role has the same name. */
-export type LastValue = Pick<MetricStatus, 'metric' | 'role' | 'step' | 'value' | 'best' | 'stepMetric'>
+export type LastValue =
+  Pick<MetricStatus, 'metric' | 'role' | 'step' | 'value' | 'best' | 'goal' | 'stepMetric'>
 
 /** `glob`: which metrics. Null: those in status.json, for which no ledger is replayed. */
 export async function* summaries(dir: string, glob: string | null = '*'): AsyncGenerator<RunSummary> {
@@ -91,9 +92,9 @@ function asSummary(found: FoundRun, picture: RunStatus | null): RunSummary {
     params: Object.fromEntries(params.map(({ key, value }) => [key, value])),
     summary: Object.fromEntries(summary.map(({ key, value }) => [key, value])),
     ...others && { others: Object.fromEntries(others.map(({ key, value }) => [key, value])) },
-    metrics: metrics.map(({ role, step, value, best, stepMetric }, at) => ({
+    metrics: metrics.map(({ role, step, value, best, goal, stepMetric }, at) => ({
       metric: names[at]!, ...roles !== undefined && { role }, step, value, ...best && { best },
-      ...stepMetric && { stepMetric },
+      ...goal && { goal }, ...stepMetric && { stepMetric },
     })),
     metricCount,
   }

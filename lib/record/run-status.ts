@@ -294,6 +294,8 @@ export interface MetricStatus {
   sealed: boolean
   /** The best closed row, where `define` said what is best; absent while it is being recomputed. */
   best?: { step: number; value: number }
+  /** Whether the lowest or the highest value is best, if `define` declared it. */
+  goal?: 'min' | 'max'
   /** The metric that is its x axis, if `define` declared one. */
   stepMetric?: string
 }

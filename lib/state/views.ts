@@ -46,8 +46,9 @@ export function metricView(metric: Metric, merge: Merge, metrics: Metrics, role:
   const pooled = sample.ranks.subarray(0, sample.n).filter((rank) => role.ranks.get(rank)?.isPool).length
   const expected = ranksLogging(family, sealed ? newest.launch : merge.pickedLaunch()) + pooled
   const stepMetric = metrics.stepMetricOf(metric)
-  const axis = stepMetric === null ? {} : { stepMetric }
-  return { metric: name, role: metric.role, ...shown, expected, sealed, ...bestView(metric), ...axis }
+  const goal = metrics.hasBests ? metrics.bestOf(metric) : null
+  const declared = { ...(goal !== null && { goal }), ...(stepMetric !== null && { stepMetric }) }
+  return { metric: name, role: metric.role, ...shown, expected, sealed, ...bestView(metric), ...declared }
 }
 
 /** The highest open row that has a value; -1 if there is none. */

@@ -10,7 +10,7 @@ import type { ArtifactsAsked } from './artifacts/types.ts'
 import { BYTES, PAGE } from './asset.ts'
 import { encodeMap, encodeSeries } from './core-frame.ts'
 import { whyNot, type Rules } from './core-guard.ts'
-import { FIELDS } from './core-series.ts'
+import { DEFAULT_FIELDS, FIELDS } from './core-series.ts'
 import { RunData } from './run-data.ts'
 import type { RunSource } from './run-index.ts'
 import type { CountsAsked, LinesAsked, SeriesAsked } from './types.ts'
@@ -149,7 +149,7 @@ export class Answers {
     const answers = await Promise.all(runs.map((run) => this.#data.series(run, wanted)))
     const series = answers.flatMap((one) => one.series)
     const fields = asked.getAll('field')
-    const sent = FIELDS.filter((field) => fields.length === 0 || fields.includes(field))
+    const sent = fields.length === 0 ? DEFAULT_FIELDS : FIELDS.filter((field) => fields.includes(field))
     return encodeSeries(
       series,
       answers.some(({ isPart }) => isPart),

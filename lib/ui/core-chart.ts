@@ -36,6 +36,12 @@ const SOURCES = {
   expected: AT.expected,
   odd: AT.odd,
   rows: AT.rows,
+  lastStep: AT.lastStep,
+  lastTime: AT.lastTime,
+  last: AT.last,
+  low: AT.low,
+  high: AT.high,
+  finite: AT.finite,
 } as const
 
 const floorTo = (step: number, width: number): number => Math.floor(step / width) * width

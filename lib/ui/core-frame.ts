@@ -2,8 +2,9 @@
  * Numbers as bytes, which the page reads without parsing them. Pure.
  *
  * The length of the head (4 bytes, little-endian); the head, JSON, padded with spaces until both are a
- * multiple of 8 bytes; then one column after the other, each padded to a multiple of 8 bytes: `step` and
- * `time` as doubles, all others as 32-bit floats.
+ * multiple of 8 bytes; then one column after the other, each padded to a multiple of 8 bytes: steps and
+ * times as doubles, all others as 32-bit floats. Series that include the field `last` are not rounded: their
+ * heads give the form of each column. Equal columns are decoded to one array, so readers must not write.
  */
 import { FIELDS, type Columns, type Field } from './core-series.ts'
 
@@ -32,25 +33,49 @@ export interface RankMap extends MapHead {
   cells: Float64Array
 }
 
-const isExact = (name: string): boolean => name === 'step' || name === 'time'
+/** How a column is sent: as 32-bit floats, as doubles, or as the place of an equal column of its series. */
+type Form = 'f' | 'd' | number
+type Column = readonly [form: Form, numbers: Float64Array]
+
+interface Head {
+  series: (SeriesHead & { forms?: Form[] })[]
+  isPart: boolean
+  fields: readonly Field[]
+}
+
 const padded = (size: number): number => Math.ceil(size / 8) * 8
+const roundedForm = (field: Field): Form => (/step|time/i.test(field) ? 'd' : 'f')
 
-type Column = readonly [name: string, numbers: Float64Array]
+/** The shortest forms that change no number. Most columns of a chart with one row per bucket are equal. */
+function exactForms(columns: readonly Float64Array[]): Form[] {
+  return columns.map((column, at) => {
+    const equal = columns.findIndex((other) => other === column || isEqual(other, column))
+    return equal < at ? equal : fitsFloat32(column) ? 'f' : 'd'
+  })
+}
 
-function pack(head: unknown, columns: readonly Column[]): Uint8Array {
+function isEqual(a: Float64Array, b: Float64Array): boolean {
+  for (let at = 0; at < a.length; at++) if (!Object.is(a[at], b[at])) return false
+  return true
+}
+
+function fitsFloat32(column: Float64Array): boolean {
+  for (const one of column) if (Math.fround(one) !== one && !Number.isNaN(one)) return false
+  return true
+}
+
+function pack(head: unknown, all: readonly Column[]): Uint8Array {
+  const columns = all.filter(([form]) => typeof form === 'string')
   const json = new TextEncoder().encode(JSON.stringify(head))
   const begin = padded(4 + json.length)
-  const sizeOf = ([name, { length }]: Column): number => (isExact(name) ? 8 * length : padded(4 * length))
+  const sizeOf = ([form, { length }]: Column): number => (form === 'd' ? 8 * length : padded(4 * length))
   const bytes = new Uint8Array(begin + columns.reduce((sum, column) => sum + sizeOf(column), 0))
   new DataView(bytes.buffer).setUint32(0, begin - 4, true)
   bytes.fill(0x20, 4, begin).set(json, 4)
   let at = begin
   for (const column of columns) {
-    const [name, numbers] = column
-    const to = isExact(name)
-      ? new Float64Array(bytes.buffer, at, numbers.length)
-      : new Float32Array(bytes.buffer, at, numbers.length)
-    to.set(numbers)
+    const [form, numbers] = column
+    new (form === 'd' ? Float64Array : Float32Array)(bytes.buffer, at, numbers.length).set(numbers)
     at += sizeOf(column)
   }
   return bytes
@@ -59,59 +84,61 @@ function pack(head: unknown, columns: readonly Column[]): Uint8Array {
 /** Takes one column after the other. Numbers are doubles again, so that their readers have one kind. */
 function unpack(buffer: ArrayBuffer): {
   head: unknown
-  next: (name: string, length: number) => Float64Array
+  next: (form: Form, length: number) => Float64Array
 } {
   const size = new DataView(buffer).getUint32(0, true)
   let at = 4 + size
   return {
     head: JSON.parse(new TextDecoder().decode(new Uint8Array(buffer, 4, size))),
-    next(name, length) {
-      const from = isExact(name) ? new Float64Array(buffer, at, length) : new Float32Array(buffer, at, length)
+    next(form, length) {
+      const from = form === 'd' ? new Float64Array(buffer, at, length) : new Float32Array(buffer, at, length)
       at += padded(from.byteLength)
-      return Float64Array.from(from)
+      return new Float64Array(from)
     },
   }
 }
 
-/** What is drawn of a run among many: its line. */
-export const LINE: readonly Field[] = ['step', 'value', 'odd']
+/** What a comparison needs of each run: its line, its envelope and the fields of a `Readout`. */
+export const LINE: readonly Field[] = ['step', 'lastStep', 'rows', 'value', 'last', 'low', 'high', 'odd']
 
 /** `isPart`: a run is still being read, and there is more. Columns that are not in `fields` are read as 0. */
 export function encodeSeries(
-  series: readonly Sent[],
+  sent: readonly Sent[],
   isPart: boolean,
   fields: readonly Field[] = FIELDS,
 ): Uint8Array {
-  const heads = series.map(({ run, metric, length, width }) => ({ run, metric, length, width }))
-  return pack(
-    { series: heads, isPart, fields },
-    series.flatMap(({ columns }) => fields.map((field) => [field, columns[field]] as const)),
+  const isExact = fields.includes('last')
+  const series = sent.map(({ run, metric, length, width, columns }) => ({
+    run, metric, length, width, ...(isExact && { forms: exactForms(fields.map((field) => columns[field])) }),
+  }))
+  const columns = sent.flatMap((one, place) =>
+    fields.map((field, at): Column => [series[place]!.forms?.[at] ?? roundedForm(field), one.columns[field]]),
   )
+  return pack({ series, isPart, fields } satisfies Head, columns)
 }
 
 export function decodeSeries(buffer: ArrayBuffer): { series: Sent[]; isPart: boolean } {
   const { head, next } = unpack(buffer)
-  const { series, isPart, fields } = head as { series: SeriesHead[]; isPart: boolean; fields: Field[] }
-  const columnOf = (field: Field, length: number): Float64Array =>
-    fields.includes(field) ? next(field, length) : new Float64Array(length)
-  return {
-    isPart,
-    series: series.map((one) => ({
-      ...one,
-      columns: Object.fromEntries(FIELDS.map((field) => [field, columnOf(field, one.length)])) as Columns,
-    })),
-  }
+  const { series, isPart, fields } = head as Head
+  const decoded = series.map(({ forms = fields.map(roundedForm), ...one }) => {
+    const read: Float64Array[] = []
+    for (const form of forms) read.push(typeof form === 'number' ? read[form]! : next(form, one.length))
+    const zeros = new Float64Array(one.length)
+    const columns = FIELDS.map((field) => [field, read[fields.indexOf(field)] ?? zeros])
+    return { ...one, columns: Object.fromEntries(columns) as Columns }
+  })
+  return { isPart, series: decoded }
 }
 
 export const encodeMap = ({ steps, cells, ...head }: RankMap): Uint8Array =>
   pack({ ...head, columns: steps.length }, [
-    ['step', steps],
-    ['cells', cells],
+    ['d', steps],
+    ['f', cells],
   ])
 
 export function decodeMap(buffer: ArrayBuffer): RankMap {
   const { head, next } = unpack(buffer)
   const { columns, ...rest } = head as MapHead & { columns: number }
-  const steps = next('step', columns)
-  return { ...rest, steps, cells: next('cells', columns * rest.ranks.length) }
+  const steps = next('d', columns)
+  return { ...rest, steps, cells: next('f', columns * rest.ranks.length) }
 }

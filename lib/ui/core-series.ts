@@ -6,7 +6,8 @@
  */
 import { SMOOTHED_ROWS_MAX } from './limits.ts'
 
-export const FIELDS = [
+/** What `api/series` returns unless the request names its fields. */
+export const DEFAULT_FIELDS = [
   'step',
   'time',
   'value',
@@ -20,6 +21,12 @@ export const FIELDS = [
   'rows',
   'smooth',
 ] as const
+/**
+ * `step` and `time` belong to a bucket's first row; `lastStep`, `lastTime` and the value `last` to its last.
+ * `value`, `low` and `high` are the mean and the extremes of its `finite` row values. `min` and `max` are the
+ * extremes of single ranks.
+ */
+export const FIELDS = [...DEFAULT_FIELDS, 'lastStep', 'lastTime', 'last', 'low', 'high', 'finite'] as const
 export type Field = (typeof FIELDS)[number]
 export type Columns = Record<Field, Float64Array>
 export interface Cut {
@@ -39,8 +46,8 @@ export function cutOf(kept: Kept, from: number, to: number, most: number, smooth
   let { width } = kept
   const begin = placeOf(kept, Math.floor(Math.max(0, from) / width))
   const end = to === Infinity ? kept.length : placeOf(kept, Math.floor(to / width) + 1)
-  const { value, rows } = kept.columns
-  kept.columns.smooth = smoothed(value, rows, factorPerRow(smoothing, rows.subarray(begin, end)))
+  const { value, rows, finite } = kept.columns
+  kept.columns.smooth = smoothed(value, finite, factorPerRow(smoothing, rows.subarray(begin, end)))
   const part = slice(kept.columns, begin, end)
   let columns = part
   while (columns.step.length > most) columns = joined(part, (width *= 2))
@@ -114,10 +121,12 @@ function joined(columns: Columns, width: number): Columns {
 
 /** NaN stands for nothing: a bucket has a value as long as one of its rows has. */
 function merge(into: Columns, at: number, from: Columns, of: number): void {
-  const rows = into.rows[at]! + from.rows[of]!
+  const finite = into.finite[at]! + from.finite[of]!
   const [old, value] = [into.value[at]!, from.value[of]!]
   if (Number.isNaN(old)) into.value[at] = value
-  else if (!Number.isNaN(value)) into.value[at] = old + (value - old) * (from.rows[of]! / rows)
+  else if (!Number.isNaN(value)) into.value[at] = old + (value - old) * (from.finite[of]! / finite)
+  if (from.low[of]! < into.low[at]! || Number.isNaN(into.low[at])) into.low[at] = from.low[of]!
+  if (from.high[of]! > into.high[at]! || Number.isNaN(into.high[at])) into.high[at] = from.high[of]!
   if (from.min[of]! < into.min[at]! || Number.isNaN(into.min[at])) {
     into.min[at] = from.min[of]!
     into.minRank[at] = from.minRank[of]!
@@ -127,10 +136,10 @@ function merge(into: Columns, at: number, from: Columns, of: number): void {
     into.maxRank[at] = from.maxRank[of]!
   }
   into.step[at] = Math.min(into.step[at]!, from.step[of]!)
-  into.time[at] = Math.max(into.time[at]!, from.time[of]!)
   into.count[at] = Math.min(into.count[at]!, from.count[of]!)
   into.expected[at] = Math.max(into.expected[at]!, from.expected[of]!)
   into.odd[at]! += from.odd[of]!
-  into.rows[at] = rows
-  into.smooth[at] = from.smooth[of]!
+  into.rows[at]! += from.rows[of]!
+  into.finite[at] = finite
+  for (const field of ['lastStep', 'lastTime', 'last', 'smooth'] as const) into[field][at] = from[field][of]!
 }

@@ -167,6 +167,7 @@ export class RunReader {
     const all = Object.entries(columns).map(([name, column]) => [name, column.filter(hasValue)])
     const shown = Object.fromEntries(all) as Cut['columns']
     shown.step = shown.time.map((time) => clock.stepAt(time))
+    shown.lastStep = shown.lastTime.map((time) => clock.stepAt(time))
     for (const name of ['minRank', 'maxRank'] as const) shown[name].fill(-1)
     for (const name of ['count', 'expected'] as const) shown[name].fill(1)
     shown.odd.fill(0)

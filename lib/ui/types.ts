@@ -40,6 +40,9 @@ export interface RunLine {
     step: number
     value: number | string | null
     best?: number
+    bestStep?: number
+    /** The direction that `define(best=...)` declared. */
+    goal?: 'min' | 'max'
     /** The chart name of its declared x axis. */
     stepMetric?: string
   }[]

@@ -6,6 +6,7 @@ import { effect, signal, type Signal } from '@preact/signals'
 import { axisOf, metricOfAxis } from '../core-axis.ts'
 import { LINE, type Sent } from '../core-frame.ts'
 import type { View } from '../core-link.ts'
+import { FIELDS } from '../core-series.ts'
 import type { SeriesAsked } from '../types.ts'
 import { client, isLive, news, NEWS_MS, runs, view } from './store.ts'
 
@@ -29,25 +30,31 @@ export interface Shown {
   earlier?: readonly Sent[]
   /** Of the rank that is looked at. */
   rank: Sent | null
+  /** True until all rows of the current view have arrived. Updates of live runs do not count. */
+  isLoading: boolean
 }
 
-const NOTHING: Shown = { runs: [], axis: 'step', by: [], rank: null }
+const NOTHING: Shown = { runs: [], axis: 'step', by: [], rank: null, isLoading: true }
 type Asked = Omit<SeriesAsked, 'metrics' | 'rank'>
 
 export class Rows {
+  readonly ids: readonly string[]
   readonly #of = new Map<string, Signal<Shown>>()
-  readonly #ids: readonly string[]
   readonly #seen = new Map<string, number>()
   readonly #stop: () => void
-  #asked = ''
+  /** Identifies the current view. Answers for another one are dropped. */
+  #key = ''
+  #isClosed = false
   #timer: ReturnType<typeof setTimeout> | undefined
 
   constructor(ids: readonly string[]) {
-    this.#ids = ids
+    this.ids = ids
     this.#stop = effect(() => {
       const key = keyOf(view.value)
       const isFresh = news.value > 0 && ids.some((id) => isLive(runs.peek().get(id)))
-      if (key !== this.#asked || isFresh) this.soon()
+      if (key !== this.#key) this.#markLoading()
+      if (key !== this.#key || isFresh) this.soon()
+      this.#key = key
     })
   }
 
@@ -68,12 +75,19 @@ export class Rows {
   /** Several charts that come into sight are one request. */
   soon(ms = 30): void {
     clearTimeout(this.#timer)
-    this.#timer = setTimeout(() => void this.#load(), ms)
+    if (!this.#isClosed) this.#timer = setTimeout(() => void this.#load(), ms)
   }
 
   close(): void {
+    this.#isClosed = true
     this.#stop()
     clearTimeout(this.#timer)
+  }
+
+  #markLoading(): void {
+    for (const shown of this.#of.values()) {
+      if (!shown.peek().isLoading) shown.value = { ...shown.peek(), isLoading: true }
+    }
   }
 
   async #load(): Promise<void> {
@@ -81,44 +95,45 @@ export class Rows {
     if (metrics.length === 0) return
     const now = view.peek()
     const { x, from, to, smooth, rank } = now
-    const key = (this.#asked = keyOf(now))
-    const lines = this.#ids.flatMap((id) => runs.peek().get(id) ?? [])
+    const key = keyOf(now)
+    const lines = this.ids.flatMap((id) => runs.peek().get(id) ?? [])
     const axes = new Map(metrics.map((metric) => [metric, axisOf(x, metric, lines)]))
     const by = [...new Set([...axes.values()].flatMap((axis) => metricOfAxis(axis) ?? []))]
     const asked: Asked = {
       from: from === null ? 0 : Math.floor(from),
       to: to === null ? Infinity : Math.ceil(to),
       smoothing: smooth,
-      most: this.#ids.length > MANY ? BUCKETS_OF_MANY : BUCKETS,
+      most: this.ids.length > MANY ? BUCKETS_OF_MANY : BUCKETS,
     }
-    const isMany = this.#ids.length > 1
+    const isMany = this.ids.length > 1
     const fields = !isMany
-      ? []
-      : [...LINE, ...(x === 'time' ? ['time'] : []), ...(smooth > 0 ? ['smooth'] : [])]
-    const answer = await seriesOf(this.#ids, [...new Set([...metrics, ...by])], asked, null, fields)
+      ? FIELDS
+      : [...LINE, ...(x === 'time' ? ['time', 'lastTime'] : []), ...(smooth > 0 ? ['smooth'] : [])]
+    const answer = await seriesOf(this.ids, [...new Set([...metrics, ...by])], asked, null, fields)
     const before = { ...asked, from: 0, to: asked.from - 1 }
     const earlier =
-      by.length > 0 && asked.from > 0 ? await seriesOf(this.#ids, by, before, null, fields) : null
+      by.length > 0 && asked.from > 0 ? await seriesOf(this.ids, by, before, null, fields) : null
     const isAlone = rank !== null && !isMany && !client.isSaved
-    const its = isAlone ? await seriesOf(this.#ids, metrics, asked, rank, []) : null
+    const its = isAlone ? await seriesOf(this.ids, metrics, asked, rank, fields) : null
     // Somebody has zoomed on meanwhile: the next answer is on its way.
-    if (key !== this.#asked) return
+    if (key !== this.#key) return
+    const isPart = answer.isPart || its?.isPart === true || earlier?.isPart === true
+    if (isPart) this.soon(answer.isLost ? NEWS_MS : PART_MS)
+    if (answer.isLost) return
     const of = (name: string | null, all = answer.series): Sent[] =>
       all.filter(({ metric }) => metric === name)
     for (const [metric, axis] of axes) {
-      const found = of(metric)
-      if (found.length === 0) continue
+      const shown = this.rows(metric)
       const alone = its?.series.find((one) => one.metric === metric) ?? null
-      this.rows(metric).value = {
-        runs: found,
+      shown.value = {
+        runs: of(metric),
         axis,
         by: of(metricOfAxis(axis)),
         earlier: of(metricOfAxis(axis), earlier?.series ?? []),
         rank: alone?.length === 0 ? null : alone,
+        isLoading: isPart && shown.peek().isLoading,
       }
     }
-    if (answer.isLost) this.soon(NEWS_MS)
-    else if (answer.isPart || its?.isPart === true || earlier?.isPart === true) this.soon(PART_MS)
   }
 }
 

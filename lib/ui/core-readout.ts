@@ -1,0 +1,63 @@
+/** The numbers that a chart prints: exact values, or summaries with their range of steps. Pure. */
+import type { Columns } from './core-series.ts'
+
+export interface Readout {
+  /** True: `value` is the exported value at `step`. False: it is the mean of `step` to `lastStep`. */
+  isExact: boolean
+  /** It may be NaN or infinite. A mean leaves out such rows, and is NaN if no others remain. */
+  value: number
+  step: number
+  lastStep: number
+  rows: number
+  /** The lowest and highest finite exported value of these steps. */
+  low: number
+  high: number
+}
+
+/** The bucket at place `at`, as for a tooltip. */
+export function readoutAt({ step, lastStep, rows, value, last, low, high }: Columns, at: number): Readout {
+  const isExact = rows[at] === 1
+  return {
+    isExact,
+    value: (isExact ? last : value)[at]!,
+    step: step[at]!,
+    lastStep: lastStep[at]!,
+    rows: rows[at]!,
+    low: low[at]!,
+    high: high[at]!,
+  }
+}
+
+/** The exact value at the highest step, as for a title. The columns may be in any order; null if empty. */
+export function lastReadout({ lastStep, last }: Columns): Readout | null {
+  if (lastStep.length === 0) return null
+  const at = lastStep.reduce((newest, one, place) => (one >= lastStep[newest]! ? place : newest), 0)
+  const [step, value] = [lastStep[at]!, last[at]!]
+  const finite = Number.isFinite(value) ? value : NaN
+  return { isExact: true, value, step, lastStep: step, rows: 1, low: finite, high: finite }
+}
+
+export interface AxisValue {
+  /** NaN before the axis's first value. */
+  x: number
+  /** False: `x` is the mean of a bucket of the axis that contains the step. */
+  isExact: boolean
+}
+
+/**
+ * The value of a custom x axis at a step, or at the last step before it.
+ *
+ * @param parts The axis's series, each ascending by step; later steps first.
+ */
+export function axisValueAt(parts: readonly Columns[], step: number): AxisValue {
+  const part = parts.find((one) => one.step[0]! <= step)
+  if (part === undefined) return { x: NaN, isExact: false }
+  let [at, end] = [0, part.step.length - 1]
+  while (at < end) {
+    const middle = (at + end + 1) >> 1
+    if (part.step[middle]! <= step) at = middle
+    else end = middle - 1
+  }
+  if (step >= part.lastStep[at]!) return { x: part.last[at]!, isExact: true }
+  return { x: part.value[at]!, isExact: part.low[at] === part.high[at] }
+}
