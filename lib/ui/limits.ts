@@ -46,6 +46,8 @@ export const BINS_SHOWN_MAX = 64
 export const CLASSES_SHOWN_MAX = 24
 /** Columns of a map of ranks. */
 export const MAP_COLUMNS_MAX = 512
+/** Points of a group's mean curve. On a time axis, runs share no x, so their union would be far larger. */
+export const GROUP_POINTS_MAX = 2000
 /** A map of more points is computed from a sample of this size (about 1 s), in this many columns at most. */
 export const [MAP_POINTS_MAX, MAP_SAMPLED_COLUMNS] = [2_000_000, 256] as const
 /** A saved page: buckets of all its charts (some MB), lines of each run's console, and runs. */
