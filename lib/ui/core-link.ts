@@ -5,17 +5,26 @@
  */
 
 export interface View {
-  /** Runs that are seen: none is the list, several are compared. */
+  /** The top-level page that is shown when no run and no artifact is open. */
+  section: 'workspace' | 'runs' | 'sweep'
+  /** One run opens its run page; several open the workspace with exactly these runs visible. */
   runs: string[]
+  /** The visible runs of a copied workspace link; empty: the browser's own selection. */
+  shown: string[]
+  /** A run filter, shared by the workspace, the run table and the sweep page. */
+  runFilter: string
+  /** The column that runs are grouped by; '': not grouped. */
+  groupBy: string
+  showArchived: boolean
   /** Part of a run page. */
-  tab: 'charts' | 'ranks' | 'console' | 'system' | 'artifacts' | 'about'
+  tab: 'charts' | 'ranks' | 'media' | 'console' | 'system' | 'artifacts' | 'about'
   /** Seen in place of the list of runs: a name, a version, or '' for all artifacts; null: the list. */
   artifact: string | null
   /** Of a long table of artifacts, counted from 0. */
   page: number
   /** Chosen in the list. */
   chosen: string[]
-  /** What runs, or metrics, have in their names. */
+  /** The search box of the current page: metrics, log lines or artifacts. */
   filter: string
   /** Column of the list; with `-` in front the highest is first. */
   sort: string
@@ -40,17 +49,24 @@ export interface View {
 export const USUAL: Readonly<View> = {
   runs: [], tab: 'charts', chosen: [], filter: '', sort: '-startedAt', x: '', from: null, to: null,
   smooth: 0, isLog: false, rank: null, step: null, map: '', order: 'rank', artifact: null, page: 0,
+  section: 'workspace', shown: [], runFilter: '', groupBy: '', showArchived: false,
 }
-const TABS: readonly string[] = ['charts', 'ranks', 'console', 'system', 'artifacts', 'about']
+const TABS: readonly string[] = ['charts', 'ranks', 'media', 'console', 'system', 'artifacts', 'about']
 const ORDERS: readonly string[] = ['rank', 'highest', 'host']
 
 export function linkOf(view: View): string {
   const { tab, chosen, filter, sort, x, from, to, smooth, isLog, rank, step, map, order, page } = view
   const more = new URLSearchParams()
   if (tab !== USUAL.tab) more.set('tab', tab)
-  for (const run of chosen) more.append('chosen', run)
-  if (filter !== '') more.set('q', filter)
-  if (sort !== USUAL.sort) more.set('sort', sort)
+  // On `#/`, the keys `chosen`, `q` and `sort` mark a link to the run table: see `viewOf`.
+  const isHome = pathOf(view) === '/'
+  if (!isHome) for (const run of chosen) more.append('chosen', run)
+  if (filter !== '') more.set(isHome ? 'metrics' : 'q', filter)
+  if (!isHome && sort !== USUAL.sort) more.set('sort', sort)
+  for (const run of view.shown) more.append('show', run)
+  if (view.runFilter !== '') more.set('filter', view.runFilter)
+  if (view.groupBy !== '') more.set('group', view.groupBy)
+  if (view.showArchived) more.set('archived', '1')
   if (x !== USUAL.x) more.set('x', x)
   if (from !== null) more.set('from', String(from))
   if (to !== null) more.set('to', String(to))
@@ -65,9 +81,9 @@ export function linkOf(view: View): string {
   return `#${pathOf(view)}${query === '' ? '' : `?${query}`}`
 }
 
-function pathOf({ runs, artifact }: View): string {
+function pathOf({ runs, artifact, section }: View): string {
   if (runs.length > 0) return `/run/${runs.map(encodeURIComponent).join('+')}`
-  if (artifact === null) return '/'
+  if (artifact === null) return section === 'workspace' ? '/' : `/${section}`
   return artifact === '' ? '/artifacts' : `/artifacts/${encodeURIComponent(artifact).replace('%3A', ':')}`
 }
 
@@ -81,10 +97,16 @@ export function viewOf(link: string): View {
     return text === '' || !Number.isFinite(Number(text)) ? null : Number(text)
   }
   const [tab, order] = [more.get('tab') ?? '', more.get('order') ?? '']
+  // Earlier versions had the run table at `#/`, and their links still open it.
+  const isOldTable = /^\/?$/.test(path) && ['chosen', 'q', 'sort'].some((key) => more.has(key))
+  const search = more.get('q') ?? more.get('metrics') ?? ''
   return {
+    section: isOldTable || path === '/runs' ? 'runs' : path === '/sweep' ? 'sweep' : 'workspace',
+    shown: more.getAll('show'), runFilter: isOldTable ? search : more.get('filter') ?? '',
+    groupBy: more.get('group') ?? '', showArchived: more.get('archived') === '1',
     runs: names.split('+').filter((name) => name !== '').map(plain),
     tab: TABS.includes(tab) ? tab as View['tab'] : USUAL.tab,
-    chosen: more.getAll('chosen'), filter: more.get('q') ?? '', sort: more.get('sort') ?? USUAL.sort,
+    chosen: more.getAll('chosen'), filter: isOldTable ? '' : search, sort: more.get('sort') ?? USUAL.sort,
     x: more.get('x') || USUAL.x, from: number('from'), to: number('to'),
     smooth: Math.min(0.99, Math.max(0, number('smooth') ?? 0)), isLog: more.get('log') === '1',
     rank: number('rank'), step: number('step'), map: more.get('map') ?? '',

@@ -66,3 +66,8 @@ export const [LINEAGE_DEPTH_MAX, LINEAGE_WIDTH_MAX] = [4, 8] as const
 export const GROWTH_POINTS_MAX = 1000
 /** Ended runs whose status stays in memory if it had to be computed from the ledger. */
 export const ENDED_VIEWERS_MAX = 4
+
+/** Runs that the workspace shows by default: one for each colour of the palette. */
+export const RUNS_VISIBLE_AT_FIRST = 10
+/** Runs that the workspace draws at once. Each costs the server a reader and every chart a line. */
+export const RUNS_VISIBLE_MAX = 200

@@ -10,7 +10,7 @@ import { RunPage } from './run-page.tsx'
 import { client, dir, go, problem, runs, view } from './store.ts'
 
 export function App(): JSX.Element {
-  const { runs: ids, tab, artifact } = view.value
+  const { runs: ids, tab, artifact, section } = view.value
   const isRun = ids.length > 0
   useEffect(() => {
     const run = runs.value.get(ids[0] ?? '')
@@ -24,9 +24,11 @@ export function App(): JSX.Element {
       <header>
         <Link class="brand" to={{}}>rankzero</Link>
         {!client.isSaved && (
-          <nav>
-            <Link to={{}} aria-current={artifact === null}>runs</Link>
-            <Link to={{ artifact: '' }} aria-current={artifact !== null}>artifacts</Link>
+          <nav class="tabs">
+            <Link to={{}} aria-current={artifact === null && section === 'workspace'}>Workspace</Link>
+            <Link to={{ section: 'runs' }} aria-current={section === 'runs'}>Runs</Link>
+            <Link to={{ section: 'sweep' }} aria-current={section === 'sweep'}>Sweep</Link>
+            <Link to={{ artifact: '' }} aria-current={artifact !== null}>Artifacts</Link>
           </nav>
         )}
         <span class="place" title={dir.value}>{dir.value}</span>

@@ -2,7 +2,7 @@
  * How rolldown makes the page that `rankzero ui` serves: one script that needs nothing else, and beside it
  * how it looks and what it is shown in.
  */
-import { readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 /** `modules`: the node_modules folder with the libraries of the page. */
@@ -16,7 +16,11 @@ export function pageBundle(modules) {
     plugins: [{
       name: 'beside-page',
       generateBundle() {
-        const styles = [join(modules, 'uplot/dist/uPlot.min.css'), join(import.meta.dirname, 'page.css')]
+        const folder = join(import.meta.dirname, 'styles')
+        // base.css comes first, so that the other files can override it.
+        const names = new Set(['base.css', ...readdirSync(folder).sort()])
+        const own = [...names].map((name) => join(folder, name))
+        const styles = [join(modules, 'uplot/dist/uPlot.min.css'), ...own]
         this.emitFile({ type: 'asset', fileName: 'page.css', source: styles.map(text).join('\n') })
         this.emitFile({
           type: 'asset', fileName: 'index.html', source: text(join(import.meta.dirname, 'index.html')),

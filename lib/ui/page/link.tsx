@@ -1,9 +1,9 @@
 import type { ComponentChildren, JSX } from 'preact'
 import { linkOf, USUAL, type View } from '../core-link.ts'
-import { go } from './store.ts'
+import { go, view } from './store.ts'
 
 interface Props {
-  /** What differs from the usual view. */
+  /** What differs from the usual view. The run filter and the grouping are kept. */
   to: Partial<View>
   children: ComponentChildren
   class?: string
@@ -13,7 +13,8 @@ interface Props {
 
 /** A link within the page. It also works in the cell of a notebook, which has no address of its own. */
 export function Link({ to, ...props }: Props): JSX.Element {
-  const target = { ...USUAL, ...to }
+  const { runFilter, groupBy, showArchived } = view.value
+  const target = { ...USUAL, runFilter, groupBy, showArchived, ...to }
   const follow = (event: MouseEvent): void => {
     if (event.ctrlKey || event.metaKey || event.shiftKey) return
     event.preventDefault()

@@ -1,8 +1,11 @@
 /** What the page knows: the view, which is also its link, and the runs, which it asks for again and again. */
-import { computed, signal } from '@preact/signals'
+import { batch, computed, signal } from '@preact/signals'
 import { linkOf, viewOf, type View } from '../core-link.ts'
+import { chosenBy } from '../core-list.ts'
+import { DEFAULT_SELECTION, newestFirst, visibleOf, type Selection } from '../core-workspace.ts'
 import type { RunLine } from '../types.ts'
 import { served } from './client.ts'
+import { preference } from './preferences.ts'
 import { isSaved, saved } from './saved.ts'
 
 /** How often (ms) a page that is seen asks for news. */
@@ -21,6 +24,52 @@ export const dir = signal('')
 export const problem = signal('')
 /** Grows with each look at the server: who shows a live run asks anew then. */
 export const news = signal(0)
+
+/** False until the whole run list has arrived. */
+export const isLoaded = signal(false)
+
+// Signals of single fields, so that a zoom or a change of smoothing does not filter the runs again.
+const runFilter = computed(() => view.value.runFilter)
+const showArchived = computed(() => view.value.showArchived)
+const isGrouped = computed(() => view.value.groupBy !== '')
+const linkedKey = computed(() =>
+  JSON.stringify(view.value.runs.length > 0 ? view.value.runs : view.value.shown))
+const linked = computed(() => JSON.parse(linkedKey.value) as string[])
+
+export const isArchived = (run: RunLine): boolean => 'archived' in run && run.archived === true
+/** Every run, newest first. */
+export const allRuns = computed(() => newestFirst(runs.value.values()))
+/** What is wrong with `View.runFilter`; '': it is valid. An invalid filter hides no run. */
+export const filterError = computed(() => '')
+/** The runs that match `View.runFilter`, newest first. Archived runs need `View.showArchived`. */
+export const filteredRuns = computed(() => {
+  const matches = chosenBy(runFilter.value)
+  const isListed = (run: RunLine): boolean =>
+    showArchived.value || !isArchived(run) || linked.value.includes(run.id)
+  return allRuns.value.filter((run) => isListed(run) && matches(run))
+})
+
+const stored = preference<Selection>('selection', DEFAULT_SELECTION)
+/** Runs named in the link replace the stored selection. */
+export const selection = computed((): Selection => linked.value.length === 0
+  ? stored.value
+  : { others: 'none', runs: Object.fromEntries(linked.value.map((id) => [id, true])) })
+/** The runs that the workspace draws, newest first. */
+export const visibleRuns = computed(() => visibleOf(filteredRuns.value, selection.value, isGrouped.value))
+
+export function select(next: Selection): void {
+  batch(() => {
+    stored.value = next
+    if (linked.peek().length > 0) go({ runs: [], shown: [] })
+  })
+}
+
+export function showRuns(ids: readonly string[], isVisible: boolean): void {
+  const { others, runs: before } = selection.peek()
+  select({ others, runs: { ...before, ...Object.fromEntries(ids.map((id) => [id, isVisible])) } })
+}
+
+export const toggleRun = (id: string): void => showRuns([id], !visibleRuns.peek().some((run) => run.id === id))
 
 export const opened = computed(() => view.value.runs.flatMap((id) => runs.value.get(id) ?? []))
 export const isLive = (run: RunLine | undefined): boolean =>
@@ -53,7 +102,7 @@ export function follow(run: string, load: () => Promise<unknown>): () => void {
 /** Another page is a step that "back" returns from; filters and zooms are not. */
 export function go(change: Partial<View>): void {
   const next = { ...view.value, ...('filter' in change && { page: 0 }), ...change }
-  const isStep = 'runs' in change || 'tab' in change || 'artifact' in change
+  const isStep = 'runs' in change || 'tab' in change || 'artifact' in change || 'section' in change
   try {
     history[isStep ? 'pushState' : 'replaceState'](null, '', linkOf(next))
   } catch {
@@ -79,6 +128,7 @@ async function look(): Promise<void> {
         runs.value = all
       }
       if (answer.isPart) setTimeout(() => void look(), PART_MS)
+      else isLoaded.value = true
     }
     problem.value = ''
   } catch (error) {

@@ -1,0 +1,31 @@
+/** The colour and dash pattern of each run. Reading them in a component or an effect subscribes to changes. */
+import { computed, signal } from '@preact/signals'
+import { lineStyles } from '../core-workspace.ts'
+import { allRuns, visibleRuns } from './store.ts'
+import { colourOf, COLOURS } from './words.ts'
+
+/** Dash patterns in pixels, for more visible runs than there are colours. */
+const DASHES: readonly (readonly number[])[] = [[], [6, 4], [2, 3], [10, 3, 2, 3]]
+
+const scheme = matchMedia('(prefers-color-scheme: dark)')
+export const isDark = signal(scheme.matches)
+scheme.addEventListener('change', () => {
+  isDark.value = scheme.matches
+})
+
+const styles = computed(() =>
+  lineStyles(
+    allRuns.value.map(({ id }) => id),
+    new Set(visibleRuns.value.map(({ id }) => id)),
+    COLOURS.length,
+  ),
+)
+const palette = computed(() => ({ isDark: isDark.value, colours: COLOURS.map((_, at) => colourOf(at)) }))
+
+export const colourOfRun = (id: string): string =>
+  palette.value.colours[(styles.value.get(id) ?? 0) % COLOURS.length]!
+
+/** Empty for a solid line. */
+export const dashOfRun = (id: string): number[] => [
+  ...DASHES[Math.floor((styles.value.get(id) ?? 0) / COLOURS.length) % DASHES.length]!,
+]
