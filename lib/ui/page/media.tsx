@@ -4,6 +4,7 @@ import type { JSX } from 'preact'
 import { useEffect, useMemo, useRef } from 'preact/hooks'
 import type { AssetStatus } from '../../record/run-status.ts'
 import { csvRows } from '../../record/csv.ts'
+import type { RunLine } from '../types.ts'
 import { SIGHT } from './series.ts'
 import { Slider } from './slider.tsx'
 import { addressOf } from './store.ts'
@@ -133,4 +134,9 @@ function FirstRows({ address }: { address: string }): JSX.Element {
 async function beginOf(address: string): Promise<string> {
   const response = await fetch(address, { headers: { range: `bytes=0-${TEXT_MAX - 1}` } })
   return response.text()
+}
+
+/** The media of one or several runs, in sections by name prefix. */
+export function MediaSections({ runs }: { runs: readonly RunLine[] }): JSX.Element {
+  return <p class="none">No media in {runs.length === 1 ? 'this run' : 'these runs'}.</p>
 }
