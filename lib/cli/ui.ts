@@ -159,8 +159,9 @@ function sourceOf(dir: string, all: () => readonly FoundRun[]): RunSource {
 async function lineOf(found: FoundRun, viewer: Viewer): Promise<RunLine> {
   const { run, state, status, project, name, group, tags, notes, startedAt, durationMs, ...rest } =
     await summaryOf(found, viewer)
-  const verdict: Verdict =
-    rest.why === undefined ? verdictOf(lookAt(found), wallMs()) : { is: 'bad', text: rest.why }
+  const stored = rest.why === undefined ? lookAt(found) : null
+  const verdict: Verdict = stored === null ? { is: 'bad', text: rest.why! } : verdictOf(stored, wallMs())
+  const restarts = (stored?.launches ?? []).filter(({ launch }) => launch > 1)
   return {
     id: nameOf(found),
     run,
@@ -176,6 +177,7 @@ async function lineOf(found: FoundRun, viewer: Viewer): Promise<RunLine> {
     durationMs,
     verdict,
     ranks: rest.ranks,
+    ...(restarts.length > 0 && { restarts: restarts.map(({ role, startedAt: at }) => ({ role, at })) }),
     points: rest.books?.logged ?? 0,
     params: rest.params,
     summary: rest.summary,

@@ -35,8 +35,12 @@ export interface RunLine {
   /** Logged by all ranks. */
   points: number
   verdict: Verdict
+  /** When each launch after a role's first began, in ms since the epoch. Absent if there is none. */
+  restarts?: { role: string; at: number }[]
   metrics: {
     metric: string
+    /** Absent when the run has only the default role. */
+    role?: string
     step: number
     value: number | string | null
     best?: number
