@@ -81,6 +81,11 @@ export function linkOf(view: View): string {
   return `#${pathOf(view)}${query === '' ? '' : `?${query}`}`
 }
 
+export function pageOf({ runs, artifact, section }: View): View['section'] | 'run' | 'artifacts' {
+  if (runs.length > 0) return runs.length === 1 ? 'run' : 'workspace'
+  return artifact === null ? section : 'artifacts'
+}
+
 function pathOf({ runs, artifact, section }: View): string {
   if (runs.length > 0) return `/run/${runs.map(encodeURIComponent).join('+')}`
   if (artifact === null) return section === 'workspace' ? '/' : `/${section}`

@@ -25,6 +25,12 @@ const palette = computed(() => ({ isDark: isDark.value, colours: COLOURS.map((_,
 export const colourOfRun = (id: string): string =>
   palette.value.colours[(styles.value.get(id) ?? 0) % COLOURS.length]!
 
+/** The line style of the n-th group of runs. */
+export const styleOfGroup = (at: number): { colour: string; dash: number[] } => ({
+  colour: palette.value.colours[at % COLOURS.length]!,
+  dash: [...DASHES[Math.floor(at / COLOURS.length) % DASHES.length]!],
+})
+
 /** Empty for a solid line. */
 export const dashOfRun = (id: string): number[] => [
   ...DASHES[Math.floor((styles.value.get(id) ?? 0) / COLOURS.length) % DASHES.length]!,

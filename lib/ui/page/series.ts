@@ -47,8 +47,13 @@ export class Rows {
   #isClosed = false
   #timer: ReturnType<typeof setTimeout> | undefined
 
-  constructor(ids: readonly string[]) {
+  /** @param previous Its curves of the same runs stay on screen until the new ones arrive. */
+  constructor(ids: readonly string[], previous: Rows | null = null) {
     this.ids = ids
+    for (const [metric, shown] of previous === null ? [] : previous.#of) {
+      const kept = shown.peek().runs.filter(({ run }) => ids.includes(run))
+      this.#of.set(metric, signal({ ...shown.peek(), runs: kept, isLoading: true }))
+    }
     this.#stop = effect(() => {
       const key = keyOf(view.value)
       const isFresh = news.value > 0 && ids.some((id) => isLive(runs.peek().get(id)))

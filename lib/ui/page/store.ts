@@ -1,7 +1,7 @@
 /** What the page knows: the view, which is also its link, and the runs, which it asks for again and again. */
 import { batch, computed, signal } from '@preact/signals'
+import { parseFilter } from '../../reader/core-filter.ts'
 import { linkOf, viewOf, type View } from '../core-link.ts'
-import { chosenBy } from '../core-list.ts'
 import { DEFAULT_SELECTION, newestFirst, visibleOf, type Selection } from '../core-workspace.ts'
 import type { RunLine } from '../types.ts'
 import { served } from './client.ts'
@@ -30,23 +30,26 @@ export const isLoaded = signal(false)
 
 // Signals of single fields, so that a zoom or a change of smoothing does not filter the runs again.
 const runFilter = computed(() => view.value.runFilter)
-const showArchived = computed(() => view.value.showArchived)
+export const groupBy = computed(() => view.value.groupBy)
+export const metricSearch = computed(() => view.value.filter)
+export const showArchived = computed(() => view.value.showArchived)
 const isGrouped = computed(() => view.value.groupBy !== '')
 const linkedKey = computed(() =>
   JSON.stringify(view.value.runs.length > 0 ? view.value.runs : view.value.shown))
-const linked = computed(() => JSON.parse(linkedKey.value) as string[])
+/** The runs that the link names. */
+export const linked = computed(() => JSON.parse(linkedKey.value) as string[])
 
-export const isArchived = (run: RunLine): boolean => 'archived' in run && run.archived === true
 /** Every run, newest first. */
 export const allRuns = computed(() => newestFirst(runs.value.values()))
+const filter = computed(() => parseFilter(runFilter.value, allRuns.value, showArchived.value))
 /** What is wrong with `View.runFilter`; '': it is valid. An invalid filter hides no run. */
-export const filterError = computed(() => '')
-/** The runs that match `View.runFilter`, newest first. Archived runs need `View.showArchived`. */
+export const filterError = computed(() => filter.value.error?.message ?? '')
+/** The runs that match `View.runFilter`, newest first. An archived run that the link names is included. */
 export const filteredRuns = computed(() => {
-  const matches = chosenBy(runFilter.value)
-  const isListed = (run: RunLine): boolean =>
-    showArchived.value || !isArchived(run) || linked.value.includes(run.id)
-  return allRuns.value.filter((run) => isListed(run) && matches(run))
+  const named = new Set(linked.value)
+  const { matches } = filter.value
+  return allRuns.value.filter((run) => matches(named.has(run.id) ? { ...run, archived: false } : run)
+    || (named.has(run.id) && matches(run)))
 })
 
 const stored = preference<Selection>('selection', DEFAULT_SELECTION)
@@ -66,7 +69,8 @@ export function select(next: Selection): void {
 
 export function showRuns(ids: readonly string[], isVisible: boolean): void {
   const { others, runs: before } = selection.peek()
-  select({ others, runs: { ...before, ...Object.fromEntries(ids.map((id) => [id, isVisible])) } })
+  const existing = Object.entries(before).filter(([id]) => runs.peek().has(id) || !isLoaded.peek())
+  select({ others, runs: Object.fromEntries([...existing, ...ids.map((id) => [id, isVisible] as const)]) })
 }
 
 export const toggleRun = (id: string): void => showRuns([id], !visibleRuns.peek().some((run) => run.id === id))
@@ -113,7 +117,8 @@ export function go(change: Partial<View>): void {
 
 let since = 0
 
-async function look(): Promise<void> {
+/** Fetches the changes to the run list. */
+export async function look(): Promise<void> {
   try {
     const answer = await client.runs(since)
     // A server that was started again counts from the beginning.
@@ -133,7 +138,7 @@ async function look(): Promise<void> {
     problem.value = ''
   } catch (error) {
     problem.value = error instanceof TypeError
-      ? 'Cannot reach the dashboard server. Restart rankzero ui and open the link that it prints.'
+      ? 'Cannot reach the dashboard server. This page reconnects when rankzero ui runs on this port again.'
       : error instanceof Error ? error.message : String(error)
   }
   news.value++

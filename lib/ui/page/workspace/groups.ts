@@ -1,0 +1,16 @@
+import { computed } from '@preact/signals'
+import { groupRuns } from '../../core-groups.ts'
+import { styleOfGroup } from '../run-colours.ts'
+import { filteredRuns, groupBy, visibleRuns } from '../store.ts'
+
+/** The groups of the listed runs; empty without grouping. Hiding runs changes no group's colour. */
+export const listedGroups = computed(() =>
+  groupRuns(filteredRuns.value, groupBy.value).map((group, at) => ({ ...group, ...styleOfGroup(at) })),
+)
+
+export const visibleIds = computed(() => new Set(visibleRuns.value.map(({ id }) => id)))
+
+/** The same groups with only their visible runs. Empty ones stay, since a chart styles groups by index. */
+export const visibleGroups = computed(() =>
+  listedGroups.value.map((group) => ({ ...group, runs: group.runs.filter(({ id }) => visibleIds.value.has(id)) })),
+)

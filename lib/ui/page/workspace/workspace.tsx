@@ -1,0 +1,121 @@
+/** The home page: the run sidebar beside the charts of the visible runs. */
+import { computed } from '@preact/signals'
+import type { JSX } from 'preact'
+import { useEffect, useMemo, useRef } from 'preact/hooks'
+import { DEFAULT_SELECTION } from '../../core-workspace.ts'
+import { About } from '../about.tsx'
+import { Chart } from '../chart.tsx'
+import { Compare } from '../compare.tsx'
+import { Icon } from '../icon.tsx'
+import { MediaSections } from '../media.tsx'
+import { preference } from '../preferences.ts'
+import { metricsOf, Section, Sections } from '../sections.tsx'
+import { Rows } from '../series.ts'
+import { allRuns, dir, filteredRuns, go, isLoaded, linked, runs, select, view, visibleRuns } from '../store.ts'
+import { ChartControls, Search, Tabs } from '../toolbar.tsx'
+import { visibleGroups } from './groups.ts'
+import { Sidebar } from './sidebar.tsx'
+
+const TABS = { charts: 'Charts', media: 'Media', about: 'Differences' }
+const EXAMPLE = `import rankzero
+
+run = rankzero.init(project="demo")
+run.log({"train/loss": 0.5}, step=0)`
+
+const hasSidebar = preference('sidebar', true)
+const metrics = computed(() => metricsOf(visibleRuns.value))
+const isComparison = computed(() => view.value.runs.length > 1)
+const tab = computed(() => (view.value.tab in TABS ? view.value.tab : 'charts'))
+
+export function Workspace(): JSX.Element {
+  if (allRuns.value.length === 0) return <main>{isLoaded.value && <NoRuns />}</main>
+  const visible = visibleRuns.value
+  const missing = isLoaded.value ? linked.value.filter((id) => !runs.value.has(id)) : []
+  return (
+    <main class="workspace">
+      {hasSidebar.value && <Sidebar />}
+      <div class="content">
+        <div class="toolbar">
+          <button
+            type="button"
+            class="icon"
+            aria-label="Run sidebar"
+            title={hasSidebar.value ? 'Hide the run sidebar' : 'Show the run sidebar'}
+            aria-expanded={hasSidebar.value}
+            onClick={() => {
+              hasSidebar.value = !hasSidebar.value
+            }}
+          >
+            <Icon name="sidebar" />
+          </button>
+          <Tabs labels={TABS} current={tab.value} />
+          <div class="tools">
+            {tab.value !== 'about' && <Search what={tab.value === 'media' ? 'media' : 'metrics'} />}
+            {tab.value === 'charts' && <ChartControls runs={visible} metrics={metrics.value} />}
+          </div>
+        </div>
+        {missing.length > 0 && <p class="problem">Not found in this directory: {missing.join(', ')}</p>}
+        {visible.length === 0 && <NothingVisible />}
+        {visible.length > 0 && tab.value === 'charts' && <Charts />}
+        {visible.length > 0 && tab.value === 'media' && <MediaSections runs={visible} />}
+        {visible.length > 0 && tab.value === 'about' && <About runs={visible} status={null} />}
+      </div>
+    </main>
+  )
+}
+
+function Charts(): JSX.Element {
+  const [visible, groups] = [visibleRuns.value, visibleGroups.value]
+  const ids = visible.map(({ id }) => id)
+  const previous = useRef<Rows | null>(null)
+  const rows = useMemo(() => new Rows(ids, previous.current), [JSON.stringify(ids)])
+  previous.current = rows
+  useEffect(() => () => rows.close(), [rows])
+  const chartOf = (metric: string): JSX.Element => (
+    <Chart key={metric} metric={metric} rows={rows} odd={undefined} {...(groups.length > 0 && { groups })} />
+  )
+  return (
+    <>
+      {isComparison.value && (
+        <div class="sections">
+          <Section id="comparison" title="Comparison" size={visible.length}>
+            <Compare runs={visible} />
+          </Section>
+        </div>
+      )}
+      <Sections names={metrics.value} chartOf={chartOf} />
+    </>
+  )
+}
+
+function NoRuns(): JSX.Element {
+  return (
+    <div class="empty">
+      <h2>No runs yet</h2>
+      <p>
+        Runs in <code>{dir.value}</code> appear here as soon as they start. To read another directory, use{' '}
+        <code>rankzero ui --dir DIR</code>.
+      </p>
+      <pre class="code">{EXAMPLE}</pre>
+    </div>
+  )
+}
+
+function NothingVisible(): JSX.Element {
+  const [title, action, act] =
+    filteredRuns.value.length > 0
+      ? ['No run is visible', 'Show the newest runs', () => select(DEFAULT_SELECTION)]
+      : view.value.runFilter === ''
+        ? ['All runs are archived', 'List archived runs', () => go({ showArchived: true })]
+        : ['No run matches the filter', 'Clear the filter', () => go({ runFilter: '' })]
+  return (
+    <div class="empty">
+      <h2>{title}</h2>
+      <p>
+        <button type="button" onClick={act}>
+          {action}
+        </button>
+      </p>
+    </div>
+  )
+}
