@@ -1,0 +1,126 @@
+"""Maps TensorBoard's log directories onto one run, so that no writer replaces the values of another.
+
+Names depend only on the order and the last components of a process's directories. So ranks that each have a
+directory of their own still log the same metrics.
+"""
+
+import os
+import re
+import socket
+from pathlib import PurePath
+from typing import Any, Dict, List, Optional, Tuple
+
+from ..._base.messages import say_once
+from ...types import Run
+
+Source = Tuple[str, ...]
+"""The kind of a value and its tag, which `add_scalars` gives in two parts."""
+
+
+class Series:
+    """The values of one tag in one directory."""
+
+    def __init__(self, name: str) -> None:
+        self.name = name
+        self._first, self._last = 0, -1
+        self._number: Any = None
+
+    def note(self, step: int, value: Any) -> None:
+        """Warns if `value` may replace another, which TensorBoard would have kept."""
+        number = value if isinstance(value, (int, float)) else None
+        if step > self._last:
+            self._first = step if self._last < self._first else self._first
+            self._last, self._number = step, number
+        elif step < self._first:
+            self._first = step
+        # Lightning repeats `epoch` at the step of each validation, which loses nothing.
+        elif step < self._last or number is None or number != self._number:
+            say_once(
+                "tensorboard",
+                "repeated step",
+                "'%s' was logged at step %d after step %d. Charts show only the latest value of a step, while "
+                "TensorBoard shows all. Use increasing steps, or combine the values with run.define(merge=...)"
+                % (self.name, step, self._last),
+            )
+
+    def rewind(self, step: int) -> None:
+        self._last, self._number = min(self._last, step - 1), None
+
+
+class Directory:
+    def __init__(self, prefix: str) -> None:
+        self.prefix = prefix
+        self.series: Dict[Source, Series] = {}
+        self.purge_step: Optional[int] = None
+        """The `purge_step` of its latest writer."""
+
+
+class Directories:
+    """The directories that this process has opened during one run."""
+
+    def __init__(self, run: Run) -> None:
+        self.run = run
+        self.by_path: Dict[str, Directory] = {}
+        self._owners: Dict[Tuple[str, str], Series] = {}
+        self._trials: Dict[str, Tuple[Directory, Dict[str, Any]]] = {}
+
+    def open(self, path: str) -> Directory:
+        known = self.by_path.get(path)
+        return known or self.by_path.setdefault(path, Directory(self._prefix(path)))
+
+    def series(self, directory: Directory, source: Source) -> Series:
+        """Creates a series, under a name that no other directory or tag has."""
+        kind, wanted = source[0], directory.prefix + "/".join(source[1:])
+        series, count = Series(wanted), 1
+        while self._owners.setdefault((kind, series.name), series) is not series:
+            count += 1
+            series.name = "%s (%d)" % (wanted, count)
+        if count > 1:
+            say_once("tensorboard", wanted, "two tags have this name, so one is stored as '%s'" % series.name)
+        return directory.series.setdefault(source, series)
+
+    def trial_prefix(self, directory: Directory, params: Dict[str, Any]) -> str:
+        """The first prefix under which `params` replace no different hyperparameter."""
+        prefix, count = "", 1
+        while True:
+            owner, known = self._trials.setdefault(prefix, (directory, {}))
+            if owner is directory and all(known.get(name, value) == value for name, value in params.items()):
+                known.update(params)
+                return prefix
+            if not prefix and directory.prefix:
+                prefix = directory.prefix
+            else:
+                count += 1
+                prefix = "%shparams%d/" % (directory.prefix, count)
+
+    def _prefix(self, path: str) -> str:
+        """Nothing for the first directory, else the shortest end of the path that no earlier one has."""
+        earlier = [_parts(each) for each in list(self.by_path)]
+        if not earlier:
+            return ""
+        parts = _parts(path)
+        for length in range(1, len(parts) + 1):
+            if parts[-1] and all(other[-length:] != parts[-length:] for other in earlier):
+                return "/".join(parts[-length:]) + "/"
+        return "writer%d/" % (len(earlier) + 1)
+
+
+def normalize(directory: Any) -> str:
+    path = str(directory)
+    return path.rstrip("/") if "://" in path else os.path.abspath(path)
+
+
+def create(directory: Any) -> None:
+    """Scripts save checkpoints and settings in the log directory, and rely on the writer to create it."""
+    try:
+        if "://" not in str(directory):
+            os.makedirs(str(directory), exist_ok=True)
+    except OSError as error:
+        say_once("tensorboard", str(directory), "the log directory cannot be created (%s)" % error)
+
+
+def _parts(path: str) -> List[str]:
+    """Without the time and host in the name of a default directory, since they differ between ranks."""
+    *parents, name = PurePath(path).parts
+    generated = r"^\w+\d\d_\d\d-\d\d-\d\d_%s[-_ ]*" % re.escape(socket.gethostname())
+    return [*parents[1:], re.sub(generated, "", name)]

@@ -1,0 +1,52 @@
+/** The TensorBoard stand-in, in a Python without packages, and the names of several writers' values. */
+import { afterEach, beforeEach, expect, it } from 'vitest'
+import { Place } from '../scenario/harness.ts'
+import { envOf, PYTHON, script } from './kit.ts'
+
+let place: Place
+beforeEach(() => {
+  place = new Place()
+})
+afterEach(() => place.dispose())
+
+const SCRIPT = `import os, pickle, sys
+sys.path[:] = [path for path in sys.path if not path.endswith("-packages")]
+from tensorboardX import SummaryWriter
+from tensorboardX.summary import hparams
+rank = os.environ["RANK"]
+first = SummaryWriter("rank%s/fold0/tb" % rank)
+assert os.path.isdir(first.log_dir)
+for fold in (1, 2):
+    SummaryWriter("rank%s/fold%d/tb" % (rank, fold)).add_scalar("loss", fold, 0)
+first.add_scalar("val/loss", 3, 0)
+val = pickle.loads(pickle.dumps(SummaryWriter("rank%s/val" % rank)))
+val.add_scalar("loss", 4, 0)
+for value in (5, 6):
+    SummaryWriter(first.log_dir + "/").add_scalar("stepless", value)
+for _ in range(2):
+    first.add_scalar("epoch", 7, 0)
+for writer, rate in ((first, 1), (first, 1), (first, 2), (val, 3)):
+    for summary in hparams({"rate": rate}, {}):
+        writer._get_file_writer().add_summary(summary)
+`
+
+it('keeps writers apart, and merges ranks that have their own directories', async () => {
+  const command = ['run', '--take', 'tensorboard', '--nproc', '2', '--', PYTHON, script(place, SCRIPT)]
+  const done = await place.run(command, envOf(place), place.root)
+  expect(done.code, done.stderr).toBe(0)
+  for (const rank of [0, 1]) {
+    const points = place.points().filter((point) => point.rank === rank && !point.metric.startsWith('sys/'))
+    expect(points.map(({ metric, step, value }) => `${metric} ${step} ${value}`).toSorted()).toEqual([
+      'epoch 0 7',
+      'epoch 0 7',
+      'fold1/tb/loss 0 1',
+      'fold2/tb/loss 0 2',
+      'stepless 0 5',
+      'stepless 1 6',
+      'val/loss (2) 0 4',
+      'val/loss 0 3',
+    ])
+  }
+  expect(place.status().params).toEqual({ rate: 1, 'hparams2/rate': 2, 'val/rate': 3 })
+  expect(done.stderr.match(/tensorboard: [^:]+/g)).toEqual(['tensorboard: val/loss', 'tensorboard: val/loss'])
+})
