@@ -13,6 +13,9 @@ export const QUIET = { COMET_ERROR_TRACKING_ENABLE: 'false', RANKZERO_PROVENANCE
 type Found = Record<string, unknown[]>
 type Result = { names: string[]; expected: Found; actual: Found }
 
+export const warningsOf = (stderr: string): string[] =>
+  Array.from(stderr.matchAll(/tensorboard: ([^:]+): /g), (match) => match[1]!).toSorted()
+
 export const eventFilesIn = (folder: string): string[] =>
   readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((name) => name.includes('tfevents'))
 

@@ -47,6 +47,10 @@ it('keeps writers apart, and merges ranks that have their own directories', asyn
       'val/loss 0 3',
     ])
   }
-  expect(place.status().params).toEqual({ rate: 1, 'hparams2/rate': 2, 'val/rate': 3 })
+  expect(place.status().params).toEqual([
+    { key: 'hparams2/rate', value: 2 },
+    { key: 'rate', value: 1 },
+    { key: 'val/rate', value: 3 },
+  ])
   expect(done.stderr.match(/tensorboard: [^:]+/g)).toEqual(['tensorboard: val/loss', 'tensorboard: val/loss'])
 })

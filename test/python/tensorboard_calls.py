@@ -156,7 +156,7 @@ def single(value):
 def curve(tag, points):
     """`tag` without the writer's prefix. The last value of a step counts, but all values without a step do."""
     if tag.endswith("stepless"):
-        return json.dumps([tag, [value for _, value in points]])
+        return json.dumps([tag, sorted(value for _, value in points)])
     return json.dumps([tag, sorted(dict(points).items())])
 
 
@@ -169,8 +169,9 @@ def of_event_files(root):
 
     found = {kind: [] for kind in ("scalars", "histograms", "media", "texts", "params", "summary")}
     for folder in {file.parent for file in root.rglob("tfevents.*")}:
-        events = EventAccumulator(str(folder), ALL).Reload()
-        tags = events.Tags()
+        events = EventAccumulator(str(folder), ALL)
+        events.accumulated_attrs += ("tensors",)  # So that purges apply to new-style scalars too.
+        tags = events.Reload().Tags()
         for tag in tags["scalars"]:
             points = [(each.step, single(each.value)) for each in events.Scalars(tag)]
             if tag.endswith("final"):
