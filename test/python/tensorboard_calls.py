@@ -25,7 +25,7 @@ FILES = itertools.count()
 
 
 class Writer:
-    """Values have even steps and purges odd ones, since a value at the purge step is an intended difference."""
+    """Values have even steps and purges odd ones, since rankzero keeps the value at a purge step."""
 
     def __init__(self, rng, seed, path):
         self.rng, self.seed, self.path, self.step = rng, seed, path, 0
@@ -154,7 +154,7 @@ def single(value):
 
 
 def curve(tag, points):
-    """`tag` without the writer's prefix. The last value of a step counts, but all values without a step do."""
+    """`tag` has no writer prefix. The last value of a step counts, but all values without a step do."""
     if tag.endswith("stepless"):
         return json.dumps([tag, sorted(value for _, value in points)])
     return json.dumps([tag, sorted(dict(points).items())])
@@ -192,10 +192,14 @@ def of_event_files(root):
         files += [(tag, e.step, e.encoded_audio_string) for tag in tags["audio"] for e in events.Audio(tag)]
         found["media"] += [[tag, step, hashlib.sha256(data).hexdigest()] for tag, step, data in files]
     for file in root.rglob("tfevents.*"):
-        for value in (value for event in LegacyEventFileLoader(str(file)).Load() for value in event.summary.value):
+        for value in (
+            value for event in LegacyEventFileLoader(str(file)).Load() for value in event.summary.value
+        ):
             if value.tag.endswith("session_start_info"):
                 params = HParamsPluginData.FromString(value.metadata.plugin_data.content).session_start_info
-                found["params"] += [[k, str(v.string_value or v.number_value)] for k, v in params.hparams.items()]
+                found["params"] += [
+                    [k, str(v.string_value or v.number_value)] for k, v in params.hparams.items()
+                ]
     # A purge can leave a tag without values.
     return {kind: [each for each in values if "[]]" not in each] for kind, values in found.items()}
 

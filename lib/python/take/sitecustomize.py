@@ -12,7 +12,10 @@ import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ALIAS = "_rankzero_probe"
-MODULES = {"wandb": ("wandb",), "tensorboard": ("tensorboardX", "torch.utils.tensorboard", "torch.utils.tensorboard.writer")}
+MODULES = {
+    "wandb": ("wandb",),
+    "tensorboard": ("tensorboardX", "torch.utils.tensorboard", "torch.utils.tensorboard.writer"),
+}
 TAKEN = [name.strip() for name in os.environ.get("RANKZERO_TAKE", "").split(",") if name.strip()]
 
 

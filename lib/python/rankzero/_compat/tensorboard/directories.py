@@ -38,8 +38,8 @@ class Series:
             say_once(
                 "tensorboard",
                 "repeated step",
-                "'%s' was logged at step %d after step %d. Charts show only the latest value of a step, while "
-                "TensorBoard shows all. Use increasing steps, or combine the values with run.define(merge=...)"
+                "'%s' was logged at step %d after step %d. Charts show only the latest value of a step, but "
+                "TensorBoard shows all. Use increasing steps, or combine values with run.define(merge=...)"
                 % (self.name, step, self._last),
             )
 

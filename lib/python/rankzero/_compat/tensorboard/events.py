@@ -1,4 +1,4 @@
-"""Decodes TensorBoard's `Event` messages. torch and tensorboardX have separate classes with the same fields."""
+"""Decodes TensorBoard's `Event` messages. torch and tensorboardX each have their own, with equal fields."""
 
 import importlib
 import struct
@@ -66,7 +66,9 @@ def _params(values: Any) -> Dict[str, Any]:
     params = {}
     for name in sorted(values):
         kind = values[name].WhichOneof("kind")
-        value = getattr(values[name], kind) if kind in ("number_value", "string_value", "bool_value") else None
+        value = (
+            getattr(values[name], kind) if kind in ("number_value", "string_value", "bool_value") else None
+        )
         # The message has only doubles, but a batch size should read as 32.
         is_whole = isinstance(value, float) and value.is_integer() and abs(value) < 2**53
         params[name] = int(value or 0) if is_whole else value

@@ -131,7 +131,9 @@ class Log:
 
 
 def unsupported(what: str) -> None:
-    say_once("tensorboard", what, "rankzero does not store it. Use --take tensorboard+ to keep it in event files")
+    say_once(
+        "tensorboard", what, "rankzero does not store it. Use --take tensorboard+ to keep it in event files"
+    )
 
 
 def _has_ended(run: Run) -> bool:

@@ -80,15 +80,27 @@ class SummaryWriter(FileWriter):
         self._log.text(tag, text_string)
 
     def add_image(
-        self, tag: str, img_tensor: Any, global_step: Any = None, walltime: Any = None,
-        dataformats: Optional[str] = None, *_: Any, **__: Any,
+        self,
+        tag: str,
+        img_tensor: Any,
+        global_step: Any = None,
+        walltime: Any = None,
+        dataformats: Optional[str] = None,
+        *_: Any,
+        **__: Any,
     ) -> None:
         layout = dataformats or "first"
         self._log.media("image", tag, lambda: media.image_of(img_tensor, layout), global_step)
 
     def add_images(
-        self, tag: str, img_tensor: Any, global_step: Any = None, walltime: Any = None,
-        dataformats: Optional[str] = None, *_: Any, **__: Any,
+        self,
+        tag: str,
+        img_tensor: Any,
+        global_step: Any = None,
+        walltime: Any = None,
+        dataformats: Optional[str] = None,
+        *_: Any,
+        **__: Any,
     ) -> None:
         """An asset per image. What cannot be split along its first axis becomes one grid."""
         layout = (dataformats or "N").upper()
@@ -123,13 +135,27 @@ class SummaryWriter(FileWriter):
         self._log.histogram(tag, values, global_step)
 
     def add_histogram_raw(
-        self, tag: str, min: Any, max: Any, num: Any, sum: Any, sum_squares: Any, bucket_limits: Any,
-        bucket_counts: Any, global_step: Any = None, *_: Any, **__: Any,
+        self,
+        tag: str,
+        min: Any,
+        max: Any,
+        num: Any,
+        sum: Any,
+        sum_squares: Any,
+        bucket_limits: Any,
+        bucket_counts: Any,
+        global_step: Any = None,
+        *_: Any,
+        **__: Any,
     ) -> None:
         self._log.buckets(tag, (min, max), (sum, sum_squares), bucket_limits, bucket_counts, global_step)
 
     def add_hparams(
-        self, hparam_dict: Mapping[str, Any], metric_dict: Optional[Mapping[str, Any]] = None, *_: Any, **kwargs: Any
+        self,
+        hparam_dict: Mapping[str, Any],
+        metric_dict: Optional[Mapping[str, Any]] = None,
+        *_: Any,
+        **kwargs: Any,
     ) -> None:
         self._log.hparams(hparam_dict, metric_dict, kwargs.get("global_step"))
 

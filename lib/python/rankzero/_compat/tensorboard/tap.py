@@ -123,7 +123,9 @@ def _histogram(writer: Any, tag: str, values: Any, global_step: Any = None, *_: 
     _log_of(writer).histogram(tag, values, _step(writer, global_step))
 
 
-def _hparams(writer: Any, hparam_dict: Any, metric_dict: Any = None, global_step: Any = None, **_: Any) -> None:
+def _hparams(
+    writer: Any, hparam_dict: Any, metric_dict: Any = None, global_step: Any = None, **_: Any
+) -> None:
     _log_of(writer).hparams(hparam_dict, metric_dict, global_step)
 
 
