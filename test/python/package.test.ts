@@ -49,7 +49,7 @@ it('npm ships it, beside the command line that it starts', () => {
  * tells its workers apart by addresses, and `socket` which of them is our own.
  */
 const PLUGS = {
-  accelerate: ['accelerate'], '_compat/tee': ['numpy'], keras: ['keras'], lightgbm: ['socket'],
+  accelerate: ['accelerate'], keras: ['keras'], lightgbm: ['socket'],
   lightning: ['lightning', 'pytorch_lightning'], mlflow: ['mlflow'], mlflow_artifacts: ['mlflow'],
   '_compat/mlflow/experiments': ['mlflow'], '_compat/mlflow/models': ['mlflow'],
   '_compat/mlflow/runs': ['mlflow'], '_compat/mlflow/registry': ['mlflow'],

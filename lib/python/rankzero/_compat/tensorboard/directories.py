@@ -5,8 +5,8 @@ directory of their own still log the same metrics.
 """
 
 import os
+import platform
 import re
-import socket
 from pathlib import PurePath
 from typing import Any, Dict, List, Optional, Tuple
 
@@ -122,5 +122,5 @@ def create(directory: Any) -> None:
 def _parts(path: str) -> List[str]:
     """Without the time and host in the name of a default directory, since they differ between ranks."""
     *parents, name = PurePath(path).parts
-    generated = r"^\w+\d\d_\d\d-\d\d-\d\d_%s[-_ ]*" % re.escape(socket.gethostname())
+    generated = r"^\w+\d\d_\d\d-\d\d-\d\d_%s[-_ ]*" % re.escape(platform.node())
     return [*parents[1:], re.sub(generated, "", name)]
