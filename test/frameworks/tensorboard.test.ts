@@ -3,7 +3,9 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { ofEachAge, onEach, upTo } from './kit.ts'
-import { eventFilesIn, expectSameAsTensorBoard, QUIET, warningsOf } from '../python/tensorboard-differential.ts'
+import {
+  eventFilesIn, expectSameAsTensorBoard, QUIET, warningsOf,
+} from '../python/tensorboard-differential.ts'
 
 const LIGHTNING = `import lightning, torch
 class Model(lightning.LightningModule):

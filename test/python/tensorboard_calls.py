@@ -34,7 +34,9 @@ class Writer:
         self.real = self.package.SummaryWriter(str(path))
         self.purged = None
         self.calls = [self.scalar] * 4 + [self.encoded_scalar, self.histogram, self.buckets, self.advance]
+        self.has_new_style = self.is_torch
         if rng.random() < 0.4:
+            self.has_new_style = False  # EventAccumulator does not purge tensors.
             self.calls += [self.purge]
         else:
             self.calls += [self.scalars, self.stepless, self.image, self.audio, self.text, self.hparams]
@@ -57,11 +59,11 @@ class Writer:
     def scalar(self):
         styles = [{}, {"new_style": True}, {"new_style": True, "double_precision": True}]
         name = self.rng.randrange(3)
-        style = styles[name] if self.is_torch else {}
+        style = styles[name] if self.has_new_style else {}
         self.real.add_scalar(self.tag("loss%d" % name), self.number(), self.next_step(), **style)
 
     def encoded_scalar(self):
-        style = {"new_style": True} if self.is_torch and self.seed % 2 else {}
+        style = {"new_style": True} if self.has_new_style and self.seed % 2 else {}
         summary = self.package.summary.scalar(self.tag("encoded"), self.number(), **style)
         self.real._get_file_writer().add_summary(summary, self.next_step())
 
@@ -170,7 +172,6 @@ def of_event_files(root):
     found = {kind: [] for kind in ("scalars", "histograms", "media", "texts", "params", "summary")}
     for folder in {file.parent for file in root.rglob("tfevents.*")}:
         events = EventAccumulator(str(folder), ALL)
-        events.accumulated_attrs += ("tensors",)  # So that purges apply to new-style scalars too.
         tags = events.Reload().Tags()
         for tag in tags["scalars"]:
             points = [(each.step, single(each.value)) for each in events.Scalars(tag)]
