@@ -5,7 +5,7 @@
  * the packages of Node); `package` is what its version is read from; `wrap` comes before the trainer's
  * command and starts all ranks; `network`: it needs a server, and is for trials without one; `keeps`: whether
  * every point is kept, so that points can be counted; `stepsMax`: what it takes at once it must also finish;
- * `floor`: it is no tracker, only a lower bound for one.
+ * `floor`: it is no tracker, only a lower bound for one; `dropIn`: another peer's script under `--take`.
  */
 import { spawnSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
@@ -76,6 +76,11 @@ export const PEERS = [
   {
     ...OURS, name: 'rankzero-immutable', title: 'rankzero, policy="immutable"', language: 'python',
     file: 'rankzero_immutable', needs: 'checkpoints', keeps: false,
+  },
+  {
+    ...OURS, name: 'wandb-take', title: 'wandb under --take', language: 'python', file: 'wandb_offline',
+    needs: 'venv', keeps: false, dropIn: true,
+    wrap: (world) => supervised(world).with(-1, '--take').concat('wandb', '--'),
   },
   {
     ...OURS, name: 'rankzero-comet', title: 'rankzero to Comet', language: 'python', wrap: toComet,

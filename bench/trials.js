@@ -14,8 +14,8 @@ import { OWN_TRIALS } from './trials-own.js'
 
 const named = (isMeant) => PEERS.filter(isMeant).map(({ name }) => name)
 /** The all-reduce of one rank is none: it has a trial of its own. */
-const EVERY = named(({ name, network, needs, floor }) =>
-  name !== 'allreduce' && !network && needs !== 'checkpoints' && !floor)
+const EVERY = named(({ name, network, needs, floor, dropIn }) =>
+  name !== 'allreduce' && !network && needs !== 'checkpoints' && !floor && !dropIn)
 const KEEPING = named(({ keeps }) => keeps)
 const WORKING = EVERY.filter((name) => !name.endsWith('none'))
 const METRICS = [1, 10, 100, 1000]
@@ -78,6 +78,13 @@ export const TRIALS = [
       CPU: { rankzero: '≤ 1.0', 'node-rankzero': '≤ 1.0' },
       disk: { rankzero: '≤ 6', 'node-rankzero': '≤ 6' }, wire: { rankzero: '≤ 6', 'node-rankzero': '≤ 6' },
     },
+  },
+  {
+    name: 'take', title: 'cost of wandb.log under --take wandb, 10 metrics, mean of a burst of 500',
+    peers: ['wandb', 'wandb-take'], reference: 'wandb',
+    jobs: { paced: { ...BURSTS, metrics: 10 } },
+    measures: BURST,
+    budgets: { mean: { 'wandb-take': '≤ 0.1 × wandb' } },
   },
   {
     name: 'floor', title: 'memory in the burst of tree, beside the least that 1, 2 and 3 Node processes take',
