@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { Place } from '../scenario/harness.ts'
 import { envOf, PYTHON, script } from './kit.ts'
-import { stagedIn, versionsIn } from './wandb-artifacts-kit.ts'
+import { checkArtifacts, stagedIn, versionsIn } from './wandb-artifacts-kit.ts'
 
 let place: Place
 beforeEach(() => {
@@ -13,6 +13,10 @@ afterEach(() => {
 })
 
 const run = (code: string) => place.run(['run', '--', PYTHON, script(place, code)], envOf(place))
+
+it('wandb: two ranks log one version, which later runs download and build on', async () => {
+  await checkArtifacts(place, PYTHON)
+}, 120_000)
 
 it('wandb: cleans up after a killed process, reports a bad path, and copes without a snapshot', async () => {
   await run(`
