@@ -42,6 +42,7 @@ const [UPDATE, REMOVE] = [1, 2]
 /** Marks a summary item that repeats the metric's last value. */
 const FROM_HISTORY = 3
 const INTERNAL_KEYS = new Set(['_step', '_timestamp', '_runtime', '_wandb'])
+const AGGREGATES = new Set(['min', 'max', 'mean', 'best', 'first', 'last'])
 const LEVELS: Readonly<Record<string, string>> = { WARN: 'warning', ERROR: 'error' }
 
 /** A google.protobuf.Timestamp, in ms since the epoch. */
@@ -56,6 +57,7 @@ export function importWandb({ files }: Source, writer: RunWriter): number | null
     lastStep: -1,
     definitions: new Map(),
     nested: new Map(),
+    aggregated: new Set(),
   }
   let exit: number | null = null
   for (const file of files) exit = new FileImporter(writer, run, file).read()
@@ -77,6 +79,8 @@ interface RunFacts {
   definitions: Map<string, Bodies['define']>
   /** The names of nested metrics, by their keys joined with dots. */
   nested: Map<string, string>
+  /** The names and patterns that `define_metric` gave a summary. */
+  aggregated: Set<string>
 }
 
 class FileImporter {
@@ -193,9 +197,23 @@ class FileImporter {
     this.#writer.record('define', { metric: nested.get(metric) ?? metric, best, stepMetric: axis })
   }
 
+  /** W&B stores the summaries of `define_metric` below the metric's key; the drop-in as `<name>.<kind>`. */
+  #aggregate(path: readonly string[], value: unknown): boolean {
+    const metric = path.slice(0, -1)
+    const dotted = metric.join('.')
+    const matches = (glob: string): boolean =>
+      glob.endsWith('*') ? dotted.startsWith(glob.slice(0, -1)) : dotted === glob
+    const isAggregate = metric.length > 0 && AGGREGATES.has(path.at(-1)!)
+    if (!isAggregate || ![...this.#run.aggregated].some(matches)) return false
+    this.#run.summary[`${metric.join('/')}.${path.at(-1)!}`] = value
+    return true
+  }
+
   #config(record: Message, tree = this.#run.config): void {
     for (const item of record.messages(UPDATE)) {
-      if (item.number(FROM_HISTORY) === 0) setPath(tree, pathOf(item), valueOf(item))
+      if (item.number(FROM_HISTORY) !== 0) continue
+      const [path, value] = [pathOf(item), valueOf(item)]
+      if (tree !== this.#run.summary || !this.#aggregate(path, value)) setPath(tree, path, value)
     }
     for (const item of record.messages(REMOVE)) setPath(tree, pathOf(item), undefined)
   }
@@ -227,6 +245,7 @@ class FileImporter {
   #metric(record: Message): void {
     const metric = record.text(METRIC.name) || record.text(METRIC.glob)
     const summary = record.message(METRIC.summary)
+    if (record.has(METRIC.summary)) this.#run.aggregated.add(metric)
     const [hasMin, hasMax] = [summary.number(1) !== 0, summary.number(2) !== 0]
     const bySummary = hasMin ? 'min' : hasMax ? 'max' : undefined
     const best = ([undefined, 'min', 'max'] as const)[record.number(METRIC.goal)] ?? bySummary
