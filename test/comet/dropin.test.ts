@@ -64,6 +64,7 @@ describe('the drop-in', () => {
       'text-sample auto-generated-in-the-backend': { sha256: digestOf('a sample'), step: 20 },
       'asset d/blob.bin': { sha256: digestOf('content'), step: 20 },
       'asset data.json': {}, 'asset folder/sub/deep.txt': { sha256: digestOf('deep') },
+      'asset blob.bin': { sha256: digestOf('content') },
       'model-element blob.bin': { groupingName: 'net', sha256: digestOf('content') },
       'asset k.pt': { link: 's3://b/k.pt' }, 'image pic.png': { step: 20 },
       'image fig.svg': { sha256: digestOf('<svg/>') }, 'confusion-matrix confusion-matrix.json': {},
@@ -73,7 +74,7 @@ describe('the drop-in', () => {
       'tensorflow-file folder/sub/deep.txt': { sha256: digestOf('deep') },
       'source_code code.py': { sha256: digestOf('print(1)') },
     })
-    expect(Object.keys(assets)).toHaveLength(15)
+    expect(Object.keys(assets)).toHaveLength(16)
     expect(view.assets.filter(({ uploads }) => uploads !== 1)).toEqual([])
     const matrix = assets['confusion-matrix confusion-matrix.json']!
     const content = await contentOf(view, matrix.assetId)

@@ -24,7 +24,7 @@ export async function checkArtifacts(place: Place, python: string): Promise<void
   const take = async (ranks: number, ...args: string[]): Promise<string> => {
     rmSync(join(place.root, 'rank0'), { recursive: true, force: true })
     const command = ['run', '--take', 'wandb', '--nproc', `${ranks}`, '--', python, SCRIPT, ...args]
-    const done = await place.run(command, { ...envOf(place), WANDB_DATA_DIR: join(place.root, 'home') })
+    const done = await place.run(command, { ...envOf(place), WANDB_DATA_DIR: join(place.root, 'cache') })
     expect(done.code, done.stderr).toBe(0)
     return done.stderr
   }
@@ -41,5 +41,5 @@ export async function checkArtifacts(place: Place, python: string): Promise<void
   expect(last!.used.toSorted()).toEqual(['%2E.:1', 'net:1', 'net:2'])
   await take(1, 'other_project', 'q')
   expect(stagedIn(place)).toEqual([])
-  expect(readdirSync(place.root)).not.toContain('home')
+  expect(readdirSync(place.root)).not.toContain('cache')
 }

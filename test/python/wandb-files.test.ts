@@ -79,8 +79,8 @@ assert wandb_log(lambda: 1)() == wandb_log(datasets=True)(lambda: 1)() == 1
   expect(stderr).toMatch(/catboost\.WandbCallback: .*saves no model/)
 })
 
-it('runs the callback of the installed package against the drop-in', async () => {
-  write('wandb/__init__.py', 'raise AssertionError("the package itself must not be imported")')
+it('runs the callback of an installed package that cannot be tapped against the stand-in', async () => {
+  write('wandb/__init__.py', 'raise AssertionError("broken")')
   write('wandb/integration/sb3/__init__.py', 'from .sb3 import WandbCallback')
   write('wandb/integration/sb3/sb3.py', `
 import wandb
@@ -97,5 +97,7 @@ wandb.init(config={"lr": 2})
 sb3.WandbCallback()
 assert wandb.config == {"lr": 2, "algo": "A2C"}
 `)
-  expect(stderr).not.toMatch(/shown once/)
+  expect(stderr.split('\n').filter((line) => line.includes('shown once'))).toEqual([
+    expect.stringContaining('the installed wandb cannot be imported (AssertionError: broken)'),
+  ])
 })

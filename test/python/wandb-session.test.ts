@@ -75,16 +75,33 @@ it('keeps rows, summaries and concurrent runs as wandb does', async () => {
   const done = await place.run(['run', '--take', 'wandb', '--', PYTHON, '-S', source], envOf(place))
   expect(done.code, done.stderr).toBe(0)
   expect(done.stderr).toContain("log() of 'a' with -1: the metric already has a value")
-  const runs = Object.fromEntries(place.runs().map((run) => place.status(run)).map((one) => [one.name, one]))
+  const runs = Object.fromEntries(
+    place
+      .runs()
+      .map((run) => place.status(run))
+      .map((one) => [one.name, one]),
+  )
   expect(Object.values(runs).map(({ status }) => status)).toEqual(['finished', 'finished', 'finished'])
   const { run, books, summary, metrics } = runs.rows!
   expect(valuesOf(place, run).filter((one) => /^(a|b|late|v\/acc)@/.test(one))).toEqual([
-    'a@10=0', 'a@1=1', 'a@5=2', 'a@7=4', 'a@8=3', 'a@9=1', 'b@5=1', 'late@1=3', 'v/acc@8=3', 'v/acc@9=1',
+    'a@10=0',
+    'a@1=1',
+    'a@5=2',
+    'a@7=4',
+    'a@8=3',
+    'a@9=1',
+    'b@5=1',
+    'late@1=3',
+    'v/acc@8=3',
+    'v/acc@9=1',
   ])
   expect(books.refused).toBe(1)
   expect(metrics.find(({ metric }) => metric === 'v/acc')).toMatchObject({ stepMetric: 'epoch' })
   expect(Object.fromEntries(summary!.map(({ key, value }) => [key, value]))).toMatchObject({
-    a: { max: 4 }, 'n/x.mean': 7 / 3, q: { u: 1, v: 2 }, s: 'text',
+    a: { max: 4 },
+    'n/x.mean': 7 / 3,
+    q: { u: 1, v: 2 },
+    s: 'text',
   })
   expect(valuesOf(place, runs.other!.run)).toEqual(['a@0=10', 'a@1=11', 'child@1=1'])
   expect(valuesOf(place, runs.last!.run)).toEqual(['a@7=20'])

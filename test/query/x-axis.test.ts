@@ -18,7 +18,8 @@ const ledgerOf = (...launches: Trainer[][]) => {
   for (const launch of launches) deliver(desk, launch)
   return desk.drain().ledger
 }
-const xs = (found: Iterable<any>) => [...found].map(({ step, x, stepMetric }) => [step, x, stepMetric])
+const xs = (found: Iterable<{ step: number; x?: unknown; stepMetric?: unknown }>) =>
+  [...found].map(({ step, x, stepMetric }) => [step, x, stepMetric])
 
 /** As a tracker with integer steps gets them: `[step, value]` by series. */
 function seriesOf(ledger: ReturnType<typeof ledgerOf>, from = 1) {
@@ -191,7 +192,8 @@ describe('trackers with integer steps', () => {
         axis.map((x, v) => ({ v, x })),
       ),
     ])
-    const { x: _axis, ...series } = seriesOf(ledger)
+    const series = seriesOf(ledger)
+    delete series['x']
     expect(series).toEqual(expected)
   })
 

@@ -71,9 +71,9 @@ export const placeAt = ({ xs, columns: { step } }: Curve, x: number | null): num
 
 /** The steps that contain every point with an x in this range; null if there is no such point. */
 export function stepsWithin(curves: readonly Curve[], low: number, high: number): [number, number] | null {
-  const steps = curves.flatMap(({ xs, columns }) => [
-    ...columns.step.filter((_, at) => xs[at]! >= low && xs[at]! <= high),
-  ])
+  const steps = curves.flatMap(({ xs, columns }) =>
+    Array.from(columns.step).filter((_, at) => xs[at]! >= low && xs[at]! <= high),
+  )
   if (steps.length === 0) return null
   return [steps.reduce((a, b) => Math.min(a, b)), steps.reduce((a, b) => Math.max(a, b))]
 }

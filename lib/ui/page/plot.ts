@@ -1,5 +1,5 @@
 /** How uPlot draws the curves of a run's chart. */
-import uPlot from 'uplot'
+import type uPlot from 'uplot'
 import { aligned, isDeclared, metricOfAxis, type Plotted } from '../core-axis.ts'
 import { placeOf, type Curve, type Curves } from './curves.ts'
 import { brief, colourOf, COLOURS, count } from './words.ts'

@@ -7,7 +7,6 @@ import shutil
 from contextlib import suppress
 from time import monotonic, sleep
 from typing import Any, Dict, Iterable, List, Mapping, Optional, Tuple
-from urllib.parse import unquote
 
 from .._base.digest import digest_of
 from .._base.limits import (
@@ -50,7 +49,11 @@ def safe_alias(alias: str) -> str:
 
 def original(safe: str) -> str:
     """The name or alias as the script wrote it."""
-    return unquote(safe)
+    return re.sub("(?:%[0-9A-Fa-f]{2})+", _decoded, safe)
+
+
+def _decoded(match: "re.Match[str]") -> str:
+    return bytes.fromhex(match.group().replace("%", "")).decode("utf-8", "replace")
 
 
 def _encoded(match: "re.Match[str]") -> str:

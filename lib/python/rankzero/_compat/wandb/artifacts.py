@@ -4,6 +4,7 @@ import re
 import sys
 from typing import Any, Optional
 
+from ..._base import active_run
 from ..._base.patches import replace
 from ...types import Run, SilentRun
 from .. import staging, versions
@@ -75,6 +76,18 @@ def log_artifact(
     if not is_beside:
         bind(artifact, version)
     return artifact
+
+
+def _save(artifact: Artifact, *_: Any, **__: Any) -> None:
+    """Logs the artifact to the active run."""
+    run = active_run.get()
+    if run is None:
+        return say_once("wandb", "Artifact.save()", "no run is active: call wandb.init() first")
+    log_artifact(run, artifact)
+
+
+# The class cannot define it, because logging needs the class.
+Artifact.save = _save  # type: ignore[attr-defined]
 
 
 def use_artifact(run: Run, artifact_or_name: Any, type: Optional[str] = None, aliases: Any = None) -> Any:

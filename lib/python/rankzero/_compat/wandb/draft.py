@@ -86,16 +86,6 @@ class Artifact:
     def wait(self, *_: Any, **__: Any) -> "Artifact":
         return self
 
-    def save(self, *_: Any, **__: Any) -> None:
-        """Logs the artifact to the active run."""
-        from ..._base import active_run
-        from .artifacts import log_artifact
-
-        run = active_run.get()
-        if run is None:
-            return say_once("wandb", "Artifact.save()", "no run is active: call wandb.init() first")
-        log_artifact(run, self)
-
     def _add_media(self, name: str, value: Any) -> str:
         path, _, source = file_of(name, value, self._add_media)
         self._contents.add(source, path, copy=True)

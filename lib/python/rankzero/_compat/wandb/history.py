@@ -22,8 +22,13 @@ StoreMedia = Callable[[str, Any, int], bool]
 
 class History:
     def __init__(
-        self, run: OurRun, step: int, summary: SummaryStore, definitions: Definitions,
-        store_media: StoreMedia, is_shared: bool,
+        self,
+        run: OurRun,
+        step: int,
+        summary: SummaryStore,
+        definitions: Definitions,
+        store_media: StoreMedia,
+        is_shared: bool,
     ) -> None:
         self.step = step
         """The step of the current row."""
@@ -128,7 +133,11 @@ class History:
     def _shown(self, name: str, value: Any) -> Any:
         if type(value).__module__ == "numpy" and getattr(value, "shape", None) == ():
             return value.item()
-        return number_of(value)[0] if self._definitions.summary_of(name) else ON_DEVICE
+        if self._definitions.summary_of(name):
+            return number_of(value)[0]
+        is_on_host = type(value).__module__ == "torch" and getattr(value, "is_cpu", False)
+        number = number_of(value)[0] if is_on_host else None
+        return ON_DEVICE if number is None else number
 
 
 def _whole_step(step: Any) -> Optional[int]:

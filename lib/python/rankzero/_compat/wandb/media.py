@@ -55,8 +55,11 @@ def is_media(value: Any) -> bool:
     if isinstance(value, (list, tuple)):
         return bool(value) and not isinstance(value[0], (list, tuple)) and is_media(value[0])
     return (
-        isinstance(value, (Media, Histogram, Missing)) or _is_figure(value) or _is_plotly(value)
-        or is_real(value, "WBValue") or is_real(value, "CustomChart")
+        isinstance(value, (Media, Histogram, Missing))
+        or _is_figure(value)
+        or _is_plotly(value)
+        or is_real(value, "WBValue")
+        or is_real(value, "CustomChart")
     )
 
 

@@ -153,8 +153,12 @@ class Table(Media):
     kind, suffix = "table", ".csv"
 
     def __init__(
-        self, columns: Optional[Sequence[Any]] = None, data: Any = None, rows: Any = None,
-        dataframe: Any = None, **_: Any,
+        self,
+        columns: Optional[Sequence[Any]] = None,
+        data: Any = None,
+        rows: Any = None,
+        dataframe: Any = None,
+        **_: Any,
     ) -> None:
         given: Any = next((one for one in (dataframe, data, rows) if one is not None), [])
         if type(given) in (list, tuple):

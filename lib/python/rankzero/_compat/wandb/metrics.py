@@ -32,8 +32,10 @@ class Definitions:
         goal = GOALS.get(str(goal).lower())
         before = Metric(name) if overwrite else self._metrics.get(name, Metric(name))
         metric = self._metrics[name] = Metric(
-            name, getattr(step_metric, "name", step_metric) or before.step_metric,
-            tuple(dict.fromkeys(before.summary + _kinds_of(summary, goal))), goal or before.goal,
+            name,
+            getattr(step_metric, "name", step_metric) or before.step_metric,
+            tuple(dict.fromkeys(before.summary + _kinds_of(summary, goal))),
+            goal or before.goal,
         )
         self._summaries = {}
         self._declare(name, metric)

@@ -25,7 +25,10 @@ from .names import Error, is_disabled
 from .summary import Summary, SummaryStore
 
 VARIABLES = {
-    "project": "WANDB_PROJECT", "name": "WANDB_NAME", "notes": "WANDB_NOTES", "group": "WANDB_RUN_GROUP",
+    "project": "WANDB_PROJECT",
+    "name": "WANDB_NAME",
+    "notes": "WANDB_NOTES",
+    "group": "WANDB_RUN_GROUP",
 }
 
 active: List["Session"] = []
@@ -119,7 +122,11 @@ class Session:
         return self._history.step
 
     def define_metric(
-        self, name: str, step_metric: Any = None, summary: Any = None, goal: Optional[str] = None,
+        self,
+        name: str,
+        step_metric: Any = None,
+        summary: Any = None,
+        goal: Optional[str] = None,
         overwrite: Optional[bool] = None,
     ) -> Metric:
         """As in wandb.

@@ -20,7 +20,7 @@ Path = Tuple[str, ...]
 class Aggregate:
     """The statistics of one metric that `define_metric(summary=...)` can select."""
 
-    __slots__ = ("min", "max", "first", "_count", "_total")
+    __slots__ = ("_count", "_total", "first", "max", "min")
 
     def __init__(self, first: float) -> None:
         self.min = self.max = self.first = first
@@ -199,7 +199,8 @@ class Summary(MutableMapping[str, Any]):
         return Summary(self._store, (*self._path, key)) if isinstance(values[key], dict) else values[key]
 
     def get(self, key: str, default: Any = None) -> Any:
-        return self[key] if key in self else default
+        # Unlike `[]`, it does not see an uncommitted row.
+        return self[key] if key in self else default  # noqa: SIM401
 
     def items(self) -> Any:
         return self._as_dict().items()
