@@ -9,6 +9,9 @@ import { callerProject } from './reader/artifacts/open.ts'
 import { Artifacts } from './reader/artifacts/reader.ts'
 import { lookAt, type ShownStatus } from './reader/live-status.ts'
 import { findRun, listRuns, noRuns, type FoundRun } from './reader/find-run.ts'
+import { limitOf, queryRuns, type RunQuery } from './reader/core-run-query.ts'
+import { readEdits } from './reader/edits.ts'
+import { summaryFrom } from './reader/run-list.ts'
 import { findSetting } from './config/find.ts'
 import { readConfig } from './config/layers.ts'
 import type { Ledger } from './ledger/index.ts'
@@ -35,6 +38,7 @@ export type { Pushed, RemoteArtifacts } from './reader/artifacts/remote.ts'
 export { RankzeroError } from './base/errors.ts'
 export type { MergedHistogram } from './query/counts.ts'
 export type { Finding, FindingKind, FindingLevel, Goodput, Stack, StackFrame } from './record/diagnosis.ts'
+export type { RunQuery } from './reader/core-run-query.ts'
 export type { Selection } from './query/selection.ts'
 
 /**
@@ -99,16 +103,24 @@ export interface ReadOptions {
 export const read = (run = 'latest', options: ReadOptions = {}): RunReader =>
   new RunReader(findRun(dirOf(options), run))
 
+/** Options of `runs()`: `dir`, `filter`, `sort`, `limit` and `archived`. */
+export interface RunsOptions extends ReadOptions, RunQuery {}
+
 /**
- * Lists all runs, oldest first.
- * @param options Where to look for runs.
- * @throws RankzeroError `NO_SUCH_RUN` if there are none, or `NOT_READABLE`.
+ * Lists runs, oldest first unless `sort` is given. If no run matches the filter, the list is empty.
+ * @param options Where to look for runs, and which to list.
+ * @throws RankzeroError `NO_SUCH_RUN` if the directory has none, `NOT_READABLE`, or `USAGE` if `filter`,
+ * `sort` or `limit` is invalid.
  */
-export function runs(options: ReadOptions = {}): RunReader[] {
+export function runs(options: RunsOptions = {}): RunReader[] {
   const dir = dirOf(options)
   const found = listRuns(dir)
   if (found.length === 0) throw noRuns(dir)
-  return found.map((one) => new RunReader(one))
+  const { filter, sort, limit, archived } = options
+  const listed = filter || sort
+    ? queryRuns(found.map((one) => summaryFrom(one, () => new RunReader(one).status)), options).runs
+    : found.filter((one) => archived || !readEdits(one.dir)?.archived).slice(0, limitOf(limit))
+  return listed.map((one) => new RunReader(one))
 }
 
 /** Options of `artifacts()`, in addition to `dir`. */

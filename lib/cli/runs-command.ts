@@ -1,15 +1,19 @@
 import type { Command } from 'commander'
-import { count, progress } from '../base/terminal.ts'
-import { printableAll } from '../base/printable.ts'
+import { count, progress, say } from '../base/terminal.ts'
+import { printable, printableAll } from '../base/printable.ts'
 import { command, dirOf, type Shared } from './define.ts'
 import { brief, duration, table } from './io/output.ts'
 import { summaries, type RunSummary } from '../reader/run-list.ts'
+import { fieldOf, partsOf } from '../reader/core-filter-fields.ts'
+import { queryRuns } from '../reader/core-run-query.ts'
+import { globToRegExp } from '../record/index.ts'
+import { queryOf, withQueryOptions, type QueryFlags } from './options/run-query.ts'
 import { noRuns } from '../reader/find-run.ts'
 import { short } from './status/health-text.ts'
 import { roleSizes } from './status/roles-text.ts'
 import { streamSink } from './io/sink.ts'
 
-interface Flags extends Shared {
+interface Flags extends Shared, QueryFlags {
   metric?: string
   json?: true
 }
@@ -21,9 +25,9 @@ const COLUMNS = ['run', 'state', 'name', 'group', 'time', 'ranks', 'points', 'la
 /** Shown only if a run has a value. */
 const OPTIONAL = ['group', 'summary']
 
-export const runsCommand = (): Command => command('runs')
+export const runsCommand = (): Command => withQueryOptions(command('runs'))
   .summary('List runs with their latest metric values')
-  .description('List the runs in a directory, oldest first.')
+  .description('List the runs in a directory, oldest first unless --sort is given.')
   .option('--metric <GLOB>', 'Show only metrics that match GLOB; * also matches /')
   .option('--json', 'Print one JSON object per run: run, dir, state, name, group, params, metrics, …')
   .addHelpText('after', `
@@ -37,30 +41,79 @@ Columns:
   points  number of points logged by all ranks
   summary values assigned to run.summary; shown only if a run has any
 
-Example:
-  rankzero runs --metric 'val/*'`)
-  .action(async (flags: Flags) => {
-    const dir = dirOf(flags)
-    const line = progress()
-    const sink = streamSink(process.stdout)
-    const rows: (string | null)[][] = []
-    let found = 0
-    for await (const one of summaries(dir, flags.metric ?? (flags.json === true ? '*' : null))) {
-      found++
-      const full = flags.json === true ? sink.write(`${JSON.stringify(one)}\n`) : null
-      if (full !== null) await full
-      if (flags.json !== true) rows.push(rowOf(printableAll(one)))
-      line.show(`rankzero: ${count(found)} runs read`)
-    }
-    line.clear()
-    if (found === 0) throw noRuns(dir)
-    if (flags.json !== true) await sink.write(tableOf(rows))
-    await sink.end()
-  })
+Hyperparameters, metrics and summary values named in --filter or --sort get a column each.
 
-function tableOf(rows: (string | null)[][]): string {
-  const shown = COLUMNS.map((name, at) => !OPTIONAL.includes(name) || rows.some((row) => row[at] !== null))
-  return table(COLUMNS.filter((_, at) => shown[at]), rows.map((row) => row.filter((_, at) => shown[at])))
+Filters (a run must match every term):
+  lr=3e-3  val/acc>0.9     compare with =, !=, <, <=, > or >=; metrics use their best value if declared
+  seed=1,2                 match any of several values
+  tag:baseline             has this tag; name:, group:, notes: and status: match a part of the text
+  warmup  -debug           contains or lacks a word; - negates any term
+  name:"my run"            quote text that contains spaces or operators
+  metrics.lr<1e-5          choose params., metrics., last., summary. or run. for an ambiguous name
+
+Examples:
+  rankzero runs --metric 'val/*'
+  rankzero runs --filter 'lr<0.01 status:finished' --sort -val/acc --limit 5`)
+  .action(listRuns)
+
+async function listRuns(flags: Flags): Promise<void> {
+  const [dir, query] = [dirOf(flags), queryOf(flags)]
+  // A query can refer to any metric and needs all runs. Without one, each run is printed as it is read.
+  const hasQuery = Boolean(query.filter || query.sort) || query.limit !== undefined
+  const glob = query.filter || query.sort ? '*' : flags.metric ?? (flags.json === true ? '*' : null)
+  const line = progress()
+  const sink = streamSink(process.stdout)
+  const rows: (string | null)[][] = []
+  const print = async (one: RunSummary, columns: readonly string[]): Promise<void> => {
+    const shown = glob === '*' && flags.metric !== undefined ? withMetrics(one, flags.metric) : one
+    if (flags.json === true) await sink.write(`${JSON.stringify(shown)}\n`)
+    else rows.push(rowOf(printableAll(shown), columns.map((column) => cellOf(fieldOf(one, column)))))
+  }
+  const held: RunSummary[] = []
+  let found = 0
+  for await (const one of summaries(dir, glob)) {
+    if (hasQuery) held.push(one)
+    else if (query.archived || !one.archived) await print(one, [])
+    line.show(`rankzero: ${count(++found)} runs read`)
+  }
+  line.clear()
+  if (found === 0) throw noRuns(dir)
+  const { runs, columns } = queryRuns(held, query)
+  const added = columns.filter((column) => partsOf(column).kind !== 'field')
+  for (const one of runs) await print(one, added)
+  if (rows.length > 0) await sink.write(tableOf(rows, added.map((column) => headerOf(column, runs))))
+  else if (flags.json !== true && query.limit !== 0) {
+    say(query.filter ? 'no run matches the filter' : 'all runs are archived; --archived lists them')
+  }
+  await sink.end()
+}
+
+function withMetrics(one: RunSummary, glob: string): RunSummary {
+  const wanted = globToRegExp(glob)
+  const metrics = one.metrics.filter(({ metric, role }) =>
+    wanted.test(metric) || metric.endsWith(`/role/${role}`) && wanted.test(metric.replace(/\/role\/.*/s, '')))
+  return { ...one, metrics, metricCount: metrics.length }
+}
+
+function headerOf(column: string, runs: readonly RunSummary[]): string {
+  const { kind, name } = partsOf(column)
+  if (kind !== 'metric') return printable(kind === 'last' ? `${name} (last)` : name)
+  const kinds = runs.flatMap(({ metrics }) => metrics.filter(({ metric }) => metric === name))
+    .map(({ best }) => best === undefined ? 'last' : 'best')
+  return printable(`${name} (${[...new Set(kinds)].sort().join(' or ') || 'last'})`)
+}
+
+function cellOf(value: unknown): string | null {
+  if (value === undefined) return null
+  if (typeof value !== 'number') return printable(short(value, SUMMARY_CHARS_MAX))
+  return Number.isFinite(value) && !Number.isInteger(value) ? brief(value) : String(value)
+}
+
+/** `added`: the headers of the columns that the query refers to. They follow the name. */
+function tableOf(rows: (string | null)[][], added: readonly string[]): string {
+  const head = COLUMNS.toSpliced(COLUMNS.indexOf('name') + 1, 0, ...added)
+  const shown = head.map((name, at) => !OPTIONAL.includes(name) || rows.some((row) => row[at] !== null))
+  return table(head.filter((_, at) => shown[at]), rows.map((row) => row.filter((_, at) => shown[at])))
 }
 
 function summaryCell(summary: RunSummary['summary']): string | null {
@@ -71,15 +124,16 @@ function summaryCell(summary: RunSummary['summary']): string | null {
   return [...values, ...more].join(', ') || null
 }
 
-function rowOf(one: RunSummary): (string | null)[] {
+function rowOf(one: RunSummary, added: readonly (string | null)[]): (string | null)[] {
   const { run, state, status, project, name, group, durationMs, ranks, books, metrics, why } = one
   const { metricCount } = one
   const values = metrics.slice(0, VALUES_SHOWN).map(({ metric, value, best }) =>
     `${metric} ${brief(value)}${best === undefined ? '' : ` (best ${brief(best.value)})`}`)
   const more = metricCount > VALUES_SHOWN ? [`… ${count(metricCount - values.length)} more`] : []
   return [
-    run, status ?? state, [project, name].filter((part) => part !== '').join(' · ') || null,
-    group, durationMs === null ? null : duration(durationMs),
+    run, `${status ?? state}${one.archived ? ', archived' : ''}`,
+    [project, name].filter((part) => part !== '').join(' · ') || null,
+    ...added, group, durationMs === null ? null : duration(durationMs),
     one.roles !== undefined ? roleSizes(one.roles) : ranks === 0 ? null : count(ranks),
     count(books?.logged ?? 0),
     why ?? [...values, ...more].join(', '),

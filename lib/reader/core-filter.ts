@@ -107,12 +107,11 @@ function fieldTest(column: string, operator: Operator, { text, at }: Token): Tes
   if (column === 'archived' && lower !== 'true' && lower !== 'false') {
     throw new FilterError(`'archived' is true or false, not ${quoted(text)}`, at)
   }
-  // The dashboard and the CLI call an active run "live", and other trackers call it "running".
-  const isRunning = column === 'status' && (lower === 'running' || lower === 'live')
+  // Other trackers call a live run "running".
+  if (column === 'status' && lower === 'running') return (value) => value === 'live'
   return (value) => {
     if (Array.isArray(value)) return value.some((tag) => textOf(tag).toLowerCase() === lower)
     const actual = textOf(value ?? '').toLowerCase()
-    if (isRunning) return actual === 'running' || actual === 'live'
     return operator === ':' ? actual.includes(lower) : actual === lower
   }
 }

@@ -12,7 +12,7 @@ export const SILENT_AFTER_MS = 15_000
  */
 export const WATCH_GIVE_UP_MS = 5000
 export const WATCH_GIVE_UP_NODES_MS = ADOPT_AFTER_MS + ADOPT_SPREAD_MS + 5000
-/** Maximum length of a run filter or sort name (characters). It bounds the work per run, and fits a link. */
+/** Maximum length of a run filter (characters). It bounds the work per run, and fits a link. */
 export const FILTER_CHARS_MAX = 2000
 /** Names and values are cut to this length (characters) in messages, and longer names get no suggestion. */
 export const FILTER_QUOTED_CHARS_MAX = 120

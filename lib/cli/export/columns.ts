@@ -12,12 +12,14 @@ import { COUNTS, countsFrom } from './counts.ts'
 import { endFrame, jsonFrame, tableFrame } from './frames.ts'
 import { lookAt } from '../../reader/live-status.ts'
 import { noMatch } from './no-match.ts'
+import { queryRuns } from '../../reader/core-run-query.ts'
 import { summaries } from '../../reader/run-list.ts'
+import { queryOf, withQueryOptions, type QueryFlags } from '../options/run-query.ts'
 import { findRun, noRuns, parentOf, type FoundRun } from '../../reader/find-run.ts'
 import { commandSources } from '../options/sources.ts'
 import { Viewer } from '../../reader/status-watcher.ts'
 
-interface Flags extends Shared {
+interface Flags extends Shared, QueryFlags {
   what?: string
   metric?: string[]
   rank?: string
@@ -34,7 +36,7 @@ const ROWS_AT_ONCE = 8192
 const KINDS = ['rows', 'points', 'texts', ...COUNTS, 'runs', 'status', 'use', 'version', 'assets']
 
 /** What `rankzero.read` of Python starts: hidden, since its output is for programs (frames.ts). */
-export const columnsCommand = (): Command => command('columns')
+export const columnsCommand = (): Command => withQueryOptions(command('columns'))
   .description('Write a run in the internal columnar format that rankzero.read() uses.')
   .argument('[RUN]', 'Run ID, key, name, directory, or latest', 'latest')
   .requiredOption('--what <W>', KINDS.join(', '))
@@ -52,7 +54,7 @@ export const columnsCommand = (): Command => command('columns')
       throw new RankzeroError('USAGE', `--what is '${what}'`, `specify one of: ${KINDS.join(', ')}`)
     }
     const rank = rankOf(what, flags.rank)
-    if (what === 'runs') return write(await listed(dirOf(flags), metric))
+    if (what === 'runs') return write(await listed(flags))
     if (what === 'use' || what === 'version') {
       const { describeVersion, useVersion } = await import('../../artifact/use.ts')
       const { value } = findSetting('project', { ...commandSources(), flags: { project: flags.project } })
@@ -95,15 +97,15 @@ function rankOf(what: string, text: string | undefined): number | null {
   throw new RankzeroError('USAGE', `--rank is '${text}'`, 'specify a single rank, for example --rank 3')
 }
 
-async function listed(dir: string, globs: readonly string[] | undefined): Promise<Uint8Array[]> {
-  const runs = []
-  const wanted = globs?.map(globToRegExp)
-  for await (const one of summaries(dir)) {
-    const metrics = one.metrics.filter(({ metric }) => wanted?.some((each) => each.test(metric)) ?? true)
-    runs.push({ ...one, metrics })
-  }
-  if (runs.length === 0) throw noRuns(dir)
-  return jsonFrame(runs)
+async function listed(flags: Flags): Promise<Uint8Array[]> {
+  const [dir, query] = [dirOf(flags), queryOf(flags)]
+  const all = []
+  for await (const one of summaries(dir)) all.push(one)
+  if (all.length === 0) throw noRuns(dir)
+  const wanted = flags.metric?.map(globToRegExp)
+  return jsonFrame(queryRuns(all, query).runs.map((one) => ({
+    ...one, metrics: one.metrics.filter(({ metric }) => wanted?.some((each) => each.test(metric)) ?? true),
+  })))
 }
 
 /** All metrics, also where its status file has no room for them. */

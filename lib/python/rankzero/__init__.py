@@ -82,18 +82,31 @@ def read(
     return read_run(run, dir)
 
 
-def runs(dir: Optional[Union[str, "os.PathLike[str]"]] = None) -> "Runs":
-    """Lists the runs in a directory, oldest first.
+def runs(
+    dir: Optional[Union[str, "os.PathLike[str]"]] = None,
+    *,
+    filter: Optional[str] = None,
+    sort: Optional[str] = None,
+    limit: Optional[int] = None,
+    archived: bool = False,
+) -> "Runs":
+    """Lists the runs in a directory, oldest first unless `sort` is given.
 
     Args:
         dir: The parent of the run directories. Defaults to `RANKZERO_DIR`, or else `./rankzero`.
+        filter: Lists only matching runs, for example `"lr=3e-3 val/acc>0.9 tag:baseline"`. The syntax is
+            that of `rankzero runs --filter`. If no run matches, the list is empty.
+        sort: A hyperparameter, metric or field to sort by. `"-val/acc"` puts the highest value first.
+        limit: The maximum number of runs, applied after sorting.
+        archived: Whether to include archived runs.
 
     Raises:
-        RankzeroError: There are no runs, they are not readable, or the `rankzero` command is not found.
+        RankzeroError: The directory has no runs, they are not readable, an argument is invalid, or the
+            `rankzero` command is not found.
     """
     from .reading import list_runs
 
-    return list_runs(dir)
+    return list_runs(dir, filter, sort, limit, archived)
 
 
 def artifacts(

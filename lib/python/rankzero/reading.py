@@ -200,7 +200,7 @@ class RunReader:
 
 
 class Runs(List[RunReader]):
-    """A list of `RunReader`, oldest first. `runs()` returns it."""
+    """A list of `RunReader`. `runs()` returns it."""
 
     def __init__(self, summaries: List[Dict[str, Any]]) -> None:
         # A summary is less than a status.
@@ -295,8 +295,16 @@ def read_run(run: Path, dir: Optional[Path]) -> RunReader:
     return RunReader(ask_json(["--what", "status", *_below(dir), "--", os.fspath(run)]), monotonic())
 
 
-def list_runs(dir: Optional[Path]) -> Runs:
-    return Runs(ask_json(["--what", "runs", *_below(dir)]))
+def list_runs(
+    dir: Optional[Path],
+    filter: Optional[str] = None,
+    sort: Optional[str] = None,
+    limit: Optional[int] = None,
+    archived: bool = True,
+) -> Runs:
+    given = {"filter": filter, "sort": sort, "limit": limit}
+    query = ["--%s=%s" % (name, as_native(str(value))) for name, value in given.items() if value is not None]
+    return Runs(ask_json(["--what", "runs", *_below(dir), *query, *(["--archived"] if archived else [])]))
 
 
 def _below(dir: Optional[Path]) -> List[str]:
