@@ -71,3 +71,9 @@ export const ENDED_VIEWERS_MAX = 4
 export const RUNS_VISIBLE_AT_FIRST = 10
 /** Runs that the workspace draws at once. Each costs the server a reader and every chart a line. */
 export const RUNS_VISIBLE_MAX = 200
+/** Declared metrics, and differing hyperparameters, that the run table shows by default: about a screen. */
+export const TABLE_COLUMNS_AT_FIRST = 12
+/** The same for other metrics and summary values, which matter less when choosing a run. */
+export const TABLE_COLUMNS_FEW = 4
+/** Entries per section of the column picker and the differences view. Runs can have thousands of metrics. */
+export const TABLE_NAMES_SHOWN = 100

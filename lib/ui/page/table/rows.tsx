@@ -1,0 +1,224 @@
+/** The header, run rows and group rows of the run table. */
+import type { ComponentChildren, JSX } from 'preact'
+import { partsOf, textOf } from '../../../reader/core-filter-fields.ts'
+import type { RunGroup } from '../../core-groups.ts'
+import { cellOf, differs, isAveraged, nextSort, statisticsOf } from '../../core-run-table.ts'
+import { RUNS_VISIBLE_MAX } from '../../limits.ts'
+import type { RunLine } from '../../types.ts'
+import { Badge } from '../badge.tsx'
+import { Icon } from '../icon.tsx'
+import { RunActions } from '../run-actions.tsx'
+import { colourOfRun } from '../run-colours.ts'
+import { filteredRuns, go, view } from '../store.ts'
+import { count, dateTime, formatDuration, formatValue, since } from '../words.ts'
+import {
+  areSelected,
+  collapsed,
+  columns,
+  openRuns,
+  selected,
+  sortedRuns,
+  toggleGroup,
+  toggleSelected,
+  winners,
+} from './state.ts'
+import { kindLabel, MetricCell, nameOf, paramLabel, Star } from './values.tsx'
+
+const NUMERIC_FIELDS = new Set(['startedAt', 'durationMs', 'ranks', 'points'])
+const alignmentOf = (column: string): string =>
+  NUMERIC_FIELDS.has(column) || partsOf(column).kind !== 'field' ? 'number' : ''
+
+function Selector({ runs, label }: { runs: readonly RunLine[]; label: string }): JSX.Element {
+  const isAll = areSelected(runs)
+  return (
+    <input
+      type="checkbox"
+      checked={isAll}
+      indeterminate={!isAll && runs.some(({ id }) => selected.value.has(id))}
+      aria-label={label}
+      onChange={() => toggleSelected(runs)}
+    />
+  )
+}
+
+function noteOf(column: string): string {
+  const best = winners.value.get(column)
+  if (best !== undefined) return kindLabel(best)
+  return { field: '', param: 'config', metric: '', last: 'last', summary: 'summary' }[partsOf(column).kind]
+}
+
+function Heading(props: { column: string; title: string; children?: ComponentChildren }): JSX.Element {
+  const { column, title, children } = props
+  const { sort } = view.value
+  const order = sort === column ? 'ascending' : sort === `-${column}` ? 'descending' : undefined
+  const note = noteOf(column)
+  return (
+    <th scope="col" class={alignmentOf(column)} aria-sort={order} data-column={column}>
+      <div>
+        {children}
+        <button
+          type="button"
+          title={title}
+          aria-label={`Sort by ${title}${note && ` (${note})`}`}
+          onClick={() => go({ sort: nextSort(sort, column, filteredRuns.value) })}
+        >
+          <span>
+            <span class="ellipsis">{title}</span>
+            {order && (order === 'ascending' ? '↑' : '↓')}
+          </span>
+          {note && <small>{note}</small>}
+        </button>
+      </div>
+    </th>
+  )
+}
+
+export function HeaderRow(): JSX.Element {
+  const all = sortedRuns.value
+  const label = all.length > RUNS_VISIBLE_MAX ? `Select the first ${RUNS_VISIBLE_MAX} runs` : 'Select all'
+  return (
+    <tr aria-rowindex={1}>
+      <Heading column="name" title="Name">
+        <Selector runs={all} label={label} />
+      </Heading>
+      {columns.value.map(({ id, title }) => (
+        <Heading key={id} column={id} title={title} />
+      ))}
+      <th scope="col" class="row-actions" aria-label="Actions" />
+    </tr>
+  )
+}
+
+function labelOf(value: unknown, column: string): string {
+  const { kind, name } = partsOf(column)
+  if (kind === 'param' || value === undefined) return paramLabel(value)
+  if (value === null) return '–'
+  if (typeof value !== 'number') return textOf(value)
+  if (column === 'startedAt') return since(value)
+  return column === 'durationMs' ? formatDuration(value) : formatValue(value, name)
+}
+
+function Cell({ run, column }: { run: RunLine; column: string }): JSX.Element {
+  const best = winners.value.get(column)
+  if (best !== undefined) return <MetricCell run={run} of={best} />
+  if (column === 'status') {
+    return (
+      <td>
+        <Badge run={run} />
+      </td>
+    )
+  }
+  if (column === 'tags') {
+    return (
+      <td title={run.tags.join(', ')}>
+        {run.tags.map((tag) => (
+          <span class="tag" key={tag}>
+            {tag}
+          </span>
+        ))}
+      </td>
+    )
+  }
+  const value = cellOf(run, column)
+  const label = labelOf(value, column)
+  const isDim = label === '–' || column === 'startedAt' || column === 'durationMs'
+  const tone = column === 'verdict' ? `verdict ${run.verdict.is}` : isDim ? 'dim' : ''
+  const exact = column === 'startedAt' ? dateTime(Number(value)) : column === 'durationMs' ? '' : textOf(value)
+  return (
+    <td class={`${alignmentOf(column)} ${tone}`} title={label === '–' ? '' : exact} data-column={column}>
+      {label}
+    </td>
+  )
+}
+
+interface RowProps {
+  index: number
+  /** Whether the keyboard cursor is on this row. */
+  isCurrent: boolean
+}
+
+export function RunRow({ run, index, isCurrent }: RowProps & { run: RunLine }): JSX.Element {
+  const { id } = run
+  const open = (event: MouseEvent): void => {
+    if (event.ctrlKey || event.metaKey || event.shiftKey) return
+    event.preventDefault()
+    openRuns([id])
+  }
+  return (
+    <tr
+      class={isCurrent ? 'here' : ''}
+      data-run={id}
+      aria-rowindex={index + 2}
+      aria-selected={selected.value.has(id)}
+    >
+      <th scope="row">
+        <div>
+          <Selector runs={[run]} label={`Select ${id}`} />
+          <i class="colour" style={{ background: colourOfRun(id) }} />
+          <a class="ellipsis" href={`#/run/${encodeURIComponent(id)}`} title={`${nameOf(run)} (${id})`} onClick={open}>
+            {nameOf(run)}
+          </a>
+          <small>{run.archived ? 'archived' : id.slice(-6)}</small>
+        </div>
+      </th>
+      {columns.value.map((column) => (
+        <Cell key={column.id} run={run} column={column.id} />
+      ))}
+      <td class="row-actions">
+        <RunActions run={run} />
+      </td>
+    </tr>
+  )
+}
+
+function GroupCell({ runs, column }: { runs: readonly RunLine[]; column: string }): JSX.Element {
+  if (!isAveraged(column)) {
+    const isShared = (column === 'group' || partsOf(column).kind === 'param') && !differs(runs, column)
+    return <td class={alignmentOf(column)}>{isShared && labelOf(cellOf(runs[0]!, column), column)}</td>
+  }
+  const { mean, std, count: n } = statisticsOf(runs, column)
+  if (n === 0) return <td class="number dim">–</td>
+  const best = winners.value.get(column)
+  const spread = n > 1 ? `, sample standard deviation ${std}` : ''
+  return (
+    <td
+      class={mean === best?.bestMean ? 'number winner' : 'number'}
+      title={`Mean ${mean}${spread} (${n} of ${runs.length} runs)`}
+      data-column={column}
+      data-mean={mean}
+      data-std={std}
+    >
+      {mean === best?.bestMean && <Star of={best} what="mean" />}
+      {labelOf(mean, column)}
+      {n > 1 && column !== 'durationMs' && <small> ± {labelOf(Number(std.toPrecision(2)), column)}</small>}
+      {n < runs.length && <small> (n = {n})</small>}
+    </td>
+  )
+}
+
+export function GroupRow({ group, index, isCurrent }: RowProps & { group: RunGroup }): JSX.Element {
+  const { key, label, runs } = group
+  return (
+    <tr class={isCurrent ? 'group here' : 'group'} aria-rowindex={index + 2}>
+      <th scope="row">
+        <div>
+          <Selector runs={runs} label={`Select group ${label}`} />
+          <button
+            type="button"
+            title={label}
+            aria-expanded={!collapsed.value.has(key)}
+            onClick={() => toggleGroup(group)}
+          >
+            <Icon name="chevron" />
+            <span class="ellipsis">{label}</span>
+          </button>
+          <small>n = {count(runs.length)}</small>
+        </div>
+      </th>
+      {columns.value.map(({ id }) => (
+        <GroupCell key={id} runs={runs} column={id} />
+      ))}
+      <td class="row-actions" />
+    </tr>
+  )
+}
