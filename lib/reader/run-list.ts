@@ -65,9 +65,22 @@ export async function summaryOf(found: FoundRun, viewer: Viewer): Promise<RunSum
     mustBeReadable(found.dir)
     return asSummary(found, await viewer.picture())
   } catch (error) {
-    return { ...NOTHING, ...found, state: 'unreadable', why: messageOf(error) }
+    return unreadable(found, error)
   }
 }
+
+/** Like `summaryOf`, for a caller that reads the status synchronously. */
+export function summaryFrom(found: FoundRun, read: () => RunStatus): RunSummary {
+  try {
+    mustBeReadable(found.dir)
+    return asSummary(found, read())
+  } catch (error) {
+    return unreadable(found, error)
+  }
+}
+
+const unreadable = (found: FoundRun, error: unknown): RunSummary =>
+  ({ ...NOTHING, ...found, state: 'unreadable', why: messageOf(error) })
 
 const NOTHING = {
   status: null, project: '', name: '', group: null, notes: null, tags: [], startedAt: null, endedAt: null,

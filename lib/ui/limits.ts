@@ -58,6 +58,12 @@ export const SAVED_COUNTS_MAX = 3000
 export const [SAVED_VERSIONS_MAX, SAVED_FILES_READ_MAX] = [100, 200_000] as const
 /** Rows on one page of a table of names, versions or files; and metrics that a table of versions shows. */
 export const [ARTIFACT_ROWS_SHOWN, VERSION_METRICS_SHOWN] = [50, 4] as const
+/** Declared metrics, and differing hyperparameters, that the run table shows by default: about a screen. */
+export const TABLE_COLUMNS_AT_FIRST = 12
+/** The same for other metrics and summary values, which matter less when choosing a run. */
+export const TABLE_COLUMNS_FEW = 4
+/** Entries per section of the column picker and the differences view. Runs can have thousands of metrics. */
+export const TABLE_NAMES_SHOWN = 100
 /** Versions whose list of files the server keeps. */
 export const FILE_LISTS_KEPT_MAX = 3
 /** A lineage graph goes so many steps in each direction, with so many nodes at each step. */
@@ -71,9 +77,3 @@ export const ENDED_VIEWERS_MAX = 4
 export const RUNS_VISIBLE_AT_FIRST = 10
 /** Runs that the workspace draws at once. Each costs the server a reader and every chart a line. */
 export const RUNS_VISIBLE_MAX = 200
-/** Declared metrics, and differing hyperparameters, that the run table shows by default: about a screen. */
-export const TABLE_COLUMNS_AT_FIRST = 12
-/** The same for other metrics and summary values, which matter less when choosing a run. */
-export const TABLE_COLUMNS_FEW = 4
-/** Entries per section of the column picker and the differences view. Runs can have thousands of metrics. */
-export const TABLE_NAMES_SHOWN = 100

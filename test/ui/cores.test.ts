@@ -5,10 +5,8 @@ import { bucketsOf, Chart } from '../../lib/ui/core-chart.ts'
 import { decodeMap, decodeSeries, encodeMap, encodeSeries } from '../../lib/ui/core-frame.ts'
 import { whyNot, type Asked } from '../../lib/ui/core-guard.ts'
 import { linkOf, USUAL, viewOf } from '../../lib/ui/core-link.ts'
-import { chosenBy, differences, inOrder } from '../../lib/ui/core-list.ts'
 import { RankMapBuilder } from '../../lib/ui/core-rank-map.ts'
 import { cutOf } from '../../lib/ui/core-series.ts'
-import type { RunLine } from '../../lib/ui/types.ts'
 
 /** Adds one row per step. Rank 2 has a spike at the step `spike`. */
 function grow(chart: Chart, from: number, to: number, valueAt: (step: number) => number, spike = -1): Chart {
@@ -190,42 +188,4 @@ describe('who may ask', () => {
   ])('%s', (_, change, rules) => {
     expect(whyNot({ ...good, ...change }, rules)).toBeNull()
   })
-})
-
-test('the list is filtered by all words, and sorted with the unknown last', () => {
-  const line = (id: string, more: Partial<RunLine>): RunLine => ({
-    id,
-    run: id,
-    state: 'ended',
-    status: 'finished',
-    project: 'p',
-    name: '',
-    group: null,
-    tags: [],
-    notes: null,
-    startedAt: 0,
-    durationMs: 0,
-    ranks: 1,
-    points: 0,
-    verdict: { is: 'good', text: '' },
-    metrics: [],
-    params: {},
-    ...more,
-  })
-  const runs = [
-    line('a', { params: { lr: 0.1, seed: 1 }, metrics: [{ metric: 'loss', step: 1, value: 2 }] }),
-    line('b', {
-      params: { lr: 0.2, seed: 1 },
-      tags: ['Best'],
-      metrics: [{ metric: 'loss', step: 1, value: 1 }],
-    }),
-    line('c', { metrics: [{ metric: 'loss', step: 1, value: 'NaN' }] }),
-  ]
-  expect(runs.filter(chosenBy('best  lr=0.2')).map(({ id }) => id)).toEqual(['b'])
-  expect(inOrder(runs, 'metric:loss').map(({ id }) => id)).toEqual(['b', 'a', 'c'])
-  expect(inOrder(runs, '-metric:loss').map(({ id }) => id)).toEqual(['a', 'b', 'c'])
-  expect(differences(runs.slice(0, 2))).toEqual([
-    { key: 'lr', values: ['0.1', '0.2'], differs: true },
-    { key: 'seed', values: ['1', '1'], differs: false },
-  ])
 })

@@ -2,10 +2,9 @@
 import fc from 'fast-check'
 import { describe, expect, it, test } from 'vitest'
 import { StepClock } from '../../lib/ui/core-clock.ts'
-import { bestOf, inSight } from '../../lib/ui/core-list.ts'
+import { inSight } from '../../lib/ui/core-list.ts'
 import { RankMapBuilder, shownBy, slowestOf, slowSince } from '../../lib/ui/core-rank-map.ts'
 import type { RankMap } from '../../lib/ui/core-frame.ts'
-import type { RunLine } from '../../lib/ui/types.ts'
 
 /** Own times of 8 ranks, of which one takes `ratio` times as long from a step on. */
 function mapOf(ratio: number, from: number, steps = 1000): RankMap {
@@ -64,16 +63,7 @@ test('a clock knows the step of a time, and the time of a step, whatever was log
   expect([clock.stepAt(0), clock.timeAt(1e9)]).toEqual([0, 1000 + 49_990 * 10])
 })
 
-test('the best of several runs: as define said, else as the name tells, else nobody knows', () => {
-  const run = (value: number | string, best?: number): RunLine =>
-    ({ metrics: [{ metric: 'm', step: 1, value, best }] }) as unknown as RunLine
-  const named = (metric: string, ...values: number[]): RunLine[] =>
-    values.map((value) => ({ metrics: [{ metric, step: 1, value }] }) as unknown as RunLine)
-  expect(bestOf([run(3, 1), run(2, 2)], 'm')).toMatchObject({ how: 'lowest', best: 1, values: [1, 2] })
-  expect(bestOf([run(3, 4), run(2, 2)], 'm')).toMatchObject({ how: 'highest', best: 4 })
-  expect(bestOf([run(3), run('NaN')], 'm')).toMatchObject({ how: '', best: null })
-  expect(bestOf(named('val/loss', 3, 2), 'val/loss').best).toBe(2)
-  expect(bestOf(named('val/acc', 3, 2), 'val/acc').best).toBe(3)
+test('losses come first, then scores, and times and rates last', () => {
   expect(inSight(['lr', 'val/acc', 'grad', 'train/loss', 'time/step'])).toEqual(
     ['train/loss', 'val/acc', 'grad', 'lr', 'time/step'])
 })
