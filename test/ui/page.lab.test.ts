@@ -59,13 +59,15 @@ afterAll(async () => {
 
 it('lists runs, text as text, and finds one by any of its words', async () => {
   const { page } = viewer
-  await page.getByRole('row').nth(1).waitFor()
+  await viewer.go('#/runs')
+  const rows = page.locator('.run-table tr[data-run]')
+  await rows.nth(1).waitFor()
   expect(await page.locator('img').count()).toBe(0)
-  expect(await page.getByRole('row').first().textContent()).toContain('sweep · first')
-  expect(await page.locator('.lines').textContent()).toContain(ODD)
+  expect(await rows.first().textContent()).toMatch(/^first.*sweep/)
+  expect(await rows.last().textContent()).toContain(ODD)
   await page.keyboard.press('/')
   await page.keyboard.type('lr=0.1 try')
-  await expect.poll(() => page.getByRole('row').count()).toBe(1)
+  await expect.poll(() => rows.count()).toBe(1)
   await page.keyboard.press('Escape')
 })
 

@@ -71,8 +71,8 @@ it('compares those that were named', async () => {
   const path = join(place.root, 'both.html')
   writeFileSync(path, page2.stdout)
   await page.goto(pathToFileURL(path).href)
-  await expect.poll(() => page.locator('.compare tbody tr').count()).toBe(2)
-  expect(await page.locator('.compare strong').first().textContent()).toBe('★ 0.1')
+  await expect.poll(() => page.locator('.compare thead th').count()).toBe(2)
+  expect(await page.locator('.compare .winner').first().textContent()).toBe('★ 0.1')
 })
 
 it('is in the cell of a notebook', async () => {

@@ -71,7 +71,7 @@ function NoRuns({ total }: { total: number }): JSX.Element {
   return (
     <div class="empty">
       <h2>{total === 0 ? 'No runs yet' : 'No matching runs'}</h2>
-      <p>{total === 0 ? 'Runs appear here as soon as they start.' : 'Change the filter, or show archived runs.'}</p>
+      <p>{total === 0 ? 'Runs appear here as soon as they start.' : 'Change the filter. To list archived runs, add archived:true.'}</p>
     </div>
   )
 }

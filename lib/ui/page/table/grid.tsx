@@ -3,7 +3,7 @@ import { computed, useSignal, type Signal } from '@preact/signals'
 import type { JSX } from 'preact'
 import { useEffect, useRef } from 'preact/hooks'
 import { cellOf, isAveraged, type TableColumn } from '../../core-run-table.ts'
-import { isTyping } from '../keys.tsx'
+import { isShortcut } from '../keys.tsx'
 import { filteredRuns } from '../store.ts'
 import { GroupRow, HeaderRow, RunRow } from './rows.tsx'
 import { columns, groups, openRuns, rows, toggleGroup, toggleSelected, winners } from './state.ts'
@@ -100,7 +100,7 @@ export function Grid(): JSX.Element {
 const MOVES: Readonly<Record<string, number>> = { j: 1, ArrowDown: 1, k: -1, ArrowUp: -1 }
 
 function handleKey(event: KeyboardEvent, box: HTMLElement, cursor: Signal<number>): void {
-  if (isTyping(event) || event.ctrlKey || event.metaKey || event.altKey) return
+  if (!isShortcut(event)) return
   const by = MOVES[event.key]
   const row = rows.peek()[cursor.peek()]
   const control = (event.target as Element).closest<HTMLElement>('a, button, input')

@@ -8,13 +8,12 @@ import { columnsOf, sortedGroups, statisticsOf } from '../../core-run-table.ts'
 import { RUNS_VISIBLE_MAX } from '../../limits.ts'
 import type { RunLine } from '../../types.ts'
 import { preference } from '../preferences.ts'
-import { allRuns, filteredRuns, go, runs, view } from '../store.ts'
+import { allRuns, filteredRuns, go, groupBy, runs, view } from '../store.ts'
 
 export type TableRow = { run: RunLine } | { group: RunGroup }
 
 // Signals of single fields, so that selecting a run does not sort the table again.
 const sort = computed(() => view.value.sort)
-const groupBy = computed(() => view.value.groupBy)
 const runFilter = computed(() => view.value.runFilter)
 
 /** The columns that the user has shown or hidden. */

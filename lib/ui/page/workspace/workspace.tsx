@@ -3,7 +3,6 @@ import { computed } from '@preact/signals'
 import type { JSX } from 'preact'
 import { useEffect, useMemo, useRef } from 'preact/hooks'
 import { DEFAULT_SELECTION } from '../../core-workspace.ts'
-import { About } from '../about.tsx'
 import { Chart } from '../chart.tsx'
 import { Compare } from '../compare.tsx'
 import { Icon } from '../icon.tsx'
@@ -58,7 +57,7 @@ export function Workspace(): JSX.Element {
         {visible.length === 0 && <NothingVisible />}
         {visible.length > 0 && tab.value === 'charts' && <Charts />}
         {visible.length > 0 && tab.value === 'media' && <MediaSections runs={visible} />}
-        {visible.length > 0 && tab.value === 'about' && <About runs={visible} status={null} />}
+        {visible.length > 0 && tab.value === 'about' && <Compare runs={visible} />}
       </div>
     </main>
   )
