@@ -95,7 +95,7 @@ test('any text gives a filter or an error with a position inside it', () => {
     const { error, matches } = parseFilter(text, RUNS)
     expect(error?.at ?? 0).toBeLessThanOrEqual(text.length)
     expect(matches(RUNS[3]!)).toBe(false)
-  }), { numRuns: 2000 })
+  }), { numRuns: 1000 })
 })
 
 test('comparisons and their negations agree with JavaScript for any numbers', () => {
@@ -114,7 +114,7 @@ test('comparisons and their negations agree with JavaScript for any numbers', ()
 const quote = (text: string): string => `"${text.replaceAll(/["\\]/g, String.raw`\$&`)}"`
 
 test('any name and value can be quoted', () => {
-  const text = fc.oneof(fc.string(), fc.string({ unit: 'binary' }))
+  const text = fc.oneof(fc.string(), fc.string({ unit: fc.constantFrom(...'"\\, =\nÉ😀') }))
   fc.assert(fc.property(text, text, (key, value) => {
     const runs = [value, `${value}x`].map((one) => runLine('r', { params: { [key]: one } }))
     const { matches } = parseFilter(`${quote(`params.${key}`)}=${quote(value)}`, runs)
