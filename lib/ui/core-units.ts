@@ -1,6 +1,6 @@
 /** Short forms of values, durations and axis ticks. Pure. */
 
-const BYTES = /^sys\/(.*\/)?(memory|memory\/total|rss)$|(^|[/_.])bytes$/
+const BYTES = /^sys\/(.*\/)?(memory|memory\/total|rss)$|(^|[/_.])(?<!per_)bytes$/
 const BYTE_RATES = /^sys\/(network|disk)\/|(^|[/_.])bytes_per_s(ec(ond)?)?$/
 const SYSTEM_UNITS: readonly (readonly [RegExp, string])[] = [
   [/^sys\/(.*\/)?(cpu|utilization)$/, '%'],
@@ -44,7 +44,7 @@ function plain(value: number, digits: number): string {
 function scaled(value: number, base: number, units: readonly string[], digits: number): string {
   let [rest, at] = [value, 0]
   for (; at < units.length - 1 && Math.abs(round(rest, Math.max(digits, DIGITS))) >= base; at++) rest /= base
-  return `${round(rest, Math.abs(rest) >= 1000 ? Math.max(digits, DIGITS) : digits)}${units[at]}`
+  return plain(rest, digits) + units[at]!
 }
 
 /** Such as `4.2s`, `1m 40s`, `3h 5m` or `2d 4h`. */

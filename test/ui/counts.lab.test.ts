@@ -83,8 +83,8 @@ it('tells of each step by keyboard, and of that below the cursor of another char
   await expect.poll(() => stepOf(chart)).toBeGreaterThan(0)
   const box = (await viewer.chart('loss').locator('canvas').boundingBox())!
   await page.mouse.move(box.x + box.width / 2, box.y + box.height / 2)
-  const [from, to] = [await stepOf(viewer.chart('loss')), await stepOf(chart)]
-  expect(Math.abs(to - from)).toBeLessThanOrEqual(40)
+  const from = Number(await viewer.chart('loss').locator('.tooltip [data-run]').getAttribute('data-first'))
+  expect(Math.abs((await stepOf(chart)) - from)).toBeLessThanOrEqual(40)
   await page.mouse.move(0, 0)
 })
 

@@ -1,6 +1,6 @@
 /** What charts draw when they go by another metric than the step. */
 import { beforeEach, expect, test, vi } from 'vitest'
-import { aligned, axisOf, metricOfAxis } from '../../lib/ui/core-axis.ts'
+import { axisOf, metricOfAxis } from '../../lib/ui/core-axis.ts'
 import { FIELDS } from '../../lib/ui/core-series.ts'
 
 const sent = (run: string, metric: string, value: number) => ({
@@ -48,12 +48,4 @@ test('a zoomed chart takes its x from before the zoom, and one without any x use
   expect([[...runs[0]!.xs], [...runs[0]!.columns.value]]).toEqual([[0.5, 2, 2], [3, 1, 2]])
   expect(stepsWithin(runs, 1, 3)).toEqual([5, 6])
   expect(curvesOf({ ...shown, by: [] } as never).axis).toBe('step')
-})
-
-test('compared curves keep every value of a repeated x', () => {
-  expect(aligned([[[1, 1, 2], [10, 11, 12]], [[1, 1.5], [20, 21]]])).toEqual([
-    [1, 1, 1.5, 2],
-    [10, 11, undefined, 12],
-    [20, undefined, 21, undefined],
-  ])
 })

@@ -178,9 +178,8 @@ it('leads from the list to the value of a rank without a mouse', async () => {
     await page.keyboard.press('Tab')
   }
   await page.keyboard.press('Home')
-  const title = viewer.chart('train/loss').locator('h3')
-  await expect.poll(() => title.textContent()).toContain('step 0')
-  expect(await title.getAttribute('aria-live')).toBe('polite')
+  const step = viewer.chart('train/loss').locator('[aria-live=polite] .tooltip-step')
+  await expect.poll(() => step.textContent()).toMatch(/^Mean of steps 0–\d+$/)
   await page.keyboard.press('Escape')
   await page.getByRole('row').first().waitFor()
 })

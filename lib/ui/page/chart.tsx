@@ -1,149 +1,105 @@
-/**
- * One metric: the mean over ranks as a line, lowest to highest rank as a band around it; of several runs, a
- * line each.
- */
-import { computed, signal } from '@preact/signals'
-import type { JSX } from 'preact'
-import { useEffect, useMemo, useRef } from 'preact/hooks'
+/** The card of one metric: a line per run or group, or one run's mean over ranks with their range as a band. */
+import type { ComponentChildren, JSX } from 'preact'
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { OddValue } from '../../record/run-status.ts'
-import { isDeclared, metricOfAxis } from '../core-axis.ts'
-import { curvesOf, placeAt, type Curve, type Curves } from './curves.ts'
-import { cursorOf, Drawing } from './drawing.ts'
+import { Actions } from './chart/actions.tsx'
+import { PlotArea } from './chart/area.tsx'
+import { linesOf, looksOf, type ChartGroup } from './chart/lines.ts'
+import { isLogFor, optionsFor } from './chart/options.ts'
+import { Title } from './chart/title.tsx'
+import { curvesOf } from './curves.ts'
+import { xRangeOf, yRangeOf, type Scene } from './plot.ts'
+import { isDark } from './run-colours.ts'
 import { SIGHT, type Rows } from './series.ts'
-import { runs, view } from './store.ts'
-import { brief, colourOf, count } from './words.ts'
+import { view } from './store.ts'
 
-/** Values in a title; of more runs, the one next to the pointer. */
-const VALUES_SHOWN = 6
-
-export function Chart({
-  metric,
-  rows,
-  odd,
-}: {
+interface Props {
   metric: string
   rows: Rows
-  odd: OddValue | undefined
-}): JSX.Element {
-  const box = useRef<HTMLDivElement>(null)
-  const near = useMemo(() => signal<string | null>(null), [metric])
-  const hasFocus = useMemo(() => signal(false), [metric])
-  const curves = useMemo(() => computed(() => curvesOf(rows.rows(metric).value)), [metric, rows])
-  const drawing = useRef<Drawing | null>(null)
+  /** The metric's first NaN or infinity. */
+  odd?: OddValue | undefined
+  /** Draws a mean line and a band for each of these, in place of a line for each run. */
+  groups?: readonly ChartGroup[] | undefined
+}
+
+export function Chart({ metric, rows, odd, groups }: Props): JSX.Element {
+  const card = useRef<HTMLElement>(null)
+  const [isExpanded, setExpanded] = useState(false)
   useEffect(() => {
-    const its = (drawing.current = new Drawing(box.current!, curves, near))
-    const sight = new IntersectionObserver(([one]) => rows.show(metric, one!.isIntersecting), SIGHT)
-    sight.observe(box.current!)
+    let isSeen = false
+    const see = (now: boolean): void => {
+      // `Rows` counts the charts of a metric, and a pinned metric may have two.
+      if (now !== isSeen) rows.show(metric, (isSeen = now))
+    }
+    const sight = new IntersectionObserver((entries) => see(entries.at(-1)!.isIntersecting), SIGHT)
+    sight.observe(card.current!)
     return () => {
       sight.disconnect()
-      rows.show(metric, false)
-      its.close()
+      see(false)
     }
   }, [metric, rows])
-  const press = (event: KeyboardEvent): void => {
-    const by = { ArrowLeft: -1, ArrowRight: 1, PageUp: -50, PageDown: 50, Home: -Infinity, End: Infinity }[
-      event.key
-    ]
-    if (by === undefined) return
-    event.preventDefault()
-    drawing.current?.move(by)
-  }
+  const scene = useScene(metric, rows, groups)
+  const isLoading = rows.rows(metric).value.isLoading
+  const content = (isInDialog: boolean, toggleExpanded: () => void): JSX.Element => (
+    <>
+      <Title scene={scene} isComparison={rows.ids.length > 1} odd={odd} />
+      <Actions scene={scene} isLoading={isLoading} isExpanded={isInDialog} toggleExpanded={toggleExpanded} />
+      <PlotArea scene={scene} isLoading={isLoading} />
+    </>
+  )
   return (
-    <section class="chart">
-      <Title metric={metric} curves={curves.value} near={near.value} isRead={hasFocus.value} odd={odd} />
-      <div
-        ref={box}
-        class="plot"
-        role="img"
-        tabIndex={0}
-        aria-label={`chart of ${metric}`}
-        onKeyDown={press}
-        onFocus={() => {
-          hasFocus.value = true
-        }}
-        onBlur={() => {
-          hasFocus.value = false
-        }}
-      />
+    <section ref={card} class="chart chart-card" aria-busy={isLoading}>
+      {content(false, () => setExpanded(true))}
+      {isExpanded && (
+        <Expanded label={metric} onClose={() => setExpanded(false)}>
+          {(close) => content(true, close)}
+        </Expanded>
+      )}
     </section>
   )
 }
 
-/** What is under the cursor, or the newest values: nobody has to point at anything to read a number. */
-function Title({
-  metric,
-  curves,
-  near,
-  isRead,
-  odd,
-}: {
-  metric: string
-  curves: Curves
-  near: string | null
-  isRead: boolean
-  odd: OddValue | undefined
-}): JSX.Element {
-  const { axis, runs: all, rank } = curves
-  const pointed = cursorOf(axis).value
-  const isOne = view.value.runs.length === 1
-  return (
-    <h3 title={metric} aria-live={isRead ? 'polite' : 'off'}>
-      <span class="metric">{metric}</span>
-      {isDeclared(axis) && <small class="axis">by {metricOfAxis(axis)}</small>}
-      {isOne && all[0] !== undefined && <Values curve={all[0]} axis={axis} odd={odd} />}
-      {rank !== null && (
-        <span class="single">
-          rank {view.value.rank}: {brief(rank.columns.value[placeAt(rank, pointed)])}
-        </span>
-      )}
-      {!isOne
-        && all
-          .filter(({ run }, at) => (near === null ? at < VALUES_SHOWN : run === near))
-          .map((curve) => (
-            <span key={curve.run}>
-              <i class="colour" style={{ background: colourOf(view.value.runs.indexOf(curve.run)) }} />{' '}
-              {near !== null && `${runs.value.get(curve.run)?.name || curve.run} `}
-              {brief(curve.columns.value[placeAt(curve, pointed)])}
-            </span>
-          ))}
-      {!isOne && near === null && all.length > VALUES_SHOWN && (
-        <small>and {all.length - VALUES_SHOWN} more</small>
-      )}
-    </h3>
+function useScene(metric: string, rows: Rows, groups: Props['groups']): Scene {
+  const shown = rows.rows(metric).value
+  const { from, to } = view.value
+  const { min, max } = optionsFor(metric).value
+  const isLog = isLogFor(metric)
+  const curves = useMemo(() => curvesOf(shown), [shown.runs])
+  const looks = looksOf(rows.ids, groups)
+  // The run list changes with every step of a live run; only a change of names or colors needs a new picture.
+  const key = JSON.stringify([looks, isDark.value])
+  const lines = useMemo(() => linesOf(metric, curves, looks, shown.isSmooth === true), [curves, key])
+  const { axis } = curves
+  return useMemo(
+    () => ({ metric, axis, lines, isLog, x: xRangeOf(lines, axis, from, to), y: yRangeOf(lines, isLog, { min, max }) }),
+    [metric, lines, isLog, from, to, min, max],
   )
 }
 
-function Values({
-  curve,
-  axis,
-  odd: first,
-}: {
-  curve: Curve
-  axis: string
-  odd: OddValue | undefined
-}): JSX.Element {
-  const { xs, columns } = curve
-  const at = placeAt(curve, cursorOf(axis).value)
-  const { value, min, max, minRank, maxRank, step, odd, count: ranks, expected } = columns
-  const of = (rank: number): string => (rank < 0 ? '' : ` (rank ${rank})`)
+interface ExpandedProps {
+  label: string
+  onClose: () => void
+  children: (close: () => void) => ComponentChildren
+}
+
+function Expanded({ label, onClose, children }: ExpandedProps): JSX.Element {
+  const dialog = useRef<HTMLDialogElement>(null)
+  useLayoutEffect(() => {
+    dialog.current!.showModal()
+    dialog.current!.querySelector<HTMLElement>('.plot')?.focus()
+  }, [])
+  // `close()` returns the focus to the button that opened the dialog.
+  const close = (): void => dialog.current!.close()
   return (
-    <>
-      <b>{brief(value[at])}</b>
-      <small>
-        {isDeclared(axis) && `${metricOfAxis(axis)} ${brief(xs[at])} · `}
-        step {count(Math.floor(step[at]!))}
-        {ranks[at]! < expected[at]! && ` · ${ranks[at]} of ${expected[at]} ranks`}
-        {odd[at]! > 0 && <em> · {odd[at]} NaN or Inf</em>}
-        {first !== undefined && (
-          <em>
-            {' '}
-            · first {first.kind}: {first.originUnknown !== true && `rank ${first.rank}, `}step{' '}
-            {count(first.step)}
-          </em>
-        )}
-        {max[at]! > min[at]!
-          && ` · ${brief(min[at])}${of(minRank[at]!)} – ${brief(max[at])}${of(maxRank[at]!)}`}
-      </small>
-    </>
+    <dialog
+      ref={dialog}
+      class="chart-dialog"
+      aria-label={label}
+      onClose={onClose}
+      onMouseDown={({ target }) => target === dialog.current && close()}
+      onKeyDown={(event) => event.key === 'Escape' && event.stopPropagation()}
+    >
+      <div class="chart-card">{children(close)}</div>
+    </dialog>
   )
 }

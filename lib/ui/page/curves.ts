@@ -1,6 +1,7 @@
 /** What a chart draws: the buckets of each run by what the charts go by, ascending. */
 import { isDeclared } from '../core-axis.ts'
 import type { Sent } from '../core-frame.ts'
+import { axisValueAt, type AxisValue } from '../core-readout.ts'
 import { FIELDS, type Columns } from '../core-series.ts'
 import type { Shown } from './series.ts'
 import { runs } from './store.ts'
@@ -9,6 +10,10 @@ export interface Curve {
   run: string
   xs: Float64Array
   columns: Columns
+  /** Steps per bucket. */
+  width: number
+  /** The places whose x is the mean of a step range of the axis's metric. */
+  approximate?: ReadonlySet<number>
 }
 
 export interface Curves {
@@ -32,30 +37,33 @@ export function curvesOf(shown: Shown, axis = shown.axis): Curves {
 }
 
 /** `by`: parts of the axis's series, later steps first. */
-function curve({ run, columns, length }: Sent, x: string, by: readonly Sent[]): Curve {
-  if (x === 'step') return { run, xs: columns.step, columns }
-  if (x === 'time') {
-    const began = runs.peek().get(run)?.startedAt ?? columns.time[0]!
-    return { run, xs: columns.time.map((at) => (at - began) / 1000), columns }
-  }
-  // The metric that charts go by has buckets of its own: its value at the same step, or the one before.
-  const at = (step: number): number => {
-    const part = by.find((one) => one.columns.step[0]! <= step)?.columns
-    return part === undefined ? NaN : part.value[placeOf(part.step, step)]!
-  }
-  const all = Array.from({ length }, (_, place) => ({ place, x: at(columns.step[place]!) }))
+function curve({ run, columns, length, width }: Sent, axis: string, by: readonly Sent[]): Curve {
+  if (axis === 'step') return { run, xs: columns.step, columns, width }
+  const began = runs.peek().get(run)?.startedAt ?? columns.time[0]!
+  const parts = by.map((part) => part.columns)
+  const xAt = (place: number): AxisValue =>
+    axis === 'time'
+      ? { x: (columns.time[place]! - began) / 1000, isExact: true }
+      : axisValueAt(parts, columns.step[place]!)
+  // Times, too, need sorting: a restart without `resume()` logs early steps later.
+  const all = Array.from({ length }, (_, place) => ({ place, ...xAt(place) }))
     .filter((one) => Number.isFinite(one.x))
     .sort((a, b) => a.x - b.x)
   const ordered = FIELDS.map((field) => [
     field,
     Float64Array.from(all, ({ place }) => columns[field][place]!),
   ])
-  return { run, xs: Float64Array.from(all, (one) => one.x), columns: Object.fromEntries(ordered) as Columns }
+  return {
+    run,
+    width,
+    xs: Float64Array.from(all, (one) => one.x),
+    columns: Object.fromEntries(ordered) as Columns,
+    approximate: new Set(all.flatMap(({ isExact }, at) => (isExact ? [] : [at]))),
+  }
 }
 
 /** Of the last that is not beyond `wanted`; of the first, if all are. */
-export function placeOf(ascending: Float64Array, wanted: number | null): number {
-  if (wanted === null) return ascending.length - 1
+export function placeOf(ascending: Float64Array, wanted: number): number {
   let [low, high] = [0, ascending.length - 1]
   while (low < high) {
     const middle = (low + high + 1) >> 1
@@ -65,15 +73,22 @@ export function placeOf(ascending: Float64Array, wanted: number | null): number 
   return low
 }
 
-/** The place under the cursor; without one, that of the newest step, which need not have the highest x. */
-export const placeAt = ({ xs, columns: { step } }: Curve, x: number | null): number =>
-  x === null ? step.reduce((newest, one, at) => (one >= step[newest]! ? at : newest), 0) : placeOf(xs, x)
+/** The place of the newest step, which need not have the highest x. */
+export const newestPlace = ({ columns: { step } }: Curve): number =>
+  step.reduce((newest, one, at) => (one >= step[newest]! ? at : newest), 0)
 
 /** The steps that contain every point with an x in this range; null if there is no such point. */
 export function stepsWithin(curves: readonly Curve[], low: number, high: number): [number, number] | null {
-  const steps = curves.flatMap(({ xs, columns }) =>
-    Array.from(columns.step).filter((_, at) => xs[at]! >= low && xs[at]! <= high),
-  )
-  if (steps.length === 0) return null
-  return [steps.reduce((a, b) => Math.min(a, b)), steps.reduce((a, b) => Math.max(a, b))]
+  let [first, last] = [Infinity, -Infinity]
+  for (const { xs, columns } of curves) {
+    for (const [at, x] of xs.entries()) {
+      if (x < low || x > high) continue
+      first = Math.min(first, columns.step[at]!)
+      last = Math.max(last, columns.step[at]!, columns.lastStep[at]!)
+    }
+  }
+  return first > last ? null : [first, last]
 }
+
+/** System metrics are sampled by time, so their steps are interpolated. */
+export const hasExactSteps = (metric: string): boolean => !metric.startsWith('sys/')

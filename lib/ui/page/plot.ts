@@ -1,196 +1,156 @@
-/** How uPlot draws the curves of a run's chart. */
-import type uPlot from 'uplot'
-import { aligned, isDeclared, metricOfAxis, type Plotted } from '../core-axis.ts'
-import { placeOf, type Curve, type Curves } from './curves.ts'
-import { brief, colourOf, COLOURS, count } from './words.ts'
+/** The axes, scales and zoom gesture of a chart, which are uPlot's part. */
+import uPlot from 'uplot'
+import { isDeclared } from '../core-axis.ts'
+import { evenTicks, fitRange, logTicks, type Limits, type Range } from '../core-scale.ts'
+import { isInBytes, stepLabels, tickLabels, timeLabels } from '../core-units.ts'
+import { styleOf, type Line } from './chart/lines.ts'
+import { paint } from './chart/paint.ts'
+
+export { styleOf }
 
 export const HEIGHT_PX = 190
-const MARK_PX = 4
+const FONT = '11px system-ui'
+/** Between the y labels and the plot area, and between two x labels (CSS pixels). */
+const [Y_GAP_PX, X_GAP_PX] = [8, 24]
+const Y_TICK_PX = 26
+const DRAG_MIN_PX = 4
+const WHOLE_STEPS = Array.from({ length: 48 }, (_, at) => [1, 2, 5][at % 3]! * 10 ** Math.floor(at / 3))
+const TIME_STEPS_S = [
+  [0.001, 0.01, 0.1, 0.2, 0.5, 1, 2, 5, 10, 15, 30],
+  [1, 2, 5, 10, 15, 30].map((minutes) => minutes * 60),
+  [1, 2, 3, 6, 12].map((hours) => hours * 3600),
+  [1, 2, 5, 10, 30, 100, 1000, 10_000].map((days) => days * 86_400),
+].flat()
 
-export interface Looks {
-  x: string
+/** Everything that determines the picture of a chart. */
+export interface Scene {
+  metric: string
+  /** As `axisOf` names it. */
+  axis: string
+  lines: readonly Line[]
   isLog: boolean
-  isSmooth: boolean
-  /** Of the runs that are opened, in their order: it gives each its colour. */
-  ids: readonly string[]
+  x: Range
+  y: Range
 }
 
-export interface Heard {
-  /** A part of the x-axis was chosen. */
-  chosen(from: number, to: number): void
-  /** Where the pointer is; null: elsewhere. */
-  pointed(x: number | null): void
-  /** The run whose line is next to the pointer. */
-  near(run: string | null): void
+export interface Gestures {
+  zoom(from: number, to: number): void
 }
-
-export const styleOf = (name: string): string =>
-  getComputedStyle(document.documentElement).getPropertyValue(name).trim()
 
 export const axisStyle = (): uPlot.Axis => ({
   stroke: styleOf('--dim'),
   grid: { stroke: styleOf('--grid'), width: 1 },
   ticks: { show: false },
-  font: '11px system-ui',
+  font: FONT,
 })
 
-/** All runs share one x-axis: where one has no row, it has null. */
-export function dataOf({ runs, rank }: Curves, { isLog, isSmooth, ids }: Looks): uPlot.AlignedData {
-  const shown = (column: Float64Array): (number | null)[] =>
-    Array.from(column, (one) => (Number.isFinite(one) && !(isLog && one <= 0) ? one : null))
-  if (ids.length > 1) {
-    const tables = runs.map(
-      ({ xs, columns }): Plotted => [xs, shown(isSmooth ? columns.smooth : columns.value)],
-    )
-    return aligned(tables)
-  }
-  const {
-    xs,
-    columns: { value, min, max, smooth },
-  } = runs[0]!
-  const hasBand = isWithin(runs[0]!)
-  const none = Array.from(value, () => null)
-  const one: Plotted = [
-    xs,
-    hasBand ? shown(max) : none,
-    hasBand ? shown(min) : none,
-    shown(value),
-    ...(isSmooth ? [shown(smooth)] : []),
-  ]
-  return rank === null ? (one as uPlot.AlignedData) : aligned([one, [rank.xs, shown(rank.columns.value)]])
+/** Zoomed steps stay in view as a run goes on. Otherwise the chart follows the run. */
+export function xRangeOf(lines: readonly Line[], axis: string, from: number | null, to: number | null): Range {
+  const drawn = lines.filter(({ xs }) => xs.length > 0)
+  const first = (axis === 'step' ? from : null) ?? Math.min(...drawn.map(({ xs }) => xs[0]!))
+  const last = (axis === 'step' ? to : null) ?? Math.max(...drawn.map(({ xs }) => xs.at(-1)!))
+  if (!Number.isFinite(first) || !Number.isFinite(last)) return [from ?? 0, (from ?? 0) + 1]
+  if (last > first) return [first, last]
+  const margin = axis === 'step' ? 1 : Math.abs(first) / 10 || 1
+  return [first - margin, first + margin]
 }
 
-/** `curves`: as they are when it draws. */
-export function optionsOf(
-  curves: { peek(): Curves },
-  width: number,
-  looks: Looks,
-  heard: Heard,
-): uPlot.Options {
-  const axis = axisStyle()
-  const isMany = looks.ids.length > 1
+export function yRangeOf(lines: readonly Line[], isLog: boolean, limits: Limits): Range {
+  let [low, high] = [Infinity, -Infinity]
+  for (const column of lines.flatMap(({ ys, raw, band }) => [ys, raw, band?.low, band?.high])) {
+    for (const value of column ?? []) {
+      if (!Number.isFinite(value) || (isLog && value <= 0)) continue
+      low = Math.min(low, value)
+      high = Math.max(high, value)
+    }
+  }
+  return fitRange(low > high ? null : [low, high], isLog, limits)
+}
+
+/** uPlot only gets the corners: a shared x column for runs with different x values would be quadratic. */
+export const dataOf = ({ x, y }: Scene): uPlot.AlignedData => [x, y]
+
+/** @param scene Returns the current scene. Its axis and `isLog` must stay the same for the life of the plot. */
+export function optionsOf(scene: () => Scene, width: number, height: number, gestures?: Gestures): uPlot.Options {
+  const { isLog } = scene()
   return {
     width,
-    height: HEIGHT_PX,
+    height,
     legend: { show: false },
-    ...linesOf(curves.peek(), looks),
-    padding: [8, 18, 0, 0],
-    // uPlot has names for its numbers, but only for its own compiler.
-    // oxlint-disable-next-line typescript/no-unsafe-enum-assignment
-    scales: { x: { time: false, auto: false }, y: looks.isLog ? { distr: 3 } : {} },
-    axes: [
-      { ...axis, size: 26, space: 64, values: (_, ticks) => ticks.map((tick) => labelOf(tick, looks.x)) },
-      { ...axis, size: 52, values: (_, ticks) => ticks.map((tick) => (tick === null ? '' : brief(tick))) },
-    ],
-    cursor: {
-      sync: { key: isDeclared(looks.x) ? looks.x : 'run' },
-      points: { size: 5, one: isMany },
-      drag: { x: true, y: false, setScale: false },
-      ...(isMany && { focus: { prox: 24 } }),
+    series: [{}, { paths: () => null, points: { show: false } }],
+    // The last x label is centered on its tick, which may be at the right edge.
+    padding: [8, () => Math.max(12, Math.ceil(xLabelWidth(scene()) / 2)), 0, 0],
+    scales: {
+      x: { time: false, range: () => scene().x },
+      // uPlot's enum of distributions exists only at compile time.
+      // oxlint-disable-next-line typescript/no-unsafe-enum-assignment
+      y: { range: () => scene().y, ...(isLog && { distr: 3, clamp: () => NaN }) },
     },
-    focus: { alpha: 0.25 },
+    axes: [xAxisOf(scene), yAxisOf(scene)],
+    cursor: {
+      x: false,
+      y: false,
+      points: { show: false },
+      drag: { x: true, y: false, setScale: false },
+      bind: { dblclick: () => null },
+    },
     hooks: {
       setSelect: [
         (plot) => {
-          const { left, width: chosen } = plot.select
-          if (chosen < 4) return
+          const { left, width: dragged } = plot.select
           plot.setSelect({ left: 0, top: 0, width: 0, height: 0 }, false)
-          heard.chosen(plot.posToVal(left, 'x'), plot.posToVal(left + chosen, 'x'))
+          if (dragged >= DRAG_MIN_PX) gestures?.zoom(plot.posToVal(left, 'x'), plot.posToVal(left + dragged, 'x'))
         },
       ],
-      setCursor: [
-        ({ cursor: { idx }, data: [xs] }) =>
-          heard.pointed(typeof idx === 'number' ? (xs[idx] ?? null) : null),
-      ],
-      setSeries: [
-        (_, at) => heard.near(at === null || !isMany ? null : (curves.peek().runs[at - 1]?.run ?? null)),
-      ],
-      draw: [(plot) => markOdd(plot, curves.peek().runs)],
+      draw: [(plot) => paint(plot, scene().lines, uPlot.pxRatio)],
     },
   }
 }
 
-/** Far into a run, the ticks of a zoomed axis differ only in digits that `brief` drops. */
-function labelOf(tick: number, x: string): string {
-  if (x === 'step' && !Number.isInteger(tick)) return ''
-  const isExact = Math.abs(tick) < 1 || Number(brief(tick)) === tick
-  return `${isExact ? brief(tick) : count(tick)}${x === 'time' ? ' s' : ''}`
+function xLabels(axis: string, ticks: readonly number[]): string[] {
+  if (axis === 'step') return stepLabels(ticks)
+  return axis === 'time' ? timeLabels(ticks) : tickLabels(ticks, isDeclared(axis) ? axis.slice(1) : axis)
 }
 
-function linesOf(
-  { runs, rank }: Curves,
-  { x, isSmooth, ids }: Looks,
-): Pick<uPlot.Options, 'series' | 'bands'> {
-  const plain = { points: { show: false }, spanGaps: true }
-  // Values with the same x lie on one vertical line, so they get markers where there is room for them.
-  const marked = metricOfAxis(x) === null ? plain : { ...plain, points: { size: MARK_PX } }
-  if (ids.length > 1) {
-    return {
-      bands: [],
-      series: [
-        {},
-        ...runs.map(({ run }): uPlot.Series => {
-          const at = ids.indexOf(run)
-          return {
-            ...marked,
-            stroke: colourOf(at),
-            width: ids.length > COLOURS.length ? 1.1 : 1.6,
-            ...(at >= COLOURS.length && { dash: [6, 4] }),
-          }
-        }),
-      ],
-    }
-  }
-  const [line, band, single] = ['--line', '--band', '--single'].map(styleOf)
+/** uPlot needs it before it picks the ticks, so it is measured on ticks that are at least as fine. */
+const xLabelWidth = ({ axis, x }: Scene): number =>
+  Math.max(widthOf(xLabels(axis, evenTicks(x, 20))), axis === 'step' ? widthOf(xLabels(axis, x)) : 0)
+
+function xAxisOf(scene: () => Scene): uPlot.Axis {
   return {
-    bands: isWithin(runs[0]!) ? [{ series: [1, 2], fill: band! }] : [],
-    series: [
-      {},
-      { ...plain, stroke: band!, width: 1 },
-      { ...plain, stroke: band!, width: 1 },
-      { ...marked, stroke: isSmooth ? band! : line!, width: isSmooth ? 1 : 1.6 },
-      ...(isSmooth ? [{ ...plain, stroke: line!, width: 1.8 }] : []),
-      ...(rank === null ? [] : [{ ...plain, stroke: single!, width: 1.8 }]),
-    ],
+    ...axisStyle(),
+    size: 26,
+    space: () => Math.max(56, xLabelWidth(scene()) + X_GAP_PX),
+    values: (_, ticks) => xLabels(scene().axis, ticks),
+    ...(scene().axis === 'step' && { incrs: WHOLE_STEPS }),
+    ...(scene().axis === 'time' && { incrs: TIME_STEPS_S }),
   }
 }
 
-/** A sum over ranks is beyond what each of them has: a band elsewhere would say nothing of the line. */
-const isWithin = ({ columns: { value, min, max } }: Curve): boolean =>
-  value.every(
-    (one, at) =>
-      !(
-        one > max[at]! + 1e-6 * Math.abs(max[at]!) + 1e-12
-        || one < min[at]! - 1e-6 * Math.abs(min[at]!) - 1e-12
-      ),
-  )
-
-/** Where a value was NaN or infinite, so that nobody takes it for a gap. */
-function markOdd(plot: uPlot, runs: readonly Curve[]): void {
-  const { ctx, bbox } = plot
-  ctx.fillStyle = styleOf('--bad')
-  const size = MARK_PX * devicePixelRatio
-  const foot = bbox.top + bbox.height
-  for (const {
-    xs,
-    columns: { odd },
-  } of runs) {
-    for (const [at, x] of xs.entries()) {
-      const left = odd[at] === 0 ? -1 : plot.valToPos(x, 'x', true)
-      if (left < bbox.left || left > bbox.left + bbox.width) continue
-      ctx.beginPath()
-      ctx.moveTo(left - size, foot)
-      ctx.lineTo(left + size, foot)
-      ctx.lineTo(left, foot - 1.6 * size)
-      ctx.fill()
-    }
+function yAxisOf(scene: () => Scene): uPlot.Axis {
+  return {
+    ...axisStyle(),
+    gap: Y_GAP_PX,
+    // uPlot drops the axis unless one of its own increments fits, as none does for values near 1e-20.
+    incrs: [10],
+    space: 0,
+    splits: (plot) => {
+      const { y, isLog, metric } = scene()
+      const most = Math.max(3, Math.min(10, Math.floor(plot.height / Y_TICK_PX) - 1))
+      return isLog ? logTicks(y, most) : evenTicks(y, most, isInBytes(metric) ? 1024 : 1)
+    },
+    filter: (_, ticks) => ticks,
+    values: (_, ticks) => tickLabels(ticks, scene().metric),
+    // Half of the first x label extends under this axis.
+    size: (_, labels: string[] | null) =>
+      Math.ceil(Math.max(widthOf(labels ?? []) + Y_GAP_PX + 2, xLabelWidth(scene()) / 2, 34)),
   }
 }
 
-/** Moves the cursor of all charts to the next bucket of this one, or the one before. */
-export function moveCursor(plot: uPlot, by: number): void {
-  const [xs] = plot.data
-  const at = plot.cursor.idx ?? placeOf(Float64Array.from(xs), null)
-  const next = Math.max(0, Math.min(xs.length - 1, at + by))
-  plot.setCursor({ left: plot.valToPos(xs[next]!, 'x'), top: HEIGHT_PX / 3 })
+let ruler: CanvasRenderingContext2D | undefined
+
+function widthOf(labels: readonly string[]): number {
+  const context = (ruler ??= document.createElement('canvas').getContext('2d')!)
+  context.font = FONT
+  return Math.max(0, ...labels.map((label) => context.measureText(label).width))
 }

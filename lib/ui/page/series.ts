@@ -32,6 +32,8 @@ export interface Shown {
   rank: Sent | null
   /** True until all rows of the current view have arrived. Updates of live runs do not count. */
   isLoading: boolean
+  /** Whether the rows have smoothed values. They lag behind the view while it loads. */
+  isSmooth?: boolean
 }
 
 const NOTHING: Shown = { runs: [], axis: 'step', by: [], rank: null, isLoading: true }
@@ -136,6 +138,7 @@ export class Rows {
         by: of(metricOfAxis(axis)),
         earlier: of(metricOfAxis(axis), earlier?.series ?? []),
         rank: alone?.length === 0 ? null : alone,
+        isSmooth: smooth > 0,
         isLoading: isPart && shown.peek().isLoading,
       }
     }

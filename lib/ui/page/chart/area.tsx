@@ -1,0 +1,115 @@
+/** The plot of a chart, with what follows the mouse and the arrow keys: crosshair, markers and tooltip. */
+import { useSignal, type Signal } from '@preact/signals'
+import type { JSX } from 'preact'
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
+import { stepsWithin } from '../curves.ts'
+import { cursorOf, Drawing, type Drawn } from '../drawing.ts'
+import type { Scene } from '../plot.ts'
+import { go } from '../store.ts'
+import { piecesOf, topOf } from './paint.ts'
+import { pointerAfter, pointerNear, readingOf, readingsAt, type Pointer, type Reading } from './pointer.ts'
+import { Tooltip } from './tooltip.tsx'
+
+/** Of more lines, only the nearest gets a marker at the pointer. */
+const MARKED_MAX = 20
+
+function zoom({ axis, lines }: Scene, from: number, to: number): void {
+  const curves = lines.flatMap((line) => line.curves)
+  const steps = axis === 'step' ? [Math.round(from), Math.round(to)] : stepsWithin(curves, from, to)
+  if (steps !== null) go({ from: steps[0], to: steps[1] })
+}
+
+export function PlotArea({ scene, isLoading }: { scene: Scene; isLoading: boolean }): JSX.Element {
+  const box = useRef<HTMLDivElement>(null)
+  const [drawing, setDrawing] = useState<Drawing | null>(null)
+  const pointer = useSignal<Pointer | null>(null)
+  const isByKey = useSignal(false)
+  useLayoutEffect(() => {
+    const its: Drawing = new Drawing(box.current!, { zoom: (from, to) => zoom(its.drawn.peek()!.scene, from, to) })
+    setDrawing(its)
+    return () => its.close()
+  }, [])
+  useLayoutEffect(() => drawing?.show(scene), [drawing, scene])
+  const point = (next: Pointer | null): void => {
+    if (next?.line === pointer.peek()?.line && next?.at === pointer.peek()?.at) return
+    pointer.value = next
+    cursorOf(scene.axis).value = next?.x ?? null
+  }
+  useEffect(() => () => point(null), [scene.axis])
+  const hover = ({ clientX, clientY, buttons }: MouseEvent): void => {
+    const drawn = drawing?.drawn.peek()
+    if (!drawn || buttons !== 0) return point(null)
+    const { left, top } = drawn.plot.over.getBoundingClientRect()
+    isByKey.value = false
+    point(pointerNear(drawn, clientX - left, clientY - top))
+  }
+  const press = (event: KeyboardEvent): void => {
+    const next = pointerAfter(event.key, scene, pointer.peek())
+    if (next === undefined) return
+    event.preventDefault()
+    isByKey.value = true
+    point(next)
+  }
+  const isEmpty = scene.lines.every(({ xs }) => xs.length === 0)
+  return (
+    <div class="plot-area">
+      <div
+        ref={box}
+        class="plot"
+        role="img"
+        tabIndex={0}
+        aria-label={`chart of ${scene.metric}`}
+        onKeyDown={press}
+        onMouseMove={hover}
+        onMouseLeave={() => point(null)}
+        onBlur={() => point(null)}
+        onDblClick={() => go({ from: null, to: null })}
+      />
+      {isLoading && <p class={isEmpty ? 'plot-note' : 'plot-note partial'}>Loading…</p>}
+      {!isLoading && isEmpty && <p class="plot-note">No values in this range</p>}
+      <div aria-live={isByKey.value ? 'polite' : 'off'}>
+        {drawing !== null && <Overlay drawing={drawing} pointer={pointer} />}
+      </div>
+    </div>
+  )
+}
+
+function Overlay({ drawing, pointer }: { drawing: Drawing; pointer: Signal<Pointer | null> }): JSX.Element | null {
+  const drawn = drawing.drawn.value
+  const x = drawn && cursorOf(drawn.scene.axis).value
+  if (drawn === null || x === null) return null
+  const { plot, scene } = drawn
+  const near = readingOf(scene.lines, pointer.value)
+  const { left, top, width, height } = plot.over.style
+  return (
+    <>
+      <svg class="plot-marks" style={{ left, top, width, height }} aria-hidden="true">
+        <path class="crosshair" d={`M${Math.floor(plot.valToPos(x, 'x')) + 0.5} 0v${parseFloat(height)}`} />
+        {near !== null && <Marks drawn={drawn} near={near} />}
+      </svg>
+      {near !== null && <Tooltip drawn={drawn} near={near} />}
+    </>
+  )
+}
+
+/** In SVG, so that moving the mouse never repaints the lines of 200 runs. */
+function Marks({ drawn, near }: { drawn: Drawn; near: Reading }): JSX.Element {
+  const { plot, scene } = drawn
+  const { line } = near
+  const path = useMemo(() => piecesOf(plot, line, line.ys).map((points) => (points.length > 0 ? `M${points.join(' ')}` : '')).join(''), [drawn, line])
+  const marked = scene.lines.length > MARKED_MAX ? [near] : readingsAt(scene.lines, near, scene.axis)
+  return (
+    <>
+      {scene.lines.length > 1 && (
+        <>
+          <path class="highlight halo" d={path} />
+          <path class="highlight" d={path} stroke={line.colour} stroke-dasharray={line.dash.join(' ')} />
+        </>
+      )}
+      {marked.map(({ line: { id, xs, ys, colour }, at }) => {
+        const [cx, cy] = [plot.valToPos(xs[at]!, 'x'), topOf(plot, ys[at]!)]
+        return !Number.isNaN(cy) && <circle key={id} cx={cx} cy={cy} r={id === line.id ? 4.5 : 3} fill={colour} />
+      })}
+    </>
+  )
+}

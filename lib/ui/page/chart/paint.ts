@@ -1,0 +1,129 @@
+/** Paints lines, bands and markers inside uPlot's axes. Each line has its own x values. */
+import type uPlot from 'uplot'
+import { styleOf, type Line } from './lines.ts'
+
+/** Points get markers if they are at least this far apart on average (CSS pixels). */
+const SPARSE_PX = 14
+const MARK_PX = 4
+/** Beyond this many lines, everything is drawn thinner and lighter. */
+const CROWD = 20
+
+type Point = readonly [left: number, top: number]
+
+/** The drawable points of a line between its restarts, in CSS pixels from the corner of the plot area. */
+export function piecesOf(plot: uPlot, { xs, restarts }: Line, ys: Float64Array): Point[][] {
+  const pieces: Point[][] = [[]]
+  for (const [at, x] of xs.entries()) {
+    if (restarts.includes(x)) pieces.push([])
+    const top = topOf(plot, ys[at]!)
+    if (!Number.isNaN(top)) pieces.at(-1)!.push([plot.valToPos(x, 'x'), top])
+  }
+  return pieces
+}
+
+/** NaN for a value that has no position: one that is not finite, or not positive on a log scale. */
+export function topOf(plot: uPlot, value: number): number {
+  const top = plot.valToPos(value, 'y')
+  // Canvas and SVG drop a path with huge coordinates, such as a spike far beyond a fixed y range.
+  return Number.isFinite(top) ? Math.max(-1e6, Math.min(1e6, top)) : NaN
+}
+
+export function paint(plot: uPlot, lines: readonly Line[], ratio: number): void {
+  const { ctx, bbox } = plot
+  const [width, height] = [bbox.width / ratio, bbox.height / ratio]
+  const isCrowded = lines.length > CROWD
+  ctx.save()
+  ctx.translate(bbox.left, bbox.top)
+  ctx.scale(ratio, ratio)
+  ctx.save()
+  ctx.beginPath()
+  ctx.rect(-1, -1, width + 2, height + 2)
+  ctx.clip()
+  ctx.lineJoin = 'bevel'
+  const faint = isCrowded ? 0.5 : 1
+  for (const line of lines) {
+    ctx.strokeStyle = ctx.fillStyle = line.colour
+    if (line.band !== null) paintBand(plot, line, (lines.length > 2 ? 0.12 : 0.16) * faint)
+    if (line.raw !== null) stroke(ctx, piecesOf(plot, line, line.raw), 1, 0.3 * faint)
+  }
+  const paths = lines.map((line) => ({ line, pieces: piecesOf(plot, line, line.ys) }))
+  for (const { line, pieces } of paths) {
+    ctx.strokeStyle = line.colour
+    stroke(ctx, pieces, isCrowded ? 1 : 1.5, isCrowded ? 0.8 : 1, line.dash)
+  }
+  // Markers on the edge of the plot area stay whole.
+  ctx.restore()
+  const isInside = ([left, top]: Point): boolean => left > -1 && left < width + 1 && top > -1 && top < height + 1
+  for (const { line, pieces } of paths) {
+    const points = pieces.flat()
+    if (points.length * SPARSE_PX > width || (isCrowded && points.length > 1)) continue
+    ctx.fillStyle = line.colour
+    paintMarkers(ctx, points.filter(isInside), points.length === 1 ? MARK_PX - 0.5 : 2.2)
+  }
+  paintNonFinite(plot, lines, width, height)
+  ctx.restore()
+}
+
+function trace(ctx: CanvasRenderingContext2D, pieces: readonly Point[][]): void {
+  ctx.beginPath()
+  for (const points of pieces) {
+    if (points.length > 0) ctx.moveTo(...points[0]!)
+    for (const [left, top] of points) ctx.lineTo(left, top)
+  }
+}
+
+function stroke(
+  ctx: CanvasRenderingContext2D,
+  pieces: readonly Point[][],
+  width: number,
+  alpha: number,
+  dash: readonly number[] = [],
+): void {
+  ctx.lineWidth = width
+  ctx.globalAlpha = alpha
+  ctx.setLineDash(dash)
+  trace(ctx, pieces)
+  ctx.stroke()
+}
+
+function paintBand(plot: uPlot, line: Line, alpha: number): void {
+  const { ctx } = plot
+  const { low, high } = line.band!
+  // On a log scale, a band that reaches zero ends at the bottom of the plot.
+  const floors = low.map((one, at) =>
+    Number.isNaN(topOf(plot, one)) && high[at]! > 0 ? plot.scales['y']!.min! : one,
+  )
+  const lower = piecesOf(plot, line, floors)
+  const outlines = piecesOf(plot, line, high).map((upper, at) => upper.concat(lower[at]!.toReversed()))
+  ctx.globalAlpha = line.group === null ? alpha : 0.16
+  trace(ctx, outlines)
+  ctx.fill()
+  // A spike is one bucket wide, so the fill alone would be invisible.
+  stroke(ctx, outlines, 1, line.group !== null && line.xs.length > 1 ? 0.16 : 3 * alpha)
+}
+
+function paintMarkers(ctx: CanvasRenderingContext2D, points: readonly Point[], radius: number): void {
+  ctx.beginPath()
+  for (const [left, top] of points) {
+    ctx.moveTo(left + radius, top)
+    ctx.arc(left, top, radius, 0, 2 * Math.PI)
+  }
+  ctx.fill()
+}
+
+/** Marks NaN and infinite values on the x axis, so that they are not mistaken for a gap. */
+function paintNonFinite(plot: uPlot, lines: readonly Line[], width: number, foot: number): void {
+  const { ctx } = plot
+  ctx.fillStyle = styleOf('--bad')
+  ctx.beginPath()
+  for (const { xs, columns } of lines.flatMap(({ curves }) => curves)) {
+    for (const [at, x] of xs.entries()) {
+      const left = columns.odd[at] === 0 ? -1 : plot.valToPos(x, 'x')
+      if (left <= -1 || left >= width + 1) continue
+      ctx.moveTo(left - MARK_PX, foot)
+      ctx.lineTo(left + MARK_PX, foot)
+      ctx.lineTo(left, foot - 1.6 * MARK_PX)
+    }
+  }
+  ctx.fill()
+}

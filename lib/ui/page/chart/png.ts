@@ -1,0 +1,61 @@
+/** A chart as a picture for slides: the same size everywhere, opaque, with its title and full legend. */
+import uPlot from 'uplot'
+import { metricOfAxis } from '../../core-axis.ts'
+import { dataOf, optionsOf, type Scene } from '../plot.ts'
+import { styleOf, type Line } from './lines.ts'
+
+/** In CSS pixels. */
+const [WIDTH, PLOT_HEIGHT, MARGIN, TITLE_HEIGHT, ROW_HEIGHT, SWATCH] = [1000, 440, 24, 56, 20, 24]
+const INNER = WIDTH - 2 * MARGIN
+const LEGEND_FONT = '12px system-ui'
+
+export async function pngOf(scene: Scene): Promise<Blob> {
+  const plot = await new Promise<uPlot>((resolve) => {
+    const options = optionsOf(() => scene, INNER, PLOT_HEIGHT)
+    options.hooks!.ready = [resolve]
+    void new uPlot(options, dataOf(scene), document.createElement('div'))
+  })
+  const canvas = document.createElement('canvas')
+  const ctx = canvas.getContext('2d')!
+  ctx.font = LEGEND_FONT
+  const widest = Math.max(...scene.lines.map((line) => ctx.measureText(labelOf(line)).width))
+  const columns = Math.max(2, Math.floor(INNER / (widest + SWATCH + MARGIN)))
+  const legendTop = TITLE_HEIGHT + PLOT_HEIGHT + 2 * ROW_HEIGHT
+  const height = legendTop + Math.ceil(scene.lines.length / columns) * ROW_HEIGHT + MARGIN / 2
+  canvas.width = Math.floor(WIDTH * uPlot.pxRatio)
+  canvas.height = Math.floor(height * uPlot.pxRatio)
+  ctx.scale(uPlot.pxRatio, uPlot.pxRatio)
+  ctx.fillStyle = styleOf('--ground')
+  ctx.fillRect(0, 0, WIDTH, height)
+  ctx.drawImage(plot.ctx.canvas, MARGIN, TITLE_HEIGHT, INNER, PLOT_HEIGHT)
+  plot.destroy()
+  ctx.textBaseline = 'middle'
+  ctx.fillStyle = styleOf('--text')
+  ctx.font = '600 18px system-ui'
+  ctx.fillText(scene.metric, MARGIN, TITLE_HEIGHT / 2 + 4, INNER)
+  ctx.font = LEGEND_FONT
+  for (const [at, line] of scene.lines.entries()) {
+    const [left, top] = [((at % columns) * INNER) / columns, Math.floor(at / columns) * ROW_HEIGHT]
+    paintEntry(ctx, line, MARGIN + left, legendTop + top, INNER / columns)
+  }
+  ctx.fillStyle = styleOf('--dim')
+  ctx.textAlign = 'center'
+  ctx.fillText(metricOfAxis(scene.axis) ?? scene.axis, WIDTH / 2, TITLE_HEIGHT + PLOT_HEIGHT + 8, INNER)
+  return new Promise((resolve) => {
+    canvas.toBlob((blob) => resolve(blob!), 'image/png')
+  })
+}
+
+const labelOf = ({ name, group, curves }: Line): string =>
+  group === null ? name : `${name} (mean ± std, n = ${curves.length})`
+
+function paintEntry(ctx: CanvasRenderingContext2D, line: Line, left: number, top: number, width: number): void {
+  ctx.strokeStyle = line.colour
+  ctx.lineWidth = 2.5
+  ctx.setLineDash(line.dash)
+  ctx.beginPath()
+  ctx.moveTo(left, top)
+  ctx.lineTo(left + SWATCH, top)
+  ctx.stroke()
+  ctx.fillText(labelOf(line), left + SWATCH + 6, top, width - SWATCH - 12)
+}

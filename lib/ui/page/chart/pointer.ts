@@ -1,0 +1,96 @@
+/** Which point of which line the mouse or the arrow keys are on, and what the other lines have there. */
+import { placeOf } from '../curves.ts'
+import type { Drawn } from '../drawing.ts'
+import type { Line } from './lines.ts'
+import { topOf } from './paint.ts'
+
+/** There are more buckets than pixels, so the mouse also reaches those within this distance (CSS pixels). */
+const REACH_PX = 3
+/** Where envelopes overlap other runs' lines, a line wins unless it is this much farther away. */
+const ENVELOPE_PENALTY_PX = 12
+const PAGE_POINTS = 50
+
+/** It has `x` as well as `at`, because the points of a live run move when its buckets are merged. */
+export interface Pointer {
+  line: string
+  at: number
+  x: number
+}
+
+export interface Reading {
+  line: Line
+  at: number
+}
+
+const pointerAt = ({ line, at }: Reading): Pointer => ({ line: line.id, at, x: line.xs[at]! })
+
+function nearestPlace(xs: Float64Array, x: number): number {
+  const at = placeOf(xs, x)
+  return xs[at + 1]! - x < x - xs[at]! ? at + 1 : at
+}
+
+/** @param left, top The mouse position, in CSS pixels from the corner of the plot area. */
+export function pointerNear({ plot, scene }: Drawn, left: number, top: number): Pointer | null {
+  const [from, x, to] = [-REACH_PX, 0, REACH_PX].map((by) => plot.posToVal(left + by, 'x'))
+  const gapTo = (value: number | undefined): number => {
+    const gap = Math.abs(topOf(plot, value ?? NaN) - top)
+    return Number.isNaN(gap) ? plot.height : gap
+  }
+  let best: (Reading & { distance: number }) | null = null
+  for (const line of scene.lines) {
+    const { xs, ys, band } = line
+    if (xs.length === 0) continue
+    const nearest = xs[nearestPlace(xs, x!)]!
+    let at = placeOf(xs, Math.min(from!, nearest))
+    while (xs[at - 1] === xs[at]) at--
+    for (; xs[at]! <= Math.max(to!, nearest); at++) {
+      if (xs[at]! < Math.min(from!, nearest)) continue
+      const toEdge = Math.min(gapTo(band?.low[at]), gapTo(band?.high[at])) + ENVELOPE_PENALTY_PX
+      const distance = Math.hypot(plot.valToPos(xs[at]!, 'x') - left, Math.min(gapTo(ys[at]), toEdge))
+      if (best === null || distance < best.distance) best = { line, at, distance }
+    }
+  }
+  return best && pointerAt(best)
+}
+
+export function readingOf(lines: readonly Line[], pointer: Pointer | null): Reading | null {
+  const line = lines.find(({ id, xs }) => id === pointer?.line && xs.length > 0)
+  if (line === undefined || pointer === null) return null
+  return { line, at: line.xs[pointer.at] === pointer.x ? pointer.at : nearestPlace(line.xs, pointer.x) }
+}
+
+/** The point of each line that reaches as far as `near`, from the highest to the lowest. */
+export function readingsAt(lines: readonly Line[], near: Reading, axis: string): Reading[] {
+  const x = near.line.xs[near.at]!
+  const readings = lines.flatMap((line): Reading[] => {
+    if (line === near.line) return [near]
+    const { xs, lastSteps } = line
+    if (axis !== 'step') return x >= xs[0]! && x <= xs.at(-1)! ? [{ line, at: nearestPlace(xs, x) }] : []
+    if (!(near.line.lastSteps[near.at]! >= xs[0]! && x <= lastSteps.at(-1)!)) return []
+    const before = placeOf(xs, x)
+    return [{ line, at: x <= lastSteps[before]! ? before : nearestPlace(xs, x) }]
+  })
+  // NaN comes first: it is what the reader must not miss.
+  const height = ({ line, at }: Reading): number => (Number.isNaN(line.ys[at]) ? Infinity : line.ys[at]!)
+  return readings.sort((a, b) => height(b) - height(a) || 0)
+}
+
+/** Where a key moves the pointer; undefined if it is no key for that. */
+export function pointerAfter(
+  key: string,
+  { lines, axis }: Drawn['scene'],
+  pointer: Pointer | null,
+): Pointer | undefined {
+  const drawn = lines.filter(({ xs }) => xs.length > 0)
+  if (drawn.length === 0) return undefined
+  const longest = drawn.reduce((most, line) => (line.xs.at(-1)! > most.xs.at(-1)! ? line : most))
+  const near = readingOf(lines, pointer) ?? { line: longest, at: longest.xs.length - 1 }
+  const along = { ArrowLeft: -1, ArrowRight: 1, PageUp: -PAGE_POINTS, PageDown: PAGE_POINTS }[key]
+  const by = along ?? { Home: -Infinity, End: Infinity }[key]
+  if (by !== undefined)
+    return pointerAt({ ...near, at: Math.max(0, Math.min(near.line.xs.length - 1, near.at + by)) })
+  const across = { ArrowUp: -1, ArrowDown: 1 }[key]
+  if (across === undefined || drawn.length === 1) return undefined
+  const readings = readingsAt(lines, near, axis)
+  return pointerAt(readings[readings.indexOf(near) + across] ?? near)
+}

@@ -1,0 +1,194 @@
+/** The values at the pointer, in full: those of one step, or the summary of a step range, labeled as such. */
+import type { JSX } from 'preact'
+import { useLayoutEffect, useRef } from 'preact/hooks'
+import { metricOfAxis } from '../../core-axis.ts'
+import { readoutAt } from '../../core-readout.ts'
+import { hasExactSteps } from '../curves.ts'
+import type { Drawn } from '../drawing.ts'
+import type { Scene } from '../plot.ts'
+import { count, formatDuration, formatValue } from '../words.ts'
+import { readingsAt, type Reading } from './pointer.ts'
+import { Swatch } from './swatch.tsx'
+
+/** Of more lines, the tooltip lists the nearest one and its neighbors by value. */
+const ROWS_MAX = 12
+/** From the pointer and from the edges of the window (CSS pixels). */
+const GAP_PX = 14
+const SMALL_PLOT_PX = 300
+
+const stepsOf = ({ line, at }: Reading): [number, number] => [
+  Math.floor(line.firstSteps[at]!),
+  Math.floor(line.lastSteps[at]!),
+]
+const stepText = (reading: Reading): string => [...new Set(stepsOf(reading))].map(count).join('–')
+const isRange = ({ line: { group, curves, firstSteps, lastSteps }, at }: Reading): boolean =>
+  group === null ? curves[0]!.columns.rows[at]! > 1 : lastSteps[at]! > firstSteps[at]!
+
+/** The optional columns of the table. */
+interface Layout {
+  hasUnit: boolean
+  hasRange: boolean
+  hasSmooth: boolean
+  hasSteps: boolean
+}
+
+export function Tooltip({ drawn, near }: { drawn: Drawn; near: Reading }): JSX.Element {
+  const box = useRef<HTMLDivElement>(null)
+  const { plot, scene } = drawn
+  const x = near.line.xs[near.at]!
+  useLayoutEffect(() => {
+    const move = (): void => place(box.current!, plot.over.getBoundingClientRect(), plot.valToPos(x, 'x'))
+    move()
+    addEventListener('scroll', move, true)
+    return () => removeEventListener('scroll', move, true)
+  })
+  const all = readingsAt(scene.lines, near, scene.axis)
+  const first = Math.max(0, Math.min(all.indexOf(near) - ROWS_MAX / 2, all.length - ROWS_MAX))
+  const shown = all.slice(first, first + ROWS_MAX)
+  const below = all.length - first - shown.length
+  const isGrouped = near.line.group !== null
+  const layout: Layout = {
+    hasUnit: !isGrouped && shown.some((one) => /[^\d]$/.test(shortOf(one, scene))),
+    hasRange: !isGrouped && shown.some(isRange),
+    hasSmooth: !isGrouped && near.line.raw !== null,
+    hasSteps: shown.some((one) => stepText(one) !== stepText(near)),
+  }
+  return (
+    <div ref={box} class="tooltip" role="tooltip">
+      <Heading near={near} scene={scene} />
+      <table>
+        <Head layout={layout} isGrouped={isGrouped} isSmooth={near.line.raw !== null} />
+        <tbody>
+          {shown.map((one) => (
+            <Row key={one.line.id} reading={one} isNear={one === near && all.length > 1} {...{ layout, scene }} />
+          ))}
+        </tbody>
+      </table>
+      <Ranks reading={near} scene={scene} />
+      {all.length > shown.length && <p class="tooltip-more">{`Not listed: ${first} higher, ${below} lower`}</p>}
+    </div>
+  )
+}
+
+/** Below a small plot, which it would cover; otherwise beside the pointer. Always inside the window. */
+function place(box: HTMLElement, area: DOMRect, left: number): void {
+  const { offsetWidth: width, offsetHeight: height, style } = box
+  const [x, below] = [area.left + left, area.bottom + 2 * GAP_PX]
+  const isBelow = area.height < SMALL_PLOT_PX && below + height <= innerHeight
+  const beside = x + width + 2 * GAP_PX <= innerWidth ? x + GAP_PX : x - GAP_PX - width
+  const within = (start: number, room: number): string => `${Math.max(GAP_PX / 2, Math.min(start, room - GAP_PX / 2))}px`
+  style.left = within(isBelow ? x - width / 2 : beside, innerWidth - width)
+  style.top = within(isBelow ? below : area.top, innerHeight - height)
+}
+
+function Heading({ near, scene: { axis, metric } }: { near: Reading; scene: Scene }): JSX.Element {
+  const { line, at } = near
+  const [x, by] = [line.xs[at]!, metricOfAxis(axis)]
+  const hasSteps = !Number.isNaN(line.firstSteps[at])
+  const isSummary = hasSteps ? isRange(near) : line.curves.some(({ width }) => width > 1)
+  const steps = `${hasExactSteps(metric) ? '' : '≈ '}${stepText(near)}`
+  const isRough = line.curves.some(({ approximate }) => (hasSteps ? approximate?.has(at) : approximate?.size))
+  const value = by === null ? formatDuration(1000 * x) : formatValue(x, by)
+  const xText = `${by ?? 'time'} ${isRough ? '≈ ' : ''}${value}`
+  return (
+    <p class="tooltip-head">
+      <b class="tooltip-step">{hasSteps ? `${isSummary ? 'Mean of steps' : 'Step'} ${steps}` : xText}</b>
+      {hasSteps && axis !== 'step' && <span class="dim">{isSummary ? `from ${xText}` : xText}</span>}
+      {!hasSteps && isSummary && <span class="dim">means of step ranges</span>}
+    </p>
+  )
+}
+
+const valueOf = ({ line, at }: Reading): number =>
+  line.group?.mean[at] ?? readoutAt(line.curves[0]!.columns, at).value
+
+function shortOf(reading: Reading, { metric }: Scene): string {
+  const value = valueOf(reading)
+  return Number.isFinite(value) ? formatValue(value, metric) : ''
+}
+
+function Head(props: { layout: Layout; isGrouped: boolean; isSmooth: boolean }): JSX.Element | null {
+  const { layout, isGrouped, isSmooth } = props
+  const { hasUnit, hasRange, hasSmooth, hasSteps } = layout
+  if (!(isGrouped || hasRange || hasSmooth || hasSteps)) return null
+  const names = [
+    isGrouped ? 'Group' : 'Run',
+    hasUnit && '',
+    isGrouped || hasRange ? 'Mean' : 'Value',
+    ...(isGrouped ? ['Std', 'n'] : hasRange ? ['Min', 'Max'] : []),
+    isSmooth && 'Smoothed',
+    hasSteps && 'Step',
+  ].filter((name) => name !== false)
+  return (
+    <thead>
+      <tr>
+        {names.map((name) => (
+          <th key={name}>{name}</th>
+        ))}
+      </tr>
+    </thead>
+  )
+}
+
+function Row(props: { reading: Reading; isNear: boolean; layout: Layout; scene: Scene }): JSX.Element {
+  const { reading, isNear, layout, scene } = props
+  const { line, at } = reading
+  const { group } = line
+  const [first, last] = stepsOf(reading)
+  const { low, high, odd } = line.curves[0]!.columns
+  const short = (value: number | undefined): string => formatValue(value, scene.metric)
+  const id = { [group === null ? 'data-run' : 'data-group']: group === null ? line.id : line.name }
+  return (
+    <tr class={isNear ? 'near' : ''} {...id} data-first={first} data-last={last}>
+      <th scope="row">
+        <span>
+          <Swatch line={line} />
+          <span class="name ellipsis">{line.name}</span>
+          {group === null && odd[at]! > 0 && <em>{`${count(odd[at]!)} NaN or Inf`}</em>}
+        </span>
+      </th>
+      {layout.hasUnit && <td>{shortOf(reading, scene)}</td>}
+      <Exact kind="value" value={valueOf(reading)} />
+      {layout.hasRange && <Exact kind="low" value={isRange(reading) ? low[at] : undefined} />}
+      {layout.hasRange && <Exact kind="high" value={isRange(reading) ? high[at] : undefined} />}
+      {group !== null && (
+        <>
+          <td class="std">{group.count[at]! > 1 ? `± ${short(group.std[at])}` : '–'}</td>
+          <td class="n">
+            {group.count[at]}
+            {group.interpolated[at]! > 0 && <small>{` (${group.interpolated[at]} interpolated)`}</small>}
+          </td>
+        </>
+      )}
+      {line.raw !== null && <td class="smooth">{short(line.ys[at])}</td>}
+      {layout.hasSteps && <td class="dim">{stepText(reading)}</td>}
+    </tr>
+  )
+}
+
+/** Every digit, as `rankzero export` writes it. Those after the fourth significant decimal are dimmed. */
+function Exact({ kind, value }: { kind: string; value: number | undefined }): JSX.Element {
+  const text = String(value ?? '')
+  const [, lead = text, tail, exponent] = /^(-?0\.0*\d{1,4}|-?\d+\.\d{1,3})(\d*)(e.*)?$/.exec(text) ?? []
+  return (
+    <td class={`exact ${kind}`}>
+      {lead}
+      <small>{tail}</small>
+      {exponent}
+    </td>
+  )
+}
+
+/** The rank band at the pointer. Comparisons do not load it. */
+function Ranks({ reading, scene }: { reading: Reading; scene: Scene }): JSX.Element | null {
+  const { line, at } = reading
+  const { min, max, minRank, maxRank, count: ranks, expected } = line.curves[0]!.columns
+  if (line.group !== null || !(expected[at]! > 1)) return null
+  const of = (value: number, rank: number): string =>
+    formatValue(value, scene.metric) + (rank < 0 ? '' : ` (rank ${rank})`)
+  const notes = [
+    max[at]! > min[at]! && `Ranks: ${of(min[at]!, minRank[at]!)} – ${of(max[at]!, maxRank[at]!)}`,
+    ranks[at]! < expected[at]! && `${isRange(reading) ? 'as few as ' : ''}${ranks[at]} of ${expected[at]} ranks`,
+  ].filter(Boolean)
+  return notes.length === 0 ? null : <p class="tooltip-ranks">{notes.join(' · ')}</p>
+}
