@@ -97,3 +97,19 @@ print(run.dir)`)], envOf(alone))
   const dir = `${alone.dir}/${alone.runs()[0]}`
   expect(stdout).toBe(`${dir}\n${dir} True 1\n${dir}\n`)
 }, 120_000)
+
+it('a run that ends at once has an ID, a directory and charts in a notebook', async () => {
+  const alone = new Place()
+  onTestFinished(() => alone.dispose())
+  const { stdout, stderr } = await alone.run([PYTHON, script(alone, `
+import base64, gzip, html, re, rankzero
+run = rankzero.init()
+run.log({"loss": 0.25}, step=3)
+run.end()
+page = html.unescape(run._repr_html_())
+series = gzip.decompress(base64.b64decode(re.search('id="saved-series">([^<]*)', page).group(1)))
+print(run.id, run.dir, b'"metric":"loss","length":1' in series)`)], envOf(alone))
+  expect(stderr).toBe('')
+  const [id] = alone.runs()
+  expect(stdout).toBe(`${id} ${alone.dir}/${id} True\n`)
+}, 120_000)

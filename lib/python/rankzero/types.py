@@ -376,10 +376,14 @@ class Run:
     def __repr__(self) -> str:
         return "<rankzero %s>" % ", ".join("%s %s" % each for each in self._shown())
 
+    def _await_stored(self) -> None:
+        """After `end()`, waits briefly until the run directory has the values of this process."""
+
     def _repr_html_(self) -> str:
         from ._reader.charts import charts_html  # Trainers start without them.
         from ._reader.display import facts_html, last_values
 
+        self._await_stored()
         facts = facts_html([*self._shown(), *last_values(self.summary.items())])
         return facts if self._known_id() is None else facts + charts_html(str(self.dir))
 

@@ -5,6 +5,7 @@ from contextlib import suppress
 from typing import Optional
 
 from .._base.format import PAGE_BYTES, TEXT_AT
+from .header import OwnerHeader
 
 REQUEST_AT = 208
 REPLY_AT = 216
@@ -17,6 +18,7 @@ class ExitMark:
 
     def __init__(self, fd: int) -> None:
         self._fd = fd
+        self._run: Optional[str] = None
 
     @classmethod
     def announce(cls, path: str) -> "Optional[ExitMark]":
@@ -42,9 +44,21 @@ class ExitMark:
             return None
         return self._read(TEXT_AT, int(min(PAGE_BYTES, -reply - 1))).decode("utf-8", "replace")
 
+    @property
+    def is_open(self) -> bool:
+        return self._fd >= 0
+
+    def run_id(self) -> Optional[str]:
+        """The agent may learn the run ID only after the journal was closed."""
+        if self._run is None and self.is_open:
+            self._run = OwnerHeader(None, self._fd).run_id()
+        return self._run
+
     def close(self) -> None:
+        self.run_id()
+        fd, self._fd = self._fd, -1
         with suppress(OSError):
-            os.close(self._fd)
+            os.close(fd)
 
     def _request(self, value: float) -> None:
         with suppress(OSError):  # The wait has a timeout.

@@ -57,6 +57,17 @@ class Delivery(NamedTuple):
         is_watched = abs(now_ms() - self.mark.heartbeat()) < BEAT_STALE_MS
         return self.mark.released() is None and (is_there or is_watched)
 
+    def run_id(self) -> Optional[str]:
+        return None if self.mark is None else self.mark.run_id()
+
+    def expects_answer(self) -> bool:
+        """Whether the agent has more to report to this process. Starts one if there is none."""
+        if self.mark is None or not self.mark.is_open or not self.is_pending():
+            return False
+        if os.path.exists(self.path):
+            self.keeper.ensure(now_ms())
+        return self.keeper.can_deliver
+
     def free(self, timed_out: bool = False) -> None:
         warning = self._timeout_warning() if timed_out else self.mark.released() if self.mark else None
         if warning:
@@ -95,20 +106,22 @@ def will_restart() -> bool:
         return False
 
 
-def wait_later(delivery: Delivery, exit: int) -> None:
+def wait_later(delivery: Delivery, exit: int) -> Delivery:
     """Call before the journal is closed. `exit`: the status that the run ends with."""
     mark = None if exit != 0 and will_restart() else ExitMark.announce(delivery.path)
+    delivery = delivery._replace(mark=mark)
     with _lock:
         for one in [one for one in _waiting if not one.is_pending()]:
             _waiting.remove(one)
             one.free()
-        _waiting.append(delivery._replace(mark=mark))
+        _waiting.append(delivery)
         for at, old in enumerate(_waiting[:-EXIT_RUNS_MAX]):
             _waiting[at] = old._replace(mark=None, pod=None)
             if old.mark is not None:
                 old.mark.close()
             if old.pod is not None:
                 old.pod.end()
+    return delivery
 
 
 def wait_for_all(waited_s: float = 0) -> None:

@@ -102,6 +102,8 @@ class Lifecycle:
         self.keeper = keeper
         self.autolog: Any = None
         """The `autolog.Auto` of this process, once PyTorch is imported."""
+        self.delivery: Optional[Delivery] = None
+        """Set at the end of a run without a supervisor."""
         # An exception that is being handled around init() is no failure: `except ImportError: train()`.
         self.handled_before = sys.exc_info()[1]
         self._recorder = recorder
@@ -339,7 +341,7 @@ class Lifecycle:
                 facts.dir,
                 self._attachments.last_artifact,
             )
-            wait_later(delivery, self._exit or 0)
+            self.delivery = wait_later(delivery, self._exit or 0)
         elif self._pod is not None:
             self._pod.end()
         with self._recorder.lock:

@@ -104,8 +104,7 @@ class WorkerRun(Run, RunState):
     def id(self) -> Optional[str]:
         until = monotonic() + ID_WAIT_MS / 1000
         while self._known_id() is None and self._may_wait:
-            # Without the rankzero command, no agent will ever report the ID.
-            if not self._recorder.is_open or monotonic() > until or not self._lifecycle.keeper.can_deliver:
+            if monotonic() > until or not self._expects_answer():
                 self._may_wait = False
             else:
                 sleep(EXIT_POLL_MS / 1000)
@@ -396,7 +395,25 @@ class WorkerRun(Run, RunState):
         self._lifecycle.leave(error)
 
     def _known_id(self) -> Optional[str]:
-        return self._journal.run_id() or self._lifecycle.facts.run
+        delivery = self._lifecycle.delivery
+        known = self._journal.run_id() or self._lifecycle.facts.run
+        return known or (None if delivery is None else delivery.run_id())
+
+    def _expects_answer(self) -> bool:
+        if self._recorder.is_open:
+            # Without the rankzero command, no agent will ever report the ID.
+            return self._lifecycle.keeper.can_deliver
+        return self._lifecycle.delivery is not None and self._lifecycle.delivery.expects_answer()
+
+    def _await_stored(self) -> None:
+        from .._reader.charts import has_ended
+
+        until = monotonic() + ID_WAIT_MS / 1000
+        directory = self.dir if self._recorder.ended else None
+        while directory is not None and monotonic() < until and self._expects_answer():
+            if has_ended(directory, self._journal.instance):
+                return
+            sleep(10 * EXIT_POLL_MS / 1000)
 
     def _state(self) -> str:
         return "ended" if self._recorder.ended else "live" if self._heir is None else self._heir._state()
