@@ -6,7 +6,7 @@ import { GeneratedRun, runIdAt } from './generate.js'
 import { checkChart, checkClose, checkRows, METRIC } from './values.js'
 import { PYTHON, until } from './workspace.js'
 
-const { decodeSeries, LINE } = await importDist('ui/core-frame.js')
+const { decodeSeries, FIELDS, LINE } = await importDist('ui/core-frame.js')
 const { openLedger } = await importDist('ledger/index.js')
 
 /** As the dashboard's page: buckets per chart, and the pause before it asks again for a partial answer. */
@@ -56,7 +56,7 @@ export async function firstChart(space, run, ids = [run.id]) {
     ...ids.map((id) => ['run', id]),
     ['metric', METRIC],
     ['most', BUCKETS],
-    ...(isSingle ? [] : LINE.map((field) => ['field', field])),
+    ...(isSingle ? FIELDS : LINE).map((field) => ['field', field]),
   ])
   const command = [...RANKZERO, 'ui', '--dir', dirname(run.dir), '--port', '0', '--no-token']
   let chart

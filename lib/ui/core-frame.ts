@@ -8,6 +8,8 @@
  */
 import { FIELDS, type Columns, type Field } from './core-series.ts'
 
+export { FIELDS }
+
 export interface SeriesHead {
   /** Id, as in RunLine. */
   run: string

@@ -139,6 +139,11 @@ function expectRows({ width, columns }: Cut, rows: Exported[], [from, to] = [0, 
       extreme('max') + 0,
     ])
     const values = finite('value')
+    const [low, high] = values.length === 0 ? [NaN, NaN] : [Math.min(...values), Math.max(...values)]
+    const ends = [columns.lastStep, columns.last, columns.low, columns.high, columns.finite]
+    expect(ends.map((one) => one[at]! + 0)).toEqual(
+      [own.at(-1)!.step, own.at(-1)!.value ?? NaN, low, high, values.length].map((one) => one + 0),
+    )
     const mean = values.reduce((sum, one) => sum + one / values.length, 0)
     const tolerance = own.length === 1 ? 0 : 1e-9 * (1 + Math.abs(mean))
     if (values.length === 0) expect(columns.value[at]).toBeNaN()
