@@ -22,7 +22,10 @@ it('labels last values as last, and guesses a direction only for undeclared metr
 })
 
 it('derives the direction of older runs from their values, never from the name', () => {
-  const [falling, flat] = [{ value: 3, best: 1 }, { value: 2, best: 2 }]
+  const [falling, flat] = [
+    { value: 3, best: 1 },
+    { value: 2, best: 2 },
+  ]
   expect(bestOf(runsWith('score', falling, flat), 'score')).toMatchObject({ goal: 'min', best: 1 })
   expect(bestOf(runsWith('score', { value: 1, best: 1 }, flat), 'score').best).toBeNull()
 })

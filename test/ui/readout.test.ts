@@ -15,14 +15,19 @@ function served(values: number[], most: number): Sent {
   const counts = { rows: last.map(() => 1), finite: last.map((one) => Number(Number.isFinite(one))) }
   const places = { firstStep: steps, lastStep: steps, firstTime: steps, lastTime: steps }
   const chart = new Chart(4096)
-  chart.replace(0, bucketsOf({ length: values.length, ...counts, ...places, last, mean, low: mean, high: mean }), 1)
+  chart.replace(
+    0,
+    bucketsOf({ length: values.length, ...counts, ...places, last, mean, low: mean, high: mean }),
+    1,
+  )
   const cut = chart.cut(ALL_STEPS, most)
   return { run: 'r', metric: 'm', length: cut.columns.step.length, ...cut }
 }
 
 const encoded = (sent: Sent, fields: readonly Field[]): ArrayBuffer =>
   encodeSeries([sent], false, fields).buffer as ArrayBuffer
-const received = (sent: Sent, fields: readonly Field[]): Sent => decodeSeries(encoded(sent, fields)).series[0]!
+const received = (sent: Sent, fields: readonly Field[]): Sent =>
+  decodeSeries(encoded(sent, fields)).series[0]!
 
 it('prints exact rows or true summaries, served or saved', () => {
   const value = fc.oneof(
@@ -59,8 +64,12 @@ it('rounds no value that a 32-bit float cannot hold', () => {
 })
 
 it('sends equal columns once, and the default fields in their fixed layout', () => {
-  const sent = served([...Array(1000).keys()].map((step) => step / 7), 1000)
-  const bytesPerRow = (fields: readonly Field[]): number => Math.floor(encoded(sent, fields).byteLength / 1000)
+  const sent = served(
+    [...Array(1000).keys()].map((step) => step / 7),
+    1000,
+  )
+  const bytesPerRow = (fields: readonly Field[]): number =>
+    Math.floor(encoded(sent, fields).byteLength / 1000)
   expect(bytesPerRow(LINE)).toBe(8 + 3 * 4)
   expect(bytesPerRow(DEFAULT_FIELDS)).toBe(2 * 8 + 10 * 4)
 })

@@ -19,7 +19,7 @@ run.log({"val/mAP": 0.4}, step=3)
 const place = new Place()
 afterAll(() => place.dispose())
 
-it('has the goal and the best value after a rewind, also of a metric that status.json has no room for', async () => {
+it('has the goal and the best value after a rewind, also beyond the limit of status.json', async () => {
   const done = await place.run(['run', '--', PYTHON, script(place, TRAINER)], envOf(place))
   expect(done.code, done.stderr).toBe(0)
   expect(place.picture()!.metrics.some(({ metric }) => metric === 'val/mAP')).toBe(false)
@@ -29,7 +29,9 @@ it('has the goal and the best value after a rewind, also of a metric that status
       const answer = await fetch(new URL('api/runs', link))
       return ((await answer.json()) as RunsAnswer).runs[0]?.metrics.at(-1)
     }
-    await expect.poll(lastMetric).toEqual({ metric: 'val/mAP', step: 3, value: 0.4, best: 0.5, bestStep: 1, goal: 'max' })
+    await expect
+      .poll(lastMetric)
+      .toEqual({ metric: 'val/mAP', step: 3, value: 0.4, best: 0.5, bestStep: 1, goal: 'max' })
   } finally {
     server.child.kill()
     await server.ended
