@@ -52,8 +52,8 @@ export function columnsOf(runs: readonly RunLine[]): TableColumn[] {
     field('tags', 'Tags', hasAny(({ tags }) => tags.length)),
     ...named('Metrics', 'metric', declared, declared.slice(0, TABLE_COLUMNS_AT_FIRST)),
     ...named('Metrics', 'last', declared, []),
-    ...named('Metrics', 'metric', others, common.slice(0, Math.max(1, TABLE_COLUMNS_FEW - declared.length))),
     ...named('Hyperparameters', 'param', params, shownParams),
+    ...named('Metrics', 'metric', others, common.slice(0, Math.max(1, TABLE_COLUMNS_FEW - declared.length))),
     ...named('Summary', 'summary', summary, summary.slice(0, TABLE_COLUMNS_FEW)),
     field('startedAt', 'Started', true),
     field('durationMs', 'Duration', true),
@@ -74,9 +74,10 @@ export function nextSort(sort: string, column: string, runs: readonly RunLine[])
   if (sort === column) return `-${column}`
   if (sort === `-${column}`) return column
   const { kind, name } = partsOf(column)
+  // Runs of earlier versions may not store their goal. Without runs, `goalOf` goes by the name.
   const isAscending =
     kind === 'metric' || kind === 'last' || kind === 'summary'
-      ? goalOf(runs, name).goal === 'min'
+      ? (goalOf(runs, name).goal ?? goalOf([], name).goal) === 'min'
       : !['startedAt', 'durationMs', 'ranks', 'points', 'verdict'].includes(column)
   return isAscending ? column : `-${column}`
 }

@@ -13,7 +13,7 @@ const RUNS = [run('a', 1, null), run('b', 2, 0.9), run('c', 2, 0.1), run('d', 3,
 test('the default columns have every declared metric and the hyperparameters that differ', () => {
   const shown = columnsOf(RUNS).filter(({ isDefault, section }) => isDefault && section !== 'Run')
   expect(shown.map(({ id }) => id)).toEqual([
-    'metric:val/mAP', 'metric:loss/a', 'metric:loss/b', 'metric:loss/c', 'param:lr', 'param:opt.lr',
+    'metric:val/mAP', 'param:lr', 'param:opt.lr', 'metric:loss/a', 'metric:loss/b', 'metric:loss/c',
   ])
 })
 

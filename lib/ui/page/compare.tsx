@@ -22,7 +22,6 @@ const DETAILS: Readonly<Record<string, (run: RunLine) => string>> = {
   Notes: ({ notes }) => notes ?? '',
   Started: ({ startedAt }) => (startedAt === null ? '' : dateTime(startedAt)),
   Duration: ({ durationMs }) => formatDuration(durationMs),
-  ID: ({ id }) => id,
 }
 
 export function Compare({ runs }: { runs: Runs }): JSX.Element {

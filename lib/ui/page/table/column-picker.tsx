@@ -26,7 +26,7 @@ function Choices(): JSX.Element {
   }
   return (
     <div class="column-picker">
-      <div class="search">
+      <div>
         <input
           type="search"
           placeholder="Search columns"

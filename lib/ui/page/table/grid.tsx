@@ -27,7 +27,7 @@ function widthOf({ id, title }: TableColumn): number {
   const values = filteredRuns.value.slice(0, SAMPLED_RUNS).map((run) => cellOf(run, id))
   if (isAveraged(id) && values.every((value) => typeof value === 'number' || value === undefined)) {
     const isMixed = winners.value.get(id)?.kind === 'mixed'
-    const widest = groups.value.length > 0 ? '★ 1.234e-5 ± 1e-6 n=2' : `★ 1.234e-5${isMixed ? ' best' : ''}`
+    const widest = groups.value.length > 0 ? '★ 1.234e-5 ± 1.2e-6' : `★ 1.234e-5${isMixed ? ' best' : ''}`
     return widthFor([heading, widest], 28)
   }
   return widthFor([heading, 'config', ...values.map(paramLabel)], id === 'verdict' ? 56 : 24)
