@@ -38,7 +38,10 @@ export function queryRuns<Run extends ListedRun>(
     const remedy = 'sort by one name, with - in front for descending order, for example -val/acc'
     throw new RankzeroError('USAGE', printable(`cannot sort: ${missingName(name, all)}`), remedy)
   }
-  return { runs: sortRuns(matching, sign + column).slice(0, limit), columns: [...new Set([column, ...columns])] }
+  return {
+    runs: sortRuns(matching, sign + column).slice(0, limit),
+    columns: [...new Set([column, ...columns])],
+  }
 }
 
 /** @throws RankzeroError `USAGE` unless the limit is absent or a whole number. */

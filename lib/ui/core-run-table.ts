@@ -48,8 +48,16 @@ export function columnsOf(runs: readonly RunLine[]): TableColumn[] {
   return [
     field('status', 'Status', true),
     field('project', 'Project', differs(runs, 'project')),
-    field('group', 'Group', hasAny(({ group }) => group)),
-    field('tags', 'Tags', hasAny(({ tags }) => tags.length)),
+    field(
+      'group',
+      'Group',
+      hasAny(({ group }) => group),
+    ),
+    field(
+      'tags',
+      'Tags',
+      hasAny(({ tags }) => tags.length),
+    ),
     ...named('Metrics', 'metric', declared, declared.slice(0, TABLE_COLUMNS_AT_FIRST)),
     ...named('Metrics', 'last', declared, []),
     ...named('Hyperparameters', 'param', params, shownParams),
@@ -57,10 +65,22 @@ export function columnsOf(runs: readonly RunLine[]): TableColumn[] {
     ...named('Summary', 'summary', summary, summary.slice(0, TABLE_COLUMNS_FEW)),
     field('startedAt', 'Started', true),
     field('durationMs', 'Duration', true),
-    field('ranks', 'Ranks', hasAny(({ ranks }) => ranks > 1)),
+    field(
+      'ranks',
+      'Ranks',
+      hasAny(({ ranks }) => ranks > 1),
+    ),
     field('points', 'Points', false),
-    field('verdict', 'Details', hasAny(({ verdict }) => verdict.is !== 'good')),
-    field('notes', 'Notes', hasAny(({ notes }) => notes)),
+    field(
+      'verdict',
+      'Details',
+      hasAny(({ verdict }) => verdict.is !== 'good'),
+    ),
+    field(
+      'notes',
+      'Notes',
+      hasAny(({ notes }) => notes),
+    ),
     field('id', 'ID', false),
   ]
 }
@@ -116,7 +136,9 @@ function csvColumnsOf(runs: readonly RunLine[], column: string): CsvColumn[] {
       const shown = shownValue(run, name)
       return shown?.kind === 'best' ? shown.value : null
     }
-    return kind === 'metric' && runs.some((run) => best(run) !== null) ? [[`${name} (best)`, best], last] : [last]
+    return kind === 'metric' && runs.some((run) => best(run) !== null)
+      ? [[`${name} (best)`, best], last]
+      : [last]
   }
   if (column === 'startedAt') {
     return [['started', ({ startedAt }) => (startedAt === null ? null : new Date(startedAt).toISOString())]]

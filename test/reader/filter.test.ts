@@ -7,11 +7,19 @@ import { runLine } from './run-lines.ts'
 
 const RUNS = [
   runLine('A', {
-    name: 'my run', tags: ['Baseline'], group: 'ablation-2', durationMs: 600_000,
+    name: 'my run',
+    tags: ['Baseline'],
+    group: 'ablation-2',
+    durationMs: 600_000,
     startedAt: Date.UTC(2026, 2, 10),
     params: {
-      lr: 0.003, seed: 1, opt: { name: 'AdamW', betas: [0.9, 0.999] }, amp: true, name: 'inner',
-      big: '18446744073709551615', version: '1.10',
+      lr: 0.003,
+      seed: 1,
+      opt: { name: 'AdamW', betas: [0.9, 0.999] },
+      amp: true,
+      name: 'inner',
+      big: '18446744073709551615',
+      version: '1.10',
     },
     metrics: [
       { metric: 'val/acc', step: 9, value: 0.8, best: 0.95 },
@@ -21,7 +29,11 @@ const RUNS = [
     summary: { test: { f1: 0.7 } },
   }),
   runLine('B', {
-    name: '007', tags: ['baseline2'], group: 'ablation-10', status: 'failed', notes: 'a=b "debug"',
+    name: '007',
+    tags: ['baseline2'],
+    group: 'ablation-10',
+    status: 'failed',
+    notes: 'a=b "debug"',
     params: { lr: '3e-2', seed: 123, amp: false, clip: null, big: '18446744073709551614', version: 1.1 },
     metrics: [
       { metric: 'val/acc', step: 9, value: 0.9, best: 0.9 },
@@ -29,27 +41,75 @@ const RUNS = [
     ],
   }),
   runLine('C', {
-    state: 'live', status: null, ranks: 8, params: { 'weight decay': 0 },
-    metrics: [{ metric: 'loss', step: 1, value: 'NaN' }, { metric: 'lr', step: 1, value: 0.003 }],
+    state: 'live',
+    status: null,
+    ranks: 8,
+    params: { 'weight decay': 0 },
+    metrics: [
+      { metric: 'loss', step: 1, value: 'NaN' },
+      { metric: 'lr', step: 1, value: 0.003 },
+    ],
   }),
   runLine('D', { archived: true, params: { lr: 0.003 } }),
 ]
-const ids = (query: RunQuery): string => queryRuns(RUNS, query).runs.map(({ id }) => id).join('')
+const ids = (query: RunQuery): string =>
+  queryRuns(RUNS, query)
+    .runs.map(({ id }) => id)
+    .join('')
 
 test.each([
-  ['', 'ABC'], ['seed=1', 'A'], ['seed:1', 'A'], ['seed=1,123', 'AB'], ['seed!=1', 'BC'], ['-seed!=1', 'A'],
-  ['lr=3e-3', 'A'], ['lr==0.003', 'A'], ['lr>0.01', 'B'], ['lr <= .003 and seed >= 1', 'A'], ['lr<0.003', ''],
-  ['metrics.lr=3e-3', 'C'], ['config.lr=0.03', 'B'], ['val/acc>0.9', 'A'], ['last.val/acc>=0.9', 'B'],
-  ['loss=nan', 'C'], ['loss>5', 'B'], ['loss<inf', 'A'], ['val/acc:*', 'AB'], ['-tag:*', 'C'],
-  ['opt.name=adamw', 'A'], ['opt.name:adam', 'A'], ['opt.name=adam', ''], ['opt.betas=0.9', 'A'],
-  ['opt.betas=[0.9, 0.999]', 'A'], ['amp=True', 'A'], ['amp=false', 'B'], ['clip=None', 'B'],
-  ['big=18446744073709551615', 'A'], ['version=1.1', 'AB'], ['version="1.10"', 'A'],
-  ['"weight decay"=0', 'C'], ['test.f1>0.5', 'A'], ['summary.test.f1>0.8', ''],
-  ['tag:baseline', 'A'], ['tag!=baseline', 'BC'], ['name:"my run"', 'A'], ['name=7', ''],
-  ['params.name=inner', 'A'], ['group:ablation', 'AB'], ['status:failed', 'B'], ['status:running', 'C'],
-  ['ranks>=8', 'C'], ['duration>5m', 'A'], ['duration>601', ''], ['started>2026-03-01', 'A'],
-  ['BASEL', 'AB'], ['-debug', 'AC'], ['adamw my', 'A'], [String.raw`"a=b \"debug"`, 'B'],
-  ['archived:true', 'D'], ['archived=true,false lr=3e-3', 'AD'],
+  ['', 'ABC'],
+  ['seed=1', 'A'],
+  ['seed:1', 'A'],
+  ['seed=1,123', 'AB'],
+  ['seed!=1', 'BC'],
+  ['-seed!=1', 'A'],
+  ['lr=3e-3', 'A'],
+  ['lr==0.003', 'A'],
+  ['lr>0.01', 'B'],
+  ['lr <= .003 and seed >= 1', 'A'],
+  ['lr<0.003', ''],
+  ['metrics.lr=3e-3', 'C'],
+  ['config.lr=0.03', 'B'],
+  ['val/acc>0.9', 'A'],
+  ['last.val/acc>=0.9', 'B'],
+  ['loss=nan', 'C'],
+  ['loss>5', 'B'],
+  ['loss<inf', 'A'],
+  ['val/acc:*', 'AB'],
+  ['-tag:*', 'C'],
+  ['opt.name=adamw', 'A'],
+  ['opt.name:adam', 'A'],
+  ['opt.name=adam', ''],
+  ['opt.betas=0.9', 'A'],
+  ['opt.betas=[0.9, 0.999]', 'A'],
+  ['amp=True', 'A'],
+  ['amp=false', 'B'],
+  ['clip=None', 'B'],
+  ['big=18446744073709551615', 'A'],
+  ['version=1.1', 'AB'],
+  ['version="1.10"', 'A'],
+  ['"weight decay"=0', 'C'],
+  ['test.f1>0.5', 'A'],
+  ['summary.test.f1>0.8', ''],
+  ['tag:baseline', 'A'],
+  ['tag!=baseline', 'BC'],
+  ['name:"my run"', 'A'],
+  ['name=7', ''],
+  ['params.name=inner', 'A'],
+  ['group:ablation', 'AB'],
+  ['status:failed', 'B'],
+  ['status:running', 'C'],
+  ['ranks>=8', 'C'],
+  ['duration>5m', 'A'],
+  ['duration>601', ''],
+  ['started>2026-03-01', 'A'],
+  ['BASEL', 'AB'],
+  ['-debug', 'AC'],
+  ['adamw my', 'A'],
+  [String.raw`"a=b \"debug"`, 'B'],
+  ['archived:true', 'D'],
+  ['archived=true,false lr=3e-3', 'AD'],
 ])('the filter %j matches %j', (filter, expected) => {
   expect(ids({ filter })).toBe(expected)
 })
@@ -68,7 +128,10 @@ test.each([
   ['started>yesterday', 'a date such as'],
   ['duration>5x', 'a duration such as'],
   ['archived:yes', 'true or false'],
-  ['lr=3e-3 val/ac>1', "at character 9: no run has a hyperparameter, metric or field named 'val/ac' (did you"],
+  [
+    'lr=3e-3 val/ac>1',
+    "at character 9: no run has a hyperparameter, metric or field named 'val/ac' (did you",
+  ],
   ['acc>1', "(did you mean 'val/acc'?)"],
   ['params.sed=1', "(did you mean 'params.seed'?)"],
   ['constructor=1', "named 'constructor'"],
@@ -90,34 +153,49 @@ test('sorting uses the best value, puts missing values and NaN last, and precede
 })
 
 test('any text gives a filter or an error with a position inside it', () => {
-  const piece = fc.constantFrom(...'"\'\\-=!<>:,[]* \n1', 'lr', 'tag', 'started', 'duration', 'params.', '__proto__')
-  fc.assert(fc.property(fc.string({ unit: piece, maxLength: 12 }), (text) => {
-    const { error, matches } = parseFilter(text, RUNS)
-    expect(error?.at ?? 0).toBeLessThanOrEqual(text.length)
-    expect(matches(RUNS[3]!)).toBe(false)
-  }), { numRuns: 1000 })
+  const piece = fc.constantFrom(
+    ...'"\'\\-=!<>:,[]* \n1',
+    'lr',
+    'tag',
+    'started',
+    'duration',
+    'params.',
+    '__proto__',
+  )
+  fc.assert(
+    fc.property(fc.string({ unit: piece, maxLength: 12 }), (text) => {
+      const { error, matches } = parseFilter(text, RUNS)
+      expect(error?.at ?? 0).toBeLessThanOrEqual(text.length)
+      expect(matches(RUNS[3]!)).toBe(false)
+    }),
+    { numRuns: 1000 },
+  )
 })
 
 test('comparisons and their negations agree with JavaScript for any numbers', () => {
   const number = fc.double({ noNaN: true })
-  fc.assert(fc.property(number, number, fc.boolean(), (x, other, isSame) => {
-    const y = isSame ? x : other
-    const run = runLine('r', { params: { x } })
-    const expected = { '=': x === y, '!=': x !== y, '<': x < y, '<=': x <= y, '>': x > y, '>=': x >= y }
-    for (const [operator, holds] of Object.entries(expected)) {
-      expect(parseFilter(`x${operator}${y}`, [run]).matches(run)).toBe(holds)
-      expect(parseFilter(`-x${operator}${y}`, [run]).matches(run)).toBe(!holds)
-    }
-  }))
+  fc.assert(
+    fc.property(number, number, fc.boolean(), (x, other, isSame) => {
+      const y = isSame ? x : other
+      const run = runLine('r', { params: { x } })
+      const expected = { '=': x === y, '!=': x !== y, '<': x < y, '<=': x <= y, '>': x > y, '>=': x >= y }
+      for (const [operator, holds] of Object.entries(expected)) {
+        expect(parseFilter(`x${operator}${y}`, [run]).matches(run)).toBe(holds)
+        expect(parseFilter(`-x${operator}${y}`, [run]).matches(run)).toBe(!holds)
+      }
+    }),
+  )
 })
 
 const quote = (text: string): string => `"${text.replaceAll(/["\\]/g, String.raw`\$&`)}"`
 
 test('any name and value can be quoted', () => {
   const text = fc.oneof(fc.string(), fc.string({ unit: fc.constantFrom(...'"\\, =\nÉ😀') }))
-  fc.assert(fc.property(text, text, (key, value) => {
-    const runs = [value, `${value}x`].map((one) => runLine('r', { params: { [key]: one } }))
-    const { matches } = parseFilter(`${quote(`params.${key}`)}=${quote(value)}`, runs)
-    expect(runs.map((run) => matches(run))).toEqual([true, false])
-  }))
+  fc.assert(
+    fc.property(text, text, (key, value) => {
+      const runs = [value, `${value}x`].map((one) => runLine('r', { params: { [key]: one } }))
+      const { matches } = parseFilter(`${quote(`params.${key}`)}=${quote(value)}`, runs)
+      expect(runs.map((run) => matches(run))).toEqual([true, false])
+    }),
+  )
 })

@@ -40,7 +40,10 @@ beforeAll(async () => {
   place = new Place()
   const trainer = script(place, TRAINER)
   for (const trial of SWEEP) {
-    const { code, stderr } = await place.run(['run', '--', PYTHON, trainer, JSON.stringify(trial)], envOf(place))
+    const { code, stderr } = await place.run(
+      ['run', '--', PYTHON, trainer, JSON.stringify(trial)],
+      envOf(place),
+    )
     if (code !== 0) throw new Error(stderr)
   }
   writeFileSync(editsPath(dirOf('old')), '{"archived":true}')
@@ -56,7 +59,10 @@ const button = (name: string) => viewer.page.getByRole('button', { name, exact: 
 
 async function listed(...args: string[]): Promise<RunSummary[]> {
   const { stdout } = await place.run(['runs', '--json', ...args])
-  return stdout.trim().split('\n').map((line) => JSON.parse(line) as RunSummary)
+  return stdout
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line) as RunSummary)
 }
 
 test('the best run by a declared metric is two clicks from the home page', async () => {
@@ -65,7 +71,10 @@ test('the best run by a declared metric is two clicks from the home page', async
   await button('Sort by val/score (best)').click()
   await expect.poll(names).toEqual(['b', 'a', HOSTILE, 'c'])
   expect(await page.locator('td[data-metric="val/score"]').allTextContents()).toEqual([
-    '★ 0.125', '0.25', '0.375', '0.5',
+    '★ 0.125',
+    '0.25',
+    '0.375',
+    '0.5',
   ])
 })
 
@@ -97,7 +106,9 @@ test('user text stays text in cells and in the CSV, which has exact values', asy
   expect(await page.locator('.run-table td', { hasText: HOSTILE }).count()).toBe(2)
   expect(await page.locator('img').count()).toBe(0)
   const [file] = await Promise.all([page.waitForEvent('download'), button('Download CSV').click()])
-  const [header, ...lines] = readFileSync(await file.path(), 'utf8').trim().split('\n')
+  const [header, ...lines] = readFileSync(await file.path(), 'utf8')
+    .trim()
+    .split('\n')
   expect(header).toMatch(/^id,name,status,tags,val\/score \(best\),val\/score \(last\),.*summary.test\/acc/)
   expect(lines).toHaveLength(4)
   expect(lines[0]).toContain(',b,finished,"[""baseline""]",0.125,0.9,')
@@ -121,14 +132,22 @@ test('runs selected with the keyboard open in the workspace, with their differen
   for (const key of ['j', ' ', 'j', ' ']) await page.keyboard.press(key)
   await button('Compare 2 runs').click()
   const rows = page.locator('.compare tbody tr')
-  await expect.poll(async () => (await rows.allTextContents()).slice(0, 4)).toEqual([
-    'Hyperparameters that differ', 'seed1231', 'Metrics', 'val/score best★ 0.1250.25',
-  ])
+  await expect
+    .poll(async () => (await rows.allTextContents()).slice(0, 4))
+    .toEqual(['Hyperparameters that differ', 'seed1231', 'Metrics', 'val/score best★ 0.1250.25'])
 })
 
 test('rankzero runs filters, sorts and limits, and hides archived runs', async () => {
   expect((await listed()).map(({ name }) => name)).toEqual(['a', 'b', 'c', HOSTILE])
-  const [best, ...others] = await listed('--archived', '--sort', 'val/score', '--limit', '1', '--metric', 'lr')
+  const [best, ...others] = await listed(
+    '--archived',
+    '--sort',
+    'val/score',
+    '--limit',
+    '1',
+    '--metric',
+    'lr',
+  )
   expect([best?.name, best?.metrics.map(({ metric }) => metric), others]).toEqual(['old', ['lr'], []])
   const { stdout } = await place.run(['runs', '--filter', 'lr=3e-3 tag:baseline', '--sort', '-val/score'])
   expect(stdout).toMatch(/name +val\/score \(best\) +lr .*\n.* a +0.25 +0.003 .*\n.* b +0.125 +0.003 .*\n$/)
@@ -152,15 +171,21 @@ except rankzero.RankzeroError as error:
   const { stdout } = await place.run([PYTHON, '-c', code], envOf(place))
   expect(stdout).toMatch(/^\[123, 1]\n4 5 0\nUSAGE .*did you mean 'seed'/)
   const { dir } = place
-  expect(runs({ dir, filter: '-lr>0.01', sort: '-test/acc' }).map(({ params }) => params['seed'])).toEqual([123, 1])
-  expect([{}, { archived: true }, { limit: 2 }].map((more) => runs({ dir, ...more }).length)).toEqual([4, 5, 2])
+  expect(runs({ dir, filter: '-lr>0.01', sort: '-test/acc' }).map(({ params }) => params['seed'])).toEqual([
+    123, 1,
+  ])
+  expect([{}, { archived: true }, { limit: 2 }].map((more) => runs({ dir, ...more }).length)).toEqual([
+    4, 5, 2,
+  ])
 })
 
 test('a long table renders only the rows in view, under its header', async () => {
   const { page } = viewer
   const source = dirOf('c')
   for (let copy = 0; copy < 150; copy++) {
-    cpSync(source, join(place.dir, `20200101-000000.000-${String(copy).padStart(6, '0')}`), { recursive: true })
+    cpSync(source, join(place.dir, `20200101-000000.000-${String(copy).padStart(6, '0')}`), {
+      recursive: true,
+    })
   }
   await viewer.go('#/runs?sort=-metric:val/score')
   await page.getByText('154 of 155 runs').waitFor()

@@ -6,14 +6,20 @@ const losses = ['a', 'b', 'c', 'd'].map((name) => ({ metric: `loss/${name}`, ste
 const run = (id: string, lr: number, best: number | null) =>
   runLine(id, {
     params: { opt: { lr, name: 'sgd' }, lr, output_dir: id },
-    metrics: best === null ? losses : [...losses, { metric: 'val/mAP', step: 1, value: 0, best, goal: 'max' }],
+    metrics:
+      best === null ? losses : [...losses, { metric: 'val/mAP', step: 1, value: 0, best, goal: 'max' }],
   })
 const RUNS = [run('a', 1, null), run('b', 2, 0.9), run('c', 2, 0.1), run('d', 3, 0.6)]
 
 test('the default columns have every declared metric and the hyperparameters that differ', () => {
   const shown = columnsOf(RUNS).filter(({ isDefault, section }) => isDefault && section !== 'Run')
   expect(shown.map(({ id }) => id)).toEqual([
-    'metric:val/mAP', 'param:lr', 'param:opt.lr', 'metric:loss/a', 'metric:loss/b', 'metric:loss/c',
+    'metric:val/mAP',
+    'param:lr',
+    'param:opt.lr',
+    'metric:loss/a',
+    'metric:loss/b',
+    'metric:loss/c',
   ])
 })
 
@@ -22,7 +28,10 @@ test('the first click on a header puts the best or newest first, and the second 
   const first = clicked.map((column) => nextSort('', column, RUNS))
   expect(first).toEqual(['-metric:val/mAP', 'metric:loss/a', 'name', '-startedAt'])
   expect(clicked.map((column, at) => nextSort(first[at]!, column, RUNS))).toEqual([
-    'metric:val/mAP', '-metric:loss/a', '-name', 'startedAt',
+    'metric:val/mAP',
+    '-metric:loss/a',
+    '-name',
+    'startedAt',
   ])
 })
 

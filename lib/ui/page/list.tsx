@@ -17,7 +17,11 @@ export function List(): JSX.Element {
     <main class="list">
       <div class="bar">
         <RunFilter />
-        <GroupBy runs={filteredRuns.value} value={view.value.groupBy} onChange={(groupBy) => go({ groupBy })} />
+        <GroupBy
+          runs={filteredRuns.value}
+          value={view.value.groupBy}
+          onChange={(groupBy) => go({ groupBy })}
+        />
         {groups.value.length > 0 && <CollapseAll />}
         <span class="run-count dim" role="status">
           {listed < total && `${count(listed)} of `}
@@ -71,7 +75,11 @@ function NoRuns({ total }: { total: number }): JSX.Element {
   return (
     <div class="empty">
       <h2>{total === 0 ? 'No runs yet' : 'No matching runs'}</h2>
-      <p>{total === 0 ? 'Runs appear here as soon as they start.' : 'Change the filter. To list archived runs, add archived:true.'}</p>
+      <p>
+        {total === 0
+          ? 'Runs appear here as soon as they start.'
+          : 'Change the filter. To list archived runs, add archived:true.'}
+      </p>
     </div>
   )
 }

@@ -34,7 +34,11 @@ function Choices(): JSX.Element {
           value={search}
           onInput={(event) => setSearch(event.currentTarget.value)}
         />
-        <button type="button" disabled={Object.keys(columnChoices.value).length === 0} onClick={() => choose({})}>
+        <button
+          type="button"
+          disabled={Object.keys(columnChoices.value).length === 0}
+          onClick={() => choose({})}
+        >
           Reset
         </button>
       </div>

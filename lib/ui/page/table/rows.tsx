@@ -123,7 +123,8 @@ function Cell({ run, column }: { run: RunLine; column: string }): JSX.Element {
   const label = labelOf(value, column)
   const isDim = label === '–' || column === 'startedAt' || column === 'durationMs'
   const tone = column === 'verdict' ? `verdict ${run.verdict.is}` : isDim ? 'dim' : ''
-  const exact = column === 'startedAt' ? dateTime(Number(value)) : column === 'durationMs' ? '' : textOf(value)
+  const exact =
+    column === 'startedAt' ? dateTime(Number(value)) : column === 'durationMs' ? '' : textOf(value)
   return (
     <td class={`${alignmentOf(column)} ${tone}`} title={label === '–' ? '' : exact} data-column={column}>
       {label}
@@ -155,7 +156,12 @@ export function RunRow({ run, index, isCurrent }: RowProps & { run: RunLine }): 
         <div>
           <Selector runs={[run]} label={`Select ${id}`} />
           <i class="colour" style={{ background: colourOfRun(id) }} />
-          <a class="ellipsis" href={`#/run/${encodeURIComponent(id)}`} title={`${nameOf(run)} (${id})`} onClick={open}>
+          <a
+            class="ellipsis"
+            href={`#/run/${encodeURIComponent(id)}`}
+            title={`${nameOf(run)} (${id})`}
+            onClick={open}
+          >
             {nameOf(run)}
           </a>
           <small>{run.archived ? 'archived' : id.slice(-6)}</small>
