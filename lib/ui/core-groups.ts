@@ -1,4 +1,5 @@
 /** Groups of runs and their statistics. Pure. */
+import { flattened } from '../reader/core-filter-fields.ts'
 import type { RunLine } from './types.ts'
 
 export { groupCurve, type GroupCurve, type GroupSeries } from './core-group-curve.ts'
@@ -34,9 +35,9 @@ export function paramsOfKey(key: string): string[] {
   }
 }
 
-/** Undefined if the run lacks it, even if it is named like a member of Object.prototype. */
+/** A hyperparameter by its dotted name, or undefined if the run lacks it. */
 export const paramOf = ({ params }: Pick<RunLine, 'params'>, name: string): unknown =>
-  Object.hasOwn(params, name) ? params[name] : undefined
+  flattened(params).get(name)
 
 /** Equal for equal values of a hyperparameter. */
 export const identityOf = (value: unknown): string => JSON.stringify(value) ?? ''
@@ -56,7 +57,7 @@ export function compareParams(a: unknown, b: unknown): number {
 
 /** The sorted names of the hyperparameters that differ between runs, or that only some runs have. */
 export function varyingParams(runs: readonly Pick<RunLine, 'params'>[]): string[] {
-  const names = [...new Set(runs.flatMap(({ params }) => Object.keys(params)))]
+  const names = [...new Set(runs.flatMap(({ params }) => [...flattened(params).keys()]))]
   const varies = (name: string): boolean => {
     const first = identityOf(paramOf(runs[0]!, name))
     return runs.some((run) => identityOf(paramOf(run, name)) !== first)

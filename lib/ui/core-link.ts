@@ -42,6 +42,10 @@ export interface View {
   step: number | null
   /** What the map of ranks shows: `late`, or `metric:<name>`; '': what tells most of this run. */
   map: string
+  /** The Sweep page's target, its direction, and the plotted hyperparameter; '': the default. */
+  target: string
+  goal: 'min' | 'max' | ''
+  param: string
   /** Of its ranks, from top to bottom. */
   order: 'rank' | 'highest' | 'host'
 }
@@ -50,6 +54,7 @@ export const USUAL: Readonly<View> = {
   runs: [], tab: 'charts', chosen: [], filter: '', sort: '-startedAt', x: '', from: null, to: null,
   smooth: 0, isLog: false, rank: null, step: null, map: '', order: 'rank', artifact: null, page: 0,
   section: 'workspace', shown: [], runFilter: '', groupBy: '', showArchived: false,
+  target: '', goal: '', param: '',
 }
 const TABS: readonly string[] = ['charts', 'ranks', 'media', 'console', 'system', 'artifacts', 'about']
 const ORDERS: readonly string[] = ['rank', 'highest', 'host']
@@ -67,6 +72,7 @@ export function linkOf(view: View): string {
   if (view.runFilter !== '') more.set('filter', view.runFilter)
   if (view.groupBy !== '') more.set('group', view.groupBy)
   if (view.showArchived) more.set('archived', '1')
+  for (const key of ['target', 'goal', 'param'] as const) if (view[key] !== '') more.set(key, view[key])
   if (x !== USUAL.x) more.set('x', x)
   if (from !== null) more.set('from', String(from))
   if (to !== null) more.set('to', String(to))
@@ -109,6 +115,8 @@ export function viewOf(link: string): View {
     section: isOldTable || path === '/runs' ? 'runs' : path === '/sweep' ? 'sweep' : 'workspace',
     shown: more.getAll('show'), runFilter: isOldTable ? search : more.get('filter') ?? '',
     groupBy: more.get('group') ?? '', showArchived: more.get('archived') === '1',
+    target: more.get('target') ?? '', param: more.get('param') ?? '',
+    goal: (['min', 'max'] as const).find((goal) => goal === more.get('goal')) ?? '',
     runs: names.split('+').filter((name) => name !== '').map(plain),
     tab: TABS.includes(tab) ? tab as View['tab'] : USUAL.tab,
     chosen: more.getAll('chosen'), filter: isOldTable ? '' : search, sort: more.get('sort') ?? USUAL.sort,

@@ -48,6 +48,10 @@ export const CLASSES_SHOWN_MAX = 24
 export const MAP_COLUMNS_MAX = 512
 /** Points of a group's mean curve. On a time axis, runs share no x, so their union would be far larger. */
 export const GROUP_POINTS_MAX = 2000
+/** Importance needs two levels of two runs. More bins of a number would fit noise rather than its effect. */
+export const [IMPORTANCE_RUNS_MIN, IMPORTANCE_BINS_MAX] = [4, 8] as const
+/** Hyperparameters in parallel coordinates. More axes leave no room for labels in a window of 1000 px. */
+export const SWEEP_AXES_MAX = 8
 /** A map of more points is computed from a sample of this size (about 1 s), in this many columns at most. */
 export const [MAP_POINTS_MAX, MAP_SAMPLED_COLUMNS] = [2_000_000, 256] as const
 /** A saved page: buckets of all its charts (some MB), lines of each run's console, and runs. */

@@ -11,10 +11,15 @@ interface Props {
   'aria-current'?: boolean
 }
 
+/** The view that a link leads to. */
+export function targetOf(to: Partial<View>): View {
+  const { runFilter, groupBy, showArchived } = view.value
+  return { ...USUAL, runFilter, groupBy, showArchived, ...to }
+}
+
 /** A link within the page. It also works in the cell of a notebook, which has no address of its own. */
 export function Link({ to, ...props }: Props): JSX.Element {
-  const { runFilter, groupBy, showArchived } = view.value
-  const target = { ...USUAL, runFilter, groupBy, showArchived, ...to }
+  const target = targetOf(to)
   const follow = (event: MouseEvent): void => {
     if (event.ctrlKey || event.metaKey || event.shiftKey) return
     event.preventDefault()

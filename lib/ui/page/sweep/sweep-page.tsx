@@ -1,6 +1,144 @@
 /** The Sweep page: how the hyperparameters of the filtered runs relate to a target metric. */
+import { useSignal } from '@preact/signals'
 import type { JSX } from 'preact'
+import { useMemo, useState } from 'preact/hooks'
+import { partsOf } from '../../../reader/core-filter-fields.ts'
+import type { View } from '../../core-link.ts'
+import { brushedRuns, sweepOf, targetsOf, type Brushes, type Sweep } from '../../core-sweep.ts'
+import { SWEEP_AXES_MAX } from '../../limits.ts'
+import { RunFilter } from '../run-filter.tsx'
+import { filteredRuns, go, isLoaded, view } from '../store.ts'
+import type { Range } from './brush-axis.tsx'
+import { ImportanceList } from './importance.tsx'
+import { Legend, Parallel } from './parallel.tsx'
+import { countOf } from './parts.tsx'
+import { Ranking } from './ranking.tsx'
+import { Scatter } from './scatter.tsx'
 
 export function SweepPage(): JSX.Element {
-  return <h2>Sweep</h2>
+  const runs = filteredRuns.value
+  const { target, goal, runFilter } = view.value
+  const targets = useMemo(() => targetsOf(runs), [runs])
+  const all = [...targets.declared, ...targets.others]
+  const column = all.includes(target) ? target : all[0]
+  const sweep = useMemo(() => (column ? sweepOf(runs, column, goal || null) : null), [runs, column, goal])
+  const skipped = runs.length - (sweep?.runs.length ?? runs.length)
+  return (
+    <main class="sweep">
+      <div class="bar">
+        <RunFilter />
+        {sweep && <TargetSelect sweep={sweep} {...targets} />}
+        <span class="spacer" />
+        {skipped > 0 && <small>Not shown: {countOf(skipped)} without this metric</small>}
+      </div>
+      {sweep && <Panels sweep={sweep} key={JSON.stringify([column, runFilter])} />}
+      {!sweep && isLoaded.value && (
+        <div class="empty">
+          <h2>
+            {runs.length > 0 ? 'No metrics yet' : runFilter ? 'No runs match the filter' : 'No runs yet'}
+          </h2>
+          <p>This page relates the hyperparameters of several runs to a metric that they log.</p>
+        </div>
+      )}
+    </main>
+  )
+}
+
+function TargetSelect({
+  sweep,
+  declared,
+  others,
+}: { sweep: Sweep } & ReturnType<typeof targetsOf>): JSX.Element {
+  const sections = Object.entries({
+    'Declared metrics': declared,
+    Metrics: others.filter((column) => partsOf(column).kind === 'metric'),
+    'Summary values': others.filter((column) => partsOf(column).kind === 'summary'),
+  }).filter(([, columns]) => columns.length > 0)
+  return (
+    <>
+      <label class="field">
+        Target
+        <select
+          aria-label="Target"
+          value={sweep.target.column}
+          onChange={(event) => go({ target: event.currentTarget.value, goal: '' })}
+        >
+          {sections.map(([label, columns]) => (
+            <optgroup key={label} label={label}>
+              {columns.map((column) => (
+                <option key={column} value={column}>
+                  {partsOf(column).name}
+                </option>
+              ))}
+            </optgroup>
+          ))}
+        </select>
+      </label>
+      <select
+        aria-label="Direction"
+        value={sweep.goal ?? ''}
+        onChange={(event) => go({ goal: event.currentTarget.value as View['goal'] })}
+      >
+        {sweep.goal === null && <option value="">No direction</option>}
+        <option value="max">Higher is better</option>
+        <option value="min">Lower is better</option>
+      </select>
+    </>
+  )
+}
+
+function Panels({ sweep }: { sweep: Sweep }): JSX.Element {
+  const hovered = useSignal('')
+  const [brushes, setBrushes] = useState<Brushes>(new Map())
+  const x = sweep.params.find(({ name }) => name === view.value.param) ?? sweep.params[0]
+  const others = sweep.params.filter((param) => param !== x).slice(0, SWEEP_AXES_MAX - 1)
+  const params = sweep.params.filter((param) => param === x || others.includes(param))
+  const shared = { sweep, params, hovered, selected: brushedRuns([sweep.target, ...params], brushes) }
+  const brush = (column: string, range: Range | undefined): void =>
+    setBrushes((before) => {
+      const rest = [...before].filter(([other]) => other !== column)
+      return new Map(range ? [...rest, [column, range]] : rest)
+    })
+  return (
+    <div class="sweep-panels">
+      {x === undefined ? (
+        <div class="card empty">
+          <h2>
+            {sweep.runs.length === 1 ? 'Only one run to compare' : 'These runs have the same hyperparameters'}
+          </h2>
+          <p>
+            Start runs with different values in <code>rankzero.init(config=…)</code> to see which of them
+            affect {sweep.target.name}.
+          </p>
+        </div>
+      ) : (
+        <>
+          <ImportanceList sweep={sweep} chosen={x.name} />
+          <section class="card scatter">
+            <h2 class="ellipsis">
+              {sweep.target.name} ({sweep.kind}) by {x.name}
+            </h2>
+            <Scatter {...shared} x={x} />
+          </section>
+          <section class="card parallel">
+            <div class="sweep-heading">
+              <h2>Parallel coordinates</h2>
+              <small>
+                {params.length < sweep.params.length &&
+                  `${params.length} of ${sweep.params.length} hyperparameters. `}
+                {brushes.size === 0
+                  ? 'Drag along an axis to select runs.'
+                  : `${countOf(shared.selected.filter(Boolean).length)} selected`}
+              </small>
+              {brushes.size > 0 && <button onClick={() => setBrushes(new Map())}>Clear selection</button>}
+              <span class="spacer" />
+              <Legend sweep={sweep} />
+            </div>
+            <Parallel {...shared} brushes={brushes} onBrush={brush} />
+          </section>
+        </>
+      )}
+      <Ranking {...shared} />
+    </div>
+  )
 }
