@@ -6,7 +6,9 @@ import { hasRegistry } from '../artifact/registry.ts'
 import { wallMs } from '../base/clock.ts'
 import { RankzeroError } from '../base/errors.ts'
 import { count, plural, say } from '../base/terminal.ts'
-import { ENDED_VIEWERS_MAX, SAVED_RUNS_MAX, UI_PORT } from '../ui/limits.ts'
+import {
+  ENDED_VIEWERS_MAX, SAVED_MEDIA_MB, SAVED_MEDIA_MB_MAX, SAVED_RUNS_MAX, UI_PORT,
+} from '../ui/limits.ts'
 import { linkTo, savedPage, serve, type RunLine, type RunSource, type Verdict } from '../ui/index.ts'
 import { command, dirOf, type Shared } from './define.ts'
 import { lookAt } from '../reader/live-status.ts'
@@ -22,6 +24,7 @@ interface Flags extends Shared {
   allowHost?: string[]
   token: boolean
   save?: string
+  mediaLimit: string
 }
 
 const more = (name: string, names: string[] = []): string[] => [...names, name]
@@ -38,6 +41,7 @@ export const uiCommand = (): Command =>
     .option('--no-token', 'Disable the access token; anyone who can reach the port can read the runs')
     .option('--allow-host <NAME>', 'With --no-token, also accept this host name; repeatable', more)
     .option('--save <FILE>', 'Save the dashboard and its data as a standalone HTML file; - for stdout')
+    .option('--media-limit <MB>', 'With --save, embed at most this much media', String(SAVED_MEDIA_MB))
     .addHelpText(
       'after',
       `
@@ -56,7 +60,7 @@ Examples:
         // Artifacts outlive the runs that made them.
         if (flags.save !== undefined || !hasRegistry(dir)) throw noRuns(dir)
       }
-      if (flags.save !== undefined) return save(dir, opened, flags.save)
+      if (flags.save !== undefined) return save(dir, opened, flags.save, mediaLimitOf(flags.mediaLimit))
       const { host, token, allowHost = [] } = flags
       const served = await serve({
         source: sourceOf(dir, () => allOf(dir, opened)),
@@ -82,8 +86,13 @@ function portOf(text: string): number {
   throw new RankzeroError('USAGE', `--port is '${text}'`, 'specify 0 to 65535; 0 selects a free port')
 }
 
+function mediaLimitOf(text: string): number {
+  if (/^\d+(\.\d+)?$/.test(text) && Number(text) <= SAVED_MEDIA_MB_MAX) return Number(text)
+  throw new RankzeroError('USAGE', `--media-limit is '${text}'`, `specify 0 to ${SAVED_MEDIA_MB_MAX} (MB)`)
+}
+
 /** Without `opened`, the newest runs. */
-async function save(dir: string, opened: readonly FoundRun[], path: string): Promise<void> {
+async function save(dir: string, opened: readonly FoundRun[], path: string, mediaMb: number): Promise<void> {
   const all = opened.length > 0 ? opened : listRuns(dir)
   const chosen = all.slice(-SAVED_RUNS_MAX)
   if (chosen.length < all.length) {
@@ -91,12 +100,14 @@ async function save(dir: string, opened: readonly FoundRun[], path: string): Pro
   }
   const sink = path === '-' ? streamSink(process.stdout) : fileSink(resolve(path))
   try {
-    const page = await savedPage(
+    const { page, omitted } = await savedPage(
       sourceOf(dir, () => chosen),
       opened.map(nameOf),
+      mediaMb,
     )
     await sink.write(page)
     await sink.end()
+    if (omitted !== '') say(`the report ${omitted}; --media-limit sets the size limit`)
     if (path !== '-') {
       const size = `${(page.length / 1e6).toFixed(1)} MB`
       say(`${plural(chosen.length, 'run')} saved to ${path} (${size}); open it in any browser`)

@@ -22,7 +22,8 @@ export function csvCell(value: unknown): string {
   return /[",\r\n]/.test(safe) ? `"${safe.replaceAll('"', '""')}"` : safe
 }
 
-const CELL = /(?:"((?:[^"]|"")*)"|([^",\r\n]*))(,|\r?\n|$)/gy
+/** Quotes that do not enclose a whole cell are text, so that no row of a hand-written file is lost. */
+const CELL = /(?:"([^"]*(?:""[^"]*)*)"|([^,\r\n]*))(,|\r\n?|\n|$)/gy
 
 /** The first rows, less the apostrophes that keep formulas text. A line that has no end is left out. */
 export function csvRows(text: string, most: number): string[][] {

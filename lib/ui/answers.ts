@@ -11,6 +11,7 @@ import { BYTES, PAGE } from './asset.ts'
 import { encodeMap, encodeSeries } from './core-frame.ts'
 import { whyNot, type Rules } from './core-guard.ts'
 import { DEFAULT_FIELDS, FIELDS } from './core-series.ts'
+import { mediaRoute } from './media-route.ts'
 import { RunData } from './run-data.ts'
 import type { RunSource } from './run-index.ts'
 import type { CountsAsked, LinesAsked, SeriesAsked } from './types.ts'
@@ -118,6 +119,7 @@ export class Answers {
       this.#send(request, response, 'application/octet-stream', bytes)
     if (pathname === '/api/runs') return json(await this.#data.runs(numberOf(asked, 'since', 0)))
     if (pathname === '/api/series') return binary(await this.#series(asked))
+    if (pathname === '/api/media') return json(await mediaRoute(this.#data, asked))
     if (pathname === '/api/artifacts') return json(await this.#artifacts.answer(artifactsAsked(asked)))
     const id = asked.get('run') ?? ''
     const run = this.#data.find(id)

@@ -2,7 +2,7 @@
 import { closeSync, openSync, readSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { FIRST_BYTES, kindOf } from '../record/file-kinds.ts'
-import type { RunStatus } from '../record/run-status.ts'
+import type { Asset } from '../record/index.ts'
 
 export interface AssetFile {
   path: string
@@ -14,10 +14,13 @@ export interface AssetFile {
 
 export const BYTES = 'application/octet-stream'
 export const PAGE = 'text/html; charset=utf-8'
-/** Null: the run has no such file, or it is on another host. */
-export function assetOf(dir: string, { assets }: RunStatus, sha256: string): AssetFile | null {
-  const found = assets?.newest.find((one) => one.sha256 === sha256)
-  if (found === undefined || !/^[0-9a-f]{64}$/.test(sha256)) return null
+/** The stored file of an asset that the run has logged. Null: it is on another host. */
+export function assetFile(
+  dir: string,
+  found: Pick<Asset, 'name' | 'type'>,
+  sha256: string,
+): AssetFile | null {
+  if (!/^[0-9a-f]{64}$/.test(sha256)) return null
   const path = join(dirname(dir), '.assets', sha256)
   const size = statSync(path, { throwIfNoEntry: false })?.size
   if (size === undefined) return null

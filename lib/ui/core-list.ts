@@ -28,17 +28,3 @@ export function commonMetrics(runs: readonly RunLine[], most: number): string[] 
     .slice(0, most)
     .map(([name]) => name)
 }
-
-/** Parameters by name, those that differ first; of each run its value, as text. */
-export function differences(
-  runs: readonly RunLine[],
-): { key: string; values: (string | null)[]; differs: boolean }[] {
-  const keys = [...new Set(runs.flatMap(({ params }) => Object.keys(params)))].sort()
-  const rows = keys.map((key) => {
-    const values = runs.map(({ params }) => (key in params ? shown(params[key]) : null))
-    return { key, values, differs: new Set(values).size > 1 }
-  })
-  return [...rows.filter(({ differs }) => differs), ...rows.filter(({ differs }) => !differs)]
-}
-
-const shown = (value: unknown): string => (typeof value === 'string' ? value : (JSON.stringify(value) ?? ''))

@@ -81,3 +81,17 @@ export const ENDED_VIEWERS_MAX = 4
 export const RUNS_VISIBLE_AT_FIRST = 10
 /** Runs that the workspace draws at once. Each costs the server a reader and every chart a line. */
 export const RUNS_VISIBLE_MAX = 200
+
+/** One answer about media: runs side by side, sections, files, and slider positions (about one per pixel). */
+export const [MEDIA_RUNS_SHOWN, MEDIA_SECTIONS_SHOWN, MEDIA_TILES_SHOWN, MEDIA_STEPS_LISTED] =
+  [12, 20, 48, 1000] as const
+/** Characters of a caption that the dashboard keeps: enough for a long prompt. */
+export const CAPTION_CHARS_MAX = 4000
+/** Bytes of a logged table that the browser reads and sorts without a noticeable pause. */
+export const TABLE_BYTES_MAX = 8_000_000
+/** Rows and columns of a logged table on one page, and characters of a cell. */
+export const [TABLE_ROWS_SHOWN, TABLE_COLUMNS_SHOWN, TABLE_CELL_CHARS_MAX] = [10, 200, 4000] as const
+/** Media in a saved report: MB by default (it still fits into an email), MB at most, and files. */
+export const [SAVED_MEDIA_MB, SAVED_MEDIA_MB_MAX, SAVED_MEDIA_FILES_MAX] = [10, 200, 10_000] as const
+/** Rows of one card of the overview; its search box finds the others. */
+export const OVERVIEW_ROWS_SHOWN = 500

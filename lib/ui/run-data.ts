@@ -1,8 +1,9 @@
 /** What the page may ask of runs: behind the server, and behind a saved page. */
 import { monotonicMs } from '../base/clock.ts'
 import { SERIES_ASKED_MAX, UI_READ_MS, UI_RUNS_OPEN_MAX, UI_RUN_UNSEEN_MS } from './limits.ts'
+import { redactDocument } from '../record/redaction.ts'
 import type { RunStatus } from '../record/run-status.ts'
-import { assetOf, type AssetFile } from './asset.ts'
+import { assetFile, type AssetFile } from './asset.ts'
 import { RunConsole } from './console.ts'
 import type { RankMap, Sent } from './core-frame.ts'
 import { momentsOf } from './core-moments.ts'
@@ -10,6 +11,7 @@ import type { Basis } from './core-rank-map.ts'
 import { statusWithChartNames } from './core-roles.ts'
 import { RunCounts } from './counts.ts'
 import { RunIndex, type RunSource } from './run-index.ts'
+import { RunMedia } from './run-media.ts'
 import { RunReader } from './run-reader.ts'
 import { withSlowRank } from './slow-rank.ts'
 import type {
@@ -30,6 +32,7 @@ interface Open {
   reader: RunReader
   console: RunConsole | null
   counts: RunCounts | null
+  media: RunMedia | null
 }
 
 export class RunData {
@@ -52,6 +55,12 @@ export class RunData {
     return this.#source.list().find((one) => one.id === id)
   }
 
+  /** In the order of `ids`, without those that do not exist. */
+  findAll(ids: readonly string[]): Run[] {
+    const runs = new Map(this.#source.list().map((run) => [run.id, run]))
+    return ids.flatMap((id) => runs.get(id) ?? [])
+  }
+
   /** `ms`: what takes longer is said the next time. */
   async status({ id, dir }: Run, ms = UI_READ_MS): Promise<FullStatus> {
     const stored = (await this.#source.status(id)) as FullStatus
@@ -64,7 +73,9 @@ export class RunData {
     const verdict = isPart
       ? status.verdict
       : await withSlowRank(status, (metric, basis) => reader.map(metric, basis), ms)
-    return { ...status, verdict, moments, isPart }
+    // Runs that earlier versions stored were not redacted, and the overview shows these fields in full.
+    const { params, others, summary, provenance } = status
+    return { ...status, ...redactDocument({ params, others, summary, provenance }), verdict, moments, isPart }
   }
 
   /** After `ms` it returns what has been read so far, with `isPart`. */
@@ -77,7 +88,22 @@ export class RunData {
   }
 
   async asset({ id, dir }: Run, sha256: string): Promise<AssetFile | null> {
-    return assetOf(dir, (await this.#source.status(id)) as RunStatus, sha256)
+    let found = this.#open.get(id)?.media?.find(sha256)
+    if (found === undefined) {
+      const { assets } = (await this.#source.status(id)) as RunStatus
+      found = assets?.newest.find((one) => one.sha256 === sha256)
+      // A status lists only the newest assets.
+      if (found === undefined && assets !== undefined) {
+        const media = this.media({ id, dir })
+        await media.advance(Infinity)
+        found = media.find(sha256)
+      }
+    }
+    return found === undefined ? null : assetFile(dir, found, sha256)
+  }
+
+  media(run: Run): RunMedia {
+    return (this.#of(run).media ??= new RunMedia(run.dir))
   }
 
   map(run: Run, metric: string, basis: Basis): Promise<RankMap> {
@@ -100,9 +126,10 @@ export class RunData {
   }
 
   close(): void {
-    for (const { reader, counts } of this.#open.values()) {
+    for (const { reader, counts, media } of this.#open.values()) {
       reader.close()
       counts?.close()
+      media?.close()
     }
     this.#open.clear()
   }
@@ -114,6 +141,7 @@ export class RunData {
       reader: new RunReader(dir),
       console: null,
       counts: null,
+      media: null,
     }
     open.at = now
     this.#open.delete(id)
@@ -123,6 +151,7 @@ export class RunData {
       this.#open.delete(oldest)
       its.reader.close()
       its.counts?.close()
+      its.media?.close()
     }
     return open
   }

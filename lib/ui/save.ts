@@ -13,28 +13,42 @@ import { shownBy } from './core-rank-map.ts'
 import { countsKey, FACTS, mapPart, partId, SERIES, type SavedFacts } from './core-saved.ts'
 import { RunData } from './run-data.ts'
 import type { RunSource } from './run-index.ts'
+import { savedMedia } from './save-media.ts'
 import type { CountsAnswer, FullStatus, LinesAnswer } from './types.ts'
 
 /** Buckets of one chart: as many as its columns on a wide screen, and some when there are many charts. */
 const [BUCKETS_MIN, BUCKETS_MAX] = [16, 800]
 
-/** `source` has the runs that are saved, and no others; of several, those in `opened` are seen at first. */
-export async function savedPage(source: RunSource, opened: readonly string[]): Promise<string> {
+/**
+ * `source` has the runs that are saved, and no others; of several, those in `opened` are seen at first.
+ * `omitted` names the media that did not fit into `mediaMb`, or is empty.
+ */
+export async function savedPage(
+  source: RunSource,
+  opened: readonly string[],
+  mediaMb: number,
+): Promise<{ page: string; omitted: string }> {
   const data = new RunData(source)
   try {
     const [only, other] = source.list()
     const isOne = only !== undefined && other === undefined
-    return pageWith(await partsOf(source, data), isOne ? [only.id] : opened)
+    const { media, elements } = await savedMedia(data, source.list(), mediaMb)
+    const page = pageWith(await partsOf(source, data, media), elements, isOne ? [only.id] : opened)
+    return { page, omitted: media.omitted }
   } finally {
     data.close()
   }
 }
 
-async function partsOf(source: RunSource, data: RunData): Promise<Map<string, Uint8Array>> {
+async function partsOf(
+  source: RunSource,
+  data: RunData,
+  media: SavedFacts['media'],
+): Promise<Map<string, Uint8Array>> {
   let runs = await data.runs(0)
   while (runs.isPart) runs = await data.runs(0)
   const facts: SavedFacts = {
-    runs: { ...runs, dir: '' }, status: {}, lines: {}, counts: {}, artifacts: {}, maps: [],
+    runs: { ...runs, dir: '' }, status: {}, lines: {}, counts: {}, artifacts: {}, maps: [], media,
   }
   const parts = new Map<string, Uint8Array>()
   const all = source.list()
@@ -114,7 +128,11 @@ async function lastLines(data: RunData, run: Run): Promise<Pick<LinesAnswer, 'li
   }
 }
 
-function pageWith(parts: ReadonlyMap<string, Uint8Array>, ids: readonly string[]): string {
+function pageWith(
+  parts: ReadonlyMap<string, Uint8Array>,
+  files: readonly string[],
+  ids: readonly string[],
+): string {
   const own = (file: string): string => readFileSync(ownFile(`dist/ui/${file}`), 'utf8')
   // Within markup, these would end the script, or hide its end.
   const script = own('page.js')
@@ -122,8 +140,8 @@ function pageWith(parts: ReadonlyMap<string, Uint8Array>, ids: readonly string[]
     .replaceAll('<!--', String.raw`<\!--`)
   const style = own('page.css')
   const hash = (text: string): string => `'sha256-${createHash('sha256').update(text).digest('base64')}'`
-  const policy =
-    `default-src 'none'; img-src data: blob:; script-src ${hash(script)}; style-src ${hash(style)}`
+  const policy = "default-src 'none'; img-src data: blob:; media-src data:; "
+    + `script-src ${hash(script)}; style-src ${hash(style)}`
   const data = [...parts].map(
     ([name, bytes]) =>
       `<script type="application/octet-stream" id="${partId(name)}">`
@@ -142,7 +160,7 @@ function pageWith(parts: ReadonlyMap<string, Uint8Array>, ids: readonly string[]
 <style>${style}</style>
 </head>
 <body data-view="${view.replaceAll('&', '&amp;').replaceAll('"', '&quot;')}">
-${data.join('\n')}
+${[...data, ...files].join('\n')}
 <script type="module">${script}</script>
 </body>
 </html>

@@ -72,6 +72,22 @@ it('shows the values of all ranks over the steps, and follows the run', async ()
   expect(parts).toEqual([true, false, true])
 })
 
+it.each(['dark', 'light'] as const)('fades sparse bins into the %s background', async (colorScheme) => {
+  await viewer.page.emulateMedia({ colorScheme })
+  const look = (canvas: HTMLCanvasElement): { hasOneColour: boolean; fades: boolean } => {
+    const { data } = canvas.getContext('2d')!.getImageData(Math.floor(canvas.width / 2), 0, 1, canvas.height)
+    const [red] = getComputedStyle(canvas).color.match(/\d+/g)!.map(Number)
+    const drawn = [...data.keys()].filter((at) => at % 4 === 0 && data[at + 3]! > 30)
+    const opacities = drawn.map((at) => data[at + 3]!)
+    return {
+      hasOneColour: drawn.every((at) => Math.abs(data[at]! - red!) < 10),
+      fades: Math.min(...opacities) < 220 && Math.max(...opacities) > 240,
+    }
+  }
+  const canvas = heatOf(viewer.page).locator('canvas')
+  await expect.poll(() => canvas.evaluate(look)).toEqual({ hasOneColour: true, fades: true })
+})
+
 it('tells of each step by keyboard, and of that below the cursor of another chart', async () => {
   const { page } = viewer
   const chart = viewer.chart('grads')
@@ -98,9 +114,10 @@ it('shows a matrix with counts and shares, of any step, and odd names as they ar
   await page.keyboard.press('Home')
   await expect
     .poll(() => chart.getByRole('cell').allTextContents())
-    .toEqual(['20 83.3 %', '4 16.7 %', '', '10 100 %'])
+    .toEqual(['20 83.3%', '4 16.7%', '', '10 100%'])
+  expect(await chart.locator('h3 small').textContent()).toBe('Accuracy 88.2% (n = 34) · step 0')
   await page.keyboard.press('ArrowRight')
-  await expect.poll(() => chart.getByRole('cell').first().textContent()).toBe('22 84.6 %')
+  await expect.poll(() => chart.getByRole('cell').first().textContent()).toBe('22 84.6%')
   expect(await slider.getAttribute('aria-valuetext')).toBe('step 100')
 })
 

@@ -1,6 +1,7 @@
 /** Where the page has its data from: a server, or the file that it was saved in. */
 import type { ArtifactAnswers, ArtifactsAsked, Problem } from '../artifacts/types.ts'
 import { decodeMap, decodeSeries, type RankMap, type Sent } from '../core-frame.ts'
+import type { MediaAnswer, MediaAnswers, MediaAsked } from '../core-media.ts'
 import type { Basis } from '../core-rank-map.ts'
 import { seriesKey } from '../core-saved.ts'
 import type {
@@ -32,6 +33,13 @@ export interface Client {
   artifacts<Show extends keyof ArtifactAnswers>(
     asked: ArtifactsAsked<Show>,
   ): Promise<ArtifactAnswers[Show] | Problem>
+  media<Show extends keyof MediaAnswers>(
+    runs: readonly string[],
+    asked: MediaAsked & { show: Show },
+  ): Promise<MediaAnswer<Show>>
+  assetUrl(run: string, sha256: string): string
+  /** The first `most` bytes of an asset. */
+  assetBytes(run: string, sha256: string, most: number): Promise<Uint8Array>
   /** Whether a link to this name or version leads to a page. */
   hasArtifact(reference: string): boolean
 }
@@ -45,6 +53,12 @@ export const served: Client = {
   counts: (run, asked) => json('counts', { run, ...asked }),
   artifacts: (asked) => json('artifacts', { ...asked }),
   hasArtifact: () => true,
+  media: (run, asked) => json('media', { run, ...asked }),
+  assetUrl: (run, sha256) => `api/asset?${new URLSearchParams({ run, sha256 })}`,
+  async assetBytes(run, sha256, most) {
+    const response = await ask('asset', { run, sha256 }, { range: `bytes=0-${most - 1}` })
+    return new Uint8Array(await response.arrayBuffer())
+  },
   async series(runs, { metrics, from, to, smoothing, ...asked }, field) {
     const more = {
       ...(from > 0 && { from }),
@@ -69,7 +83,7 @@ export const served: Client = {
 /** Node's server takes 16 KB of headers, and proxies less: so long (characters) may the names in one be. */
 const NAMES_MAX = 4000
 
-function shortLists(names: readonly string[]): string[][] {
+export function shortLists(names: readonly string[]): string[][] {
   const lists: string[][] = []
   let length = Infinity
   for (const name of names) {
@@ -85,12 +99,12 @@ function shortLists(names: readonly string[]): string[][] {
 
 type Asked = Record<string, string | number | null | readonly string[]>
 
-async function ask(what: string, asked: Asked): Promise<Response> {
+async function ask(what: string, asked: Asked, headers: HeadersInit = {}): Promise<Response> {
   const query = new URLSearchParams()
   for (const [name, value] of Object.entries(asked)) {
     if (value !== null) for (const one of [value].flat()) query.append(name, String(one))
   }
-  const response = await fetch(`api/${what}?${query}`)
+  const response = await fetch(`api/${what}?${query}`, { headers })
   if (!response.ok) throw new Error((await response.text()).trim())
   return response
 }

@@ -7,12 +7,13 @@ import type { ShownConfusion, ShownHistogram } from '../core-counts.ts'
 import { useCounts } from './counted.ts'
 import { cursor } from './drawing.ts'
 import { columnOf, outlineOf, paintHeat, reachOf, type Reach } from './heat.ts'
+import { isDark } from './run-colours.ts'
 import { Slider } from './slider.tsx'
 import { view } from './store.ts'
 import { brief, count } from './words.ts'
 
-/** So many classes fit into a chart of usual width. */
-const NARROW_MAX = 8
+/** So many classes fit into one column of charts, and into two. */
+const [NARROW_MAX, DOUBLE_MAX] = [5, 12]
 
 interface Of {
   run: string
@@ -90,7 +91,7 @@ function Heat({
     const paint = new ResizeObserver(() => paintHeat(canvas.current!, shown, reach))
     paint.observe(canvas.current!)
     return () => paint.disconnect()
-  }, [shown])
+  }, [shown, isDark.value])
   const at = placeAt(shown, pointed.value)
   const move = (event: MouseEvent): void => {
     const { left, width } = canvas.current!.getBoundingClientRect()
@@ -144,8 +145,10 @@ function Confusion({ run, of }: Of): JSX.Element {
   const found = all.findIndex(({ step }) => step === chosen.value)
   const at = found < 0 ? all.length - 1 : found
   const one = all[at]
+  const classes = one?.labels.length ?? 0
+  const span = classes > DOUBLE_MAX ? 'wide' : classes > NARROW_MAX ? 'double' : ''
   return (
-    <section class={one !== undefined && one.labels.length > NARROW_MAX ? 'chart wide' : 'chart'} ref={box}>
+    <section class={`chart confusion ${span}`} ref={box}>
       <h3 title={of.name}>
         <span class="metric">{of.name}</span>
         {one !== undefined && <Right one={one} />}
@@ -168,15 +171,14 @@ function Confusion({ run, of }: Of): JSX.Element {
 function Right({ one: { step, ranks, matrix, right } }: { one: ShownConfusion }): JSX.Element {
   const total = sumOf(matrix.map(sumOf))
   return (
-    <small>
-      step {count(step)} · {share(right, total)} accuracy · {count(total)} samples from {ranks}{' '}
-      {ranks === 1 ? 'rank' : 'ranks'}
+    <small title={`Summed over ${ranks} ${ranks === 1 ? 'rank' : 'ranks'}`}>
+      Accuracy {share(right, total)} (n = {count(total)}) · step {count(step)}
     </small>
   )
 }
 
 const sumOf = (counts: readonly number[]): number => counts.reduce((sum, each) => sum + each, 0)
-const share = (part: number, all: number): string => `${Number(((100 * part) / (all || 1)).toFixed(1))} %`
+const share = (part: number, all: number): string => `${Number(((100 * part) / (all || 1)).toFixed(1))}%`
 
 function Matrix({ one: { labels, matrix, others } }: { one: ShownConfusion }): JSX.Element {
   const names = others === 0 ? labels : [...labels, `${count(others)} others`]
@@ -185,7 +187,10 @@ function Matrix({ one: { labels, matrix, others } }: { one: ShownConfusion }): J
       <table>
         <thead>
           <tr>
-            <th>actual ↓ predicted →</th>
+            <th>
+              Predicted →<br />
+              Actual ↓
+            </th>
             {names.map((name, at) => (
               <th key={at} scope="col">
                 {name}

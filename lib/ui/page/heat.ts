@@ -1,9 +1,10 @@
 /** Histograms over steps as a picture: steps from left to right, values from bottom to top. */
 import type { ShownHistogram } from '../core-counts.ts'
-import { colourOf } from './cells.ts'
 
 /** Lines of the picture: about as many as a histogram has bins. */
 const LINES = 72
+/** Keeps a single outlier visible. */
+const OPACITY_MIN = 0.08
 
 export interface Reach {
   /** Steps. */
@@ -47,10 +48,12 @@ function linesOf({ e, first, counts, min, max }: ShownHistogram, { low, high }: 
   return lines
 }
 
+/** Draws in the canvas's CSS colour with the density as opacity, so it fades into any background. */
 export function paintHeat(canvas: HTMLCanvasElement, all: readonly ShownHistogram[], reach: Reach): void {
   const width = (canvas.width = Math.max(1, canvas.clientWidth))
   canvas.height = LINES
-  const image = new ImageData(width, LINES)
+  const context = canvas.getContext('2d')!
+  context.fillStyle = getComputedStyle(canvas).color
   const columns = all.map((one) => linesOf(one, reach))
   const most = Math.max(...columns.map((lines) => Math.max(...lines)))
   for (const [at, lines] of columns.entries()) {
@@ -59,13 +62,10 @@ export function paintHeat(canvas: HTMLCanvasElement, all: readonly ShownHistogra
     for (const [line, count] of lines.entries()) {
       if (count === 0) continue
       // The root shows the tails, which are what people look for.
-      const colour = [...colourOf(Math.sqrt(count / most)), 255]
-      for (let x = begin; x < Math.max(begin + 1, Math.floor(to * width)); x++) {
-        image.data.set(colour, 4 * ((LINES - 1 - line) * width + x))
-      }
+      context.globalAlpha = Math.max(OPACITY_MIN, Math.sqrt(count / most))
+      context.fillRect(begin, LINES - 1 - line, Math.max(1, Math.floor(to * width) - begin), 1)
     }
   }
-  canvas.getContext('2d')!.putImageData(image, 0, 0)
 }
 
 /** The bins of one histogram as the outline of its bars, in a box of 1 by 1. */

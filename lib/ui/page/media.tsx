@@ -1,142 +1,163 @@
-/** Pictures, sounds, tables and pages of a run: a chart for each name, with a slider over its steps. */
-import { signal } from '@preact/signals'
+/** The media tab: images, sounds, tables and HTML pages in sections by prefix, each with one step slider. */
 import type { JSX } from 'preact'
-import { useEffect, useMemo, useRef } from 'preact/hooks'
-import type { AssetStatus } from '../../record/run-status.ts'
-import { csvRows } from '../../record/csv.ts'
+import { useState } from 'preact/hooks'
+import { NO_STEP, type MediaAnswers } from '../core-media.ts'
 import type { RunLine } from '../types.ts'
-import { SIGHT } from './series.ts'
+import { useMedia } from './media/answer.ts'
+import { Card } from './media/card.tsx'
+import { Pager } from './media/pager.tsx'
+import { preference } from './preferences.ts'
 import { Slider } from './slider.tsx'
-import { addressOf } from './store.ts'
+import { view } from './store.ts'
 import { count } from './words.ts'
 
-/** Of a table: its names, and the rows that fit. */
-const ROWS_SHOWN = 9
-/** So much of a table (characters) is read: enough for rows of thousands of characters. */
-const TEXT_MAX = 65_536
+/** The width of an image, in pixels. */
+const SIZES = { Small: 112, Medium: 176, Large: 360 }
+const imageSize = preference<number>('imageSize', SIZES.Medium)
 
-type Kind = 'image' | 'audio' | 'table' | 'html'
-
-/** By what it was logged as, else by its name. */
-const KINDS: readonly (readonly [kind: Kind, name: RegExp])[] = [
-  ['image', /\.(png|jpe?g|gif|webp|svg)$/i],
-  ['audio', /\.(wav|mp3|ogg|flac|m4a)$/i],
-  ['table', /\.csv$/i],
-  ['html', /^$/],
-]
-const kindOf = ({ type, name }: AssetStatus): Kind | null =>
-  (KINDS.find(([kind]) => kind === type) ?? KINDS.find(([, its]) => its.test(name)))?.[0] ?? null
-
-export interface Shelf {
-  name: string
-  kind: Kind
-  /** Of each step, and of each rank that has one of its own. */
-  all: AssetStatus[]
-}
-
-/** What can be shown here, by name. */
-export function shelvesOf(assets: readonly AssetStatus[]): Shelf[] {
-  const shelves = new Map<string, Shelf>()
-  for (const asset of assets) {
-    const kind = kindOf(asset)
-    if (kind === null || asset.sha256 === null) continue
-    const { name } = asset
-    const shelf = shelves.get(name) ?? { name, kind, all: [] }
-    shelves.set(name, shelf)
-    shelf.all.push(asset)
-  }
-  for (const { all } of shelves.values()) {
-    all.sort((a, b) => (a.step ?? -1) - (b.step ?? -1) || a.rank - b.rank)
-  }
-  return [...shelves.values()]
-}
-
-const textOf = ({ step, rank }: AssetStatus): string =>
-  `${step === null ? '' : `step ${count(step)} · `}rank ${rank}`
-
-export function Medium({ run, shelf: { name, kind, all } }: { run: string; shelf: Shelf }): JSX.Element {
-  const chosen = useMemo(() => signal<string | null>(null), [run, name])
-  const texts = all.map(textOf)
-  const found = texts.indexOf(chosen.value ?? '')
-  const at = found < 0 ? all.length - 1 : found
-  const address = addressOf(run, all[at]!.sha256!)
+/** The media of one or several runs. */
+export function MediaSections({ runs }: { runs: readonly RunLine[] }): JSX.Element {
+  const { filter } = view.value
+  const [page, setPage] = useState(0)
+  const ids = runs.map(({ id }) => id)
+  const { answer, error, isLoading } = useMedia(ids, { show: 'sections', filter, page })
+  if (error !== '') return <p class="problem">Cannot load the media: {error}</p>
+  if (answer === null) return <p class="none">Loading…</p>
   return (
-    <section class="chart">
-      <h3 title={name}>
-        <span class="metric">{name}</span>
-        <small>{texts[at]}</small>
-        <a href={address} target="_blank" aria-label={`open ${name}`}>
-          open
-        </a>
-      </h3>
-      <Slider
-        name={name}
-        texts={texts}
-        at={at}
-        choose={(place) => {
-          chosen.value = place === null ? null : texts[place]!
-        }}
-      />
-      {kind === 'image' && <img src={address} alt={`${name}, ${texts[at]}`} loading="lazy" />}
-      {kind === 'audio' && <audio src={address} controls preload="none" aria-label={name} />}
-      {kind === 'table' && <FirstRows address={address} />}
-      {kind === 'html' && <iframe src={address} title={name} sandbox="allow-scripts" loading="lazy" />}
-    </section>
-  )
-}
-
-function FirstRows({ address }: { address: string }): JSX.Element {
-  const box = useRef<HTMLDivElement>(null)
-  const rows = useMemo(() => signal<string[][]>([]), [])
-  useEffect(() => {
-    const sight = new IntersectionObserver(([one]) => {
-      if (!one!.isIntersecting) return
-      sight.disconnect()
-      beginOf(address).then(
-        (text) => {
-          rows.value = csvRows(text, ROWS_SHOWN + 1)
-        },
-        // The link beside its name says why.
-        () => {},
-      )
-    }, SIGHT)
-    sight.observe(box.current!)
-    return () => sight.disconnect()
-  }, [address])
-  const [head = [], ...others] = rows.value
-  return (
-    <div ref={box} class="matrix rows" tabIndex={0} role="region" aria-label="first rows">
-      <table>
-        <thead>
-          <tr>
-            {head.map((cell, at) => (
-              <th key={at} scope="col">
-                {cell}
-              </th>
-            ))}
-          </tr>
-        </thead>
-        <tbody>
-          {others.map((row, place) => (
-            <tr key={place}>
-              {row.map((cell, at) => (
-                <td key={at}>{cell}</td>
-              ))}
-            </tr>
-          ))}
-        </tbody>
-      </table>
+    <div class="media" style={{ '--tile': `${imageSize.value}px` }}>
+      {answer.omitted !== '' && <p class="media-notice">This report {answer.omitted}.</p>}
+      {answer.hasMoreRuns && (
+        <p class="media-notice">
+          Showing the first {answer.runs.length} visible runs that have media. Hide some to see the others.
+        </p>
+      )}
+      {answer.sections.map((section) => (
+        <Section key={section} section={section} ids={answer.runs} namesRuns={runs.length > 1} />
+      ))}
+      {answer.sections.length === 0 && isLoading && <p class="none">Loading…</p>}
+      {answer.sections.length === 0 && !isLoading && answer.omitted === '' && (
+        <Empty isFiltered={answer.runs.length > 0} />
+      )}
+      <Pager of="sections" page={answer.page} pages={answer.pages} turn={setPage} />
     </div>
   )
 }
 
-/** Tables may have gigabytes. */
-async function beginOf(address: string): Promise<string> {
-  const response = await fetch(address, { headers: { range: `bytes=0-${TEXT_MAX - 1}` } })
-  return response.text()
+const Empty = ({ isFiltered }: { isFiltered: boolean }): JSX.Element =>
+  isFiltered ? (
+    <p class="none">No media matches the search.</p>
+  ) : (
+    <div class="empty">
+      <h2>No media</h2>
+      <p>
+        Log some with <code>run.image()</code>, <code>run.audio()</code>, <code>run.table()</code> or{' '}
+        <code>run.figure()</code>.
+      </p>
+    </div>
+  )
+
+interface SectionProps {
+  section: string
+  ids: readonly string[]
+  namesRuns: boolean
 }
 
-/** The media of one or several runs, in sections by name prefix. */
-export function MediaSections({ runs }: { runs: readonly RunLine[] }): JSX.Element {
-  return <p class="none">No media in {runs.length === 1 ? 'this run' : 'these runs'}.</p>
+function Section({ section, ids, namesRuns }: SectionProps): JSX.Element {
+  // Null follows the newest step of a live run.
+  const [step, setStep] = useState<number | null>(null)
+  const [page, setPage] = useState(0)
+  const { filter } = view.value
+  const { answer, error, isLoading } = useMedia(ids, { show: 'section', section, filter, step, page })
+  const title = section || 'Media'
+  return (
+    <section class="media-section" aria-label={title} aria-busy={isLoading}>
+      <div class="media-bar">
+        <h2 class="ellipsis">
+          {title} {answer !== null && <span class="badge">{count(answer.names)}</span>}
+        </h2>
+        {answer !== null && (
+          <>
+            <Steps title={title} answer={answer} wanted={isLoading ? step : answer.step} choose={setStep} />
+            <span class="spacer" />
+            <Pager of={title} page={answer.page} pages={answer.pages} turn={setPage} />
+            {answer.cards.some(({ kind }) => kind === 'image') && <SizeChoice />}
+          </>
+        )}
+      </div>
+      {error !== '' && <p class="problem">Cannot load the media: {error}</p>}
+      <div class="media-cards">
+        {answer?.cards.map((card) => (
+          <Card key={card.name} card={card} namesRuns={namesRuns} />
+        ))}
+      </div>
+    </section>
+  )
+}
+
+const SizeChoice = (): JSX.Element => (
+  <select
+    aria-label="Image size"
+    value={imageSize.value}
+    onChange={({ currentTarget }) => {
+      imageSize.value = Number(currentTarget.value)
+    }}
+  >
+    {Object.entries(SIZES).map(([name, pixels]) => (
+      <option key={name} value={pixels}>
+        {name}
+      </option>
+    ))}
+  </select>
+)
+
+interface StepsProps {
+  title: string
+  answer: MediaAnswers['section']
+  /** Where the slider stands, which is ahead of `answer` while it moves. Null: at the end. */
+  wanted: number | null
+  choose: (step: number | null) => void
+}
+
+function Steps({ title, answer, wanted, choose }: StepsProps): JSX.Element | null {
+  const { steps, step, previous, next } = answer
+  // What is being typed must survive the updates of a live run.
+  const [typed, setTyped] = useState<string | null>(null)
+  if (steps.length < 2) return null
+  const button = (label: string, sign: string, to: number | null): JSX.Element => (
+    <button
+      type="button"
+      class="icon"
+      aria-label={label}
+      title={label}
+      disabled={to === null}
+      onClick={() => choose(to === steps.at(-1) ? null : to)}
+    >
+      {sign}
+    </button>
+  )
+  return (
+    <div class="media-steps">
+      {button('Previous step', '‹', previous)}
+      <Slider
+        name={title}
+        texts={steps.map((one) => (one === NO_STEP ? 'no step' : `step ${count(one)}`))}
+        at={Math.max(0, steps.findLastIndex((one) => one <= (wanted ?? Infinity)))}
+        choose={(place) => choose(place === null ? null : steps[place]!)}
+      />
+      {button('Next step', '›', next)}
+      <label class="field">
+        Step
+        <input
+          inputMode="numeric"
+          value={typed ?? (step === NO_STEP ? '' : step)}
+          onInput={({ currentTarget }) => setTyped(currentTarget.value)}
+          onChange={({ currentTarget }) => {
+            const digits = currentTarget.value.replace(/[,_\s]/g, '')
+            if (/^\d*$/.test(digits)) choose(digits === '' ? null : Number(digits))
+            setTyped(null)
+          }}
+        />
+      </label>
+    </div>
+  )
 }

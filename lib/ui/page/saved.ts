@@ -3,9 +3,13 @@ import type { ArtifactAnswers, ArtifactsAsked, Problem } from '../artifacts/type
 import { decodeMap, decodeSeries, type Sent } from '../core-frame.ts'
 import { ConsoleLines } from '../core-lines.ts'
 import {
-  artifactsKey, countsKey, FACTS, mapPart, partId, SERIES, seriesKey, type SavedFacts,
+  mediaAnswer, MediaCatalog, type MediaAnswers, type MediaAsked,
+} from '../core-media.ts'
+import {
+  artifactsKey, countsKey, FACTS, filePart, mapPart, partId, SERIES, seriesKey, type SavedFacts,
 } from '../core-saved.ts'
 import { cutOf } from '../core-series.ts'
+import { MEDIA_RUNS_SHOWN } from '../limits.ts'
 import type { LinesAnswer, LinesAsked } from '../types.ts'
 import type { Client } from './client.ts'
 
@@ -24,6 +28,7 @@ export function saved(): Client {
   let artifacts: SavedFacts['artifacts'] = {}
   return {
     isSaved: true,
+    ...savedMedia(facts),
     async artifacts<Show extends keyof ArtifactAnswers>(asked: ArtifactsAsked<Show>) {
       artifacts = (await facts()).artifacts
       const found = artifacts[artifactsKey(asked)] as ArtifactAnswers[Show] | Problem | undefined
@@ -57,6 +62,33 @@ export function saved(): Client {
   }
 }
 
+function savedMedia(facts: () => Promise<SavedFacts>): Pick<Client, 'media' | 'assetUrl' | 'assetBytes'> {
+  const catalogs = once(async () => {
+    const runs = Object.entries((await facts()).media.files).filter(([, files]) => files.length > 0)
+    return new Map(runs.map(([run, files]) => [run, new MediaCatalog(files)]))
+  })
+  // A data URL has an origin of its own, so an SVG that is opened by itself cannot reach the report.
+  const assetUrl = (_: string, sha256: string): string => textOf(filePart(sha256))
+  return {
+    assetUrl,
+    assetBytes: async (run, sha256, most) => bytesOf(assetUrl(run, sha256).split(',')[1]!).subarray(0, most),
+    async media<Show extends keyof MediaAnswers>(
+      runs: readonly string[],
+      asked: MediaAsked & { show: Show },
+    ) {
+      const all = await catalogs()
+      const found = runs.filter((run) => all.has(run))
+      const shown = new Map(found.slice(0, MEDIA_RUNS_SHOWN).map((run) => [run, all.get(run)!]))
+      const notes = { hasMoreRuns: found.length > shown.size, omitted: (await facts()).media.omitted }
+      return { ...(mediaAnswer(shown, asked, notes) as MediaAnswers[Show]), isPart: false }
+    },
+  }
+}
+
+const textOf = (part: string): string => document.getElementById(partId(part))?.textContent ?? ''
+const bytesOf = (base64: string): Uint8Array<ArrayBuffer> =>
+  Uint8Array.from(atob(base64), (one) => one.charCodeAt(0))
+
 function answer({ lines, total }: SavedFacts['lines'][string], asked: LinesAsked): LinesAnswer {
   const all = new ConsoleLines()
   for (const line of lines) all.add(line)
@@ -77,8 +109,7 @@ function answer({ lines, total }: SavedFacts['lines'][string], asked: LinesAsked
 }
 
 async function partOf(name: string): Promise<ArrayBuffer> {
-  const text = document.getElementById(partId(name))?.textContent ?? ''
-  const zipped = Uint8Array.from(atob(text), (one) => one.charCodeAt(0))
+  const zipped = bytesOf(textOf(name))
   const stream = new Blob([zipped]).stream().pipeThrough(new DecompressionStream('gzip'))
   return new Response(stream).arrayBuffer()
 }

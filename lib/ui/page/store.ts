@@ -79,10 +79,6 @@ export const opened = computed(() => view.value.runs.flatMap((id) => runs.value.
 export const isLive = (run: RunLine | undefined): boolean =>
   !client.isSaved && run !== undefined && run.state !== 'ended'
 
-/** Of a file of a run. */
-export const addressOf = (run: string, sha256: string): string =>
-  `api/asset?${new URLSearchParams({ run, sha256 })}`
-
 /** Calls `load` now, with all news of a live run, and once more after its end. Returns what stops it. */
 export function follow(run: string, load: () => Promise<unknown>): () => void {
   let [isOver, isLoading] = [false, false]

@@ -33,7 +33,9 @@ def charts_html(run_dir: str) -> str:
         if cli is None:
             return ""
         page = subprocess.run(
-            [*cli, "ui", "--save", "-", "--", run_dir], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+            # A notebook stores the output of its cells, so this embeds less media than a report does.
+            [*cli, "ui", "--save", "-", "--media-limit", "2", "--", run_dir],
+            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
             stderr=subprocess.DEVNULL, timeout=CHARTS_S, check=True,
         ).stdout.decode("utf-8")
     except (OSError, ValueError, subprocess.SubprocessError, RankzeroError):
