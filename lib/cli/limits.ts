@@ -52,3 +52,11 @@ export const ATTACH_DELIVERY_MS = 120_000
 export const REQUEUE_AGE_MS_MAX = 30 * 24 * 3_600_000
 /** Before it indexes a run, `sync` waits this long (ms) for the run's aggregator to exit. */
 export const SYNC_AGGREGATOR_EXIT_MS = 10_000
+/** Lengths (characters) of edits. Every reader of a run parses them, and names and tags appear in tables. */
+export const RUN_NAME_CHARS_MAX = 256
+export const RUN_TAG_CHARS_MAX = 128
+export const RUN_NOTES_CHARS_MAX = 10_000
+/** Tags that `rankzero tag` can add to one run, for the same reason. */
+export const EDITED_TAGS_MAX = 100
+/** `rm` waits this long (ms) for the aggregator of an ended run to exit. */
+export const REMOVE_LOCK_MS = 5000

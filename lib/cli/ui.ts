@@ -15,6 +15,7 @@ import { lookAt } from '../reader/live-status.ts'
 import { summaryOf } from '../reader/run-list.ts'
 import { findRun, listRuns, nameOf, noRuns, type FoundRun } from '../reader/find-run.ts'
 import { fileSink, streamSink } from './io/sink.ts'
+import { managerOf } from './manage/index.ts'
 import { verdictOf } from './status/verdict.ts'
 import { Viewer } from '../reader/status-watcher.ts'
 
@@ -23,6 +24,7 @@ interface Flags extends Shared {
   host: string
   allowHost?: string[]
   token: boolean
+  readOnly?: true
   save?: string
   mediaLimit: string
 }
@@ -38,16 +40,16 @@ export const uiCommand = (): Command =>
     .argument('[RUN...]', 'Runs to open, overlaid in the same charts (default: the list of runs)')
     .option('--port <N>', 'Port to listen on; if it is in use, the next free one', String(UI_PORT))
     .option('--host <ADDRESS>', 'Address to listen on', 'localhost')
-    .option('--no-token', 'Disable the access token; anyone who can reach the port can read the runs')
+    .option('--no-token', 'Let anyone who can reach the port read the runs; changes still need the token')
+    .option('--read-only', 'Disable renaming, tagging, annotating, archiving and deleting runs')
     .option('--allow-host <NAME>', 'With --no-token, also accept this host name; repeatable', more)
     .option('--save <FILE>', 'Save the dashboard and its data as a standalone HTML file; - for stdout')
     .option('--media-limit <MB>', 'With --save, embed at most this much media', String(SAVED_MEDIA_MB))
     .addHelpText(
       'after',
       `
-The dashboard is read-only. Its URL contains an access token because other users of this machine can connect
-to local ports. It works through ssh -L, VS Code, and the JupyterHub and Open OnDemand proxies. Press Ctrl-C
-to stop the server.
+The URL contains an access token because other users of this machine can connect to local ports. It works
+through ssh -L, VS Code, and the JupyterHub and Open OnDemand proxies. Press Ctrl-C to stop the server.
 
 Examples:
   rankzero ui latest
@@ -68,11 +70,15 @@ Examples:
         port: portOf(flags.port),
         hasToken: token,
         allowed: allowHost,
+        manager: flags.readOnly === true ? null : managerOf((id) => listed(dir, opened, id)),
       })
       const name = ['0.0.0.0', '::'].includes(host) ? hostname() : host
       const place = `http://${name.includes(':') ? `[${name}]` : name}:${served.port}/`
-      const query = served.token === '' ? '' : `?token=${served.token}`
+      const query = token ? `?token=${served.token}` : ''
       say(`open ${place}${query}${opened.length === 0 ? '' : linkTo(opened.map(nameOf))}`)
+      if (!token && flags.readOnly !== true) {
+        say(`to rename, tag or delete runs, use this private link: ${place}?token=${served.token}`)
+      }
       if (process.env['SSH_CONNECTION'] !== undefined) {
         say(`on your local machine, first run: ssh -L ${served.port}:localhost:${served.port} THIS_HOST`)
       }
@@ -123,6 +129,12 @@ function allOf(dir: string, opened: readonly FoundRun[]): FoundRun[] {
   const found = listRuns(dir)
   const dirs = new Set(found.map((one) => one.dir))
   return [...found, ...opened.filter((one) => !dirs.has(one.dir))]
+}
+
+function listed(dir: string, opened: readonly FoundRun[], id: string): FoundRun {
+  const found = allOf(dir, opened).findLast((one) => nameOf(one) === id)
+  if (found !== undefined) return found
+  throw new RankzeroError('NO_SUCH_RUN', `run ${id} no longer exists`, 'reload the dashboard')
 }
 
 function sourceOf(dir: string, all: () => readonly FoundRun[]): RunSource {

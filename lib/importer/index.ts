@@ -5,13 +5,14 @@
  * rebuilt in the same way, because later records can change earlier ones.
  */
 import { createHash } from 'node:crypto'
-import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs'
+import { copyFileSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { createRunDirectory, hideFromGit, writeStatus } from '../backend/local.ts'
 import { messageOf, RankzeroError } from '../base/errors.ts'
 import { indexLedger } from '../indexer/index.ts'
 import { syncDirectory } from '../ledger/durable.ts'
 import { elect, writeJson } from '../lock/index.ts'
+import { editsPath, lockEdits } from '../reader/edits.ts'
 import { runIdOf } from '../record/run-id.ts'
 import type { Skipped } from './core-report.ts'
 import { findSources, type OnProblem } from './find.ts'
@@ -112,15 +113,28 @@ async function importSource(
   const source = earlier === undefined ? found : updateOf(found, earlier)
   if (source === null) return { ...about, result: 'unchanged', points: 0, warnings: [], skipped: [] }
   const written = await write(source, { ...place, run, dir }, place.project)
-  if (earlier !== undefined) {
-    if (wasContinued(dir)) throw new Error(`run ${run} was resumed during the import, and was not updated`)
-    renameSync(dir, join(place.work, REPLACED + basename(dir)))
-  }
-  renameSync(place.staging, dir)
+  if (earlier === undefined) renameSync(place.staging, dir)
+  else await replaceRun(earlier, place)
   syncDirectory(place.parent)
   if (earlier === undefined) runs.push({ run, dir, source })
   else earlier.source = source
   return { ...about, result: earlier === undefined ? 'imported' : 'updated', ...written }
+}
+
+/** The rebuilt run keeps the name, tags and notes that users gave the old one. */
+async function replaceRun(
+  { run, dir }: ImportedRun,
+  place: { staging: string; work: string },
+): Promise<void> {
+  const lock = await lockEdits(dir)
+  try {
+    if (wasContinued(dir)) throw new Error(`run ${run} was resumed during the import, and was not updated`)
+    if (existsSync(editsPath(dir))) copyFileSync(editsPath(dir), editsPath(place.staging))
+    renameSync(dir, join(place.work, REPLACED + basename(dir)))
+    renameSync(place.staging, dir)
+  } finally {
+    lock.release()
+  }
 }
 
 function newRunId(source: Source): string {

@@ -31,11 +31,14 @@ export interface RunPlace {
   parents: readonly string[]
 }
 
-/** Processes of the run that have records on this node. The caller checks that the disks answer. */
-export function readBacklog({ run, meeting, parents }: RunPlace): Undelivered[] {
+/**
+ * Workers of the run that have records on this node; with `isAnyRole`, its other processes too. The caller
+ * checks that the disks answer.
+ */
+export function readBacklog({ run, meeting, parents }: RunPlace, isAnyRole = false): Undelivered[] {
   const places = [...new Set(parents.flatMap(pendingDirs))]
-  const isOurs = (origin: Origin): boolean =>
-    origin.role === 'worker' && (origin.run === null ? origin.meeting === meeting : origin.run === run)
+  const isOurs = (origin: Origin): boolean => (isAnyRole || origin.role === 'worker')
+    && (origin.run === null ? origin.meeting === meeting : origin.run === run)
   const spools = places.flatMap((place) =>
     (meeting === null ? namesIn(place) : [meeting]).flatMap((name) => spooled(join(place, name))))
   const journals = [shmDir(process.env), ...places].flatMap((place) => listJournals(place))

@@ -2,9 +2,15 @@
  * Changes that users make to a run's name, tags and notes, and whether it is archived. They are stored beside
  * the ledger, so they need no aggregator, and `lookAt` applies them for every reader.
  */
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { RankzeroError } from '../base/errors.ts'
+import { say } from '../base/terminal.ts'
+import type { LockDb } from '../ledger/lockdb.ts'
 import { readJson } from '../lock/meeting.ts'
+import { waitForLock } from '../lock/wait.ts'
 import type { RunStatus } from '../record/run-status.ts'
+import { EDIT_LOCK_MS } from './limits.ts'
 
 export interface RunEdits {
   /** Replaces the logged name. */
@@ -19,13 +25,28 @@ export interface RunEdits {
 
 export const editsPath = (dir: string): string => join(dir, 'edits.json')
 
+/** Serializes changes of the file. Readers need no lock. @throws RankzeroError LOCK_HELD, LEDGER. */
+export async function lockEdits(dir: string): Promise<LockDb> {
+  const lock = await waitForLock(join(dir, 'edits.lock'), EDIT_LOCK_MS)
+  if (lock !== null) return lock
+  throw new RankzeroError('LOCK_HELD', `another process is editing ${dir}`, 'try again')
+}
+
+const reported = new Set<string>()
+
 const texts = (list: unknown): string[] =>
   Array.isArray(list) ? list.filter((one): one is string => typeof one === 'string') : []
 
 /** Null if the file is missing or unreadable. Fields of the wrong type are ignored. */
 export function readEdits(dir: string): RunEdits | null {
-  const stored = readJson<Record<string, unknown>>(editsPath(dir))
-  if (typeof stored !== 'object' || stored === null) return null
+  const path = editsPath(dir)
+  if (!existsSync(path)) return null
+  const stored = readJson<Record<string, unknown>>(path)
+  if (typeof stored !== 'object' || stored === null) {
+    if (!reported.has(path)) say(`cannot read ${path} as UTF-8 JSON; showing the logged name, tags and notes`)
+    reported.add(path)
+    return null
+  }
   const { name, notes, addedTags, removedTags, archived } = stored
   return {
     ...(typeof name === 'string' && { name }),

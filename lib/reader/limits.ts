@@ -16,3 +16,5 @@ export const WATCH_GIVE_UP_NODES_MS = ADOPT_AFTER_MS + ADOPT_SPREAD_MS + 5000
 export const FILTER_CHARS_MAX = 2000
 /** Names and values are cut to this length (characters) in messages, and longer names get no suggestion. */
 export const FILTER_QUOTED_CHARS_MAX = 120
+/** An edit waits this long (ms) for other edits of the same run, each of which syncs one small file. */
+export const EDIT_LOCK_MS = 15_000

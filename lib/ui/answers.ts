@@ -10,8 +10,10 @@ import type { ArtifactsAsked } from './artifacts/types.ts'
 import { BYTES, PAGE } from './asset.ts'
 import { encodeMap, encodeSeries } from './core-frame.ts'
 import { whyNot, type Rules } from './core-guard.ts'
+import type { Access, RunManager } from './core-manage.ts'
 import { DEFAULT_FIELDS, FIELDS } from './core-series.ts'
 import { mediaRoute } from './media-route.ts'
+import { answerWrite, checkRemoval } from './manage.ts'
 import { RunData } from './run-data.ts'
 import type { RunSource } from './run-index.ts'
 import type { CountsAsked, LinesAsked, SeriesAsked } from './types.ts'
@@ -50,6 +52,8 @@ export interface ServeOptions {
   hasToken: boolean
   /** Further names that a browser may call us by, without a token. */
   allowed: readonly string[]
+  /** Null: `--read-only`. */
+  manager: RunManager | null
 }
 
 /** What the page gets for its requests. */
@@ -59,12 +63,15 @@ export class Answers {
   readonly #artifacts: ArtifactData
   readonly #rules: Rules
   readonly #token: string
+  readonly #manager: RunManager | null
 
-  constructor({ host, allowed, hasToken, source }: ServeOptions, token: string) {
+  constructor({ host, allowed, hasToken, source, manager }: ServeOptions, token: string) {
     this.#data = new RunData(source)
     this.#artifacts = new ArtifactData(source)
     this.#token = token
-    this.#rules = { hasToken, hosts: ['localhost', '127.0.0.1', '[::1]', host, ...allowed] }
+    this.#manager = manager
+    const hosts = ['localhost', '127.0.0.1', '[::1]', host, ...allowed]
+    this.#rules = { hasToken, hosts, isReadOnly: manager === null }
   }
 
   async answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -86,6 +93,7 @@ export class Answers {
     const url = new URL(request.url ?? '/', 'http://localhost')
     const given = url.searchParams.get('token')
     const header = (name: string): string => String(headers[name] ?? '')
+    const isKnown = this.#isToken(given ?? this.#cookie(headers.cookie))
     const refusal = whyNot(
       {
         method,
@@ -93,7 +101,10 @@ export class Answers {
         host: header('host'),
         site: header('sec-fetch-site'),
         mode: header('sec-fetch-mode'),
-        isKnown: this.#isToken(given ?? this.#cookie(headers.cookie)),
+        origin: header('origin'),
+        forwardedHost: header('x-forwarded-host'),
+        type: header('content-type'),
+        isKnown,
       },
       this.#rules,
     )
@@ -108,15 +119,26 @@ export class Answers {
     if (file !== undefined) {
       return this.#send(request, response, file.type, readFileSync(ownFile(`dist/ui/${file.file}`)))
     }
-    await this.#api(url, request, response)
+    // Only /api/ needs the token, so no other path may depend on which runs exist.
+    if (!url.pathname.startsWith('/api/')) return this.#say(request, response, 404, 'not found')
+    await this.#api(url, request, response, isKnown)
   }
 
-  async #api(url: URL, request: IncomingMessage, response: ServerResponse): Promise<void> {
+  async #api(url: URL, request: IncomingMessage, response: ServerResponse, isKnown: boolean): Promise<void> {
     const { pathname, searchParams: asked } = url
     const json = (value: unknown): void =>
       this.#send(request, response, 'application/json', Buffer.from(JSON.stringify(value)))
     const binary = (bytes: Uint8Array): void =>
       this.#send(request, response, 'application/octet-stream', bytes)
+    const manager = this.#manager
+    if (request.method === 'POST' && manager !== null) {
+      const answer = await answerWrite(pathname, request, { data: this.#data, manager })
+      return 'json' in answer ? json(answer.json) : this.#say(request, response, answer.status, answer.why)
+    }
+    if (pathname === '/api/access') {
+      const write = manager === null ? 'read-only' : isKnown ? 'allowed' : 'needs-token'
+      return json({ write } satisfies Access)
+    }
     if (pathname === '/api/runs') return json(await this.#data.runs(numberOf(asked, 'since', 0)))
     if (pathname === '/api/series') return binary(await this.#series(asked))
     if (pathname === '/api/media') return json(await mediaRoute(this.#data, asked))
@@ -127,6 +149,8 @@ export class Answers {
     switch (pathname) {
       case '/api/status':
         return json(await this.#data.status(run))
+      case '/api/removal':
+        return json(checkRemoval(manager, id))
       case '/api/console':
         return json(await this.#data.lines(run, linesAsked(asked)))
       case '/api/counts':

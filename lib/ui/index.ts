@@ -2,8 +2,9 @@
  * Room ui: the server of the page that `rankzero ui` opens, and the page itself (page/).
  *
  * In: runs of a directory, by a RunSource. Out: a page, and what it asks for, over HTTP.
- * Invariants: it only reads; nobody gets a word of a run without the token (core-guard.ts); the page loads
- * nothing from elsewhere; all its addresses are relative, so that it works below any prefix of a proxy.
+ * Invariants: only manage.ts changes runs; nobody gets a word of a run without the token (core-guard.ts);
+ * the page loads nothing from elsewhere; all its addresses are relative, so that it works below any prefix of
+ * a proxy.
  */
 import { randomBytes } from 'node:crypto'
 import { createServer, type Server } from 'node:http'
@@ -23,14 +24,14 @@ export const linkTo = (runs: readonly string[]): string => linkOf({ ...USUAL, ru
 export interface Served {
   /** Port that was free. */
   port: number
-  /** '': none is needed. */
+  /** Needed for changing runs, and with `hasToken` also for reading them. */
   token: string
   close(): void
 }
 
 /** @throws RankzeroError USAGE: the host is not ours, or no port is free. */
 export async function serve(options: ServeOptions): Promise<Served> {
-  const token = options.hasToken ? randomBytes(32).toString('base64url') : ''
+  const token = randomBytes(32).toString('base64url')
   const answers = new Answers(options, token)
   const server = createServer((request, response) => void answers.answer(request, response))
   const port = await listen(server, options.host, options.port)

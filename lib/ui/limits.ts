@@ -95,3 +95,5 @@ export const [TABLE_ROWS_SHOWN, TABLE_COLUMNS_SHOWN, TABLE_CELL_CHARS_MAX] = [10
 export const [SAVED_MEDIA_MB, SAVED_MEDIA_MB_MAX, SAVED_MEDIA_FILES_MAX] = [10, 200, 10_000] as const
 /** Rows of one card of the overview; its search box finds the others. */
 export const OVERVIEW_ROWS_SHOWN = 500
+/** The largest request body (bytes): room for the longest notes, with every character escaped. */
+export const UI_BODY_BYTES_MAX = 131_072

@@ -125,6 +125,14 @@ export class RunData {
     return console.answer(asked, clock, isPart || !isOver)
   }
 
+  /** Closes the run's files, which would keep its disk space in use after it is deleted. */
+  release(id: string): void {
+    const open = this.#open.get(id)
+    this.#open.delete(id)
+    open?.reader.close()
+    open?.counts?.close()
+  }
+
   close(): void {
     for (const { reader, counts, media } of this.#open.values()) {
       reader.close()

@@ -1,6 +1,7 @@
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import { monotonicMs } from '../base/clock.ts'
+import { editsPath } from '../reader/edits.ts'
 import { UI_READ_MS, UI_SLICE_MS } from './limits.ts'
 import { withChartNames } from './core-roles.ts'
 import type { RunLine, RunsAnswer } from './types.ts'
@@ -64,7 +65,7 @@ export class RunIndex {
         await new Promise(setImmediate)
         begun = monotonicMs()
       }
-      const stamp = stampOf(dir)
+      const stamp = `${stampOf(dir)} ${editsStampOf(dir)}`
       const known = this.#known.get(id)
       if (known?.isOver === true && known.stamp === stamp) continue
       const stored = await this.#source.line(id)
@@ -77,6 +78,11 @@ export class RunIndex {
       })
     }
   }
+}
+
+function editsStampOf(dir: string): string {
+  const file = statSync(editsPath(dir), { throwIfNoEntry: false })
+  return file === undefined ? '' : `${file.mtimeMs} ${file.ino} ${file.size}`
 }
 
 /** Changes whenever the status file of the run does. */

@@ -80,8 +80,9 @@ export function fieldsOf(status: ShownStatus, now: number, withDetails = false):
 }
 
 /** What people say of it. */
-function describedFields({ group, notes, tags = [] }: ShownStatus): Field[] {
+function describedFields({ group, notes, tags = [], archived }: ShownStatus): Field[] {
   return [
+    ...archived === undefined ? [] : [['archived', 'yes'] satisfies Field],
     ...group === undefined ? [] : [['group', group] satisfies Field],
     ...tags.length === 0 ? [] : [['tags', tags.join(', ')] satisfies Field],
     ...notes === undefined ? [] : [['notes', short(notes, NOTES_CHARS_MAX)] satisfies Field],

@@ -1,4 +1,4 @@
-"""Reads live or finished runs through the `rankzero` command. Readers never write or block training."""
+"""Reads live or finished runs through the `rankzero` command. Reading never blocks training."""
 import json
 import os
 from math import inf
@@ -12,6 +12,7 @@ from ._reader.dataframes import library
 from ._reader.display import facts_html, last_values, rows_html
 from ._reader.findings import Finding as Finding
 from ._reader.frames import ask_each, ask_json, ask_table
+from ._reader.manage import change
 from ._reader.steps import step_options
 from ._reader.table import Table
 
@@ -87,6 +88,17 @@ class RunReader:
         """
         goodput: Optional[Dict[str, Any]] = self.status.get("goodput")
         return goodput
+
+    @property
+    def name(self) -> Optional[str]:
+        """The name of the run, or None if it has none."""
+        name: str = self.status["name"]
+        return None if name in ("", self.id) else name
+
+    @property
+    def archived(self) -> bool:
+        """Whether the run is archived."""
+        return bool(self.status.get("archived"))
 
     @property
     def group(self) -> Optional[str]:
@@ -190,6 +202,52 @@ class RunReader:
         """
         return [Confusion(**each) for each in ask_each(
             ["--what", "confusions", *_options(name), "--", self.dir])]
+
+    def rename(self, name: str) -> None:
+        """Changes the name of the run. Its ID stays the same, and trackers do not see the change.
+
+        Args:
+            name: The new name. An empty string restores the logged name.
+        """
+        self._change(["rename"], name)
+
+    def tag(self, *tags: str, remove: bool = False) -> None:
+        """Adds or removes tags. Trackers do not see the change.
+
+        Args:
+            *tags: The tags.
+            remove: Removes them instead, including tags that the run logged.
+        """
+        if tags:
+            self._change(["tag", "--remove"] if remove else ["tag"], *tags)
+
+    def note(self, text: str) -> None:
+        """Replaces the notes of the run. Trackers do not see the change.
+
+        Args:
+            text: The new notes. An empty string clears them.
+        """
+        self._change(["note"], text)
+
+    def archive(self, undo: bool = False) -> None:
+        """Hides the run from lists without deleting it.
+
+        Args:
+            undo: Shows the run again.
+        """
+        self._change(["archive", "--undo"] if undo else ["archive"])
+
+    def delete(self) -> None:
+        """Permanently deletes the run, without asking. Its artifact versions and forks are kept.
+
+        Raises:
+            RankzeroError: `LOCK_HELD` if the run is live.
+        """
+        self._change(["rm", "--yes"])
+
+    def _change(self, command: List[str], *values: str) -> None:
+        change(command, self.dir, *values)
+        self._read_at = -inf
 
     def __repr__(self) -> str:
         return "<rankzero run %s, %s>" % (self.id, self._status["state"])

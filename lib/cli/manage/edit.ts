@@ -1,0 +1,111 @@
+/** Writes a run's edits file: its name, tags and notes, and whether it is archived. */
+import { existsSync } from 'node:fs'
+import { ledgerPath, readersOf } from '../../backend/local.ts'
+import { messageOf, RankzeroError } from '../../base/errors.ts'
+import { replaceFile } from '../../base/temporary.ts'
+import { count } from '../../base/terminal.ts'
+import { syncDirectory } from '../../ledger/durable.ts'
+import { editsPath, lockEdits, readEdits, type RunEdits } from '../../reader/edits.ts'
+import type { FoundRun } from '../../reader/find-run.ts'
+import { lookAt, type ShownStatus } from '../../reader/live-status.ts'
+import { Viewer } from '../../reader/status-watcher.ts'
+import { secretsOf } from '../../record/secret-names.ts'
+import { withoutSecrets } from '../../record/secrets.ts'
+import type { EditedRun, RunChange } from '../../ui/core-manage.ts'
+import { EDITED_TAGS_MAX, RUN_NAME_CHARS_MAX, RUN_NOTES_CHARS_MAX, RUN_TAG_CHARS_MAX } from '../limits.ts'
+import { mustBeWritable } from './target.ts'
+
+/** @throws RankzeroError USAGE for an invalid value; OUTPUT, DAMAGED or LOCK_HELD if it cannot be stored. */
+export async function editRun(found: FoundRun, change: RunChange): Promise<EditedRun> {
+  const valid = validated(change)
+  mustBeWritable(found, found.dir)
+  const logged = await new Viewer(found).picture()
+  const lock = await lockEdits(found.dir)
+  try {
+    store(found.dir, changed(storedEdits(found.dir), valid, logged?.tags ?? []))
+    return editableOf(found, lookAt(found, logged))
+  } finally {
+    lock.release({ unlink: true })
+  }
+}
+
+export function editableOf({ run, dir }: FoundRun, status: ShownStatus): EditedRun {
+  const { name, tags = [], notes = null, archived = false } = status
+  return { run, dir, name: name === run ? '' : name, tags, notes, archived }
+}
+
+function validated({ name, notes, addTags = [], removeTags = [], archived }: RunChange): RunChange {
+  const redacted = (text: string): string => withoutSecrets(text, secretsOf(process.env))
+  const tags = addTags.map((tag) => redacted(oneLine('a tag', tag, RUN_TAG_CHARS_MAX)))
+  if (tags.includes('')) throw new RankzeroError('USAGE', 'a tag is empty', 'specify at least one character')
+  return {
+    name: name && oneLine('the name', name, RUN_NAME_CHARS_MAX),
+    notes: notes && redacted(bounded('the note', notes, RUN_NOTES_CHARS_MAX)),
+    addTags: tags,
+    removeTags,
+    archived,
+  }
+}
+
+function bounded(what: string, text: string, most: number): string {
+  const trimmed = text.trim()
+  const { length } = Array.from(trimmed)
+  if (length <= most) return trimmed
+  throw new RankzeroError(
+    'USAGE',
+    `${what} has ${count(length)} characters, so nothing was changed`,
+    `use at most ${count(most)}`,
+  )
+}
+
+function oneLine(what: string, text: string, most: number): string {
+  const trimmed = bounded(what, text, most)
+  if (!/\p{Cc}/u.test(trimmed)) return trimmed
+  throw new RankzeroError(
+    'USAGE',
+    `${what} contains a line break or control character, so nothing was changed`,
+    'use one line of text',
+  )
+}
+
+function storedEdits(dir: string): RunEdits {
+  const edits = readEdits(dir)
+  if (edits !== null || !existsSync(editsPath(dir))) return edits ?? {}
+  throw new RankzeroError(
+    'DAMAGED',
+    `cannot read ${editsPath(dir)}, so nothing was changed`,
+    'repair the file, or delete it to discard the earlier edits',
+  )
+}
+
+function changed(edits: RunEdits, change: RunChange, loggedTags: readonly string[]): RunEdits {
+  const { name = edits.name, notes = edits.notes, archived = edits.archived } = change
+  const [add, remove] = [new Set(change.addTags), new Set(change.removeTags)]
+  const addedTags = [...new Set([...(edits.addedTags ?? []).filter((tag) => !remove.has(tag)), ...add])]
+  const hidden = new Set([...(edits.removedTags ?? []), ...loggedTags.filter((tag) => remove.has(tag))])
+  if (addedTags.length > EDITED_TAGS_MAX) {
+    throw new RankzeroError(
+      'USAGE',
+      `the run would have ${count(addedTags.length)} added tags, so nothing was changed`,
+      `add at most ${EDITED_TAGS_MAX}`,
+    )
+  }
+  const removedTags = [...hidden].filter((tag) => !add.has(tag))
+  return { name: name || undefined, notes, addedTags, removedTags, archived: archived || undefined }
+}
+
+function store(dir: string, edits: RunEdits): void {
+  const path = editsPath(dir)
+  try {
+    const mode = readersOf(ledgerPath(dir))
+    replaceFile(path, `${JSON.stringify(edits, null, 2)}\n`, { mode, flush: true })
+    syncDirectory(dir)
+  } catch (cause) {
+    throw new RankzeroError(
+      'OUTPUT',
+      `cannot write ${path}: ${messageOf(cause)}`,
+      'check the free space and the permissions of the run directory',
+      { cause },
+    )
+  }
+}

@@ -1,0 +1,73 @@
+/** The requests and answers of the routes that change runs. Pure. */
+
+/** Absent fields stay as they are. */
+export interface RunChange {
+  /** '' restores the logged name. */
+  name?: string
+  notes?: string
+  addTags?: string[]
+  removeTags?: string[]
+  archived?: boolean
+}
+
+export interface EditedRun {
+  run: string
+  dir: string
+  name: string
+  tags: string[]
+  notes: string | null
+  archived: boolean
+}
+
+export interface Removal {
+  run: string
+  dir: string
+  name: string
+  /** Some of the run's data has not reached its ledger or a backend. */
+  undelivered: boolean
+  /** If `dir` is a symbolic link, its target. Only the link is deleted. */
+  linkTo: string | null
+}
+
+/** `id` is the ID of a listed run. Each throws a RankzeroError if it is refused. */
+export interface RunManager {
+  edit(id: string, change: RunChange): Promise<EditedRun>
+  checkRemoval(id: string): Removal
+  remove(id: string): Promise<Removal>
+}
+
+/** `GET api/access`: whether this browser may change runs. */
+export interface Access {
+  write: 'allowed' | 'needs-token' | 'read-only'
+}
+
+/** `GET api/removal?run=ID` */
+export type RemovalCheck = Removal | { refused: string }
+
+/** The routes that accept POST. Their JSON body has `run`, and for `edit` the fields of a RunChange. */
+export const WRITING_PATHS: readonly string[] = ['/api/edit', '/api/remove']
+
+const isText = (value: unknown): boolean => typeof value === 'string'
+const isTexts = (value: unknown): boolean => Array.isArray(value) && value.every(isText)
+const FIELDS = new Map([
+  ['run', isText],
+  ['name', isText],
+  ['notes', isText],
+  ['addTags', isTexts],
+  ['removeTags', isTexts],
+  ['archived', (value) => typeof value === 'boolean'],
+])
+
+/** The request, or a text that says what is wrong with it. */
+export function parseWrite(body: string): (RunChange & { run: string }) | string {
+  let value: unknown
+  try {
+    value = JSON.parse(body)
+  } catch {
+    return 'the request body is not valid JSON'
+  }
+  if (typeof value !== 'object' || value === null || !('run' in value)) return 'the request names no run'
+  const wrong = Object.entries(value).find(([name, field]) => FIELDS.get(name)?.(field) !== true)
+  if (wrong === undefined) return value as RunChange & { run: string }
+  return `the field ${JSON.stringify(wrong[0])} is unknown or has the wrong type`
+}
