@@ -10,6 +10,7 @@ import { DriftDetector } from './numerics/drift.ts'
 import { DuplicateDataDetector } from './numerics/duplicate-data.ts'
 import { MemoryLeakDetector } from './numerics/memory-leak.ts'
 import { NonfiniteDetector } from './numerics/nonfinite.ts'
+import { PhaseTracker } from './phases/tracker.ts'
 import { LoggedStragglers } from './straggler/logged.ts'
 import { TimedStragglers } from './straggler/timed.ts'
 import type { Detector } from './types.ts'
@@ -19,5 +20,5 @@ export function createDetectors(): Detector[] {
   const detectors: Detector[] = [new CrashDetector(), new NonfiniteDetector(), new HangDetector()]
   detectors.push(new TimedStragglers(), new LoggedStragglers())
   detectors.push(new DriftDetector(), new DuplicateDataDetector(), new MemoryLeakDetector())
-  return [...detectors, new GoodputTracker()]
+  return [...detectors, new GoodputTracker(), new PhaseTracker()]
 }

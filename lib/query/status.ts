@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
+import { PHASE_TIMES, phasesField } from '../diagnosis/phases/tracker.ts'
 import { isOfEntries, isOfEvents, takesFilesOnly } from '../backend/index.ts'
 import { consolePath, ledgerPath } from '../backend/local.ts'
 import { procStart } from '../journal/index.ts'
@@ -111,6 +112,7 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
     ...launchViews(state.timeline), lastSteps: lastStepsOf(state),
     ...roles.length > 0 && { roles }, ...forkOf(state),
     ...times, updatedAt: now, ...goodputField(state, workers, times),
+    ...phasesField(state.findings.totals.get(PHASE_TIMES)),
     failed: withLogs(failed, dir), ...stopped === null ? {} : { stopped },
     processes: [
       ...supervisors.map(({ origin }) => processOf('supervisor', origin)),

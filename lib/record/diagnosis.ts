@@ -115,6 +115,30 @@ export interface Goodput {
   repeatedSteps: number | null
 }
 
+/** The mean time per step in each phase, in ms. The phases add up to the step. */
+export interface PhaseMeans {
+  /** Waiting for a `DataLoader`. */
+  data: number
+  /** Everything that belongs to no other phase. */
+  compute: number
+  /** Python's garbage collector. */
+  gc: number
+  /** `torch.compile`. */
+  compile: number
+  /** Collectives, including the wait for slower ranks. */
+  wait: number
+}
+
+/** Where the steps of one role's latest launch spent their time. */
+export interface PhaseTimes {
+  /** Absent for the default role. */
+  role?: string
+  /** Of the launch. `ranks` omits those without timed steps, and the fastest of a very large job. */
+  worldSize: number
+  /** In order of rank. `steps` is the number of steps in the means. */
+  ranks: { rank: number; host: string; steps: number; meanMs: PhaseMeans }[]
+}
+
 /** How fast a rank logs its steps, compared with the others of its role and pipeline stage. */
 export interface LoggedPace {
   /** Of its logger. */

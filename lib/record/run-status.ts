@@ -1,7 +1,7 @@
 /** What a run shows of itself: the shape of `status --json` and of the files that carry it. */
 
 import type { ArtifactProblem, ReferenceRead } from './artifact.ts'
-import type { Finding, Goodput } from './diagnosis.ts'
+import type { Finding, Goodput, PhaseTimes } from './diagnosis.ts'
 import type { Failure } from './failure.ts'
 import type { Asset, CountsOf } from './index.ts'
 import type { Provenance } from './provenance.ts'
@@ -86,6 +86,8 @@ export interface RunStatus {
   findings?: Finding[]
   /** Absent where it cannot be known, as in a run without PyTorch optimizer steps. */
   goodput?: Goodput
+  /** One entry per role. Absent in a run without PyTorch optimizer steps. */
+  phases?: PhaseTimes[]
   /** Calls of `alert()` that were rate-limited, and old alerts that are no longer listed. Absent if none. */
   alertsDropped?: number
   /** In the last status of a run without a supervisor: IDs of findings for the trainer to print at exit. */
