@@ -3,6 +3,7 @@ import { SRUN_END_MS, SRUN_SURE_MS } from './limits.ts'
 import { isSlurmStep } from '../rank/launchers.ts'
 import type { Env } from '../rank/index.ts'
 import { blameOf } from '../record/blame.ts'
+import { shortenAtWord } from '../record/finding-text.ts'
 import type { SupervisorEvent } from '../record/index.ts'
 import { rolePrefix } from '../record/role-names.ts'
 import type { Failure, StopStatus } from '../record/run-status.ts'
@@ -77,7 +78,7 @@ function howItLeft({ exit, signal, error, cause }: Failed): string {
   return exit === null ? `exited with an unknown status${thrown}` : `exited with status ${exit}${thrown}`
 }
 
-const firstLine = (text: string): string => text.split('\n', 1)[0]!.slice(0, 200)
+const firstLine = (text: string): string => shortenAtWord(text.split('\n', 1)[0]!, 200)
 
 export interface SignalFacts {
   signal: string

@@ -8,6 +8,12 @@ import { rolePrefix } from './role-names.ts'
 export const shorten = (text: string, max: number): string =>
   text.length <= max ? text : `${text.slice(0, max - 1).replace(/[\ud800-\udbff]$/, '')}…`
 
+/** Like `shorten`, but it cuts after a whole word if one ends in the second half. */
+export function shortenAtWord(text: string, max: number): string {
+  const space = text.length <= max ? -1 : text.lastIndexOf(' ', max - 2)
+  return space > max / 2 ? `${text.slice(0, space)} …` : shorten(text, max)
+}
+
 const LABELS: Readonly<Record<string, string>> = {
   nonfinite: 'NaN/Inf',
   duplicate_data: 'duplicate data',

@@ -1,4 +1,5 @@
 /** The message of a crash finding. Pure. */
+import { shortenAtWord } from '../../record/finding-text.ts'
 import { ranksText } from '../../record/rank-text.ts'
 import { rolePrefix } from '../../record/role-names.ts'
 import { ERROR_CHARS_MAX } from './limits.ts'
@@ -37,6 +38,6 @@ function symptom({ failure: { error, signal, exit }, blame }: Suspect): string {
 
 function errorText({ type, message }: { type: string; message: string }): string {
   const line = message.trim().split('\n', 1)[0]!
-  const text = line.length > ERROR_CHARS_MAX ? `${line.slice(0, ERROR_CHARS_MAX)}…` : line
+  const text = shortenAtWord(line, ERROR_CHARS_MAX)
   return text === '' ? type : `${type}: ${text}`
 }
