@@ -48,9 +48,12 @@ export interface View {
   param: string
   /** Of its ranks, from top to bottom. */
   order: 'rank' | 'highest' | 'host'
+  /** What ranks are grouped by: `role`, `host` or `mesh:<dimension>`; '': not grouped. */
+  rankGroup: string
 }
 
 export const USUAL: Readonly<View> = {
+  rankGroup: '',
   runs: [], tab: 'charts', chosen: [], filter: '', sort: '-startedAt', x: '', from: null, to: null,
   smooth: 0, isLog: false, rank: null, step: null, map: '', order: 'rank', artifact: null, page: 0,
   section: 'workspace', shown: [], runFilter: '', groupBy: '', showArchived: false,
@@ -82,6 +85,7 @@ export function linkOf(view: View): string {
   if (step !== null) more.set('step', String(step))
   if (map !== '') more.set('map', map)
   if (order !== USUAL.order) more.set('order', order)
+  if (view.rankGroup !== '') more.set('ranks', view.rankGroup)
   if (page !== 0) more.set('page', String(page + 1))
   const query = more.toString()
   return `#${pathOf(view)}${query === '' ? '' : `?${query}`}`
@@ -123,6 +127,7 @@ export function viewOf(link: string): View {
     x: more.get('x') || USUAL.x, from: number('from'), to: number('to'),
     smooth: Math.min(0.99, Math.max(0, number('smooth') ?? 0)), isLog: more.get('log') === '1',
     rank: number('rank'), step: number('step'), map: more.get('map') ?? '',
+    rankGroup: more.get('ranks') ?? '',
     order: ORDERS.includes(order) ? order as View['order'] : USUAL.order,
     artifact: artifact && plain(artifact[1] ?? ''), page: Math.max(0, Math.floor(number('page') ?? 1) - 1),
   }

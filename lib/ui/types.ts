@@ -73,7 +73,7 @@ export interface RunsAnswer {
 export interface Moment {
   /** ms since the epoch. */
   at: number
-  is: 'begin' | 'again' | 'bad' | 'odd' | 'end'
+  is: 'begin' | 'again' | 'bad' | 'odd' | 'end' | 'rewind' | 'finding'
   text: string
 }
 

@@ -131,7 +131,7 @@ it('does not touch what somebody has zoomed into, while the run goes on', async 
 it('names the slow rank, and shows from where on it is slow', async () => {
   const { page } = viewer
   await viewer.go(`#/run/${last}?tab=ranks`)
-  await page.getByRole('img', { name: `highest: rank ${SLOW.rank}, since step` }).waitFor()
+  await page.getByRole('img', { name: `Highest: rank ${SLOW.rank}, since step` }).waitFor()
   const change = await page.locator('.cells canvas').evaluate((canvas: HTMLCanvasElement, rank) => {
     const row = canvas.getContext('2d')!.getImageData(0, rank, canvas.width, 1).data
     const lightness = Array.from({ length: canvas.width }, (_, x) => row[4 * x]! + row[4 * x + 1]!)
@@ -142,7 +142,7 @@ it('names the slow rank, and shows from where on it is slow', async () => {
   // From a cell of the slow part to what that rank logged and said there.
   const box = (await page.locator('.cells canvas').boundingBox())!
   await page.mouse.click(box.x + 0.7 * box.width, box.y + ((SLOW.rank + 0.5) / RANKS) * box.height)
-  await page.locator('.map').getByRole('button', { name: `charts of rank ${SLOW.rank}` }).click()
+  await page.locator('.map').getByRole('button', { name: `Rank ${SLOW.rank} metrics` }).click()
   await expect
     .poll(() => viewer.chart('time/compute').locator('.single').textContent())
     .toContain(`rank ${SLOW.rank}:`)

@@ -1,6 +1,6 @@
 /** How a map of ranks becomes a picture. */
 import type { RankMap } from '../core-frame.ts'
-import type { View } from '../core-link.ts'
+import { highestRow, type MapLine } from '../core-rank-lines.ts'
 import type { Basis } from '../core-rank-map.ts'
 
 /** Cividis, from low to high: the same order of lightness for everybody. */
@@ -20,18 +20,9 @@ export function colourOf(part: number): [number, number, number] {
   return [mix(0), mix(1), mix(2)]
 }
 
-/** Places of ranks, from top to bottom. */
-export function orderOf(
-  { ranks, steps: { length }, cells }: RankMap,
-  order: View['order'],
-  hostOf: (rank: number) => string,
-): number[] {
+/** The rows of a map, by descending mean. */
+export function highestFirst({ ranks, steps: { length }, cells }: RankMap): number[] {
   const rows = ranks.map((_, row) => row)
-  if (order === 'rank') return rows
-  if (order === 'host') {
-    const hosts = ranks.map(hostOf)
-    return rows.sort((a, b) => (hosts[a] === hosts[b] ? a - b : hosts[a]! < hosts[b]! ? -1 : 1))
-  }
   const means = rows.map((row) => {
     const known = cells.subarray(row * length, (row + 1) * length).filter((one) => !Number.isNaN(one))
     return known.reduce((sum, one) => sum + one, 0) / (known.length || 1)
@@ -47,28 +38,20 @@ export function rangeOf({ cells }: RankMap, basis: Basis): [low: number, high: n
   return basis === 'late' ? [0, Math.max(5, at(0.995))] : [at(0.01), at(0.99)]
 }
 
-/** `height`: lines of the screen. Of ranks that share one, the highest is seen. */
+/** One pixel per line and column. */
 export function paint(
   canvas: HTMLCanvasElement,
-  { steps, cells }: RankMap,
-  rows: readonly number[],
+  map: RankMap,
+  lines: readonly MapLine[],
   [low, high]: [number, number],
-  height: number,
 ): void {
-  const columns = steps.length
-  const lines = Math.min(rows.length, Math.max(1, Math.floor(height)))
+  const columns = map.steps.length
   canvas.width = columns
-  canvas.height = lines
-  const image = new ImageData(columns, lines)
-  for (let line = 0; line < lines; line++) {
-    const first = Math.floor((line * rows.length) / lines)
-    const shared = rows.slice(first, Math.max(first + 1, Math.floor(((line + 1) * rows.length) / lines)))
+  canvas.height = lines.length
+  const image = new ImageData(columns, lines.length)
+  for (const [line, { rows }] of lines.entries()) {
     for (let at = 0; at < columns; at++) {
-      let value = NaN
-      for (const row of shared) {
-        const one = cells[row * columns + at]!
-        if (Number.isNaN(value) || one > value) value = one
-      }
+      const value = map.cells[highestRow(map, rows, at) * columns + at]!
       if (Number.isNaN(value)) continue
       image.data.set([...colourOf((value - low) / (high - low || 1)), 255], 4 * (line * columns + at))
     }

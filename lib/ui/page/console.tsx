@@ -6,7 +6,7 @@ import type { LinesAnswer } from '../types.ts'
 import { client, go, isLive, news, runs, view } from './store.ts'
 import { clock, count } from './words.ts'
 
-/** As in page.css. */
+/** As in styles/ranks.css. */
 const LINE_PX = 20
 /** Browsers draw nothing that is higher (px): a longer console scrolls in larger steps. */
 const HEIGHT_PX_MAX = 8_000_000
@@ -64,9 +64,11 @@ function useLines(run: string): Lines {
 
 export function Console({ run }: { run: string }): JSX.Element {
   const box = useRef<HTMLDivElement>(null)
-  const { rank, step } = view.value
+  const { step } = view.value
   const { answer, first } = useLines(run)
   const found = answer.value?.found ?? 0
+  // Lines can differ in height only while all of them are rendered.
+  const wraps = found <= MOST && step === null
   const height = Math.min(HEIGHT_PX_MAX, found * LINE_PX)
   const pxOf = (place: number): number => (found === 0 ? 0 : (place / found) * height)
   useEffect(() => {
@@ -79,50 +81,73 @@ export function Console({ run }: { run: string }): JSX.Element {
     const { scrollTop, clientHeight, scrollHeight } = box.current!
     const isAtEnd = scrollTop + clientHeight >= scrollHeight - LINE_PX
     if (isAtEnd && step === null) first.value = null
+    else if (wraps) first.value = 0
     else if (height > 0) first.value = Math.max(0, Math.floor((scrollTop / height) * found) - MOST / 4)
   }
-  if (answer.value === null) return <p class="none">…</p>
-  const { lines, total, isPart, isCut, first: begin } = answer.value
+  if (answer.value === null) return <p class="none">Loading…</p>
+  const { lines, total, isPart, first: begin } = answer.value
+  if (total === 0 && !isPart) return <NoLogs />
   const top = Math.min(pxOf(begin), Math.max(0, height - lines.length * LINE_PX))
   return (
     <section class="console">
-      <div class="bar">
-        <span>
-          <b>{count(found)}</b> {found === 1 ? 'line' : 'lines'}
-          {found < total && ` of ${count(total)}`}
-          {isPart && ' …'}
-        </span>
-        {isCut && <span class="legend">truncated; run rankzero console {run} for all lines</span>}
-        {rank !== null && (
-          <button type="button" class="sorted" onClick={() => go({ rank: null })}>
-            only rank {rank} ✕
-          </button>
-        )}
-        {step !== null && (
-          <button type="button" class="sorted" onClick={() => go({ step: null })}>
-            from step {count(step)} ✕
-          </button>
-        )}
-      </div>
-      {total === 0 && !isPart && (
-        <p class="none">
-          No console output. To record it, use init(capture=True), run.text(…) or rankzero run --nproc.
-        </p>
-      )}
-      <div class="said" ref={box} onScroll={scroll} tabIndex={0} role="log" aria-label="console output">
-        <div style={{ height: `${Math.max(height, lines.length * LINE_PX)}px` }}>
+      <Summary run={run} answer={answer.value} />
+      <div
+        class={wraps ? 'said wraps' : 'said'} ref={box} onScroll={scroll} tabIndex={0} role="log"
+        aria-label="Logs"
+      >
+        <div class="words columns">
+          {['Time', 'Step', 'Ranks', 'Message'].map((name) => <span key={name}>{name}</span>)}
+        </div>
+        <div style={{ height: wraps ? 'auto' : `${Math.max(height, lines.length * LINE_PX)}px` }}>
           <div style={{ transform: `translateY(${top}px)` }}>
             {lines.map(({ time, step: at, ranks, stream, line }, place) => (
-              <div class={stream === 'stderr' ? 'words stderr' : 'words'} key={begin + place} title={line}>
+              <div class={stream === 'stderr' ? 'words stderr' : 'words'} key={begin + place}>
                 <span>{clock(time)}</span>
                 <span>{count(at)}</span>
-                <b>{ranks.replaceAll('-', '–')}</b>
-                <code>{line}</code>
+                <b title={ranks}>{ranks.replaceAll('-', '–')}</b>
+                <code title={stream ?? undefined}>{wraps ? line : line.replaceAll('\n', ' ↵ ')}</code>
               </div>
             ))}
           </div>
         </div>
       </div>
     </section>
+  )
+}
+
+function Summary({ run, answer }: { run: string; answer: LinesAnswer }): JSX.Element {
+  const { rank, step } = view.value
+  const { found, total, isPart, isCut } = answer
+  return (
+    <div class="bar">
+      <span>
+        <b>{count(found)}</b> {found === 1 ? 'line' : 'lines'}
+        {found < total && ` of ${count(total)}`}
+        {isPart && ' …'}
+      </span>
+      {isCut && <span class="legend">Truncated; run rankzero console {run} for all lines</span>}
+      {rank !== null && (
+        <button type="button" class="sorted" onClick={() => go({ rank: null })}>
+          Only rank {rank} ✕
+        </button>
+      )}
+      {step !== null && (
+        <button type="button" class="sorted" onClick={() => go({ step: null })}>
+          From step {count(step)} ✕
+        </button>
+      )}
+    </div>
+  )
+}
+
+function NoLogs(): JSX.Element {
+  return (
+    <div class="empty">
+      <h2>No logs were recorded</h2>
+      <p>
+        To record them, use <code>init(capture=True)</code>, <code>run.text(…)</code> or{' '}
+        <code>rankzero run --nproc</code>.
+      </p>
+    </div>
   )
 }

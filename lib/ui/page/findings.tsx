@@ -1,28 +1,38 @@
-/** The findings at the top of a run's page. */
+/** The findings at the top of a run's page, with their tracebacks and stacks. */
 import type { JSX } from 'preact'
-import { useState } from 'preact/hooks'
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { Finding } from '../../record/diagnosis.ts'
 import { findingDetails, findingLabel, findingMessage } from '../../record/finding-text.ts'
 import { byUrgency } from '../../record/findings.ts'
 import type { FullStatus } from '../types.ts'
-import { clock, count, dateTime, duration } from './words.ts'
+import { capitalized } from './all-ranks/text.ts'
+import { CopyButton } from './copy-button.tsx'
+import { clock, count, dateTime, formatDuration } from './words.ts'
 
 /** More would push the charts off the screen. */
 const SHOWN_AT_FIRST = 4
+const BADGES = { error: 'bad', warning: 'odd', info: 'live' }
+
+type Detail = ReturnType<typeof findingDetails>[number]
 
 export function Findings({ status }: { status: FullStatus }): JSX.Element | null {
   const [isExpanded, setExpanded] = useState(false)
   const { findings = [], alertsDropped = 0 } = status
   if (findings.length === 0) return null
   const shown = byUrgency(findings).slice(0, isExpanded ? Infinity : SHOWN_AT_FIRST)
+  // A run that recovered and finished is opened for its charts.
+  const opened =
+    status.status === 'finished'
+      ? undefined
+      : shown.find((one) => one.resolvedAt === undefined && detailsOf(one).length > 0)
   return (
-    <section class="findings" aria-label="findings">
+    <section class="findings" aria-label="Findings">
       {shown.map((finding) => (
-        <Entry finding={finding} key={finding.id} />
+        <Entry finding={finding} isOpen={finding === opened} key={finding.id} />
       ))}
       {findings.length > SHOWN_AT_FIRST && (
         <button type="button" aria-expanded={isExpanded} onClick={() => setExpanded(!isExpanded)}>
-          {isExpanded ? 'show fewer' : `show all ${count(findings.length)} findings`}
+          {isExpanded ? 'Show fewer' : `Show all ${count(findings.length)} findings`}
         </button>
       )}
       {alertsDropped > 0 && <small> Alerts dropped as repeated or too many: {count(alertsDropped)}</small>}
@@ -30,23 +40,58 @@ export function Findings({ status }: { status: FullStatus }): JSX.Element | null
   )
 }
 
-function Entry({ finding }: { finding: Finding }): JSX.Element {
+/** Without a traceback, as for a Node rank, the error is shown if the message has only its beginning. */
+function detailsOf(finding: Finding): Detail[] {
+  const details = findingDetails(finding)
+  const error = finding.failure?.error
+  if (details.length > 0 || error === undefined || finding.message.includes(error.message.trim())) {
+    return details
+  }
+  return [{ heading: 'error', lines: [`${error.type}: ${error.message}`] }]
+}
+
+function Entry({ finding, isOpen }: { finding: Finding; isOpen: boolean }): JSX.Element {
   const { level, at, resolvedAt } = finding
   return (
     <article class={resolvedAt === undefined ? level : 'resolved'}>
-      <p>
-        <b>{findingLabel(finding)}</b> {findingMessage(finding)}{' '}
+      <div class="finding">
+        <b class={`badge ${resolvedAt === undefined ? BADGES[level] : ''}`}>
+          {capitalized(findingLabel(finding))}
+        </b>
+        <p>{findingMessage(finding)}</p>
         <small>
           <time title={clock(at)}>{dateTime(at)}</time>
-          {resolvedAt !== undefined && `, resolved after ${duration(resolvedAt - at)}`}
+          {resolvedAt !== undefined && `, resolved after ${formatDuration(resolvedAt - at)}`}
         </small>
-      </p>
-      {findingDetails(finding).map(({ heading, lines }) => (
-        <details key={heading}>
-          <summary>{heading}</summary>
-          <pre>{lines.join('\n')}</pre>
-        </details>
+      </div>
+      {detailsOf(finding).map((detail, index) => (
+        <Trace detail={detail} isOpenAtFirst={isOpen && index === 0} key={detail.heading} />
       ))}
     </article>
+  )
+}
+
+function Trace({ detail, isOpenAtFirst }: { detail: Detail; isOpenAtFirst: boolean }): JSX.Element {
+  const [chosen, setChosen] = useState<boolean | null>(null)
+  const isOpen = chosen ?? isOpenAtFirst
+  const block = useRef<HTMLPreElement>(null)
+  const [heading, text] = [capitalized(detail.heading), detail.lines.join('\n')]
+  useLayoutEffect(() => {
+    // The innermost call and the exception come last.
+    if (isOpen) block.current!.scrollTop = block.current!.scrollHeight
+  }, [isOpen, text])
+  return (
+    <div class="trace">
+      <details open={isOpen} onToggle={(event) => setChosen(event.currentTarget.open)}>
+        <summary>
+          {heading}
+          {detail.lines.length > 1 && <small> · {count(detail.lines.length)} lines</small>}
+        </summary>
+        <pre class="code" ref={block} tabIndex={0} aria-label={heading}>
+          {text}
+        </pre>
+      </details>
+      <CopyButton text={text} />
+    </div>
   )
 }

@@ -1,166 +1,228 @@
 /** All ranks over the steps, one metric as colour: a rank that is slow is a stripe, and shows since when. */
-import { signal } from '@preact/signals'
 import type { JSX } from 'preact'
-import { useEffect, useMemo, useRef } from 'preact/hooks'
-import type { RankMap } from '../core-frame.ts'
-import type { View } from '../core-link.ts'
-import { METRIC } from '../core-list.ts'
-import { lateSince, shownBy, slowSince, type Basis } from '../core-rank-map.ts'
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { DEFAULT_ROLE } from '../../record/index.ts'
+import { rolePrefix } from '../../record/role-names.ts'
+import type { RankMap } from '../core-frame.ts'
+import { METRIC } from '../core-list.ts'
+import { placesOf, type RankPlace } from '../core-rank-groups.ts'
+import { highestRow, linesOf, stepTicks, type MapLine } from '../core-rank-lines.ts'
+import { lateSince, shownBy, slowSince, type Basis } from '../core-rank-map.ts'
 import type { FullStatus } from '../types.ts'
-import { colourOf, orderOf, paint, rangeOf } from './cells.ts'
+import { RankLinks } from './all-ranks/rank-links.tsx'
+import { cssPercent } from './all-ranks/text.ts'
+import { colourOf, highestFirst, paint, rangeOf } from './cells.ts'
 import { client, follow, go, view } from './store.ts'
-import { brief, count } from './words.ts'
+import { count, formatValue } from './words.ts'
 
-const ORDERS: readonly (readonly [View['order'], string])[] = [
-  ['rank', 'by rank'],
-  ['highest', 'highest first'],
-  ['host', 'by host'],
-]
+const UNITS = { value: '', ratio: ' ×', late: ' ms' }
+const LEGENDS = {
+  value: 'Logged value',
+  ratio: 'Ratio to the median rank at the same step',
+  late: 'Delay in logging a step, relative to the median rank',
+}
 
-export function MapOfRanks({ run, status }: { run: string; status: FullStatus }): JSX.Element | null {
+interface Props {
+  run: string
+  status: FullStatus
+  groupBy: string
+}
+
+export function MapOfRanks({ run, status, groupBy }: Props): JSX.Element | null {
   const names = status.metrics.map(({ metric }) => metric)
-  const map = useMemo(() => signal<RankMap | null>(null), [run])
-  const { order, map: asked } = view.value
-  const { metric, basis } = shownBy(asked, names)
-  useEffect(() => {
-    if (metric === '') return undefined
-    return follow(run, async () => {
-      map.value = await client.map(run, metric, basis)
-    })
-  }, [run, metric, basis])
+  const { metric, basis } = shownBy(view.value.map, names)
   if (metric === '') return null
-  const unit = { value: '', ratio: ' ×', late: ' ms' }[basis]
   return (
-    <section class="map">
-      <div class="bar">
+    <section class="card map" aria-label="Ranks by step">
+      <div class="card-head">
+        <h2>Ranks by step</h2>
+        <small>{LEGENDS[basis]}</small>
+        <span class="spacer" />
         <select
-          aria-label="heatmap metric"
+          aria-label="Heatmap metric"
           value={basis === 'late' ? 'late' : `${METRIC}${metric}`}
           disabled={client.isSaved}
           onChange={(event) => go({ map: event.currentTarget.value })}
         >
-          <option value="late">step delay</option>
+          <option value="late">Step delay</option>
           {names.map((name) => (
             <option key={name} value={`${METRIC}${name}`}>
               {name}
             </option>
           ))}
         </select>
-        {ORDERS.map(([one, text]) => (
-          <button
-            type="button"
-            key={one}
-            class={one === order ? 'sorted' : ''}
-            aria-pressed={one === order}
-            onClick={() => go({ order: one })}
-          >
-            {text}
-          </button>
-        ))}
-        <span class="legend">
-          {
-            {
-              value: 'value',
-              ratio: 'ratio to the median rank at the same step',
-              late: 'delay in logging a step, relative to the median rank',
-            }[basis]
-          }
-        </span>
       </div>
-      {map.value !== null
-        && (map.value.ranks.length === 0 ? (
-          <p class="none">No rank has logged this metric.</p>
-        ) : (
-          <Cells map={map.value} order={order} basis={basis} unit={unit} status={status} />
-        ))}
+      {(groupBy === 'role' ? inEachRole(status, metric, basis) : [metric]).map((name) => (
+        <Heatmap {...{ run, status, groupBy, basis }} metric={name} key={`${run} ${basis} ${name}`} />
+      ))}
     </section>
   )
 }
 
-interface Place {
-  rank: number
-  step: number
-  text: string
+/** Roles count their own steps, so each gets its own heatmap. Any of its metrics shows the step delay. */
+function inEachRole({ metrics }: FullStatus, shown: string, basis: Basis): string[] {
+  const baseOf = (name: string): string => name.replace(/\/role\/.*$/s, '')
+  const byRole = new Map<string, string>()
+  for (const { metric, role = DEFAULT_ROLE } of metrics) {
+    if (!byRole.has(role) && (basis === 'late' || baseOf(metric) === baseOf(shown))) byRole.set(role, metric)
+  }
+  return [...byRole.values()]
 }
 
-function Cells({
-  map,
-  order,
-  basis,
-  unit,
-  status,
-}: {
-  map: RankMap
-  order: View['order']
-  basis: Basis
-  unit: string
-  status: FullStatus
-}): JSX.Element {
-  const canvas = useRef<HTMLCanvasElement>(null)
-  const under = useMemo(() => signal<Place | null>(null), [])
-  const chosen = useMemo(() => signal<Place | null>(null), [])
-  const { ranks, steps, cells } = map
-  const role = status.metrics.find(({ metric }) => metric === map.metric)?.role ?? DEFAULT_ROLE
-  const hostOf = (rank: number): string =>
-    status.members.findLast((one) => one.rank === rank && (one.role ?? DEFAULT_ROLE) === role)?.host ?? ''
-  const rows = useMemo(() => orderOf(map, order, hostOf), [map, order])
-  const range = useMemo(() => rangeOf(map, basis), [map, basis])
-  const height = Math.min(520, rows.length * 22)
-  useEffect(() => paint(canvas.current!, map, rows, range, height), [map, rows])
-  const placeAt = (event: MouseEvent): Place => {
-    const box = canvas.current!.getBoundingClientRect()
-    const [across, down] = [(event.clientX - box.left) / box.width, (event.clientY - box.top) / box.height]
-    const row = rows[Math.max(0, Math.min(rows.length - 1, Math.floor(down * rows.length)))]!
-    const at = Math.max(0, Math.min(steps.length - 1, Math.floor(across * steps.length)))
-    const value = cells[row * steps.length + at]!
-    const [rank, step] = [ranks[row]!, steps[at]!]
-    const shown = Number.isNaN(value) ? 'no value' : `${brief(value)}${unit}`
-    return { rank, step, text: `rank ${rank} on ${hostOf(rank)}, step ${count(step)}: ${shown}` }
-  }
-  const highest = useMemo(() => orderOf(map, 'highest', hostOf)[0]!, [map])
-  const since = useMemo(() => (basis === 'late' ? lateSince : slowSince)(map, highest), [map, basis])
-  const told = `highest: rank ${ranks[highest]}${since === null ? '' : `, since step ${count(since)}`}`
+type HeatmapProps = Props & { metric: string; basis: Basis }
+
+function Heatmap(props: HeatmapProps): JSX.Element {
+  const { run, metric, basis } = props
+  const [map, setMap] = useState<RankMap | null>()
+  useEffect(() => follow(run, async () => setMap(await client.map(run, metric, basis))), [])
+  if (map === undefined) return <p class="none">Loading…</p>
+  if (map === null) return <p class="none">This report does not include the heatmap of {metric}.</p>
+  if (map.ranks.length === 0) return <p class="none">No rank has logged {metric}.</p>
+  return <Cells {...props} map={map} />
+}
+
+interface Cell {
+  line: number
+  column: number
+}
+
+const MOVES: Readonly<Record<string, [down: number, right: number]>> = {
+  ArrowUp: [-1, 0], ArrowDown: [1, 0], ArrowLeft: [0, -1], ArrowRight: [0, 1],
+}
+
+function Cells({ map, run, status, groupBy, metric, basis }: HeatmapProps & { map: RankMap }): JSX.Element {
+  const [hovered, setHovered] = useState<Cell | null>(null)
+  const [chosen, setChosen] = useState<Cell | null>(null)
+  const { order } = view.value
+  const role = status.metrics.find((one) => one.metric === metric)?.role ?? DEFAULT_ROLE
+  const { places, lines, linePx, range, summary } = useMemo(() => {
+    const placeOf = placesOf(status)
+    const all = map.ranks.map((rank, row) => ({ ...placeOf(role, rank), row }))
+    const byMean = highestFirst(map)
+    const since = (basis === 'late' ? lateSince : slowSince)(map, byMean[0]!)
+    const highest = `${rolePrefix(role)}rank ${map.ranks[byMean[0]!]}`
+    return {
+      ...linesOf(order === 'highest' ? byMean.map((row) => all[row]!) : all, groupBy),
+      places: all,
+      range: rangeOf(map, basis),
+      summary: `Highest: ${highest}${since === null ? '' : `, since step ${count(since)}`}`,
+    }
+  }, [map, order, groupBy])
+  useEffect(() => setChosen(null), [order, groupBy, map.width])
+  const [shown, linked] = [hovered ?? chosen, chosen].map((at) => readingOf(map, lines, places, at, basis))
   return (
     <>
       <div class="cells">
-        <div class="side">{rows.length <= 32 && rows.map((row) => <span key={row}>{ranks[row]}</span>)}</div>
-        <canvas
-          ref={canvas}
-          style={{ height: `${height}px` }}
-          role="img"
-          aria-label={`${map.metric} of ${rows.length} ranks; ${told}`}
-          onMouseMove={(event) => {
-            under.value = placeAt(event)
-          }}
-          onMouseLeave={() => {
-            under.value = null
-          }}
-          onClick={(event) => {
-            chosen.value = placeAt(event)
-          }}
+        <Labels lines={lines} linePx={linePx} />
+        <Picture
+          {...{ map, lines, linePx, range, chosen }}
+          label={`${map.metric} of ${map.ranks.length} ranks. ${summary}`}
+          onHover={setHovered}
+          onChoose={setChosen}
         />
+        <small class="axis-name">Step</small>
+        <div class="axis">
+          {stepTicks(map).map(({ step, at }) => (
+            <span style={{ left: cssPercent(at), '--at': at < 0.03 || at > 0.97 ? at : 0.5 }} key={step}>
+              {count(step)}
+            </span>
+          ))}
+        </div>
       </div>
-      <div class="bar under">
-        <span>{(under.value ?? chosen.value)?.text ?? told}</span>
-        <Scale low={range[0]} high={range[1]} unit={unit} />
-        {chosen.value !== null && !client.isSaved && <Leads {...chosen.value} />}
+      <div class="under">
+        <span aria-live="polite">{shown?.text ?? summary}</span>
+        {linked && <RankLinks run={run} rank={linked.rank} step={linked.step} />}
+        <span class="spacer" />
+        {lines.length < map.ranks.length && <small>Each line shows the highest of its ranks</small>}
+        <Scale low={range[0]} high={range[1]} unit={UNITS[basis]} />
       </div>
     </>
   )
 }
 
-/** From a cell to what its rank logged and said there. */
-function Leads({ rank, step }: Place): JSX.Element {
+function readingOf(
+  map: RankMap, lines: readonly MapLine[], places: readonly RankPlace[], cell: Cell | null, basis: Basis,
+): { rank: number; step: number; text: string } | null {
+  const [line, step] = cell === null ? [] : [lines[cell.line], map.steps[cell.column]]
+  if (cell === null || line === undefined || step === undefined) return null
+  const row = highestRow(map, line.rows, cell.column)
+  const { role, rank, host } = places[row]!
+  const value = map.cells[row * map.steps.length + cell.column]!
+  const shown = Number.isNaN(value) ? 'no value' : `${formatValue(value)}${UNITS[basis]}`
+  const steps =
+    map.width === 1 ? `step ${count(step)}` : `mean of steps ${count(step)}–${count(step + map.width - 1)}`
+  const who = role === DEFAULT_ROLE ? 'Rank' : `${role} rank`
+  return { rank, step, text: `${who} ${rank} on ${host}, ${steps}: ${shown}` }
+}
+
+function Labels({ lines, linePx }: { lines: readonly MapLine[]; linePx: number }): JSX.Element {
   return (
-    <>
-      <button type="button" onClick={() => go({ rank, tab: 'charts' })}>
-        charts of rank {rank}
-      </button>
-      <button type="button" onClick={() => go({ rank, step, tab: 'console', filter: '' })}>
-        output at step {count(step)}
-      </button>
-    </>
+    <div class="rank-labels">
+      {lines.map(({ label, group }, at) => (
+        <div style={{ height: `${linePx}px` }} class={group !== undefined && at > 0 ? 'first' : ''} key={at}>
+          {group !== undefined && <b class="ellipsis" title={group}>{group}</b>}
+          <span>{label}</span>
+        </div>
+      ))}
+    </div>
+  )
+}
+
+function Picture(props: {
+  map: RankMap
+  lines: readonly MapLine[]
+  linePx: number
+  range: [number, number]
+  chosen: Cell | null
+  label: string
+  onHover: (cell: Cell | null) => void
+  onChoose: (cell: Cell) => void
+}): JSX.Element {
+  const { map, lines, linePx, range, chosen, label, onHover, onChoose } = props
+  const canvas = useRef<HTMLCanvasElement>(null)
+  const columns = map.steps.length
+  useEffect(() => paint(canvas.current!, map, lines, range), [map, lines])
+  const clamped = (line: number, column: number): Cell => ({
+    line: Math.max(0, Math.min(lines.length - 1, Math.floor(line))),
+    column: Math.max(0, Math.min(columns - 1, Math.floor(column))),
+  })
+  const cellAt = ({ clientX, clientY }: MouseEvent): Cell => {
+    const { left, top, width } = canvas.current!.getBoundingClientRect()
+    return clamped((clientY - top) / linePx, ((clientX - left) / width) * columns)
+  }
+  const move = (event: KeyboardEvent): void => {
+    const by = MOVES[event.key]
+    if (by === undefined) return
+    event.preventDefault()
+    event.stopPropagation()
+    onHover(null)
+    onChoose(chosen === null ? clamped(0, 0) : clamped(chosen.line + by[0], chosen.column + by[1]))
+  }
+  return (
+    <div class="picture">
+      <canvas
+        ref={canvas}
+        style={{ height: `${lines.length * linePx}px` }}
+        role="img"
+        tabIndex={0}
+        aria-label={label}
+        onMouseMove={(event) => onHover(cellAt(event))}
+        onMouseLeave={() => onHover(null)}
+        onClick={(event) => onChoose(cellAt(event))}
+        onKeyDown={move}
+      />
+      {lines.map(({ group }, at) => group !== undefined && at > 0 && (
+        <hr style={{ top: `${at * linePx}px` }} key={at} />
+      ))}
+      {chosen !== null && (
+        <i
+          style={{
+            top: `${chosen.line * linePx}px`, height: `${linePx}px`,
+            left: cssPercent(chosen.column / columns), width: cssPercent(1 / columns),
+          }}
+        />
+      )}
+    </div>
   )
 }
 
@@ -168,10 +230,10 @@ function Scale({ low, high, unit }: { low: number; high: number; unit: string })
   const colours = [0, 0.25, 0.5, 0.75, 1].map((part) => `rgb(${colourOf(part).map(Math.round).join()})`)
   return (
     <span class="scale">
-      {brief(low)}
+      {formatValue(low)}
       {unit}
       <i style={{ background: `linear-gradient(to right, ${colours.join()})` }} />
-      {brief(high)}
+      {formatValue(high)}
       {unit}
     </span>
   )

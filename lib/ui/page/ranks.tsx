@@ -1,20 +1,62 @@
-/** Every process that logged, the ones to look at first. */
+/** The Ranks tab: goodput, time per phase, the heatmap, and every process that logged. */
 import type { JSX } from 'preact'
+import { useState } from 'preact/hooks'
 import { rolePrefix } from '../../record/role-names.ts'
 import type { Failure, MemberStatus } from '../../record/run-status.ts'
+import { groupingsOf } from '../core-rank-groups.ts'
 import type { FullStatus } from '../types.ts'
+import { GoodputCard } from './all-ranks/goodput.tsx'
+import { PROCESS_ROWS_SHOWN } from './all-ranks/limits.ts'
+import { PhasesCard } from './all-ranks/phases.tsx'
+import { ShowMore } from './all-ranks/show-more.tsx'
 import { MapOfRanks } from './rank-map.tsx'
-import { client, go } from './store.ts'
-import { count, duration } from './words.ts'
+import { client, go, view } from './store.ts'
+import { count, formatDuration } from './words.ts'
 
-const COLUMNS = ['rank', 'attempt', 'host', 'pid', 'state', 'last step', 'logged', 'lost', 'lag', '']
-/** Rows of the table: of more ranks, those with something to say come first. */
-const ROWS_MAX = 256
+const COLUMNS = ['Rank', 'Attempt', 'Host', 'PID', 'State', 'Last step', 'Logged', 'Lost', 'Lag', 'Problem']
 
 const seatOf = ({ role, rank }: { role?: string; rank: number }): string => `${rolePrefix(role)}${rank}`
 
 export function Ranks({ run, status }: { run: string; status: FullStatus | null }): JSX.Element {
-  if (status === null) return <p class="none">…</p>
+  if (status === null) return <p class="none">Loading…</p>
+  const { order, rankGroup } = view.value
+  const groupings = groupingsOf(status)
+  // Links of earlier versions have `order=host`.
+  const asked = order === 'host' ? 'host' : rankGroup
+  const groupBy = groupings.some(({ key }) => key === asked) ? asked : ''
+  const isHighestFirst = order === 'highest'
+  const choose = (group: string, isHighest: boolean): void =>
+    go({ rankGroup: group, order: isHighest ? 'highest' : 'rank' })
+  return (
+    <div class="all-ranks">
+      {status.goodput !== undefined && <GoodputCard goodput={status.goodput} />}
+      <div class="rank-controls">
+        <label class="field">
+          Group ranks by
+          <select value={groupBy} onChange={(event) => choose(event.currentTarget.value, isHighestFirst)}>
+            <option value="">None</option>
+            {groupings.map(({ key, label }) => (
+              <option key={key} value={key}>{label}</option>
+            ))}
+          </select>
+        </label>
+        <button type="button" aria-pressed={isHighestFirst} onClick={() => choose(groupBy, !isHighestFirst)}>
+          Highest first
+        </button>
+        <span class="spacer" />
+        {status.phases === undefined && (
+          <small>Time per phase and goodput need PyTorch optimizer steps and diagnosis turned on.</small>
+        )}
+      </div>
+      <PhasesCard status={status} groupBy={groupBy} isSlowestFirst={isHighestFirst} />
+      <MapOfRanks run={run} status={status} groupBy={groupBy} />
+      {status.members.length > 0 && <Processes status={status} />}
+    </div>
+  )
+}
+
+function Processes({ status }: { status: FullStatus }): JSX.Element {
+  const [shown, setShown] = useState(PROCESS_ROWS_SHOWN)
   const { members, failed, health } = status
   const slow = new Map(health.stragglers.map((one) => [seatOf(one), one.ratio]))
   const failures = new Map(failed.map((one) => [`${one.rank} ${one.pid}`, one]))
@@ -25,8 +67,8 @@ export function Ranks({ run, status }: { run: string; status: FullStatus | null 
       || a.rank - b.rank || a.attempt - b.attempt,
   )
   return (
-    <>
-      <MapOfRanks run={run} status={status} />
+    <section class="card processes" aria-label="Processes">
+      <h2>Processes</h2>
       <table class="table">
         <thead>
           <tr>
@@ -36,13 +78,13 @@ export function Ranks({ run, status }: { run: string; status: FullStatus | null 
           </tr>
         </thead>
         <tbody>
-          {sorted.slice(0, ROWS_MAX).map((one) => (
+          {sorted.slice(0, shown).map((one) => (
             <Member one={one} failure={failureOf(one)} ratio={slow.get(seatOf(one))} key={one.instance} />
           ))}
         </tbody>
       </table>
-      {sorted.length > ROWS_MAX && <p class="none">and {count(sorted.length - ROWS_MAX)} more</p>}
-    </>
+      <ShowMore shown={shown} total={sorted.length} what="processes, problems first" onMore={setShown} />
+    </section>
   )
 }
 
@@ -68,7 +110,7 @@ function Member({
         {client.isSaved ? (
           seatOf(one)
         ) : (
-          <button type="button" title="show charts of this rank" onClick={() => go({ rank, tab: 'charts' })}>
+          <button type="button" title="Show this rank's metrics" onClick={() => go({ rank, tab: 'charts' })}>
             {seatOf(one)}
           </button>
         )}
@@ -80,7 +122,7 @@ function Member({
       <td>{lastStep === null ? '–' : count(lastStep)}</td>
       <td>{count(logged)}</td>
       <td>{count(lost)}</td>
-      <td>{duration(lagMs)}</td>
+      <td>{formatDuration(lagMs)}</td>
       <td>{how}</td>
     </tr>
   )

@@ -3,6 +3,7 @@ import { signal, type Signal } from '@preact/signals'
 import type { JSX } from 'preact'
 import { useEffect, useMemo } from 'preact/hooks'
 import type { FullStatus, RunLine, Verdict } from '../types.ts'
+import { RankLinks } from './all-ranks/rank-links.tsx'
 import { RunArtifacts } from './artifacts/pages.tsx'
 import { Badge } from './badge.tsx'
 import { Chart } from './chart.tsx'
@@ -15,7 +16,7 @@ import { Ranks } from './ranks.tsx'
 import { RunActions } from './run-actions.tsx'
 import { metricsOf, Sections } from './sections.tsx'
 import { Rows } from './series.ts'
-import { client, go, isLive, isLoaded, news, runs, view } from './store.ts'
+import { client, isLive, isLoaded, news, runs, view } from './store.ts'
 import { Strip } from './strip.tsx'
 import { ChartControls, Search, Tabs } from './toolbar.tsx'
 import { count, dateTime, formatDuration, titleOf } from './words.ts'
@@ -114,24 +115,9 @@ function Heading({ run, verdict }: { run: RunLine; verdict: Verdict }): JSX.Elem
       </p>
       <p class={`verdict ${verdict.is}`}>
         {verdict.text}
-        {verdict.rank !== undefined && <RankLinks rank={verdict.rank} />}
+        {verdict.rank !== undefined && <RankLinks run={run.id} rank={verdict.rank} />}
       </p>
     </div>
-  )
-}
-
-function RankLinks({ rank }: { rank: number }): JSX.Element {
-  return (
-    <span class="leads">
-      <button type="button" onClick={() => go({ tab: 'console', rank, step: null, filter: '' })}>
-        Rank {rank} logs
-      </button>
-      {!client.isSaved && (
-        <button type="button" onClick={() => go({ tab: 'charts', rank, filter: '' })}>
-          Rank {rank} metrics
-        </button>
-      )}
-    </span>
   )
 }
 

@@ -1,75 +1,168 @@
-/** The time of a run as one line: when ranks began, died and came back, and how many of them logged. */
+/** The timeline of an eventful run: its attempts, failures and rewinds. */
 import type { JSX } from 'preact'
-import { useEffect } from 'preact/hooks'
+import { useEffect, useState } from 'preact/hooks'
+import { rolePrefix } from '../../record/role-names.ts'
+import { attemptsOf, isEventful, type Attempt } from '../core-attempts.ts'
 import type { FullStatus, Moment } from '../types.ts'
+import { EVENTS_SHOWN } from './all-ranks/limits.ts'
+import { cssPercent } from './all-ranks/text.ts'
 import type { Rows } from './series.ts'
-import { clock } from './words.ts'
+import { clock, count, dateTime, formatDuration } from './words.ts'
 
-const SIGNS: Record<Moment['is'], string> = { begin: '├', again: '↻', bad: '✕', odd: '▲', end: '┤' }
+const KINDS: Record<Moment['is'], string> = {
+  begin: 'Start', again: 'Restart', bad: 'Failure', odd: 'Stop', end: 'End',
+  rewind: 'Rewind', finding: 'Finding',
+}
 /** Parts of the line that are told apart. */
 const PARTS = 120
+/** Events that are closer than this part of the line share a marker. */
+const MARKER_GAP = 0.04
+const TICKS = [0, 0.25, 0.5, 0.75, 1]
 
-export function Strip({ status, rows }: { status: FullStatus; rows: Rows }): JSX.Element | null {
-  const { moments, startedAt, endedAt, updatedAt, metrics } = status
+interface Props {
+  status: FullStatus
+  rows: Rows
+}
+
+export function Strip({ status, rows }: Props): JSX.Element | null {
+  return status.startedAt > 0 && isEventful(status.moments) ? <Timeline status={status} rows={rows} /> : null
+}
+
+function Timeline({ status, rows }: Props): JSX.Element {
+  const { moments, startedAt, endedAt, updatedAt } = status
+  const begin = Math.min(startedAt, moments[0]!.at)
+  const end = Math.max(endedAt ?? updatedAt, moments.at(-1)!.at, begin + 1)
+  const partOf = (at: number): number => (at - begin) / (end - begin)
+  const dayOf = (at: number): string => dateTime(at).slice(0, 10)
+  const timeOf = (at: number): string => (dayOf(begin) === dayOf(end) ? '' : `${dayOf(at)} `) + clock(at)
+  const attempts = attemptsOf(status, end)
+  const gaps = useIncompleteParts(status, rows, begin, end)
+  const roles = [...new Set(attempts.map(({ role }) => role))]
+  // A single failure is already told by the status line and its finding.
+  const isOpen = moments.some(({ is }) => is === 'again' || is === 'rewind')
+  return (
+    <section class="card timeline" aria-label="Timeline">
+      <details open={isOpen}>
+        <summary>
+          <h2>Timeline</h2>
+          <small>
+            {formatDuration(end - begin)} from {dateTime(begin)}
+            {gaps.length > 0 && '. Hatched: some ranks did not log'}
+          </small>
+        </summary>
+        <div class="markers" aria-hidden="true">
+          {markersOf(moments, partOf).map(({ at, first, last, kind }) => (
+            <span class={`marker ${kind}`} style={{ left: cssPercent(at) }} key={first}>
+              {first === last ? first : `${first}–${last}`}
+            </span>
+          ))}
+        </div>
+        {roles.map((role) => (
+          <div class="lane" key={role}>
+            {attempts.filter((one) => one.role === role).map((attempt) => (
+              <AttemptBar attempt={attempt} partOf={partOf} key={attempt.launch} />
+            ))}
+          </div>
+        ))}
+        {gaps.length > 0 && (
+          <div class="incomplete">
+            {gaps.map((at) => (
+              <i style={{ left: cssPercent(at / PARTS), width: cssPercent(1 / PARTS) }} key={at} />
+            ))}
+          </div>
+        )}
+        <div class="axis">
+          {TICKS.map((at) => (
+            <span style={{ left: cssPercent(at), '--at': at }} key={at}>
+              {timeOf(begin + at * (end - begin))}
+            </span>
+          ))}
+        </div>
+        <Events moments={moments} begin={begin} timeOf={timeOf} />
+      </details>
+    </section>
+  )
+}
+
+function AttemptBar({ attempt, partOf }: { attempt: Attempt; partOf: (at: number) => number }): JSX.Element {
+  const { role, launch, ranks, startedAt, until, hasFailed } = attempt
+  const size = ranks === 0 ? '' : ` · ${count(ranks)} ${ranks === 1 ? 'rank' : 'ranks'}`
+  const of = rolePrefix(role) === '' ? '' : ` of ${role}`
+  const label = `Attempt ${launch}${of}${size}${hasFailed ? ' · failed' : ''}`
+  const [from, to] = [partOf(startedAt), partOf(until)]
+  return (
+    <span
+      class={hasFailed ? 'attempt failed' : 'attempt'}
+      style={{ left: cssPercent(from), width: cssPercent(to - from) }}
+      title={`${label}, from ${clock(startedAt)}`}
+    >
+      {label}
+    </span>
+  )
+}
+
+interface Marker {
+  at: number
+  /** The numbers of its events in the list. */
+  first: number
+  last: number
+  kind: Moment['is']
+}
+
+function markersOf(moments: readonly Moment[], partOf: (at: number) => number): Marker[] {
+  const markers: Marker[] = []
+  for (const [index, { at, is }] of moments.entries()) {
+    const previous = markers.at(-1)
+    if (previous !== undefined && partOf(at) - previous.at < MARKER_GAP) {
+      previous.last = index + 1
+      if (is === 'bad') previous.kind = is
+    } else markers.push({ at: partOf(at), first: index + 1, last: index + 1, kind: is })
+  }
+  return markers
+}
+
+function Events(props: { moments: Moment[]; begin: number; timeOf: (at: number) => string }): JSX.Element {
+  const { moments, begin, timeOf } = props
+  const [isExpanded, setExpanded] = useState(false)
+  const skipped = isExpanded ? 0 : Math.max(0, moments.length - EVENTS_SHOWN)
+  return (
+    <>
+      {moments.length > EVENTS_SHOWN && (
+        <button type="button" aria-expanded={isExpanded} onClick={() => setExpanded(!isExpanded)}>
+          {isExpanded ? 'Show only the latest events' : `Show all ${count(moments.length)} events`}
+        </button>
+      )}
+      <ol class="events">
+        {moments.slice(skipped).map(({ at, is, text }, index) => (
+          <li key={skipped + index}>
+            <span class={`marker ${is}`}>{skipped + index + 1}</span>
+            <time>{timeOf(at)}</time>
+            <small>+{formatDuration(at - begin)}</small>
+            <b>{KINDS[is]}</b>
+            <span class="what">{text}</span>
+          </li>
+        ))}
+      </ol>
+    </>
+  )
+}
+
+/** The parts of the line in which rows lack the values of some ranks. */
+function useIncompleteParts({ metrics }: FullStatus, rows: Rows, begin: number, end: number): number[] {
   // All ranks log it, if any metric is logged by all.
-  const common = [...metrics].sort((a, b) => b.expected - a.expected || b.count - a.count)[0]?.metric ?? ''
+  const common = metrics.toSorted((a, b) => b.expected - a.expected || b.count - a.count)[0]?.metric ?? ''
   useEffect(() => {
     if (common === '') return undefined
     rows.show(common, true)
     return () => rows.show(common, false)
   }, [common, rows])
-  if (startedAt === 0) return null
-  const begin = Math.min(startedAt, ...moments.map(({ at }) => at))
-  const end = Math.max(endedAt ?? updatedAt, ...moments.map(({ at }) => at), begin + 1)
-  const placeOf = (at: number): string => `${(100 * (at - begin)) / (end - begin)}%`
-  /** What is said of it has no room to the right. */
-  const isLate = (at: number): boolean => at - begin > (end - begin) / 2
-  const parts = coverageOf(rows, common, begin, end)
-  const least = Math.min(1, ...parts.filter((part) => part !== null))
-  return (
-    <div class="strip" aria-label="run timeline">
-      <div class="coverage" title={least < 1 ? 'darker: some ranks did not log' : 'all ranks logged'}>
-        {parts.map((part, at) => (
-          <i
-            key={at}
-            style={{ opacity: part === null ? 0 : 1 }}
-            class={part !== null && part < 1 ? 'part' : ''}
-          />
-        ))}
-      </div>
-      <ol>
-        {moments.map(({ at, is, text }) => (
-          <li
-            key={`${at} ${text}`}
-            class={isLate(at) ? `${is} late` : is}
-            style={{ left: placeOf(at) }}
-            tabIndex={0}
-          >
-            {SIGNS[is]}
-            <span>
-              {clock(at)} {text}
-            </span>
-          </li>
-        ))}
-      </ol>
-    </div>
-  )
-}
-
-/** The part of the ranks that logged, from 0 to 1, by time; null: no row closed then. */
-function coverageOf(rows: Rows, metric: string, begin: number, end: number): (number | null)[] {
-  const parts: (number | null)[] = Array.from({ length: PARTS }, () => null)
-  const [sent] = rows.rows(metric).value.runs
-  if (sent === undefined) return parts
-  const { time, count, expected } = sent.columns
-  let last = -1
+  const [sent] = rows.rows(common).value.runs
+  if (sent === undefined) return []
+  const { time, count: logged, expected } = sent.columns
+  const parts = new Set<number>()
   for (const [row, at] of time.entries()) {
-    const place = Math.max(0, Math.min(PARTS - 1, Math.floor((PARTS * (at - begin)) / (end - begin))))
-    const part = count[row]! / Math.max(1, expected[row]!)
-    parts[place] = Math.min(parts[place] ?? 1, part)
-    // Rows that are further apart than parts cover those between them.
-    for (let between = last + 1; last >= 0 && between < place; between++) parts[between] ??= part
-    last = place
+    const part = Math.max(0, Math.min(PARTS - 1, Math.floor((PARTS * (at - begin)) / (end - begin))))
+    if (logged[row]! < expected[row]!) parts.add(part)
   }
-  return parts
+  return [...parts]
 }
