@@ -2,7 +2,6 @@ import { once } from 'node:events'
 import { hostname } from 'node:os'
 import { resolve } from 'node:path'
 import type { Command } from 'commander'
-import { hasRegistry } from '../artifact/registry.ts'
 import { wallMs } from '../base/clock.ts'
 import { RankzeroError } from '../base/errors.ts'
 import { count, plural, say } from '../base/terminal.ts'
@@ -37,7 +36,7 @@ export const uiCommand = (): Command =>
     .description(
       'Serve a web dashboard that shows the runs in a directory and updates their charts live.',
     )
-    .argument('[RUN...]', 'Runs to open, overlaid in the same charts (default: the list of runs)')
+    .argument('[RUN...]', 'Runs to open, overlaid in the same charts (default: the workspace)')
     .option('--port <N>', 'Port to listen on; if it is in use, the next free one', String(UI_PORT))
     .option('--host <ADDRESS>', 'Address to listen on', 'localhost')
     .option('--no-token', 'Let anyone who can reach the port read the runs; changes still need the token')
@@ -58,10 +57,6 @@ Examples:
     .action(async (runs: string[], flags: Flags) => {
       const dir = dirOf(flags)
       const opened = runs.map((run) => findRun(dir, run))
-      if (opened.length === 0 && listRuns(dir).length === 0) {
-        // Artifacts outlive the runs that made them.
-        if (flags.save !== undefined || !hasRegistry(dir)) throw noRuns(dir)
-      }
       if (flags.save !== undefined) return save(dir, opened, flags.save, mediaLimitOf(flags.mediaLimit))
       const { host, token, allowHost = [] } = flags
       const served = await serve({
@@ -78,6 +73,9 @@ Examples:
       say(`open ${place}${query}${opened.length === 0 ? '' : linkTo(opened.map(nameOf))}`)
       if (!token && flags.readOnly !== true) {
         say(`to rename, tag or delete runs, use this private link: ${place}?token=${served.token}`)
+      }
+      if (served.stateProblem !== null) {
+        say(`cannot store the dashboard's token, so its links stop working on restart: ${served.stateProblem}`)
       }
       if (process.env['SSH_CONNECTION'] !== undefined) {
         say(`on your local machine, first run: ssh -L ${served.port}:localhost:${served.port} THIS_HOST`)
@@ -100,6 +98,7 @@ function mediaLimitOf(text: string): number {
 /** Without `opened`, the newest runs. */
 async function save(dir: string, opened: readonly FoundRun[], path: string, mediaMb: number): Promise<void> {
   const all = opened.length > 0 ? opened : listRuns(dir)
+  if (all.length === 0) throw noRuns(dir)
   const chosen = all.slice(-SAVED_RUNS_MAX)
   if (chosen.length < all.length) {
     say(`saving only the newest ${chosen.length} of ${count(all.length)} runs; pass run IDs to save others`)

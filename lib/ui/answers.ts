@@ -1,4 +1,4 @@
-import { createHash, timingSafeEqual } from 'node:crypto'
+import { createHash, randomUUID, timingSafeEqual } from 'node:crypto'
 import { createReadStream, readFileSync } from 'node:fs'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { pipeline } from 'node:stream/promises'
@@ -12,11 +12,13 @@ import { encodeMap, encodeSeries } from './core-frame.ts'
 import { whyNot, type Rules } from './core-guard.ts'
 import type { Access, RunManager } from './core-manage.ts'
 import { DEFAULT_FIELDS, FIELDS } from './core-series.ts'
+import { LAYOUT_BYTES_MAX } from './limits.ts'
 import { mediaRoute } from './media-route.ts'
-import { answerWrite, checkRemoval } from './manage.ts'
+import { answerWrite, checkRemoval, readBody } from './manage.ts'
 import { RunData } from './run-data.ts'
 import type { RunSource } from './run-index.ts'
 import type { CountsAsked, LinesAsked, SeriesAsked } from './types.ts'
+import type { UserState } from './user-state.ts'
 
 const FILES: Record<string, { file: string; type: string }> = {
   '/': { file: 'index.html', type: 'text/html; charset=utf-8' },
@@ -63,12 +65,15 @@ export class Answers {
   readonly #artifacts: ArtifactData
   readonly #rules: Rules
   readonly #token: string
+  readonly #user: UserState
+  readonly #id = randomUUID()
   readonly #manager: RunManager | null
 
-  constructor({ host, allowed, hasToken, source, manager }: ServeOptions, token: string) {
+  constructor({ host, allowed, hasToken, source, manager }: ServeOptions, user: UserState) {
     this.#data = new RunData(source)
     this.#artifacts = new ArtifactData(source)
-    this.#token = token
+    this.#token = user.token
+    this.#user = user
     this.#manager = manager
     const hosts = ['localhost', '127.0.0.1', '[::1]', host, ...allowed]
     this.#rules = { hasToken, hosts, isReadOnly: manager === null }
@@ -131,6 +136,17 @@ export class Answers {
     const binary = (bytes: Uint8Array): void =>
       this.#send(request, response, 'application/octet-stream', bytes)
     const manager = this.#manager
+    if (pathname === '/api/set-layout') {
+      const body = await readBody(request, LAYOUT_BYTES_MAX)
+      if (body === null) return this.#say(request, response, 413, `the layout exceeds ${LAYOUT_BYTES_MAX} bytes`)
+      const why = this.#user.changeLayout(body)
+      return why === null ? json({}) : this.#say(request, response, 400, why)
+    }
+    if (pathname === '/api/layout') {
+      return json({ layout: isKnown && manager !== null ? this.#user.layout() : null })
+    }
+    // Under --no-token, a link needs no token and must not pass on the right to write.
+    if (pathname === '/api/link') return json({ token: this.#rules.hasToken ? this.#token : '' })
     if (request.method === 'POST' && manager !== null) {
       const answer = await answerWrite(pathname, request, { data: this.#data, manager })
       return 'json' in answer ? json(answer.json) : this.#say(request, response, answer.status, answer.why)
@@ -139,7 +155,9 @@ export class Answers {
       const write = manager === null ? 'read-only' : isKnown ? 'allowed' : 'needs-token'
       return json({ write } satisfies Access)
     }
-    if (pathname === '/api/runs') return json(await this.#data.runs(numberOf(asked, 'since', 0)))
+    if (pathname === '/api/runs') {
+      return json({ ...(await this.#data.runs(numberOf(asked, 'since', 0))), server: this.#id })
+    }
     if (pathname === '/api/series') return binary(await this.#series(asked))
     if (pathname === '/api/media') return json(await mediaRoute(this.#data, asked))
     if (pathname === '/api/artifacts') return json(await this.#artifacts.answer(artifactsAsked(asked)))

@@ -44,8 +44,8 @@ export interface Access {
 /** `GET api/removal?run=ID` */
 export type RemovalCheck = Removal | { refused: string }
 
-/** The routes that accept POST. Their JSON body has `run`, and for `edit` the fields of a RunChange. */
-export const WRITING_PATHS: readonly string[] = ['/api/edit', '/api/remove']
+/** The routes that accept POST. A body is a part of the layout, or `run` with, for `edit`, a RunChange. */
+export const WRITING_PATHS: readonly string[] = ['/api/edit', '/api/remove', '/api/set-layout']
 
 const isText = (value: unknown): boolean => typeof value === 'string'
 const isTexts = (value: unknown): boolean => Array.isArray(value) && value.every(isText)

@@ -21,7 +21,9 @@ export function visibleOf(listed: readonly RunLine[], selection: Selection, isGr
   const wanted = listed.filter(({ id }, at) => runs[id] ?? at < first)
   if (wanted.length <= RUNS_VISIBLE_MAX) return wanted
   const byHand = wanted.filter(({ id }) => runs[id] === true)
-  const kept = new Set([...byHand, ...wanted.filter(({ id }) => runs[id] !== true)].slice(0, RUNS_VISIBLE_MAX))
+  const kept = new Set(
+    [...byHand, ...wanted.filter(({ id }) => runs[id] !== true)].slice(0, RUNS_VISIBLE_MAX),
+  )
   return wanted.filter((run) => kept.has(run))
 }
 

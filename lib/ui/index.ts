@@ -6,13 +6,13 @@
  * the page loads nothing from elsewhere; all its addresses are relative, so that it works below any prefix of
  * a proxy.
  */
-import { randomBytes } from 'node:crypto'
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { errnoOf, messageOf, RankzeroError } from '../base/errors.ts'
 import { UI_PORTS_TRIED } from './limits.ts'
 import { Answers, type ServeOptions } from './answers.ts'
 import { linkOf, USUAL } from './core-link.ts'
+import { UserState } from './user-state.ts'
 
 export { savedPage } from './save.ts'
 export type { RunSource } from './run-index.ts'
@@ -26,18 +26,20 @@ export interface Served {
   port: number
   /** Needed for changing runs, and with `hasToken` also for reading them. */
   token: string
+  /** Why the token and the layout cannot be stored; null: they can. */
+  stateProblem: string | null
   close(): void
 }
 
 /** @throws RankzeroError USAGE: the host is not ours, or no port is free. */
 export async function serve(options: ServeOptions): Promise<Served> {
-  const token = randomBytes(32).toString('base64url')
-  const answers = new Answers(options, token)
+  const user = new UserState(options.source.dir)
+  const answers = new Answers(options, user)
   const server = createServer((request, response) => void answers.answer(request, response))
   const port = await listen(server, options.host, options.port)
   answers.port = port
   return {
-    port, token,
+    port, token: user.token, stateProblem: user.problem,
     close() {
       server.close()
       // Browsers keep theirs open.

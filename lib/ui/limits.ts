@@ -97,3 +97,5 @@ export const [SAVED_MEDIA_MB, SAVED_MEDIA_MB_MAX, SAVED_MEDIA_FILES_MAX] = [10, 
 export const OVERVIEW_ROWS_SHOWN = 500
 /** The largest request body (bytes): room for the longest notes, with every character escaped. */
 export const UI_BODY_BYTES_MAX = 131_072
+/** The stored layout of one runs directory: about 25,000 runs shown or hidden by hand. */
+export const LAYOUT_BYTES_MAX = 1024 * 1024

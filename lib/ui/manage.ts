@@ -41,13 +41,13 @@ export function checkRemoval(manager: RunManager | null, id: string): RemovalChe
 }
 
 /** Null as soon as the body is too long. The rest is then discarded, so that the client gets the answer. */
-function readBody(request: IncomingMessage): Promise<string | null> {
+export function readBody(request: IncomingMessage, bytesMax = UI_BODY_BYTES_MAX): Promise<string | null> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = []
     let size = 0
     request.on('data', (chunk: Buffer) => {
       size += chunk.length
-      if (size > UI_BODY_BYTES_MAX) resolve(null)
+      if (size > bytesMax) resolve(null)
       else chunks.push(chunk)
     })
     request.on('end', () => resolve(Buffer.concat(chunks).toString()))

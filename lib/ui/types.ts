@@ -61,6 +61,8 @@ export interface RunsAnswer {
   now: number
   /** Those that changed since, in no order. */
   runs: RunLine[]
+  /** Differs after a restart of the server, when `since` must start again at 0. */
+  server?: string
   /** Ids of runs whose directory is gone. */
   gone: string[]
   /** The directory, as the user would type it. */

@@ -99,7 +99,7 @@ it.each(['served', 'saved'])('a %s chart uses its axis until the selector overri
   // The peak is the second value at the lowest x.
   await expect.poll(() => drawnWithin(chart, 0, 0.2), { timeout: 30_000 }).not.toEqual([])
   expect(Math.min(...(await drawnWithin(chart, 0, 0.2)))).toBeLessThan(0.2)
-  await page.getByLabel('x-axis').selectOption('step')
+  await page.getByLabel('X axis').selectOption('step')
   await expect.poll(title, { timeout: 30_000 }).toMatch(/^val\/acc6step 3/)
   await page.close()
 })

@@ -24,7 +24,7 @@ export class Viewer {
   readonly browser: Browser
   readonly page: Page
   readonly link: URL
-  readonly #server: Started
+  #server: Started
 
   private constructor(browser: Browser, page: Page, link: URL, server: Started) {
     this.browser = browser
@@ -73,6 +73,14 @@ export class Viewer {
 
   chart(metric: string, page = this.page): Locator {
     return page.locator('.chart', { has: page.locator('.metric', { hasText: metric }) }).first()
+  }
+
+  /** Stops the server, calls `meanwhile`, and starts another on the same port. */
+  async restart(place: Place, meanwhile: () => void): Promise<void> {
+    this.#server.child.kill()
+    await this.#server.ended
+    meanwhile()
+    this.#server = (await serve(place, '--port', this.link.port)).server
   }
 
   async close(): Promise<void> {

@@ -142,10 +142,19 @@ test('a link says all that is seen', () => {
         order: fc.constantFrom('rank', 'highest', 'host'),
         smooth: fc.constantFrom(0, 0.6, 0.97),
         isLog: fc.boolean(),
+        section: fc.constantFrom('workspace', 'runs', 'sweep'),
+        shown: fc.array(text),
+        runFilter: fc.string(),
+        groupBy: fc.string(),
+        showArchived: fc.boolean(),
       }),
       (view) => {
         const artifact = view.runs.length === 0 ? view.artifact : null
-        expect(viewOf(linkOf(view as typeof USUAL))).toEqual({ ...view, artifact })
+        const section = view.runs.length === 0 && artifact === null ? view.section : 'workspace'
+        // The home page has no table, so its link holds no sort order and no selected rows.
+        const isHome = view.runs.length === 0 && artifact === null && section === 'workspace'
+        const expected = { ...USUAL, ...view, artifact, section, ...(isHome && { sort: USUAL.sort, chosen: [] }) }
+        expect(viewOf(linkOf({ ...USUAL, ...view }))).toEqual(expected)
       },
     ),
   )

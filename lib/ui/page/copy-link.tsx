@@ -46,7 +46,12 @@ function Copied(): JSX.Element {
   return (
     <div class="copied">
       <b role="status">{outcome}</b>
-      <input readOnly aria-label="Link" value={link?.href} onFocus={(event) => event.currentTarget.select()} />
+      <input
+        readOnly
+        aria-label="Link"
+        value={link?.href}
+        onFocus={(event) => event.currentTarget.select()}
+      />
       {link !== null && link.search !== '' && (
         <small>It contains the access token: whoever has it can do all that you can do here.</small>
       )}

@@ -22,8 +22,8 @@ const KEYS: readonly (readonly [string, string])[] = [
 
 /** Whether the key belongs to a text field, a select, or an open dialog or menu. */
 export const isTyping = ({ target }: Event): boolean =>
-  (target instanceof Element && target.matches('input:not([type="checkbox"]), select, textarea'))
-  || document.querySelector('dialog[open], :popover-open') !== null
+  (target instanceof Element && target.matches('input:not([type="checkbox"]), select, textarea')) ||
+  document.querySelector('dialog[open], :popover-open') !== null
 
 export const isShortcut = (event: KeyboardEvent): boolean =>
   !isTyping(event) && !event.ctrlKey && !event.metaKey && !event.altKey && !event.defaultPrevented
@@ -79,7 +79,7 @@ export function Keys(): JSX.Element {
   )
 }
 
-function Help({ onClose }: { onClose(): void }): JSX.Element {
+function Help({ onClose }: { onClose: () => void }): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null)
   useEffect(() => dialog.current!.showModal(), [])
   return (

@@ -30,7 +30,8 @@ export function Menu({ label, trigger, class: kind, children }: Props): JSX.Elem
     itemsOf(panel.current!)[0]?.focus({ preventScroll: true })
   }, [isOpen])
   const closeAfterChoice = ({ target }: MouseEvent): void => {
-    if ((target as Element).closest('button, a')?.parentElement === panel.current) panel.current?.hidePopover()
+    if ((target as Element).closest('button, a')?.parentElement === panel.current)
+      panel.current?.hidePopover()
   }
   return (
     <>

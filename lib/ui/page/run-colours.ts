@@ -1,7 +1,7 @@
 /** The colour and dash pattern of each run. Reading them in a component or an effect subscribes to changes. */
 import { computed, signal } from '@preact/signals'
 import { lineStyles } from '../core-workspace.ts'
-import { allRuns, visibleRuns } from './store.ts'
+import { allRuns, isLoaded, visibleRuns } from './store.ts'
 import { colourOf, COLOURS } from './words.ts'
 
 /** Dash patterns in pixels, for more visible runs than there are colours. */
@@ -15,7 +15,8 @@ scheme.addEventListener('change', () => {
 
 const styles = computed(() =>
   lineStyles(
-    allRuns.value.map(({ id }) => id),
+    // The list arrives newest first. Counting from its growing end would change all colours with each part.
+    (isLoaded.value ? allRuns.value : allRuns.value.toReversed()).map(({ id }) => id),
     new Set(visibleRuns.value.map(({ id }) => id)),
     COLOURS.length,
   ),

@@ -9,7 +9,7 @@ export function RunFilter(): JSX.Element {
       <input
         type="search"
         aria-label="Filter runs"
-        placeholder="Filter runs: lr=3e-3 tag:baseline"
+        placeholder="Filter: lr=3e-3 tag:base"
         spellcheck={false}
         aria-invalid={error !== ''}
         aria-describedby="run-filter-error"

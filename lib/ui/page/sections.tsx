@@ -51,7 +51,12 @@ export function Sections({ names, chartOf }: Props): JSX.Element {
         before += its.length
         // A search opens every section that has a match.
         return (
-          <Section key={`${id} ${search !== ''}`} id={search === '' ? id : null} title={title} size={its.length}>
+          <Section
+            key={`${id} ${search !== ''}`}
+            id={search === '' ? id : null}
+            title={title}
+            size={its.length}
+          >
             <Grid names={its} chartOf={chartOf} isEager={isEager} />
           </Section>
         )

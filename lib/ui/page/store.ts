@@ -3,9 +3,9 @@ import { batch, computed, signal } from '@preact/signals'
 import { parseFilter } from '../../reader/core-filter.ts'
 import { linkOf, viewOf, type View } from '../core-link.ts'
 import { DEFAULT_SELECTION, newestFirst, visibleOf, type Selection } from '../core-workspace.ts'
-import type { RunLine } from '../types.ts'
+import type { RunLine, RunsAnswer } from '../types.ts'
 import { served } from './client.ts'
-import { preference } from './preferences.ts'
+import { preference, syncPreferences } from './preferences.ts'
 import { isSaved, saved } from './saved.ts'
 
 /** How often (ms) a page that is seen asks for news. */
@@ -112,25 +112,30 @@ export function go(change: Partial<View>): void {
 }
 
 let since = 0
+let server: string | undefined
+
+function accept(answer: RunsAnswer, isWhole: boolean): void {
+  dir.value = answer.dir
+  if (isWhole || answer.runs.length > 0 || answer.gone.length > 0) {
+    const all = new Map(isWhole ? [] : runs.peek())
+    for (const id of answer.gone) all.delete(id)
+    for (const run of answer.runs) all.set(run.id, run)
+    runs.value = all
+  }
+  if (!answer.isPart) isLoaded.value = true
+}
 
 /** Fetches the changes to the run list. */
 export async function look(): Promise<void> {
   try {
-    const answer = await client.runs(since)
-    // A server that was started again counts from the beginning.
-    if (answer.now < since) since = 0
-    else {
-      since = answer.now
-      dir.value = answer.dir
-      if (answer.runs.length > 0 || answer.gone.length > 0) {
-        const all = new Map(runs.value)
-        for (const id of answer.gone) all.delete(id)
-        for (const run of answer.runs) all.set(run.id, run)
-        runs.value = all
-      }
-      if (answer.isPart) setTimeout(() => void look(), PART_MS)
-      else isLoaded.value = true
-    }
+    const asked = since
+    const [answer] = await Promise.all([client.runs(asked), client.isSaved || syncPreferences()])
+    // A restarted server numbers its changes anew, and does not know which runs were deleted meanwhile.
+    const isRestarted = asked > 0 && answer.server !== server
+    server = answer.server
+    since = isRestarted ? 0 : answer.now
+    if (!isRestarted) batch(() => accept(answer, asked === 0 && !answer.isPart))
+    if (isRestarted || answer.isPart) setTimeout(() => void look(), PART_MS)
     problem.value = ''
   } catch (error) {
     problem.value = error instanceof TypeError

@@ -1,4 +1,4 @@
-// Takes the picture of README and guide: `npm run picture`, on a machine that does nothing else.
+// Takes the pictures of README and guide: `npm run picture`, on a machine that does nothing else.
 import { spawn } from 'node:child_process'
 import { mkdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { chromium } from 'playwright-core'
 
 const ROOT = join(import.meta.dirname, '../../..')
-const SIZE = { width: 1280, height: 720 }
+const SIZE = { width: 1440, height: 810 }
 /** Until the slow rank shows in the curves, and the run is not over. */
 const TRAINED_MS = 60_000
 
@@ -17,9 +17,19 @@ rmSync(folder, { recursive: true, force: true })
 mkdirSync(folder)
 const rankzero = (...words) => spawn(process.execPath, [join(ROOT, 'dist/cli/main.js'), ...words], {
   cwd: folder, stdio: ['ignore', 'inherit', 'pipe'],
-  env: { ...process.env, RANKZERO_DIR: join(folder, 'rankzero'), RANKZERO_PROVENANCE: 'no' },
+  env: {
+    ...process.env, HOME: folder, RANKZERO_DIR: join(folder, 'rankzero'), RANKZERO_PROVENANCE: 'no',
+  },
 })
-const run = rankzero('run', '--nproc', '16', '--', process.execPath, join(import.meta.dirname, 'train.js'))
+const TRAIN = [process.execPath, join(import.meta.dirname, 'train.js')]
+for (const seed of ['1', '2']) {
+  for (const rate of ['0.02', '0.05', '0.15', '1.5']) {
+    const earlier = rankzero('run', '--nproc', '2', '--', ...TRAIN, rate, seed)
+    earlier.stderr.pipe(process.stderr)
+    await new Promise((done) => earlier.on('close', done))
+  }
+}
+const run = rankzero('run', '--nproc', '16', '--', ...TRAIN)
 run.stderr.pipe(process.stderr)
 await sleep(TRAINED_MS)
 const server = rankzero('ui', 'latest', '--port', '0')
@@ -32,9 +42,12 @@ const link = await new Promise((done) => {
 const browser = await chromium.launch({ executablePath: '/usr/bin/chromium', args: ['--no-sandbox'] })
 const page = await browser.newPage({ viewport: SIZE })
 await page.goto(link)
-await page.locator('.chart canvas').nth(4).waitFor()
-await sleep(5000)
-await page.screenshot({ path: join(ROOT, 'docs/guide/browser.png') })
+for (const [name, hash] of [['run-page', new URL(link).hash], ['browser', '#/?smooth=0.95']]) {
+  await page.goto(new URL(hash, page.url()).href)
+  await page.locator('.chart canvas').nth(2).waitFor()
+  await sleep(5000)
+  await page.screenshot({ path: join(ROOT, `docs/guide/${name}.png`) })
+}
 await browser.close()
 server.kill()
 run.kill('SIGINT')

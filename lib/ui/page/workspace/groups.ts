@@ -12,5 +12,8 @@ export const visibleIds = computed(() => new Set(visibleRuns.value.map(({ id }) 
 
 /** The same groups with only their visible runs. Empty ones stay, since a chart styles groups by index. */
 export const visibleGroups = computed(() =>
-  listedGroups.value.map((group) => ({ ...group, runs: group.runs.filter(({ id }) => visibleIds.value.has(id)) })),
+  listedGroups.value.map((group) => ({
+    ...group,
+    runs: group.runs.filter(({ id }) => visibleIds.value.has(id)),
+  })),
 )

@@ -48,13 +48,15 @@ export function RunList({ isVisibleOnly }: { isVisibleOnly: boolean }): JSX.Elem
   return (
     <div class="run-list" ref={box} onScroll={(event) => setTop(event.currentTarget.scrollTop)}>
       <ul style={{ height: `${rows.length * ROW_PX}px`, paddingTop: `${first * ROW_PX}px` }}>
-        {rows.slice(first, first + onScreen + 2 * SPARE_ROWS).map(({ run, group }) =>
-          run === undefined ? (
-            <GroupRow key={`group ${group.key}`} group={group} />
-          ) : (
-            <RunRow key={run.id} run={run} isVisible={visible.has(run.id)} group={group} />
-          ),
-        )}
+        {rows
+          .slice(first, first + onScreen + 2 * SPARE_ROWS)
+          .map(({ run, group }) =>
+            run === undefined ? (
+              <GroupRow key={`group ${group.key}`} group={group} />
+            ) : (
+              <RunRow key={run.id} run={run} isVisible={visible.has(run.id)} group={group} />
+            ),
+          )}
       </ul>
     </div>
   )
@@ -73,7 +75,15 @@ function moveFocus(event: KeyboardEvent, list: HTMLElement): void {
   next?.focus()
 }
 
-function Eye({ name, isOn, toggle }: { name: string; isOn: boolean | 'mixed'; toggle(): void }): JSX.Element {
+function Eye({
+  name,
+  isOn,
+  toggle,
+}: {
+  name: string
+  isOn: boolean | 'mixed'
+  toggle: () => void
+}): JSX.Element {
   return (
     <button type="button" class="icon eye" aria-label={`Show ${name}`} aria-pressed={isOn} onClick={toggle}>
       <Icon name={isOn === false ? 'eyeOff' : 'eye'} />

@@ -5,7 +5,7 @@ import { DEFAULT_SELECTION } from '../../core-workspace.ts'
 import { RUNS_VISIBLE_AT_FIRST, RUNS_VISIBLE_MAX } from '../../limits.ts'
 import { Menu } from '../menu.tsx'
 import { RunFilter } from '../run-filter.tsx'
-import { allRuns, filteredRuns, go, groupBy, select, showArchived, visibleRuns } from '../store.ts'
+import { allRuns, filteredRuns, go, groupBy, isLoaded, select, showArchived, visibleRuns } from '../store.ts'
 import { GroupBy } from '../sweep/group-by.tsx'
 import { count } from '../words.ts'
 import { RunList } from './run-list.tsx'
@@ -22,12 +22,22 @@ export function Sidebar(): JSX.Element {
       </div>
       <div class="selection">
         <small class="ellipsis spacer" role="status">
-          {count(visible.length)} of {count(listed.length)} visible
+          {isLoaded.value ? `${count(visible.length)} of ${count(listed.length)} visible` : 'Loading runs…'}
         </small>
-        <button type="button" class="quiet" aria-label="Show all" onClick={() => select({ others: 'all', runs: {} })}>
+        <button
+          type="button"
+          class="quiet"
+          aria-label="Show all"
+          onClick={() => select({ others: 'all', runs: {} })}
+        >
           All
         </button>
-        <button type="button" class="quiet" aria-label="Show none" onClick={() => select({ others: 'none', runs: {} })}>
+        <button
+          type="button"
+          class="quiet"
+          aria-label="Show none"
+          onClick={() => select({ others: 'none', runs: {} })}
+        >
           None
         </button>
         <Menu label="List options">

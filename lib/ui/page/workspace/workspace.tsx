@@ -3,6 +3,7 @@ import { computed } from '@preact/signals'
 import type { JSX } from 'preact'
 import { useEffect, useMemo, useRef } from 'preact/hooks'
 import { DEFAULT_SELECTION } from '../../core-workspace.ts'
+import { RUNS_VISIBLE_AT_FIRST } from '../../limits.ts'
 import { Chart } from '../chart.tsx'
 import { Compare } from '../compare.tsx'
 import { Icon } from '../icon.tsx'
@@ -10,7 +11,18 @@ import { MediaSections } from '../media.tsx'
 import { preference } from '../preferences.ts'
 import { metricsOf, Section, Sections } from '../sections.tsx'
 import { Rows } from '../series.ts'
-import { allRuns, dir, filteredRuns, go, isLoaded, linked, runs, select, view, visibleRuns } from '../store.ts'
+import {
+  allRuns,
+  dir,
+  filteredRuns,
+  go,
+  isLoaded,
+  linked,
+  runs,
+  select,
+  view,
+  visibleRuns,
+} from '../store.ts'
 import { ChartControls, Search, Tabs } from '../toolbar.tsx'
 import { visibleGroups } from './groups.ts'
 import { Sidebar } from './sidebar.tsx'
@@ -67,7 +79,9 @@ function Charts(): JSX.Element {
   const [visible, groups] = [visibleRuns.value, visibleGroups.value]
   const ids = visible.map(({ id }) => id)
   const previous = useRef<Rows | null>(null)
-  const rows = useMemo(() => new Rows(ids, previous.current), [JSON.stringify(ids)])
+  // While a long run list arrives in parts, fetching every visible run again for each part would delay it.
+  const key = JSON.stringify(isLoaded.value ? ids : ids.slice(0, RUNS_VISIBLE_AT_FIRST))
+  const rows = useMemo(() => new Rows(ids, previous.current), [key])
   previous.current = rows
   useEffect(() => () => rows.close(), [rows])
   const chartOf = (metric: string): JSX.Element => (

@@ -1,0 +1,57 @@
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { viewOf } from '../../lib/ui/core-link.ts'
+import { byPrefix, DEFAULT_SELECTION, lineStyles, visibleOf } from '../../lib/ui/core-workspace.ts'
+import { RUNS_VISIBLE_MAX } from '../../lib/ui/limits.ts'
+import type { RunLine } from '../../lib/ui/types.ts'
+
+/** Newest first. */
+const idsOf = (count: number): string[] => Array.from({ length: count }, (_, at) => `r${count - 1 - at}`)
+const runsOf = (count: number): RunLine[] => idsOf(count).map((id) => ({ id }) as RunLine)
+
+test('visible runs never share a style, and up to ten never share a colour', () => {
+  const all = idsOf(60)
+  fc.assert(
+    fc.property(fc.shuffledSubarray(all), (visible) => {
+      const styles = lineStyles(all, new Set(visible), 10)
+      const used = visible.map((id) => styles.get(id)!)
+      expect(new Set(used).size).toBe(visible.length)
+      expect(Math.max(...used)).toBeLessThan(Math.max(10, Math.ceil(visible.length / 10) * 10))
+      expect(lineStyles(all, new Set(visible.toSorted()), 10)).toEqual(styles)
+    }),
+  )
+})
+
+test('a new run changes no colour', () => {
+  const [before, after] = [idsOf(25), idsOf(26)].map((all) => lineStyles(all, new Set(all.slice(0, 10)), 10))
+  after!.delete('r25')
+  expect(after).toEqual(before)
+})
+
+test('the newest ten runs are visible, and all of them when grouped', () => {
+  expect(visibleOf(runsOf(12), DEFAULT_SELECTION, false)).toEqual(runsOf(12).slice(0, 10))
+  expect(visibleOf(runsOf(12), DEFAULT_SELECTION, true)).toEqual(runsOf(12))
+})
+
+test('a run that the user shows stays visible when the limit is reached', () => {
+  const visible = visibleOf(runsOf(5000), { others: 'all', runs: { r0: true, r4999: false } }, false)
+  expect(visible).toHaveLength(RUNS_VISIBLE_MAX)
+  expect([visible[0]!.id, visible.at(-1)!.id]).toEqual(['r4998', 'r0'])
+})
+
+test('sections follow the first part of a metric name', () => {
+  expect([...byPrefix(['val/loss', 'lr', 'val/a/b', '/odd'])]).toEqual([
+    ['val', ['val/loss', 'val/a/b']],
+    ['', ['lr', '/odd']],
+  ])
+})
+
+test('a link to the run list of an earlier version opens the run table', () => {
+  expect(viewOf('#/?q=lr%3D0.1&sort=name&chosen=a')).toMatchObject({
+    section: 'runs',
+    runFilter: 'lr=0.1',
+    filter: '',
+    sort: 'name',
+    chosen: ['a'],
+  })
+})
