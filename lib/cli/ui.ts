@@ -75,7 +75,7 @@ Examples:
         say(`to rename, tag or delete runs, use this private link: ${place}?token=${served.token}`)
       }
       if (served.stateProblem !== null) {
-        say(`cannot store the dashboard's token, so its links stop working on restart: ${served.stateProblem}`)
+        say(`cannot store the token, so links stop working on restart: ${served.stateProblem}`)
       }
       if (process.env['SSH_CONNECTION'] !== undefined) {
         say(`on your local machine, first run: ssh -L ${served.port}:localhost:${served.port} THIS_HOST`)

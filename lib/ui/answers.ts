@@ -138,7 +138,9 @@ export class Answers {
     const manager = this.#manager
     if (pathname === '/api/set-layout') {
       const body = await readBody(request, LAYOUT_BYTES_MAX)
-      if (body === null) return this.#say(request, response, 413, `the layout exceeds ${LAYOUT_BYTES_MAX} bytes`)
+      if (body === null) {
+        return this.#say(request, response, 413, `the layout exceeds ${LAYOUT_BYTES_MAX} bytes`)
+      }
       const why = this.#user.changeLayout(body)
       return why === null ? json({}) : this.#say(request, response, 400, why)
     }

@@ -153,7 +153,8 @@ test('a link says all that is seen', () => {
         const section = view.runs.length === 0 && artifact === null ? view.section : 'workspace'
         // The home page has no table, so its link holds no sort order and no selected rows.
         const isHome = view.runs.length === 0 && artifact === null && section === 'workspace'
-        const expected = { ...USUAL, ...view, artifact, section, ...(isHome && { sort: USUAL.sort, chosen: [] }) }
+        const table = isHome && { sort: USUAL.sort, chosen: [] }
+        const expected = { ...USUAL, ...view, artifact, section, ...table }
         expect(viewOf(linkOf({ ...USUAL, ...view }))).toEqual(expected)
       },
     ),
