@@ -23,18 +23,22 @@ for step in range(${STEPS}):
 run.log({"once": 0.75}, step=${STEPS - 1})
 run.end()
 `
+type Watched = HTMLCanvasElement & { labels?: { text: string; isY: boolean; fits: boolean }[] }
+
 /** Records the text that each canvas has drawn since it was cleared, and whether all of it is inside. */
 function watchLabels() {
-  const proto = CanvasRenderingContext2D.prototype as any
-  const { fillText, clearRect } = proto
-  const texts: string[] = ((window as any).texts = [])
-  proto.clearRect = function (...args: number[]) {
-    this.canvas.labels = []
+  const proto = CanvasRenderingContext2D.prototype
+  const [fillText, clearRect] = [Reflect.get(proto, 'fillText'), Reflect.get(proto, 'clearRect')]
+  const texts: string[] = []
+  Object.assign(window, { texts })
+  proto.clearRect = function (...args) {
+    Object.assign(this.canvas, { labels: [] })
     clearRect.apply(this, args)
   }
-  proto.fillText = function (text: string, x: number, ...rest: number[]) {
+  proto.fillText = function (text, x, ...rest) {
     const { actualBoundingBoxLeft: left, actualBoundingBoxRight: right } = this.measureText(text)
-    this.canvas.labels?.push({ text, isY: this.textAlign === 'right', fits: x >= left && x + right <= this.canvas.width })
+    const { labels, width } = this.canvas as Watched
+    labels?.push({ text, isY: this.textAlign === 'right', fits: x >= left && x + right <= width })
     texts.push(text)
     fillText.call(this, text, x, ...rest)
   }
@@ -46,12 +50,18 @@ let [spiky, odd] = ['', '']
 let all: string[]
 
 beforeAll(async () => {
-  for (const args of [['1', 'spiky'], ['2', ODD_RUN]]) {
+  for (const args of [
+    ['1', 'spiky'],
+    ['2', ODD_RUN],
+  ]) {
     const done = await place.run(['run', '--', PYTHON, script(place, TRAINER), ...args], envOf(place))
     expect(done.code, done.stderr).toBe(0)
   }
   ;[spiky, odd] = place.runs() as [string, string]
-  const copies = Array.from({ length: COPIES }, (_, at) => `${spiky.slice(0, -6)}${String(at).padStart(6, '0')}`)
+  const copies = Array.from(
+    { length: COPIES },
+    (_, at) => `${spiky.slice(0, -6)}${String(at).padStart(6, '0')}`,
+  )
   for (const id of copies) cpSync(join(place.dir, spiky), join(place.dir, id), { recursive: true })
   all = [spiky, odd, ...copies]
   viewer = await Viewer.open(place)
@@ -81,8 +91,8 @@ async function open(runs: string[], metric: string, query = ''): Promise<Locator
   return loaded(metric)
 }
 
-const labelsOf = (chart: Locator): Promise<{ text: string; isY: boolean; fits: boolean }[]> =>
-  chart.locator('canvas').evaluate((canvas: any) => canvas.labels ?? [])
+const labelsOf = (chart: Locator) =>
+  chart.locator('canvas').evaluate((canvas: Watched) => canvas.labels ?? [])
 const yLabelsOf = async (chart: Locator) =>
   (await labelsOf(chart)).filter(({ isY }) => isY).map(({ text }) => text)
 
@@ -120,18 +130,20 @@ it('downloads an opaque PNG with title and legend in two clicks from the home pa
   const { name, bytes } = await downloaded(await loaded('loss'), 'PNG')
   expect(name).toBe('loss.png')
   const { width, isOpaque, texts } = await viewer.page.evaluate(async (base64) => {
-    const image = await createImageBitmap(new Blob([Uint8Array.from(atob(base64), (one) => one.charCodeAt(0))]))
+    const image = await createImageBitmap(
+      new Blob([Uint8Array.from(atob(base64), (one) => one.charCodeAt(0))]),
+    )
     const ctx = new OffscreenCanvas(image.width, image.height).getContext('2d')!
     ctx.drawImage(image, 0, 0)
     const { data } = ctx.getImageData(0, 0, image.width, image.height)
     const hasNoHole = data.every((one, at) => at % 4 !== 3 || one === 255)
-    return { width: image.width, isOpaque: hasNoHole, texts: (window as any).texts as string[] }
+    return { width: image.width, isOpaque: hasNoHole, texts: Reflect.get(window, 'texts') as string[] }
   }, bytes.toString('base64'))
   expect([width, isOpaque]).toEqual([1000, true])
   expect(texts).toEqual(expect.arrayContaining(['loss', ODD_RUN, 'step']))
 })
 
-it('keeps a spike visible in a smoothed comparison, and reports it as the maximum of a step range', async () => {
+it('keeps a spike visible in a smoothed comparison, as the maximum of a step range', async () => {
   const chart = await open([spiky, odd], 'loss', '&smooth=0.9')
   await expect.poll(() => coloredWithin(chart, 0.1, 0.4)).toBeGreaterThan(30)
   await hover(chart, SPIKE_AT / STEPS, 0.1)
@@ -139,7 +151,10 @@ it('keeps a spike visible in a smoothed comparison, and reports it as the maximu
   const range = valuesOf(spiky, 'loss').slice(1000, 1004)
   const near = chart.locator('.tooltip .near')
   expect(await near.locator('.name, .low, .high').allTextContents()).toEqual(['spiky', `${range[3]}`, '25'])
-  expect(Number(await near.locator('.value').textContent())).toBeCloseTo(range.reduce((a, b) => a + b) / 4, 12)
+  expect(Number(await near.locator('.value').textContent())).toBeCloseTo(
+    range.reduce((a, b) => a + b) / 4,
+    12,
+  )
 })
 
 it('shows the exact last value in the title, and resets a zoom on double-click', async () => {
@@ -155,7 +170,9 @@ it('lists exact values by size with run names as text, driven by the arrow keys'
   await chart.locator('.plot').focus()
   for (const key of ['Home', 'ArrowRight', 'ArrowUp']) await viewer.page.keyboard.press(key)
   const expected = [ODD_RUN, valuesOf(odd, ODD_METRIC)[1], 'spiky', valuesOf(spiky, ODD_METRIC)[1]]
-  await expect.poll(() => chart.locator('.tooltip :is(.name, .value)').allTextContents()).toEqual(expected.map(String))
+  await expect
+    .poll(() => chart.locator('.tooltip :is(.name, .value)').allTextContents())
+    .toEqual(expected.map(String))
   expect(await chart.locator('.tooltip-step').textContent()).toBe('Step 200')
   await expect.poll(() => chart.locator('.near').getAttribute('data-run')).toBe(odd)
   await viewer.page.keyboard.press('ArrowDown')
@@ -182,7 +199,9 @@ it('bounds the tooltip of many runs, and dashes lines once colors repeat', async
   await hover(chart, 0.5, 0.2)
   await expect.poll(() => chart.locator('.tooltip-more').textContent()).toBe('Not listed: 0 higher, 2 lower')
   expect(await chart.locator('.near').getAttribute('data-run')).toBe(odd)
-  const styles = await chart.locator('.tooltip .line-swatch').evaluateAll((found) => found.map((one) => one.innerHTML))
+  const styles = await chart
+    .locator('.tooltip .line-swatch')
+    .evaluateAll((found) => found.map((one) => one.innerHTML))
   expect(new Set(styles).size).toBe(12)
 })
 

@@ -71,7 +71,14 @@ function useScene(metric: string, rows: Rows, groups: Props['groups']): Scene {
   const lines = useMemo(() => linesOf(metric, curves, looks, shown.isSmooth === true), [curves, key])
   const { axis } = curves
   return useMemo(
-    () => ({ metric, axis, lines, isLog, x: xRangeOf(lines, axis, from, to), y: yRangeOf(lines, isLog, { min, max }) }),
+    () => ({
+      metric,
+      axis,
+      lines,
+      isLog,
+      x: xRangeOf(lines, axis, from, to),
+      y: yRangeOf(lines, isLog, { min, max }),
+    }),
     [metric, lines, isLog, from, to, min, max],
   )
 }

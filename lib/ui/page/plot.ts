@@ -45,7 +45,12 @@ export const axisStyle = (): uPlot.Axis => ({
 })
 
 /** Zoomed steps stay in view as a run goes on. Otherwise the chart follows the run. */
-export function xRangeOf(lines: readonly Line[], axis: string, from: number | null, to: number | null): Range {
+export function xRangeOf(
+  lines: readonly Line[],
+  axis: string,
+  from: number | null,
+  to: number | null,
+): Range {
   const drawn = lines.filter(({ xs }) => xs.length > 0)
   const first = (axis === 'step' ? from : null) ?? Math.min(...drawn.map(({ xs }) => xs[0]!))
   const last = (axis === 'step' ? to : null) ?? Math.max(...drawn.map(({ xs }) => xs.at(-1)!))
@@ -70,8 +75,13 @@ export function yRangeOf(lines: readonly Line[], isLog: boolean, limits: Limits)
 /** uPlot only gets the corners: a shared x column for runs with different x values would be quadratic. */
 export const dataOf = ({ x, y }: Scene): uPlot.AlignedData => [x, y]
 
-/** @param scene Returns the current scene. Its axis and `isLog` must stay the same for the life of the plot. */
-export function optionsOf(scene: () => Scene, width: number, height: number, gestures?: Gestures): uPlot.Options {
+/** @param scene Returns the current scene. Its axis and `isLog` must not change. */
+export function optionsOf(
+  scene: () => Scene,
+  width: number,
+  height: number,
+  gestures?: Gestures,
+): uPlot.Options {
   const { isLog } = scene()
   return {
     width,
@@ -99,7 +109,8 @@ export function optionsOf(scene: () => Scene, width: number, height: number, ges
         (plot) => {
           const { left, width: dragged } = plot.select
           plot.setSelect({ left: 0, top: 0, width: 0, height: 0 }, false)
-          if (dragged >= DRAG_MIN_PX) gestures?.zoom(plot.posToVal(left, 'x'), plot.posToVal(left + dragged, 'x'))
+          if (dragged >= DRAG_MIN_PX)
+            gestures?.zoom(plot.posToVal(left, 'x'), plot.posToVal(left + dragged, 'x'))
         },
       ],
       draw: [(plot) => paint(plot, scene().lines, uPlot.pxRatio)],

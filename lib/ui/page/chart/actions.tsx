@@ -36,7 +36,13 @@ export function Actions({ scene, isLoading, isExpanded, toggleExpanded }: Props)
         </button>
       )}
       {!isExpanded && (
-        <button type="button" class="icon" title="Expand" aria-label={`Expand ${metric}`} onClick={toggleExpanded}>
+        <button
+          type="button"
+          class="icon"
+          title="Expand"
+          aria-label={`Expand ${metric}`}
+          onClick={toggleExpanded}
+        >
           <Icon name="expand" />
         </button>
       )}
@@ -45,7 +51,9 @@ export function Actions({ scene, isLoading, isExpanded, toggleExpanded }: Props)
           <input
             type="checkbox"
             checked={isLog}
-            onChange={() => changeOptions(metric, { isLog: isLog === view.peek().isLog ? !isLog : undefined })}
+            onChange={() =>
+              changeOptions(metric, { isLog: isLog === view.peek().isLog ? !isLog : undefined })
+            }
           />
           Log scale
         </label>

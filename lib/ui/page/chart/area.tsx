@@ -25,7 +25,9 @@ export function PlotArea({ scene, isLoading }: { scene: Scene; isLoading: boolea
   const pointer = useSignal<Pointer | null>(null)
   const isByKey = useSignal(false)
   useLayoutEffect(() => {
-    const its: Drawing = new Drawing(box.current!, { zoom: (from, to) => zoom(its.drawn.peek()!.scene, from, to) })
+    const its: Drawing = new Drawing(box.current!, {
+      zoom: (from, to) => zoom(its.drawn.peek()!.scene, from, to),
+    })
     setDrawing(its)
     return () => its.close()
   }, [])
@@ -74,7 +76,13 @@ export function PlotArea({ scene, isLoading }: { scene: Scene; isLoading: boolea
   )
 }
 
-function Overlay({ drawing, pointer }: { drawing: Drawing; pointer: Signal<Pointer | null> }): JSX.Element | null {
+function Overlay({
+  drawing,
+  pointer,
+}: {
+  drawing: Drawing
+  pointer: Signal<Pointer | null>
+}): JSX.Element | null {
   const drawn = drawing.drawn.value
   const x = drawn && cursorOf(drawn.scene.axis).value
   if (drawn === null || x === null) return null
@@ -96,7 +104,13 @@ function Overlay({ drawing, pointer }: { drawing: Drawing; pointer: Signal<Point
 function Marks({ drawn, near }: { drawn: Drawn; near: Reading }): JSX.Element {
   const { plot, scene } = drawn
   const { line } = near
-  const path = useMemo(() => piecesOf(plot, line, line.ys).map((points) => (points.length > 0 ? `M${points.join(' ')}` : '')).join(''), [drawn, line])
+  const path = useMemo(
+    () =>
+      piecesOf(plot, line, line.ys)
+        .map((points) => (points.length > 0 ? `M${points.join(' ')}` : ''))
+        .join(''),
+    [drawn, line],
+  )
   const marked = scene.lines.length > MARKED_MAX ? [near] : readingsAt(scene.lines, near, scene.axis)
   return (
     <>
@@ -108,7 +122,9 @@ function Marks({ drawn, near }: { drawn: Drawn; near: Reading }): JSX.Element {
       )}
       {marked.map(({ line: { id, xs, ys, colour }, at }) => {
         const [cx, cy] = [plot.valToPos(xs[at]!, 'x'), topOf(plot, ys[at]!)]
-        return !Number.isNaN(cy) && <circle key={id} cx={cx} cy={cy} r={id === line.id ? 4.5 : 3} fill={colour} />
+        return (
+          !Number.isNaN(cy) && <circle key={id} cx={cx} cy={cy} r={id === line.id ? 4.5 : 3} fill={colour} />
+        )
       })}
     </>
   )

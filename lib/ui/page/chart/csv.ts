@@ -28,12 +28,17 @@ export function csvOf(scene: Scene): string {
   const isGrouped = lines.some(({ group }) => group !== null)
   const xName = metricOfAxis(axis)
   const isRough = lines.some(({ curves }) => curves.some(({ approximate }) => (approximate?.size ?? 0) > 0))
-  const xHead = axis === 'step' ? [] : xName === null ? ['seconds'] : [isRough ? 'approximateX' : 'x', 'stepMetric']
+  const xHead =
+    axis === 'step' ? [] : xName === null ? ['seconds'] : [isRough ? 'approximateX' : 'x', 'stepMetric']
   const rows = lines.flatMap(({ id, name, curves }) =>
     curves.flatMap(({ run, xs, columns }) => {
       const lead = [run, id === RANK_LINE ? name : nameOfRun(run), ...(isGrouped ? [name] : []), metric]
       return Array.from(xs, (x, at) =>
-        csvLine([...lead, ...fields.map((field) => columns[field][at]), ...[x, xName].slice(0, xHead.length)]),
+        csvLine([
+          ...lead,
+          ...fields.map((field) => columns[field][at]),
+          ...[x, xName].slice(0, xHead.length),
+        ]),
       )
     }),
   )

@@ -73,11 +73,20 @@ export function looksOf(ids: readonly string[], groups: readonly ChartGroup[] = 
   return [...looks, { id: RANK_LINE, name: `rank ${rank}`, colour: '--single', dash: [5, 2], members: null }]
 }
 
-export function linesOf(metric: string, { runs: all, rank, axis }: Curves, looks: readonly Look[], isSmooth: boolean): Line[] {
+export function linesOf(
+  metric: string,
+  { runs: all, rank, axis }: Curves,
+  looks: readonly Look[],
+  isSmooth: boolean,
+): Line[] {
   const byRun = new Map(all.map((curve) => [curve.run, curve]))
   return looks.flatMap(({ members, ...look }): Line[] => {
     const isRank = look.id === RANK_LINE
-    const curves = isRank ? (rank === null ? [] : [rank]) : (members ?? [look.id]).flatMap((id) => byRun.get(id) ?? [])
+    const curves = isRank
+      ? rank === null
+        ? []
+        : [rank]
+      : (members ?? [look.id]).flatMap((id) => byRun.get(id) ?? [])
     if (curves.length === 0) return []
     const colour = look.colour.startsWith('--') ? styleOf(look.colour) : look.colour
     const data = members === null ? ofRun(curves[0]!, isSmooth) : ofGroup(curves, axis === 'step', isSmooth)
@@ -111,8 +120,8 @@ function ofRun(curve: Curve, isSmooth: boolean): Data {
 function hasRankBand({ columns: { low, high, min, max, expected } }: Curve): boolean {
   const exceeds = (a: number, b: number): boolean => a > b + 1e-6 * Math.abs(b) + 1e-12
   return (
-    expected.some((ranks) => ranks > 1)
-    && !high.some((one, at) => exceeds(one, max[at]!) || exceeds(min[at]!, low[at]!))
+    expected.some((ranks) => ranks > 1) &&
+    !high.some((one, at) => exceeds(one, max[at]!) || exceeds(min[at]!, low[at]!))
   )
 }
 
@@ -121,7 +130,11 @@ function ofGroup(curves: readonly Curve[], isByStep: boolean, isSmooth: boolean)
     groupCurve(
       curves.map((curve) => {
         const { xs, width, columns } = curve
-        return { xs, values: valuesOf(curve), ...(isByStep && { width, rows: columns.rows, lastSteps: columns.lastStep }) }
+        return {
+          xs,
+          values: valuesOf(curve),
+          ...(isByStep && { width, rows: columns.rows, lastSteps: columns.lastStep }),
+        }
       }),
     )
   const group = meanOf(({ columns }) => columns.value)

@@ -9,7 +9,8 @@ export interface ChartOptions extends Limits {
   isLog?: boolean | undefined
 }
 
-export const optionsFor = (metric: string): Signal<ChartOptions> => preference<ChartOptions>(`chart:${metric}`, {})
+export const optionsFor = (metric: string): Signal<ChartOptions> =>
+  preference<ChartOptions>(`chart:${metric}`, {})
 
 export const isLogFor = (metric: string): boolean => optionsFor(metric).value.isLog ?? view.value.isLog
 

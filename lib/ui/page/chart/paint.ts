@@ -53,7 +53,8 @@ export function paint(plot: uPlot, lines: readonly Line[], ratio: number): void 
   }
   // Markers on the edge of the plot area stay whole.
   ctx.restore()
-  const isInside = ([left, top]: Point): boolean => left > -1 && left < width + 1 && top > -1 && top < height + 1
+  const isInside = ([left, top]: Point): boolean =>
+    left > -1 && left < width + 1 && top > -1 && top < height + 1
   for (const { line, pieces } of paths) {
     const points = pieces.flat()
     if (points.length * SPARSE_PX > width || (isCrowded && points.length > 1)) continue

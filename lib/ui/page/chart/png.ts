@@ -10,11 +10,12 @@ const INNER = WIDTH - 2 * MARGIN
 const LEGEND_FONT = '12px system-ui'
 
 export async function pngOf(scene: Scene): Promise<Blob> {
-  const plot = await new Promise<uPlot>((resolve) => {
-    const options = optionsOf(() => scene, INNER, PLOT_HEIGHT)
+  const options = optionsOf(() => scene, INNER, PLOT_HEIGHT)
+  const ready = new Promise((resolve) => {
     options.hooks!.ready = [resolve]
-    void new uPlot(options, dataOf(scene), document.createElement('div'))
   })
+  const plot = new uPlot(options, dataOf(scene), document.createElement('div'))
+  await ready
   const canvas = document.createElement('canvas')
   const ctx = canvas.getContext('2d')!
   ctx.font = LEGEND_FONT
@@ -49,7 +50,13 @@ export async function pngOf(scene: Scene): Promise<Blob> {
 const labelOf = ({ name, group, curves }: Line): string =>
   group === null ? name : `${name} (mean ± std, n = ${curves.length})`
 
-function paintEntry(ctx: CanvasRenderingContext2D, line: Line, left: number, top: number, width: number): void {
+function paintEntry(
+  ctx: CanvasRenderingContext2D,
+  line: Line,
+  left: number,
+  top: number,
+  width: number,
+): void {
   ctx.strokeStyle = line.colour
   ctx.lineWidth = 2.5
   ctx.setLineDash(line.dash)

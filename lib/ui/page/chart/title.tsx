@@ -72,9 +72,9 @@ function Details({ curve, scene, odd }: { curve: Curve } & Omit<Props, 'isCompar
       {`${hasExactSteps(metric) ? '' : '≈ '}step ${count(Math.floor(lastStep[at]!))}`}
       {odd !== undefined && <em>{` · first ${odd.kind}: ${origin}step ${count(odd.step)}`}</em>}
       {isRow && ranks[at]! < expected[at]! && ` · ${ranks[at]} of ${expected[at]} ranks`}
-      {isRow
-        && max[at]! > min[at]!
-        && ` · ranks ${formatValue(min[at], metric)} – ${formatValue(max[at], metric)}`}
+      {isRow &&
+        max[at]! > min[at]! &&
+        ` · ranks ${formatValue(min[at], metric)} – ${formatValue(max[at], metric)}`}
     </small>
   )
 }

@@ -60,12 +60,19 @@ export function Tooltip({ drawn, near }: { drawn: Drawn; near: Reading }): JSX.E
         <Head layout={layout} isGrouped={isGrouped} isSmooth={near.line.raw !== null} />
         <tbody>
           {shown.map((one) => (
-            <Row key={one.line.id} reading={one} isNear={one === near && all.length > 1} {...{ layout, scene }} />
+            <Row
+              key={one.line.id}
+              reading={one}
+              isNear={one === near && all.length > 1}
+              {...{ layout, scene }}
+            />
           ))}
         </tbody>
       </table>
       <Ranks reading={near} scene={scene} />
-      {all.length > shown.length && <p class="tooltip-more">{`Not listed: ${first} higher, ${below} lower`}</p>}
+      {all.length > shown.length && (
+        <p class="tooltip-more">{`Not listed: ${first} higher, ${below} lower`}</p>
+      )}
     </div>
   )
 }
@@ -76,7 +83,8 @@ function place(box: HTMLElement, area: DOMRect, left: number): void {
   const [x, below] = [area.left + left, area.bottom + 2 * GAP_PX]
   const isBelow = area.height < SMALL_PLOT_PX && below + height <= innerHeight
   const beside = x + width + 2 * GAP_PX <= innerWidth ? x + GAP_PX : x - GAP_PX - width
-  const within = (start: number, room: number): string => `${Math.max(GAP_PX / 2, Math.min(start, room - GAP_PX / 2))}px`
+  const within = (start: number, room: number): string =>
+    `${Math.max(GAP_PX / 2, Math.min(start, room - GAP_PX / 2))}px`
   style.left = within(isBelow ? x - width / 2 : beside, innerWidth - width)
   style.top = within(isBelow ? below : area.top, innerHeight - height)
 }
@@ -188,7 +196,8 @@ function Ranks({ reading, scene }: { reading: Reading; scene: Scene }): JSX.Elem
     formatValue(value, scene.metric) + (rank < 0 ? '' : ` (rank ${rank})`)
   const notes = [
     max[at]! > min[at]! && `Ranks: ${of(min[at]!, minRank[at]!)} – ${of(max[at]!, maxRank[at]!)}`,
-    ranks[at]! < expected[at]! && `${isRange(reading) ? 'as few as ' : ''}${ranks[at]} of ${expected[at]} ranks`,
+    ranks[at]! < expected[at]! &&
+      `${isRange(reading) ? 'as few as ' : ''}${ranks[at]} of ${expected[at]} ranks`,
   ].filter(Boolean)
   return notes.length === 0 ? null : <p class="tooltip-ranks">{notes.join(' · ')}</p>
 }
