@@ -1,4 +1,4 @@
-/** The card of one metric: a line per run or group, or one run's mean over ranks with their range as a band. */
+/** The card of one metric: its title, buttons and plot, and the dialog that enlarges them. */
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { OddValue } from '../../record/run-status.ts'
