@@ -56,7 +56,7 @@ const pointsOf = (rows: Row[]): [string, number][] =>
 function withoutLateValues(stored: Map<string, number>, real: RealSequence): Map<string, number> {
   const [kept, expected] = [new Map(stored), new Map(pointsOf(real.rows))]
   for (const [key, value] of pointsOf(real.late)) {
-    if (!expected.has(key) && Object.is(kept.get(key), value)) kept.delete(key)
+    if (!Object.is(expected.get(key), value) && Object.is(kept.get(key), value)) kept.delete(key)
   }
   return kept
 }
@@ -170,6 +170,11 @@ describe.each(['the real package', 'the stand-in'])('--take wandb with %s', (sid
       if ('done' in expected) expected['done'] = Number(expected['done'])
       // Offline, wandb has no final summary to read, so values that `finish()` commits are left out.
       const pending = real.isCommitted ? [] : Object.keys(flat(real.rows.at(-1)!.values))
+      // Intended difference: a value that was kept at a lower step can be the last one of its metric.
+      const late = new Map(pointsOf(real.late))
+      for (const { metric, step, value } of status.metrics) {
+        if (Object.is(late.get(`${metric}@${step}`), Number(value))) pending.push(metric)
+      }
       const isFinal = (key: string): boolean => !pending.some((name) => `${key}/`.startsWith(`${name}/`))
       const keys = Object.keys({ ...expected, ...comparable(assigned) }).filter(isFinal)
       const pick = (values: Values): Values => Object.fromEntries(keys.map((key) => [key, values[key]]))
