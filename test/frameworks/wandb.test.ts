@@ -2,6 +2,7 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
+import { versionsIn } from '../python/wandb-artifacts-kit.ts'
 import { ofEachAge, onEach, upTo, type Scripts } from './kit.ts'
 
 const CALLBACKS = join(import.meta.dirname, 'wandb_callbacks.py')
@@ -29,14 +30,16 @@ ofEachAge('wandb', (scripts) => {
   })
 
   it.each([
-    ['xgboost', 'train-rmse', 3], ['lightgbm', 'training_l2', 3], ['lightning', 'loss', 0],
+    ['xgboost', 'train-rmse', 2], ['lightgbm', 'training_l2', 2], ['lightning', 'loss', 0],
   ])("%s logs through wandb's own callback", async (name, metric, files) => {
     const place = scripts()
     const { stdout, stderr } = await place.supervised(['--take', 'wandb'], [place.python, CALLBACKS, name])
     expect(stdout).toContain(`wandb.integration.${name}`)
     expect(stderr).not.toContain('shown once')
     expect(place.stepsOf(metric)).toEqual({ 0: upTo(5) })
+    // The feature importance is a table, and the model an artifact version.
     expect(place.assets()).toHaveLength(files)
+    expect(versionsIn(place).map(({ type }) => type)).toEqual(files > 0 ? ['model'] : [])
   })
 })
 
@@ -84,7 +87,10 @@ ofEachAge('wandb', (scripts) => {
     const place = scripts()
     const env = { REPORT_TO: 'wandb', WANDB_PROJECT: 'digits' }
     await place.supervised(['--take', 'wandb'], place.torchrun(4, 'transformers_digits.py'), env)
-    expect(place.stepsOf('train/loss')).toEqual({ 0: upTo(8, 5, 5) })
+    // As in wandb, each call is a step, also an evaluation, and the Trainer's step is the x axis.
+    const steps = [0, 1, 2, 3, 5, 6, 7, 8]
+    const points = place.points('latest', '--metric', 'train/loss', '--with-x')
+    expect(points).toMatchObject(steps.map((step, i) => ({ rank: 0, step, x: 5 * (i + 1) })))
     expect(place.status()).toMatchObject({ status: 'finished', project: 'digits' })
   })
 })
