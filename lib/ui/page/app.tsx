@@ -71,7 +71,7 @@ function Header(): JSX.Element {
       <span class="place ellipsis" title={dir.value}>
         {dir.value}
       </span>
-      {/* A saved report has only the first rows of each artifact table, so a search would miss the others. */}
+      {/* A saved report has only the first rows of each artifact table, so a search would miss the rest. */}
       {!client.isSaved && page.value === 'artifacts' && <Search what={listed} />}
       {!client.isSaved && <CopyLink />}
       <Keys />

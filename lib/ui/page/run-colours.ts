@@ -1,4 +1,4 @@
-/** The colour and dash pattern of each run. Reading them in a component or an effect subscribes to changes. */
+/** The colour and dash pattern of each run. A component or an effect that reads them follows changes. */
 import { computed, signal } from '@preact/signals'
 import { lineStyles } from '../core-workspace.ts'
 import { allRuns, isLoaded, visibleRuns } from './store.ts'

@@ -73,7 +73,8 @@ export function showRuns(ids: readonly string[], isVisible: boolean): void {
   select({ others, runs: Object.fromEntries([...existing, ...ids.map((id) => [id, isVisible] as const)]) })
 }
 
-export const toggleRun = (id: string): void => showRuns([id], !visibleRuns.peek().some((run) => run.id === id))
+export const toggleRun = (id: string): void =>
+  showRuns([id], !visibleRuns.peek().some((run) => run.id === id))
 
 export const opened = computed(() => view.value.runs.flatMap((id) => runs.value.get(id) ?? []))
 export const isLive = (run: RunLine | undefined): boolean =>

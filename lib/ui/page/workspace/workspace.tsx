@@ -106,7 +106,7 @@ function NoRuns(): JSX.Element {
     <div class="empty">
       <h2>No runs yet</h2>
       <p>
-        Runs in <code>{dir.value}</code> appear here as soon as they start. To read another directory, use{' '}
+        Runs in <code>{dir.value}</code> appear here when they start. To read another directory, use{' '}
         <code>rankzero ui --dir DIR</code>.
       </p>
       <pre class="code">{EXAMPLE}</pre>
