@@ -197,15 +197,15 @@ class FileImporter {
     this.#writer.record('define', { metric: nested.get(metric) ?? metric, best, stepMetric: axis })
   }
 
-  /** W&B stores the summaries of `define_metric` below the metric's key; the drop-in as `<name>.<kind>`. */
+  /** W&B stores a metric's `define_metric` summaries as one object; the drop-in as `<name>.<kind>`. */
   #aggregate(path: readonly string[], value: unknown): boolean {
-    const metric = path.slice(0, -1)
-    const dotted = metric.join('.')
+    const summaries = isTree(value) ? Object.entries(value) : []
+    const dotted = path.join('.')
     const matches = (glob: string): boolean =>
       glob.endsWith('*') ? dotted.startsWith(glob.slice(0, -1)) : dotted === glob
-    const isAggregate = metric.length > 0 && AGGREGATES.has(path.at(-1)!)
+    const isAggregate = summaries.length > 0 && summaries.every(([kind]) => AGGREGATES.has(kind))
     if (!isAggregate || ![...this.#run.aggregated].some(matches)) return false
-    this.#run.summary[`${metric.join('/')}.${path.at(-1)!}`] = value
+    for (const [kind, one] of summaries) this.#run.summary[`${path.join('/')}.${kind}`] = one
     return true
   }
 
