@@ -116,7 +116,8 @@ export class CountsReader {
     const ends = timeline.rewinds.size === 0 ? 0
       : roster.list.reduce((sum, { turns, ended }) => sum + turns.length + (ended === null ? 0 : 1), 0)
     const placed = roster.list.filter((member) => isAccepted(member) && member.launch !== null)
-    return placed.length + [...timeline.rewinds.values()].flat().length + ends
+    const calls = [...timeline.rewinds.values()].flat().flatMap(({ callers }) => [...callers.values()])
+    return placed.length + calls.reduce((sum, seq) => sum + seq + 1, 0) + ends
   }
 
   /** In order of their first record. */

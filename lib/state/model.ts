@@ -248,7 +248,7 @@ export function isOlder(a: Member, b: Member): boolean {
 export interface Turn { seq: number; time: number; step: number | null }
 
 /** A call of `resume()`. `pass` is the one that continues after it; `time` is by the aggregator's clock. */
-export interface Call { step: number; metrics: string[] | null; pass: number; time: number }
+export interface Call { seq: number; step: number; metrics: string[] | null; pass: number; time: number }
 
 /** The steps at which one process logged one shape in one pass. */
 export interface Stretch {
@@ -273,9 +273,10 @@ export interface Presence {
 }
 
 /** The equal calls of `resume()` in one launch. `time` is that of the latest. */
-export interface Rewind extends Call {
+export interface Rewind extends Omit<Call, 'seq'> {
   launch: Launch
-  callers: Set<Member>
+  /** The seq of each process's latest call. */
+  callers: Map<Member, number>
   /** How far the step axis that it refers to had come (axes.ts); Infinity for the fastest axis. */
   reach: number
 }

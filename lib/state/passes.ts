@@ -113,7 +113,7 @@ function called(
   const time = at + member.clock.offset
   if (member.highest > step) turn(member, { seq, time, step })
   const globs = Array.isArray(metrics) ? metrics.map(String) : null
-  changes.calls.push({ step, metrics: globs, pass: member.turns.length, time })
+  changes.calls.push({ seq, step, metrics: globs, pass: member.turns.length, time })
 }
 
 function turn(member: Member, next: Turn): void {

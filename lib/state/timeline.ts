@@ -84,8 +84,8 @@ export class Timeline {
     const byRole = groupBy(sources, ({ member }) => member.launch?.role)
     const cutOf = ({ step: cut, metrics, reach }: Rewind): number =>
       (metrics === null ? step <= reach : matcherOf(metrics)(name)) ? cut : Infinity
-    const limitOf = (member: Member, pass: number): number => {
-      let limit = this.innerLimit(member, pass, cutOf)
+    const limitOf = (member: Member, pass: number, seq: number): number => {
+      let limit = this.innerLimit(member, pass, cutOf, seq)
       for (const [launch, rewinds] of this.rewinds) {
         if (launch.role !== member.launch!.role || !precedes(member.launch!, launch)) continue
         for (const rewind of rewinds) limit = Math.min(limit, cutOf(rewind))
@@ -206,16 +206,19 @@ export class Timeline {
     }
   }
 
-  private innerLimit(member: Member, pass: number, cutOf: (rewind: Rewind) => number): number {
+  /** Only metrics begin passes, so other records need their `seq` to show that they precede a call. */
+  private innerLimit(member: Member, pass: number, cutOf: (rewind: Rewind) => number, seq?: number): number {
     let limit = Infinity
     for (const rewind of this.rewinds.get(member.launch!) ?? []) {
       const cut = cutOf(rewind)
-      if (cut < limit && abandons(rewind, member, pass)) limit = cut
+      if (cut >= limit) continue
+      const isBeforeCall = seq !== undefined && seq < (rewind.callers.get(member) ?? 0)
+      if (isBeforeCall || abandons(rewind, member, pass)) limit = cut
     }
     return limit
   }
 
-  private called(member: Member, call: Call): void {
+  private called(member: Member, { seq, ...call }: Call): void {
     const launch = member.launch!
     const rewinds = this.rewinds.get(launch) ?? []
     const same = rewinds.findLast(
@@ -223,9 +226,9 @@ export class Timeline {
         step === call.step && pass === call.pass && String(metrics) === String(call.metrics),
     )
     if (same === undefined) {
-      rewinds.push({ ...call, launch, callers: new Set([member]), reach: Infinity })
+      rewinds.push({ ...call, launch, callers: new Map([[member, seq]]), reach: Infinity })
     } else {
-      same.callers.add(member)
+      same.callers.set(member, seq)
       same.time = Math.max(same.time, call.time)
     }
     this.rewinds.set(launch, rewinds)
@@ -276,7 +279,7 @@ function abandons(
 function choose<One extends Source>(
   step: number,
   sources: readonly One[],
-  limitOf: (member: Member, pass: number) => number,
+  limitOf: (member: Member, pass: number, seq: number) => number,
 ): One[] {
   const left: { source: One; launch: Launch; pass: number; isLast: boolean }[] = []
   let latest: Launch | null = null
@@ -287,7 +290,7 @@ function choose<One extends Source>(
     } = source
     if (launch === null) continue
     const pass = passOf(member, source.seq)
-    const limit = limitOf(member, pass)
+    const limit = limitOf(member, pass, source.seq)
     if (step > limit) continue
     left.push({ source, launch, pass, isLast: step === limit })
     if (launch.kind !== 'pool' && (latest === null || precedes(latest, launch))) latest = launch

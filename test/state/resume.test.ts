@@ -238,6 +238,17 @@ describe('resume()', () => {
     expect(finalRows(desk)).toEqual([...span(0, 2, 1, 1, 'acc'), ...span(0, 5, 1, 1)])
   })
 
+  test('discards the histograms that the caller logged beyond its metrics, at each call', () => {
+    const one = new Trainer(0, 1, 1000).train(0, 1, loss(1))
+    const show = (step: number): Trainer =>
+      one.say(Kind.counts, { name: 'w', step, histogram: histogramOf([step]) })
+    show(1)
+    show(5).resume(2)
+    show(4).resume(2)
+    const desk = deliver(newDesk(), [show(3)])
+    expect([...histogramsOf(desk.ledger)].map(({ step }) => step)).toEqual([1, 3])
+  })
+
   test('applies to histograms and images', () => {
     const show = (one: Trainer, steps: readonly number[]): Trainer =>
       steps.reduce(
