@@ -169,8 +169,8 @@ export class Recorder {
       const metrics = options.metrics === undefined ? undefined : [options.metrics].flat()
       if (step < 0 || metrics?.some((glob) => typeof glob !== 'string') === true) return false
       this.#step = step
-      this.#shapes.steps.rewind(step)
-      this.#counted.rewind(step)
+      this.#shapes.steps.rewind(step, metrics)
+      this.#counted.rewind(step, metrics?.flatMap((glob) => [`histogram ${glob}`, `confusion ${glob}`]))
       return this.#payload(Kind.resume, { step, ...metrics && { metrics } })
     })
   }

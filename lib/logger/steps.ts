@@ -7,6 +7,7 @@
  * between them counts as taken. Metrics that were always logged together share these two numbers, which is
  * what makes the rule cheap: most calls have one pair.
  */
+import { globToRegExp } from '../record/index.ts'
 import { STEP_MAX } from './limits.ts'
 
 /** From the first to the last step with a value; `last` is below `first` where there is none. */
@@ -26,6 +27,13 @@ export class Steps {
 
   /** Those of a kind of call, which is kept: the list grows when another has a part of the names. */
   spansOf(names: readonly string[]): Span[] {
+    const spans = this.#separate(names)
+    for (const span of spans) span.calls.push(spans)
+    return spans
+  }
+
+  /** Spans that cover these metrics and no others. */
+  #separate(names: readonly string[]): Span[] {
     const counts = new Map<Span, number>()
     const fresh = newSpan(0)
     for (const name of names) {
@@ -38,9 +46,7 @@ export class Steps {
       const span = this.#spans.get(name)
       this.#spans.set(name, span === undefined ? fresh : parts.get(span)!)
     }
-    const spans = [...parts.values(), ...fresh.size > 0 ? [fresh] : []]
-    for (const span of spans) span.calls.push(spans)
-    return spans
+    return [...parts.values(), ...fresh.size > 0 ? [fresh] : []]
   }
 
   /** As spansOf, for a call that is not kept: it marks what shares a span with its metrics, too. */
@@ -49,9 +55,11 @@ export class Steps {
     return [...new Set(names.map((name) => this.#spans.get(name)!))]
   }
 
-  /** Training went back: what was logged from `step` on is going to be logged anew. */
-  rewind(step: number): void {
-    for (const span of this.#spans.values()) {
+  /** Training went back: what was logged from `step` on is going to be logged anew, in `globs` if given. */
+  rewind(step: number, globs: readonly string[] = ['*']): void {
+    const patterns = globs.map(globToRegExp)
+    const names = [...this.#spans.keys()].filter((name) => patterns.some((pattern) => pattern.test(name)))
+    for (const span of this.#separate(names)) {
       if (span.last < step) continue
       span.last = step - 1
       span.first = Math.min(span.first, step)

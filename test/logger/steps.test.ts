@@ -54,6 +54,16 @@ describe('calls without a step', () => {
     }), { numRuns: 500 })
   })
 
+  it('replace only the metrics that resume() names', () => {
+    const journal = new FakeJournal()
+    const recorder = new Recorder(journal, () => {})
+    for (const step of [0, 5]) recorder.log({ loss: 1, acc: 1 }, { step })
+    recorder.resume({ step: 2, metrics: 'l*' })
+    recorder.log({ loss: 1 })
+    recorder.log({ acc: 1 })
+    expect(journal.records.slice(-2).map(({ step }) => step)).toEqual([2, 6])
+  })
+
   it('hold beyond the limit of shapes, and at the last of all steps', () => {
     const shapes = new Shapes(() => {}, { names: 9, layouts: 1 })
     const [ab, a, b] = [['a', 'b'], ['a'], ['b']].map((names) => shapes.of(names))

@@ -10,6 +10,7 @@ from typing import Dict, List, Sequence
 
 from .._base.limits import STEP_MAX
 from .._journal.native import SpanState
+from .summary import matches
 
 
 class Span(SpanState):
@@ -32,6 +33,13 @@ class Steps:
 
     def spans_of(self, names: Sequence[str]) -> List[Span]:
         """Those of a kind of call, which is kept: the list grows when another has a part of the names."""
+        spans = self._separate(names)
+        for span in spans:
+            span.calls.append(spans)
+        return spans
+
+    def _separate(self, names: Sequence[str]) -> List[Span]:
+        """Spans that cover these metrics and no others."""
         counts: Dict[Span, int] = {}
         for name in names:
             span = self._spans.get(name)
@@ -42,10 +50,7 @@ class Steps:
         for name in names:
             span = self._spans.get(name)
             self._spans[name] = fresh if span is None else parts[span]
-        spans = [*parts.values(), fresh] if fresh.size > 0 else list(parts.values())
-        for span in spans:
-            span.calls.append(spans)
-        return spans
+        return [*parts.values(), fresh] if fresh.size > 0 else list(parts.values())
 
     def some_of(self, names: Sequence[str]) -> List[Span]:
         """As spans_of, for a call that is not kept: it marks what shares a span with its metrics, too."""
@@ -54,9 +59,11 @@ class Steps:
                 self._spans[name] = Span(1)
         return list({self._spans[name] for name in names})
 
-    def rewind(self, step: int) -> None:
-        """Training went back: what was logged from `step` on is going to be logged anew."""
-        for span in self._spans.values():
+    def rewind(self, step: int, globs: Sequence[str]) -> None:
+        """Training went back: what was logged in `globs` from `step` on is going to be logged anew."""
+        exact, patterns = set(globs), [glob for glob in globs if "*" in glob]
+        names = [name for name in self._spans if name in exact or any(matches(p, name) for p in patterns)]
+        for span in self._separate(names):
             if span.last >= step:
                 span.last = step - 1
                 span.first = min(span.first, step)

@@ -46,7 +46,7 @@ class Bests:
         is_max = best == "max"
         if self._said.get(pattern) is not is_max:
             self._said[pattern] = is_max
-            for name in [name for name in self.values if _matches(pattern, name)]:
+            for name in [name for name in self.values if matches(pattern, name)]:
                 del self.values[name]
 
     def among(self, names: Sequence[str]) -> Optional[List[Tracked]]:
@@ -65,13 +65,13 @@ class Bests:
 
     def _is_max(self, name: str) -> Optional[bool]:
         """By its own name first, then by the longest pattern; as lib/state/metrics.ts has it."""
-        patterns = [each for each in self._said if _matches(each, name)]
+        patterns = [each for each in self._said if matches(each, name)]
         if not patterns:
             return None
         return self._said[min(patterns, key=lambda each: (each != name, -len(each), each))]
 
 
-def _matches(pattern: str, name: str) -> bool:
+def matches(pattern: str, name: str) -> bool:
     """`*` matches any characters."""
     if "*" not in pattern:
         return pattern == name

@@ -300,8 +300,10 @@ class WorkerRun(Run, RunState):
                 return False
             self._pending.settle()
             self._step = number
-            self._shapes.steps.rewind(number)
-            self._attachments.steps.rewind(number)
+            rewound = ["*"] if globs is None else globs
+            self._shapes.steps.rewind(number, rewound)
+            counted = [what + glob for what in ("histogram", "confusion") for glob in rewound]
+            self._attachments.steps.rewind(number, counted)
             body = {"step": number, "metrics": globs} if is_list else {"step": number}
             return self._recorder.payload(Kind.resume, body)
 
