@@ -54,3 +54,32 @@ it('keeps writers apart, and merges ranks that have their own directories', asyn
   ])
   expect(done.stderr.match(/tensorboard: [^:]+/g)).toEqual(['tensorboard: val/loss', 'tensorboard: val/loss'])
 })
+
+const PURGES = `from rankzero._compat.tensorboard.log import Log
+def reopen(directory, step):
+    # As under tensorboard+, the writer has not joined the run when it purges.
+    Log(directory).purge(step)
+train = Log("train")
+for step in (0, 100): train.scalar("loss", 1, step)
+for step in (0, 2, 4): train.scalar("epoch", 1, step)
+reopen("train", 3)
+val = Log("val")
+for step in (0, 8): val.scalar("acc", 1, step)
+for _ in range(2): train.scalar("stepless", 1, None)
+for _ in range(2): train.histogram("weights", [1], None)
+reopen("val", 7)
+val.scalar("acc", 1, 9)
+train.scalar("stepless", 1, None)
+val.scalar("acc", 1, 9)
+train.histogram("weights", [1], None)
+`
+
+it('purges every tag of a reopened directory at once, and no step of another directory', async () => {
+  const done = await place.run(['run', '--', PYTHON, script(place, PURGES)], envOf(place), place.root)
+  expect(done.code, done.stderr).toBe(0)
+  const stepsOf = (metric: string): number[] =>
+    place.rows('latest', '--metric', metric).map(({ step }) => step)
+  expect(['loss', 'epoch', 'stepless'].map(stepsOf)).toEqual([[0], [0, 2], [8, 9, 10]])
+  const histograms = await place.run(['export', 'latest', '--histograms'])
+  expect(histograms.stdout.match(/"step":\d+/g)).toEqual(['"step":9', '"step":10', '"step":11'])
+})

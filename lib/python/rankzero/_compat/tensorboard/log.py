@@ -54,6 +54,9 @@ class Log:
     def purge(self, step: int) -> None:
         if self._place is None:
             self._purge_step = step
+            # The directory's earlier values are purged even if this writer never logs one.
+            if _directories and self._path in _directories.by_path and not _has_ended(_directories.run):
+                self.open()
             return
         directories, directory = self._place
         directory.purge_step = step
@@ -62,7 +65,7 @@ class Log:
         run, own = directories.run, list(directory.series.values())
         for series in own:
             series.rewind(step)
-        if run.resumed or len(directories.by_path) == 1:
+        if run.resumed:
             # The names that earlier launches logged are unknown here.
             run.resume(step, directory.prefix + "*" if directory.prefix else None)
         elif own:
