@@ -63,7 +63,7 @@ describe('the others', () => {
       { name: 'final', type: 'model', step: 3, size: null, sha256: null, uri: 's3://b/model' },
     ])
     expect(said()).toEqual([
-      'define(): summary ("max") is ignored. It takes metric, { reduce, best, over, merge }.',
+      'define(): summary ("max") is ignored. It takes metric, { reduce, best, over, merge, stepMetric }.',
       'text(): argument 2 (0.5) is ignored. It takes line.',
       'tags(): argument 2 ("c") is ignored. It takes tags.',
       'params(): argument 2 (an object) is ignored. It takes values.',

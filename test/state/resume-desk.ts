@@ -85,7 +85,9 @@ export function finalRows(desk: Desk): Brief[] {
   const shown = desk.state.metrics(100)
   expect(shown.map(({ metric }) => metric).sort()).toEqual([...last.keys()])
   for (const view of shown) {
-    expect({ ...last.get(view.metric), best: null }).toMatchObject({ ...view, best: null })
+    // A row has neither the metric's best value nor its direction.
+    const ignored = { best: null, goal: null }
+    expect({ ...last.get(view.metric), ...ignored }).toMatchObject({ ...view, ...ignored })
   }
   expect(desk.restart().state.metrics(100)).toEqual(shown)
   desk.ledger.facts['backends'] = JSON.stringify({ mlflow: {} })
