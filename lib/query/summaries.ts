@@ -7,6 +7,7 @@ import type { Ledger } from '../ledger/index.ts'
 import { jsonNumber } from '../record/index.ts'
 import { betterOf } from '../state/best.ts'
 import type { State } from '../state/index.ts'
+import { SNAPSHOT_VALUES_MAX } from '../state/limits.ts'
 import { valueOf } from '../state/mesh.ts'
 import type { Metric } from '../state/model.ts'
 import { newSample, reduce } from '../state/reduce.ts'
@@ -73,6 +74,8 @@ function* read(
   if (wanted.length === 0) return
   const { members, metrics, timeline } = state.inside()
   let sample = newSample(64)
+  // Readers also show metrics that status.json has no room for, and a run table needs the declared ones.
+  let spareValues = SNAPSHOT_VALUES_MAX
   for (let from = 0; from < Infinity;) {
     const options = { from, bytesMax: SUMMARY_BYTES_MAX, ...(only && { only }) }
     const collector = new Collector(wanted, members, options)
@@ -95,11 +98,12 @@ function* read(
           summary.best = betterOf(summary.best, step, value, how)
         }
         const row = order.steps.findLastIndex(isClosed)
-        if (row < 0 || !metric.shown) continue
+        if (row < 0 || !(metric.shown || (how !== null && spareValues > 0))) continue
         const { values, weights } = (sample = sampleOf(sample, order, columns, ranks, row))
         const points = sourcesAt(order, row).map(
           ({ member }, i) => [member.index, jsonNumber(values[i]!), jsonNumber(weights[i]!)] as const,
         )
+        if (!metric.shown) spareValues -= points.length
         summary.last = { step: order.steps[row]!, points }
       }
       yield

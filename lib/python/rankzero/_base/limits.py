@@ -51,10 +51,6 @@ DAEMON_MEMORY = (
 ARTIFACT_NAME_CHARS_MAX = 255
 ARTIFACT_ERROR_CHARS_MAX = 2000
 ARTIFACT_WAIT_MS = 250
-ARTIFACT_IMPLICIT_WAIT_S = 600
-"""A drop-in waits this long for a version that a call needs: enough to hash hundreds of gigabytes."""
-ARTIFACT_UNSEEN_WAIT_S = 30
-"""A node that sees no status.json for this long does not share the run directory, and stops waiting."""
 ARTIFACT_TICK_MS = 20
 ARTIFACT_SKIPPED_MAX = 50
 SNAPSHOT_RESERVE_BYTES = 1024 * MIB
@@ -68,6 +64,3 @@ ALERT_WINDOW_MS = 60_000
 ALERTS_PER_WINDOW_MAX = 10
 ALERT_TITLES_MAX = 1000
 ALERT_CHARS_MAX = 8192
-
-WANDB_SUMMARY_BATCH_VALUES = 2048
-"""Values of `wandb.log()` that are aggregated at once: about 100 kB, and a pause of well under 1 ms."""

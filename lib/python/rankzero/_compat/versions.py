@@ -9,14 +9,7 @@ from time import monotonic, sleep
 from typing import Any, Dict, Iterable, List, Mapping, Optional, Tuple
 
 from .._base.digest import digest_of
-from .._base.limits import (
-    ARTIFACT_IMPLICIT_WAIT_S,
-    ARTIFACT_NAME_CHARS_MAX,
-    ARTIFACT_UNSEEN_WAIT_S,
-    ARTIFACT_WAIT_MS,
-    ASSET_CHUNK_BYTES,
-    ASSET_TYPE_CHARS_MAX,
-)
+from .._base.limits import ARTIFACT_NAME_CHARS_MAX, ARTIFACT_WAIT_MS, ASSET_CHUNK_BYTES, ASSET_TYPE_CHARS_MAX
 from .._base.texts import as_native
 from .._logger.projects import project_of
 from .._logger.versions import Artifact as Handle
@@ -26,6 +19,7 @@ from .._media.convert import files_below
 from ..errors import RankzeroError
 from ..types import Run
 from . import staging
+from .limits import ARTIFACT_IMPLICIT_WAIT_S, ARTIFACT_UNSEEN_WAIT_S
 from .shims import say_once
 
 UNSAFE = r"[%:@/\\\x00-\x1f\x7f-\x9f]|^\s|\s$|^\.(?=\.?$)"

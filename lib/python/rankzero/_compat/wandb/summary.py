@@ -5,8 +5,8 @@ from contextlib import suppress
 from math import nan
 from typing import Any, Dict, Iterator, List, Mapping, MutableMapping, Sequence, Set, Tuple
 
-from ..._base.limits import WANDB_SUMMARY_BATCH_VALUES
 from ...types import Run as OurRun
+from ..limits import WANDB_SUMMARY_BATCH_VALUES
 from .metrics import SUMMARIES, Definitions
 
 ON_DEVICE: Any = object()
