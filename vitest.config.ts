@@ -24,6 +24,9 @@ const LONG = [
   'test/comet/{assets,backend,calls,collisions,doctor,faults,kills,limits,network}.test.ts',
   'test/{agent,journal}/{damage,process,removed}.test.ts', 'test/python/{journal,together}.test.ts',
   'test/{cli,launch}/{console,written}.test.ts', 'test/security/{crowd,keys}.test.ts',
+  'test/python/{dropin-artifacts,reading,road,stand-ins,twins}.test.ts', 'test/comet/{http,restart}.test.ts',
+  'test/{agent/agent,backend/page,indexer/sync,launch/supervise,ledger/unlocked,logger/process}.test.ts',
+  'test/{cli/demo,cli/manage,relay/relay,ui/run-lines}.test.ts',
 ]
 /** What takes more of them, and is looked at by hand: `npm run scale`. */
 const SCALE = ['**/*.scale.test.ts']
@@ -40,11 +43,15 @@ const ACCEPTANCE = [
   'test/launchers/{examples,kubernetes}.test.ts',
   'test/comet/{archive.lab,limits,network,versions.lab}.test.ts', 'test/sim/mutations.test.ts',
   'test/drill/drills.lab.test.ts', 'test/comet/{faults,offline,proxies}.lab.test.ts',
-  'test/pypi/installed.lab.test.ts',
+  'test/pypi/installed.lab.test.ts', 'test/launchers/{events,pods,preempted}.test.ts',
+  'test/comet/{assets,calls,collisions,doctor,faults,kills,names.lab,sdk.lab}.test.ts',
+  'test/scenario/{full-disk.lab,long-replay,moved,network-disk,tasks}.test.ts',
+  'test/artifact/{dcp,hosts,sharing}.lab.test.ts', 'test/bounds/{head,network}.test.ts',
+  'test/{bench/run,drill/tools,python/children,security/crowd}.test.ts',
 ]
 /** CI runs some cases of these files, and `npm run acceptance` all of them (test/setup/suite.ts). */
 const PARTLY_IN_CI = [
-  'test/launchers/{ddp,events,jobs,pods}.test.ts', 'test/backend/mlflow.lab.test.ts',
+  'test/launchers/{ddp,jobs}.test.ts', 'test/backend/mlflow.lab.test.ts',
   'test/sim/sim.test.ts', 'test/scenario/nodes*.test.ts',
 ]
 

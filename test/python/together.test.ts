@@ -57,9 +57,13 @@ count = itertools.count()
 def handler(*_):
     n = next(count)
     run.log({"h": n}, step=n); run.text("t")
+    # A periodic timer would outrun the handler on a slow machine, and fill the bounded queue of calls.
+    if is_on: signal.setitimer(signal.ITIMER_REAL, 0.0002)
+is_on = True
 signal.signal(signal.SIGALRM, handler)
-signal.setitimer(signal.ITIMER_REAL, 0.001, 0.0002)
+signal.setitimer(signal.ITIMER_REAL, 0.001)
 for i in range(100000): run.log({"m": i, "n": i}, step=i)
+is_on = False
 signal.setitimer(signal.ITIMER_REAL, 0)
 print(next(count))
 `, env)

@@ -23,11 +23,11 @@ const rankzero = (...words) => spawn(process.execPath, [join(ROOT, 'dist/cli/mai
 })
 const TRAIN = [process.execPath, join(import.meta.dirname, 'train.js')]
 for (const seed of ['1', '2']) {
-  for (const rate of ['0.02', '0.05', '0.15', '1.5']) {
+  await Promise.all(['0.02', '0.05', '0.15', '1.5'].map((rate) => {
     const earlier = rankzero('run', '--nproc', '2', '--', ...TRAIN, rate, seed)
     earlier.stderr.pipe(process.stderr)
-    await new Promise((done) => earlier.on('close', done))
-  }
+    return new Promise((done) => earlier.on('close', done))
+  }))
 }
 const run = rankzero('run', '--nproc', '16', '--', ...TRAIN)
 run.stderr.pipe(process.stderr)
@@ -42,10 +42,11 @@ const link = await new Promise((done) => {
 const browser = await chromium.launch({ executablePath: '/usr/bin/chromium', args: ['--no-sandbox'] })
 const page = await browser.newPage({ viewport: SIZE })
 await page.goto(link)
-for (const [name, hash] of [['run-page', new URL(link).hash], ['browser', '#/?smooth=0.95']]) {
+for (const [name, hash] of [['run-page', new URL(link).hash], ['browser', '#/?smooth=0.6']]) {
   await page.goto(new URL(hash, page.url()).href)
   await page.locator('.chart canvas').nth(2).waitFor()
-  await sleep(5000)
+  await page.locator('.chart[aria-busy=false]').nth(4).waitFor()
+  await sleep(2000)
   await page.screenshot({ path: join(ROOT, `docs/guide/${name}.png`) })
 }
 await browser.close()
