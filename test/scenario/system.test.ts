@@ -11,7 +11,8 @@ const NODE = process.execPath
 describe('system metrics of real processes', () => {
   it('are there after a short run too, and in no book, row or count', async () => {
     place = new Place()
-    const env = { T_STEPS: '100', T_RATE: '50' }
+    // Shorter than the sampling period, but long enough for an agent that starts slowly to see the ranks.
+    const env = { T_STEPS: '100', T_RATE: '14' }
     const done = await place.run(['run', '--nproc', '2', '--', NODE, TRAINER], env)
     expect(done.code, done.stderr).toBe(0)
     expect(place.points().length).toBe(400)
