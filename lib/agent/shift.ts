@@ -277,6 +277,8 @@ export class Shift {
     if (reader !== null) this.#drain.attempt(feed, () => (this.#provenance.found(feed, now), true))
     this.#beatInto(feed)
     this.#uplink.found(feed, feed.dead)
+    // It may have exited after the directory was listed, and its last ranks may have started in between.
+    if (feed.dead && origin.role === 'supervisor') this.#takeIn()
   }
 
   #checkDeath(feed: Feed, now: number): void {

@@ -265,6 +265,18 @@ describe('uplink core', () => {
     expect(kinds(rival)).toEqual(['hello'])
   })
 
+  test("the supervisor's END follows the HELLO of a process that waited for its predecessor", () => {
+    const supervisor = 'c'.repeat(A.length)
+    const core = live()
+    core.handle({ type: 'found', instance: supervisor, rank: -1, startedAt: 0, dead: true }, 0)
+    core.handle(answer(welcome([{ instance: supervisor, acked: 0, accepted: true }])), 0)
+    expect(kinds(core.handle({ type: 'complete', instance: A, last: 0 }, 0))).toEqual(['end'])
+    core.handle({ type: 'found', instance: B, rank: 0, startedAt: 2, dead: true }, 0)
+    expect(core.handle({ type: 'complete', instance: supervisor, last: 0 }, 0)).toEqual([])
+    expect(kinds(core.handle({ type: 'ack', term: 1, body: { instance: A, seq: 0, ended: true } }, 0)))
+      .toEqual(['acked', 'done', 'hello', 'end'])
+  })
+
   test('a head of a lower term is left, and its frames count for nothing', () => {
     const core = new UplinkCore(() => 0)
     core.handle({ type: 'found', instance: A, rank: 0, startedAt: 1, dead: false }, 0)

@@ -308,6 +308,9 @@ export class UplinkCore {
   #ends(now: number, out: UplinkEffect[]): void {
     for (const line of this.#lines.values()) {
       if (!line.endDue) continue
+      // The supervisor's END lets the run finish, so every process must be announced before it. A rank's END
+      // cannot wait: its successor is announced only afterwards.
+      if (line.rank < 0 && [...this.#lines.values()].some(({ state }) => state === 'new')) continue
       line.sentEnd(now)
       out.push({ do: 'end', instance: line.instance })
     }
