@@ -119,7 +119,10 @@ describe('captured output', () => {
 
 describe('--follow', () => {
   it('shows lines while the run is live, and ends with it', async () => {
+    // Lines collapse only if they are logged at about the same time, so the ranks wait for each other.
     const code = `
+writeFileSync('ready' + rank, '')
+while (!existsSync('ready' + (1 - rank))) await sleep(5)
 run.text('early')
 while (!existsSync(${JSON.stringify(join(place.root, 'go'))})) await sleep(20)
 run.text('late')
@@ -127,6 +130,7 @@ console.log('printed')`
     const started = place.start(['run', '--nproc', '2', '--', ...trainer(code)])
     await until('the run', 60_000, () => place.runs().length === 1
       && existsSync(join(place.dir, place.runs()[0]!, 'ledger.sqlite')))
+    await expect.poll(async () => (await place.run(['console'])).stdout).toBe('ranks 0–1: early\n')
     const following = place.start(['console', '--follow'])
     let out = ''
     following.child.stdout!.on('data', (text) => { out += text })

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { kill, Place, sleep, TRAINER, until } from './harness.ts'
+import { kill, Place, TRAINER, until } from './harness.ts'
 
 let place: Place
 afterEach(() => place?.dispose())
@@ -46,8 +46,8 @@ describe('system metrics of real processes', () => {
     const first = await place.one('agent')
     kill(first)
     await until('another agent', 60_000, () => place.processes('agent').some((pid) => pid !== first))
-    // One of its own samples.
-    await sleep(3000)
+    const samplers = () => new Set(place.points('latest', '--metric', 'sys/cpu').map((one) => one.instance))
+    await expect.poll(() => samplers().size, { interval: 1500 }).toBe(2)
     place.stop()
     const done = await run.ended
     expect(done.code, done.stderr).toBe(0)
