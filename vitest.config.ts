@@ -101,6 +101,11 @@ delete process.env['NODE_EXTRA_CA_CERTS']
 // Container images often set this. Every Python process would then compile the client again (0.17 CPU s), and
 // the test packages too, which are installed without bytecode.
 delete process.env['PYTHONDONTWRITEBYTECODE']
+// Without keys, the AWS credential chain would use this machine's role, or ask its metadata service for one.
+for (const name of Object.keys(process.env)) if (name.startsWith('AWS_')) delete process.env[name]
+Object.assign(process.env, {
+  AWS_EC2_METADATA_DISABLED: 'true', AWS_CONFIG_FILE: '/dev/null', AWS_SHARED_CREDENTIALS_FILE: '/dev/null',
+})
 // A version manager's shim, such as pyenv's, costs as much CPU as the start of the Python behind it.
 const python = spawnSync('python3', ['-c', 'import sys; print(sys.executable)'], { encoding: 'utf8' })
 const path = (process.env['PATH'] ?? '').split(delimiter)

@@ -99,6 +99,7 @@ export class Place {
     this.env = {
       ...clean,
       HOME: join(this.root, 'home'),
+      AWS_EC2_METADATA_DISABLED: 'true',
       RZ_TEST_TAG: this.root,
       RANKZERO_DIR: this.dir,
       RANKZERO_SHM_DIR: this.shm,
