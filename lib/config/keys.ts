@@ -22,7 +22,10 @@ export type KeyName = { [N in SettingName]: Settings[N] extends KeyRef | null ? 
 export const KEY_NAMES = SETTING_NAMES.filter(isKey) as KeyName[]
 
 /** `why`: there is none, in words for whoever can help. */
-export type Key = { value: string } | { why: string }
+export type Key = ({ value: string } | { why: string }) & {
+  /** Reads the file, or runs the command, again. Absent if the key cannot change. */
+  reread?: () => Promise<Key>
+}
 export type Keys = Readonly<Record<KeyName, Key>>
 
 /** Of these names; nothing is done for others. Never throws. A command has KEY_COMMAND_MS. */
@@ -43,8 +46,24 @@ async function keyOf(name: KeyName, sources: Sources): Promise<Key> {
   if (ref === null) {
     return { why: `${variable} is not set in the environment of rankzero or in any configuration file` }
   }
+  return readKey(name, ref, sources.env)
+}
+
+async function readKey(name: KeyName, ref: KeyRef, env: Env): Promise<Key> {
+  const key = await readOnce(name, ref, env)
+  // Not enumerable: a key stays plain data to whoever compares or copies it.
+  return 'env' in ref ? key : Object.defineProperty(key, 'reread', { value: () => readKey(name, ref, env) })
+}
+
+/** The key as its file or command has it now. A source that fails, perhaps briefly, keeps the last value. */
+export async function rereadKey(key: Key): Promise<Key> {
+  const fresh = await key.reread?.() ?? key
+  return 'why' in fresh && 'value' in key ? key : fresh
+}
+
+async function readOnce(name: KeyName, ref: KeyRef, env: Env): Promise<Key> {
   try {
-    const value = (await take(name, ref, sources.env)).trim()
+    const value = (await take(name, ref, env)).trim()
     if (value === '') throw new Error('it is empty')
     if (/[\u0000-\u001f\u007f]/.test(value)) throw new Error('it has more than one line')
     return { value }

@@ -11,7 +11,6 @@
 import { gzip } from 'node:zlib'
 import { createHash } from 'node:crypto'
 import { Readable } from 'node:stream'
-import type { ConnectionOptions } from 'node:tls'
 import { promisify } from 'node:util'
 import type { Dispatcher } from 'undici'
 import { monotonicMs, wallMs } from '../base/clock.ts'
@@ -25,21 +24,21 @@ import {
 } from './core-answer.ts'
 import { Calls, lineOf, pathOf } from './core-calls.ts'
 import type { Gate } from './gate.ts'
-import { dispatcherFor, trustOf } from './proxy.ts'
+import { Login, type LoginOptions } from './login.ts'
+import { dispatcherFor } from './proxy.ts'
 import type { RequestLog } from './request-log.ts'
+import { tlsOf, type TlsFiles } from './tls.ts'
 import { issuerOf, orEnd } from './way.ts'
 
 const compress = promisify(gzip)
 
-export interface ClientOptions {
+export interface ClientOptions extends LoginOptions {
   /** Its root, without a slash at its end. */
   server: string
-  /** Of each request; lower-case names. */
-  headers?: Readonly<Record<string, string>>
-  /** What no answer, message or log may repeat, each with what stands there instead. */
-  secrets?: readonly (readonly [secret: string, instead: string])[]
   /** File or directory of CAs that are trusted too. */
   caBundle?: string | null
+  /** TLS settings for this server alone. */
+  tls?: TlsFiles
   /** Null: nobody wants one. */
   log?: RequestLog | null
   /** Whether it is the key that is refused, where a status alone does not say so. */
@@ -105,7 +104,7 @@ export class HttpClient {
   warning = ''
   readonly #options: ClientOptions
   #agent: Dispatcher | null = null
-  #trust: ConnectionOptions | null = null
+  readonly #login: Login
   readonly #retired = new Set<Dispatcher>()
   /** How often in a row a call did not go well, by what makes it the same. */
   readonly #failing = new Map<string, number>()
@@ -113,6 +112,7 @@ export class HttpClient {
 
   constructor(options: ClientOptions) {
     this.#options = options
+    this.#login = new Login(options)
   }
 
   /** Its root. */
@@ -120,6 +120,17 @@ export class HttpClient {
 
   /** Never throws. */
   async call(request: HttpRequest, signal: AbortSignal | null = null): Promise<WholeAnswer | Failure> {
+    const { headers } = this.#login
+    const got = await this.#callOnce(request, signal)
+    const isRenewed = this.#isDenied(got) && await this.#login.replace(headers)
+    return isRenewed && signal?.aborted !== true ? this.#callOnce(request, signal) : got
+  }
+
+  #isDenied(got: Answer | Failure): boolean {
+    return isAnswer(got) && ([401, 403].includes(got.status) || this.#options.isDenied?.(got) === true)
+  }
+
+  async #callOnce(request: HttpRequest, signal: AbortSignal | null): Promise<WholeAnswer | Failure> {
     const closed = this.#options.gate?.why() ?? ''
     if (closed !== '') return { code: CLOSED, message: closed }
     const traffic = { sent: 0, received: 0 }
@@ -136,8 +147,7 @@ export class HttpClient {
   }
 
   #note(request: HttpRequest, got: Answer | Failure, spent: Traffic & { at: number; ms: number }): void {
-    const denied = isAnswer(got)
-      && (got.status === 401 || got.status === 403 || this.#options.isDenied?.(got) === true)
+    const denied = this.#isDenied(got)
     const call = {
       ...spent, call: `${request.method} ${request.name ?? pathOf(request.path)}`,
       attempt: this.#attempt(request, isAnswer(got) && !denied && isOver(got.status)),
@@ -164,7 +174,7 @@ export class HttpClient {
   /** Some servers and proxies repeat what they refuse; a URL may have the password of a proxy. */
   #redacted(text: string): string {
     const bare = text.replace(/\/\/[^/@\s]+@/g, '//(credentials)@')
-    return (this.#options.secrets ?? []).filter(([secret]) => secret !== '')
+    return this.#login.secrets.filter(([secret]) => secret !== '')
       .reduce((shown, [secret, instead]) => shown.replaceAll(secret, `(${instead})`), bare)
   }
 
@@ -197,7 +207,8 @@ export class HttpClient {
       const way = { undici, agent, traffic, signal: over.signal, moved }
       return await orEnd(over.signal, this.#exchange(request, way))
     } catch (error) {
-      if (over.signal.aborted && agent !== null) this.#retire(agent)
+      // The next connection reads the certificate files again, which may have been renewed.
+      if ((over.signal.aborted || this.#options.tls?.cert) && agent !== null) this.#retire(agent)
       if (!isLate) return await this.#failure(error, signal)
       return { code: 'ETIMEDOUT', message: `no complete response within ${Math.round(ms / 1000)} s` }
     } finally {
@@ -208,11 +219,12 @@ export class HttpClient {
   }
 
   #dispatcher(undici: Way['undici']): Dispatcher {
-    const { server, caBundle, gate, env = process.env } = this.#options
-    this.#trust ??= caBundle ? trustOf(caBundle, env) : {}
+    const { server, caBundle, tls = {}, gate, env = process.env } = this.#options
+    const own = tlsOf(tls, caBundle, env)
+    const proxyTrust = tls.cert ? tlsOf({ ca: tls.ca ?? null }, caBundle, env) : own
     return dispatcherFor(undici, server, env, {
       connect: { timeout: HTTP_CONNECT_MS }, headersTimeout: HTTP_ANSWER_MS, bodyTimeout: HTTP_ANSWER_MS,
-    }, this.#trust, gate?.watch)
+    }, own, gate?.watch, proxyTrust)
   }
 
   async #failure(error: unknown, signal: AbortSignal | null): Promise<Failure> {
@@ -242,7 +254,7 @@ export class HttpClient {
 
   async #exchange(request: HttpRequest, way: Way): Promise<WholeAnswer> {
     const { undici, agent, traffic, signal } = way
-    const { server, headers: always } = this.#options
+    const [{ server }, always] = [this.#options, this.#login.headers]
     const { method, path, upload, download, patienceMs = 0, bytesMax = HTTP_ANSWER_BYTES_MAX } = request
     const headers: Record<string, string> = { 'user-agent': 'rankzero', ...always, ...request.headers }
     let body: string | Uint8Array | Readable | null = request.body ?? null

@@ -19,6 +19,8 @@ export const [HTTP_UNSENT_BYTES_MAX, HTTP_RATE_MIN] = [6 * MiB, 64] as const
 export const HTTP_MEND_MS = MINUTE
 /** Calls that did not go well are remembered until they do, or until there are so many of them. */
 export const HTTP_FAILING_MAX = 32
+/** Replaced secrets that are still redacted (count): enough for the last few renewals of any backend. */
+export const HTTP_OLD_SECRETS_MAX = 32
 /** A server whose clock is further from ours (ms) is told of: its header has whole seconds. */
 export const HTTP_SKEW_MS = 5000
 /** Whose certificate nobody here trusts is looked at for so long (ms), and again only after this (ms). */

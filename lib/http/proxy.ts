@@ -110,10 +110,11 @@ function watched(connect: buildConnector.connector, watch: (connection: Socket) 
  * What requests to `server` go out by; others get another one. Whoever makes it destroys it. `undici`: loaded
  * by who calls a server, not by every command. `tls`: of the connection to the server, not of that to a
  * proxy, which gets credentials. `watch`: what a proxy does with its own connections is beyond us.
+ * `proxyTrust`: the CAs for an HTTPS proxy, if `tls` has a client certificate, which is not for the proxy.
  */
 export function dispatcherFor(
   undici: typeof import('undici'), server: string | URL, env: Env, options: Agent.Options = {},
-  tls: ConnectionOptions = {}, watch?: (connection: Socket) => void,
+  tls: ConnectionOptions = {}, watch?: (connection: Socket) => void, proxyTrust = tls,
 ): Dispatcher {
   const proxy = proxyFor(server, env)
   if (proxy === null) {
@@ -121,21 +122,27 @@ export function dispatcherFor(
     const own = watch === undefined ? connect : watched(undici.buildConnector(connect), watch)
     return new undici.Agent({ ...options, connect: own })
   }
-  const { secureContext } = tls
+  const { secureContext } = proxyTrust
   const proxyTls = secureContext === undefined ? {} : { proxyTls: { secureContext } }
   return new undici.ProxyAgent({ ...options, ...proxy, requestTls: tls, ...proxyTls })
 }
 
 /** Whoever is trusted anyway, and those of a file or directory. @throws when it cannot be read. */
-export function trustOf(path: string, env: Env): ConnectionOptions {
-  try {
-    const isFolder = statSync(path).isDirectory()
-    const files = isFolder ? readdirSync(path).map((name) => join(path, name)) : [path]
-    const extra = [env['NODE_EXTRA_CA_CERTS'] ?? '', ...files.filter((file) => statSync(file).isFile())]
-    const own = extra.filter((file) => file !== '').map((file) => readFileSync(file))
-    return { secureContext: createSecureContext({ ca: [...rootCertificates, ...own] }) }
-  } catch (error) {
-    throw Object.assign(new Error(`cannot read CA certificates from ${path}: ${messageOf(error)}`),
-      { code: 'ERR_TLS_CA_BUNDLE' })
-  }
+export const trustOf = (path: string, env: Env): ConnectionOptions =>
+  ({ secureContext: createSecureContext({ ca: certificatesOf([path], env) }) })
+
+/** The default CAs, and those in these files or directories. @throws when one cannot be read. */
+export function certificatesOf(paths: readonly string[], env: Env): (string | Buffer)[] {
+  const own = paths.flatMap((path) => {
+    try {
+      const isFolder = statSync(path).isDirectory()
+      const files = isFolder ? readdirSync(path).map((name) => join(path, name)) : [path]
+      const extra = [env['NODE_EXTRA_CA_CERTS'] ?? '', ...files.filter((file) => statSync(file).isFile())]
+      return extra.filter((file) => file !== '').map((file) => readFileSync(file))
+    } catch (error) {
+      throw Object.assign(new Error(`cannot read CA certificates from ${path}: ${messageOf(error)}`),
+        { code: 'ERR_TLS_CA_BUNDLE' })
+    }
+  })
+  return [...rootCertificates, ...own]
 }

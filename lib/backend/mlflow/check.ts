@@ -5,8 +5,10 @@ import { said } from '../core-outcome.ts'
 import type { BackendCheck, Finding } from '../port.ts'
 import { dialectOf } from './core-dialect.ts'
 import { findExperiment } from './core-requests.ts'
-import { clientOf, rootOf, type MlflowAccess } from './index.ts'
+import { rootOf } from './index.ts'
+import type { MlflowAccess } from './login.ts'
 import { SERVER_VARIABLE } from './run.ts'
+import { transportOf } from './transport.ts'
 
 /** Asks the server for the experiment of a run, and makes nothing there. */
 export async function checkMlflow(url: string, project: string, access: MlflowAccess): Promise<BackendCheck> {
@@ -21,7 +23,7 @@ export async function checkMlflow(url: string, project: string, access: MlflowAc
     found('error', 'no server is configured', `set ${SERVER_VARIABLE}=http://HOST:5000`)
     return { name: 'mlflow', facts, findings }
   }
-  const client = clientOf(server, access)
+  const client = transportOf(server, access)
   try {
     const late = AbortSignal.timeout(MLFLOW_CHECK_MS)
     const [got, proxy] = await proxyOf(server, () => client.call(findExperiment(experiment), late))

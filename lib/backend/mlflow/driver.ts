@@ -1,6 +1,7 @@
 import type { Driver, Tools } from '../driver.ts'
 import { checkMlflow } from './check.ts'
-import { mlflowBackend, mlflowServerOf, type MlflowAccess } from './index.ts'
+import { mlflowBackend, mlflowServerOf } from './index.ts'
+import type { MlflowAccess } from './login.ts'
 
 const mlflowAccessOf = ({ keys, settings: { mlflowUser: user }, connect }: Tools): MlflowAccess => ({
   token: keys.mlflowToken, user, password: keys.mlflowPassword, databricks: keys.databricksToken, connect,

@@ -6,38 +6,27 @@
  * there: exactly once. An amendment is thinned, since MLflow would keep both. Keys go into requests only.
  */
 import { dirname } from 'node:path'
-import type { Key } from '../../config/keys.ts'
 import type { BackendSettings } from '../../config/settings.ts'
-import type { Connect, HttpClient } from '../../http/index.ts'
 import { MLFLOW_AGE_MS, MLFLOW_BATCH_BYTES, MLFLOW_BATCH_METRICS } from './limits.ts'
 import { AssetWriter } from '../asset-writer.ts'
 import { encoded, onIntegerSteps, pointsOf, type Point, type RankSeries } from '../core-series.ts'
 import type { Backend, BackendPlace, Capabilities, Encoded, Writer } from '../port.ts'
 import { withReceipt } from '../receipt.ts'
 import { VersionWriter } from '../version-writer.ts'
-import { dialectOf } from './core-dialect.ts'
 import { nameOf } from './core-names.ts'
 import { logMetrics } from './core-requests.ts'
 import { MlflowFiles } from './files.ts'
+import { clientOf, type MlflowAccess } from './login.ts'
 import { OutputWriter } from './output.ts'
 import { MlflowRun } from './run.ts'
+import { transportOf } from './transport.ts'
 import { VersionUpload } from './version-upload.ts'
-
-/** What this process needs to be let in: a server wants a token, a user with a password, or none of these. */
-export interface MlflowAccess {
-  token: Key
-  user: string | null
-  password: Key
-  /** Only for a workspace of Databricks. */
-  databricks: Key
-  connect: Connect
-}
 
 export function mlflowBackend(place: BackendPlace, dir: string, access: MlflowAccess): Backend {
   const server = rootOf(place['server'] ?? '')
   const choice = (place['rankSeries'] ?? 'none') as RankSeries
   const labels = (place['tags'] ?? '').split(',').filter((tag) => tag !== '')
-  const client = clientOf(server, access)
+  const client = transportOf(server, access)
   const run = new MlflowRun(client, labels)
   const files = new MlflowFiles(run, dirname(dir), (root) => clientOf(root, access))
   const assets = new AssetWriter(files, dirname(dir))
@@ -99,20 +88,6 @@ const versionWriter = (run: MlflowRun, store: MlflowFiles, parent: string, domai
     send: (stored, signal) => withReceipt(parent, domain, stored.version, (receiptFile) =>
       new VersionUpload({ ...stored, run, store, parent, receiptFile, signal }).send()),
   }, parent)
-
-export function clientOf(server: string, access: MlflowAccess): HttpClient {
-  const { user, connect } = access
-  const own = dialectOf(server).isDatabricks ? valueOf(access.databricks) : ''
-  const [bearer, word] = [valueOf(access.token) || own, valueOf(access.password)]
-  const basic = Buffer.from(`${user ?? ''}:${word}`).toString('base64')
-  const authorization = bearer !== '' ? `Bearer ${bearer}` : user !== null ? `Basic ${basic}` : null
-  return connect({
-    server, headers: { 'content-type': 'application/json', ...authorization && { authorization } },
-    secrets: [[bearer, 'the token'], [word, 'the password'], [user === null ? '' : basic, 'the password']],
-  })
-}
-
-const valueOf = (key: Key): string => 'value' in key ? key.value : ''
 
 /** Databricks is what `MLFLOW_TRACKING_URI=databricks` means, and its host may be a bare name; ''. */
 export function mlflowServerOf(

@@ -1,7 +1,7 @@
 import { dirname } from 'node:path'
 import { monotonicMs, wallMs } from '../../base/clock.ts'
 import type { Answer, Failure } from '../../http/core-answer.ts'
-import type { HttpClient, HttpRequest } from '../../http/index.ts'
+import type { HttpRequest } from '../../http/index.ts'
 import { MLFLOW_BATCH_FACTS, MLFLOW_LEAVE_MS, MLFLOW_OLD_PARAM_CHARS_MAX, MLFLOW_TELL_MS } from './limits.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import { bodyOf, listOf, objectOf, type Json } from '../core-json.ts'
@@ -16,6 +16,7 @@ import {
   createExperiment, createRun, findExperiment, findRun, logFacts, OWNER, updateRun, type Fact,
 } from './core-requests.ts'
 import { datasetNameOf, datasetOf, logInputs } from './core-versions.ts'
+import type { Transport } from './transport.ts'
 
 export const SERVER_VARIABLE = 'RANKZERO_MLFLOW_URL'
 
@@ -38,7 +39,7 @@ export class MlflowRun {
   /** Where it has its files, as the server names it. */
   files = ''
   readonly dialect: Dialect
-  private readonly client: HttpClient
+  private readonly client: Transport
   private readonly labels: readonly string[]
   private picture: RunStatus | null = null
   private place: Place | null = null
@@ -53,7 +54,7 @@ export class MlflowRun {
   private toldAt = -Infinity
 
   /** `labels`: tags that the settings say. */
-  constructor(client: HttpClient, labels: readonly string[]) {
+  constructor(client: Transport, labels: readonly string[]) {
     this.client = client
     this.dialect = dialectOf(client.server)
     this.labels = labels
