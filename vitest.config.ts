@@ -49,12 +49,14 @@ const ACCEPTANCE = [
   'test/artifact/{dcp,hosts,sharing}.lab.test.ts', 'test/bounds/{head,network}.test.ts',
   'test/{bench/run,drill/tools,python/children,security/crowd}.test.ts',
   'test/scenario/{container.lab,exit.lab,leaving,nodes-torchrun,places,runs}.test.ts',
-  'test/power/{aside,ledger-damage,small-damage}.test.ts',
+  'test/power/{aside,commands,ledger-damage,small-damage}.test.ts', 'test/comet/{http,restart}.test.ts',
+  'test/{agent/removed,backend/wandb.lab,lock/place,python/mlflow.lab,scenario/road,ui/export.lab}.test.ts',
 ]
 /** CI runs some cases of these files, and `npm run acceptance` all of them (test/setup/suite.ts). */
 const PARTLY_IN_CI = [
   'test/launchers/{ddp,jobs}.test.ts', 'test/backend/mlflow.lab.test.ts',
-  'test/sim/sim.test.ts', 'test/scenario/nodes.test.ts',
+  'test/{fuzz/fuzz,sim/sim}.test.ts', 'test/scenario/nodes.test.ts',
+  'test/{cli,launch}/console.test.ts',
 ]
 
 /** Real Slurm and Ray jobs that are requeued and lose workers: `npm run clusters`. */

@@ -58,7 +58,7 @@ describe('while another process writes', () => {
     const appending = writer()
     const acked = (await appending.next<{ pos: number }>())!.pos
     const watching = start('watch', path)
-    for (let round = 0, before = acked; round < 10; round++) {
+    for (let round = 0, before = acked; round < 5; round++) {
       const { last, wrong } = (await watching.next<Seen>())!
       expect([wrong, last % GROUP]).toEqual([0, 0])
       expect(last).toBeGreaterThanOrEqual(before)

@@ -4,4 +4,6 @@ import { it } from 'vitest'
 export const IS_ACCEPTANCE = process.env['RANKZERO_TESTS'] === 'acceptance'
 
 /** A test that exists only in `npm run acceptance`. */
-export const acceptanceIt: (name: string, test: () => Promise<void>) => void = IS_ACCEPTANCE ? it : () => {}
+export const acceptanceIt: (name: string, test: () => unknown, timeoutMs?: number) => void = IS_ACCEPTANCE
+  ? it
+  : () => {}

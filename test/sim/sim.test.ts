@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { rmSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { IS_ACCEPTANCE } from '../setup/suite.ts'
+import { acceptanceIt, IS_ACCEPTANCE } from '../setup/suite.ts'
 import { bundled, simulate } from './kit.ts'
 import { WORKLOAD_KNOBS } from './knobs.ts'
 import { REGRESSIONS } from './regressions.ts'
@@ -12,7 +12,7 @@ import { FEATURES } from './workload.ts'
 const repeated = process.env['RANKZERO_TEST_SEED']
 /** The same ground each time: what fresh ground finds is for `npm run sim`, not for whoever comes by. */
 const FIRST = Number(process.env['RANKZERO_SIM_FIRST'] ?? 100_000)
-const SEEDS = Number(process.env['RANKZERO_SIM_SEEDS'] ?? (IS_ACCEPTANCE ? 400 : 80))
+const SEEDS = Number(process.env['RANKZERO_SIM_SEEDS'] ?? (IS_ACCEPTANCE ? 400 : 40))
 /** A slow machine walks fewer: it says how many, and that is no failure. */
 const SECONDS = 240
 
@@ -38,12 +38,12 @@ describe('the whole road, simulated', () => {
     }
   }, 300_000)
 
-  test('generates roles, pools, larger and smaller launches and rewinds that change rows', () => {
+  acceptanceIt('generates roles, pools, larger and smaller launches and rewinds that change rows', () => {
     const knobs = [...WORKLOAD_KNOBS, 'kill-aggregator', 'delay', 'backend'].join(',')
     const said = simulate(file, '--seeds', '40', '--knobs', knobs)
     expect(said.violation, said.again).toBeNull()
     expect(new Set(said.features)).toEqual(new Set(FEATURES))
-  }, 300_000)
+  })
 
   test(`keeps its promises under ${SEEDS} seeds of trouble`, () => {
     const [from, seeds] = repeated === undefined ? [FIRST, SEEDS] : [Number(repeated), 1]
