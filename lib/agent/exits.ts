@@ -15,6 +15,7 @@ import { artifactReport } from '../record/artifact-report.ts'
 import { findingLine } from '../record/finding-text.ts'
 import { byUrgency } from '../record/findings.ts'
 import type { Origin } from '../record/index.ts'
+import { backendReport } from '../record/omissions.ts'
 import { conflictWarning } from '../record/role-names.ts'
 import type { RunStatus } from '../record/run-status.ts'
 import type { EndRequest } from '../wire/index.ts'
@@ -113,10 +114,15 @@ export class Exits {
   #finalReport({ dir }: Waiter): string[] {
     const status = readStatus(dir)
     if (status === null) return []
-    const left = this.#reportedDir === dir ? [] : status.findingsAtExit ?? []
+    const isFirst = this.#reportedDir !== dir
+    const left = isFirst ? status.findingsAtExit ?? [] : []
     this.#reportedDir = dir
     const findings = (status.findings ?? []).filter(({ id }) => left.includes(id))
-    return [...finalReport(status, dir), ...byUrgency(findings).map((one) => printable(findingLine(one)))]
+    const notices = (status.notices ?? []).filter(({ id }) => left.includes(id)).map(({ line }) => line)
+    return [
+      ...notices, ...finalReport(status, dir), ...isFirst ? backendReport(status.backends) : [],
+      ...byUrgency(findings).map((one) => printable(findingLine(one))),
+    ]
   }
 
   /** It writes the final status, then closes its sockets, then frees its lock. */
@@ -136,11 +142,13 @@ export class Exits {
     const leftMs = (mark.exitingSince ?? Infinity) + exitTimeoutMs - wallMs()
     const isDue = isAggregatorLocal && leftMs < Math.min(EXIT_REPORT_MS, exitTimeoutMs / 4)
     const status = isDue ? readStatus(dir) : null
-    if (status?.artifactProblems === undefined) return []
+    const problems = status === null ? []
+      : [...artifactReport(status.run, status.artifactProblems), ...backendReport(status.backends)]
+    if (status === null || problems.length === 0) return []
     return [
       `the run has not ended within ${exitTimeoutMs / 1000} s (RANKZERO_EXIT_TIMEOUT). If this container `
       + `stops first, finish it with: rankzero sync ${status.run} --dir ${dirname(dir)}`,
-      ...artifactReport(status.run, status.artifactProblems),
+      ...problems,
     ]
   }
 

@@ -172,6 +172,7 @@ export class Aggregator {
     await this.listen()
     await this.session.start()
     this.announce()
+    if (!this.options.closing) this.outboxes.preflight(this.session.last.project)
     return this.untilOver()
   }
 
@@ -198,7 +199,7 @@ export class Aggregator {
     const { state, clock, diary: report, committer, session } = this
     this.outboxes = new Outboxes(this.backends, {
       ledger: this.ledger, state, report, closing: this.options.closing, barrier: () => committer.settled(),
-      writeStatus: () => this.writeStatus(true), held: this.guard.held,
+      writeStatus: () => this.writeStatus(true), held: this.guard.held, noticed: () => this.noticed(),
       commit: (body, done) => committer.push({ type: 'note', kind: 'outbox', body, at: clock() }, done),
     })
     this.versions = new Versions({ run, dir, state, clock, report, committer, session })
@@ -442,9 +443,14 @@ export class Aggregator {
 
   /** The last status lists what a trainer has to print at exit. A supervisor knows that by itself. */
   private closeAnnouncer(): void {
-    const left = this.announcer?.close(findingsOf(this.state)) ?? []
+    const left = this.announcer?.close(findingsOf(this.state), this.outboxes.notices) ?? []
     this.announcer = undefined
     if (!this.options.supervised) this.findingsAtExit = left
+  }
+
+  private noticed(): void {
+    this.statusWriter.changed()
+    this.announcer?.tell(this.outboxes.notices, this.clock())
   }
 
   private faulted(fault: string): void {
@@ -487,6 +493,7 @@ export class Aggregator {
     const [session, { signs }] = [this.session.last, this.versions]
     return {
       run, dir, term, startedAt, endedAt, fault, denied, agents, outboxes, session, signs, findingsAtExit,
+      notices: this.outboxes.notices,
     }
   }
 

@@ -1,6 +1,6 @@
-/** Passes each new finding on to the job's stderr (journal/notices.ts). Nothing here throws. */
+/** Passes new findings and backend problems to the job's stderr (journal/notices.ts). Nothing here throws. */
 import { printable } from '../base/printable.ts'
-import { closeNotices, postNotice } from '../journal/notices.ts'
+import { closeNotices, postNotice, type Notice } from '../journal/notices.ts'
 import type { Finding } from '../record/diagnosis.ts'
 import { findingLine } from '../record/finding-text.ts'
 import { isSettled } from '../record/findings.ts'
@@ -8,6 +8,7 @@ import { isSettled } from '../record/findings.ts'
 export class Announcer {
   readonly #directory: string
   #handled: Set<string>
+  readonly #posted = new Set<string>()
   #order = 0
 
   /** @param earlier Findings from before this aggregator, such as those of a resumed run. */
@@ -23,9 +24,7 @@ export class Announcer {
     this.#handled = new Set(findings.map(({ id }) => id).filter((id) => this.#handled.has(id)))
     try {
       for (const finding of due) {
-        // By time, so that the files of a restarted aggregator do not replace earlier ones.
-        this.#order = Math.max(this.#order + 1, Math.floor(now))
-        postNotice(this.#directory, this.#order, { id: finding.id, line: printable(findingLine(finding)) })
+        this.#post({ id: finding.id, line: printable(findingLine(finding)) }, now)
         this.#handled.add(finding.id)
       }
     } catch {
@@ -33,13 +32,32 @@ export class Announcer {
     }
   }
 
-  /** The run has ended. Returns the IDs of the findings that nobody has printed. */
-  close(findings: readonly Finding[]): string[] {
+  /** Posts those of `notices` that are new. */
+  tell(notices: readonly Notice[], now: number): void {
+    try {
+      for (const notice of notices.filter(({ id }) => !this.#posted.has(id))) {
+        this.#post(notice, now)
+        this.#posted.add(notice.id)
+      }
+    } catch {
+      // As in look().
+    }
+  }
+
+  #post(notice: Notice, now: number): void {
+    // By time, so that the files of a restarted aggregator do not replace earlier ones.
+    this.#order = Math.max(this.#order + 1, Math.floor(now))
+    postNotice(this.#directory, this.#order, notice)
+  }
+
+  /** The run has ended. Returns the IDs of the findings and notices that nobody has printed. */
+  close(findings: readonly Finding[], notices: readonly Notice[] = []): string[] {
+    for (const id of this.#posted) this.#handled.add(id)
     try {
       for (const { id } of closeNotices(this.#directory)) this.#handled.delete(id)
     } catch {
       // A directory that is left behind does no harm.
     }
-    return findings.map(({ id }) => id).filter((id) => !this.#handled.has(id))
+    return [...notices, ...findings].map(({ id }) => id).filter((id) => !this.#handled.has(id))
   }
 }

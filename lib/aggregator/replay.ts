@@ -5,7 +5,7 @@
  */
 import { readChosen, writeChosen, type Backend } from '../backend/index.ts'
 import { localBackend, readStatus } from '../backend/local.ts'
-import { choose, openBackends } from '../backend/open.ts'
+import { openBackends } from '../backend/open.ts'
 import { monotonicMs } from '../base/clock.ts'
 import { restoreState } from '../derived/snapshots.ts'
 import type { Ledger } from '../ledger/index.ts'
@@ -71,19 +71,20 @@ export class ReplayReporter {
 export async function restore(
   options: AggregatorOptions, won: Served, { keys, drivers }: Loaded, guard: KeyGuard,
 ): Promise<Restored> {
-  const { sealAfterMs, joinTimeoutMs, settings } = options
+  const { sealAfterMs, joinTimeoutMs } = options
   const { run, dir, ledger } = won
   const gate = won.lockServers && guard.gate
-  const others = choose(drivers, readChosen(ledger?.meta() ?? {}), options.backends, { run, dir, settings })
+  const before = readChosen(ledger?.meta() ?? {})
+  const others = openBackends(drivers, before, options.backends, { ...options, run, dir, keys, gate })
   const local = withDiskFaults(localBackend(dir), options, won)
-  const backends = [local, ...openBackends(drivers, others, { ...options, dir, keys, gate })]
+  const backends = [local, ...others.backends]
   const amends = backends.some(({ rows }) => rows !== null)
   const stateOptions = {
     sealAfterMs, joinTimeoutMs, openRowsBytesMax: OPEN_ROWS_BYTES_MAX, decode: decodeBatch, amends,
     relayed: options.time != null,
   }
   const restored = (state: State): Restored =>
-    ({ won, backends, chosen: writeChosen(others), latest: state.latestAt, state })
+    ({ won, backends, chosen: writeChosen(others.chosen), latest: state.latestAt, state })
   if (ledger === null) return restored(new State(stateOptions))
   const reporter = new ReplayReporter(options, won)
   reporter.removeFiles()

@@ -6,7 +6,7 @@
  */
 import { isAnswer, isUnsent, pauseOf, remedyOf, type Answer, type Failure } from '../http/core-answer.ts'
 import { HTTP_MEND_MS, HTTP_SAID_CHARS_MAX } from '../http/limits.ts'
-import type { Outcome } from './port.ts'
+import type { Finding, Outcome } from './port.ts'
 
 export interface Rules {
   /** Somebody can set it right, and then the same call goes well; absent: what is wrong with a key. */
@@ -44,4 +44,10 @@ export function callText(got: Answer | Failure, what: string, variable: string):
 export function said(text: string): string {
   const short = text.replace(/\s+/g, ' ').trim().slice(0, HTTP_SAID_CHARS_MAX)
   return short === '' ? '' : `: ${short}`
+}
+
+/** A problem and its fix, on one line. */
+export function problemText({ what, remedy }: Pick<Finding, 'what' | 'remedy'>): string {
+  const fix = remedy.replace(/^[A-Z](?=[a-z])/, (first) => first.toLowerCase()).replace(/\.$/, '')
+  return fix === '' ? what : `${what}; ${fix}`
 }

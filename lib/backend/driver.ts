@@ -21,8 +21,14 @@ export interface Tools {
 }
 
 export interface Driver {
+  /** If `place` or `open` throws, the backend is blocked (blocked.ts) and the run goes on. */
   place: (run: PlacedRun) => BackendPlace
   open: (place: BackendPlace, tools: Tools, dir: string) => Backend
   /** Absent: there is nothing that could be asked before a run. */
   check?: (place: BackendPlace, project: string, tools: Tools) => Promise<BackendCheck>
+  /**
+   * Like `check`, but cheap and read-only. It runs in the background when a run starts, and its errors are
+   * printed on the job's stderr. `project` may still be changed by `init()`.
+   */
+  preflight?: Driver['check']
 }

@@ -7,7 +7,8 @@
  * books: the ledger does.
  */
 import { join } from 'node:path'
-import { isUnused, mlflowUrlLogin } from '../config/backend-settings.ts'
+import type { RankzeroError } from '../base/errors.ts'
+import { isAboutBackend, isUnused, mlflowUrlLogin } from '../config/backend-settings.ts'
 import type { KeyName } from '../config/keys.ts'
 import { findSetting, type Env, type Layer } from '../config/find.ts'
 import { BACKEND_SETTINGS, type BackendSettings } from '../config/settings.ts'
@@ -15,7 +16,7 @@ import { withoutSecrets } from '../record/secrets.ts'
 import type { Driver } from './driver.ts'
 import { jsonlBackend } from './jsonl.ts'
 import type { BackendPlace } from './port.ts'
-import { webhookBackend } from './webhook.ts'
+import { checkWebhook, webhookBackend } from './webhook.ts'
 
 export type {
   Backend, BackendCheck, EntryBody, Finding, JoinFacts, Leftover, Outcome, SentRow, SessionFacts, StreamAsset,
@@ -23,27 +24,36 @@ export type {
 } from './port.ts'
 
 /**
- * Not by flags, since whoever starts an aggregator again has none. The settings of the backends in
- * RANKZERO_BACKEND or a file are checked now. Others are checked when they are read, which only happens if
- * their backend turns out to be used, as by `sync`.
- * @throws RankzeroError USAGE.
+ * Not by flags, since whoever starts an aggregator again has none. Each setting is checked when it is read,
+ * so an invalid one affects only its own backend.
+ *
+ * @param problems What is wrong in the configuration files. Such a setting is invalid, not absent.
  */
-export function backendSettings(env: Env, layers: readonly Layer[] = []): BackendSettings {
+export function lazySettings(
+  env: Env, layers: readonly Layer[] = [], problems: readonly RankzeroError[] = [],
+): BackendSettings {
   const sources = { env, layers }
   const find = (name: keyof BackendSettings): unknown => {
     const { value, origin } = findSetting(name, sources)
+    const problem = problems.find((one) => one.detail['setting'] === name && isAboutBackend(one))
+    if (problem !== undefined && origin.from !== 'environment') throw problem
     const isDefault = origin.from === 'default'
     if (name === 'offline' && isDefault) return !findSetting('cometStartOnline', sources).value
     if (name === 'mlflowUser') return mlflowUrlLogin(sources)?.user ?? value
     return name === 'tags' ? withoutSecrets(value) : value
   }
-  const backends = findSetting('backend', sources).value
-  const settings = {}
-  for (const name of BACKEND_SETTINGS) {
-    const property = isUnused(name, backends) ? { get: () => find(name) } : { value: find(name) }
-    Object.defineProperty(settings, name, { ...property, enumerable: true })
-  }
-  return settings as BackendSettings
+  const properties = BACKEND_SETTINGS.map((name) => [name, { get: () => find(name), enumerable: true }])
+  return Object.defineProperties({}, Object.fromEntries(properties)) as BackendSettings
+}
+
+/**
+ * The same, with the settings of the backends in RANKZERO_BACKEND or a file checked now.
+ * @throws RankzeroError USAGE.
+ */
+export function backendSettings(env: Env, layers: readonly Layer[] = []): BackendSettings {
+  const settings = lazySettings(env, layers)
+  for (const name of BACKEND_SETTINGS) if (!isUnused(name, settings.backend)) void settings[name]
+  return settings
 }
 
 interface Traits {
@@ -112,6 +122,7 @@ const KINDS: Readonly<Record<string, Kind>> = {
     ofEvents: true,
     place: () => ({}),
     open: (_place, { keys, connect }) => webhookBackend(keys, connect),
+    preflight: async (_place, _project, { keys }) => checkWebhook(keys),
   },
 }
 
@@ -139,9 +150,15 @@ export async function loadDrivers(names: readonly string[]): Promise<Drivers> {
   const drivers = new Map<string, Driver>()
   for (const name of names.filter((one) => Object.hasOwn(KINDS, one))) {
     const kind = KINDS[name]!
-    drivers.set(name, 'load' in kind ? (await kind.load()).driver : kind)
+    drivers.set(name, 'load' in kind ? await kind.load().then(({ driver }) => driver, unloadable) : kind)
   }
   return drivers
+}
+
+/** A missing library blocks its backend, not the run. */
+function unloadable(error: unknown): Driver {
+  const fail = (): never => { throw error }
+  return { place: fail, open: fail, check: fail }
 }
 
 /** What these backends log in with. */

@@ -6,7 +6,8 @@ import type { BackendSettings } from '../config/settings.ts'
 import type { Gate } from '../http/gate.ts'
 import { HttpClient, type Connect } from '../http/index.ts'
 import { openRequestLog, type RequestLog } from '../http/request-log.ts'
-import type { PlacedRun, Tools } from './driver.ts'
+import { blockedBackend, checkSettingsOf, deferredPlace, isDeferred, withDeferred } from './blocked.ts'
+import type { Driver, Tools } from './driver.ts'
 import {
   backendSettings, isOfEvents, keysOf, loadDrivers, takesFilesOnly, type Chosen, type Drivers,
 } from './index.ts'
@@ -14,6 +15,7 @@ import type { Backend, BackendCheck } from './port.ts'
 
 /** What a backend works with, in this process only. */
 export interface Means extends Omit<Tools, 'connect'> {
+  run: string
   /** Run directory. */
   dir: string
   /** Each call is logged. */
@@ -22,23 +24,43 @@ export interface Means extends Omit<Tools, 'connect'> {
   gate?: Gate | null
 }
 
-/** Those of an earlier life of the run, as they were, and new ones; a run forgets none that it began with. */
-export function choose(
-  drivers: Drivers, before: Chosen, names: readonly string[], run: PlacedRun,
-): Chosen {
-  const fresh = names.filter((name) => drivers.has(name) && !Object.hasOwn(before, name))
-  return { ...before, ...Object.fromEntries(fresh.map((name) => [name, drivers.get(name)!.place(run)])) }
-}
-
-export function openBackends(drivers: Drivers, chosen: Chosen, means: Means): Backend[] {
-  const { dir, keys, settings, debug, gate } = means
+/**
+ * Opens the backends that the run had before and the new ones in `names`; a run forgets none. One that
+ * cannot be opened is blocked. Also returns their places, for the ledger.
+ */
+export function openBackends(
+  drivers: Drivers, before: Chosen, names: readonly string[], means: Means,
+): { backends: Backend[]; chosen: Chosen } {
+  const { run, dir, keys, debug, gate } = means
   const log = debug ? openRequestLog(join(dir, 'requests.log')) : null
-  // Events and files in a bucket go by the run's own name, whoever has its key.
-  const isKeyless = (name: string): boolean => isOfEvents(name) || takesFilesOnly(name)
-  const tools = (name: string): Tools =>
-    ({ keys, settings, connect: connectBy(settings, log, isKeyless(name) ? null : gate) })
-  return Object.entries(chosen).filter(([name]) => drivers.has(name))
-    .map(([name, place]) => drivers.get(name)!.open(place, tools(name), dir))
+  const chosen = { ...before }
+  const open = (name: string, driver: Driver): Backend => {
+    const earlier = before[name]
+    const isPlaced = earlier !== undefined && !isDeferred(earlier)
+    if (!isPlaced) chosen[name] = deferredPlace(name, means.settings, earlier)
+    checkSettingsOf(name, means.settings)
+    const settings = isPlaced ? means.settings : withDeferred(name, means.settings, earlier)
+    const place = isPlaced ? earlier : driver.place({ run, dir, settings })
+    // Events and files in a bucket go by the run's own name, whoever has its key.
+    const isKeyless = isOfEvents(name) || takesFilesOnly(name)
+    const connect = connectBy(settings, log, isKeyless ? null : gate)
+    const backend = driver.open(place, { keys, settings, connect }, dir)
+    chosen[name] = place
+    const { preflight } = driver
+    if (preflight === undefined) return backend
+    const tools = { keys, settings, connect: connectBy(settings, log) }
+    backend.preflight = async (project) => (await preflight(place, project, tools)).findings
+    return backend
+  }
+  const all = [...new Set([...Object.keys(before), ...names])].filter((name) => drivers.has(name))
+  const backends = all.map((name) => {
+    try {
+      return open(name, drivers.get(name)!)
+    } catch (error) {
+      return blockedBackend(name, error)
+    }
+  })
+  return { backends, chosen }
 }
 
 const connectBy = (

@@ -50,6 +50,8 @@ export interface Backend {
    * What people see from now on; the last call has state `ended`. False: not taken, the caller tries again.
    */
   status(picture: RunStatus): boolean
+  /** Finds what cannot work before anything is sent. `openBackends` sets it from the driver. */
+  preflight?(project: string): Promise<readonly Finding[]>
   /** What it has spent of its server's patience, and what went wrong beside rows and texts. */
   use?(): BackendUse
   /** The run is over: what its budget keeps for later may be spent now. `isPatient`: nobody waits for it. */
@@ -321,13 +323,17 @@ export type Cursor = Readonly<Record<string, unknown>> | null
 export type Outcome =
   /**
    * `found`, of an open: items up to this one should be there, by another way than `write`. `rejected`: this
-   * part (0 to 1) of what was sent the server took the rest without, and will never take.
+   * part (0 to 1) of what was sent the server took the rest without, and will never take. `metrics`: the
+   * names that were rejected; absent: those of the batch are reported.
    */
-  | { is: 'done'; cursor?: Cursor; found?: number; rejected?: { part: number; message: string } }
+  | {
+    is: 'done'; cursor?: Cursor; found?: number
+    rejected?: { part: number; message: string; metrics?: readonly string[] }
+  }
   /** Not tried: the backend's own budget is used up for so long. No fault of anybody. */
   | { is: 'wait'; afterMs: number }
   /** Refused for good (4xx): this batch is never tried again. */
-  | { is: 'refused'; message: string }
+  | { is: 'refused'; message: string; metrics?: readonly string[] }
   /**
    * Surely not stored (429, no connection). `afterMs`: the pause that the server asks for; `stuck`: until
    * somebody does what the message says, so that the end of a run does not wait for it; `again`: if the next

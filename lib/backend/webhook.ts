@@ -12,7 +12,7 @@ import { errnoOf, messageOf } from '../base/errors.ts'
 import type { Connect } from '../http/index.ts'
 import { WEBHOOK_BODY_BYTES_MAX } from './limits.ts'
 import { webhookOutcome } from './core-webhook.ts'
-import type { Backend, Outcome } from './port.ts'
+import type { Backend, BackendCheck, Outcome } from './port.ts'
 
 /** Hex; of `<timestamp>.<body>`, the timestamp being that of the header: seconds since the epoch. */
 const signatureOf = (secret: string, timestamp: string, body: Uint8Array): string =>
@@ -45,13 +45,19 @@ export function webhookBackend({ webhookUrl, webhookSecret }: Keys, connect: Con
       can: { rowsMax: 1, bytesMax: WEBHOOK_BODY_BYTES_MAX, ageMs: 0, amends: true },
       encode: ({ event }) => ({ data: Buffer.from(JSON.stringify(event)), values: 1 }),
       pack: (parts) => Buffer.concat(parts),
-      open: () => Promise.resolve(wrong === null ? done : { is: 'later', message: wrong }),
+      open: () => Promise.resolve(wrong === null ? done : { is: 'later', message: wrong, stuck: true }),
       write: (body, signal) => wrong === null && 'value' in webhookSecret
         ? post(webhookSecret.value, body, signal) : Promise.resolve({ is: 'later', message: wrong ?? '' }),
       end: () => Promise.resolve(done),
     },
     close: () => { client.close() },
   }
+}
+
+/** Checks only the settings: a test request would reach the receiver as an event. */
+export function checkWebhook({ webhookUrl, webhookSecret }: Keys): BackendCheck {
+  const what = whyUnusable(webhookUrl, webhookSecret)
+  return { name: 'webhook', facts: {}, findings: what === null ? [] : [{ level: 'error', what, remedy: '' }] }
 }
 
 /** In words that do not repeat what may be a secret. Null: both can be used. */

@@ -1,7 +1,6 @@
 import type { Command } from 'commander'
-import { isOfEvents, keysOf } from '../backend/index.ts'
-import { ignoringUnused } from '../config/backend-settings.ts'
-import { checkKey, keyVariables } from '../config/keys.ts'
+import { ignoringBackends } from '../config/backend-settings.ts'
+import { keyVariables } from '../config/keys.ts'
 import { findSetting, settingOf, variableText, type Sources } from '../config/find.ts'
 import { BACKEND_SETTINGS, SETTING_NAMES, type SettingName, type Settings } from '../config/settings.ts'
 import { outboxEndMs } from '../delivery/core-retry.ts'
@@ -83,15 +82,12 @@ export function superviseOptions(
   words: readonly string[], flags: NonNullable<Sources['flags']>, known: Sources,
 ): SuperviseOptions {
   const env = known.env as NodeJS.ProcessEnv
-  const sources = ignoringUnused({ ...known, flags })
+  const sources = ignoringBackends({ ...known, flags })
   const get = <N extends SettingName>(name: N): Settings[N] => findSetting(name, sources).value
   checkNames(get('backend'))
   checkTaken(get('take'))
-  // The aggregator reads these; an invalid one is refused here, where its error reaches the user.
+  // An invalid flag is a usage error. The aggregator reports invalid variables, and training continues.
   for (const name of BACKEND_SETTINGS) get(name)
-  for (const backend of get('backend')) {
-    for (const key of keysOf([backend])) checkKey(key, sources, isOfEvents(backend))
-  }
   const cli = ownCli(env)
   const forward = get('forwardSignals')
   const nproc = get('nproc')

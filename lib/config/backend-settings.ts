@@ -12,9 +12,18 @@ const UNPREFIXED: Partial<Record<SettingName, string>> = {
   workspace: 'comet', offline: 'comet', databricksHost: 'mlflow', databricksToken: 'mlflow',
 }
 
+/** These are read by every backend. */
+const SHARED: readonly SettingName[] = ['rankSeries', 'caBundle']
+
+const ownerOf = (name: SettingName): string | undefined => UNPREFIXED[name] ?? PREFIX.exec(name)?.[0]
+
+/** Whether `backend` reads the setting. */
+export const isSettingOf = (name: SettingName, backend: string): boolean =>
+  ownerOf(name) === backend || SHARED.includes(name)
+
 /** Whether the setting belongs to a backend that is not among `backends`. */
 export function isUnused(name: SettingName, backends: readonly string[]): boolean {
-  const owner = UNPREFIXED[name] ?? PREFIX.exec(name)?.[0]
+  const owner = ownerOf(name)
   return owner !== undefined && !backends.includes(owner)
 }
 
@@ -23,11 +32,24 @@ export function isAboutUnused({ detail: { setting } }: RankzeroError, backends: 
   return setting !== undefined && isUnused(setting as SettingName, backends)
 }
 
+/** Whether the error is about a variable or file entry that only backends read. It stops no run. */
+export function isAboutBackend(error: RankzeroError): boolean {
+  const { setting, from } = error.detail
+  return from !== 'flag' && (isAboutUnused(error, []) || SHARED.includes(setting as SettingName))
+}
+
 /** The same sources, in which an invalid variable of an unused backend counts as not set. */
 export function ignoringUnused(sources: Sources): Sources {
   const backends = findSetting('backend', sources).value
+  return ignoring(sources, (error) => error.detail['from'] !== 'flag' && isAboutUnused(error, backends))
+}
+
+/** The same for the variables of all backends, which the aggregator reports. */
+export const ignoringBackends = (sources: Sources): Sources => ignoring(sources, isAboutBackend)
+
+function ignoring(sources: Sources, isIgnored: (error: RankzeroError) => boolean): Sources {
   const onInvalid = (error: RankzeroError): void => {
-    if (error.detail['from'] === 'flag' || !isAboutUnused(error, backends)) throw error
+    if (!isIgnored(error)) throw error
   }
   return { ...sources, onInvalid }
 }

@@ -1,12 +1,10 @@
 /**
- * Keys by reference. Only the aggregator calls `resolveKeys`; others check that a key is where it is said to
- * be, without taking it.
+ * Keys by reference. The supervisor and the trainers never resolve them.
  *
  * In: references. Out: keys, or why not. Invariant: no error repeats a key, or what a command said.
  */
-import { statSync } from 'node:fs'
 import { ask } from '../base/subprocess.ts'
-import { messageOf, RankzeroError } from '../base/errors.ts'
+import { messageOf } from '../base/errors.ts'
 import { readPlain } from '../base/files.ts'
 import { CONFIG_BYTES_MAX, KEY_BYTES_MAX, KEY_COMMAND_MS } from './limits.ts'
 import { decodeText } from '../record/decode.ts'
@@ -91,28 +89,6 @@ async function take(name: KeyName, ref: KeyRef, env: Env): Promise<string> {
   if (answer === null) throw new Error(`timed out after ${KEY_COMMAND_MS / 1000} s`)
   if (answer.status !== 0) throw new Error(`it exited with status ${answer.status}`)
   return answer.stdout
-}
-
-/** Before COMMAND starts: what is sure to fail. @throws RankzeroError CONFIG. */
-export function checkKey(name: KeyName, sources: Sources, needed: boolean): void {
-  const { value: ref, origin: { place } } = findSetting(name, sources)
-  if (ref === null && needed && !settingOf(name).optional) {
-    throw new RankzeroError('CONFIG', `${name} is required but not set`,
-      `set ${settingOf(name).env[0]}, or add it to the configuration file (docs/reference/configuration.md)`)
-  }
-  if (ref === null || 'command' in ref) return
-  const refuse = (why: string, remedy: string): never => {
-    throw new RankzeroError('CONFIG', `${place}: ${why}`, remedy)
-  }
-  if ('env' in ref) {
-    return sources.env[ref.env] ? undefined
-      : refuse(`the variable ${ref.env} is not set`, `set the variable, or correct ${place}`)
-  }
-  if (statSync(ref.file, { throwIfNoEntry: false })?.isFile() !== true) {
-    refuse(`${ref.file} is not a file`, `save the secret in that file, or correct ${place}`)
-  }
-  const exposed = ref.at === undefined ? null : exposureOf(ref.file)
-  if (exposed !== null) refuse(exposed.why, exposed.remedy)
 }
 
 /** Whether COMMAND keeps the key: rankzero does not use it, or libraries of COMMAND need the same one. */

@@ -36,8 +36,13 @@ export function readNotes(raw: unknown): string {
   return text
 }
 
+/** `gs://bucket/logs` would otherwise become the local folder `gs:`. */
+export const isUrl = (text: string): boolean => /^[a-z][a-z\d+.-]+:\/\//i.test(text)
+const NOT_LOCAL = 'a URL, but only local paths are supported; mount the bucket or copy the files'
+
 export function readPath(raw: unknown, cwd: string): string {
   const text = readText(raw)
+  if (isUrl(text)) throw new Error(NOT_LOCAL)
   if (text !== '~' && !text.startsWith('~/')) return resolve(cwd, text)
   const home = homeDirectory()
   if (home === null) throw new Error('cannot expand ~ without a home directory')

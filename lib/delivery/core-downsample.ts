@@ -170,6 +170,8 @@ export interface Part {
   /** Null: it is never thinned. */
   figures: Figures | null
   lead?: Lead
+  /** Of a file or histogram; a row has its name in `figures`. */
+  name?: string | undefined
 }
 
 /** Only what it says first. */

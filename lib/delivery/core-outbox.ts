@@ -14,8 +14,9 @@ import type { Capabilities, Cursor, Outcome, Pace } from '../backend/port.ts'
 import {
   OUTBOX_LAG_MS, OUTBOX_SEND_MS, OUTBOX_SPAN_PART, OUTBOX_THIN_MS, OUTBOX_WINDOW_BYTES, OUTBOX_WINDOW_ROWS,
 } from './limits.ts'
+import { firstNames } from '../record/omissions.ts'
 import {
-  deliveredOf, isShort, keepOf, keptOf, type OpenBatch, type OutboxNote, type Standing,
+  deliveredOf, isShort, keepOf, keptOf, namesField, type OpenBatch, type OutboxNote, type Standing,
 } from '../state/delivered.ts'
 import {
   cap, capMs, fit, freeOf, isRow, leadsOf, shortened, valuesOf, type Fit, type Part, type Row,
@@ -62,6 +63,10 @@ export class Outbox {
   fault = ''
   /** Nothing of it goes on until somebody does what the fault says. */
   isStuck = false
+  /** `fault` is the reason of a rejection, which no retry follows. */
+  isRefused = false
+  /** The backend has answered a batch in this process. */
+  hasAnswered = false
   readonly #options: OutboxOptions
   #waiting: Part[] = []
   /** Number of the row that it takes next. */
@@ -71,6 +76,7 @@ export class Outbox {
   #pace: Pace | null = null
   /** Points of rows that came after the plan and are gone from here: the next plan leaves them out. */
   #dropped = 0
+  #droppedNames: string[] = []
   /** Some that wait are too much for their series: they are decided upon after so long (ms). */
   #cappedMs: number | null = null
   /** When the first of `#waiting` came. */
@@ -199,19 +205,27 @@ export class Outbox {
       // Nothing can be set aside in place of a session that is refused: perhaps it is not one day.
       if (doing === 'open') return this.#failed(doing, { is: 'later', message: outcome.message }, now)
     } else this.fault = ''
+    this.isRefused = outcome.is === 'refused'
     this.#retry.went()
+    this.hasAnswered ||= doing === 'send'
     if (doing === 'open') {
       this.#isOpen = true
       this.#found = outcome.is === 'done' ? outcome.found ?? 0 : 0
     }
     else if (doing === 'end') this.#ended(outcome.is === 'refused' ? outcome.message : null, out)
     else if (outcome.is === 'refused') {
-      this.#commit({ is: 'rejected', batch: open!.batch, message: outcome.message }, out)
-    } else this.#commit(deliveredOf(open!, outcome), out)
+      const names = namesField(outcome.metrics ?? this.#namesIn(open!))
+      this.#commit({ is: 'rejected', batch: open!.batch, message: outcome.message, ...names }, out)
+    } else this.#commit(deliveredOf(open!, outcome, () => this.#namesIn(open!)), out)
+  }
+
+  #namesIn({ to }: OpenBatch): (string | undefined)[] {
+    return namesOf(this.#waiting.filter(({ n }) => n <= to))
   }
 
   #failed(doing: Doing, outcome: Extract<Outcome, { is: 'later' | 'unsure' }>, now: number): void {
     this.fault = outcome.message
+    this.isRefused = false
     if (doing === 'send' && outcome.is === 'unsure') this.#unsure = true
     // Whatever is amiss, a session that is opened anew starts from what is known to be delivered.
     this.#isOpen &&= outcome.is !== 'unsure'
@@ -254,7 +268,7 @@ export class Outbox {
     const late = this.#run(true, Infinity, Infinity)
     if (late.length === 0) return false
     const from = this.standing.settled + 1
-    this.#commit({ is: 'thinned', from, ...extent(late), cause: 'late' }, out)
+    this.#commit({ is: 'thinned', from, ...extent(late), cause: 'late', ...namesField(namesOf(late)) }, out)
     return true
   }
 
@@ -296,6 +310,7 @@ export class Outbox {
     if (!this.#isOpen || fits || this.#waiting[0]!.n <= this.#found) return
     const kept = new Set<Part>(this.#choose(rows).kept)
     this.#dropped += pointsOf(rows) - pointsOf([...kept])
+    this.#droppedNames = this.#namesLeftOut(rows, kept)
     this.#keep(this.#waiting.filter((part) => part.n <= decided || !isRow(part) || kept.has(part)))
   }
 
@@ -311,14 +326,21 @@ export class Outbox {
     this.#cappedMs = null
     const last = kept.at(-1)?.n ?? 0
     const points = pointsOf(this.#waiting.filter(({ n }) => n <= last)) - pointsOf(kept) + this.#dropped
+    const names = namesField(this.#namesLeftOut(this.#waiting.filter(({ n }) => n <= last), new Set(kept)))
     const rest = this.#waiting.filter(({ n }) => n > last)
     this.#keep([...kept.map((row) => short.has(row) ? shortened(row) : row), ...rest])
     this.#dropped = 0
+    this.#droppedNames = []
     const from = this.standing.settled + 1
     const keep = keepOf(from, kept)
-    const shorter = short.size === 0 ? {} : { short: keepOf(from, [...short]) }
-    this.#commit({ is: 'thinned', from, to: last, points, cause: 'budget', keep, ...shorter }, out)
+    const shorter = short.size === 0 ? {}
+      : { short: keepOf(from, [...short]), shortNames: firstNames(namesOf([...short])) }
+    this.#commit({ is: 'thinned', from, to: last, points, cause: 'budget', keep, ...shorter, ...names }, out)
     return true
+  }
+
+  #namesLeftOut(parts: readonly Part[], kept: ReadonlySet<Part>): string[] {
+    return firstNames([...this.#droppedNames, ...namesOf(parts.filter((part) => !kept.has(part)))])
   }
 
   /** The next batch: a decision, so a note before anything else. */
@@ -344,7 +366,8 @@ export class Outbox {
         const message =
           'cannot be resent with identical content: another version of rankzero started sending it'
         this.fault = message
-        return this.#commit({ is: 'rejected', batch, message }, out)
+        this.isRefused = true
+        return this.#commit({ is: 'rejected', batch, message, ...namesField(namesOf(parts)) }, out)
       }
       this.#packed = { batch, bytes }
     }
@@ -398,3 +421,6 @@ const extent = (parts: readonly Part[]): { to: number; points: number } => ({
 })
 
 const pointsOf = (parts: readonly Part[]): number => parts.reduce((sum, { points }) => sum + points, 0)
+
+const namesOf = (parts: readonly Part[]): (string | undefined)[] =>
+  parts.map(({ figures, name }) => figures?.metric ?? name)

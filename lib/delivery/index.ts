@@ -10,6 +10,7 @@ import type { SeriesRow } from '../backend/core-series.ts'
 import type { Backend, StreamEntry, StreamEvent, StreamRow, Writer } from '../backend/index.ts'
 import { monotonicMs, sleep } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
+import type { Notice } from '../journal/notices.ts'
 import type { Ledger } from '../ledger/index.ts'
 import { END_POLL_MS, OUTBOX_HANG_MS, OUTBOX_STALL_MS } from './limits.ts'
 import { readAssets } from '../query/asset-reader.ts'
@@ -25,15 +26,18 @@ import { sideStreamOf, type SideStream } from '../state/delivered.ts'
 import { BackendSender, type BackendSenderOptions } from './backend-sender.ts'
 import type { Figures } from './core-downsample.ts'
 import { leftoversOf, sentTo } from './leftovers.ts'
+import { BackendProblems, type Phase } from './problems.ts'
 import { readEvents } from './run-events.ts'
 
 export interface OutboxesOptions extends BackendSenderOptions {
   ledger: Ledger
   /** Resolves when all that was committed is durable and applied. */
   barrier: () => Promise<void>
+  /** There is a new entry in `notices`. */
+  noticed?: () => void
 }
 
-interface SideItem { n: number; time: number }
+interface SideItem { n: number; time: number; name?: string }
 type SideReader<Item> = (ledger: Ledger, from: number) => Generator<Item | 'busy' | 'idle', never>
 
 export class Outboxes {
@@ -45,6 +49,8 @@ export class Outboxes {
   private readonly missing = new Map<string, string>()
   /** Warnings that the diary has, without their numbers. */
   private readonly warned = new Set<string>()
+  private readonly problems = new BackendProblems(() => this.options.noticed?.())
+  private phase: Phase = 'live'
 
   constructor(backends: readonly Backend[], options: OutboxesOptions) {
     this.options = options
@@ -72,6 +78,27 @@ export class Outboxes {
   /** Where no experiment has the name of the key, it does not matter who holds it. */
   private optionsOf({ domain }: Backend): OutboxesOptions {
     return domain === undefined ? { ...this.options, held: () => null } : this.options
+  }
+
+  /** Lines for the job's stderr, oldest first. */
+  get notices(): Notice[] {
+    return this.problems.notices
+  }
+
+  /** Checks the configuration of all backends in the background. */
+  preflight(project: string): void {
+    for (const backend of this.backends) {
+      if (!this.isOffline(backend)) void this.problems.preflight(backend, project)
+    }
+  }
+
+  private lookForProblems(): void {
+    // While the run key is not confirmed, calls fail for a reason that the supervisor has printed.
+    if (this.options.closing || this.options.held?.() != null) return
+    for (const { name } of this.backends) {
+      const outboxes = this.senders.filter(({ backend }) => backend === name).map(({ outbox }) => outbox)
+      this.problems.look(name, outboxes, monotonicMs(), this.phase)
+    }
   }
 
   views(): OutboxView[] {
@@ -115,6 +142,7 @@ export class Outboxes {
   tick(): void {
     this.lookForRareStreams()
     for (const sender of this.senders) sender.tick()
+    this.lookForProblems()
     for (const backend of this.backends) {
       const { name } = backend
       const { warning = '' } = backend.use?.() ?? {}
@@ -141,7 +169,10 @@ export class Outboxes {
    * any more.
    */
   async finish(status: string, maxMs: number): Promise<void> {
+    this.phase = 'ending'
     await this.deliverLast(status, maxMs)
+    this.phase = 'over'
+    this.lookForProblems()
     for (const sender of this.senders) sender.close()
     // What is left begins where the notes of the last calls end.
     await this.options.barrier()
@@ -260,7 +291,7 @@ const sideSender = <Item extends SideItem>(
   backend: string, what: SideStream, writer: Writer<Item>, read: SideReader<Item>, options: OutboxesOptions,
 ): BackendSender<unknown> => new BackendSender<Item>({
     backend, name: sideStreamOf(backend, what), isOfRows: false, writer,
-    about: ({ n, time }) => ({ n, at: time, points: 0, amends: false, figures: null }),
+    about: ({ n, time, name }) => ({ n, at: time, points: 0, amends: false, figures: null, name }),
     read: (from) => read(options.ledger, from),
   }, options) as BackendSender<unknown>
 

@@ -67,3 +67,5 @@ export const FAILURE_EVENT_WAIT_MS = 10_000
 export const EVENT_NAME_CHARS_MAX = 200
 /** A `failure` event waits this long (ms) for its crash finding, which normally takes about 4 s. */
 export const CRASH_FINDING_WAIT_MS = 10_000
+/** A backend that has never answered is reported after failing this long (ms): a few retries have failed. */
+export const START_FAULT_MS = 3000

@@ -1,4 +1,4 @@
-/** Prints each finding of a job on stderr once: when it happens, or else at exit. */
+/** Prints each finding and backend problem of a job on stderr once: when it happens, or else at exit. */
 import { wallMs } from '../base/clock.ts'
 import { answered } from '../base/subprocess.ts'
 import { say } from '../base/terminal.ts'
@@ -33,6 +33,7 @@ export class FindingPrinter {
   /** Prints what is left. Findings from before this job belong to an earlier launch. */
   finish(meeting: string, status: RunStatus | null): void {
     this.look(meeting)
+    for (const { id, line } of status?.notices ?? []) this.#print(meeting, id, line)
     for (const finding of status?.findings ?? []) {
       if (finding.at >= this.#startedAt) this.#print(meeting, finding.id, findingLine(finding))
     }

@@ -17,6 +17,7 @@ import { count, plural, progress, say } from '../base/terminal.ts'
 import { statusPath } from '../backend/local.ts'
 import { unusedPath } from '../lock/resume.ts'
 import { artifactReport } from '../record/artifact-report.ts'
+import { backendReport } from '../record/omissions.ts'
 import { conflictWarning } from '../record/role-names.ts'
 import type { BackendStatus, Failure, RunStatus } from '../record/run-status.ts'
 
@@ -248,10 +249,7 @@ export function report(told: Told): void {
     if (status.books.pending > 0) parts.unshift(plural(status.books.pending, 'point'))
     if (parts.length > 0) say(`pending: ${parts.join(', ')}; deliver with: ${sync}`)
   }
-  for (const { name, warning, versions } of status?.backends ?? []) {
-    if (warning !== undefined) say(`backend ${name}: ${warning}`)
-    if (versions?.refusal !== undefined) say(`backend ${name}: ${versions.refusal}`)
-  }
+  backendReport(status?.backends).forEach(say)
   conflictWarning(status?.members).forEach(say)
   artifactReport(run, status?.artifactProblems).forEach(say)
   if (status !== null && status.books.lost > 0) {

@@ -25,6 +25,7 @@ import { byRole } from '../state/session-facts.ts'
 import type { InstanceBooks, MemberView } from '../state/types.ts'
 import { damagesOf } from './damages.ts'
 import { goodputField } from './goodput.ts'
+import { omissionsAt } from './omissions.ts'
 import { versionBooksOf } from './version-reader.ts'
 
 /** An agent, as its last HELLO named it. */
@@ -79,6 +80,7 @@ export interface StatusContext {
   /** Of who reads files of versions for the head; absent, and 0: nobody does. */
   signs?: number
   findingsAtExit?: string[]
+  notices?: RunStatus['notices']
   /** Why the ledger takes nothing now, '' when it does. */
   fault: string
 }
@@ -134,6 +136,7 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
     books: total, health: context.health, ...(nodes.length === 0 ? {} : { nodes }),
     findings: findingsOf(state), ...state.alerts.dropped > 0 && { alertsDropped: state.alerts.dropped },
     ...context.findingsAtExit?.length ? { findingsAtExit: context.findingsAtExit } : {},
+    ...context.notices?.length ? { notices: context.notices } : {},
     clocks: clocksOf(agents),
     denied: context.denied,
     backends: [
@@ -143,7 +146,8 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
         const versions = versionsOf(state, view)
         const sideStreamsEnded = view.sideStreamsEnded && (versions?.pending ?? 0) === 0
         const row = backendRow({ ...view, sideStreamsEnded }, state.standing(stream), all, session.state)
-        return versions === undefined ? row : { ...row, versions }
+        const omissions = omissionsAt(state.standings, view.name)
+        return { ...row, ...versions !== undefined && { versions }, ...omissions.length > 0 && { omissions } }
       }),
     ],
   }

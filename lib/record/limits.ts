@@ -21,3 +21,7 @@ export const FINDING_LINE_CHARS_MAX = 1000
 export const ALERT_WINDOW_MS = 60_000
 /** Alerts of one level per window, for a process and for the run: more would flood a chat channel. */
 export const ALERTS_PER_WINDOW_MAX = 10
+/** A line about rejected or downsampled data names this many metrics, so that it stays readable. */
+export const OMISSION_NAMES_MAX = 5
+/** Each name is cut to this many characters, because every note about a rejected batch stores them. */
+export const OMISSION_NAME_CHARS_MAX = 100

@@ -1,5 +1,6 @@
 /** What a run shows of itself: the shape of `status --json` and of the files that carry it. */
 
+import type { Omission } from './omissions.ts'
 import type { ArtifactProblem, ReferenceRead } from './artifact.ts'
 import type { Finding, Goodput, PhaseTimes } from './diagnosis.ts'
 import type { Failure } from './failure.ts'
@@ -90,8 +91,10 @@ export interface RunStatus {
   phases?: PhaseTimes[]
   /** Calls of `alert()` that were rate-limited, and old alerts that are no longer listed. Absent if none. */
   alertsDropped?: number
-  /** In the last status of a run without a supervisor: IDs of findings for the trainer to print at exit. */
+  /** In the last status of a run without a supervisor: IDs of findings and notices to print at exit. */
   findingsAtExit?: string[]
+  /** Problems of backends, as printed on the job's stderr. Absent if none. */
+  notices?: { id: string; line: string }[]
   /** Newest system metrics of each node, by lowest rank; absent when there are none. */
   nodes?: NodeStatus[]
   backends: BackendStatus[]
@@ -137,6 +140,8 @@ export interface BackendStatus {
   resent?: number
   /** Rows of which it got the value only, not how ranks differ. */
   shortened?: number
+  /** What it rejected or was not sent, with names and reasons. Absent if nothing. */
+  omissions?: Omission[]
   /** How long (ms) the oldest row waits to be sent. */
   ageMs?: number
   /** What it took and does not show, as `sync` has looked. */

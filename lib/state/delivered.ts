@@ -5,6 +5,7 @@
  * only way in, live and on replay; a note that does not fit changes nothing.
  */
 import type { Cursor, Outcome } from '../backend/port.ts'
+import { firstNames, type Omission } from '../record/omissions.ts'
 
 export type SideStream = 'texts' | 'systems' | 'assets' | 'versions' | 'counts' | 'events'
 
@@ -18,10 +19,11 @@ export type OutboxNote = { backend: string } & (
   /** Before a send of a batch that may have been stored already. */
   | { is: 'again'; batch: number }
   /** `rejected`: so many of its points were not taken. */
-  | { is: 'delivered'; batch: number; cursor: Cursor; rejected?: { points: number; message: string } }
-  | { is: 'rejected'; batch: number; message: string }
+  | { is: 'delivered'; batch: number; cursor: Cursor; rejected?: PartRejected }
+  /** `names`, here and below: the first metrics or files that are affected. Absent in older ledgers. */
+  | { is: 'rejected'; batch: number; message: string; names?: Names }
   /** Rows that are not sent since they correct others. They are settled by this. */
-  | { is: 'thinned'; from: number; to: number; points: number; cause: 'late' }
+  | { is: 'thinned'; from: number; to: number; points: number; cause: 'late'; names?: Names }
   /**
    * Of these rows only some are sent, as the backend's budget allows no more: `keep` is how many are left out
    * and how many are kept, in turn, from `from` on; what comes last is kept. `points`: of those left out.
@@ -29,11 +31,23 @@ export type OutboxNote = { backend: string } & (
    */
   | {
     is: 'thinned'; from: number; to: number; points: number; cause: 'budget'; keep: readonly number[]
-    short?: readonly number[]
+    short?: readonly number[]; names?: Names; shortNames?: Names
   }
   /** The backend was told of the end; `message`: and refused to hear of it. */
   | { is: 'ended'; status: string; message?: string }
 )
+
+type Names = readonly string[]
+
+interface PartRejected {
+  points: number
+  message: string
+  /** In a stream without points: how many items. */
+  items?: number
+  names?: Names
+  /** The server did not say which: `names` are those of the whole batch. */
+  among?: true
+}
 
 export interface OpenBatch {
   batch: number
@@ -71,6 +85,14 @@ export interface Standing {
   resent: number
   /** What the server said of the last batch that it rejected. */
   refusal: string | null
+  /** The first names that each cause has affected. */
+  names?: Partial<Record<Omission['cause'], Names>>
+  /** Some rejected names are only those of a partly rejected batch. */
+  among?: true
+  /** The part of `thinned` that came too late. */
+  late?: number
+  /** Why the backend refused to hear of the end. */
+  endRefusal?: string | undefined
   /** Final status that the backend knows; null since rows came after it. */
   ended: string | null
 }
@@ -83,11 +105,18 @@ export const newStanding = (): Standing => ({
 /** The only way in, live and on replay. A note that does not fit (a damaged ledger) changes nothing. */
 export function applyNote(standing: Standing, note: OutboxNote): void {
   const { open } = standing
-  if (note.is === 'ended') standing.ended = note.status
-  else if (note.is === 'thinned') {
+  if (note.is === 'ended') {
+    standing.ended = note.status
+    if ((note.message ?? standing.endRefusal) !== undefined) standing.endRefusal = note.message
+  } else if (note.is === 'thinned') {
     if (open !== null || note.from !== standing.settled + 1) return
-    if (note.cause === 'late') standing.settled = note.to
-    else {
+    if (note.cause === 'late') {
+      standing.settled = note.to
+      standing.late = (standing.late ?? 0) + note.points
+      addNames(standing, 'late', note.names)
+    } else {
+      addNames(standing, 'downsampled', note.names)
+      addNames(standing, 'shortened', note.shortNames)
       const { from, to, keep, short } = note
       standing.plan = { from, to, keep, ...short === undefined ? {} : { short } }
       standing.shortened += (short ?? []).reduce((sum, count, i) => sum + (i % 2) * count, 0)
@@ -112,21 +141,49 @@ export function applyNote(standing: Standing, note: OutboxNote): void {
         standing.delivered -= note.rejected.points
         standing.rejected += note.rejected.points
         standing.refusal = note.rejected.message
+        standing.rejectedItems += note.rejected.items ?? 0
+        if (note.rejected.among === true) standing.among = true
+        addNames(standing, 'rejected', note.rejected.names)
       } else {
         standing.refusal = note.message
         standing.rejectedItems += open.to - open.from + 1
+        addNames(standing, 'rejected', note.names)
       }
     }
   }
 }
 
-/** Which values a server did not take, nobody says: the same part of the points counts as rejected. */
+function addNames(standing: Standing, cause: Omission['cause'], names: Names | undefined): void {
+  if (names === undefined) return
+  standing.names = { ...standing.names, [cause]: firstNames([...standing.names?.[cause] ?? [], ...names]) }
+}
+
+/** The field `names` of a note; absent if there are none. */
+export function namesField(all: Iterable<string | undefined>): { names?: Names } {
+  const names = firstNames(all)
+  return names.length === 0 ? {} : { names }
+}
+
+/**
+ * The same part of the points counts as rejected as of the values that were sent.
+ * @param sent The names in the batch.
+ */
 export function deliveredOf(
-  { batch, points }: OpenBatch, { cursor = null, rejected }: Extract<Outcome, { is: 'done' }>,
+  { batch, points, from, to }: OpenBatch, { cursor = null, rejected }: Extract<Outcome, { is: 'done' }>,
+  sent: () => Iterable<string | undefined> = () => [],
 ): Omit<Extract<OutboxNote, { is: 'delivered' }>, 'backend'> {
   if (rejected === undefined) return { is: 'delivered', batch, cursor }
-  const { part, message } = rejected
-  return { is: 'delivered', batch, cursor, rejected: { points: Math.ceil(points * part), message } }
+  const { part, message, metrics } = rejected
+  const items = points === 0 ? Math.ceil((to - from + 1) * part) : 0
+  const named = namesField(part === 0 ? [] : metrics ?? sent())
+  const isAmong = named.names !== undefined && metrics === undefined && part < 1
+  return {
+    is: 'delivered', batch, cursor,
+    rejected: {
+      points: Math.ceil(points * part), message, ...items > 0 && { items }, ...named,
+      ...isAmong && { among: true },
+    },
+  }
 }
 
 /** Items that were put aside: settled, and not delivered until the end is. */

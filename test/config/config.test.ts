@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { currentConfig } from '../../lib/config/central.ts'
-import { checkKey, KEY_NAMES, keyVariables, resolveKeys } from '../../lib/config/keys.ts'
+import { KEY_NAMES, keyVariables, resolveKeys } from '../../lib/config/keys.ts'
 import { readConfig } from '../../lib/config/layers.ts'
 import { findSetting } from '../../lib/config/find.ts'
 import type { SettingName } from '../../lib/config/settings.ts'
@@ -163,15 +163,15 @@ describe('a key', () => {
     expect(JSON.stringify(problems())).not.toContain('canary')
   })
 
-  it('that is sure to be missing is known before anything starts', () => {
+  it('that is missing says where it was expected', async () => {
     write('c.json', { cometApiKey: { env: 'NOT_THERE' }, webhookUrl: { file: 'no-file' } })
-    const sources = { env, layers: read().layers }
-    expect(() => checkKey('cometApiKey', sources, false)).toThrow(/NOT_THERE is not set/)
-    expect(() => checkKey('webhookUrl', sources, false)).toThrow(/is not a file/)
-    expect(() => checkKey('webhookSecret', sources, true)).not.toThrow()
-    const unset = { env: {}, layers: [] }
-    expect(() => checkKey('webhookUrl', unset, true)).toThrow(/webhookUrl is required/)
-    expect(() => checkKey('webhookUrl', unset, false)).not.toThrow()
+    const names = ['cometApiKey', 'webhookUrl', 'webhookSecret'] as const
+    expect(await resolveKeys({ env, layers: read().layers }, names)).toMatchObject({
+      cometApiKey: { why: expect.stringMatching(/NOT_THERE: it is not set/) },
+      webhookUrl: { why: expect.stringMatching(/no-file/) }, webhookSecret: { value: '' },
+    })
+    expect((await resolveKeys({ env: {}, layers: [] }, names)).webhookUrl)
+      .toEqual({ why: expect.stringMatching(/^RANKZERO_WEBHOOK_URL is not set/) })
   })
 })
 
@@ -214,7 +214,6 @@ experiment_tags = a, b
     const path = write('home/.comet.config', INI, 0o644)
     const sources = { env, layers: read().layers }
     expect(found('workspace').value).toBe('team')
-    expect(() => checkKey('cometApiKey', sources, false)).toThrow(/mode 644/)
     const { cometApiKey } = await resolveKeys(sources, ['cometApiKey'])
     expect(cometApiKey).toMatchObject({ why: expect.stringContaining(`chmod 600 ${path}`) })
   })

@@ -3,7 +3,7 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { checkKey, resolveKeys } from '../../lib/config/keys.ts'
+import { resolveKeys } from '../../lib/config/keys.ts'
 import { readConfig } from '../../lib/config/layers.ts'
 import { findSetting } from '../../lib/config/find.ts'
 import type { SettingName } from '../../lib/config/settings.ts'
@@ -136,7 +136,8 @@ describe('./.env', () => {
   it('holds a key only where nobody else can read it', async () => {
     const path = write('.env', 'COMET_API_KEY=k1\n', 0o644)
     const sources = { env, layers: read().layers }
-    expect(() => checkKey('cometApiKey', sources, true)).toThrow(/mode 644/)
+    expect((await resolveKeys(sources, ['cometApiKey'])).cometApiKey)
+      .toEqual({ why: expect.stringContaining('mode 644') })
     chmodSync(path, 0o600)
     expect((await resolveKeys(sources, ['cometApiKey'])).cometApiKey).toEqual({ value: 'k1' })
   })

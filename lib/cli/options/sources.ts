@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import { silentOf } from '../../base/subprocess.ts'
-import { isAboutUnused } from '../../config/backend-settings.ts'
+import { isAboutBackend, isAboutUnused } from '../../config/backend-settings.ts'
 import type { CurrentConfig } from '../../config/central.ts'
 import { findSetting, type Sources } from '../../config/find.ts'
 import { readConfig } from '../../config/layers.ts'
@@ -54,9 +54,9 @@ export async function readSources(command: Command): Promise<void> {
     say(`the central configuration ${central.url}: ${stale}; using the cached copy from ${seen}`)
   }
   if (problems.length === 0 || PATIENT.has(command.name())) return
-  const { backend } = command.opts<{ backend?: unknown }>()
-  const backends = findSetting('backend', { ...known.sources, flags: { backend } }).value
-  // `sync` delivers to the backends of its runs, which are not known yet.
-  const problem = problems.find((one) => command.name() === 'sync' || !isAboutUnused(one, backends))
+  const isOfRelay = (one: RankzeroError): boolean =>
+    command.name() === 'relay' && !isAboutUnused(one, ['kafka'])
+  // The aggregator reports the setting of a backend, and leaves that backend's data pending.
+  const problem = problems.find((one) => !isAboutBackend(one) || isOfRelay(one))
   if (problem !== undefined) throw problem
 }

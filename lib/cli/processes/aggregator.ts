@@ -2,8 +2,8 @@
 import { fstatSync, statSync, writeSync } from 'node:fs'
 import { Socket } from 'node:net'
 import { runAggregator, type AggregatorOptions } from '../../aggregator/index.ts'
-import { backendSettings } from '../../backend/index.ts'
-import { isAboutUnused } from '../../config/backend-settings.ts'
+import { lazySettings } from '../../backend/index.ts'
+import { isAboutBackend } from '../../config/backend-settings.ts'
 import { currentConfig, type CurrentConfig } from '../../config/central.ts'
 import { findSetting } from '../../config/find.ts'
 import { resolveKeys, type KeyName, type Keys } from '../../config/keys.ts'
@@ -54,7 +54,7 @@ async function serve(argv: readonly string[], tell: (line: object) => void): Pro
   const flags = read(argv, texts, switches)
   const config = await currentConfig(process.env, CONFIG_FRESH_MS)
   sources.layers = config.layers
-  const remarks = remarksOf(config, setting(flags, 'backend'))
+  const remarks = remarksOf(config)
   const meeting = flags['new'] === true ? null : meetingOf(flags)
   const locks = locksOf(meeting ?? '')
   if (locks.instead !== null) remarks.push(`locks are in ${locks.dir}: ${locks.instead}`)
@@ -67,7 +67,7 @@ async function serve(argv: readonly string[], tell: (line: object) => void): Pro
     parent: setting(flags, 'dir'), lockDir: locks.dir, lockServers: (known) => lockServersOf(known, remarks),
     ...namesOf(flags), fork: forkOf(flags), onCollision: setting(flags, 'onCollision', 'on-collision'),
     sealAfterMs: setting(flags, 'sealAfterMs'), joinTimeoutMs: setting(flags, 'joinTimeoutMs'),
-    backends: setting(flags, 'backend'), settings: backendSettings(process.env, config.layers),
+    backends: setting(flags, 'backend'), settings: lazySettings(process.env, config.layers, config.problems),
     keys: (names) => keysOf(names, remarks), debug: setting(flags, 'debug'), remarks, endMs: endMs(flags),
     wide: flags['wide'] === true, secretFile: setting(flags, 'secretFile'), shmDir: shmDir(process.env),
     created: recorderOf(flags), diagnosis: setting(flags, 'diagnosis'), onHang: setting(flags, 'onHang'),
@@ -138,9 +138,9 @@ async function keysOf(names: readonly KeyName[], remarks: string[]): Promise<Key
 }
 
 /** A run that goes on is not stopped by what somebody has written in a file meanwhile. */
-const remarksOf = ({ problems, stale }: CurrentConfig, backends: readonly string[]): string[] => [
+const remarksOf = ({ problems, stale }: CurrentConfig): string[] => [
   ...stale === null ? [] : [`the central configuration may be out of date: ${stale}`],
-  ...problems.filter((problem) => !isAboutUnused(problem, backends))
+  ...problems.filter((problem) => !isAboutBackend(problem))
     .map(({ message, remedy }) => `${message}; it is ignored. ${remedy}`),
 ]
 

@@ -1,5 +1,6 @@
 import { howItFailed, whoStopped } from '../../launch/core-outcome.ts'
 import { count, plural } from '../../base/terminal.ts'
+import { omissionText } from '../../record/omissions.ts'
 import type {
   BackendStatus, BooksStatus, ClockStatus, Failure, MemberStatus, MetricStatus,
 } from '../../record/run-status.ts'
@@ -67,7 +68,7 @@ export function fieldsOf(status: ShownStatus, now: number, withDetails = false):
     ['points', pointsLine(status.books)],
     ...artifactFields(status.artifacts),
     ...status.backends.flatMap((backend): Field[] =>
-      [['backend', backendLine(backend)], ...callFields(backend)]),
+      [['backend', backendLine(backend)], ...omissionFields(backend), ...callFields(backend)]),
     ...(work === '' ? [] : [['processes', work] satisfies Field]),
     ...(status.state === 'ended' ? [] : nodeFields(status.nodes ?? [])),
     ['directory', clocks.length > 1 ? `${status.host}:${status.dir}` : status.dir],
@@ -138,6 +139,10 @@ function timeOf({ state, startedAt, endedAt, updatedAt, processes }: ShownStatus
 const filesText = (files: BackendStatus['assets'], noun: string): string =>
   (['pending', 'rejected'] as const).filter((what) => (files?.[what] ?? 0) > 0)
     .map((what) => `, ${plural(files![what]!, noun)} ${what}`).join('')
+
+/** The line of the backend has the reason for versions. */
+const omissionFields = ({ omissions = [] }: BackendStatus): Field[] =>
+  omissions.filter(({ unit }) => unit !== 'version').map((one) => ['', omissionText(one)])
 
 function backendLine(
   { name, state, pending, fault, ageMs, use, archive, missing, assets, versions, ...rare }: BackendStatus,

@@ -20,6 +20,7 @@ import { FOREIGN_HEAD_MS, SYNC_AGAIN_MS, SYNC_FULL_DISK_MS, SYNC_STALL_MS } from
 import type { Holder } from '../../lock/index.ts'
 import { findMeeting } from '../../lock/meeting.ts'
 import { meetingOfRun } from '../../rank/index.ts'
+import { omissionsOf, type Omission } from '../../record/omissions.ts'
 import type { Endpoint, RunStatus } from '../../record/run-status.ts'
 import { partsToCome, partText } from '../status/artifacts-text.ts'
 import { isSpooled, type Leftover } from './leftovers.ts'
@@ -52,6 +53,10 @@ export interface Delivered {
   /** Points that are not in the ledger, or not at a backend. */
   pending: number
   lost: number
+  /** Points that backends have rejected, in this call or earlier. Absent if none. */
+  rejected?: number
+  /** All that backends have rejected or were not sent. Absent if nothing. */
+  omissions?: (Omission & { backend: string })[]
   error?: string
   remedy?: string
 }
@@ -69,7 +74,7 @@ export async function deliver(place: DaemonPlace, target: Target): Promise<Deliv
     return {
       run: now?.run ?? run, dir, meeting, state: state ?? now?.state ?? 'none', status: now?.status ?? null,
       delivered: counted.books.admitted - admitted, sent: Math.max(0, sentOf(now) - sentOf(before)),
-      pending: pendingOf(counted), lost: counted.books.lost, ...missingOf(now),
+      pending: pendingOf(counted), lost: counted.books.lost, ...omittedOf(now), ...missingOf(now),
       ...full && { error: faultText(full), remedy: full.remedy },
     }
   }
@@ -90,7 +95,6 @@ export async function deliver(place: DaemonPlace, target: Target): Promise<Deliv
     if (!alone) startAgent(place, meeting, run, [...former === parent ? [] : ['--former', former],
       ...served ? [] : ['--every-node']])
     await untilEnded(dir ?? '', run ?? meeting, new ReplayTimeout(place.lockDirs, meeting, SYNC_STALL_MS))
-    sayRefusals(dir === null ? null : readStatus(dir))
     // Served by us, and still not over: somebody of it is gone without an end. That is not left to others.
     const now = result(dir)
     return now.state === 'live' ? { ...now, state: 'interrupted' } : now
@@ -123,11 +127,13 @@ function current(place: RunPlace): Current {
   return { now, full, counted: withBacklog(now ?? unknown({ run: run ?? '', dir: place.dir }), backlog) }
 }
 
-/** Nothing of a refused version is pending, so the result alone would look as if it had arrived. */
-function sayRefusals(status: RunStatus | null): void {
-  for (const { name, versions } of status?.backends ?? []) {
-    if (versions?.refusal !== undefined) say(`backend ${name}: ${versions.refusal}`)
-  }
+/** None of this is pending, so without it the result would look as if all had arrived. */
+function omittedOf(status: RunStatus | null): Pick<Delivered, 'rejected' | 'omissions'> {
+  const omissions = (status?.backends ?? [])
+    .flatMap((backend) => omissionsOf(backend).map((one) => ({ backend: backend.name, ...one })))
+  const rejected = omissions.filter(({ cause, unit }) => cause === 'rejected' && unit === 'point')
+    .reduce((sum, { count }) => sum + count, 0)
+  return { ...rejected > 0 && { rejected }, ...omissions.length > 0 && { omissions } }
 }
 
 /** To the ledger, and to each backend. */
@@ -177,7 +183,8 @@ const notTaken = (backend: string, pending: number, what: string, fault = 'see r
 
 const sentOf = (status: RunStatus | null): number => (status?.backends ?? [])
   .filter(({ name }) => name !== 'local')
-  .reduce((sum, { pending }) => sum + status!.books.merged + status!.books.open - pending, 0)
+  .reduce((sum, { pending, rejected = 0 }) =>
+    sum + status!.books.merged + status!.books.open - pending - rejected, 0)
 
 /** Whether an aggregator is at work: one of another host replaces its picture now and then. */
 async function isServed({ state, dir, processes }: ShownStatus): Promise<boolean> {

@@ -6,6 +6,7 @@ import { count, plural, say } from '../../base/terminal.ts'
 import { readEndpoint, readStatus } from '../../backend/local.ts'
 import { lockDirsOf, readBegun } from '../../lock/meeting.ts'
 import { printableAll } from '../../base/printable.ts'
+import { backendReport } from '../../record/omissions.ts'
 import { ownCli } from '../../daemon/spawn.ts'
 import { mustAnswer } from '../answers.ts'
 import { command, dirOf, type Exit, type Shared } from '../define.ts'
@@ -36,7 +37,8 @@ export const syncCommand = (exit: Exit): Command => command('sync')
 For each run, sync prints the state, the final status, and the number of points delivered by this call, still
 pending, and lost. A point counts as pending until it is in the ledger, then once for each backend that has
 not accepted it. Runs whose processes are still alive are skipped. The exit status is 4 if data is still
-pending.
+pending. Data that a backend has rejected or that was downsampled is named on stderr, and in the JSON fields
+rejected and omissions.
 
 sync then builds or repairs the derived files that make long runs fast to read: snapshots, Parquet segments
 and chart summaries. If it is interrupted, the next sync continues where it stopped.
@@ -86,6 +88,7 @@ async function sync(names: string[], flags: Flags, exit: Exit): Promise<void> {
     const one = await deliverRun(place, { ...target, left: brought.has(left) ? null : left })
     brought.add(left)
     process.stdout.write(flags.json === true ? `${JSON.stringify(one)}\n` : line(printableAll(one)))
+    if (one.dir !== null) backendReport(readStatus(one.dir)?.backends).forEach(say)
     if (one.remedy !== undefined) say(`to do: ${one.remedy}`)
     const isWhole = one.pending === 0 && one.state === 'ended' && one.error === undefined
     if (one.state !== 'live' && !isWhole) exit(EXIT.pending)
@@ -167,9 +170,13 @@ function line(one: Delivered): string {
   const name = run ?? `(no run yet, rendezvous ID ${meeting})`
   if (one.state === 'none' && error !== undefined) return `${name}  ${error}\n`
   const books = `${plural(delivered, 'point')} delivered${toBackends}, ${count(pending)} pending, `
-    + `${count(lost)} lost`
+    + `${count(lost)} lost${rejectedText(one)}`
   const why = error === undefined ? '' : `; ${error}`
   const parts = one.dir === null ? null : elsewhere(readStatus(one.dir)?.members ?? [], one.dir)
   const told = parts === null ? '' : `; ${parts}`
   return `${name}  ${end}: ${books}${why}${told}\n`
 }
+
+const rejectedText = ({ omissions = [] }: Delivered): string => omissions
+  .filter(({ cause, count: n }) => cause === 'rejected' && n > 0)
+  .map(({ backend, unit, count: n }) => `, ${plural(n, unit)} rejected by ${backend}`).join('')
