@@ -44,6 +44,7 @@ const LIBRARIES: Record<string, string[]> = {
   'preact/hooks': ['ui'],
   'undici': ['http'],
   'uplot': ['ui'],
+  'yazl': ['backend'],
   'zeromq': ['transport'],
   'zod': ['config'],
   'zod/mini': ['wire'],
