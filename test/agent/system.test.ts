@@ -57,7 +57,7 @@ describe('the sampler', () => {
     cleanups.push(() => process.kill(-worker.pid!, 'SIGKILL'))
     await sleep(500)
     const origin = originOf(place(), { rank: 5, pid: worker.pid!, procStart: procStart(worker.pid!) })
-    const sampler = new Sampler(process.env, performance.now())
+    const sampler = new Sampler(process.env, performance.now(), () => {})
     sampler.watch(origin, performance.now())
     await sleep(1000)
     const seen = new Map<string, number>()
@@ -82,7 +82,7 @@ describe('the sampler', () => {
     const fake = join(bin, 'nvidia-smi')
     writeFileSync(fake, `#!/bin/sh\necho x >>${bin}/calls\nsleep 0.3\necho "0, 37, 1024, 24576, 71.5, 55"\n`)
     chmodSync(fake, 0o755)
-    const sampler = new Sampler({ PATH: `${bin}:${process.env['PATH']}` }, 0)
+    const sampler = new Sampler({ PATH: `${bin}:${process.env['PATH']}` }, 0, () => {}, null)
     const seen: string[] = []
     const take = (names: readonly string[]): void => void seen.push(names[0]!)
     sampler.sample([], 1, take)

@@ -6,6 +6,7 @@ import { formatDuration, formatValue, stepLabels, tickLabels, timeLabels } from 
 test.each([
   [2.516e9, 'sys/memory', '2.34 GiB'],
   [1536, 'sys/network/rx', '1.5 KiB/s'],
+  [3 * 2 ** 30, 'sys/infiniband/tx', '3 GiB/s'],
   [1023, 'cache_bytes', '1,023 B'],
   [0.8, 'bits_per_byte', '0.8'],
   [0.8, 'loss_per_bytes', '0.8'],
