@@ -1,8 +1,9 @@
 /** Backend otlp at full size, into a real collector: each point is there, whatever died, refused or hung. */
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from 'vitest'
+import { exportSamples, openOtlp, VALUES } from '../backend/otlp-kit.ts'
 import { FaultyProxy, type Fault } from '../backend/faulty-proxy.ts'
 import { readPoints, readRecords } from '../backend/otlp.ts'
 import { kill, Place, TRAINER, until } from '../scenario/harness.ts'
@@ -71,6 +72,42 @@ async function sync(url = collector.url): Promise<void> {
   const synced = await place.run(['sync'], { RANKZERO_OTLP_URL: url })
   expect(synced.code, synced.stderr + synced.stdout).toBe(0)
 }
+
+it('decodes protobuf and JSON, compressed or not, to the same data', async () => {
+  const received: string[][] = []
+  const lines = (): string[][] =>
+    [collector.metrics, collector.logs].map((path) => readFileSync(path, 'utf8').split('\n').filter(Boolean))
+  for (const [protocol, compression] of [['', ''], ['http/protobuf', 'none'], ['http/json', '']]) {
+    const backend = await openOtlp({
+      OTEL_EXPORTER_OTLP_ENDPOINT: collector.url, OTEL_EXPORTER_OTLP_PROTOCOL: protocol,
+      OTEL_EXPORTER_OTLP_COMPRESSION: compression,
+    })
+    expect(await exportSamples(backend)).toMatchObject(Array.from({ length: 5 }, () => ({ is: 'done' })))
+    backend.close!()
+    const [metrics, logs] = lines()
+    received.push([...metrics!.slice(-3), ...logs!.slice(-2)])
+  }
+  expect(received[0]).toEqual(received[2])
+  expect(received[1]).toEqual(received[2])
+  const values = readPoints(collector.metrics).filter(({ metric }) => metric === 'loss').slice(-VALUES.length)
+  expect(values.map(({ value }) => value)).toEqual(VALUES)
+  expect(received[0]![2]).toContain('"aggregationTemporality":2')
+})
+
+it('gets the working GPU of a node that lost one, and the run has one alert', async () => {
+  const script = `#!/bin/sh
+[ "$4" = 0 ] && exec echo '0, 37, 1024, 24576, 71.5, 55'
+echo 'Unable to determine the device handle for GPU0000:3B:00.0: Unknown Error'; exit 255`
+  writeFileSync(join(place.root, 'nvidia-smi'), script, { mode: 0o755 })
+  const env = { PATH: `${place.root}:${process.env['PATH']}`, RANKZERO_SYSTEM_METRICS: '1s', T_RATE: '5' }
+  const started = place.start(train, { ...env, ...place.endless })
+  await until('GPU samples', 120_000, () => readPoints(collector.metrics)
+    .filter(({ metric, value }) => metric === 'hw.gpu.utilization' && value === 0.37).length > 1)
+  place.stop()
+  const done = await started.ended
+  expect(done.code, done.stderr).toBe(0)
+  expect((await place.run(['status'])).stdout.match(/GPU lost on/g)).toHaveLength(1)
+})
 
 it('has every point, though head and collector were killed', async () => {
   const started = place.start(train, { ...SIZE, T_RATE: '50' })
