@@ -5,7 +5,7 @@
  * it says is never tried again; what a person can set right, a key or a path, leaves the call pending.
  */
 import { isAnswer, isUnsent, pauseOf, remedyOf, type Answer, type Failure } from '../http/core-answer.ts'
-import { HTTP_MEND_MS, HTTP_SAID_CHARS_MAX } from '../http/limits.ts'
+import { HTTP_MEND_MS, HTTP_RENEW_MS, HTTP_SAID_CHARS_MAX } from '../http/limits.ts'
 import type { Finding, Outcome } from './port.ts'
 
 export interface Rules {
@@ -27,7 +27,8 @@ export function outcomeOf(
   const afterMs = pauseOf(got, now) ?? (status === 429 ? throttledMs : undefined)
   const asked = afterMs === undefined ? {} : { afterMs }
   if (status === 429 || status === 425) return { is: 'later', message, ...asked }
-  if (mendable(got)) return { is: 'later', message, afterMs: HTTP_MEND_MS, stuck: 'again' }
+  const mendMs = got.isRenewable === true ? HTTP_RENEW_MS : HTTP_MEND_MS
+  if (mendable(got)) return { is: 'later', message, afterMs: mendMs, stuck: 'again' }
   if (status >= 400 && status < 500 && status !== 408) return { is: 'refused', message }
   return { is: 'unsure', message, ...asked }
 }

@@ -7,9 +7,10 @@
  */
 import { createHmac } from 'node:crypto'
 import { wallMs } from '../base/clock.ts'
-import type { Key, Keys } from '../config/keys.ts'
+import { rereaderOf, type Key, type Keys } from '../config/keys.ts'
 import { errnoOf, messageOf } from '../base/errors.ts'
-import type { Connect } from '../http/index.ts'
+import { isAnswer, type Answer, type Failure } from '../http/core-answer.ts'
+import type { Connect, HttpClient } from '../http/index.ts'
 import { WEBHOOK_BODY_BYTES_MAX } from './limits.ts'
 import { webhookOutcome } from './core-webhook.ts'
 import type { Backend, BackendCheck, Outcome } from './port.ts'
@@ -18,20 +19,42 @@ import type { Backend, BackendCheck, Outcome } from './port.ts'
 const signatureOf = (secret: string, timestamp: string, body: Uint8Array): string =>
   createHmac('sha256', secret).update(`${timestamp}.`).update(body).digest('hex')
 
+const valueOf = (key: Key): string => 'value' in key ? key.value : ''
+
 export function webhookBackend({ webhookUrl, webhookSecret }: Keys, connect: Connect): Backend {
   const wrong = whyUnusable(webhookUrl, webhookSecret)
-  const server = 'value' in webhookUrl ? webhookUrl.value : ''
-  const client = connect({ server, secrets: [[server, 'the URL of the webhook']] })
+  const reread = rereaderOf(webhookUrl, webhookSecret)
+  const clientOf = (server: string): HttpClient =>
+    connect({ server, secrets: [[server, 'the URL of the webhook']] })
+  let client = clientOf(valueOf(webhookUrl))
+  let secret = valueOf(webhookSecret)
 
-  async function post(secret: string, body: Uint8Array, signal: AbortSignal): Promise<Outcome> {
+  function call(body: Uint8Array, signal: AbortSignal): Promise<Answer | Failure> {
     const { id } = JSON.parse(Buffer.from(body).toString()) as { id: string }
     const timestamp = `${Math.floor(wallMs() / 1000)}`
-    const got = await client.call({
+    return client.call({
       method: 'POST', path: '', name: 'webhook', body, headers: {
         'content-type': 'application/json', 'rankzero-id': id, 'rankzero-timestamp': timestamp,
         ...secret !== '' && { 'rankzero-signature': `v1=${signatureOf(secret, timestamp, body)}` },
       },
     }, signal)
+  }
+
+  /** Whether the URL, which may hold a token, or the secret has changed. */
+  function renew([url, key]: readonly [Key, Key]): boolean {
+    if (whyUnusable(url, key) !== null) return false
+    if (valueOf(url) === client.server && valueOf(key) === secret) return false
+    client.close()
+    client = clientOf(valueOf(url))
+    secret = valueOf(key)
+    return true
+  }
+
+  async function post(body: Uint8Array, signal: AbortSignal): Promise<Outcome> {
+    let got = await call(body, signal)
+    if (reread !== undefined && isAnswer(got) && [401, 403].includes(got.status)) {
+      got = renew(await reread()) ? await call(body, signal) : { ...got, isRenewable: true }
+    }
     return webhookOutcome(got, wallMs(), secret === '')
   }
 
@@ -46,8 +69,8 @@ export function webhookBackend({ webhookUrl, webhookSecret }: Keys, connect: Con
       encode: ({ event }) => ({ data: Buffer.from(JSON.stringify(event)), values: 1 }),
       pack: (parts) => Buffer.concat(parts),
       open: () => Promise.resolve(wrong === null ? done : { is: 'later', message: wrong, stuck: true }),
-      write: (body, signal) => wrong === null && 'value' in webhookSecret
-        ? post(webhookSecret.value, body, signal) : Promise.resolve({ is: 'later', message: wrong ?? '' }),
+      write: (body, signal) =>
+        wrong === null ? post(body, signal) : Promise.resolve({ is: 'later', message: wrong }),
       end: () => Promise.resolve(done),
     },
     close: () => { client.close() },
@@ -63,7 +86,7 @@ export function checkWebhook({ webhookUrl, webhookSecret }: Keys): BackendCheck 
 /** In words that do not repeat what may be a secret. Null: both can be used. */
 function whyUnusable(url: Key, secret: Key): string | null {
   for (const key of [url, secret]) if ('why' in key) return key.why
-  const text = 'value' in url ? url.value : ''
+  const text = valueOf(url)
   try {
     const { protocol, username, password } = new URL(text)
     if (protocol !== 'http:' && protocol !== 'https:') return 'webhookUrl must use http or https'

@@ -59,6 +59,13 @@ export async function rereadKey(key: Key): Promise<Key> {
   return 'why' in fresh && 'value' in key ? key : fresh
 }
 
+/** Rereads these keys on each call. Undefined if none of them can change. */
+export function rereaderOf<Some extends readonly Key[]>(...keys: Some): (() => Promise<Some>) | undefined {
+  if (keys.every(({ reread }) => reread === undefined)) return undefined
+  let last = keys
+  return async () => last = await Promise.all(last.map(rereadKey)) as unknown as Some
+}
+
 async function readOnce(name: KeyName, ref: KeyRef, env: Env): Promise<Key> {
   try {
     const value = (await take(name, ref, env)).trim()

@@ -10,6 +10,8 @@ export interface Answer {
   /** Null: no JSON object. */
   body: Readonly<Record<string, unknown>> | null
   text: string
+  /** It refuses credentials that come from a file or command, which may soon have new ones. */
+  isRenewable?: true
 }
 
 /** A connection that failed: its error code. */
@@ -56,6 +58,9 @@ export function remedyOf({ code, message, issuer }: Failure, variable: string): 
     const ca = issuer === undefined ? 'the CA' : `the CA '${issuer}'`
     return `${ca} that signed the certificate of the server or proxy is not trusted: set `
       + 'NODE_EXTRA_CA_CERTS=FILE where rankzero runs'
+  }
+  if (/CERTIFICATE_REQUIRED|ALERT_(UNKNOWN_CA|BAD_CERTIFICATE|CERTIFICATE_EXPIRED)/.test(code)) {
+    return 'the server requires a valid client certificate'
   }
   if (/^(ENOTFOUND|EAI_|UND_ERR_CONNECT_TIMEOUT|ETIMEDOUT|EHOSTUNREACH|ENETUNREACH)/.test(code)) {
     return `check ${variable}, DNS and firewalls, or set a proxy: HTTPS_PROXY=http://HOST:PORT`

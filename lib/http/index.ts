@@ -122,8 +122,10 @@ export class HttpClient {
   async call(request: HttpRequest, signal: AbortSignal | null = null): Promise<WholeAnswer | Failure> {
     const { headers } = this.#login
     const got = await this.#callOnce(request, signal)
-    const isRenewed = this.#isDenied(got) && await this.#login.replace(headers)
-    return isRenewed && signal?.aborted !== true ? this.#callOnce(request, signal) : got
+    if (this.#options.renew === undefined || !this.#isDenied(got)) return got
+    const isRenewed = await this.#login.replace(headers) && signal?.aborted !== true
+    const last = isRenewed ? await this.#callOnce(request, signal) : got
+    return isAnswer(last) && this.#isDenied(last) ? { ...last, isRenewable: true } : last
   }
 
   #isDenied(got: Answer | Failure): boolean {

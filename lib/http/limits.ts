@@ -17,6 +17,8 @@ export const HTTP_ANSWER_BYTES_MAX = MiB
 export const [HTTP_UNSENT_BYTES_MAX, HTTP_RATE_MIN] = [6 * MiB, 64] as const
 /** What only a person can set right (a key, a path) is tried again after this (ms). */
 export const HTTP_MEND_MS = MINUTE
+/** Pause (ms) after a refused key from a file or command: whatever renews it may be only seconds late. */
+export const HTTP_RENEW_MS = 5000
 /** Calls that did not go well are remembered until they do, or until there are so many of them. */
 export const HTTP_FAILING_MAX = 32
 /** Replaced secrets that are still redacted (count): enough for the last few renewals of any backend. */

@@ -16,7 +16,7 @@ export interface LoginOptions extends Credentials {
    * Called after a 401 or 403. Its result replaces `headers`, and if they differ, the refused request is sent
    * once more. Null keeps the current credentials.
    */
-  renew?: () => Promise<Credentials | null>
+  renew?: (() => Promise<Credentials | null>) | undefined
 }
 
 export class Login {

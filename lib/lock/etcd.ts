@@ -6,7 +6,7 @@
  * one transaction that says what it expects, so that one whose answer was lost can be repeated.
  * All 64-bit numbers are texts there, and what is false or 0 is left out.
  */
-import type { Key } from '../config/keys.ts'
+import { rereadKey, type Key } from '../config/keys.ts'
 import { messageOf } from '../base/errors.ts'
 import { isAnswer, remedyOf, type Answer, type Failure } from '../http/core-answer.ts'
 import { HttpClient } from '../http/index.ts'
@@ -46,10 +46,12 @@ export class Etcd {
   /** The one that answered last. */
   #at = 0
   #token = ''
+  #password: Key
   #isClosed = false
 
   constructor(options: LockServersOptions) {
     const { servers, caBundle, password } = this.#options = options
+    this.#password = password
     const secrets = 'value' in password ? [[password.value, 'the password'] as const] : []
     this.#clients = servers.map((server) =>
       new HttpClient({ server: server.replace(/\/+$/, ''), caBundle, secrets }))
@@ -144,7 +146,7 @@ export class Etcd {
   async #authorized(
     client: HttpClient, path: string, body: Body, signal: AbortSignal,
   ): Promise<Answer | Failure> {
-    const { user, password } = this.#options
+    const { user } = this.#options
     const call = (path: string, body: Body): Promise<Answer | Failure> => {
       const headers: Record<string, string> = { 'content-type': 'application/json' }
       if (this.#token !== '') headers['authorization'] = this.#token
@@ -155,13 +157,18 @@ export class Etcd {
     const before = this.#token
     const got = before === '' ? null : await call(path, body)
     if (got !== null && !(isAnswer(got) && isUnknown(got))) return got
+    const password = this.#password
     if ('why' in password) return { code: 'EACCES', message: password.why }
     if (this.#token === before) {
       this.#token = ''
       const met = await call('auth/authenticate', { name: user, password: password.value })
       // etcd without users refuses to know one, and then needs none.
       if (isAnswer(met) && typeof met.body?.['token'] === 'string') this.#token = met.body['token']
-      else if (!isAnswer(met) || !/authentication is not enabled/.test(met.text)) return met
+      else if (!isAnswer(met) || !/authentication is not enabled/.test(met.text)) {
+        // For the next attempt: the password may have been rotated.
+        if (isAnswer(met)) this.#password = await rereadKey(password)
+        return met
+      }
     }
     return call(path, body)
   }

@@ -1,11 +1,18 @@
+import { rereaderOf, type Key } from '../../config/keys.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Driver, Tools } from '../driver.ts'
+import { apiKeyOf } from './http.ts'
 import { checkComet, cometBackend, usableKey, type CometAccess } from './index.ts'
 
 function accessOf({ keys, settings: { cometHeaderName: name }, connect }: Tools): CometAccess {
-  const value = 'value' in keys.cometHeaderValue ? keys.cometHeaderValue.value : ''
-  const header = name === null || value === '' ? null : { name, value }
-  return { key: usableKey(keys.cometApiKey), header, connect }
+  const headerOf = (key: Key): CometAccess['header'] =>
+    name === null || apiKeyOf(key) === '' ? null : { name, value: apiKeyOf(key) }
+  const reread = rereaderOf(keys.cometApiKey, keys.cometHeaderValue)
+  const renew: CometAccess['renew'] = reread && (async () => {
+    const [key, value] = await reread()
+    return { apiKey: apiKeyOf(usableKey(key)), header: headerOf(value) }
+  })
+  return { key: usableKey(keys.cometApiKey), header: headerOf(keys.cometHeaderValue), renew, connect }
 }
 
 const rateText = ({ max, windowMs }: Settings['cometCalls']): string => `${max}/${windowMs}`

@@ -10,6 +10,7 @@ import type { Key } from '../../config/keys.ts'
 import type { Answer, Failure } from '../../http/core-answer.ts'
 import { HttpClient, type Connect, type HttpRequest } from '../../http/index.ts'
 import { HTTP_RATE_MIN, HTTP_UNSENT_BYTES_MAX } from '../../http/limits.ts'
+import type { Credentials } from '../../http/login.ts'
 import { COMET_SPARE_CALLS } from './limits.ts'
 import type { Budget } from '../core-budget.ts'
 import { isDenied } from './core-answer.ts'
@@ -25,6 +26,8 @@ export interface HttpOptions {
   budget: Budget<Kind | 'calls'>
   /** What a gateway before the server wants to see in each request. */
   header?: { name: string; value: string } | null
+  /** Reads both keys again; absent if they cannot change. */
+  renew?: (() => Promise<CometLogin>) | undefined
   /** Absent: a client that trusts whom everybody trusts, and keeps no log. */
   connect?: Connect
   /** The bytes of a file; absent: none is sent. */
@@ -34,6 +37,18 @@ export interface HttpOptions {
 /** '': it is not there. */
 export const apiKeyOf = (key: Key): string => 'value' in key ? key.value : ''
 
+type CometLogin = Pick<HttpOptions, 'apiKey' | 'header'>
+
+const credentialsOf = ({ apiKey, header }: CometLogin): Credentials => ({
+  headers: {
+    authorization: apiKey, 'content-type': 'application/json;charset=utf-8',
+    ...header ? { [header.name.toLowerCase()]: header.value } : {},
+  },
+  secrets: [
+    [apiKey, 'the API key'], ...header ? [[header.value, `the value of ${header.name}`] as const] : [],
+  ],
+})
+
 /** One server, one budget: every call of every part goes through here. */
 export class Http {
   readonly client: HttpClient
@@ -41,19 +56,19 @@ export class Http {
   private written = 0
   private unsent = { bytes: 0, at: 0 }
   private readonly options: HttpOptions
+  private apiKey: string
 
   constructor(options: HttpOptions) {
     this.options = options
-    const { server, apiKey, header, connect = (of) => new HttpClient(of) } = options
+    this.apiKey = options.apiKey
+    const { server, renew, connect = (of) => new HttpClient(of) } = options
     this.client = connect({
-      server, isDenied,
-      headers: {
-        authorization: apiKey, 'content-type': 'application/json;charset=utf-8',
-        ...header ? { [header.name.toLowerCase()]: header.value } : {},
-      },
-      secrets: [
-        [apiKey, 'the API key'], ...header ? [[header.value, `the value of ${header.name}`] as const] : [],
-      ],
+      server, isDenied, ...credentialsOf(options),
+      renew: renew && (async () => {
+        const fresh = await renew()
+        this.apiKey = fresh.apiKey
+        return credentialsOf(fresh)
+      }),
     })
   }
 
@@ -87,7 +102,7 @@ export class Http {
 
   private asCall(request: Request): HttpRequest {
     const { method, path, body, gzip = false, bytesMax, kind, form, signed } = request
-    const key = JSON.stringify(this.options.apiKey)
+    const key = JSON.stringify(this.apiKey)
     const call: HttpRequest = {
       method, path, gzip, body: body !== null && signed ? `{"apiKey":${key},${body.slice(1)}` : body,
       ...bytesMax === undefined ? {} : { bytesMax }, isBatch: kind === 'metric' || kind === 'output',

@@ -37,7 +37,7 @@ import { rootOf, serverOfKey } from './core-names.ts'
 import { metricsBody, outputBody, type Kind } from './core-requests.ts'
 import { lineOf, metricsOf, systemOf } from './core-values.ts'
 import { Experiment } from './experiment.ts'
-import { apiKeyOf, Http } from './http.ts'
+import { apiKeyOf, Http, type HttpOptions } from './http.ts'
 import { verify } from './verify.ts'
 import { VersionUpload } from './version-upload.ts'
 
@@ -48,6 +48,7 @@ export interface CometAccess {
   key: Key
   /** Of a gateway before the server; null: it wants none. */
   header: { name: string; value: string } | null
+  renew?: HttpOptions['renew']
   connect: Connect
 }
 
