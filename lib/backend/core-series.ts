@@ -30,6 +30,8 @@ export interface SeriesRow extends StreamRow {
    * missing, fractional, or not above the earlier ones.
    */
   x?: number | null
+  /** The sets of metrics that were logged together, in order of first appearance. The list only grows. */
+  shapes?: readonly { readonly metrics: readonly { readonly name: string }[] }[]
 }
 
 export const seriesName = ({ series, row }: SeriesRow): string => series ?? row.metric

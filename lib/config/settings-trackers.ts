@@ -75,6 +75,25 @@ const OF_MLFLOW = {
   mlflowPassword: key({
     env: ['MLFLOW_TRACKING_PASSWORD'], initial: null, optional: true, help: 'MLflow password',
   }),
+  mlflowWorkspace: text({
+    env: ['MLFLOW_WORKSPACE'], initial: null, shown: "the server's default", help: 'MLflow workspace',
+  }),
+  mlflowExperimentId: text({
+    env: ['MLFLOW_EXPERIMENT_ID'], initial: null,
+    help: 'ID of the MLflow experiment for runs that have no project set',
+  }),
+  mlflowServerCert: path({
+    env: ['MLFLOW_TRACKING_SERVER_CERT_PATH'], initial: null,
+    help: 'CA certificates to trust for the MLflow server, as a PEM file or a directory',
+  }),
+  mlflowClientCert: path({
+    env: ['MLFLOW_TRACKING_CLIENT_CERT_PATH'], initial: null,
+    help: 'PEM file with a client certificate and its private key, for the MLflow server',
+  }),
+  mlflowInsecureTls: flag({
+    env: ['MLFLOW_TRACKING_INSECURE_TLS'], initial: false,
+    help: "do not verify the MLflow server's certificate",
+  }),
   databricksHost: text({
     env: ['DATABRICKS_HOST'], initial: null,
     help: 'Databricks workspace, used if no other setting names an MLflow server',
@@ -107,18 +126,6 @@ const OF_WANDB = {
   }),
 }
 
-/** An OTLP exporter option: the general setting, and one each for metrics and logs that replaces it. */
-function perSignal<Name extends string, S>(
-  name: Name, help: string, make: (entry: { env: string[]; initial: null; help: string }) => S,
-): Record<`otlp${'' | 'Metrics' | 'Logs'}${Name}`, S> {
-  return Object.fromEntries(['', 'Metrics', 'Logs'].map((signal) => {
-    const variable = `${signal}${name}`.replace(/[A-Z]/g, '_$&').toUpperCase()
-    const own = signal === '' ? help : `replaces \`otlp${name}\` for ${signal.toLowerCase()}`
-    const env = [`OTEL_EXPORTER_OTLP${variable}`]
-    return [`otlp${signal}${name}`, make({ env, initial: null, help: own })]
-  })) as ReturnType<typeof perSignal<Name, S>>
-}
-
 /** Those of OpenTelemetry are for all programs: one that we cannot use stops no run. */
 const OF_OTLP = {
   otlpUrl: foreign({
@@ -135,17 +142,9 @@ const OF_OTLP = {
   otlpLogsEndpoint: foreign({
     env: ['OTEL_EXPORTER_OTLP_LOGS_ENDPOINT'], initial: null, help: 'full URL for logs',
   }),
-  ...perSignal('Headers', 'request headers such as `api-key=…`, comma-separated and percent-encoded',
-    (entry) => key({ ...entry, optional: true, shared: true })),
-  ...perSignal('Protocol', '`http/protobuf` (the default) or `http/json`', foreign<null>),
-  ...perSignal('Compression', '`gzip` (the default) or `none`', foreign<null>),
-  ...perSignal('Timeout', 'timeout of one request in milliseconds', foreign<null>),
-  ...perSignal('Certificate', 'PEM file with additional CAs to trust for the collector', path<null>),
-  ...perSignal('ClientCertificate', 'PEM file with the client certificate for mTLS', path<null>),
-  ...perSignal('ClientKey', 'PEM file with the private key of the client certificate', path<null>),
-  otlpTemporality: foreign({
-    env: ['OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE'], initial: null, shown: 'cumulative',
-    help: 'temporality of histograms: `cumulative`, or `delta` (also selected by `lowmemory`)',
+  otlpHeaders: key({
+    env: ['OTEL_EXPORTER_OTLP_HEADERS'], initial: null, optional: true, shared: true,
+    help: 'request headers such as `api-key=…`, comma-separated and percent-encoded',
   }),
   otlpService: foreign({
     env: ['OTEL_SERVICE_NAME'], initial: null, shown: 'rankzero', help: '`service.name` attribute of the run',

@@ -112,11 +112,12 @@ function* rowsOf(
 /** `has` knows what it was told by then, so that a row is the same at every reading. */
 function more(
   metrics: Metrics, metric: Metric, { n, ranks: all, values }: Sample, ranks: boolean,
-): Pick<SeriesRow, 'has' | 'ranks' | 'series'> {
+): Pick<SeriesRow, 'has' | 'ranks' | 'series' | 'shapes'> {
   const count = metrics.list.length
   const has = (name: string): boolean => (metrics.get(name)?.id ?? count) < count
   const series = seriesOf(metrics, metric)
-  const named = series === metric.name ? { has } : { has, series }
+  const { shapes } = metrics
+  const named = series === metric.name ? { has, shapes } : { has, shapes, series }
   if (!ranks) return named
   return { ...named, ranks: Array.from({ length: n }, (_, i) => [all[i]!, jsonNumber(values[i]!)] as const) }
 }

@@ -60,18 +60,21 @@ export interface RunRead {
   output: string | false
 }
 
-export const read = (server: Server, experiment: string): RunRead[] => ask(READ, server, experiment)
+/** `env`: variables of the client, such as its login. */
+export const read = (server: Server, experiment: string, env: NodeJS.ProcessEnv = {}): RunRead[] =>
+  ask(READ, server, experiment, env)
 
-function ask<Answer>(program: string, server: Server, name: string): Answer {
+function ask<Answer>(program: string, server: Server, name: string, own: NodeJS.ProcessEnv = {}): Answer {
   const argv = ['-c', program, server.url, name]
-  const done = spawnSync(VENV_PYTHON, argv, { encoding: 'utf8', maxBuffer: 1 << 28 })
+  const env = { ...process.env, ...own }
+  const done = spawnSync(VENV_PYTHON, argv, { env, encoding: 'utf8', maxBuffer: 1 << 28 })
   if (done.status !== 0) throw new Error(done.stderr)
   return JSON.parse(done.stdout) as Answer
 }
 
 /** What the server has is what the run has: each row once, in order, as the ledger says it. */
-export function expectWhole(server: Server, place: Place, project: string): void {
-  const [run, ...others] = read(server, project)
+export function expectWhole(server: Server, place: Place, project: string, env?: NodeJS.ProcessEnv): void {
+  const [run, ...others] = read(server, project, env)
   expect(others).toEqual([])
   expect(run).toMatchObject({ status: 'FINISHED', tags: { 'rankzero.run': place.runs()[0]! } })
   const wanted: Record<string, [number, number][]> = {}

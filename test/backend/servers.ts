@@ -17,7 +17,9 @@ export async function freePort(): Promise<number> {
 
 /** A Python program that serves HTTP; it can be killed and come back at the same place. */
 export class Server {
-  readonly url: string
+  url: string
+  /** Variables of the server, besides those of this process. */
+  protected env: NodeJS.ProcessEnv = {}
   private readonly argv: string[]
   private readonly dir: string
   private readonly ready: string
@@ -34,18 +36,22 @@ export class Server {
   async start(): Promise<this> {
     const env = {
       ...process.env, MLFLOW_SERVER_ENABLE_JOB_EXECUTION: 'false', MLFLOW_DISABLE_TELEMETRY: 'true',
+      ...this.env,
     }
     // A group of its own: its workers are children.
     const child = this.child = spawn(VENV_PYTHON, this.argv, {
       cwd: this.dir, env, detached: true, stdio: 'ignore',
     })
     for (const until = Date.now() + START_MS; ; await sleep(200)) {
-      const answer = await fetch(this.url + this.ready).catch(() => null)
-      if (answer?.ok) return this
+      if (await this.isReady()) return this
       if (Date.now() > until || child.exitCode !== null) {
         throw new Error(`does not start: ${this.argv.join(' ')}`)
       }
     }
+  }
+
+  protected async isReady(): Promise<boolean> {
+    return (await fetch(this.url + this.ready).catch(() => null))?.ok === true
   }
 
   kill(): void {

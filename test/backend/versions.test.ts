@@ -25,7 +25,7 @@ afterEach(() => store.registry.close())
 /** Neither service runs here: a client without a connection notes the calls, and answers each with 200. */
 async function sendTo({ server, root }: typeof GITLAB): Promise<{ outcome: Outcome; calls: string[] }> {
   const calls: string[] = []
-  const body = { run: { info: { run_id: '7', artifact_uri: root } } }
+  const body = { experiment: { experiment_id: '1' }, run: { info: { run_id: '7', artifact_uri: root } } }
   const call = async ({ path }: HttpRequest): Promise<object> => {
     if (/packages|model|inputs/.test(path)) calls.push(path.split('/').at(-1)!)
     return { status: 200, headers: {}, body, text: '' }

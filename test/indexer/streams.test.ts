@@ -60,7 +60,7 @@ function itemsOf(stream: Stream, ledger: Ledger, from = 1, most = Infinity): obj
     if (item === 'idle' || items.length === most) break
     if (item === 'busy') continue
     const { has = () => false } = item as { has?: (name: string) => boolean }
-    items.push({ ...item, has: ['loss', 'acc', 'eval/loss'].filter(has) })
+    items.push({ ...item, shapes: undefined, has: ['loss', 'acc', 'eval/loss'].filter(has) })
   }
   return items
 }

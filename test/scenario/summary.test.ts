@@ -2,7 +2,7 @@
 import { readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { factsOf as mlflowFacts } from '../../lib/backend/mlflow/core-facts.ts'
+import { newsOf as mlflowFacts } from '../../lib/backend/mlflow/core-facts.ts'
 import { saidOf } from '../../lib/backend/wandb/core-facts.ts'
 import type { RunSummary } from '../../lib/reader/run-list.ts'
 import type { RunStatus } from '../../lib/record/run-status.ts'
@@ -58,7 +58,8 @@ it('status and runs have the summary; the order of keys is no difference between
 
 it('trackers get the summary', () => {
   const status = place.status()
-  expect(mlflowFacts(status, []).tags.get('test/acc')).toBe('0.75')
+  const { tags } = mlflowFacts(status, [], { params: new Map(), tags: new Map() }, true)
+  expect(tags).toContainEqual({ key: 'test/acc', value: '0.75' })
   expect(Buffer.concat(saidOf(status)).toString()).toContain('{"path":"best.pt"}')
 })
 

@@ -56,7 +56,8 @@ function play(events: History): Desk {
 
 /** With what it knows of other metrics, which must be the same at every reading too. */
 type Shown = Omit<StreamRow, 'has'> & { known: string[] }
-const shown = ({ has, ...row }: StreamRow): Shown => ({ ...row, known: ['a', 'b', 'c'].filter(has) })
+const shown = ({ has, shapes: _, ...row }: StreamRow & { shapes?: unknown }): Shown =>
+  ({ ...row, known: ['a', 'b', 'c'].filter(has) })
 
 function streamOf(ledger: Ledger, from = 1): Shown[] {
   const found: Shown[] = []

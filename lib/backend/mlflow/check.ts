@@ -4,46 +4,63 @@ import { MLFLOW_CHECK_MS } from './limits.ts'
 import { said } from '../core-outcome.ts'
 import type { BackendCheck, Finding } from '../port.ts'
 import { dialectOf } from './core-dialect.ts'
-import { findExperiment } from './core-requests.ts'
+import { lookUp, type Choice, type Lookup } from './core-experiment.ts'
 import { rootOf } from './index.ts'
-import type { MlflowAccess } from './login.ts'
+import { LOGIN_REMEDY, type MlflowAccess } from './login.ts'
 import { SERVER_VARIABLE } from './run.ts'
 import { transportOf } from './transport.ts'
 
 /** Asks the server for the experiment of a run, and makes nothing there. */
-export async function checkMlflow(url: string, project: string, access: MlflowAccess): Promise<BackendCheck> {
+export async function checkMlflow(
+  url: string, project: string, access: MlflowAccess, choice: Choice,
+): Promise<BackendCheck> {
   const server = rootOf(url)
-  const findings: Finding[] = []
-  const found = (level: Finding['level'], what: string, remedy: string): void => {
-    findings.push({ level, what: `mlflow: ${what}`, remedy })
-  }
+  const { workspace } = choice
   const experiment = dialectOf(server).experimentOf(project)
-  const facts = { server: server || null, proxy: null as string | null, experiment }
-  if (server === '') {
-    found('error', 'no server is configured', `set ${SERVER_VARIABLE}=http://HOST:5000`)
-    return { name: 'mlflow', facts, findings }
+  const facts = {
+    server: server || null, proxy: null as string | null, experiment, ...workspace !== '' && { workspace },
   }
-  const client = transportOf(server, access)
+  const checked = (finding: Finding | null): BackendCheck =>
+    ({ name: 'mlflow', facts, findings: finding ? [{ ...finding, what: `mlflow: ${finding.what}` }] : [] })
+  if (server === '') {
+    return checked(error('no server is configured', `set ${SERVER_VARIABLE}=http://HOST:5000`))
+  }
+  const client = transportOf(server, { ...access, workspace })
   try {
     const late = AbortSignal.timeout(MLFLOW_CHECK_MS)
-    const [got, proxy] = await proxyOf(server, () => client.call(findExperiment(experiment), late))
+    const [found, proxy] = await proxyOf(server,
+      () => lookUp((request) => client.call(request, late), choice, project, dialectOf(server)))
     facts.proxy = proxy ?? 'none'
-    const { status, body } = isAnswer(got) ? got : { status: 0, body: null }
-    if (!isAnswer(got)) {
-      found('error', `cannot reach ${server}: ${got.message}`, remedyOf(got, SERVER_VARIABLE)
-        || `check ${SERVER_VARIABLE}, and HTTPS_PROXY if you use a proxy`)
-    } else if (status === 401 || status === 403) {
-      found('error', `the server denied access: HTTP ${status}${said(got.text)}`,
-        'set MLFLOW_TRACKING_TOKEN, or MLFLOW_TRACKING_USERNAME and MLFLOW_TRACKING_PASSWORD')
-    } else if (body?.['error_code'] === 'RESOURCE_DOES_NOT_EXIST') {
-      found('info', `experiment ${experiment} does not exist yet`,
-        'the first run creates it; to use another one, set --project or MLFLOW_EXPERIMENT_NAME')
-    } else if (body?.['experiment'] === undefined) {
-      found('error', `${server} does not respond like an MLflow server: HTTP ${status}${said(got.text)}`,
-        `set ${SERVER_VARIABLE} to the address that you use for MLFLOW_TRACKING_URI`)
-    }
+    if ('name' in found) facts.experiment = found.name
+    return checked(findingOf(found, server))
   } finally {
     client.close()
   }
-  return { name: 'mlflow', facts, findings }
+}
+
+const error = (what: string, remedy: string): Finding => ({ level: 'error', what, remedy })
+
+function findingOf(found: Lookup, server: string): Finding | null {
+  if (found.is === 'wrong') return error(found.what, found.remedy)
+  if (found.is === 'found') {
+    return found.isDeleted
+      ? error(`experiment ${found.name} was deleted`, 'restore it, or choose another project') : null
+  }
+  if (found.is === 'absent') {
+    return {
+      level: 'info', what: `experiment ${found.name} does not exist yet`,
+      remedy: 'the first run creates it; to use another one, set --project or MLFLOW_EXPERIMENT_NAME',
+    }
+  }
+  const { got } = found
+  if (!isAnswer(got)) {
+    return error(`cannot reach ${server}: ${got.message}`, remedyOf(got, SERVER_VARIABLE)
+      || `check ${SERVER_VARIABLE}, and HTTPS_PROXY if you use a proxy`)
+  }
+  const answer = `HTTP ${got.status}${said(got.text)}`
+  if (got.status === 401 || got.status === 403) {
+    return error(`the server denied access: ${answer}`, LOGIN_REMEDY)
+  }
+  return error(`${server} does not respond like an MLflow server: ${answer}`,
+    `set ${SERVER_VARIABLE} to the address that you use for MLFLOW_TRACKING_URI`)
 }

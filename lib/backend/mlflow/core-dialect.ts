@@ -22,6 +22,8 @@ export interface Dialect {
   hasRegistry: boolean
   /** It takes the datasets that a run has read. */
   hasInputs: boolean
+  /** Names may have colons, as far as is known. */
+  takesColons: boolean
   /** It has variables of its own for host and token. */
   isDatabricks: boolean
 }
@@ -36,6 +38,7 @@ export function dialectOf(server: string): Dialect {
     experimentOf: (project) => project === 'default' ? 'Default' : project,
     pageOf: (experiment, run) => `${server}/#/experiments/${experiment}/runs/${run}`,
     takesAll: true, hasFolders: true, hasRegistry: true, hasInputs: true, isDatabricks: false,
+    takesColons: /^(https?|arn):/i.test(server) && !GITLAB.test(server),
   }
   const [, host = '', project = ''] = GITLAB.exec(server) ?? []
   if (host !== '') {
@@ -50,7 +53,7 @@ export function dialectOf(server: string): Dialect {
       ...plain,
       experimentOf: (project) => project.startsWith('/') ? project : `/Shared/${project}`,
       pageOf: (experiment, run) => `${server}/ml/experiments/${experiment}/runs/${run}`,
-      hasRegistry: false, isDatabricks: true,
+      hasRegistry: false, isDatabricks: true, takesColons: false,
     }
   }
   return plain

@@ -6,7 +6,8 @@
  */
 import { MLFLOW_PARAM_CHARS_MAX, MLFLOW_TAG_CHARS_MAX } from './limits.ts'
 import type { RunStatus } from '../../record/run-status.ts'
-import { nameOf, textOf } from './core-names.ts'
+import { keyed, type Named } from './core-keys.ts'
+import { textOf } from './core-names.ts'
 import { OWNER, type Fact } from './core-requests.ts'
 
 export interface Facts {
@@ -22,12 +23,28 @@ const STATUSES: Readonly<Record<string, string>> = {
 
 export const statusOf = (status: string): string => STATUSES[status] ?? 'FAILED'
 
-export function factsOf(picture: RunStatus, labels: readonly string[]): Facts {
-  const params = new Map<string, string>()
+/** What is not `known` to the server yet. Parameters whose value has changed are tags. */
+export function newsOf(
+  picture: RunStatus, labels: readonly string[], known: Facts, colons: boolean,
+): { params: Fact[]; tags: Fact[] } {
+  const params: Fact[] = []
+  const tags = tagsOf(picture, labels)
+  const fields = picture.params.flatMap(({ key, value }) => [...flat([key], value)])
+  for (const [key, value] of keyed(fields, colons, known.params)) {
+    const before = known.params.get(key)
+    if (before === undefined) params.push({ key, value })
+    else if (before !== value) tags.set(`${key} now`, textOf(value, MLFLOW_TAG_CHARS_MAX))
+  }
+  const byKey = keyed([...tags].map(([name, value]) => ({ name, value })), colons, known.tags)
+  const fresh = [...byKey].filter(([key, value]) => known.tags.get(key) !== value)
+  return { params, tags: fresh.map(([key, value]) => ({ key, value })) }
+}
+
+/** By their names in the run. */
+function tagsOf(picture: RunStatus, labels: readonly string[]): Map<string, string> {
   const tags = new Map<string, string>()
   const tag = (name: string, value: unknown): void => {
-    const key = nameOf(name)
-    if (value !== undefined && !tags.has(key)) tags.set(key, textOf(plain(value), MLFLOW_TAG_CHARS_MAX))
+    if (value !== undefined && !tags.has(name)) tags.set(name, textOf(plain(value), MLFLOW_TAG_CHARS_MAX))
   }
   tag(OWNER, picture.run)
   tag('rankzero.key', picture.key)
@@ -49,34 +66,18 @@ export function factsOf(picture: RunStatus, labels: readonly string[]): Facts {
     const how = signal ?? (exit === null ? 'unknown' : `exit ${exit}`)
     tag(`failure ${index + 1}`, `rank ${rank} on ${host}: ${how}${error ? `: ${error.message}` : ''}`)
   }
-  for (const { key, value } of picture.params) {
-    for (const [name, each] of flat(key, value)) {
-      params.set(nameOf(name), textOf(plain(each), MLFLOW_PARAM_CHARS_MAX))
-    }
-  }
-  return { params, tags }
-}
-
-/** What is not known there yet. `params` that have another value by now are tags. */
-export function newsOf(facts: Facts, known: Facts): { params: Fact[]; tags: Fact[] } {
-  const params: Fact[] = []
-  const tags = new Map(facts.tags)
-  for (const [key, value] of facts.params) {
-    const before = known.params.get(key)
-    if (before === undefined) params.push({ key, value })
-    else if (before !== value) tags.set(nameOf(`${key} now`), textOf(value, MLFLOW_TAG_CHARS_MAX))
-  }
-  const fresh = [...tags].filter(([key, value]) => known.tags.get(key) !== value)
-  return { params, tags: fresh.map(([key, value]) => ({ key, value })) }
+  return tags
 }
 
 export const plain = (value: unknown): string =>
   typeof value === 'string' ? value : JSON.stringify(value) ?? 'null'
 
-/** Objects become one parameter per field. */
-function* flat(name: string, value: unknown): Iterable<[string, unknown]> {
+/** Objects become one parameter per field. The path tells `{ a: { b } }` from `{ 'a/b' }`. */
+function* flat(path: readonly string[], value: unknown): Iterable<Named> {
   const hasFields = typeof value === 'object' && value !== null && !Array.isArray(value)
   const fields = hasFields ? Object.entries(value) : []
-  if (fields.length === 0) yield [name, value]
-  for (const [field, each] of fields) yield* flat(`${name}/${field}`, each)
+  for (const [field, each] of fields) yield* flat([...path, field], each)
+  if (fields.length > 0) return
+  const text = textOf(plain(value), MLFLOW_PARAM_CHARS_MAX)
+  yield { name: path.join('/'), identity: path.join('\0'), value: text }
 }

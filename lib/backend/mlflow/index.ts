@@ -13,8 +13,11 @@ import { encoded, onIntegerSteps, pointsOf, type Point, type RankSeries } from '
 import type { Backend, BackendPlace, Capabilities, Encoded, Writer } from '../port.ts'
 import { withReceipt } from '../receipt.ts'
 import { VersionWriter } from '../version-writer.ts'
+import { choiceOf } from './core-experiment.ts'
+import { MetricKeys } from './core-keys.ts'
 import { nameOf } from './core-names.ts'
 import { logMetrics } from './core-requests.ts'
+import { Destination } from './destination.ts'
 import { MlflowFiles } from './files.ts'
 import { clientOf, type MlflowAccess } from './login.ts'
 import { OutputWriter } from './output.ts'
@@ -22,23 +25,31 @@ import { MlflowRun } from './run.ts'
 import { transportOf } from './transport.ts'
 import { VersionUpload } from './version-upload.ts'
 
-export function mlflowBackend(place: BackendPlace, dir: string, access: MlflowAccess): Backend {
-  const server = rootOf(place['server'] ?? '')
+/** `now`: the server and destination in this process's settings, for a run that has no usable ones. */
+export function mlflowBackend(
+  place: BackendPlace, dir: string, login: MlflowAccess, now: BackendPlace = {},
+): Backend {
+  const server = rootOf(place['server'] || (now['server'] ?? ''))
+  const destination = new Destination(dir, place, choiceOf(now))
+  const { workspace } = destination.choice
+  const access = { ...login, workspace }
+  const colons = place['names'] !== undefined
   const choice = (place['rankSeries'] ?? 'none') as RankSeries
   const labels = (place['tags'] ?? '').split(',').filter((tag) => tag !== '')
   const client = transportOf(server, access)
-  const run = new MlflowRun(client, labels)
+  const run = new MlflowRun(client, { labels, destination, colons })
   const files = new MlflowFiles(run, dirname(dir), (root) => clientOf(root, access))
   const assets = new AssetWriter(files, dirname(dir))
   const versionFiles = new MlflowFiles(run, dirname(dir), (root) => clientOf(root, access))
-  const domain = `mlflow ${server}`
+  const domain = `mlflow ${server}${workspace === '' ? '' : ` ${workspace}`}`
+  const keys = new MetricKeys(run.colons)
   let odd = ''
   const metricsOf = (points: readonly Point[], step: number, timestamp: number): object[] => {
     const taken = run.dialect.takesAll ? points : points.filter(([, value]) => typeof value === 'number')
     if (taken.length < points.length) odd =
       'the server does not accept NaN or infinity; those values remain in the run directory'
     // `timestamp`: ms since the epoch; a part of what makes a metric one, so always the same.
-    return taken.map(([name, value]) => ({ key: nameOf(name), value, timestamp, step }))
+    return taken.map(([key, value]) => ({ key, value, timestamp, step }))
   }
   return {
     name: 'mlflow',
@@ -57,13 +68,15 @@ export function mlflowBackend(place: BackendPlace, dir: string, access: MlflowAc
       ...metricWriter(run, (streamed) => {
         const placed = onIntegerSteps(streamed)
         const { row, at } = placed
-        return encoded(metricsOf(pointsOf(placed, choice), row.step, at), row.value !== null)
+        const points = pointsOf(placed, choice)
+          .map(([name, value]): Point => [keys.keyOf(name, placed), value])
+        return encoded(metricsOf(points, row.step, at), row.value !== null)
       }),
       end: (status, signal) => run.end(status, signal),
     },
     systems: metricWriter(run, ({ host, time, step, values }) => {
       const there = `system/${host}/`
-      const points = values.map(([name, value]) => [name.replace(/^sys\//, there), value] as const)
+      const points = values.map(([name, value]): Point => [nameOf(name.replace(/^sys\//, there)), value])
       return encoded(metricsOf(points, step, time))
     }),
     assets,

@@ -25,3 +25,7 @@ export const MLFLOW_OUTPUT_GROWTH = 1.25
 /** Lines, and bytes, of it that are put down at once. */
 export const MLFLOW_OUTPUT_BATCH_LINES = 10_000
 export const MLFLOW_OUTPUT_BATCH_BYTES = 1024 * 1024
+/** Size limit (bytes) of ~/.mlflow/credentials, which has three lines. */
+export const MLFLOW_CREDENTIALS_BYTES_MAX = 64 * 1024
+/** Pause (ms) between attempts to write to a deleted run: short, so that a restored run catches up soon. */
+export const MLFLOW_DELETED_MS = 5000

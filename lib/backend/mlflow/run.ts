@@ -1,27 +1,48 @@
 import { dirname } from 'node:path'
 import { monotonicMs, wallMs } from '../../base/clock.ts'
-import type { Answer, Failure } from '../../http/core-answer.ts'
+import { isAnswer, type Answer, type Failure } from '../../http/core-answer.ts'
 import type { HttpRequest } from '../../http/index.ts'
-import { MLFLOW_BATCH_FACTS, MLFLOW_LEAVE_MS, MLFLOW_OLD_PARAM_CHARS_MAX, MLFLOW_TELL_MS } from './limits.ts'
+import {
+  MLFLOW_BATCH_FACTS, MLFLOW_DELETED_MS, MLFLOW_LEAVE_MS, MLFLOW_NAME_CHARS_MAX, MLFLOW_OLD_PARAM_CHARS_MAX,
+  MLFLOW_TELL_MS,
+} from './limits.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import { bodyOf, listOf, objectOf, type Json } from '../core-json.ts'
 import { callText, outcomeOf } from '../core-outcome.ts'
 import { isOpen, Steps } from '../core-steps.ts'
 import type { Outcome } from '../port.ts'
 import { findVersion } from '../version-writer.ts'
-import { factsOf, newsOf, statusOf, type Facts } from './core-facts.ts'
+import { isAboutNames, withoutColons } from './core-colons.ts'
+import { lookUp, overriddenText } from './core-experiment.ts'
+import { newsOf, statusOf, type Facts } from './core-facts.ts'
 import { dialectOf, isOurs, type Dialect } from './core-dialect.ts'
 import { textOf } from './core-names.ts'
 import {
-  createExperiment, createRun, findExperiment, findRun, logFacts, OWNER, updateRun, type Fact,
+  createExperiment, createRun, findRun, logFacts, OWNER, updateRun, type Fact,
 } from './core-requests.ts'
 import { datasetNameOf, datasetOf, logInputs } from './core-versions.ts'
+import type { Destination } from './destination.ts'
+import { LOGIN_REMEDY } from './login.ts'
 import type { Transport } from './transport.ts'
 
 export const SERVER_VARIABLE = 'RANKZERO_MLFLOW_URL'
 
 type Tried = { got: Answer | Failure; outcome: Outcome }
 interface Place { experiment: string; run: string }
+
+export interface RunOptions {
+  /** Tags that the settings say. */
+  labels: readonly string[]
+  destination: Destination
+  /** False for a run of an earlier release, whose names have no colons. */
+  colons: boolean
+}
+
+/** How MLflow's SQL and file stores refuse a write to a deleted run. */
+const DELETED = /must be in (the )?'active' (state|lifecycle_stage)/
+
+const deletedText = (run: string | null): string =>
+  `${run === null ? 'the run' : `run ${run}`} was deleted in MLflow: restore it`
 
 /**
  * The run at the server: found by its tag or made, told of facts, ended. Metrics are sent by others, into it.
@@ -39,8 +60,12 @@ export class MlflowRun {
   /** Where it has its files, as the server names it. */
   files = ''
   readonly dialect: Dialect
+  /** Whether names keep their colons. */
+  readonly colons: boolean
   private readonly client: Transport
   private readonly labels: readonly string[]
+  private readonly destination: Destination
+  private refusesColons = false
   private picture: RunStatus | null = null
   private place: Place | null = null
   private opening: Promise<Outcome> | null = null
@@ -53,11 +78,12 @@ export class MlflowRun {
   private telling: Promise<Outcome> | null = null
   private toldAt = -Infinity
 
-  /** `labels`: tags that the settings say. */
-  constructor(client: Transport, labels: readonly string[]) {
+  constructor(client: Transport, { labels, destination, colons }: RunOptions) {
     this.client = client
     this.dialect = dialectOf(client.server)
     this.labels = labels
+    this.destination = destination
+    this.colons = colons && this.dialect.takesColons
   }
 
   get server(): string {
@@ -105,11 +131,28 @@ export class MlflowRun {
   async send(
     request: HttpRequest, what: string, signal: AbortSignal | null, client = this.client,
   ): Promise<Tried> {
-    const got = await client.call(request, signal)
-    const message = callText(got, `mlflow ${what}`, SERVER_VARIABLE)
+    const first = this.refusesColons ? withoutColons(request) : request
+    let got = await client.call(first, signal)
+    const second = isAboutNames(got) ? withoutColons(first) : first
+    if (second !== first) {
+      got = await client.call(second, signal)
+      this.refusesColons ||= isAnswer(got) && got.status === 200
+    }
+    // A user without access to the default workspace may still name another one for `sync`.
+    const isForbidden = isAnswer(got) && got.status === 403
+    if (isForbidden && this.destination.choice.workspace === '') this.destination.settle('refused')
+    return { got, outcome: this.outcomeOf(got, what) }
+  }
+
+  private outcomeOf(got: Answer | Failure, what: string): Outcome {
+    if (isAnswer(got) && got.status === 400 && DELETED.test(got.text)) {
+      return { is: 'later', stuck: 'again', afterMs: MLFLOW_DELETED_MS, message: deletedText(this.id) }
+    }
+    const text = callText(got, `mlflow ${what}`, SERVER_VARIABLE)
+    const message = isAnswer(got) && got.status === 401 ? `${text}; ${LOGIN_REMEDY}` : text
     // A run, or a path, that is not there can be brought back, and then the same call goes well.
     const mendable = ({ status }: Answer): boolean => [401, 402, 403, 404, 407].includes(status)
-    return { got, outcome: outcomeOf(got, message, wallMs(), { mendable }) }
+    return outcomeOf(got, message, wallMs(), { mendable })
   }
 
   private async meet(): Promise<Outcome> {
@@ -119,18 +162,18 @@ export class MlflowRun {
       const message = `no MLflow server is configured: set ${SERVER_VARIABLE}, then run rankzero sync`
       return { is: 'later', stuck: true, message }
     }
-    const experiment = await this.experiment(this.dialect.experimentOf(picture.project))
+    const experiment = await this.experiment(picture.project)
     if (typeof experiment !== 'string') return experiment
     const found = await this.step(findRun(experiment, picture.run), 'runs/search')
     if (found.outcome.is !== 'done') return found.outcome
     const before = listOf(bodyOf(found.got)['runs']).find((one) => isOurs(one, picture))
     const run = before ?? await this.make(experiment, picture)
     if ('is' in run) return run as Outcome
+    this.destination.settle('opened')
     const info = objectOf(run['info'])
     if (info['lifecycle_stage'] === 'deleted') {
       this.steps.forget()
-      const message = `run ${String(info['run_id'])} was deleted in MLflow: restore it`
-      return { is: 'later', stuck: true, message }
+      return { is: 'later', stuck: true, message: deletedText(String(info['run_id'])) }
     }
     const data = objectOf(run['data'])
     this.known = { params: mapOf(data['params']), tags: mapOf(data['tags']) }
@@ -145,21 +188,34 @@ export class MlflowRun {
     }
     this.steps.forget()
     this.place = { experiment, run: id }
-    this.page = this.dialect.pageOf(experiment, id)
+    const { choice } = this.destination
+    const page = this.dialect.pageOf(experiment, id)
+    this.page = page && choice.workspace !== '' ? `${page}?workspace=${choice.workspace}` : page
+    this.warning ||= overriddenText(choice, experiment, picture.project)
     return this.tell(null)
   }
 
-  private async experiment(name: string): Promise<string | Outcome> {
-    const { got, outcome } = await this.step(findExperiment(name), 'experiments/get-by-name')
-    const { experiment, error_code: code } = bodyOf(got)
-    if (outcome.is === 'done') {
-      const { experiment_id: id, lifecycle_stage: stage } = objectOf(experiment)
-      if (stage !== 'deleted') return String(id)
-      this.steps.forget()
+  private async experiment(project: string): Promise<string | Outcome> {
+    const call = async (request: HttpRequest, what: string): Promise<Answer | Failure> =>
+      (await this.step(request, what)).got
+    const found = await lookUp(call, this.destination.choice, project, this.dialect)
+    if (found.is === 'found' && !found.isDeleted) return found.id
+    this.steps.forget()
+    if (found.is === 'failed') {
+      const outcome = this.outcomeOf(found.got, found.call)
+      if (isOpen(outcome)) return outcome
+      const text = callText(found.got, `mlflow ${found.call}`, SERVER_VARIABLE)
+      return { is: 'later', stuck: true, message: `${text}; check ${SERVER_VARIABLE} and the project name` }
+    }
+    if (found.is === 'wrong') {
+      this.destination.settle('refused')
+      return { is: 'later', stuck: true, message: `${found.what}: ${found.remedy}, then run rankzero sync` }
+    }
+    const { name } = found
+    if (found.is === 'found') {
       const message = `experiment ${name} was deleted in MLflow: restore it, or choose another project`
       return { is: 'later', stuck: true, message }
     }
-    if (code !== 'RESOURCE_DOES_NOT_EXIST') return outcome
     const made = await this.send(createExperiment(name), 'experiments/create', null)
     if (made.outcome.is === 'done') return String(bodyOf(made.got)['experiment_id'])
     // Another job was faster: it is there the next time.
@@ -201,14 +257,16 @@ export class MlflowRun {
       if (outcome.is !== 'done') return outcome
       this.name = picture.name
     }
-    const { params, tags } = newsOf(factsOf(picture, this.labels), this.known)
+    const { params, tags } = newsOf(picture, this.labels, this.known, this.colons)
     for (const some of partsOf(params)) {
       const outcome = await this.tellParams(place.run, some, signal)
       if (isOpen(outcome)) return outcome
+      this.noteRefusal('parameters', some, outcome)
     }
     for (const some of partsOf(tags)) {
       const { outcome } = await this.send(logFacts(place.run, [], some), 'log-batch of tags', signal)
       if (isOpen(outcome)) return outcome
+      this.noteRefusal('tags', some, outcome)
       this.know('tags', some)
     }
     return this.dialect.hasInputs ? this.tellInputs(place.run, picture, signal) : { is: 'done' }
@@ -247,6 +305,12 @@ export class MlflowRun {
     if (outcome.is !== 'refused') return outcome
     const short = params.map(({ key, value }) => ({ key, value: textOf(value, MLFLOW_OLD_PARAM_CHARS_MAX) }))
     return (await this.send(logFacts(run, short, []), 'log-batch of parameters', signal)).outcome
+  }
+
+  private noteRefusal(what: string, facts: readonly Fact[], outcome: Outcome): void {
+    if (outcome.is !== 'refused') return
+    const names = textOf(facts.map(({ key }) => key).join(', '), MLFLOW_NAME_CHARS_MAX)
+    this.warning = `the server rejected the ${what} ${names}: ${outcome.message}`
   }
 
   private know(what: keyof Facts, facts: readonly Fact[]): void {
