@@ -1,8 +1,9 @@
-import { rename, rm } from 'node:fs/promises'
+import { open, rename, rm, writeFile } from 'node:fs/promises'
+import { Readable } from 'node:stream'
+import { finished } from 'node:stream/promises'
 import { contentOf, isThere, type Content } from '../../artifact/index.ts'
 import { COUNTS_OPEN_CHARS_MAX } from '../../artifact/limits.ts'
 import { ARCHIVE_CONTENT_BYTES_MAX, ARCHIVE_FILES_MAX, COMET_ARCHIVE_CHARS } from './limits.ts'
-import { Zip } from './zip.ts'
 
 /** Files of an archive, by name. One for each asset: `comet upload` deletes a file when it has sent it. */
 export class Members {
@@ -49,18 +50,49 @@ export async function writeArchive(
   path: string, experiment: string, lines: AsyncIterable<string>, members: Members,
 ): Promise<void> {
   const unfinished = `${path}.part`
-  const zip = await Zip.create(unfinished)
+  function* entries(): Generator<ZipEntry> {
+    yield ['experiment.json', [Buffer.from(experiment)]]
+    // Reading the lines fills `members`.
+    yield ['messages.json', chunksOf(lines)]
+    for (const [name, content] of members.contents) yield [name, contentOf(members.parent, content)]
+    for (const [name, text] of members.texts) yield [name, [Buffer.from(text)]]
+  }
   try {
-    await zip.add('experiment.json', [Buffer.from(experiment)])
-    await zip.add('messages.json', chunksOf(lines))
-    for (const [name, content] of members.contents) await zip.add(name, contentOf(members.parent, content))
-    for (const [name, text] of members.texts) await zip.add(name, [Buffer.from(text)])
-    await zip.end()
+    await writeZip(unfinished, entries())
     await rename(unfinished, path)
   } catch (error) {
-    await zip.cancel().catch(() => {})
     await rm(unfinished, { force: true })
     throw error
+  }
+}
+
+type ZipEntry = readonly [name: string, chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>]
+
+/** Takes the next entry only after the previous one was read. The file is durable when this resolves. */
+async function writeZip(path: string, entries: Iterable<ZipEntry>): Promise<void> {
+  const { ZipFile } = (await import('yazl')).default
+  const zip = new ZipFile()
+  const output = zip.outputStream as Readable
+  zip.on('error', (error: Error) => output.destroy(error))
+  // With a fixed date, the same content gives the same file.
+  const options = { mtime: new Date(1980, 0, 1), forceDosTimestamp: true, mode: 0o100644 }
+  const file = await open(path, 'w')
+  let input: Readable | undefined
+  const feed = async (): Promise<void> => {
+    for (const [name, chunks] of entries) {
+      input = Readable.from(chunks, { objectMode: false })
+      zip.addReadStream(input, name, options)
+      await finished(input)
+    }
+    zip.end()
+  }
+  try {
+    await Promise.all([feed(), writeFile(file, output)])
+    await file.sync()
+  } finally {
+    input?.destroy()
+    output.destroy()
+    await file.close()
   }
 }
 
