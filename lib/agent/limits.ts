@@ -106,6 +106,14 @@ export const SYSTEM_PROCESSES_MAX = 64
 export const SYSTEM_WAIT_MS = 2000
 /** `nvidia-smi` answers within a second, or in some seconds when it has to load the driver. */
 export const GPU_QUERY_MS = 8000
+/** A lost GPU is queried again after this long (ms): each attempt can start one process per GPU. */
+export const GPU_RECHECK_MS = 300_000
+/** GPU indexes (count) that are tried if nvidia-smi cannot list them: the largest nodes have 16. */
+export const GPU_INDEXES_MAX = 16
+/** Length (characters) of an nvidia-smi error in a report: its longest messages fit. */
+export const GPU_ERROR_CHARS_MAX = 200
+/** RDMA ports (count) that are sampled: nodes have up to 32 adapters, and each read is a firmware call. */
+export const INFINIBAND_PORTS_MAX = 64
 /**
  * Metric names of one instance that a HELLO tells again, since another ledger may not know them: the points
  * of further names cannot be named there, and are counted as rejected.

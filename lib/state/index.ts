@@ -462,8 +462,9 @@ export class State {
         continue
       }
       const body = jsonOf(bytes)
-      if (kind === Kind.facts && member.rank !== null) {
-        const { role: { name: role }, rank } = member.rank
+      if (kind === Kind.facts && member.seat !== null) {
+        // An agent's alert belongs to the lowest rank of its node.
+        const { role: { name: role }, rank } = member.seat
         this.alerts.take(body, { role, rank, calledAt: time + member.clock.offset, at: this.at })
       }
       if (kind === Kind.params) this.collapsed.set(member, body.params)

@@ -1,7 +1,7 @@
 /** Short forms of values, durations and axis ticks. Pure. */
 
 const BYTES = /^sys\/(.*\/)?(memory|memory\/total|rss)$|(^|[/_.])(?<!per_)bytes$/
-const BYTE_RATES = /^sys\/(network|disk)\/|(^|[/_.])bytes_per_s(ec(ond)?)?$/
+const BYTE_RATES = /^sys\/(network|infiniband|disk)\/|(^|[/_.])bytes_per_s(ec(ond)?)?$/
 const SYSTEM_UNITS: readonly (readonly [RegExp, string])[] = [
   [/^sys\/(.*\/)?(cpu|utilization)$/, '%'],
   [/^sys\/gpu\/.*\/power$/, ' W'],

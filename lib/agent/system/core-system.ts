@@ -5,6 +5,8 @@
  */
 import { parseProcStat } from '../../base/proc-stat.ts'
 
+export type Take = (names: readonly string[], values: readonly number[]) => void
+
 /** Totals since boot, and levels, of one node. Bytes; `at` in ms. */
 export interface NodeReading {
   at: number

@@ -1,34 +1,35 @@
 /**
  * Agent, sampler: reads the node, its workers and its GPUs.
  *
- * In: /proc, nvidia-smi. Out: values under their names. Invariants: a look costs some dozen small reads, no
- * process and no wait; what cannot be read is left out; nvidia-smi runs beside, one at a time, for a bounded
- * time.
+ * In: /proc. Out: values under their names. Invariants: a look costs some dozen small reads, no process and
+ * no wait; what cannot be read is left out. GPUs and InfiniBand are sampled asynchronously.
  */
-import { execFile, type ChildProcess } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
-import { GPU_QUERY_MS, SYSTEM_PROCESSES_MAX } from '../limits.ts'
+import { SYSTEM_PROCESSES_MAX } from '../limits.ts'
 import type { Origin } from '../../record/index.ts'
 import {
-  cpuOf, diskOf, GPU_QUERY, gpusOf, memoryOf, networkOf, nodeValues, NODE_NAMES, rankNames, rankValues, rssOf,
-  ticksOf, type NodeReading, type RankReading,
+  cpuOf, diskOf, memoryOf, networkOf, nodeValues, NODE_NAMES, rankNames, rankValues, rssOf, ticksOf,
+  type NodeReading, type RankReading, type Take,
 } from './core-system.ts'
-
-export type Take = (names: readonly string[], values: readonly number[]) => void
+import { Gpus, type ReportGpus } from './gpus.ts'
+import { Infiniband } from './infiniband.ts'
 
 export class Sampler {
   /** Hardware, not bridges and tunnels, which would count the same bytes again. */
   readonly #hardware = new Map<string, boolean>()
-  readonly #nvidia: string | null
+  readonly #gpus: Gpus | null
+  readonly #infiniband: Infiniband | null
   readonly #ranks = new Map<string, RankReading>()
   #node: NodeReading
-  #asking: ChildProcess | null = null
 
   /** The first rates are since now. @throws the system's error where there is no /proc. */
-  constructor(env: NodeJS.ProcessEnv, at: number) {
-    this.#nvidia = onPath('nvidia-smi', env)
+  constructor(env: NodeJS.ProcessEnv, at: number, report: ReportGpus, infiniband = Infiniband.find()) {
+    const nvidia = onPath('nvidia-smi', env)
+    this.#gpus = nvidia === null ? null : new Gpus(nvidia, report)
     this.#node = this.#readNode(at)
+    this.#infiniband = infiniband
+    void infiniband?.sample(() => {})
   }
 
   /** `workers` live in our pid namespace. GPUs may be told later. */
@@ -37,7 +38,8 @@ export class Sampler {
     take(NODE_NAMES, nodeValues(this.#node, node))
     this.#node = node
     for (const worker of workers) this.#sampleRank(worker, at, take)
-    if (this.#nvidia !== null && this.#asking === null) this.#askGpus(this.#nvidia, take)
+    void this.#gpus?.sample(at, take)
+    void this.#infiniband?.sample(take)
   }
 
   /** Called once a worker is known, so that its first rate is not since its birth. */
@@ -47,7 +49,7 @@ export class Sampler {
   }
 
   close(): void {
-    this.#asking?.kill('SIGKILL')
+    this.#gpus?.close()
   }
 
   #sampleRank(worker: Origin, at: number, take: Take): void {
@@ -59,17 +61,6 @@ export class Sampler {
     }
     this.#ranks.set(worker.instance, now)
     if (before !== undefined) take(rankNames(worker.rank), rankValues(before, now))
-  }
-
-  #askGpus(path: string, take: Take): void {
-    const args = [`--query-gpu=${GPU_QUERY}`, '--format=csv,noheader,nounits']
-    const options = { timeout: GPU_QUERY_MS, killSignal: 'SIGKILL' } as const
-    this.#asking = execFile(path, args, options, (error, stdout) => {
-      this.#asking = null
-      if (error === null) for (const { names, values } of gpusOf(stdout)) take(names, values)
-    })
-    // Nobody waits for it.
-    this.#asking.unref()
   }
 
   #readNode(at: number): NodeReading {

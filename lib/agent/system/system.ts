@@ -51,7 +51,7 @@ export class SystemMetrics {
     this.#options = options
     if (options.intervalMs === 0) return
     try {
-      this.#sampler = new Sampler(options.env, monotonicMs())
+      this.#sampler = new Sampler(options.env, monotonicMs(), (text, isLoss) => this.#report(text, isLoss))
     } catch (error) {
       options.notes.once(`system metrics are unavailable on this node: ${messageOf(error)}`)
     }
@@ -126,6 +126,14 @@ export class SystemMetrics {
 
   close(): void {
     this.#sampler?.close()
+  }
+
+  /** A lost GPU is also an alert of the run, so that it appears in the status and on the dashboard. */
+  #report(message: string, isLoss: boolean): void {
+    const { node, notes } = this.#options
+    notes.once(message)
+    const alert = { title: `GPU lost on ${node}`, text: message, level: 'warning', step: null }
+    if (isLoss) this.#source?.say(Kind.facts, { alert }, wallMs())
   }
 
   #begin(now: number): Feed {
