@@ -78,3 +78,27 @@ export function message(field: number, ...fields: readonly Field[]): Field {
   }
   return out
 }
+
+export function fixed64(field: number, value: bigint): Field {
+  const bytes = Buffer.allocUnsafe(8)
+  bytes.writeBigUInt64LE(value)
+  return tagged(field, FIXED_64, bytes)
+}
+
+/** An `int64`. A negative one is sent as its two's complement, which always takes ten bytes. */
+export function int64(field: number, value: number): Field {
+  if (value >= 0) return whole(field, value)
+  const bits = BigInt.asUintN(64, BigInt(value))
+  const byteAt = (i: number): number => Number(bits >> BigInt(7 * i) & 127n) + (i < 9 ? 128 : 0)
+  return tagged(field, VARINT, Uint8Array.from({ length: 10 }, (_, i) => byteAt(i)))
+}
+
+export const sint32 = (field: number, value: number): Field =>
+  whole(field, value < 0 ? -2 * value - 1 : 2 * value)
+
+/** A packed list of unsigned integers. */
+export function wholes(field: number, values: readonly number[]): Field {
+  const [out, begin] = roomFor(field, values.reduce((sum, value) => sum + sizeOf(value), 0))
+  values.reduce((at, value) => put(out, at, value), begin)
+  return out
+}

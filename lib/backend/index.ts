@@ -103,7 +103,7 @@ const KINDS: Readonly<Record<string, Kind>> = {
     load: () => import('./wandb/driver.ts'),
   },
   otlp: {
-    keys: ['otlpHeaders'],
+    keys: ['otlpHeaders', 'otlpMetricsHeaders', 'otlpLogsHeaders'],
     load: () => import('./otlp/driver.ts'),
   },
   kafka: {

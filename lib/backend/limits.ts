@@ -23,3 +23,5 @@ export const JSONL_BATCH_ROWS = 2048
 export const JSONL_BATCH_BYTES = MiB
 /** Largest event of backend webhook (bytes). */
 export const WEBHOOK_BODY_BYTES_MAX = MiB
+/** Fields of one protobuf message, and elements of one tensor. Each takes far more memory than its bytes. */
+export const PROTO_FIELDS_MAX = 1_000_000

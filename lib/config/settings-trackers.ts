@@ -126,6 +126,18 @@ const OF_WANDB = {
   }),
 }
 
+/** An OTLP exporter option: the general setting, and one each for metrics and logs that replaces it. */
+function perSignal<Name extends string, S>(
+  name: Name, help: string, make: (entry: { env: string[]; initial: null; help: string }) => S,
+): Record<`otlp${'' | 'Metrics' | 'Logs'}${Name}`, S> {
+  return Object.fromEntries(['', 'Metrics', 'Logs'].map((signal) => {
+    const variable = `${signal}${name}`.replace(/[A-Z]/g, '_$&').toUpperCase()
+    const own = signal === '' ? help : `replaces \`otlp${name}\` for ${signal.toLowerCase()}`
+    const env = [`OTEL_EXPORTER_OTLP${variable}`]
+    return [`otlp${signal}${name}`, make({ env, initial: null, help: own })]
+  })) as ReturnType<typeof perSignal<Name, S>>
+}
+
 /** Those of OpenTelemetry are for all programs: one that we cannot use stops no run. */
 const OF_OTLP = {
   otlpUrl: foreign({
@@ -142,9 +154,17 @@ const OF_OTLP = {
   otlpLogsEndpoint: foreign({
     env: ['OTEL_EXPORTER_OTLP_LOGS_ENDPOINT'], initial: null, help: 'full URL for logs',
   }),
-  otlpHeaders: key({
-    env: ['OTEL_EXPORTER_OTLP_HEADERS'], initial: null, optional: true, shared: true,
-    help: 'request headers such as `api-key=…`, comma-separated and percent-encoded',
+  ...perSignal('Headers', 'request headers such as `api-key=…`, comma-separated and percent-encoded',
+    (entry) => key({ ...entry, optional: true, shared: true })),
+  ...perSignal('Protocol', '`http/protobuf` (the default) or `http/json`', foreign<null>),
+  ...perSignal('Compression', '`gzip` (the default) or `none`', foreign<null>),
+  ...perSignal('Timeout', 'timeout of one request in milliseconds', foreign<null>),
+  ...perSignal('Certificate', 'PEM file with additional CAs to trust for the collector', path<null>),
+  ...perSignal('ClientCertificate', 'PEM file with the client certificate for mTLS', path<null>),
+  ...perSignal('ClientKey', 'PEM file with the private key of the client certificate', path<null>),
+  otlpTemporality: foreign({
+    env: ['OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE'], initial: null, shown: 'cumulative',
+    help: 'temporality of histograms: `cumulative`, or `delta` (also selected by `lowmemory`)',
   }),
   otlpService: foreign({
     env: ['OTEL_SERVICE_NAME'], initial: null, shown: 'rankzero', help: '`service.name` attribute of the run',

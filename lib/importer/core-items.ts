@@ -1,5 +1,5 @@
 /** The key-value items of W&B's history, config and summary records. Pure. */
-import { Malformed, type Message } from './core-message.ts'
+import { Malformed, type Message } from '../backend/core-proto-read.ts'
 import { IMPORT_DEPTH_MAX } from './limits.ts'
 
 export type Tree = Record<string, unknown>

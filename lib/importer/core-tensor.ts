@@ -1,6 +1,6 @@
 /** Reads the elements of a TensorProto (tensorflow/core/framework/tensor.proto). Pure. */
-import { Malformed, type Message } from './core-message.ts'
-import { IMPORT_FIELDS_MAX } from './limits.ts'
+import { Malformed, type Message } from '../backend/core-proto-read.ts'
+import { PROTO_FIELDS_MAX } from '../backend/limits.ts'
 
 const [DTYPE, CONTENT, STRINGS] = [1, 4, 8]
 
@@ -54,7 +54,7 @@ export function numbersOf(tensor: Message): number[] {
   if (type === undefined) return []
   const content = tensor.bytes(CONTENT)
   const length = Math.floor(content.length / type.bytes)
-  if (length > IMPORT_FIELDS_MAX) throw new Malformed('a tensor has too many elements')
+  if (length > PROTO_FIELDS_MAX) throw new Malformed('a tensor has too many elements')
   const numbers =
     length > 0
       ? Array.from({ length }, (_, i) => type.read(content, i * type.bytes))

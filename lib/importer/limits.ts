@@ -4,8 +4,6 @@ const MiB = 1024 * 1024
 
 /** Largest record or table file that is read into memory (bytes). It holds any image or histogram. */
 export const IMPORT_RECORD_BYTES_MAX = 64 * MiB
-/** Fields of one message, and elements of one tensor. Each takes far more memory than its bytes. */
-export const IMPORT_FIELDS_MAX = 1_000_000
 /** Bytes per read of an event file. */
 export const IMPORT_READ_BYTES = MiB
 /** Records, values and bytes per commit. All stay well below what one batch can hold (wire/limits.ts). */

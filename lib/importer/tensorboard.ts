@@ -1,5 +1,5 @@
 /** Imports TensorBoard event files (tensorboard/compat/proto: event.proto and summary.proto). */
-import type { Message } from './core-message.ts'
+import type { Message } from '../backend/core-proto-read.ts'
 import { numbersOf, stringsOf } from './core-tensor.ts'
 import { findInRecords, readFile, recordsOf } from './records.ts'
 import type { Source, SourceFile } from './types.ts'

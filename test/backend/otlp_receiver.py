@@ -1,4 +1,4 @@
-"""Takes OTLP/HTTP as JSON, by the vendor's own schema: what it does not know is refused.
+"""Takes OTLP/HTTP as protobuf or JSON, by the vendor's own schema: what it does not know is refused.
 
     python otlp_receiver.py PORT DIRECTORY
 
@@ -12,9 +12,13 @@ import pathlib
 import sys
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-from google.protobuf.json_format import MessageToJson, Parse, ParseError
+from google.protobuf.json_format import MessageToDict, MessageToJson, Parse, ParseError
+from google.protobuf.message import DecodeError
 from opentelemetry.proto.collector.logs.v1.logs_service_pb2 import ExportLogsServiceRequest
-from opentelemetry.proto.collector.metrics.v1.metrics_service_pb2 import ExportMetricsServiceRequest
+from opentelemetry.proto.collector.metrics.v1.metrics_service_pb2 import (
+    ExportMetricsServiceRequest,
+    ExportMetricsServiceResponse,
+)
 
 TYPES = {"metrics": ExportMetricsServiceRequest, "logs": ExportLogsServiceRequest}
 PORT, PLACE = int(sys.argv[1]), pathlib.Path(sys.argv[2])
@@ -31,6 +35,15 @@ def refused(request):
     return count
 
 
+def decoded(message_type, data):
+    request = message_type.FromString(data)
+    size = request.ByteSize()
+    request.DiscardUnknownFields()
+    if request.ByteSize() != size:
+        raise DecodeError("the request has unknown fields")
+    return request
+
+
 class Receiver(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
 
@@ -38,9 +51,10 @@ class Receiver(BaseHTTPRequestHandler):
         pass
 
     def answer(self, status, body):
-        data = json.dumps(body).encode()
+        is_json = isinstance(body, dict)
+        data = json.dumps(body).encode() if is_json else body
         self.send_response(status)
-        self.send_header("content-type", "application/json")
+        self.send_header("content-type", "application/json" if is_json else "application/x-protobuf")
         self.send_header("content-length", str(len(data)))
         self.end_headers()
         self.wfile.write(data)
@@ -55,15 +69,17 @@ class Receiver(BaseHTTPRequestHandler):
             data = gzip.decompress(data)
         if self.headers["x-key"] != "a key, of 2 parts":
             return self.answer(401, {"message": f"not the key: {self.headers['x-key']}"})
+        is_json = self.headers["content-type"] == "application/json"
         try:
-            request = Parse(data, TYPES[kind]())
-        except ParseError as error:
+            request = Parse(data, TYPES[kind]()) if is_json else decoded(TYPES[kind], data)
+        except (ParseError, DecodeError) as error:
             return self.answer(400, {"code": 3, "message": str(error)})
         count = refused(request)
         with open(PLACE / f"{kind}.json", "a") as file:
             file.write(MessageToJson(request, indent=None) + "\n")
-        partial = {"rejectedDataPoints": str(count), "errorMessage": "no such metric"}
-        return self.answer(200, {"partialSuccess": partial} if count else {})
+        partial = {"rejected_data_points": count, "error_message": "no such metric"}
+        response = ExportMetricsServiceResponse(partial_success=partial if count else None)
+        return self.answer(200, MessageToDict(response) if is_json else response.SerializeToString())
 
 
 ThreadingHTTPServer(("127.0.0.1", PORT), Receiver).serve_forever()

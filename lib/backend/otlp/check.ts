@@ -1,26 +1,35 @@
 import type { BackendSettings } from '../../config/settings.ts'
-import { isAnswer, remedyOf } from '../../http/core-answer.ts'
+import { isAnswer, remedyOf, type Failure } from '../../http/core-answer.ts'
 import { proxyOf } from '../../http/way.ts'
 import { OTLP_CHECK_MS } from './limits.ts'
 import { said } from '../core-outcome.ts'
 import type { BackendCheck, Finding } from '../port.ts'
-import { Collector, SERVER_VARIABLE, type OtlpAccess } from './collector.ts'
-import { placesOf, whyGrpc, whyUnusable, type Places } from './core-places.ts'
+import { Collector, SERVER_VARIABLE, type OtlpAccess, type OtlpAnswer } from './collector.ts'
+import { optionsOf } from './core-options.ts'
+import { placesOf, whyUnusable, type Wrong } from './core-places.ts'
 
 /** A call that carries nothing: a collector takes it, and stores nothing. */
 const EMPTY = { metrics: '{"resourceMetrics":[]}', logs: '{"resourceLogs":[]}' }
 
-/** Asks both addresses whether they take what a run would send. */
-export async function checkOtlp(settings: BackendSettings, access: OtlpAccess): Promise<BackendCheck> {
+/**
+ * Asks both addresses whether they take what a run would send. `ignoredLevel`: that of findings about
+ * variables that have no effect.
+ */
+export async function checkOtlp(
+  settings: BackendSettings, { keys, connect }: OtlpAccess, ignoredLevel: Finding['level'] = 'warning',
+): Promise<BackendCheck> {
   const places = placesOf(settings)
   const shown = (address: string): string | null => whyUnusable(address) === null ? address : null
   const facts = { metrics: shown(places.metrics), logs: shown(places.logs), proxy: null as string | null }
   const findings: Finding[] = []
+  const ignored = new Map<string, Wrong>()
   const late = AbortSignal.timeout(OTLP_CHECK_MS)
   for (const kind of ['metrics', 'logs'] as const) {
     // What is wrong with one is mostly wrong with both; and who names an address for metrics wants no logs.
     if (kind === 'logs' && (findings.length > 0 || places.logs === '')) break
-    const to = new Collector(kind, places[kind], access)
+    const options = optionsOf(kind, settings, keys)
+    for (const one of options.ignored) ignored.set(one.what, one)
+    const to = new Collector(kind, places[kind], options, connect)
     try {
       if (to.wrong !== null) {
         findings.push(finding('error', to.wrong.what, to.wrong.remedy))
@@ -28,33 +37,37 @@ export async function checkOtlp(settings: BackendSettings, access: OtlpAccess): 
       }
       const [got, proxy] = await proxyOf(places[kind], () => to.call(EMPTY[kind], late))
       facts.proxy = proxy ?? 'none'
-      findings.push(...findingsOf(kind, places[kind], got))
+      findings.push(...findingsOf(to, got))
+      const { grpc } = options
+      if (grpc !== null && to.mismatch(got) === null) {
+        ignored.set(grpc.what, { ...grpc, what: `${grpc.what}; using OTLP/HTTP` })
+      }
     } finally {
       to.client.close()
     }
   }
+  for (const { what, remedy } of ignored.values()) findings.push(finding(ignoredLevel, what, remedy))
   return { name: 'otlp', facts, findings }
 }
 
 const finding = (level: Finding['level'], what: string, remedy: string): Finding =>
   ({ level, what: `otlp: ${what}`, remedy })
 
-function findingsOf(
-  kind: keyof Places, address: string, got: Awaited<ReturnType<Collector['call']>>,
-): Finding[] {
+function findingsOf(to: Collector, got: OtlpAnswer | Failure): Finding[] {
+  const { kind, address, options } = to
+  const mismatch = to.mismatch(got)
+  if (mismatch !== null) return [finding('error', mismatch.what, mismatch.remedy)]
   if (!isAnswer(got)) {
-    const grpc = whyGrpc(address)
-    if (grpc !== null) return [finding('error', grpc.what, grpc.remedy)]
     return [finding('error', `cannot reach ${address}: ${got.message}`, remedyOf(got, SERVER_VARIABLE)
       || `check ${SERVER_VARIABLE}, and HTTPS_PROXY if you use a proxy`)]
   }
   const { status, text } = got
-  if (status === 200 && got.body !== null) return []
+  if (status >= 200 && status < 300 && !got.isWebPage) return []
   if (status === 401 || status === 403) {
     return [finding('error', `${address} denied access: HTTP ${status}${said(text)}`,
-      'set OTEL_EXPORTER_OTLP_HEADERS=NAME=KEY as documented by the vendor')]
+      `set ${options.headersVariable}=NAME=KEY as documented by the vendor`)]
   }
-  if (kind === 'logs' && (status === 404 || status === 405)) {
+  if (kind === 'logs' && [400, 404, 405].includes(status)) {
     return [finding('warning', `${address} does not accept logs: console output remains in the run directory`,
       'to export console output, add a logs pipeline to the collector')]
   }

@@ -1,20 +1,28 @@
 import { wallMs } from '../../base/clock.ts'
-import type { Key } from '../../config/keys.ts'
-import { isAnswer, type Answer } from '../../http/core-answer.ts'
+import { rereadKey, type Keys } from '../../config/keys.ts'
+import { isAnswer, type Answer, type Failure } from '../../http/core-answer.ts'
 import type { Connect, HttpClient } from '../../http/index.ts'
-import { OTLP_KEY_CHARS_MIN } from './limits.ts'
-import { callText, outcomeOf } from '../core-outcome.ts'
+import { HTTP_ANSWER_MS, HTTP_MEND_MS, HTTP_OLD_SECRETS_MAX } from '../../http/limits.ts'
+import type { Credentials, Secret } from '../../http/login.ts'
+import { callText, outcomeOf, said } from '../core-outcome.ts'
 import type { Outcome } from '../port.ts'
-import { pairsOf } from './core-attributes.ts'
-import { whyGrpc, whyUnusable, type Places, type Wrong } from './core-places.ts'
+import { credentialsOf, type ExporterOptions, type Signal } from './core-options.ts'
+import { whyGrpc, whyUnusable, type Wrong } from './core-places.ts'
+import { toProtobuf } from './core-protobuf.ts'
+import { isWebPage, replyOf } from './core-response.ts'
 
 export const SERVER_VARIABLE = 'RANKZERO_OTLP_URL'
-const HEADERS_VARIABLE = 'OTEL_EXPORTER_OTLP_HEADERS'
 
 /** What this process needs to be let in. */
 export interface OtlpAccess {
-  headers: Key
+  keys: Keys
   connect: Connect
+}
+
+/** `text` is the server's message, decoded and redacted. */
+export interface OtlpAnswer extends Answer {
+  rejected: number
+  isWebPage: boolean
 }
 
 /** One address that takes points, or log records (opentelemetry.io/docs/specs/otlp, OTLP/HTTP). */
@@ -22,43 +30,100 @@ export class Collector {
   /** Why nothing can be sent; null: nothing is wrong. */
   readonly wrong: Wrong | null
   readonly client: HttpClient
-  private readonly address: string
+  readonly address: string
+  readonly kind: Signal
+  readonly options: ExporterOptions
+  /** The latest warning of a server that accepted everything; ''. */
+  warning = ''
   private readonly path: string
-  private readonly kind: keyof Places
+  /** The client redacts a response's text, but not the messages that are decoded from its bytes. */
+  private secrets: readonly Secret[]
 
-  constructor(kind: keyof Places, address: string, { headers, connect }: OtlpAccess) {
-    const asked = headersOf(headers)
+  constructor(kind: Signal, address: string, options: ExporterOptions, connect: Connect) {
     this.kind = kind
     this.address = address
-    this.wrong = whyUnusable(address) ?? ('what' in asked ? asked : null)
+    this.options = options
+    const [unusable, given] = [whyUnusable(address), credentialsOf(options)]
+    if (unusable !== null) this.wrong = options.grpc ?? unusable
+    else this.wrong = 'what' in given ? given : null
     const { origin, pathname } = this.wrong === null ? new URL(address) : { origin: '', pathname: '' }
     this.path = pathname
-    const own = 'what' in asked ? {} : asked.own
-    const secrets = Object.entries(own).filter(([, value]) => value.length >= OTLP_KEY_CHARS_MIN)
-    this.client = connect({
-      server: origin, headers: { ...own, 'content-type': 'application/json' },
-      secrets: secrets.map(([name, value]) => [value, `header ${name}`] as const),
-    })
+    const first = 'what' in given ? { secrets: [] } : given
+    this.secrets = first.secrets
+    const renew = async (): Promise<Credentials | null> => {
+      const fresh = credentialsOf({ ...options, headers: await rereadKey(options.headers) })
+      if ('what' in fresh) return null
+      this.secrets = [...fresh.secrets, ...this.secrets.slice(0, HTTP_OLD_SECRETS_MAX)]
+      return fresh
+    }
+    this.client = connect({ server: origin, ...first, tls: options.tls, renew })
   }
 
   open(): Outcome {
     return this.wrong === null ? { is: 'done' } : stuckBy(this.wrong)
   }
 
-  /** `count`: of what is in the body. */
+  /** `body`: in OTLP/JSON. `count`: of what is in it. */
   async send(body: string, count: number, signal: AbortSignal | null): Promise<Outcome> {
     if (this.wrong !== null) return this.open()
     const got = await this.call(body, signal)
-    const grpc = isAnswer(got) ? null : whyGrpc(this.address)
-    if (grpc !== null) return stuckBy(grpc)
+    const mismatch = this.mismatch(got)
+    if (mismatch !== null) return stuckBy(mismatch)
     const message = callText(got, `otlp ${this.kind}`, SERVER_VARIABLE)
-    if (isAnswer(got) && isFinal(got, this.kind)) return { is: 'refused', message }
+    if (!isAnswer(got)) return outcomeOf(got, message, wallMs())
+    if (isFinal(got, this.kind)) return { is: 'refused', message }
+    if (got.isWebPage && got.status < 300) {
+      const what = `${this.address} returned a web page, not an OTLP response: check ${SERVER_VARIABLE}`
+      return { is: 'later', message: `otlp: ${what}`, afterMs: HTTP_MEND_MS, stuck: 'again' }
+    }
     const outcome = outcomeOf(got, message, wallMs(), { mendable: isMendable })
-    return outcome.is === 'done' && isAnswer(got) ? { ...outcome, ...rejectedOf(got, count) } : outcome
+    if (outcome.is !== 'done') return outcome
+    const { rejected, text } = got
+    if (rejected <= 0) {
+      if (text !== '') this.warning = `the OTLP server warns${said(text)}`
+      return outcome
+    }
+    // The response does not say which ones.
+    const why = `otlp: ${rejected} of ${count} rejected${said(text)}`
+    return { ...outcome, rejected: { part: Math.min(1, rejected / count), message: why } }
   }
 
-  call(body: string, signal: AbortSignal | null): ReturnType<HttpClient['call']> {
-    return this.client.call({ method: 'POST', path: this.path, body, gzip: true, isBatch: true }, signal)
+  /** Why a request failed, if the server speaks another protocol. The data is fine and stays pending. */
+  mismatch(got: OtlpAnswer | Failure): Wrong | null {
+    const { grpc, encoding } = this.options
+    if (!isAnswer(got)) return whyGrpc(this.address) ?? grpc
+    // VictoriaMetrics refuses JSON with 400.
+    const isEncoding = got.status === 415
+      || (got.status === 400 && /json.* (isn't|is not) supported/i.test(got.text))
+    if (!isEncoding) return null
+    const other = encoding === 'json' ? 'protobuf' : 'json'
+    return grpc ?? {
+      what: `${this.address} does not accept http/${encoding}: HTTP ${got.status}${said(got.text)}`,
+      remedy: `set OTEL_EXPORTER_OTLP_${this.kind.toUpperCase()}_PROTOCOL=http/${other}`,
+    }
+  }
+
+  async call(json: string, signal: AbortSignal | null): Promise<OtlpAnswer | Failure> {
+    const { encoding, gzip, timeout } = this.options
+    const body = encoding === 'json' ? json : toProtobuf(this.kind, json)
+    const patienceMs = Math.max(0, (timeout?.ms ?? 0) - HTTP_ANSWER_MS)
+    // AbortSignal.any() would leave an entry per request in a long-lived `signal`.
+    const end = new AbortController()
+    const stop = (): void => end.abort()
+    const timer = timeout === null ? undefined : setTimeout(stop, timeout.ms)
+    if (signal?.aborted) stop()
+    signal?.addEventListener('abort', stop)
+    const got = await this.client.call(
+      { method: 'POST', path: this.path, body, gzip, patienceMs, isBatch: true }, end.signal)
+    clearTimeout(timer)
+    signal?.removeEventListener('abort', stop)
+    if (isAnswer(got)) {
+      const { rejected, text } = replyOf(got)
+      const shown = this.secrets.reduce((all, [secret, name]) => all.replaceAll(secret, `(${name})`), text)
+      return { ...got, rejected, text: shown, isWebPage: isWebPage(got) }
+    }
+    if (timeout === null || !end.signal.aborted || signal?.aborted) return got
+    return { code: '', message: `no response within ${timeout.ms} ms (${timeout.variable})` }
   }
 }
 
@@ -72,30 +137,5 @@ const isMendable = ({ status }: Answer): boolean =>
  * By the specification, of all 5xx only these are to be sent again. Who has no address for logs takes metrics
  * only, as Prometheus does, and a collector without a pipeline for them.
  */
-const isFinal = ({ status }: Answer, kind: keyof Places): boolean =>
+const isFinal = ({ status }: Answer, kind: Signal): boolean =>
   (status >= 500 && ![502, 503, 504].includes(status)) || (kind === 'logs' && [404, 405].includes(status))
-
-/** What it took the call without. Nobody says which of them. */
-function rejectedOf({ body }: Answer, count: number): { rejected?: { part: number; message: string } } {
-  const partial = body?.['partialSuccess'] as Record<string, unknown> | undefined
-  const rejected = Number(partial?.['rejectedDataPoints'] ?? partial?.['rejectedLogRecords'] ?? 0)
-  if (!(rejected > 0)) return {}
-  const why = String(partial?.['errorMessage'] ?? '')
-  const message = `otlp: ${rejected} of ${count} rejected${why === '' ? '' : `: ${why}`}`
-  return { rejected: { part: Math.min(1, rejected / count), message } }
-}
-
-/** No message repeats what may be a key. */
-function headersOf(key: Key): { own: Record<string, string> } | Wrong {
-  if ('why' in key) return { what: key.why, remedy: `set ${HEADERS_VARIABLE}` }
-  const pairs = pairsOf(key.value)
-  const isName = (name: string): boolean => /^[\w!#$%&'*+.^`|~-]+$/.test(name)
-  const isValue = (value: string): boolean => /^[\t\x20-\x7e\x80-\xff]*$/.test(value)
-  if (pairs?.every(([name, value]) => isName(name) && isValue(value)) === true) {
-    return { own: Object.fromEntries(pairs.map(([name, value]) => [name.toLowerCase(), value])) }
-  }
-  return {
-    what: `${HEADERS_VARIABLE} is not a valid list of headers`,
-      remedy: 'write NAME=VALUE,NAME=VALUE, percent-encoded',
-  }
-}

@@ -10,6 +10,7 @@ import { jsonText } from '../../record/row.ts'
 import { pointsOf, seriesName, type RankSeries } from '../core-series.ts'
 import type { StreamCounts, StreamRow, StreamSystem } from '../port.ts'
 import { attributesText, type Pair } from './core-attributes.ts'
+import type { Temporality } from './core-options.ts'
 
 /** A metric, and one point of it without its attributes. */
 export interface MetricItem {
@@ -60,6 +61,8 @@ const OF_NODES: Readonly<Record<string, Convention>> = {
   'sys/memory/total': ['system.memory.limit', 'By'],
   'sys/network/rx': ['sys/network/rx', 'By/s'],
   'sys/network/tx': ['sys/network/tx', 'By/s'],
+  'sys/infiniband/rx': ['sys/infiniband/rx', 'By/s'],
+  'sys/infiniband/tx': ['sys/infiniband/tx', 'By/s'],
   'sys/disk/read': ['sys/disk/read', 'By/s'],
   'sys/disk/write': ['sys/disk/write', 'By/s'],
 }
@@ -139,13 +142,47 @@ function bucketsOf(counts: ReadonlyMap<number, number>): { offset: number; bucke
   return { offset, bucketCounts: Array.from({ length }, (_, i) => `${counts.get(offset + i) ?? 0}`) }
 }
 
-export function metricsBody(items: readonly MetricItem[], { resource, point }: Origin): string {
+const TIMES = /(imeUnixNano":")(\d+)000000"/g
+
+/**
+ * Histograms of several steps can complete in the same millisecond, but Prometheus refuses a request with two
+ * points of one series at one time. Moves each item past `after` (ms) and past the previous one of its name.
+ */
+export function withDistinctTimes(
+  items: readonly MetricItem[], after: number,
+): { items: MetricItem[]; last: number } {
+  const latest = new Map<string, number>()
+  let last = after
+  const moved = items.map((item) => {
+    const kind = item.gauge === undefined ? 'histogram' : 'gauge'
+    const fields = item[kind]!
+    const given = Number(/"timeUnixNano":"(\d+)000000"/.exec(fields)![1])
+    const time = Math.max(given, (latest.get(item.name) ?? after) + 1)
+    latest.set(item.name, time)
+    last = Math.max(last, time)
+    const shifted = (_: string, name: string, ms: string): string =>
+      `${name}${nanos(Number(ms) + time - given)}"`
+    return { ...item, [kind]: fields.replace(TIMES, shifted) }
+  })
+  return { items: moved, last }
+}
+
+/**
+ * By metrics.proto. A histogram describes one step and has its own start time, so the same point is valid in
+ * both: as a cumulative point, it follows a reset.
+ */
+const TEMPORALITIES = { delta: 1, cumulative: 2 } as const
+
+export function metricsBody(
+  items: readonly MetricItem[], { resource, point }: Origin, temporality: Temporality = 'cumulative',
+): string {
+  const ofHistograms = `"exponentialHistogram":{"aggregationTemporality":${TEMPORALITIES[temporality]},`
   const hosts = new Map<string, Map<string, { head: string; points: string[] }>>()
   for (const { name, unit, pairs = [], host, gauge, histogram } of items) {
     const own = host === undefined ? pairs : [['host.name', host] as const, ...pairs]
     const data = `{${gauge ?? histogram},"attributes":[${attributesText([...point, ...own])}]}`
     const metrics = entryOf(hosts, host ?? '', () => new Map<string, { head: string; points: string[] }>())
-    const kind = gauge === undefined ? '"exponentialHistogram":{"aggregationTemporality":1,' : '"gauge":{'
+    const kind = gauge === undefined ? ofHistograms : '"gauge":{'
     const head = `${JSON.stringify({ name, unit }).slice(0, -1)},${kind}`
     entryOf(metrics, head, () => ({ head, points: [] })).points.push(data)
   }

@@ -4,8 +4,8 @@ import { otlpBackend, otlpPlace } from './index.ts'
 
 export const driver: Driver = {
   place: ({ run, settings }) => otlpPlace(run, settings),
-  open: (place, { keys, settings, connect }) =>
-    otlpBackend(place, settings, { headers: keys.otlpHeaders, connect }),
-  check: (_place, _project, { keys, settings, connect }) =>
-    checkOtlp(settings, { headers: keys.otlpHeaders, connect }),
+  open: (place, tools) => otlpBackend(place, tools.settings, tools),
+  check: (_place, _project, tools) => checkOtlp(tools.settings, tools),
+  // Only errors are printed when a run starts.
+  preflight: (_place, _project, tools) => checkOtlp(tools.settings, tools, 'error'),
 }

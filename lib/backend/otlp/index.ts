@@ -1,22 +1,26 @@
 /**
- * Backend otlp: a run in whatever takes OpenTelemetry's protocol (OTLP/HTTP, as JSON).
+ * Backend otlp: a run in whatever takes OpenTelemetry's protocol (OTLP/HTTP, as protobuf or JSON).
  *
  * In: rows, samples of nodes, histograms; what ranks print, what happens to the run. Out: metrics and logs.
  * Invariants: at least once; a batch has the same bytes whenever it is built, so who tells points by series
  * and time has them once. A correction is thinned: it would be a later point. Keys go into requests only.
  */
 import { OTLP_AGE_MS, OTLP_BATCH_BYTES, OTLP_BATCH_LINES, OTLP_BATCH_POINTS } from './limits.ts'
+import { HTTP_CALL_MS } from '../../http/limits.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import type { BackendSettings } from '../../config/settings.ts'
 import { encoded, type RankSeries } from '../core-series.ts'
 import type {
-  Backend, BackendPlace, Capabilities, Outcome, StreamEvent, StreamText, Writer,
+  Backend, BackendPlace, Capabilities, Outcome, StreamCounts, StreamEvent, StreamText, Writer,
 } from '../port.ts'
 import { Collector, type OtlpAccess } from './collector.ts'
 import { pairsOf, type Pair } from './core-attributes.ts'
 import { itemOfEvent, itemOfText, logsBody, type LogItem } from './core-logs.ts'
-import { itemsOfCounts, itemsOfNode, itemsOfRow, metricsBody, type Origin } from './core-metrics.ts'
-import { placesOf, whyUnusable, type Places } from './core-places.ts'
+import {
+  itemsOfCounts, itemsOfNode, itemsOfRow, metricsBody, withDistinctTimes, type MetricItem, type Origin,
+} from './core-metrics.ts'
+import { optionsOf, STORED_SETTINGS, type Signal } from './core-options.ts'
+import { placesOf, whyUnusable } from './core-places.ts'
 
 /** What the ledger keeps: no address that may have a password. */
 export function otlpPlace(run: string, settings: BackendSettings): BackendPlace {
@@ -25,6 +29,7 @@ export function otlpPlace(run: string, settings: BackendSettings): BackendPlace 
   return {
     run, metrics: kept(metrics), logs: kept(logs), rankSeries: settings.rankSeries,
     resource: settings.otlpResource ?? '', service: settings.otlpService ?? '',
+    ...Object.fromEntries(STORED_SETTINGS.flatMap((name) => settings[name] ? [[name, settings[name]]] : [])),
   }
 }
 
@@ -32,11 +37,8 @@ export function otlpPlace(run: string, settings: BackendSettings): BackendPlace 
 export function otlpBackend(place: BackendPlace, settings: BackendSettings, access: OtlpAccess): Backend {
   const choice = (place['rankSeries'] ?? 'none') as RankSeries
   const { run = '' } = place
-  const now = placesOf(settings)
-  const addressOf = (kind: keyof Places): string =>
-    settings.otlpUrl === null ? place[kind] || now[kind] : now[kind]
-  const metrics = new Collector('metrics', addressOf('metrics'), access)
-  const logs = new Collector('logs', addressOf('logs'), access)
+  const metrics = collectorOf('metrics', place, settings, access)
+  const logs = collectorOf('logs', place, settings, access)
   const resource = pairsOf(place['resource'] ?? '')
   // Who names an address for metrics alone wants no logs there.
   const hasLogs = logs.wrong === null || metrics.wrong !== null
@@ -52,7 +54,7 @@ export function otlpBackend(place: BackendPlace, settings: BackendSettings, acce
     to: Collector, can: Capabilities, partsOf: (item: Item) => Part[],
     bodyOf: (parts: readonly Part[], origin: Origin) => string,
   ): Writer<Item> => ({
-    can,
+    can: withTimeout(can, to),
     encode: (item) => encoded(partsOf(item)),
     pack: (parts) => joined(parts),
     open: () => open(to),
@@ -63,6 +65,8 @@ export function otlpBackend(place: BackendPlace, settings: BackendSettings, acce
     },
     end: async () => ({ is: 'done' }),
   })
+  const pointsOf = (items: readonly MetricItem[], from: Origin): string =>
+    metricsBody(items, from, metrics.options.temporality)
   const logsOf = (items: readonly LogItem[], from: Origin): string => logsBody(items, run, from)
   return {
     name: 'otlp',
@@ -75,13 +79,14 @@ export function otlpBackend(place: BackendPlace, settings: BackendSettings, acce
       fault: '', calls: metrics.client.calls.view(), link: null,
       warning: [
         resource === null ? 'ignoring OTEL_RESOURCE_ATTRIBUTES: it is not a list of KEY=VALUE pairs' : '',
-        metrics.client.warning,
+        metrics.client.warning, metrics.warning, logs.warning,
       ].filter((text) => text !== '').join('; '),
     }),
     rows: writer(
-      metrics, { ...ofPoints, ranks: choice !== 'none' }, (row) => itemsOfRow(row, choice), metricsBody),
-    systems: writer(metrics, ofPoints, itemsOfNode, metricsBody),
-    counts: writer(metrics, ofPoints, itemsOfCounts, metricsBody),
+      metrics, { ...ofPoints, ranks: choice !== 'none' }, (row) => itemsOfRow(row, choice), pointsOf),
+    systems: writer(metrics, ofPoints, itemsOfNode, pointsOf),
+    counts: histogramWriter((retime) =>
+      writer(metrics, ofPoints, itemsOfCounts, (items, from) => pointsOf(retime(items), from))),
     ...hasLogs ? {
       texts: writer(logs, ofLines, (text: StreamText) => [itemOfText(text)], logsOf),
       events: writer(logs, ofLines, ({ event }: StreamEvent) => [itemOfEvent(event)], logsOf),
@@ -89,6 +94,47 @@ export function otlpBackend(place: BackendPlace, settings: BackendSettings, acce
     close() {
       metrics.client.close()
       logs.client.close()
+    },
+  }
+}
+
+/** A variable that is set now replaces what the run stored for that option, for both signals. */
+function collectorOf(
+  kind: Signal, place: BackendPlace, settings: BackendSettings, { keys, connect }: OtlpAccess,
+): Collector {
+  const now = placesOf(settings)[kind]
+  const stored = STORED_SETTINGS.filter((name) => {
+    const general = name.replace(/Metrics|Logs/, '') as typeof name
+    return settings[name] === null && settings[general] === null
+  }).map((name) => [name, place[name] ?? null] as const)
+  const options = optionsOf(kind, { ...settings, ...Object.fromEntries(stored) }, keys)
+  return new Collector(kind, settings.otlpUrl === null ? place[kind] || now : now, options, connect)
+}
+
+const withTimeout = (can: Capabilities, { options: { timeout } }: Collector): Capabilities =>
+  timeout === null ? can : { ...can, sendMs: timeout.ms + HTTP_CALL_MS }
+
+/** The cursor keeps the last timestamp, so a batch that is resent after a restart gets the same ones. */
+function histogramWriter(
+  make: (retime: (items: readonly MetricItem[]) => MetricItem[]) => Writer<StreamCounts>,
+): Writer<StreamCounts> {
+  let [delivered, sent] = [0, 0]
+  const plain = make((items) => {
+    const distinct = withDistinctTimes(items, delivered)
+    sent = distinct.last
+    return distinct.items
+  })
+  return {
+    ...plain,
+    open(cursor) {
+      delivered = sent = Number(cursor?.['time'] ?? 0)
+      return plain.open(cursor)
+    },
+    async write(bytes, signal) {
+      const outcome = await plain.write(bytes, signal)
+      if (outcome.is !== 'done') return outcome
+      delivered = sent
+      return { ...outcome, cursor: { time: delivered } }
     },
   }
 }

@@ -17,3 +17,5 @@ export const OTLP_AGE_MS = 1000
 export const OTLP_CHECK_MS = 20_000
 /** Values of headers that are shorter (characters) are no keys, and stay in messages. */
 export const OTLP_KEY_CHARS_MIN = 6
+/** The longest request timeout (ms) that can be configured: a hung request blocks all later ones. */
+export const OTLP_TIMEOUT_MS_MAX = 600_000

@@ -1,5 +1,5 @@
 /** Decodes Protocol Buffers messages by field number, without a schema. Pure. */
-import { IMPORT_FIELDS_MAX } from './limits.ts'
+import { PROTO_FIELDS_MAX } from './limits.ts'
 
 /** The bytes are not a valid message, or do not hold what their format requires. */
 export class Malformed extends Error {}
@@ -49,7 +49,7 @@ export class Message {
   constructor(data: Buffer) {
     const cursor = new Cursor(data)
     for (let count = 0; !cursor.isAtEnd; count++) {
-      if (count === IMPORT_FIELDS_MAX) throw new Malformed('a message has too many fields')
+      if (count === PROTO_FIELDS_MAX) throw new Malformed('a message has too many fields')
       const tag = cursor.varint()
       const [field, value] = [Math.floor(tag / 8), readField(cursor, tag % 8)]
       const known = this.#fields.get(field)
@@ -102,7 +102,7 @@ export class Message {
       else {
         for (const cursor = new Cursor(value); !cursor.isAtEnd;) {
           const count = numbers.push(readField(cursor, wireType) as number)
-          if (count > IMPORT_FIELDS_MAX) throw new Malformed('a field has too many elements')
+          if (count > PROTO_FIELDS_MAX) throw new Malformed('a field has too many elements')
         }
       }
     }
@@ -110,7 +110,7 @@ export class Message {
   }
 }
 
-/** The imported formats use the fixed-width types only for floats and doubles. */
+/** The messages that rankzero reads use the fixed-width types only for floats and doubles. */
 function readField(cursor: Cursor, wireType: number): number | Buffer {
   if (wireType === VARINT) return cursor.varint()
   if (wireType === FIXED_64) return cursor.take(8).readDoubleLE()
