@@ -160,6 +160,28 @@ run.log({"loss": 3}, step=2)
     expect(logged).toContainEqual([[0, [1]], [0, [1]], [2, [3]]])
   })
 
+  it('inside a replicated DTensor, as the gradient norm of FSDP2 is: logged without a stop', () => {
+    const { stdout, stderr, journals: [left] } = leave(`
+import time, rankzero, slow_device as slow, torch
+from torch.distributed.tensor import Replicate
+class Replicated:  # The slow device has no process group, which a real DTensor needs.
+    placements = (Replicate(),)
+    def __init__(self, local): self.to_local, self.device = lambda: local, local.device
+torch.nn.utils.clip_grad_norm_ = lambda: Replicated(slow.tensor(7))
+optimizer = torch.optim.SGD([torch.nn.Parameter(torch.zeros(1))], lr=0.1)
+run = rankzero.init()
+while run._lifecycle.autolog is None: time.sleep(0.01)
+for step in range(2):
+    norm = torch.nn.utils.clip_grad_norm_()
+    optimizer.step()
+run.log({"norm": norm})
+print(slow.stops)
+slow.run()
+`, PATHS, VENV_PYTHON)
+    expect([stdout, stderr]).toEqual(['0\n', ''])
+    expect(left!.logged.flatMap(([, values]) => values).filter((value) => value === 7)).toHaveLength(2)
+  })
+
   it('a learning rate and the norm of gradients: told without a stop, and not in a CUDA graph', () => {
     const { stdout, stderr, journals: [left] } = leave(`
 import slow_device as slow, torch
@@ -239,4 +261,30 @@ traced(1.0)
   expect(left!.logged).toEqual(Array.from({ length: 20 }, (_, step) => [step, [step + 1, step / 4]]))
   expect(left!.refused).toEqual({ object: 1 })
   expect(left!.end).toMatchObject({ exit: 0, logged: 40, refused: 1 })
+})
+
+it('torch.compile traces neither the optimizer hook nor log(), and the values are logged', () => {
+  const { journals, stderr, stdout, status } = leave(`
+import time, torch, rankzero
+from torch._dynamo.convert_frame import output_codes
+from torch._dynamo.utils import counters, orig_code_map
+run = rankzero.init()
+while run._lifecycle.autolog is None: time.sleep(0.05)
+weight = torch.nn.Parameter(torch.ones(2))
+optimizer = torch.optim.SGD([weight], lr=0.5)
+compiled_step = torch.compile(optimizer.step, backend="eager")
+@torch.compile(backend="eager")
+def forward():
+    loss = weight.sum()
+    run.log({"loss": loss})
+    return loss * 2
+for _ in range(4):
+    forward().backward()
+    compiled_step()
+compiled = [orig_code_map[code()].co_filename for code in output_codes.seen if code()]
+print(len(compiled) > 0, [name for name in compiled if rankzero.__path__[0] in name])
+print([why for why in counters["graph_break"] if "perf_counter" in why or "lock" in why.lower().split()])
+`, { OMP_NUM_THREADS: '1' }, VENV_PYTHON)
+  expect([status, stdout], stderr).toEqual([0, 'True []\n[]\n'])
+  expect(journals[0]!.end).toMatchObject({ logged: 4 + 3 * 3, refused: 0 })
 })

@@ -28,7 +28,7 @@ MEMORY_EVERY_S = 10.0
 _auto: Optional["Auto"] = None
 
 
-def look() -> Optional["Auto"]:
+def look(run_class: Any) -> Optional["Auto"]:
     """Begins as soon as the process has torch, unless RANKZERO_AUTO_LOG says no."""
     global _auto
     torch = sys.modules.get("torch")
@@ -36,9 +36,22 @@ def look() -> Optional["Auto"]:
     if _auto is None and OPTIMIZERS in sys.modules and hasattr(torch, "compile"):
         is_off = os.environ.get("RANKZERO_AUTO_LOG", "").strip().lower() in ("no", "0", "false", "off")
         _auto = Auto(torch)
+        _keep_from_dynamo(torch, Auto._after_step, run_class._log)
         if not is_off:
             _auto.install()
     return _auto
+
+
+def _keep_from_dynamo(torch: Any, *functions: Any) -> None:
+    """Like `torch.compiler.disable`, without its import and its cost per call: one graph break, no trace."""
+    from .._diagnosis.patching import Patcher  # Lazy, to keep `import rankzero` fast.
+
+    try:
+        Patcher(torch).hide(*functions)
+    except AttributeError:
+        return  # This PyTorch has no Dynamo.
+    for function in functions:
+        function._torchdynamo_disable = True
 
 
 class Auto:

@@ -170,7 +170,7 @@ class Lifecycle:
                 if "torch" in sys.modules:
                     from . import autolog
 
-                    self.autolog = autolog.look()
+                    self.autolog = autolog.look(type(self._recorder.state))
                 if self._pause():
                     return
                 self._journal.look()
