@@ -1,5 +1,8 @@
 import { CommanderError, type Command } from 'commander'
+import { RankzeroError } from '../base/errors.ts'
 import { ownVersion } from '../base/package.ts'
+import { isUrl, NOT_LOCAL } from '../config/values.ts'
+import { withoutSecrets } from '../record/secrets.ts'
 import { mustAnswer, placesOf } from './answers.ts'
 import { bare, usageError, type Exit } from './define.ts'
 import { tell } from './io/output.ts'
@@ -9,6 +12,16 @@ export type Subcommand = (exit: Exit) => Command
 
 /** For programs only. */
 const HIDDEN = ['columns', 'fork-parent']
+
+/** For every option that takes a path. @throws RankzeroError USAGE. */
+function refuseUrls(command: Command): void {
+  for (const option of command.options.filter(({ flags }) => /<(D|DIR|FILE)>$/.test(flags))) {
+    const value: unknown = command.getOptionValue(option.attributeName())
+    if (typeof value !== 'string' || !isUrl(value)) continue
+    throw new RankzeroError('USAGE', `${option.long} is '${withoutSecrets(value)}': ${NOT_LOCAL}`,
+      `pass a local path to ${option.long}`)
+  }
+}
 
 /** Runs one command line; the exit status. Never throws, never exits by itself. */
 export async function runProgram(argv: readonly string[], commands: readonly Subcommand[]): Promise<number> {
@@ -31,6 +44,7 @@ Example:
     program.addCommand(one, { hidden: HIDDEN.includes(one.name()) })
   }
   program.hook('preAction', async (_, command) => {
+    refuseUrls(command)
     await readSources(command)
     await mustAnswer(placesOf(command, commandSources()))
   })

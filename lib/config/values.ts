@@ -38,7 +38,7 @@ export function readNotes(raw: unknown): string {
 
 /** `gs://bucket/logs` would otherwise become the local folder `gs:`. */
 export const isUrl = (text: string): boolean => /^[a-z][a-z\d+.-]+:\/\//i.test(text)
-const NOT_LOCAL = 'a URL, but only local paths are supported; mount the bucket or copy the files'
+export const NOT_LOCAL = 'a URL, but only local paths are supported; mount the bucket or copy the files'
 
 export function readPath(raw: unknown, cwd: string): string {
   const text = readText(raw)

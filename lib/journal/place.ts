@@ -57,7 +57,10 @@ export const journalName = (instance: string): string => `${instance}.jnl`
 export const lockName = (instance: string): string => `${instance}.lock`
 
 export function shmDir(env: NodeJS.ProcessEnv): string {
-  return env['RANKZERO_SHM_DIR'] || `/dev/shm/rankzero-${process.getuid?.() ?? userInfo().username}`
+  const given = env['RANKZERO_SHM_DIR']
+  // A URL is reported where the settings are read.
+  if (given && !given.includes('://')) return given
+  return `/dev/shm/rankzero-${process.getuid?.() ?? userInfo().username}`
 }
 
 /** By its name alone: asking the file system is what may hang. */

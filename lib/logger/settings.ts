@@ -23,6 +23,7 @@ export function readSettings(options: InitOptions, env: NodeJS.ProcessEnv, say: 
     say(`${overruled.join('; ')} from init(): `
       + 'under rankzero run, flags and environment variables take precedence.')
   }
+  if (env.RANKZERO_SHM_DIR?.includes('://')) find('shmDir')
   return {
     ...named, ...described, dir: find('dir').value, exitTimeoutMs: find('exitTimeoutMs').value,
     overflowCap: find('overflowCap').value,

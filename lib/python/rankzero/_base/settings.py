@@ -69,8 +69,15 @@ def read_list(raw: Any) -> List[str]:
     return list(dict.fromkeys(name for name in names if name != ""))
 
 
+def is_url(text: str) -> bool:
+    """`gs://bucket/logs` would otherwise become the local folder `gs:`."""
+    return "://" in text and re.match(r"[a-zA-Z][a-zA-Z0-9+.-]+://", text) is not None
+
+
 def read_path(raw: Any) -> str:
     text = read_text(raw)
+    if is_url(text):
+        raise ValueError("a URL, but only local paths are supported; mount the bucket or copy the files")
     if text == "~" or text.startswith("~/"):
         text = os.path.expanduser(text)
     return os.path.abspath(text)
@@ -145,6 +152,8 @@ def read_settings(code: Dict[str, Any], env: Env, say: Callable[[str], None]) ->
     exit_timeout = finder.find("exit_timeout", ("RANKZERO_EXIT_TIMEOUT",), read_seconds, "seconds")
     cap = finder.find("overflow_cap", ("RANKZERO_OVERFLOW_CAP",), read_bytes, "bytes")
     directory = finder.find("dir", ("RANKZERO_DIR",), read_path, "a path") or os.path.abspath("rankzero")
+    if is_url(env.get("RANKZERO_SHM_DIR") or ""):
+        finder.find("shm_dir", ("RANKZERO_SHM_DIR",), read_path, "a path")
     return Settings(
         project=finder.find("project", project, read_text, "text"),
         name=finder.find("name", ("RANKZERO_NAME", "COMET_START_EXPERIMENT_NAME"), read_text, "text"),

@@ -132,7 +132,8 @@ def _begin(fields: identity.Fields, env: Mapping[str, str]) -> Probe:
 
 
 def _shm_directory(env: Mapping[str, str]) -> str:
-    return os.path.abspath(env.get("RANKZERO_SHM_DIR") or "/dev/shm/rankzero-%d" % os.getuid())
+    given = env.get("RANKZERO_SHM_DIR")
+    return os.path.abspath(given if given and "://" not in given else "/dev/shm/rankzero-%d" % os.getuid())
 
 
 def _install_handlers() -> None:

@@ -82,7 +82,9 @@ def close_map(mapping: Optional[mmap.mmap]) -> None:
 
 
 def shm_dir(env: Mapping[str, str]) -> str:
-    return env.get("RANKZERO_SHM_DIR") or "/dev/shm/rankzero-%d" % os.getuid()
+    given = env.get("RANKZERO_SHM_DIR")
+    # A URL is reported where the settings are read.
+    return given if given and "://" not in given else "/dev/shm/rankzero-%d" % os.getuid()
 
 
 def pending_dirs(directory: str) -> List[str]:

@@ -46,7 +46,9 @@ class Artifacts:
             version: The version.
             out: A directory that is empty or does not exist.
         """
-        place = os.path.abspath(os.path.expanduser(os.fspath(out)))
+        place = os.fspath(out)
+        if "://" not in place:  # The command refuses a URL.
+            place = os.path.abspath(os.path.expanduser(place))
         path: str = self._one("get", "--out", place, "--", version)["out"]
         return as_native(path)
 

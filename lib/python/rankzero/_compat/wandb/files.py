@@ -62,7 +62,11 @@ class Files(SavedFiles):
     """The methods of the stand-in's run that are about files."""
 
     def __init__(self, ours: OurRun, root: Any = None) -> None:
-        root = os.path.abspath(os.path.expanduser(root or os.environ.get("WANDB_DIR") or "."))
+        root = os.path.expanduser(root or os.environ.get("WANDB_DIR") or ".")
+        if "://" in str(root):
+            say_once("wandb", "dir", "it is a URL, so run.dir is in the working directory instead")
+            root = "."
+        root = os.path.abspath(root)
         name = "run-%s-%s" % (time.strftime("%Y%m%d_%H%M%S"), util.generate_id())
         super().__init__(ours, os.path.join(root, "wandb", name, "files"))
 
