@@ -351,6 +351,7 @@ export class Aggregator {
     if (isWhole && !this.session.closing) this.diagnosis?.tick()
     this.adoptAsked()
     if (this.mayDeliver()) this.outboxes.tick()
+    else if (this.session.state === 'live') this.outboxes.lookForProblems()
     if (this.options.closing) this.reportCatchUp()
     if (isWhole) this.versions.tick()
     if (isWhole && !this.session.closing) this.summarizer.tick()

@@ -31,4 +31,9 @@ export interface Driver {
    * printed on the job's stderr. `project` may still be changed by `init()`.
    */
   preflight?: Driver['check']
+  /**
+   * The fields of the place that name the server. While it has received nothing of a run, `sync` replaces
+   * them by what is set then, so that a mistyped address can be corrected.
+   */
+  address?: readonly string[]
 }

@@ -7,11 +7,12 @@ import type { Gate } from '../http/gate.ts'
 import { HttpClient, type Connect } from '../http/index.ts'
 import { openRequestLog, type RequestLog } from '../http/request-log.ts'
 import { blockedBackend, checkSettingsOf, deferredPlace, isDeferred, withDeferred } from './blocked.ts'
-import type { Driver, Tools } from './driver.ts'
+import type { Driver, PlacedRun, Tools } from './driver.ts'
 import {
-  backendSettings, isOfEvents, keysOf, loadDrivers, takesFilesOnly, type Chosen, type Drivers,
+  backendSettings, isOfEntries, isOfEvents, keysOf, loadDrivers, takesFilesOnly, type Chosen, type Drivers,
 } from './index.ts'
-import type { Backend, BackendCheck } from './port.ts'
+import { readStatus } from './local.ts'
+import type { Backend, BackendCheck, BackendPlace } from './port.ts'
 
 /** What a backend works with, in this process only. */
 export interface Means extends Omit<Tools, 'connect'> {
@@ -40,7 +41,8 @@ export function openBackends(
     if (!isPlaced) chosen[name] = deferredPlace(name, means.settings, earlier)
     checkSettingsOf(name, means.settings)
     const settings = isPlaced ? means.settings : withDeferred(name, means.settings, earlier)
-    const place = isPlaced ? earlier : driver.place({ run, dir, settings })
+    const placed = { run, dir, settings }
+    const place = isPlaced ? corrected(name, driver, earlier, placed) : driver.place(placed)
     // Events and files in a bucket go by the run's own name, whoever has its key.
     const isKeyless = isOfEvents(name) || takesFilesOnly(name)
     const connect = connectBy(settings, log, isKeyless ? null : gate)
@@ -61,6 +63,17 @@ export function openBackends(
     }
   })
   return { backends, chosen }
+}
+
+function corrected(name: string, driver: Driver, place: BackendPlace, run: PlacedRun): BackendPlace {
+  const status = driver.address === undefined ? null : readStatus(run.dir)
+  if (status?.state !== 'ended') return place
+  const pending = status.backends.find((one) => one.name === name)?.pending ?? 0
+  const { admitted, merged, open } = status.books
+  if (pending === 0 || pending < (isOfEntries(name) ? admitted : merged + open)) return place
+  const given = Object.entries(driver.place(run))
+    .filter(([field, value]) => value !== '' && driver.address!.includes(field))
+  return { ...place, ...Object.fromEntries(given) }
 }
 
 const connectBy = (

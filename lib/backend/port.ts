@@ -76,6 +76,10 @@ export interface BackendUse {
   fault: string
   /** What is not as it should be, though it works; ''. */
   warning: string
+  /** Why it will not be able to deliver, if it knows before a call fails. Printed once, at once. */
+  problem?: string
+  /** Something that it does differently than configured. Printed once, at once. */
+  notice?: string
   /** Null: there was none. */
   calls: CallsStatus | null
 }

@@ -92,10 +92,13 @@ export class Outboxes {
     }
   }
 
-  private lookForProblems(): void {
+  /** Also works before delivery has begun. */
+  lookForProblems(): void {
     // While the run key is not confirmed, calls fail for a reason that the supervisor has printed.
     if (this.options.closing || this.options.held?.() != null) return
-    for (const { name } of this.backends) {
+    for (const one of this.backends) {
+      const { name } = one
+      this.problems.ask(one)
       const outboxes = this.senders.filter(({ backend }) => backend === name).map(({ outbox }) => outbox)
       this.problems.look(name, outboxes, monotonicMs(), this.phase)
     }

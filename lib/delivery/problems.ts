@@ -57,8 +57,17 @@ export class BackendProblems {
     if (lasting !== undefined) this.#cannotDeliver(backend, [lasting.fault])
   }
 
+  /** Takes what the backend knows by itself. */
+  ask(backend: Backend): void {
+    const { problem = '', notice = '' } = backend.use?.() ?? {}
+    if (problem !== '') this.#cannotDeliver(backend.name, [problem])
+    if (notice !== '') this.#add(`notice ${backend.name}`, `backend ${backend.name}: ${notice}`)
+  }
+
   #cannotDeliver(backend: string, reasons: readonly string[]): void {
-    const why = reasons.map((text) => text.replace(`${backend}: `, '').replace(/\.$/, '')).join('; ')
+    const why = reasons
+      .map((text) => text.replace(new RegExp(`^${backend}: `), '').replace(/\.$/, ''))
+      .join('; ')
     const consequence = 'The run is recorded locally; rankzero sync delivers it once this is fixed'
     this.#add(`backend ${backend}`, `backend ${backend} cannot deliver: ${why}. ${consequence}`)
   }

@@ -11,7 +11,7 @@ import { expectWhole, readWandb, wandbDirOf } from './wandb-reader.ts'
 
 let place: Place
 beforeEach(() => {
-  place = new Place({ WANDB_API_KEY: '' })
+  place = new Place({ WANDB_API_KEY: '', WANDB_MODE: 'offline' })
 })
 afterEach(() => {
   place.dispose()
@@ -62,6 +62,8 @@ print("hello")
   expect(read.exit).toBe(0)
   const assets = { pending: 0, rejected: 2 }
   expect(seen()).toMatchObject({ state: 'ended', pending: 0, assets, link: `wandb sync ${dir}` })
+  expect(done.stderr).toContain(`not uploaded, because WANDB_MODE is offline; upload it with: wandb sync`)
+  expect(done.stderr).toMatch(/backend wandb: rejected 2 assets \(notes, longlong/)
 })
 
 it('has each step once, though the head was killed and the run went on in a second life', async () => {
@@ -106,7 +108,7 @@ for file in "$2"/*.wandb; do : > "$file.synced"; done
   const server = createServer((_, response) => response.writeHead(404).end()).listen(0, '127.0.0.1')
   await new Promise((listening) => server.once('listening', listening))
   const env = {
-    PATH: `${place.root}:${process.env['PATH']}`, WANDB_API_KEY: 'k'.repeat(40),
+    PATH: `${place.root}:${process.env['PATH']}`, WANDB_API_KEY: 'k'.repeat(40), WANDB_MODE: '',
     WANDB_BASE_URL: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
   }
   const done = await place.run(['run', '--backend', 'wandb', '--', process.execPath, TRAINER], env)

@@ -24,7 +24,7 @@ function* always(fault: Fault): Generator<Fault> {
 
 it('those that work are whole while two hang, and sync brings the rest', async () => {
   const proxy = await new FaultyProxy(server.url, always('hang')).start()
-  place = new Place({ RANKZERO_MLFLOW_URL: proxy.url, RANKZERO_OTLP_URL: proxy.url, WANDB_API_KEY: '' })
+  place = new Place({ RANKZERO_MLFLOW_URL: proxy.url, RANKZERO_OTLP_URL: proxy.url, WANDB_MODE: 'offline' })
   const backends = 'mlflow,otlp,jsonl,tensorboard,wandb'
   const args = ['run', '--backend', backends, '--project', 'hangs', '--nproc', '4', '--']
   const started = place.start([...args, process.execPath, TRAINER], { ...place.endless, T_RATE: '50' })

@@ -26,7 +26,7 @@ beforeAll(() => {
 
 let place: Place
 beforeEach(() => {
-  place = new Place({ WANDB_API_KEY: '' })
+  place = new Place({ WANDB_API_KEY: '', WANDB_MODE: 'offline' })
 })
 afterEach(() => {
   place.dispose()
@@ -82,7 +82,7 @@ it('is read by `wandb sync`, which goes on when the run is over, and its server 
   const { port } = server.address() as AddressInfo
   const env = {
     ...QUIET, PATH: `${join(PACKAGE, 'bin')}:${process.env['PATH']}`, WANDB_API_KEY: 'k'.repeat(40),
-    WANDB_BASE_URL: `http://127.0.0.1:${port}`,
+    WANDB_BASE_URL: `http://127.0.0.1:${port}`, WANDB_MODE: '',
   }
   try {
     const done = await place.run(['run', '--backend', 'wandb', '--', process.execPath, TRAINER], env)
@@ -97,4 +97,45 @@ it('is read by `wandb sync`, which goes on when the run is over, and its server 
   } finally {
     server.close()
   }
+})
+
+it('uses the login that `wandb login` has stored, and is not done before an upload', async () => {
+  const logins: string[] = []
+  const server = createServer((request, response) => {
+    logins.push(`${request.headers['user-agent']} ${request.headers.authorization}`)
+    response.writeHead(401).end()
+  }).listen(0, '127.0.0.1')
+  await new Promise((listening) => server.once('listening', listening))
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const key = 'k'.repeat(40)
+  const env = { ...QUIET, PATH: `${join(PACKAGE, 'bin')}:${process.env['PATH']}`, WANDB_MODE: undefined }
+  try {
+    const login = await place.run([VENV_PYTHON, '-m', 'wandb', 'login', '--no-verify', '--host', url, key], {
+      ...env, WANDB_API_KEY: undefined, WANDB_BASE_URL: url,
+    })
+    expect(login.code, login.stderr).toBe(0)
+    const args = ['--backend', 'wandb', '--project', 'team/vision', '--tags', 't'.repeat(65)]
+    const done = await place.run(['run', ...args, '--', process.execPath, TRAINER], env)
+    expect(done.code, done.stderr).toBe(0)
+    expect(done.stderr).toContain(`backend wandb cannot deliver: ${url} rejected the API key`)
+    expect(done.stderr).toMatch(/project 'team\/vision' is uploaded as 'team-vision'.* cut to W&B's 64/)
+    const synced = await place.run(['sync'], env)
+    expect([synced.code, synced.stdout]).toEqual([4, expect.stringContaining('wandb sync: ')])
+    // Both rankzero and `wandb sync` have sent the stored key to the stored server.
+    const basic = `Basic ${Buffer.from(`api:${key}`).toString('base64')}`
+    expect(new Set(logins.filter((one) => one.endsWith(basic))).size).toBeGreaterThan(1)
+    const { project, tags } = readWandb(wandbDirOf(place)).run
+    const accepted = `import sys, wandb; wandb.Settings(project=sys.argv[1], run_tags=sys.argv[2:])`
+    const checked = await place.run([VENV_PYTHON, '-c', accepted, String(project), ...tags as string[]], env)
+    expect([project, checked.code], checked.stderr).toEqual(['team-vision', 0])
+  } finally {
+    server.close()
+  }
+})
+
+it('without a login, says so at the start and leaves the upload to sync', async () => {
+  const env = { WANDB_MODE: undefined, WANDB_BASE_URL: 'http://127.0.0.1:9' }
+  const done = await place.run(['run', '--backend', 'wandb', '--', process.execPath, TRAINER], env)
+  expect([done.code, done.stderr]).toEqual([0, expect.stringContaining('no login for http://127.0.0.1:9')])
+  expect((await place.run(['sync'], env)).code).toBe(4)
 })

@@ -25,6 +25,7 @@ export const driver: Driver = {
     parameter: rateText(settings.cometParameters), output: rateText(settings.cometOutput),
     other: rateText(settings.cometOther), points: `${settings.cometPoints}`,
   }),
+  address: ['server', 'workspace'],
   open: (place, tools, dir) => cometBackend(place, dir, accessOf(tools)),
   check: (place, project, tools) => checkComet(place, project, accessOf(tools)),
 }

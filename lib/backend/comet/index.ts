@@ -38,6 +38,7 @@ import { metricsBody, outputBody, type Kind } from './core-requests.ts'
 import { lineOf, metricsOf, systemOf } from './core-values.ts'
 import { Experiment } from './experiment.ts'
 import { apiKeyOf, Http, type HttpOptions } from './http.ts'
+import { preflight } from './preflight.ts'
 import { verify } from './verify.ts'
 import { VersionUpload } from './version-upload.ts'
 
@@ -87,6 +88,7 @@ export function cometBackend(place: BackendPlace, dir: string, access: CometAcce
       const warning = warnings.filter((text) => text !== '').join('; ')
       return { budget: budget.use('calls', monotonicMs()), fault, warning, calls: http.client.calls.view() }
     },
+    preflight: () => preflight(parts().http, key, place['workspace'] || null),
     hurry: (isPatient) => parts().budget.hurry(isPatient),
     rows: {
       ...rowWriter(() => parts().experiment, batches, place, rates),

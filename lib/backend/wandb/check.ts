@@ -3,10 +3,12 @@ import { isAnswer, remedyOf } from '../../http/core-answer.ts'
 import { proxyOf } from '../../http/way.ts'
 import { WANDB_CHECK_MS } from './limits.ts'
 import type { BackendCheck, BackendPlace, Finding } from '../port.ts'
-import { projectOf } from './core-facts.ts'
-import { isLoggedIn, programOf, reach, SERVER, type WandbAccess } from './login.ts'
+import { said as saidText } from '../core-outcome.ts'
+import { givenProject, givenTags, projectOf } from './core-facts.ts'
+import { renamingText } from './core-names.ts'
+import { loginOf, programOf, reach, SERVER, whyOffline, type WandbAccess } from './login.ts'
 
-/** What an upload at the end of a run needs; the key itself is only tried by W&B's program. */
+/** What an upload at the end of a run needs. */
 export async function checkWandb(
   place: BackendPlace, project: string, access: WandbAccess,
 ): Promise<BackendCheck> {
@@ -26,21 +28,40 @@ export async function checkWandb(
     found('error', `${program} --version printed no version: ${said?.stderr.trim().split('\n').at(-1) ?? ''}`,
       'pip install --upgrade wandb')
   }
-  const { key } = access
-  if ('why' in key) found('error', key.why, 'correct the setting')
-  else if (!isLoggedIn(access)) {
-    const remedy = `set WANDB_API_KEY or run wandb login, ${byHand}`
-    found('warning', 'no API key is set, or WANDB_MODE is offline', remedy)
-  }
+  const offline = whyOffline(process.env)
+  if (offline !== '') found('info', `runs are not uploaded, because ${offline}`, 'run wandb sync later')
   const server = access.server ?? SERVER
-  const [got, proxy] = await proxyOf(server, () => reach(access))
-  if (!isAnswer(got)) {
-    found('error', `cannot reach ${server}: ${got.message}`,
-      remedyOf(got, 'WANDB_BASE_URL') || 'check WANDB_BASE_URL, and HTTPS_PROXY if you use a proxy')
-  }
+  const [ofLogin, proxy] = await proxyOf(server, () => checkLogin(access))
+  for (const { level, what, remedy } of ofLogin) found(level, what, remedy)
+  const renaming = renamingText(givenProject(project, place), givenTags(place))
+  if (renaming !== '') found('warning', renaming, 'choose names that W&B accepts')
   const facts = {
     server, proxy: proxy ?? 'none', entity: place['entity'] || null, project: projectOf(project, place),
     program, version,
   }
   return { name: 'wandb', facts, findings }
+}
+
+/** Whether there is a login, and the server accepts it. Nothing is sent in offline mode or without one. */
+export async function checkLogin(access: WandbAccess): Promise<Finding[]> {
+  if (whyOffline(process.env) !== '') return []
+  const error = (what: string, remedy: string): Finding[] => [{ level: 'error', what, remedy }]
+  const login = loginOf(access, process.env)
+  if (!('key' in login)) return error(login.what, login.remedy)
+  const server = access.server ?? SERVER
+  const got = await reach(access, login.key)
+  if (!isAnswer(got)) {
+    return error(`cannot reach ${server}: ${got.message}`,
+      remedyOf(got, 'WANDB_BASE_URL') || 'check WANDB_BASE_URL, and HTTPS_PROXY if you use a proxy')
+  }
+  const { status, body, text } = got
+  const data = body?.['data'] as { viewer?: unknown } | null | undefined
+  if (status === 401 || status === 403 || data?.viewer === null) {
+    return login.key === '' ? [] : error(`${server} rejected the API key: HTTP ${status}${saidText(text)}`,
+      'correct WANDB_API_KEY, or run wandb login --relogin')
+  }
+  // A busy server says nothing about the configuration.
+  if (data !== undefined || body?.['errors'] !== undefined || status === 429 || status >= 500) return []
+  return error(`${server} does not respond like a W&B server: HTTP ${status}${saidText(text)}`,
+    'check WANDB_BASE_URL')
 }

@@ -6,13 +6,20 @@
 import { uniqueAxisNames, uniqueNames } from '../../record/role-names.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import type { BackendPlace } from '../port.ts'
+import { validProject, validTag } from './core-names.ts'
 import {
   exitRecord, item, preemptingRecord, type Environment, type RunFacts,
 } from './core-records.ts'
 
 /** What a run says of its project counts before WANDB_PROJECT, as for W&B's package. */
-export const projectOf = (project: string, place: BackendPlace): string =>
+export const givenProject = (project: string, place: BackendPlace): string =>
   project !== 'default' ? project : place['project'] || 'uncategorized'
+
+export const projectOf = (project: string, place: BackendPlace): string =>
+  validProject(givenProject(project, place))
+
+export const givenTags = (place: BackendPlace, ofRun: readonly string[] = []): string[] =>
+  [...(place['tags'] ?? '').split(','), ...ofRun].filter(Boolean)
 
 /** As W&B's package has it: `id` may be in its addresses, and is the last part of the directory's name. */
 export function runFactsOf(picture: RunStatus, place: BackendPlace): RunFacts {
@@ -28,7 +35,7 @@ export function runFactsOf(picture: RunStatus, place: BackendPlace): RunFacts {
   return {
     id: place['id'] ?? '', entity: place['entity'] ?? '',
     project: projectOf(project, place), name, group, notes,
-    tags: [...new Set([...(place['tags'] ?? '').split(','), ...picture.tags ?? []])].filter(Boolean),
+    tags: [...new Set(givenTags(place, picture.tags).map(validTag))],
     host: picture.host, startedAt: Number(place['at']), config, remote: provenance.remote ?? '',
     commit: provenance.commit ?? '',
   }

@@ -1,13 +1,40 @@
+import { messageOf, RankzeroError } from '../../base/errors.ts'
+import { readUrl } from '../../config/values.ts'
 import type { Driver, Tools } from '../driver.ts'
-import { checkWandb } from './check.ts'
+import { checkLogin, checkWandb } from './check.ts'
+import { isValidEntity } from './core-names.ts'
 import { placeOf, wandbBackend } from './index.ts'
 import type { WandbAccess } from './login.ts'
+import { storedSetting } from './stored.ts'
 
 const wandbAccessOf = ({ keys, settings, connect }: Tools): WandbAccess =>
-  ({ key: keys.wandbApiKey, server: settings.wandbUrl, connect })
+  ({ key: keys.wandbApiKey, server: serverOf(settings.wandbUrl), connect })
+
+/** `wandb login --host` stores the server in the settings file. */
+function serverOf(given: string | null): string | null {
+  const url = given ?? (storedSetting('base_url', process.env) || null)
+  try {
+    return url === null ? null : readUrl(url)
+  } catch (error) {
+    const [place, why] = given === null ? ['base_url in the wandb settings file', messageOf(error)]
+      : ['WANDB_BASE_URL', 'it must begin with http:// or https://']
+    throw new RankzeroError('CONFIG', `${place} is invalid: ${why}`, 'set WANDB_BASE_URL=https://HOST')
+  }
+}
 
 export const driver: Driver = {
-  place: ({ run, dir, settings }) => placeOf(run, settings.wandbDir ?? dir, settings),
+  place({ run, dir, settings }) {
+    const { tags, rankSeries } = settings
+    const wandbEntity = settings.wandbEntity ?? storedSetting('entity', process.env)
+    const wandbProject = settings.wandbProject ?? storedSetting('project', process.env)
+    if (!isValidEntity(wandbEntity)) {
+      throw new RankzeroError('CONFIG', `the W&B entity '${wandbEntity}' contains one of / \\ # ? % :`,
+        'set WANDB_ENTITY to the name of a user or team')
+    }
+    return placeOf(run, settings.wandbDir ?? dir, { wandbEntity, wandbProject, tags, rankSeries })
+  },
   open: (place, tools, dir) => wandbBackend(place, dir, wandbAccessOf(tools)),
   check: (place, project, tools) => checkWandb(place, project, wandbAccessOf(tools)),
+  preflight: async (_place, _project, tools) =>
+    ({ name: 'wandb', facts: {}, findings: await checkLogin(wandbAccessOf(tools)) }),
 }

@@ -53,7 +53,8 @@ const can: Capabilities = {
 export function wandbBackend(place: BackendPlace, runDir: string, access: WandbAccess): Backend {
   const choice = (place['rankSeries'] ?? 'none') as RankSeries
   const startedAt = Number(place['at'])
-  const run = new WandbRun(place, new Upload(place, access))
+  const upload = new Upload(place, access)
+  const run = new WandbRun(place, upload)
   const steps = (parts: readonly Uint8Array[]): Uint8Array => packSteps(parts, startedAt)
   const assets = new AssetWriter(new WandbFiles(run, place, dirname(runDir)), dirname(runDir))
   return {
@@ -63,7 +64,10 @@ export function wandbBackend(place: BackendPlace, runDir: string, access: WandbA
       run.status(picture)
       return true
     },
-    use: () => ({ fault: run.fault, warning: assets.warning, calls: null, link: run.link }),
+    use: () => ({
+      fault: run.fault, warning: [assets.warning, upload.warning].filter(Boolean).join('; '), calls: null,
+      link: run.link, problem: run.problem, notice: run.notice,
+    }),
     rows: {
       ...writerOf(run, 'rows', steps, (row) => {
         const points = pointsOf(row, choice)

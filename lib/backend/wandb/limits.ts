@@ -20,3 +20,7 @@ export const WANDB_SAID_CHARS = 2000
 export const WANDB_LOOK_MS = 250
 /** So long (ms) its server, or its program, may take to show that it is there. */
 export const WANDB_CHECK_MS = 10_000
+/** The longest project name and tag that the wandb package accepts (characters). */
+export const [WANDB_PROJECT_CHARS_MAX, WANDB_TAG_CHARS_MAX] = [128, 64] as const
+/** The wandb command may be beside the job's Python, which the provenance names within this time (ms). */
+export const WANDB_PROVENANCE_MS = 5000

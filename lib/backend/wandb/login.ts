@@ -1,11 +1,11 @@
-import { accessSync, constants, readFileSync } from 'node:fs'
-import { homedir } from 'node:os'
+import { accessSync, constants, existsSync } from 'node:fs'
 import { basename, delimiter, dirname, join, resolve } from 'node:path'
 import type { Key } from '../../config/keys.ts'
 import type { Answer, Failure } from '../../http/core-answer.ts'
 import type { Connect } from '../../http/index.ts'
 import { WANDB_CHECK_MS } from './limits.ts'
 import type { Provenance } from '../../record/provenance.ts'
+import { netrcKey, pathIn, storedSetting } from './stored.ts'
 
 /** What `wandb sync` needs to be let in. */
 export interface WandbAccess {
@@ -18,6 +18,10 @@ export interface WandbAccess {
 
 /** Where W&B's package brings runs to, if nobody says otherwise. */
 export const SERVER = 'https://api.wandb.ai'
+/** The names of that server, under which older and newer versions of `wandb login` store its key. */
+const CLOUD_HOSTS = ['api.forge.coreweave.com', 'api.wandb.ai']
+export const TOKEN_FILE = 'WANDB_IDENTITY_TOKEN_FILE'
+export const NO_PROGRAM = "the wandb command is not on PATH or beside the job's Python; run pip install wandb"
 
 /** W&B's program: on PATH, or beside the Python that the job was started with; null: it is not there. */
 export function programOf({ command = '', directory = '/' }: Provenance): string | null {
@@ -38,33 +42,49 @@ function isProgram(path: string): boolean {
   }
 }
 
-/**
- * Whether anybody answers there, whatever it is. W&B's program tries again and again, and says nothing of it.
- */
-export async function reach({ server, connect }: WandbAccess): Promise<Answer | Failure> {
-  const client = connect({ server: (server ?? SERVER).replace(/\/+$/, '') })
-  try {
-    return await client.call({ method: 'GET', path: '/' }, AbortSignal.timeout(WANDB_CHECK_MS))
-  } finally {
-    client.close()
+/** Why nothing is uploaded although nothing is wrong; '' if uploads are wanted. */
+export function whyOffline(env: NodeJS.ProcessEnv): string {
+  const mode = env['WANDB_MODE'] || storedSetting('mode', env)
+  if (!['offline', 'dryrun', 'disabled'].includes(mode)) return ''
+  return env['WANDB_MODE'] ? `WANDB_MODE is ${mode}` : `the wandb settings file has mode ${mode}`
+}
+
+/** `key` is '' for an identity token, which only the wandb package can exchange for access. */
+export type Login = { key: string } | { what: string; remedy: string }
+
+/** In the order of the wandb package: API key, identity token file, netrc. */
+export function loginOf({ key, server }: WandbAccess, env: NodeJS.ProcessEnv): Login {
+  if ('why' in key) return { what: key.why, remedy: '' }
+  const token = env[TOKEN_FILE]
+  if (token && key.value !== '') {
+    return { what: `both an API key and ${TOKEN_FILE} are set`, remedy: 'unset one of them' }
   }
+  if (token) {
+    return existsSync(pathIn(env, token)) ? { key: '' }
+      : { what: `${TOKEN_FILE} is ${token}, which does not exist`, remedy: 'correct the path' }
+  }
+  // As written in the URL: new URL() would drop a default port, and wandb does not.
+  const hosts = server === null ? CLOUD_HOSTS : [server.split('/')[2] ?? '']
+  const machines = CLOUD_HOSTS.includes(hosts[0]!) ? [...hosts, ...CLOUD_HOSTS] : hosts
+  const found = key.value || machines.map((machine) => netrcKey(machine, env)).find(Boolean)
+  return found ? { key: found }
+    : { what: `no login for ${server ?? SERVER}`, remedy: 'set WANDB_API_KEY or run wandb login' }
 }
 
 /**
- * By a key, or by `wandb login`, which keeps it in the file that curl reads, too; and nobody has told W&B's
- * package to call no server.
+ * Asks the server who is logged in. W&B's program would retry an unreachable server for long, without a word.
  */
-export function isLoggedIn({ key, server }: WandbAccess): boolean {
-  if (['offline', 'dryrun', 'disabled'].includes(process.env['WANDB_MODE'] ?? '')) return false
-  if ('value' in key && key.value !== '') return true
-  const host = new URL(server ?? SERVER).hostname.replaceAll('.', '\\.')
-  const files = [process.env['NETRC'], join(homedir(), '.netrc'), join(homedir(), '_netrc')]
-  const entry = new RegExp(`^\\s*machine\\s+${host}\\s`, 'm')
-  return files.some((path) => {
-    try {
-      return path !== undefined && entry.test(readFileSync(path, 'utf8'))
-    } catch {
-      return false
-    }
+export async function reach({ server, connect }: WandbAccess, key = ''): Promise<Answer | Failure> {
+  const basic = Buffer.from(`api:${key}`).toString('base64')
+  const client = connect({
+    server: (server ?? SERVER).replace(/\/+$/, ''),
+    headers: { 'content-type': 'application/json', ...key !== '' && { authorization: `Basic ${basic}` } },
+    secrets: key === '' ? [] : [[basic, 'the key'], [key, 'the key']],
   })
+  try {
+    const body = JSON.stringify({ query: 'query Viewer { viewer { id } }' })
+    return await client.call({ method: 'POST', path: '/graphql', body }, AbortSignal.timeout(WANDB_CHECK_MS))
+  } finally {
+    client.close()
+  }
 }

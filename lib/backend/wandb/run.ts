@@ -1,15 +1,19 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { monotonicMs, wallMs } from '../../base/clock.ts'
-import { WANDB_TELL_MS } from './limits.ts'
+import { WANDB_PROVENANCE_MS, WANDB_TELL_MS } from './limits.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import type { BackendPlace, Outcome } from '../port.ts'
 import { LOG_HEAD } from './core-log.ts'
-import { axesOf, endOf, environmentOf, requirementsOf, runFactsOf, saidOf, shownOf } from './core-facts.ts'
+import {
+  axesOf, endOf, environmentOf, givenProject, givenTags, requirementsOf, runFactsOf, saidOf, shownOf,
+} from './core-facts.ts'
+import { renamingText } from './core-names.ts'
 import {
   configRecord, environmentRecord, fileRecord, headerRecord, item, metricRecord, OF_WANDB, runRecord,
   summaryRecord,
 } from './core-records.ts'
+import { NO_PROGRAM, programOf, whyOffline } from './login.ts'
 import { rewriteHistory } from './rewrite.ts'
 import { RunFile, type Ending } from './run-file.ts'
 import type { Upload } from './upload.ts'
@@ -25,6 +29,8 @@ export class WandbRun {
   private told = ''
   private readonly toldAxes = new Map<string, string>()
   private toldAt = -Infinity
+  private readonly createdAt = monotonicMs()
+  private lacksProgram: boolean | null = null
 
   constructor(place: BackendPlace, upload: Upload) {
     this.place = place
@@ -34,6 +40,21 @@ export class WandbRun {
 
   get fault(): string {
     return this.upload.fault
+  }
+
+  get notice(): string {
+    const { picture, place } = this
+    if (picture === null) return ''
+    return renamingText(givenProject(picture.project, place), givenTags(place, picture.tags))
+  }
+
+  /** Looked for once, as soon as the job's Python is known. */
+  get problem(): string {
+    const made = this.picture?.provenance
+    if (made?.command !== undefined || monotonicMs() - this.createdAt >= WANDB_PROVENANCE_MS) {
+      this.lacksProgram ??= whyOffline(process.env) === '' && programOf(made ?? {}) === null
+    }
+    return this.lacksProgram === true ? NO_PROGRAM : ''
   }
 
   /** Where people see the run, or how it gets there. */

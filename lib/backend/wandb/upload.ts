@@ -10,7 +10,10 @@ import { commandLine } from '../../record/command-line.ts'
 import type { Provenance } from '../../record/provenance.ts'
 import { callText } from '../core-outcome.ts'
 import type { BackendPlace, Outcome } from '../port.ts'
-import { isLoggedIn, programOf, reach, SERVER, type WandbAccess } from './login.ts'
+import {
+  loginOf, NO_PROGRAM, programOf, reach, SERVER, TOKEN_FILE, whyOffline, type WandbAccess,
+} from './login.ts'
+import { pathIn } from './stored.ts'
 
 /**
  * Brings a run directory to W&B by W&B's own program, `wandb sync`.
@@ -20,6 +23,7 @@ import { isLoggedIn, programOf, reach, SERVER, type WandbAccess } from './login.
  * or W&B's own mark that it is done. What it says is in `logs/sync.log` of the directory.
  */
 export class Upload {
+  warning = ''
   private readonly dir: string
   private readonly file: string
   private readonly access: WandbAccess
@@ -45,7 +49,7 @@ export class Upload {
       ? 'wandb sync is still uploading in the background: run rankzero sync to wait for it' : ''
   }
 
-  /** To be asked again while it is at work. Nothing is done without a key, or without W&B's package. */
+  /** To be asked again while it is at work. Only offline mode is done without an upload. */
   async send(made: Provenance): Promise<Outcome> {
     if (this.isAtWork()) return { is: 'wait', afterMs: WANDB_LOOK_MS }
     const mark = `${this.file}.synced`
@@ -61,12 +65,18 @@ export class Upload {
       const why = this.why || this.said() || 'exited without output'
       return { is: 'later', stuck: true, message: `wandb sync: ${why}` }
     }
+    const offline = whyOffline(process.env)
+    if (offline !== '') {
+      this.warning = `the run was not uploaded, because ${offline}; upload it with: ${this.link}`
+      return { is: 'done' }
+    }
     const { key } = this.access
     if ('why' in key) return { is: 'later', stuck: true, message: key.why }
     const program = programOf(made)
-    if (program === null || !isLoggedIn(this.access)) return { is: 'done' }
-    const got = await reach(this.access)
-    if (!isAnswer(got)) {
+    if (program === null) return { is: 'later', stuck: true, message: NO_PROGRAM }
+    // Without a login that is known here, `wandb sync` decides: it may know other ones.
+    const got = 'key' in loginOf(this.access, process.env) ? await reach(this.access) : null
+    if (got !== null && !isAnswer(got)) {
       return { is: 'later', message: callText(got, this.access.server ?? SERVER, 'WANDB_BASE_URL') }
     }
     this.start(program, key.value)
@@ -75,7 +85,13 @@ export class Upload {
 
   private start(program: string, key: string): void {
     const { server } = this.access
-    const login = { ...key !== '' && { WANDB_API_KEY: key }, ...server && { WANDB_BASE_URL: server } }
+    const login: NodeJS.ProcessEnv = {
+      ...key !== '' && { WANDB_API_KEY: key }, ...server && { WANDB_BASE_URL: server },
+    }
+    // It works in another directory than the job.
+    for (const name of [TOKEN_FILE, 'NETRC', 'WANDB_CONFIG_DIR', 'WANDB_CREDENTIALS_FILE']) {
+      if (process.env[name]) login[name] = pathIn(process.env, process.env[name])
+    }
     this.isStarted = true
     this.why = ''
     try {
@@ -129,9 +145,9 @@ export class Upload {
   /** Its last words, in one line, without the key. */
   private said(): string {
     try {
-      const { key } = this.access
+      const login = loginOf(this.access, process.env)
       const text = readFileSync(this.log, 'utf8').slice(-WANDB_SAID_CHARS)
-      const safe = 'value' in key && key.value !== '' ? text.replaceAll(key.value, 'the key') : text
+      const safe = 'key' in login && login.key !== '' ? text.replaceAll(login.key, 'the key') : text
       const lines = safe.replace(/\x1b\[[\d;]*m/g, '').split(/[\r\n]+/)
       return lines.filter((line) => line.trim() !== '').join('; ')
     } catch {

@@ -1,0 +1,60 @@
+/** What `wandb login`, `wandb init` and `wandb offline` have stored, read as the wandb package reads it. */
+import { existsSync } from 'node:fs'
+import { homedir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { readPlain } from '../../base/files.ts'
+import { entriesOf } from '../../config/ini.ts'
+import { CONFIG_BYTES_MAX } from '../../config/limits.ts'
+import { decodeText } from '../../record/decode.ts'
+
+type Env = NodeJS.ProcessEnv
+
+const homeOf = (env: Env): string => env['HOME'] || homedir()
+
+/** Relative to the job's working directory, which is not that of the aggregator. */
+export const pathIn = (env: Env, path: string): string =>
+  resolve(
+    env['RANKZERO_WORKDIR'] || '.',
+    path.replace(/^~(?=\/|$)/, () => homeOf(env)),
+  )
+
+/** A file that cannot be read counts as empty, as in wandb. */
+function textOf(path: string): string {
+  try {
+    return decodeText(readPlain(path, CONFIG_BYTES_MAX))
+  } catch {
+    return ''
+  }
+}
+
+/** From the settings file of the working directory, or else that of the user; '' if neither has it. */
+export function storedSetting(name: 'base_url' | 'entity' | 'project' | 'mode', env: Env): string {
+  const root = pathIn(env, env['WANDB_DIR'] || '.')
+  const folders = [
+    join(root, existsSync(join(root, '.wandb')) ? '.wandb' : 'wandb'),
+    pathIn(env, env['WANDB_CONFIG_DIR'] || '~/.config/wandb'),
+  ]
+  const values = folders.map(
+    (folder) => entriesOf(textOf(join(folder, 'settings')), 'settings').get(`[default] ${name}`)?.raw,
+  )
+  return values.find(Boolean) ?? ''
+}
+
+/** The password for `machine`, which includes the port if the server's URL has one; '' if there is none. */
+export function netrcKey(machine: string, env: Env): string {
+  const usual = ['.netrc', '_netrc'].map((name) => join(homeOf(env), name))
+  const path = env['NETRC'] ? pathIn(env, env['NETRC']) : usual.find((one) => existsSync(one))
+  const words = (path === undefined ? '' : textOf(path)).replace(/^\s*#.*$/gm, '').match(/"[^"]*"|\S+/g) ?? []
+  const passwords = new Map<string | null, string>()
+  let host: string | null = ''
+  for (let at = 0; at < words.length; at++) {
+    const word = words[at]
+    if (word === 'default') host = null
+    else if (['machine', 'login', 'user', 'account', 'password'].includes(word!)) {
+      const value = (words[++at] ?? '').replace(/^"(.*)"$/, '$1')
+      if (word === 'machine') host = value
+      else if (word === 'password') passwords.set(host, value)
+    }
+  }
+  return passwords.get(machine) ?? passwords.get(null) ?? ''
+}
