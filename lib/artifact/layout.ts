@@ -8,7 +8,8 @@ import { existsSync, lstatSync, readdirSync, rmSync, symlinkSync, unlinkSync } f
 import { join } from 'node:path'
 import { errnoOf } from '../base/errors.ts'
 import { replaceFile } from '../base/temporary.ts'
-import { INDEX_TYPE, LAYOUT, REFERENCE_NAME, type Descriptor } from './core-manifest.ts'
+import { INDEX_TYPE, LAYOUT, type Descriptor } from './core-manifest.ts'
+import { nameAnnotations } from './core-oci-name.ts'
 import { makeDirectories, modesOf } from './sharing.ts'
 
 const blobsOf = (store: string): string => join(store, 'blobs', 'sha256')
@@ -65,6 +66,14 @@ export function unlinkBlob(store: string, digest: string): void {
   if (!hasLinkCycle(store)) rmSync(join(blobsOf(store), digest), { force: true })
 }
 
+/** An earlier release that shares the store removes contents and leaves their links. */
+export function unlinkDangling(store: string): void {
+  if (hasLinkCycle(store) || !existsSync(blobsOf(store))) return
+  for (const digest of readdirSync(blobsOf(store))) {
+    if (!existsSync(join(blobsOf(store), digest))) unlinkBlob(store, digest)
+  }
+}
+
 export interface Published {
   manifest: Descriptor
   /** `net:3`, `net:production`. */
@@ -74,7 +83,7 @@ export interface Published {
 /** Only while the registry's lock is held: else an older one could come last. */
 export function writeIndex(store: string, published: readonly Published[]): void {
   const manifests = published.map(({ manifest, reference }) =>
-    ({ ...manifest, annotations: { [REFERENCE_NAME]: reference } }))
+    ({ ...manifest, annotations: nameAnnotations(reference) }))
   replace(store, 'index.json', JSON.stringify({ schemaVersion: 2, mediaType: INDEX_TYPE, manifests }))
 }
 

@@ -104,3 +104,5 @@ export const S3_LOCK_MS = 5 * MINUTE
 export const S3_UNNEEDED_MAX = 800_000
 /** gc aborts multipart uploads that began longer ago (ms). Younger ones may be resumed. */
 export const S3_UPLOAD_KEEP_MS = 7 * 24 * 60 * MINUTE
+/** Hex digits of the hash that keeps names apart when they are reduced to the characters that OCI allows. */
+export const OCI_NAME_HASH_CHARS = 8

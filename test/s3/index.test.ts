@@ -1,7 +1,7 @@
 /** The index of a bucket that several stores push to. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { describeVersion } from '../../lib/artifact/core-manifest.ts'
+import { describeVersion, REFERENCE_NAME, type Descriptor } from '../../lib/artifact/core-manifest.ts'
 import {
   addEntries, emptyIndex, findEntry, hexOf, indexText, parseIndex, withoutRemoved, type Entry,
 } from '../../lib/artifact/remote/core-index.ts'
@@ -42,4 +42,19 @@ test('descriptors of other tools are kept, and an index of another tool is refus
   const index = { ...emptyIndex(), foreign: [offer(0, 1).manifest] }
   expect(parseIndex(indexText(index), '')).toEqual(index)
   expect(() => parseIndex('{"schemaVersion":2,"manifests":[]}', 'there')).toThrow('another tool')
+})
+
+test('every name and alias gets an OCI reference of its own, and is read back unchanged', () => {
+  const component = '[A-Za-z0-9]+(([-._:@+]|--)[A-Za-z0-9]+)*'
+  const word = fc.string({ unit: fc.constantFrom(...'ab-_.= é模+'), minLength: 1, maxLength: 4 })
+  const names = fc.uniqueArray(fc.array(word, { minLength: 1, maxLength: 2 }).map((parts) => parts.join('/')))
+  fc.assert(fc.property(names, word, (all, alias) => {
+    const index = emptyIndex()
+    addEntries(index, all.map((name, i) => ({ ...offer(i, 1), name, aliases: [[alias, 1]] })))
+    const { manifests } = JSON.parse(indexText(index)) as { manifests: Descriptor[] }
+    const references = manifests.map(({ annotations }) => annotations![REFERENCE_NAME])
+    for (const reference of references) expect(reference).toMatch(RegExp(`^${component}(/${component})*$`))
+    expect(new Set(references).size).toBe(2 * all.length)
+    expect(parseIndex(indexText(index), '')).toEqual(index)
+  }))
 })

@@ -6,8 +6,9 @@
  * Invariants: a number is never given to another version; descriptors that other tools add are kept.
  */
 import { RankzeroError } from '../../base/errors.ts'
-import { INDEX_TYPE, REFERENCE_NAME, type Descriptor } from '../core-manifest.ts'
+import { INDEX_TYPE, type Descriptor } from '../core-manifest.ts'
 import { LATEST } from '../core-names.ts'
+import { nameAnnotations } from '../core-oci-name.ts'
 import {
   collectionOf, labelerOf, lookupIn, resolveReference, scopeOf, type Lookup,
 } from '../core-projects.ts'
@@ -66,9 +67,9 @@ export function indexText({ entries, removed, sweep, foreign, damaged }: RemoteI
     aliases.map(([alias]) => ({ name: `${name}:${alias}`, project }))
   const labelOf = labelerOf(entries.flatMap(aliasesOf))
   const own = entries.flatMap(({ manifest, ...entry }) => [
-    { ...manifest, annotations: { [REFERENCE_NAME]: idOf(entry), [OF_VERSION]: JSON.stringify(entry) } },
+    { ...manifest, annotations: { ...nameAnnotations(idOf(entry)), [OF_VERSION]: JSON.stringify(entry) } },
     ...aliasesOf(entry).map((alias) =>
-      ({ ...manifest, annotations: { [REFERENCE_NAME]: labelOf(alias), [OF_VERSION]: '' } })),
+      ({ ...manifest, annotations: { ...nameAnnotations(labelOf(alias)), [OF_VERSION]: '' } })),
   ])
   return JSON.stringify({
     schemaVersion: 2, mediaType: INDEX_TYPE, manifests: [...own, ...foreign],
