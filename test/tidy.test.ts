@@ -25,8 +25,11 @@ const ORDER = [
 ]
 /** The only rooms that may name a library; every library that lib/ uses is here. */
 const LIBRARIES: Record<string, string[]> = {
+  '@aws-sdk/credential-provider-ini': ['s3'],
+  '@aws-sdk/credential-provider-node': ['s3'],
   '@preact/signals': ['ui'],
-  'async-mutex': ['lock', 'session'],
+  '@smithy/core/config': ['s3'],
+  'async-mutex': ['lock', 's3', 'session'],
   'aws4fetch': ['s3'],
   'better-sqlite3': ['ledger'],
   'commander': ['cli'],
@@ -173,7 +176,7 @@ function libraryRooms(sources: Source[]): string[] {
 }
 
 function unusedDependencies(sources: Source[], dependencies: string[]): string[] {
-  const used = new Set(sources.flatMap(literalsOf).map((name) => name.replace(/\/src\/.*/, '')))
+  const used = new Set(sources.flatMap(literalsOf).map((name) => name.replace(/\/(src\/.*|config$)/, '')))
   return dependencies.filter((name) => !used.has(name)).map((name) => `package.json: nobody imports ${name}`)
 }
 

@@ -115,7 +115,7 @@ const KINDS: Readonly<Record<string, Kind>> = {
     ofAssets: true,
     ofVersions: true,
     filesOnly: true,
-    load: () => import('./s3/driver.ts'),
+    load: async () => (await import('./s3/driver.ts')).loadS3(),
   },
   webhook: {
     keys: ['webhookUrl', 'webhookSecret'],

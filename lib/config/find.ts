@@ -122,6 +122,7 @@ function shown(raw: unknown): string {
 export const PATH_VARIABLES: readonly string[] = [
   ...SETTING_NAMES.map(settingOf).filter(({ kind }) => kind.type === 'path').flatMap(({ env }) => env),
   'COMET_CONFIG', 'AWS_CONFIG_FILE', 'AWS_SHARED_CREDENTIALS_FILE', 'AWS_CA_BUNDLE',
+  'AWS_WEB_IDENTITY_TOKEN_FILE', 'AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE',
 ]
 
 /**

@@ -1,13 +1,14 @@
 /** Signed calls to one bucket. Short failures are retried, and the region of the bucket is followed. */
 import { createHash } from 'node:crypto'
-import { monotonicMs, sleep } from '../base/clock.ts'
+import { sleep } from '../base/clock.ts'
 import { isAnswer, isUnsent, type Answer, type Failure } from '../http/core-answer.ts'
 import { HttpClient, type Connect, type HttpRequest, type WholeAnswer } from '../http/index.ts'
-import { S3_CREDENTIALS_MS, S3_PAGE_BYTES_MAX, S3_RETRY_MS, S3_TRIES } from './limits.ts'
-import { bucketUrl, isRegion, requestPath } from './core-address.ts'
+import { S3_PAGE_BYTES_MAX, S3_RETRY_MS, S3_TRIES } from './limits.ts'
+import { bucketUrl, isRegion, requestPath, type Endpoint } from './core-address.ts'
 import { S3Error } from './core-error.ts'
 import { textOf } from './core-xml.ts'
-import { accessOf, credentialsOf, type Access, type Credentials } from './environment.ts'
+import { CredentialCache } from './credentials.ts'
+import { accessOf, type Access, type Credentials } from './environment.ts'
 
 export interface S3Request extends Omit<HttpRequest, 'path' | 'gzip'> {
   /** '' addresses the bucket itself. */
@@ -23,48 +24,58 @@ export const sha256Of = (data: string | Uint8Array): string => createHash('sha25
 const isPassing = (got: Answer | Failure): boolean => isAnswer(got)
   ? [409, 429, 500, 502, 503, 504].includes(got.status) : !isUnsent(got) && !/TIME/.test(got.code)
 
+/** Temporary credentials can end early. The answer to HEAD does not say what is wrong. */
+const mayBeExpired = (got: Answer, { sessionToken }: Credentials): boolean =>
+  sessionToken !== undefined && (got.text === '' || /Token|InvalidAccessKeyId/.test(textOf(got.text, 'Code')))
+
+function vendorOf({ headers }: Answer): Connection['vendor'] {
+  if (headers['x-guploader-uploadid'] !== undefined) return 'google'
+  return headers['server']?.startsWith('MinIO') ? 'minio' : null
+}
+
 export class Connection {
+  /** The client of the latest call to the bucket. */
+  client: HttpClient | null = null
+  /** The kind of server, if its answers have shown one that needs special treatment. */
+  vendor: 'google' | 'minio' | null = null
+  /** Ceph RGW and DigitalOcean Spaces match an ETag in If-Match only without its quotes. */
+  quotesEtags = true
   readonly #bucket: string
   readonly #env: NodeJS.ProcessEnv
   readonly #connect: Connect
-  readonly #access: Access
-  /** By URL, which changes when AWS names another region. */
+  #access: Access | null = null
+  /** By URL: the bucket's, which changes when AWS names another region, and those of STS and SSO. */
   readonly #clients = new Map<string, HttpClient>()
-  /** The clients keep this list, so they also hide credentials that are read later. */
-  readonly #secrets: [string, string][] = []
   readonly #signingKeys = new Map<string, ArrayBuffer>()
-  #credentials: { value: Promise<Credentials>; until: number } | null = null
+  readonly #credentials: CredentialCache
 
   constructor(bucket: string, env: NodeJS.ProcessEnv, connect?: Connect) {
     this.#bucket = bucket
     this.#env = env
     this.#connect = connect ?? ((options) => new HttpClient(options))
-    this.#access = accessOf(env)
-  }
-
-  get client(): HttpClient {
-    const { endpoint, caBundle } = this.#access
-    const server = bucketUrl(this.#bucket, endpoint)
-    const client = this.#clients.get(server)
-      ?? this.#connect({ server, secrets: this.#secrets, env: this.#env, ...caBundle ? { caBundle } : {} })
-    this.#clients.set(server, client)
-    return client
+    this.#credentials = new CredentialCache(env, (server) => this.#clientOf(server))
   }
 
   /** Resolves to a 2xx answer. @throws S3Error for any other, and RankzeroError CONFIG. */
   async call(request: S3Request): Promise<WholeAnswer> {
+    const access = this.#access ?? await accessOf(this.#env)
+    const { endpoint, source } = this.#access ??= access
     for (let tries = 1; ; tries++) {
-      const { region } = this.#access.endpoint
-      const got = await this.#send(request)
+      const credentials = await this.#credentials.get()
+      const { region } = endpoint
+      const got = await this.#send(request, endpoint, credentials)
+      if (isAnswer(got)) this.vendor ??= vendorOf(got)
       if (isAnswer(got) && got.status < 300) return got
-      if (isAnswer(got) && [400, 401, 403].includes(got.status)) this.#credentials = null
+      const isDenied = isAnswer(got) && [400, 401, 403].includes(got.status)
+      if (isDenied) this.#credentials.reject(credentials)
+      const isStale = isDenied && tries === 1 && mayBeExpired(got, credentials)
       const named = isAnswer(got) ? got.headers['x-amz-bucket-region'] ?? textOf(got.text, 'Region') : ''
       const isElsewhere = isRegion(named) && named !== region
-      if (isElsewhere) this.#access.endpoint.region = named
+      if (isElsewhere) endpoint.region = named
       // The receiver of a broken download already has some of its bytes.
       const canRepeat = !request.signal?.aborted && (isAnswer(got) || request.download === undefined)
-      if (tries === S3_TRIES || !canRepeat || !(isElsewhere || isPassing(got))) {
-        throw new S3Error(`${request.method} s3://${this.#bucket}/${request.key}`, got, this.#access.source)
+      if (tries === S3_TRIES || !canRepeat || !(isElsewhere || isStale || isPassing(got))) {
+        throw new S3Error(`${request.method} s3://${this.#bucket}/${request.key}`, got, source)
       }
       if (!isElsewhere) await sleep(S3_RETRY_MS * 2 ** (tries - 1))
     }
@@ -74,12 +85,23 @@ export class Connection {
     for (const client of this.#clients.values()) client.close()
   }
 
-  async #send({ key, query, sha256, signal, ...request }: S3Request): Promise<WholeAnswer | Failure> {
+  /** The clients keep the list of secrets, so they also hide credentials that are read later. */
+  #clientOf(server: string): HttpClient {
+    const [caBundle, { secrets }] = [this.#access?.caBundle, this.#credentials]
+    const client = this.#clients.get(server)
+      ?? this.#connect({ server, secrets, env: this.#env, ...caBundle ? { caBundle } : {} })
+    this.#clients.set(server, client)
+    return client
+  }
+
+  async #send(
+    { key, query, sha256, signal, ...request }: S3Request, endpoint: Endpoint, credentials: Credentials,
+  ): Promise<WholeAnswer | Failure> {
     const { AwsV4Signer } = await import('aws4fetch')
-    const credentials = await this.#currentCredentials()
-    const [client, path] = [this.client, requestPath(key, query)]
+    const [client, path] = [this.#clientOf(bucketUrl(this.#bucket, endpoint)), requestPath(key, query)]
+    this.client = client
     const signed = await new AwsV4Signer({
-      ...credentials, service: 's3', region: this.#access.endpoint.region, cache: this.#signingKeys,
+      ...credentials, service: 's3', region: endpoint.region, cache: this.#signingKeys,
       method: request.method, url: `${client.server}${path}`,
       // With the digest in the signature, the server refuses a body that has changed on the way.
       headers: { ...request.headers, 'x-amz-content-sha256': sha256 ?? sha256Of(request.body ?? '') },
@@ -90,17 +112,5 @@ export class Connection {
     const hasFailed = isAnswer(got) && got.status === 200 && request.method === 'POST'
       && got.text.trimEnd().endsWith('</Error>')
     return hasFailed ? { ...got, status: 500 } : got
-  }
-
-  async #currentCredentials(): Promise<Credentials> {
-    if (this.#credentials === null || monotonicMs() > this.#credentials.until) {
-      const value = credentialsOf(accessOf(this.#env))
-      this.#credentials = { value, until: monotonicMs() + S3_CREDENTIALS_MS }
-      value.then(({ secretAccessKey, sessionToken = '' }) => {
-        if (this.#secrets.some(([secret]) => secret === (sessionToken || secretAccessKey))) return
-        this.#secrets.push([secretAccessKey, 'the secret key'], [sessionToken, 'the session token'])
-      }, () => { this.#credentials = null })
-    }
-    return this.#credentials.value
   }
 }

@@ -4,6 +4,10 @@ import { isAnswer, remedyOf, type Answer, type Failure } from '../http/core-answ
 import { HTTP_SAID_CHARS_MAX } from '../http/limits.ts'
 import { textOf } from './core-xml.ts'
 
+/** A server's words, fit for the middle of a message. */
+export const oneLine = (words: string): string =>
+  words.replace(/[\s\p{Cc}]+/gu, ' ').trim().slice(0, HTTP_SAID_CHARS_MAX).replace(/\.$/, '')
+
 export class S3Error extends RankzeroError {
   /** The HTTP status, or 0 if no answer came. */
   readonly status: number
@@ -14,8 +18,7 @@ export class S3Error extends RankzeroError {
   constructor(call: string, got: Answer | Failure, source: string) {
     const reason = isAnswer(got) ? textOf(got.text, 'Code') : got.code
     const words = isAnswer(got) ? `HTTP ${got.status} ${reason} ${textOf(got.text, 'Message')}` : got.message
-    const line = words.replace(/[\s\p{Cc}]+/gu, ' ').trim().slice(0, HTTP_SAID_CHARS_MAX).replace(/\.$/, '')
-    super('STORAGE', `${call} failed: ${line}`, remedyFor(got, reason, source))
+    super('STORAGE', `${call} failed: ${oneLine(words)}`, remedyFor(got, reason, source))
     this.status = isAnswer(got) ? got.status : 0
     this.reason = reason
   }

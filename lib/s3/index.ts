@@ -40,7 +40,7 @@ export const checksumOf = ({ sha256 }: Payload): string => Buffer.from(sha256, '
 
 const unquoted = (etag = ''): string => etag.replace(/^(W\/)?"|"$/g, '')
 
-/** Makes no call yet. @throws RankzeroError CONFIG if `env` leads to no credentials. */
+/** Makes no call yet. Calls throw RankzeroError CONFIG if `env` leads to no credentials. */
 export const openBucket = (name: string, env: NodeJS.ProcessEnv, options: BucketOptions = {}): Bucket =>
   new Bucket(name, new Connection(name, env, options.connect), options.signal)
 
@@ -97,7 +97,7 @@ export class Bucket {
       const hasMore = textOf(page, 'IsTruncated') === 'true'
       // The page of a web console or a proxy must not be taken for an empty bucket.
       if (!/<\/List\w+>\s*$/.test(page) || (hasMore && next.join() === position.join())) {
-        throw new RankzeroError('STORAGE', `${this.connection.client.server} did not send an S3 listing`,
+        throw new RankzeroError('STORAGE', `${this.connection.client!.server} did not send an S3 listing`,
           'check that AWS_ENDPOINT_URL points to the S3 port of the server')
       }
       yield page
@@ -147,11 +147,14 @@ export class Bucket {
    * Writes an object of at most 5 GB. With `replaces`, it is written only if the present object has this
    * ETag, or for null only if there is none. Resolves to false if that condition does not hold.
    */
-  async put(key: string, data: string | Uint8Array | Payload, replaces?: string | null): Promise<boolean> {
+  async put(
+    key: string, data: string | Uint8Array | Payload, replaces?: string | null,
+    isQuoted = this.connection.quotesEtags,
+  ): Promise<boolean> {
     const upload = typeof data === 'object' && 'chunks' in data ? data : payloadOf(Buffer.from(data))
     const headers: Record<string, string> = { 'x-amz-checksum-sha256': checksumOf(upload) }
     if (replaces === null) headers['if-none-match'] = '*'
-    else if (replaces !== undefined) headers['if-match'] = `"${replaces}"`
+    else if (replaces !== undefined) headers['if-match'] = isQuoted ? `"${replaces}"` : replaces
     try {
       await this.call({ method: 'PUT', key, headers, upload, sha256: upload.sha256 })
       return true

@@ -9,8 +9,10 @@ export const S3_TRIES = 3
 export const S3_RETRY_MS = 200
 /** A page of a listing has 1,000 keys of at most 1,024 bytes, and each byte may be escaped. */
 export const S3_PAGE_BYTES_MAX = 8 * MiB
-/** Credentials are read again after this time (ms), because temporary ones are replaced while a job runs. */
+/** Credentials without an expiry are read again after this time (ms), because files are replaced in a run. */
 export const S3_CREDENTIALS_MS = 5 * MINUTE
+/** Others are renewed when half of their time is left, but not more often than this (ms). */
+export const S3_RENEW_MIN_MS = 1000
 /** So many objects are transferred at once, and so many parts of each. */
 export const [S3_OBJECTS_AT_ONCE, S3_PARTS_AT_ONCE] = [8, 4] as const
 /** Some servers copy all parts to join them. They are given time for so many bytes per ms (10 MB/s). */

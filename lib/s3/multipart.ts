@@ -25,6 +25,13 @@ export async function openUploads(bucket: Bucket, prefix: string): Promise<OpenU
   })).sort((a, b) => a.begun - b.begun)
 }
 
+/** The same for a prefix that is no whole key. MinIO finds nothing by such a prefix, but lists a bucket. */
+export async function openUploadsBelow(bucket: Bucket, prefix: string): Promise<OpenUpload[]> {
+  const found = await openUploads(bucket, prefix)
+  if (found.length > 0 || bucket.connection.vendor !== 'minio') return found
+  return (await openUploads(bucket, '')).filter(({ key }) => key.startsWith(prefix))
+}
+
 /** Frees the parts, unless they are gone already or these credentials may not do it. */
 export async function abortUpload(bucket: Bucket, upload: Omit<OpenUpload, 'begun'>): Promise<void> {
   const { key, uploadId } = upload

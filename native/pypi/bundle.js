@@ -38,11 +38,15 @@ function packagesOf(modules) {
 
 function copyLicenses(folder, out) {
   const { name, version, license } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
-  const texts = readdirSync(folder).filter((file) => /^(licen[cs]e|copying|notice)/i.test(file))
+  const textsIn = (path) => readdirSync(path).filter((file) => /^(licen[cs]e|copying|notice)/i.test(file))
+  // Some packages of the AWS SDK are published without the licence file that all of them share.
+  const isShared = name.startsWith('@aws-sdk/') && textsIn(folder).length === 0
+  const source = isShared ? join(folder, '../credential-provider-node') : folder
+  const texts = textsIn(source)
   if (texts.length === 0 || !license) throw new Error(`${folder} has no text of its licence, and is bundled`)
   const own = join(out, 'licenses', name.replace('/', '+'))
   mkdirSync(own, { recursive: true })
-  for (const file of texts) writeFileSync(join(own, file), readFileSync(join(folder, file)))
+  for (const file of texts) writeFileSync(join(own, file), readFileSync(join(source, file)))
   return { name, version, license }
 }
 

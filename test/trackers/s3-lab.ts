@@ -15,7 +15,7 @@ import { said } from '../artifact/kit.ts'
 import { filesIn, withRegistry } from '../artifact/versions.ts'
 import { envOf, VENV_PYTHON } from '../python/kit.ts'
 import { Place, type Started } from '../scenario/harness.ts'
-import { S3Server } from './s3-server.ts'
+import { S3Server, type S3Kind } from './s3-server.ts'
 
 export const URI = 's3://models/team'
 
@@ -28,7 +28,7 @@ export interface Call {
 
 export class Lab {
   readonly root = new Place()
-  readonly server = new S3Server(this.root.root)
+  readonly server: S3Server
   bucket!: Bucket
   /** The blobs and parts that the server has been sent. */
   readonly uploads: { what: string; bytes: number }[] = []
@@ -36,6 +36,10 @@ export class Lab {
   before: (call: Call) => unknown = () => false
   /** Sees each call after the server has answered. With `true`, the answer breaks off in its middle. */
   after: (call: Call) => unknown = () => false
+  /** A status with which the proxy itself answers a call, or null to pass it on. */
+  answer: (call: Call) => number | null = () => null
+  /** Added to every answer. */
+  headers: Record<string, string> = {}
   /** Calls that have not ended yet. */
   busy = 0
   private readonly places = [this.root]
@@ -43,6 +47,10 @@ export class Lab {
     this.busy++
     void this.pass(asked, answer).catch(() => answer.destroy()).finally(() => this.busy--)
   })
+
+  constructor(kind?: S3Kind) {
+    this.server = new S3Server(this.root.root, kind)
+  }
 
   /** It is removed when the test ends. With `diskBytes`, the server has a disk of that size. */
   async start(diskBytes?: number): Promise<this> {
@@ -85,6 +93,8 @@ export class Lab {
     const { method, url: path, headers } = asked
     const call = { line: `${method} ${path}`, headers, body: await buffer(asked) }
     if (await this.before(call) === true) throw new Error('dropped')
+    const status = this.answer(call)
+    if (status !== null) return void answer.writeHead(status, this.headers).end()
     const what = /^PUT .*sha256\/([^&]+)/.exec(call.line)?.[1]
     if (what !== undefined) this.uploads.push({ what, bytes: call.body.length })
     const got = await new Promise<IncomingMessage>((done, fail) => {
@@ -93,7 +103,7 @@ export class Lab {
     const body = await buffer(got)
     const isCut = await this.after(call) === true
     if (isCut && body.length === 0) throw new Error('dropped')
-    answer.writeHead(got.statusCode!, got.headers)
+    answer.writeHead(got.statusCode!, { ...got.headers, ...this.headers })
     if (isCut) answer.write(body.subarray(0, body.length / 2), () => answer.socket?.end())
     else answer.end(body)
   }

@@ -12,7 +12,7 @@ import { wallMs } from '../../base/clock.ts'
 import type { Rule } from '../../config/core-rules.ts'
 import { S3_OBJECTS_AT_ONCE } from '../../s3/limits.ts'
 import { S3_INDEX_BYTES_MAX, S3_LOCK_MS, S3_SWEEP_MS, S3_UNNEEDED_MAX, S3_UPLOAD_KEEP_MS } from '../limits.ts'
-import { abortUpload, openUploads } from '../../s3/multipart.ts'
+import { abortUpload, openUploadsBelow } from '../../s3/multipart.ts'
 import { mapParallel } from '../../s3/parallel.ts'
 import { judge, type Verdict } from '../core-retention.ts'
 import type { GcReport } from '../gc.ts'
@@ -72,7 +72,7 @@ class Collector {
     if (!isDry) {
       const notes = waiting.slice(0, S3_UNNEEDED_MAX).map(({ digest, since }) => [digest, since])
       await store.bucket.put(`${store.prefix}unneeded.json`, JSON.stringify(Object.fromEntries(notes)))
-      for (const upload of await openUploads(store.bucket, store.blobKey(''))) {
+      for (const upload of await openUploadsBelow(store.bucket, store.blobKey(''))) {
         if (upload.begun < now - S3_UPLOAD_KEEP_MS) await abortUpload(store.bucket, upload)
       }
     }

@@ -11,10 +11,11 @@ import { S3_INDEX_BYTES_MAX, S3_INDEX_TRIES } from '../limits.ts'
 import { sha256Of } from '../../s3/connection.ts'
 import { openBucket, parseS3Uri, type Bucket, type BucketOptions } from '../../s3/index.ts'
 import { mapParallel } from '../../s3/parallel.ts'
-import { LAYOUT, parseManifest, type Manifest } from '../core-manifest.ts'
+import { parseManifest, type Manifest } from '../core-manifest.ts'
+import { checkConditions, learnEtagForm } from './conditions.ts'
 import { emptyIndex, indexText, parseIndex, type RemoteIndex } from './core-index.ts'
 
-/** Takes `s3://bucket/prefix`, and makes no call yet. @throws RankzeroError USAGE or CONFIG. */
+/** Takes `s3://bucket/prefix`, and makes no call yet. @throws RankzeroError USAGE. */
 export function openRemote(uri: string, env: NodeJS.ProcessEnv, options?: BucketOptions): RemoteStore {
   const { bucket, key } = parseS3Uri(uri)
   const prefix = key.split('/').filter((part) => part !== '').map((part) => `${part}/`).join('')
@@ -37,7 +38,7 @@ export class RemoteStore {
   get uri(): string { return `s3://${this.bucket.name}/${this.prefix}`.slice(0, -1) }
 
   /** The clock of the server, in ms since the epoch, which all writers have in common. */
-  now(): number { return wallMs() + (this.bucket.connection.client.skewMs ?? 0) }
+  now(): number { return wallMs() + (this.bucket.connection.client?.skewMs ?? 0) }
 
   blobKey(digest: string): string { return `${this.prefix}blobs/sha256/${digest}` }
 
@@ -47,15 +48,7 @@ export class RemoteStore {
   }
 
   /** Writes `oci-layout`. @throws RankzeroError STORAGE if the server ignores conditions. */
-  async prepare(): Promise<void> {
-    const write = (etag: string | null): Promise<boolean> =>
-      this.bucket.put(`${this.prefix}oci-layout`, LAYOUT, etag)
-    const createsTwice = await write(null) && await write(null)
-    if (!createsTwice && !await write('0'.repeat(32))) return
-    throw new RankzeroError('STORAGE',
-      `the server of ${this.uri} ignores If-Match or If-None-Match, so two writers could lose versions`,
-      'update the server, or use one that supports conditional writes')
-  }
+  prepare(): Promise<void> { return checkConditions(this) }
 
   /** `etag` is null if nothing has been pushed yet. */
   async read(): Promise<{ index: RemoteIndex; etag: string | null }> {
@@ -85,8 +78,12 @@ export class RemoteStore {
 
   /** Lets `change` edit the index, and writes it. If another writer came first, `change` runs again. */
   async update<T>(change: (index: RemoteIndex) => T | Promise<T>): Promise<T> {
+    let refused: string | null = null
     for (let tries = 1; tries <= S3_INDEX_TRIES; tries++) {
       const { index, etag } = await this.read()
+      // The last write failed although nobody has changed the index.
+      if (etag !== null && etag === refused) await learnEtagForm(this)
+      refused = etag
       const before = indexText(index)
       const result = await change(index)
       const text = indexText(index)

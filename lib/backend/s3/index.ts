@@ -1,23 +1,20 @@
 /** Backend `s3`: the versions and assets of a run go to a bucket. lib/artifact/remote has its layout. */
 import { dirname } from 'node:path'
 import type { Connect } from '../../http/index.ts'
-import { namedServerOf } from '../../s3/environment.ts'
 import type { Backend, BackendPlace } from '../port.ts'
 import { VersionWriter } from '../version-writer.ts'
 import { AssetBatchWriter } from './assets.ts'
 import { BucketSink } from './sink.ts'
 
-/** The server is kept with the run, so that a `sync` without AWS_ENDPOINT_URL does not send to AWS. */
-export const s3Place = (run: string, url: string | null): BackendPlace =>
-  ({ run, url: url ?? '', server: namedServerOf(process.env) })
-
-/** `currentUrl` is the setting as it is now, or ''. */
-export function s3Backend(place: BackendPlace, currentUrl: string, dir: string, connect: Connect): Backend {
+/** `now`: the bucket and the server as they are configured now, or ''. */
+export function s3Backend(
+  place: BackendPlace, now: { url: string; server: string }, dir: string, connect: Connect,
+): Backend {
   const { run = '', url = '', server = '' } = place
   const parent = dirname(dir)
-  const isForgotten = server !== '' && namedServerOf(process.env) === ''
+  const isForgotten = server !== '' && now.server === ''
   const env = isForgotten ? { ...process.env, AWS_ENDPOINT_URL: server } : process.env
-  const sink = new BucketSink({ url: url || currentUrl, currentUrl, run, parent, env, connect })
+  const sink = new BucketSink({ url: url || now.url, currentUrl: now.url, run, parent, env, connect })
   const assets = new AssetBatchWriter(sink, parent)
   return {
     name: 's3',

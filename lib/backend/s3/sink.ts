@@ -35,7 +35,7 @@ export class BucketSink implements VersionSink {
     this.#options = options
   }
 
-  get calls(): CallsStatus | null { return this.#store?.bucket.connection.client.calls.view() ?? null }
+  get calls(): CallsStatus | null { return this.#store?.bucket.connection.client?.calls.view() ?? null }
 
   /** A run without files never calls the server. */
   open = async (): Promise<Outcome> => ({ is: 'done' })

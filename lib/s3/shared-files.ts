@@ -1,0 +1,82 @@
+/** `~/.aws/config` and `~/.aws/credentials`. The AWS SDK parses them, and is loaded only if one exists. */
+import { join } from 'node:path'
+import { errnoOf, messageOf, RankzeroError } from '../base/errors.ts'
+import { readPlain } from '../base/files.ts'
+import { CONFIG_BYTES_MAX } from '../config/limits.ts'
+import { decodeText } from '../record/decode.ts'
+
+export type Env = Readonly<Record<string, string | undefined>>
+/** A value that is indented below `s3 =` has a name such as `s3.endpoint_url`. */
+export type Profile = Readonly<Record<string, string | undefined>>
+
+/** The options with which the SDK reads the same profile. */
+export interface SharedFiles {
+  profile: string
+  configFilepath: string
+  filepath: string
+  ignoreCache: true
+}
+
+/** The first of these variables that is not empty. */
+export const variable = (env: Env, ...names: string[]): string | undefined =>
+  names.map((name) => env[name]?.trim()).find((value) => value)
+
+export const sharedFilesOf = (env: Env): SharedFiles => ({
+  profile: variable(env, 'AWS_PROFILE', 'AWS_DEFAULT_PROFILE') ?? 'default',
+  configFilepath: pathOf(env, 'AWS_CONFIG_FILE', 'config'),
+  filepath: pathOf(env, 'AWS_SHARED_CREDENTIALS_FILE', 'credentials'),
+  ignoreCache: true,
+})
+
+function pathOf(env: Env, name: string, usual: string): string {
+  const home = variable(env, 'HOME')
+  const written = variable(env, name) ?? `~/.aws/${usual}`
+  if (!written.startsWith('~/')) return written
+  return home === undefined ? '/dev/null' : join(home, written.slice(2))
+}
+
+/** @throws RankzeroError CONFIG if a file cannot be read, or the named profile does not exist. */
+export async function readProfile(files: SharedFiles): Promise<Profile> {
+  const saved = new Map([
+    [files.configFilepath, readShared(files.configFilepath, 'AWS_CONFIG_FILE')],
+    [files.filepath, readShared(files.filepath, 'AWS_SHARED_CREDENTIALS_FILE')],
+  ])
+  const sections = [...saved.values()].some((bytes) => bytes.length > 0) ? await parse(files, saved) : {}
+  const profile = Object.hasOwn(sections, files.profile) ? sections[files.profile] : undefined
+  // Without its profile, a call meant for a private server would go to AWS.
+  if (profile === undefined && files.profile !== 'default') {
+    throw new RankzeroError(
+      'CONFIG',
+      `the AWS profile "${files.profile}" is empty or not in the config or credentials file`,
+      'correct AWS_PROFILE, or add the profile to ~/.aws/config',
+    )
+  }
+  return { ...profile, ...sections[`services.${profile?.['services'] ?? ''}`] }
+}
+
+async function parse(files: SharedFiles, saved: Map<string, Buffer>): Promise<Record<string, Profile>> {
+  const { externalDataInterceptor, parseKnownFiles } = await import('@smithy/core/config')
+  for (const [path, bytes] of saved) {
+    // The SDK would silently skip UTF-16, and what the AWS CLI also takes: `NAME = value` and `name: value`.
+    const text = decodeText(bytes)
+      .replace(/\r(?!\n)/g, '\n')
+      .replace(/^([ \t]*\w+[ \t]*)[=:]/gm, (_, name: string) => `${name.toLowerCase()}=`)
+    if (text === bytes.toString()) delete externalDataInterceptor.getFileRecord()[path]
+    else externalDataInterceptor.interceptFile(path, text)
+  }
+  return parseKnownFiles(files)
+}
+
+function readShared(path: string, name: string): Buffer {
+  try {
+    return path === '/dev/null' ? Buffer.alloc(0) : readPlain(path, CONFIG_BYTES_MAX)
+  } catch (cause) {
+    if (['ENOENT', 'ENOTDIR'].includes(errnoOf(cause))) return Buffer.alloc(0)
+    throw new RankzeroError(
+      'CONFIG',
+      `${path} cannot be read: ${messageOf(cause)}`,
+      `make it readable, or set ${name} to another file or to /dev/null`,
+      { cause },
+    )
+  }
+}
