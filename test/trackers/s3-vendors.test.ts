@@ -61,6 +61,24 @@ test.each([200, 400])('GCS, answering conditions with %i, is refused with its re
   await expect(machine.remote.push()).rejects.toThrow(reason)
 })
 
+test.each([
+  ['GCS', {}, /generation numbers/],
+  ['no credentials', { AWS_ACCESS_KEY_ID: '' }, /no S3 credentials/],
+])('a run reports %s when it starts, before it has a file to upload', async (_, env, reason) => {
+  const lab = await new Lab().start()
+  lab.headers = { 'x-guploader-uploadid': 'id' }
+  lab.answer = () => 200
+  const machine = lab.machine(env)
+  const job = machine.job('import time\nwhile not os.path.exists("seen"): time.sleep(0.1)')
+  let stderr = ''
+  job.child.stderr!.on('data', (text) => {
+    stderr += String(text)
+  })
+  await expect.poll(() => stderr).toMatch(reason)
+  writeFileSync(join(machine.root, 'seen'), '')
+  expect((await job.ended).code).toBe(0)
+})
+
 test('gc aborts old uploads on MinIO, and only those of its prefix', async () => {
   const lab = await new Lab('minio').start()
   const machine = lab.machine()

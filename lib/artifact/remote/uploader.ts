@@ -32,6 +32,21 @@ export const lockedError = (uri: string, until: number): RankzeroError => new Ra
   `rankzero artifacts gc is deleting files in ${uri}`,
   `wait for gc to finish; if it was killed, its lock expires at ${new Date(until).toISOString()}`)
 
+/** The last upload of each blob that is under way, by connection. */
+const underWay = new WeakMap<object, Map<string, Promise<void>>>()
+
+/** A run may log one file as an asset and in a version. The second upload waits, and then finds the blob. */
+async function inTurn({ bucket }: RemoteStore, digest: string, upload: () => Promise<void>): Promise<void> {
+  const uploads = underWay.get(bucket.connection) ?? new Map<string, Promise<void>>()
+  const own = uploads.get(digest)?.then(upload, upload) ?? upload()
+  underWay.set(bucket.connection, uploads.set(digest, own))
+  try {
+    await own
+  } finally {
+    if (uploads.get(digest) === own) uploads.delete(digest)
+  }
+}
+
 export class Uploader {
   readonly store: RemoteStore
   /** The parent of the run directories, which has the local store. */
@@ -71,7 +86,7 @@ export class Uploader {
   async send(blobs: ReadonlyMap<string, number>): Promise<void> {
     const { store } = this
     const { sizes, isComplete } = await this.#list(blobs)
-    await mapParallel([...blobs], S3_OBJECTS_AT_ONCE, async ([sha256, size]) => {
+    await mapParallel([...blobs], S3_OBJECTS_AT_ONCE, ([sha256, size]) => inTurn(store, sha256, async () => {
       const key = store.blobKey(sha256)
       // Another run may have sent a large file since the listing.
       const mustAsk = !isComplete || size > S3_PART_BYTES
@@ -85,7 +100,7 @@ export class Uploader {
       else await store.bucket.put(key, parts[0]!, stored === undefined ? null : undefined)
       if (isDamaged) this.#damaged.set(sha256, true)
       this.sent.contents++
-    })
+    }))
   }
 
   #progress(bytes = 0): void {

@@ -11,6 +11,7 @@ export async function loadS3(): Promise<{ driver: Driver }> {
     open: (place, { settings, connect }, dir) =>
       s3Backend(place, { url: settings.s3Url ?? '', server }, dir, connect),
     check: async ({ url = '' }, _, { connect }) => (await import('./check.ts')).checkS3(url, connect),
+    preflight: async ({ url = '' }, _, { connect }) => (await import('./check.ts')).preflightS3(url, connect),
   }
   return { driver }
 }
