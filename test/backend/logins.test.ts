@@ -11,6 +11,7 @@ import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest'
 import type { Tools } from '../../lib/backend/driver.ts'
 import { backendSettings, keysOf, loadDrivers } from '../../lib/backend/index.ts'
 import { storedLoginOf } from '../../lib/backend/mlflow/core-credentials.ts'
+import type { BackendPlace, StreamRow } from '../../lib/backend/port.ts'
 import type { Env, Layer } from '../../lib/config/find.ts'
 import { resolveKeys } from '../../lib/config/keys.ts'
 import { HttpClient } from '../../lib/http/index.ts'
@@ -52,7 +53,7 @@ async function serve(answer: (seen: Seen) => number | [number, object]) {
 const PICTURE = { run: 'r', key: 'k', name: 'n', project: 'p', params: [], failed: [], status: null }
 
 /** The backend as the aggregator opens it. `references`: secret references, as in a configuration file. */
-async function opened(name: string, variables: Env, references: object = {}) {
+async function opened(name: string, variables: Env, references: object = {}, earlier?: BackendPlace) {
   const values = new Map(Object.entries(references).map(([key, value]) => [key, { value, place: key }]))
   const layers = [{ from: 'file', values }] as unknown as Layer[]
   const env = { RANKZERO_BACKEND: name, ...variables }
@@ -60,7 +61,7 @@ async function opened(name: string, variables: Env, references: object = {}) {
   const keys = await resolveKeys({ env, layers }, keysOf([name]))
   const tools: Tools = { settings, keys, connect: (options) => new HttpClient({ ...options, env: {} }) }
   const driver = (await loadDrivers([name])).get(name)!
-  const backend = driver.open(driver.place({ run: 'r', dir, settings }), tools, dir)
+  const backend = driver.open(earlier ?? driver.place({ run: 'r', dir, settings }), tools, dir)
   onTestFinished(() => backend.close?.())
   backend.status({ ...PICTURE, dir } as unknown as RunStatus)
   return backend
@@ -166,4 +167,16 @@ it('an MLflow server that refuses colons gets names without them', async () => {
   expect(await rows!.write(METRIC, signal)).toEqual({ is: 'done' })
   const names = seen.flatMap(({ body }) => /"(val.acc[^"]*)"/.exec(body)?.[1] ?? [])
   expect(names).toEqual(['val:acc', expect.stringMatching(/^val_acc-\w{8}$/), names[1]])
+})
+
+it('an MLflow run of an earlier release keeps its names, workspace and experiment', async () => {
+  const { url, seen } = await serve(() => 200)
+  const { rows } = await opened('mlflow', { MLFLOW_WORKSPACE: 'team' }, {}, { server: url })
+  expect(await rows!.open(null)).toEqual({ is: 'done' })
+  expect(seen.filter(({ headers }) => 'x-mlflow-workspace' in headers)).toEqual([])
+  const keys = ['val:acc', 'mAP@0.5'].map((metric) => {
+    const row = { row: { metric, step: 0, value: 1 }, at: 1, has: () => false } as unknown as StreamRow
+    return (JSON.parse(Buffer.from(rows!.encode(row).data).toString()) as { key: string }).key
+  })
+  expect(keys).toEqual([expect.stringMatching(/^val_acc-\w{8}$/), 'mAP_0.5'])
 })

@@ -1,7 +1,7 @@
 /** Backend mlflow at full size, against MLflow's own server: everything once, whatever died or hung. */
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from 'vitest'
 import { FaultyProxy, type Fault } from '../backend/faulty-proxy.ts'
-import { expectWhole, MlflowServer } from '../backend/mlflow-server.ts'
+import { expectWhole, MlflowServer, read, type RunRead } from '../backend/mlflow-server.ts'
 import { kill, Place, TRAINER, until } from '../scenario/harness.ts'
 
 const FULL = { T_METRICS: '20', T_STEPS: '2000' }
@@ -80,4 +80,54 @@ it('delivers a run whose server was away from beginning to end', async () => {
   await server.start()
   await sync()
   expectWhole(server, place, 'away')
+})
+
+it('loses no point of a run that is deleted and restored', async () => {
+  const started = place.start(train('restored'), { ...place.endless, T_RATE: '20' })
+  const backend = () => place.picture()?.backends.find(({ name }) => name === 'mlflow')
+  const body = JSON.stringify({ run_id: (await until('a run', 120_000, () => backend()?.link)).slice(-32) })
+  const post = async (call: string): Promise<void> => {
+    const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body }
+    expect((await fetch(`${server.url}/api/2.0/mlflow/runs/${call}`, request)).status).toBe(200)
+  }
+  await post('delete')
+  await until('the notice', 120_000, () => backend()?.fault?.includes('was deleted in MLflow: restore it'))
+  await post('restore')
+  await until('the recovery', 120_000, () => backend()!.fault === undefined)
+  await post('delete')
+  place.stop()
+  const done = await started.ended
+  expect([done.code, done.stderr]).toEqual([0, expect.stringContaining('was deleted in MLflow')])
+  await post('restore')
+  await sync()
+  expectWhole(server, place, 'restored')
+})
+
+it('keeps similar names apart across a resume and sync', async () => {
+  const log = async (step: number, values: Record<string, number>): Promise<void> => {
+    const code = `import rankzero; rankzero.init(config=${JSON.stringify(values)})`
+      + `.log(${JSON.stringify(values)}, step=${step})`
+    const flags = ['--backend', 'mlflow', '--project', 'names', ...step === 0 ? [] : ['--resume', 'latest']]
+    const done = await place.run(['run', ...flags, '--', 'python3', '-c', code])
+    expect(done.code, done.stderr).toBe(0)
+  }
+  await log(0, { 'mAP@0.5': 1, 'val:acc': 3, '..x': 4 })
+  await log(1, { 'mAP_0.5': 2, 'mAP@0.5': 1 })
+  server.kill()
+  await log(2, { 'mAP_0.5': 2, 'mAP@0.5': 1 })
+  await server.start()
+  await sync()
+  const [{ series, params }] = read(server, 'names') as [RunRead]
+  expect(params).toEqual({ 'mAP_0.5': '1', 'mAP_0.5-db823716': '2', 'val:acc': '3', '__x-8901738c': '4' })
+  expect(Object.fromEntries(Object.entries(series).filter(([name]) => !name.startsWith('system/')))).toEqual({
+    'mAP_0.5': [[0, '1.0'], [1, '1.0'], [2, '1.0']], 'mAP_0.5-db823716': [[1, '2.0'], [2, '2.0']],
+    'val:acc': [[0, '3.0']], '__x-8901738c': [[0, '4.0']],
+  })
+})
+
+it('reports a workspace on a server without workspaces, and sync can take it back', async () => {
+  const done = await place.run(train('nowhere'), { MLFLOW_WORKSPACE: 'team' })
+  expect([done.code, done.stderr]).toEqual([0, expect.stringContaining('does not support workspaces')])
+  expect((await place.run(['sync'], { MLFLOW_WORKSPACE: 'default' })).code).toBe(0)
+  expectWhole(server, place, 'nowhere')
 })
