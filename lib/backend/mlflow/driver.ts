@@ -43,6 +43,7 @@ export const driver: Driver = {
     server: mlflowServerOf(settings), tags: settings.tags.join(','), rankSeries: settings.rankSeries,
     names: '2', ...chosenBy(settings),
   }),
+  address: ['server'],
   open: (place, tools, dir) => mlflowBackend(place, dir, mlflowAccessOf(tools),
     { server: mlflowServerOf(tools.settings), ...chosenBy(tools.settings) }),
   check: (place, project, tools) =>
