@@ -12,6 +12,7 @@ import { pathToFileURL } from 'node:url'
 import { processBundles } from '../../lib/cli/processes/bundle.js'
 import { stateFingerprint } from '../../lib/derived/fingerprint-plugin.js'
 import { pageBundle } from '../../lib/ui/page/bundle.js'
+import { librariesBundle, sharedLibraries } from './libraries.js'
 
 const ROOT = resolve(import.meta.dirname, '../..')
 /** `index` is what programs import: those of examples/ do. */
@@ -58,7 +59,7 @@ async function bundle(out, modules) {
     platform: 'node',
     external: LEFT_OUT,
     resolve: { modules: [modules] },
-    plugins: [zeromqAddon, stateFingerprint],
+    plugins: [zeromqAddon, sharedLibraries, stateFingerprint],
     // Comments with paths would differ from one checkout to the next.
     experimental: { attachDebugInfo: 'none' },
   }
@@ -72,6 +73,8 @@ async function bundle(out, modules) {
       dir: join(out, 'dist'), entryFileNames: '[name].js', chunkFileNames: 'chunks/[name].js',
     },
   })
+  const ofLibraries = await build({ ...shared, plugins: [], ...librariesBundle(join(out, 'dist')) })
+  output.push(...ofLibraries.output)
   const page = pageBundle(modules)
   const { output: ofPage } = await build({
     ...page, cwd: ROOT, experimental: { attachDebugInfo: 'none' },

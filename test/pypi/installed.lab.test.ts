@@ -5,12 +5,17 @@
  */
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
+import { once } from 'node:events'
 import {
-  existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync,
+  existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync,
+  writeFileSync,
 } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
+import { freePort } from '../backend/servers.ts'
 import { PYTHON, VENV_PYTHON } from '../python/kit.ts'
 import { kill, Place, until, type Ended } from '../scenario/harness.ts'
 import { CACHE } from '../setup/stamps.js'
@@ -156,12 +161,34 @@ it('a client of another version is told apart, and what it logs arrives', async 
   await expectExact(ended, [0])
 })
 
+it('loads the libraries that only backends need', async () => {
+  begin()
+  const logins: string[] = []
+  const server = createServer((request, response) => {
+    logins.push(request.headers.authorization ?? '')
+    response.writeHead(403).end()
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const address = `127.0.0.1:${(server.address() as AddressInfo).port}`
+  const keys = join(place.root, 'keys.json')
+  writeFileSync(keys, JSON.stringify({ Version: 1, AccessKeyId: 'from-process', SecretAccessKey: 'secret' }))
+  writeFileSync(join(place.root, 'config'), `[default]\ncredential_process = cat ${keys}\n`)
+  const { stdout } = await start(['rankzero', 'doctor', '--backend', 's3,kafka'], {
+    RANKZERO_S3_URL: 's3://bucket', AWS_ENDPOINT_URL_S3: `http://${address}`,
+    AWS_CONFIG_FILE: join(place.root, 'config'), RANKZERO_KAFKA_BROKERS: `127.0.0.1:${await freePort()}`,
+  }).ended
+  server.close()
+  expect(logins[0], stdout).toContain('Credential=from-process/')
+  expect(stdout).toMatch(/kafka.*(ECONNREFUSED|refused)/is)
+})
+
 it('the same files come from a checkout, with the licences of all that is in them', () => {
   const wheels = join(home, 'wheels')
   mkdirSync(wheels)
   const code = `from pypi.backend import build_wheel; build_wheel("${wheels}")`
   execFileSync(PYTHON, ['-B', '-c', code], { cwd: join(ROOT, 'native'), stdio: 'pipe' })
   const [wheel = ''] = readdirSync(wheels)
+  expect(statSync(join(wheels, wheel)).size).toBeLessThan(6e6)
   const other = join(home, 'other')
   execFileSync(join(bin, 'pip'), ['install', '--no-deps', '--target', other, join(wheels, wheel)])
   const info = readdirSync(site).find((name) => /^rankzero-.*dist-info$/.test(name))!
