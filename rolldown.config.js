@@ -2,6 +2,7 @@
 // zod in it, which as a package is 95 more. Processes of a run start with a third less CPU for it.
 import { join } from 'node:path'
 import { defineConfig } from 'rolldown'
+import { kafkaBundle } from './lib/backend/kafka/bundle.js'
 import { processBundles } from './lib/cli/processes/bundle.js'
 import { stateFingerprint } from './lib/derived/fingerprint-plugin.js'
 import { pageBundle } from './lib/ui/page/bundle.js'
@@ -31,4 +32,5 @@ const page = pageBundle(join(import.meta.dirname, 'node_modules'))
 
 export default defineConfig([
   library, ...processBundles('dist', shared), { ...page, output: { ...page.output, dir: 'dist/ui' } },
+  kafkaBundle('dist'),
 ])

@@ -107,7 +107,7 @@ const KINDS: Readonly<Record<string, Kind>> = {
     load: () => import('./otlp/driver.ts'),
   },
   kafka: {
-    keys: ['kafkaPassword'],
+    keys: ['kafkaPassword', 'kafkaToken'],
     ofEntries: true,
     load: () => import('./kafka/driver.ts'),
   },

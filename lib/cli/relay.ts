@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { backendSettings, isOfEntries } from '../backend/index.ts'
+import { backendSettings, isOfEntries, keysOf } from '../backend/index.ts'
 import { brokersOf, BROKERS_VARIABLE } from '../backend/kafka/client.ts'
 import { TopicReader } from '../backend/kafka/reader.ts'
 import { findSetting, settingOf } from '../config/find.ts'
@@ -50,11 +50,11 @@ Example:
     if (brokers.length === 0) {
       throw new RankzeroError('USAGE', 'no Kafka brokers are configured', `set ${BROKERS_VARIABLE}=HOST:9092`)
     }
-    const { kafkaPassword: password } = await resolveKeys(sources, ['kafkaPassword'])
+    const keys = await resolveKeys(sources, keysOf(['kafka']))
     const { runRelay } = await import('../relay/index.ts')
     const topic = findSetting('kafkaTopic', sources).value
     const partitions = partitionsOf(flags.partitions)
-    const from = { brokers, topic, partitions, access: { password, settings }, report: say }
+    const from = { brokers, topic, partitions, access: { keys, settings }, report: say }
     exit(await runRelay({
       open: (group, taker) => new TopicReader({ ...from, ...taker, group }),
       report: say, untilEnd: flags.untilEnd === true, stopped: signalled(),

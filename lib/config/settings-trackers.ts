@@ -192,11 +192,28 @@ const OF_KAFKA = {
   kafkaUser: text({
     env: ['RANKZERO_KAFKA_USER'], initial: null, help: 'SASL user name',
   }),
-  kafkaMechanism: choice('plain', 'scram-sha-256', 'scram-sha-512')({
-    env: ['RANKZERO_KAFKA_MECHANISM'], initial: 'plain', help: 'SASL mechanism',
+  kafkaMechanism: choice('plain', 'scram-sha-256', 'scram-sha-512', 'oauthbearer')({
+    env: ['RANKZERO_KAFKA_MECHANISM'], initial: 'plain',
+    help: 'SASL mechanism; a token without a user name selects oauthbearer',
   }),
   kafkaPassword: key({
     env: ['RANKZERO_KAFKA_PASSWORD'], initial: null, optional: true, help: 'SASL password',
+  }),
+  kafkaToken: key({
+    env: ['RANKZERO_KAFKA_TOKEN'], initial: null, optional: true,
+    help: 'SASL OAUTHBEARER token; a file or command is read again for each login',
+  }),
+  kafkaOauthExtensions: names({
+    env: ['RANKZERO_KAFKA_OAUTH_EXTENSIONS'], initial: null,
+    help: 'SASL OAUTHBEARER extensions, as NAME=VALUE',
+  }),
+  kafkaClientCert: path({
+    env: ['RANKZERO_KAFKA_CLIENT_CERT'], initial: null,
+    help: 'PEM client certificate for mutual TLS; turns TLS on',
+  }),
+  kafkaClientKey: path({
+    env: ['RANKZERO_KAFKA_CLIENT_KEY'], initial: null, shown: 'in the certificate file',
+    help: 'unencrypted PEM private key of the client certificate',
   }),
 }
 

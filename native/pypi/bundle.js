@@ -9,6 +9,7 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { kafkaBundle, packagesOf } from '../../lib/backend/kafka/bundle.js'
 import { processBundles } from '../../lib/cli/processes/bundle.js'
 import { stateFingerprint } from '../../lib/derived/fingerprint-plugin.js'
 import { pageBundle } from '../../lib/ui/page/bundle.js'
@@ -29,12 +30,6 @@ const zeromqAddon = {
     import { createRequire } from 'node:module'
     import { ownFile } from ${JSON.stringify(join(ROOT, 'lib/base/package.ts'))}
     export default createRequire(import.meta.url)(ownFile('native/build/zeromq.node'))` : null,
-}
-
-/** Folders of the packages that these modules are of. */
-function packagesOf(modules) {
-  const folders = modules.flatMap((id) => /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(id) ?? [])
-  return [...new Set(folders)]
 }
 
 function copyLicenses(folder, out) {
@@ -80,7 +75,11 @@ async function bundle(out, modules) {
     ...page, cwd: ROOT, experimental: { attachDebugInfo: 'none' },
     output: { ...page.output, dir: join(out, 'dist/ui') },
   })
-  const packages = packagesOf([...output, ...ofProcesses, ...ofPage].flatMap((file) => file.moduleIds ?? []))
+  const { output: ofKafka } = await build({
+    ...kafkaBundle(join(out, 'dist')), cwd: ROOT, resolve: shared.resolve, experimental: shared.experimental,
+  })
+  const files = [...output, ...ofProcesses, ...ofPage, ...ofKafka]
+  const packages = packagesOf(files.flatMap((file) => file.moduleIds ?? []))
   const licenses = packages.map((folder) => copyLicenses(folder, out))
   writeFileSync(join(out, 'licenses.json'), `${JSON.stringify(licenses, null, 2)}\n`)
 }

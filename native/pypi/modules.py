@@ -9,8 +9,8 @@ from typing import Any, Dict, List, NamedTuple, Optional
 
 LEFT_OUT = ("better-sqlite3",)
 """Optional, and Node has its own."""
-FOR_BUILDING = ("rolldown", "preact", "@preact/signals", "uplot")
-"""The bundler, and what goes into the page of `rankzero ui`: nobody who installs from npm needs them."""
+FOR_BUILDING = ("rolldown", "preact", "@preact/signals", "uplot", "@platformatic/kafka", "fzstd")
+"""The bundler, and what it puts into the dashboard and the Kafka client. An npm installation needs none."""
 
 
 class Node(NamedTuple):

@@ -1,6 +1,8 @@
 /** What the heads of large or long jobs would have put into a topic, without the jobs. */
 import { kafkaBackend } from '../../lib/backend/kafka/index.ts'
-import type { StreamEntry } from '../../lib/backend/index.ts'
+import type { KafkaAccess } from '../../lib/backend/kafka/login.ts'
+import { backendSettings, keysOf, type StreamEntry } from '../../lib/backend/index.ts'
+import { resolveKeys } from '../../lib/config/keys.ts'
 import type { Entry } from '../../lib/ledger/index.ts'
 import { KAFKA_BATCH_BYTES, KAFKA_BATCH_ENTRIES } from '../../lib/backend/kafka/limits.ts'
 import { readEntries } from '../../lib/query/entry-reader.ts'
@@ -80,14 +82,15 @@ export function* streamOf(job: Job, parts = 1): Generator<StreamEntry> {
   }
 }
 
+export const accessOf = async (env: Record<string, string> = {}): Promise<KafkaAccess> =>
+  ({ keys: await resolveKeys({ env, layers: [] }, keysOf(['kafka'])), settings: backendSettings(env) })
+
 /** By the backend itself, in batches as the outbox cuts them. It stops for `meanwhile` at entry 100. */
 export async function produce(
   job: Job, place: { servers: string; topic: string; parts: number }, meanwhile?: () => Promise<void>,
 ): Promise<void> {
-  const settings = { kafkaTls: false, kafkaUser: null, kafkaMechanism: 'plain', caBundle: null } as const
   const backend = kafkaBackend(
-    { run: job.run, servers: place.servers, topic: place.topic, parts: `${place.parts}` },
-    { password: { value: '' }, settings })
+    { run: job.run, servers: place.servers, topic: place.topic, parts: `${place.parts}` }, await accessOf())
   const writer = backend.entries!
   const { signal } = new AbortController()
   const must = async (work: Promise<{ is: string }>): Promise<void> => {

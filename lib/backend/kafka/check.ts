@@ -1,7 +1,8 @@
 import { RankzeroError } from '../../base/errors.ts'
-import { KAFKA_CHECK_MS } from './limits.ts'
 import type { BackendCheck, BackendPlace, Finding } from '../port.ts'
-import { BROKERS_VARIABLE, brokersOf, openKafka, whyOf, type KafkaAccess } from './client.ts'
+import { BROKERS_VARIABLE, brokersOf, Cluster } from './client.ts'
+import { explain } from './failure.ts'
+import { mechanismOf, usesTls, type KafkaAccess } from './login.ts'
 
 /** Asks the brokers for the topic of a run, and makes nothing there. */
 export async function checkKafka(
@@ -12,9 +13,10 @@ export async function checkKafka(
     findings.push({ level, what: `kafka: ${what}`, remedy })
   }
   const facts = { brokers: servers || null, topic, partitions: null as number | null }
-  const { kafkaTls, kafkaUser, kafkaMechanism } = access.settings
-  if (kafkaUser !== null && !kafkaTls && kafkaMechanism === 'plain') {
-    found('warning', 'the password is sent to the brokers unencrypted', 'set RANKZERO_KAFKA_TLS=yes')
+  const mechanism = mechanismOf(access)
+  if (!usesTls(access) && (mechanism === 'plain' || mechanism === 'oauthbearer')) {
+    found('warning', `the ${mechanism === 'plain' ? 'password' : 'token'} is sent to the brokers unencrypted`,
+      'set RANKZERO_KAFKA_TLS=yes')
   }
   const brokers = brokersOf(servers)
   if (brokers.length === 0) {
@@ -22,7 +24,7 @@ export async function checkKafka(
     return { name: 'kafka', facts, findings }
   }
   try {
-    facts.partitions = await atMost(KAFKA_CHECK_MS, partitionsOf(brokers, topic, access))
+    facts.partitions = await partitionsOf(brokers, topic, access)
     if (facts.partitions === null) {
       found('info', `topic ${topic} does not exist yet`, 'the first run creates it if the brokers allow that')
     } else if (facts.partitions < Number(parts)) {
@@ -31,8 +33,8 @@ export async function checkKafka(
     }
   } catch (error) {
     if (error instanceof RankzeroError) found('error', error.message, error.remedy)
-    else found('error', `cannot reach ${servers}: ${whyOf(error).message}`,
-      `check ${BROKERS_VARIABLE}, RANKZERO_KAFKA_TLS and RANKZERO_KAFKA_USER`)
+    else found('error', `cannot reach ${servers}: ${explain(error)}`,
+      `check ${BROKERS_VARIABLE}, RANKZERO_KAFKA_TLS and the Kafka credentials`)
   }
   return { name: 'kafka', facts, findings }
 }
@@ -41,25 +43,10 @@ export async function checkKafka(
 async function partitionsOf(
   brokers: readonly string[], topic: string, access: KafkaAccess,
 ): Promise<number | null> {
-  const admin = (await openKafka(brokers, access)).admin()
+  const cluster = new Cluster(brokers, access)
   try {
-    await admin.connect()
-    if (!(await admin.listTopics()).includes(topic)) return null
-    const { topics } = await admin.fetchTopicMetadata({ topics: [topic] })
-    return topics[0]?.partitions.length ?? null
+    return (await cluster.topic(cluster.admin(), topic))?.leaders.length ?? null
   } finally {
-    void admin.disconnect().catch(() => {})
-  }
-}
-
-async function atMost<T>(ms: number, work: Promise<T>): Promise<T> {
-  let timer: NodeJS.Timeout | undefined
-  const late = new Promise<never>((_, fail) => {
-    timer = setTimeout(() => { fail(new Error(`no response within ${ms / 1000} s`)) }, ms)
-  })
-  try {
-    return await Promise.race([work, late])
-  } finally {
-    clearTimeout(timer)
+    cluster.close()
   }
 }

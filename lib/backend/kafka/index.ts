@@ -6,15 +6,17 @@
  * of it, is in one partition, chosen once; what is sent again after a lost answer has the same key and the
  * same bytes, and who reads it knows it by instance and seq: at least once here, exactly once there.
  */
-import type { Admin, Kafka, Producer } from 'kafkajs'
+import type { Producer } from '@platformatic/kafka'
 import { wallMs } from '../../base/clock.ts'
 import { RankzeroError } from '../../base/errors.ts'
-import { FRAME_BYTES_MAX } from '../../wire/limits.ts'
 import { KAFKA_AGE_MS, KAFKA_BATCH_BYTES, KAFKA_BATCH_ENTRIES, KAFKA_TRIES } from './limits.ts'
 import { crc32 } from '../../base/crc32.ts'
 import type { Backend, BackendPlace, Cursor, Outcome, SessionFacts } from '../port.ts'
-import { BROKERS_VARIABLE, brokersOf, loadKafka, openKafka, whyOf, type KafkaAccess } from './client.ts'
+import { BROKERS_VARIABLE, brokersOf, Cluster } from './client.ts'
 import { encodeEntry, HEADER, messagesOf, overMessage, type Message } from './core-message.ts'
+import { explain, hasCode, KafkaFailure } from './failure.ts'
+import type { KafkaAccess } from './login.ts'
+import { ensureTopic } from './topic.ts'
 
 export function kafkaBackend(place: BackendPlace, access: KafkaAccess): Backend {
   const { run = '', topic = '' } = place
@@ -50,13 +52,25 @@ export function kafkaBackend(place: BackendPlace, access: KafkaAccess): Backend 
 /** Until somebody does what it says. */
 const stuck = (message: string): Outcome => ({ is: 'later', stuck: true, message })
 
+/** `unsure`: the call may have stored messages. */
+function outcomeOf(error: unknown, is: 'later' | 'unsure'): Outcome {
+  const message = explain(error)
+  if (error instanceof RankzeroError) return stuck(message)
+  const isLasting = error instanceof KafkaFailure && (error.isDenied || error.isUnsupported)
+  return isLasting || hasCode(error, 'POLICY_VIOLATION', 'INVALID_TOPIC_EXCEPTION')
+    ? { is: 'later', stuck: 'again', message } : { is, message }
+}
+
 class Sender {
   readonly #place: BackendPlace
   readonly #access: KafkaAccess
-  #producer: Producer | null = null
+  #link: { cluster: Cluster; producer: Producer } | null = null
+  /** The message that the topic refused as too large. A retry starts there instead of repeating the batch. */
+  #oversized: Message | null = null
   /** Partitions of the topic, and which of them has the first part. */
   #partitions = 1
   #first = 0
+  #servers = ''
 
   constructor(place: BackendPlace, access: KafkaAccess) {
     this.#place = place
@@ -64,91 +78,96 @@ class Sender {
   }
 
   get isOpen(): boolean {
-    return this.#producer !== null
+    return this.#link !== null
   }
 
   async open(cursor: Cursor): Promise<Outcome> {
     const { servers = '', topic = '', run = '', parts = '1' } = this.#place
     this.close()
-    const brokers = brokersOf(servers)
+    const known = cursor as { partitions: number; first: number; servers?: string } | null
+    // Until something is delivered, `sync` follows a corrected address. Then the run stays where it is.
+    const configured = this.#access.settings.kafkaBrokers?.join(',') ?? ''
+    this.#servers = known === null ? configured || servers : known.servers ?? (servers || configured)
+    const brokers = brokersOf(this.#servers)
     if (brokers.length === 0) {
       return stuck(`no Kafka brokers are configured: set ${BROKERS_VARIABLE}=HOST:9092`)
     }
+    let cluster: Cluster | undefined
     try {
-      const kafka = await openKafka(brokers, this.#access)
-      const partitions = await partitionsOf(kafka, topic, Number(parts))
+      cluster = new Cluster(brokers, this.#access)
+      const partitions = await ensureTopic(cluster, topic, Number(parts))
       if (partitions < Number(parts)) {
         return stuck(`topic ${topic} has ${partitions} partitions, but the run needs ${parts}: add `
           + 'partitions to the topic')
       }
       // A topic that has grown meanwhile must not take the rest of a run elsewhere.
-      const known = cursor as { partitions: number; first: number } | null
       this.#partitions = known?.partitions ?? partitions
       this.#first = known?.first ?? crc32(Buffer.from(run)) % partitions
-      // One at a time, so that order holds whatever is tried again.
-      const producer = kafka.producer(
-        { idempotent: true, maxInFlightRequests: 1, retry: { retries: KAFKA_TRIES } })
-      await producer.connect()
-      this.#producer = producer
+      this.#connect()
       return { is: 'done' }
     } catch (error) {
-      const { message } = whyOf(error)
-      return error instanceof RankzeroError ? stuck(message) : { is: 'later', message }
+      return outcomeOf(error, 'later')
+    } finally {
+      cluster?.close()
     }
   }
 
+  /** One request at a time keeps the order. A retry can repeat messages, which the relay skips. */
+  #connect(): { cluster: Cluster; producer: Producer } {
+    if (this.#link === null) {
+      const cluster = new Cluster(brokersOf(this.#servers), this.#access)
+      this.#link = { cluster, producer: cluster.producer(KAFKA_TRIES) }
+    }
+    return this.#link
+  }
+
   async send(messages: readonly Message[], signal: AbortSignal): Promise<Outcome> {
-    const producer = this.#producer
-    const { topic = '' } = this.#place
-    if (producer === null) return { is: 'later', message: 'no connection' }
-    const { CompressionTypes } = await loadKafka()
     const given = (): void => { this.close() }
     signal.addEventListener('abort', given, { once: true })
     try {
-      await producer.send({
-        topic, acks: -1, compression: CompressionTypes.GZIP,
-        messages: messages.map(({ part, key, about, value }) => ({
-          partition: (this.#first + part) % this.#partitions, key, value: Buffer.from(value),
-          headers: { [HEADER]: about },
-        })),
-      })
-      return { is: 'done', cursor: { partitions: this.#partitions, first: this.#first } }
+      const from = messages.findIndex((message) => isSame(message, this.#oversized))
+      const oversized = await this.#produce(messages.slice(Math.max(0, from)), signal)
+      this.#oversized = oversized
+      const cursor = { partitions: this.#partitions, first: this.#first, servers: this.#servers }
+      if (oversized === null) return { is: 'done', cursor }
+      return stuck(`a message of ${oversized.value.length + oversized.about.length} bytes is too large for `
+        + `topic ${this.#place['topic']}, so it and all later ones stay pending: raise the topic's `
+        + 'max.message.bytes')
     } catch (error) {
-      const { name, message } = whyOf(error)
-      if (name === 'MESSAGE_TOO_LARGE') {
-        return stuck(`the message is too large for topic ${topic}: raise its max.message.bytes`)
-      }
       this.close()
-      return { is: 'unsure', message }
+      return outcomeOf(error, 'unsure')
     } finally {
       signal.removeEventListener('abort', given)
     }
   }
 
+  /** Halves a batch that exceeds the topic's limit. Returns the first message that exceeds it alone. */
+  async #produce(messages: readonly Message[], signal: AbortSignal): Promise<Message | null> {
+    signal.throwIfAborted()
+    const { cluster, producer } = this.#connect()
+    const { topic = '' } = this.#place
+    try {
+      await cluster.call(() => producer.send({
+        acks: -1, compression: 'gzip',
+        messages: messages.map(({ part, key, about, value }) => ({
+          topic, partition: (this.#first + part) % this.#partitions, key: Buffer.from(key),
+          value: Buffer.from(value), headers: new Map([[Buffer.from(HEADER), Buffer.from(about)]]),
+        })),
+      }))
+      return null
+    } catch (error) {
+      if (!hasCode(error, 'MESSAGE_TOO_LARGE', 'RECORD_LIST_TOO_LARGE')) throw error
+    }
+    if (messages.length === 1) return messages[0]!
+    const half = Math.ceil(messages.length / 2)
+    return await this.#produce(messages.slice(0, half), signal) ?? this.#produce(messages.slice(half), signal)
+  }
+
   close(): void {
-    void this.#producer?.disconnect().catch(() => {})
-    this.#producer = null
+    this.#link?.cluster.close()
+    this.#link = null
   }
 }
 
-/** Of the topic, which is made where it is not there yet. */
-async function partitionsOf(kafka: Kafka, topic: string, parts: number): Promise<number> {
-  const admin = kafka.admin()
-  try {
-    await admin.connect()
-    if (!(await admin.listTopics()).includes(topic)) await make(admin, topic, parts)
-    const { topics: [found] } = await admin.fetchTopicMetadata({ topics: [topic] })
-    return found?.partitions.length ?? 0
-  } finally {
-    void admin.disconnect().catch(() => {})
-  }
-}
-
-/** As its brokers make topics, but with a partition for each part, and room for the largest batch. */
-const make = (admin: Admin, topic: string, parts: number): Promise<boolean> => admin.createTopics({
-  waitForLeaders: true,
-  topics: [{
-    topic, numPartitions: parts > 1 ? parts : -1, replicationFactor: -1,
-    configEntries: [{ name: 'max.message.bytes', value: `${2 * FRAME_BYTES_MAX}` }],
-  }],
-})
+const isSame = (one: Message, other: Message | null): boolean =>
+  one.key === other?.key && one.about === other.about && Buffer.compare(one.value, other.value) === 0
