@@ -65,8 +65,8 @@ async function open(given: Env = {}, place?: BackendPlace, flags = {}): Promise<
   return backends.at(-1)!
 }
 
-async function findings(given: Env, when: 'check' | 'preflight' = 'check'): Promise<string[]> {
-  const check = await driver[when]!({}, '', await toolsOf(variables(given)))
+async function findings(given: Env): Promise<string[]> {
+  const check = await driver.check!({}, '', await toolsOf(variables(given)))
   return check.findings.map(({ level, what }) => `${level}: ${what}`)
 }
 
@@ -258,10 +258,14 @@ describe('responses', () => {
 
 test('grpc and invalid values are reported at the start, and the defaults apply', async () => {
   const given = { PROTOCOL: 'grpc', COMPRESSION: 'zstd', LOGS_TIMEOUT: '10s' }
-  expect(await findings(given, 'preflight')).toEqual([
-    'error: otlp: ignoring OTEL_EXPORTER_OTLP_COMPRESSION=zstd and using gzip',
-    'error: otlp: OTEL_EXPORTER_OTLP_PROTOCOL is grpc, which rankzero does not support; using OTLP/HTTP',
-    'error: otlp: ignoring OTEL_EXPORTER_OTLP_LOGS_TIMEOUT=10s',
+  const backend = await open(given)
+  expect(backend.use!()).toMatchObject({
+    notice: expect.stringMatching(/PROTOCOL is grpc.*COMPRESSION=zstd and using gzip.*LOGS_TIMEOUT=10s/),
+  })
+  expect(await send(backend.rows!, ROWS)).toEqual({ is: 'done' })
+  expect(await findings(given)).toEqual([
+    'warning: otlp: ignoring OTEL_EXPORTER_OTLP_COMPRESSION=zstd and using gzip',
+    'warning: otlp: OTEL_EXPORTER_OTLP_PROTOCOL is grpc, which rankzero does not support; using OTLP/HTTP',
+    'warning: otlp: ignoring OTEL_EXPORTER_OTLP_LOGS_TIMEOUT=10s',
   ])
-  expect(await send((await open(given)).rows!, ROWS)).toEqual({ is: 'done' })
 })

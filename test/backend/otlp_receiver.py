@@ -75,8 +75,9 @@ class Receiver(BaseHTTPRequestHandler):
         except (ParseError, DecodeError) as error:
             return self.answer(400, {"code": 3, "message": str(error)})
         count = refused(request)
-        with open(PLACE / f"{kind}.json", "a") as file:
-            file.write(MessageToJson(request, indent=None) + "\n")
+        if request.ByteSize() > 0:  # Like the collector, skip the empty request at the start of a run.
+            with open(PLACE / f"{kind}.json", "a") as file:
+                file.write(MessageToJson(request, indent=None) + "\n")
         partial = {"rejected_data_points": count, "error_message": "no such metric"}
         response = ExportMetricsServiceResponse(partial_success=partial if count else None)
         return self.answer(200, MessageToDict(response) if is_json else response.SerializeToString())

@@ -11,12 +11,9 @@ import { placesOf, whyUnusable, type Wrong } from './core-places.ts'
 /** A call that carries nothing: a collector takes it, and stores nothing. */
 const EMPTY = { metrics: '{"resourceMetrics":[]}', logs: '{"resourceLogs":[]}' }
 
-/**
- * Asks both addresses whether they take what a run would send. `ignoredLevel`: that of findings about
- * variables that have no effect.
- */
+/** Asks both addresses whether they take what a run would send. */
 export async function checkOtlp(
-  settings: BackendSettings, { keys, connect }: OtlpAccess, ignoredLevel: Finding['level'] = 'warning',
+  settings: BackendSettings, { keys, connect }: OtlpAccess,
 ): Promise<BackendCheck> {
   const places = placesOf(settings)
   const shown = (address: string): string | null => whyUnusable(address) === null ? address : null
@@ -46,7 +43,7 @@ export async function checkOtlp(
       to.client.close()
     }
   }
-  for (const { what, remedy } of ignored.values()) findings.push(finding(ignoredLevel, what, remedy))
+  for (const { what, remedy } of ignored.values()) findings.push(finding('warning', what, remedy))
   return { name: 'otlp', facts, findings }
 }
 

@@ -42,6 +42,7 @@ export function otlpBackend(place: BackendPlace, settings: BackendSettings, acce
   const resource = pairsOf(place['resource'] ?? '')
   // Who names an address for metrics alone wants no logs there.
   const hasLogs = logs.wrong === null || metrics.wrong !== null
+  const notice = noticeOf(hasLogs ? [metrics, logs] : [metrics])
   let picture: RunStatus | null = null
   let origin: Origin | null = null
   const open = async (to: Collector): Promise<Outcome> => {
@@ -76,7 +77,7 @@ export function otlpBackend(place: BackendPlace, settings: BackendSettings, acce
       return true
     },
     use: () => ({
-      fault: '', calls: metrics.client.calls.view(), link: null,
+      fault: '', calls: metrics.client.calls.view(), link: null, notice,
       warning: [
         resource === null ? 'ignoring OTEL_RESOURCE_ATTRIBUTES: it is not a list of KEY=VALUE pairs' : '',
         metrics.client.warning, metrics.warning, logs.warning,
@@ -109,6 +110,15 @@ function collectorOf(
   }).map((name) => [name, place[name] ?? null] as const)
   const options = optionsOf(kind, { ...settings, ...Object.fromEntries(stored) }, keys)
   return new Collector(kind, settings.otlpUrl === null ? place[kind] || now : now, options, connect)
+}
+
+/** The variables that do not have the effect they ask for; ''. */
+function noticeOf(collectors: readonly Collector[]): string {
+  const sentences = collectors.flatMap(({ options: { ignored, grpc } }) => [
+    ...grpc === null ? [] : [`${grpc.what}; trying OTLP/HTTP`],
+    ...ignored.map(({ what, remedy }) => `${what}: ${remedy}`),
+  ])
+  return [...new Set(sentences)].join('; ')
 }
 
 const withTimeout = (can: Capabilities, { options: { timeout } }: Collector): Capabilities =>
