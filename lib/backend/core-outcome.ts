@@ -21,6 +21,7 @@ const ofKey = ({ status }: Answer): boolean => [401, 402, 403, 407].includes(sta
 export function outcomeOf(
   got: Answer | Failure, message: string, now: number, { mendable = ofKey, throttledMs }: Rules = {},
 ): Outcome {
+  if (!isAnswer(got) && got.stuck !== undefined) return { is: 'later', message, stuck: got.stuck }
   if (!isAnswer(got)) return { is: isUnsent(got) ? 'later' : 'unsure', message }
   const { status } = got
   if (status >= 200 && status < 300) return { is: 'done' }

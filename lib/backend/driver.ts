@@ -36,4 +36,6 @@ export interface Driver {
    * them by what is set then, so that a mistyped address can be corrected.
    */
   address?: readonly string[]
+  /** Whether these settings are no correction of the place, although they name another server. */
+  keepsAddress?: (place: BackendPlace, settings: BackendSettings) => boolean
 }

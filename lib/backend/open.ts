@@ -67,7 +67,7 @@ export function openBackends(
 
 function corrected(name: string, driver: Driver, place: BackendPlace, run: PlacedRun): BackendPlace {
   const status = driver.address === undefined ? null : readStatus(run.dir)
-  if (status?.state !== 'ended') return place
+  if (status?.state !== 'ended' || driver.keepsAddress?.(place, run.settings) === true) return place
   const pending = status.backends.find((one) => one.name === name)?.pending ?? 0
   const { admitted, merged, open } = status.books
   if (pending === 0 || pending < (isOfEntries(name) ? admitted : merged + open)) return place

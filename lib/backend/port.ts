@@ -50,7 +50,7 @@ export interface Backend {
    * What people see from now on; the last call has state `ended`. False: not taken, the caller tries again.
    */
   status(picture: RunStatus): boolean
-  /** Finds what cannot work before anything is sent. `openBackends` sets it from the driver. */
+  /** Finds what cannot work before anything is sent. The driver's, if it has one, replaces it. */
   preflight?(project: string): Promise<readonly Finding[]>
   /** What it has spent of its server's patience, and what went wrong beside rows and texts. */
   use?(): BackendUse

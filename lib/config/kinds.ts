@@ -10,6 +10,7 @@ import {
   readBytes, readChoice, readCount, readFlag, readHeaderName, readHost, readInterval, readList, readNotes,
   readBucket, readPath, readStep,
   readRate, readReference, readSeconds, readServer, readSha256, readText, readUrl, readUrls, type KeyRef,
+  readTrackingUri,
 } from './values.ts'
 
 /** So many in any window of so many ms. */
@@ -84,6 +85,7 @@ export const path = kind<string>({ type: 'path', form: 'path', read: readPath })
 export const url = kind<string>({ type: 'text', form: 'URL', read: readUrl })
 /** … or '', where MLflow would write to files or a database by itself. */
 export const server = kind<string>({ type: 'text', form: 'server URL', read: readServer })
+export const trackingUri = kind<string>({ type: 'text', form: 'tracking URI', read: readTrackingUri })
 export const bucket = kind<string>({ type: 'text', form: '`s3://BUCKET/PREFIX`', read: readBucket })
 export const host = kind<string>({ type: 'text', form: 'host or host:port', read: readHost })
 export const run = kind<string>({ type: 'text', form: 'run ID, key, name or directory', read: readText })

@@ -2,7 +2,7 @@
 import { COMET_SERIES_POINTS } from '../base/limits.ts'
 import { COMET_CALLS, COMET_METRICS, COMET_OTHER, COMET_OUTPUT, COMET_PARAMETERS } from './limits.ts'
 import {
-  bucket, choice, count, flag, foreign, header, key, names, path, rate, server, text, url,
+  bucket, choice, count, flag, foreign, header, key, names, path, rate, server, text, trackingUri, url,
 } from './kinds.ts'
 
 /** What backends get, too. */
@@ -61,9 +61,9 @@ const OF_COMET = {
 }
 
 const OF_MLFLOW = {
-  mlflowUrl: server({
+  mlflowUrl: trackingUri({
     env: ['RANKZERO_MLFLOW_URL', 'MLFLOW_TRACKING_URI'], initial: null,
-    help: 'MLflow tracking server, such as http://HOST:5000',
+    help: 'MLflow tracking server, such as http://HOST:5000, databricks://PROFILE, an ARN or azureml://…',
     more: '`MLFLOW_TRACKING_URI` is used only if it names a server. '
       + 'Either variable may include `user:password@`',
     fromVariable: (uri) => uri.replace(/^(\s*https?:\/\/)[^/?#]*@/i, '$1'),
@@ -93,6 +93,16 @@ const OF_MLFLOW = {
   mlflowInsecureTls: flag({
     env: ['MLFLOW_TRACKING_INSECURE_TLS'], initial: false,
     help: "do not verify the MLflow server's certificate",
+  }),
+  mlflowAuth: text({
+    env: ['MLFLOW_TRACKING_AUTH'], initial: null, help: 'authentication plug-in of the MLflow client',
+  }),
+  mlflowAwsSigv4: flag({
+    env: ['MLFLOW_TRACKING_AWS_SIGV4'], initial: false, help: 'sign MLflow requests with AWS SigV4',
+  }),
+  mlflowPython: text({
+    env: ['RANKZERO_MLFLOW_PYTHON'], initial: null, shown: "the job's Python",
+    help: 'Python that has the MLflow client, for managed services and artifact roots in object stores',
   }),
   databricksHost: text({
     env: ['DATABRICKS_HOST'], initial: null,

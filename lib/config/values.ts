@@ -92,6 +92,12 @@ export const readUrls = (raw: unknown): string[] => raw === 'none' ? [] : readLi
 /** '': a URI that is no server's, such as `file:` or `rankzero:`. */
 export const readServer = (raw: unknown): string => /^https?:/i.test(readText(raw)) ? readUrl(raw) : ''
 
+/** The same, or the tracking URI of Databricks, SageMaker or Azure ML, without a query and its token. */
+export function readTrackingUri(raw: unknown): string {
+  const [uri] = /^(?:databricks(?:$|:\/\/)|arn:|azureml:\/\/)[^?]*/.exec(readText(raw)) ?? []
+  return uri?.replace(/^databricks:\/\/$/, 'databricks') ?? readServer(raw)
+}
+
 export function readHeaderName(raw: unknown): string {
   const text = readText(raw)
   if (!/^[\w!#$%&'*+.^`|~-]+$/.test(text)) throw new Error('not a valid HTTP header name')

@@ -20,6 +20,8 @@ export interface Failure {
   message: string
   /** The CA that nobody here trusts. */
   issuer?: string
+  /** Nothing was stored, and the user has to act; as in a backend's `Outcome`. */
+  stuck?: true | 'again'
 }
 
 export const isAnswer = (got: Answer | Failure): got is Answer => 'status' in got

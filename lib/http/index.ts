@@ -45,6 +45,8 @@ export interface ClientOptions extends LoginOptions {
   isDenied?: (answer: Answer) => boolean
   /** Null: it may call whenever it wants. */
   gate?: Gate | null
+  /** Sends requests in place of this client, which still counts them, logs them and limits their time. */
+  exchange?: (request: HttpRequest, signal: AbortSignal) => Promise<WholeAnswer | Failure>
   /** Proxies and CAs are named there; default: that of this process. */
   env?: NodeJS.ProcessEnv
 }
@@ -197,15 +199,20 @@ export class HttpClient {
     let agent: Dispatcher | null = null
     try {
       if (signal?.aborted) stop()
-      // Loaded by who calls a server, not by every command.
-      const undici = await import('undici')
-      agent = this.#agent ??= this.#dispatcher(undici)
       const moved = (moreMs = 0): void => {
         if (isOver) return
         clearTimeout(timer)
         ms = HTTP_CALL_MS + moreMs
         timer = setTimeout(late, ms)
       }
+      const { exchange } = this.#options
+      if (exchange !== undefined) {
+        moved(request.patienceMs)
+        return await orEnd(over.signal, exchange(request, over.signal))
+      }
+      // Loaded by who calls a server, not by every command.
+      const undici = await import('undici')
+      agent = this.#agent ??= this.#dispatcher(undici)
       const way = { undici, agent, traffic, signal: over.signal, moved }
       return await orEnd(over.signal, this.#exchange(request, way))
     } catch (error) {
@@ -271,7 +278,8 @@ export class HttpClient {
     if (upload !== undefined) {
       headers['content-length'] = `${upload.length}`
       headersTimeout += drainMs(upload.length)
-      body = Readable.from(counted(upload.chunks(), way, drainMs(upload.length)), { objectMode: false })
+      const lastMs = drainMs(upload.length) + patienceMs
+      body = Readable.from(counted(upload.chunks(), way, lastMs), { objectMode: false })
     }
     const from = wallMs()
     // Again: the machine may have slept since the call began.

@@ -1,7 +1,6 @@
 /** What differs where MLflow's API is spoken by others. */
 import { describe, expect, it } from 'vitest'
 import { dialectOf, isOurs } from '../../lib/backend/mlflow/core-dialect.ts'
-import { putPackage } from '../../lib/backend/mlflow/core-requests.ts'
 import { mlflowServerOf } from '../../lib/backend/mlflow/index.ts'
 import type { RunStatus } from '../../lib/record/run-status.ts'
 
@@ -26,14 +25,6 @@ describe('mlflow', () => {
     const begun = (at: number | string): object => ({ info: { start_time: at }, data: { metrics: [] } })
     const runs = [tagged('r-2'), tagged('r-1'), { data: { tags: [] } }, begun(1), begun('1700000000123')]
     expect(runs.map((run) => isOurs({ ...run }, RUN))).toEqual([false, true, false, false, true])
-  })
-
-  it('gives files to packages of the same server only', () => {
-    const [server, root] = [`${GITLAB}/42/ml/mlflow`, `${GITLAB}/42/packages/generic/ml_experiment_1/7`]
-    expect(putPackage(server, `${root}/`, 'a b.txt')?.path)
-      .toBe('/api/v4/projects/42/packages/generic/ml_experiment_1/7/a%20b.txt')
-    expect(putPackage(server, 'https://elsewhere.org/x', 'a')).toBeNull()
-    expect(putPackage(server, 's3://bucket/x', 'a')).toBeNull()
   })
 
   it('takes the host of Databricks where MLFLOW_TRACKING_URI names no server', () => {

@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import type { Version } from '../../lib/artifact/registry.ts'
-import { remoteRootOf } from '../../lib/backend/mlflow/core-versions.ts'
+import { remoteRootOf, tagsOf } from '../../lib/backend/mlflow/core-versions.ts'
 import { mlflowBackend } from '../../lib/backend/mlflow/index.ts'
 import type { Outcome } from '../../lib/backend/port.ts'
 import type { HttpClient, HttpRequest } from '../../lib/http/index.ts'
@@ -33,6 +33,7 @@ async function sendTo({ server, root }: typeof GITLAB): Promise<{ outcome: Outco
   const [none, dir] = [{ why: 'none' }, join(store.dir, 'r1')]
   const backend = mlflowBackend({ server }, dir, {
     token: none, password: none, databricks: none, user: null,
+    client: { python: '/no/python', auth: null, awsSigv4: false, isDatabricks: false },
     connect: () => ({ server, call }) as unknown as HttpClient,
   })
   const picture = { run: 'r1', dir, project: 'p', params: [], failed: [], artifacts: { used: ['net:1'] } }
@@ -48,9 +49,10 @@ it('gives GitLab files without directories, and neither models nor inputs', asyn
   expect(await sendTo(GITLAB)).toEqual({ outcome: { is: 'done' }, calls })
 })
 
-it('gives Databricks the inputs, and says that it gets no files', async () => {
-  const message = expect.stringMatching(/net:1 was not delivered: .*dbfs/)
-  expect(await sendTo(DATABRICKS)).toEqual({ outcome: { is: 'refused', message }, calls: ['log-inputs'] })
+it('gives Databricks the inputs, and keeps its files pending without a Python client', async () => {
+  const message = expect.stringMatching(/dbfs:.* needs MLflow's Python client, .*RANKZERO_MLFLOW_PYTHON/)
+  expect(await sendTo(DATABRICKS))
+    .toEqual({ outcome: { is: 'later', stuck: true, message }, calls: ['log-inputs'] })
 })
 
 it('refuses a version whose content is gone, before any file is sent', async () => {
@@ -62,6 +64,11 @@ it('refuses a version whose content is gone, before any file is sent', async () 
 it('does not send the version of another store that has the same number', async () => {
   version = { ...version, digest: 'f'.repeat(64) }
   expect(await sendTo(GITLAB)).toMatchObject({ outcome: { is: 'later', stuck: true }, calls: [] })
+})
+
+it('keeps two metadata names apart that MLflow would spell alike', () => {
+  const tags = tagsOf({ ...version, metadata: { 'mAP@0.5': 1, 'mAP_0.5': 2 } })
+  expect(tags.filter(({ key }) => key.startsWith('mAP')).map(({ value }) => value).sort()).toEqual(['1', '2'])
 })
 
 it('takes the common prefix of references as the source of a model', () => {

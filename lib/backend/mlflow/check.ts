@@ -3,12 +3,11 @@ import { proxyOf } from '../../http/way.ts'
 import { MLFLOW_CHECK_MS } from './limits.ts'
 import { said } from '../core-outcome.ts'
 import type { BackendCheck, Finding } from '../port.ts'
-import { dialectOf } from './core-dialect.ts'
 import { lookUp, type Choice, type Lookup } from './core-experiment.ts'
 import { rootOf } from './index.ts'
 import { LOGIN_REMEDY, type MlflowAccess } from './login.ts'
 import { SERVER_VARIABLE } from './run.ts'
-import { transportOf } from './transport.ts'
+import { dialectAt, transportOf } from './transport.ts'
 
 /** Asks the server for the experiment of a run, and makes nothing there. */
 export async function checkMlflow(
@@ -16,7 +15,8 @@ export async function checkMlflow(
 ): Promise<BackendCheck> {
   const server = rootOf(url)
   const { workspace } = choice
-  const experiment = dialectOf(server).experimentOf(project)
+  const dialect = dialectAt(server, access)
+  const experiment = dialect.experimentOf(project)
   const facts = {
     server: server || null, proxy: null as string | null, experiment, ...workspace !== '' && { workspace },
   }
@@ -29,7 +29,7 @@ export async function checkMlflow(
   try {
     const late = AbortSignal.timeout(MLFLOW_CHECK_MS)
     const [found, proxy] = await proxyOf(server,
-      () => lookUp((request) => client.call(request, late), choice, project, dialectOf(server)))
+      () => lookUp((request) => client.call(request, late), choice, project, dialect))
     facts.proxy = proxy ?? 'none'
     if ('name' in found) facts.experiment = found.name
     return checked(findingOf(found, server))
@@ -54,6 +54,7 @@ function findingOf(found: Lookup, server: string): Finding | null {
   }
   const { got } = found
   if (!isAnswer(got)) {
+    if (got.stuck !== undefined) return error(got.message, 'see docs/guide/trackers/mlflow-managed.md')
     return error(`cannot reach ${server}: ${got.message}`, remedyOf(got, SERVER_VARIABLE)
       || `check ${SERVER_VARIABLE}, and HTTPS_PROXY if you use a proxy`)
   }

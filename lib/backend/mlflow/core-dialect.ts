@@ -13,7 +13,7 @@ export interface Dialect {
   /** The experiment that a project is. */
   experimentOf: (project: string) => string
   /** Where people see a run. */
-  pageOf: (experiment: string, run: string) => string
+  pageOf: (experiment: string, run: string) => string | null
   /** It takes NaN and infinities. */
   takesAll: boolean
   /** Files may be in directories. */
@@ -31,8 +31,11 @@ export interface Dialect {
 const DATABRICKS = /(^|\.)(databricks\.(com|azure\.cn)|azuredatabricks\.net)$/
 const GITLAB = /^(.*)\/api\/v4\/projects\/([^/]+)\/ml\/mlflow$/
 
-/** `server`: its root, without a slash at its end. */
-export function dialectOf(server: string): Dialect {
+const hasDatabricksName = (server: string): boolean =>
+  /^databricks(:|$)/.test(server) || (URL.canParse(server) && DATABRICKS.test(new URL(server).hostname))
+
+/** `server`: its root, without a slash at its end, or the tracking URI of a managed service. */
+export function dialectOf(server: string, isDatabricks = hasDatabricksName(server)): Dialect {
   const plain: Dialect = {
     // `Default` is MLflow's own, for what belongs to none.
     experimentOf: (project) => project === 'default' ? 'Default' : project,
@@ -48,7 +51,10 @@ export function dialectOf(server: string): Dialect {
       /^\d+$/.test(path) ? `${host}/projects/${path}` : `${host}/${path}/-/ml/candidates/${run}`
     return { ...plain, pageOf, takesAll: false, hasFolders: false, hasRegistry: false, hasInputs: false }
   }
-  if (URL.canParse(server) && DATABRICKS.test(new URL(server).hostname)) {
+  // Their dashboards are at other addresses. Azure ML's registry has no aliases and no search by tag.
+  if (server.startsWith('arn:')) return { ...plain, pageOf: () => null }
+  if (server.startsWith('azureml:')) return { ...plain, pageOf: () => null, hasRegistry: false }
+  if (isDatabricks) {
     return {
       ...plain,
       experimentOf: (project) => project.startsWith('/') ? project : `/Shared/${project}`,

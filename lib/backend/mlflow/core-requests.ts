@@ -43,26 +43,6 @@ export const updateRun = (
 export const logFacts = (run: string, params: readonly Fact[], tags: readonly Fact[]): HttpRequest =>
   post('runs/log-batch', { run_id: run, params, tags })
 
-/**
- * A file of the run, into the server's own store. `root`: where the run has its files. Null: that is another
- * store (`mlflow-artifacts:` is the server's).
- */
-export function putFile(root: string, path: string): Pick<HttpRequest, 'method' | 'path'> | null {
-  const [, below] = /^mlflow-artifacts:(?:\/\/[^/]*)?\/(.*)$/.exec(root) ?? []
-  if (below === undefined) return null
-  return { method: 'PUT', path: `/api/2.0/mlflow-artifacts/artifacts/${encoded(`${below}/${path}`)}` }
-}
-
-const encoded = (path: string): string => path.split('/').map(encodeURIComponent).join('/')
-
-/** The same below a URL of its own, as packages of GitLab have; null: `root` is no URL of that server. */
-export function putPackage(
-  server: string, root: string, name: string,
-): Pick<HttpRequest, 'method' | 'path'> | null {
-  if (!URL.canParse(root) || new URL(root).origin !== new URL(server).origin) return null
-  return { method: 'PUT', path: `${new URL(root).pathname.replace(/\/+$/, '')}/${encoded(name)}` }
-}
-
 /** `run`: known when it is sent; the metrics are as they were decided. */
 export const logMetrics = (run: string, metrics: string): HttpRequest => ({
   method: 'POST', path: `${ROOT}runs/log-batch`, isBatch: true,

@@ -12,6 +12,7 @@ import { sha256 } from '../../rank/sha256.ts'
 import { isUri } from '../../record/artifact.ts'
 import { slugOf } from '../core-slug.ts'
 import { plain } from './core-facts.ts'
+import { keyed } from './core-keys.ts'
 import { nameOf, textOf } from './core-names.ts'
 import { get, post, type Fact } from './core-requests.ts'
 
@@ -74,7 +75,7 @@ export function tagsOf({ name, version, digest, step, metadata, tags }: Version)
     ...metadata, ...tags, ...step !== null && { 'rankzero.step': step },
     'rankzero.version': `${name}:${version}`, [DIGEST]: digest,
   }
-  const byKey = new Map(Object.entries(all).map(([key, value]) => [nameOf(key), plain(value)]))
+  const byKey = keyed(Object.entries(all).map(([name, value]) => ({ name, value: plain(value) })), false)
   return [...byKey].map(([key, value]) => ({ key, value: textOf(value, MLFLOW_TAG_CHARS_MAX) }))
 }
 

@@ -4,17 +4,22 @@ import { homeDirectory } from '../../base/home.ts'
 import type { BackendSettings } from '../../config/settings.ts'
 import type { TlsFiles } from '../../http/tls.ts'
 import type { Driver, Tools } from '../driver.ts'
+import type { BackendPlace } from '../port.ts'
 import { checkMlflow } from './check.ts'
 import { choiceOf, type Choice } from './core-experiment.ts'
 import { mlflowBackend, mlflowServerOf } from './index.ts'
 import type { MlflowAccess } from './login.ts'
 
-function mlflowAccessOf({ keys, settings, connect }: Tools): MlflowAccess {
+function mlflowAccessOf({ keys, settings, connect }: Tools, place: BackendPlace): MlflowAccess {
   const home = homeDirectory()
   return {
     token: keys.mlflowToken, user: settings.mlflowUser, password: keys.mlflowPassword,
     databricks: keys.databricksToken, connect, tls: tlsFilesOf(settings),
     credentialsFile: home === null ? null : join(home, '.mlflow', 'credentials'),
+    client: {
+      python: settings.mlflowPython, auth: settings.mlflowAuth, awsSigv4: settings.mlflowAwsSigv4,
+      isDatabricks: (place['server'] ? place : serverOf(settings))['service'] === 'databricks',
+    },
   }
 }
 
@@ -37,15 +42,31 @@ function chosenBy({ mlflowWorkspace, mlflowExperimentId }: BackendSettings): Cho
   }
 }
 
+/** A Databricks workspace may have any host name, so the place says that it is one. */
+const serverOf = (settings: BackendSettings): BackendPlace => ({
+  server: mlflowServerOf(settings),
+  ...settings.mlflowUrl && { service: settings.mlflowUrl === 'databricks' ? 'databricks' : 'mlflow' },
+})
+
+/** A run that began without a Databricks host or profile gets the host that `sync` is told. */
+function withHost(place: BackendPlace, { databricksHost }: BackendSettings): BackendPlace {
+  if (place['server'] !== 'databricks' || databricksHost === null) return place
+  return { ...place, server: mlflowServerOf({ mlflowUrl: null, databricksHost }) }
+}
+
 export const driver: Driver = {
   // `names`: the version of the naming rules, which a run keeps when it is resumed.
   place: ({ settings }) => ({
-    server: mlflowServerOf(settings), tags: settings.tags.join(','), rankSeries: settings.rankSeries,
+    ...serverOf(settings), tags: settings.tags.join(','), rankSeries: settings.rankSeries,
     names: '2', ...chosenBy(settings),
   }),
-  address: ['server'],
-  open: (place, tools, dir) => mlflowBackend(place, dir, mlflowAccessOf(tools),
+  address: ['server', 'service'],
+  // DATABRICKS_HOST in the shell of `sync` must not draw away the run of a profile or of another service.
+  keepsAddress: ({ server = '' }, { mlflowUrl }) =>
+    /^(databricks|arn|azureml):/.test(server) && (!mlflowUrl || mlflowUrl === 'databricks'),
+  open: (place, tools, dir) => mlflowBackend(
+    withHost(place, tools.settings), dir, mlflowAccessOf(tools, place),
     { server: mlflowServerOf(tools.settings), ...chosenBy(tools.settings) }),
   check: (place, project, tools) =>
-    checkMlflow(place['server'] ?? '', project, mlflowAccessOf(tools), choiceOf(place)),
+    checkMlflow(place['server'] ?? '', project, mlflowAccessOf(tools, place), choiceOf(place)),
 }

@@ -1,28 +1,38 @@
-import { contentOf, type Content } from '../../artifact/index.ts'
-import type { HttpClient, HttpRequest } from '../../http/index.ts'
+import { Readable } from 'node:stream'
+import { finished } from 'node:stream/promises'
+import { contentOf, contentPath, type Content } from '../../artifact/index.ts'
+import { monotonicMs } from '../../base/clock.ts'
 import { contentOfAsset } from '../../record/index.ts'
 import type { AssetSink } from '../asset-writer.ts'
 import type { Outcome, StreamAsset } from '../port.ts'
-import { nameOf, pathOf } from './core-names.ts'
-import { logFacts, putFile, putPackage } from './core-requests.ts'
+import { distinctNameOf, pathOf } from './core-names.ts'
+import { logFacts } from './core-requests.ts'
 import type { MlflowRun } from './run.ts'
+import { patienceFor } from './stores/core-roots.ts'
+import type { ArtifactStores } from './stores/index.ts'
+import { STORE_ESTIMATE_MS } from './stores/limits.ts'
+import type { Holder, Source } from './stores/port.ts'
 
-type Upload = NonNullable<HttpRequest['upload']>
-
-/** Files of a run, through the server. One that is sent again overwrites itself; a reference is a tag. */
+/** Files of a run. One that is sent again overwrites itself; a reference is a tag. */
 export class MlflowFiles implements AssetSink {
-  sentBytes = 0
+  private counted = 0
+  /** An upload is within its time although no bytes are counted: since when, and for how long (ms). */
+  private waiting: { since: number; ms: number } | null = null
   private readonly run: MlflowRun
   /** Of the store: the directory above that of the run. */
   private readonly parent: string
-  private readonly connectTo: (root: string) => HttpClient
-  /** Where files have a place beside the API. */
-  private beside: HttpClient | null = null
+  private readonly stores: ArtifactStores
 
-  constructor(run: MlflowRun, parent: string, connectTo: (root: string) => HttpClient) {
+  constructor(run: MlflowRun, parent: string, stores: ArtifactStores) {
     this.run = run
     this.parent = parent
-    this.connectTo = connectTo
+    this.stores = stores
+  }
+
+  /** Also grows by one per second of waiting: the end of a run gives up a delivery that stands still. */
+  get sentBytes(): number {
+    const { since, ms } = this.waiting ?? { since: 0, ms: 0 }
+    return this.counted + Math.floor(Math.min(monotonicMs() - since, ms) / 1000)
   }
 
   open(): Promise<Outcome> {
@@ -34,43 +44,44 @@ export class MlflowFiles implements AssetSink {
     if (id === null) return { is: 'later', message: 'the MLflow backend is not open' }
     const content = contentOfAsset(asset)
     if (content === null) {
-      const tag = { key: nameOf(`asset ${asset.name}`), value: asset.uri ?? '' }
+      const tag = { key: distinctNameOf(`asset ${asset.name}`), value: asset.uri ?? '' }
       return (await this.run.send(logFacts(id, [], [tag]), 'log-batch of tags', signal)).outcome
     }
     return this.store(pathOf(asset), this.uploadOf(content), signal)
   }
 
-  uploadOf(content: Content): Upload {
-    return { length: content.size, chunks: () => this.counted(contentOf(this.parent, content)) }
-  }
-
-  /** `path`: below `files`, the URI of the artifacts of a run. */
-  async store(
-    path: string, upload: Upload, signal: AbortSignal | null, files = this.run.files,
-  ): Promise<Outcome> {
-    const { dialect, server } = this.run
-    const what = `upload of ${path}`
-    const request = putFile(files, path)
-    if (request !== null) return (await this.run.send({ ...request, upload }, what, signal)).outcome
-    const aside = dialect.hasFolders ? null : putPackage(server, files, path.replaceAll('/', '-'))
-    if (aside !== null) {
-      this.beside ??= this.connectTo(new URL(server).origin)
-      return (await this.run.send({ ...aside, upload }, what, signal, this.beside)).outcome
+  uploadOf(content: Content): Source {
+    const read = (): AsyncIterable<Uint8Array> => contentOf(this.parent, content)
+    return {
+      length: content.size,
+      chunks: () => this.counting(read(), content.size),
+      file: {
+        path: contentPath(this.parent, content),
+        verify: () => finished(Readable.from(read()).resume()),
+        count: (bytes) => {
+          this.counted += bytes
+          this.waiting = { since: monotonicMs(), ms: STORE_ESTIMATE_MS }
+        },
+      },
     }
-    const remedy = dialect.isDatabricks ? 'the files remain in the run directory'
-      : 'start the server with --artifacts-destination'
-    const message = `MLflow stores artifacts in ${files}, which its server does not proxy: ${remedy}`
-    return { is: 'refused', message }
   }
 
-  close(): void {
-    this.beside?.close()
+  /** `path`: below the artifact root of `holder`, which is this run by default. */
+  async store(path: string, source: Source, signal: AbortSignal | null, holder?: Holder): Promise<Outcome> {
+    holder ??= { id: this.run.id ?? '', root: this.run.files }
+    try {
+      return await this.stores.put({ holder, path, source, signal })
+    } finally {
+      if (source.file !== undefined) this.waiting = null
+    }
   }
 
-  private async* counted(parts: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  private async* counting(parts: AsyncIterable<Uint8Array>, size: number): AsyncGenerator<Uint8Array> {
     for await (const part of parts) {
       yield part
-      this.sentBytes += part.length
+      this.counted += part.length
     }
+    // The bytes leave the socket's buffers, and then the server stores them.
+    this.waiting = { since: monotonicMs(), ms: 2 * patienceFor(size) }
   }
 }

@@ -13,15 +13,17 @@ import { encoded, onIntegerSteps, pointsOf, type Point, type RankSeries } from '
 import type { Backend, BackendPlace, Capabilities, Encoded, Writer } from '../port.ts'
 import { withReceipt } from '../receipt.ts'
 import { VersionWriter } from '../version-writer.ts'
+import { Job } from './client/job.ts'
 import { choiceOf } from './core-experiment.ts'
 import { MetricKeys } from './core-keys.ts'
 import { nameOf } from './core-names.ts'
 import { logMetrics } from './core-requests.ts'
 import { Destination } from './destination.ts'
 import { MlflowFiles } from './files.ts'
-import { clientOf, type MlflowAccess } from './login.ts'
+import type { MlflowAccess } from './login.ts'
 import { OutputWriter } from './output.ts'
 import { MlflowRun } from './run.ts'
+import { storesOf } from './stores/connect.ts'
 import { transportOf } from './transport.ts'
 import { VersionUpload } from './version-upload.ts'
 
@@ -36,11 +38,12 @@ export function mlflowBackend(
   const colons = place['names'] !== undefined
   const choice = (place['rankSeries'] ?? 'none') as RankSeries
   const labels = (place['tags'] ?? '').split(',').filter((tag) => tag !== '')
-  const client = transportOf(server, access)
+  const job = new Job()
+  const client = transportOf(server, access, job)
   const run = new MlflowRun(client, { labels, destination, colons })
-  const files = new MlflowFiles(run, dirname(dir), (root) => clientOf(root, access))
+  const stores = storesOf(run, access, job, dir)
+  const files = new MlflowFiles(run, dirname(dir), stores)
   const assets = new AssetWriter(files, dirname(dir))
-  const versionFiles = new MlflowFiles(run, dirname(dir), (root) => clientOf(root, access))
   const domain = `mlflow ${server}${workspace === '' ? '' : ` ${workspace}`}`
   const keys = new MetricKeys(run.colons)
   let odd = ''
@@ -56,12 +59,14 @@ export function mlflowBackend(
     domain,
     announce() {},
     status(picture) {
+      job.update(picture)
       run.status(picture)
       return true
     },
     use() {
       const { fault, page } = run
-      const warning = [assets.warning, client.warning, run.warning, odd].filter(Boolean).join('; ')
+      const warning = [assets.warning, stores.warning, client.warning, run.warning, odd]
+        .filter(Boolean).join('; ')
       return { fault, warning, calls: client.calls.view(), link: page }
     },
     rows: {
@@ -80,16 +85,16 @@ export function mlflowBackend(
       return encoded(metricsOf(points, step, time))
     }),
     assets,
-    versions: versionWriter(run, versionFiles, dirname(dir), domain),
+    versions: versionWriter(run, new MlflowFiles(run, dirname(dir), stores), dirname(dir), domain),
     texts: new OutputWriter(dir, async (name, upload, signal) => {
       const opened = await run.open()
       return opened.is === 'done' ? files.store(name, upload, signal) : opened
     }),
+    preflight: () => stores.preflight(),
     leave: (status) => run.leave(status),
     close() {
       client.close()
-      files.close()
-      versionFiles.close()
+      stores.close()
     },
   }
 }
@@ -106,7 +111,9 @@ const versionWriter = (run: MlflowRun, store: MlflowFiles, parent: string, domai
 export function mlflowServerOf(
   { mlflowUrl: url, databricksHost: host }: Pick<BackendSettings, 'mlflowUrl' | 'databricksHost'>,
 ): string {
-  if (url || !host) return url ?? ''
+  const profile = process.env['DATABRICKS_CONFIG_PROFILE']
+  if (url === 'databricks' && !host && profile) return `databricks://${profile}`
+  if ((url && url !== 'databricks') || !host) return url ?? ''
   return /^https?:/i.test(host) ? host : `https://${host}`
 }
 

@@ -23,6 +23,8 @@ export interface MlflowAccess {
   connect: Connect
   /** The MLflow workspace of the run; absent or empty for the server's default. */
   workspace?: string
+  /** What decides whether MLflow's own client logs in, and which one (transport.ts). */
+  client?: { python: string | null; auth: string | null; awsSigv4: boolean; isDatabricks: boolean }
 }
 
 export function clientOf(server: string, access: MlflowAccess): HttpClient {

@@ -62,6 +62,9 @@ export class MlflowRun {
   readonly dialect: Dialect
   /** Whether names keep their colons. */
   readonly colons: boolean
+  private onOpen: (id: string) => void = () => {}
+  /** Its ID, once it has been opened. */
+  readonly opened = new Promise<string>((resolve) => { this.onOpen = resolve })
   private readonly client: Transport
   private readonly labels: readonly string[]
   private readonly destination: Destination
@@ -80,7 +83,7 @@ export class MlflowRun {
 
   constructor(client: Transport, { labels, destination, colons }: RunOptions) {
     this.client = client
-    this.dialect = dialectOf(client.server)
+    this.dialect = client.dialect ?? dialectOf(client.server)
     this.labels = labels
     this.destination = destination
     this.colons = colons && this.dialect.takesColons
@@ -129,7 +132,8 @@ export class MlflowRun {
 
   /** `client`: of another root of the same server. */
   async send(
-    request: HttpRequest, what: string, signal: AbortSignal | null, client = this.client,
+    request: HttpRequest, what: string, signal: AbortSignal | null,
+    client: Pick<Transport, 'call'> = this.client,
   ): Promise<Tried> {
     const first = this.refusesColons ? withoutColons(request) : request
     let got = await client.call(first, signal)
@@ -188,6 +192,7 @@ export class MlflowRun {
     }
     this.steps.forget()
     this.place = { experiment, run: id }
+    this.onOpen(id)
     const { choice } = this.destination
     const page = this.dialect.pageOf(experiment, id)
     this.page = page && choice.workspace !== '' ? `${page}?workspace=${choice.workspace}` : page

@@ -19,6 +19,7 @@ import {
 } from './core-versions.ts'
 import type { MlflowFiles } from './files.ts'
 import type { MlflowRun } from './run.ts'
+import type { Holder } from './stores/port.ts'
 
 export interface UploadOptions extends StoredVersion {
   run: MlflowRun
@@ -28,9 +29,6 @@ export interface UploadOptions extends StoredVersion {
   receiptFile: ReceiptFile
   signal: AbortSignal
 }
-
-/** The run that has the files, and the URI of its artifacts. */
-interface Holder { id: string; root: string }
 
 const REFERENCES = 'rankzero-references.json'
 
@@ -81,7 +79,7 @@ export class VersionUpload {
       const path = `${folder}/${filePathOf(name, hasFolders)}`
       if (!mayHaveMore || await this.sizeThere(holder, path) !== size) {
         const upload = store.uploadOf({ size: size!, sha256: sha256! })
-        mustBeDone(await store.store(path, upload, signal, holder.root))
+        mustBeDone(await store.store(path, upload, signal, holder))
       }
       receipt.sent++
       receiptFile.save(receipt)
@@ -94,11 +92,11 @@ export class VersionUpload {
     return hasFolders ? `${holder.root}/${folder}` : holder.root
   }
 
-  private async sendReferences({ root }: Holder, references: readonly ArtifactFile[]): Promise<void> {
+  private async sendReferences(holder: Holder, references: readonly ArtifactFile[]): Promise<void> {
     const { store, version, signal } = this.options
     const bytes = Buffer.from(JSON.stringify(references, null, 2))
     const upload = { length: bytes.length, chunks: () => Readable.from([bytes]) }
-    mustBeDone(await store.store(`${folderOf(version)}/${REFERENCES}`, upload, signal, root))
+    mustBeDone(await store.store(`${folderOf(version)}/${REFERENCES}`, upload, signal, holder))
   }
 
   private async sizeThere({ id }: Holder, path: string): Promise<number | undefined> {

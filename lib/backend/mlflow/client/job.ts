@@ -1,0 +1,14 @@
+import type { Provenance } from '../../../record/provenance.ts'
+import type { RunStatus } from '../../../record/run-status.ts'
+
+/** What is known of the job whose Python is to run MLflow's client. */
+export class Job {
+  provenance: Provenance = {}
+  /** Ranks may still report more. */
+  isRunning = false
+
+  update({ provenance, status }: RunStatus): void {
+    this.provenance = provenance ?? {}
+    this.isRunning = status === null
+  }
+}

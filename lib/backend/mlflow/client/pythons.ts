@@ -1,0 +1,60 @@
+/** Finds the interpreters that may have the user's MLflow client. */
+import { statSync, type Stats } from 'node:fs'
+import { basename, delimiter, dirname, isAbsolute, join, resolve } from 'node:path'
+import { installation } from '../../../base/installation.ts'
+import type { Provenance } from '../../../record/provenance.ts'
+
+const PYTHON = /^python[\d.]*t?$/
+
+/** The program of a command line as a shell would show it. */
+function programOf(command = ''): string {
+  const [, quoted, bare] = /^(?:'([^']*)'|(\S+))/.exec(command) ?? []
+  return quoted ?? bare ?? ''
+}
+
+/** Whether the job has shown its Python, or that it has none. */
+export const isJobKnown = ({ command, python, node }: Provenance): boolean =>
+  PYTHON.test(basename(programOf(command))) || (python ?? node) !== undefined
+
+/** Existing interpreters, best first: the job's, those on PATH, and the one that installed the wheel. */
+export function pythonsOf(job: Provenance, env: NodeJS.ProcessEnv): string[] {
+  const folders = (env['PATH'] ?? '').split(delimiter).filter((folder) => isAbsolute(folder))
+  const onPath = (name: string): string[] =>
+    folders
+      .map((folder) => join(folder, name))
+      .filter((path) => ownerOf(path) !== null)
+      .slice(0, 1)
+  const ofJob = [job.command, job.launch].map(programOf).flatMap((program) => {
+    const isPython = PYTHON.test(basename(program))
+    if (!program.includes('/')) return isPython ? onPath(program) : []
+    const path = resolve(job.directory ?? '/', program)
+    // A launcher such as torchrun is installed next to its Python.
+    const python = isPython ? path : join(dirname(path), 'python3')
+    // The run may be somebody else's, and must not choose a program that gets this user's credentials.
+    return [0, process.getuid?.()].includes(ownerOf(python) ?? -1) ? [python] : []
+  })
+  const { by, path } = installation()
+  // <prefix>/lib/python3.X/site-packages/rankzero_command
+  const ofWheel = by === 'pip' ? [resolve(path, '../../../../bin/python3')] : []
+  const all = [...ofJob, ...onPath('python3'), ...onPath('python'), ...ofWheel]
+  const found = all.filter((one) => ownerOf(one) !== null)
+  return found.filter((one, at) => found.findIndex((other) => isSame(one, other)) === at)
+}
+
+/** `python` and `python3` of one environment. Environments link to one binary, so the folder counts too. */
+const isSame = (a: string, b: string): boolean =>
+  dirname(a) === dirname(b) && statOf(a)?.ino === statOf(b)?.ino
+
+/** Null unless it is an executable file. */
+function ownerOf(path: string): number | null {
+  const stat = statOf(path)
+  return stat?.isFile() === true && (stat.mode & 0o111) !== 0 ? stat.uid : null
+}
+
+function statOf(path: string): Stats | null {
+  try {
+    return statSync(path)
+  } catch {
+    return null
+  }
+}
