@@ -19,7 +19,8 @@ const namesOf = (backend: string): Name[] =>
 
 /** @throws RankzeroError for the first invalid setting of the backend. */
 export function checkSettingsOf(backend: string, settings: BackendSettings): void {
-  for (const name of namesOf(backend)) void settings[name]
+  // Each setting is parsed when it is first read.
+  for (const name of namesOf(backend)) Reflect.get(settings, name)
 }
 
 /** The valid settings of the backend that differ from their defaults, without secrets. */

@@ -66,7 +66,7 @@ export function omissionText({ cause, unit, count: n, names, more, among, reason
       return `downsampling to its rate and series limits dropped ${what}`
     case 'late':
       return `dropped ${what} that arrived after the backend had received that step`
-    case 'shortened':
+    default:
       return `its rate limit left no room for the statistics over ranks of ${what}`
   }
 }
