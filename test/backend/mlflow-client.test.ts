@@ -1,8 +1,8 @@
 /** What decides where MLflow's files and logins go. test/trackers/mlflow-*.test.ts run the real clients. */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { chownSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { environmentOf } from '../../lib/backend/mlflow/client/core-environment.ts'
 import { pythonsOf } from '../../lib/backend/mlflow/client/pythons.ts'
 import { httpRootOf, patienceFor } from '../../lib/backend/mlflow/stores/core-roots.ts'
@@ -72,4 +72,17 @@ it("tries the job's Python before the one on PATH", () => {
   for (const command of ['python3 train.py', '/gone/python train.py', 'bash train.sh']) {
     expect(of(command)).toEqual([onPath])
   }
+})
+
+it("ignores another user's virtual environment, although its Python links to one that root owns", () => {
+  const root = mkdtempSync(join(tmpdir(), 'rz-pythons-'))
+  onTestFinished(() => rmSync(root, { recursive: true }))
+  const python = join(root, 'bin/python3')
+  mkdirSync(join(root, 'bin'))
+  symlinkSync('/bin/sh', python)
+  expect(pythonsOf({ command: python }, {})).toEqual([python])
+  // Only root can give a folder away, and root's own folders are trusted.
+  if (process.getuid!() === 0) chownSync(root, 4242, 4242)
+  else vi.spyOn(process, 'getuid').mockReturnValueOnce(4242).mockReturnValueOnce(4242)
+  expect(pythonsOf({ command: python }, {})).toEqual([])
 })

@@ -22,7 +22,7 @@ export function pythonsOf(job: Provenance, env: NodeJS.ProcessEnv): string[] {
   const onPath = (name: string): string[] =>
     folders
       .map((folder) => join(folder, name))
-      .filter((path) => ownerOf(path) !== null)
+      .filter(isExecutable)
       .slice(0, 1)
   const ofJob = [job.command, job.launch].map(programOf).flatMap((program) => {
     const isPython = PYTHON.test(basename(program))
@@ -30,25 +30,32 @@ export function pythonsOf(job: Provenance, env: NodeJS.ProcessEnv): string[] {
     const path = resolve(job.directory ?? '/', program)
     // A launcher such as torchrun is installed next to its Python.
     const python = isPython ? path : join(dirname(path), 'python3')
-    // The run may be somebody else's, and must not choose a program that gets this user's credentials.
-    return [0, process.getuid?.()].includes(ownerOf(python) ?? -1) ? [python] : []
+    return isTrusted(python) ? [python] : []
   })
   const { by, path } = installation()
   // <prefix>/lib/python3.X/site-packages/rankzero_command
   const ofWheel = by === 'pip' ? [resolve(path, '../../../../bin/python3')] : []
   const all = [...ofJob, ...onPath('python3'), ...onPath('python'), ...ofWheel]
-  const found = all.filter((one) => ownerOf(one) !== null)
+  const found = all.filter(isExecutable)
   return found.filter((one, at) => found.findIndex((other) => isSame(one, other)) === at)
 }
+
+/**
+ * The run may be somebody else's, and must not choose a program that gets this user's credentials. A virtual
+ * environment links to the system's Python and loads its own packages, so its folders count too.
+ */
+const isTrusted = (python: string): boolean =>
+  [python, dirname(python), dirname(dirname(python))].every((path) =>
+    [0, process.getuid?.()].includes(statOf(path)?.uid ?? -1),
+  )
 
 /** `python` and `python3` of one environment. Environments link to one binary, so the folder counts too. */
 const isSame = (a: string, b: string): boolean =>
   dirname(a) === dirname(b) && statOf(a)?.ino === statOf(b)?.ino
 
-/** Null unless it is an executable file. */
-function ownerOf(path: string): number | null {
+function isExecutable(path: string): boolean {
   const stat = statOf(path)
-  return stat?.isFile() === true && (stat.mode & 0o111) !== 0 ? stat.uid : null
+  return stat?.isFile() === true && (stat.mode & 0o111) !== 0
 }
 
 function statOf(path: string): Stats | null {
