@@ -67,7 +67,7 @@ export function omissionText({ cause, unit, count: n, names, more, among, reason
     case 'late':
       return `dropped ${what} that arrived after the backend had received that step`
     default:
-      return `its rate limit left no room for the statistics over ranks of ${what}`
+      return `to stay within its rate limit, dropped the statistics over ranks of ${what}`
   }
 }
 

@@ -65,7 +65,7 @@ it('the report names rejected, downsampled and shortened values, without secrets
   expect(backendReport([{ name: backend, omissions }])).toEqual([
     'backend comet: rejected 1,200 points (a, b, c, d, e and others): HTTP 400 from https://***@host/',
     'backend comet: downsampling to its rate and series limits dropped 4 points (a)',
-    'backend comet: its rate limit left no room for the statistics over ranks of 2 rows (b)',
+    'backend comet: to stay within its rate limit, dropped the statistics over ranks of 2 rows (b)',
   ])
 })
 
