@@ -4,7 +4,7 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, it } from 'vitest'
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest'
 import { packSteps, stepPartOf } from '../../lib/backend/wandb/core-batches.ts'
 import { LOG_HEAD, LogReader } from '../../lib/backend/wandb/core-log.ts'
 import {
@@ -132,7 +132,8 @@ it('finds its end behind a record of megabytes, and says when something is missi
 it('stays closed, whatever is told of the run after its end', async () => {
   const connect = (): never => { throw new Error('nobody is to be called') }
   const place = { dir, id: '1', at: '1000' }
-  // Nobody has logged in there.
+  vi.stubEnv('WANDB_MODE', 'offline')
+  onTestFinished(() => { vi.unstubAllEnvs() })
   const access = { key: { value: '' }, server: 'http://127.0.0.1:9', connect }
   const run = new WandbRun(place, new Upload(place, access))
   const picture = {

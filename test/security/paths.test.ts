@@ -69,12 +69,15 @@ describe('a name that leads elsewhere', () => {
   })
 })
 
-it('nothing is inflated: no part of ours can be given a bomb', () => {
+/** A relay has to decompress the batches of its topic (docs/reference/security.md). */
+const KAFKA_CODECS = 'backend/kafka/library.js'
+
+it('no input is decompressed, except for Kafka batches', () => {
   const roots = ['lib', 'native'].map((name) => resolve(import.meta.dirname, '../..', name))
   // What is compiled in build/ is not ours: SQLite inflates on demand.
   const isOurs = (name: string): boolean => /\.(ts|py|c|js)$/.test(name) && !name.startsWith('build/')
   const sources = roots.flatMap((root) => readdirSync(root, { recursive: true, encoding: 'utf8' })
-    .filter(isOurs).map((name) => readFileSync(join(root, name), 'utf8')))
+    .filter((name) => isOurs(name) && name !== KAFKA_CODECS).map((name) => readFileSync(join(root, name), 'utf8')))
   expect(sources.length).toBeGreaterThan(200)
   // Calls and archives go out compressed; what comes in is not asked for that way (undici inflates nothing).
   const calls = 'gzip|gzipSync|createDeflateRaw|constants, deflateSync|crc32 as \\w+'
