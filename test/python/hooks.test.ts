@@ -13,7 +13,7 @@ const CASES = Object.keys(FORKS).flatMap((how) => ['1', '0'].flatMap((native) =>
 
 it.each(CASES)('a child that logs after $how has its own journal (C $native, wipe $wipes)', (each) => {
   const { journals, stderr } = leave(`
-import ctypes, mmap, os, time
+import ctypes, mmap, os, sys, time
 ${each.wipes ? '' : WITHOUT_MADVISE}
 def in_child():
     os.read(ready, 1)
@@ -22,8 +22,9 @@ def in_child():
 ${FORKS[each.how]}
 import rankzero
 run = rankzero.init()
-# A fork from C cannot survive another thread that is waiting for the GIL.
+# A fork from C cannot survive another thread that is waiting for the GIL. Diagnosis has one too.
 run._lifecycle._stop.set(); run._lifecycle._thread.join()
+assert len(sys._current_frames()) == 1
 ready, go = os.pipe()
 for step in range(3): run.log({"loss": step}, step=step)
 pid = fork()
@@ -33,7 +34,7 @@ if pid == 0:
 for step in range(3, 6): run.log({"loss": step}, step=step)
 os.write(go, b"x")
 os.waitpid(pid, 0)
-`, { RANKZERO_NATIVE: each.native })
+`, { RANKZERO_NATIVE: each.native, RANKZERO_DIAGNOSIS: 'no' })
   expect(stderr).toBe('')
   const [parent, child] = [false, true].map((shared) =>
     journals.find(({ origin }) => (origin.shared === true) === shared)!)
