@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { rmSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { beforeAll, describe, expect, test } from 'vitest'
 import { acceptanceIt, IS_ACCEPTANCE } from '../setup/suite.ts'
 import { bundled, simulate } from './kit.ts'
 import { WORKLOAD_KNOBS } from './knobs.ts'
@@ -17,8 +17,10 @@ const SEEDS = Number(process.env['RANKZERO_SIM_SEEDS'] ?? (IS_ACCEPTANCE ? 400 :
 const SECONDS = 240
 
 let file = ''
-beforeAll(async () => { file = await bundled() })
-afterAll(() => rmSync(dirname(file), { recursive: true, force: true }))
+beforeAll(async () => {
+  file = await bundled()
+  return () => rmSync(dirname(file), { recursive: true, force: true })
+})
 
 describe('the whole road, simulated', () => {
   test('is the same for the same seed', () => {

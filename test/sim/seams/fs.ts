@@ -172,4 +172,4 @@ export const chmodSync = (): void => {}
 export const copyFileSync = (from: string): never => { throw new SystemError('ENOTSUP', 'copyfile', from) }
 export const linkSync = (from: string): never => { throw new SystemError('ENOTSUP', 'link', from) }
 export const utimesSync = (): void => {}
-export { constants, createReadStream } from 'node:fs'
+export { constants, createReadStream, createWriteStream } from 'node:fs'
