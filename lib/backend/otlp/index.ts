@@ -107,8 +107,10 @@ function collectorOf(
   const stored = STORED_SETTINGS.filter((name) => {
     const general = name.replace(/Metrics|Logs/, '') as typeof name
     return settings[name] === null && settings[general] === null
-  }).map((name) => [name, place[name] ?? null] as const)
-  const options = optionsOf(kind, { ...settings, ...Object.fromEntries(stored) }, keys)
+  }).map((name) => [name, { value: place[name] ?? null }] as const)
+  // A copy would read every setting, and fail on an invalid one of another backend.
+  const merged = Object.create(settings, Object.fromEntries(stored)) as BackendSettings
+  const options = optionsOf(kind, merged, keys)
   return new Collector(kind, settings.otlpUrl === null ? place[kind] || now : now, options, connect)
 }
 
