@@ -92,6 +92,8 @@ export class Upload {
     for (const name of [TOKEN_FILE, 'NETRC', 'WANDB_CONFIG_DIR', 'WANDB_CREDENTIALS_FILE']) {
       if (process.env[name]) login[name] = pathIn(process.env, process.env[name])
     }
+    // An empty variable counts as unset here, but fails wandb's validation.
+    const kept = Object.entries(process.env).filter(([name, value]) => value || !name.startsWith('WANDB_'))
     this.isStarted = true
     this.why = ''
     try {
@@ -99,7 +101,7 @@ export class Upload {
       const log = openSync(this.log, 'w', 0o600)
       // It writes a log of its own into the folder `wandb` of where it works.
       const child = spawn('timeout', [`${WANDB_SYNC_MS / 1000}`, program, 'sync', this.dir], {
-        cwd: dirname(dirname(this.dir)), env: { ...process.env, ...login }, detached: true,
+        cwd: dirname(dirname(this.dir)), env: { ...Object.fromEntries(kept), ...login }, detached: true,
         stdio: ['ignore', log, log],
       })
       closeSync(log)
