@@ -77,7 +77,8 @@ it('no input is decompressed, except for Kafka batches', () => {
   // What is compiled in build/ is not ours: SQLite inflates on demand.
   const isOurs = (name: string): boolean => /\.(ts|py|c|js)$/.test(name) && !name.startsWith('build/')
   const sources = roots.flatMap((root) => readdirSync(root, { recursive: true, encoding: 'utf8' })
-    .filter((name) => isOurs(name) && name !== KAFKA_CODECS).map((name) => readFileSync(join(root, name), 'utf8')))
+    .filter((name) => isOurs(name) && name !== KAFKA_CODECS)
+    .map((name) => readFileSync(join(root, name), 'utf8')))
   expect(sources.length).toBeGreaterThan(200)
   // Calls and archives go out compressed; what comes in is not asked for that way (undici inflates nothing).
   const calls = 'gzip|gzipSync|createDeflateRaw|constants, deflateSync|crc32 as \\w+'
