@@ -68,6 +68,10 @@ def complaints(root: str) -> List[str]:
     tag = "v" + version
     if tag not in _git(root, "tag", "--points-at", "HEAD").split("\n"):
         found.append("this commit has no tag %s: check that out, or make it with git tag -a %s" % (tag, tag))
+    # test/setup/all.js writes this file, for the tree that it has tested.
+    tree = _git(root, "rev-parse", "HEAD^{tree}")
+    if not os.path.exists(os.path.join(root, ".cache", "test-all", tree, "passed")):
+        found.append("the full test suite has not passed on this commit: run npm run test:all")
     return found
 
 

@@ -11,7 +11,7 @@ import { Collector, readAll } from '../journal/helpers.ts'
 import { MiniHead, pointsOf } from './mini-head.ts'
 import { expected, makePlace, originOf, type Place } from './place.ts'
 
-const BUILT = new URL('../../dist/', import.meta.url).pathname
+const BUILT = join(import.meta.dirname, '../../dist/')
 /** Logs in file mode and is killed before its first second is over, so that its header says 0 records. */
 const OWNER = `
 import { createJournal, procStart } from ${JSON.stringify(`${BUILT}journal/index.js`)}

@@ -10,7 +10,7 @@ import { MiniHead, pointsOf, until } from './mini-head.ts'
 import { randomOf } from './sim-head.ts'
 
 /** Child processes run what `npm test` has built: Node 20 knows no TypeScript. */
-const BUILT = new URL('../../dist/', import.meta.url).pathname
+const BUILT = join(import.meta.dirname, '../../dist/')
 const AGENT = `
 import { agentOptions, runAgent } from ${JSON.stringify(`${BUILT}agent/index.js`)}
 const options = JSON.parse(process.argv[1])

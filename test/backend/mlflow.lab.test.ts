@@ -4,7 +4,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
 import { Place, TRAINER } from '../scenario/harness.ts'
-import { acceptanceIt } from '../setup/suite.ts'
+import { FULL } from '../setup/tier.ts'
 import { deliver, logging, NET, NET_FILES } from './versions.ts'
 import { FaultyProxy } from './faulty-proxy.ts'
 import { expectWhole, MlflowServer, read, readModel } from './mlflow-server.ts'
@@ -53,7 +53,7 @@ run.asset({"uri": "s3://bucket/net.pt"})`
   expect(backend!.link).toMatch(/^http:.*#\/experiments\/\d+\/runs\/\w+$/)
 })
 
-acceptanceIt('reports a missing server URL; sync delivers once it is set, though calls hang', async () => {
+it('reports a missing server URL; sync delivers once it is set, though calls hang', FULL, async () => {
   place = new Place()
   const train = ['run', '--backend', 'mlflow', '--project', 'untold', '--', process.execPath, TRAINER]
   const done = await place.run(train, { T_STEPS: '20' })
@@ -86,7 +86,7 @@ it('a server that lets nobody in keeps neither the end of a run waiting nor sync
   closed.close()
 })
 
-acceptanceIt('registers a model once, though answers are lost and a second run logs it too', async () => {
+it('registers a model once, though answers are lost and a second run logs it too', FULL, async () => {
   const calls: string[] = []
   const proxy = await new FaultyProxy(server.url, (call) => {
     const isLost = /b\.pt$|model-versions\/create/.test(call) && !calls.includes(call)

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { Place, until } from '../scenario/harness.ts'
 
 const SECRET = 'canary-0815-canary'
-const SCRIPT = new URL('../scenario/script.js', import.meta.url).pathname
+const SCRIPT = join(import.meta.dirname, '../scenario/script.js')
 
 let place: Place
 let file: string
@@ -102,7 +102,7 @@ describe('run', () => {
 
   it('lets init() and variables say otherwise', async () => {
     configure({ project: 'filed', name: 'named', key: 'kept' })
-    const trainer = new URL('../scenario/trainer.js', import.meta.url).pathname
+    const trainer = join(import.meta.dirname, '../scenario/trainer.js')
     const done = await place.run(['run', '--config', file, '--', process.execPath, trainer],
       { T_INIT_KEY: 'of-the-code', RANKZERO_NAME: 'said', T_STEPS: '3' })
     expect(done.code, done.stderr).toBe(0)

@@ -1,16 +1,17 @@
 /**
  * SIGKILL of the aggregator in the middle of each of its calls, before and after the server has stored it,
- * and at any time after the first. RANKZERO_TEST_KILLS=20 has them all; a seed says which ones and when.
+ * and at any time after the first. The full tier has them all; a seed says which ones and when.
  */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, expect, it } from 'vitest'
 import { kill, random, SEED, sleep, type Place } from '../scenario/harness.ts'
 import { cometPlace, expectWhole, script } from './kit.ts'
+import { sized } from '../setup/tier.ts'
 import { HOSTED_BUDGETS } from './knobs.ts'
 import { spawnStandIn } from './process.ts'
 
-const KILLS = Number(process.env['RANKZERO_TEST_KILLS'] ?? 5)
+const KILLS = Number(process.env['RANKZERO_TEST_KILLS'] ?? sized({ long: 5, full: 20 }))
 
 /** Of a life that goes on from another: each of them comes again. */
 const CALLS = [

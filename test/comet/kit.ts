@@ -1,4 +1,5 @@
 /** A run against the stand-in: its environment, and the judge of what arrived. */
+import { join } from 'node:path'
 import { expect } from 'vitest'
 import { nameOf } from '../../lib/backend/comet/core-names.ts'
 import type { Row } from '../../lib/state/types.ts'
@@ -26,7 +27,7 @@ export const train = (ranks: number, ...flags: string[]): string[] => [
 ]
 
 export const script = (ranks: number, ...flags: string[]): string[] =>
-  [...train(ranks, ...flags).slice(0, -1), new URL('../scenario/script.js', import.meta.url).pathname]
+  [...train(ranks, ...flags).slice(0, -1), join(import.meta.dirname, '../scenario/script.js')]
 
 /** `metric@step` to the one value that its row wants there. */
 export function wantedOf(rows: readonly Row[]): Map<string, number | string> {

@@ -1,10 +1,11 @@
 /** Which processes get a probe, and its timing logic. Nothing here needs PyTorch. */
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { scratch } from '../journal/helpers.ts'
-import { CLIENT, leave, otherPythons, PYTHON } from '../python/kit.ts'
+import { CLIENT, itInEachPython, leave, PYTHON } from '../python/kit.ts'
 import { probed, SUPERVISED_PATH } from './probe-kit.ts'
+import { UNSUPPORTED } from '../setup/pythons.js'
 
 const RANK = { RANK: '1', LOCAL_RANK: '1', WORLD_SIZE: '4' }
 const run = (code: string, env: NodeJS.ProcessEnv = RANK, program = PYTHON) =>
@@ -17,7 +18,7 @@ function fileIn(dir: string, name: string, text: string): string {
 }
 
 describe('activation', () => {
-  it.each([PYTHON, ...otherPythons()])('gives a probe to a rank that imports nothing, in %s', (program) => {
+  itInEachPython('gives a probe to a rank that imports nothing', (program) => {
     const { probes, stdout, stderr } = run('import sys; print("rankzero" in sys.modules)', RANK, program)
     expect([stdout, stderr]).toEqual(['False\n', ''])
     expect(probes).toMatchObject([{ identity: { rank: 1, worldSize: 4, role: 'default' } }])
@@ -113,11 +114,7 @@ print({each.rank or each.local[0] for each in LAUNCHERS} == set(RANK_VARIABLES))
     expect(run(code, {}).stdout).toBe('True\n')
   })
 
-  const OLD = ['2.7.18', '3.6.15']
-    .map((version) => `/root/.pyenv/versions/${version}/bin/python`)
-    .filter((path) => existsSync(path))
-
-  it.each([PYTHON, ...OLD])("keeps the user's sitecustomize and package in %s", (program) => {
+  itInEachPython("keeps the user's sitecustomize and package", (program) => {
     const dir = scratch()
     fileIn(dir, 'sitecustomize.py', 'OWNER = "user"')
     fileIn(dir, 'rankzero/__init__.py', 'OWNER = "other version"')
@@ -125,7 +122,7 @@ print({each.rank or each.local[0] for each in LAUNCHERS} == set(RANK_VARIABLES))
     const code = 'import rankzero, sitecustomize; print(sitecustomize.OWNER + ", " + rankzero.OWNER)'
     const { stdout, stderr, probes } = run(code, env, program)
     expect([stdout, stderr, probes.length]).toEqual(['user, other version\n', '', program === PYTHON ? 1 : 0])
-  })
+  }, UNSUPPORTED)
 
   it('lets the script run if shared memory is unusable', () => {
     const { stdout, stderr } = run('print("ran")', { ...RANK, RANKZERO_SHM_DIR: '/dev/null/shm' })

@@ -7,7 +7,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync
 import { join, resolve } from 'node:path'
 import { CACHE, VENV } from '../setup/stamps.js'
 import { keyOf, makeSteps } from '../setup/steps.js'
-import { provided } from '../setup/provided.ts'
+import { exclusive } from '../setup/exclusive.ts'
 
 export type Age = 'newest' | 'oldest'
 
@@ -46,12 +46,16 @@ function packagesOf(folder: string): string {
 
 /** Its Python, once it is installed. A changed list is installed anew. */
 export async function environment(framework: string, age: Age): Promise<string> {
-  await provided('base')
-  const list = listOf(framework, age)
   const folder = join(CACHE, 'frameworks', `${framework}-${age}`)
+  await exclusive(folder, () => install(framework, age, folder))
+  return join(folder, 'bin/python')
+}
+
+async function install(framework: string, age: Age, folder: string): Promise<void> {
+  const list = listOf(framework, age)
   const python = join(folder, 'bin/python')
   const stamp = join(folder, `complete-${keyOf([list])}`)
-  if (existsSync(stamp)) return python
+  if (existsSync(stamp)) return
   const what = `${framework}-${age}`
   const { run, step, whole } = makeSteps('frameworks', join(CACHE, 'frameworks', `${what}.log`))
   await whole(() => step(what, async () => {
@@ -72,5 +76,4 @@ export async function environment(framework: string, age: Age): Promise<string> 
     writeFileSync(stamp, '')
   }))
   if (!existsSync(stamp)) throw new Error(`${what} could not be installed: see .cache/frameworks/${what}.log`)
-  return python
 }

@@ -13,7 +13,7 @@ ofEachAge('lightgbm', (scripts, age) => {
   })
 
   // Dask of today needs LightGBM of today.
-  it.runIf(age === 'newest')('Dask: each worker is a rank, and values are merged', async () => {
+  if (age === 'newest') it('Dask: each worker is a rank, and values are merged', async () => {
     const place = scripts()
     await place.supervised([], [place.python, 'lightgbm_dask.py'])
     expect(place.runs()).toHaveLength(1)

@@ -41,7 +41,7 @@ with mlflow.start_run(run_id=run.info.run_id):
   })
 
   // The models of today are not those of its oldest version.
-  it.runIf(age === 'newest')('autolog(): a run for each model, each point once', async () => {
+  if (age === 'newest') it('autolog(): a run for each model, each point once', async () => {
     const place = scripts()
     await place.supervised([], [place.python, 'mlflow_autolog.py'], env)
     const [forest, trees] = place.runs()
@@ -54,7 +54,7 @@ with mlflow.start_run(run_id=run.info.run_id):
     }
   })
 
-  it.runIf(age === 'newest').each([
+  if (age === 'newest') it.each([
     ['MLFlowLogger', {}], ['mlflow.pytorch.autolog()', { AUTOLOG: '1' }],
   ])('Lightning, by %s', async (how, more) => {
     const place = scripts()
@@ -65,7 +65,7 @@ with mlflow.start_run(run_id=run.info.run_id):
     expect(place.status()).toMatchObject({ status: 'finished', project: 'digits' })
   })
 
-  it.runIf(age === 'newest')('accelerate, by log_with="mlflow"', async () => {
+  if (age === 'newest') it('accelerate, by log_with="mlflow"', async () => {
     const place = scripts()
     await place.supervised([], place.torchrun(4, 'mlflow_accelerate.py'), env)
     expect(place.stepsOf('training_loss')).toEqual({ 0: upTo(20) })

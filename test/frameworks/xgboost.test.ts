@@ -15,7 +15,7 @@ ofEachAge('xgboost', (scripts, age) => {
   })
 
   // Dask of today needs XGBoost of today.
-  it.runIf(age === 'newest')('Dask: each point once', async () => {
+  if (age === 'newest') it('Dask: each point once', async () => {
     const place = scripts()
     await place.supervised([], [place.python, 'xgboost_dask.py'])
     expect(place.runs()).toHaveLength(1)

@@ -6,7 +6,7 @@ import { spawnSync } from 'node:child_process'
 import { readFileSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
-import { acceptanceIt } from '../setup/suite.ts'
+import { FULL } from '../setup/tier.ts'
 import { fuzz, mutateBytes, type Target } from './kit.ts'
 import { BYTE_TARGETS, removeScratch as removeBytes } from './targets.ts'
 import { removeScratch as removeText, TEXT_TARGETS } from './targets-text.ts'
@@ -85,9 +85,9 @@ describe('the fuzzer', () => {
   it('watches memory', () => expectFinding(() => String(new Uint8Array(200 << 20).length)))
 
   // Ten seconds of the processor, which a busy machine spreads over minutes.
-  acceptanceIt('watches time', () => expectFinding(() => {
+  it('watches time', FULL, () => expectFinding(() => {
     // Asking costs time too, of the kernel: asked all the time, the watchdog took this for a hang.
     for (const begun = process.cpuUsage(); spentMs(begun) < 5200;) for (let i = 0; i < 1e6; i++);
     return ''
-  }), 600_000)
+  }))
 })

@@ -14,7 +14,7 @@ import { Collector, log, readAll, scratch, type Taken } from './helpers.ts'
  * golden.json is the format as bytes, for readers and writers in any language. RANKZERO_GOLDEN=write makes it
  * anew: only together with a new format version.
  */
-const GOLDEN = new URL('./golden.json', import.meta.url).pathname
+const GOLDEN = join(import.meta.dirname, 'golden.json')
 
 interface Vector {
   title: string
@@ -202,7 +202,7 @@ test('the reader finds in golden.json what it says', () => {
 })
 
 test('a second language reads the same', () => {
-  const script = new URL('./golden.py', import.meta.url).pathname
+  const script = join(import.meta.dirname, 'golden.py')
   const { status, stdout, stderr, error } = spawnSync('python3', [script, GOLDEN], { encoding: 'utf8' })
   expect(error, 'python3 is needed for this test').toBeUndefined()
   expect([status, stdout, stderr]).toEqual([0, '7 journals read\n', ''])

@@ -9,7 +9,7 @@ import { pidNamespace } from '../../lib/journal/process.ts'
 import type { RecordSink } from '../../lib/record/index.ts'
 import { Collector, journalIn, log, readOverHoles, scratch, TWIN_CHOSEN } from './helpers.ts'
 
-const OWNER = new URL('./owner.mjs', import.meta.url).pathname
+const OWNER = join(import.meta.dirname, 'owner.mjs')
 const ROUNDS = Number(process.env['RANKZERO_TEST_ROUNDS'] ?? 3)
 
 /** Checks each record against its step instead of keeping it; what owner.mjs writes. */

@@ -178,7 +178,7 @@ test('a missing lock file proves no death', async () => {
 })
 
 describe('an owner in Python', () => {
-  const file = (name: string): string => new URL(name, import.meta.url).pathname
+  const file = (name: string): string => join(import.meta.dirname, name)
 
   interface Facts { path: string; seq: number; logged: number; mapped: boolean }
 

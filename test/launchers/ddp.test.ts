@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { CLI, type Ended, type Place } from '../scenario/harness.ts'
-import { acceptanceIt } from '../setup/suite.ts'
+import { FULL } from '../setup/tier.ts'
 import { EXAMPLES, launcherPlace, PYTHON, RANKS } from './kit.ts'
 
 const TRAINER = join(EXAMPLES, 'pytorch-ddp/train.py')
@@ -67,7 +67,7 @@ function expectTrained({ code, stdout, stderr }: Ended, steps: number): void {
 describe('the digits under DDP', () => {
   afterEach(() => place?.dispose())
 
-  acceptanceIt('python -m torch.distributed.run: per-rank losses and the mean of DDP', async () => {
+  it('python -m torch.distributed.run: per-rank losses and the mean of DDP', FULL, async () => {
     const launcher = [PYTHON, '-m', 'torch.distributed.run', '--master-port=29731']
     expectTrained(await train(launcher, ['--steps', '30']), 30)
   })

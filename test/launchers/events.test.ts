@@ -4,8 +4,6 @@
  */
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { kill, type Place } from '../scenario/harness.ts'
-import { PROVIDED_MS_MAX, provided } from '../setup/provided.ts'
-import { IS_ACCEPTANCE } from '../setup/suite.ts'
 import { Job, launcherPlace, LAUNCHERS, TESTED_LAUNCHERS } from './kit.ts'
 import { slurm, type Slurm } from './slurm.ts'
 
@@ -14,7 +12,6 @@ const ENDLESS = '1000000'
 
 let cluster: Slurm
 let place: Place
-beforeAll(() => provided(IS_ACCEPTANCE ? 'complete' : 'base'), PROVIDED_MS_MAX)
 beforeAll(async () => {
   cluster = await slurm()
 })
@@ -26,7 +23,7 @@ const start = (launcher: keyof typeof LAUNCHERS, env: NodeJS.ProcessEnv = {}): J
   return new Job(place, LAUNCHERS[launcher]!, { T_STEPS: '200', ...env })
 }
 
-describe.each(TESTED_LAUNCHERS)('%s', (name, { exit }) => {
+for (const { name, launcher: { exit }, tier } of TESTED_LAUNCHERS) describe(name, tier, () => {
   it('has an exception in rank 2', async () => {
     const job = start(name, { T_RAISE: '2:30' })
     const { code, screen } = await job.ended
@@ -62,7 +59,9 @@ describe.each(TESTED_LAUNCHERS)('%s', (name, { exit }) => {
   })
 })
 
-describe.each(TESTED_LAUNCHERS.filter(([name]) => name.startsWith('srun')))('%s', (name) => {
+const SRUN = TESTED_LAUNCHERS.filter(({ name }) => name.startsWith('srun'))
+
+for (const { name, tier } of SRUN) describe(name, tier, () => {
   it('is cancelled', async () => {
     const job = start(name, { T_STEPS: ENDLESS })
     await job.reached(30)

@@ -3,8 +3,6 @@ import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { CLI, kill, sleep, until, type Place } from '../scenario/harness.ts'
 import { hosts, type Hosts } from '../setup/netns.ts'
-import { PROVIDED_MS_MAX, provided } from '../setup/provided.ts'
-import { IS_ACCEPTANCE } from '../setup/suite.ts'
 import {
   alone, Job, launcherPlace, LAUNCHERS, PYTHON, TESTED_LAUNCHERS, type Launcher, WORKER,
 } from './kit.ts'
@@ -17,7 +15,6 @@ const RUN = [process.execPath, CLI, 'run', '--exit-timeout', '30', '--']
 let cluster: Slurm
 let place: Place
 let net: Hosts | null = null
-beforeAll(() => provided(IS_ACCEPTANCE ? 'complete' : 'base'), PROVIDED_MS_MAX)
 beforeAll(async () => {
   cluster = await slurm()
 })
@@ -49,7 +46,7 @@ describe('rankzero run as the task of the launcher', () => {
 })
 
 describe('without rankzero run', () => {
-  it.each(TESTED_LAUNCHERS)('%s: the workers make one run', async (_, launcher) => {
+  for (const { name, launcher, tier } of TESTED_LAUNCHERS) it(`${name}: workers make one run`, tier, async () => {
     place = launcherPlace({ ...cluster.env, ...alone })
     const job = begin(launcher, launcher.argv)
     const { code, screen } = await job.ended

@@ -10,7 +10,6 @@ import { HEAD_SEARCH_MS } from '../../lib/agent/limits.ts'
 import { envOf, PYTHON, script } from '../python/kit.ts'
 import { kill, Place, sleep, TRAINER, until, type Started } from '../scenario/harness.ts'
 import { hosts, type Hosts } from '../setup/netns.ts'
-import { IS_ACCEPTANCE } from '../setup/suite.ts'
 
 const PODS = 3
 const STEPS = 50
@@ -68,9 +67,7 @@ async function job(o: Shared): Promise<string> {
   return o.shared ? place.dir : join(place.root, 'home-0', 'runs')
 }
 
-// In CI, test/scenario/nodes.test.ts covers `rankzero run` on several hosts.
-const MODES: [string, boolean][] = [['alone', false]]
-if (IS_ACCEPTANCE) MODES.push(['under rankzero run', true])
+const MODES: [string, boolean][] = [['alone', false], ['under rankzero run', true]]
 
 describe.each(MODES)('pods that only have RANK, WORLD_SIZE and MASTER_ADDR, %s', (_, supervised) => {
   it.each([

@@ -117,7 +117,7 @@ describe('a run whose user has no home to write in', () => {
   })
 })
 
-const NOLOCKS = new URL('nolocks.c', import.meta.url).pathname
+const NOLOCKS = join(import.meta.dirname, 'nolocks.c')
 
 describe.each(['ENOLCK', 'ENOSYS'] as const)('a file system that says %s', (name) => {
   /** Nothing below `directory` can be locked. */

@@ -6,8 +6,8 @@ import { crc32 as zlibCrc32 } from 'node:zlib'
 import { afterEach, describe, expect, test } from 'vitest'
 import { ADDON_PATH, loadAddon, native, twin } from '../../lib/base/native.ts'
 
-const EXERCISE = new URL('./exercise.cjs', import.meta.url).pathname
-const BUILD = new URL('../../native/build.js', import.meta.url).pathname
+const EXERCISE = join(import.meta.dirname, 'exercise.cjs')
+const BUILD = join(import.meta.dirname, '../../native/build.js')
 const made: string[] = []
 
 afterEach(() => {

@@ -3,11 +3,11 @@ import { expect, it } from 'vitest'
 import { Recorder } from '../../lib/logger/recorder.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { FakeJournal } from '../logger/fake-journal.ts'
-import { leave, otherPythons, PYTHON } from './kit.ts'
+import { itInEachPython, leave } from './kit.ts'
 
 const START = 'import rankzero\nrun = rankzero.init()\n'
 
-it.each([PYTHON, ...otherPythons()])('log() takes any arguments, tells odd ones once (%s)', (program) => {
+itInEachPython('log() takes any arguments, tells odd ones once', (program) => {
   const { status, stderr, journals: [left] } = leave(`${START}
 for i in range(3): run.log({"a": i}, step=i, commit=False)
 run.log({"a": 3}, 10); run.log({"a": 4}, 11, 32); run.log({"a": 5}, 12, step=13)

@@ -1,6 +1,6 @@
 /** Forks, pools, scripts: a child logs for its parent's rank or its own; who only imports, opens nothing. */
 import { describe, expect, it } from 'vitest'
-import { leave, otherPythons, PYTHON, VENV_PYTHON } from './kit.ts'
+import { itInEachPython, leave, VENV_PYTHON } from './kit.ts'
 
 const START = `
 import multiprocessing as mp, os, sys, time, rankzero
@@ -13,7 +13,7 @@ const TORCH_MS = 200_000
 const PARENT = [[0, [0]], [1, [1]]]
 
 describe('children with the rank of their parent', () => {
-  it.each([PYTHON, ...otherPythons()])('a fork logs into the run that it finds open (%s)', (program) => {
+  itInEachPython('a fork logs into the run that it finds open', (program) => {
     const quiet = 'import warnings; warnings.simplefilter("ignore")'
     const { journals, stdout, stderr, status } = leave(`${quiet}${START}
 sys.stdout.flush()

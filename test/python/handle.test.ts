@@ -1,14 +1,12 @@
 /** What a run of the Python client shows of itself: config, summary, repr; and calls without a handle. */
 import { expect, it } from 'vitest'
 import { Kind } from '../../lib/record/index.ts'
-import { leave, otherPythons, PYTHON } from './kit.ts'
+import { itInEachPython, leave } from './kit.ts'
 
 const bodiesOf = (taken: { kind: Kind; body?: unknown }[], kind: Kind): unknown[] =>
   taken.filter((one) => one.kind === kind).map(({ body }) => body)
 
-const PYTHONS = [PYTHON, ...otherPythons()]
-
-it.each(PYTHONS)('config reads as a dict and by attribute, changes are logged (%s)', (program) => {
+itInEachPython('config reads as a dict and by attribute, changes are logged', (program) => {
   const { status, stdout, stderr, journals: [left] } = leave(`
 import argparse, copy, json, pickle, rankzero
 run = rankzero.init(config=argparse.Namespace(lr=0.1, layers=[8, 2]))

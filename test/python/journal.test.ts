@@ -2,6 +2,7 @@ import { spawn, spawnSync, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { readdirSync, readFileSync } from 'node:fs'
 import { createInterface, type Interface } from 'node:readline'
+import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { newInstanceId, openReader } from '../../lib/journal/index.ts'
 import { Kind } from '../../lib/record/index.ts'
@@ -10,7 +11,7 @@ import { random, SEED } from '../scenario/harness.ts'
 import { CLIENT, PYTHON } from './kit.ts'
 
 const ENV = { ...process.env, PYTHONPATH: CLIENT }
-const file = (name: string): string => new URL(name, import.meta.url).pathname
+const file = (name: string): string => join(import.meta.dirname, name)
 
 interface Facts {
   path: string

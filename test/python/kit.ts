@@ -1,12 +1,15 @@
 /** Python processes for the tests of the client: which interpreters there are, how a script is started. */
 import { spawnSync } from 'node:child_process'
-import { existsSync, readdirSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { it } from 'vitest'
 import { listJournals, openReader } from '../../lib/journal/index.ts'
 import type { Counters } from '../../lib/journal/types.ts'
 import { Kind, type Bodies, type Origin } from '../../lib/record/index.ts'
 import { Collector, readAll, scratch, type Taken } from '../journal/helpers.ts'
 import type { Place } from '../scenario/harness.ts'
+import { pythonOf, SUPPORTED } from '../setup/pythons.js'
+import { LONG } from '../setup/tier.ts'
 
 export const CLIENT = resolve(import.meta.dirname, '../../lib/python')
 /** Standard library only. */
@@ -14,14 +17,10 @@ export const PYTHON = '/usr/bin/python3'
 /** With torch and NumPy; made by test/setup. */
 export const VENV_PYTHON = resolve(import.meta.dirname, '../../.cache/venv/bin/python')
 
-/** Every other Python from 3.8 on that pyenv has. */
-export function otherPythons(): string[] {
-  const versions = '/root/.pyenv/versions'
-  if (!existsSync(versions)) return []
-  return readdirSync(versions)
-    .filter((name) => /^3\.(8|9|1\d)\b/.test(name))
-    .map((name) => join(versions, name, 'bin/python3'))
-    .filter((path) => existsSync(path))
+/** Defines a test for the system's Python and, from the long tier on, one for each of `versions`. */
+export function itInEachPython(name: string, test: (program: string) => unknown, versions = SUPPORTED): void {
+  it(name, () => test(PYTHON))
+  for (const version of versions) it(`${name} (Python ${version})`, LONG, () => test(pythonOf(version)))
 }
 
 /** Variables with which a Python of a place finds the client and the command line. */

@@ -1,6 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import { Place, until } from '../scenario/harness.ts'
-import { envOf, otherPythons, PYTHON, script } from './kit.ts'
+import { envOf, PYTHON, script } from './kit.ts'
+import { pythonOf, SUPPORTED } from '../setup/pythons.js'
 
 let place: Place
 afterEach(() => place?.dispose())
@@ -59,7 +60,8 @@ describe('a Python trainer, end to end', () => {
     expect(done.code, done.stderr).toBe(0)
   })
 
-  it.each(otherPythons())('with %s', async (program) => {
+  it.each(SUPPORTED)('with Python %s', async (version) => {
+    const program = pythonOf(version)
     place = new Place()
     const done = await place.run([program, script(place, TRAINER)], envOf(place))
     expect([done.code, done.stderr]).toEqual([0, ''])

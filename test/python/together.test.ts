@@ -1,6 +1,7 @@
 /** Threads, signal handlers, forks and pools: nothing is lost, nothing is disturbed. */
 import { describe, expect, it } from 'vitest'
-import { leave, otherPythons, PYTHON } from './kit.ts'
+import { leave, PYTHON } from './kit.ts'
+import { pythonOf, SUPPORTED } from '../setup/pythons.js'
 
 const START = 'import gc, os, signal, sys, threading, time, rankzero\nrun = rankzero.init()\n'
 const PURE = { RANKZERO_NATIVE: '0' }
@@ -76,7 +77,7 @@ print(next(count))
   })
 
   const places = [['a ring', PURE], ['segments', { RANKZERO_SHM_DIR: '/proc/nowhere' }]] as const
-  const everywhere = [PYTHON, ...otherPythons()]
+  const everywhere = [PYTHON, ...SUPPORTED.map(pythonOf)]
     .flatMap((program) => places.map(([where, env]) => [where, program, env]))
     .concat([['a ring, in C', PYTHON, { RANKZERO_NATIVE: '1' }]])
   it.each(everywhere)(

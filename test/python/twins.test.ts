@@ -8,12 +8,11 @@ import { describe, expect, it } from 'vitest'
 import { findPython, pythonFindings } from '../../lib/cli/doctor/python.ts'
 import { ownFile, ownVersion } from '../../lib/base/package.ts'
 import { scratch } from '../journal/helpers.ts'
-import { CLIENT, leave, otherPythons, PYTHON } from './kit.ts'
+import { CLIENT, itInEachPython, leave, PYTHON } from './kit.ts'
 
 const BINARY = 'native/build/writer.abi3.so'
 const IN_C = { RANKZERO_NATIVE: '1' }
 /** The oldest, and one whose None is immortal. */
-const PYTHONS = [PYTHON, ...otherPythons().filter((path) => /\/3\.(8|13)\./.test(path))]
 
 const mostly = (usual: fc.Arbitrary<string>, weight: number, ...rare: string[]): fc.Arbitrary<string> =>
   fc.oneof({ arbitrary: usual, weight }, fc.constantFrom(...rare))
@@ -53,7 +52,7 @@ const aCase = fc.record({
 
 interface Played { times: number[]; states: string[]; inC: number }
 
-it.each(PYTHONS)('both twins write the same bytes for the same calls (%s)', (program) => {
+itInEachPython('both twins write the same bytes for the same calls', (program) => {
   const dir = scratch()
   const play = (RANKZERO_NATIVE: string, cases: object[]): Played[] => JSON.parse(execFileSync(
     program, ['-B', '-X', 'dev', join(import.meta.dirname, 'twins.py'), dir],
@@ -70,7 +69,7 @@ it.each(PYTHONS)('both twins write the same bytes for the same calls (%s)', (pro
   expect(compiled.reduce((sum, { inC }) => sum + inC, 0)).toBeGreaterThan(2 * cases.length)
 })
 
-it.each(PYTHONS)('the C writer shows its signature and docstring, and leaks nothing (%s)', (program) => {
+itInEachPython('the C writer shows its signature and docstring, and leaks nothing', (program) => {
   const { stdout, stderr } = leave(`import gc, inspect, sys, rankzero
 run = rankzero.init()
 run._lifecycle._stop.set(); run._lifecycle._thread.join()

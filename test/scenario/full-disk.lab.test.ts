@@ -7,7 +7,7 @@ import { readStatus } from '../../lib/backend/local.ts'
 import { CLIENT, PYTHON } from '../python/kit.ts'
 import { Place, TRAINER, until, type Ended, type Started } from './harness.ts'
 
-const QUOTA = new URL('quota.c', import.meta.url).pathname
+const QUOTA = join(import.meta.dirname, 'quota.c')
 const PYTHON_TRAINER = `
 import os, time, rankzero
 run = rankzero.init()

@@ -10,7 +10,7 @@ import { kill, Place, sleep, TRAINER, until, type Ended } from './harness.ts'
 let place: Place
 afterEach(() => place?.dispose())
 
-const SHADOW = new URL('network.c', import.meta.url).pathname
+const SHADOW = join(import.meta.dirname, 'network.c')
 const RANKS = 2
 
 /** All below its root is on a disk that many nodes share. */

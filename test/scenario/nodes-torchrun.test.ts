@@ -1,7 +1,6 @@
 /** `rankzero run -- torchrun --nnodes 2 …` typed on both hosts, with the Python client in the workers. */
 import { join, resolve } from 'node:path'
 import { afterEach, describe, expect, it } from 'vitest'
-import { IS_ACCEPTANCE } from '../setup/suite.ts'
 import { CLI, kill, sleep, until, type Started } from './harness.ts'
 import { TwoHosts, type Job } from './two-hosts.ts'
 
@@ -27,9 +26,9 @@ const rendezvousOf: Record<string, (i: number) => string[]> = {
 }
 
 describe('torchrun on two nodes', () => {
-  const cases: [string, string, boolean, number][] = [['static', 'nothing, the head last', false, 1]]
-  // CI has the c10d rendezvous in the next test.
-  if (IS_ACCEPTANCE) cases.push(['c10d', 'the run directory, the head first', true, 0])
+  const cases: [string, string, boolean, number][] = [
+    ['static', 'nothing, the head last', false, 1], ['c10d', 'the run directory, the head first', true, 0],
+  ]
   it.each(cases)('is one run with the %s rendezvous, sharing %s', async (rendezvous, _, shared, first) => {
     two = await TwoHosts.make({ ...job, shared })
     const one = start(first, rendezvousOf[rendezvous]!(first))

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, describe, expect, it } from 'vitest'
-import { IS_ACCEPTANCE } from '../setup/suite.ts'
+import { from } from '../setup/tier.ts'
 import { kill, sleep, until } from './harness.ts'
 import { TwoHosts, type Job } from './two-hosts.ts'
 
@@ -86,8 +86,9 @@ const SHARING: Record<string, { of: Job; events: RegExp }> = {
 }
 
 describe.each(Object.entries(SHARING))('two nodes that share %s', (_, { of, events }) => {
-  const wanted = Object.entries(EVENTS).filter(([name]) => IS_ACCEPTANCE || events.test(name))
-  it.each(wanted)('%s', (_name, run) => run(of))
+  for (const [name, run] of Object.entries(EVENTS)) {
+    it(name, from(events.test(name) ? 'long' : 'full'), () => run(of))
+  }
 })
 
 describe('rank 0 on another host than MASTER_ADDR', () => {

@@ -64,7 +64,7 @@ const CODE = `const { spawn } = process.getBuiltinModule('node:child_process')
   }
   run.asset(Buffer.from('late'), { name: 'late' })
   child.kill()`
-const SCRIPT = new URL('../scenario/script.js', import.meta.url).pathname
+const SCRIPT = join(import.meta.dirname, '../scenario/script.js')
 
 /** The role in our own command line; `helper` of what agent and aggregator start; else its words. */
 function roleOf(path: string): string {

@@ -2,8 +2,6 @@
  * Provides what `npm run test:long` needs beyond `npm install`: launchers by apt, Python parts in `.cache` of
  * the checkout. Without anything to do it is over in a second. Where it may not install system packages (it
  * is not root, or not on Debian) it says what to install, and ends with 1.
- * With --horovod it also compiles Horovod, which takes minutes and is only for `npm run acceptance`.
- * Tests may run meanwhile: stamps.js says what is there already.
  * What the commands print is in `.cache/provision.log`.
  */
 import {
@@ -11,13 +9,13 @@ import {
 } from 'node:fs'
 import { arch } from 'node:os'
 import { join } from 'node:path'
+import { installPython, missingPythons } from './pythons.js'
 import { relocate } from './relocate.js'
-import { CACHE, INSTALLED, LISTS, stampOf, VENV } from './stamps.js'
+import { CACHE, INSTALLED, LISTS, stamp, VENV } from './stamps.js'
 import { ask, keyOf, makeSteps } from './steps.js'
 
 const here = import.meta.dirname
 const python = join(VENV, 'bin/python')
-const withHorovod = process.argv.includes('--horovod')
 const APT_MS = 300_000
 /** 40 s by themselves; five minutes were seen beside twenty other processes. */
 const PIP_MS = 900_000
@@ -30,6 +28,7 @@ const SYSTEM = {
   'tinyproxy': 'tinyproxy', 'squid': 'squid-openssl', 'etcd': 'etcd-server',
   'chromium': 'chromium', 'ip': 'iproute2', 'iptables': 'iptables', 'nsenter': 'util-linux', 'ps': 'procps',
   'gcc': 'gcc', 'g++': 'g++', 'make': 'make', 'readelf': 'binutils', 'python3': 'python3',
+  'cmake': 'cmake',
 }
 
 function onPath(command) {
@@ -46,7 +45,6 @@ function onPath(command) {
 
 function missingPackages() {
   const missing = Object.entries(SYSTEM).filter(([command]) => !onPath(command)).map(([, name]) => name)
-  if (withHorovod && !onPath('cmake')) missing.push('cmake')
   // A Python of one's own (pyenv) has both; Debian's has them in packages apart.
   const include = 'sysconfig.get_path("include") + "/Python.h"'
   const both = ask(`import ensurepip, sysconfig; open(${include}); print("both")`) === 'both'
@@ -99,33 +97,28 @@ function linkMpich() {
   symlinkSync(`/usr/lib/${triplet}/libmpich.so.12`, join(folder, 'libmpi.so.12'))
 }
 
+const pythons = () => step('other Python versions', async () => {
+  for (const version of missingPythons()) await installPython(version, run)
+})
+
 async function provide(packages) {
-  for (const what of ['base', 'complete']) if (packages.length) rmSync(stampOf(what), { force: true })
   // Only a Python without venv has to wait for apt.
   const system = packages.length ? apt(packages) : Promise.resolve()
   if (packages.includes('python3-venv') || packages.includes('python3')) await system
-  await Promise.all([system, pythonParts()])
+  await Promise.all([system, pythonParts(), pythons()])
   await Promise.all([stubs(), wheels()])
   linkMpich()
-  stamp('base')
-  if (!withHorovod) return
+  relocate(join(VENV, 'bin'))
   const torch = readFileSync(LISTS[0], 'utf8').match(/^torch==.*$/m)[0]
   await horovod(join(CACHE, 'wheels', keyOf([join(here, 'horovod.sh')], torch)))
-  stamp('complete')
-}
-
-/** Scripts are made to be found before anybody may start them. */
-function stamp(what) {
   relocate(join(VENV, 'bin'))
-  writeFileSync(stampOf(what), `${new Date().toISOString()}\n`)
+  writeFileSync(stamp(), `${new Date().toISOString()}\n`)
 }
 
 // --- the whole
 
 const packages = missingPackages()
-const complete = existsSync(stampOf(withHorovod ? 'complete' : 'base'))
-if (complete) relocate(join(VENV, 'bin'))
-if (packages.length === 0 && complete) process.exit(0)
+if (packages.length === 0 && missingPythons().length === 0 && existsSync(stamp())) process.exit(0)
 
 if (packages.length && !(process.getuid?.() === 0 && existsSync('/etc/debian_version'))) {
   console.error([
@@ -134,10 +127,5 @@ if (packages.length && !(process.getuid?.() === 0 && existsSync('/etc/debian_ver
     '`npm test` needs none of them.',
   ].join('\n'))
   process.exit(1)
-}
-// For beside.js: from here on it takes minutes.
-if (process.send) {
-  process.send('begun')
-  process.disconnect()
 }
 await whole(() => provide(packages))

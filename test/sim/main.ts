@@ -15,7 +15,7 @@ const { values: flags } = parseArgs({ options: {
   stride: { type: 'string', default: '1' }, jobs: { type: 'string', default: '1' },
   knobs: { type: 'string' }, seconds: { type: 'string' }, json: { type: 'boolean' },
   transcript: { type: 'boolean' }, raw: { type: 'boolean' }, list: { type: 'string' },
-  deadline: { type: 'string' }, 'keep-going': { type: 'boolean' },
+  'keep-going': { type: 'boolean' },
 } })
 
 const knobs = flags.knobs === undefined ? ALL_KNOBS
@@ -33,12 +33,10 @@ async function main(): Promise<number> {
   if (jobs > 1) return together(jobs)
   const [from, least, stride] = [Number(flags.seed), Number(flags.seeds), Number(flags.stride)]
   const limit = flags.seconds === undefined ? 0 : Number(flags.seconds)
-  const last = flags.deadline === undefined ? Infinity : Number(flags.deadline)
   let broken = 0
   const listed = flags.list?.split(',').map(Number)
   const totals: Totals = { seeds: 0, events: 0, simulated: 0, synced: 0, features: [] }
   for (let n = 0; listed ? n < listed.length : n < least || seconds() < limit; n++) {
-    if (seconds() > last) break
     const seed = listed ? listed[n]! : from + n * stride
     process.send?.(seed)
     const plan = planOf(seed, knobs)
@@ -67,7 +65,7 @@ async function main(): Promise<number> {
 async function together(jobs: number): Promise<number> {
   const from = Number(flags.seed)
   const seeds = Math.ceil(Number(flags.seeds) / jobs)
-  const same = (['knobs', 'seconds', 'deadline'] as const).flatMap((name) =>
+  const same = (['knobs', 'seconds'] as const).flatMap((name) =>
     flags[name] === undefined ? [] : [`--${name}`, flags[name]])
   if (flags['keep-going'] === true) same.push('--keep-going')
   const { seed, violation, ...totals } = await walkTogether(jobs, (n) =>

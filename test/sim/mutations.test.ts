@@ -3,6 +3,7 @@ import { dirname } from 'node:path'
 import { expect, test } from 'vitest'
 import { bundled, simulate } from './kit.ts'
 import { MUTATIONS } from './mutations.ts'
+import { from } from '../setup/tier.ts'
 
 /** Seeds that a mutation may live through: most die within ten. */
 const SEEDS_MAX = 400
@@ -18,10 +19,10 @@ test('each is in a place that is still there', () => {
   expect(lost).toEqual([])
 })
 
-/** One in three, since each is a bundle of its own; RANKZERO_SIM_MUTATIONS=all has them all. */
-const tried = MUTATIONS.filter((_, i) => i % 3 === 0 || process.env['RANKZERO_SIM_MUTATIONS'] === 'all')
+/** Each is a bundle of its own, so CI tries one in three. */
+const cases = MUTATIONS.map((mutation, i) => ({ mutation, tier: from(i % 3 === 0 ? 'long' : 'full') }))
 
-test.each(tried)('$file: $what', async (mutation) => {
+for (const { mutation, tier } of cases) test(`${mutation.file}: ${mutation.what}`, tier, async () => {
   const file = await bundled(mutation)
   try {
     const { knobs, seed = 1 } = mutation
@@ -32,4 +33,4 @@ test.each(tried)('$file: $what', async (mutation) => {
   } finally {
     rmSync(dirname(file), { recursive: true, force: true })
   }
-}, 600_000)
+})

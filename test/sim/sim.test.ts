@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { rmSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'
-import { acceptanceIt, IS_ACCEPTANCE } from '../setup/suite.ts'
+import { FULL, sized } from '../setup/tier.ts'
 import { bundled, simulate } from './kit.ts'
 import { WORKLOAD_KNOBS } from './knobs.ts'
 import { REGRESSIONS } from './regressions.ts'
@@ -12,9 +12,7 @@ import { FEATURES } from './workload.ts'
 const repeated = process.env['RANKZERO_TEST_SEED']
 /** The same ground each time: what fresh ground finds is for `npm run sim`, not for whoever comes by. */
 const FIRST = Number(process.env['RANKZERO_SIM_FIRST'] ?? 100_000)
-const SEEDS = Number(process.env['RANKZERO_SIM_SEEDS'] ?? (IS_ACCEPTANCE ? 400 : 40))
-/** A slow machine walks fewer: it says how many, and that is no failure. */
-const SECONDS = 240
+const SEEDS = Number(process.env['RANKZERO_SIM_SEEDS'] ?? sized({ long: 40, full: 400 }))
 
 let file = ''
 beforeAll(async () => {
@@ -40,7 +38,7 @@ describe('the whole road, simulated', () => {
     }
   }, 300_000)
 
-  acceptanceIt('generates roles, pools, larger and smaller launches and rewinds that change rows', () => {
+  test('generates roles, pools, larger and smaller launches and rewinds that change rows', FULL, () => {
     const knobs = [...WORKLOAD_KNOBS, 'kill-aggregator', 'delay', 'backend'].join(',')
     const said = simulate(file, '--seeds', '40', '--knobs', knobs)
     expect(said.violation, said.again).toBeNull()
@@ -50,10 +48,9 @@ describe('the whole road, simulated', () => {
   test(`keeps its promises under ${SEEDS} seeds of trouble`, () => {
     const [from, seeds] = repeated === undefined ? [FIRST, SEEDS] : [Number(repeated), 1]
     console.log(`simulates ${seeds} seeds from ${from} on`)
-    const said = simulate(file, '--seed', `${from}`, '--seeds', `${seeds}`, '--jobs', seeds > 1 ? '2' : '1',
-      '--deadline', `${SECONDS}`)
+    const said = simulate(file, '--seed', `${from}`, '--seeds', `${seeds}`, '--jobs', seeds > 1 ? '2' : '1')
     console.log(`${said.seeds} seeds in ${Math.round(said.seconds)} s`)
     expect(said.violation, `${said.again}\n${said.violation?.message}`).toBeNull()
-    expect(said.seeds, 'no seed was walked').toBeGreaterThan(0)
+    expect(said.seeds).toBe(seeds)
   }, 1_200_000)
 })

@@ -12,6 +12,7 @@ import { ensureTopic } from '../../lib/backend/kafka/topic.ts'
 import { accessOf } from '../backend/topic.ts'
 import { freePort } from '../backend/servers.ts'
 import { sleep } from '../scenario/harness.ts'
+import { exclusive } from '../setup/exclusive.ts'
 
 const VERSION = '4.1.2'
 const JARS = resolve(import.meta.dirname, `../../.cache/kafka/${VERSION}`)
@@ -102,7 +103,7 @@ export class Broker {
 
   /** Its data are below `dir`. */
   static async make(dir: string): Promise<Broker> {
-    install()
+    await exclusive(JARS, install)
     const broker = new Broker(dir, await Promise.all(Array.from({ length: 5 }, () => freePort())))
     broker.#configure()
     await broker.start()

@@ -31,13 +31,11 @@ async function sync(): Promise<void> {
 it('arrives whole through refusals, silence and lost answers', async () => {
   const faults: Fault[] = ['pass', '429', 'pass', 'lost', 'pass', '503', 'pass', 'pass', 'lost']
   function* schedule(): Generator<Fault> {
-    for (let call = 0; ; call++) yield call === 20 || call === 45 ? 'hang' : faults[call % faults.length]!
+    for (let call = 0; ; call++) yield call === 40 || call === 90 ? 'hang' : faults[call % faults.length]!
   }
   const proxy = await new FaultyProxy(server.url, schedule()).start()
   try {
-    // MLflow takes seconds for each batch that is sent again, so the full size would need over 15 minutes.
-    const env = { ...FULL, T_STEPS: '500', RANKZERO_MLFLOW_URL: proxy.url }
-    const done = await place.run(train('faults'), env)
+    const done = await place.run(train('faults'), { ...FULL, RANKZERO_MLFLOW_URL: proxy.url })
     expect(done.code, done.stderr).toBe(0)
     await sync()
     expect(proxy.counts).toMatchObject({ hang: expect.toSatisfy((n: number) => n > 0) })

@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { freePort } from '../backend/servers.ts'
 import { sleep } from '../scenario/harness.ts'
 import { CACHE, goDirectory } from './go.ts'
+import { exclusive } from '../setup/exclusive.ts'
 
 const [VERSION, STABLE] = ['v0.166.0', 'v1.72.0']
 const HOME = join(CACHE, `otelcol-${VERSION}`)
@@ -56,7 +57,7 @@ export class OtelCollector {
   get url(): string { return `http://127.0.0.1:${this.port}` }
 
   async start(): Promise<this> {
-    install()
+    await exclusive(HOME, install)
     this.port ||= await freePort()
     // A file that is rotated is written at once, and goes on after a restart.
     const file = (path: string): string => `{ path: ${path}, rotation: { max_megabytes: 100000 } }`

@@ -11,6 +11,7 @@ import { expect, vi } from 'vitest'
 import { openBucket, type Bucket } from '../../lib/s3/index.ts'
 import { freePort } from '../backend/servers.ts'
 import { CACHE, goDirectory } from './go.ts'
+import { exclusive } from '../setup/exclusive.ts'
 
 const VERSION = 'v1.8.0'
 const HOME = join(CACHE, `versitygw-${VERSION}`)
@@ -68,7 +69,7 @@ export class S3Server {
   }
 
   private async startVersity(): Promise<void> {
-    install()
+    await exclusive(HOME, install)
     const argv = ['--quiet', '--port', `127.0.0.1:${this.port}`, 'posix', this.data]
     const env = { PATH: process.env['PATH'], ROOT_ACCESS_KEY: KEY, ROOT_SECRET_KEY: SECRET }
     this.child = spawn(PROGRAM, argv, { env, stdio: ['ignore', 'ignore', 'inherit'] })

@@ -2,6 +2,7 @@ import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { createServer, type Socket } from 'node:net'
+import { join } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
 import { MESSAGE_FRAMES_MAX } from '../../lib/transport/limits.ts'
 import { bindRouter, connectDealer, keysOf, type Dealer, type Router } from '../../lib/transport/index.ts'
@@ -68,7 +69,7 @@ test('a router counts its open connections; one with another secret leaves the c
 })
 
 /** Child processes run what `npm test` has built: Node 20 knows no TypeScript. */
-const BUILT = JSON.stringify(new URL('../../dist/transport/index.js', import.meta.url).pathname)
+const BUILT = JSON.stringify(join(import.meta.dirname, '../../dist/transport/index.js'))
 
 const ECHO = `
 import { bindRouter, keysOf } from ${BUILT}

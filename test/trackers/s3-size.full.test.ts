@@ -1,6 +1,5 @@
 /**
- * Many files and a large file, in bounded memory. With RANKZERO_TEST_SCALE=1 they are 100,000 files and
- * 20 GB, for which the server needs 40 GB of disk while it joins the parts.
+ * Many files and a large file, in bounded memory. The server needs 40 GB of disk while it joins the parts.
  */
 import { readdirSync, readFileSync, renameSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -12,7 +11,7 @@ import { withRegistry } from '../artifact/versions.ts'
 import { CLI } from '../scenario/harness.ts'
 import { Lab, URI, type Machine } from './s3-lab.ts'
 
-const [FILES, BYTES] = process.env['RANKZERO_TEST_SCALE'] ? [100_000, 20e9] : [2500, 1e9]
+const [FILES, BYTES] = [100_000, 20e9]
 const timeout = 3_600_000
 const REPORT = 'data:text/javascript,'
   + 'process.on("exit", () => console.error(JSON.stringify(process.resourceUsage())))'

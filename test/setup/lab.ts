@@ -1,4 +1,0 @@
-/** Before each test file of the lab. */
-import { provided } from './provided.ts'
-
-await provided('base')

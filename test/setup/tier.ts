@@ -1,0 +1,14 @@
+/** For test files whose cases or sizes differ by tier. A case of a later tier is reported as skipped. */
+import { currentTier, type Tier } from './tiers.js'
+
+/** Test options for a case that runs from this tier on. */
+export const from = (tier: Tier): { tags: string[] } => ({ tags: tier === 'quick' ? [] : [tier] })
+
+export const LONG = from('long')
+export const FULL = from('full')
+
+/** The size of a test in the running tier. A tier without a size uses that of the tier before it. */
+export function sized<T>(sizes: { quick: T; long?: T; full?: T } | { quick?: never; long: T; full: T }): T {
+  const { quick, long = quick, full = long } = sizes
+  return { quick: quick ?? long, long, full }[currentTier()] as T
+}

@@ -1,0 +1,90 @@
+/** Assigns each test file to a tier, by its suffix or else by its folder (docs/contributing/testing.md). */
+import { readdirSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+
+/** @typedef {'quick' | 'long' | 'full'} Tier */
+
+/**
+ * Each tier also runs the ones before it.
+ * @type {readonly Tier[]}
+ */
+export const TIERS = ['quick', 'long', 'full']
+
+export const ROOT = resolve(import.meta.dirname, '../..')
+
+/** @type {ReadonlyMap<string, Tier>} */
+const BY_SUFFIX = new Map([
+  ['smoke', 'quick'],
+  ['long', 'long'],
+  ['lab', 'long'],
+  ['alone', 'long'],
+  ['full', 'full'],
+])
+
+/** Folders of end-to-end tests, slowest first. */
+export const END_TO_END = [
+  'trackers',
+  'clusters',
+  'frameworks',
+  'sim',
+  'drill',
+  'launchers',
+  'fuzz',
+  'scenario',
+  'power',
+  'bounds',
+]
+
+/** Folders of unit tests: those of lib/, and these. The empty name is test/ itself. */
+const UNIT = new Set([
+  ...readdirSync(join(ROOT, 'lib')),
+  ...['', 'bench', 'comet', 'lint', 'native', 'pypi', 'reference', 'security', 'setup'],
+])
+
+/**
+ * @param {string} file a path from the root of the checkout
+ * @returns {Tier}
+ */
+export function tierOf(file) {
+  const match = /^test\/(?:([\w-]+)\/)?[\w-]+(?:\.(\w+))?\.test\.ts$/.exec(file)
+  const [, folder = '', suffix] = match ?? []
+  const ofFolder = END_TO_END.includes(folder) ? 'long' : UNIT.has(folder) ? 'quick' : undefined
+  const tier = suffix === undefined ? ofFolder : BY_SUFFIX.get(suffix)
+  if (match !== null && ofFolder !== undefined && tier !== undefined) return tier
+  throw new Error(
+    `${file} belongs to no test tier, so it would never run. Name it test/FOLDER/NAME[.SUFFIX].test.ts, ` +
+      `with a folder that test/setup/tiers.js knows and one of: ${[...BY_SUFFIX.keys()].join(', ')}.`,
+  )
+}
+
+/**
+ * @param {Tier} tier
+ * @param {Tier} other
+ */
+export const includes = (tier, other) => TIERS.indexOf(other) <= TIERS.indexOf(tier)
+
+/**
+ * The files that a tier runs. Throws if anything that is named like a test belongs to no tier.
+ * @param {Tier} tier
+ * @returns {string[]} paths from `root`
+ */
+export function filesOf(tier, root = ROOT) {
+  return ['test', 'lib', 'bench']
+    .flatMap((top) =>
+      readdirSync(join(root, top), { recursive: true, encoding: 'utf8' }).map((path) => `${top}/${path}`),
+    )
+    .filter((file) => /\.(test|spec)\.[cm]?[jt]sx?$/.test(file))
+    .filter((file) => includes(tier, tierOf(file)))
+    .sort()
+}
+
+/**
+ * The tier that is running. Plain `vitest` runs tests as CI does.
+ * @returns {Tier}
+ */
+export function currentTier() {
+  const name = process.env['RANKZERO_TESTS'] ?? 'long'
+  const tier = TIERS.find((known) => known === name)
+  if (tier === undefined) throw new Error(`RANKZERO_TESTS is "${name}". Use one of: ${TIERS.join(', ')}.`)
+  return tier
+}
