@@ -1,19 +1,20 @@
 /** Files, references to keys, and the central document: real files, a real server. */
 import { createHash, generateKeyPairSync, sign } from 'node:crypto'
 import {
-  chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync,
+  chmodSync, chownSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync,
 } from 'node:fs'
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { currentConfig } from '../../lib/config/central.ts'
 import { KEY_NAMES, keyVariables, resolveKeys } from '../../lib/config/keys.ts'
 import { readConfig } from '../../lib/config/layers.ts'
 import { findSetting } from '../../lib/config/find.ts'
 import type { SettingName } from '../../lib/config/settings.ts'
 import { startProxy } from '../comet/proxy.ts'
+import { LONG } from '../setup/tier.ts'
 
 const SECRET = 'canary-4711'
 
@@ -137,9 +138,34 @@ describe('a key', () => {
     expect(found('cometApiKey').value).toBeNull()
   })
 
-  it('is not taken by a command in a file that others may write', () => {
-    const path = write('c.json', { cometApiKey: { command: ['true'] } }, 0o666)
+  it.each([
+    ['600', true], ['400', true], ['711', true], ['640', false], ['440', false], ['604', false],
+  ])('in a file of mode %s is accepted: %s', (mode, isAccepted) => {
+    write('c.json', { cometApiKey: SECRET }, parseInt(mode, 8))
+    expect(found('cometApiKey').value !== null).toBe(isAccepted)
+    expect(problems()).toMatchObject(isAccepted ? [] : [{ message: expect.stringContaining(`mode ${mode}`) }])
+  })
+
+  it.each(['666', '620', '602'])('is not taken by a command in a file of mode %s', (mode) => {
+    const path = write('c.json', { cometApiKey: { command: ['true'] } }, parseInt(mode, 8))
     expect(problems()).toMatchObject([{ remedy: `chmod go-w ${path}` }])
+    expect(found('cometApiKey').value).toBeNull()
+  })
+
+  it('is taken by a command in a file that others may only read', () => {
+    write('c.json', { cometApiKey: { command: ['true'] } }, 0o644)
+    expect(problems()).toEqual([])
+  })
+
+  it("is not taken by a command in another user's file, unless that is root", LONG, () => {
+    const path = write('c.json', { cometApiKey: { command: ['true'] } }, 0o644)
+    vi.spyOn(process, 'getuid').mockReturnValue(4242)
+    onTestFinished(() => { vi.restoreAllMocks() })
+    expect(problems()).toEqual([])
+    chownSync(path, 4242, 4242)
+    expect(problems()).toEqual([])
+    chownSync(path, 4243, 4243)
+    expect(problems()).toMatchObject([{ remedy: 'use a file you own' }])
   })
 
   it.each([
@@ -316,7 +342,11 @@ describe('the central document', () => {
 
   it('is not waited for without end, and without a copy it is an error', async () => {
     pages['/c.json'] = null
+    const soon = AbortSignal.timeout(200)
+    const timeout = vi.spyOn(AbortSignal, 'timeout').mockReturnValueOnce(soon)
+    onTestFinished(() => { timeout.mockRestore() })
     const config = await currentConfig(env)
+    expect(timeout).toHaveBeenCalledWith(5000)
     expect(config).toMatchObject({ stale: 'no response within 5 s', problems: [{ code: 'CONFIG' }] })
     expect(config.problems[0]!.message).toContain(env['RANKZERO_CONFIG_URL'])
   }, 20_000)

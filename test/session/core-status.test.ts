@@ -1,36 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import type { MemberEnd, Seen } from '../../lib/session/core-ends.ts'
 import { finalStatus } from '../../lib/session/core-status.ts'
-import type { Departure } from '../../lib/record/index.ts'
+import { commandExit, gone, member, workerExit } from './members.ts'
 
-const member = (rank: number, more: Partial<MemberEnd> = {}): MemberEnd => ({
-  rank,
-  attempt: 1,
-  instance: `i${rank}`,
-  host: 'h',
-  pid: 100 + rank,
-  state: 'ended',
-  endRecord: { exit: 0, logged: 10, refused: 0 },
-  departure: null,
-  endedAt: 1000 + rank,
-  lastStep: 9,
-  lastTime: 900,
-  ...more,
-})
-const gone = (departure: Partial<Departure>): Partial<MemberEnd> => ({
-  endRecord: null,
-  departure: { exit: null, signal: null, cause: 'pidfd', ...departure },
-})
-const workerExit = (rank: number, more: object): Seen => ({
-  host: 'h',
-  at: 1500,
-  event: { type: 'worker-exit', rank, pid: 100 + rank, exit: 0, signal: null, stopped: false, ...more },
-})
-const commandExit = (exit: number): Seen => ({
-  host: 'h',
-  at: 2000,
-  event: { type: 'command-exit', exit, signal: null },
-})
 const status = (members: MemberEnd[], seen: Seen[] = [], worldSize = 2): ReturnType<typeof finalStatus> =>
   finalStatus({ worldSize, members, seen })
 
