@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process'
-import { delimiter, dirname, relative } from 'node:path'
+import { readFileSync } from 'node:fs'
+import { delimiter, dirname, join, relative } from 'node:path'
 import { defineConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
 import { stateFingerprint } from './lib/derived/fingerprint-plugin.js'
@@ -13,10 +14,13 @@ const files = filesOf(tier)
 class SlowFirst extends BaseSequencer {
   override async sort(specs: TestSpecification[]): Promise<TestSpecification[]> {
     await buildFor(specs.map(({ moduleId }) => moduleId))
+    const folders = [...END_TO_END.keys()]
     const place = ({ moduleId }: TestSpecification): number => {
       const file = relative(ROOT, moduleId)
-      const folder = END_TO_END.indexOf(file.split('/')[1]!)
-      return (folder < 0 ? END_TO_END.length : folder) - 100 * TIERS.indexOf(tierOf(file))
+      const folder = folders.indexOf(file.split('/')[1]!)
+      // A worker is reused only if the next file shares workers too.
+      if (projectOf(file) === 'shared') return 100
+      return (folder < 0 ? folders.length : folder) - 100 * TIERS.indexOf(tierOf(file))
     }
     return (await super.sort(specs)).sort((a, b) => place(a) - place(b))
   }
@@ -42,7 +46,21 @@ if (pythonDir !== null && shimsAt >= 0 && !path.includes(pythonDir)) {
   process.env['PATH'] = path.toSpliced(shimsAt, 0, pythonDir).join(delimiter)
 }
 
-const isAlone = (file: string): boolean => file.endsWith('.alone.test.ts')
+/** Quick files share their workers, which saves starting one for each. A mocked module needs a new worker. */
+function projectOf(file: string): string {
+  if (file.includes('.alone.')) return 'alone'
+  const isShared = tierOf(file) === 'quick' && !readFileSync(join(ROOT, file), 'utf8').includes('vi.mock(')
+  return isShared ? 'shared' : 'isolated'
+}
+
+// Four files at a time: real processes wait more than they work. Every test has directories, ports and hosts
+// of its own, and none asserts a time that another one's work could stretch.
+const together = { maxWorkers: 4, sequence: { groupOrder: 1 } }
+const PROJECTS = {
+  isolated: together,
+  shared: { ...together, isolate: false, setupFiles: 'test/setup/shared-worker.ts' },
+  alone: { maxWorkers: 1, sequence: { groupOrder: 2 } },
+}
 
 export default defineConfig({
   plugins: [stateFingerprint],
@@ -53,20 +71,8 @@ export default defineConfig({
     testTimeout: { quick: 60_000, long: 600_000, full: 1_800_000 }[tier],
     hookTimeout: tier === 'quick' ? 60_000 : 1_800_000,
     expect: { poll: { timeout: 60_000 } },
-    projects: [
-      // Four files at a time: real processes wait more than they work. Every test has directories, ports and
-      // hosts of its own, and none asserts a time that another one's work could stretch.
-      {
-        extends: true,
-        test: {
-          name: 'together', include: files.filter((file) => !isAlone(file)), maxWorkers: 4,
-          sequence: { groupOrder: 1 },
-        },
-      },
-      {
-        extends: true,
-        test: { name: 'alone', include: files.filter(isAlone), maxWorkers: 1, sequence: { groupOrder: 2 } },
-      },
-    ],
+    projects: Object.entries(PROJECTS).map(([name, options]) => ({
+      extends: true, test: { ...options, name, include: files.filter((file) => projectOf(file) === name) },
+    })),
   },
 })

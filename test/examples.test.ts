@@ -1,5 +1,5 @@
 /**
- * Pages of docs/guide/frameworks show parts of scripts, which `npm run frameworks` runs: a `py` block begins
+ * Pages of docs/guide/frameworks show parts of scripts, which test/frameworks runs: a `py` block begins
  * with the name of a script of examples/frameworks, and its lines are there, in this order. `…` stands for
  * what is left out.
  */

@@ -11,6 +11,7 @@ import {
   changesOf, commandOf, commitOf, gpusOf, nodePackages, pythonPackages,
 } from '../../lib/agent/provenance/provenance-source.ts'
 import { PATCH_BYTES_MAX } from '../../lib/agent/limits.ts'
+import { LONG } from '../setup/tier.ts'
 
 let root = ''
 const said: string[] = []
@@ -207,7 +208,7 @@ describe('a place', () => {
     expect(said).toEqual([])
   })
 
-  test.runIf(process.getuid?.() === 0)('of another user is refused by git, which the log says', async () => {
+  test('of another user is refused by git, which the log says', LONG, async () => {
     const dir = repository()
     for (const name of ['', '.git']) chownSync(join(dir, name), 4242, 4242)
     expect(await commitOf(dir, say)).toBeNull()

@@ -11,6 +11,7 @@ import { SPOOL_FILE_BYTES } from '../../lib/base/limits.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { BatchBuilder, decodeBatch } from '../../lib/wire/index.ts'
 import { makePlace, originOf, valueOf, type Place } from './place.ts'
+import { LONG } from '../setup/tier.ts'
 
 const A = 'a'.repeat(32)
 const places: Place[] = []
@@ -136,7 +137,7 @@ describe('spool', () => {
     expect(read()).toMatchObject({ origin: { run: 'S' }, last: 0, facts: facts(10) })
   })
 
-  test('a file torn at any length gives a prefix; one flipped byte never gives a wrong point', () => {
+  test('a file torn at any length gives a prefix; one flipped byte never gives a wrong point', LONG, () => {
     const at = place()
     const origin = originOf(at)
     const shelf = spoolAt(at).spool.shelf(origin)

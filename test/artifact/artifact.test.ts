@@ -12,6 +12,7 @@ import { assetBody } from '../../lib/logger/assets.ts'
 import { ASSET_BYTES_MAX } from '../../lib/artifact/limits.ts'
 import { scratch } from '../journal/helpers.ts'
 import { python } from '../python/kit.ts'
+import { LONG } from '../setup/tier.ts'
 
 const sha256 = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex')
 
@@ -121,7 +122,11 @@ describe('the store of contents', () => {
   it('is used when it is ours alone only', () => {
     for (const make of [
       (store: string): void => { mkdirSync(store); chmodSync(store, 0o777) },
-      (store: string): void => symlinkSync('/tmp', store),
+      (store: string): void => {
+        const open = scratch('disk')
+        chmodSync(open, 0o777)
+        symlinkSync(open, store)
+      },
     ]) {
       const dir = scratch('disk')
       make(storeOf(dir))
@@ -130,7 +135,7 @@ describe('the store of contents', () => {
     }
   })
 
-  it('takes no file that changes while Python reads it', () => {
+  it('takes no file that changes while Python reads it', LONG, () => {
     const dir = scratch('disk')
     const said = python(`
 import os, subprocess, sys

@@ -11,6 +11,7 @@ import { STAMP_FROM_BYTES, STAMP_SETTLED_MS, STAMP_VALID_MS } from '../../lib/ar
 import { scratch } from '../journal/helpers.ts'
 import { python } from '../python/kit.ts'
 import { open, said } from './kit.ts'
+import { LONG } from '../setup/tier.ts'
 
 afterEach(() => { vi.useRealTimers() })
 
@@ -22,7 +23,7 @@ function damage(path: string): void {
   execFileSync('touch', ['-r', times, path])
 }
 
-it.each([10, 1 << 20, STAMP_FROM_BYTES])('logging a file of %i bytes again repairs it', async (size) => {
+it.each([10, 1 << 20, STAMP_FROM_BYTES])('logging a %i-byte file again repairs it', LONG, async (size) => {
   const [parent, path] = [scratch(), join(scratch(), 'model.pt')]
   const bytes = Buffer.alloc(size, 'w')
   writeFileSync(path, bytes)

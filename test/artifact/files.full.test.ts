@@ -21,10 +21,12 @@ it('has 100,000 files, which are read, compared, given back and removed', { time
     return { path: `${i % 100}/${i}.txt`, size: bytes.length, sha256, rank: 0 }
   })
   const took = (what: string, work: () => unknown): number => {
-    const begun = performance.now()
+    // CPU time, which other tests do not stretch.
+    const begun = process.cpuUsage()
     work()
-    const ms = Math.round(performance.now() - begun)
-    console.log(`${what}: ${ms} ms, ${Math.round(process.memoryUsage.rss() / 2 ** 20)} MiB`)
+    const { user, system } = process.cpuUsage(begun)
+    const ms = Math.round((user + system) / 1000)
+    console.log(`${what}: ${ms} ms of CPU, ${Math.round(process.memoryUsage.rss() / 2 ** 20)} MiB`)
     return ms
   }
   // Others wait for it no longer than they are ready to.

@@ -10,6 +10,7 @@ import type { Version } from '../../lib/artifact/registry.ts'
 import { parseRule } from '../../lib/config/core-rules.ts'
 import { GC_GRACE_MS } from '../../lib/artifact/limits.ts'
 import { open, said, type Opened } from './kit.ts'
+import { rounds } from '../setup/tier.ts'
 
 const HOUR = 3_600_000
 const T0 = Date.now()
@@ -264,6 +265,6 @@ describe('whatever happens, in whatever order', () => {
       const drill = new Drill()
       for (const event of events) drill.happen(event)
       drill.finish()
-    }), { numRuns: 25 })
+    }), { numRuns: rounds(25) })
   })
 })

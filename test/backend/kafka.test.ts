@@ -1,4 +1,4 @@
-/** The bundled Kafka client, without a broker. test/trackers/kafka.test.ts uses a real one. */
+/** The bundled Kafka client, without a broker. test/trackers/kafka.long.test.ts uses a real one. */
 import { once } from 'node:events'
 import { createServer, type AddressInfo } from 'node:net'
 import { expect, it } from 'vitest'

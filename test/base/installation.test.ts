@@ -1,4 +1,5 @@
 /** Each way to install rankzero has its own words, and they name what is there. */
+import { execFileSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
@@ -44,5 +45,7 @@ test('from a checkout', () => {
   const one = installation()
   const path = resolve(import.meta.dirname, '../..')
   expect(one).toMatchObject({ by: 'checkout', path, command: 'npx rankzero' })
-  expect(one.addon).toContain(`node ${path}/native/install.js`)
+  const [, script] = one.addon.split('then: node ')
+  const asShellReadsIt = execFileSync('sh', ['-c', `printf '%s\\n' ${script}`], { encoding: 'utf8' })
+  expect(asShellReadsIt).toBe(`${path}/native/install.js\n`)
 })

@@ -13,6 +13,7 @@ import { isRunId, runIdOf } from '../../lib/record/run-id.ts'
 import { scratch } from '../journal/helpers.ts'
 import type { Desk } from '../state/desk.ts'
 import { deliver, newDesk, Trainer } from '../state/resume-desk.ts'
+import { LONG } from '../setup/tier.ts'
 
 const { said } = vi.hoisted(() => ({ said: [] as string[] }))
 vi.mock('../../lib/base/terminal.ts', async (original) => ({
@@ -81,7 +82,7 @@ describe('RUN', () => {
     expect(findRun(dir, '20').run).toBe(keyed)
   })
 
-  it('is found among 2,000 runs, whose status files a later job does not read again', () => {
+  it('is found among 2,000 runs, whose status files a later job does not read again', LONG, () => {
     const [oldest] = Array.from({ length: 2000 }, (_, i) => stored({ key: `key${i}` }))
     expect(findByKey(caller({ key: 'key0' }), null)?.run).toBe(oldest)
     const parse = vi.spyOn(JSON, 'parse')
@@ -90,7 +91,7 @@ describe('RUN', () => {
       oldest,
     ])
     expect(parse.mock.calls.length).toBeLessThan(10)
-  }, 60_000)
+  })
 })
 
 describe('a job with a key', () => {

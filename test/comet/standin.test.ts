@@ -3,6 +3,7 @@ import { gzipSync } from 'node:zlib'
 import { afterEach, describe, expect, it } from 'vitest'
 import { startStandIn, type Options, type StandIn } from './index.ts'
 import { spawnStandIn } from './process.ts'
+import { LONG } from '../setup/tier.ts'
 
 const API_KEY = 'secretOfThisTest00000001'
 const KEY = 'a'.repeat(40)
@@ -223,7 +224,7 @@ describe('the log', () => {
     expect(JSON.stringify(standIn.desk.log())).not.toContain(API_KEY)
   })
 
-  it('is the same from another process, which takes no key on its command line', async () => {
+  it('is the same from another process, which takes no key on its command line', LONG, async () => {
     await start()
     const other = await spawnStandIn({ knobs: { keys: [API_KEY] } })
     try {

@@ -1,6 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { cap, capMs, freeOf, thin, valuesOf, type Figures } from '../../lib/delivery/core-downsample.ts'
+import { LONG, rounds } from '../setup/tier.ts'
 
 interface Point { n: number; values: number; figures: Figures }
 
@@ -39,7 +40,7 @@ describe('thinning', () => {
           ({ figures }) => figures.max]
         for (const figure of figures) expect(best(some!, figure)).toBe(best(all!, figure))
       }
-    }), { numRuns: 300 })
+    }), { numRuns: rounds(300) })
   })
 
   test('shows where values stop being finite, and where they are again', () => {
@@ -62,7 +63,7 @@ describe('thinning', () => {
         expect(best(some!, valueOf)).toBe(best(all!, valueOf))
         expect(some!.at(-1)).toBe(all!.at(-1))
       }
-    }), { numRuns: 300 })
+    }), { numRuns: rounds(300) })
   })
 })
 
@@ -93,7 +94,7 @@ describe('a series that may have so many points', () => {
     return { all, kept }
   }
 
-  test.each(Object.keys(SHAPES))('has first, last, lowest, highest, and no more: %s', (name) => {
+  test.each(Object.keys(SHAPES))('has first, last, lowest, highest, and no more: %s', LONG, (name) => {
     for (const everyMs of [0, 1, 100, 60_000]) {
       const { all, kept } = walk(SHAPES[name]!, 200_000, everyMs)
       expect(kept.length).toBeLessThanOrEqual(POINTS)

@@ -10,6 +10,7 @@ import { newStanding } from '../../lib/state/delivered.ts'
 import {
   CAN, firsts, figuresOf, pack, partOf, play, pointsOf, rowsOf, step, wholeRowsOf, World,
 } from './outbox-world.ts'
+import { LONG, rounds } from '../setup/tier.ts'
 
 describe('the outbox, whatever happens', () => {
   const worlds = fc.tuple(fc.nat(40), fc.array(step, { maxLength: 150, size: 'max' }), fc.boolean())
@@ -44,7 +45,7 @@ describe('the outbox, whatever happens', () => {
         const times = world.stored.filter((one) => one.batch === batch).length
         expect(times - 1).toBeLessThanOrEqual(again.get(batch) ?? 0)
       }
-    }), { numRuns: 1000 })
+    }), { numRuns: rounds(1000) })
   })
 
   test('the books follow from the notes alone and balance', () => {
@@ -57,7 +58,7 @@ describe('the outbox, whatever happens', () => {
       expect(standing.delivered + standing.thinned + standing.rejected).toBe(pointsOf(1, total))
       const again = world.notes.filter((note) => note.is === 'again')
       expect(standing.resent > 0).toBe(again.length > 0)
-    }), { numRuns: 500 })
+    }), { numRuns: rounds(500) })
   })
 
   test('what waits is bounded, whatever the backend does', () => {
@@ -70,7 +71,7 @@ describe('the outbox, whatever happens', () => {
         else if (one === 'crash' || one === 'crash-arrives') world.crash()
         else if (one !== 'row') world.go(one)
       }
-    }), { numRuns: 300 })
+    }), { numRuns: rounds(300) })
   })
 })
 
@@ -101,10 +102,10 @@ describe('an outbox whose backend cannot take all', () => {
           (n: number) => -figuresOf(n).min, (n: number) => figuresOf(n).max,
         ]) expect(Math.max(...some.map(figure))).toBe(Math.max(...all.map(figure)))
       }
-    }), { numRuns: 1000 })
+    }), { numRuns: rounds(1000) })
   })
 
-  test.each([2, 3, 4, 5, 6])('takes more than its window holds, a batch on its way (%i)', (steps) => {
+  test.each([2, 3, 4, 5, 6])('takes more than its window holds, a batch on its way (%i)', LONG, (steps) => {
     const total = 3 * OUTBOX_WINDOW_ROWS
     const world = new World(total, false, 10)
     for (let i = 0; i < CAN.rowsMax; i++) world.row()

@@ -20,6 +20,7 @@ import { Desk } from '../state/desk.ts'
 import { deliver, launchOf } from '../state/resume-desk.ts'
 import { originOf, Sender } from '../state/sender.ts'
 import { randomRun, runsWithCuts } from './random-run.ts'
+import { LONG, rounds } from '../setup/tier.ts'
 
 const parts = [segmentsPart, snapshotsPart]
 const opened: Ledger[] = []
@@ -109,7 +110,7 @@ describe('reads from segments and the tail', () => {
         }
       },
     )
-    await fc.assert(property, { numRuns: 8 })
+    await fc.assert(property, { numRuns: rounds(8) })
   })
 
   test('give the rows, points and damage reports of the ledger, also with little memory', async () => {
@@ -130,11 +131,11 @@ describe('reads from segments and the tail', () => {
           points: all.points.filter(isInside),
         })
       }),
-      { numRuns: 6 },
+      { numRuns: rounds(6) },
     )
   })
 
-  test('split a large metric at segment ends, with the same rows and samples', async () => {
+  test('split a large metric at segment ends, with the same rows and samples', LONG, async () => {
     await fc.assert(
       fc.asyncProperty(fc.nat(), bound, async (seed, first) => {
         const ledger = await indexed(randomRun(seed), 15)
@@ -145,7 +146,7 @@ describe('reads from segments and the tail', () => {
           ])
         }
       }),
-      { numRuns: 2 },
+      { numRuns: rounds(2) },
     )
     const ledger = await indexed(steady(100), 50)
     const ends = [...selections(ledger, historyOf(ledger), { bytesMax: 12_000 })].map(
@@ -154,7 +155,7 @@ describe('reads from segments and the tail', () => {
     expect(ends).toEqual([24, 49, 74, 99, Infinity])
   })
 
-  test('give the same rows by mesh coordinate, merged points and forks', async () => {
+  test('give the same rows by mesh coordinate, merged points and forks', LONG, async () => {
     await fc.assert(
       fc.asyncProperty(runsWithCuts, bound, async ({ entries, cuts }, step) => {
         const ledger = await indexed(entries, 40, cuts)
@@ -168,7 +169,7 @@ describe('reads from segments and the tail', () => {
         })
         expect(read(ledger)).toEqual(read(withoutDerived(ledger)))
       }),
-      { numRuns: 3 },
+      { numRuns: rounds(3) },
     )
   })
 
@@ -238,7 +239,7 @@ describe('a damaged segment', () => {
 describe('the Parquet files', () => {
   const bufferOf = (path: string): ArrayBuffer => new Uint8Array(readFileSync(path)).buffer
 
-  test('have every point exactly once, with the documented columns', async () => {
+  test('have every point exactly once, with the documented columns', LONG, async () => {
     const renamed: Record<string, string> = { 'Loss#2': 'Loss', 'time#2': 'time', 'step#2': 'step' }
     for (const seed of [1, 2, 3]) {
       const ledger = await indexed(randomRun(seed), 200, [20, 30, 150, 160, Infinity])
@@ -300,7 +301,7 @@ describe('the Parquet files', () => {
     expect(segmentsOf(ledger).map(({ first }) => first)).toEqual([1, 301])
   })
 
-  test('end early when constant values expand far beyond their batches', async () => {
+  test('end early when constant values expand far beyond their batches', LONG, async () => {
     const [one] = launchOf(1, 1000)
     const values = Object.fromEntries(Array.from({ length: 500 }, (_, i) => [`m${i}`, 1]))
     const desk = new Desk().join(one!)

@@ -9,6 +9,7 @@ import type { Finding, ProcessFacts } from '../../lib/record/diagnosis.ts'
 import { DEFAULT_ROLE } from '../../lib/record/index.ts'
 import type { Failure } from '../../lib/record/run-status.ts'
 import { Findings } from '../../lib/state/findings.ts'
+import { rounds } from '../setup/tier.ts'
 
 const T = 1_000_000
 const SHAPE = { type: 'RuntimeError', message: 'mat1 and mat2 shapes cannot be multiplied (32x15 and 16x64)' }
@@ -164,7 +165,7 @@ describe('the culprit', () => {
       job.end(T + 1500 + 1000 * delay, { [bad]: fails(SHAPE, T) })
       expect(culprits(job.history)).toEqual([[bad]])
     })
-    fc.assert(property, { numRuns: 4 })
+    fc.assert(property, { numRuns: rounds(4) })
   })
 
   it('comes with its step, line, exception and traceback, without secrets', () => {

@@ -7,6 +7,7 @@ import { SPANS_MAX } from '../../lib/diagnosis/goodput/limits.ts'
 import { GOODPUT, GoodputTracker } from '../../lib/diagnosis/goodput/spans.ts'
 import type { Finding, Goodput, Observation } from '../../lib/record/diagnosis.ts'
 import { Findings } from '../../lib/state/findings.ts'
+import { rounds } from '../setup/tier.ts'
 
 const T0 = 1_700_000_000_000
 const STEP_MS = 100
@@ -278,6 +279,6 @@ test('a restart of the aggregator changes nothing', () => {
         .steps(100 - second)
       expect(job.end()).toEqual(killedAt90().end())
     }),
-    { numRuns: 30 },
+    { numRuns: rounds(30) },
   )
 })

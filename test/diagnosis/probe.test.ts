@@ -114,15 +114,23 @@ print({each.rank or each.local[0] for each in LAUNCHERS} == set(RANK_VARIABLES))
     expect(run(code, {}).stdout).toBe('True\n')
   })
 
-  itInEachPython("keeps the user's sitecustomize and package", (program) => {
-    const dir = scratch()
-    fileIn(dir, 'sitecustomize.py', 'OWNER = "user"')
-    fileIn(dir, 'rankzero/__init__.py', 'OWNER = "other version"')
-    const env = { ...RANK, PYTHONPATH: [join(CLIENT, 'take'), dir, CLIENT].join(delimiter) }
-    const code = 'import rankzero, sitecustomize; print(sitecustomize.OWNER + ", " + rankzero.OWNER)'
-    const { stdout, stderr, probes } = run(code, env, program)
-    expect([stdout, stderr, probes.length]).toEqual(['user, other version\n', '', program === PYTHON ? 1 : 0])
-  }, UNSUPPORTED)
+  itInEachPython(
+    "keeps the user's sitecustomize and package",
+    (program) => {
+      const dir = scratch()
+      fileIn(dir, 'sitecustomize.py', 'OWNER = "user"')
+      fileIn(dir, 'rankzero/__init__.py', 'OWNER = "other version"')
+      const env = { ...RANK, PYTHONPATH: [join(CLIENT, 'take'), dir, CLIENT].join(delimiter) }
+      const code = 'import rankzero, sitecustomize; print(sitecustomize.OWNER + ", " + rankzero.OWNER)'
+      const { stdout, stderr, probes } = run(code, env, program)
+      expect([stdout, stderr, probes.length]).toEqual([
+        'user, other version\n',
+        '',
+        program === PYTHON ? 1 : 0,
+      ])
+    },
+    UNSUPPORTED,
+  )
 
   it('lets the script run if shared memory is unusable', () => {
     const { stdout, stderr } = run('print("ran")', { ...RANK, RANKZERO_SHM_DIR: '/dev/null/shm' })

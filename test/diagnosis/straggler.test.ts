@@ -4,6 +4,7 @@ import { Engine } from '../../lib/diagnosis/engine/engine.ts'
 import { TimedStragglers } from '../../lib/diagnosis/straggler/timed.ts'
 import type { Finding, ProbeIdentity } from '../../lib/record/diagnosis.ts'
 import { DEFAULT_ROLE } from '../../lib/record/index.ts'
+import { LONG } from '../setup/tier.ts'
 
 /** Milliseconds that a rank spends in one step on top of the usual 1 for data and 20 for compute. */
 type Extra = { data?: number; gc?: number; compute?: number; compile?: number; delay?: number }
@@ -118,7 +119,7 @@ describe.each([0, 1])('rank %i', (bad) => {
   })
 })
 
-test('one of 1,024 noisy ranks is found, with what it costs', () => {
+test('one of 1,024 noisy ranks is found, with what it costs', LONG, () => {
   const job = new Job(1024).train(13, (rank, step, random) => ({
     gc: random() < 0.0002 ? 60 : 0,
     data: random() < 0.01 ? 30 : 0,

@@ -14,6 +14,7 @@ import { histogramOf } from '../../lib/record/histogram.ts'
 import { Kind, type Origin } from '../../lib/record/index.ts'
 import { Desk, MemoryLedger } from '../state/desk.ts'
 import { originOf, Sender } from '../state/sender.ts'
+import { LONG } from '../setup/tier.ts'
 
 let dir: string
 beforeEach(() => {
@@ -100,7 +101,7 @@ it('cuts epochs and tokens at the moment of the fork step', async () => {
   expect([stepsOf(ledger, 'loss').at(-1), stepsOf(ledger, 'speed').at(-1)]).toEqual([29, 30_000])
 })
 
-it('continues a copy that was interrupted after any entry', async () => {
+it('continues a copy that was interrupted after any entry', LONG, async () => {
   const ranks = [0, 1].map((rank) => sender(rank, { worldSize: 2 }))
   const steps = FORK_CHUNK_RECORDS / 2 + 10
   for (let step = 0; step < steps; step++) for (const one of ranks) one.log({ loss: step }, step)

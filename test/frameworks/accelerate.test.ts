@@ -1,13 +1,13 @@
-/** accelerate on four ranks, by `accelerate launch`, with and without `rankzero run`. */
-import { expect, it } from 'vitest'
-import { ofEachAge, onEach, upTo } from './kit.ts'
+/** accelerate on several ranks, by `accelerate launch`, with and without `rankzero run`. */
+import { expect } from 'vitest'
+import { ofEachAge, onEach, RANKS, upTo } from './kit.ts'
+import { itSampled } from '../setup/tier.ts'
 
-const RANKS = 4
 /** Two epochs of 1,437 images, 32 for each rank. */
 const STEPS = 2 * Math.ceil(1437 / 32 / RANKS)
 
 ofEachAge('accelerate', (scripts) => {
-  it.each([true, false])('accelerate launch, rankzero run: %s', async (isSupervised) => {
+  itSampled([true, false])('accelerate launch, rankzero run: %s', async (isSupervised) => {
     const place = scripts()
     // With --cpu it starts one process; the script itself asks for the CPU.
     const launch = [

@@ -1,9 +1,10 @@
 /** Comet: a script whose import line alone has changed, on four ranks. */
-import { expect, it } from 'vitest'
+import { expect } from 'vitest'
 import { ofEachAge, onEach, upTo } from './kit.ts'
+import { itSampled } from '../setup/tier.ts'
 
 ofEachAge('comet', (scripts) => {
-  it.each([true, false])('by its import line, rankzero run: %s', async (isSupervised) => {
+  itSampled([true, false])('by its import line, rankzero run: %s', async (isSupervised) => {
     const place = scripts()
     await place.either(isSupervised, place.torchrun(4, 'comet_digits.py'))
     expect(place.metrics()).toEqual(['epoch', 'train_loss', 'train_rank'])

@@ -1,13 +1,13 @@
-/** DeepSpeed on four ranks without a GPU, by its own launcher and by torchrun. */
-import { expect, it } from 'vitest'
-import { ofEachAge, onEach, upTo } from './kit.ts'
+/** DeepSpeed on several ranks without a GPU, by its own launcher and by torchrun. */
+import { expect } from 'vitest'
+import { ofEachAge, onEach, RANKS, upTo } from './kit.ts'
+import { itSampled } from '../setup/tier.ts'
 
-const RANKS = 4
 /** Two epochs of 1,437 images, 32 for each rank. */
 const STEPS = 2 * Math.ceil(1437 / 32 / RANKS)
 
 ofEachAge('deepspeed', (scripts) => {
-  it.each([
+  itSampled([
     ['its launcher', true], ['torchrun', false],
   ])('%s, rankzero run: %s', async (launcher, isSupervised) => {
     const place = scripts()

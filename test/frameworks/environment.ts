@@ -61,10 +61,11 @@ async function install(framework: string, age: Age, folder: string): Promise<voi
   await whole(() => step(what, async () => {
     rmSync(folder, { recursive: true, force: true })
     mkdirSync(folder, { recursive: true })
-    await run('python3', ['-m', 'venv', folder], INSTALL_MS)
+    await run('python3', ['-m', 'venv', '--without-pip', folder], INSTALL_MS)
     const packages = packagesOf(folder)
     writeFileSync(join(packages, 'shared.pth'), `${packagesOf(VENV)}\n`)
-    const pip = ['-m', 'pip', 'install', '--disable-pip-version-check', '--no-deps', '--ignore-installed']
+    // pip comes from the shared packages too, and skips those that are there in the same version.
+    const pip = ['-m', 'pip', 'install', '--disable-pip-version-check', '--no-deps', '--no-compile']
     if (/^[^#\s]/m.test(readFileSync(list, 'utf8'))) await run(python, [...pip, '-r', list], INSTALL_MS)
     if (existsSync(join(packages, 'torch'))) await run(python, [STUBS], INSTALL_MS)
     const env = {

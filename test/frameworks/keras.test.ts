@@ -1,9 +1,10 @@
 /** Keras with PyTorch below it: one process, and four ranks, whose values newer versions reduce. */
-import { expect, it } from 'vitest'
+import { expect } from 'vitest'
 import { ofEachAge, onEach, upTo } from './kit.ts'
+import { itSampled } from '../setup/tier.ts'
 
 ofEachAge('keras', (scripts, age) => {
-  it.each([1, 4])('ranks: %s', async (ranks) => {
+  itSampled([1, 4])('ranks: %s', async (ranks) => {
     const place = scripts()
     const script = 'keras_digits.py'
     await place.supervised([], ranks === 1 ? [place.python, script] : place.torchrun(ranks, script))

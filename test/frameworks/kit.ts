@@ -1,13 +1,14 @@
 /**
  * Scripts of examples/frameworks in a place of their own, as their users start them, and what their runs
- * have, for `npm run frameworks`, which has an environment per framework and age.
+ * have, in an environment per framework and age.
  */
 import { cpSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { dirname, join, resolve } from 'node:path'
 import { afterEach, beforeAll, beforeEach, describe, expect } from 'vitest'
 import { agesOf, environment, extensionsOf, type Age } from './environment.ts'
 import { envOf, VENV_PYTHON } from '../python/kit.ts'
 import { Place, until, type Ended } from '../scenario/harness.ts'
+import { FULL, sized } from '../setup/tier.ts'
 
 const EXAMPLES = resolve(import.meta.dirname, '../../examples')
 /** A run ends soon after its processes; this (ms) is for a run that hangs. */
@@ -24,6 +25,9 @@ const PACE = { OMP_NUM_THREADS: '1', RAY_worker_niceness: '0', TOKENIZERS_PARALL
 
 /** Modules of PyTorch are thousands: ranks that compile them anew at each start need minutes. */
 const COMPILED = { PYTHONDONTWRITEBYTECODE: '' }
+
+/** Each rank takes seconds to import its framework. */
+export const RANKS = sized({ long: 2, full: 4 })
 
 export const upTo = (n: number, every = 1, from = 0): number[] =>
   Array.from({ length: n }, (_, i) => from + i * every)
@@ -99,16 +103,21 @@ export class Scripts extends Place {
 
 /** Programs of the environment, such as `accelerate`, are found as after `source bin/activate`. */
 const pathOf = (python: string): NodeJS.ProcessEnv =>
-  ({ PATH: `${resolve(python, '..')}:${process.env['PATH']}` })
+  ({ PATH: [dirname(python), dirname(VENV_PYTHON), process.env['PATH']].join(':') })
 
 function ok(done: Ended): Ended {
   expect(done.code, done.stderr + done.stdout).toBe(0)
   return done
 }
 
+type Tests = (scripts: () => Scripts, age: Age) => void
+
+/** Tests that need other libraries in versions that the framework's oldest one does not support. */
+export const ofNewest = (framework: string, tests: Tests): void => ofEachAge(framework, tests, ['newest'])
+
 /** The tests of a framework, with its newest version and with the oldest that its guide names. */
-export function ofEachAge(framework: string, tests: (scripts: () => Scripts, age: Age) => void): void {
-  describe.each(agesOf(framework))(`${framework}, %s`, (age) => {
+export function ofEachAge(framework: string, tests: Tests, ages = agesOf(framework)): void {
+  for (const age of ages) describe(`${framework}, ${age}`, age === 'oldest' ? FULL : {}, () => {
     let python: string
     let scripts: Scripts
     beforeAll(async () => {

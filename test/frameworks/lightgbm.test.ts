@@ -1,8 +1,9 @@
 /** LightGBM: one process, and four workers of Dask, each with the metrics of its own data. */
 import { expect, it } from 'vitest'
-import { ofEachAge, onEach, upTo } from './kit.ts'
+import { ofEachAge, ofNewest, onEach, upTo } from './kit.ts'
+import { FULL } from '../setup/tier.ts'
 
-ofEachAge('lightgbm', (scripts, age) => {
+ofEachAge('lightgbm', (scripts) => {
   it('a curve for each metric, and the parameters', async () => {
     const place = scripts()
     await place.alone([place.python, 'lightgbm_digits.py'])
@@ -11,9 +12,11 @@ ofEachAge('lightgbm', (scripts, age) => {
     expect(place.status()).toMatchObject({ status: 'finished', project: 'digits' })
     expect(place.status().params).toContainEqual(expect.objectContaining({ key: 'num_leaves', value: 31 }))
   })
+})
 
-  // Dask of today needs LightGBM of today.
-  if (age === 'newest') it('Dask: each worker is a rank, and values are merged', async () => {
+// Dask of today needs LightGBM of today.
+ofNewest('lightgbm', (scripts) => {
+  it('Dask: each worker is a rank, and values are merged', FULL, async () => {
     const place = scripts()
     await place.supervised([], [place.python, 'lightgbm_dask.py'])
     expect(place.runs()).toHaveLength(1)

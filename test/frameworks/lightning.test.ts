@@ -1,13 +1,13 @@
-/** Lightning on four ranks, started by itself and by torchrun, with and without `rankzero run`. */
-import { expect, it } from 'vitest'
-import { ofEachAge, onEach, upTo } from './kit.ts'
+/** Lightning on several ranks, started by itself and by torchrun, with and without `rankzero run`. */
+import { expect } from 'vitest'
+import { ofEachAge, onEach, RANKS, upTo } from './kit.ts'
+import { itSampled } from '../setup/tier.ts'
 
-const RANKS = 4
 /** Two epochs of 1,437 images, 32 for each rank. */
 const STEPS = 2 * Math.ceil(1437 / 32 / RANKS)
 
 ofEachAge('lightning', (scripts) => {
-  it.each([
+  itSampled([
     ['its own launcher', true], ['its own launcher', false], ['torchrun', true], ['torchrun', false],
   ])('%s, rankzero run: %s', async (launcher, isSupervised) => {
     const place = scripts()

@@ -1,11 +1,12 @@
 /** MLflow by its variable alone: scripts, autolog(), and frameworks that report to it. */
 import { expect, it } from 'vitest'
 import { logToBothStores } from './mlflow-kit.ts'
-import { ofEachAge, onEach, upTo } from './kit.ts'
+import { ofEachAge, ofNewest, onEach, upTo } from './kit.ts'
+import { FULL } from '../setup/tier.ts'
 
 const env = { MLFLOW_TRACKING_URI: 'rankzero://' }
 
-ofEachAge('mlflow', (scripts, age) => {
+ofEachAge('mlflow', (scripts) => {
   it('a script on four ranks, read back by its own client', async () => {
     const place = scripts()
     await place.supervised(['--nproc', '4'], [place.python, 'mlflow_digits.py'], env)
@@ -15,7 +16,7 @@ ofEachAge('mlflow', (scripts, age) => {
     expect(place.assets()).toEqual(['notes/about.txt'])
   })
 
-  it('experiments are there when somebody has created them', async () => {
+  it('experiments are there when somebody has created them', FULL, async () => {
     const place = scripts()
     const first = `
 import mlflow
@@ -39,9 +40,11 @@ with mlflow.start_run(run_id=run.info.run_id):
     expect(place.runs()).toHaveLength(2)
     expect(place.stepsOf('accuracy')).toEqual({ 0: [0] })
   })
+})
 
-  // The models of today are not those of its oldest version.
-  if (age === 'newest') it('autolog(): a run for each model, each point once', async () => {
+// The models of today are not those of its oldest version.
+ofNewest('mlflow', (scripts) => {
+  it('autolog(): a run for each model, each point once', FULL, async () => {
     const place = scripts()
     await place.supervised([], [place.python, 'mlflow_autolog.py'], env)
     const [forest, trees] = place.runs()
@@ -54,9 +57,9 @@ with mlflow.start_run(run_id=run.info.run_id):
     }
   })
 
-  if (age === 'newest') it.each([
+  it.each([
     ['MLFlowLogger', {}], ['mlflow.pytorch.autolog()', { AUTOLOG: '1' }],
-  ])('Lightning, by %s', async (how, more) => {
+  ])('Lightning, by %s', FULL, async (how, more) => {
     const place = scripts()
     const ranks = how === 'MLFlowLogger' ? { DEVICES: '4' } : {}
     await place.supervised([], [place.python, 'mlflow_lightning.py'], { ...env, ...ranks, ...more })
@@ -65,7 +68,7 @@ with mlflow.start_run(run_id=run.info.run_id):
     expect(place.status()).toMatchObject({ status: 'finished', project: 'digits' })
   })
 
-  if (age === 'newest') it('accelerate, by log_with="mlflow"', async () => {
+  it('accelerate, by log_with="mlflow"', FULL, async () => {
     const place = scripts()
     await place.supervised([], place.torchrun(4, 'mlflow_accelerate.py'), env)
     expect(place.stepsOf('training_loss')).toEqual({ 0: upTo(20) })
@@ -76,12 +79,12 @@ with mlflow.start_run(run_id=run.info.run_id):
 })
 
 ofEachAge('mlflow', (scripts) => {
-  it('generated calls give the same data as in the store of MLflow', async () => {
+  it('generated calls give the same data as in the store of MLflow', FULL, async () => {
     const { expected, actual } = await logToBothStores(scripts(), 100, 12, 3)
     expect(actual).toEqual(expected)
   })
 
-  it('a file is read back at once, with the content that was logged last', async () => {
+  it('a file is read back at once, with the content that was logged last', FULL, async () => {
     const place = scripts()
     const { stdout } = await place.alone([place.python, '-c', `
 import mlflow
@@ -93,7 +96,7 @@ with mlflow.start_run() as run:
     expect(stdout).toBe('first\nsecond\nthird\n')
   })
 
-  it('a file that is too large for an asset outlives the temporary directory of MLflow', async () => {
+  it('a file that is too large for an asset outlives the temporary directory of MLflow', FULL, async () => {
     const place = scripts()
     const { stdout } = await place.alone([place.python, '-c', `
 import mlflow

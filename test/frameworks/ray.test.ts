@@ -1,14 +1,14 @@
-/** Ray Train on four workers of a Ray that the script starts, with and without `rankzero run`. */
+/** Ray Train on several workers of a Ray that the script starts, with and without `rankzero run`. */
 import { join } from 'node:path'
-import { expect, it } from 'vitest'
-import { ofEachAge, onEach, upTo } from './kit.ts'
+import { expect } from 'vitest'
+import { ofEachAge, onEach, RANKS, upTo } from './kit.ts'
+import { itSampled } from '../setup/tier.ts'
 
-const RANKS = 4
 /** Two epochs of 1,437 images, 32 for each rank. */
 const STEPS = 2 * Math.ceil(1437 / 32 / RANKS)
 
 ofEachAge('ray', (scripts) => {
-  it.each([true, false])('four workers, rankzero run: %s', async (isSupervised) => {
+  itSampled([true, false])('several workers, rankzero run: %s', async (isSupervised) => {
     const place = scripts()
     await place.either(isSupervised, [place.python, 'ray_digits.py'], {
       WORKERS: String(RANKS), RAY_TMPDIR: join(place.root, 'ray'),

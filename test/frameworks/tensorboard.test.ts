@@ -6,6 +6,7 @@ import { ofEachAge, onEach, upTo } from './kit.ts'
 import {
   eventFilesIn, expectSameAsTensorBoard, QUIET, warningsOf,
 } from '../python/tensorboard-differential.ts'
+import { FULL, itSampled } from '../setup/tier.ts'
 
 const LIGHTNING = `import lightning, torch
 class Model(lightning.LightningModule):
@@ -47,7 +48,7 @@ assert rankzero.run.summary["best"] == 0.1
 `
 
 ofEachAge('tensorboard', (scripts) => {
-  it.each([
+  itSampled([
     ['tensorboard', 'torch.utils.tensorboard'], ['tensorboard+', 'torch.utils.tensorboard'],
     ['tensorboard+', 'tensorboardX'],
   ])('--take %s, four ranks with %s', async (take, module) => {
@@ -64,7 +65,7 @@ ofEachAge('tensorboard', (scripts) => {
   it.each([
     ['tensorboard', 100],
     ['tensorboard+', 200],
-  ])('--take %s keeps what the event files keep', async (take, first) => {
+  ])('--take %s keeps what the event files keep', FULL, async (take, first) => {
     const stderr = await expectSameAsTensorBoard(scripts(), scripts().python, take, [first, 60])
     expect(warningsOf(stderr)).toEqual(['pr_curves', 'repeated step'])
   })
@@ -72,14 +73,14 @@ ofEachAge('tensorboard', (scripts) => {
   it.each([
     ['the real writer', ''],
     ['the stand-in', 'import sys; sys.modules["tensorboard"] = None\n'],
-  ])("trains with Lightning's default logger and %s", async (_, prelude) => {
+  ])("trains with Lightning's default logger and %s", FULL, async (_, prelude) => {
     const place = scripts()
     await place.supervised(['--take', 'tensorboard'], [place.python, '-c', prelude + LIGHTNING])
     expect(place.stepsOf('loss')).toEqual({ 0: upTo(4) })
     expect(place.status().params).toEqual([{ key: 'rate', value: 0.125 }])
   })
 
-  it('takes scalars and hyperparameters before they are encoded, and warns once of the rest', async () => {
+  it('takes scalars and hyperparameters before encoding, and warns once of the rest', FULL, async () => {
     const place = scripts()
     const done = await place.supervised(['--take', 'tensorboard'], [place.python, '-c', REAL_WRITERS], QUIET)
     const points = place.points().filter(({ metric }) => !/^(sys|torch)\//.test(metric))

@@ -1,11 +1,10 @@
-/** The Trainer of transformers on four ranks, with and without `rankzero run`. */
-import { expect, it } from 'vitest'
-import { ofEachAge, onEach, upTo } from './kit.ts'
-
-const RANKS = 4
+/** The Trainer of transformers on several ranks, with and without `rankzero run`. */
+import { expect } from 'vitest'
+import { ofEachAge, onEach, RANKS, upTo } from './kit.ts'
+import { itSampled } from '../setup/tier.ts'
 
 ofEachAge('transformers', (scripts) => {
-  it.each([true, false])('torchrun, rankzero run: %s', async (isSupervised) => {
+  itSampled([true, false])('torchrun, rankzero run: %s', async (isSupervised) => {
     const place = scripts()
     await place.either(isSupervised, place.torchrun(RANKS, 'transformers_digits.py'))
     expect(place.runs()).toHaveLength(1)

@@ -1,11 +1,10 @@
-/** TRL's SFTTrainer on four ranks, with and without `rankzero run`. */
-import { expect, it } from 'vitest'
-import { ofEachAge, onEach, upTo } from './kit.ts'
-
-const RANKS = 4
+/** TRL's SFTTrainer on several ranks, with and without `rankzero run`. */
+import { expect } from 'vitest'
+import { ofEachAge, onEach, RANKS, upTo } from './kit.ts'
+import { itSampled } from '../setup/tier.ts'
 
 ofEachAge('trl', (scripts) => {
-  it.each([true, false])('torchrun, rankzero run: %s', async (isSupervised) => {
+  itSampled([true, false])('torchrun, rankzero run: %s', async (isSupervised) => {
     const place = scripts()
     await place.either(isSupervised, place.torchrun(RANKS, 'trl_topics.py'))
     expect(place.runs()).toHaveLength(1)

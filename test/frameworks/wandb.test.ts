@@ -4,12 +4,13 @@ import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { versionsIn } from '../python/wandb-artifacts-kit.ts'
 import { ofEachAge, onEach, upTo, type Scripts } from './kit.ts'
+import { FULL } from '../setup/tier.ts'
 
 const CALLBACKS = join(import.meta.dirname, 'wandb_callbacks.py')
 const CASES = join(import.meta.dirname, 'wandb_cases.py')
 
 ofEachAge('wandb', (scripts) => {
-  it("Stable-Baselines3 trains to the end with wandb's own callback, which saves the model", async () => {
+  it("Stable-Baselines3 trains to the end with wandb's callback, which saves the model", FULL, async () => {
     const place = scripts()
     const { stdout, stderr } = await place.supervised(['--take', 'wandb'], [place.python, CALLBACKS, 'sb3'])
     expect(stdout).toContain('wandb.integration.sb3.sb3')
@@ -18,7 +19,7 @@ ofEachAge('wandb', (scripts) => {
     expect(place.status().params).toContainEqual(expect.objectContaining({ key: 'algo', value: 'A2C' }))
   })
 
-  it("Stable-Baselines3 trains to the end without wandb's callback, with a warning", async () => {
+  it("Stable-Baselines3 trains to the end without wandb's callback, with a warning", FULL, async () => {
     const place = scripts()
     // An empty package hides the installed one.
     mkdirSync(join(place.root, 'empty/wandb'), { recursive: true })
@@ -31,7 +32,7 @@ ofEachAge('wandb', (scripts) => {
 
   it.each([
     ['xgboost', 'train-rmse', 2], ['lightgbm', 'training_l2', 2], ['lightning', 'loss', 0],
-  ])("%s logs through wandb's own callback", async (name, metric, files) => {
+  ])("%s logs through wandb's own callback", FULL, async (name, metric, files) => {
     const place = scripts()
     const { stdout, stderr } = await place.supervised(['--take', 'wandb'], [place.python, CALLBACKS, name])
     expect(stdout).toContain(`wandb.integration.${name}`)
@@ -53,7 +54,7 @@ ofEachAge('wandb', (scripts) => {
     expect(place.status()).toMatchObject({ status: 'finished', project: 'digits', tags: ['first'], ranks: 4 })
   })
 
-  it('its import line', async () => {
+  it('its import line', FULL, async () => {
     const place = scripts()
     const script = readFileSync(join(place.folder, 'wandb_digits.py'), 'utf8')
     expect(script).toMatch(/^import wandb$/m)
@@ -63,7 +64,7 @@ ofEachAge('wandb', (scripts) => {
     expect(place.stepsOf('train/loss')).toEqual({ 0: upTo(60) })
   })
 
-  it('--take wandb+: wandb has its run, too', async () => {
+  it('--take wandb+: wandb has its run, too', FULL, async () => {
     const place = scripts()
     const env = { WANDB_MODE: 'offline', WANDB_SILENT: 'true' }
     await place.supervised(['--take', 'wandb+'], [place.python, 'wandb_digits.py'], env)
@@ -75,7 +76,7 @@ ofEachAge('wandb', (scripts) => {
     expect(readdirSync(join(place.folder, 'wandb', run!)).some((name) => name.endsWith('.wandb'))).toBe(true)
   })
 
-  it('sync_tensorboard: what a writer is told, at its steps', async () => {
+  it('sync_tensorboard: what a writer is told, at its steps', FULL, async () => {
     const place = scripts()
     await place.supervised(['--take', 'wandb'], [place.python, 'wandb_tensorboard.py'])
     expect(place.metrics()).toEqual(['charts/learning_rate', 'losses/value_loss'])
@@ -83,7 +84,7 @@ ofEachAge('wandb', (scripts) => {
     expect(place.status()).toMatchObject({ status: 'finished', project: 'digits', name: 'digits__1' })
   })
 
-  it('transformers, by report_to="wandb"', async () => {
+  it('transformers, by report_to="wandb"', FULL, async () => {
     const place = scripts()
     const env = { REPORT_TO: 'wandb', WANDB_PROJECT: 'digits' }
     await place.supervised(['--take', 'wandb'], place.torchrun(4, 'transformers_digits.py'), env)
@@ -99,7 +100,7 @@ const runCase = (place: Scripts, ...args: string[]): ReturnType<Scripts['supervi
   place.supervised(['--take', 'wandb'], [place.python, CASES, ...args])
 
 ofEachAge('wandb-alone', (scripts) => {
-  it('records watch(), tensors, plots and alerts', async () => {
+  it('records watch(), tensors, plots and alerts', FULL, async () => {
     const place = scripts()
     const { stderr } = await place.run(['run', '--take', 'wandb', '--', place.python, CASES, 'watch'])
     expect(stderr).not.toMatch(/shown once|Traceback/)
@@ -109,14 +110,14 @@ ofEachAge('wandb-alone', (scripts) => {
     expect(JSON.stringify(place.status().findings)).toContain('two steps')
   })
 
-  it('runs a sweep locally, with locked parameters', async () => {
+  it('runs a sweep locally, with locked parameters', FULL, async () => {
     const place = scripts()
     expect((await runCase(place, 'sweep')).stdout).toBe('1 True\n2 True\n')
     const values = place.runs().flatMap((run) => place.points(run, '--metric', 'lr')).map((one) => one.value)
     expect(new Set(values)).toEqual(new Set([1, 2]))
   })
 
-  it('resumes and rewinds a run', async () => {
+  it('resumes and rewinds a run', FULL, async () => {
     const place = scripts()
     const start = async (...args: string[]): Promise<string> =>
       (await runCase(place, 'branch', ...args)).stdout
@@ -127,19 +128,19 @@ ofEachAge('wandb-alone', (scripts) => {
     expect(place.stepsOf('loss')).toEqual({ 0: [0, 1, 2, 2, 3, 3, 4, 4, 5] })
   })
 
-  it('logs in shared mode', async () => {
+  it('logs in shared mode', FULL, async () => {
     const place = scripts()
     await runCase(place, 'branch', 'id=base', 'mode=shared')
     expect(place.stepsOf('loss')).toEqual({ 0: upTo(3) })
   })
 
-  it('records nothing in disabled mode', async () => {
+  it('records nothing in disabled mode', FULL, async () => {
     const place = scripts()
     expect((await runCase(place, 'disabled')).stdout).toBe('True 1\n')
     expect(place.metrics()).toEqual([])
   })
 
-  it.each([[0, 'finished'], [3, 'failed']])('keeps exit status %d', async (code, status) => {
+  it.each([[0, 'finished'], [3, 'failed']])('keeps exit status %d', FULL, async (code, status) => {
     const place = scripts()
     const done = await place.run(['run', '--take', 'wandb', '--', place.python, CASES, 'leave', `${code}`])
     expect(done.code).toBe(code)

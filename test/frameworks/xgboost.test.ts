@@ -1,6 +1,7 @@
 /** XGBoost: one process, and four workers of Dask, of which all have the same values. */
 import { expect, it } from 'vitest'
-import { ofEachAge, upTo } from './kit.ts'
+import { ofEachAge, ofNewest, upTo } from './kit.ts'
+import { FULL } from '../setup/tier.ts'
 
 ofEachAge('xgboost', (scripts, age) => {
   it('a curve for each data set, and the parameters', async () => {
@@ -13,9 +14,11 @@ ofEachAge('xgboost', (scripts, age) => {
     expect(params).toContainEqual(['objective', 'multi:softprob'])
     if (age === 'newest') expect(params).toContainEqual(['max_depth', 2])
   })
+})
 
-  // Dask of today needs XGBoost of today.
-  if (age === 'newest') it('Dask: each point once', async () => {
+// Dask of today needs XGBoost of today.
+ofNewest('xgboost', (scripts) => {
+  it('Dask: each point once', FULL, async () => {
     const place = scripts()
     await place.supervised([], [place.python, 'xgboost_dask.py'])
     expect(place.runs()).toHaveLength(1)

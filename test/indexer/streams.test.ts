@@ -23,6 +23,7 @@ import { randomRun } from '../derived/random-run.ts'
 import { SEAL_AFTER, type Desk } from '../state/desk.ts'
 import { launchOf, newDesk, Trainer } from '../state/resume-desk.ts'
 import { indexInPasses, ledgerWith, withoutDerived } from './indexed.ts'
+import { rounds } from '../setup/tier.ts'
 
 type Stream = (ledger: Ledger, from: number) => Generator<{ n: number } | 'busy' | 'idle', never>
 
@@ -121,7 +122,7 @@ describe('a stream that starts from a checkpoint', () => {
       const ledger = await indexed(randomRun(seed, 80), 25, tail)
       for (const name of ['rows', 'systems', 'entries'] as const) expectSameItems(name, ledger)
     })
-    await fc.assert(property, { numRuns: 4 })
+    await fc.assert(property, { numRuns: rounds(4) })
   })
 
   test('has the x values of a full replay', async () => {
@@ -150,7 +151,7 @@ describe('a stream that starts from a checkpoint', () => {
         expectSameItems(name, ledger)
       expect([...histogramsOf(ledger)]).toEqual([...histogramsOf(withoutDerived(ledger))])
     })
-    await fc.assert(property, { numRuns: 3 })
+    await fc.assert(property, { numRuns: rounds(3) })
   })
 
   test.each(['streams', 'state', 'positions'])(
@@ -220,5 +221,5 @@ test('thinning keeps few checkpoints, and one near any position', () => {
       expect(pos - (kept[i - 1]?.pos ?? 0)).toBeLessThanOrEqual(Math.max(100, end - pos))
     }
   })
-  fc.assert(property, { numRuns: 50 })
+  fc.assert(property, { numRuns: rounds(50) })
 })

@@ -14,6 +14,7 @@ import { Kind } from '../../lib/record/index.ts'
 import { runsWithCuts } from '../derived/random-run.ts'
 import { deliver, launchOf, newDesk } from '../state/resume-desk.ts'
 import { indexInPasses, ledgerWith, withoutDerived } from './indexed.ts'
+import { LONG, rounds } from '../setup/tier.ts'
 
 const parts = [segmentsPart, supersededPart, snapshotsPart]
 const root = mkdtempSync(join(tmpdir(), 'rz-superseded-'))
@@ -67,7 +68,8 @@ test('the files list what points() marks, at any moment of a live run', async ()
         expect([...points(ledger, options)]).toEqual([...points(withoutDerived(ledger), options)])
       }),
   )
-  await fc.assert(property, { numRuns: Number(process.env['RANKZERO_TEST_ROUNDS'] ?? 5), endOnFailure: true })
+  const numRuns = Number(process.env['RANKZERO_TEST_ROUNDS'] ?? rounds(5))
+  await fc.assert(property, { numRuns, endOnFailure: true })
   expect(listed).toBeGreaterThan(0)
 })
 
@@ -82,7 +84,7 @@ test('values that merge= combines are not listed, unlike the others of the same 
   })
 })
 
-test('a long rewind takes several small files', () => {
+test('a long rewind takes several small files', LONG, () => {
   const [first, second] = [launchOf(1, 1000), launchOf(1, 900_000)]
   const values = Object.fromEntries(Array.from({ length: 256 }, (_, i) => [`m${i}`, 1]))
   const steps = SUPERSEDED_FILE_POINTS / 256 + 10

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import { openReader } from '../../lib/journal/index.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { Collector, journalIn, log, readAll, scratch } from './helpers.ts'
+import { rounds } from '../setup/tier.ts'
 
 type Act =
   | { do: 'log'; times: number; count: number; weighted: boolean }
@@ -82,6 +83,6 @@ test.each([4096, 16_384, 0])('a ring of %i bytes keeps every accepted record', (
       expect(reader.counters().trimmed).toBe(writer.seq())
       reader.close()
     }),
-    { numRuns: Number(process.env['RANKZERO_TEST_ROUNDS'] ?? 3) * 50 },
+    { numRuns: Number(process.env['RANKZERO_TEST_ROUNDS'] ?? 3) * rounds(50) },
   )
 })

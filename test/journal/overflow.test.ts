@@ -6,6 +6,7 @@ import { listJournals, openReader } from '../../lib/journal/index.ts'
 import { SEGMENT_RETRY_MS } from '../../lib/journal/limits.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { Collector, journalIn, log, originIn, readAll, scratch, TWIN_CHOSEN } from './helpers.ts'
+import { LONG } from '../setup/tier.ts'
 
 const segmentsIn = (dir: string): string[] => readdirSync(dir).filter((name) => name.endsWith('.seg'))
 
@@ -132,7 +133,7 @@ describe.each([8192, 0])('at its cap, with a ring of %i bytes,', (ringBytes) => 
   })
 })
 
-describe('a full file system', () => {
+describe('a full file system', LONG, () => {
   test('in mid-run costs only what is counted; space that comes back is used', () => {
     const small = scratch()
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=256k', 'rz', small])

@@ -6,6 +6,7 @@ import { Watch } from '../../lib/base/subprocess.ts'
 import { awaitEnd } from '../../lib/launch/finish.ts'
 import { COMMAND_OVER } from '../../lib/daemon/spawn.ts'
 import { Disk } from '../bounds/kit.ts'
+import { LONG } from '../setup/tier.ts'
 
 let dir = ''
 beforeEach(() => { dir = mkdtempSync(join(tmpdir(), 'rz-finish-')) })
@@ -77,7 +78,7 @@ it('a file is told when it changed, and one that is not there is nothing', async
   await gone(file)
 })
 
-it('a disk that hangs holds one process, and nobody who looks', async () => {
+it('a disk that hangs holds one process, and nobody who looks', LONG, async () => {
   const disk = await Disk.make()
   const file = join(disk.path, 'status.json')
   const watch = new Watch(file)

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { afterAll, afterEach, beforeEach, describe, expect, it, test } from 'vitest'
 import { whyNotRunnable, whyNotStarted } from '../../lib/launch/runnable.ts'
 import { Place } from '../scenario/harness.ts'
+import { LONG } from '../setup/tier.ts'
 
 const place = mkdtempSync(join(tmpdir(), 'rz-command-'))
 const file = (name: string, text: string | Buffer, mode = 0o755): string => {
@@ -85,7 +86,7 @@ describe('what the system refuses', () => {
   beforeEach(() => { room = new Place() })
   afterEach(() => room.dispose())
 
-  it('has its cause, its remedy and the status of a shell', async () => {
+  it('has its cause, its remedy and the status of a shell', LONG, async () => {
     // A program for another machine, whose loader is not here.
     const program = Buffer.from(spawnSync('cat', [process.execPath], { maxBuffer: 2 ** 30 }).stdout)
     const loader = program.indexOf('/lib64/ld-linux')

@@ -6,7 +6,7 @@ import { CANARY_MS } from '../../lib/launch/limits.ts'
 import { terminalFacts, underNohup } from '../../lib/launch/processes.ts'
 import { listen, type Heard } from '../../lib/launch/signals.ts'
 
-// These depend on how the tests were started. supervise.test.ts has a real terminal and nohup.
+// These depend on how the tests were started. supervise.long.test.ts has a real terminal and nohup.
 vi.mock('../../lib/launch/processes.ts', () => ({
   terminalFacts: vi.fn<typeof terminalFacts>(() => ({ terminal: false, foreground: false })),
   underNohup: vi.fn<typeof underNohup>(() => false),

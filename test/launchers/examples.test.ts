@@ -7,6 +7,7 @@ import { CLI, until, type Place } from '../scenario/harness.ts'
 import { hosts, type Hosts } from '../setup/netns.ts'
 import { CACHE, EXAMPLES, launcherPlace } from './kit.ts'
 import { slurm, type Slurm } from './slurm.ts'
+import { FULL, itSampled } from '../setup/tier.ts'
 
 let place: Place
 let net: Hosts | null = null
@@ -41,10 +42,10 @@ function expectTrained(ranks: number): void {
 
 describe('examples', () => {
   const mpich = { MPI4PY_MPIABI: 'mpich', LD_LIBRARY_PATH: join(CACHE, 'mpich') }
-  it.each([
+  itSampled([
+    ['horovod', 'horovodrun -np 4 python train.py', {}],
     ['mpi', 'mpirun.openmpi -n 4 python -m mpi4py train.py', {}],
     ['mpi', 'mpirun.mpich -n 4 python -m mpi4py train.py', mpich],
-    ['horovod', 'horovodrun -np 4 python train.py', {}],
   ])('%s: %s', async (name, command, env) => {
     examplePlace(env)
     const argv = ['/usr/bin/env', 'rankzero', 'run', '--', ...command.split(' ')]
@@ -53,7 +54,7 @@ describe('examples', () => {
     expectTrained(4)
   })
 
-  it('slurm: sbatch digits.sbatch', async () => {
+  it('slurm: sbatch digits.sbatch', FULL, async () => {
     cluster = await slurm()
     // Its nodes have no addresses of their own here.
     examplePlace({ ...cluster.env, MASTER_ADDR: '127.0.0.1' })
@@ -66,7 +67,7 @@ describe('examples', () => {
     expectTrained(4)
   })
 
-  it('two-nodes: digits.sh on each of two hosts', async () => {
+  it('two-nodes: digits.sh on each of two hosts', FULL, async () => {
     net = await hosts(2)
     examplePlace()
     const secret = join(place.root, 'secret')

@@ -4,9 +4,10 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { CLI, kill, sleep, until, type Place } from '../scenario/harness.ts'
 import { hosts, type Hosts } from '../setup/netns.ts'
 import {
-  alone, Job, launcherPlace, LAUNCHERS, PYTHON, TESTED_LAUNCHERS, type Launcher, WORKER,
+  alone, Job, launcherPlace, LAUNCHERS, PYTHON, type Launcher, WORKER,
 } from './kit.ts'
 import { slurm, type Slurm } from './slurm.ts'
+import { FULL } from '../setup/tier.ts'
 
 /** Of a cgroup's end: everything gets SIGTERM, and what is there after this (ms) SIGKILL. */
 const CLEANUP_MS = 3000
@@ -46,7 +47,12 @@ describe('rankzero run as the task of the launcher', () => {
 })
 
 describe('without rankzero run', () => {
-  for (const { name, launcher, tier } of TESTED_LAUNCHERS) it(`${name}: workers make one run`, tier, async () => {
+  // In CI, MPICH stands for the launchers that set PMI_RANK, and examples.test.ts has horovodrun.
+  for (const [name, launcher] of Object.entries(LAUNCHERS)) {
+    it(`${name}: the workers make one run`, /^horovodrun|pmi2/.test(name) ? FULL : {}, () => oneRun(launcher))
+  }
+
+  async function oneRun(launcher: Launcher): Promise<void> {
     place = launcherPlace({ ...cluster.env, ...alone })
     const job = begin(launcher, launcher.argv)
     const { code, screen } = await job.ended
@@ -54,7 +60,7 @@ describe('without rankzero run', () => {
     await job.over()
     job.expectWhole()
     expect(place.status()).toMatchObject({ status: 'finished', failed: [] })
-  })
+  }
 
   it('jobs one after the other with the same name and port are a run each', async () => {
     place = launcherPlace(alone)

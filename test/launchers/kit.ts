@@ -7,7 +7,6 @@ import { hostname } from 'node:os'
 import { join, resolve } from 'node:path'
 import { expect } from 'vitest'
 import { begin, CLI, Place, sleep, until, type Started } from '../scenario/harness.ts'
-import { from } from '../setup/tier.ts'
 
 const ROOT = resolve(import.meta.dirname, '../..')
 const VENV = join(ROOT, '.cache/venv')
@@ -72,10 +71,6 @@ export const LAUNCHERS: Record<string, Launcher> = {
   'srun': { argv: [...slurm, ...worker], rank: 'SLURM_PROCID', exit: SLURM },
   'srun --mpi=pmi2': { argv: [...slurm, '--mpi=pmi2', ...worker], rank: 'PMI_RANK', exit: SLURM },
 }
-
-/** With test options. In CI, MPICH stands for the launchers that set PMI_RANK. */
-export const TESTED_LAUNCHERS = Object.entries(LAUNCHERS).map(([name, launcher]) =>
-  ({ name, launcher, tier: from(/^horovodrun|pmi2/.test(name) ? 'full' : 'long') }))
 
 /** A place where the launchers find Python, and run as root. */
 export const launcherPlace = (extra: NodeJS.ProcessEnv = {}): Place =>

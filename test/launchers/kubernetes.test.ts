@@ -6,6 +6,7 @@ import { until, type Place, type Started } from '../scenario/harness.ts'
 import { hosts, type Hosts } from '../setup/netns.ts'
 import { alone, launcherPlace } from './kit.ts'
 import { Cluster, containerOf, type Container } from './manifests.ts'
+import { FULL } from '../setup/tier.ts'
 
 const FIRST_POD = 'digits-node-0-0.digits'
 const STEPS = 8
@@ -57,14 +58,14 @@ async function expectOneRun(pods: Started[], ranks: number, launchOf = (_step: n
   )
 }
 
-it('a TrainJob with torchrun inside bash -c is one run', async () => {
+it('a TrainJob with torchrun inside bash -c is one run', FULL, async () => {
   const container = withoutKey(containerOf('trainjob.yaml'))
   const start = (node: number): Started =>
     cluster.start(node, container, { ...LAUNCH, ...torchrun(node, FIRST_POD) })
   await expectOneRun([0, 1].map(start), 4)
 })
 
-it('a PyTorchJob that calls torchrun directly is one run', async () => {
+it('a PyTorchJob that calls torchrun directly is one run', FULL, async () => {
   net.alias('digits-master-0', 0)
   const container = containerOf('pytorchjob.yaml')
   const start = (node: number): Started =>
@@ -82,7 +83,7 @@ it('a PyTorchJob that calls torchrun directly is one run', async () => {
 it.each([
   ['under rankzero run', ['rankzero', 'run', '--', 'python', 'train.py'], {}],
   ['without a supervisor', ['python', 'train.py'], alone],
-])('a TrainJob with only the variables of JAX is one run %s', async (_, command, installed) => {
+])('a TrainJob with only the variables of JAX is one run %s', FULL, async (_, command, installed) => {
   const container = { ...withoutKey(containerOf('trainjob.yaml')), command, args: [] }
   const start = (node: number): Started =>
     cluster.start(node, container, {

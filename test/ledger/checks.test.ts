@@ -7,6 +7,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { isDamaged, openLedger, type Entry, type EntryDraft } from '../../lib/ledger/index.ts'
 import { openSqlite } from '../../lib/ledger/sqlite.ts'
 import { LEDGER_READ_ENTRIES } from '../../lib/ledger/limits.ts'
+import { rounds } from '../setup/tier.ts'
 
 const INSTANCE = 'ab'.repeat(16)
 const DRAFTS: EntryDraft[] = [
@@ -151,7 +152,7 @@ describe('damage in a ledger that is read in many steps', () => {
       sql(`UPDATE notes SET at = 4 WHERE pos IN (${changedList.join()});
         DELETE FROM notes WHERE pos IN (${goneList.join()})`)
       expect(read()).toEqual(expected(count, gone, changed))
-    }), { numRuns: 60 })
+    }), { numRuns: rounds(60) })
   })
 })
 

@@ -9,6 +9,7 @@ import { openLedger, type Entry, type EntryDraft } from '../../lib/ledger/ledger
 import { openSqlite, type Statement } from '../../lib/ledger/sqlite.ts'
 import { LEDGER_READ_ENTRIES } from '../../lib/ledger/limits.ts'
 import { Child, DIST, nodeChild } from './processes.ts'
+import { LONG } from '../setup/tier.ts'
 
 const INSTANCE = 'ab'.repeat(16)
 let dir: string
@@ -41,9 +42,8 @@ interface Read {
 
 const child = resolve(import.meta.dirname, 'child', 'ledger.mjs')
 
-/** Runs a shell script as root of its own mount namespace; null where that is not allowed. */
-function inNamespace(script: string): string | null {
-  if (spawnSync('unshare', ['-m', 'true']).status !== 0) return null
+/** Runs a shell script as root of its own mount namespace. */
+function inNamespace(script: string): string {
   const args = [dir, process.execPath, child, DIST, path]
   const ran = spawnSync('unshare', ['-m', 'sh', '-ec', script, 'sh', ...args])
   expect(ran.stderr.toString()).toBe('')
@@ -205,7 +205,7 @@ describe('one process', () => {
 })
 
 describe('real processes', () => {
-  it('keeps every acknowledged append, and none in part, when the writer is killed', async () => {
+  it('keeps every acknowledged append, and none in part, when the writer is killed', LONG, async () => {
     for (let round = 0; round < 10; round++) {
       const file = join(dir, `killed-${round}.sqlite`)
       const writer = nodeChild('ledger.mjs', 'append', file)
@@ -238,20 +238,19 @@ describe('real processes', () => {
     reader.close()
   })
 
-  it('can be read on a read-only file system, closed or left by a killed writer', async (context) => {
+  it('can be read on a read-only file system, closed or left by a killed writer', LONG, async () => {
     const writer = nodeChild('ledger.mjs', 'append', path)
     await writer.next()
     await writer.kill()
     const script = 'mount --bind "$1" "$1"; mount -o remount,ro,bind "$1"; "$2" "$3" "$4" read "$5"'
     const left = inNamespace(script)
-    if (left === null) return context.skip()
     expect((JSON.parse(left) as Read).last).toBeGreaterThanOrEqual(9)
     openLedger(path).close()
     expect(readdirSync(dir)).toEqual(['ledger.sqlite'])
-    expect((JSON.parse(inNamespace(script)!) as Read).last).toBeGreaterThanOrEqual(9)
+    expect((JSON.parse(inNamespace(script)) as Read).last).toBeGreaterThanOrEqual(9)
   })
 
-  it('says what to do when a killed ledger came in part to a read-only file system', async (context) => {
+  it('says what to do when a killed ledger came in part to a read-only file system', LONG, async () => {
     const writer = nodeChild('ledger.mjs', 'append', path)
     await writer.next()
     await writer.kill()
@@ -261,15 +260,13 @@ describe('real processes', () => {
     path = join(all, 'ledger.sqlite')
     const script = 'd=$1/all; mount --bind "$d" "$d"; mount -o remount,ro,bind "$d"; "$2" "$3" "$4" read "$5"'
     const said = inNamespace(script)
-    if (said === null) return context.skip()
     expect(JSON.parse(said)).toEqual({
       code: 'LEDGER', message: expect.stringContaining(path), remedy: expect.stringMatching(/copy/),
     })
   })
 
-  it('names path and ENOSPC on a full disk, keeps what it acknowledged, and goes on with room', (context) => {
+  it('names path and ENOSPC on a full disk, keeps what it acknowledged, and goes on with room', LONG, () => {
     const said = inNamespace('mount -t tmpfs -o size=6m tmpfs "$1"; "$2" "$3" "$4" full "$5"')
-    if (said === null) return context.skip()
     const { first, again, after, seen } = JSON.parse(said) as Filled
     for (const failed of [first, again]) {
       expect(failed).toMatchObject({

@@ -6,6 +6,7 @@ import { basename, join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { isHeld, tryLock } from '../../lib/ledger/lockdb.ts'
 import { nodeChild, type Child } from './processes.ts'
+import { LONG } from '../setup/tier.ts'
 
 interface Tried {
   held: boolean
@@ -151,7 +152,7 @@ describe('between processes', () => {
     expect((await other.ask<Tried>('try')).held).toBe(true)
   })
 
-  it('goes to exactly one of those that try at the same moment', async () => {
+  it('goes to exactly one of those that try at the same moment', LONG, async () => {
     const all = await start(6)
     for (let round = 0; round < 40; round++) {
       const answers = await Promise.all(all.map((child) => child.ask<Tried>('try')))
@@ -171,7 +172,7 @@ describe('between processes', () => {
     expect((await b.ask<Tried>('try')).held).toBe(true)
   })
 
-  it('has a term that never falls, whenever its holders are killed', async () => {
+  it('has a term that never falls, whenever its holders are killed', LONG, async () => {
     let last = 0
     for (let round = 0; round < 12; round++) {
       const [child] = await start(1) as [Child]

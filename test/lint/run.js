@@ -2,6 +2,7 @@
  * `npm run lint [-- --fix]`: files added since BASE (new-files.js) go through oxlint or ruff, by the rules in
  * .oxlintrc.json and ruff.toml; the whole Python client, and new Python programs, through `mypy --strict`.
  * Files added since FORMAT_BASE are also formatted, by oxfmt or `ruff format`.
+ * Then the tests are type-checked, and test/tidy.long.test.ts checks layers and sizes.
  * ruff and mypy are installed into .cache/lint when that is not there.
  */
 import { spawn } from 'node:child_process'
@@ -92,4 +93,6 @@ const [scripts, python] = byLanguage(files)
 console.log(`lint: ${scripts.length} new scripts and ${python.length} new Python files (${from})`)
 const results = await Promise.all([checkScripts(scripts), checkPython(python)])
 results.push(await checkFormat(...byLanguage(newFiles(ROOT, FORMAT_BASE).files)))
+const own = (name, ...args) => check(name, join(ROOT, 'node_modules/.bin', name), args)
+results.push(await own('tsc', '-p', 'tsconfig.test.json'), await own('vitest', 'run', 'test/tidy'))
 if (!results.every(Boolean)) process.exitCode = 1

@@ -1,9 +1,10 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, describe, expect, it } from 'vitest'
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { RankzeroError } from '../../lib/base/errors.ts'
 import { acquireKey, elect, type Holder, type KeyHold, type KeyRequest } from '../../lib/lock/index.ts'
+import { KEY_FREE_MS } from '../../lib/lock/limits.ts'
 
 const dirs: string[] = []
 afterEach(() => dirs.splice(0).forEach((dir) => rmSync(dir, { recursive: true })))
@@ -79,10 +80,14 @@ describe('the lock of an experiment key', () => {
     const path = join(dir, name!)
     const { crc: _, ...holder } = JSON.parse(readFileSync(path, 'utf8')) as Holder & { crc: string }
     writeFileSync(path, JSON.stringify({ ...holder, beat: holder.beat + 3_600_000 }))
-    const second = await acquireKey(request(dir, 'b', { onCollision: 'wait' }))
+    vi.useFakeTimers()
+    onTestFinished(() => { vi.useRealTimers() })
+    const waiting = acquireKey(request(dir, 'b', { onCollision: 'wait' }))
+    await vi.advanceTimersByTimeAsync(2 * KEY_FREE_MS)
+    const second = await waiting
     expect(second.key).toBe('k')
     second.end()
-  }, 40_000)
+  })
 
   it('renames with the first free suffix', async () => {
     const dir = lockDir()

@@ -11,6 +11,7 @@ import {
 import { findMeeting } from '../../lib/lock/meeting.ts'
 import type { Endpoint } from '../../lib/record/run-status.ts'
 import { ensureKeys } from '../../lib/transport/index.ts'
+import { LONG } from '../setup/tier.ts'
 
 const MEETING = 'ab'.repeat(16)
 const endpoint: Endpoint = {
@@ -28,12 +29,16 @@ describe('the file of a meeting', () => {
     const path = meetingPath(dir, MEETING)
     expect(readMeeting(dir, MEETING)).toEqual(endpoint)
     expect(statSync(path).mode & 0o777).toBe(0o600)
-    chownSync(path, 65_534, 65_534)
-    expect(readMeeting(dir, MEETING)).toBeNull()
     const target = join(dir, 'target')
     writeFileSync(target, readFileSync(path))
     rmSync(path)
     symlinkSync(target, path)
+    expect(readMeeting(dir, MEETING)).toBeNull()
+  })
+
+  it('is ignored if another user owns it', LONG, () => {
+    writeMeeting(dir, endpoint)
+    chownSync(meetingPath(dir, MEETING), 65_534, 65_534)
     expect(readMeeting(dir, MEETING)).toBeNull()
   })
 

@@ -9,6 +9,7 @@ import { Recorder } from '../../lib/logger/recorder.ts'
 import type { Run } from '../../lib/logger/types.ts'
 import { envOf, PYTHON, script } from '../python/kit.ts'
 import { Place } from '../scenario/harness.ts'
+import { LONG } from '../setup/tier.ts'
 import { FakeJournal } from './fake-journal.ts'
 
 const SVG = '<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 9 9"><text y="9">µ</text></svg>'
@@ -73,7 +74,7 @@ run.table('sparse', [new Map([['constructor', 1]]), { b: 2 }], { step: 1 })
 run.table('file', 'scores.TSV', { step: 1 })
 `
 
-it('a Node rank and a Python rank that show the same have one file of each', async () => {
+it('a Node rank and a Python rank that show the same have one file of each', LONG, async () => {
   const place = new Place()
   try {
     writeFileSync(join(place.root, 'photo.bin'), JPEG)

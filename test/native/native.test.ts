@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { crc32 as zlibCrc32 } from 'node:zlib'
 import { afterEach, describe, expect, test } from 'vitest'
 import { ADDON_PATH, loadAddon, native, twin } from '../../lib/base/native.ts'
+import { LONG } from '../setup/tier.ts'
 
 const EXERCISE = join(import.meta.dirname, 'exercise.cjs')
 const BUILD = join(import.meta.dirname, '../../native/build.js')
@@ -34,7 +35,7 @@ interface Build {
   compilerArguments(out: string, extra: string[]): string[]
 }
 
-test('the C code is clean under AddressSanitizer and UBSan', async () => {
+test('the C code is clean under AddressSanitizer and UBSan', LONG, async () => {
   const { compilerArguments } = (await import(BUILD)) as Build
   const out = join(scratch(tmpdir()), 'rankzero-asan.node')
   const sanitize = ['-fsanitize=address,undefined', '-fno-sanitize-recover=all', '-fno-omit-frame-pointer']
@@ -58,7 +59,7 @@ test('an install without a compiler says so in one line and succeeds', () => {
   expect(stdout).toMatch(/^rankzero: no C compiler \(\/nowhere\/cc\); without the addon .+\n$/)
 })
 
-describe.skipIf(twinChosen)('a mapping', () => {
+describe.skipIf(twinChosen)('a mapping', LONG, () => {
   test('is refused when the file system cannot hold all of it, and leaves no file', () => {
     const small = scratch('/dev/shm')
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=1m', 'rz', small])

@@ -7,12 +7,13 @@ import { Kind } from '../../lib/record/index.ts'
 import { binsOf, MIXED } from '../record/numbers.ts'
 import { Place } from '../scenario/harness.ts'
 import { envOf, leave, PYTHON, python, script } from './kit.ts'
+import { LONG, rounds } from '../setup/tier.ts'
 
 const places: Place[] = []
 afterAll(() => places.forEach((place) => place.dispose()))
 
 it('a histogram has the bins that Node gives the same numbers, whole or in parts', () => {
-  const all = fc.sample(fc.array(MIXED, { maxLength: 60 }), { numRuns: 500, seed: 7 })
+  const all = fc.sample(fc.array(MIXED, { maxLength: 60 }), { numRuns: rounds(500), seed: 7 })
   const said = python(`
 import json, struct, sys
 from rankzero._media.histogram import histogram_of
@@ -34,7 +35,7 @@ for line in sys.stdin:
 it('counts with edges become the same in Python and Node', () => {
   const width = fc.oneof(fc.double({ min: 0, max: 9, noNaN: true }), fc.constant(0.1))
   const edged = fc.array(fc.record({ count: fc.nat(50), width }), { minLength: 1, maxLength: 40 })
-  const all = fc.sample(edged, { numRuns: 300, seed: 3 }).map((bins) => ({
+  const all = fc.sample(edged, { numRuns: rounds(300), seed: 3 }).map((bins) => ({
     counts: bins.map(({ count }) => count),
     edges: bins.reduce((edges, { width }) => [...edges, edges.at(-1)! + width], [-3.5]),
   }))
@@ -115,7 +116,7 @@ run.histogram("late", [1])
   })
 })
 
-it('those of all ranks are one per step, and are read back', async () => {
+it('those of all ranks are one per step, and are read back', LONG, async () => {
   const place = new Place()
   places.push(place)
   const trainer = script(place, `

@@ -1,4 +1,4 @@
-"""Owns a journal for journal.test.ts: argv[1] is the options; then one command a line, one answer a line."""
+"""Owns a journal for journal.long.test.ts: argv[1] is the options; then one answer per command line."""
 import json
 import os
 import sys

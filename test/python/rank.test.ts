@@ -5,6 +5,7 @@ import {
 } from '../../lib/rank/index.ts'
 import { random } from '../scenario/harness.ts'
 import { python } from './kit.ts'
+import { rounds } from '../setup/tier.ts'
 
 interface Case {
   env: Env
@@ -148,8 +149,8 @@ describe('the rank table of Python is that of TypeScript', () => {
     }))
   })
 
-  it('on 4,000 random ones', () => {
+  it('on random ones', () => {
     const next = random(5)
-    expectSame(Array.from({ length: 4000 }, () => randomCase(next)))
+    expectSame(Array.from({ length: rounds(4000) }, () => randomCase(next)))
   })
 })

@@ -1,4 +1,4 @@
-"""Makes the calls of twins.test.ts with the writer that is loaded, and prints all that they leave behind.
+"""Makes the calls of twins.long.test.ts with the writer that is loaded, and prints what they leave behind.
 
 Standard input is a JSON list of cases, each a ring size and Python statements. The clock cannot be set for C,
 so the C writer goes first and reports the time of each statement; the pure twin is then given these times.

@@ -8,6 +8,7 @@ import { histogramOf } from '../../lib/record/histogram.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { Desk } from '../state/desk.ts'
 import { originOf, Sender } from '../state/sender.ts'
+import { LONG } from '../setup/tier.ts'
 
 const rank = (number: number, more = {}): Sender => new Sender(originOf(`${number}`.repeat(32), number, more))
 
@@ -67,7 +68,7 @@ describe('counts for a backend', () => {
     expect(take(readCounts(desk.ledger, 2))).toEqual(all.slice(1))
   })
 
-  it('that need too much memory are sent as they are, the first ones first', () => {
+  it('that need too much memory are sent as they are, the first ones first', LONG, () => {
     const desk = new Desk()
     const zero = rank(0)
     const label = 'x'.repeat(900_000)

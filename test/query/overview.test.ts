@@ -24,6 +24,7 @@ import { randomRun, runsWithCuts } from '../derived/random-run.ts'
 import { indexInPasses, ledgerWith, withoutDerived } from '../indexer/indexed.ts'
 import { Desk } from '../state/desk.ts'
 import { originOf, Sender } from '../state/sender.ts'
+import { LONG, rounds } from '../setup/tier.ts'
 
 const RUNS = 5
 const SMALL: PyramidSizes = { recordsMin: 1, bucketPoints: 4, blockBuckets: 4 }
@@ -139,7 +140,7 @@ describe('in random runs', () => {
           expectSummaryOf(its, overviewOf(ledger, history, metric, options), options)
         }
       }),
-      { numRuns: RUNS },
+      { numRuns: rounds(RUNS) },
     )
   })
 
@@ -169,7 +170,7 @@ describe('in random runs', () => {
           expect(missed).toEqual([])
         }
       }),
-      { numRuns: RUNS },
+      { numRuns: rounds(RUNS) },
     )
   })
 
@@ -198,10 +199,10 @@ describe('in random runs', () => {
         }
       },
     )
-    await fc.assert(property, { numRuns: RUNS })
+    await fc.assert(property, { numRuns: rounds(RUNS) })
   })
 
-  it('damaged files are not used, and the next pass replaces them', async () => {
+  it('damaged files are not used, and the next pass replaces them', LONG, async () => {
     const entries = randomRun(1)
     const options = [{ buckets: 5 }, { buckets: 40 }]
     const ledger = open(entries.slice(0, -1))
@@ -349,7 +350,7 @@ describe('in an ordinary run', () => {
     expect(bytesRead(ledger, { buckets: 50 })['points']).toBe(0)
   })
 
-  it.each([1, 4_000_000])('charts read little, at a stride of %i', async (stride) => {
+  it.each([1, 4_000_000])('charts read little, at a stride of %i', LONG, async (stride) => {
     const training = new Training().launch()
     for (let first = 0; first < 8000; first += 250) training.train(first * stride, 250, stride)
     const ledger = open(training.desk.ledger.list)

@@ -12,6 +12,7 @@ import { Desk } from '../state/desk.ts'
 import { Driver, everySeed, type Knobs } from '../state/driver.ts'
 import { originOf, Sender } from '../state/sender.ts'
 import { oneByOne } from './one-by-one.ts'
+import { rounds } from '../setup/tier.ts'
 
 const trouble: Record<string, Partial<Knobs>> = {
   'in calm': {},
@@ -59,7 +60,7 @@ test('the figures of a plain row are those of any row, bit for bit', () => {
     plain++
     const stats = reduce(sample)
     expect({ ...stats, ...quantiles(sample, stats) }).toMatchObject({ ...figures, nan: 0, inf: 0 })
-  }), { numRuns: 2000 })
+  }), { numRuns: rounds(2000) })
   expect(plain).toBeGreaterThan(100)
 })
 
@@ -75,7 +76,7 @@ test('the order of records is the same by merging as by comparing', () => {
       seqs: Float64Array.from(all, (_, i) => 2 * (turn === 0 ? i : i - i % turn + turn - i % turn) + nth),
     } as unknown as Records))).filter(({ n }) => n > 0)
     expect(orderOf(records)).toEqual(sorted(records))
-  }), { numRuns: 500 })
+  }), { numRuns: rounds(500) })
 })
 
 describe('tables', () => {

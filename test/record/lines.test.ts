@@ -2,6 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { CONSOLE_LINE_CHARS_MAX, CONSOLE_SETTLE_MS } from '../../lib/record/limits.ts'
 import { Lines, uncoloured } from '../../lib/record/lines.ts'
+import { rounds } from '../setup/tier.ts'
 
 function linesOf(...pieces: string[]): string[] {
   const lines = new Lines()
@@ -79,7 +80,7 @@ describe('lines of a console', () => {
       const at = [0, ...cuts.filter((cut) => cut <= whole.length).sort((a, b) => a - b), whole.length]
       const pieces = at.slice(1).map((end, i) => whole.slice(at[i], end))
       expect(linesOf(...pieces)).toEqual(linesOf(whole))
-    }), { numRuns: 500 })
+    }), { numRuns: rounds(500) })
   })
 
   it('never hold more than text and colours, and never too many rows', () => {

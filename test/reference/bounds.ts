@@ -35,9 +35,9 @@ export interface Bound {
 type Row = readonly [path: string, ms: number, made: string, left: string, test: string]
 interface Part { title: string; rows: readonly Row[] }
 
-const DISK = 'test/bounds/disk.test.ts'
+const DISK = 'test/bounds/disk.alone.test.ts'
 const HEAD = 'test/bounds/head.test.ts'
-const REPLAY = 'test/scenario/long-replay.test.ts'
+const REPLAY = 'test/scenario/long-replay.full.test.ts'
 const NET = 'test/bounds/network.test.ts'
 /** Journals in RANKZERO_SHM_DIR, the run directory and HOME are asked for in turn. */
 const PLACES = 3
@@ -79,13 +79,13 @@ const DURING: Part = {
   title: '`rankzero run`, while COMMAND runs',
   rows: [
     ['Delay before forwarding a signal', CANARY_MS, 'CANARY_MS', 'The signal is forwarded',
-      'test/launch/supervise.test.ts'],
+      'test/launch/supervise.long.test.ts'],
     ['… to an srun step', 2 * SLURM_ANSWER_MS, '2 × SLURM_ANSWER_MS (scontrol, scancel)',
       'The signal is sent to srun itself', 'test/launchers/slurm.test.ts'],
     ['`--nproc` workers stopping after a failure or a second signal', STOP_GRACE_MS, 'STOP_GRACE_MS',
-      'SIGKILL', 'test/launch/supervise.test.ts'],
+      'SIGKILL', 'test/launch/supervise.long.test.ts'],
     ['Blocked output (terminal, pipe or disk)', CONSOLE_STALL_MS, 'CONSOLE_STALL_MS',
-      'Some output is dropped, with a warning', 'test/launch/console.test.ts'],
+      'Some output is dropped, with a warning', 'test/launch/console.long.test.ts'],
     ['Restart of a dead agent or aggregator', BEAT_STALE_MS + WATCH_INTERVAL_MS,
       'BEAT_STALE_MS + WATCH_INTERVAL_MS', 'Training is not delayed', 'test/scenario/deaths.test.ts'],
   ],
@@ -95,7 +95,7 @@ const AFTER: Part = {
   title: '`rankzero run`, after COMMAND exits',
   rows: [
     ['Output pipes held open by other processes (`--nproc`)', CONSOLE_DRAIN_MS, 'CONSOLE_DRAIN_MS',
-      'Later output is lost', 'test/launch/console.test.ts'],
+      'Later output is lost', 'test/launch/console.long.test.ts'],
     ['… flushing output to readers and files', 2 * CONSOLE_STALL_MS, '2 × CONSOLE_STALL_MS',
       'The files are incomplete', DISK],
     ['End of the run, or this node\'s delivery if it joined the run', EXIT_TIMEOUT_MS + END_LOOK_MS,
@@ -129,15 +129,15 @@ const TRAINER: Part = {
     ['… in Python: exit, `sys.exit`, exception, multiprocessing children', EXIT_TIMEOUT_MS + SHELL_MS,
       'RANKZERO_EXIT_TIMEOUT + SHELL_MS', 'As above', `${DISK}, ${HEAD}`],
     ['… ranks that never joined', EXIT_TIMEOUT_MS / 2, 'RANKZERO_EXIT_TIMEOUT / 2',
-      'The run ends without them, unless they are alive on this node', 'test/scenario/exit.lab.test.ts'],
+      'The run ends without them, unless they are alive on this node', 'test/scenario/exit.full.test.ts'],
     ['… ranks still running after a failure', EXIT_FAILED_GRACE_MS, 'EXIT_FAILED_GRACE_MS',
       'The last rank ends the run', 'test/agent/core-exit.test.ts'],
     ['SIGTERM without a supervisor, to a container\'s command or a Python rank', EXIT_TIMEOUT_MS,
-      'RANKZERO_EXIT_TIMEOUT', 'As for exit', 'test/scenario/exit.lab.test.ts'],
+      'RANKZERO_EXIT_TIMEOUT', 'As for exit', 'test/scenario/exit.full.test.ts'],
     ['Any other fatal signal', 0, 'No exit hook runs', 'The agent delivers the remaining records',
       'test/scenario/deaths.test.ts'],
     ['Exit of a child process without a rank', 0, 'Its parent waits instead', '—',
-      'test/python/children.test.ts'],
+      'test/python/children.full.test.ts'],
   ],
 }
 
@@ -145,12 +145,12 @@ const DAEMONS: Part = {
   title: 'Agent and aggregator (in the background)',
   rows: [
     ['Agent: idle after its last delivery', AGENT_LINGER_MS + DRAIN_INTERVAL_MS,
-      'AGENT_LINGER_MS + DRAIN_INTERVAL_MS', 'It exits', 'test/agent/process.test.ts'],
+      'AGENT_LINGER_MS + DRAIN_INTERVAL_MS', 'It exits', 'test/agent/process.long.test.ts'],
     ['Agent: delivery after SIGTERM', EXIT_TIMEOUT_MS, 'RANKZERO_EXIT_TIMEOUT',
-      'Remaining data stays in the spool', 'test/agent/process.test.ts'],
+      'Remaining data stays in the spool', 'test/agent/process.long.test.ts'],
     ['Agent: trainers have exited and there is no aggregator', EXIT_TIMEOUT_MS,
       'RANKZERO_EXIT_TIMEOUT since the last progress', 'Remaining data stays in the spool',
-      'test/agent/process.test.ts'],
+      'test/agent/process.long.test.ts'],
     ['Agent: trainers have exited and the aggregator accepts no data', HEAD_PATIENCE_MS, 'HEAD_PATIENCE_MS',
       'As above', 'test/agent/core-leave.test.ts'],
     ['… ledger replay, since its last progress', HEAD_PATIENCE_MS, 'HEAD_PATIENCE_MS', 'As above',
@@ -164,14 +164,14 @@ const DAEMONS: Part = {
     ['Agent: `nvidia-smi`', GPU_QUERY_MS, 'GPU_QUERY_MS', 'The GPUs are queried one by one',
       'test/agent/gpus.test.ts'],
     ['Agent: git and package provenance after a short run', PROVENANCE_END_MS, 'PROVENANCE_END_MS',
-      'That provenance is missing', 'test/agent/provenance.test.ts'],
+      'That provenance is missing', 'test/agent/provenance.long.test.ts'],
     ['Aggregator: central configuration and API key commands', CONFIG_FETCH_MS + KEY_COMMAND_MS,
       'CONFIG_FETCH_MS + KEY_COMMAND_MS', 'It continues without them and logs the failure',
       'test/config/config.test.ts'],
     ['Aggregator: handshake with a peer', HANDSHAKE_MS, 'HANDSHAKE_MS', 'The connection is closed',
       'test/transport/security.test.ts'],
     ['Aggregator: all ranks ended, and no supervisor or trainer is waiting', RUN_LINGER_MS, 'RUN_LINGER_MS',
-      'The run ends', 'test/scenario/leaving.test.ts'],
+      'The run ends', 'test/scenario/leaving.full.test.ts'],
     ['Aggregator: a silent node, after all others have ended', MEMBER_SILENT_MS, 'MEMBER_SILENT_MS',
       'The run ends; use `sync` on that node', 'test/state/members.test.ts'],
     ['Aggregator: ranks that never joined', JOIN_TIMEOUT_MS, 'JOIN_TIMEOUT_MS', 'Rows close without them',
@@ -179,21 +179,21 @@ const DAEMONS: Part = {
     ['Aggregator: a Comet heartbeat in flight at the end', COMET_LAST_BEAT_MS, 'COMET_LAST_BEAT_MS',
       'The final status is sent', 'test/comet/last-beat.test.ts'],
     ['Aggregator: a backend request', HTTP_CALL_MS + HTTP_ISSUER_MS, 'HTTP_CALL_MS + HTTP_ISSUER_MS',
-      'It is retried with backoff', 'test/comet/http.test.ts'],
+      'It is retried with backoff', 'test/comet/http.full.test.ts'],
     ['… an upload whose last bytes are in socket buffers',
       HTTP_CALL_MS + HTTP_UNSENT_BYTES_MAX / HTTP_RATE_MIN + HTTP_ISSUER_MS,
       'HTTP_CALL_MS + HTTP_UNSENT_BYTES_MAX / HTTP_RATE_MIN + HTTP_ISSUER_MS',
-      'It is retried, unless the server has the file', 'test/comet/http.test.ts'],
+      'It is retried, unless the server has the file', 'test/comet/http.full.test.ts'],
     ['… an upload in progress, since its last progress', HTTP_CALL_MS + HTTP_ISSUER_MS,
       'HTTP_CALL_MS + HTTP_ISSUER_MS', 'It is retried, unless the server has the file',
-      'test/comet/http.test.ts'],
+      'test/comet/http.full.test.ts'],
     ['A lock held by another process, running or stopped', LOCK_TRIES * LOCK_TRY_PAUSE_MS + LOCK_COMMIT_MS,
       'LOCK_TRIES × LOCK_TRY_PAUSE_MS + LOCK_COMMIT_MS', 'The lock is treated as held',
       'test/ledger/lockdb.test.ts'],
     ['A ledger locked by another process', LEDGER_BUSY_MS, 'LEDGER_BUSY_MS',
       'Nothing is acknowledged; agents keep their data', 'test/ledger/ledger.test.ts'],
     ['A command reading the ledger, even if stopped or killed', 0, 'Readers never block the aggregator', '—',
-      'test/ledger/unlocked.test.ts'],
+      'test/ledger/unlocked.long.test.ts'],
   ],
 }
 
@@ -207,15 +207,15 @@ const COMMANDS: Part = {
     ['`sync`: aggregator startup, since the replay\'s last progress', DAEMON_READY_MS, 'DAEMON_READY_MS',
       'Exit 4', REPLAY],
     ['`sync`: a run whose disk is full', SYNC_FULL_DISK_MS, 'SYNC_FULL_DISK_MS', 'Exit 4',
-      'test/scenario/full-disk.lab.test.ts'],
+      'test/scenario/full-disk.full.test.ts'],
     ['`sync`: a run that makes no progress', SYNC_STALL_MS, 'SYNC_STALL_MS', 'Exit 4',
-      'test/scenario/leaving.test.ts'],
+      'test/scenario/leaving.full.test.ts'],
     ['`doctor`: program versions, queried in parallel', PROGRAM_ANSWER_MS, 'PROGRAM_ANSWER_MS',
       'The version is omitted', 'test/scenario/doctor.test.ts'],
     ['`doctor`: resolving and connecting to the head node', HOST_LOOKUP_MS + 2 * CONNECT_MS,
       'HOST_LOOKUP_MS + 2 × CONNECT_MS (two ports)', 'Reported as a problem', NET],
     ['`doctor --backend comet`: all server checks', COMET_CHECK_MS + HTTP_ISSUER_MS,
-      'COMET_CHECK_MS + HTTP_ISSUER_MS', 'Reported as a problem', 'test/comet/doctor.test.ts'],
+      'COMET_CHECK_MS + HTTP_ISSUER_MS', 'Reported as a problem', 'test/comet/doctor.full.test.ts'],
   ],
 }
 

@@ -9,6 +9,7 @@ import { openBucket } from '../../lib/s3/index.ts'
 import { startProxy, startTls } from '../comet/proxy.ts'
 import { scratch } from '../journal/helpers.ts'
 import { AwsStandIn, HOUR } from './aws-stand-in.ts'
+import { LONG } from '../setup/tier.ts'
 
 const KEYS = { AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'hidden' }
 const ROLE = 'arn:aws:iam::123456789012:role/trainer'
@@ -171,7 +172,7 @@ test.each([
   expect(aws.asked).toEqual([])
 })
 
-test('STS and SSO are called through the proxy, and with the CA bundle', async () => {
+test('STS and SSO are called through the proxy, and with the CA bundle', LONG, async () => {
   const front = await new AwsStandIn().start()
   const [tls, proxy] = [await startTls(front.url, scratch()), await startProxy('me:pass')]
   onTestFinished(() => {

@@ -14,7 +14,7 @@ afterEach(() => place?.dispose())
 const train = (...options: string[]): string[] =>
   ['run', '--nproc', '2', ...options, '--', process.execPath, TRAINER]
 
-describe.runIf(process.getuid?.() === 0)('another user', () => {
+describe('another user', () => {
   const asNobody = (...args: string[]): { code: number | null; out: string; err: string } => {
     const command = ['--reuid=65534', '--regid=65534', '--clear-groups', process.execPath, place.cli, ...args]
     const { status, stdout, stderr } = spawnSync('setpriv', command,

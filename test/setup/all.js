@@ -1,6 +1,6 @@
 /**
- * `npm run test:all [-- PATTERN…]`: runs every check and test that has not yet passed on these sources, or those
- * whose name contains a pattern. It ends with a table of all of them, and exits with 0 if all have passed.
+ * `npm run test:all [-- PATTERN…]`: runs every check and test that has not yet passed on these sources, or
+ * those whose name contains a pattern. It ends with a table of all, and exits with 0 if all have passed.
  */
 import { spawnSync } from 'node:child_process'
 import { join, relative } from 'node:path'
@@ -50,7 +50,7 @@ const recorder = {
     // Vitest prints errors only at the end of the run, which an interruption never reaches.
     const tests = [...module.children.allTests('failed')].flatMap((test) => test.result().errors ?? [])
     const suites = [module, ...module.children.allSuites()].flatMap((suite) => suite.errors())
-    for (const error of [...suites, ...tests]) console.error(`${error.stack}\n${error.diff ?? ''}`)
+    for (const error of [...suites, ...tests]) console.error(error.stack, error.diff ?? '')
   },
   onTestRunEnd(modules, errors) {
     for (const error of errors) {
@@ -68,7 +68,11 @@ if (todo.size > 0 && succeeds('npm', 'run', 'prepare') && succeeds('node', 'test
   check('lint')
   const pending = files.filter((file) => todo.has(file))
   if (pending.length > 0) {
-    const vitest = await startVitest('test', pending, { root: ROOT, run: true, reporters: ['default', recorder] })
+    const vitest = await startVitest('test', pending, {
+      root: ROOT,
+      run: true,
+      reporters: ['default', recorder],
+    })
     await vitest.close()
   }
   check('bench:guard')
@@ -76,5 +80,6 @@ if (todo.size > 0 && succeeds('npm', 'run', 'prepare') && succeeds('node', 'test
 
 console.log(results.report(names))
 const isUnchanged = treeOf(ROOT) === tree
-if (!isUnchanged) console.error('The sources changed while the tests ran, so this run does not count for a release.')
+if (!isUnchanged)
+  console.error('The sources changed during the tests, so this run does not count for a release.')
 process.exit(isUnchanged && results.conclude(names) ? 0 : 1)

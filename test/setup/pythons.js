@@ -1,4 +1,4 @@
-/** The Python versions that the tests of the client run with, besides the system's. provision.js gets them. */
+/** The Python versions that the tests of the client run with. provision.js installs them. */
 import { spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -37,5 +37,9 @@ export async function installPython(version, run) {
   if (spawnSync('micromamba', ['--version']).status !== 0) {
     throw new Error(`The tests need Python ${version}. Install it with pyenv, or put micromamba on PATH.`)
   }
-  return run('micromamba', ['create', '-y', '-p', prefix, '-c', 'conda-forge', `python=${version}`], INSTALL_MS)
+  return run(
+    'micromamba',
+    ['create', '-y', '-p', prefix, '-c', 'conda-forge', `python=${version}`],
+    INSTALL_MS,
+  )
 }

@@ -1,6 +1,14 @@
 /** The results of `npm run test:all` for one state of the sources, kept on disk so that it can continue. */
 import { execFileSync } from 'node:child_process'
-import { appendFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
@@ -72,7 +80,7 @@ export class Results {
   }
 
   /**
-   * Writes the file that `npm run release` looks for, if all of `names` have passed, and removes it otherwise.
+   * Writes the file that `npm run release` looks for, if all of `names` have passed, or else removes it.
    * @param {string[]} names
    */
   conclude(names) {
@@ -84,7 +92,7 @@ export class Results {
   }
 
   /**
-   * What did not pass, then a table with a row for each folder or check. A file without a result counts as one.
+   * What did not pass, then a table by folder or check. A file without a result counts as one test not run.
    * @param {string[]} names
    */
   report(names) {

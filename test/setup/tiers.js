@@ -19,36 +19,39 @@ const BY_SUFFIX = new Map([
   ['lab', 'long'],
   ['alone', 'long'],
   ['full', 'full'],
+  ['alone.full', 'full'],
 ])
 
-/** Folders of end-to-end tests, slowest first. */
-export const END_TO_END = [
-  'trackers',
-  'clusters',
-  'frameworks',
-  'sim',
-  'drill',
-  'launchers',
-  'fuzz',
-  'scenario',
-  'power',
-  'bounds',
-]
-
-/** Folders of unit tests: those of lib/, and these. The empty name is test/ itself. */
-const UNIT = new Set([
-  ...readdirSync(join(ROOT, 'lib')),
-  ...['', 'bench', 'comet', 'lint', 'native', 'pypi', 'reference', 'security', 'setup'],
+/**
+ * Folders of end-to-end tests, slowest first.
+ * @type {ReadonlyMap<string, Tier>}
+ */
+export const END_TO_END = new Map([
+  ['trackers', 'full'],
+  ['clusters', 'full'],
+  ['frameworks', 'long'],
+  ['sim', 'long'],
+  ['drill', 'long'],
+  ['launchers', 'long'],
+  ['fuzz', 'long'],
+  ['scenario', 'long'],
+  ['power', 'long'],
+  ['bounds', 'long'],
 ])
+
+/** The empty name is test/ itself. */
+const NOT_IN_LIB = ['', 'bench', 'comet', 'lint', 'native', 'pypi', 'reference', 'security', 'setup']
+/** Folders of unit tests. */
+const UNIT = new Set([...readdirSync(join(ROOT, 'lib')), ...NOT_IN_LIB])
 
 /**
  * @param {string} file a path from the root of the checkout
  * @returns {Tier}
  */
 export function tierOf(file) {
-  const match = /^test\/(?:([\w-]+)\/)?[\w-]+(?:\.(\w+))?\.test\.ts$/.exec(file)
+  const match = /^test\/(?:([\w-]+)\/)?[\w-]+(?:\.([\w.]+))?\.test\.ts$/.exec(file)
   const [, folder = '', suffix] = match ?? []
-  const ofFolder = END_TO_END.includes(folder) ? 'long' : UNIT.has(folder) ? 'quick' : undefined
+  const ofFolder = END_TO_END.get(folder) ?? (UNIT.has(folder) ? 'quick' : undefined)
   const tier = suffix === undefined ? ofFolder : BY_SUFFIX.get(suffix)
   if (match !== null && ofFolder !== undefined && tier !== undefined) return tier
   throw new Error(

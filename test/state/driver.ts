@@ -12,6 +12,7 @@ import { Kind } from '../../lib/record/index.ts'
 import type { NoteDraft, SealBody } from '../../lib/state/types.ts'
 import { Desk } from './desk.ts'
 import { Sender, originOf } from './sender.ts'
+import { rounds } from '../setup/tier.ts'
 
 export interface Knobs {
   seed: number
@@ -49,7 +50,7 @@ const { RANKZERO_TEST_SEED: REPEATED, RANKZERO_TEST_ROUNDS: ROUNDS } = process.e
 
 /** @throws what `check` throws, with the seed that repeats it. */
 export function everySeed(from: number, check: (seed: number) => void): void {
-  const seeds = Array.from({ length: Number(ROUNDS ?? 5) }, (_, i) => from + i)
+  const seeds = Array.from({ length: Number(ROUNDS ?? rounds(5)) }, (_, i) => from + i)
   for (const seed of REPEATED === undefined ? seeds : [Number(REPEATED)]) {
     try {
       check(seed)

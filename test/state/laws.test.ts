@@ -5,6 +5,7 @@ import { points, rows } from '../../lib/query/export-rows.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { Desk, newState } from './desk.ts'
 import { originOf, Sender } from './sender.ts'
+import { rounds } from '../setup/tier.ts'
 
 interface Call {
   step: number
@@ -73,7 +74,7 @@ describe('merging', () => {
       const books = (desk: Desk): unknown => desk.state.books().map(({ instance, admitted, local }) =>
         ({ instance, admitted, local })).sort((a, b) => (a.instance < b.instance ? -1 : 1))
       expect(books(second)).toEqual(books(first))
-    }), { numRuns: 150 })
+    }), { numRuns: rounds(150) })
   })
 
   test('gives the same rows live and on replay', () => {
@@ -89,7 +90,7 @@ describe('merging', () => {
       for (const view of desk.state.metrics(100)) {
         expect(exported.get(`${view.metric} ${view.step}`)).toMatchObject(view)
       }
-    }), { numRuns: 150 })
+    }), { numRuns: rounds(150) })
   })
 
   test('sees an export in little memory as it sees one in much', () => {
@@ -97,7 +98,7 @@ describe('merging', () => {
       const { ledger } = deliver(sendersOf(lives), chooser([7, 3, 1]))
       expect([...rows(ledger, { bytesMax })]).toEqual([...rows(ledger)])
       expect([...points(ledger, { bytesMax })]).toEqual([...points(ledger)])
-    }), { numRuns: 60 })
+    }), { numRuns: rounds(60) })
   })
 })
 
@@ -137,6 +138,6 @@ describe('admission', () => {
       expect([...rows(desk.ledger)]).toEqual(before)
       expect(desk.state.books().map((one) => one.admitted)).toEqual(admitted)
       expect(desk.state.books().map((one) => one.duplicates)).toEqual(admitted)
-    }), { numRuns: 60 })
+    }), { numRuns: rounds(60) })
   })
 })

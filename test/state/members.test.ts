@@ -6,6 +6,7 @@ import { Kind, type Origin } from '../../lib/record/index.ts'
 import type { NoteDraft } from '../../lib/state/types.ts'
 import { Desk } from './desk.ts'
 import { originOf, Sender } from './sender.ts'
+import { rounds } from '../setup/tier.ts'
 
 const life = (id: string, startedAt: number, more: Partial<Origin> = {}): Sender =>
   new Sender(originOf(id.repeat(32), more.rank ?? 0, { startedAt, worldSize: 1, ...more }))
@@ -308,7 +309,7 @@ describe('clocks of two nodes', () => {
         desk.decide()
         expect(states(desk).filter((state) => state.endsWith('rank-conflict'))).toEqual([])
         if (pause > here.blur + there.blur) expect(attempts(desk)).toEqual({ b: 1, a: 2 })
-      }), { numRuns: 500 })
+      }), { numRuns: rounds(500) })
   })
 
   test('that are blurred hide no rival for long', () => {

@@ -8,6 +8,7 @@ import type { Row } from '../../lib/state/types.ts'
 import { Desk, MemoryLedger, SEAL_AFTER } from './desk.ts'
 import { expectedValue, type Call } from './mesh-oracle.ts'
 import { originOf, Sender } from './sender.ts'
+import { rounds } from '../setup/tier.ts'
 
 const CUBE: Mesh = [
   ['pp', 2],
@@ -288,5 +289,5 @@ test('status, best, the row stream and export agree with each other and with an 
     }
     expect(audit(desk.ledger)).toMatchObject({ balanced: true, complete: true })
   })
-  fc.assert(property, { numRuns: 200 })
+  fc.assert(property, { numRuns: rounds(200) })
 })

@@ -14,6 +14,7 @@ import type { RowStream } from '../../lib/state/row-stream.ts'
 import type { Row } from '../../lib/state/types.ts'
 import { Desk, MemoryLedger } from './desk.ts'
 import { originOf, Sender } from './sender.ts'
+import { rounds } from '../setup/tier.ts'
 
 interface Call {
   rank: number
@@ -85,7 +86,7 @@ describe('the row stream', () => {
         expect(stream.slice(0, i).some((other) => keyOf(other.row) === keyOf(row))).toBe(amends)
         expect(row.amended).toBe(amends)
       })
-    }), { numRuns: 80 })
+    }), { numRuns: rounds(80) })
   })
 
   test('is the same at every reading, from any number, and grows only at its end', () => {
@@ -108,7 +109,7 @@ describe('the row stream', () => {
         }
       }
       expect(seen).toEqual(stream)
-    }), { numRuns: 40 })
+    }), { numRuns: rounds(40) })
   })
 
   test('tells who asks of rows that changed after they had closed, before any note sends them off', () => {
@@ -121,7 +122,7 @@ describe('the row stream', () => {
       }
       const closed = [...rows(ledger)].filter(({ sealed }) => sealed)
       expect(last).toEqual(new Map(closed.map((row) => [keyOf(row), known(row)])))
-    }), { numRuns: 80 })
+    }), { numRuns: rounds(80) })
   })
 
   test('holds every delivered point in exactly one row', () => {
@@ -133,7 +134,7 @@ describe('the row stream', () => {
       }
       desk.state.books().forEach(({ local }, index) =>
         expect(points.get(index) ?? 0).toBe(local.delivered))
-    }), { numRuns: 80 })
+    }), { numRuns: rounds(80) })
   })
 
   test('gives a decision that closes many rows in parts', () => {
@@ -220,7 +221,7 @@ describe('the books of a backend', () => {
       })
       expect(jsonl!.delivered + jsonl!.thinned + jsonl!.superseded + jsonl!.rejected + jsonl!.pending)
         .toBe(local!.delivered + local!.superseded + local!.rejected + local!.pending)
-    }), { numRuns: 80 })
+    }), { numRuns: rounds(80) })
   })
 
   test('hold rows that nobody has taken as runs, not one by one', () => {

@@ -10,6 +10,7 @@ import type { Desk } from './desk.ts'
 import { Driver, everySeed, randomOf } from './driver.ts'
 import { deliver, launchOf, newDesk, recompute } from './resume-desk.ts'
 import { checkSnapshots, OPTIONS } from './snapshot-law.ts'
+import { rounds } from '../setup/tier.ts'
 
 function replayed({ ledger }: Desk): State {
   const state = new State(OPTIONS, () => {})
@@ -47,7 +48,7 @@ function eventfulRun(): Desk {
 describe('a snapshot plus its tail equals a replay', () => {
   test('with late points, rewinds, roles, restarts and NaN', () => {
     const law = fc.property(runsWithCuts, ({ entries, cuts }) => void checkSnapshots(entries, cuts))
-    fc.assert(law, { numRuns: Number(process.env['RANKZERO_TEST_ROUNDS'] ?? 12) })
+    fc.assert(law, { numRuns: Number(process.env['RANKZERO_TEST_ROUNDS'] ?? rounds(12)) })
   })
 
   test.each([false, true])('with crashes, rivals and little memory (legacy: %s)', (legacy) => {

@@ -10,6 +10,7 @@ import {
 } from '../../lib/transport/index.ts'
 import { Door } from '../../lib/transport/core-door.ts'
 import { z85 } from '../../lib/transport/z85.ts'
+import { LONG, rounds } from '../setup/tier.ts'
 
 const cleanups: (() => void)[] = []
 afterEach(() => { for (const clean of cleanups.splice(0)) clean() })
@@ -67,7 +68,7 @@ describe('keys', () => {
       const { server, client } = keysOf(secret)
       const all = [server, client].flatMap((pair) => [pair.publicKey, pair.secretKey])
       expect(new Set(all).size).toBe(4)
-    }), { numRuns: 20 })
+    }), { numRuns: rounds(20) })
   })
 })
 
@@ -144,7 +145,7 @@ describe('with a secret', () => {
     expect([heard, visitor.frames, visitor.ups]).toEqual([[], [], 0])
   })
 
-  it('what is no ZMTP, and what says nothing, is closed and counted', async () => {
+  it('what is no ZMTP, and what says nothing, is closed and counted', LONG, async () => {
     const { router, heard } = await echo()
     const closed: string[] = []
     const knock = (name: string, text: string): Socket => {
@@ -160,7 +161,7 @@ describe('with a secret', () => {
     await until('both closed', () => closed.length === 2)
     await until('both counted', () => router.denied === 2)
     expect(heard).toEqual([])
-  }, 20_000)
+  })
 })
 
 describe('the count of the denied', () => {

@@ -5,6 +5,7 @@ import { crc32 } from '../../lib/base/crc32.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { BatchBuilder, decodeBatch, outlineBatch, peekBatch } from '../../lib/wire/index.ts'
 import { build, feed, instanceArb, recordsArb, recordsOf, type Rec } from './records.ts'
+import { rounds } from '../setup/tier.ts'
 
 const INSTANCE = '00112233445566778899aabbccddeeff'
 const failing = (code: string, message = ''): unknown =>
@@ -29,7 +30,7 @@ describe('what was built is what is read', () => {
       const batch = decodeBatch(build(instance, records))
       expect(recordsOf(batch)).toStrictEqual(records)
       expect(batch).toMatchObject({ instance, firstSeq: records[0]!.seq, lastSeq: records.at(-1)!.seq })
-    }), { numRuns: 400 })
+    }), { numRuns: rounds(400) })
   })
 
   it('also column by column, in any order', () => {
@@ -43,7 +44,7 @@ describe('what was built is what is read', () => {
         for (let c = group.width - 1; c >= 0; c--) read(c, values, c * group.count)
         return { ...group, values }
       })).toStrictEqual(groups)
-    }), { numRuns: 200 })
+    }), { numRuns: rounds(200) })
   })
 
   it('with the numbers that the head announces, and never larger than `bytes` said', () => {
@@ -56,7 +57,7 @@ describe('what was built is what is read', () => {
       expect(peekBatch(blob)).toEqual({ instance, firstSeq, lastSeq, points })
       expect(points).toBe(records.reduce((sum, r) => sum + ('values' in r ? r.values.length : 0), 0))
       expect(decodeBatch(blob).points).toBe(points)
-    }), { numRuns: 200 })
+    }), { numRuns: rounds(200) })
   })
 
   it('the same bytes for the same records, from a fresh builder, a second finish or after a reset', () => {
@@ -68,7 +69,7 @@ describe('what was built is what is read', () => {
       feed(builder, records)
       expect(builder.finish()).toEqual(build(INSTANCE, records))
       expect(builder.finish()).toEqual(build(INSTANCE, records))
-    }), { numRuns: 100 })
+    }), { numRuns: rounds(100) })
   })
 
   it('also from the middle of a larger buffer', () => {
@@ -77,7 +78,7 @@ describe('what was built is what is read', () => {
       const room = new Uint8Array(blob.length + 20).fill(0xff)
       room.set(blob, offset)
       expect(recordsOf(decodeBatch(room.subarray(offset, offset + blob.length)))).toStrictEqual(records)
-    }), { numRuns: 100 })
+    }), { numRuns: rounds(100) })
   })
 })
 
@@ -128,14 +129,14 @@ describe('damage', () => {
       const blob = build(INSTANCE, records)
       for (const [at, byte] of flips) blob[20 + at % (blob.length - 24)] = byte
       expectBounded(resealed(blob))
-    }), { numRuns: 1500 })
+    }), { numRuns: rounds(1500) })
   })
 
   it('garbage behind a true head and crc gives a batch within bounds, or DAMAGED', () => {
     const head = build(INSTANCE, rising(1, 1, () => 0)).subarray(0, 20)
     fc.assert(fc.property(fc.uint8Array({ maxLength: 120 }), (garbage) => {
       expectBounded(resealed(Uint8Array.of(...head, ...garbage, 0, 0, 0, 0)))
-    }), { numRuns: 1500 })
+    }), { numRuns: rounds(1500) })
   })
 
   it('by announcing more than there is allocates nothing large', () => {

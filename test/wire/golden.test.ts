@@ -52,9 +52,8 @@ it('the golden bytes are read as what they mean', () => {
   }
 })
 
-it('a decoder in another language, written from docs/reference/protocol.md, reads the same', (context) => {
+it('a decoder in another language, written from docs/reference/protocol.md, reads the same', () => {
   const ran = spawnSync('python3', [join(import.meta.dirname, 'decode.py'), file], { encoding: 'utf8' })
-  if (ran.error !== undefined) return context.skip()
   expect([ran.stdout, ran.stderr, ran.status]).toEqual([
     `${golden.frames.length} frames, ${golden.batches.length} batches agree\n`, '', 0,
   ])

@@ -7,7 +7,8 @@ import { buildFor } from './built.js'
 const ROOT = resolve(import.meta.dirname, '../..')
 const PURE = resolve(ROOT, 'test/record/lines.test.ts')
 /** Their processes are started by the harness, and by a script that the test names. */
-const STARTING = ['scenario/deaths.test.ts', 'logger/process.test.ts'].map((name) => join(ROOT, 'test', name))
+const STARTING = ['scenario/deaths.test.ts', 'logger/process.long.test.ts']
+  .map((name) => join(ROOT, 'test', name))
 
 let root: string
 

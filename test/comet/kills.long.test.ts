@@ -36,7 +36,8 @@ function stages(next: () => number): Stage[] {
 
 /**
  * Metric values per minute, for client and server. The job logs 300 values per second, twice the default
- * budget's refill rate, so slow restarts would cause downsampling. restart.test.ts covers the default budget.
+ * budget's refill rate, so slow restarts would cause downsampling. restart.full.test.ts covers the default
+ * budget.
  */
 const METRIC_LIMIT = 1_200_000
 /** Steps logged without a pause: more than the default budget sends in full, however fast the machine is. */

@@ -4,7 +4,7 @@
  */
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { kill, type Place } from '../scenario/harness.ts'
-import { Job, launcherPlace, LAUNCHERS, TESTED_LAUNCHERS } from './kit.ts'
+import { Job, launcherPlace, LAUNCHERS } from './kit.ts'
 import { slurm, type Slurm } from './slurm.ts'
 
 /** Ended by what happens to it, never by itself. */
@@ -23,7 +23,7 @@ const start = (launcher: keyof typeof LAUNCHERS, env: NodeJS.ProcessEnv = {}): J
   return new Job(place, LAUNCHERS[launcher]!, { T_STEPS: '200', ...env })
 }
 
-for (const { name, launcher: { exit }, tier } of TESTED_LAUNCHERS) describe(name, tier, () => {
+describe.each(Object.entries(LAUNCHERS))('%s', (name, { exit }) => {
   it('has an exception in rank 2', async () => {
     const job = start(name, { T_RAISE: '2:30' })
     const { code, screen } = await job.ended
@@ -59,9 +59,7 @@ for (const { name, launcher: { exit }, tier } of TESTED_LAUNCHERS) describe(name
   })
 })
 
-const SRUN = TESTED_LAUNCHERS.filter(({ name }) => name.startsWith('srun'))
-
-for (const { name, tier } of SRUN) describe(name, tier, () => {
+describe.each(Object.keys(LAUNCHERS).filter((name) => name.startsWith('srun')))('%s', (name) => {
   it('is cancelled', async () => {
     const job = start(name, { T_STEPS: ENDLESS })
     await job.reached(30)

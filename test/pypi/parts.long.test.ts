@@ -1,10 +1,11 @@
-/** The small parts of what pip installs; installed.lab.test.ts has the whole. */
+/** The small parts of what pip installs; installed.full.test.ts has the whole. */
 import { spawnSync } from 'node:child_process'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { scratch } from '../journal/helpers.ts'
 import { PYTHON } from '../python/kit.ts'
+import { Results, treeOf } from '../setup/results.js'
 import { git, layOut, ROOT, snapshot } from './kit.ts'
 
 /** What Python code prints as JSON; `paths` are on PYTHONPATH. */
@@ -27,7 +28,7 @@ describe('a release', () => {
     expect(new Set(Object.values(versions))).toEqual(new Set([version]))
   })
 
-  it('is refused without its tag, with changes, and with two versions', () => {
+  it('is refused without its tag or the full tests, with changes, and with two versions', () => {
     const root = scratch('disk')
     snapshot(root)
     const check = (): [number | null, string] => {
@@ -35,10 +36,17 @@ describe('a release', () => {
       const { status, stderr } = spawnSync(PYTHON, ['-B', '-m', 'pypi.release', '--check'], options)
       return [status, stderr]
     }
-    const untagged = /^release: this commit has no tag v\d+\.\d+\.\d+: .*\n$/
+    const untagged = /^release: this commit has no tag v\d+\.\d+\.\d+: /
     expect(check()).toEqual([1, expect.stringMatching(untagged)])
     const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { version: string }
     git(root, 'tag', `v${version}`)
+    const passAllTests = (): boolean => new Results(join(root, '.cache/test-all', treeOf(root))).conclude([])
+    const untested = 'release: the full test suite has not passed on this commit: run npm run test:all\n'
+    writeFileSync(join(root, 'uncommitted'), '')
+    passAllTests()
+    rmSync(join(root, 'uncommitted'))
+    expect(check()).toEqual([1, untested])
+    passAllTests()
     expect(check()).toEqual([0, ''])
     const client = join(root, 'lib/python/rankzero/_base/version.py')
     writeFileSync(client, readFileSync(client, 'utf8').replace(`"${version}"`, '"9.9.9"'))

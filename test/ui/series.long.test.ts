@@ -19,6 +19,7 @@ import { runsWithCuts } from '../derived/random-run.ts'
 import { indexInPasses, ledgerWith, withoutDerived } from '../indexer/indexed.ts'
 import { Desk } from '../state/desk.ts'
 import { originOf, Sender } from '../state/sender.ts'
+import { rounds } from '../setup/tier.ts'
 
 // Small limits let short runs take the paths of long ones.
 vi.mock(import('../../lib/ui/limits.ts'), async (original) => ({
@@ -181,7 +182,7 @@ describe.each([
         }
         cleanUp()
       }),
-      { numRuns: 2, endOnFailure: true },
+      { numRuns: rounds(2), endOnFailure: true },
     )
   })
 

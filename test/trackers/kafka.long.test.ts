@@ -9,14 +9,23 @@ import { kafkaBackend } from '../../lib/backend/kafka/index.ts'
 import { accessOf, metricOf, streamOf, produce, valueAt, type Job } from '../backend/topic.ts'
 import { kill, Place, sleep, TRAINER, until, type Started } from '../scenario/harness.ts'
 import { Broker, tokenFor, USER } from './kafka-broker.ts'
+import { FULL } from '../setup/tier.ts'
 
 let broker: Broker
-beforeAll(async () => { broker = await Broker.make(mkdtempSync(join(tmpdir(), 'rz-kafka-'))) })
-afterAll(() => { broker?.dispose() })
+beforeAll(async () => {
+  broker = await Broker.make(mkdtempSync(join(tmpdir(), 'rz-kafka-')))
+})
+afterAll(() => {
+  broker?.dispose()
+})
 
 let place: Place
-beforeEach(() => { place = new Place({ RANKZERO_KAFKA_BROKERS: broker.address }) })
-afterEach(() => { place.dispose() })
+beforeEach(() => {
+  place = new Place({ RANKZERO_KAFKA_BROKERS: broker.address })
+})
+afterEach(() => {
+  place.dispose()
+})
 
 const relayedTo = (name = 'relayed'): string => join(place.root, name)
 const relay = (topic: string, to = relayedTo(), ...more: string[]): Started =>
@@ -28,12 +37,13 @@ async function mustEnd(started: Started): Promise<void> {
   expect(done.code, done.stderr).toBe(0)
 }
 
-it('brings 4 ranks × 20 metrics × 2,000 steps whole, whoever is killed', async () => {
+it('brings 4 ranks × 20 metrics × 2,000 steps whole, whoever is killed', FULL, async () => {
   const topic = 'kills'
   const size = { T_METRICS: '20', T_STEPS: '2000', T_RATE: '50' }
   const training = place.start(
     ['run', '--backend', 'kafka', '--nproc', '4', '--', process.execPath, TRAINER],
-    { ...size, RANKZERO_KAFKA_TOPIC: topic })
+    { ...size, RANKZERO_KAFKA_TOPIC: topic },
+  )
   const run = await until('the run', 60_000, () => place.runs()[0])
   const head = (): number => place.picture()!.processes.find(({ role }) => role === 'aggregator')!.pid
   await until('its picture', 60_000, () => place.picture())
@@ -73,7 +83,9 @@ it('brings 4 ranks × 20 metrics × 2,000 steps whole, whoever is killed', async
   for (const one of [run, made]) {
     expect(place.audit(one)).toMatchObject({ balanced: true, complete: true, status: 'finished' })
   }
-  const lines = readFileSync(join(made, 'rows.jsonl'), 'utf8').trim().split('\n')
+  const lines = readFileSync(join(made, 'rows.jsonl'), 'utf8')
+    .trim()
+    .split('\n')
     .map((line) => JSON.parse(line) as Row)
   // The last of each is what it came to: a row that was corrected is there again.
   const last = new Map(lines.map(({ metric, step, value }) => [`${metric} ${step}`, value]))
@@ -86,8 +98,14 @@ function expectRows(dir: string, job: Job): Set<string> {
   const numbers = new Map(Array.from({ length: job.metrics }, (_, i) => [metricOf(i), i]))
   for (const { metric, step, value, count, min, max } of rows) {
     const least = valueAt(0, step, numbers.get(metric)!)
-    expect([metric, step, value, count, min, max])
-      .toEqual([metric, step, least + mean, job.ranks, least, least + job.ranks - 1])
+    expect([metric, step, value, count, min, max]).toEqual([
+      metric,
+      step,
+      least + mean,
+      job.ranks,
+      least,
+      least + job.ranks - 1,
+    ])
   }
   const metrics = new Set(rows.map(({ metric }) => metric))
   expect(rows).toHaveLength(metrics.size * job.steps)
@@ -97,8 +115,12 @@ function expectRows(dir: string, job: Job): Set<string> {
 
 it('is let in by TLS with a password, which nobody sees', async () => {
   const settings = {
-    RANKZERO_KAFKA_BROKERS: broker.closed, RANKZERO_KAFKA_TLS: 'yes', RANKZERO_CA_BUNDLE: broker.ca,
-    RANKZERO_KAFKA_USER: USER.name, RANKZERO_KAFKA_MECHANISM: 'scram-sha-512', RANKZERO_KAFKA_TOPIC: 'closed',
+    RANKZERO_KAFKA_BROKERS: broker.closed,
+    RANKZERO_KAFKA_TLS: 'yes',
+    RANKZERO_CA_BUNDLE: broker.ca,
+    RANKZERO_KAFKA_USER: USER.name,
+    RANKZERO_KAFKA_MECHANISM: 'scram-sha-512',
+    RANKZERO_KAFKA_TOPIC: 'closed',
   }
   const train = ['run', '--backend', 'kafka', '--nproc', '2', '--', process.execPath, TRAINER]
   const wrong = { ...settings, RANKZERO_KAFKA_PASSWORD: 'wrong' }
@@ -118,9 +140,14 @@ it('is let in by TLS with a password, which nobody sees', async () => {
  * 4 ranks × 20 metrics, a step each 10 s for 24 hours: what a head would have put into the topic. The relay
  * sees the beginning, and is away until all of the day is there.
  */
-it('makes up for a day', async () => {
+it('makes up for a day', FULL, async () => {
   const day = {
-    run: '20261223-100000.000-00da11', ranks: 4, metrics: 20, steps: 8640, everyMs: 10_000, perBatch: 60,
+    run: '20261223-100000.000-00da11',
+    ranks: 4,
+    metrics: 20,
+    steps: 8640,
+    everyMs: 10_000,
+    perBatch: 60,
   }
   const there = (): number => place.picture(day.run, relayedTo())?.books.admitted ?? 0
   await produce(day, { servers: broker.address, topic: 'day', parts: 1 }, async () => {
@@ -138,9 +165,14 @@ it('makes up for a day', async () => {
   expect(existsSync(join(relayedTo(), day.run, 'tensorboard'))).toBe(true)
 })
 
-it('shares a job of 8,192 ranks among two relays', async () => {
+it('shares a job of 8,192 ranks among two relays', FULL, async () => {
   const job = {
-    run: '20261224-100000.000-008192', ranks: 8192, metrics: 16, steps: 20, everyMs: 1000, perBatch: 5,
+    run: '20261224-100000.000-008192',
+    ranks: 8192,
+    metrics: 16,
+    steps: 20,
+    everyMs: 1000,
+    perBatch: 5,
   }
   await produce(job, { servers: broker.address, topic: 'large', parts: 2 })
   const begun = performance.now()
@@ -161,12 +193,18 @@ it('shares a job of 8,192 ranks among two relays', async () => {
 })
 
 const SMALL = {
-  run: '20261225-100000.000-00c0de', ranks: 4, metrics: 20, steps: 2000, everyMs: 10, perBatch: 100,
+  run: '20261225-100000.000-00c0de',
+  ranks: 4,
+  metrics: 20,
+  steps: 2000,
+  everyMs: 10,
+  perBatch: 100,
 }
 const TRAIN = ['run', '--backend', 'kafka', '--nproc', '2', '--', process.execPath, TRAINER]
 const says = (started: Started, pattern: RegExp): Promise<unknown> =>
-  until(`${pattern}`, 90_000, () => pattern.test(started.stderr()))
-    .catch(() => { expect(started.stderr()).toMatch(pattern) })
+  until(`${pattern}`, 90_000, () => pattern.test(started.stderr())).catch(() => {
+    expect(started.stderr()).toMatch(pattern)
+  })
 
 async function expectRelayed(topic: string, env: NodeJS.ProcessEnv = {}): Promise<void> {
   await mustEnd(place.start(['relay', '--topic', topic, '--dir', relayedTo(), '--until-end'], env))
@@ -175,7 +213,12 @@ async function expectRelayed(topic: string, env: NodeJS.ProcessEnv = {}): Promis
   expect(place.rows(join(relayedTo(), run!))).toEqual(place.rows(run))
 }
 
-it.each([['gzip', 1], ['snappy', 2], ['lz4', 3], ['zstd', 4]])('reads a %s topic', async (codec, bits) => {
+it.each([
+  ['gzip', 1],
+  ['snappy', 2],
+  ['lz4', 3],
+  ['zstd', 4],
+])('reads a %s topic', FULL, async (codec, bits) => {
   await broker.create(codec, { 'compression.type': codec })
   await produce(SMALL, { servers: broker.address, topic: codec, parts: 1 })
   expect(new Set(broker.batches(codec, 0).map((batch) => batch.readInt16BE(21) & 7))).toEqual(new Set([bits]))
@@ -183,7 +226,7 @@ it.each([['gzip', 1], ['snappy', 2], ['lz4', 3], ['zstd', 4]])('reads a %s topic
   expect(expectRows(join(relayedTo(), SMALL.run), SMALL).size).toBe(SMALL.metrics)
 })
 
-it('renews an expiring OAUTHBEARER token, from a command and from a file', async () => {
+it('renews an expiring OAUTHBEARER token, from a command and from a file', FULL, async () => {
   const [file, calls] = [join(place.root, 'token'), join(place.root, 'calls')]
   const renew = (seconds: number): void => {
     writeFileSync(`${file}.new`, tokenFor(seconds))
@@ -193,8 +236,11 @@ it('renews an expiring OAUTHBEARER token, from a command and from a file', async
     const path = join(place.root, `${name}.json`)
     writeFileSync(path, JSON.stringify({ kafkaToken }), { mode: 0o600 })
     return {
-      RANKZERO_KAFKA_BROKERS: broker.oauth, RANKZERO_KAFKA_TLS: 'yes', RANKZERO_CA_BUNDLE: broker.ca,
-      RANKZERO_KAFKA_TOPIC: 'oauth', RANKZERO_KAFKA_OAUTH_EXTENSIONS: 'logicalCluster=lkc-1',
+      RANKZERO_KAFKA_BROKERS: broker.oauth,
+      RANKZERO_KAFKA_TLS: 'yes',
+      RANKZERO_CA_BUNDLE: broker.ca,
+      RANKZERO_KAFKA_TOPIC: 'oauth',
+      RANKZERO_KAFKA_OAUTH_EXTENSIONS: 'logicalCluster=lkc-1',
       RANKZERO_CONFIG: path,
     }
   }
@@ -203,7 +249,9 @@ it('renews an expiring OAUTHBEARER token, from a command and from a file', async
   const training = place.start(TRAIN, { ...using('job', { command }), ...place.endless, T_RATE: '20' })
   const relaying = place.start(['relay', '--dir', relayedTo(), '--until-end'], using('relay', { file }))
   for (const one of [training, relaying]) await says(one, /the broker rejected the token.*invalid_token/)
-  const renewing = setInterval(() => { renew(4) }, 500)
+  const renewing = setInterval(() => {
+    renew(4)
+  }, 500)
   try {
     const there = (): number => place.picture(place.runs()[0], relayedTo())?.books.admitted ?? 0
     await until('points behind the relay', 120_000, () => there() > 0)
@@ -228,9 +276,11 @@ it('renews an expiring OAUTHBEARER token, from a command and from a file', async
   expect(found.stdout.toString()).toBe(`${file}\n`)
 })
 
-it('logs in with a client certificate, and says when it is missing', async () => {
+it('logs in with a client certificate, and says when it is missing', FULL, async () => {
   const env = {
-    RANKZERO_KAFKA_BROKERS: broker.mutual, RANKZERO_CA_BUNDLE: broker.ca, RANKZERO_KAFKA_TOPIC: 'mutual',
+    RANKZERO_KAFKA_BROKERS: broker.mutual,
+    RANKZERO_CA_BUNDLE: broker.ca,
+    RANKZERO_KAFKA_TOPIC: 'mutual',
   }
   const refused = place.start(['relay', '--dir', relayedTo('no')], { ...env, RANKZERO_KAFKA_TLS: 'yes' })
   await says(refused, /cannot be read: .*RANKZERO_KAFKA_CLIENT_CERT/)
@@ -240,7 +290,7 @@ it('logs in with a client certificate, and says when it is missing', async () =>
   await expectRelayed('mutual', login)
 })
 
-it('says why a relay cannot read', async () => {
+it('says why a relay cannot read', FULL, async () => {
   const start = (name: string, env: NodeJS.ProcessEnv, ...more: string[]): Started =>
     place.start(['relay', '--dir', relayedTo(name), '--topic', name, ...more], env)
   await broker.create('narrow', {})
@@ -255,15 +305,21 @@ it('says why a relay cannot read', async () => {
 })
 
 const sizeOf = async (topic: string): Promise<unknown> => {
-  const [described] = await broker.admin((admin) => admin.describeConfigs({
-    resources: [{ resourceType: 2, resourceName: topic, configurationKeys: ['max.message.bytes'] }],
-  }))
+  const [described] = await broker.admin((admin) =>
+    admin.describeConfigs({
+      resources: [{ resourceType: 2, resourceName: topic, configurationKeys: ['max.message.bytes'] }],
+    }),
+  )
   return described?.configs[0]?.value
 }
 
-it('creates a topic with the largest message size that the cluster allows', async () => {
+it('creates a topic with the largest message size that the cluster allows', FULL, async () => {
   const job = { ...SMALL, steps: 10 }
-  for (const [topic, bytes] of [['free', 16 << 20], ['capped-a', 8 << 20], ['fixed-a', 1_048_588]] as const) {
+  for (const [topic, bytes] of [
+    ['free', 16 << 20],
+    ['capped-a', 8 << 20],
+    ['fixed-a', 1_048_588],
+  ] as const) {
     await produce(job, { servers: broker.address, topic, parts: 1 })
     expect(await sizeOf(topic)).toBe(`${bytes}`)
   }
@@ -273,25 +329,32 @@ it('creates a topic with the largest message size that the cluster allows', asyn
   expect(place.audit()).toMatchObject({ balanced: true, complete: false, status: 'finished' })
 })
 
-it('splits batches for a small topic, and keeps a message that cannot fit pending', async () => {
+it('splits batches for a small topic, and keeps a message that cannot fit pending', FULL, async () => {
   const topic = 'small'
   await broker.create(topic, { 'max.message.bytes': '1000' })
   const backend = kafkaBackend({ run: SMALL.run, servers: broker.address, topic }, await accessOf())
   const writer = backend.entries!
   const { signal } = new AbortController()
   const entries = [...streamOf(SMALL)]
-  const bytes = writer.pack(entries.map((entry) => writer.encode(entry).data), 0)
+  const bytes = writer.pack(
+    entries.map((entry) => writer.encode(entry).data),
+    0,
+  )
   const stored = (): number => broker.batches(topic, 0).reduce((sum, one) => sum + one.readInt32BE(57), 0)
   await writer.open(null)
   for (let tries = 0; tries < 2; tries++) {
-    expect(await writer.write(bytes, signal))
-      .toMatchObject({ is: 'later', stuck: true, message: expect.stringContaining('max.message.bytes') })
+    expect(await writer.write(bytes, signal)).toMatchObject({
+      is: 'later',
+      stuck: true,
+      message: expect.stringContaining('max.message.bytes'),
+    })
     // Only the `joined` messages fit, and a retry does not repeat them.
     expect(stored()).toBe(SMALL.ranks)
   }
   const configs = [{ name: 'max.message.bytes', value: '30000' }]
   await broker.admin((admin) =>
-    admin.alterConfigs({ resources: [{ resourceType: 2, resourceName: topic, configs }] }))
+    admin.alterConfigs({ resources: [{ resourceType: 2, resourceName: topic, configs }] }),
+  )
   await expect.poll(async () => (await writer.write(bytes, signal)).is, { timeout: 60_000 }).toBe('done')
   expect(stored()).toBe(entries.length)
   expect(broker.batches(topic, 0).filter((batch) => batch.length > 1000).length).toBeGreaterThan(1)
@@ -302,10 +365,19 @@ it('splits batches for a small topic, and keeps a message that cannot fit pendin
 })
 
 /** kafka-kafkajs.json has the record batches that `produce` wrote when the backend used kafkajs 2.2.4. */
-it('reads a topic of an earlier release, and keeps its partition and committed offset', async () => {
-  const earlier = JSON.parse(readFileSync(join(import.meta.dirname, 'kafka-kafkajs.json'), 'utf8')) as
-    { job: Job; partitions: number; partition: number; batches: string[] }
-  const { job, job: { run }, partitions, partition } = earlier
+it('reads a topic of an earlier release, and keeps its partition and committed offset', FULL, async () => {
+  const earlier = JSON.parse(readFileSync(join(import.meta.dirname, 'kafka-kafkajs.json'), 'utf8')) as {
+    job: Job
+    partitions: number
+    partition: number
+    batches: string[]
+  }
+  const {
+    job,
+    job: { run },
+    partitions,
+    partition,
+  } = earlier
   const topic = 'earlier'
   await broker.create(topic, { 'retention.ms': '-1', 'message.timestamp.type': 'LogAppendTime' }, partitions)
   for (const batch of earlier.batches) await broker.append(topic, partition, Buffer.from(batch, 'base64'))
@@ -315,8 +387,11 @@ it('reads a topic of an earlier release, and keeps its partition and committed o
   // Earlier relays committed the next offset to read, under the same group name.
   const { id } = JSON.parse(readFileSync(join(relayedTo(), '.relay/id.json'), 'utf8')) as { id: string }
   const count = broker.batches(topic, partition).reduce((sum, one) => sum + one.readInt32BE(57), 0)
-  const committed = await broker.admin((_, cluster) => cluster.consumer(`rankzero-relay-${id}`)
-    .listCommittedOffsets({ topics: [{ topic, partitions: [partition] }] }))
+  const committed = await broker.admin((_, cluster) =>
+    cluster
+      .consumer(`rankzero-relay-${id}`)
+      .listCommittedOffsets({ topics: [{ topic, partitions: [partition] }] }),
+  )
   expect(committed.get(topic)?.[partition]).toBe(BigInt(count))
   const again = relay(topic)
   await mustEnd(again)
@@ -328,7 +403,7 @@ it('reads a topic of an earlier release, and keeps its partition and committed o
   expect(broker.batches(topic, partition).length).toBeGreaterThan(earlier.batches.length)
 })
 
-it('continues after messages that expired before the relay read them', async () => {
+it('continues after messages that expired before the relay read them', FULL, async () => {
   const topic = 'expired'
   await broker.create(topic, {})
   const jobs = ['a', 'b', 'c'].map((end) => ({ ...SMALL, run: SMALL.run.replace(/e$/, end), steps: 10 }))
@@ -337,7 +412,8 @@ it('continues after messages that expired before the relay read them', async () 
   await mustEnd(relay(topic))
   await produce(jobs[1]!, to)
   await broker.admin((admin) =>
-    admin.deleteRecords({ topics: [{ name: topic, partitions: [{ partition: 0, offset: -1n }] }] }))
+    admin.deleteRecords({ topics: [{ name: topic, partitions: [{ partition: 0, offset: -1n }] }] }),
+  )
   await produce(jobs[2]!, to)
   const relaying = relay(topic)
   await mustEnd(relaying)
@@ -345,7 +421,7 @@ it('continues after messages that expired before the relay read them', async () 
   expect(expectRows(join(relayedTo(), jobs[2]!.run), jobs[2]!).size).toBe(SMALL.metrics)
 })
 
-it('reports a wrong listener at the start, and syncs to the corrected address', async () => {
+it('reports a wrong listener at the start, and syncs to the corrected address', FULL, async () => {
   const env = { RANKZERO_KAFKA_TOPIC: 'corrected' }
   const trained = await place.run(TRAIN, { ...env, RANKZERO_KAFKA_BROKERS: broker.closed })
   expect(trained.stderr).toMatch(/kafka.*check the TLS and SASL settings/)

@@ -3,7 +3,6 @@ import { dirname } from 'node:path'
 import { expect, test } from 'vitest'
 import { bundled, simulate } from './kit.ts'
 import { MUTATIONS } from './mutations.ts'
-import { from } from '../setup/tier.ts'
 
 /** Seeds that a mutation may live through: most die within ten. */
 const SEEDS_MAX = 400
@@ -19,10 +18,7 @@ test('each is in a place that is still there', () => {
   expect(lost).toEqual([])
 })
 
-/** Each is a bundle of its own, so CI tries one in three. */
-const cases = MUTATIONS.map((mutation, i) => ({ mutation, tier: from(i % 3 === 0 ? 'long' : 'full') }))
-
-for (const { mutation, tier } of cases) test(`${mutation.file}: ${mutation.what}`, tier, async () => {
+test.each(MUTATIONS)('$file: $what', async (mutation) => {
   const file = await bundled(mutation)
   try {
     const { knobs, seed = 1 } = mutation
