@@ -21,6 +21,8 @@ const frame = { file: '/src/train.py', line: 47, function: 'forward' }
 interface End {
   records?: object[]
   os?: ProcessFacts
+  /** 1 if it has called `init()`. */
+  logging?: number
 }
 
 const raises = (error: object, at: number, more: object = {}): object => ({
@@ -93,7 +95,7 @@ class Job {
     const { name, at } = this.#start
     for (let rank = 0; this.#hasProbes && rank < this.#size; rank++) {
       if (this.#known.has(rank)) continue
-      const { records = [], os } = this.#ends.get(rank) ?? {}
+      const { records = [], os, logging = 0 } = this.#ends.get(rank) ?? {}
       const place = {
         host: `node${Math.floor(rank / this.ranksPerNode)}`,
         pid: 100 + rank,
@@ -102,7 +104,7 @@ class Job {
       }
       const identity = { ...place, id: name + rank, role: DEFAULT_ROLE, start: name, startedAt: at }
       const lines = records.map((record, i): [number, string] => [i, JSON.stringify(record)])
-      const counters = { steps: 35, group: 2 }
+      const counters = { steps: 35, group: 2, logging }
       this.#engine.processes.observe({ identity, alive: !os, counters, os: os ?? {}, records: lines }, now)
     }
     const { findings, totals, problems } = this.#engine.check(now, final)
@@ -302,6 +304,27 @@ describe('no crash', () => {
       job.end(T + 300, { 0: fails(GLOO, T), 1: aborted ? killed('SIGKILL') : {} })
       expect(job.finish()).toEqual([])
     }
+  })
+})
+
+describe.each([{ exit: 1 }, { signal: 'SIGKILL' }])('a logging rank that is ended with %o', (os) => {
+  const ended: End = { os, logging: 1 }
+
+  it('after run.end(), as Ray does it, has not crashed', () => {
+    expect(verdict([ended, CLEAN], false)).toEqual([])
+    expect(verdict([ended], false)).toEqual([])
+  })
+
+  it('after run.end() is named if the job fails', () => {
+    expect(culprits(verdict([ended, fails(GLOO, T + 400)]))).toEqual([[0]])
+  })
+
+  it('with an open run is named, although the job recovers', () => {
+    const job = new Job(1)
+    const place = { rank: 0, host: 'node0', pid: 100, lastStep: 34, at: T }
+    job.failures.push({ ...place, exit: null, signal: null, ...os, cause: 'pidfd', recovered: true })
+    job.end(T + 300, { 0: ended })
+    expect(culprits(job.finish(false))).toEqual([[0]])
   })
 })
 

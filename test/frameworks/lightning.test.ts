@@ -16,7 +16,7 @@ ofEachAge('lightning', (scripts) => {
     await place.either(isSupervised, command, { DEVICES: String(RANKS) })
     expect(place.runs()).toHaveLength(1)
     expect(place.stepsOf('train/loss')).toEqual(onEach(RANKS, upTo(STEPS)))
-    expect(Object.keys(place.stepsOf('val/accuracy'))).toEqual(['0', '1', '2', '3'])
+    expect(Object.keys(place.stepsOf('val/accuracy'))).toEqual(upTo(RANKS).map(String))
     expect(place.status()).toMatchObject({ status: 'finished', project: 'digits', ranks: RANKS, failed: [] })
   })
 })

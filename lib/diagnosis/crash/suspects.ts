@@ -13,7 +13,10 @@ export interface Suspect {
   at: number
   /** Null while it is alive. */
   diedAt: number | null
-  /** False for an exception that may yet be caught, and for a process that vanished with no known status. */
+  /**
+   * False for an exception that may yet be caught, for a process that vanished with no known status, and for
+   * one that was killed after `run.end()`.
+   */
   isCertain: boolean
   /** The optimizer step in progress, counted by the process. Null if it has no optimizer. */
   step: number | null
@@ -97,13 +100,15 @@ export function suspectOfProcess(process: ObservedProcess, listed: Failure | und
   // The NCCL watchdog aborts the ranks that wait in vain.
   const isWatchdog = signal === 'SIGABRT' && (counters['group'] ?? 0) > 0
   const known = failure(at, undefined)
+  // The status lists every process that dies with an open run. Ray kills workers that have ended theirs.
+  const hasEndedRun = counters['logging'] === 1 && listed === undefined
   return {
     failure: known,
     // With a signal, the logger's exception is that of some thread, which the process outlived.
     blame: isWatchdog ? 'peer' : blameOf(signal === null ? known : { exit, signal }),
     at,
     diedAt,
-    isCertain: hasStatus,
+    isCertain: hasStatus && !hasEndedRun,
     step: hasOptimizer ? (counters['steps'] ?? 0) : null,
   }
 }
