@@ -48,7 +48,8 @@ if (pythonDir !== null && shimsAt >= 0 && !path.includes(pythonDir)) {
 
 /** Quick files share their workers, which saves starting one for each. A mocked module needs a new worker. */
 function projectOf(file: string): string {
-  if (file.includes('.alone.')) return 'alone'
+  // Framework tests expect no finding, and another file's load would make a rank a straggler.
+  if (file.includes('.alone.') || file.startsWith('test/frameworks/')) return 'alone'
   const isShared = tierOf(file) === 'quick' && !readFileSync(join(ROOT, file), 'utf8').includes('vi.mock(')
   return isShared ? 'shared' : 'isolated'
 }

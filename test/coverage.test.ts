@@ -59,7 +59,7 @@ it.each([
   ['even if processes die by `kill -9`', 'scenario/deaths'],
   ['Python 3.8 or newer', 'python/road.long'],
   ['torchrun, mpirun', 'launchers/jobs'],
-  ['horovodrun', 'launchers/examples'],
+  ['horovodrun', 'launchers/examples.alone'],
   ['a preempted job', 'launchers/preempted'],
   ['continues its run', 'scenario/resume-or-create'],
   ['in new [Kubernetes]', 'launchers/kubernetes'],

@@ -47,7 +47,7 @@ describe('rankzero run as the task of the launcher', () => {
 })
 
 describe('without rankzero run', () => {
-  // In CI, MPICH stands for the launchers that set PMI_RANK, and examples.test.ts has horovodrun.
+  // In CI, MPICH stands for the launchers that set PMI_RANK, and examples.alone.test.ts has horovodrun.
   for (const [name, launcher] of Object.entries(LAUNCHERS)) {
     it(`${name}: the workers make one run`, /^horovodrun|pmi2/.test(name) ? FULL : {}, () => oneRun(launcher))
   }
