@@ -12,6 +12,7 @@ import { DISK_ANSWER_MS, EXIT_TIMEOUT_MS, JOIN_TIMEOUT_MS } from '../../lib/base
 import { FOREIGN_HEAD_MS, PROGRAM_ANSWER_MS, SYNC_FULL_DISK_MS, SYNC_STALL_MS } from '../../lib/cli/limits.ts'
 import { CONFIG_FETCH_MS, KEY_COMMAND_MS } from '../../lib/config/limits.ts'
 import { END_LOOK_MS } from '../../lib/delivery/limits.ts'
+import { MLFLOW_REPEAT_PATIENCE_MS } from '../../lib/backend/mlflow/limits.ts'
 import { HTTP_CALL_MS, HTTP_ISSUER_MS, HTTP_RATE_MIN, HTTP_UNSENT_BYTES_MAX } from '../../lib/http/limits.ts'
 import {
   CANARY_MS, CONSOLE_DRAIN_MS, CONSOLE_STALL_MS, DAEMON_READY_MS, MEETING_GONE_MS, SLURM_ANSWER_MS,
@@ -180,6 +181,9 @@ const DAEMONS: Part = {
       'The final status is sent', 'test/comet/last-beat.test.ts'],
     ['Aggregator: a backend request', HTTP_CALL_MS + HTTP_ISSUER_MS, 'HTTP_CALL_MS + HTTP_ISSUER_MS',
       'It is retried with backoff', 'test/comet/http.full.test.ts'],
+    ['… a repeated batch of MLflow metrics', HTTP_CALL_MS + HTTP_ISSUER_MS + MLFLOW_REPEAT_PATIENCE_MS,
+      'HTTP_CALL_MS + HTTP_ISSUER_MS + MLFLOW_REPEAT_PATIENCE_MS', 'It is retried with backoff',
+      'test/backend/mlflow-repeat.test.ts'],
     ['… an upload whose last bytes are in socket buffers',
       HTTP_CALL_MS + HTTP_UNSENT_BYTES_MAX / HTTP_RATE_MIN + HTTP_ISSUER_MS,
       'HTTP_CALL_MS + HTTP_UNSENT_BYTES_MAX / HTTP_RATE_MIN + HTTP_ISSUER_MS',

@@ -7,7 +7,10 @@
  */
 import { dirname } from 'node:path'
 import type { BackendSettings } from '../../config/settings.ts'
-import { MLFLOW_AGE_MS, MLFLOW_BATCH_BYTES, MLFLOW_BATCH_METRICS } from './limits.ts'
+import { HTTP_CALL_MS, HTTP_ISSUER_MS } from '../../http/limits.ts'
+import {
+  MLFLOW_AGE_MS, MLFLOW_BATCH_BYTES, MLFLOW_BATCH_METRICS, MLFLOW_REPEAT_PATIENCE_MS,
+} from './limits.ts'
 import { AssetWriter } from '../asset-writer.ts'
 import { encoded, onIntegerSteps, pointsOf, type Point, type RankSeries } from '../core-series.ts'
 import type { Backend, BackendPlace, Capabilities, Encoded, Writer } from '../port.ts'
@@ -122,10 +125,11 @@ export const rootOf = (url: string): string => url.replace(/#.*$/, '').replace(/
 
 const can: Capabilities = {
   rowsMax: MLFLOW_BATCH_METRICS, valuesMax: MLFLOW_BATCH_METRICS, bytesMax: MLFLOW_BATCH_BYTES,
-  ageMs: MLFLOW_AGE_MS, amends: false,
+  ageMs: MLFLOW_AGE_MS, amends: false, sendMs: HTTP_CALL_MS + HTTP_ISSUER_MS + MLFLOW_REPEAT_PATIENCE_MS,
 }
 
 function metricWriter<Item>(run: MlflowRun, encode: (item: Item) => Encoded): Writer<Item> {
+  let patienceMs = 0
   return {
     can: { ...can, eager: true, ranks: true },
     encode,
@@ -138,7 +142,10 @@ function metricWriter<Item>(run: MlflowRun, encode: (item: Item) => Encoded): Wr
       const { id } = run
       if (id === null) return { is: 'later', message: 'the MLflow backend is not open' }
       if (bytes.length === 0) return { is: 'done' }
-      return (await run.send(logMetrics(id, Buffer.from(bytes).toString()), 'log-batch', signal)).outcome
+      const request = { ...logMetrics(id, Buffer.from(bytes).toString()), patienceMs }
+      const { outcome } = await run.send(request, 'log-batch', signal)
+      if (outcome.is !== 'later') patienceMs = outcome.is === 'unsure' ? MLFLOW_REPEAT_PATIENCE_MS : 0
+      return outcome
     },
     end: async () => ({ is: 'done' }),
   }

@@ -13,6 +13,12 @@ export const MLFLOW_TAG_CHARS_MAX = 5000
 export const MLFLOW_OLD_PARAM_CHARS_MAX = 250
 /** A value waits this long (ms) for others to share its call: seen within 3 s, with a slow server's call. */
 export const MLFLOW_AGE_MS = 1000
+/**
+ * Extra time (ms) for the response to a repeated batch. MLflow looks up each of its metrics, which takes
+ * longer as the run grows, and a request that timed out would be repeated forever. With HTTP_ANSWER_MS,
+ * it must not exceed OUTBOX_HANG_MS, after which `sync` gives up.
+ */
+export const MLFLOW_REPEAT_PATIENCE_MS = 45_000
 /** Parameters and tags that are new are told this often (ms) at most. */
 export const MLFLOW_TELL_MS = 2000
 /** The end of a run that leaves something behind waits so long (ms) to say at least that it is over. */
