@@ -28,11 +28,12 @@ export function launchViews(timeline: Timeline): { launches?: LaunchStatus[]; re
     ? []
     : byRole
         .flat()
-        .map(({ role, order, worldSize, members: [first] }) => ({
+        .map(({ role, order, worldSize, members }) => ({
           role,
           launch: order + 1,
           ranks: worldSize,
-          startedAt: first!.started,
+          // Processes join in any order, and the earliest may have logged before the others started.
+          startedAt: members.reduce((earliest, { started }) => Math.min(earliest, started), Infinity),
         }))
         .sort((a, b) => a.startedAt - b.startedAt)
         .slice(-LAUNCHES_SHOWN_MAX)

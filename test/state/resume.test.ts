@@ -72,6 +72,18 @@ describe('launches', () => {
     expect(launchViews(desk.state.timeline).launches).toMatchObject([{ ranks: 4 }, { launch: 2, ranks: 2 }])
   })
 
+  test('a launch starts with its earliest process, whichever joins first', () => {
+    const desk = newDesk()
+    for (const launch of [launchOf(2, 1000), launchOf(2, 2000).reverse()]) {
+      for (const one of launch) desk.join(one.train(0, 3, loss(1))).take(one)
+      for (const one of launch) desk.end(one).decide()
+    }
+    expect(launchViews(desk.state.timeline).launches).toMatchObject([
+      { startedAt: 1000 },
+      { startedAt: 2000 },
+    ])
+  })
+
   test('a ledger of an earlier version keeps replacing values by rank', () => {
     const desk = newDesk()
     desk.isLegacy = true
