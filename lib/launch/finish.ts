@@ -24,9 +24,10 @@ import type { BackendStatus, Failure, RunStatus } from '../record/run-status.ts'
 /**
  * Until the session of the run has ended, at most `timeoutMs`; shows what is still on its way.
  * `runDir` null within the time that it is given: no aggregator is known, so there is nothing to wait for.
+ * `isJoined`: this job did not open the run, so its status may still show the end of an earlier job.
  */
 export async function awaitEnd(
-  runDir: (ms: number) => Promise<string | null>, timeoutMs: number, meeting?: string,
+  runDir: (ms: number) => Promise<string | null>, timeoutMs: number, meeting?: string, isJoined = false,
 ): Promise<RunStatus | null> {
   const begun = monotonicMs()
   const left = (): number => timeoutMs - (monotonicMs() - begun)
@@ -40,6 +41,7 @@ export async function awaitEnd(
       // At least a moment: a run that has ended by now is told as such.
       const seen = await watch.look(Math.max(left(), END_LOOK_MS))
       status = parseJson<RunStatus>(seen ?? '') ?? status
+      if (isJoined && isEarlierEnd(status)) status = null
       if (status?.state === 'ended' || left() <= 0 || isLeftToOthers(status, meeting)) return status
       isTold ||= tellAgent(status)
       const points = plural(status?.books.pending ?? 0, 'point')
@@ -55,8 +57,14 @@ export async function awaitEnd(
 }
 
 /** This job has delivered everything, and other jobs keep the run open. */
-function isLeftToOthers(status: RunStatus | null, meeting: string | undefined): boolean {
-  if (meeting === undefined || status?.liveJobs?.includes(meeting) !== false) return false
+const isLeftToOthers = (status: RunStatus | null, meeting: string | undefined): boolean =>
+  meeting !== undefined && status?.liveJobs?.includes(meeting) === false && listsThisProcess(status)
+
+/** The run ended before this supervisor's first record arrived. */
+export const isEarlierEnd = (status: RunStatus | null): boolean =>
+  status?.state === 'ended' && !listsThisProcess(status)
+
+function listsThisProcess(status: RunStatus): boolean {
   const self = { host: hostname(), pid: process.pid, procStart: procStart(process.pid) }
   return status.processes.some(({ host, pid, procStart: start }) =>
     host === self.host && pid === self.pid && start === self.procStart)

@@ -21,7 +21,9 @@ import {
 import { startAgent, watchDaemons, type DaemonPlace } from './daemons.ts'
 import { EventLog, type Sizes } from './events.ts'
 import { FindingPrinter } from './findings.ts'
-import { awaitDelivered, awaitEnd, isUnused, removeUnused, report, reportLeft } from './finish.ts'
+import {
+  awaitDelivered, awaitEnd, isEarlierEnd, isUnused, removeUnused, report, reportLeft,
+} from './finish.ts'
 import { meetingAside } from './meeting.ts'
 import type { Run } from './open.ts'
 import { plural, say } from '../base/terminal.ts'
@@ -139,7 +141,8 @@ export class Job {
       onLook: () => this.printFindings(),
       ended: async () => {
         const dir = await this.runDir()
-        return dir !== null && (await jsonAside<RunStatus>(statusPath(dir)))?.state === 'ended'
+        const status = dir === null ? null : await jsonAside<RunStatus>(statusPath(dir))
+        return status?.state === 'ended' && !(run.joined && isEarlierEnd(status))
       },
     })
   }
@@ -214,7 +217,7 @@ export class Job {
     const left = (): number => Math.max(0, until - monotonicMs())
     const { run, options: { dir }, signal, failedBefore } = this
     const later = [...this.runs.later.values()]
-    const status = await awaitEnd((ms) => this.runDir(ms), left(), run.meeting)
+    const status = await awaitEnd((ms) => this.runDir(ms), left(), run.meeting, run.joined)
     const own = later.length > 0 ? [] : exits
     const { lockless = false } = run
     const name = run.run ?? this.named ?? ''

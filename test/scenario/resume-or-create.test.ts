@@ -1,7 +1,10 @@
 /** Jobs that continue a run by its key or after a Slurm requeue, and jobs that join one with a role. */
-import { readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { afterEach, beforeEach, expect, it } from 'vitest'
+import { elect, headLockName } from '../../lib/lock/election.ts'
+import { meetingOfRun } from '../../lib/rank/index.ts'
 import { Place, until, type Ended } from './harness.ts'
 
 let place: Place
@@ -106,6 +109,19 @@ it('runs two jobs that start at the same moment one after the other', async () =
   const job = (): Promise<string> => printed(place.run([...KEYED, '--on-collision', 'wait', '--', ...TRAIN]))
   expect((await Promise.all([job(), job()])).sort()).toEqual(['False None', 'True 1'])
   expect(place.runs()).toHaveLength(1)
+  expect(steps('loss')).toEqual([0, 1, 2, 3])
+}, 120_000)
+
+it('waits for its own data when the previous aggregator is still exiting', async () => {
+  await printed(place.run([...KEYED, '--', ...TRAIN]))
+  // An exiting aggregator gives up the run first, and its election last.
+  const name = headLockName(meetingOfRun(place.runs()[0]!, process.getuid!()))
+  const election = await until('the election', 60_000, () => elect(place.locks, name))
+  const second = place.run([...KEYED, '--', 'sh', '-c', 'python3 train.py; touch trained'])
+  await until('the training', 60_000, () => existsSync(join(place.root, 'trained')))
+  expect(await Promise.race([second, sleep(1000, 'waiting')])).toBe('waiting')
+  election.release()
+  expect(await printed(second)).toBe('True 1')
   expect(steps('loss')).toEqual([0, 1, 2, 3])
 }, 120_000)
 
