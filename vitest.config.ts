@@ -22,7 +22,8 @@ class SlowFirst extends BaseSequencer {
       if (projectOf(file) === 'shared') return 100
       return (folder < 0 ? folders.length : folder) - 100 * TIERS.indexOf(tierOf(file))
     }
-    return (await super.sort(specs)).sort((a, b) => place(a) - place(b))
+    const places = new Map(specs.map((spec) => [spec, place(spec)]))
+    return (await super.sort(specs)).sort((a, b) => places.get(a)! - places.get(b)!)
   }
 }
 

@@ -41,8 +41,8 @@ it('hosts have a name, boot id and shared memory of their own, and can be cut of
 
   // A daemon that left its parent goes with its host.
   await say(1, 'setsid sleep 4321 > /dev/null 2>&1 &')
-  const [daemon] = net.pids(1, 'sleep 4321')
-  expect(daemon).toBeDefined()
+  // While a process replaces its program, its command line is empty.
+  const daemon = await until('the daemon', 5000, () => net.pids(1, 'sleep 4321')[0])
   net.dispose()
   expect((await server.ended).signal).toBe('SIGKILL')
   await until('the daemon to go', 5000, () => !existsSync(`/proc/${daemon}/exe`))
