@@ -286,15 +286,19 @@ function secondWriter(path: string, cause: unknown): RankzeroError {
     'stop this aggregator; the other one holds the run', { cause, detail: { path } })
 }
 
-/** Magic numbers of statfs(2): NFS, Lustre, GPFS, SMB, CIFS, SMB2, BeeGFS, Ceph, AFS, 9p, FUSE. */
-const NETWORK = new Set([
-  0x6969, 0x0bd00bd0, 0x47504653, 0x517b, 0xff534d42, 0xfe534d42, 0x19830326, 0x00c36400, 0x5346414f,
-  0x01021997, 0x65735546,
+/**
+ * Magic numbers of statfs(2) for file systems that only one host can mount: ext2 to ext4, XFS, Btrfs, ZFS,
+ * F2FS, bcachefs, JFS, tmpfs, ramfs and overlayfs. New cluster file systems appear more often than these.
+ */
+const LOCAL = new Set([
+  0xef53, 0x58465342, 0x9123683e, 0x2fc12fc1, 0xf2f52010, 0xca451a4e, 0x3153464a, 0x01021994, 0x858458f6,
+  0x794c7630,
 ])
 
+/** True unless the file system is known to be local. */
 export function isNetwork(directory: string): boolean {
   try {
-    return NETWORK.has(statfsSync(directory).type)
+    return !LOCAL.has(statfsSync(directory).type >>> 0)
   } catch {
     return false // The directory is not there: opening will say so.
   }
