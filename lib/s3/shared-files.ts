@@ -2,6 +2,7 @@
 import { join } from 'node:path'
 import { errnoOf, messageOf, RankzeroError } from '../base/errors.ts'
 import { readPlain } from '../base/files.ts'
+import { parseIni } from '../config/core-configparser.ts'
 import { CONFIG_BYTES_MAX } from '../config/limits.ts'
 import { decodeText } from '../record/decode.ts'
 
@@ -57,14 +58,39 @@ export async function readProfile(files: SharedFiles): Promise<Profile> {
 async function parse(files: SharedFiles, saved: Map<string, Buffer>): Promise<Record<string, Profile>> {
   const { externalDataInterceptor, parseKnownFiles } = await import('@smithy/core/config')
   for (const [path, bytes] of saved) {
-    // The SDK would silently skip UTF-16, and what the AWS CLI also takes: `NAME = value` and `name: value`.
-    const text = decodeText(bytes)
-      .replace(/\r(?!\n)/g, '\n')
-      .replace(/^([ \t]*\w+[ \t]*)[=:]/gm, (_, name: string) => `${name.toLowerCase()}=`)
-    if (text === bytes.toString()) delete externalDataInterceptor.getFileRecord()[path]
+    const text = plainForm(path, bytes)
+    // The user's program may have the SDK too, and should go on reading an ordinary file by itself.
+    const isPlain = essenceOf(text) === essenceOf(bytes.toString())
+    if (isPlain) delete externalDataInterceptor.getFileRecord()[path]
     else externalDataInterceptor.interceptFile(path, text)
   }
   return parseKnownFiles(files)
+}
+
+const essenceOf = (text: string): string =>
+  text
+    .split(/\r?\n/)
+    .filter((line) => !/^[ \t]*([#;].*)?$/.test(line))
+    .map((line) => line.replace(/ ?= ?/, '='))
+    .join('\n')
+
+/**
+ * The file as botocore reads it, in a form that the SDK reads alike. The SDK skips every line that it does
+ * not understand, and if that is a header, it adds the following keys to the previous profile.
+ */
+function plainForm(path: string, bytes: Buffer): string {
+  const { sections, problem } = parseIni(decodeText(bytes))
+  if (problem !== null) {
+    throw new RankzeroError('CONFIG', `${path} cannot be read: ${problem}`, 'correct or remove that line')
+  }
+  sections.delete('DEFAULT')
+  const lines = [...sections].flatMap(([name, options]) => [
+    `[${name.replace(/^(profile|sso-session|services)\s+(.*\S)\s*$/, '$1 $2')}]`,
+    ...[...options].map(
+      ([key, value]) => `${key}=${value.replaceAll(/\n\[.*/g, '').replaceAll('\n', '\n  ')}`,
+    ),
+  ])
+  return lines.join('\n')
 }
 
 function readShared(path: string, name: string): Buffer {

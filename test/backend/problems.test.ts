@@ -121,7 +121,7 @@ describe('W&B', () => {
   it("reads the settings file of the working directory before the user's", () => {
     const env = home({
       '.config/wandb/settings': '[default]\nbase_url = http://host:8080\nentity = own\n',
-      'work/wandb/settings': '[default]\nentity = team\nmode = offline\n',
+      'work/wandb/settings': '[default]\nEntity = team\nmode: offline\n',
     })
     expect([storedSetting('base_url', env), storedSetting('entity', env)]).toEqual([
       'http://host:8080',

@@ -156,6 +156,21 @@ test.each(['utf8', 'utf16le'] as const)('%s files are read, and again when they 
   expect(await signer()).toBe('new')
 })
 
+test.each(['[admin]# not for jobs', '[admin] not for jobs', '[admin];'])(
+  'the keys below %s do not replace those of the previous profile',
+  async (header) => {
+    const { write, signer } = await machine({ AWS_PROFILE: 'keys' })
+    write('.aws/credentials', `${CREDENTIALS}\n${header}\naws_access_key_id=other\naws_secret_access_key=c`)
+    expect(await signer()).toBe('of-file')
+  },
+)
+
+test('a file that the AWS CLI refuses is refused with its line', async () => {
+  const { write, signer } = await machine({ AWS_PROFILE: 'keys' })
+  write('.aws/credentials', `${CREDENTIALS}\n[admin\naws_access_key_id=other\naws_secret_access_key=c`)
+  await expect(signer()).rejects.toThrow(/credentials cannot be read: line 4 is neither/)
+})
+
 test.each([
   [{ AWS_EC2_METADATA_DISABLED: 'true' }, 'no S3 credentials'],
   [{ ...KEYS, AWS_PROFILE: 'absent' }, 'profile "absent"'],

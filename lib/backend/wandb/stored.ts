@@ -3,9 +3,10 @@ import { existsSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { readPlain } from '../../base/files.ts'
-import { entriesOf } from '../../config/ini.ts'
+import { optionOf, parseIni } from '../../config/core-configparser.ts'
 import { CONFIG_BYTES_MAX } from '../../config/limits.ts'
 import { decodeText } from '../../record/decode.ts'
+import { passwordIn } from './core-netrc.ts'
 
 type Env = NodeJS.ProcessEnv
 
@@ -34,8 +35,8 @@ export function storedSetting(name: 'base_url' | 'entity' | 'project' | 'mode', 
     join(root, existsSync(join(root, '.wandb')) ? '.wandb' : 'wandb'),
     pathIn(env, env['WANDB_CONFIG_DIR'] || '~/.config/wandb'),
   ]
-  const values = folders.map(
-    (folder) => entriesOf(textOf(join(folder, 'settings')), 'settings').get(`[default] ${name}`)?.raw,
+  const values = folders.map((folder) =>
+    optionOf(parseIni(textOf(join(folder, 'settings'))), 'default', name),
   )
   return values.find(Boolean) ?? ''
 }
@@ -44,17 +45,5 @@ export function storedSetting(name: 'base_url' | 'entity' | 'project' | 'mode', 
 export function netrcKey(machine: string, env: Env): string {
   const usual = ['.netrc', '_netrc'].map((name) => join(homeOf(env), name))
   const path = env['NETRC'] ? pathIn(env, env['NETRC']) : usual.find((one) => existsSync(one))
-  const words = (path === undefined ? '' : textOf(path)).replace(/^\s*#.*$/gm, '').match(/"[^"]*"|\S+/g) ?? []
-  const passwords = new Map<string | null, string>()
-  let host: string | null = ''
-  for (let at = 0; at < words.length; at++) {
-    const word = words[at]
-    if (word === 'default') host = null
-    else if (['machine', 'login', 'user', 'account', 'password'].includes(word!)) {
-      const value = (words[++at] ?? '').replace(/^"(.*)"$/, '$1')
-      if (word === 'machine') host = value
-      else if (word === 'password') passwords.set(host, value)
-    }
-  }
-  return passwords.get(machine) ?? passwords.get(null) ?? ''
+  return path === undefined ? '' : passwordIn(textOf(path), machine)
 }
