@@ -23,16 +23,19 @@ export function csvCell(value: unknown): string {
 }
 
 /** Quotes that do not enclose a whole cell are text, so that no row of a hand-written file is lost. */
-const CELL = /(?:"([^"]*(?:""[^"]*)*)"|([^,\r\n]*))(,|\r\n?|\n|$)/gy
+const cellsOf = (delimiter: Delimiter): RegExp =>
+  new RegExp(`(?:"([^"]*(?:""[^"]*)*)"|([^${delimiter}\\r\\n]*))(${delimiter}|\\r\\n?|\\n|$)`, 'gy')
+
+export type Delimiter = ',' | ';' | '\t'
 
 /** The first rows, less the apostrophes that keep formulas text. A line that has no end is left out. */
-export function csvRows(text: string, most: number): string[][] {
+export function csvRows(text: string, most: number, delimiter: Delimiter = ','): string[][] {
   const rows: string[][] = []
   let row: string[] = []
-  for (const [, quoted, plain = '', end] of text.matchAll(CELL)) {
+  for (const [, quoted, plain = '', end] of text.matchAll(cellsOf(delimiter))) {
     const cell = quoted?.replaceAll('""', '"') ?? plain
     row.push(cell.startsWith("'") && FORMULA.test(cell) ? cell.slice(1) : cell)
-    if (end === ',') continue
+    if (end === delimiter) continue
     if (end === '' || rows.push(row) === most) break
     row = []
   }

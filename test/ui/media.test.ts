@@ -68,6 +68,18 @@ test.each([
   expect(tableOf(bytes, true)).toEqual({ head: ['name', 'loss'], rows, isNumeric: [false, true] })
 })
 
+test.each([
+  ['semicolons', 'name;loss\n"a;b";0,5\nc,d;0,25\n'],
+  ['semicolons and a comma in the header', 'name, full;loss\n"a;b";0,5\nc,d;0,25\n'],
+  ['the separator line of Excel', 'sep=;\r\nname;loss\r\n"a;b";0,5\r\nc,d;0,25\r\n'],
+  ['tabs', 'name\tloss\na;b\t0.5\nc,d\t0.25\n'],
+  ['commas', 'name;full,loss\na;b,0.5\n"c,d",0.25\n'],
+])('a table with %s has two columns, and sorts by number', (_, text) => {
+  const table = tableOf(Buffer.from(text), true)
+  expect(table.isNumeric).toEqual([false, true])
+  expect(sortedRows(table, { column: 1, isDescending: false }).map(([name]) => name)).toEqual(['c,d', 'a;b'])
+})
+
 test('no row is lost to a stray quote or a missing header, and a cut row is not shown', () => {
   expect(tableOf(Buffer.from('size\n5" disk\n"a"b\n3\n'), true).rows).toEqual([['5" disk'], ['"a"b'], ['3']])
   expect(tableOf(Buffer.from('5,6\n7,8\n'), true).rows).toHaveLength(2)
