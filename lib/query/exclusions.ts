@@ -26,8 +26,11 @@ export function* exclusionsIn(
 ): Generator<Exclusion[]> {
   const groups = new Map(families.map((family) => [family, groupsOf(family, history)]))
   const wanted = [...groups.values()].flat().map((metrics) => metrics[0]!)
+  // Without a limit on its steps, each part would read all later records only to discard them.
+  let width = Infinity
   for (let from = first; from <= last && from < Infinity;) {
-    const collector = new Collector(wanted, history.members, { from, to: last + 1, bytesMax })
+    const to = Math.min(last + 1, from + width)
+    const collector = new Collector(wanted, history.members, { from, to, bytesMax })
     const reading = collect(ledger, history, collector)
     while (reading.next().done !== true);
     yield families.flatMap((family) => {
@@ -39,7 +42,9 @@ export function* exclusionsIn(
           byProcess(order, supersededAfterMerge(order, metrics[0]!, history, marks), metrics),
         )
     })
-    from = collector.upTo
+    const isEmpty = families.every((family) => collector.of(family).length === 0)
+    width = collector.upTo < to ? collector.upTo - from : isEmpty ? Infinity : 2 * width
+    from = Math.min(collector.upTo, to)
   }
 }
 
