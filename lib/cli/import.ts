@@ -44,7 +44,9 @@ async function importAll(paths: string[], flags: Flags, exit: Exit): Promise<voi
     say(printable(text))
     exit(1)
   }
-  for await (const one of importPaths(paths, { dir: dirOf(flags), project: project ?? '', onProblem })) {
+  const onSkipped = (text: string): void => say(printable(`skipped: ${text}`))
+  const options = { dir: dirOf(flags), project: project ?? '', onProblem, onSkipped }
+  for await (const one of importPaths(paths, options)) {
     found++
     const outcome = one.result === 'unchanged' ? one.result : `${one.result} ${plural(one.points, 'point')}`
     const line =

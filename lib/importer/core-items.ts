@@ -7,7 +7,8 @@ export type Tree = Record<string, unknown>
 const ITEM = { key: 1, nestedKey: 2, json: 16 } as const
 /** A history item may hold its value in one of these fields instead. */
 const TYPED = { none: 3, boolean: 4, integer: 5, number: 6, text: 7, json: 8 } as const
-const STRING_OR_NONFINITE = /"[^"\\]*(?:\\.[^"\\]*)*"|-?Infinity|NaN/g
+const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|-?Infinity|NaN|-?\d[\d.e+-]*/gi
+const NEEDS_QUOTES = /NaN|Infinity|(?<![.\d])\d{16}/
 
 export const isTree = (value: unknown): value is Tree =>
   typeof value === 'object' && value !== null && !Array.isArray(value)
@@ -15,11 +16,16 @@ export const isTree = (value: unknown): value is Tree =>
 /** Without a prototype, so that any key is only a key. */
 export const newTree = (): Tree => Object.create(null) as Tree
 
-/** Python's JSON, whose NaN and infinities become strings. */
-export function parseJson(text: string): unknown {
-  const quote = (token: string): string => (token.startsWith('"') ? token : `"${token}"`)
+/**
+ * Python's JSON, whose NaN and infinities become strings. So do integers that a double cannot hold, as in
+ * `run.params()`, unless `isMetric`.
+ */
+export function parseJson(text: string, isMetric = false): unknown {
+  const isTooLong = (token: string): boolean => /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token))
+  const quote = (token: string): string =>
+    /^-?[IN]/.test(token) || (!isMetric && isTooLong(token)) ? `"${token}"` : token
   try {
-    return JSON.parse(/NaN|Infinity/.test(text) ? text.replace(STRING_OR_NONFINITE, quote) : text)
+    return JSON.parse(NEEDS_QUOTES.test(text) ? text.replace(TOKEN, quote) : text)
   } catch {
     throw new Malformed('a value is not valid JSON')
   }
@@ -31,9 +37,9 @@ export function pathOf(item: Message): string[] {
   return [...path.slice(0, IMPORT_DEPTH_MAX - 1), path.slice(IMPORT_DEPTH_MAX - 1).join('/')]
 }
 
-export function valueOf(item: Message): unknown {
-  if (item.has(ITEM.json)) return parseJson(item.text(ITEM.json))
-  if (item.has(TYPED.json)) return parseJson(item.text(TYPED.json))
+export function valueOf(item: Message, isMetric = false): unknown {
+  if (item.has(ITEM.json)) return parseJson(item.text(ITEM.json), isMetric)
+  if (item.has(TYPED.json)) return parseJson(item.text(TYPED.json), isMetric)
   if (item.has(TYPED.text)) return item.text(TYPED.text)
   const field = [TYPED.boolean, TYPED.integer, TYPED.number].find((one) => item.has(one))
   return field === undefined ? null : item.number(field)

@@ -7,6 +7,7 @@ import { fencePath, readJson } from '../lock/meeting.ts'
 import { listRuns, type FoundRun } from '../reader/find-run.ts'
 import { Report } from './core-report.ts'
 import { findAgain } from './find.ts'
+import { isCopyOf } from './prefixes.ts'
 import { readFile } from './records.ts'
 import type { Format, Source, SourceFile } from './types.ts'
 import { IMPORT_TERM } from './writer.ts'
@@ -23,19 +24,24 @@ export const importedRuns = (parent: string): ImportedRun[] =>
     return source !== null && Array.isArray(source.files) ? [{ ...found, source }] : []
   })
 
-const includes = (all: Source, part: Source): boolean =>
-  part.files.every(({ id }) => all.files.some((file) => file.id === id))
-
 /** Event directories that were copied and then continued separately share files, but are different runs. */
 export function earlierRunOf(source: Source, runs: readonly ImportedRun[]): ImportedRun | undefined {
   const candidates = runs.filter((run) => run.source.format === source.format)
   if (source.format === 'wandb') {
-    const fields = ['entity', 'project', 'key'] as const
-    return candidates.find((run) => fields.every((field) => run.source[field] === source[field]))
+    const same = candidates.filter(
+      (run) => run.source.project === source.project && run.source.key === source.key,
+    )
+    // A file does not name the default entity.
+    const possible = same.filter((run) => run.source.entity === '' || source.entity === '')
+    const only = same.length === 1 ? possible[0] : undefined
+    return same.find((run) => run.source.entity === source.entity) ?? only
   }
+  const { files } = source
   return (
-    candidates.find((run) => includes(run.source, source)) ??
-    candidates.find((run) => includes(source, run.source))
+    candidates.find((run) =>
+      files.every((file) => run.source.files.some((known) => isCopyOf(file, known))),
+    ) ??
+    candidates.find((run) => run.source.files.every((known) => files.some((file) => isCopyOf(file, known))))
   )
 }
 
@@ -52,10 +58,8 @@ function growthOf(format: Format, file: SourceFile, earlier: SourceFile): number
  */
 export function updateOf(source: Source, earlier: ImportedRun): Source | null {
   const { format } = source
-  const known = new Map(earlier.source.files.map((file) => [file.id, file]))
-  const growths = source.files.map((file) =>
-    known.has(file.id) ? growthOf(format, file, known.get(file.id)!) : 1,
-  )
+  const before = source.files.map((file) => earlier.source.files.find((known) => isCopyOf(file, known)))
+  const growths = source.files.map((file, at) => (before[at] ? growthOf(format, file, before[at]) : 1))
   if (growths.every((growth) => growth <= 0)) return null
   const refuse = (why: string): RankzeroError =>
     new RankzeroError(
@@ -64,18 +68,18 @@ export function updateOf(source: Source, earlier: ImportedRun): Source | null {
       'import the source into another --dir, or delete the run and import it again',
     )
   if (wasContinued(earlier.dir)) throw refuse('it was resumed after the import')
-  const files = new Map(source.files.map((file) => [file.id, file]))
-  for (const file of known.values()) {
-    if ((growths[source.files.findIndex(({ id }) => id === file.id)] ?? -1) >= 0) continue
-    const again = findAgain(format, file)
-    if (again === null || growthOf(format, again, file) < 0) {
-      throw refuse(`its file ${file.path} is now missing or incomplete`)
+  const files = [...source.files]
+  for (const known of earlier.source.files) {
+    const at = before.indexOf(known)
+    if (at >= 0 && growths[at]! >= 0) continue
+    const again = findAgain(format, known)
+    if (again === null || growthOf(format, again, known) < 0) {
+      throw refuse(`its file ${known.path} is now missing or incomplete`)
     }
-    files.set(file.id, again)
+    files[at < 0 ? files.length : at] = again
   }
-  const all = [...files.values()]
-  if (format === 'wandb') all.sort((a, b) => a.startedAt - b.startedAt)
-  return { ...earlier.source, path: source.path, files: all }
+  if (format === 'wandb') files.sort((a, b) => a.startedAt - b.startedAt)
+  return { ...earlier.source, entity: earlier.source.entity || source.entity, path: source.path, files }
 }
 
 export function wasContinued(dir: string): boolean {

@@ -15,7 +15,7 @@ import { elect, writeJson } from '../lock/index.ts'
 import { editsPath, lockEdits } from '../reader/edits.ts'
 import { runIdOf } from '../record/run-id.ts'
 import type { Skipped } from './core-report.ts'
-import { findSources, type OnProblem } from './find.ts'
+import { findSources, type Listeners } from './find.ts'
 import {
   earlierRunOf,
   importedRuns,
@@ -31,13 +31,11 @@ import { IMPORT_TERM, RunWriter, startOf, type Destination } from './writer.ts'
 
 export { skippedText } from './core-report.ts'
 
-export interface ImportOptions {
+export interface ImportOptions extends Listeners {
   /** The directory that contains the runs. */
   dir: string
   /** For runs whose source names no project. */
   project: string
-  /** Called for each file or run that cannot be imported. The others still are. */
-  onProblem: OnProblem
 }
 
 export interface ImportResult {
@@ -63,7 +61,7 @@ export async function* importPaths(
   options: ImportOptions,
 ): AsyncGenerator<ImportResult> {
   const { dir: parent, onProblem } = options
-  const sources = findSources(paths, onProblem)
+  const sources = findSources(paths, options)
   if (sources.length === 0) return
   const work = join(parent, `.import-${process.getuid?.() ?? 0}`)
   const staging = join(work, 'run')
@@ -107,7 +105,7 @@ async function importSource(
   place: Pick<Destination, 'parent' | 'staging'> & { work: string; project: string },
 ): Promise<ImportResult> {
   const earlier = earlierRunOf(found, runs)
-  const run = earlier?.run ?? newRunId(found)
+  const run = earlier?.run ?? newRunId(found, place.parent)
   const dir = earlier?.dir ?? join(place.parent, run)
   const about = { run, dir, source: found.path, format: found.format }
   const source = earlier === undefined ? found : updateOf(found, earlier)
@@ -137,9 +135,14 @@ async function replaceRun(
   }
 }
 
-function newRunId(source: Source): string {
-  const digest = createHash('sha256').update(source.files.map(({ id }) => id).join())
-  return runIdOf(startOf(source), digest.digest('hex').slice(0, 6))
+function newRunId(source: Source, parent: string): string {
+  const hash = createHash('sha256').update(source.files.map(({ id }) => id).join())
+  // Sources that begin alike have the same digest.
+  for (;;) {
+    const run = runIdOf(startOf(source), hash.copy().digest('hex').slice(0, 6))
+    if (!existsSync(join(parent, run))) return run
+    hash.update('+')
+  }
 }
 
 async function write(source: Source, destination: Destination, project: string): Promise<Written> {

@@ -12,6 +12,8 @@ export const IMPORT_BATCH_VALUES = 131_072
 export const IMPORT_BATCH_BYTES = MiB
 /** Metrics per record. A wider history row is split, so that its list of names fits a batch. */
 export const IMPORT_ROW_NAMES_MAX = 1024
+/** Digests of a file are stored at lengths that grow by this factor. An older copy is verified up to one. */
+export const IMPORT_PREFIX_GROWTH = 1.125
 /** Kinds of skipped data, and warnings, that are listed per run. Further ones are only counted. */
 export const IMPORT_LISTED_MAX = 50
 /** Names that are shown for each kind of skipped data, and characters of each. */

@@ -6,6 +6,7 @@ import { openPlain } from '../base/files.ts'
 import { Malformed, Message } from '../backend/core-proto-read.ts'
 import type { Report } from './core-report.ts'
 import { IMPORT_READ_BYTES, IMPORT_RECORD_BYTES_MAX } from './limits.ts'
+import { prefixesOf } from './prefixes.ts'
 import type { Format, SourceFile } from './types.ts'
 
 type OnDamage = (problem: string) => void
@@ -129,6 +130,7 @@ export function readFile(
   take: (message: Message) => void,
 ): void {
   const readable = { bytes: 0, isWhole: true }
+  let undamagedBytes = 0
   const warn = (problem: string): void => {
     readable.isWhole = false
     report.warn(`${file.path} ${problem}`)
@@ -137,6 +139,7 @@ export function readFile(
     recordsOf(format, file, warn),
     (message, data) => {
       readable.bytes += data.length
+      if (readable.isWhole) undamagedBytes += HEADER_BYTES + data.length + FOOTER_BYTES
       take(message)
     },
     (error) => {
@@ -145,4 +148,5 @@ export function readFile(
     },
   )
   file.readable = readable
+  if (format === 'tensorboard') file.prefixes = prefixesOf(file.path, undamagedBytes)
 }

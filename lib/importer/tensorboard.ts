@@ -1,17 +1,16 @@
 /** Imports TensorBoard event files (tensorboard/compat/proto: event.proto and summary.proto). */
 import type { Message } from '../backend/core-proto-read.ts'
+import { EVENT, SUMMARY_VALUE, VALUE } from './core-event-fields.ts'
 import { numbersOf, stringsOf } from './core-tensor.ts'
-import { findInRecords, readFile, recordsOf } from './records.ts'
+import { IMPORT_ROW_NAMES_MAX } from './limits.ts'
+import { readFile } from './records.ts'
+import { nameOf, Restarts } from './restarts.ts'
 import type { Source, SourceFile } from './types.ts'
 import type { RunWriter } from './writer.ts'
 
-export const EVENT = { wallTime: 1, step: 2, summary: 5, sessionLog: 7 } as const
-export const SUMMARY_VALUE = 1
-export const VALUE = { tag: 1, simple: 2, image: 4, histogram: 5, audio: 6, tensor: 8, metadata: 9 } as const
 const HISTOGRAM = { min: 1, max: 2, sum: 4, squares: 5, limits: 6, counts: 7 } as const
 /** Of Summary.Image and Summary.Audio. */
 const ENCODED = 4
-const SESSION_START = 1
 const HPARAMS = { start: 3, end: 4, failure: 2 } as const
 const UNSUPPORTED_EVENTS = [
   [4, 'graphs'],
@@ -22,60 +21,43 @@ const UNSUPPORTED_EVENTS = [
 
 /** Returns the exit status. */
 export function importEvents({ files }: Source, writer: RunWriter): number {
-  const importer = new EventImporter(writer)
-  // `add_scalars` and `add_hparams` write directories of their own, which TensorBoard does not purge.
-  const isMain = (file: SourceFile): boolean => file.series === undefined && file.isHparams === undefined
-  const limits = purgeLimits(files.filter(isMain))
-  let starts = 0
-  for (const file of files) {
-    readFile('tensorboard', file, writer.report, (event) => {
-      if (isMain(file) && isStart(event)) starts++
-      importer.event(event, file, isMain(file) ? (limits[starts] ?? Infinity) : Infinity)
-    })
-  }
+  const importer = new EventImporter(writer, new Restarts(files))
+  for (const file of files)
+    readFile('tensorboard', file, writer.report, (event) => importer.event(event, file))
+  importer.flushRow()
   return importer.hasFailed ? 1 : 0
-}
-
-const isStart = (event: Message): boolean =>
-  event.has(EVENT.sessionLog) && event.message(EVENT.sessionLog).number(1) === SESSION_START
-
-/**
- * A SessionLog.START discards the earlier events from its step on. Element `i` is the lowest discarded step
- * for the events that follow `i` starts.
- */
-function purgeLimits(files: readonly SourceFile[]): number[] {
-  const steps: number[] = []
-  for (const file of files) {
-    findInRecords(recordsOf('tensorboard', file), (event) => {
-      if (isStart(event)) steps.push(event.number(EVENT.step))
-    })
-  }
-  for (let i = steps.length - 2; i >= 0; i--) steps[i] = Math.min(steps[i]!, steps[i + 1]!)
-  return steps
 }
 
 class EventImporter {
   hasFailed = false
   readonly #writer: RunWriter
+  readonly #restarts: Restarts
   /** By tag. Writers may omit the metadata from all but the first value of a tag. */
   readonly #plugins = new Map<string, string>()
+  #time = NaN
+  /** Consecutive scalars of one step, with the time of the first. */
+  #row: { step: number; time: number; values: Map<string, number> } | null = null
 
-  constructor(writer: RunWriter) {
+  constructor(writer: RunWriter, restarts: Restarts) {
     this.#writer = writer
+    this.#restarts = restarts
   }
 
-  event(event: Message, file: SourceFile, purgedFrom: number): void {
+  event(event: Message, file: SourceFile): void {
     const writer = this.#writer
-    writer.at(event.number(EVENT.wallTime) * 1000)
+    this.#restarts.passEvent(event, file)
+    this.#time = event.number(EVENT.wallTime) * 1000
+    writer.at(this.#time)
     for (const [field, what] of UNSUPPORTED_EVENTS) if (event.has(field)) writer.report.skip(what)
     const step = event.number(EVENT.step)
     for (const value of event.message(EVENT.summary).messages(SUMMARY_VALUE)) {
       const tag = value.text(VALUE.tag)
+      const isAbandoned = this.#restarts.passValue(tag, step, file)
       const pluginData = value.has(VALUE.metadata) ? value.message(VALUE.metadata).message(1) : null
       if (pluginData?.has(1) === true && !this.#plugins.has(tag)) this.#plugins.set(tag, pluginData.text(1))
       const plugin = this.#plugins.get(tag) ?? ''
       if (plugin === 'hparams' && pluginData !== null) this.#hparams(pluginData.message(2))
-      else if (step >= purgedFrom) writer.report.skip('values purged by a restart', tag)
+      else if (isAbandoned) writer.report.skip('values purged by a restart', tag)
       else if (!this.#scalar(tag, step, value, plugin, file) && !this.#other(tag, step, value, plugin)) {
         writer.report.skip(plugin === '' ? 'tensors' : `${plugin} summaries`, tag)
       }
@@ -86,10 +68,26 @@ class EventImporter {
     const fromTensor = (): number[] => (plugin === 'scalars' ? numbersOf(value.message(VALUE.tensor)) : [])
     const numbers = value.has(VALUE.simple) ? [value.number(VALUE.simple)] : fromTensor()
     if (numbers.length !== 1) return false
-    const name = file.series === undefined ? tag : `${tag}/${file.series}`
+    const name = nameOf(tag, file)
     if (file.isHparams === true) this.#writer.fields('summary', [[name, numbers[0]]])
+    // A metric that has records of its own costs tens of kilobytes of state.
+    else if (this.#restarts.tagCount > IMPORT_ROW_NAMES_MAX) this.#addToRow(step, name, numbers[0]!)
     else this.#writer.values(step, [[name, numbers[0]!]])
     return true
+  }
+
+  #addToRow(step: number, name: string, value: number): void {
+    if (this.#row?.step !== step || this.#row.values.has(name)) this.flushRow()
+    this.#row ??= { step, time: this.#time, values: new Map() }
+    if (this.#row.values.set(name, value).size === IMPORT_ROW_NAMES_MAX) this.flushRow()
+  }
+
+  flushRow(): void {
+    if (this.#row === null) return
+    this.#writer.at(this.#row.time)
+    this.#writer.values(this.#row.step, [...this.#row.values])
+    this.#writer.at(this.#time)
+    this.#row = null
   }
 
   /** False if the value is of an unsupported kind. */

@@ -2,6 +2,9 @@
 
 export type Format = 'tensorboard' | 'wandb'
 
+/** The digest of a file's first bytes. */
+export type Prefix = [bytes: number, digest: string]
+
 export interface SourceFile {
   /** A digest of its first records, so it stays the same when the file is moved, copied or extended. */
   id: string
@@ -12,6 +15,8 @@ export interface SourceFile {
   startedAt: number
   /** The bytes in its intact records, and whether it has no others. Set once the file has been read. */
   readable?: { bytes: number; isWhole: boolean }
+  /** Of an event file, up to its first damage. Set once the file has been read. */
+  prefixes?: Prefix[]
   /** `add_scalars` writes each series to a subdirectory; this is the series' key. */
   series?: string
   /** It is in the subdirectory that `add_hparams` writes. */

@@ -32,9 +32,7 @@ export const RUN_RECORD = {
   tags: 10,
   host: 13,
   startTime: 17,
-  resumed: 18,
   branchPoint: 23,
-  resume: 24,
 } as const
 const METRIC = { name: 1, glob: 2, stepMetric: 4, summary: 7, goal: 8 } as const
 /** Of ConfigRecord and SummaryRecord. */
@@ -90,7 +88,6 @@ class FileImporter {
   readonly #media: WandbMedia
   readonly #console = { stdout: new Lines(), stderr: new Lines() }
   #exit: number | null = null
-  #isResumed = false
   /** Added to each step; null before the first history row. */
   #offset: number | null = null
 
@@ -135,7 +132,7 @@ class FileImporter {
 
   #history(history: Message): void {
     const row = newTree()
-    for (const item of history.messages(1)) setPath(row, pathOf(item), valueOf(item))
+    for (const item of history.messages(1)) setPath(row, pathOf(item), valueOf(item, true))
     this.#writer.at((numberOf(row['_timestamp']) ?? NaN) * 1000)
     const logged = numberOf(row['_step']) ?? (history.has(2) ? history.message(2).number(1) : undefined)
     // In shared mode, the server numbers the rows.
@@ -158,10 +155,10 @@ class FileImporter {
     this.#writer.values(step, [...values])
   }
 
-  /** Offline, a resumed run does not know its last step, and counts from 0 again. */
+  /** Offline, a resumed run counts from 0 again. Older versions of wandb do not mark it as resumed. */
   #offsetOf(firstStep: number): number {
     const { lastStep } = this.#run
-    if (!this.#isResumed || firstStep !== 0 || lastStep < 0) return 0
+    if (firstStep !== 0 || lastStep < 0) return 0
     const offset = lastStep + 1
     this.#writer.report.warn(
       `${this.#file.path} resumes the run at step 0; its steps were increased by ${offset}`,
@@ -232,7 +229,6 @@ class FileImporter {
 
   #runRecord(run: Message): void {
     this.#config(run.message(RUN_RECORD.config))
-    this.#isResumed ||= run.number(RUN_RECORD.resumed) !== 0 || run.number(RUN_RECORD.resume) !== 0
     if (run.has(RUN_RECORD.tags)) this.#run.tags = run.texts(RUN_RECORD.tags)
     const [name, group, notes, jobType] = (['name', 'group', 'notes', 'jobType'] as const).map(
       (field) => run.text(RUN_RECORD[field]) || undefined,

@@ -176,9 +176,9 @@ it('reads no media outside the run directory, and names what it skips', async ()
 })
 
 it('warns of repeated steps and keeps the last value in the row', async () => {
-  put(EVENTS, Buffer.concat([events(0, 3), scalarsRecord(START + 9, 1, [['loss', 7]])]))
+  put(EVENTS, Buffer.concat([events(0, 3), scalarsRecord(START + 9, 2, [['loss', 7]])]))
   const [result] = (await importOf('logs')) as [ImportResult]
-  expect([...readerOf(result).rows('loss')].map(({ value }) => value)).toEqual([0, 7, 2])
+  expect([...readerOf(result).rows('loss')].map(({ value }) => value)).toEqual([0, 1, 7])
   expect(result.warnings).toEqual([expect.stringContaining('the 1 earlier ones')])
 })
 

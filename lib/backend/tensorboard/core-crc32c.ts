@@ -9,6 +9,6 @@ const TABLE = Uint32Array.from({ length: 256 }, (_, byte) => {
 
 export function crc32c(data: Uint8Array): number {
   let crc = ~0
-  for (const byte of data) crc = TABLE[(crc ^ byte) & 255]! ^ (crc >>> 8)
+  for (let at = 0; at < data.length; at++) crc = TABLE[(crc ^ data[at]!) & 255]! ^ (crc >>> 8)
   return ~crc >>> 0
 }
