@@ -8,7 +8,6 @@ import { existsSync, lstatSync, readdirSync, realpathSync, statSync } from 'node
 import { basename, dirname, join, resolve } from 'node:path'
 import { readEndpoint, readStatus } from '../backend/local.ts'
 import { errnoOf, RankzeroError } from '../base/errors.ts'
-import { say } from '../base/terminal.ts'
 import { unusedPath } from '../lock/resume.ts'
 import { isRunId } from '../record/run-id.ts'
 import { Catalog } from './catalog.ts'
@@ -25,8 +24,6 @@ export interface FoundRun {
 const MARKS = ['ledger.sqlite', 'status.json', 'endpoint.json']
 /** An error names as many runs, the newest. */
 const NAMED_MAX = 8
-/** A key or name that is shorter than the random part of an ID may match one by chance. */
-const CHANCE_CHARS = 6
 
 /** A directory that this user may not look into is a run by its name. */
 function isRun(dir: string, closed = isRunId(basename(dir))): boolean {
@@ -105,39 +102,43 @@ function amongRuns(dir: string, run: string): FoundRun {
     + `recent runs: ${names}`)
 }
 
-/** A part of an ID that fits one run wins over a key or a name. @throws RankzeroError USAGE. */
-function byWord(word: string, runs: readonly FoundRun[], parent: string): FoundRun | undefined {
-  const ids = new Set(runs.map(({ run }) => run).filter((run) => run.startsWith(word) || run.endsWith(word)))
-  if (ids.size !== 1) return byLabel(word, runs, parent) ?? onlyOne(word, runs, parent)
-  const found = onlyOne(word, runs, parent)!
-  if (word.length >= CHANCE_CHARS) return found
-  const catalog = new Catalog(parent)
-  const isLabeled = ({ dir }: FoundRun): boolean => {
-    const labels = catalog.labelsOf(dir)
-    return labels?.key === word || labels?.name === word
-  }
-  const other = isLabeled(found) ? undefined : runs.findLast(isLabeled)
-  if (other !== undefined) {
-    say(`using run ${found.run}, whose ID matches ${JSON.stringify(word)}; `
-      + `for the run with this key or name, specify ${other.run}`)
-  }
-  return found
+/** A run that a word selects, and as what. */
+export interface Meaning {
+  found: FoundRun
+  as: string
 }
 
-/** The newest run with this key, or else the only one with this name. @throws RankzeroError USAGE. */
-function byLabel(label: string, runs: readonly FoundRun[], parent: string): FoundRun | undefined {
+/** A part of an ID counts only if it fits one run. @throws RankzeroError USAGE. */
+function byWord(word: string, runs: readonly FoundRun[], parent: string): FoundRun | undefined {
+  const ids = new Set(runs.map(({ run }) => run).filter((run) => run.startsWith(word) || run.endsWith(word)))
+  const byId = ids.size === 1 ? [{ found: onlyOne(word, runs, parent)!, as: 'ID' }] : []
+  const byLabel = ids.has(word) ? [] : labelMeanings(word, runs, parent)
+  return soleMeaning(word, [...byId, ...byLabel], parent) ?? onlyOne(word, runs, parent)
+}
+
+/** The newest run of each project with this key, and the runs with this name. */
+export function labelMeanings(label: string, runs: readonly FoundRun[], parent: string): Meaning[] {
   const catalog = new Catalog(parent)
   const labeled = runs.map((found) => ({ found, ...catalog.labelsOf(found.dir) }))
   const keyed = new Map(labeled
     .filter(({ key, found }) => key === label && !existsSync(unusedPath(found.dir)))
-    .map((one) => [one.project, one]))
-  const named = new Map(labeled.filter(({ name }) => name === label).map((one) => [one.found.run, one]))
-  const fits = [...(keyed.size > 0 ? keyed : named).values()].reverse()
-  if (fits.length <= 1) return fits[0]?.found
-  const listed = fits.slice(0, NAMED_MAX).map(({ found, project }) => `${found.run} (project ${project})`)
-  const more = fits.length > NAMED_MAX ? `, and ${fits.length - NAMED_MAX} more` : ''
-  throw new RankzeroError('USAGE', `${JSON.stringify(label)} is the ${keyed.size > 0 ? 'key' : 'name'} of `
-    + `${fits.length} runs in ${parent}: ${listed.join(', ')}${more}`, 'specify the run ID')
+    .map(({ found, project }) => [project, { found, as: `key in project ${project}` }]))
+  // The earlier runs of a key often have it as their name too.
+  const named = labeled.filter(({ name, key }) => name === label && key !== label)
+    .map(({ found, project }) => ({ found, as: `name in project ${project}` }))
+  return [...[...keyed.values()].reverse(), ...named.reverse()]
+}
+
+/** Undefined if there is none. @throws RankzeroError USAGE if they are different runs. */
+export function soleMeaning(word: string, all: readonly Meaning[], parent: string): FoundRun | undefined {
+  const byRun = new Map<string, Meaning>()
+  for (const meaning of all) if (!byRun.has(meaning.found.run)) byRun.set(meaning.found.run, meaning)
+  if (byRun.size <= 1) return all[0]?.found
+  const listed = [...byRun.values()].slice(0, NAMED_MAX).map(({ found, as }) => `${found.run} (${as})`)
+  const more = byRun.size > NAMED_MAX ? `, and ${byRun.size - NAMED_MAX} more` : ''
+  throw new RankzeroError('USAGE',
+    `${JSON.stringify(word)} means ${byRun.size} runs in ${parent}: ${listed.join(', ')}${more}`,
+    'specify the full run ID')
 }
 
 export function noRuns(dir: string): RankzeroError {

@@ -14,6 +14,7 @@ import { scratch } from '../journal/helpers.ts'
 import type { Desk } from '../state/desk.ts'
 import { deliver, newDesk, Trainer } from '../state/resume-desk.ts'
 import { LONG } from '../setup/tier.ts'
+import { findTarget } from '../../lib/cli/manage/target.ts'
 
 const { said } = vi.hoisted(() => ({ said: [] as string[] }))
 vi.mock('../../lib/base/terminal.ts', async (original) => ({
@@ -70,16 +71,28 @@ describe('RUN', () => {
     const [first, second] = [stored({ key: 'k', name: 'one' }), stored({ key: 'k', name: 'twin' })]
     const third = stored({ name: 'twin' })
     expect([findRun(dir, 'k').run, findRun(dir, 'one').run]).toEqual([second, first])
-    expect(() => findRun(dir, 'twin')).toThrow(new RegExp(`name of 2 runs.*${third}.*${second}`))
+    expect(() => findRun(dir, 'twin')).toThrow(new RegExp(`means 2 runs.*${third}.*${second}`))
     stored({ key: 'k', project: 'other' })
-    expect(() => findRun(dir, 'k')).toThrow('key of 2 runs')
+    expect(() => findRun(dir, 'k')).toThrow(/key in project other.*key in project default/)
   })
 
-  it('is a part of an ID before it is a key, unless that part is ambiguous', () => {
+  it('is an error if it means one run as an ID, key or name, and another otherwise', () => {
     const [byId, keyed] = [stored({}, '000b17'), stored({ key: 'b17', name: '20' })]
-    expect(findRun(dir, 'b17').run).toBe(byId)
-    expect(said).toEqual([expect.stringContaining(`specify ${keyed}`)])
+    expect(() => findRun(dir, 'b17')).toThrow(`${byId} (ID), ${keyed} (key in project default)`)
     expect(findRun(dir, '20').run).toBe(keyed)
+    const [paper, renamed] = [stored({ key: 'baseline', name: 'paper' }), stored({ name: 'baseline' })]
+    expect(() => findRun(dir, 'baseline')).toThrow(`${paper} (key in project default), ${renamed} (name in`)
+  })
+
+  it('is the newest run with a key, also if the earlier ones have it as their name', () => {
+    const [, second] = [stored({ key: 'k', name: 'k' }), stored({ key: 'k', name: 'k' })]
+    expect(findRun(dir, 'k').run).toBe(second)
+  })
+
+  it('is not changed as the latest run if another is named latest', () => {
+    const [named, newest] = [stored({ name: 'latest' }), stored()]
+    expect(findRun(dir, 'latest').run).toBe(newest)
+    expect(() => findTarget(dir, 'latest')).toThrow(`${named} (name in project default), ${newest} (newest)`)
   })
 
   it('is found among 2,000 runs, whose status files a later job does not read again', LONG, () => {

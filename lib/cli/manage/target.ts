@@ -1,7 +1,6 @@
 /** Finds the run that a command changes, more strictly than the commands that only read. */
 import { RankzeroError } from '../../base/errors.ts'
-import { Catalog } from '../../reader/catalog.ts'
-import { findRun, listRuns, type FoundRun } from '../../reader/find-run.ts'
+import { findRun, labelMeanings, listRuns, soleMeaning, type FoundRun } from '../../reader/find-run.ts'
 import { mayWrite } from '../../reader/permissions.ts'
 
 /** @throws RankzeroError as `findRun`; USAGE if `word` is empty, or could also mean another run. */
@@ -9,19 +8,11 @@ export function findTarget(parent: string, word: string): FoundRun {
   // An unset shell variable would otherwise match every run ID.
   if (word === '') throw new RankzeroError('USAGE', 'RUN is empty', 'specify a run ID, name or directory')
   const found = findRun(parent, word)
-  const isPartOfId = found.run !== word && (found.run.startsWith(word) || found.run.endsWith(word))
-  if (!isPartOfId) return found
-  const catalog = new Catalog(parent)
-  const other = listRuns(parent).find(({ run, dir }) => {
-    const labels = run === found.run ? null : catalog.labelsOf(dir)
-    return labels?.name === word || labels?.key === word
-  })
-  if (other === undefined) return found
-  throw new RankzeroError(
-    'USAGE',
-    `${JSON.stringify(word)} matches the ID of run ${found.run} and the name or key of run ${other.run}`,
-    'specify the full run ID',
-  )
+  if (word === found.run) return found
+  // For readers, `latest` and a directory take precedence over keys and names.
+  const own = { found, as: word === 'latest' ? 'newest' : 'directory' }
+  soleMeaning(word, [...labelMeanings(word, listRuns(parent), parent), own], parent)
+  return found
 }
 
 /** @throws RankzeroError OUTPUT. */
