@@ -27,6 +27,7 @@ import { damagesOf } from './damages.ts'
 import { goodputField } from './goodput.ts'
 import { omissionsAt } from './omissions.ts'
 import { versionBooksOf } from './version-reader.ts'
+import { gapsBetween, type Lifetime } from '../record/duration.ts'
 
 /** An agent, as its last HELLO named it. */
 export interface Agent {
@@ -113,7 +114,7 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
     ...damages.length === 0 ? {} : { damages }, ranks: largestWorldSize(state.roster, state.timeline),
     ...launchViews(state.timeline), lastSteps: lastStepsOf(state),
     ...roles.length > 0 && { roles }, ...forkOf(state),
-    ...times, updatedAt: now, ...goodputField(state, workers, times),
+    ...times, ...queuedField(owners, times.endedAt), updatedAt: now, ...goodputField(state, workers, times),
     ...phasesField(state.findings.totals.get(PHASE_TIMES)),
     failed: withLogs(failed, dir), ...stopped === null ? {} : { stopped },
     processes: [
@@ -151,6 +152,14 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
       }),
     ],
   }
+}
+
+/** A process that was killed counts up to its last record, because its end may be noticed days later. */
+function queuedField(owners: readonly MemberView[], endedAt: number | null): Pick<RunStatus, 'queuedMs'> {
+  const lifetimes = owners.map(({ origin: { startedAt }, state, lastTime }): Lifetime =>
+    [startedAt, state === 'live' ? Infinity : lastTime ?? startedAt])
+  const queuedMs = Math.round(gapsBetween(lifetimes, endedAt ?? Infinity))
+  return queuedMs > 0 ? { queuedMs } : {}
 }
 
 const lastStepsOf = (state: State): RunStatus['lastSteps'] =>

@@ -7,6 +7,7 @@
  */
 import { wallMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
+import { durationAt } from '../record/duration.ts'
 import { uniqueNames } from '../record/role-names.ts'
 import type { BooksStatus, MetricStatus, RoleStatus, RunStatus } from '../record/run-status.ts'
 import { lookAt } from './live-status.ts'
@@ -32,7 +33,7 @@ export interface RunSummary {
   /** ms since the epoch; null: not known. */
   startedAt: number | null
   endedAt: number | null
-  /** Up to its end, to now, or to the last sign of it. */
+  /** Up to its end, to now, or to the last sign of it; without the time between its jobs. */
   durationMs: number | null
   ranks: number
   /** Absent when the run has only the default role. */
@@ -91,7 +92,7 @@ const NOTHING = {
 function asSummary(found: FoundRun, picture: RunStatus | null): RunSummary {
   const {
     state, status, project, name, group = null, notes = null, tags = [], startedAt, endedAt, updatedAt, ranks,
-    books, params, summary = [], metrics, metricCount, roles, others, archived,
+    books, params, summary = [], metrics, metricCount, roles, others, archived, queuedMs,
   } = lookAt(found, picture)
   const names = uniqueNames(metrics)
   const isOver = state === 'interrupted' || state === 'silent'
@@ -99,7 +100,7 @@ function asSummary(found: FoundRun, picture: RunStatus | null): RunSummary {
   return {
     ...found, state, status, project, name: name === found.run ? '' : name,
     group, notes, tags, startedAt: startedAt || null, endedAt,
-    durationMs: startedAt === 0 ? null : Math.max(0, until - startedAt), ranks, books,
+    durationMs: startedAt === 0 ? null : durationAt({ startedAt, queuedMs }, until), ranks, books,
     ...roles !== undefined && { roles },
     ...archived && { archived },
     params: Object.fromEntries(params.map(({ key, value }) => [key, value])),

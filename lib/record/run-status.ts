@@ -39,6 +39,8 @@ export interface RunStatus {
   fork?: ForkStatus
   startedAt: number
   endedAt: number | null
+  /** The time between the run's jobs, in which none of its processes ran; absent if there is none. */
+  queuedMs?: number
   updatedAt: number
   /** In time order, without workers that we stopped. */
   failed: Failure[]

@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { elect, headLockName } from '../../lib/lock/election.ts'
 import { meetingOfRun } from '../../lib/rank/index.ts'
+import type { RunSummary } from '../../lib/reader/run-list.ts'
 import { Place, until, type Ended } from './harness.ts'
 
 let place: Place
@@ -59,6 +60,15 @@ it('continues one run by key, from flags and from init(), with and without a sup
   expect((await place.run(['run', '--key', 'k', '--resume', 'never', '--', 'true'])).code).toBe(75)
   expect((await place.run(['run', '--key', 'other', '--resume', 'must', '--', 'true'])).code).toBe(3)
   expect((await place.run(['run', '--resume', 'allow', '--', 'true'])).code).toBe(2)
+}, 120_000)
+
+it('does not count the time between two jobs as duration', async () => {
+  await printed(place.run([...KEYED, '--', ...TRAIN]))
+  await sleep(1000)
+  await printed(place.run([...KEYED, '--', ...TRAIN]))
+  const { startedAt, endedAt, durationMs } = place.json<RunSummary>(['runs', '--json'])
+  expect(durationMs).toBeGreaterThan(0)
+  expect(durationMs).toBeLessThanOrEqual(endedAt! - startedAt! - 1000)
 }, 120_000)
 
 it('continues each line of a requeued batch script in its own run', async () => {

@@ -16,6 +16,7 @@ import { roleColumn, roleFields } from './roles-text.ts'
 import { compareRoles } from '../../state/roles.ts'
 import { brief, duration, style, table } from '../io/output.ts'
 import type { ShownStatus } from '../../reader/live-status.ts'
+import { durationAt } from '../../record/duration.ts'
 
 /** More ranks or metrics than a screen holds are counted, not listed; --json has all of them. */
 export const LISTED_MAX = 16
@@ -125,15 +126,16 @@ function failureFields(failed: readonly Failure[]): Field[] {
 }
 
 /** Of a run that nobody speaks for, the time is that of its last sign; of another host's, it is told, too. */
-function timeOf({ state, startedAt, endedAt, updatedAt, processes }: ShownStatus, now: number): string {
+function timeOf(status: ShownStatus, now: number): string {
+  const { state, startedAt, endedAt, updatedAt, processes } = status
   if (startedAt === 0) return ''
-  if (endedAt !== null) return `, took ${duration(endedAt - startedAt)}`
+  if (endedAt !== null) return `, took ${duration(durationAt(status, endedAt))}`
   const seen = `last seen ${duration(now - updatedAt)} ago`
   if (state === 'interrupted' || state === 'silent') {
-    return `, ran for ${duration(updatedAt - startedAt)}, ${seen}`
+    return `, ran for ${duration(durationAt(status, updatedAt))}, ${seen}`
   }
   const isAway = processes.some(({ role, alive }) => role === 'aggregator' && alive === null)
-  return `, running for ${duration(now - startedAt)}${isAway ? `, ${seen}` : ''}`
+  return `, running for ${duration(durationAt(status, now))}${isAway ? `, ${seen}` : ''}`
 }
 
 const filesText = (files: BackendStatus['assets'], noun: string): string =>

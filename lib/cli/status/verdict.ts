@@ -8,6 +8,7 @@ import type { Verdict } from '../../ui/types.ts'
 import { healthLines, withoutFindings } from './health-text.ts'
 import type { ShownStatus } from '../../reader/live-status.ts'
 import { duration } from '../io/output.ts'
+import { durationAt } from '../../record/duration.ts'
 
 const OVER: Readonly<Record<string, string>> = {
   interrupted: 'the run was interrupted',
@@ -45,7 +46,7 @@ export function verdictOf(status: ShownStatus, now: number): Verdict {
   const ranks = status.ranks === 0 ? '' : plural(status.ranks, 'rank')
   const good = (...parts: string[]): Verdict => ({ is: 'good', text: parts.filter(Boolean).join(', ') })
   if (status.endedAt !== null) {
-    const took = duration(status.endedAt - status.startedAt)
+    const took = duration(durationAt(status, status.endedAt))
     return good(ranks, `${status.status ?? 'ended'} after ${took}`)
   }
   // Processes of earlier launches may have come further, to steps that were abandoned.
@@ -53,7 +54,7 @@ export function verdictOf(status: ShownStatus, now: number): Verdict {
   const current = live.length > 0 ? live : status.members
   const step = Math.max(-1, ...current.map(({ lastStep }) => lastStep ?? -1))
   const at = step < 0 ? '' : ` at step ${count(step)}`
-  return good(`${ranks}${at}`.trim(), `running for ${duration(now - status.startedAt)}`)
+  return good(`${ranks}${at}`.trim(), `running for ${duration(durationAt(status, now))}`)
 }
 
 /** The most urgent first. A crash is judged by its failure, and an alert says nothing about health. */

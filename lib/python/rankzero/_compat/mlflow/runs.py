@@ -91,7 +91,7 @@ class Snapshot:
         # A process that crashed has not set the status.
         if host is not None and host["state"] == "ended" and info["status"] == "RUNNING":
             info["status"] = STATUSES.get(host["status"], "KILLED")
-            info["end_time"] = host["startedAt"] + (host["durationMs"] or 0)
+            info["end_time"] = host["endedAt"] or host["startedAt"]
         return info
 
     def entity(self, record: Record, own: Optional[Mapping[str, Metric]] = None, is_new: bool = False) -> Run:
