@@ -4,7 +4,7 @@ import { printable, printableAll } from '../base/printable.ts'
 import { command, dirOf, type Shared } from './define.ts'
 import { brief, duration, table } from './io/output.ts'
 import { summaries, type RunSummary } from '../reader/run-list.ts'
-import { fieldOf, partsOf } from '../reader/core-filter-fields.ts'
+import { assignedValue, fieldOf, partsOf } from '../reader/core-filter-fields.ts'
 import { queryRuns } from '../reader/core-run-query.ts'
 import { globToRegExp } from '../record/index.ts'
 import { queryOf, withQueryOptions, type QueryFlags } from './options/run-query.ts'
@@ -36,16 +36,17 @@ Columns:
   state   live, the final status, or interrupted, recovering or silent (see rankzero status --help)
   name    project and run name
   group   run group; shown only if a run has one
-  time    duration so far
+  time    duration so far, without the time between the jobs of a resumed run
   ranks   world size; for a run with roles, the size of each
   points  number of points logged by all ranks
   summary values assigned to run.summary; shown only if a run has any
 
 Hyperparameters, metrics and summary values named in --filter or --sort get a column each.
 
-Filters (a run must match every term):
-  lr=3e-3  val/acc>0.9     compare with =, !=, <, <=, > or >=; metrics use their best value if declared
-  seed=1,2                 match any of several values
+Filters (terms that are separated by spaces must all match):
+  lr=3e-3  val/acc>0.9     compare with =, !=, <, <=, > or >=; metrics use their summary, best or last value
+  seed in (1, 2)           match any of several values; also seed=1,2
+  a=1 or (b=2 and c=3)     combine terms; also ||, && and not
   tag:baseline             has this tag; name:, group:, notes: and status: match a part of the text
   warmup  -debug           contains or lacks a word; - negates any term
   name:"my run"            quote text that contains spaces or operators
@@ -98,8 +99,9 @@ function withMetrics(one: RunSummary, glob: string): RunSummary {
 function headerOf(column: string, runs: readonly RunSummary[]): string {
   const { kind, name } = partsOf(column)
   if (kind !== 'metric') return printable(kind === 'last' ? `${name} (last)` : name)
-  const kinds = runs.flatMap(({ metrics }) => metrics.filter(({ metric }) => metric === name))
-    .map(({ best }) => best === undefined ? 'last' : 'best')
+  const kinds = runs.flatMap((run) => assignedValue(run, name) !== undefined ? ['summary']
+    : run.metrics.filter(({ metric }) => metric === name)
+      .map(({ best }) => best === undefined ? 'last' : 'best'))
   return printable(`${name} (${[...new Set(kinds)].sort().join(' or ') || 'last'})`)
 }
 

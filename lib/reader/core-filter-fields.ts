@@ -1,8 +1,9 @@
 /**
  * The values of a run that can be filtered, sorted and shown in a table. Pure.
  *
- * A column is a run field such as `name`, or `param:<key>`, `metric:<name>` (the best value where a goal is
- * declared, otherwise the last), `last:<name>` or `summary:<key>`. Nested keys are joined with dots.
+ * A column is a run field such as `name`, or `param:<key>`, `metric:<name>` (the value assigned to the
+ * summary, or else the declared best, or else the last), `last:<name>` or `summary:<key>`. Nested keys are
+ * joined with dots.
  */
 import { nearest } from '../record/nearest.ts'
 import { FILTER_QUOTED_CHARS_MAX } from './limits.ts'
@@ -94,6 +95,12 @@ export function flattened(values: Record<string, unknown> | undefined): Readonly
   return flat
 }
 
+/** What the script assigned to the summary under a metric's name. It is NaN if that is not a number. */
+export function assignedValue(run: Pick<ListedRun, 'summary'>, metric: string): number | undefined {
+  const value = flattened(run.summary).get(metric)
+  return value === undefined ? undefined : (numberOf(value) ?? NaN)
+}
+
 /** The value of a column, or undefined if the run has none. Metrics are numbers, including NaN. */
 export function fieldOf(run: ListedRun, column: string): unknown {
   const { kind, name } = partsOf(column)
@@ -101,6 +108,8 @@ export function fieldOf(run: ListedRun, column: string): unknown {
   if (kind === 'param') return flattened(run.params).get(name)
   if (kind === 'summary') return flattened(run.summary).get(name)
   const found = run.metrics.find(({ metric }) => metric === name)
+  const assigned = kind === 'metric' ? assignedValue(run, name) : undefined
+  if (assigned !== undefined) return assigned
   const best = typeof found?.best === 'object' ? found.best.value : found?.best
   const value = (kind === 'metric' ? best : undefined) ?? found?.value
   return value === null || value === undefined ? undefined : Number(value)
@@ -128,9 +137,11 @@ function meaningsOf(name: string): { kind: ColumnKind; name: string; prefix: str
 export function columnOf(typed: string, runs: readonly ListedRun[]): string | null {
   for (const { kind, name } of meaningsOf(typed)) {
     const column = kind === 'field' ? (ALIASES.get(name) ?? name) : `${kind}:${name}`
-    if (kind === 'field' ? FIELDS.has(column) : runs.some((run) => fieldOf(run, column) !== undefined)) {
-      return column
-    }
+    // A name that is only in summaries is no metric.
+    const has = (run: ListedRun): boolean =>
+      fieldOf(run, column) !== undefined &&
+      (kind !== 'metric' || run.metrics.some(({ metric }) => metric === name))
+    if (kind === 'field' ? FIELDS.has(column) : runs.some((run) => has(run))) return column
   }
   return null
 }

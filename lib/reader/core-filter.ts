@@ -10,7 +10,21 @@ import {
   textOf,
   type ListedRun,
 } from './core-filter-fields.ts'
-import { FilterError, termsOf, type Operator, type Token } from './core-filter-syntax.ts'
+import {
+  refuseForeignSyntax,
+  refuseLoneSign,
+  refuseNumberWithComma,
+  refuseOperatorWord,
+  statusesOf,
+} from './core-filter-mistakes.ts'
+import {
+  expressionOf,
+  FilterError,
+  type Comparison,
+  type Expression,
+  type Operator,
+  type Token,
+} from './core-filter-syntax.ts'
 
 export { fieldOf, sortRuns, type ListedRun } from './core-filter-fields.ts'
 
@@ -24,6 +38,7 @@ export interface Filter {
 }
 
 type Test = (value: unknown) => boolean
+type RunTest = (run: ListedRun) => boolean
 
 const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 }
 const NUMERIC_FIELDS = new Set(['startedAt', 'durationMs', 'ranks', 'points'])
@@ -42,25 +57,66 @@ export function parseFilter(text: string, runs: readonly ListedRun[], withArchiv
   const columns: string[] = []
   const isListed = (run: ListedRun): boolean => withArchived || run.archived !== true
   try {
-    const tests = termsOf(text).map(({ isNegated, name, comparison }) => {
-      const word = name.text.toLowerCase()
-      if (comparison === null) return (run: ListedRun) => searchTextOf(run).includes(word) !== isNegated
-      const column = columnOf(name.text, runs)
-      if (column === null) throw new FilterError(missingName(name.text, runs), name.at)
-      columns.push(column)
-      const { operator, values } = comparison
-      const alternatives = values.map((value) => testOf(column, name.text, operator, value))
-      const isInverted = isNegated !== (operator === '!=')
-      return (run: ListedRun) => {
-        const value = fieldOf(run, column)
-        return alternatives.some((test) => test(value)) !== isInverted
-      }
-    })
-    if (!columns.includes('archived')) tests.unshift(isListed)
-    return { matches: (run) => tests.every((test) => test(run)), error: null, columns }
+    const test = compile(expressionOf(text), runs, columns)
+    const matches = columns.includes('archived') ? test : (run: ListedRun) => isListed(run) && test(run)
+    return { matches, error: null, columns }
   } catch (error) {
     if (error instanceof FilterError) return { matches: isListed, error, columns: [] }
     throw error
+  }
+}
+
+/** Adds the columns that the expression compares to `columns`. */
+function compile(expression: Expression, runs: readonly ListedRun[], columns: string[]): RunTest {
+  if (expression.kind === 'word') return wordTest(expression.word, runs)
+  if (expression.kind === 'comparison') return comparisonTest(expression, runs, columns)
+  if (expression.kind === 'not') {
+    const test = compile(expression.operand, runs, columns)
+    return (run) => !test(run)
+  }
+  if (expression.kind === 'and') checkAdjacentWords(expression.operands, runs)
+  const tests = expression.operands.map((operand) => compile(operand, runs, columns))
+  const method = expression.kind === 'and' ? 'every' : 'some'
+  return (run) => tests[method]((test) => test(run))
+}
+
+/** `name like base`, `name not like base` and `"best" in tags` are not searches for three words. */
+function checkAdjacentWords(operands: readonly Expression[], runs: readonly ListedRun[]): void {
+  const words = operands
+    .map((operand) => (operand.kind === 'not' ? operand.operand : operand))
+    .map((operand) => (operand.kind === 'word' ? operand.word : undefined))
+  const isColumn = (word?: Token): boolean => word !== undefined && columnOf(word.text, runs) !== null
+  for (const [at, word] of words.entries()) {
+    if (word === undefined) continue
+    if (isColumn(words[at - 1]) || (/^in$/i.test(word.text) && isColumn(words[at + 1])))
+      refuseOperatorWord(word)
+  }
+}
+
+function wordTest(word: Token, runs: readonly ListedRun[]): RunTest {
+  const lower = word.text.toLowerCase()
+  const test: RunTest = (run) => searchTextOf(run).includes(lower)
+  refuseLoneSign(word)
+  if (!runs.some((run) => test(run))) refuseForeignSyntax(word)
+  return test
+}
+
+function comparisonTest(comparison: Comparison, runs: readonly ListedRun[], columns: string[]): RunTest {
+  const { name, operator, values } = comparison
+  const column = columnOf(name.text, runs)
+  if (column === null) throw new FilterError(missingName(name.text, runs), name.at)
+  columns.push(column)
+  refuseNumberWithComma(values)
+  const alternatives = values.map((wanted) => {
+    const test = testOf(column, name.text, operator, wanted)
+    const hasOwnSyntax = operator === ':' && wanted.text === '*'
+    const isText = !hasOwnSyntax && !(operator in ORDERS) && numberOf(wanted.text) === null
+    if (isText && !runs.some((run) => test(fieldOf(run, column)))) refuseForeignSyntax(wanted)
+    return test
+  })
+  return (run) => {
+    const value = fieldOf(run, column)
+    return alternatives.some((test) => test(value)) !== (operator === '!=')
   }
 }
 
@@ -101,14 +157,17 @@ function boundOf(column: string, name: string, { text, at }: Token): number {
 }
 
 /** Run fields are text, so `name=7` does not match the name `007`. */
-function fieldTest(column: string, operator: Operator, { text, at }: Token): Test {
+function fieldTest(column: string, operator: Operator, wanted: Token): Test {
+  const { text, at } = wanted
   if (operator in ORDERS) throw new FilterError(`'${column}' is not a number; use =, != or :`, at)
   const lower = text.toLowerCase()
   if (column === 'archived' && lower !== 'true' && lower !== 'false') {
     throw new FilterError(`'archived' is true or false, not ${quoted(text)}`, at)
   }
-  // Other trackers call a live run "running".
-  if (column === 'status' && lower === 'running') return (value) => value === 'live'
+  if (column === 'status') {
+    const statuses = statusesOf(wanted, operator === ':')
+    return (value) => statuses.includes(String(value))
+  }
   return (value) => {
     if (Array.isArray(value)) return value.some((tag) => textOf(tag).toLowerCase() === lower)
     const actual = textOf(value ?? '').toLowerCase()

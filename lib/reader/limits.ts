@@ -14,6 +14,8 @@ export const WATCH_GIVE_UP_MS = 5000
 export const WATCH_GIVE_UP_NODES_MS = ADOPT_AFTER_MS + ADOPT_SPREAD_MS + 5000
 /** Maximum length of a run filter (characters). It bounds the work per run, and fits a link. */
 export const FILTER_CHARS_MAX = 2000
+/** Levels of parentheses and negations in a filter. It bounds the recursion of the parser. */
+export const FILTER_DEPTH_MAX = 64
 /** Names and values are cut to this length (characters) in messages, and longer names get no suggestion. */
 export const FILTER_QUOTED_CHARS_MAX = 120
 /** An edit waits this long (ms) for other edits of the same run, each of which syncs one small file. */

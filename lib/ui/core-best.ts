@@ -1,17 +1,18 @@
 /** Which value of a metric stands for a run, and which run is best. Pure. */
+import { assignedValue } from '../reader/core-filter-fields.ts'
 import type { RunLine } from './types.ts'
 
 export type Goal = 'min' | 'max'
-type Run = Pick<RunLine, 'metrics'>
+type Run = Pick<RunLine, 'metrics'> & Partial<Pick<RunLine, 'summary'>>
 type Metric = RunLine['metrics'][number]
 
 export interface ShownValue {
   /** A string is `NaN`, `Infinity` or `-Infinity`. Null: no rank logged a finite value at that step. */
   value: number | string | null
-  /** The best value if `define(best=...)` asked for one and it is known, otherwise the last value. */
-  kind: 'best' | 'last'
-  /** The step of that value. */
-  step: number
+  /** A value assigned to `run.summary`, or else the best if `define(best=...)` asked for one, or the last. */
+  kind: 'summary' | 'best' | 'last'
+  /** The step of that value. An assigned one has none. */
+  step: number | null
 }
 
 export interface BestOf {
@@ -36,6 +37,10 @@ const metricOf = ({ metrics }: Run, name: string): Metric | undefined =>
 
 /** The value of a table cell, or null if the run lacks the metric. */
 export function shownValue(run: Run, metric: string): ShownValue | null {
+  const assigned = assignedValue(run, metric)
+  if (assigned !== undefined) {
+    return { value: Number.isFinite(assigned) ? assigned : String(assigned), kind: 'summary', step: null }
+  }
   const found = metricOf(run, metric)
   if (found === undefined) return null
   const { best, bestStep, value, step } = found
@@ -65,6 +70,10 @@ function impliedGoal({ best, value }: Metric): Goal | null {
   if (best === undefined || typeof value !== 'number' || best === value) return null
   return best < value ? 'min' : 'max'
 }
+
+/** What the cells show, such as `last` or `best or last`. */
+export const kindLabel = ({ cells }: Pick<BestOf, 'cells'>): string =>
+  [...new Set(cells.flatMap((cell) => cell?.kind ?? []))].toSorted().join(' or ') || 'last'
 
 /** Compares runs by one metric. */
 export function bestOf(runs: readonly Run[], metric: string): BestOf {

@@ -1,7 +1,7 @@
 /** The columns, rows and CSV export of the run table. Pure. */
 import { fieldOf, namesOf, partsOf, sortRuns, textOf } from '../reader/core-filter-fields.ts'
 import { csvLine } from '../record/csv.ts'
-import { declaredMetrics, goalOf, shownValue } from './core-best.ts'
+import { declaredMetrics, goalOf } from './core-best.ts'
 import { groupRuns, isRunLabel, meanAndStd, type RunGroup } from './core-groups.ts'
 import { commonMetrics, inSight } from './core-list.ts'
 import { TABLE_COLUMNS_AT_FIRST, TABLE_COLUMNS_FEW } from './limits.ts'
@@ -132,13 +132,15 @@ function csvColumnsOf(runs: readonly RunLine[], column: string): CsvColumn[] {
   const { kind, name } = partsOf(column)
   if (kind === 'metric' || kind === 'last') {
     const last: CsvColumn = [`${name} (last)`, (run) => fieldOf(run, `last:${name}`)]
-    const best = (run: RunLine): unknown => {
-      const shown = shownValue(run, name)
-      return shown?.kind === 'best' ? shown.value : null
-    }
-    return kind === 'metric' && runs.some((run) => best(run) !== null)
-      ? [[`${name} (best)`, best], last]
-      : [last]
+    const best = (run: RunLine): unknown => run.metrics.find(({ metric }) => metric === name)?.best
+    const others: CsvColumn[] = [
+      [`summary.${name}`, (run) => fieldOf(run, `summary:${name}`)],
+      [`${name} (best)`, best],
+    ]
+    const filled = others.filter(
+      ([, cell]) => kind === 'metric' && runs.some((run) => cell(run) !== undefined),
+    )
+    return [...filled, last]
   }
   if (column === 'startedAt') {
     return [['started', ({ startedAt }) => (startedAt === null ? null : new Date(startedAt).toISOString())]]

@@ -1,6 +1,6 @@
 /** What the Sweep page shows of a set of runs. Pure. */
 import { fieldOf, flattened, namesOf, partsOf } from '../reader/core-filter-fields.ts'
-import { bestOf, declaredMetrics, type Goal } from './core-best.ts'
+import { bestOf, declaredMetrics, kindLabel, type Goal } from './core-best.ts'
 import { isRunLabel, isSeed, paramOf, varyingParams } from './core-groups.ts'
 import { importanceOf, type Importance } from './core-importance.ts'
 import { inSight } from './core-list.ts'
@@ -88,7 +88,7 @@ export function sweepOf(all: readonly RunLine[], column: string, chosenGoal: Goa
     runs,
     target: { column, name, values: targets, scale: scaleOf(targets, { metric: name }) },
     goal,
-    kind: kind === 'summary' ? kind : best.kind === 'mixed' ? 'best or last' : best.kind,
+    kind: kind === 'summary' ? kind : kindLabel(best),
     params,
   }
 }

@@ -44,7 +44,7 @@ const RUNS = [
     state: 'live',
     status: null,
     ranks: 8,
-    params: { 'weight decay': 0 },
+    params: { 'weight decay': 0, 'time(s)': 2, unit: 'f(x)' },
     metrics: [
       { metric: 'loss', step: 1, value: 'NaN' },
       { metric: 'lr', step: 1, value: 0.003 },
@@ -110,6 +110,31 @@ test.each([
   [String.raw`"a=b \"debug"`, 'B'],
   ['archived:true', 'D'],
   ['archived=true,false lr=3e-3', 'AD'],
+  ['seed=1 OR ranks=8', 'AC'],
+  ['seed=1||ranks=8', 'AC'],
+  ['lr>0&&seed=123', 'B'],
+  ['seed=1 or seed=123 amp=true', 'A'],
+  ['ranks=8 or seed>0 and amp=false', 'BC'],
+  ['(ranks=8 or seed>0) and loss>1', 'AB'],
+  ['((seed=1)or(debug))', 'AB'],
+  ['not (seed=1 || seed=123)', 'C'],
+  ['-(tag:*) !debug', 'C'],
+  ['NOT seed=1', 'BC'],
+  ['seed in (1, 123)', 'AB'],
+  ['(seed IN(123,))', 'B'],
+  ['seed not in [1]', 'BC'],
+  ["name in ['my run', '007']", 'AB'],
+  ['opt.betas in ([0.9, 0.999])', 'A'],
+  ['(time(s)>1)', 'C'],
+  ['unit=f(x) or unit:x)', 'C'],
+  ['unit:(x', 'C'],
+  ['name:"*"', ''],
+  ['status:fail', 'B'],
+  ['state=ended', 'AB'],
+  ['status=preempted', ''],
+  ['name=007,008', 'B'],
+  ['opt.name=16-mixed', ''],
+  ['nothing', ''],
 ])('the filter %j matches %j', (filter, expected) => {
   expect(ids({ filter })).toBe(expected)
 })
@@ -123,7 +148,33 @@ test.each([
   ['>1', "at character 1: '>' needs a name"],
   ['x name:"my', 'at character 8: the quote is not closed'],
   ['"a"b', 'at character 4: expected a space'],
-  ['seed=1 OR seed=2', "at character 8: 'or' is not supported"],
+  ['seed=1 or', 'at character 10: expected a term'],
+  ['|| seed=1', 'at character 1: expected a term'],
+  ['(seed=1', 'at character 1: the parenthesis is not closed'],
+  ['(seed=1))', "at character 9: ')' has no opening parenthesis"],
+  ['seed=1)', 'check the brackets'],
+  ['seed in (1 2)', "expected ',' or ')'"],
+  ['seed in ()', "'in' needs a value"],
+  ['('.repeat(100), 'nested at most 64 levels'],
+  ['status=completed', "'completed' is not a status (did you mean 'finished'?)"],
+  ['status:error', "(did you mean 'failed'?)"],
+  ['status!=kiled', "(did you mean 'killed'?)"],
+  ['seed=1 & lr>0', "'&' is not an operator"],
+  ['- debug', "'-' is not an operator"],
+  ['seed=1|123', 'list values as in (A, B)'],
+  ['seed=(1,123)', 'check the brackets'],
+  ['seed=[1,123]', 'check the brackets'],
+  ['seed=1..5', 'write a range'],
+  ['seed between 1 and 5', 'write a range'],
+  ['seed in 1,2', 'write NAME in (A, B)'],
+  ["'Baseline' in tags", 'or tag:TAG'],
+  ['name not like my', 'NAME:TEXT matches a part'],
+  ['group is null', '-NAME:* requires none'],
+  ['group=none', 'runs without a value'],
+  ['name=my*', 'there are no patterns'],
+  ['name=“my run”', 'use straight quotes'],
+  ['lr≥0.1', 'use the ASCII signs'],
+  ['lr=0,003', "'0,003' is not one number"],
   ['name>3', "'name' is not a number"],
   ['started>yesterday', 'a date such as'],
   ['duration>5x', 'a duration such as'],
@@ -152,9 +203,24 @@ test('sorting uses the best value, puts missing values and NaN last, and precede
   expect(() => ids({ limit: -1 })).toThrow("the limit is '-1'")
 })
 
+test('an assigned summary value wins over the best and the last one', () => {
+  const metrics = [{ metric: 'val/acc', step: 9, value: 0.1, best: 0.2 }]
+  const runs = [
+    ...RUNS,
+    runLine('E', { metrics, summary: { 'val/acc': 0.99 } }),
+    runLine('F', { summary: { 'val/acc': 0.92 } }),
+  ]
+  const listed = (query: RunQuery): string[] => queryRuns(runs, query).runs.map(({ id }) => id)
+  expect(listed({ filter: 'val/acc>0.9', sort: '-val/acc' })).toEqual(['E', 'A', 'F'])
+  expect(listed({ filter: 'last.val/acc<0.5' })).toEqual(['E'])
+})
+
 test('any text gives a filter or an error with a position inside it', () => {
   const piece = fc.constantFrom(
-    ...'"\'\\-=!<>:,[]* \n1',
+    ...'"\'\\-=!<>:,[]()&|* \n1',
+    ' in ',
+    'or ',
+    'not ',
     'lr',
     'tag',
     'started',

@@ -1,6 +1,6 @@
 /** Which value stands for a run in a table, and which run is marked as best. */
 import { expect, it } from 'vitest'
-import { bestOf, declaredMetrics, shownValue } from '../../lib/ui/core-best.ts'
+import { bestOf, declaredMetrics, kindLabel, shownValue } from '../../lib/ui/core-best.ts'
 import type { RunLine } from '../../lib/ui/types.ts'
 
 type Metric = RunLine['metrics'][number]
@@ -28,6 +28,13 @@ it('derives the direction of older runs from their values, never from the name',
   ]
   expect(bestOf(runsWith('score', falling, flat), 'score')).toMatchObject({ goal: 'min', best: 1 })
   expect(bestOf(runsWith('score', { value: 1, best: 1 }, flat), 'score').best).toBeNull()
+})
+
+it('shows and ranks an assigned summary value in place of the best one', () => {
+  const [first, second] = runsWith('acc', { best: 0.6, goal: 'max' }, { best: 0.8, goal: 'max' })
+  const column = bestOf([{ ...first!, summary: { acc: 0.95 } }, second!], 'acc')
+  expect(column).toMatchObject({ best: 0.95, cells: [{ kind: 'summary', step: null }, { kind: 'best' }] })
+  expect(kindLabel(column)).toBe('best or summary')
 })
 
 it('marks no run if the declarations conflict', () => {

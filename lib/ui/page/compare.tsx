@@ -2,7 +2,7 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { fieldOf, namesOf, textOf } from '../../reader/core-filter-fields.ts'
-import { bestOf, declaredMetrics } from '../core-best.ts'
+import { bestOf, declaredMetrics, kindLabel } from '../core-best.ts'
 import { inSight } from '../core-list.ts'
 import { differs } from '../core-run-table.ts'
 import { TABLE_NAMES_SHOWN } from '../limits.ts'
@@ -10,7 +10,7 @@ import type { RunLine } from '../types.ts'
 import { Badge } from './badge.tsx'
 import { Link } from './link.tsx'
 import { colourOfRun } from './run-colours.ts'
-import { kindLabel, MetricCell, nameOf, paramLabel } from './table/values.tsx'
+import { MetricCell, nameOf, paramLabel } from './table/values.tsx'
 import { count, dateTime, formatDuration, formatValue } from './words.ts'
 
 type Runs = readonly RunLine[]

@@ -1,6 +1,7 @@
 /** The header, run rows and group rows of the run table. */
 import type { ComponentChildren, JSX } from 'preact'
 import { partsOf, textOf } from '../../../reader/core-filter-fields.ts'
+import { kindLabel } from '../../core-best.ts'
 import type { RunGroup } from '../../core-groups.ts'
 import { cellOf, differs, isAveraged, nextSort, statisticsOf } from '../../core-run-table.ts'
 import { RUNS_VISIBLE_MAX } from '../../limits.ts'
@@ -22,7 +23,7 @@ import {
   toggleSelected,
   winners,
 } from './state.ts'
-import { kindLabel, MetricCell, nameOf, paramLabel, Star } from './values.tsx'
+import { MetricCell, nameOf, paramLabel, Star } from './values.tsx'
 
 const NUMERIC_FIELDS = new Set(['startedAt', 'durationMs', 'ranks', 'points'])
 const alignmentOf = (column: string): string =>

@@ -14,8 +14,6 @@ export function paramLabel(value: unknown): string {
 
 export const nameOf = ({ name, project, id }: RunLine): string => name || project || id
 
-export const kindLabel = ({ kind }: BestOf): string => (kind === 'mixed' ? 'best or last' : kind)
-
 export function Star({ of: { goal, isDeclared }, what }: { of: BestOf; what: string }): JSX.Element {
   const guessed = isDeclared ? '' : " (the direction is guessed from the metric's name)"
   const label = `${goal === 'min' ? 'Lowest' : 'Highest'} ${what}${guessed}`
@@ -35,7 +33,7 @@ export function MetricCell({ run, of }: { run: RunLine; of: BestOf }): JSX.Eleme
   return (
     <td
       class={isBest ? 'number winner' : 'number'}
-      title={`${value ?? 'No finite value'} (${kind}, step ${count(step)})`}
+      title={`${value ?? 'No finite value'} (${kind}${step === null ? '' : `, step ${count(step)}`})`}
       data-metric={of.metric}
       data-value={String(value)}
       data-kind={kind}
