@@ -23,8 +23,8 @@ const train = (project: string): string[] =>
   ['run', '--backend', 'mlflow', '--nproc', '4', '--project', project, '--', process.execPath, TRAINER]
 
 /** What was left when the time of the exit was over. */
-async function sync(): Promise<void> {
-  const synced = await place.run(['sync'])
+async function sync(env: NodeJS.ProcessEnv = {}): Promise<void> {
+  const synced = await place.run(['sync'], env)
   expect(synced.code, synced.stderr + synced.stdout).toBe(0)
 }
 
@@ -37,7 +37,8 @@ it('arrives whole through refusals, silence and lost answers', async () => {
   try {
     const done = await place.run(train('faults'), { ...FULL, RANKZERO_MLFLOW_URL: proxy.url })
     expect(done.code, done.stderr).toBe(0)
-    await sync()
+    // If no point has arrived by now, sync takes the server's address from its own environment.
+    await sync({ RANKZERO_MLFLOW_URL: proxy.url })
     expect(proxy.counts).toMatchObject({ hang: expect.toSatisfy((n: number) => n > 0) })
     expect(proxy.counts['lost']).toBeGreaterThan(5)
   } finally {
