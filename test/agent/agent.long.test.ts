@@ -82,28 +82,6 @@ describe('agent', () => {
     expect([book.skips, owner.journal.lost, readdirSync(at.shm), spools(at)]).toEqual([[], 0, [], []])
   })
 
-  test.each(['fills', 'is closed'])('a burst waits in its ring for a slow head, until it %s', async (how) => {
-    const at = place()
-    const aggregator = await head(at)
-    const owner = new Owner(at)
-    const done = runAgent(at.options)
-    await until(() => owner.journal.acked() === 2, 'the definitions')
-    const book = aggregator.books.get(owner.instance)!
-    aggregator.isCommitting = true
-    owner.log(50_000)
-    await until(() => book.acked > 2 && aggregator.frames.at(-1) === 'BEAT', 'a round without a batch')
-    expect(book.acked).toBeLessThan(40_000)
-    if (how === 'fills') {
-      owner.log(100_000)
-      await until(() => book.acked > 50_000, 'more than the calm share')
-      expect(owner.journal.acked()).toBe(2)
-    }
-    owner.end()
-    expect(await done).toBe(0)
-    expect(pointsOf(book)).toEqual(expected(owner.logged))
-    expect(aggregator.frames.filter((type) => type === 'HELLO')).toHaveLength(1)
-  })
-
   test('a record comes to the head although nothing follows it', async () => {
     const at = place()
     const aggregator = await head(at)

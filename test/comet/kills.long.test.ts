@@ -42,13 +42,15 @@ function stages(next: () => number): Stage[] {
 const METRIC_LIMIT = 1_200_000
 /** Steps logged without a pause: more than the default budget sends in full, however fast the machine is. */
 const BURST_STEPS = 1200
+/** The job slows down, so that even a slow test ends before step 4,000, from which a series is downsampled. */
+const STEPS_PER_PACE = 400
 
 const CODE = `const { existsSync } = process.getBuiltinModule('node:fs')
   run.params({ lr: 0.1, opt: { name: 'adam' } })
   for (let step = 0; !existsSync(process.env.T_STOP); step++) {
     run.log({ a: step + run.rank, same: step }, { step })
     if (step % 50 === 0) run.text('at ' + step)
-    if (step >= ${BURST_STEPS}) await sleep(20)
+    if (step >= ${BURST_STEPS}) await sleep(20 * 2 ** Math.floor((step - ${BURST_STEPS}) / ${STEPS_PER_PACE}))
   }`
 
 let place: Place
