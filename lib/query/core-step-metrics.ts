@@ -6,7 +6,7 @@
  * pass that saved it. If it stays unclear which value is meant, the version gets none, so retention keeps it.
  */
 import { isChild } from '../state/members.ts'
-import type { Member, Rank } from '../state/model.ts'
+import type { Launch, Member, Rank } from '../state/model.ts'
 import type { Rewind, Save } from '../state/saved-steps.ts'
 
 /** One call of `log()`. */
@@ -17,6 +17,17 @@ export interface Logged {
   weight: number
   /** By column of its shape. */
   values: Float64Array
+}
+
+/** When the earliest process of each launch of fixed ranks started. */
+export type LaunchStarts = ReadonlyMap<Launch | null, number>
+
+export function launchStartsOf(members: readonly Member[]): LaunchStarts {
+  const starts = new Map<Launch, number>()
+  for (const { launch, origin: { startedAt } } of members) {
+    if (launch?.kind === 'ranks') starts.set(launch, Math.min(starts.get(launch) ?? startedAt, startedAt))
+  }
+  return starts
 }
 
 /** The passes of one rank over one step, as seen from one version. */
@@ -32,11 +43,17 @@ export class Passes {
   readonly #count: number
 
   /** `siblings`: all versions of that name and step, in order, including `save`. */
-  constructor(rank: Rank, rewinds: readonly Rewind[], step: number, save: Save, siblings: readonly Save[]) {
+  constructor(
+    rank: Rank, rewinds: readonly Rewind[], step: number, save: Save, siblings: readonly Save[],
+    launchStarts: LaunchStarts,
+  ) {
     this.#step = step
+    // A rank that starts late is in the first pass of its launch, even if another rank has saved by then.
+    const startOf = ({ launch, origin }: Member, at: number): number =>
+      (at === 0 ? launchStarts.get(launch) : undefined) ?? origin.startedAt
     this.#starts = [
       ...rank.lives.filter((member) => !isChild(member))
-        .map((member) => ({ member, seq: 0, time: member.origin.startedAt, step })),
+        .map((member, at) => ({ member, seq: 0, time: startOf(member, at), step })),
       ...rewinds.filter((rewind) => rewind.member.rank === rank && rewind.step <= step),
     ].sort((a, b) => a.time - b.time)
     const passOf = ({ at }: Save): number => this.#starts.filter(({ time }) => time < at).length

@@ -12,7 +12,7 @@ import type { Metric, Rank, Shape } from '../state/model.ts'
 import { passOf } from '../state/passes.ts'
 import { newSample, reduce } from '../state/reduce.ts'
 import type { Save } from '../state/saved-steps.ts'
-import { Passes, type Logged } from './core-step-metrics.ts'
+import { launchStartsOf, Passes, type Logged } from './core-step-metrics.ts'
 import { decoded, outlined } from './reading.ts'
 
 type Shaped = Logged & { shape: Shape }
@@ -47,8 +47,9 @@ export class StepMetrics {
   of(save: Save): Record<string, number> {
     const [step, { saves, rewinds }] = [this.#step, this.#state.savedSteps]
     const siblings = [...new Set([...saves.get(step) ?? [], save])].filter(({ name }) => name === save.name)
+    const launchStarts = launchStartsOf(this.#state.roster.list)
     const passes = new Map(this.#state.roster.ranks.map((rank) =>
-      [rank, new Passes(rank, rewinds, step, save, siblings)]))
+      [rank, new Passes(rank, rewinds, step, save, siblings, launchStarts)]))
     const values: [string, number][] = []
     for (const [metric, byRank] of [...this.#records].sort(([a], [b]) => a.id - b.id)) {
       if (values.length === ARTIFACT_METRICS_MAX) break

@@ -46,6 +46,20 @@ run.artifact("unlogged", b"c", step=5000)`, '--nproc', '2')
     ])
   })
 
+  it('include a rank that starts only after another has saved', async () => {
+    const place = newPlace()
+    const source = script(place, `import os, time, rankzero
+while os.environ["RANK"] == "1" and not os.path.exists("saved"): time.sleep(0.05)
+run = rankzero.init()
+run.log({"loss": run.rank}, step=1)
+if run.rank == 0:
+    run.artifact("net", b"a", step=1).wait(60)
+    open("saved", "w").close()`)
+    const { code, stderr } = await place.run(['run', '--nproc', '2', '--', PYTHON, source], envOf(place))
+    expect(code, stderr).toBe(0)
+    expect(metricsOf(place, 'net')).toEqual([[1, { loss: 0.5 }]])
+  })
+
   it('include validation that is logged after the aggregator was killed, while the run goes on', async () => {
     const place = newPlace()
     const [saved, go, stop] = ['saved', 'go', 'stop'].map((name) => join(place.root, name))
