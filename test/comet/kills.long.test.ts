@@ -42,7 +42,7 @@ function stages(next: () => number): Stage[] {
 const METRIC_LIMIT = 1_200_000
 /** Steps logged without a pause: more than the default budget sends in full, however fast the machine is. */
 const BURST_STEPS = 1200
-/** The job slows down, so that even a slow test ends before step 4,000, from which a series is downsampled. */
+/** The job slows down, so that a slow test too ends before step 4,000, where downsampling begins. */
 const STEPS_PER_PACE = 400
 
 const CODE = `const { existsSync } = process.getBuiltinModule('node:fs')

@@ -4,7 +4,8 @@ import { expect, it, vi } from 'vitest'
 import { openLedger } from '../../lib/ledger/index.ts'
 import { scratch } from '../journal/helpers.ts'
 
-vi.mock('node:fs', async (original) => ({ ...(await original<object>()), statfsSync: vi.fn() }))
+const disk = vi.hoisted(() => ({ type: 0 }))
+vi.mock('node:fs', async (original) => ({ ...(await original<object>()), statfsSync: () => disk }))
 
 it.each([
   ['ext4', 0xef53, true],
@@ -15,7 +16,7 @@ it.each([
   ['GFS2', 0x01161970, false],
   ['a file system of the future', 0x12345678, false],
 ])('on %s, uses WAL only if it is known to be local', (_, type, hasWal) => {
-  vi.mocked(fs.statfsSync).mockReturnValue({ type } as fs.StatsFs)
+  disk.type = type
   const path = join(scratch('disk'), 'ledger.sqlite')
   const ledger = openLedger(path)
   const found = fs.existsSync(`${path}-wal`)

@@ -60,7 +60,7 @@ test('the figures of a plain row are those of any row, bit for bit', () => {
     plain++
     const stats = reduce(sample)
     expect({ ...stats, ...quantiles(sample, stats) }).toMatchObject({ ...figures, nan: 0, inf: 0 })
-  }), { numRuns: rounds(2000) })
+  }), { numRuns: 2000 })
   expect(plain).toBeGreaterThan(100)
 })
 
