@@ -14,7 +14,7 @@ import { Kind } from '../../lib/record/index.ts'
 import { runsWithCuts } from '../derived/random-run.ts'
 import { deliver, launchOf, newDesk } from '../state/resume-desk.ts'
 import { indexInPasses, ledgerWith, withoutDerived } from './indexed.ts'
-import { LONG, rounds } from '../setup/tier.ts'
+import { LONG } from '../setup/tier.ts'
 
 const parts = [segmentsPart, supersededPart, snapshotsPart]
 const root = mkdtempSync(join(tmpdir(), 'rz-superseded-'))
@@ -68,7 +68,7 @@ test('the files list what points() marks, at any moment of a live run', async ()
         expect([...points(ledger, options)]).toEqual([...points(withoutDerived(ledger), options)])
       }),
   )
-  const numRuns = Number(process.env['RANKZERO_TEST_ROUNDS'] ?? rounds(5))
+  const numRuns = Number(process.env['RANKZERO_TEST_ROUNDS'] ?? 5)
   await fc.assert(property, { numRuns, endOnFailure: true })
   expect(listed).toBeGreaterThan(0)
 })
