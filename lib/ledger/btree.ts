@@ -5,6 +5,7 @@
  * Invariants: it reads what is there and keeps nothing; wrong bytes are an error with the code of SQLite
  * (SQLITE_CORRUPT), never a loop without end nor more memory than the file is long.
  */
+import { COPY_SEARCHED_PAGES } from './limits.ts'
 import type { Value } from './sqlite.ts'
 
 export interface Pages {
@@ -100,6 +101,22 @@ export function lastOf(pages: Pages, root: number): End {
     return { key, strays }
   }
   throw new Malformed('a database table does not terminate')
+}
+
+/** The largest key in a leaf that can be read; 0 if none is found. */
+export function lastReachable(pages: Pages, root: number): number {
+  const pending = [root]
+  for (let tries = 0; pending.length > 0 && tries < COPY_SEARCHED_PAGES; tries++) {
+    try {
+      const { type, page, at, cells } = nodeOf(pages, pending.pop()!, [TABLE_INNER, TABLE_LEAF])
+      if (type === TABLE_INNER) {
+        pending.push(...cells.map((cell) => page.readUInt32BE(cell)), page.readUInt32BE(at + 8))
+      } else if (cells.length > 0) return varint(page, varint(page, cells.at(-1)!)[1])[0]
+    } catch (error) {
+      if (!(error instanceof Malformed || error instanceof RangeError)) throw error
+    }
+  }
+  return 0
 }
 
 /** Rows of a table WITHOUT ROWID. */

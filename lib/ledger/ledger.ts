@@ -10,7 +10,7 @@
  * It does not look into blobs or notes (query/export-rows.ts).
  */
 import { randomBytes } from 'node:crypto'
-import { existsSync, statfsSync } from 'node:fs'
+import { closeSync, existsSync, openSync, statfsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { RankzeroError } from '../base/errors.ts'
 import { LEDGER_BUSY_MS } from './limits.ts'
@@ -30,6 +30,8 @@ export interface LedgerOptions {
   readonly?: boolean
   /** The file system spans hosts; default: what statfs says. */
   network?: boolean
+  /** With `readonly`: its files may be of different moments (copied.ts). */
+  isCopy?: boolean
 }
 
 export interface Ledger {
@@ -74,19 +76,20 @@ export function openLedger(path: string, options: LedgerOptions = {}): Ledger {
       'specify a run directory that contains ledger.sqlite',
       { detail: { path, errno: 'ENOENT' } })
   }
-  if (readonly && !hasReaders(path)) return new UnlockedLedger(path)
+  if (readonly && !written.has(path)) return new UnlockedLedger(path, options.isCopy)
   let db: Sqlite | undefined
   try {
     // Before SQLite waits there for somebody else to free what nobody holds.
     const none = readonly || existsSync(path) ? null : noLocksIn(dirname(path))
     if (none !== null) throw none
+    if (!readonly) createIfMissing(path)
     db = openSqlite(path, { readonly, busyMs: LEDGER_BUSY_MS })
     // A page that cannot be right is an error at once, not rows that are missing.
     db.exec('PRAGMA cell_size_check = ON')
     const network = !readonly && (options.network ?? isNetwork(dirname(path)))
     if (!readonly) prepareFile(db, path, network)
     const ledger = new SqliteLedger(db, path, versionIn(db, path))
-    if (network) alone.add(path)
+    if (!readonly) written.set(path, ledger)
     return ledger
   } catch (error) {
     db?.close()
@@ -94,14 +97,17 @@ export function openLedger(path: string, options: LedgerOptions = {}): Ledger {
   }
 }
 
-/** Ledgers that this process writes without a WAL: closing such a file would free SQLite's locks on it. */
-const alone = new Set<string>()
+/** Ledgers that this process writes. SQLite reads them: closing such a file would free its locks on it. */
+const written = new Map<string, Ledger>()
 
-/**
- * Whether SQLite reads it: in WAL mode readers and writer do not wait for each other. Without, a reader that
- * is stopped would keep the run from going on.
- */
-const hasReaders = (path: string): boolean => existsSync(`${path}-wal`) || alone.has(path)
+/** SQLite would withhold write permission from the group, whatever the umask. */
+function createIfMissing(path: string): void {
+  try {
+    closeSync(openSync(path, 'wx'))
+  } catch {
+    // It exists, or SQLite reports why it cannot.
+  }
+}
 
 function prepareFile(db: Sqlite, path: string, network: boolean): void {
   db.exec(`PRAGMA page_size = ${PAGE_BYTES}`)
@@ -237,7 +243,7 @@ class SqliteLedger implements Ledger {
       // A reader is there, or this is one: the file stays in WAL mode, complete all the same.
     }
     this.#db.close()
-    alone.delete(this.path)
+    if (written.get(this.path) === this) written.delete(this.path)
   }
 
   /** Inside a transaction, so that nobody can fence between the look and the write. */

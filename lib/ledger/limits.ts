@@ -18,3 +18,9 @@ export const LOCK_TRIES = 3
 export const LOCK_TRY_PAUSE_MS = 4
 /** A disk counts as full if it does not take this many bytes: SQLite needs 32 KiB to open a ledger. */
 export const DISK_ROOM_BYTES = 65_536
+/** Frames of a write-ahead log that are read at once: 256 KiB. */
+export const WAL_READ_FRAMES = 64
+/** A copy is checked for missing entries from this many before the end of its shorter table. */
+export const COPY_CHECKED_ENTRIES = 64
+/** The search for the end of a torn table gives up after this many pages: a few full interior ones. */
+export const COPY_SEARCHED_PAGES = 4096

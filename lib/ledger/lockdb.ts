@@ -19,6 +19,7 @@ import { setAside } from './durable.ts'
 import {
   isDamaged, openSqlite, rollBack, sqliteCode, storeError, type Sqlite, type SqlRow,
 } from './sqlite.ts'
+import { writersMode } from '../base/files.ts'
 
 export interface LockDb {
   readonly path: string
@@ -36,8 +37,11 @@ export interface LockDb {
   release(options?: { unlink?: boolean }): void
 }
 
-/** The directory must exist; `mode` is for a new file. Throws LEDGER if it cannot be used or locked. */
-export function tryLock(path: string, mode = 0o600): LockDb | null {
+/**
+ * The directory must exist. `mode` is for a new file; by default, it is open to those who may write to the
+ * directory, since whoever can read a lock can also block it. Throws LEDGER if it cannot be used or locked.
+ */
+export function tryLock(path: string, mode?: number): LockDb | null {
   let aside: string | null = null
   for (let busy = 0, tries = 0; ;) {
     const before = identity(path)
@@ -79,7 +83,7 @@ export function isHeld(path: string): boolean {
  * a candidate that still has an unlinked file open would take, by its name, the journal of the new file for
  * its own (seen: two holders).
  */
-function attempt(path: string, mode: number): HeldLock | 'busy' | 'moved' {
+function attempt(path: string, mode: number | undefined): HeldLock | 'busy' | 'moved' {
   let db: Sqlite | undefined
   try {
     createIfMissing(path, mode)
@@ -162,8 +166,9 @@ export function noLocksIn(directory: string): RankzeroError | null {
 }
 
 /** Only a file that was not there is opened and closed here: that cannot free a lock of this process. */
-function createIfMissing(path: string, mode: number): void {
+function createIfMissing(path: string, given: number | undefined): void {
   if (identity(path) !== '') return
+  const mode = given ?? writersMode(dirname(path))
   try {
     closeSync(openSync(path, 'wx', mode))
     if (mode !== 0o600 && (statSync(path).mode & mode) !== mode) chmodSync(path, mode)

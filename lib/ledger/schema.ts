@@ -16,6 +16,10 @@ export const SCHEMA = `
   CREATE TABLE meta(key TEXT PRIMARY KEY, value TEXT NOT NULL) WITHOUT ROWID;
   PRAGMA user_version = ${SCHEMA_VERSION};`
 
+export const TABLES = ['batches', 'notes', 'meta'] as const
+/** The root page of each table. */
+export type Roots = Record<typeof TABLES[number], number>
+
 export interface Found {
   /** user_version of the header. */
   inHeader: number

@@ -18,14 +18,14 @@ export interface Undo {
 const MAGIC = 'd9d505f920a163d7'
 /** Each page is summed up in steps of so many bytes, from its end. */
 const SUM_STEP = 200
-const NOTHING: Undo = { id: '', pages: new Map() }
+export const NO_UNDO: Undo = { id: '', pages: new Map() }
 
 export function readUndo(database: string): Undo {
   let bytes: Buffer
   try {
     bytes = readFileSync(`${database}-journal`)
   } catch (error) {
-    if (errnoOf(error) === 'ENOENT') return NOTHING
+    if (errnoOf(error) === 'ENOENT') return NO_UNDO
     throw error
   }
   const pages = new Map<number, Buffer>()
@@ -46,7 +46,7 @@ export function readUndo(database: string): Undo {
     }
     at = Math.ceil((begin + count * (size + 8)) / sector) * sector
   }
-  return id === '' ? NOTHING : { id, pages }
+  return id === '' ? NO_UNDO : { id, pages }
 }
 
 function sumOf(page: Buffer, seed: number): number {

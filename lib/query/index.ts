@@ -2,19 +2,27 @@
  * Room query: reads the ledger of a run, live or finished: rows, points, texts, status, audit.
  * It writes nothing.
  */
-import { ledgerPath, readEndpoint } from '../backend/local.ts'
+import { ledgerPath, readEndpoint, readStatus } from '../backend/local.ts'
 import { RankzeroError } from '../base/errors.ts'
 import { openLedger, type Ledger } from '../ledger/index.ts'
+import { mayBeTorn, warnIncomplete, whyIncomplete } from './copy.ts'
 
 /** For commands. @throws RankzeroError LEDGER, DAMAGED, also for the ledger of another run. */
 export function openToRead(dir: string): Ledger {
-  const ledger = openLedger(ledgerPath(dir), { readonly: true })
+  const ledger = openAsItIs(dir)
   const other = otherRun(dir, ledger.meta())
   if (other === null) return ledger
   ledger.close()
   throw new RankzeroError('DAMAGED',
     `${ledger.path} belongs to run ${other}, but endpoint.json in the same directory belongs to another run`,
     'move each file back to its own run directory, or remove endpoint.json to read this ledger anyway')
+}
+
+/** Warns if the directory is an incomplete copy. @throws RankzeroError LEDGER, DAMAGED. */
+export function openAsItIs(dir: string): Ledger {
+  const status = readStatus(dir)
+  warnIncomplete(dir, whyIncomplete(dir, status))
+  return openLedger(ledgerPath(dir), { readonly: true, isCopy: mayBeTorn(dir, status) })
 }
 
 /** Run of a ledger that lies in the directory of another run; a directory may be copied and renamed whole. */

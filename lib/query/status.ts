@@ -3,7 +3,7 @@ import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { PHASE_TIMES, phasesField } from '../diagnosis/phases/tracker.ts'
 import { isOfEntries, isOfEvents, takesFilesOnly } from '../backend/index.ts'
-import { consolePath, ledgerPath } from '../backend/local.ts'
+import { consolePath, inodeOf, ledgerPath } from '../backend/local.ts'
 import { procStart } from '../journal/index.ts'
 import { coordinatesOf } from '../record/mesh.ts'
 import { SNAPSHOT_METRICS_MAX } from '../state/limits.ts'
@@ -112,7 +112,8 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
     dir, host: hostname(), term, state: session.state, status: session.status ?? settled?.status ?? null,
     reason: session.reason, fault: fault || null,
     ...damages.length === 0 ? {} : { damages }, ranks: largestWorldSize(state.roster, state.timeline),
-    ...launchViews(state.timeline), lastSteps: lastStepsOf(state),
+    ledger: { entries: state.pos, inode: inodeOf(ledgerPath(dir)) }, ...launchViews(state.timeline),
+    lastSteps: lastStepsOf(state),
     ...roles.length > 0 && { roles }, ...forkOf(state),
     ...times, ...queuedField(owners, times.endedAt), updatedAt: now, ...goodputField(state, workers, times),
     ...phasesField(state.findings.totals.get(PHASE_TIMES)),

@@ -250,7 +250,7 @@ describe('real processes', () => {
     expect((JSON.parse(inNamespace(script)) as Read).last).toBeGreaterThanOrEqual(9)
   })
 
-  it('says what to do when a killed ledger came in part to a read-only file system', LONG, async () => {
+  it('can be read on a read-only file system without the index of its WAL', LONG, async () => {
     const writer = nodeChild('ledger.mjs', 'append', path)
     await writer.next()
     await writer.kill()
@@ -259,10 +259,7 @@ describe('real processes', () => {
     for (const end of ['', '-wal']) cpSync(`${path}${end}`, join(all, `ledger.sqlite${end}`))
     path = join(all, 'ledger.sqlite')
     const script = 'd=$1/all; mount --bind "$d" "$d"; mount -o remount,ro,bind "$d"; "$2" "$3" "$4" read "$5"'
-    const said = inNamespace(script)
-    expect(JSON.parse(said)).toEqual({
-      code: 'LEDGER', message: expect.stringContaining(path), remedy: expect.stringMatching(/copy/),
-    })
+    expect((JSON.parse(inNamespace(script)) as Read).last).toBeGreaterThanOrEqual(9)
   })
 
   it('names path and ENOSPC on a full disk, keeps what it acknowledged, and goes on with room', LONG, () => {

@@ -1,5 +1,5 @@
 /**
- * Readers of a ledger that is not in WAL mode, as on network disks: real processes, stopped and killed.
+ * Readers of a ledger in another process, which take no lock: real processes, stopped and killed.
  */
 import { copyFileSync, existsSync, mkdtempSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -32,7 +32,6 @@ const start = (...args: string[]): Child => {
   children.push(child)
   return child
 }
-const writer = (): Child => start('append', path, 'network')
 interface Seen { last: number; wrong: number }
 
 /** What SQLite has after it has rolled back what was not committed. */
@@ -53,7 +52,9 @@ function read<T>(look: (ledger: Ledger) => T): T {
 }
 const lastOf = (ledger: Ledger): number => [...ledger.entries()].at(-1)?.pos ?? 0
 
-describe('while another process writes', () => {
+describe.each(['network', 'local'])('while another process writes on a %s disk', (disk) => {
+  const writer = (): Child => start('append', path, disk, 'paced')
+
   it('sees whole appends only, and all that were acknowledged before', async () => {
     const appending = writer()
     const acked = (await appending.next<{ pos: number }>())!.pos
@@ -139,7 +140,7 @@ describe('rows', () => {
       rmSync(path, { force: true })
       const ledger = openLedger(path)
       ledger.append(drafts)
-      // In WAL mode it is SQLite that reads.
+      // In the writer's process it is SQLite that reads.
       const [entries, meta] = [read(entriesOf), ledger.meta()]
       expect(existsSync(`${path}-wal`)).toBe(true)
       ledger.close()

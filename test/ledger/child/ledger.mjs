@@ -2,7 +2,7 @@
 // `full` until the disk is, `read` as a reader, `watch` as one that begins again and again.
 import { rmSync, writeFileSync, writeSync } from 'node:fs'
 
-const [dist, task, path, place] = process.argv.slice(2)
+const [dist, task, path, place, pace] = process.argv.slice(2)
 const { openLedger } = await import(`${dist}/ledger/ledger.js`)
 const say = (data) => writeSync(1, `${JSON.stringify(data)}\n`)
 const INSTANCE = 'ab'.repeat(16)
@@ -22,10 +22,10 @@ const tasks = {
   append: () => {
     const ledger = openLedger(path, place === 'network' ? { network: true } : {})
     for (let pos = ledger.append([]); ;) {
-      pos = group(ledger, pos + 1, place === 'network' ? 5000 : 20_000)
+      pos = group(ledger, pos + 1, pace === 'paced' ? 5000 : 20_000)
       say({ pos })
       // As a run does, and so that it can be read to its end.
-      if (place === 'network') Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5)
+      if (pace === 'paced') Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5)
     }
   },
   full: () => {
