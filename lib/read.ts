@@ -11,10 +11,12 @@ import { lookAt, type ShownStatus } from './reader/live-status.ts'
 import { findRun, listRuns, noRuns, type FoundRun } from './reader/find-run.ts'
 import { limitOf, queryRuns, type RunQuery } from './reader/core-run-query.ts'
 import { readEdits } from './reader/edits.ts'
+import { missingAssets } from './reader/missing-assets.ts'
 import { summaryFrom } from './reader/run-list.ts'
 import { findSetting } from './config/find.ts'
 import { readConfig } from './config/layers.ts'
 import type { Ledger } from './ledger/index.ts'
+import { waitUntilReadable } from './logger/ended-runs.ts'
 import { openProject } from './logger/project.ts'
 import type { Table } from './query/core-table.ts'
 import type { ReadOptions as Options } from './query/history.ts'
@@ -95,13 +97,15 @@ export interface ReadOptions {
 }
 
 /**
- * Opens a live or finished run for reading.
+ * Opens a live or finished run for reading. It first waits for the runs that this process has ended.
  * @param run A run ID, a unique prefix or suffix of one, a run directory, or `latest`.
  * @param options Where to look for the run.
  * @throws RankzeroError `NO_SUCH_RUN`, `NOT_READABLE`, or `USAGE` if several runs match.
  */
-export const read = (run = 'latest', options: ReadOptions = {}): RunReader =>
-  new RunReader(findRun(dirOf(options), run))
+export function read(run = 'latest', options: ReadOptions = {}): RunReader {
+  waitUntilReadable()
+  return new RunReader(findRun(dirOf(options), run))
+}
 
 /** Options of `runs()`: `dir`, `filter`, `sort`, `limit` and `archived`. */
 export interface RunsOptions extends ReadOptions, RunQuery {}
@@ -113,6 +117,7 @@ export interface RunsOptions extends ReadOptions, RunQuery {}
  * `sort` or `limit` is invalid.
  */
 export function runs(options: RunsOptions = {}): RunReader[] {
+  waitUntilReadable()
   const dir = dirOf(options)
   const found = listRuns(dir)
   if (found.length === 0) throw noRuns(dir)
@@ -226,6 +231,8 @@ export class RunReader {
 
   /** The most recent assets. `path` is the local file, or null for a reference or a file on another host. */
   get assets(): (AssetStatus & { path: string | null })[] {
+    const missing = missingAssets(this.dir, readStatus(this.dir))
+    if (missing !== null) process.emitWarning(`rankzero: ${missing}`)
     return (this.status.assets?.newest ?? []).map((asset) => {
       const path = join(dirname(this.dir), '.assets', asset.sha256 ?? '')
       return { ...asset, path: asset.sha256 !== null && existsSync(path) ? path : null }

@@ -271,7 +271,8 @@ export class Aggregator {
     const [wide, { port }, { pid }] = [ears.wide(), ears, process]
     const endpoint: Endpoint = {
       meeting, run, dir, host: '127.0.0.1', hostname: hostname(), port, pid, procStart: procStart(pid), term,
-      ledger: this.ledger.id, key: last.key, state, ...wide === null ? {} : { wide },
+      uid: process.getuid?.(), ledger: this.ledger.id, key: last.key, state,
+      ...wide === null ? {} : { wide },
       ...apart ? { apart } : {}, ...this.isWidened ? { widened: true } : {},
     }
     for (const backend of this.backends) backend.announce(endpoint, this.quietMs)

@@ -14,6 +14,7 @@ import { messageOf } from '../base/errors.ts'
 import { setSegmentsAside } from '../indexer/staging.ts'
 import { setAside } from '../ledger/durable.ts'
 import { isDamaged, openLedger, type Ledger } from '../ledger/index.ts'
+import { prepareCopy } from '../query/copy.ts'
 import { otherRun } from '../query/index.ts'
 import type { Notes } from '../state/types.ts'
 
@@ -24,6 +25,7 @@ export interface Found { ledger: Ledger | null; aside: Aside | null }
 export function openReadable(dir: string): Found {
   const path = ledgerPath(dir)
   if (!existsSync(path)) return { ledger: null, aside: null }
+  prepareCopy(dir)
   try {
     const ledger = openLedger(path)
     const other = otherRun(dir, ledger.meta())

@@ -2,6 +2,7 @@
  * Where agents reach this aggregator: on loopback for those of this node, with the secret of the meeting; on
  * all interfaces for those of others, with the run secret. Frames of both go the same way.
  */
+import { rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { announce } from '../agent/discovery/announce.ts'
 import { ownAddresses } from '../agent/discovery/names.ts'
@@ -63,6 +64,10 @@ export async function listen(options: ListenOptions): Promise<Ears> {
   }
 }
 
+/** Root's files may be mounted secrets, which are valid for every user. */
+const isOfOtherUser = (path: string): boolean =>
+  ![undefined, 0, process.getuid?.()].includes(statSync(path, { throwIfNoEntry: false })?.uid)
+
 type OnFrame = (router: () => Router) => (peer: Buffer, frame: Buffer) => void
 
 /** Null: it cannot be; the ranks of this node are served all the same. */
@@ -72,6 +77,8 @@ async function listenWide(
   const { meeting, term, dir, hosts, diary } = options
   try {
     const secretFile = options.secretFile ?? join(dir, 'secret')
+    // A colleague's job has left it.
+    if (options.secretFile === null && isOfOtherUser(secretFile)) rmSync(secretFile)
     const keys = options.secretFile === null ? ensureKeys(secretFile) : readKeys(secretFile)
     const router: Router = await bindWide({ port: 0, keys, onFrame: onFrame(() => router) })
     const here = (): { hosts: string[]; port: number } => ({ hosts: ownAddresses(), port: router.port })

@@ -13,6 +13,7 @@ import {
   elect, fencePath, headLockName, readBegun, readMeeting, removeMeeting, writeBegun, writeMoved, type Begun,
   type Election, type Etcd,
 } from '../lock/index.ts'
+import { mustBeComplete } from '../query/copy.ts'
 import { meetingOfRun } from '../rank/index.ts'
 import { runIdOf } from '../record/run-id.ts'
 import type { AggregatorOptions } from './options.ts'
@@ -73,6 +74,7 @@ export function winRun(o: WinOptions): Won | null {
   const dir = o.runDir ?? there
   if (dir !== there) moveMeeting(o.lockDir, meeting, { run, dir })
   const found = { run, dir, meeting, election, apart: o.apart === true }
+  mustBeComplete(dir)
   if (!existsSync(ledgerPath(dir))) {
     // `attach` reserves a run as an empty directory, which the aggregators of two jobs may race for.
     const isReserved = o.adopt !== true && existsSync(dir) && readEndpoint(dir) === null

@@ -1,6 +1,6 @@
-import { existsSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs'
+import { chmodSync, chownSync, existsSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { messageOf, RankzeroError } from '../base/errors.ts'
+import { errnoOf, messageOf, RankzeroError } from '../base/errors.ts'
 import { makeDirectory } from '../ledger/durable.ts'
 import { readJson, writeJson } from '../lock/meeting.ts'
 import { DEFAULT_ROLE } from '../record/index.ts'
@@ -33,26 +33,48 @@ export function localBackend(dir: string): Backend {
 export const readersOf = (ledger: string): number =>
   0o600 | ((statSync(ledger, { throwIfNoEntry: false })?.mode ?? 0) & 0o044)
 
+/** Tells a file from its copies, also on other nodes that mount it. '' if it does not exist. */
+export const inodeOf = (path: string): string =>
+  statSync(path, { bigint: true, throwIfNoEntry: false })?.ino.toString() ?? ''
+
 export const ledgerPath = (dir: string): string => join(dir, 'ledger.sqlite')
 export const statusPath = (dir: string): string => join(dir, 'status.json')
-const endpointPath = (dir: string): string => join(dir, 'endpoint.json')
+export const endpointPath = (dir: string): string => join(dir, 'endpoint.json')
 export const logPath = (dir: string, role: string): string => join(dir, 'log', `${role}.log`)
 /** The output of a role's `--nproc` workers. Jobs with different roles write at the same time. */
 export const consolePath = (dir: string, role = DEFAULT_ROLE): string =>
   role === DEFAULT_ROLE ? join(dir, 'console') : join(dir, 'console', `role-${role}`)
 
-/** @throws RankzeroError LEDGER naming the directory. */
+/** @throws RankzeroError LEDGER, NOT_WRITABLE, naming the directory. */
 export function createRunDirectory(dir: string): void {
   try {
     mkdirSync(dirname(dir), { recursive: true })
     // Not recursive: on a read-only file system that says ENOENT instead of EROFS.
-    for (const each of [dir, join(dir, 'log')]) if (!existsSync(each)) mkdirSync(each)
+    if (!existsSync(dir)) {
+      mkdirSync(dir)
+      inheritGroup(dir)
+    }
+    if (!existsSync(join(dir, 'log'))) mkdirSync(join(dir, 'log'))
     // An acknowledgement is worth nothing in a directory whose name may be lost.
     makeDirectory(dir)
     hideFromGit(dirname(dir))
   } catch (error) {
-    throw new RankzeroError('LEDGER', `cannot create the run directory ${dir}: ${messageOf(error)}`,
+    const isDenied = ['EACCES', 'EPERM'].includes(errnoOf(error)) && existsSync(dirname(dir))
+    throw new RankzeroError(isDenied ? 'NOT_WRITABLE' : 'LEDGER',
+      `cannot create the run directory ${dir}: ${messageOf(error)}`,
       'set --dir or RANKZERO_DIR to a writable directory', { cause: error })
+  }
+}
+
+/** In a team's directory without the setgid bit, the files of a run would get the user's primary group. */
+function inheritGroup(dir: string): void {
+  const [parent, own] = [statSync(dirname(dir)), statSync(dir)]
+  if ((parent.mode & 0o3020) !== 0o020) return
+  try {
+    chownSync(dir, -1, parent.gid)
+    chmodSync(dir, (own.mode & 0o777) | 0o2000)
+  } catch {
+    // This user is not in that group, or the file system has fixed modes.
   }
 }
 

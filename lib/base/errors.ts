@@ -24,6 +24,10 @@ export const ERRORS = {
   NO_SUCH_RUN: { exit: EXIT.noSuchRun, meaning: 'the directory contains no matching run' },
   NO_SUCH_ARTIFACT: { exit: EXIT.noSuchRun, meaning: 'the artifact, version or alias does not exist' },
   NOT_READABLE: { exit: EXIT.noSuchRun, meaning: 'permission to read the run or directory was denied' },
+  NOT_WRITABLE: {
+    exit: EXIT.noSuchRun,
+    meaning: 'the run cannot be written: permission was denied, or it is an incomplete copy',
+  },
   UNBALANCED: { exit: EXIT.unbalanced, meaning: 'the point accounting of a run has a mismatch' },
   CHANGED: { exit: 1, meaning: 'the target of an artifact reference has changed or cannot be checked' },
   PENDING: { exit: EXIT.pending, meaning: 'some data could not be delivered and remains on disk' },

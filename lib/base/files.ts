@@ -34,6 +34,13 @@ export function whyNotOurs(path: string): string | null {
   }
 }
 
+/** The mode of a file for those who may write to `directory`. A sticky one is not shared, only public. */
+export function writersMode(directory: string): number {
+  const { mode } = statSync(directory)
+  const writers = mode & 0o1000 ? 0 : mode & OTHERS_MAY_WRITE
+  return 0o600 | writers | (writers << 1)
+}
+
 /** A descriptor of a plain file of ours. @throws the system's error, or one that says whose it is. */
 export function openOwn(path: string, flags: 'r' | 'r+'): number {
   const fd = openPlain(path, (flags === 'r' ? O_RDONLY : O_RDWR) | O_NOFOLLOW)

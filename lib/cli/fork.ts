@@ -2,8 +2,9 @@
 import type { Command } from 'commander'
 import { RankzeroError } from '../base/errors.ts'
 import { findSetting, type Sources } from '../config/find.ts'
-import { findRun } from '../reader/find-run.ts'
+import { findRun, listRuns, newestByKey } from '../reader/find-run.ts'
 import { command, dirOf, type Shared } from './define.ts'
+import { Catalog } from '../reader/catalog.ts'
 
 /** The variables that tell COMMAND and the aggregator what to fork. @throws RankzeroError. */
 export function forkVariables(sources: Sources): NodeJS.ProcessEnv {
@@ -31,11 +32,8 @@ function isResumed(sources: Sources): boolean {
   if (Number(sources.env['SLURM_RESTART_COUNT'] ?? 0) > 0) return true
   const resume = findSetting('resume', sources).value
   if (resume !== 'allow') return resume !== null && resume !== 'never'
-  try {
-    return findRun(findSetting('dir', sources).value, findSetting('key', sources).value ?? '/') !== null
-  } catch {
-    return false
-  }
+  const [dir, key] = [findSetting('dir', sources).value, findSetting('key', sources).value]
+  return key !== null && newestByKey(key, listRuns(dir), new Catalog(dir)).size > 0
 }
 
 /** Hidden: init() reads the one line of JSON that it prints. */

@@ -93,9 +93,13 @@ export function superviseOptions(
   const nproc = get('nproc')
   const resume = get('resume')
   const resumed = resume === null || RESUME_MODES.includes(resume) ? null : findRun(get('dir'), resume)
-  const project = findSetting('project', sources)
+  // init() overrides what a file says.
+  const final = (name: 'project' | 'name'): string | null => {
+    const { value, origin } = findSetting(name, sources)
+    return origin.from === 'flag' || origin.from === 'environment' ? value : null
+  }
   const attach = {
-    resume: resumed?.dir ?? resume, project: project.origin.from === 'default' ? null : project.value,
+    resume: resumed?.dir ?? resume, project: final('project'), name: final('name'),
     'on-collision': get('onCollision'),
   }
   const sessionArgs: string[] = []

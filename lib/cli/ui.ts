@@ -17,6 +17,7 @@ import { fileSink, streamSink } from './io/sink.ts'
 import { managerOf } from './manage/index.ts'
 import { verdictOf } from './status/verdict.ts'
 import { Viewer } from '../reader/status-watcher.ts'
+import { lookWithAssets } from '../reader/missing-assets.ts'
 
 interface Flags extends Shared {
   port: string
@@ -171,7 +172,7 @@ function sourceOf(dir: string, all: () => readonly FoundRun[]): RunSource {
     },
     status: async (id) => {
       const found = find(id)
-      const status = lookAt(found, await viewerOf(found).picture())
+      const status = lookWithAssets(found, await viewerOf(found).picture())
       release(found, status.state)
       return { ...status, verdict: verdictOf(status, wallMs()) }
     },

@@ -70,11 +70,13 @@ export class OwnerHeader {
 }
 
 /** Last seq that is durable at the aggregator, of a journal that its owner has closed; null: it is gone. */
-export function ackedIn(path: string): number | null {
+export const ackedIn = (path: string): number | null => agentCellIn(path, AGENT.acked)
+
+export function agentCellIn(path: string, cell: number): number | null {
   try {
     const fd = openSync(path, 'r')
     try {
-      return new OwnerHeader(null, fd).agent(AGENT.acked)
+      return new OwnerHeader(null, fd).agent(cell)
     } finally {
       closeSync(fd)
     }

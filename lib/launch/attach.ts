@@ -10,9 +10,15 @@ import { restartCount } from '../lock/resume.ts'
 import { DEFAULT_ROLE } from '../record/index.ts'
 import type { Part } from './core-part.ts'
 import type { DaemonPlace } from './daemons.ts'
-import type { JobPlace, SuperviseOptions } from './job.ts'
+import type { JobPlace, SuperviseOptions, Wanted } from './job.ts'
 
 export const RESUME_MODES: readonly string[] = ['allow', 'must', 'never']
+
+/** A key belongs to a project, so a supervisor's choice is provisional if the script may name one. */
+export interface Provisional extends Pick<Wanted, 'resume' | 'name' | 'on-collision'> {
+  /** The project for which the choice holds; null: that of a script that names none. */
+  project: string | null
+}
 
 export interface Attached {
   /** Null: the job starts a new run, or learns its run from the head node. */
@@ -25,12 +31,23 @@ export interface Attached {
   key: string | null
   /** An aggregator holds the run already. */
   served: boolean
+  /** With `run` null, the choice is left to init(). */
+  provisional?: Provisional
+  /** From the supervisor's flags, for a run that the supervisor did not open under them. */
+  labels?: { key: string; name?: string }
 }
 
 type Answer = Attached | { error: { code: ErrorCode; message: string; remedy: string } }
 
 /** Errors in what the user asked for. Any other failure stops COMMAND only under `--resume must`. */
-const STOPPING: readonly ErrorCode[] = ['USAGE', 'NO_SUCH_RUN', 'COLLISION', 'LOCK_HELD']
+const STOPPING: readonly ErrorCode[] = [
+  'USAGE',
+  'NO_SUCH_RUN',
+  'COLLISION',
+  'LOCK_HELD',
+  'NOT_READABLE',
+  'NOT_WRITABLE',
+]
 
 /** Identifies COMMAND among the lines of a batch script. */
 export const commandSignature = ({ command, role, sessionArgs }: SuperviseOptions): string =>
@@ -97,5 +114,7 @@ function call({ cli, env }: DaemonPlace, args: readonly string[], signal: AbortS
 }
 
 /** Tells init() what the supervisor found, which saves each rank a look-up. */
-export const attachedVariable = ({ run, key, resumed, lastStep }: Attached, role?: string | null): string =>
-  JSON.stringify({ role: role ?? DEFAULT_ROLE, key, resumed, lastStep, run })
+export const attachedVariable = (attached: Attached, role?: string | null): string => {
+  const { run, key, resumed, lastStep, provisional } = attached
+  return JSON.stringify({ role: role ?? DEFAULT_ROLE, key, resumed, lastStep, run, provisional })
+}

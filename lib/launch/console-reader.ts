@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import { StringDecoder } from 'node:string_decoder'
 import { consolePath, ledgerPath } from '../backend/local.ts'
 import { wallMs } from '../base/clock.ts'
-import { openLedger } from '../ledger/index.ts'
+import { openAsItIs } from '../query/index.ts'
 import {
   CONSOLE_FOLLOW_HOLD_MS, CONSOLE_FOLLOW_LAG_MS, CONSOLE_HELD_LINES_MAX, CONSOLE_ITEM_CHARS,
   CONSOLE_SORT_CHARS_MAX, CONSOLE_TEXT_WINDOW_MS,
@@ -130,7 +130,7 @@ class Feed {
 
   /** Opened anew each time: an aggregator that closes the ledger wants to be alone with it. */
   private* ofLedger(): Generator<Item> {
-    const ledger = openLedger(this.ledger, { readonly: true })
+    const ledger = openAsItIs(this.dir)
     try {
       for (const text of this.texts.read(ledger)) {
         if (text.stream === null || !this.consoles.get(text.role)?.heard.has(text.rank)) yield asItem(text)

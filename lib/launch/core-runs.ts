@@ -24,6 +24,12 @@ export interface RunsFacts {
   ageOf: (meeting: string) => number
 }
 
+/** The ranks that have begun the job's first run all log to another one than the supervisor opened. */
+export function isDiverted(lines: readonly JobRun[], job: string): boolean {
+  const first = lines.filter(({ base, nth, meeting }) => base === job && nth === 0 && meeting !== '')
+  return first.length > 0 && first.every(({ meeting }) => meeting !== job)
+}
+
 export function runsOf(lines: readonly JobRun[], facts: RunsFacts): RunOfJob[] {
   const begun = lines.filter(({ meeting, exit }) => meeting !== '' && exit == null)
   const hasEnded = (pid: number, meeting: string): boolean =>

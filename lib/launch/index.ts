@@ -58,7 +58,7 @@ export async function supervise(given: SuperviseOptions): Promise<number> {
     const before = run.guest ? await leftBefore({ env, dir, meeting: run.meeting }) : new Set<string>()
     const again = among.again || opening.resume !== null
     const own = part.kind === 'new' ? withoutOwner(opening) : opening
-    job = new Job(own, run, place, { ...among, again }, before)
+    job = new Job(own, run, place, { ...among, again, isResumed: attached?.resumed === true }, before)
     heard = (one) => job?.heard(one)
     await job.start()
     if (early !== null) job.heard(early)
@@ -75,6 +75,11 @@ function withAttached(
   const { env, role } = options
   const sessionArgs = [...options.sessionArgs]
   if (env['SLURM_JOB_ID']) sessionArgs.push(`--signature=${commandSignature(options)}`)
+  if (attached?.run === null && attached.provisional !== undefined) {
+    // With the key, a job that fails before init() would leave an empty run as the key's newest.
+    const told = { ...env, RANKZERO_ATTACHED: attachedVariable(attached, role) }
+    return { ...options, key: null, sessionArgs: [...sessionArgs, '--keyless'], env: told }
+  }
   if (attached?.run == null || attached.dir === null) {
     // A run that a trainer starts inherits nothing of the trainer's.
     const inherited = part.kind === 'new' ? { RANKZERO_ATTACHED: undefined } : {}

@@ -9,6 +9,7 @@ import { bootId, procStart } from '../journal/index.ts'
 import { END_POLL_MS } from '../delivery/limits.ts'
 import { RUN_NAME_POLL_MS, SRUN_SURE_MS, STOPPED_WAIT_MS } from './limits.ts'
 import { OWN_RUN } from '../logger/pod.ts'
+import { isPodSource } from '../rank/index.ts'
 import type { RunStatus } from '../record/run-status.ts'
 import { wordsWithoutSecrets } from '../record/secrets.ts'
 import { askBatch } from './batch.ts'
@@ -29,8 +30,17 @@ import type { Run } from './open.ts'
 import { plural, say } from '../base/terminal.ts'
 import { reportReplay } from './replay.ts'
 import { Runs } from './runs.ts'
-import type { Heard } from './signals.ts'
+import { isInitProcess, type Heard } from './signals.ts'
 import { Workers } from './workers.ts'
+
+/** What the flags, variables and files of `rankzero run` say of the run to continue. */
+export interface Wanted {
+  resume: string | null
+  /** Null: the script may name one. */
+  project: string | null
+  name: string | null
+  'on-collision': string
+}
 
 export interface SuperviseOptions {
   command: readonly string[]
@@ -43,7 +53,7 @@ export interface SuperviseOptions {
   /** A run id to go on with. */
   resume: string | null
   /** The run may be one that exists: `resume` is a mode, or its directory. */
-  attach?: { resume: string | null; project: string | null; 'on-collision': string }
+  attach?: Wanted
   role?: string | null
   /** Options of the session for the aggregator: `--key=K` … */
   sessionArgs: readonly string[]
@@ -79,6 +89,7 @@ export interface JobPlace {
   supervisors: number
   /** What the run had before is no other job's: its meeting is its own, or it is gone on with. */
   again: boolean
+  isResumed?: boolean
   sizes: Sizes
 }
 
@@ -130,6 +141,7 @@ export class Job {
     this.runs = new Runs({
       job: run.meeting, path: jobRunsPath(options.env, run.meeting), dir: options.dir,
       first: this.log, launch: supervisorMark(), open: (meeting) => this.logOf(meeting),
+      isResumed: among.isResumed, onWithdrawn: (other) => this.withdrawn(other),
     })
     startAgent(place, run.meeting, run.run)
     this.naming = setInterval(() => this.learnName(), RUN_NAME_POLL_MS)
@@ -158,7 +170,7 @@ export class Job {
       python: pythonPath ? pythonDir() : null,
       taker: take.length > 0 || (pythonPath && this.options.diagnosis) ? takerDir() : null,
     })
-    this.log?.note({ type: 'started', command: commandLine(wordsWithoutSecrets(command)), nproc })
+    this.runs.started({ type: 'started', command: commandLine(wordsWithoutSecrets(command)), nproc })
     if (nproc !== null && mode !== 'raw') {
       const files = await consoleDir(await this.runDir(), this.options.role ?? undefined)
       this.console = new Console(mode, nproc, files)
@@ -197,7 +209,7 @@ export class Job {
     const code = statusOf(outcome, constants.signals)
     try {
       await this.batchAsked
-      this.runs.end(commandExit(exits, this.launcher), code)
+      this.runs.end({ ...commandExit(exits, this.launcher), ...this.podPatience() }, code)
       const until = monotonicMs() + this.patienceMs()
       if (this.run.guest) await this.delivered(until)
       if (!this.run.guest || this.isApart) await this.ended(exits, until)
@@ -223,8 +235,8 @@ export class Job {
     const name = run.run ?? this.named ?? ''
     const told = { run: name, dir, status, exits: own, signal, failedBefore, lockless, meeting: run.meeting }
     const unused = await isUnused(status) ? status : null
-    this.findings.finish(run.meeting, status)
-    if (unused === null) report(told)
+    if (!this.runs.isWithdrawn) this.findings.finish(run.meeting, status)
+    if (unused === null && !this.runs.isWithdrawn) report(told)
     if (status?.state !== 'ended') await reportReplay(this.place.lockDirs, run.meeting)
     for (const one of later) {
       for (this.runs.name(); one.run === null && left() > 0; this.runs.name()) await sleep(END_POLL_MS)
@@ -245,6 +257,13 @@ export class Job {
       say(`the data of ${plural(nameless, 'later run')} is still pending on this node; deliver it `
         + `with: rankzero sync --all --dir ${dir}`)
     }
+  }
+
+  private withdrawn(other: string): void {
+    if (this.run.guest) return
+    const kept = this.console === null ? '' : `; this job's output is saved with run ${this.named}`
+    say(`the script logs to run ${other}, so run ${this.named} is not continued${kept}. `
+      + 'To open the right run from the start, pass --project and --key to rankzero run')
   }
 
   /** Of the supervisors of a job, only the head's prints, so that it knows at exit what is left. */
@@ -268,6 +287,14 @@ export class Job {
   private patienceMs(): number {
     const { env, exitTimeoutMs } = this.options
     return this.signal !== null && isManaged(env) ? Math.min(exitTimeoutMs, STOPPED_WAIT_MS) : exitTimeoutMs
+  }
+
+  /** The other half of the exit timeout is for the backends. */
+  private podPatience(): { patienceMs?: number } {
+    const isPod = isPodSource(this.among.sizes.launcher) || isInitProcess()
+      || this.options.env['KUBERNETES_SERVICE_HOST'] !== undefined
+    const patienceMs = Math.round(this.patienceMs() / 2)
+    return isPod && !this.run.guest && patienceMs > 0 ? { patienceMs } : {}
   }
 
   /** Somebody outside ends the job. */

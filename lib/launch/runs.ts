@@ -4,12 +4,12 @@
  */
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { monotonicMs } from '../base/clock.ts'
+import { monotonicMs, wallMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import { readJobRuns } from '../journal/job-runs.ts'
 import { JOB_RUNS_LOOK_MS } from './limits.ts'
 import type { SupervisorEvent } from '../record/index.ts'
-import { runsOf, type RunOfJob } from './core-runs.ts'
+import { isDiverted, runsOf, type RunOfJob } from './core-runs.ts'
 import type { EventLog } from './events.ts'
 import { isAlive } from './processes.ts'
 import { say } from '../base/terminal.ts'
@@ -23,8 +23,12 @@ export interface RunsOptions {
   dir: string
   /** Its supervisor has no journal: nothing is said in any run. */
   first: EventLog | null
+  /** The first run has the history of earlier jobs. */
+  isResumed?: boolean
   /** `supervisorMark()`: what others have begun is no business of ours. */
   launch: string
+  /** Called with the run that the script logs to in place of the resumed one. */
+  onWithdrawn?: (run: string) => void
   /** @throws RankzeroError JOURNAL when no place takes a journal. */
   open: (meeting: string) => EventLog
 }
@@ -46,6 +50,9 @@ export class Runs {
   readonly #begunAt = monotonicMs()
   #known: RunOfJob[] = []
   #firstOver = false
+  #started: [SupervisorEvent, at: number] | null = null
+  /** The script did not continue the run that the supervisor resumed. */
+  isWithdrawn = false
 
   constructor(options: RunsOptions) {
     this.#options = options
@@ -57,7 +64,14 @@ export class Runs {
   look(): void {
     const { path, launch, job, first } = this.#options
     const now = monotonicMs()
-    this.#known = runsOf(readJobRuns(path, launch), {
+    const lines = readJobRuns(path, launch)
+    const diverted = isDiverted(lines, job)
+    if (diverted && this.#options.isResumed === true && !this.#firstOver) {
+      first?.note({ type: 'withdrawn' })
+      first?.end(0)
+      this.isWithdrawn = this.#firstOver = true
+    }
+    this.#known = runsOf(lines, {
       job, isAlive: (pid) => isAlive(pid),
       ageOf: (meeting) => now - (this.later.get(meeting)?.seenAt ?? this.#begunAt),
     })
@@ -67,12 +81,20 @@ export class Runs {
         this.#firstOver ||= over
         continue
       }
+      const isResumed = diverted && this.later.size === 0
       const run = this.later.get(meeting) ?? this.#begin(meeting, now)
+      // How its earlier jobs ended counts only up to this event.
+      if (isResumed && this.#started !== null) run?.log.note(...this.#started)
       if (run === null || !over || run.over) continue
       run.log.end(0)
       run.over = true
     }
     this.name()
+  }
+
+  started(event: SupervisorEvent): void {
+    this.#started = [event, wallMs()]
+    this.#options.first?.note(...this.#started)
   }
 
   note(event: SupervisorEvent, at?: number): void {
@@ -117,7 +139,9 @@ export class Runs {
     for (const one of this.later.values()) {
       if (one.run !== null) continue
       one.run = one.log.runId()
-      if (one.run !== null) say(`run ${one.run} ${join(this.#options.dir, one.run)}`)
+      if (one.run === null) continue
+      say(`run ${one.run} ${join(this.#options.dir, one.run)}`)
+      if (this.isWithdrawn && one === this.later.values().next().value) this.#options.onWithdrawn?.(one.run)
     }
   }
 

@@ -242,7 +242,7 @@ export function collision(project: string, key: string, holder: Holder): Rankzer
     'COLLISION',
     `run key '${key}' (project '${project}') is held by run ${holder.run} on host ${holder.host}, ` +
       `pid ${holder.pid}, since ${since}, run directory ${holder.dir}`,
-    'wait for that run to end, choose another --key, or use --on-collision wait or --on-collision rename',
+    'wait for that run to end, choose another --key or --project, or use --on-collision wait or rename',
     { detail: { holder } },
   )
 }

@@ -13,13 +13,15 @@ import type { NamedSettings } from './settings.ts'
 import { isFirst, type Where } from './where.ts'
 
 /** The errors that init() throws. After any other, training goes on. */
-const REFUSALS: readonly string[] = ['USAGE', 'NO_SUCH_RUN', 'COLLISION']
+const REFUSALS: readonly string[] = ['USAGE', 'NO_SUCH_RUN', 'COLLISION', 'NOT_READABLE', 'NOT_WRITABLE']
 
 export interface Attached {
   meeting: string
   run: string | null
   resumed: boolean
   lastStep: number | null
+  /** The key and name that `rankzero run` was given, if it did not open this run under them. */
+  labels?: { key: string; name?: string } | undefined
 }
 
 export interface Request {
@@ -35,6 +37,7 @@ interface Answer extends Partial<Attached> {
   dir?: string
   role?: string | null
   key?: string | null
+  provisional?: { project: string | null }
   error?: Pick<RankzeroError, 'code' | 'message' | 'remedy'>
 }
 
@@ -58,6 +61,7 @@ export function attach(request: Request, say: (line: string) => void): Attached 
     run: answer?.run ?? null,
     resumed: answer?.resumed === true,
     lastStep: answer?.lastStep ?? null,
+    labels: answer?.labels,
   }
 }
 
@@ -68,18 +72,22 @@ const mayContinue = (env: NodeJS.ProcessEnv): boolean =>
   wasRestarted(env.SLURM_RESTART_COUNT) ||
   wasRestarted(env.TORCHELASTIC_RESTART_COUNT)
 
+const projectOf = ({ project }: NamedSettings): string | null =>
+  project.origin.from === 'default' ? null : project.value
+
 /** What `rankzero run` found when it started, if that still holds for this process. */
 function fromSupervisor({ env, identity, where, settings, mode }: Request): Answer | null {
   if (!isFirst(where) || wasRestarted(env.TORCHELASTIC_RESTART_COUNT)) return null
   const told = objectOf(env.RANKZERO_ATTACHED)
   if (told === null || (told.role ?? DEFAULT_ROLE) !== (identity.role ?? DEFAULT_ROLE)) return null
+  if (told.provisional && (told.run === null || told.provisional.project !== projectOf(settings))) return null
   const key = settings.key.value
   if (mode !== undefined && key !== null && key !== told.key) return null
   return mode === (told.resumed ? 'never' : 'must') ? null : told
 }
 
 function argumentsOf({ env, identity, where, settings, mode }: Request): string[] {
-  const { project, key, dir } = settings
+  const { key, dir } = settings
   const options = {
     dir,
     meeting: where.meeting,
@@ -88,7 +96,7 @@ function argumentsOf({ env, identity, where, settings, mode }: Request): string[
     'world-size': identity.worldSize,
     pid: process.pid,
     key: key.value,
-    project: project.origin.from === 'default' ? null : project.value,
+    project: projectOf(settings),
     role: identity.role,
     resume: mode ?? (env.RANKZERO_RESUME || null),
   }

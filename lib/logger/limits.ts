@@ -49,3 +49,8 @@ export const MESH_NAME_MAX = 64
 export const ALERT_TITLES_MAX = 1000
 /** Characters of a title or text that are recorded. The run shows fewer, and cuts after redaction. */
 export const ALERT_CHARS_MAX = 8192
+/** `read()` waits for at most this many runs that the process has ended, looking this often (ms). */
+export const READ_OWN_RUNS = 256
+export const READ_OWN_POLL_MS = 20
+/** Once they are stored, it waits this long (ms) for their status, which is written twice a second. */
+export const READ_OWN_STATUS_MS = 5000

@@ -75,7 +75,9 @@ export function openWorker(
   })
   const opened = new WorkerRun({
     rank, worldSize, localRank, role, node, dir: settings.dir, run, resumed, lastStep, mesh: who.mesh ?? null,
-    open: { ...openBody(identity, settings, options, say), ...request, ...runtime && { runtime } },
+    open: {
+      ...openBody(identity, settings, options, say), ...request, ...found.labels, ...runtime && { runtime },
+    },
     described: describedBy(settings, options, say),
     config: givenConfig(options), exitTimeoutMs: settings.exitTimeoutMs, isPod,
     capture: options.capture === true, isSupervised: () => supervised && isSupervised(env),

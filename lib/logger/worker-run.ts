@@ -16,6 +16,7 @@ import { DEFAULT_ROLE, type Bodies, type Mesh } from '../record/index.ts'
 import { callsOf } from './calls.ts'
 import { Capture } from './capture.ts'
 import { waitForAll, waitLater } from './deliveries.ts'
+import { addEndedRun } from './ended-runs.ts'
 import type { AgentKeeper } from './keeper.ts'
 import { PodNews } from './pod.ts'
 import { Recorder } from './recorder.ts'
@@ -218,8 +219,15 @@ export class WorkerRun implements Run {
     const journal = this.#journal
     const last = journal.seq()
     this.#pod?.look()
-    if (journal.path !== '' && !isSupervised()) {
-      const say = (line: string): void => sayLine(this.rank, line)
+    const say = (line: string): void => sayLine(this.rank, line)
+    const isOnItsOwn = !isSupervised()
+    if (journal.path !== '') {
+      addEndedRun({
+        journal: journal.path, instance: journal.instance, dir: this.#facts.dir, run: this.id, say,
+        isAlone: isOnItsOwn && this.worldSize === 1, keeper: this.#keeper, timeoutMs: exitTimeoutMs,
+      }, isOnItsOwn)
+    }
+    if (journal.path !== '' && isOnItsOwn) {
       waitLater({
         path: journal.path, last, keeper: this.#keeper, timeoutMs: exitTimeoutMs, say, pod: this.#pod,
         isFirst: this.localRank === 0, dir: this.#facts.dir, lastArtifact: this.#recorder.lastArtifact,

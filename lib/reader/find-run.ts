@@ -116,17 +116,28 @@ function byWord(word: string, runs: readonly FoundRun[], parent: string): FoundR
   return soleMeaning(word, [...byId, ...byLabel], parent) ?? onlyOne(word, runs, parent)
 }
 
+/** What a key means: in each project, the newest run that has it. `runs` are oldest first. */
+export function newestByKey(key: string, runs: readonly FoundRun[], catalog: Catalog): Map<string, FoundRun> {
+  const newest = new Map<string, FoundRun>()
+  for (const found of runs) {
+    const labels = catalog.labelsOf(found.dir)
+    if (labels?.key === key && !existsSync(unusedPath(found.dir))) newest.set(labels.project, found)
+  }
+  return newest
+}
+
 /** The newest run of each project with this key, and the runs with this name. */
 export function labelMeanings(label: string, runs: readonly FoundRun[], parent: string): Meaning[] {
   const catalog = new Catalog(parent)
-  const labeled = runs.map((found) => ({ found, ...catalog.labelsOf(found.dir) }))
-  const keyed = new Map(labeled
-    .filter(({ key, found }) => key === label && !existsSync(unusedPath(found.dir)))
-    .map(({ found, project }) => [project, { found, as: `key in project ${project}` }]))
-  // The earlier runs of a key often have it as their name too.
-  const named = labeled.filter(({ name, key }) => name === label && key !== label)
-    .map(({ found, project }) => ({ found, as: `name in project ${project}` }))
-  return [...[...keyed.values()].reverse(), ...named.reverse()]
+  const keyed = [...newestByKey(label, runs, catalog)]
+    .map(([project, found]) => ({ found, as: `key in project ${project}` }))
+  const named = runs.flatMap((found) => {
+    const labels = catalog.labelsOf(found.dir)
+    // The earlier runs of a key often have it as their name too.
+    if (labels?.name !== label || labels.key === label) return []
+    return { found, as: `name in project ${labels.project}` }
+  })
+  return [...keyed.reverse(), ...named.reverse()]
 }
 
 /** Undefined if there is none. @throws RankzeroError USAGE if they are different runs. */

@@ -6,6 +6,7 @@ import { isHeld, isNetwork } from '../ledger/index.ts'
 import { PICTURE_FRESH_MS } from '../launch/limits.ts'
 import { SILENT_AFTER_MS, WATCH_GIVE_UP_NODES_MS } from './limits.ts'
 import { fencePath } from '../lock/meeting.ts'
+import { incompleteWarning, isCopy, warnIncomplete, whyIncomplete } from '../query/copy.ts'
 import {
   GOOD_HEALTH, NO_BOOKS, type MemberStatus, type ProcessStatus, type RunStatus,
 } from '../record/run-status.ts'
@@ -25,6 +26,10 @@ export interface ShownStatus extends RunStatus {
   remedy?: string
   /** Set by `rankzero status` if the run has ended and its derived files lack points. */
   unindexed?: true
+  /** What is missing, if the directory is an incomplete copy of the run. */
+  incomplete?: string
+  /** Set by `rankzero status`: how to get the files that a copy of the run lacks. */
+  missingAssets?: string
   /** Set by `rankzero archive`. */
   archived?: true
 }
@@ -33,7 +38,12 @@ export interface ShownStatus extends RunStatus {
 export function lookAt(found: FoundRun, picture = readStatus(found.dir)): ShownStatus {
   const edited = withEdits(picture ?? unknown(found), readEdits(found.dir))
   // It may have been moved since.
-  const status = { ...edited, dir: found.dir, findings: picture?.findings ?? [] }
+  const lacking = whyIncomplete(found.dir, picture)
+  warnIncomplete(found.dir, lacking)
+  const status = {
+    ...edited, dir: found.dir, findings: picture?.findings ?? [],
+    ...lacking !== null && { incomplete: incompleteWarning(lacking) },
+  }
   const processes = status.processes
     .map((one) => ({ ...one, alive: one.pid === 0 ? null : processAlive(one) }))
   const ageMs = Math.max(0, wallMs() - status.updatedAt)
@@ -52,6 +62,10 @@ export function lookAt(found: FoundRun, picture = readStatus(found.dir)): ShownS
     const remedy = `its ${helper.role} (pid ${helper.pid}) is starting a new aggregator; if the run does not `
       + 'recover, run: rankzero doctor'
     return { ...seen, state: 'recovering', members: membersNow(status), remedy }
+  }
+  if (head === null && isCopy(found.dir, picture)) {
+    const remedy = `this is a copy, so copy it again for newer values; if the job has died: ${syncOf(found)}`
+    return { ...seen, state: 'silent', members: unheard(status, ageMs), remedy }
   }
   if (head === null && held === null) {
     const remedy = `if ${status.host} is permanently down: ${syncOf(found)}`

@@ -151,6 +151,8 @@ export type SupervisorEvent =
     /** We sent the signal, because another worker had failed or the job was ended. */
     stopped: boolean
   }
+  /** Its script logs to another run, so this job has no part in how the run ended. */
+  | { type: 'withdrawn' }
   /** `by`: what the batch system says of it. */
   | { type: 'signal'; signal: string; by?: string }
   | {
@@ -159,6 +161,8 @@ export type SupervisorEvent =
     pid?: number
     /** COMMAND is this launcher, which leaves with 0 only if all its ranks do. */
     launcher?: string
+    /** The head's container stops with this supervisor, so other nodes get only this long (ms). */
+    patienceMs?: number
   }
 
 /** Who logs: fixed for the life of an instance; in the journal header, in HELLO and in the ledger. */

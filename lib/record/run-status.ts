@@ -31,6 +31,8 @@ export interface RunStatus {
   fault: string | null
   /** What of its ledger is damaged, or was set aside; absent when nothing is. */
   damages?: string[]
+  /** How many entries the ledger had, and which file it was. Absent in files of earlier versions. */
+  ledger?: { entries: number; inode: string }
   /** World size of the main role. */
   ranks: number
   /** Main roles first; absent when the run has only fixed ranks of the default role. */
@@ -437,6 +439,8 @@ export interface Endpoint {
   port: number
   pid: number
   procStart: number
+  /** The aggregator's user; absent in files of earlier versions. */
+  uid?: number
   term: number
   ledger: string
   key: string

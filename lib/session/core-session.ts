@@ -48,6 +48,8 @@ export interface DrainFacts {
   supervisorsEndedAt: number
   /** Each supervisor has said how its COMMAND ended; one that was killed has not, and its ranks go on. */
   commandsOver: boolean
+  /** The head's container stops soon, so missing nodes get only this long after `supervisorsEndedAt`. */
+  patienceMs?: number
   /** A supervisor began this life of the run, and has not joined yet. */
   supervised: boolean
   /** Ranks may be on other nodes, which a supervisor of this one knows nothing about. */
@@ -91,6 +93,7 @@ export function mayDrain(facts: DrainFacts): boolean {
     && (facts.joinedRanks === 0 || facts.joinedRanks < facts.worldSize)
   const whole = !orphans && (!facts.wide || facts.joinedRanks >= facts.worldSize)
   if (facts.supervisors >= facts.supervisorsExpected && whole) return true
+  if (now - facts.supervisorsEndedAt >= (facts.patienceMs ?? Infinity) && facts.closing !== true) return true
   if (facts.supervisors > 0) return waited >= patience
   if (facts.firstJoinAt === null) return waited >= patience
   return facts.joinedRanks >= facts.worldSize || waited >= patience

@@ -31,7 +31,7 @@ export function outcomeOf(state: State): Outcome {
 type MainTest = (origin: Origin) => boolean
 
 /** A supervisor without `--role` is of another role if all workers of its job are. */
-export function mainTest({ roster }: State): MainTest {
+export function mainTest({ roster, events }: State): MainTest {
   const main = roster.mainRoles()
   const jobs = new Map<string, boolean>()
   for (const { origin } of roster.roles.size > main.length ? roster.own() : []) {
@@ -39,8 +39,12 @@ export function mainTest({ roster }: State): MainTest {
     jobs.set(origin.meeting, jobs.get(origin.meeting) === true || roster.isMain(origin, main))
   }
   const first = roster.own().find(({ origin }) => origin.role !== 'agent')?.origin.meeting
+  const withdrawn = new Set(
+    events.flatMap(({ instance, event }) => (event['type'] === 'withdrawn' ? instance : [])),
+  )
   return (origin) =>
     roster.isMain(origin, main) &&
+    !withdrawn.has(origin.instance) &&
     (origin.role === 'worker' || origin.meeting === first || jobs.get(origin.meeting) !== false)
 }
 

@@ -22,8 +22,9 @@ export function drainFacts(state: State, silentBefore = -Infinity): FromEntries 
   const { workers, supervisors } = byRole(
     state.members().filter(({ instance }) =>
     state.roster.get(instance)!.index >= first))
-  const over = new Set(state.events.filter(({ event }) => event['type'] === 'command-exit')
-    .map(({ instance }) => instance))
+  const over = new Map(state.events.filter(({ event }) => event['type'] === 'command-exit')
+    .map(({ instance, event }) => [instance, event['patienceMs']]))
+  const patienceMs = supervisors.map((one) => over.get(one.instance)).find((ms) => typeof ms === 'number')
   const joins = [...workers, ...supervisors].map((view) => view.joinedAt)
   return {
     ...attendance(state, workers, supervisors),
@@ -32,6 +33,7 @@ export function drainFacts(state: State, silentBefore = -Infinity): FromEntries 
     supervisorsExpected: expected(supervisors),
     supervisorsEndedAt: Math.max(-Infinity, ...supervisors.map(({ ended }) => ended?.at ?? -Infinity)),
     commandsOver: supervisors.every(({ instance, end }) => end !== null || over.has(instance)),
+    ...patienceMs !== undefined && { patienceMs },
     firstJoinAt: joins.length === 0 ? null : Math.min(...joins),
   }
 }

@@ -67,7 +67,8 @@ export async function savedMedia(
   const reasons = [
     omitted.large > 0 && `${count(omitted.large)} over the limit of ${limit} (newer steps are kept first)`,
     omitted.pages > 0 && `${plural(omitted.pages, 'HTML page')} that only the live dashboard shows`,
-    omitted.missing > 0 && `${count(omitted.missing)} not stored on this machine`,
+    omitted.missing > 0 &&
+      `${count(omitted.missing)} missing or unreadable in .assets/ beside the run (copy it too)`,
   ].filter((reason) => reason !== false)
   const total = `${count(all.length - taken)} of ${plural(all.length, 'media file')}`
   const text = reasons.length === 0 ? '' : `omits ${total}: ${reasons.join('; ')}`

@@ -52,6 +52,8 @@ const caller = (more: Partial<Caller> = {}, env: NodeJS.ProcessEnv = {}): Caller
   resume: 'allow',
   key: 'k',
   project: null,
+  defaultProject: 'default',
+  name: null,
   role: 'default',
   onCollision: 'fail',
   meeting: 'm',
@@ -97,9 +99,9 @@ describe('RUN', () => {
 
   it('is found among 2,000 runs, whose status files a later job does not read again', LONG, () => {
     const [oldest] = Array.from({ length: 2000 }, (_, i) => stored({ key: `key${i}` }))
-    expect(findByKey(caller({ key: 'key0' }), null)?.run).toBe(oldest)
+    expect(findByKey(caller({ key: 'key0' }), null).get('default')?.run).toBe(oldest)
     const parse = vi.spyOn(JSON, 'parse')
-    expect([findByKey(caller({ key: 'key0' }), null)?.run, findRun(dir, 'key0').run]).toEqual([
+    expect([findByKey(caller({ key: 'key0' }), null).get('default')?.run, findRun(dir, 'key0').run]).toEqual([
       oldest,
       oldest,
     ])
@@ -208,6 +210,6 @@ describe('the run that a script left for another', () => {
     const [resumed, run] = [stored({ key: 'k' }), withLedger(stored({ key: 'k', members: [{}] }), desk)]
     expect(await discardUnused(unused(run))).toBe('a process has logged to it')
     expect(listRuns(dir)).toHaveLength(2)
-    expect([findByKey(caller(), null)?.run, findRun(dir, 'k').run]).toEqual([resumed, resumed])
+    expect([findByKey(caller(), null).get('default')?.run, findRun(dir, 'k').run]).toEqual([resumed, resumed])
   })
 })

@@ -122,7 +122,8 @@ describe.each(MODES)('pods that only have RANK, WORLD_SIZE and MASTER_ADDR, %s',
     })
     const [first, second] = await Promise.all(pods)
     expect([first!.code, second!.code], second!.stderr).toEqual([0, 0])
-    expect(first!.stderr).not.toContain('logs to a separate run')
+    expect(first!.stderr).not.toMatch(/logs to a separate run|has not ended/)
+    expect(place.json(['status', ...runOf(0).args, '--json'])).toMatchObject({ state: 'ended' })
     const { stderr } = second!
     expect(stderr.match(/logs to a separate run.*--dir.*RANKZERO_SECRET_FILE/g), stderr).toHaveLength(1)
     for (const [pod, { stdout }] of [first!, second!].entries()) {

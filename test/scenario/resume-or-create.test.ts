@@ -62,6 +62,59 @@ it('continues one run by key, from flags and from init(), with and without a sup
   expect((await place.run(['run', '--resume', 'allow', '--', 'true'])).code).toBe(2)
 }, 120_000)
 
+const inProject = (project: string | null, more = {}): NodeJS.ProcessEnv => ({
+  INIT: JSON.stringify({ project }),
+  ...more,
+})
+const byProject = (): Record<string, unknown> =>
+  Object.fromEntries(
+    place.runs().map((run) => {
+      const { project, key, name, status } = place.picture(run)!
+      return [project, { key, name, status, rows: place.rows(run).length }]
+    }),
+  )
+
+it.each([
+  ['digits', 'speech'],
+  [null, 'speech'],
+  ['digits', null],
+])(
+  'keeps a key within the project that only the script names (%s, then %s)',
+  async (one, other) => {
+    const job = (project: string | null, then = 'true'): Promise<Ended> =>
+      place.run(
+        [...KEYED, '--name', 'n', '--', 'sh', '-c', `${TRAIN.join(' ')}; ${then}`],
+        inProject(project),
+      )
+    expect((await job(one, 'exit 1')).stdout).toBe('False None\n')
+    const { run, endedAt } = place.picture()!
+    const second = await job(other)
+    expect([second.stdout, second.stderr]).toEqual([
+      'False None\n',
+      expect.stringContaining('is not continued'),
+    ])
+    expect(place.picture(run)).toMatchObject({ status: 'failed', endedAt })
+    expect([await printed(job(one)), await printed(job(other))]).toEqual(['True 1', 'True 1'])
+    const whole = { key: 'k', name: 'n', status: 'finished', rows: 4 }
+    expect(byProject()).toEqual({ [one ?? 'default']: whole, [other ?? 'default']: whole })
+    expect(place.runs()).toHaveLength(2)
+  },
+  120_000,
+)
+
+it("starts beside a live job with its key in another project, but not beside that job's twin", async () => {
+  const live1 = place.run([...KEYED, '--', ...TRAIN], inProject('digits', { UNTIL: 'done' }))
+  await live(1)
+  expect((await place.run([...KEYED, '--', ...TRAIN], inProject('digits'))).code).toBe(75)
+  expect(await printed(place.run([...KEYED, '--', ...TRAIN, 'b'], inProject('speech')))).toBe('False None')
+  // A job that fails before init() must not become the newest run of the key.
+  expect((await place.run([...KEYED, '--', 'false'], { RANKZERO_KEY: 'k' })).code).toBe(1)
+  expect(place.picture()!.key).not.toBe('k')
+  writeFileSync(join(place.root, 'done'), '')
+  await printed(live1)
+  expect(byProject()).toMatchObject({ digits: { key: 'k', rows: 3 }, speech: { key: 'k', rows: 2 } })
+}, 120_000)
+
 it('does not count the time between two jobs as duration', async () => {
   await printed(place.run([...KEYED, '--', ...TRAIN]))
   await sleep(1000)

@@ -28,14 +28,14 @@ const SYSTEM = {
   'tinyproxy': 'tinyproxy', 'squid': 'squid-openssl', 'etcd': 'etcd-server',
   'chromium': 'chromium', 'ip': 'iproute2', 'iptables': 'iptables', 'nsenter': 'util-linux', 'ps': 'procps',
   'gcc': 'gcc', 'g++': 'g++', 'make': 'make', 'readelf': 'binutils', 'python3': 'python3',
-  'cmake': 'cmake',
+  'cmake': 'cmake', 'rsync': 'rsync', 'rclone': 'rclone', '/usr/bin/ipython3': 'ipython3',
 }
 
 function onPath(command) {
-  const folders = [...(process.env.PATH ?? '').split(':'), '/usr/sbin', '/sbin']
+  const folders = ['', ...(process.env.PATH ?? '').split(':'), '/usr/sbin', '/sbin']
   return folders.some((folder) => {
     try {
-      accessSync(join(folder, command), constants.X_OK)
+      accessSync(join(folder || '/', command), constants.X_OK)
       return true
     } catch {
       return false

@@ -98,6 +98,8 @@ export class Upload {
     this.why = ''
     try {
       mkdirSync(join(this.dir, 'logs'), { recursive: true })
+      // It may be a colleague's.
+      rmSync(this.log, { force: true })
       const log = openSync(this.log, 'w', 0o600)
       // It writes a log of its own into the folder `wandb` of where it works.
       const child = spawn('timeout', [`${WANDB_SYNC_MS / 1000}`, program, 'sync', this.dir], {

@@ -5,7 +5,6 @@ import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { createRunDirectory, readStatus } from '../../backend/local.ts'
 import { wallMs } from '../../base/clock.ts'
-import { RankzeroError } from '../../base/errors.ts'
 import { procStart } from '../../journal/index.ts'
 import { continuable } from '../../lock/core-requeue.ts'
 import { readJson, writeJson } from '../../lock/meeting.ts'
@@ -19,51 +18,37 @@ import {
 } from '../../lock/resume.ts'
 import { sha256 } from '../../rank/sha256.ts'
 import { Catalog } from '../../reader/catalog.ts'
-import { listRuns, type FoundRun } from '../../reader/find-run.ts'
-import { mayWrite } from '../../reader/permissions.ts'
+import { listRuns, newestByKey, type FoundRun } from '../../reader/find-run.ts'
 import { runIdOf } from '../../record/run-id.ts'
 import { REQUEUE_AGE_MS_MAX } from '../limits.ts'
 import { createOnce, exclusively } from './exclusive.ts'
 import { isHere } from './look.ts'
 import type { Caller } from './types.ts'
 
-const keyPath = ({ place, project, key }: Caller): string =>
-  join(resumeDir(place.dir), `key-${sha256(`${project ?? 'default'}\0${key}`).slice(0, 32)}`)
+export const projectOf = ({ project, defaultProject }: Caller): string => project ?? defaultProject
 
-/** It is known before the run has a status, and stays valid if the script names another project. */
+const keyPath = (caller: Caller): string =>
+  join(resumeDir(caller.place.dir), `key-${sha256(`${projectOf(caller)}\0${caller.key}`).slice(0, 32)}`)
+
+/** It is known before the run has a status, and holds until the script moves the run to another project. */
 function reserved(caller: Caller): FoundRun | null {
   const run = readJson<{ run: string }>(`${keyPath(caller)}.json`)?.run
   if (run === undefined) return null
   const dir = join(caller.place.dir, run)
-  return existsSync(dir) && !existsSync(unusedPath(dir)) ? { run, dir } : null
+  const project = readStatus(dir)?.project ?? caller.defaultProject
+  const isMoved = project !== projectOf(caller) && project !== caller.defaultProject
+  return existsSync(dir) && !existsSync(unusedPath(dir)) && !isMoved ? { run, dir } : null
 }
 
-/** The newest run with the caller's key, other than `except`. @throws RankzeroError USAGE if ambiguous. */
-export function findByKey(caller: Caller, except: string | null): FoundRun | null {
-  const { place, key, project } = caller
-  const known = reserved(caller)
-  const catalog = new Catalog(place.dir)
-  const elsewhere = new Map<string, FoundRun>()
-  try {
-    for (const found of listRuns(place.dir).reverse()) {
-      if (known !== null && found.run <= known.run) break
-      const labels =
-        found.run === except || existsSync(unusedPath(found.dir)) ? null : catalog.labelsOf(found.dir)
-      if (labels?.key !== key || !mayWrite(found.dir)) continue
-      if (labels.project === (project ?? 'default')) return found
-      if (!elsewhere.has(labels.project)) elsewhere.set(labels.project, found)
-    }
-  } finally {
-    catalog.save()
-  }
-  // A supervisor does not know the project that its script will pass to init().
-  if (known !== null || project !== null || !caller.isSupervisor) return known
-  if (elsewhere.size <= 1) return [...elsewhere.values()][0] ?? null
-  throw new RankzeroError(
-    'USAGE',
-    `run key '${key}' is used in several projects: ` + [...elsewhere.keys()].join(', '),
-    'pass --project',
-  )
+/** By project, the newest run with the caller's key, other than `except`. */
+export function findByKey(caller: Caller, except: string | null): Map<string, FoundRun> {
+  const catalog = new Catalog(caller.place.dir)
+  const runs = listRuns(caller.place.dir).filter(({ run }) => run !== except)
+  const keyed = newestByKey(caller.key!, runs, catalog)
+  catalog.save()
+  const [known, project] = [reserved(caller), projectOf(caller)]
+  if (known !== null && known.run >= (keyed.get(project)?.run ?? '')) keyed.set(project, known)
+  return keyed
 }
 
 /**

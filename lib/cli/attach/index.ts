@@ -8,32 +8,38 @@
 import { dirname } from 'node:path'
 import { RankzeroError } from '../../base/errors.ts'
 import { say } from '../../base/terminal.ts'
-import { RESUME_MODES, type Attached } from '../../launch/attach.ts'
+import { RESUME_MODES, type Attached, type Provisional } from '../../launch/attach.ts'
 import { writeJson } from '../../lock/meeting.ts'
 import { restartCount, unusedPath, type Unused } from '../../lock/resume.ts'
+import { mustBeComplete } from '../../query/copy.ts'
 import { sha256 } from '../../rank/sha256.ts'
 import { findRun, type FoundRun } from '../../reader/find-run.ts'
-import { findByKey, findRequeued, reserve } from './find.ts'
-import { admit } from './launch.ts'
+import { closedPath, mustHaveAccess } from './access.ts'
+import { findByKey, findRequeued, projectOf, reserve } from './find.ts'
+import { admit, isTakenByOther } from './launch.ts'
 import { look } from './look.ts'
 import type { Caller } from './types.ts'
 
 /** The run that the caller's job is in already: its supervisor opened it, or torchrun restarted the ranks. */
 export interface Opened extends FoundRun {
   /** What the supervisor found, if it attached to the run. */
-  attached: { key: string | null; resumed: boolean } | null
+  attached: Pick<Attached, 'key' | 'resumed' | 'provisional'> | null
 }
 
-/** @throws RankzeroError USAGE, NO_SUCH_RUN, COLLISION, LOCK_HELD. */
+/** @throws RankzeroError USAGE, NO_SUCH_RUN, COLLISION, LOCK_HELD, NOT_WRITABLE. */
 export async function attach(caller: Caller, opened: Opened | null): Promise<Attached> {
   const { meeting, key, resume } = caller
   const none = { run: null, dir: null, meeting, resumed: false, lastStep: null, key, served: false }
-  const found = await choose(caller, opened)
+  const { found, provisional } = await choose(caller, opened)
   if (found === null) {
-    if (caller.isRemote) warnUnseen(caller)
-    return none
+    if (caller.isRemote && provisional === undefined) warnUnseen(caller)
+    return { ...none, ...(provisional && { provisional }) }
   }
   const isOwn = found.run === opened?.run
+  if (!isOwn && resume !== 'never') {
+    mustHaveAccess(found)
+    mustBeComplete(found.dir)
+  }
   const check = (exists: boolean): void => {
     if (isOwn) return
     if (resume === 'must' && !exists) throw missing(caller)
@@ -46,7 +52,13 @@ export async function attach(caller: Caller, opened: Opened | null): Promise<Att
   }
   try {
     const { resumed, lastStep } = await admit(found, caller, isOwn, check)
-    const answer = { ...none, ...found, lastStep, served: look(found).isServed }
+    const answer = {
+      ...none,
+      ...found,
+      lastStep,
+      served: look(found).isServed,
+      ...(provisional && { provisional }),
+    }
     if (isOwn) return { ...answer, resumed: resumed || opened.attached?.resumed === true }
     if (opened === null) return { ...answer, resumed }
     if (opened.attached === null && look(opened).status?.members.length === 0) {
@@ -61,12 +73,17 @@ export async function attach(caller: Caller, opened: Opened | null): Promise<Att
   }
 }
 
-async function choose(caller: Caller, opened: Opened | null): Promise<FoundRun | null> {
+interface Choice {
+  found: FoundRun | null
+  provisional?: Provisional
+}
+
+async function choose(caller: Caller, opened: Opened | null): Promise<Choice> {
   const { resume, key, place } = caller
-  if (opened?.attached && (key === null || key === opened.attached.key || resume === null)) return opened
-  if (resume === null) return opened ?? (restartCount(place.env) > 0 ? findRequeued(caller) : null)
-  if (!RESUME_MODES.includes(resume)) return named(caller, resume)
-  if (key === null && resume === 'never') return opened
+  if (opened !== null && isConfirmed(opened, caller)) return { found: opened }
+  if (resume === null) return { found: opened ?? (restartCount(place.env) > 0 ? findRequeued(caller) : null) }
+  if (!RESUME_MODES.includes(resume)) return { found: named(caller, resume) }
+  if (key === null && resume === 'never') return { found: opened }
   if (key === null) {
     throw new RankzeroError(
       'USAGE',
@@ -74,10 +91,37 @@ async function choose(caller: Caller, opened: Opened | null): Promise<FoundRun |
       'pass --key or init(key=...), or set RANKZERO_KEY',
     )
   }
-  const found = findByKey(caller, opened?.run ?? null)
-  if (found !== null || caller.isRemote) return found
+  const keyed = findByKey(caller, opened?.run ?? null)
+  if (caller.isSupervisor && caller.project === null && keyed.size > 0) return guess(caller, keyed)
+  const found = keyed.get(projectOf(caller)) ?? null
+  if (found !== null || caller.isRemote) return { found }
   if (resume === 'must') throw missing(caller)
-  return reserve(caller, opened?.attached === null ? opened : null)
+  return { found: await reserve(caller, opened?.attached === null ? opened : null) }
+}
+
+/** Whether the script asks for the run that its supervisor has chosen. */
+function isConfirmed({ attached }: Opened, caller: Caller): boolean {
+  if (attached === null) return false
+  if (caller.key !== null && caller.key !== attached.key && caller.resume !== null) return false
+  const { provisional } = attached
+  return provisional === undefined || (provisional.project ?? caller.defaultProject) === projectOf(caller)
+}
+
+/**
+ * A supervisor does not know the project that its script will pass to init(). If one project has the key, it
+ * opens that run, and init() confirms or corrects the choice. Otherwise init() chooses.
+ */
+function guess(caller: Caller, keyed: ReadonlyMap<string, FoundRun>): Choice {
+  const { resume, name, onCollision, defaultProject } = caller
+  const [project, found] = keyed.entries().next().value!
+  const isNamed = project !== defaultProject
+  // These would stop the job for the sake of a run that may be another project's.
+  const isUnsafe =
+    isNamed && (resume === 'never' || closedPath(found) !== undefined || isTakenByOther(found, caller))
+  return {
+    found: keyed.size > 1 || isUnsafe ? null : found,
+    provisional: { resume, name, 'on-collision': onCollision, project: isNamed ? project : null },
+  }
 }
 
 /** Once per node. It cannot tell a directory that is not shared from a head node that has yet to start. */
@@ -102,9 +146,10 @@ function named({ place, isSupervisor }: Caller, run: string): FoundRun {
   )
 }
 
-const missing = ({ key, project, place }: Caller): RankzeroError =>
+const missing = (caller: Caller): RankzeroError =>
   new RankzeroError(
     'NO_SUCH_RUN',
-    `resume is 'must', but no run in ${place.dir} has key '${key}' (project '${project ?? 'default'}')`,
+    `resume is 'must', but no run in ${caller.place.dir} has key '${caller.key}' ` +
+      `(project '${projectOf(caller)}')`,
     "check the key, the project and the directory, or set resume to 'allow' to create the run",
   )

@@ -3,12 +3,14 @@
  * and writes down what it found. The other ranks read that, so all get the same answer however late they are.
  */
 import { randomBytes } from 'node:crypto'
-import { existsSync, mkdirSync, rmSync } from 'node:fs'
+import { existsSync, mkdirSync } from 'node:fs'
+import { rm } from 'node:fs/promises'
 import { hostname } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { ledgerPath } from '../../backend/local.ts'
 import { monotonicMs, sleep, wallMs } from '../../base/clock.ts'
 import { errnoOf, RankzeroError } from '../../base/errors.ts'
+import { writersMode } from '../../base/files.ts'
 import { say } from '../../base/terminal.ts'
 import { procStart } from '../../journal/index.ts'
 import { RESUME_MODES } from '../../launch/attach.ts'
@@ -19,6 +21,7 @@ import type { FoundRun } from '../../reader/find-run.ts'
 import { DEFAULT_ROLE } from '../../record/index.ts'
 import type { MemberStatus, RunStatus } from '../../record/run-status.ts'
 import { ATTACH_DELIVERY_MS, ATTACH_GRACE_MS, ATTACH_POLL_MS, ATTACH_REMOTE_MS } from '../limits.ts'
+import { otherHolder } from './access.ts'
 import { createOnce, exclusively } from './exclusive.ts'
 import { currentStatus, deliverLeftovers, isHere, look, ofRole, type Look } from './look.ts'
 import type { Caller } from './types.ts'
@@ -35,6 +38,8 @@ export interface Launch {
   group: string
   job: string
   seat: string
+  /** Of the command; absent in files of earlier versions. */
+  signature?: string
   first: Process
   at: number
   /** How many processes the role had before. */
@@ -46,6 +51,15 @@ export interface Launch {
 const groupOf = ({ job, worldSize, place: { env } }: Caller): string =>
   JSON.stringify([job, worldSize, env['SLURM_RESTART_COUNT'], env['TORCHELASTIC_RESTART_COUNT']])
 
+const launchPath = ({ dir }: FoundRun, { role }: Caller): string =>
+  join(dir, 'launches', sha256(role).slice(0, 16), 'launch.json')
+
+/** A job of the caller's role is running in this run, and was started by another command. */
+export function isTakenByOther(found: FoundRun, caller: Caller): boolean {
+  const before = readJson<Launch>(launchPath(found, caller))
+  return before?.signature !== caller.signature.join() && rivalOf(look(found), caller, before) !== null
+}
+
 /**
  * `isOwn`: the caller's job is in this run already. `check` is called for a new launch only, with whether the
  * run existed, and may throw. @throws RankzeroError COLLISION, LOCK_HELD.
@@ -56,8 +70,8 @@ export function admit(
   isOwn: boolean,
   check: (exists: boolean) => void,
 ): Promise<Launch> {
-  const dir = join(found.dir, 'launches', sha256(caller.role).slice(0, 16))
-  const path = join(dir, 'launch.json')
+  const path = launchPath(found, caller)
+  const dir = dirname(path)
   mkdirSync(dir, { recursive: true })
   const takeSeat = ({ id }: Launch): boolean => {
     try {
@@ -78,7 +92,7 @@ export function admit(
     const exists = (): boolean => (isOwn ? isRestart : existsSync(ledgerPath(found.dir)))
     if (!isOwn && before !== null) await awaitListed(found, caller, before)
     check(exists())
-    if (!isOwn) await awaitTurn(found, caller, before)
+    if (!isOwn) await awaitColleague(found, caller).then(() => awaitTurn(found, caller, before))
     else if (isRestart) await awaitExits(found, caller)
     // A job that started at the same moment may have created the run during the wait.
     const resumed = exists()
@@ -90,6 +104,7 @@ export function admit(
       group: groupOf(caller),
       job: caller.job,
       seat: caller.seat,
+      signature: caller.signature.join(),
       first: { host: hostname(), pid: caller.pid, procStart: procStart(caller.pid) },
       at: wallMs(),
       members: ofRole(status?.members ?? [], caller.role).length,
@@ -98,11 +113,15 @@ export function admit(
     }
     mkdirSync(join(dir, launch.id))
     takeSeat(launch)
-    writeJson(path, launch)
-    if (before !== null) rmSync(join(dir, before.id), { recursive: true, force: true, maxRetries: 3 })
+    writeJson(path, launch, { mode: writersMode(dir) })
+    if (before !== null) await removeSeats(join(dir, before.id))
     return launch
   })
 }
+
+/** A colleague's umask may protect them. */
+const removeSeats = (dir: string): Promise<void> =>
+  rm(dir, { recursive: true, force: true, maxRetries: 3 }).catch(() => {})
 
 /** Its processes have come and gone. Ranks that exited normally still leave a seat for one that is late. */
 function isOver({ members, at }: Launch, { status, live }: Look, caller: Caller): boolean {
@@ -154,6 +173,22 @@ function rivalOf(seen: Look, caller: Caller, before: Launch | null): Process | M
   if (host === hostname()) return pid !== caller.pid && isHere(before.first) ? before.first : null
   const isListed = seen.status?.processes.some((one) => one.host === host && one.pid === pid) === true
   return wallMs() - before.at < KEY_FREE_MS || (seen.isServed && isListed) ? before.first : null
+}
+
+/** This job's agents cannot connect to another user's aggregator, whatever their roles. */
+async function awaitColleague(found: FoundRun, { onCollision }: Caller): Promise<void> {
+  const begun = monotonicMs()
+  for (let isTold = false; ; await sleep(ATTACH_POLL_MS)) {
+    const uid = otherHolder(found)
+    if (uid === null) return
+    if (monotonicMs() - begun < (look(found).live.length > 0 ? ATTACH_GRACE_MS : ATTACH_DELIVERY_MS)) continue
+    const what = `run ${found.run} is still running as user ${uid}, whose secret this job cannot read`
+    if (onCollision !== 'wait') {
+      throw new RankzeroError('COLLISION', what, 'wait for that job to end, or use --on-collision wait')
+    }
+    if (!isTold) say(`${what}; waiting for it to end`)
+    isTold = true
+  }
 }
 
 /** Waits until the previous job of this role has left, and an aggregator that is about to exit has. */

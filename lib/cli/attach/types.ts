@@ -6,7 +6,12 @@ export interface Caller {
   /** `allow`, `must`, `never` or RUN. */
   resume: string | null
   key: string | null
+  /** Null: none was named. A supervisor's script may still name one. */
   project: string | null
+  /** The project of a run that names none. */
+  defaultProject: string
+  /** The name that the flags of `rankzero run` give. */
+  name: string | null
   role: string
   onCollision: 'fail' | 'wait' | 'rename'
   meeting: string

@@ -10,7 +10,6 @@ import { printable } from '../../base/printable.ts'
 import { command, dirOf, type Shared } from '../define.ts'
 import { COUNTS, countsFrom } from './counts.ts'
 import { endFrame, jsonFrame, tableFrame } from './frames.ts'
-import { lookAt } from '../../reader/live-status.ts'
 import { noMatch } from './no-match.ts'
 import { queryRuns } from '../../reader/core-run-query.ts'
 import { summaries } from '../../reader/run-list.ts'
@@ -18,6 +17,7 @@ import { queryOf, withQueryOptions, type QueryFlags } from '../options/run-query
 import { findRun, noRuns, parentOf, type FoundRun } from '../../reader/find-run.ts'
 import { commandSources } from '../options/sources.ts'
 import { Viewer } from '../../reader/status-watcher.ts'
+import { lookWithAssets } from '../../reader/missing-assets.ts'
 
 interface Flags extends Shared, QueryFlags {
   what?: string
@@ -110,7 +110,7 @@ async function listed(flags: Flags): Promise<Uint8Array[]> {
 
 /** All metrics, also where its status file has no room for them. */
 async function shown(found: FoundRun, globs: readonly string[] = ['*']): Promise<Uint8Array[]> {
-  const status = lookAt(found, await new Viewer(found, '*').picture())
+  const status = lookWithAssets(found, await new Viewer(found, '*').picture())
   const wanted = globs.map(globToRegExp)
   return jsonFrame({
     ...status, metrics: status.metrics.filter(({ metric }) => wanted.some((one) => one.test(metric))),

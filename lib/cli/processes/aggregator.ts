@@ -26,7 +26,7 @@ const DEAF = ['SIGINT', 'SIGHUP', 'SIGUSR1', 'SIGUSR2', 'SIGPIPE'] as const
  * job; `--supervised`: a supervisor joins; `--wide`: for other nodes too; `--adopt`: in place of a head on
  * another node; `--apart`: for one pod that found no other; `--closing`: for `sync`, and `--alone`: no agent
  * comes. `--time MS`: a relay brings it, and tells the time from then on. `--more`: whoever started this
- * process may name further runs for it.
+ * process may name further runs for it. `--keyless`: the run takes its key from init().
  */
 async function aggregator(argv: readonly string[]): Promise<number> {
   for (const signal of DEAF) process.on(signal, () => {})
@@ -50,7 +50,9 @@ async function serve(argv: readonly string[], tell: (line: object) => void): Pro
     'meeting', 'job', 'begun-at', 'asked-at', 'resume', 'run-dir', 'dir', 'key', 'project', 'name',
     'on-collision', 'end-timeout', 'time', 'signature', 'signature-of',
   ]
-  const switches = ['new', 'fresh', 'wide', 'adopt', 'closing', 'alone', 'apart', 'supervised', 'more']
+  const switches = [
+    'new', 'fresh', 'wide', 'adopt', 'closing', 'alone', 'apart', 'supervised', 'more', 'keyless',
+  ]
   const flags = read(argv, texts, switches)
   const config = await currentConfig(process.env, CONFIG_FRESH_MS)
   sources.layers = config.layers
@@ -89,7 +91,7 @@ function recorderOf(flags: Flags): AggregatorOptions['created'] {
 function namesOf(flags: Flags): Pick<AggregatorOptions, 'key' | 'project' | 'name' | 'usual'> {
   const isFirst = text(flags, 'job') === null
   const of = (name: 'key' | 'project' | 'name', by: readonly string[]): string | null =>
-    isFirst || name === 'project' ? said(flags, name, by) : null
+    (isFirst || name === 'project') && !(name === 'key' && flags['keyless']) ? said(flags, name, by) : null
   return {
     key: of('key', SAID), project: of('project', SAID), name: of('name', SAID),
     usual: { key: of('key', FILES), project: of('project', FILES), name: of('name', FILES) },

@@ -1,7 +1,7 @@
 /** The hidden command `rankzero attach`. It prints an `Attached`, `{kept}` for --discard, or `{error}`. */
 import { existsSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { messageOf, RankzeroError } from '../../base/errors.ts'
+import { errnoOf, messageOf, RankzeroError } from '../../base/errors.ts'
 import { readConfig } from '../../config/layers.ts'
 import { ownCli } from '../../daemon/spawn.ts'
 import type { Attached } from '../../launch/attach.ts'
@@ -19,6 +19,10 @@ import { locksOf, meetingOf, numberOf, read, setting, sources, text, type Flags 
 /** Sources of a rendezvous ID that do not tell one job from another. */
 const UNTIED = ['alone', 'parent', 'key']
 
+/** What the supervisor of this rendezvous ID found. */
+const toldIn = (env: NodeJS.ProcessEnv, meeting: string): Attached | null =>
+  env['RANKZERO_MEETING'] === meeting ? parseJson<Attached>(env['RANKZERO_ATTACHED'] ?? '') : null
+
 function callerOf(flags: Flags): Caller {
   const { env } = process
   const [meeting, source, seat] = [meetingOf(flags), text(flags, 'source') ?? '', text(flags, 'rank') ?? '0']
@@ -26,13 +30,18 @@ function callerOf(flags: Flags): Caller {
   const isGuest = isSupervisor ? flags['guest'] === true : isTied && seat !== '0'
   const pid = numberOf(flags, 'pid') ?? process.ppid
   const lockDirs = lockDirsOf(findSetting('lockDir', sources))
+  const told = isSupervisor || flags['later'] === true ? null : toldIn(env, meeting)
+  // A script that asks for another key has no use for the supervisor's request.
+  const open = [null, told?.key].includes(text(flags, 'key')) ? told?.provisional : undefined
   return {
     place: { cli: ownCli(env), dir: setting(flags, 'dir'), lockDirs, env },
-    resume: text(flags, 'resume'),
-    key: text(flags, 'key'),
+    resume: text(flags, 'resume') ?? open?.resume ?? null,
+    key: open === undefined ? text(flags, 'key') : told!.key,
     project: text(flags, 'project'),
+    defaultProject: findSetting('project', sources).value,
+    name: text(flags, 'name') ?? open?.name ?? null,
     role: text(flags, 'role') ?? DEFAULT_ROLE,
-    onCollision: setting(flags, 'onCollision', 'on-collision'),
+    onCollision: setting({ 'on-collision': open?.['on-collision'], ...flags }, 'onCollision', 'on-collision'),
     meeting,
     job: isTied ? meeting : '',
     seat: basename(seat),
@@ -52,8 +61,8 @@ function openedOf({ place: { env, dir, lockDirs }, meeting, isSupervisor }: Call
   const run = (isSupervised && env['RANKZERO_RUN']) || endpoint?.run
   if (run === undefined) return null
   const runDir = endpoint?.run === run ? endpoint.dir : join(dir, run)
-  const attached = parseJson<Opened['attached']>(env['RANKZERO_ATTACHED'] ?? '')
-  return existsSync(runDir) ? { run, dir: runDir, attached } : null
+  const told = parseJson<Attached>(env['RANKZERO_ATTACHED'] ?? '')
+  return existsSync(runDir) ? { run, dir: runDir, attached: told?.run === null ? null : told } : null
 }
 
 async function answer(argv: readonly string[]): Promise<Attached | { kept: string | null }> {
@@ -67,6 +76,7 @@ async function answer(argv: readonly string[]): Promise<Attached | { kept: strin
     'role',
     'key',
     'project',
+    'name',
     'resume',
     'signature',
     'on-collision',
@@ -83,12 +93,23 @@ async function answer(argv: readonly string[]): Promise<Attached | { kept: strin
   if (run !== null && dir !== null && basename(dir) !== run && !caller.isSupervisor) {
     writeBegun(locksOf(meeting).dir, meeting, { run, dir })
   }
-  return attached
+  const { key, name, isSupervisor } = caller
+  const isSupervisors = !isSupervisor && key !== null && key === toldIn(process.env, caller.meeting)?.key
+  return isSupervisors ? { ...attached, labels: { key, ...(name !== null && { name }) } } : attached
 }
+
+/** Going on without permission would split the run's history. */
+const classify = (error: unknown): Pick<RankzeroError, 'code' | 'remedy'> =>
+  ['EACCES', 'EPERM'].includes(errnoOf(error))
+    ? {
+        code: 'NOT_WRITABLE',
+        remedy: 'ask its owner for write permission, or set --dir to another directory',
+      }
+    : { code: 'INTERNAL', remedy: '' }
 
 void runToExit(async () => {
   const line = await answer(process.argv.slice(3)).catch((error: unknown) => {
-    const { code, remedy } = error instanceof RankzeroError ? error : { code: 'INTERNAL', remedy: '' }
+    const { code, remedy } = error instanceof RankzeroError ? error : classify(error)
     return { error: { code, message: messageOf(error), remedy } }
   })
   process.stdout.write(`${JSON.stringify(line)}\n`)

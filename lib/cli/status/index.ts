@@ -11,6 +11,7 @@ import type { FoundRun } from '../../reader/find-run.ts'
 import { statusScreen, type Size } from './screen.ts'
 import { statusText } from './text.ts'
 import { Patience, Viewer } from '../../reader/status-watcher.ts'
+import { lookWithAssets } from '../../reader/missing-assets.ts'
 
 interface StatusFlags extends Shared {
   watch?: true
@@ -104,7 +105,7 @@ export function shown(
 /** Under a full disk, status.json is outdated; the metrics are those that the viewer has selected. */
 function lookWithDisk(found: FoundRun, picture?: RunStatus | null): ShownStatus {
   const blocked = blockedByDisk(found)
-  if (blocked === null) return lookAt(found, picture)
+  if (blocked === null) return lookWithAssets(found, picture)
   const status = blockedStatus(found, { ...blocked, status: blocked.status ?? picture ?? null })
   const { metrics, metricCount } = picture ?? status
   return { ...lookAt(found, { ...status, metrics, metricCount }), remedy: blocked.remedy }

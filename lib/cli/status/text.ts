@@ -104,6 +104,8 @@ function troubleFields(status: ShownStatus): Field[] {
     ...stopped === undefined ? [] : [['stopped', whoStopped(stopped)] satisfies Field],
     ...failureFields(status.failed),
     ...healthFields(status),
+    ...status.incomplete === undefined ? [] : [['copy', style('red', status.incomplete)] satisfies Field],
+    ...status.missingAssets === undefined ? [] : [['copy', status.missingAssets] satisfies Field],
     ...(status.damages ?? []).map((what): Field => ['damaged', style('red', what)]),
     ...[elsewhere(status.members, status.dir) ?? []].flat().map((text): Field => ['elsewhere', text]),
     ...(status.fault === null ? [] : [['fault', style('red', status.fault)] satisfies Field]),

@@ -27,7 +27,7 @@ export function verdictOf(status: ShownStatus, now: number): Verdict {
   if (failure !== undefined)
     return { is: 'bad', text: whoFailed(failure), ...(failure.rank >= 0 && { rank: failure.rank }) }
   if (stopped !== undefined) return { is: 'odd', text: whoStopped(stopped) }
-  const trouble = [reason, fault, ...damages].find((one) => one !== null)
+  const trouble = [reason, fault, ...damages, status.incomplete ?? null].find((one) => one !== null)
   if (trouble !== undefined && trouble !== null) return { is: 'bad', text: trouble }
   if (state in OVER) return { is: 'bad', text: [OVER[state], remedy].filter(Boolean).join('; ') }
   if (open[0] !== undefined) return verdictOfFinding(open[0])
@@ -41,6 +41,7 @@ export function verdictOf(status: ShownStatus, now: number): Verdict {
       ...(first !== undefined && !('originUnknown' in first) && { rank: first.rank }),
     }
   }
+  if (status.missingAssets !== undefined) return { is: 'odd', text: status.missingAssets }
   if (status.startedAt === 0) return { is: 'good', text: 'the run is starting' }
   // The number of ranks is unknown until one of them calls init().
   const ranks = status.ranks === 0 ? '' : plural(status.ranks, 'rank')

@@ -7,12 +7,13 @@
  */
 import { copyFileSync, existsSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { ledgerPath, readEndpoint, readStatus, writeStatus } from '../../backend/local.ts'
+import { inodeOf, ledgerPath, readEndpoint, readStatus, writeStatus } from '../../backend/local.ts'
 import { messageOf, RankzeroError } from '../../base/errors.ts'
 import type { DaemonPlace } from '../../launch/daemons.ts'
 import { openLedger, tryLock, type Entry, type Ledger } from '../../ledger/index.ts'
 import { LEDGER_READ_ENTRIES } from '../../ledger/limits.ts'
 import { fencePath, findMoved } from '../../lock/meeting.ts'
+import { prepareCopy } from '../../query/copy.ts'
 import { openToRead } from '../../query/index.ts'
 import { deliver, isDelivered, isSame, type Delivered, type Target } from './deliver.ts'
 import { formerOf, parentOf, type FoundRun } from '../../reader/find-run.ts'
@@ -54,6 +55,7 @@ export function follow(copy: FoundRun, home: FoundRun): void {
     throw new RankzeroError('LOCK_HELD', `another process is using ${copy.dir}`, 'run rankzero sync again')
   }
   try {
+    prepareCopy(copy.dir)
     const theirs = openToRead(home.dir)
     const ours = openLedger(ledgerPath(copy.dir))
     try {
@@ -64,7 +66,10 @@ export function follow(copy: FoundRun, home: FoundRun): void {
     }
     copyFiles(home.dir, copy.dir)
     const picture = readStatus(home.dir)
-    if (picture !== null) writeStatus(copy.dir, { ...picture, dir: copy.dir })
+    if (picture !== null) {
+      const ledger = picture.ledger && { ...picture.ledger, inode: inodeOf(ledgerPath(copy.dir)) }
+      writeStatus(copy.dir, { ...picture, dir: copy.dir, ledger })
+    }
   } finally {
     lock.release()
   }

@@ -80,6 +80,9 @@ export async function deliver(place: DaemonPlace, target: Target): Promise<Deliv
   }
   const refused = target.key !== null && before !== null && before.reason !== null
   const isWhole = before?.state === 'ended' && before.books.pending === 0
+  if (before?.incomplete !== undefined) {
+    return { ...result(runDir, 'interrupted'), error: 'not synced, because it is an incomplete copy' }
+  }
   if (before !== null && isDelivered(before) && left === null && !refused) return result(runDir)
   if ((left?.live ?? 0) > 0) return result(runDir, 'live')
   // All is in the ledger: an agent would find nothing to bring, and the head would wait for it.

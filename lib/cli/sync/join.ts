@@ -11,20 +11,20 @@ import { Notes as Diary } from '../../agent/notes.ts'
 import type { Shelf } from '../../agent/spool/shelf.ts'
 import { Spool } from '../../agent/spool/spool.ts'
 import type { Unit } from '../../agent/unit.ts'
-import { ledgerPath } from '../../backend/local.ts'
 import { RankzeroError } from '../../base/errors.ts'
 import { pendingDirs } from '../../journal/index.ts'
-import { openLedger, type Entry, type Ledger } from '../../ledger/index.ts'
+import type { Entry, Ledger } from '../../ledger/index.ts'
 import { SPOOL_PASS_BYTES } from '../../agent/limits.ts'
 import { restoreReadState } from '../../query/restore.ts'
 import type { State } from '../../state/index.ts'
 import type { InstanceBooks, MemberView, Notes } from '../../state/types.ts'
 import { parentOf, type FoundRun } from '../../reader/find-run.ts'
+import { openAsItIs } from '../../query/index.ts'
 
 /** @throws RankzeroError USAGE: the two are not of one run, or `into` lacks what the other begins with. */
 export function joinRuns(into: FoundRun, other: FoundRun): void {
-  const ours = openLedger(ledgerPath(into.dir), { readonly: true })
-  const theirs = openLedger(ledgerPath(other.dir), { readonly: true })
+  const ours = openAsItIs(into.dir)
+  const theirs = openAsItIs(other.dir)
   try {
     const { run, meeting = '' } = ours.meta()
     if (run !== theirs.meta()['run'] || ours.id === theirs.id) {

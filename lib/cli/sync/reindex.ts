@@ -8,11 +8,13 @@ import { count, progress, say } from '../../base/terminal.ts'
 import { END_POLL_MS } from '../../delivery/limits.ts'
 import { indexLedger, isIndexed } from '../../indexer/index.ts'
 import { REPLAY_LOG_AFTER_MS, REPLAY_LOG_INTERVAL_MS } from '../../launch/limits.ts'
-import { isHeld, openLedger, type Ledger } from '../../ledger/index.ts'
+import { isHeld, type Ledger } from '../../ledger/index.ts'
 import { elect, type Election } from '../../lock/index.ts'
 import { fencePath } from '../../lock/meeting.ts'
 import type { FoundRun } from '../../reader/find-run.ts'
 import { SYNC_AGAIN_MS, SYNC_AGGREGATOR_EXIT_MS } from '../limits.ts'
+import { whyIncomplete } from '../../query/copy.ts'
+import { openAsItIs } from '../../query/index.ts'
 
 const BAR_COLUMNS = 20
 
@@ -21,14 +23,14 @@ const BAR_COLUMNS = 20
  * can be resumed meanwhile; the new term then stops the indexer.
  */
 export async function reindex({ run, dir }: FoundRun, lockDir: string): Promise<void> {
-  if (!existsSync(ledgerPath(dir))) return
+  if (!existsSync(ledgerPath(dir)) || whyIncomplete(dir, readStatus(dir)) !== null) return
   const bar = new ProgressBar(run)
   let ledger: Ledger | undefined
   try {
     if (!(await untilUnlocked(dir))) {
       return say(`run ${run} was not indexed, because its aggregator is still running; sync it again later`)
     }
-    ledger = openLedger(ledgerPath(dir), { readonly: true })
+    ledger = openAsItIs(dir)
     const [term, total] = [ledger.term(), lastPosition(ledger)]
     if (isIndexed(ledger, total)) return
     const lock = await lockIndex({ run, dir }, lockDir)

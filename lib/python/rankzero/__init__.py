@@ -68,7 +68,7 @@ def end() -> None:
 def read(
     run: Union[str, "os.PathLike[str]"] = "latest", dir: Optional[Union[str, "os.PathLike[str]"]] = None
 ) -> "RunReader":
-    """Opens a live or finished run for reading.
+    """Opens a live or finished run for reading. It first waits for the runs that this process has ended.
 
     Args:
         run: A run ID, a unique prefix or suffix of one, a run directory, or `latest`.

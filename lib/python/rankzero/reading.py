@@ -1,11 +1,13 @@
 """Reads live or finished runs through the `rankzero` command. Reading never blocks training."""
 import json
 import os
+import warnings
 from math import inf
 from time import monotonic
 from typing import Any, Dict, Iterable, List, Optional, Tuple, Union
 
 from ._base.texts import as_native
+from ._logger.ended_runs import wait_until_readable
 from ._reader.charts import charts_html
 from ._reader.counts import Confusion, Histogram
 from ._reader.dataframes import library
@@ -122,6 +124,8 @@ class RunReader:
         Each has `name`, `type`, `step`, `size` in bytes, `sha256`, `uri` (for a reference), the `host` and
         `rank` that logged it first, and its local `path`, which is None if the content is on another host.
         """
+        if "missingAssets" in self.status:
+            warnings.warn("rankzero: %s" % self.status["missingAssets"], stacklevel=2)
         newest = self.status.get("assets", {"newest": []})["newest"]
         return [{**asset, "path": self._path_of(asset["sha256"])} for asset in newest]
 
@@ -350,6 +354,7 @@ def _options(metric: Optional[Metrics]) -> List[str]:
 
 
 def read_run(run: Path, dir: Optional[Path]) -> RunReader:
+    wait_until_readable()
     return RunReader(ask_json(["--what", "status", *_below(dir), "--", os.fspath(run)]), monotonic())
 
 
@@ -360,6 +365,7 @@ def list_runs(
     limit: Optional[int] = None,
     archived: bool = True,
 ) -> Runs:
+    wait_until_readable()
     given = {"filter": filter, "sort": sort, "limit": limit}
     query = ["--%s=%s" % (name, as_native(str(value))) for name, value in given.items() if value is not None]
     return Runs(ask_json(["--what", "runs", *_below(dir), *query, *(["--archived"] if archived else [])]))

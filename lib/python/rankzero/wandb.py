@@ -198,6 +198,12 @@ def _unpickled(ours: Any, run_id: str, described: Any, step: int, values: Any, g
     return known or Run(Session.attach(ours, run_id, described, step, values), given)
 
 
+def _in_notebook() -> bool:
+    """There, wandb starts a new run when a cell is run again."""
+    get_ipython = getattr(sys.modules.get("IPython"), "get_ipython", None)
+    return get_ipython is not None and get_ipython() is not None
+
+
 def init(
     entity: Any = None,
     project: Optional[str] = None,
@@ -222,7 +228,7 @@ def init(
     """As wandb.init. `id` is the run key. Options that only a W&B server uses are ignored."""
     global run, summary
     reinit = setting_of("reinit", {"reinit": reinit}, settings, os.environ)
-    if str(reinit).lower() in ("true", "finish_previous"):
+    if str(reinit).lower() in ("true", "finish_previous") or (reinit in (None, "default") and _in_notebook()):
         teardown()
     elif _unfinished and reinit != "create_new":
         return _unfinished[-1]

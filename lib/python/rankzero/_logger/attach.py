@@ -14,7 +14,7 @@ from .._rank.select_run import Where
 from ..errors import RankzeroError
 from .agent import NATIVE_VARIABLES, NOT_FOR_DAEMONS
 
-REFUSALS = ("USAGE", "NO_SUCH_RUN", "COLLISION")
+REFUSALS = ("USAGE", "NO_SUCH_RUN", "COLLISION", "NOT_READABLE", "NOT_WRITABLE")
 """The errors that init() raises. After any other, training goes on."""
 
 
@@ -23,6 +23,8 @@ class Attached(NamedTuple):
     run: Optional[str] = None
     resumed: bool = False
     last_step: Optional[int] = None
+    labels: Mapping[str, str] = {}
+    """The key and name that `rankzero run` was given, if it did not open this run under them."""
 
 
 class Request(NamedTuple):
@@ -55,6 +57,7 @@ def attach(request: Request, say: Callable[[str], None]) -> Attached:
         answer.get("run"),
         answer.get("resumed") is True,
         answer.get("lastStep"),
+        answer.get("labels") or {},
     )
 
 
@@ -74,6 +77,9 @@ def _from_supervisor(request: Request) -> Optional[Dict[str, Any]]:
         return None
     told = _object_of(request.env.get("RANKZERO_ATTACHED", ""))
     if told is None or (told.get("role") or DEFAULT_ROLE) != request.identity.role:
+        return None
+    provisional = told.get("provisional")
+    if provisional and (told.get("run") is None or provisional.get("project") != request.settings.project):
         return None
     if request.mode is not None and request.settings.key not in (None, told.get("key")):
         return None

@@ -20,7 +20,7 @@ from typing import Any, Callable, List, Optional
 from .._base.patches import replace
 from .._journal import forks
 from ..types import Run
-from . import diagnosis, flush, sigterm
+from . import diagnosis, ended_runs, flush, sigterm
 from .lifecycle import exit_of
 from .worker_run import WorkerRun
 
@@ -110,6 +110,7 @@ def _in_child() -> None:
     runs = list(_runs)
     _runs.clear()
     flush.forget()
+    ended_runs.forget()
     for run in runs:
         run._lifecycle.detach()
     if _on_fork is not None:

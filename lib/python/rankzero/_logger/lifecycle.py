@@ -18,7 +18,7 @@ from .._base.messages import say_line
 from .._base.values import cut_text
 from .._journal import forks
 from .._journal.writer import now_ms
-from . import sigterm
+from . import ended_runs, sigterm
 from .agent import AgentKeeper
 from .attachments import Attachments
 from .flush import Delivery, wait_later
@@ -268,7 +268,7 @@ class Lifecycle:
             if self._ending:
                 return
             self._stop_recording()
-        self._close_journal()
+        self._close_journal(at_exit)
 
     def terminate(self) -> None:
         """Ends the run on SIGTERM. The lock is never released: a log() that returned later would be lost."""
@@ -322,19 +322,27 @@ class Lifecycle:
                 self._shapes.forget()
                 recorder.state._busy = False
 
-    def _close_journal(self) -> None:
+    def _close_journal(self, at_exit: bool = False) -> None:
         """Runs outside the lock, so that a late log() in another thread does not wait."""
         facts, journal = self.facts, self._journal
         self._recorder.print_warnings()
         last = journal.seq()
         if self._pod is not None:
             self._pod.look()
-        if journal.path and not facts.is_supervised():
+        is_on_its_own = not facts.is_supervised()
+        timeout_s = facts.exit_timeout_ms / 1000
+        if journal.path:
+            run, is_alone = journal.run_id() or facts.run, is_on_its_own and facts.world_size == 1
+            ended = ended_runs.EndedRun(
+                journal.path, journal.instance, facts.dir, run, is_alone, self.keeper, timeout_s, self._say
+            )
+            ended_runs.add(ended, watch=is_on_its_own and not at_exit)
+        if journal.path and is_on_its_own:
             delivery = Delivery(
                 journal.path,
                 last,
                 self.keeper,
-                facts.exit_timeout_ms / 1000,
+                timeout_s,
                 self._say,
                 self._pod,
                 facts.local_rank == 0,

@@ -99,7 +99,8 @@ def open_worker(
             leave_mark(before)
         select_run.end(place, identity, named, exit)
 
-    body = {**_open_body(identity, settings, options["config"], say), **request, **runtime(env)}
+    body = {**_open_body(identity, settings, options["config"], say), **request, **found.labels}
+    body.update(runtime(env))
     described = _described(settings, options["tags"], say)
     opened = WorkerRun(RunFacts(
         identity.rank, identity.world_size, identity.local_rank, node, settings.dir, run, body, described,

@@ -44,6 +44,7 @@ from ..types import MERGES, REDUCES, Run
 from .agent import AgentKeeper
 from .arguments import LOG_TAKES, forgiving, sort_out
 from .attachments import Attachments
+from .ended_runs import wait_until_readable
 from .lifecycle import Lifecycle, RunFacts
 from .pending_values import Call, PendingValues
 from .recorder import Recorder, sets_busy
@@ -408,14 +409,7 @@ class WorkerRun(Run, RunState):
         return self._lifecycle.delivery is not None and self._lifecycle.delivery.expects_answer()
 
     def _await_stored(self) -> None:
-        from .._reader.charts import has_ended
-
-        until = monotonic() + ID_WAIT_MS / 1000
-        directory = self.dir if self._recorder.ended else None
-        while directory is not None and monotonic() < until and self._expects_answer():
-            if has_ended(directory, self._journal.instance):
-                return
-            sleep(10 * EXIT_POLL_MS / 1000)
+        wait_until_readable()
 
     def _state(self) -> str:
         return "ended" if self._recorder.ended else "live" if self._heir is None else self._heir._state()

@@ -3,7 +3,6 @@
 In: a run directory. Out: markup. Invariants: a cell is shown whatever goes wrong; what is in the page can
 reach neither the notebook nor the network.
 """
-import json
 import os
 import subprocess
 from html import escape
@@ -14,16 +13,6 @@ from ..errors import RankzeroError
 CHARTS_S = 60.0
 """Long runs take some seconds; who shows a cell does not wait for longer than this."""
 HEIGHT_PX = 640
-
-
-def has_ended(run_dir: str, instance: str) -> bool:
-    """Whether the run's status file includes the end of this process, and so all its values."""
-    try:
-        with open(os.path.join(run_dir, "status.json"), encoding="utf-8") as file:
-            members = json.load(file)["members"]
-    except (OSError, ValueError, KeyError):
-        return False
-    return any(one["instance"] == instance and one["state"] == "ended" for one in members)
 
 
 def charts_html(run_dir: str) -> str:

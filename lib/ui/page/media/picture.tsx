@@ -38,8 +38,8 @@ export function Picture({ run, file, label }: Props): JSX.Element {
     return (
       <p class="media-absent">
         <span>
-          The file is on another machine, or the browser cannot display it.{' '}
-          <DownloadLink run={run} file={file} />
+          The file is missing from <code>.assets/</code> beside the run, or the browser cannot display it. If
+          the run is a copy, copy that directory too. <DownloadLink run={run} file={file} />
         </span>
       </p>
     )

@@ -1,0 +1,116 @@
+/**
+ * The runs that this process has ended, until readers can see them.
+ *
+ * `end()` does not wait for delivery. A timer therefore keeps an agent running for what is left, and `read()`
+ * and `runs()` wait for it.
+ */
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { monotonicMs, sleepSync, wallMs } from '../base/clock.ts'
+import { AGENT } from '../journal/format.ts'
+import { agentCellIn } from '../journal/owner-header.ts'
+import type { RunStatus } from '../record/run-status.ts'
+import type { AgentKeeper } from './keeper.ts'
+import {
+  BEAT_STALE_MS,
+  LOGGER_TICK_MS,
+  READ_OWN_POLL_MS,
+  READ_OWN_RUNS,
+  READ_OWN_STATUS_MS,
+} from './limits.ts'
+
+export interface EndedRun {
+  /** The path of its journal, which the agent removes once everything is stored. */
+  journal: string
+  instance: string
+  /** The parent of the run directories. */
+  dir: string
+  /** Null if the agent has not reported the run ID yet. */
+  run: string | null
+  /** No other process keeps the run open, so its final status follows at once. */
+  isAlone: boolean
+  keeper: AgentKeeper
+  timeoutMs: number
+  say: (line: string) => void
+}
+
+let unread: EndedRun[] = []
+let timer: NodeJS.Timeout | undefined
+
+/** `watch`: no supervisor starts agents for this process. */
+export function addEndedRun(run: EndedRun, watch: boolean): void {
+  // Runs that are this far back were delivered long ago, or never will be.
+  unread = [...unread, run].slice(-READ_OWN_RUNS)
+  if (!watch) return
+  timer ??= setInterval(() => {
+    if (deliver().length > 0) return
+    clearInterval(timer)
+    timer = undefined
+  }, LOGGER_TICK_MS).unref()
+}
+
+/** Returns the runs that are on their way, and starts an agent if none serves the oldest. */
+function deliver(): EndedRun[] {
+  const pending = unread.filter(({ keeper, journal }) => keeper.canDeliver && existsSync(journal))
+  const beat = pending[0] === undefined ? null : agentCellIn(pending[0].journal, AGENT.beat)
+  if (beat !== null && Math.abs(wallMs() - beat) >= BEAT_STALE_MS) pending[0]!.keeper.ensure(wallMs())
+  return pending
+}
+
+/** Returns when the status of each ended run includes all that this process logged, or after a timeout. */
+export function waitUntilReadable(): void {
+  let pending = deliver()
+  for (let [left, until] = [Infinity, Infinity]; pending.length > 0; pending = deliver()) {
+    if (pending.length < left) [left, until] = [pending.length, monotonicMs() + pending[0]!.timeoutMs]
+    else if (monotonicMs() >= until) break
+    sleepSync(READ_OWN_POLL_MS)
+  }
+  pending[0]?.say(
+    `a run that this process has ended is not stored after ${pending[0].timeoutMs / 1000} s ` +
+      '(RANKZERO_EXIT_TIMEOUT), so reading it may miss values. Read it again later, or run rankzero doctor.',
+  )
+  awaitStatuses(unread.filter(({ journal }) => !existsSync(journal)))
+  unread = pending
+}
+
+/** The wait is short, because the directory may be on another node. */
+function awaitStatuses(ended: readonly EndedRun[]): void {
+  const until = monotonicMs() + READ_OWN_STATUS_MS
+  /** The state of the run, by the processes that have left it. */
+  const states = new Map<string, string>()
+  const final = new Set<string>()
+  for (let runs = ended; monotonicMs() < until; sleepSync(READ_OWN_POLL_MS)) {
+    for (const directory of directoriesOf(runs)) {
+      const status = final.has(directory) ? null : statusIn(directory)
+      if (status?.state === 'ended') final.add(directory)
+      for (const one of status?.members ?? [])
+        if (one.state !== 'live') states.set(one.instance, status!.state)
+    }
+    runs = runs.filter(({ instance, isAlone }) =>
+      isAlone ? states.get(instance) !== 'ended' : !states.has(instance),
+    )
+    if (runs.length === 0) return
+  }
+}
+
+/** A run whose ID is not known is new, so it is among the newest. */
+function directoriesOf(runs: readonly EndedRun[]): Set<string> {
+  const known = runs.flatMap(({ dir, run }) => (run === null ? [] : join(dir, run)))
+  const parents = new Set(runs.flatMap(({ dir, run }) => (run === null && existsSync(dir) ? dir : [])))
+  const newest = [...parents].flatMap((parent) =>
+    readdirSync(parent)
+      .filter((name) => /^\d/.test(name))
+      .sort()
+      .slice(-2 * runs.length - 16)
+      .map((name) => join(parent, name)),
+  )
+  return new Set([...known, ...newest])
+}
+
+function statusIn(directory: string): RunStatus | null {
+  try {
+    return JSON.parse(readFileSync(join(directory, 'status.json'), 'utf8')) as RunStatus
+  } catch {
+    return null
+  }
+}

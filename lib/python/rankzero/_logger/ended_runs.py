@@ -1,0 +1,154 @@
+"""The runs that this process has ended, until readers can see them. A port of lib/logger/ended-runs.ts.
+
+`end()` does not wait for delivery. A thread therefore keeps an agent running for what is left, and `read()`
+and `runs()` wait for it.
+"""
+
+import json
+import os
+import threading
+from time import monotonic, sleep
+from typing import Callable, Dict, List, NamedTuple, Optional, Set
+
+from .._base.format import BEAT
+from .._base.limits import BEAT_STALE_MS, LOGGER_TICK_MS, READ_OWN_POLL_MS, READ_OWN_RUNS, READ_OWN_STATUS_MS
+from .._journal.header import OwnerHeader
+from .._journal.writer import now_ms
+from .agent import AgentKeeper
+
+
+class EndedRun(NamedTuple):
+    journal: str
+    """The path of its journal, which the agent removes once everything is stored."""
+    instance: str
+    dir: str
+    """The parent of the run directories."""
+    run: Optional[str]
+    """None if the agent has not reported the run ID yet."""
+    is_alone: bool
+    """No other process keeps the run open, so its final status follows at once."""
+    keeper: AgentKeeper
+    timeout_s: float
+    say: Callable[[str], None]
+
+
+_unread: List[EndedRun] = []
+_is_watched = False
+_lock = threading.Lock()
+
+
+def add(run: EndedRun, watch: bool) -> None:
+    """`watch`: the process goes on, and no supervisor starts agents for it."""
+    global _is_watched
+    with _lock:
+        # Runs that are this far back were delivered long ago, or never will be.
+        _unread[:] = [*_unread[-READ_OWN_RUNS + 1 :], run]
+        if _is_watched or not watch:
+            return
+        _is_watched = True
+    try:
+        threading.Thread(target=_watch, name="rankzero", daemon=True).start()
+    except RuntimeError:
+        _is_watched = False  # The interpreter is exiting, and its exit hook delivers the run.
+
+
+def forget() -> None:
+    """Called in a forked child, which has ended no run."""
+    global _is_watched, _lock
+    _unread.clear()
+    _is_watched, _lock = False, threading.Lock()
+
+
+def _watch() -> None:
+    global _is_watched
+    while True:
+        sleep(LOGGER_TICK_MS / 1000)
+        with _lock:
+            if not _deliver(_unread):
+                _is_watched = False
+                return
+
+
+def _deliver(runs: List[EndedRun]) -> List[EndedRun]:
+    """Returns the runs that are on their way, and starts an agent if none serves the oldest."""
+    pending = [run for run in runs if run.keeper.can_deliver and os.path.exists(run.journal)]
+    if pending and not _has_agent(pending[0].journal):
+        pending[0].keeper.ensure(now_ms())
+    return pending
+
+
+def _has_agent(journal: str) -> bool:
+    try:
+        with open(journal, "rb") as file:
+            return abs(now_ms() - OwnerHeader(None, file.fileno()).agent(BEAT)) < BEAT_STALE_MS
+    except OSError:
+        return True
+
+
+def wait_until_readable() -> None:
+    """Returns when the status of each ended run includes all that this process logged, or after a timeout."""
+    with _lock:
+        runs = list(_unread)
+    if not runs:
+        return
+    left, until = len(runs) + 1, 0.0
+    pending = _deliver(runs)
+    while pending and (len(pending) < left or monotonic() < until):
+        if len(pending) < left:
+            left, until = len(pending), monotonic() + pending[0].timeout_s
+        sleep(READ_OWN_POLL_MS / 1000)
+        pending = _deliver(runs)
+    if pending:
+        pending[0].say(
+            "a run that this process has ended is not stored after %g s (RANKZERO_EXIT_TIMEOUT), so reading "
+            "it may miss values. Read it again later, or run rankzero doctor." % pending[0].timeout_s
+        )
+    _await_statuses([run for run in runs if not os.path.exists(run.journal)])
+    with _lock:
+        _unread[:] = [run for run in _unread if run not in runs or run in pending]
+
+
+def _await_statuses(runs: List[EndedRun]) -> None:
+    """The wait is short, because the directory may be on another node."""
+    until = monotonic() + READ_OWN_STATUS_MS / 1000
+    states: Dict[str, str] = {}
+    final: Set[str] = set()
+    while monotonic() < until:
+        for directory in _directories(runs) - final:
+            if _read_states(directory, states) == "ended":
+                final.add(directory)
+        awaited = [run for run in runs if run.instance not in states]
+        runs = awaited + [
+            run for run in runs if run.is_alone and states.get(run.instance, "ended") != "ended"
+        ]
+        if not runs:
+            return
+        sleep(READ_OWN_POLL_MS / 1000)
+
+
+def _directories(runs: List[EndedRun]) -> Set[str]:
+    """A run whose ID is not known is new, so it is among the newest."""
+    found = {os.path.join(run.dir, run.run) for run in runs if run.run is not None}
+    for parent in {run.dir for run in runs if run.run is None}:
+        names = sorted(name for name in _names_in(parent) if name[:1].isdigit())
+        found.update(os.path.join(parent, name) for name in names[-2 * len(runs) - 16 :])
+    return found
+
+
+def _names_in(directory: str) -> List[str]:
+    try:
+        return os.listdir(directory)
+    except OSError:
+        return []
+
+
+def _read_states(directory: str, states: Dict[str, str]) -> Optional[str]:
+    """Returns the state of the run, and adds it to `states` for each process that has left the run."""
+    try:
+        with open(os.path.join(directory, "status.json"), encoding="utf-8") as file:
+            status = json.load(file)
+        state: str = status["state"]
+        states.update((one["instance"], state) for one in status["members"] if one["state"] != "live")
+        return state
+    except (OSError, ValueError, KeyError, TypeError):
+        return None
