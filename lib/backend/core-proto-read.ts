@@ -111,8 +111,14 @@ export class Message {
     return this.allBytes(field).map(String)
   }
 
-  *messages(field: number): Generator<Message> {
-    for (const at of this.#ranges(field)) yield this.#messageAt(at)
+  /** Lazy, so that those before a malformed one are still read. */
+  messages(field: number): Iterable<Message> {
+    const places = this.#ranges(field)
+    return places.length === 1 ? [this.#messageAt(places[0]!)] : this.#messagesAt(places)
+  }
+
+  *#messagesAt(places: readonly number[]): Generator<Message> {
+    for (const at of places) yield this.#messageAt(at)
   }
 
   /** A repeated numeric field, packed or not. */

@@ -54,10 +54,10 @@ function* eventRecords(file: FileWindow, size: number, onDamage: OnDamage): Gene
   for (let at = 0; at < size;) {
     const header = file.read(at, HEADER_BYTES)
     if (header.length < HEADER_BYTES) return onDamage(truncated(at))
-    if (masked(header.subarray(0, 8)) !== header.readUInt32LE(8)) {
+    if (masked(header, 8) !== header.readUInt32LE(8)) {
       return onDamage(`is damaged at byte ${at}; the remaining ${size - at} bytes were skipped`)
     }
-    const length = Number(header.readBigUInt64LE())
+    const length = header.readUInt32LE() + header.readUInt32LE(4) * 2 ** 32
     const end = at + HEADER_BYTES + length + FOOTER_BYTES
     if (end > size) return onDamage(truncated(at))
     if (length > IMPORT_RECORD_BYTES_MAX) onDamage(oversized(at))

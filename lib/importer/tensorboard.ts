@@ -72,7 +72,7 @@ class EventImporter {
     if (file.isHparams === true) this.#writer.fields('summary', [[name, numbers[0]]])
     // A metric that has records of its own costs tens of kilobytes of state.
     else if (this.#restarts.tagCount > IMPORT_ROW_NAMES_MAX) this.#addToRow(step, name, numbers[0]!)
-    else this.#writer.values(step, [[name, numbers[0]!]])
+    else this.#writer.value(step, name, numbers[0]!)
     return true
   }
 

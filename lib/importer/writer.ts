@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto'
 import { extname } from 'node:path'
 import { keep } from '../artifact/index.ts'
-import { ledgerPath } from '../backend/local.ts'
+import { inodeOf, ledgerPath } from '../backend/local.ts'
 import { RECORD_BYTES_MAX } from '../journal/limits.ts'
 import { openLedger, type EntryDraft, type Ledger } from '../ledger/index.ts'
 import { LAYOUTS_MAX, NAMES_MAX } from '../logger/limits.ts'
@@ -54,6 +54,8 @@ export class RunWriter {
   readonly #secrets = secretsOf(process.env)
   /** By the JSON of their names. */
   readonly #layouts = new Map<string, number>()
+  readonly #singleLayouts = new Map<string, number>()
+  readonly #single = new Float64Array(1)
   readonly #startedAt: number
   #seq = 0
   #points = 0
@@ -124,11 +126,26 @@ export class RunWriter {
         this.report.skip(`values beyond ${NAMES_MAX} metrics`, part[0]![0])
         continue
       }
-      const row = Float64Array.from(part, ([, value]) => value)
-      this.#builder.values(++this.#seq, layout, step, NaN, this.#time, row, 0, row.length)
-      this.#points += row.length
-      this.#flushIfFull()
+      this.#addRow(
+        layout,
+        step,
+        Float64Array.from(part, ([, value]) => value),
+      )
     }
+  }
+
+  /** As `values` with one name. Event files have a record per value, so the usual case allocates nothing. */
+  value(step: number, name: string, value: number): void {
+    const layout = this.#singleLayouts.get(name)
+    if (layout === undefined || stepOf(step) < 0) return this.values(step, [[name, value]])
+    this.#single[0] = value
+    this.#addRow(layout, step, this.#single)
+  }
+
+  #addRow(layout: number, step: number, row: Float64Array): void {
+    this.#builder.values(++this.#seq, layout, step, NaN, this.#time, row, 0, row.length)
+    this.#points += row.length
+    this.#flushIfFull()
   }
 
   text(line: string, stream?: 'stdout' | 'stderr'): void {
@@ -193,7 +210,7 @@ export class RunWriter {
     const times = { startedAt: this.#startedAt, endedAt: at }
     const live = { agents: [], health: state.health(at), outboxes: [], denied: 0, fault: '' }
     const status = statusOf(state, { run, dir, term: IMPORT_TERM, session, ...times, ...live }, at)
-    return { ...status, processes: [] }
+    return { ...status, processes: [], ledger: { entries: state.pos, inode: inodeOf(this.ledger.path) } }
   }
 
   #recordReport(): void {
@@ -239,6 +256,7 @@ export class RunWriter {
     const id = this.#layouts.size + 1
     if (id > NAMES_MAX) return null
     this.#layouts.set(key, id)
+    if (names.length === 1) this.#singleLayouts.set(names[0]!, id)
     this.record('layout', { id, names })
     return id
   }

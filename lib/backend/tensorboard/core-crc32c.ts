@@ -7,8 +7,8 @@ const TABLE = Uint32Array.from({ length: 256 }, (_, byte) => {
   return crc >>> 0
 })
 
-export function crc32c(data: Uint8Array): number {
+export function crc32c(data: Uint8Array, end = data.length): number {
   let crc = ~0
-  for (let at = 0; at < data.length; at++) crc = TABLE[(crc ^ data[at]!) & 255]! ^ (crc >>> 8)
+  for (let at = 0; at < end; at++) crc = TABLE[(crc ^ data[at]!) & 255]! ^ (crc >>> 8)
   return ~crc >>> 0
 }

@@ -8,8 +8,8 @@ import { crc32c } from './core-crc32c.ts'
 import { bytes, double, doubles, float, message, text, whole } from '../core-proto.ts'
 
 /** As the format has it, since a crc of data that holds crcs is of little use. */
-export function masked(data: Uint8Array): number {
-  const crc = crc32c(data)
+export function masked(data: Uint8Array, end = data.length): number {
+  const crc = crc32c(data, end)
   return (((crc >>> 15) | (crc << 17)) + 0xa282ead8) >>> 0
 }
 
