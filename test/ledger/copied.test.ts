@@ -147,7 +147,7 @@ describe.each([
   })
 
   it('is a prefix or an error if its pages are of different moments, or if it is cut short', () => {
-    const share = fc.double({ min: 0, max: 1, noNaN: true })
+    const share = fc.nat({ max: 100 }).map((percent) => percent / 100)
     fc.assert(
       fc.property(index, index, index, share, fc.boolean(), (one, other, third, cut, grows) => {
         const [early, late] = [at(one), at(other)].sort((a, b) => a.last - b.last).map((m) => m.files['']!)
@@ -160,7 +160,8 @@ describe.each([
         try {
           last = withCopy(path, prefixOf)
         } catch (error) {
-          return expect(error).toMatchObject({ name: 'RankzeroError' })
+          expect(error).toMatchObject({ name: 'RankzeroError' })
+          return
         }
         continues(last)
       }),

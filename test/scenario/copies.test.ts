@@ -1,6 +1,7 @@
 /** Run directories that are copied with rsync, rclone or cp, while their job runs and afterwards. */
 import { execFileSync } from 'node:child_process'
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { readFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { read } from '../../lib/read.ts'
@@ -86,7 +87,8 @@ async function rclone(): Promise<() => void> {
     RCLONE_S3_ENDPOINT: s3.url,
     RCLONE_S3_ENV_AUTH: 'true',
   }
-  const copyWith = (...args: string[]): unknown => execFileSync('rclone', ['copy', '-q', ...args], { env })
+  const copyWith = (...args: string[]): unknown =>
+    execFileSync('rclone', ['copy', '-q', ...args], { env, timeout: 60_000 })
   return () => {
     copyWith('--local-no-check-updated', '--ignore-checksum', place.dir, ':s3:runs')
     copyWith(':s3:runs', copy)
@@ -187,10 +189,9 @@ it(`files copied in random order and time give a prefix or an error (seed ${SEED
       const from = join(file.parentPath, file.name)
       const to = from.replace(place.dir, copy)
       mkdirSync(dirname(to), { recursive: true })
-      if (existsSync(from))
-        await Promise.resolve()
-          .then(() => cpSync(from, to))
-          .catch(() => {})
+      // Node's own copy never returns if the file shrinks meanwhile, as a WAL does.
+      const bytes = await readFile(from).catch(() => null)
+      if (bytes !== null) writeFileSync(to, bytes)
       await sleep(20 * next())
     }
     try {

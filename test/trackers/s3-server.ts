@@ -22,7 +22,7 @@ function install(): void {
   if (existsSync(PROGRAM)) return
   const PATH = `${goDirectory()}${process.env['PATH']}`
   execFileSync('go', ['install', `github.com/versity/versitygw/cmd/versitygw@${VERSION}`],
-    { env: { ...process.env, PATH, GOBIN: HOME, CGO_ENABLED: '0' }, stdio: 'pipe' })
+    { env: { ...process.env, PATH, GOBIN: HOME, CGO_ENABLED: '0' }, stdio: 'pipe', timeout: 900_000 })
 }
 
 /** Installs a package of conda-forge into .cache/ if it is not there, and returns its program. */

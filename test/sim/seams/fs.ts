@@ -169,6 +169,7 @@ export const statfsSync = (): object => ({ type: 0xef53, bavail: 2 ** 30, bsize:
 export const lstatSync = statSync
 export const accessSync = (): void => {}
 export const chmodSync = (): void => {}
+export const chownSync = (): void => {}
 export const copyFileSync = (from: string): never => { throw new SystemError('ENOTSUP', 'copyfile', from) }
 export const linkSync = (from: string): never => { throw new SystemError('ENOTSUP', 'link', from) }
 export const utimesSync = (): void => {}
