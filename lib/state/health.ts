@@ -1,5 +1,6 @@
 /**
- * Health of a run from the stream itself: stragglers, a hang, the first NaN, missing ranks. Pure.
+ * Health of a run from the stream itself: the first NaN, missing ranks, and the times by which
+ * diagnosis/health.ts finds stragglers and a hang. Pure.
  *
  * In: the batches of accepted members in ledger order; the time as an argument. Out: `health` of the status.
  * Invariants: what entries tell (paces, first NaN) is the same live and on replay, and the first NaN does not
@@ -8,23 +9,21 @@
  * It decides nothing: no seal, no end depends on it.
  */
 import type { RoleActivity } from '../diagnosis/activity.ts'
+import { hangOf, stragglersOf } from '../diagnosis/health.ts'
 import type { Finding } from '../record/diagnosis.ts'
-import {
-  HANG_AFTER_MS, HANG_ALL_AFTER_MS, HANG_FACTOR, HEIR_AFTER_MS, LATE_MS_MIN, LOCKSTEP_MIN, PACE_MIN,
-  NONFINITE_METRICS_MAX, PACE_STEPS, STRAGGLER_RATIO,
-} from './limits.ts'
+import { NONFINITE_METRICS_MAX, PACE_STEPS } from './limits.ts'
 import { DEFAULT_ROLE, jsonNumber, Kind } from '../record/index.ts'
 import type { LoggedNonfinite } from '../record/nonfinite.ts'
-import type { HealthStatus, OddValue, Straggler } from '../record/run-status.ts'
+import type { HealthStatus, OddValue } from '../record/run-status.ts'
 import type { Members } from './members.ts'
 import { shapeOf } from './merge.ts'
-import { isOlder, type Member, type Metric, type Role, type Shape } from './model.ts'
+import { isOlder, type Member, type Metric, type Role } from './model.ts'
 import { compareWithPeers, type FirstNonfinite } from './nonfinite.ts'
-import { lower, Pace } from './pace.ts'
+import { Pace } from './pace.ts'
 import { rankText } from './params.ts'
 import { jsonOf } from './payload.ts'
 import { compareRoles, roleField, worldSizeOf } from './roles.ts'
-import { callsLog, isLive, offsetOf, pacesOf, runnersOf, stagesOf, type Runner } from './runners.ts'
+import { offsetOf, stagesOf } from './runners.ts'
 import type { Batch } from './types.ts'
 
 type Group = Batch['groups'][number]
@@ -122,40 +121,19 @@ export class Health {
 
 type Findings = { role: string } & Pick<HealthStatus, 'stragglers' | 'hang' | 'missing'>
 
-/** Findings come first. Log times are used only for what the role's probes cannot tell. */
 function findingsOf(role: Role, facts: HealthFacts): Findings {
   const [named, activity] = [roleField(role.name), facts.activity.get(role.name)]
-  const open = facts.findings.filter((one) => isOfRole(one, role.name) && one.resolvedAt === undefined)
-  const runners = runnersOf(role)
-  const logged = activity?.isTimed === true ? [] : stagesOf(runners).flatMap(stragglersOf)
-  const diagnosed = open.filter(({ kind, ranks }) =>
-    kind === 'straggler' && !logged.some(({ rank }) => rank === ranks[0]))
-  const stragglers = [...logged, ...diagnosed.map(stragglerOfFinding)]
-  const hung = facts.over ? undefined : open.findLast(({ kind }) => kind === 'hang')
-  const hang = hung !== undefined ? hangOfFinding(hung, role, facts.now)
-    : activity?.isGrouped === true ? null : hangOf(role, runners.filter(isLive), facts)
+  const findings = facts.findings.filter((one) => isOfRole(one, role.name) && one.resolvedAt === undefined)
+  const known = { ...facts, stages: stagesOf(role), findings, activity }
+  const hang = hangOf(known)
   return {
-    role: role.name, stragglers: stragglers.map((one) => ({ ...named, ...one })),
-    hang: hang && { ...named, ...hang }, missing: missingOf(role, facts),
+    role: role.name, stragglers: stragglersOf(known).map((one) => ({ ...named, ...one })),
+    hang: hang && { ...named, ...hang, ranks: rankText(hang.ranks ?? [...Array(worldSizeOf(role)).keys()]) },
+    missing: missingOf(role, facts),
   }
 }
 
 const isOfRole = ({ role = DEFAULT_ROLE }: Finding, name: string): boolean => role === name
-
-const allRanksOf = (role: Role): string => rankText([...Array(worldSizeOf(role)).keys()])
-
-const stragglerOfFinding = ({ id, ranks, ratio = 1 }: Finding): Straggler =>
-  ({ rank: ranks[0]!, ratio, finding: id })
-
-function hangOfFinding(finding: Finding, role: Role, now: number): HealthStatus['hang'] {
-  const { id, ranks, step, since = finding.at } = finding
-  const sinceStep = Math.max(0, (step ?? 0) - 1)
-  const isKnown = ranks.length > 0
-  return {
-    ranks: isKnown ? rankText(ranks) : allRanksOf(role), sinceStep,
-    forMs: Math.max(0, Math.round(now - since)), others: isKnown ? sinceStep : null, finding: id,
-  }
-}
 
 /**
  * Averaging spreads a NaN within one step. So the rank that logged it first is its origin only if it was
@@ -178,104 +156,6 @@ function isBefore(a: Odd, b: Odd): boolean {
   const ranks = a.member.origin.rank - b.member.origin.rank
   return ranks < 0 || (ranks === 0 && isOlder(a.member, b.member))
 }
-
-/**
- * Two signs. Without synchronisation a slow rank falls behind: its steps take longer than those of the
- * others. With it (DDP) all steps take the same time, as everybody waits for the slowest; it shows by logging
- * each step later than the others, by a part of the step. That means something only in lockstep: ranks that
- * run freely differ by when they began.
- */
-function stragglersOf(runners: readonly Runner[]): Straggler[] {
-  const behind = pacesOf(runners).filter((pace) => pace.isLive && pace.isBehind)
-  const found: Straggler[] = behind.map(({ rank, stepMs, usualMs }) =>
-    ({ rank, ratio: round(stepMs / usualMs, 2), stepMs: round(stepMs, 1) }))
-  const logging = runners.filter((runner) => isLive(runner) && callsLog(runner))
-  if (logging.length < 2 || !inLockstep(logging)) return found
-  const usual = lower(logging.map(({ stepMs }) => stepMs))
-  latenessOf(logging).forEach((lateMs, i) => {
-    const [{ rank }, ratio] = [logging[i]!, usual / (usual - lateMs)]
-    if (lateMs < LATE_MS_MIN || lateMs >= usual || ratio <= STRAGGLER_RATIO) return
-    if (!behind.some((one) => one.rank === rank)) {
-      found.push({ rank, ratio: round(ratio, 2), lateMs: round(lateMs, 1) })
-    }
-  })
-  return found
-}
-
-/** For long enough, and still no rank is ahead. */
-function inLockstep(runners: readonly Runner[]): boolean {
-  const tops = runners.map(({ pace }) => pace.top)
-  const together = Math.max(...tops) - Math.min(...tops) <= 2
-  return together && runners.every(({ pace }) => pace.length >= LOCKSTEP_MIN)
-}
-
-/** Per runner: by how much it usually logs a step after the others, 0 where that cannot be told. */
-function latenessOf(runners: readonly Runner[]): number[] {
-  const lates: number[][] = runners.map(() => [])
-  const typical = [...runners].sort((a, b) => a.pace.top - b.pace.top)[(runners.length - 1) >> 1]!
-  for (const step of typical.pace.newest()) {
-    const times = Float64Array.from(runners, ({ pace, offset }) => pace.timeOf(step) + offset)
-    // NaN, of those that have not logged it, sorts last.
-    const sorted = times.slice().sort()
-    let there = sorted.length
-    while (there > 0 && Number.isNaN(sorted[there - 1])) there--
-    if (2 * there < runners.length || there < 2) continue
-    const middle = sorted[(there - 1) >> 1]!
-    times.forEach((time, i) => {
-      if (time === time) lates[i]!.push(time - middle)
-    })
-  }
-  return lates.map((list) => (2 * list.length < PACE_MIN ? 0 : lower(list)))
-}
-
-/**
- * A rank has stopped when it was silent for many times its usual pause. It is named only if another rank has
- * logged a step that it lacks: a rank that waits is silent too. Otherwise this may as well be an evaluation,
- * so that takes longer to tell, and a probe that shows work rules it out.
- */
-function hangOf(role: Role, runners: readonly Runner[], facts: HealthFacts): HealthStatus['hang'] {
-  const { now, woke } = facts
-  const workedAt = facts.activity.get(role.name)?.workedAt ?? new Map<number, number>()
-  const heard = runners.filter(({ member }) => member.soft === null || now - member.soft.at < HEIR_AFTER_MS)
-  const silence = ({ member, offset }: Runner): number => now - Math.max(member.lastTime! + offset, woke)
-  const stopped = new Set(heard.filter((runner) =>
-    silence(runner) > Math.max(HANG_AFTER_MS, HANG_FACTOR * runner.pauseMs) && !isOnItsWay(runner.member)))
-  if (stopped.size === 0) return null
-  const isIdle = (rank: number): boolean => now - (workedAt.get(rank) ?? -Infinity) > HANG_AFTER_MS
-  const behind = stagesOf(heard)
-    .flatMap((stage) => lackingSteps(stage).filter((runner) => stopped.has(runner) && isIdle(runner.rank)))
-    .sort((a, b) => a.rank - b.rank)
-  const ranks = behind.length > 0 ? behind : heard
-  const sinceStep = Math.min(...ranks.map(({ pace }) => pace.top))
-  const forMs = Math.round(Math.max(...ranks.map(silence)))
-  if (behind.length > 0 && behind.length < heard.length) {
-    const others = Math.max(...heard.map(({ pace }) => pace.top))
-    return { ranks: rankText(behind.map(({ rank }) => rank)), sinceStep, forMs, others }
-  }
-  if (stopped.size < heard.length || forMs < HANG_ALL_AFTER_MS) return null
-  if (![...workedAt.keys()].every(isIdle)) return null
-  return { ranks: allRanksOf(role), sinceStep, forMs, others: null }
-}
-
-/** Those whose next record was due at a step at which another rank has logged the same metrics. */
-function lackingSteps(stage: readonly Runner[]): Runner[] {
-  return [stage.filter(callsLog), stage.filter((runner) => !callsLog(runner))].flatMap((alike) => {
-    const fronts = new Map<Shape, number>()
-    for (const { member } of alike) {
-      for (const [shape, { progress }] of member.tracks) {
-        fronts.set(shape, Math.max(progress, fronts.get(shape) ?? -1))
-      }
-    }
-    return alike.filter(({ member, pace, pauseMs, stepMs }) => {
-      const due = pace.top + Math.max(1, Math.round(pauseMs / stepMs) || 1)
-      return [...member.tracks.keys()].some((shape) => fronts.get(shape)! >= due)
-    })
-  })
-}
-
-/** Its agent knows of more than has come. */
-const isOnItsWay = ({ soft, admitted }: Member): boolean =>
-  soft !== null && soft.logged - soft.lost > admitted
 
 /**
  * Ranks that never came, and live ones of whose agent nothing was heard for as long. A rank need not log:
@@ -310,5 +190,3 @@ function lagOf({ members, now }: HealthFacts): HealthStatus['lag'] {
   }
   return lag
 }
-
-const round = (value: number, digits: number): number => Number(value.toFixed(digits))

@@ -27,19 +27,6 @@ export const PACE_STEPS = 16
 export const PACE_MIN = 8
 /** A step is still normal if it takes this part longer than usual: half way to a straggler. */
 export const PACE_SLACK = 0.25
-/** A rank is a straggler when its own part of a step takes this many times as long as that of the others. */
-export const STRAGGLER_RATIO = 1.5
-/** … and it is this far behind (ms): twice the time that records may be on their way. */
-export const STRAGGLER_BEHIND_MS = 500
-/** … or it logs each step this much later (ms): clocks of two nodes differ by about a millisecond. */
-export const LATE_MS_MIN = 5
-/** … after this many steps in which no rank got ahead: ranks that run freely have drifted apart by then. */
-export const LOCKSTEP_MIN = 50
-/** A rank has stopped after this long without a record (ms), and this many times its usual pause. */
-export const HANG_AFTER_MS = 10_000
-export const HANG_FACTOR = 10
-/** All ranks silent at one step count as a hang after this (ms): most evaluations are shorter. */
-export const HANG_ALL_AFTER_MS = 60_000
 /** Metrics in status.json (1.5 MB). For a run that has more, readers replay the ledger. */
 export const SNAPSHOT_METRICS_MAX = 10_000
 /** … fewer where metrics times ranks would exceed this many values, of 24 bytes each in the aggregator … */

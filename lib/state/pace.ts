@@ -1,4 +1,5 @@
-import { PACE_MIN, PACE_SLACK, PACE_STEPS, STRAGGLER_RATIO } from './limits.ts'
+import { LOGGED_RATIO } from '../diagnosis/straggler/limits.ts'
+import { PACE_MIN, PACE_SLACK, PACE_STEPS } from './limits.ts'
 
 /** A set of metrics that are logged together (model.ts). Only its identity matters here. */
 type Shape = object
@@ -56,7 +57,7 @@ export class Pace {
    * `slowSince` is the first of them, and null if the times do not show where it became slow.
    */
   slowStretch(usualMs: number, stepMs: number): { slowSince: number | null; steps: number; ms: number } {
-    const slowMs = STRAGGLER_RATIO * usualMs
+    const slowMs = LOGGED_RATIO * usualMs
     const recent = { steps: this.top - this.normalStep, ms: this.topAt - this.normalAt }
     if (this.normalMs <= slowMs && recent.ms > slowMs * recent.steps) {
       return { slowSince: this.normalStep + 1, ...recent }
@@ -132,9 +133,9 @@ export class Pace {
   }
 }
 
-/** The lower middle: of two ranks, one slow, the other one is the measure. */
-export function lower(values: readonly number[]): number {
-  const sorted = values.length > 2 * PACE_STEPS ? Float64Array.from(values).sort() : inserted(values)
+/** The lower median. */
+function lower(values: readonly number[]): number {
+  const sorted = inserted(values)
   return sorted[(sorted.length - 1) >> 1]!
 }
 

@@ -180,36 +180,3 @@ export function slowSince(map: RankMap, row: number): number | null {
   const spread = Math.sqrt(meanOf(before.map((one) => ({ ...one, value: (one.value - usual) ** 2 }))))
   return now - usual > Math.max(2 * spread, 0.1 * Math.abs(usual)) ? known[from]!.step : null
 }
-
-/** The part of the steps, the last ones, that tells how ranks are now. */
-const NOW = 0.1
-/** Of how many times the usual a rank counts as slow, and of how many ranks one can tell what is usual. */
-const [SLOW_RATIO, RANKS_MIN] = [1.25, 3]
-
-/** Of a map of ratios: who is slowest now, and from which step on; null: nobody is slow. */
-export function slowestOf(
-  map: RankMap,
-  stages: ReadonlyMap<number, number> = new Map(),
-): { rank: number; ratio: number; from: number | null } | null {
-  const {
-    ranks,
-    steps: { length },
-    cells,
-  } = map
-  if (ranks.length < RANKS_MIN) return null
-  const overall = ranks.map((_, row) => {
-    const now = cells.subarray(Math.floor((row + 1 - NOW) * length), (row + 1) * length)
-    const known = now.filter((one) => Number.isFinite(one))
-    return known.reduce((sum, one) => sum + one, 0) / (known.length || 1)
-  })
-  // Pipeline stages do different work, so a rank with a stage is compared with the median of that stage.
-  const medians = new Map<number | undefined, number>()
-  for (const stage of new Set(stages.values())) {
-    const its = overall.filter((_, row) => stages.get(ranks[row]!) === stage).sort((a, b) => a - b)
-    medians.set(stage, its[(its.length - 1) >> 1] ?? 1)
-  }
-  const ratios = overall.map((one, row) => one / (medians.get(stages.get(ranks[row]!)) || 1))
-  const ratio = Math.max(...ratios)
-  const row = ratios.indexOf(ratio)
-  return ratio < SLOW_RATIO ? null : { rank: ranks[row]!, ratio, from: slowSince(map, row) }
-}

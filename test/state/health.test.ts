@@ -187,7 +187,7 @@ test('a declared rewind begins a new pace', () => {
   }
   arrive(desk, senders, T + 2000)
   arrive(desk, senders, T + 13_500)
-  // By the pace before it would be a hang only after HANG_ALL_AFTER_MS too; the step tells which pace it is.
+  // By the pace before it would be a hang only after ALL_SILENT_MS too; the step tells which pace it is.
   expect(desk.state.health(desk.now)).toMatchObject({ hang: null, lag: { ms: 11_600 } })
   arrive(desk, senders, T + 90_000)
   expect(desk.state.health(desk.now).hang).toMatchObject({ ranks: '0-1', sinceStep: 19 })

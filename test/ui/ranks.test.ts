@@ -3,7 +3,7 @@ import fc from 'fast-check'
 import { describe, expect, it, test } from 'vitest'
 import { StepClock } from '../../lib/ui/core-clock.ts'
 import { inSight } from '../../lib/ui/core-list.ts'
-import { RankMapBuilder, shownBy, slowestOf, slowSince } from '../../lib/ui/core-rank-map.ts'
+import { RankMapBuilder, shownBy, slowSince } from '../../lib/ui/core-rank-map.ts'
 import type { RankMap } from '../../lib/ui/core-frame.ts'
 
 /** Own times of 8 ranks, of which one takes `ratio` times as long from a step on. */
@@ -23,23 +23,13 @@ describe('a slow rank', () => {
     fc.assert(fc.property(fc.integer({ min: 100, max: 850 }), fc.double({ min: 1.4, max: 5, noNaN: true }),
       (from, ratio) => {
         const map = mapOf(ratio, from)
-        const found = slowestOf(map)!
-        expect(found.rank).toBe(5)
-        expect(Math.abs(found.from! - from)).toBeLessThanOrEqual(map.width)
-        expect(found.ratio).toBeCloseTo(ratio, 0)
+        expect(Math.abs(slowSince(map, 5)! - from)).toBeLessThanOrEqual(map.width)
       }), { numRuns: 30 })
   })
 
   it('has no beginning where it was slow from the first step on, and is nobody where all are alike', () => {
-    expect(slowestOf(mapOf(2, 0))).toMatchObject({ rank: 5, from: null })
-    expect(slowestOf(mapOf(1, 0))).toBeNull()
+    expect(slowSince(mapOf(2, 0), 5)).toBeNull()
     expect(slowSince(mapOf(1, 0), 5)).toBeNull()
-  })
-
-  it('is compared with its own pipeline stage', () => {
-    const stages = (last: number[]) => new Map([...Array(8).keys()].map((n) => [n, Number(last.includes(n))]))
-    expect(slowestOf(mapOf(2, 0), stages([5]))).toBeNull()
-    expect(slowestOf(mapOf(2, 0), stages([4, 5, 6, 7]))).toMatchObject({ rank: 5 })
   })
 
   it('is looked for in the part of a step that is its own', () => {

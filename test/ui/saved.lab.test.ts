@@ -118,26 +118,6 @@ it('is in the cell of a notebook', async () => {
   await cell.getByRole('img', { name: 'time/own_ms of 2 ranks' }).waitFor()
 })
 
-it('says who is slow, which only the times of all ranks tell', async () => {
-  const slow = script(
-    place,
-    `
-import rankzero
-run = rankzero.init(project="slow")
-for step in range(400):
-    run.log({"time/own_ms": 9 if run.rank == 2 and step >= 200 else 5}, step=step)
-`,
-    'slow.py',
-  )
-  expect((await place.run(['run', '--nproc', '4', '--', PYTHON, slow], envOf(place))).code).toBe(0)
-  const path = join(place.root, 'slow.html')
-  expect((await place.run(['ui', 'latest', '--save', path])).code).toBe(0)
-  await page.goto(pathToFileURL(path).href)
-  await expect
-    .poll(() => page.locator('.heading .verdict').textContent())
-    .toMatch(/^rank 2 on \S+ takes 1\.8 × the median time\/own_ms since step (19|20)\d/)
-})
-
 it('asked nobody for anything, and had no error', () => {
   expect(complaints).toEqual([])
 })

@@ -36,3 +36,10 @@ export const RATE_MS_MIN = 2000
 export const STACK_GROUPS_MAX = 8
 /** Collectives that a message names. */
 export const MESSAGE_GROUPS_MAX = 3
+
+/** By log times, a rank has stopped after this time without a record … */
+export const SILENT_MS = 10_000
+/** … and this many times its usual pause. */
+export const SILENT_PAUSES = 10
+/** The time if all ranks are silent at one step. Most evaluations are shorter. */
+export const ALL_SILENT_MS = 60_000
