@@ -16,7 +16,9 @@ import type { Departure, InstanceId, Origin } from '../record/index.ts'
 import { withErrorFile } from './error-file.ts'
 import type { Feed } from './feed.ts'
 
-const SIGNALS = new Map(Object.entries(constants.signals).map(([name, number]) => [number as number, name]))
+/** Reversed, so that SIGABRT wins over its later alias SIGIOT. */
+const SIGNALS = new Map<number, string>(
+  Object.entries(constants.signals).toReversed().map(([name, number]) => [number, name]))
 const UNKNOWN: Departure = { exit: null, signal: null, cause: 'unknown' }
 
 interface Watched {

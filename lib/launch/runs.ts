@@ -61,7 +61,7 @@ export class Runs {
   }
 
   /** Who has begun what since. */
-  look(): void {
+  look(hasFailed = false): void {
     const { path, launch, job, first } = this.#options
     const now = monotonicMs()
     const lines = readJobRuns(path, launch)
@@ -72,7 +72,7 @@ export class Runs {
       this.isWithdrawn = this.#firstOver = true
     }
     this.#known = runsOf(lines, {
-      job, isAlive: (pid) => isAlive(pid),
+      job, hasFailed, isAlive: (pid) => isAlive(pid),
       ageOf: (meeting) => now - (this.later.get(meeting)?.seenAt ?? this.#begunAt),
     })
     for (const { meeting, over } of this.#known) {
@@ -102,7 +102,9 @@ export class Runs {
   }
 
   /** A worker is gone: that is said in the run that it was in. */
-  left(pid: number, event: SupervisorEvent): void {
+  left(pid: number, event: Extract<SupervisorEvent, { type: 'worker-exit' }>): void {
+    // It may have begun or ended a run since the last look.
+    if (event.exit !== 0 && !event.stopped) this.look(true)
     const { first } = this.#options
     const last = this.#known.findLast(({ pids }) => pids.includes(pid))?.meeting
     const log = this.later.get(last ?? '')?.log ?? (this.#firstOver ? null : first)
@@ -119,7 +121,7 @@ export class Runs {
   /** COMMAND is over, and so is each run. */
   end(event: SupervisorEvent, code: number): void {
     clearInterval(this.#timer)
-    this.look()
+    this.look(code !== 0)
     for (const log of this.#open()) {
       log.note(event)
       log.end(code)
