@@ -9,7 +9,7 @@ import { openDiary, type Diary } from '../daemon/log.ts'
 import { messageOf } from '../base/errors.ts'
 import { IndexSchedule } from '../indexer/schedule.ts'
 import { procStart } from '../journal/index.ts'
-import { noticesPath } from '../journal/notices.ts'
+import { noticesPath, type Notice } from '../journal/notices.ts'
 import { fullDiskIn } from '../ledger/full-disk.ts'
 import type { Ledger } from '../ledger/index.ts'
 import { END_POLL_MS } from '../delivery/limits.ts'
@@ -445,9 +445,13 @@ export class Aggregator {
 
   /** The last status lists what a trainer has to print at exit. A supervisor knows that by itself. */
   private closeAnnouncer(): void {
-    const left = this.announcer?.close(findingsOf(this.state), this.outboxes.notices) ?? []
+    const left = this.announcer?.close(findingsOf(this.state), this.notices) ?? []
     this.announcer = undefined
     if (!this.options.supervised) this.findingsAtExit = left
+  }
+
+  private get notices(): Notice[] {
+    return [...this.outboxes.notices, ...this.diagnosis?.notices ?? []]
   }
 
   private noticed(): void {
@@ -485,6 +489,7 @@ export class Aggregator {
     if (isLast) this.ledger.close()
     const status = this.statusWriter.write()
     this.announcer?.look(status.findings ?? [], this.clock())
+    this.announcer?.tell(status.notices ?? [], this.clock())
     if (this.session.state === 'live' && this.mayDeliver()) this.runEvents.look(status)
     return status
   }
@@ -495,7 +500,7 @@ export class Aggregator {
     const [session, { signs }] = [this.session.last, this.versions]
     return {
       run, dir, term, startedAt, endedAt, fault, denied, agents, outboxes, session, signs, findingsAtExit,
-      notices: this.outboxes.notices,
+      notices: this.notices,
     }
   }
 

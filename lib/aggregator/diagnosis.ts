@@ -6,13 +6,17 @@ import { existsSync, rmSync } from 'node:fs'
 import { ledgerPath, readersOf } from '../backend/local.ts'
 import { atMost } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
+import { printable } from '../base/printable.ts'
 import type { CrashEvidence } from '../delivery/core-run-events.ts'
 import { Activity } from '../diagnosis/activity.ts'
+import { CHECKS_OFF, checksOffField } from '../diagnosis/engine/checks-off.ts'
 import { Engine } from '../diagnosis/engine/engine.ts'
 import { createDetectors } from '../diagnosis/index.ts'
 import type { DetectorInput, ObservedProcess } from '../diagnosis/types.ts'
+import type { Notice } from '../journal/notices.ts'
 import { writeJson } from '../lock/index.ts'
 import { stacksAnswerPath, stacksRequestPath } from '../lock/stack-request.ts'
+import { checkOffText } from '../record/check-text.ts'
 import type { Observation, ProbeReply, ProbeRequest, StacksAnswer } from '../record/diagnosis.ts'
 import type { HealthStatus } from '../record/run-status.ts'
 import type { State } from '../state/index.ts'
@@ -35,6 +39,7 @@ export interface DiagnosisOptions {
 export class Diagnosis {
   readonly #options: DiagnosisOptions
   readonly #engine: Engine
+  readonly #openedAt: number
   /** By process, until the next heartbeat of its agent. */
   readonly #requests = new Map<string, Set<ProbeRequest['action']>>()
   readonly #reported = new Set<string>()
@@ -49,10 +54,11 @@ export class Diagnosis {
   constructor(options: DiagnosisOptions) {
     const { state, clock, onHang } = options
     this.#options = options
+    this.#openedAt = clock()
     this.#engine = new Engine({
       detectors: createDetectors(),
       stored: state.findings,
-      openedAt: clock(),
+      openedAt: this.#openedAt,
       failures: () => outcomeOf(state).failed,
       ending: () => {
         const { stopped, status } = outcomeOf(state)
@@ -111,6 +117,14 @@ export class Diagnosis {
     if (!this.#hasInput && !hasSlowRank && outcomeOf(this.#options.state).failed.length === 0) return false
     this.#guarded(() => this.#check(true))
     return true
+  }
+
+  /** For the job's stderr: the checks that were turned off since this aggregator started. */
+  get notices(): Notice[] {
+    const { checksOff = [] } = checksOffField(this.#options.state.findings.totals.get(CHECKS_OFF))
+    return checksOff
+      .filter(({ at }) => at >= this.#openedAt)
+      .map((off) => ({ id: `off:${off.check}`, line: printable(`diagnosis: ${checkOffText(off)}`) }))
   }
 
   get evidence(): CrashEvidence {

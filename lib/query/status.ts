@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
+import { CHECKS_OFF, checksOffField } from '../diagnosis/engine/checks-off.ts'
 import { PHASE_TIMES, phasesField } from '../diagnosis/phases/tracker.ts'
 import { isOfEntries, isOfEvents, takesFilesOnly } from '../backend/index.ts'
 import { consolePath, inodeOf, ledgerPath } from '../backend/local.ts'
@@ -117,6 +118,7 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
     ...roles.length > 0 && { roles }, ...forkOf(state),
     ...times, ...queuedField(owners, times.endedAt), updatedAt: now, ...goodputField(state, workers, times),
     ...phasesField(state.findings.totals.get(PHASE_TIMES)),
+    ...checksOffField(state.findings.totals.get(CHECKS_OFF)),
     failed: withLogs(failed, dir), ...stopped === null ? {} : { stopped },
     processes: [
       ...supervisors.map(({ origin }) => processOf('supervisor', origin)),

@@ -84,6 +84,18 @@ export interface Finding {
   title?: string
 }
 
+/** A diagnosis check or an automatic metric that is off, as listed in `checksOff` of the status. */
+export interface CheckOff {
+  /** Its name, such as `timing` or `flight_recorder`. */
+  check: string
+  /** The exception that it raised, or what it lacks. */
+  reason: string
+  /** The first rank that reported it. Absent for a check of the aggregator. */
+  rank?: number
+  /** When it was reported, in ms since the epoch. */
+  at: number
+}
+
 /** Where the wall time of a run went. `usefulMs` and all of `lostMs` add up to `wallMs`. */
 export interface Goodput {
   /** The role whose steps count. Absent for the default role. */
@@ -125,7 +137,7 @@ export interface PhaseMeans {
   gc: number
   /** `torch.compile`. */
   compile: number
-  /** Collectives, including the wait for slower ranks. */
+  /** Collectives, including the wait for slower ranks. On a GPU, also waits for other streams. */
   wait: number
 }
 

@@ -2,7 +2,7 @@
 
 import type { Omission } from './omissions.ts'
 import type { ArtifactProblem, ReferenceRead } from './artifact.ts'
-import type { Finding, Goodput, PhaseTimes } from './diagnosis.ts'
+import type { CheckOff, Finding, Goodput, PhaseTimes } from './diagnosis.ts'
 import type { Failure } from './failure.ts'
 import type { Asset, CountsOf } from './index.ts'
 import type { Provenance } from './provenance.ts'
@@ -93,11 +93,13 @@ export interface RunStatus {
   goodput?: Goodput
   /** One entry per role. Absent in a run without PyTorch optimizer steps. */
   phases?: PhaseTimes[]
+  /** Diagnosis checks and automatic metrics that are off, with the reason. Absent if none. */
+  checksOff?: CheckOff[]
   /** Calls of `alert()` that were rate-limited, and old alerts that are no longer listed. Absent if none. */
   alertsDropped?: number
   /** In the last status of a run without a supervisor: IDs of findings and notices to print at exit. */
   findingsAtExit?: string[]
-  /** Problems of backends, as printed on the job's stderr. Absent if none. */
+  /** Problems of backends and checks that are off, as printed on the job's stderr. Absent if none. */
   notices?: { id: string; line: string }[]
   /** Newest system metrics of each node, by lowest rank; absent when there are none. */
   nodes?: NodeStatus[]

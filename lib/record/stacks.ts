@@ -11,6 +11,19 @@ export interface PendingCollective {
   number?: number
   /** The ranks of the group. Absent if these are all ranks. */
   members?: number[]
+  /** How many values this rank has passed, if all ranks must pass the same number. */
+  values?: number
+}
+
+/** What the GPU of a blocked rank is doing. */
+export interface DeviceState {
+  /**
+   * `waiting`: its training stream has reached a collective. `queued`: it has unfinished work, and whether
+   * that runs or waits is unknown, as in a step that is not timed.
+   */
+  state: 'idle' | 'computing' | 'waiting' | 'queued' | 'failed'
+  /** How many of the probe's events it has passed. */
+  passed: number
 }
 
 /** Cumulative work of a process's other threads and of its descendants. */
@@ -24,6 +37,8 @@ export interface StackSample {
   frames: StackFrame[]
   /** Null if there is none, and absent if that is unknown. */
   pending?: PendingCollective | null
+  /** Absent without CUDA, and if it could not be queried. */
+  device?: DeviceState
   /** The main thread reads standard input. */
   prompt?: boolean
   /** Why there are no frames. */
@@ -59,9 +74,17 @@ export function collectiveOf(
   sample: StackSample,
   counters: Readonly<Record<string, number>>,
 ): string | undefined {
-  if (sample.pending) return sample.pending.name
+  const onDevice = sample.device?.state === 'waiting' ? 'a collective' : undefined
+  return sample.pending?.name ?? hostWaitOf(sample.frames, counters) ?? onDevice
+}
+
+/** The call in which the main thread itself waits for other ranks. */
+export function hostWaitOf(
+  frames: readonly StackFrame[],
+  counters: Readonly<Record<string, number>>,
+): string | undefined {
   if (counters['group'] === 1) return 'init_process_group'
-  const call = sample.frames.find(({ file }) => C10D_FILE.test(file))
+  const call = frames.find(({ file }) => C10D_FILE.test(file))
   if (call !== undefined) return call.function.replace(/^_+/, '')
   return (counters['waiting'] ?? 0) > 0 ? 'a collective' : undefined
 }

@@ -65,6 +65,26 @@ describe('launches', () => {
     expect(evaluation).toMatchObject({ role: 'eval', worldSize: 2 })
   })
 
+  test('a rank that never logs ends with the rank that goes on to its next run', () => {
+    const { processes } = aggregator()
+    processes.observe(observation({ rank: 1 }, { counters: { steps: 30 } }), T0)
+    processes.observe(observation({ rank: 0 }, { alive: false, counters: { logging: 1, left: 1 } }), T0)
+    const nan: Observation['records'] = [[0, '{"type":"nonfinite"}']]
+    processes.observe(observation({ rank: 1 }, { counters: { steps: 40 }, records: nan }), T0 + 1000)
+    const ended = { alive: false, counters: { steps: 30, exited: 1 }, records: [] }
+    expect(processes.launches(T0 + 1000)[0]!.processes[1]).toMatchObject(ended)
+  })
+
+  test('ranks that train without a probe are listed as a check that is off', () => {
+    const { processes, check, ledger } = aggregator()
+    processes.observe(observation({ worldSize: 4 }, { counters: { steps: 1, group: 2 } }), T0)
+    for (const after of [0, 20_000]) check(T0 + after)
+    expect(ledger.totals.has('checks-off')).toBe(false)
+    check(T0 + 40_000)
+    const reason = expect.stringContaining('nothing is known of ranks 1–3')
+    expect(ledger.totals.get('checks-off')).toMatchObject([{ check: 'ranks', reason }])
+  })
+
   test('a restart is a new launch, and both keep their IDs under the next aggregator', () => {
     const all = [0, 5000].flatMap((after) =>
       [0, 1].map((rank) => observation({ rank, startedAt: T0 + after + rank }, { alive: after > 0 })),
@@ -201,7 +221,10 @@ describe('findings', () => {
     const { check } = aggregator([broken, () => ({ findings: [draft()] }), count])
     expect(check(T0)).toMatchObject({
       problems: [expect.stringMatching(/d0 detector failed.*oops/)],
-      totals: [{ detector: 'd2', totals: 1 }],
+      totals: [
+        { detector: 'd2', totals: 1 },
+        { detector: 'checks-off', totals: [{ check: 'd0', reason: 'a bug: oops' }] },
+      ],
     })
     expect(check(T0 + 1000)).toMatchObject({ problems: [], totals: [] })
   })

@@ -5,7 +5,12 @@ import { HangDetector } from '../../lib/diagnosis/hang/index.ts'
 import { withoutAborted } from '../../lib/record/aborted.ts'
 import type { Finding, Observation, StackFrame } from '../../lib/record/diagnosis.ts'
 import type { Failure } from '../../lib/record/run-status.ts'
-import { userFrame, type PendingCollective, type StackSample } from '../../lib/record/stacks.ts'
+import {
+  userFrame,
+  type DeviceState,
+  type PendingCollective,
+  type StackSample,
+} from '../../lib/record/stacks.ts'
 
 const TORCH = '/venv/lib/python3.11/site-packages/torch'
 const frame = (name: string, line = 47, file = '/src/train.py'): StackFrame => ({
@@ -217,6 +222,58 @@ describe('a hang', () => {
   })
 })
 
+describe('on GPUs', () => {
+  /** A host that waits for its GPU is in no call of `torch.distributed`. */
+  function onGpus(job: Job, ...states: (DeviceState['state'] | undefined)[]): Job {
+    for (const [number, state] of states.entries()) {
+      const { counters, stack } = job.ranks[number]!
+      Object.assign(counters, { cuda: 1, waiting: 0 })
+      if (state !== undefined) stack.device = { state, passed: 9 }
+    }
+    return job
+  }
+
+  it('a rank whose GPU is idle is aborted', () => {
+    const job = onGpus(new Job(3, [2], 'abort'), 'waiting', 'queued', 'idle')
+    expect(job.run(25)).toMatchObject([{ ranks: [2], aborted: true }])
+  })
+
+  it.each<[string, number[], DeviceState['state'] | undefined, number[]]>([
+    ['computes', [1], 'computing', [1]],
+    ['cannot be asked', [1], undefined, [1]],
+    ['computes before a collective that its host has queued', [], 'computing', [1]],
+    ['may be doing so', [], 'queued', []],
+  ])('a rank whose GPU %s is reported late, and never aborted', (_, absent, state, ranks) => {
+    const job = onGpus(new Job(2, absent, 'abort'), 'waiting', state)
+    expect(job.run(280)).toEqual([])
+    const message = expect.stringContaining('not aborted, because rank 1 may still be working')
+    expect(job.run(600)).toMatchObject([{ ranks, message }])
+    expect(job.aborted.size).toBe(0)
+  })
+
+  it('a GPU that passes events makes progress', () => {
+    const job = onGpus(new Job(2, [], 'abort'), 'waiting', 'queued')
+    expect(job.run(400, () => job.ranks[1]!.stack.device!.passed++)).toEqual([])
+  })
+
+  it('a job is aborted if all its GPUs have reached the collective', () => {
+    const job = onGpus(new Job(2, [], 'abort'), 'waiting', 'waiting')
+    expect(job.run(140)).toMatchObject([{ ranks: [], aborted: true }])
+  })
+
+  it('a rank that writes makes progress, whatever the recorder shows', () => {
+    const job = onGpus(new Job(2, [], 'abort'), 'idle', 'waiting')
+    expect(job.run(400, () => (job.ranks[0]!.os.ioBytes += 400_000))).toEqual([])
+  })
+
+  it('a rank that has run ahead and holds the GIL waits for the one that is idle', () => {
+    const job = onGpus(new Job(2, [0, 1]), undefined, 'idle')
+    delete job.ranks[0]!.stack.pending
+    Object.assign(job.ranks[0]!.counters, { steps: 60, collectives: 120 })
+    expect(job.run(25)).toMatchObject([{ ranks: [1], step: 35 }])
+  })
+})
+
 describe('no hang', () => {
   const pdb = frame('interaction', 1, '/usr/lib/python3.11/pdb.py')
   const call = frame('_call_impl', 1, `${TORCH}/nn/modules/module.py`)
@@ -235,6 +292,7 @@ describe('no hang', () => {
     ['asks for input', ({ stack }) => (stack.prompt = true)],
     ['is on a node without heartbeats', (rank, t) => (rank.isReported = t < 2)],
     ['has no probe', (rank) => (rank.isReported = false)],
+    ['has gone on to its next run', (rank) => Object.assign(rank.counters, { left: 1, exited: 1 })],
     ['was killed', (rank) => (rank.alive = false)],
   ])('while the others wait for a rank that %s', (_, act) => {
     const job = new Job(3, [0], 'abort')

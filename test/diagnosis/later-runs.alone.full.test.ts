@@ -41,5 +41,6 @@ test('under a supervisor, a crash belongs to the run that was open', async () =>
   )
   const traceback = expect.stringContaining('KeyError') as unknown
   expect(findings).toMatchObject({ first: [], second: [{ kind: 'crash', traceback }] })
+  expect(place.runs().map((id) => place.status(id).status)).toEqual(['finished', 'failed'])
   await expect.poll(() => place.shmFiles().filter((name) => name.endsWith('.probe'))).toEqual([])
 })

@@ -7,13 +7,16 @@ import os
 import sys
 import unittest
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any, Dict, List
 
+from rankzero._base.optimizer_steps import OptimizerSteps
 from rankzero._diagnosis import format, limits
 from rankzero._diagnosis.cuda_clock import CudaClock
+from rankzero._diagnosis.flight_recorder import _unfinished
 from rankzero._diagnosis.gc_clock import GcClock
 from rankzero._diagnosis.probe import Probe
-from rankzero._diagnosis.timing import StepAnchor, StepTimer
+from rankzero._diagnosis.timing import COMPUTE, DATA, STREAM, WAIT, StepAnchor, StepTimer
 
 
 class WithProbe(unittest.TestCase):
@@ -129,16 +132,13 @@ class Gpu:
     """The part of `torch.cuda` that the clock uses. Reading an unfinished event fails, as in CUDA."""
 
     def __init__(self) -> None:
-        self.enqueued_ms = self.finished_ms = 0
-        self.stream, self.is_capturing = "main", False
+        self.enqueued_ms = self.finished_ms = self.events = 0
 
-    def current_stream(self, device: int) -> str:
-        return self.stream
-
-    def is_current_stream_capturing(self) -> bool:
-        return self.is_capturing
+    def current_stream(self, device: object) -> str:
+        return "main"
 
     def Event(self, enable_timing: bool) -> "Event":
+        self.events += 1
         return Event(self)
 
 
@@ -147,11 +147,9 @@ class Event:
         self.gpu = gpu
 
     def record(self, stream: str) -> None:
-        assert not self.gpu.is_capturing
         self.at = self.gpu.enqueued_ms
 
     def query(self) -> bool:
-        assert not self.gpu.is_capturing
         return self.at <= self.gpu.finished_ms
 
     def elapsed_time(self, end: "Event") -> int:
@@ -161,35 +159,93 @@ class Event:
 
 class Cuda(unittest.TestCase):
     def setUp(self) -> None:
-        self.gpu = Gpu()
-        self.clock = CudaClock(self.gpu, 0)
-        self.clock.end_step(None)
+        self.gpu, self.gc, self.steps = Gpu(), [0.0], 0
+        self.clock = CudaClock(self.gpu, object(), self.gc)
+        self.clock.end_step(0, is_whole=False)
 
-    def step(self, index: int, wait_stream: str = "main", waits: int = 1) -> List[List[float]]:
-        self.gpu.enqueued_ms += 750
-        self.gpu.stream = wait_stream
-        for _ in range(waits):
-            self.clock.mark_wait()
-            self.gpu.enqueued_ms += 250
-            self.clock.mark_wait()
-        self.gpu.stream = "main"
-        return list(self.clock.end_step([index, 1, 0.3, 0.25, 0, 0.05, 0, 0]))
+    def spend(self, phase: int, ms: int) -> None:
+        self.clock.enter(phase)
+        self.gpu.enqueued_ms += ms
+        self.clock.leave(phase)
+
+    def compute(self, ms: int) -> None:
+        self.gpu.enqueued_ms += ms
+
+    def end_step(self, is_behind: bool = False) -> List[List[float]]:
+        self.steps += 1
+        if not is_behind:
+            self.gpu.finished_ms = self.gpu.enqueued_ms
+        return self.clock.end_step(self.steps, is_whole=True)
 
     def test_reads_steps_once_the_device_has_finished_them(self) -> None:
-        self.assertEqual(self.step(1) + self.step(2, wait_stream="side") + self.step(3), [])
-        self.gpu.finished_ms = 2000
-        self.assertEqual(self.step(4), [[1, 1, 1, 0.25, 0, 0.5, 0.25, 0], [2, 1, 1, 0.25, 0, 0.75, 0, 0]])
+        for phase, ms in ((DATA, 125), (COMPUTE, 500), (WAIT, 250), (STREAM, 125)):
+            self.spend(phase, ms)
+        self.assertEqual(self.end_step(is_behind=True), [])
+        self.compute(1000)
+        self.assertEqual(self.end_step(), [[1, 1, 1, 0.125, 0, 0.5, 0.375, 0], [2, 1, 1, 0, 0, 1, 0, 0]])
 
-    def test_skips_steps_with_graph_capture_or_too_many_waits(self) -> None:
-        self.step(1)
-        self.gpu.is_capturing = True
-        self.step(2)
-        self.gpu.is_capturing = False
-        self.step(3)
-        self.step(4, waits=limits.CUDA_SPANS_MAX + 1)
-        self.step(5)
-        self.gpu.finished_ms = self.gpu.enqueued_ms
-        self.assertEqual([each[0] for each in self.step(6)], [1, 5])
+    def test_tells_where_a_stalled_device_is(self) -> None:
+        self.compute(100)
+        self.spend(WAIT, 100)
+        self.assertEqual(self.clock.position(), (1, COMPUTE))
+        self.gpu.finished_ms = 100
+        self.assertEqual(self.clock.position(), (2, WAIT))
+
+    def test_counts_a_collection_only_if_the_device_has_caught_up(self) -> None:
+        self.compute(1000)
+        self.gc[0] += 0.25
+        self.end_step(is_behind=True)
+        self.compute(1000)
+        self.gc[0] += 0.25
+        self.end_step(is_behind=True)
+        self.assertEqual([each[4] for each in self.end_step()], [0.25, 0, 0])
+
+    def test_times_only_some_steps_with_many_waits_and_reuses_its_events(self) -> None:
+        samples = []
+        for _ in range(400):
+            for _ in range(100):
+                self.compute(1)
+                self.spend(WAIT, 1)
+            samples += self.end_step()
+        first, steps, wall, _, _, compute, wait, _ = samples[-1]
+        self.assertEqual((first + steps, steps), (1 + sum(each[1] for each in samples), 8))
+        self.assertEqual([round(each / steps, 6) for each in (wall, compute, wait)], [0.2, 0.1, 0.1])
+        self.assertLess(self.gpu.events, 210)
+
+    def test_takes_no_sample_of_a_step_that_was_not_measured_whole(self) -> None:
+        self.spend(WAIT, 500)
+        self.clock.skip_step()
+        self.assertEqual(self.end_step(), [])
+        self.compute(1000)
+        self.assertEqual(self.end_step(), [[1, 2, 2, 0, 0, 2, 0, 0]])
+
+
+class Steps(unittest.TestCase):
+    def test_counts_the_calls_for_the_groups_of_one_step_once(self) -> None:
+        calls, groups = OptimizerSteps(), [{"params": [object()]} for _ in range(3)]
+        each_group = [SimpleNamespace(param_groups=[{"params": []}, group]) for group in groups]
+        self.assertEqual([calls.begins_step(each) for each in 2 * each_group], 2 * [True, False, False])
+
+
+class FlightRecorder(unittest.TestCase):
+    def unfinished(self, *calls: str) -> List[int]:
+        """A call that ends with ! is complete."""
+        entries = [
+            {
+                "record_id": number,
+                "profiling_name": "nccl:" + call,
+                "process_group": ["0"],
+                "is_p2p": call.startswith(("send", "recv")),
+                "retired": False,
+                "state": "completed" if call.endswith("!") else "scheduled",
+            }
+            for number, call in enumerate(calls)
+        ]
+        return sorted(each["record_id"] for each in _unfinished(entries))
+
+    def test_ignores_the_point_to_point_calls_of_a_completed_batch(self) -> None:
+        self.assertEqual(self.unfinished("send", "recv", "coalesced!"), [])
+        self.assertEqual(self.unfinished("send", "coalesced!", "recv", "coalesced"), [2, 3])
 
 
 if __name__ == "__main__":

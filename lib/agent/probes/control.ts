@@ -36,14 +36,25 @@ export class ProbeControl {
 
   request(action: ProbeRequest['action']): void {
     if (action === 'abort') {
-      // Only SIGKILL ends a process that is stopped, or whose handlers cannot get the GIL.
-      if (!this.#kill('SIGKILL')) this.#send('k')
+      this.#abort()
     } else if (this.#asked === null) {
       // A late answer to an earlier request is outdated, but shows that the GIL was released.
       this.#takeAnswer()
       this.#asked = {}
       this.#send('s')
     }
+  }
+
+  /** Only SIGKILL ends a process that is stopped, or whose handlers cannot get the GIL. */
+  #abort(): void {
+    const { directory, pid } = this.#target
+    const workers = namesIn(directory).filter((name) => /^worker-\d+$/.test(name))
+    const children = this.#stat() === null ? [] : childrenOf(pid!)
+    // The rank goes first, or it would report the death of a worker as a crash.
+    if (!this.#kill('SIGKILL')) this.#send('k')
+    for (const child of children) if (workers.includes(`worker-${child}`)) kill(child, 'SIGKILL')
+    // A worker may be in another PID namespace, or the child of a fork server.
+    for (const name of workers) this.#send('k', name)
   }
 
   /** The `stack` record that answers the open request, once there is one. */
@@ -99,11 +110,7 @@ export class ProbeControl {
   }
 
   #kill(signal: number | 'SIGKILL'): boolean {
-    try {
-      return this.#stat() !== null && process.kill(this.#target.pid!, signal)
-    } catch {
-      return false
-    }
+    return this.#stat() !== null && kill(this.#target.pid!, signal)
   }
 
   /** Null unless the PID still belongs to the probed process. */
@@ -113,9 +120,9 @@ export class ProbeControl {
     return stat?.start === procStart ? stat : null
   }
 
-  #send(request: string): void {
+  #send(request: string, fifo = 'requests'): void {
     try {
-      const fd = openSync(join(this.#target.directory, 'requests'), constants.O_WRONLY | constants.O_NONBLOCK)
+      const fd = openSync(join(this.#target.directory, fifo), constants.O_WRONLY | constants.O_NONBLOCK)
       try {
         writeSync(fd, request)
       } finally {
@@ -124,6 +131,22 @@ export class ProbeControl {
     } catch {
       // Nobody reads the FIFO, so the request times out.
     }
+  }
+}
+
+function kill(pid: number, signal: number | 'SIGKILL'): boolean {
+  try {
+    return process.kill(pid, signal)
+  } catch {
+    return false
+  }
+}
+
+function namesIn(directory: string): string[] {
+  try {
+    return readdirSync(directory)
+  } catch {
+    return []
   }
 }
 
@@ -152,12 +175,8 @@ function workOf(procDir: string): HelperWork {
 }
 
 function childrenOf(pid: number): number[] {
-  try {
-    const lists = readdirSync(`/proc/${pid}/task`).map((task) => read(`/proc/${pid}/task/${task}/children`))
-    return lists.join(' ').split(' ').filter(Boolean).map(Number)
-  } catch {
-    return []
-  }
+  const lists = namesIn(`/proc/${pid}/task`).map((task) => read(`/proc/${pid}/task/${task}/children`))
+  return lists.join(' ').split(' ').filter(Boolean).map(Number)
 }
 
 /** Downloads, checkpoints and compilation often run in other threads or processes. */

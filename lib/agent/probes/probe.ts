@@ -70,7 +70,10 @@ export class Probe {
     // First, so that nothing can follow the records of a process that is found dead.
     this.presence = presenceOf(this.directory, this.header)
     if (this.presence.pid !== null) this.#os = processFacts(this.presence.pid)
-    this.#readExit()
+    // The exit status of a process that has gone on to another run says nothing about this one.
+    const hasLeft = readCounters(this.directory, this.header.counters)['left'] === 1
+    if (hasLeft) this.presence = { alive: false, pid: null }
+    else this.#readExit()
     this.#readRecords()
     const answers = this.#control?.poll(monotonicMs()) ?? []
     for (const answer of answers) this.records.add(answer.type, JSON.stringify(answer))

@@ -1,6 +1,7 @@
 /** Which diagnosis checks work with the installed PyTorch. Most of them rely on private APIs. */
 import type { Finding } from '../../backend/index.ts'
 import { pythonDir } from '../../launch/command.ts'
+import { lossWithout } from '../../record/check-text.ts'
 import { TORCH_ANSWER_MS } from '../limits.ts'
 import { answer, onPath } from './programs.ts'
 
@@ -22,15 +23,6 @@ else:
     from rankzero._diagnosis.selftest import main
     main()
 `
-
-/** What is lost without a check, by the name that the probe gives it. */
-const LOST: Record<string, string> = {
-  torch: 'steps are not observed, so only crashes and logged values are diagnosed',
-  timing: 'stragglers behind collectives are not found',
-  data: 'time in a DataLoader counts as compute, and duplicate data is not found',
-  flight_recorder: 'the collectives of a hang are known only from Python stacks',
-  compilation: 'time in torch.compile counts as compute',
-}
 
 /** Null without Python or PyTorch. */
 export async function checkTorch(env: NodeJS.ProcessEnv): Promise<TorchChecks | null> {
@@ -65,8 +57,7 @@ export function torchFindings(torch: TorchChecks | null, isEnabled: boolean): Fi
   return Object.entries(torch?.off ?? {}).map(([check, reason]) => ({
     level: 'warning',
     what:
-      `the diagnosis check '${check}' is off with PyTorch ${torch!.version} (${reason})` +
-      (check in LOST ? `: ${LOST[check]}` : ''),
+      `the diagnosis check '${check}' is off with PyTorch ${torch!.version} (${reason})` + lossWithout(check),
     remedy: 'upgrade rankzero or PyTorch; training and logging are not affected',
   }))
 }

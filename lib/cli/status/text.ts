@@ -17,6 +17,7 @@ import { compareRoles } from '../../state/roles.ts'
 import { brief, duration, style, table } from '../io/output.ts'
 import type { ShownStatus } from '../../reader/live-status.ts'
 import { durationAt } from '../../record/duration.ts'
+import { checkOffText } from '../../record/check-text.ts'
 
 /** More ranks or metrics than a screen holds are counted, not listed; --json has all of them. */
 export const LISTED_MAX = 16
@@ -66,6 +67,7 @@ export function fieldsOf(status: ShownStatus, now: number, withDetails = false):
       : status.ranks === 0 && joined === 0 ? [] // No rank has called init(), so their number is unknown.
       : [['ranks', `${joined} of ${status.ranks}${live > 0 ? `, ${live} live` : ''}`] satisfies Field],
     ...goodputFields(status.goodput),
+    ...(status.checksOff ?? []).map((off): [string, string] => ['diagnosis', checkOffText(off)]),
     ['points', pointsLine(status.books)],
     ...artifactFields(status.artifacts),
     ...status.backends.flatMap((backend): Field[] =>

@@ -36,7 +36,8 @@ export class CrashDetector implements Detector {
     if (failures.length === 0 && probed.every(({ suspects }) => suspects.length === 0)) return {}
     const ending = input.ending?.() ?? UNKNOWN_ENDING
     const cases = [...probed, ...casesWithoutProbes(failures, probed, input, ending)]
-    return { findings: cases.flatMap((one) => this.#judge(one, input, ending) ?? []) }
+    const causes = cases.filter((one) => !followsChild(one, probed))
+    return { findings: causes.flatMap((one) => this.#judge(one, input, ending) ?? []) }
   }
 
   #judge({ id, launch, suspects: all }: Case, input: DetectorInput, ending: RunEnding): FindingDraft | null {
@@ -129,6 +130,24 @@ function casesWithoutProbes(
 const wasRunningAt = ({ processes }: Launch, at: number): boolean =>
   processes.some(({ startedAt }) => startedAt <= at + ATTEMPT_GAP_MS) &&
   processes.some(({ diedAt }) => (diedAt ?? Infinity) + DEATH_LAG_MS >= at)
+
+/** A process without peers has started ranks, and fails because one of them has. */
+function followsChild({ launch, suspects: [own] }: Case, probed: readonly Case[]): boolean {
+  const parent = launch?.worldSize === 1 ? launch.processes[0] : undefined
+  if (parent === undefined || own === undefined) return false
+  const steppedAt = (parent.counters['stepAt'] ?? -Infinity) + parent.clockOffsetMs
+  const isCause = ({ at, diedAt, blame, isCertain }: Suspect): boolean =>
+    isCertain &&
+    blame !== 'stopped' &&
+    at > steppedAt &&
+    at <= own.at + DEATH_LAG_MS &&
+    own.at - (diedAt ?? own.at) <= ORIGIN_WAIT_MS
+  return probed.some(
+    ({ launch: other, suspects }) =>
+      other!.processes.some(({ latest }) => latest.get('parent')?.record['id'] === parent.id) &&
+      suspects.some((one) => isCause(one) && (other!.worldSize > 1 || one.step !== null)),
+  )
+}
 
 /** Timeouts, and the kills of `--on-hang abort`, are consequences of a hang that is reported already. */
 function followsHang({ culprits, first }: Origin, launch: Launch | undefined, input: DetectorInput): boolean {

@@ -10,3 +10,5 @@ export const ORIGIN_WAIT_MS = 35_000
 export const ATTEMPT_GAP_MS = 60_000
 /** Characters of an exception's message in the message of a finding. The traceback has the rest. */
 export const ERROR_CHARS_MAX = 200
+/** An abort within this part of the group's timeout after the last step is no timeout. A host runs ahead. */
+export const TIMEOUT_SHARE_MAX = 0.5

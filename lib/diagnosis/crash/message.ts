@@ -17,15 +17,19 @@ export function crashMessage({ first }: Origin, ranks: readonly number[], step: 
     frame === undefined ? '' : ` in ${frame.function} (${frame.file.split('/').at(-1)}:${frame.line})`
   const { error, signal, exit, cause } = failure
   if (signal !== null && first.traceback === undefined) {
-    const hint =
-      signal === 'SIGKILL' ? `; check the kernel log of ${failure.host} for an out-of-memory kill` : ''
-    return `${subject} was killed by ${signal}${when}${hint}.`
+    return `${subject} was killed by ${signal}${when}${hintOf(first)}.`
   }
   if (error !== undefined) return `${subject} failed${where}${when}: ${errorText(error)}`
   if (exit !== null) return `${subject} exited with status ${exit}${where}${when}.`
   if (first.traceback !== undefined) return `${subject} exited${where}${when}.`
   if (cause === 'node-lost') return `${subject} stopped responding${when}: node ${failure.host} was lost.`
   return `${subject} ended${when} without an exception or an exit status, as after SIGKILL or a segfault.`
+}
+
+function hintOf({ failure: { signal, host }, blame }: Suspect): string {
+  if (signal === 'SIGKILL') return `; check the kernel log of ${host} for an out-of-memory kill`
+  const isWatchdog = signal === 'SIGABRT' && blame === 'unclear'
+  return isWatchdog ? ', before any timeout; check its stderr for a CUDA or NCCL error' : ''
 }
 
 function symptom({ failure: { error, signal, exit }, blame }: Suspect): string {

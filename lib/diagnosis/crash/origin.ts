@@ -91,8 +91,8 @@ function wasStoppedFirst(all: readonly Suspect[]): boolean {
   if (stopped[0]!.traceback !== undefined && stopped[0]!.at < rest[0]!.at && !rest.some(isKill)) return true
   const deaths = (some: Suspect[]): number =>
     some.reduce((min, one) => Math.min(min, one.diedAt ?? min), Infinity)
-  // A launcher's SIGTERM follows a SIGKILL, or a death of unknown cause, too closely to tell their order.
-  if (rest.some((one) => one.blame === 'unclear' || isKill(one)))
+  // A launcher's SIGTERM follows a signal, or a death of unknown cause, too closely to tell their order.
+  if (rest.some((one) => one.blame === 'unclear' || isKill(one) || one.failure.signal === 'SIGABRT'))
     return stopped[0]!.at < rest[0]!.at - DEATH_LAG_MS
   return stopped[0]!.at < rest[0]!.at || deaths(stopped) <= deaths(rest)
 }

@@ -4,6 +4,7 @@ import type { ProbeRecord, StackFrame } from '../../record/diagnosis.ts'
 import { DEFAULT_ROLE } from '../../record/index.ts'
 import type { Failure } from '../../record/run-status.ts'
 import type { ObservedProcess } from '../types.ts'
+import { TIMEOUT_SHARE_MAX } from './limits.ts'
 
 /** A process that has failed, or may have. Times are by the aggregator's clock, except in `failure`. */
 export interface Suspect {
@@ -97,15 +98,18 @@ export function suspectOfProcess(process: ObservedProcess, listed: Failure | und
   const exitAt = signal === null ? latest.get('exit')?.record['at'] : undefined
   const reports = [exitAt, listed?.at].filter((time) => typeof time === 'number')
   const at = Math.min(diedAt ?? process.observedAt, ...reports.map((time) => time + clockOffsetMs))
-  // The NCCL watchdog aborts the ranks that wait in vain.
+  // The NCCL watchdog aborts a rank whose GPU has failed, and the ranks that wait in vain or lose a peer.
   const isWatchdog = signal === 'SIGABRT' && (counters['group'] ?? 0) > 0
+  const { stepAt = NaN, timeoutMs = NaN } = counters
+  const isBeforeTimeout = at - clockOffsetMs - stepAt < TIMEOUT_SHARE_MAX * timeoutMs
+  const watchdogBlame = isBeforeTimeout ? 'unclear' : 'peer'
   const known = failure(at, undefined)
   // The status lists every process that dies with an open run. Ray kills workers that have ended theirs.
   const hasEndedRun = counters['logging'] === 1 && listed === undefined
   return {
     failure: known,
     // With a signal, the logger's exception is that of some thread, which the process outlived.
-    blame: isWatchdog ? 'peer' : blameOf(signal === null ? known : { exit, signal }),
+    blame: isWatchdog ? watchdogBlame : blameOf(signal === null ? known : { exit, signal }),
     at,
     diedAt,
     isCertain: hasStatus && !hasEndedRun,

@@ -2,6 +2,7 @@
 import { messageOf } from '../../base/errors.ts'
 import type { Finding, ProbeRequest } from '../../record/diagnosis.ts'
 import type { Detector, DetectorInput } from '../types.ts'
+import { CHECKS_OFF, ChecksOff } from './checks-off.ts'
 import { FindingLog } from './finding-log.ts'
 import { FINDINGS_PER_KIND_MAX } from './limits.ts'
 import { Processes, type StoredLaunch } from './processes.ts'
@@ -39,6 +40,7 @@ export class Engine {
   readonly #options: EngineOptions
   readonly #detectors: Set<Detector>
   readonly #log = new FindingLog()
+  readonly #off: ChecksOff
   /** As JSON, so that a detector may change the object that it returned. */
   readonly #totals = new Map<string, string>()
   readonly #overflowed = new Set<string>()
@@ -47,6 +49,7 @@ export class Engine {
     const { detectors, stored, openedAt } = options
     this.#options = options
     this.#detectors = new Set(detectors)
+    this.#off = new ChecksOff(stored.totals.get(CHECKS_OFF))
     for (const [name, totals] of stored.totals) this.#totals.set(name, JSON.stringify(totals))
     this.processes = new Processes((stored.totals.get(LAUNCHES) ?? []) as StoredLaunch[], openedAt)
   }
@@ -60,6 +63,8 @@ export class Engine {
     this.#log.adopt(stored.list())
     const storedLaunches = this.processes.storedLaunches()
     if (storedLaunches.length > 0) this.#store(LAUNCHES, storedLaunches, outcome)
+    const since = (): number => ending?.().since ?? -Infinity
+    this.#off.observe(launches, now, since)
     for (const detector of this.#detectors) {
       const totals: unknown = JSON.parse(this.#totals.get(detector.name) ?? 'null') ?? undefined
       const findings = this.#log.list()
@@ -70,8 +75,11 @@ export class Engine {
         this.#detectors.delete(detector)
         const why = (error instanceof Error ? error.stack : undefined) ?? messageOf(error)
         outcome.problems.push(`the ${detector.name} detector failed and is turned off; please report: ${why}`)
+        this.#off.add({ check: detector.name, reason: `a bug: ${messageOf(error)}`, at: now }, since())
       }
     }
+    const off = this.#off.list()
+    if (off.length > 0) this.#store(CHECKS_OFF, off, outcome)
     this.processes.checked()
     outcome.findings = this.#log.due(now, final || outcome.requests.some(({ action }) => action === 'abort'))
     return outcome

@@ -22,3 +22,9 @@ export const PROMPT_UPDATES = 8
 export const UPDATE_PAUSE_MS = 5000
 /** … up to this (ms), so that a finding whose figures keep changing costs little ledger space. */
 export const UPDATE_PAUSE_MS_MAX = 600_000
+/** Checks that are listed as off. There are about twenty, but a probe's files can name any. */
+export const CHECKS_OFF_MAX = 32
+/** Characters of the reason of each. */
+export const REASON_CHARS_MAX = 300
+/** Ranks that have no probe after the others have trained for this long (ms) will not get one. */
+export const PROBES_WAIT_MS = 30_000

@@ -41,6 +41,8 @@ export class Processes {
   readonly #tracked = new Map<string, Tracked>()
   readonly #groups: Group[]
   readonly #openedAt: number
+  /** IDs of the launches in which some process has gone on to another run. */
+  readonly #left = new Set<string>()
 
   /**
    * @param stored `storedLaunches()` of the previous aggregator.
@@ -72,6 +74,13 @@ export class Processes {
     if (observation.withdrawn === true) return (records.at(-1)?.[0] ?? -1) + 1
     const tracked = this.#tracked.get(identity.id) ?? this.#add(identity, now, clockOffsetMs)
     const { view } = tracked
+    if (counters['left'] === 1) this.#left.add(view.launch)
+    // A rank that never calls `init()` cannot tell when the next run begins, so the others tell for it.
+    if (this.#left.has(view.launch) && counters['logging'] !== 1) {
+      view.counters = { ...view.counters, exited: 1, left: 1 }
+      Object.assign(view, { alive: false, diedAt: view.diedAt ?? now })
+      return (records.at(-1)?.[0] ?? -1) + 1
+    }
     this.#place(view, indexAlong(identity, [PIPELINE_DIMENSION]) ?? 0)
     Object.assign(view, identity, { alive, counters, os, clockOffsetMs, observedAt: now })
     view.diedAt = alive ? null : (view.diedAt ?? now)

@@ -8,12 +8,15 @@ import { ranksText } from '../../record/rank-text.ts'
 export interface Blame {
   /**
    * `absent`: the culprits have not joined. `mismatch`: the ranks called different collectives, and the
-   * culprits are the minority, if there is one. `unknown`: all ranks wait, for no visible reason.
+   * culprits are the minority, if there is one. `size`: the same, for one collective with different sizes.
+   * `unknown`: all ranks wait, for no visible reason.
    */
-  cause: 'absent' | 'mismatch' | 'unknown'
+  cause: 'absent' | 'mismatch' | 'size' | 'unknown'
   culprits: RankWatch[]
   waiting: RankWatch[]
 }
+
+const isFilled = (ranks: readonly RankWatch[]): boolean => ranks.length > 0
 
 /** Largest group first. */
 function groupBy(ranks: readonly RankWatch[], keyOf: (rank: RankWatch) => string): RankWatch[][] {
@@ -25,8 +28,23 @@ function groupBy(ranks: readonly RankWatch[], keyOf: (rank: RankWatch) => string
   return [...groups.values()].sort((a, b) => b.length - a.length)
 }
 
+/**
+ * A host that has filled its launch queue may hold the GIL, and a recorder may be off. Such a rank waits if
+ * its GPU is behind collectives of a step that an idle rank has not reached.
+ */
+function markRanksAhead(ranks: readonly RankWatch[]): void {
+  const idle = ranks.filter(({ device, collective }) => device?.state === 'idle' && collective === undefined)
+  const isPast = (rank: RankWatch, name: string): boolean =>
+    idle.length > 0 && (rank.process.counters[name] ?? 0) > (idle[0]!.process.counters[name] ?? 0)
+  for (const rank of ranks) {
+    const isUnknown = rank.isDeviceBusy && rank.pending === undefined && rank.device?.state !== 'computing'
+    rank.isAhead = isUnknown && isPast(rank, 'steps') && isPast(rank, 'collectives')
+  }
+}
+
 /** Null if no rank waits. */
 export function blame(ranks: readonly RankWatch[]): Blame | null {
+  markRanksAhead(ranks)
   const waiting = ranks.filter(({ collective }) => collective !== undefined)
   if (waiting.length === 0) return null
   const isAnyAwaited = waiting.some(({ pending }) => pending?.members === undefined)
@@ -36,7 +54,16 @@ export function blame(ranks: readonly RankWatch[]): Blame | null {
   )
   // A stopped process is certain. Others may wait for it in a way that is not recognized.
   const stopped = absent.filter(({ isStopped }) => isStopped)
-  if (absent.length > 0) return { cause: 'absent', culprits: stopped.length > 0 ? stopped : absent, waiting }
+  const culprits = [stopped, absent.filter(({ isDeviceBusy }) => !isDeviceBusy), absent].find(isFilled)
+  if (culprits !== undefined) return { cause: 'absent', culprits, waiting }
+  const computing = waiting.filter(({ device }) => device?.state === 'computing')
+  if (isFilled(computing) && waiting.some(({ device }) => device?.state === 'waiting')) {
+    return {
+      cause: 'absent',
+      culprits: computing,
+      waiting: waiting.filter((one) => !computing.includes(one)),
+    }
+  }
   return mismatch(waiting) ?? { cause: 'unknown', culprits: [], waiting }
 }
 
@@ -44,7 +71,7 @@ export function blame(ranks: readonly RankWatch[]): Blame | null {
 function mismatch(waiting: readonly RankWatch[]): Blame | null {
   const numbered = waiting.filter(({ pending }) => pending?.number !== undefined)
   for (const peers of groupBy(numbered, ({ pending }) => `${pending!.number} ${pending!.group}`)) {
-    const [largest = [], ...others] = groupBy(peers, ({ pending }) => pending!.name)
+    const [largest = [], ...others] = groupBy(peers, (rank) => callOf(rank, true))
     if (others.length === 0) continue
     const size = peers[0]!.pending!.members?.length ?? peers[0]!.process.worldSize
     const culprits = new Set(2 * largest.length > size ? others.flat() : [])
@@ -52,10 +79,14 @@ function mismatch(waiting: readonly RankWatch[]): Blame | null {
       waiting.filter((one) => culprits.has(one)),
       waiting.filter((one) => !culprits.has(one)),
     ]
-    return { cause: 'mismatch', culprits: odd, waiting: rest }
+    const isOfSize = peers.every(({ pending }) => pending!.name === peers[0]!.pending!.name)
+    return { cause: isOfSize ? 'size' : 'mismatch', culprits: odd, waiting: rest }
   }
   return null
 }
+
+const callOf = ({ collective, pending }: RankWatch, withSize: boolean): string =>
+  withSize && pending?.values !== undefined ? `${collective} of size ${pending.values}` : `${collective}`
 
 function subject(ranks: readonly RankWatch[], singular: string, plural: string): string {
   const numbers = ranks.map(({ process }) => process.rank)
@@ -69,18 +100,27 @@ function placeOf({ sample }: RankWatch): string {
   return frame === undefined ? '' : `${frame.function} (${frame.file.split('/').at(-1)}:${frame.line})`
 }
 
-function culpritClause(ranks: readonly RankWatch[]): string {
+/** Where in its DataLoader a rank is stuck. Empty if it is not. */
+function loaderOf({ process, sample }: RankWatch): string {
+  if (!process.alive || process.counters['loading'] !== 1) return ''
+  const isWorker = sample?.frames.some((frame) => frame.function === '_worker_loop') === true
+  return isWorker ? ', in a DataLoader worker' : ', waiting for a DataLoader'
+}
+
+function culpritClause(ranks: readonly RankWatch[], withSize: boolean): string {
   const first = ranks[0]!
   if (!first.process.alive) return subject(ranks, 'has exited', 'have exited')
   if (first.isStopped) return `${subject(ranks, 'is', 'are')} stopped by a signal`
   const place = placeOf(first) && ` in ${placeOf(first)}`
-  if (first.collective !== undefined) return `${subject(ranks, 'calls', 'call')} ${first.collective}${place}`
+  if (first.device?.state === 'computing') return `${subject(ranks, 'is', 'are')} busy on the GPU${place}`
+  if (first.collective !== undefined)
+    return `${subject(ranks, 'calls', 'call')} ${callOf(first, withSize)}${place}`
   return `${subject(ranks, 'is', 'are')} stuck${place}`
 }
 
-function waitingClause(ranks: readonly RankWatch[], withPlace: boolean): string {
+function waitingClause(ranks: readonly RankWatch[], withPlace: boolean, withSize: boolean): string {
   const place = withPlace && placeOf(ranks[0]!) ? `, called from ${placeOf(ranks[0]!)}` : ''
-  return `${subject(ranks, 'waits', 'wait')} in ${ranks[0]!.collective}${place}`
+  return `${subject(ranks, 'waits', 'wait')} in ${callOf(ranks[0]!, withSize)}${place}`
 }
 
 function clauses(groups: readonly RankWatch[][], clause: (ranks: RankWatch[]) => string): string {
@@ -94,22 +134,24 @@ function clauses(groups: readonly RankWatch[][], clause: (ranks: RankWatch[]) =>
  * @param unseen Ranks without a probe.
  */
 export function describe(
-  { culprits, waiting }: Blame,
+  { cause, culprits, waiting }: Blame,
   step: number | null,
   unseen: readonly number[],
 ): string {
   const when = step === null ? '' : ` at step ${step}`
-  const isUnknown = culprits.length === 0
+  const [isUnknown, withSize] = [culprits.length === 0, cause === 'size']
   const waits = clauses(
-    groupBy(waiting, (rank) => `${rank.collective} ${isUnknown ? placeOf(rank) : ''}`),
-    (ranks) => waitingClause(ranks, isUnknown),
+    groupBy(waiting, (rank) => `${callOf(rank, withSize)} ${isUnknown ? placeOf(rank) : ''}`),
+    (ranks) => waitingClause(ranks, isUnknown, withSize),
   )
   if (isUnknown) {
     const missing = unseen.length === 0 ? '' : `; nothing is known about ${ranksText(unseen)}`
     return `The job hangs${when}, origin unknown: ${waits}${missing}`
   }
   const keyOf = (rank: RankWatch): string => `${rank.process.alive} ${rank.collective} ${placeOf(rank)}`
-  const text = `${clauses(groupBy(culprits, keyOf), culpritClause)}${when}; ${waits}`
+  const who = clauses(groupBy(culprits, keyOf), (ranks) => culpritClause(ranks, withSize))
+  const loaders = new Set(culprits.map(loaderOf))
+  const text = `${who}${when}${loaders.size === 1 ? loaderOf(culprits[0]!) : ''}; ${waits}`
   // A role name keeps its case.
   return text.replace(/^rank/, 'Rank')
 }

@@ -1,6 +1,7 @@
 /** Finds hangs: pauses in which no rank makes progress while some wait in a collective. */
 import type { Finding } from '../../record/diagnosis.ts'
 import { DEFAULT_ROLE } from '../../record/index.ts'
+import { ranksText } from '../../record/rank-text.ts'
 import { groupStacks, STOPPED, type RankStack } from '../../record/stacks.ts'
 import { scriptStep } from '../steps.ts'
 import type { Detector, DetectorInput, FindingDraft, Launch, Verdict } from '../types.ts'
@@ -103,18 +104,26 @@ class LaunchWatch {
     if (running.some(({ samples }) => samples < limits.SAMPLES_MIN) || hasCrashed(launch, this.#since, input))
       return
     const found = blameOf(launch, ranks)
-    if (found === null || pause < this.#patience(found, ranks)) return
-    const isAborting = onHang === 'abort'
-    actions.findings.push(findingOf(launch, ranks, found, this.#since, isAborting))
+    if (found === null) return
+    const working = possiblyWorking(found, ranks)
+    if (pause < this.#patience(found, ranks, working.length > 0)) return
+    const finding = findingOf(launch, ranks, found, this.#since)
     this.#hungAt = new Map(ranks.map((rank) => [rank, rank.work]))
-    if (isAborting) actions.abort.push(...livingIds(launch))
+    if (onHang === 'abort' && working.length > 0) {
+      const who = ranksText(working.map(({ process }) => process.rank))
+      finding.message += `. The job is not aborted, because ${who} may still be working`
+    } else if (onHang === 'abort') {
+      finding.message += '. Aborting the job (--on-hang abort)'
+      finding.aborted = true
+      actions.abort.push(...livingIds(launch))
+    }
+    actions.findings.push(finding)
   }
 
   /** How long a pause must last to be a hang. */
-  #patience({ cause }: Blame, ranks: readonly RankWatch[]): number {
+  #patience({ cause }: Blame, ranks: readonly RankWatch[], mayBeWorking: boolean): number {
     const { steps = 0, wallMs = 0, compileMs = 0 } = ranks[0]!.process.counters
     const meanStepMs = steps > 1 ? (wallMs - compileMs) / (steps - 1) : 0
-    const mayBeWorking = ranks.some((rank) => rank.collective === undefined && rank.mayBeWorking)
     return Math.max(
       cause === 'unknown' ? limits.UNKNOWN_ORIGIN_MS : limits.HANG_MS,
       mayBeWorking ? limits.PATIENT_MS : 0,
@@ -124,15 +133,22 @@ class LaunchWatch {
   }
 }
 
+/** Without a culprit, the other ranks may be waiting for any GPU that is not known to have arrived. */
+function possiblyWorking({ cause }: Blame, ranks: readonly RankWatch[]): RankWatch[] {
+  const mayBeLate = (rank: RankWatch): boolean => rank.isDeviceBusy && rank.device?.state !== 'waiting'
+  return ranks.filter((rank) => rank.mayBeWorking || (cause === 'unknown' && mayBeLate(rank)))
+}
+
 const livingIds = ({ processes }: Launch): string[] =>
   processes.filter(({ alive }) => alive).map(({ id }) => id)
 
 const isStuckCulprit = (rank: RankWatch, { ranks }: Finding): boolean =>
   rank.collective === undefined && ranks.includes(rank.process.rank)
 
-/** False while a rank's state is unknown, a person holds a rank, or the whole job is suspended. */
+/** False while a rank is unknown, held by a person or in its next run, or the whole job is suspended. */
 function canHang(ranks: readonly RankWatch[]): boolean {
   if (ranks.some((rank) => rank.process.silent || rank.isAttended)) return false
+  if (ranks.some(({ process }) => process.counters['left'] === 1)) return false
   return ranks.some(
     ({ process, isStopped }) => process.alive && !isStopped && (process.counters['group'] ?? 0) > 0,
   )
@@ -157,13 +173,7 @@ function blameOf(launch: Launch, ranks: readonly RankWatch[]): Blame | null {
   return isConnecting ? { ...found, cause: 'unknown', culprits: [] } : null
 }
 
-function findingOf(
-  launch: Launch,
-  ranks: readonly RankWatch[],
-  found: Blame,
-  since: number,
-  isAborting: boolean,
-): FindingDraft {
+function findingOf(launch: Launch, ranks: readonly RankWatch[], found: Blame, since: number): FindingDraft {
   const { steps = 0 } = (found.culprits[0] ?? found.waiting[0]!).process.counters
   // Zero also means that the script has no PyTorch optimizer.
   const step = steps === 0 ? null : scriptStep(launch, steps)
@@ -179,10 +189,9 @@ function findingOf(
     ranks: culprits,
     ...(launch.role !== DEFAULT_ROLE && { role: launch.role }),
     step,
-    message: `${describe(found, step, unseen)}${isAborting ? '. Aborting the job (--on-hang abort)' : ''}`,
+    message: describe(found, step, unseen),
     stacks: stacks.sort((a, b) => hasCulprit(b) - hasCulprit(a)).slice(0, limits.STACK_GROUPS_MAX),
     since,
-    ...(isAborting && { aborted: true }),
   }
 }
 

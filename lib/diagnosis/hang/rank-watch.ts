@@ -1,7 +1,9 @@
 /** Tells from the counters, /proc facts and stacks of one process whether it works, waits or is stuck. */
 import {
   collectiveOf,
+  hostWaitOf,
   stackSampleOf,
+  type DeviceState,
   type HelperWork,
   type PendingCollective,
   type StackSample,
@@ -40,6 +42,10 @@ export class RankWatch {
   askedAt = -Infinity
   /** The Flight Recorder is not read for every stack, so this may come from an earlier one. */
   pending: PendingCollective | null | undefined
+  /** The same holds for this. */
+  device: DeviceState | undefined
+  /** Its GPU is stalled behind a collective that no recorder shows. Set by `blame`. */
+  isAhead = false
   #work = 0
   #state = ''
   #start = { at: 0, cpuMs: 0 }
@@ -63,7 +69,15 @@ export class RankWatch {
   /** The collective that it waits in. A stopped process takes no part in one, even from the inside. */
   get collective(): string | undefined {
     if (this.isStopped || !this.process.alive) return undefined
-    return collectiveOf({ frames: this.sample?.frames ?? [], pending: this.pending }, this.process.counters)
+    const { pending, device, process } = this
+    const seen = collectiveOf({ frames: this.sample?.frames ?? [], pending, device }, process.counters)
+    return seen ?? (this.isAhead ? 'a collective' : undefined)
+  }
+
+  /** Its GPU has work, or could not be asked. */
+  get isDeviceBusy(): boolean {
+    if (this.isStopped || !this.process.alive || this.process.counters['cuda'] !== 1) return false
+    return this.device?.state !== 'idle' && this.device?.state !== 'failed'
   }
 
   /** A person holds it in a debugger or at a prompt. */
@@ -78,6 +92,9 @@ export class RankWatch {
   get mayBeWorking(): boolean {
     const { alive, os, counters } = this.process
     if (this.isStopped || !alive) return false
+    // The host of a rank may have queued a collective behind minutes of work.
+    if (this.collective !== undefined) return this.device?.state === 'computing'
+    if (this.isDeviceBusy) return true
     if (os.ioBytes === undefined || counters['compiling'] === 1 || this.#isBusy()) return true
     const frames = this.sample?.frames ?? []
     if (frames.length === 0) return counters['group'] === 0
@@ -91,8 +108,8 @@ export class RankWatch {
     this.#io = { at: now, bytes: ioBytes }
     this.sample = null
     this.samples = 0
-    this.pending = this.#helpers = undefined
-    this.#hasMoved = false
+    this.pending = this.device = this.#helpers = undefined
+    this.#hasMoved = this.isAhead = false
   }
 
   /** Takes the newest observation. `moved`: it has entered or left a call, which an exception also does. */
@@ -105,7 +122,7 @@ export class RankWatch {
     const hasWorked = record !== undefined && this.#takeSample(stackSampleOf(record), now)
     if (this.#work !== work || hasWorked) return 'worked'
     // A rank that waits may spin, or exchange keep-alives with the store.
-    const isWaiting = this.collective !== undefined
+    const isWaiting = hostWaitOf(this.sample?.frames ?? [], counters) !== undefined
     if (!isWaiting && (this.#hasIo(now) || (this.#hasMoved && this.#isBusy()))) return 'worked'
     return this.#state === state ? 'still' : 'moved'
   }
@@ -118,13 +135,16 @@ export class RankWatch {
   }
 
   #takeSample(sample: StackSample, now: number): boolean {
-    const [previous, wasPending] = [this.sample, this.pending]
+    const [previous, wasPending, wasPassed] = [this.sample, this.pending, this.device?.passed]
     this.sample = sample
     this.samples++
     if (sample.pending !== undefined) this.pending = sample.pending
+    this.device = sample.device ?? this.device
+    if (wasPassed !== undefined && wasPassed !== this.device?.passed) return true
     if (wasPending !== undefined && JSON.stringify(wasPending) !== JSON.stringify(this.pending)) return true
-    const helpersWork = this.#helpersWork(sample.helpers, now)
-    if (this.collective !== undefined) return false
+    // NCCL's proxy thread spins while a collective is unfinished.
+    const helpersWork = this.#helpersWork(sample.helpers, now) && this.collective === undefined
+    if (hostWaitOf(sample.frames, this.process.counters) !== undefined) return false
     const isComparable = previous !== null && previous.frames.length > 0 && sample.frames.length > 0
     const hasMoved = isComparable && JSON.stringify(previous.frames) !== JSON.stringify(sample.frames)
     this.#hasMoved ||= hasMoved

@@ -38,11 +38,13 @@ const hasVariedBatches = ({ batches }: Reader): boolean =>
 function mayHaveSameInput(a: Reader, b: Reader): boolean {
   // With dropout and a seed per rank, gradients differ in any case.
   if (a.random !== null && b.random !== null && a.random !== b.random) return true
-  const differing = a.localSums.filter((sum, i) => {
+  const pairs = a.localSums.flatMap((sum, i) => {
     const other = b.localSums[i] ?? null
-    return sum !== null && other !== null && Math.abs(sum - other) > GRADIENT_TOLERANCE * Math.abs(sum)
+    return sum === null || other === null ? [] : { sum, other }
   })
-  return 2 * differing.length < a.batches.length
+  // Zeros prove nothing: in GRPO, ranks share a prompt, and have no gradient until a completion is rewarded.
+  const equal = pairs.filter(({ sum, other }) => Math.abs(sum - other) < GRADIENT_TOLERANCE * Math.abs(sum))
+  return 2 * equal.length >= pairs.length
 }
 
 /** Null if no ranks share their batches, or while the records of other ranks may still arrive. */

@@ -1,4 +1,5 @@
 /** Finds the rank and the step at which a NaN or infinity arose, before gradients were averaged. */
+import type { LoggedNonfinite } from '../../record/nonfinite.ts'
 import { ranksText } from '../../record/rank-text.ts'
 import { scriptStep } from '../steps.ts'
 import type { Detector, DetectorInput, FindingDraft, Launch, ObservedProcess, Verdict } from '../types.ts'
@@ -69,18 +70,40 @@ export function originOf(launch: Launch, now: number, final: boolean): FindingDr
   return finding(ranks, `${where}, before averaging. On the other ranks it was still finite.`)
 }
 
+/** The probes of earlier releases have no `watched`. */
+const isWatched = ({ counters: { steps = 0, watched = 1 } }: ObservedProcess): boolean =>
+  steps > 0 && watched === 1
+
+/** An optimizer that holds copies of the parameters sees only averaged gradients. */
+function withLoggedOrigin(
+  draft: FindingDraft,
+  launch: Launch,
+  all: readonly LoggedNonfinite[],
+): FindingDraft {
+  const hasGradients = (process: ObservedProcess): boolean =>
+    process.counters['finiteStep'] !== undefined || reportOf(process).some(({ isLocal }) => isLocal)
+  if (draft.ranks.length > 0 || launch.processes.some(hasGradients)) return draft
+  const values = all.filter(({ role, step }) => role === launch.role && step === draft.step)
+  const [named] = loggedFindings(values, false).filter(({ ranks }) => ranks.length > 0)
+  return named === undefined ? draft : { ...named, id: draft.id }
+}
+
 export class NonfiniteDetector implements Detector {
   readonly name = 'nonfinite'
   /** When a logged value was first seen. */
   #loggedAt: number | null = null
 
   check({ launches, now, final, findings, totals, loggedNonfinite }: DetectorInput): Verdict {
-    const drafts = launches.flatMap((launch) => originOf(launch, now, final) ?? [])
-    // Where gradients are watched, logged values are ignored: they cannot tell a loss scaler's overflow from
-    // a fault. These roles are stored, because a restarted aggregator may never hear of their probes.
-    const stepping = launches.filter(({ processes }) => processes.some(({ counters }) => counters['steps']))
+    const logged = loggedNonfinite?.() ?? []
+    const drafts = launches.flatMap((launch) => {
+      const draft = originOf(launch, now, final)
+      return draft === null ? [] : withLoggedOrigin(draft, launch, logged)
+    })
+    // Where parameters are watched, logged values are no finding: they cannot tell a loss scaler's overflow
+    // from a fault. These roles are stored, because a restarted aggregator may never hear of their probes.
+    const stepping = launches.filter(({ processes }) => processes.some(isWatched))
     const roles = new Set([...((totals ?? []) as string[]), ...stepping.map(({ role }) => role)])
-    const values = (loggedNonfinite?.() ?? []).filter(({ role }) => !roles.has(role))
+    const values = logged.filter(({ role }) => !roles.has(role))
     if (values.length > 0) {
       this.#loggedAt ??= now
       if (final || now - this.#loggedAt >= LOGGED_WAIT_MS) drafts.push(...loggedFindings(values, final))

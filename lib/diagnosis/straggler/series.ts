@@ -31,6 +31,7 @@ export class Series {
   readonly #ring = new Float64Array(SAMPLES_KEPT * WIDTH)
   #count = 0
   #firstStep = Infinity
+  #delays = 0
   #delay: { ms: number; at: number } | null = null
 
   get length(): number {
@@ -52,7 +53,8 @@ export class Series {
     if (os.runDelayMs === undefined || observedAt === this.#delay?.at) return
     if (this.#delay !== null) {
       const share = (os.runDelayMs - this.#delay.ms) / (observedAt - this.#delay.at)
-      this.delayShare += DELAY_SMOOTHING * (share - this.delayShare)
+      // The first measurements count in full, since a short job has no others.
+      this.delayShare += Math.max(DELAY_SMOOTHING, 1 / ++this.#delays) * (share - this.delayShare)
     }
     this.#delay = { ms: os.runDelayMs, at: observedAt }
   }

@@ -20,20 +20,41 @@ BEFORE_OTHER_FINALIZERS = 101
 """Those of multiprocessing's queues and managers may wait for their peers."""
 
 
+_current: Optional["Crashes"] = None
+"""That of the newest probe. The wrappers stay in place when a process begins another run."""
+
+
 def install(probe: Probe) -> None:
-    crashes = Crashes(probe)
+    global _current
+    _current = crashes = Crashes(probe)
     probe.on("group", crashes.on_group)
     probe.on("destroy", crashes.on_destroy)
+    probe.on("failure", crashes.on_failure)
     probe.on("exit", crashes.on_exit)
-    crashes.precede(sys, "excepthook", lambda kind, error, traceback: crashes.on_uncaught(error))
-    crashes.precede(sys, "exit", crashes.on_sys_exit)
-    crashes.precede(os, "_exit", crashes.on_exit)
+    _precede(sys, "excepthook", lambda each, kind, error, traceback: each.on_uncaught(error))
+    _precede(sys, "exit", Crashes.on_sys_exit)
+    _precede(os, "_exit", Crashes.on_exit)
     quitter = type(getattr(builtins, "exit", None))
     if quitter.__module__ == "_sitebuiltins":
-        crashes.precede(quitter, "__call__", lambda _, code=None: crashes.on_sys_exit(code))
+        _precede(quitter, "__call__", lambda each, _, code=None: each.on_sys_exit(code))
     process = sys.modules.get("multiprocessing.process")
     if process is not None:
         crashes.watch_multiprocessing(process)
+
+
+def _precede(owner: Any, name: str, observer: Callable[..., None]) -> None:
+    """Calls `observer` before a function, with the current `Crashes` and the same arguments."""
+    original = getattr(owner, name)
+    if getattr(original, "_observed_by", None) == __name__:
+        return
+
+    def wrapper(*args: Any, **kwargs: Any) -> Any:
+        if _current is not None:
+            _current.guarded(observer, _current, *args, **kwargs)
+        return original(*args, **kwargs)
+
+    replace(owner, name, wrapper)
+    vars(wrapper)["_observed_by"] = __name__
 
 
 class Crashes:
@@ -46,17 +67,7 @@ class Crashes:
         self._exiting: Optional[Dict[str, Any]] = None
         """The last call of `sys.exit()`. It is reported at the exit, because it may be caught."""
 
-    def precede(self, owner: Any, name: str, observer: Callable[..., None]) -> None:
-        """Calls `observer` before a function, with the same arguments."""
-        original = getattr(owner, name)
-
-        def wrapper(*args: Any, **kwargs: Any) -> Any:
-            self._guarded(observer, *args, **kwargs)
-            return original(*args, **kwargs)
-
-        replace(owner, name, wrapper)
-
-    def _guarded(self, observer: Callable[..., None], *args: Any, **kwargs: Any) -> None:
+    def guarded(self, observer: Callable[..., None], *args: Any, **kwargs: Any) -> None:
         if os.getpid() == self._pid and not self._probe.is_closed:
             with suppress(Exception):
                 observer(*args, **kwargs)
@@ -66,7 +77,7 @@ class Crashes:
         if process.parent_process() is not None:
             from multiprocessing.util import Finalize
 
-            Finalize(None, self._guarded, (self._on_finalize,), exitpriority=BEFORE_OTHER_FINALIZERS)
+            Finalize(None, self.guarded, (self._on_finalize,), exitpriority=BEFORE_OTHER_FINALIZERS)
 
     def _on_finalize(self) -> None:
         error = sys.exc_info()[1]
@@ -86,6 +97,12 @@ class Crashes:
         error = sys.exc_info()[1]
         if error is not None and _identify(error) not in self._handled:
             self._report(self._record(error), uncaught=False)
+
+    def on_failure(self) -> None:
+        """A launcher such as Hydra catches the exception that has ended the run, and begins the next."""
+        error = sys.exc_info()[1]
+        if error is not None and _identify(error) not in self._handled:
+            self._report(self._record(error), uncaught=True)
 
     def on_uncaught(self, error: BaseException) -> None:
         # A prompt, or `code.interact()`, shows an exception and goes on.

@@ -1,72 +1,163 @@
 """Step timing on a GPU, where the host only enqueues work and its clock says little.
 
-Events are recorded on the training stream at the end of each step and around each wait. They are read in a
-later step, once `query()` says that the device has passed them, so nothing synchronizes.
+Wherever the host enters or leaves a phase, a CUDA event is recorded on the training stream. The time between
+two events is what that phase cost the device: nothing if it still had work queued. Events are read once
+`query()` says that the device has passed them, so nothing synchronizes.
 """
 
 from collections import deque
-from typing import Any, Deque, List, NamedTuple, Optional
+from typing import Any, Deque, Dict, List, Optional, Sequence, Tuple
 
-from .limits import CUDA_S_PER_SPAN, CUDA_SPANS_MAX, CUDA_SPANS_MIN, CUDA_STEPS_MAX
-from .timing import Sample
+from .._base.device import never_free
+from .cuda_graphs import WaitFlag
+from .limits import CUDA_FULL_STEPS, CUDA_MARK_S, CUDA_MARKS_MAX, CUDA_MARKS_SHARE, CUDA_STRIDE_MAX, GC_S_MIN
+from .timing import COMPILE, COMPUTE, DATA, GC, STREAM, WAIT, Sample
 
+StepEnd = Tuple[int, int, int]
+"""The first step that a sample stands for, the number of steps, and the marks of the measured one."""
+Mark = Tuple[Any, Optional[int], float, Optional[StepEnd]]
+"""An event, the phase that it ends (None if unknown), the seconds of GC in that phase, and a step's end."""
 
-class _Step(NamedTuple):
-    host: Sample
-    begin: Any
-    end: Any
-    waits: List[Any]
-    """The events before and after each wait, alternating."""
+MEASURED_PLACE = 3
+"""The measured step of a stride. Scripts log, evaluate and save around the multiples of round numbers."""
+
+_free: Dict[Any, List[Any]] = {}
+"""Unused events by device. None is destroyed, since `cudaEventDestroy` can block while it holds the GIL."""
 
 
 class CudaClock:
-    def __init__(self, cuda: Any, device: Any) -> None:
-        self._cuda, self._device = cuda, device
-        self._stream: Any = None
-        self._begin: Any = None
-        """The end of the previous step. None if the current step cannot be measured."""
-        self._waits: List[Any] = []
-        self._spans_max = CUDA_SPANS_MAX
-        self._pending: Deque[_Step] = deque(maxlen=CUDA_STEPS_MAX)
+    def __init__(self, cuda: Any, device: Any, gc_seconds: Sequence[float]) -> None:
+        self._cuda, self._gc = cuda, gc_seconds
+        self.device = device
+        self.flag: Optional[WaitFlag] = None
+        """Set once a graph with collectives is replayed."""
+        self.stream: Any = None
+        """The training stream. None while the current step is not measured."""
+        self._free = _free.setdefault(device, [])
+        self._phases: List[int] = []
+        self._marks: Deque[Mark] = deque()
+        self._gc_before = 0.0
+        self._count = self._passed = 0
+        self._stride = 1
+        self._sampled_to: Optional[int] = None
+        self._previous: Any = None
+        """The last event that the device has passed."""
+        self._seconds = [0.0] * (STREAM + 1)
+        self._finished: List[Sample] = []
 
-    def mark_wait(self) -> None:
-        """Call before and after a wait. One on a side stream does not hold up training, and is ignored."""
-        if self._begin is None or self._cuda.current_stream(self._device) != self._stream:
-            return
-        if len(self._waits) >= 2 * self._spans_max or self._cuda.is_current_stream_capturing():
-            self._begin = None
-        else:
-            self._waits.append(self._record())
+    def enter(self, phase: int) -> None:
+        phases = self._phases
+        current = phases[-1] if phases else COMPUTE
+        if self.stream is not None and current != phase:
+            self._mark(current)
+        phases.append(phase)
 
-    def end_step(self, host: Optional[Sample]) -> List[Sample]:
-        """Returns the samples of the earlier steps that the device has finished."""
-        begin, waits, self._begin, self._waits = self._begin, self._waits, None, []
-        # Recording would add a node to the graph, and querying would invalidate the capture.
-        if self._cuda.is_current_stream_capturing():
-            return []
-        finished = []
-        while self._pending and self._pending[0].end.query():
-            finished.append(_measure(self._pending.popleft()))
-            self._spans_max = max(CUDA_SPANS_MIN, min(CUDA_SPANS_MAX, int(finished[-1][2] / CUDA_S_PER_SPAN)))
-        stream, self._stream = self._stream, self._cuda.current_stream(self._device)
-        self._begin = self._record()
-        if host is not None and begin is not None and stream == self._stream and len(waits) % 2 == 0:
-            self._pending.append(_Step(host, begin, self._begin, waits))
+    def leave(self, phase: int) -> None:
+        phases = self._phases
+        if phase in phases:
+            ended = phases[-1]
+            phases.remove(phase)
+            if self.stream is not None and (not phases or phases[-1] != ended):
+                self._mark(ended)
+
+    def end_phase(self, phase: int) -> None:
+        """Attributes the time since the last event to a phase that is only known now."""
+        if self.stream is not None:
+            self._mark(phase)
+
+    def skip_step(self) -> None:
+        """Takes no sample of the current step, because some of it cannot be measured."""
+        self.stream = None
+
+    def end_step(self, step: int, is_whole: bool) -> List[Sample]:
+        """Returns the samples that the device has finished. `is_whole`: the start of this step is known."""
+        self._phases.clear()
+        following, stride = step + 1, self._stride
+        first = self._sampled_to = following if self._sampled_to is None else self._sampled_to
+        measures_next = following < CUDA_FULL_STEPS or following % stride == MEASURED_PLACE % stride
+        if self.stream is not None or measures_next:
+            stream = self._cuda.current_stream(self.device)
+            if is_whole and first <= step and self.stream is not None and self.stream == stream:
+                self._mark(COMPUTE, (first, following - first, self._count + 1))
+                self._sampled_to = following
+            elif measures_next:
+                self.stream = stream
+                self._mark(None)
+            if not measures_next:
+                self.stream = None
+            self._count = 0
+        return self.collect()
+
+    def collect(self) -> List[Sample]:
+        self._read()
+        finished, self._finished = self._finished, []
         return finished
 
-    def _record(self) -> Any:
-        event = self._cuda.Event(enable_timing=True)
-        event.record(self._stream)
-        return event
+    def position(self) -> Tuple[int, Optional[int]]:
+        """The number of events that the device has passed, and the phase that it is in, if that is known.
 
+        Another thread may call this while the training thread is blocked.
+        """
+        marks, phases = list(self._marks), list(self._phases)
+        for index, (event, phase, _, _) in enumerate(marks):
+            if not event.query():
+                return self._passed + index, phase
+        return self._passed + len(marks), None if self.stream is None else (phases or [COMPUTE])[-1]
 
-def _measure(step: _Step) -> Sample:
-    """Host phases overlap with work on the device, so each counts at most for the time that is left."""
-    index, count, _, data, gc, _, _, compiling = step.host
-    wall = step.begin.elapsed_time(step.end) / 1000
-    wait = sum(begin.elapsed_time(end) for begin, end in zip(step.waits[::2], step.waits[1::2])) / 1000
-    left = max(0.0, wall - wait)
-    compiling = min(compiling, left)
-    data = min(data, left - compiling)
-    gc = min(gc, left - compiling - data)
-    return [index, count, wall, data, gc, left - compiling - data - gc, wait, compiling]
+    def close(self) -> None:
+        self.stream = None
+        self._free.extend(mark[0] for mark in self._marks)
+        self._marks.clear()
+        if self._previous is not None:
+            self._free.append(self._previous)
+            self._previous = None
+
+    def _mark(self, phase: Optional[int], end: Optional[StepEnd] = None) -> None:
+        free, marks = self._free, self._marks
+        if not free:
+            self._read()
+        if not free:
+            if len(marks) >= CUDA_MARKS_MAX:
+                return self.skip_step()
+            free.append(self._cuda.Event(enable_timing=True))
+            never_free(free[0])
+        gc_total = self._gc[0]
+        gc, self._gc_before = gc_total - self._gc_before, gc_total
+        # A collection costs nothing while the device is still behind the start of this phase.
+        if gc < GC_S_MIN or (marks and not marks[-1][0].query()):
+            gc = 0.0
+        event = free.pop()
+        event.record(self.stream)
+        marks.append((event, phase, gc, end))
+        self._count += 1
+
+    def _read(self) -> None:
+        marks = self._marks
+        while marks and marks[0][0].query():
+            event, phase, gc, end = marks.popleft()
+            previous, self._previous = self._previous, event
+            self._passed += 1
+            if phase is None or previous is None:
+                self._seconds = [0.0] * (STREAM + 1)
+            else:
+                seconds = previous.elapsed_time(event) / 1000
+                gc = 0.0 if phase in (WAIT, STREAM) else min(gc, seconds)
+                self._seconds[phase] += seconds - gc
+                self._seconds[GC] += gc
+            if previous is not None:
+                self._free.append(previous)
+            if end is not None:
+                self._finish(*end)
+
+    def _finish(self, first: int, steps: int, marks: int) -> None:
+        seconds, self._seconds = self._seconds, [0.0] * (STREAM + 1)
+        wall = sum(seconds)
+        in_graphs = 0.0 if self.flag is None else min(seconds[COMPUTE], wall * self.flag.share)
+        compute, wait = seconds[COMPUTE] - in_graphs, seconds[WAIT] + seconds[STREAM] + in_graphs
+        columns = (wall, seconds[DATA], seconds[GC], compute, wait, seconds[COMPILE])
+        self._finished.append([first, steps, *[steps * each for each in columns]])
+        # Powers of two, so that ranks with different strides still measure some of the same steps.
+        stride = 1
+        while stride < CUDA_STRIDE_MAX and marks * CUDA_MARK_S > stride * wall * CUDA_MARKS_SHARE:
+            stride *= 2
+        self._stride = stride

@@ -88,7 +88,9 @@ def read_counters(directory: str) -> Tuple[float, ...]:
     """The counters of another process's probe. Empty if it is gone."""
     try:
         with open(os.path.join(directory, format.COUNTERS_FILE), "rb") as file:
-            return struct.unpack("<%dd" % len(format.COUNTERS), file.read())
+            content = file.read()
+        # Another version of rankzero may have more or fewer, in the same order.
+        return struct.unpack("<%dd" % (len(content) // 8), content)
     except (OSError, struct.error):
         return ()
 

@@ -4,52 +4,92 @@ The API is private, and a full recorder takes about 30 ms to read, so only block
 """
 
 import json
+import os
 import sys
-from typing import Any, Dict, List
+from math import prod
+from typing import Any, Dict, List, Optional
+
+from .process_groups import backend_names, members_of, registry
+
+SIZE_VARIABLES = ("TORCH_FR_BUFFER_SIZE", "TORCH_NCCL_TRACE_BUFFER_SIZE")
+ON_BY_DEFAULT = "2.6"
+DEFAULT_SIZE = "2000"
+EQUAL_SIZES = ("all_reduce", "broadcast")
+"""Collectives to which all ranks must pass the same number of values."""
+
+Entry = Dict[str, Any]
+
+
+def turn_on(torch: Any) -> None:
+    """Gives older versions of PyTorch the default of later ones. Call it before the first group exists."""
+    if torch.__version__ < ON_BY_DEFAULT:
+        os.environ.setdefault(SIZE_VARIABLES[1], DEFAULT_SIZE)
+
+
+def why_off(torch: Any) -> Optional[str]:
+    """Why NCCL's collectives are not recorded. None if they are, or if the job uses no NCCL."""
+    if not any(name.startswith("nccl") for name in backend_names()):
+        return None
+    name = next((each for each in SIZE_VARIABLES if os.environ.get(each)), None)
+    if name is not None:
+        return "%s is 0; unset it" % name if os.environ[name].strip() == "0" else None
+    is_off = torch.__version__ < ON_BY_DEFAULT
+    return "it is off in this PyTorch; set %s=%s" % (SIZE_VARIABLES[1], DEFAULT_SIZE) if is_off else None
 
 
 def pending_collective(include_nccl: bool) -> Dict[str, Any]:
     """Returns `{"pending": collective or None}`, or `{}` if that is unknown."""
-    c10d: Any = sys.modules.get("torch.distributed.distributed_c10d")
     try:
         native = sys.modules["torch"]._C._distributed_c10d
-        if not c10d.is_initialized():
+        if not registry().is_initialized():
             return {}
         has_nccl = hasattr(native, "_dump_nccl_trace_json")
-        dumps = [native._dump_fr_trace_json] if hasattr(native, "_dump_fr_trace_json") else []
+        dumps = _dumps_by_backend(native)
         if has_nccl and include_nccl:
-            dumps.append(native._dump_nccl_trace_json)
-        entries = [entry for dump in dumps for entry in json.loads(dump(True, False)).get("entries", ())]
-        # Gloo only retires entries. NCCL completes them first, and its watchdog retires them later.
-        active = [entry for entry in entries if not entry["retired"] and entry["state"] != "completed"]
-        # Gloo never retires the entries of some point-to-point calls, so only collectives count.
-        active = [entry for entry in active if not _is_gloo_p2p(entry)]
+            dumps.append(native._dump_nccl_trace_json(True, False))
+        recorders = [json.loads(dump).get("entries", ()) for dump in dumps]
+        active = [entry for entries in recorders for entry in _unfinished(entries)]
         if active:
-            return {"pending": _describe(min(active, key=lambda entry: entry["time_created_ns"]), c10d)}
-        return {"pending": None} if entries and (include_nccl or not has_nccl) else {}
+            return {"pending": _describe(min(active, key=lambda entry: entry["time_created_ns"]))}
+        return {"pending": None} if any(recorders) and (include_nccl or not has_nccl) else {}
     except Exception:
         return {}
 
 
-def _is_gloo_p2p(entry: Dict[str, Any]) -> bool:
-    return bool(entry["profiling_name"].startswith(("gloo:send", "gloo:recv")))
+def _dumps_by_backend(native: Any) -> List[bytes]:
+    """Each backend has a recorder of its own. Earlier versions have only Gloo's, and take no name."""
+    dump = getattr(native, "_dump_fr_trace_json", None)
+    try:
+        return [] if dump is None else [dump(True, False, name) for name in sorted(backend_names())]
+    except TypeError:
+        return [native._dump_fr_trace_json(True, False)]
 
 
-def _describe(entry: Dict[str, Any], c10d: Any) -> Dict[str, Any]:
+def _unfinished(entries: List[Entry]) -> List[Entry]:
+    """Gloo only retires entries. NCCL completes them first, and its watchdog retires them later."""
+    active = []
+    overtaken = set()
+    for entry in sorted(entries, key=lambda each: -each["record_id"]):
+        group, name = entry["process_group"][0], entry["profiling_name"]
+        # Not all point-to-point calls are retired. NCCL has an entry for their batch after them, which is.
+        is_stale = name.startswith(("gloo:send", "gloo:recv")) or (entry.get("is_p2p") and group in overtaken)
+        if entry["retired"] or entry["state"] == "completed":
+            overtaken.add(group)
+        elif not is_stale:
+            active.append(entry)
+    return active
+
+
+def _describe(entry: Entry) -> Dict[str, Any]:
     group = entry["process_group"][0]
     # Such as "gloo:all_reduce" or "nccl:send 0->1".
     name = entry["profiling_name"].rpartition(":")[2].partition(" ")[0]
     pending = {"name": "barrier" if name == "all_reduce_barrier" else name, "group": group}
     if not entry.get("is_p2p"):
         pending["number"] = entry["collective_seq_id"]
-    members = _members(group, c10d)
-    if 0 < len(members) < c10d.get_world_size():
+    if name in EQUAL_SIZES and entry.get("input_sizes"):
+        pending["values"] = sum(map(prod, entry["input_sizes"]))
+    members = members_of(group)
+    if 0 < len(members) < registry().get_world_size():
         pending["members"] = members
     return pending
-
-
-def _members(name: str, c10d: Any) -> List[int]:
-    for group, group_name in list(c10d._world.pg_names.items()):
-        if group_name == name:
-            return list(c10d.get_process_group_ranks(group))
-    return []

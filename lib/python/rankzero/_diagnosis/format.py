@@ -41,8 +41,12 @@ COUNTERS = (
     "waitMs",
     "compileMs",
     "finiteStep",
+    "watched",
+    "cuda",
+    "timeoutMs",
+    "left",
 )
-UNKNOWN_AT_START = ("finiteStep", "stepOffset", "stepAt", "firstStepAt")
+UNKNOWN_AT_START = ("finiteStep", "stepOffset", "stepAt", "firstStepAt", "timeoutMs")
 
 STEPS = COUNTERS.index("steps")
 """Optimizer steps that this process has completed, which is also the index of the step in progress."""
@@ -69,5 +73,13 @@ LOGGING = COUNTERS.index("logging")
 EXITED = COUNTERS.index("exited")
 FINITE_STEP = COUNTERS.index("finiteStep")
 """The last step whose local gradient was finite. It stops once the parameters are not."""
+WATCHED = COUNTERS.index("watched")
+"""1 once a parameter is checked for NaNs."""
+CUDA = COUNTERS.index("cuda")
+"""1 once the process has initialized CUDA."""
+TIMEOUT_MS = COUNTERS.index("timeoutMs")
+"""The shortest timeout of its process groups."""
+LEFT = COUNTERS.index("left")
+"""1 once the process has left this probe's run, and goes on. The probe then counts as ended."""
 TOTALS = COUNTERS.index("wallMs")
 """The first of six totals over all timing samples, in the order of a sample's columns."""

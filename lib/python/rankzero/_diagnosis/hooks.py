@@ -5,8 +5,10 @@ from contextlib import suppress
 from typing import Any, Callable, Optional, Tuple
 
 from .._base.patches import replace
-from . import format
+from . import flight_recorder, format
+from .gpu import watch_streams
 from .imports import when_imported
+from .loader_workers import watch_workers
 from .patching import FAILED, Patcher, drop_frame
 from .probe import Probe
 from .training import Training, compiled_step
@@ -53,16 +55,7 @@ METHODS = (
     ("timing", "torch._C", "Future", "wait", "enter_wait", "leave_wait"),
     ("timing", *DDP, "__init__", "enter_ddp_init", "leave_ddp_init"),
     ("timing", *DDP, "_pre_forward", "enter_ddp", "leave_ddp"),
-    (
-        "timing",
-        "torch.distributed._functional_collectives",
-        "AsyncCollectiveTensor",
-        "trigger_wait",
-        "enter_wait",
-        "leave_wait",
-    ),
-    ("timing", FSDP + "_fsdp_param_group", "FSDPParamGroup", "wait_for_unshard", "enter_fsdp", "leave_wait"),
-    ("timing", FSDP + "_fsdp_param_group", "FSDPParamGroup", "finalize_backward", "enter_wait", "leave_wait"),
+    ("timing", FSDP + "_fsdp_param_group", "FSDPParamGroup", "wait_for_unshard", "enter_fsdp", None),
     (
         "compilation",
         "torch._dynamo.callback",
@@ -80,6 +73,24 @@ METHODS = (
         None,
     ),
 )
+STREAM_WAIT = ("enter_stream_wait", "leave_stream_wait")
+CUDA_METHODS = (
+    # Whatever a library calls to make a stream or the host wait for another stream ends in one of these.
+    ("timing", "torch.cuda", "Stream", "wait_event", *STREAM_WAIT),
+    ("timing", "torch.cuda", "Stream", "synchronize", *STREAM_WAIT),
+    ("timing", "torch.cuda", "Event", "wait", *STREAM_WAIT),
+    ("timing", "torch.cuda", "Event", "synchronize", *STREAM_WAIT),
+    ("timing", "torch", "_C", "_cuda_synchronize", *STREAM_WAIT),
+    ("timing", "torch.cuda", "CUDAGraph", "capture_begin", "enter_capture_begin", "leave_capture_begin"),
+    ("timing", "torch.cuda", "CUDAGraph", "capture_end", "enter_capture_end", "leave_capture_end"),
+    ("timing", "torch.cuda", "CUDAGraph", "replay", "enter_replay", "leave_replay"),
+)
+"""Like METHODS. They are wrapped when the process initializes CUDA."""
+ACCELERATOR_SYNCHRONIZE = ("timing", "torch", "_C", "_accelerator_synchronizeDevice", *STREAM_WAIT)
+WAIT_OPERATORS = ("wait_tensor", "wait_tensors")
+"""Where DTensor and compiled graphs wait for their collectives, in the versions that have them."""
+
+Observers = Tuple[Callable[[Any], Optional[Training]], Callable[[Optional[Training], Any], None]]
 
 
 class TorchHooks:
@@ -94,7 +105,7 @@ class TorchHooks:
         self._torch, self._on_group, self._on_step = torch, on_group, on_step
         self._logged_step = logged_step
         self._training: Optional[Training] = None
-        self._has_stepped = self._has_methods = False
+        self._has_stepped = self._has_methods = self._has_cuda = False
         self._problem: Optional[Exception] = None
         try:
             self._patcher = Patcher(torch)
@@ -103,6 +114,8 @@ class TorchHooks:
                 self._watch_groups(torch.distributed)
         except Exception as error:
             self._problem = error
+        with suppress(Exception):  # A hang then names the DataLoader, but not its worker's line.
+            watch_workers()
 
     def attach(self, probe: Probe) -> None:
         if self._training is not None:
@@ -114,10 +127,19 @@ class TorchHooks:
         if not self._has_methods:
             self._has_methods = True
             self._wrap_methods()
+        if self._has_cuda:
+            self._training.use_cuda()
         probe.fire("torch", self._torch)
         if self._torch.distributed.is_available() and self._torch.distributed.is_initialized():
             probe.counters[format.GROUP] = format.GROUP_READY
-            probe.fire("group")
+            self._announce_group(probe)
+
+    def _announce_group(self, probe: Probe) -> None:
+        probe.fire("group")
+        with suppress(Exception):
+            reason = flight_recorder.why_off(self._torch)
+            if reason is not None and self._torch.distributed.get_world_size() > 1:
+                probe.disable("flight_recorder", reason)
 
     def detach(self) -> None:
         self._training, self._has_stepped, compiled_step.optimizer = None, False, None
@@ -133,10 +155,49 @@ class TorchHooks:
         for row in (*METHODS, *collectives):
             if is_distributed or row[0] != "timing":
                 self._wrap_method(*row)
+        when_imported("torch.distributed._functional_collectives", self._wrap_operators)
+        try:
+            self._torch.cuda._lazy_call(self._wrap_cuda)
+        except Exception as error:
+            self._disable("gpu", error)
+
+    def _wrap_operators(self, _: Any) -> None:
+        try:
+            for name in WAIT_OPERATORS:
+                packet = getattr(self._torch.ops._c10d_functional, name, None)
+                if packet is not None:
+                    self._patcher.surround_operator(
+                        packet, *self._observers("timing", "enter_wait", "leave_wait")
+                    )
+        except Exception as error:
+            self._disable("timing", error)
+
+    def _wrap_cuda(self) -> None:
+        """An exception would make the initialization of CUDA fail."""
+        try:
+            self._has_cuda = True
+            if self._training is not None:
+                self._training.use_cuda()
+            for row in CUDA_METHODS:
+                self._wrap_method(*row)
+            if hasattr(self._torch._C, ACCELERATOR_SYNCHRONIZE[3]):
+                self._wrap_method(*ACCELERATOR_SYNCHRONIZE)
+            watch_streams(self._torch, self._patcher)
+        except Exception as error:
+            self._disable("gpu", error)
 
     def _wrap_method(
         self, check: str, module: str, owner: str, name: str, enter: str, leave: Optional[str]
     ) -> None:
+        def install(loaded: Any) -> None:
+            try:
+                self._patcher.surround(getattr(loaded, owner), name, *self._observers(check, enter, leave))
+            except Exception as error:
+                self._disable(check, error)
+
+        when_imported(module, install)
+
+    def _observers(self, check: str, enter: str, leave: Optional[str]) -> Observers:
         on_enter, on_leave = getattr(Training, enter), leave and getattr(Training, leave)
 
         def before(target: Any) -> Optional[Training]:
@@ -158,13 +219,7 @@ class TorchHooks:
             except Exception as error:
                 self._disable(check, error)
 
-        def install(loaded: Any) -> None:
-            try:
-                self._patcher.surround(getattr(loaded, owner), name, before, after)
-            except Exception as error:
-                self._disable(check, error)
-
-        when_imported(module, install)
+        return before, after
 
     def _disable(self, check: str, error: Exception) -> None:
         if self._training is not None:
@@ -187,8 +242,9 @@ class TorchHooks:
                 self._has_stepped = True
                 self._disable("timing", error)
 
-        self._patcher.hide(after_step)
-        sys.modules["torch.optim.optimizer"].register_optimizer_step_post_hook(after_step)
+        sys.modules["torch.optim.optimizer"].register_optimizer_step_post_hook(
+            self._patcher.shield(after_step)
+        )
 
     def _watch_groups(self, dist: Any) -> None:
         init, destroy = dist.init_process_group, dist.destroy_process_group
@@ -196,6 +252,8 @@ class TorchHooks:
         def init_process_group(*args: Any, **kwargs: Any) -> Any:
             given = {**dict(zip(("backend", "init_method", "timeout", "world_size", "rank"), args)), **kwargs}
             self._set_group(format.GROUP_JOINING, lambda: (int(given["rank"]), int(given["world_size"])))
+            with suppress(Exception):
+                flight_recorder.turn_on(self._torch)
             result = FAILED
             try:
                 result = init(*args, **kwargs)
@@ -207,7 +265,7 @@ class TorchHooks:
                 if dist.is_initialized():
                     self._set_group(format.GROUP_READY, lambda: (dist.get_rank(), dist.get_world_size()))
                 if result is not FAILED and self._training is not None:
-                    self._training.probe.fire("group")
+                    self._announce_group(self._training.probe)
 
         def destroy_process_group(*args: Any, **kwargs: Any) -> Any:
             group = args[0] if args else kwargs.get("group")

@@ -55,6 +55,15 @@ def from_origin(origin: Mapping[str, Any], env: Mapping[str, str]) -> Fields:
     }
 
 
+def of_new_group(known: Mapping[str, Any], group: Tuple[int, int]) -> Optional[Fields]:
+    """What changes when a process that `init()` took for a whole job becomes a rank. None if nothing does."""
+    rank, world_size = group
+    is_whole_job = known["worldSize"] == 1 and known["role"] == DEFAULT_ROLE and not known["pool"]
+    if not is_whole_job or not 0 <= rank < world_size or world_size == 1:
+        return None
+    return {"rank": rank, "worldSize": world_size, **_launch(os.environ)}
+
+
 def of_process() -> Fields:
     """The fields that stay the same for the life of a probe."""
     facts = read_facts()

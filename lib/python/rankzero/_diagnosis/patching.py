@@ -1,9 +1,12 @@
 """Wraps PyTorch functions so that Dynamo, pybind11 and tracebacks behave as they do without the wrapper."""
 
 from types import CodeType
-from typing import Any, Callable
+from typing import Any, Callable, List
 
 from .._base.patches import replace
+from .probe import Probe
+
+NOTHING: Any = object()
 
 
 class Patcher:
@@ -32,21 +35,41 @@ class Patcher:
             else:
                 frames.skip_code(code)
 
+    def shield(self, function: Callable[..., Any]) -> Callable[..., Any]:
+        """Hides a function with all that it calls, also in versions of PyTorch that cannot skip callees."""
+        self.hide(function)
+        if hasattr(self._frames, "set_code_exec_strategy"):
+            return function
+        set_eval_frame, is_traced = self._frames.set_eval_frame, self.is_traced
+
+        def shielded(*args: Any) -> Any:
+            if is_traced():
+                return function(*args)
+            previous = set_eval_frame(None)
+            try:
+                return function(*args)
+            finally:
+                set_eval_frame(previous)
+
+        self.hide(shielded)
+        return shielded
+
     def surround(
         self, owner: Any, name: str, before: Callable[[Any], Any], after: Callable[[Any, Any], None]
     ) -> None:
-        """Calls `before(self)` and `after(token, result)` around a method. Neither may raise.
+        """Calls `before(self)` and `after(token, result)` around a method or function. Neither may raise.
 
         `token` is what `before` returned. `result` is FAILED if the method raised.
         """
         original, is_traced = getattr(owner, name), self.is_traced
+        before, after = self.shield(before), self.shield(after)
 
-        def wrapper(self: Any, *args: Any, **kwargs: Any) -> Any:
+        def wrapper(self: Any = NOTHING, *args: Any, **kwargs: Any) -> Any:
             if is_traced():
-                return original(self, *args, **kwargs)
+                return original(**kwargs) if self is NOTHING else original(self, *args, **kwargs)
             token, result = before(self), FAILED
             try:
-                result = original(self, *args, **kwargs)
+                result = original(**kwargs) if self is NOTHING else original(self, *args, **kwargs)
                 return result
             except BaseException as error:
                 drop_frame(error)
@@ -58,8 +81,56 @@ class Patcher:
         # the calling frame. With another name, a Python subclass of ProcessGroup would recurse forever.
         wrapper.__code__ = wrapper.__code__.replace(co_name=name)
         self.hide(wrapper, callees=False)
-        self.hide(before, after, drop_frame)
+        self.hide(drop_frame)
         replace(owner, name, wrapper)
+
+    def surround_operator(
+        self, packet: Any, before: Callable[[Any], Any], after: Callable[[Any, Any], None]
+    ) -> None:
+        """Like `surround`, for an operator of `torch.ops`, which compiled graphs call too."""
+
+        class Operator:
+            def __init__(self, native: Any) -> None:
+                self.native = native
+
+            def __call__(self, *args: Any, **kwargs: Any) -> Any:
+                return self.native(*args, **kwargs)
+
+            # PyTorch's tables are keyed by this hash.
+            def __hash__(self) -> int:
+                return hash(self.native)
+
+            def __getattr__(self, name: str) -> Any:
+                return getattr(object.__getattribute__(self, "native"), name)
+
+        self.hide(Operator.__call__, callees=False)
+        self.surround(Operator, "__call__", before, after)
+        for each in (packet.default, packet):
+            each._op = Operator(each._op)
+
+
+class GradientHooks:
+    """The hooks of one check on parameters. They are removed with the probe, and keep no tensor alive."""
+
+    def __init__(self, torch: Any, probe: Probe) -> None:
+        self._torch = torch
+        self._handles: List[Any] = []
+        probe.on("close", self._remove)
+
+    def add(self, parameter: Any, hook: Any, state: object) -> None:
+        hook.owner, hook.state = self, state
+        self._handles = [each for each in self._handles if each.hooks_dict_ref() is not None]
+        # Otherwise, pickling the parameter would warn that the hook is left out.
+        self._handles.append(parameter.register_hook(self._torch.utils.hooks.unserializable_hook(hook)))
+
+    def state_of(self, parameter: Any) -> Any:
+        """None without a hook. Scripts may create a new optimizer for the same parameters in every epoch."""
+        hooks = (parameter._backward_hooks or {}).values()
+        return next((hook.state for hook in hooks if getattr(hook, "owner", None) is self), None)
+
+    def _remove(self) -> None:
+        while self._handles:
+            self._handles.pop().remove()
 
 
 FAILED: Any = object()

@@ -19,7 +19,10 @@ EVENTS = {
     "batch": "(batch): a DataLoader has returned a batch.",
     "inputs": "(inputs): DistributedDataParallel is about to call its model with (args, kwargs).",
     "step": "(optimizer): a step has ended. `Probe.step` is still that step.",
-    "exit": "(): the interpreter is exiting.",
+    "other_step": "(optimizer): an optimizer whose steps are not counted has stepped.",
+    "stack": "(record, may_query): in another thread, the blocked main thread's stack is being described.",
+    "failure": "(): the process ends its run as failed.",
+    "exit": "(): the interpreter is exiting, or the process has left the probe's run.",
     "before_fork": "(): the process is about to fork. Python 3.12 warns if a thread is running then.",
     "after_fork": "(): in the parent, after a fork.",
     "close": "(): in a forked child, or when the probe is withdrawn. Release descriptors and handlers.",
@@ -38,6 +41,8 @@ class Probe:
         self.counters: Any = self._files.counters
         """Indexed by the constants of format.py."""
         self.is_closed = False
+        self.is_capturing = False
+        """A CUDA graph is being captured, which a query from any thread would invalidate."""
         self.disabled: Set[str] = set()
         self._callbacks: Dict[str, List[Tuple[str, Callback]]] = {event: [] for event in EVENTS}
 

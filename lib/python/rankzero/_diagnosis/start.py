@@ -10,23 +10,27 @@ import os
 import sys
 from contextlib import suppress
 from importlib import import_module
-from typing import Any, Callable, Mapping, Optional, Tuple
+from typing import TYPE_CHECKING, Any, Callable, Mapping, Optional, Tuple
 
 from . import format, identity
 from .boot import MARK, read_mark, signature
 from .children import watch_children
 from .files import read_counters, remove_directory
-from .hooks import TorchHooks
 from .imports import when_imported
 from .probe import Probe
+
+if TYPE_CHECKING:
+    from .hooks import TorchHooks
 
 PLUGINS = ("crash", "hang", "numerics")
 """Modules with an `install(probe)` function."""
 
 _probe: Optional[Probe] = None
-_hooks: Optional[TorchHooks] = None
+_hooks: Optional["TorchHooks"] = None
 _logged_step: Optional[Callable[[], int]] = None
-_has_handlers = False
+_has_handlers = _has_warned = False
+_has_left_a_run = False
+"""From then on, the process has a probe only while one of its runs is open."""
 
 
 def current() -> Optional[Probe]:
@@ -40,7 +44,7 @@ def at_startup() -> None:
     if pid == str(os.getpid()):  # The process has replaced its program with exec.
         del os.environ[MARK]
         _withdraw(directory)
-    if identity.is_launcher() or _ancestor_has(format.GROUP, format.STEPS):
+    if identity.is_launcher() or _ancestor_trains():
         return
     fields, is_launched = identity.from_environment()
     if is_launched:
@@ -56,15 +60,42 @@ def join(origin: Mapping[str, Any], env: Mapping[str, str], logged_step: Callabl
         logged_step: Returns the step of the script's last `log()` call, or -1.
     """
     global _logged_step
+    if _probe is not None and _probe.counters[format.LOGGING]:
+        _leave_run(_probe)
     _logged_step = logged_step
     _begin(identity.from_origin(origin, env), env).counters[format.LOGGING] = 1
     when_imported("torch", watch)
+
+
+def end_run(journal: str, has_failed: bool) -> None:
+    """Called before the script ends a run. The first run is also the job's, so it keeps its probe.
+
+    Args:
+        journal: The instance of the run's journal.
+        has_failed: Whether the run ends with an error.
+    """
+    probe = _probe
+    if probe is not None and probe.identity.get("journal") == journal:
+        if has_failed:
+            probe.fire("failure")
+        if _has_left_a_run:
+            _leave_run(probe)
+
+
+def _leave_run(probe: Probe) -> None:
+    global _has_left_a_run
+    _has_left_a_run = True
+    _mark_exit(probe)
+    probe.counters[format.LEFT] = 1
+    _close()
 
 
 def watch(torch: Any) -> None:
     """Installs the hooks that notice when a process with PyTorch becomes a rank."""
     global _hooks
     if _hooks is None:
+        from .hooks import TorchHooks  # Processes without PyTorch start without it.
+
         _hooks = TorchHooks(torch, _on_group, _on_step, lambda: _logged_step() if _logged_step else -1)
         watch_children(_shm_directory(os.environ))
     if _probe is not None:
@@ -73,31 +104,46 @@ def watch(torch: Any) -> None:
 
 def _on_group(group: Optional[Tuple[int, int]]) -> None:
     # The child of a training rank may have a group of its own, as that of an asynchronous checkpoint has.
-    if _probe is None and _ancestor_has(format.GROUP, format.STEPS):
+    if _probe is None and _ancestor_trains():
         return
     if _probe is None or not _probe.counters[format.LOGGING]:
         _begin_under_supervisor(group)
+    elif group is not None:
+        # A script may log before it starts the other ranks, as under Lightning.
+        fields = identity.of_new_group(_probe.identity, group)
+        if fields is not None:
+            _probe.identify({**_probe.identity, **fields})
 
 
 def _on_step() -> None:
-    if _probe is None and _ancestor_has(format.GROUP, format.STEPS, format.LOGGING):
+    if _probe is None and _ancestor_is_rank():
         return
     if _probe is None or not os.path.isdir(_probe.directory):
         _begin_under_supervisor(None)
 
 
 def _begin_under_supervisor(group: Optional[Tuple[int, int]]) -> None:
-    if "RANKZERO_MEETING" in os.environ:
+    if "RANKZERO_MEETING" in os.environ and not _has_left_a_run:
         _begin(identity.from_environment(group)[0], os.environ)
 
 
-def _ancestor_has(*counters: int) -> bool:
-    """Whether the probe of an ancestor in this job has one of these counters set."""
+def _ancestor_counters() -> Tuple[float, ...]:
+    """Those of the probe of an ancestor in this job. Empty if there is none."""
     pid, inherited, directory = read_mark()
     if not directory or pid == str(os.getpid()) or inherited.split(",")[0] != signature().split(",")[0]:
-        return False
-    values = read_counters(directory)
-    return bool(values) and any(values[index] for index in counters)
+        return ()
+    return read_counters(directory)
+
+
+def _ancestor_trains() -> bool:
+    """One that is still joining its group may be waiting for this very process, as under Lightning."""
+    values = _ancestor_counters()
+    return bool(values and (values[format.STEPS] or values[format.GROUP] > format.GROUP_JOINING))
+
+
+def _ancestor_is_rank() -> bool:
+    values = _ancestor_counters()
+    return bool(values) and any(values[index] for index in (format.GROUP, format.STEPS, format.LOGGING))
 
 
 def _withdraw(directory: str) -> None:
@@ -114,11 +160,18 @@ def _begin(fields: identity.Fields, env: Mapping[str, str]) -> Probe:
         process = {name: _probe.identity[name] for name in identity.of_process()}
         _probe.identify({**process, **fields})
         return _probe
-    _, inherited, directory = read_mark()
+    pid, inherited, directory = read_mark()
     is_same_job = inherited.split(",")[0] == signature().split(",")[0]
-    if is_same_job and not _ancestor_has(format.GROUP, format.STEPS, format.LOGGING):
+    has_parent = _ancestor_is_rank()
+    if is_same_job and not has_parent and pid != str(os.getpid()):
         _withdraw(directory)
-    _probe = probe = Probe(_shm_directory(env), {**identity.of_process(), **fields})
+    try:
+        _probe = probe = Probe(_shm_directory(env), {**identity.of_process(), **fields})
+    except OSError as error:
+        _warn(fields, error)
+        raise
+    if has_parent:
+        probe.emit("parent", id=os.path.basename(directory)[: -len(format.SUFFIX)])
     os.environ[MARK] = "%d|%s|%s" % (os.getpid(), signature(), probe.directory)
     _install_handlers()
     for name in PLUGINS:
@@ -129,6 +182,18 @@ def _begin(fields: identity.Fields, env: Mapping[str, str]) -> Probe:
     if _hooks is not None:
         _hooks.attach(probe)
     return probe
+
+
+def _warn(fields: identity.Fields, error: OSError) -> None:
+    """Once per node. Without PyTorch, little is lost, and the logger reports its own storage."""
+    global _has_warned
+    if not _has_warned and "torch" in sys.modules and not fields.get("localRank"):
+        _has_warned = True
+        print(
+            "rankzero: diagnosis is off on this node, because it cannot write to shared memory (%s). "
+            "Free some, or set RANKZERO_SHM_DIR." % error,
+            file=sys.stderr,
+        )
 
 
 def _shm_directory(env: Mapping[str, str]) -> str:
@@ -144,8 +209,14 @@ def _install_handlers() -> None:
         os.register_at_fork(
             before=lambda: _fire("before_fork"),
             after_in_parent=lambda: _fire("after_fork"),
-            after_in_child=_close,
+            after_in_child=_in_child,
         )
+
+
+def _in_child() -> None:
+    global _has_left_a_run
+    _has_left_a_run = False
+    _close()
 
 
 def _fire(event: str) -> None:

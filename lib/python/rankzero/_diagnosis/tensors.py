@@ -18,7 +18,7 @@ class Readings:
     def read(self, scalars: Sequence[Any], callback: Callable[[Numbers], None]) -> None:
         """Passes the values to `callback`, with None for one that is missing or cannot be read."""
         if len(self._pending) < READINGS_PENDING_MAX:
-            self._pending.append(([None if each is None else _begin(each) for each in scalars], callback))
+            self._pending.append(([begin_reading(each) for each in scalars], callback))
         self.poll()
 
     @property
@@ -34,8 +34,9 @@ class Readings:
             callback([each.read(0)[0] if isinstance(each, Arriving) else each for each in values])
 
 
-def _begin(scalar: Any) -> Any:
-    if isinstance(scalar, float):
+def begin_reading(scalar: Any) -> Any:
+    """Starts the copy of a scalar, so that the tensor need not be kept."""
+    if scalar is None or isinstance(scalar, (float, Arriving)):
         return scalar
     return scalar.item() if scalar.is_cpu else copy_of(scalar)
 

@@ -5,6 +5,7 @@ Compute is the remainder. This module does not depend on PyTorch.
 """
 
 import time
+from contextlib import suppress
 from typing import Any, Callable, List, Optional
 
 from . import format
@@ -14,6 +15,8 @@ from .probe import Probe
 
 Sample = List[float]
 """First step, number of steps, and the seconds of wall time, data, GC, compute, waiting and compilation."""
+DATA, GC, COMPUTE, WAIT, COMPILE, STREAM = range(6)
+"""The phases of a device. STREAM is a wait for another stream, which is part of WAIT in a sample."""
 
 
 class Phase:
@@ -22,10 +25,10 @@ class Phase:
     Its clock excludes GC and finished phases.
     """
 
-    __slots__ = ("_begun", "_counters", "_flag", "_gc", "_now", "_timer", "depth", "seconds")
+    __slots__ = ("_begun", "_counters", "_flag", "_gc", "_now", "_phase", "_timer", "depth", "seconds")
 
-    def __init__(self, timer: "StepTimer", flag: int) -> None:
-        self._timer, self._flag = timer, flag
+    def __init__(self, timer: "StepTimer", flag: int, phase: int) -> None:
+        self._timer, self._flag, self._phase = timer, flag, phase
         self._counters, self._now, self._gc = timer.counters, timer.now, timer.gc_seconds
         self.seconds = self._begun = 0.0
         self.depth = 0
@@ -35,15 +38,20 @@ class Phase:
         if self.depth == 1:
             self._counters[self._flag] = 1.0
             self._begun = self._now() - self._timer.claimed - self._gc[0]
+            if self._timer.marks is not None:
+                self._timer.marks.enter(self._phase)
 
     def leave(self) -> None:
-        if self.depth == 1:
+        if self.depth:
+            self.depth -= 1
+            if self.depth:
+                return
             seconds = self._now() - self._timer.claimed - self._gc[0] - self._begun
             self.seconds += seconds
             self._timer.claimed += seconds
             self._counters[self._flag] = 0.0
-        if self.depth:
-            self.depth -= 1
+            if self._timer.marks is not None:
+                self._timer.marks.leave(self._phase)
 
     def abandon(self) -> None:
         """Forgets a call whose end was not seen, because an exception skipped it."""
@@ -58,31 +66,34 @@ class StepTimer:
         self.gc_seconds = self._gc.seconds
         self.claimed = 0.0
         """Seconds in all phases so far."""
-        self.data = Phase(self, format.LOADING)
-        self.wait = Phase(self, format.WAITING)
-        self.compile = Phase(self, format.COMPILING)
+        self.data = Phase(self, format.LOADING, DATA)
+        self.wait = Phase(self, format.WAITING, WAIT)
+        self.compile = Phase(self, format.COMPILING, COMPILE)
         self.device: Any = None
         """A `CudaClock`, if the model is on a GPU."""
+        self.marks: Any = None
+        """What is told of each phase: that clock, or the graph that is being captured."""
         self._ended: Optional[float] = None
         self._gc_before = self._flushed = 0.0
         self._samples: List[Sample] = []
-        probe.on("exit", self.flush)
-        probe.on("destroy", self.flush)
+        probe.on("exit", self._flush_all)
+        probe.on("destroy", self._flush_all)
         probe.on("close", self._gc.close)
+        probe.on("close", self.stop)
 
     def end_step(self) -> None:
         """Takes the sample of the current step. The first step has none, since its start is unknown."""
         now, gc_total = self.now(), self.gc_seconds[0]
-        sample = None
+        sample, step = None, int(self.counters[format.STEPS])
         if self._ended is not None:
             wall, gc = now - self._ended, gc_total - self._gc_before
             data, wait, compiling = self.data.seconds, self.wait.seconds, self.compile.seconds
-            rest, step = wall - data - gc - wait - compiling, int(self.counters[format.STEPS])
+            rest = wall - data - gc - wait - compiling
             sample = [step, 1, wall, data, gc, rest if rest > 0.0 else 0.0, wait, compiling]
         self._ended, self._gc_before = now, gc_total
         self.data.seconds = self.wait.seconds = self.compile.seconds = 0.0
         if self.device is not None:
-            for finished in self.device.end_step(sample):
+            for finished in self.device.end_step(step, is_whole=sample is not None):
                 self._add(finished)
         elif sample is not None:
             self._add(sample)
@@ -93,6 +104,18 @@ class StepTimer:
     def skip_step(self) -> None:
         """Takes no sample of the current step."""
         self._ended = None
+
+    def stop(self) -> None:
+        """Records no further events."""
+        if self.device is not None:
+            self.device.close()
+
+    def _flush_all(self) -> None:
+        if self.device is not None and not self._probe.is_capturing:
+            with suppress(RuntimeError):  # The script reports a device that has failed.
+                for finished in self.device.collect():
+                    self._add(finished)
+        self.flush()
 
     def _add(self, sample: Sample) -> None:
         last = self._samples[-1] if self._samples else None

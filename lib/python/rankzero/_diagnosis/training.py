@@ -5,14 +5,19 @@ Most of this runs in every step with cold CPU caches, where each Python call cos
 
 import time
 from threading import get_ident
-from typing import Any, Callable, List
+from typing import Any, Callable, Dict, List, Optional
 from weakref import WeakKeyDictionary, WeakSet, ref
 
+from .._base.optimizer_steps import OptimizerSteps
 from . import format
-from .cuda_clock import CudaClock
+from .ddp_buckets import BucketWaits
+from .gpu import Gpu
 from .limits import OPTIMIZER_SWITCH_STEPS
-from .patching import FAILED, Patcher
+from .listener import FRAMES_MAX
+from .loader_workers import awaited_stack
+from .patching import FAILED, GradientHooks, Patcher
 from .probe import Probe
+from .process_groups import shortest_timeout_ms
 from .timing import StepAnchor, StepTimer
 
 
@@ -48,15 +53,35 @@ class Training:
         self._last_model: Callable[[], Any] = lambda: None
         self._wrapping: Callable[[], Any] = lambda: None
         """The DDP model whose constructor is running."""
+        self._hooks = GradientHooks(torch, probe)
+        self._calls = OptimizerSteps()
+        self._batches: Any = None
+        """The iterator of the DataLoader that the training thread is in."""
+        self._gpu: Optional[Gpu] = None
+        self._buckets: Optional[BucketWaits] = None
+        self._replayed: Any = None
         patcher.hide(self._begin_reduction, self._end_reduction)
+        probe.on("stack", self._add_worker_stack)
 
-    def enter_data(self, _: Any) -> bool:
+    def use_cuda(self) -> None:
+        if self._gpu is None:
+            self._gpu = Gpu(self._torch, self.probe, self._timer)
+            self._buckets = BucketWaits(self._torch, self.probe, self._patcher, self._timer)
+
+    def _add_worker_stack(self, record: Dict[str, Any], _: bool) -> None:
+        if self._batches is not None:
+            frames = record["frames"] + awaited_stack(self.probe.directory, self._batches)
+            record["frames"] = frames[-FRAMES_MAX:]
+
+    def enter_data(self, batches: Any) -> bool:
         if get_ident() == self._thread:
+            self._batches = batches
             self._timer.data.enter()
         return True
 
     def leave_data(self, batch: Any) -> None:
         if get_ident() == self._thread:
+            self._batches = None
             self._timer.data.leave()
         if batch is not FAILED:
             self._counters[format.BATCHES] += 1
@@ -67,10 +92,7 @@ class Training:
     def enter_wait(self, _: Any = None) -> bool:
         if get_ident() != self._thread and not self._is_training_thread():
             return False
-        timer = self._timer
-        if timer.device is not None and timer.wait.depth == 0:
-            timer.device.mark_wait()
-        timer.wait.enter()
+        self._timer.wait.enter()
         return True
 
     def leave_wait(self, _: Any = None) -> None:
@@ -78,8 +100,39 @@ class Training:
         timer.wait.leave()
         if timer.wait.depth == 0:
             self._counters[format.COLLECTIVES] += 1
-            if timer.device is not None:
-                timer.device.mark_wait()
+
+    def enter_stream_wait(self, _: Any) -> bool:
+        return self._gpu is not None and self._is_training_thread() and self._gpu.enter_stream_wait()
+
+    def leave_stream_wait(self, _: Any) -> None:
+        if self._gpu is not None:
+            self._gpu.leave_stream_wait()
+
+    def enter_capture_begin(self, graph: Any) -> bool:
+        if self._gpu is not None:
+            self._gpu.begin_capture(graph)
+        return True
+
+    def leave_capture_begin(self, result: Any) -> None:
+        if result is FAILED:
+            self.leave_capture_end(result)
+
+    def enter_capture_end(self, _: Any) -> bool:
+        return True
+
+    def leave_capture_end(self, _: Any) -> None:
+        if self._gpu is not None:
+            self._gpu.end_capture()
+
+    def enter_replay(self, graph: Any) -> bool:
+        self._replayed = None if self._gpu is None else self._gpu.replay(graph)
+        return self._replayed is not None
+
+    def leave_replay(self, result: Any) -> None:
+        """A replay is a step of each optimizer that stepped during the capture."""
+        for optimizer in [] if result is FAILED else [each() for each in self._replayed.optimizers]:
+            if optimizer is not None:
+                self.after_step(optimizer)
 
     def enter_ddp_init(self, model: Any) -> bool:
         if not self.enter_wait():
@@ -114,12 +167,11 @@ class Training:
         self.leave_wait()
         self.probe.fire("inputs", inputs)
 
-    def enter_fsdp(self, group: Any) -> bool:
+    def enter_fsdp(self, group: Any) -> None:
         if group not in self._fsdp_groups:
             self._fsdp_groups.add(group)
             self.probe.fire("sharded", group)
         self._counters[format.FORWARDS] += 1
-        return self.enter_wait()
 
     def enter_compile(self, _: Any) -> None:
         self._timer.compile.enter()
@@ -138,14 +190,14 @@ class Training:
                 if compiled_step.optimizer is not None:
                     self.after_compiled_step()
                 self._counters[format.BACKWARDS] += is_first
+                self._calls.seen.clear()
                 if is_reduced:
                     queue(self._begin_reduction)
             except Exception as error:
                 probe.disable("timing", error)
 
         self._patcher.hide(on_gradient)
-        # Otherwise, pickling the parameter would warn that the hook is left out.
-        parameter.register_hook(self._torch.utils.hooks.unserializable_hook(on_gradient))
+        self._hooks.add(parameter, on_gradient, True)
 
     def _begin_reduction(self) -> None:
         """Runs when all local gradients are computed.
@@ -154,6 +206,8 @@ class Training:
         the last gradient, so it runs after this one and before the one that is queued here.
         """
         try:
+            if self._buckets is not None:
+                self._buckets.end_backward()
             if self.enter_wait():
                 self._torch.autograd.Variable._execution_engine.queue_callback(self._end_reduction)
         except Exception as error:
@@ -175,7 +229,11 @@ class Training:
         return get_ident() == self._thread or self._torch._C._current_graph_task_id() >= 0
 
     def after_step(self, optimizer: Any) -> None:
+        if self._gpu is not None and self._timer.marks is not None and self._gpu.captures_step(optimizer):
+            return
         if optimizer is not self._main() and not self._becomes_main(optimizer):
+            return self.probe.fire("other_step", optimizer)
+        if not self._calls.begins_step(optimizer):
             return
         counters, timer = self._counters, self._timer
         if get_ident() != self._thread and not self._is_training_thread():
@@ -188,12 +246,18 @@ class Training:
             # With a wait that is not measured, a rank that waits would look slow.
             if "timing" not in self.probe.disabled:
                 timer.end_step()
+            else:
+                timer.stop()
         finally:
             self.probe.fire("step", optimizer)
             counters[format.STEP_AT] = now = 1000 * time.time()
-            if not counters[format.STEPS]:
-                counters[format.FIRST_STEP_AT] = now
-            counters[format.STEPS] += 1
+            step = int(counters[format.STEPS])
+            if not step & (step - 1):
+                if not step:
+                    counters[format.FIRST_STEP_AT] = now
+                # Again at powers of two, since trainers shorten it after their first steps.
+                counters[format.TIMEOUT_MS] = shortest_timeout_ms()
+            counters[format.STEPS] = step + 1
 
     def _becomes_main(self, optimizer: Any) -> bool:
         """The main optimizer is replaced when it is gone or idle, as after a warm-up phase."""
@@ -208,16 +272,11 @@ class Training:
         if seen[1] > 1:
             self._timer.skip_step()
         self._main = ref(optimizer)
-        parameters = (each for group in optimizer.param_groups for each in group["params"])
+        self._calls.seen.clear()
+        parameters = [each for group in optimizer.param_groups for each in group["params"]]
+        if self._gpu is not None:
+            self._gpu.start_clock(parameters[0] if parameters else None)
         first = next((each for each in parameters if each.requires_grad), None)
-        if first is not None and first.is_cuda and self._timer.device is None:
-            self._timer.device = CudaClock(self._torch.cuda, first.device)
-        if first is not None and not self._models and not _is_watched(first):
+        if first is not None and not self._models and self._hooks.state_of(first) is None:
             self._watch_gradient(first, is_first=True, is_reduced=False)
         return True
-
-
-def _is_watched(parameter: Any) -> bool:
-    """Scripts may create a new optimizer for the same parameters in every epoch."""
-    hooks = parameter._backward_hooks or {}
-    return any(getattr(hook, "__module__", "") == __name__ for hook in hooks.values())

@@ -5,19 +5,23 @@ step. Invariants: nothing is imported, computed or waited for that the loop does
 the script stay its own; whatever goes wrong here, it is switched off and the loop goes on. The loss and the
 gradients are not touched.
 
-A record belongs to the step that the script names next, so it is written when the following step ends.
+A record belongs to the step that the script names next, so it is written when the following step ends,
+or after the first step that finds its values back from the device.
 """
 import os
 import sys
+from collections import deque
 from time import perf_counter
-from typing import Any, Callable, Dict, Optional
+from typing import Any, Callable, Deque, Dict, Optional, Tuple
 from weakref import ref
 
 from .._base import active_run
-from .._base.device import never_free, without_stop
+from .._base.device import Arriving, never_free, without_stop
+from .._base.optimizer_steps import OptimizerSteps
 from .._base.patches import replace
 from .._base.values import replicated_tensor
 from .._journal import forks
+from . import diagnosis
 from .recorder import Recorder
 
 OPTIMIZERS = "torch.optim.optimizer"
@@ -67,6 +71,10 @@ class Auto:
         self._norm: Any = None
         self._look_at = 0.0
         self._waiting: Dict[str, Any] = {}
+        self._arriving: Deque[Tuple[int, Dict[str, Any]]] = deque()
+        """Records with their steps, from the first one that has a value still on the device."""
+        self._calls = OptimizerSteps()
+        self._is_off = False
         self._last = -1
         self._assumed = 0
         """The step at which a resumed run goes on, until the script names one."""
@@ -101,6 +109,20 @@ class Auto:
 
     def _after_step(self, optimizer: Any, *_: Any) -> None:
         """Some microseconds, between two steps of a script: hence no call that can be saved."""
+        if not forks.unforked[0]:
+            forks.check()
+        run = active_run.opened
+        lifecycle = getattr(run, "_lifecycle", None)
+        if lifecycle is None or lifecycle.autolog is not self or (self._is_off and run is self._run):
+            self._norm = None
+            return
+        if run is not self._run:
+            self._run, self._waiting, self._ended, self._last = run, {}, 0.0, -1
+            self._assumed = run._first_step
+            self._is_numbered = self._is_off = False
+            # The traceback of a failed trial keeps its optimizer alive.
+            self._optimizer = lambda: None
+            self._arriving.clear()
         seen = self._optimizer()
         if seen is not optimizer:
             if seen is not None:
@@ -108,20 +130,13 @@ class Auto:
             # The one before is gone, as in a script that trains one model after another.
             self._optimizer = ref(optimizer)
             self._ended = 0.0
-        if not forks.unforked[0]:
-            forks.check()
-        run = active_run.opened
-        lifecycle = getattr(run, "_lifecycle", None)
-        if lifecycle is None or lifecycle.autolog is not self:
-            return
-        if run is not self._run:
-            self._run, self._waiting, self._ended, self._last = run, {}, 0.0, -1
-            self._assumed = run._first_step
-            self._is_numbered = False
+            self._calls.seen.clear()
         now = perf_counter()
         try:
-            if self._waiting:
-                self.flush(run._recorder)
+            if not self._calls.begins_step(optimizer):
+                return
+            if self._waiting or self._arriving:
+                self.flush(run._recorder, is_last=False)
             if not self._ended and self._is_numbered:
                 self._last += 1  # The first step of an optimizer has no record, but it counts.
             elif self._ended and not self._is_numbered:
@@ -138,8 +153,10 @@ class Auto:
                     values["torch/lr"] = rate
                 if self._norm is not None or now > self._look_at:
                     self._add_seldom(values, now)
-        except Exception:
-            self._optimizer = lambda: self  # Of no optimizer: it is off.
+        except Exception as error:
+            self._is_off = True
+            if not diagnosis.report_off("automatic_metrics", error):
+                run._recorder.refusals.warn("the automatic torch/* metrics are off after %r" % error)
         self._ended, self._waited = now, 0.0
 
     def _add_seldom(self, values: Dict[str, Any], now: float) -> None:
@@ -157,32 +174,43 @@ class Auto:
 
     def leave(self) -> None:
         """In a forked child."""
-        if self._waiting:
-            never_free(self._waiting)
-            self._waiting = {}
+        if self._waiting or self._arriving:
+            never_free((self._waiting, self._arriving))
+            self._waiting, self._arriving = {}, deque()
 
     def rewind(self, recorder: Recorder) -> None:
         """Training goes back, and the count of steps with it."""
         self.flush(recorder)
         self._last, self._assumed, self._is_numbered = -1, 0, True
 
-    def flush(self, recorder: Recorder) -> None:
+    def flush(self, recorder: Recorder, is_last: bool = True) -> None:
         """The step is that of the script's last call; if it has not logged since, the one after the last."""
         if recorder.state is not self._run:
             return
         values, self._waiting = self._waiting, {}
-        if not values:
+        if not values and not self._arriving:
             return
         run: Any = recorder.state
         with recorder.lock:
             try:
                 run._exclusive = True
                 before = run._step
-                if self._assumed and before != self._assumed:
-                    # The script may go on from a checkpoint before the last step.
-                    self._last, self._assumed = self._last if before > self._assumed else -1, 0
-                self._last = before if before > self._last else self._last + 1
-                run._log(values, step=self._last)
+                if values:
+                    if self._assumed and before != self._assumed:
+                        # The script may go on from a checkpoint before the last step.
+                        self._last, self._assumed = self._last if before > self._assumed else -1, 0
+                    self._last = before if before > self._last else self._last + 1
+                    self._arriving.append((self._last, values))
+                while self._arriving and (is_last or _has_arrived(self._arriving[0][1])):
+                    step, values = self._arriving.popleft()
+                    run._log(values, step=step)
                 run._step = before
             finally:
                 run._exclusive = False
+
+
+def _has_arrived(values: Dict[str, Any]) -> bool:
+    for value in values.values():
+        if value.__class__ is not float and isinstance(value, Arriving) and not value.is_there():
+            return False
+    return True

@@ -20,12 +20,34 @@ def join(run: Any, origin: Mapping[str, Any], env: Mapping[str, str]) -> None:
         _start().join(origin, env, lambda: getattr(weak(), "_step", -1))
 
 
+def end_run(journal: str, has_failed: bool) -> None:
+    """Lets the probe of a run write its last records before the run's end is stored. Never raises."""
+    start = _loaded()
+    if start is not None:
+        with suppress(Exception):
+            start.end_run(journal, has_failed)
+
+
+def report_off(check: str, error: Exception) -> bool:
+    """Lists a check as off in the status, which also prints it once. False if the process has no probe."""
+    start = _loaded()
+    probe = None if start is None else start.current()
+    if probe is not None:
+        probe.disable(check, error)
+    return probe is not None
+
+
 def before_run_ends() -> None:
     """At exit, lets a probe that `init()` started write its last records. Never raises."""
     start = sys.modules.get(__name__.rsplit(".", 2)[0] + "._diagnosis.start")
     if start is not None:
         with suppress(Exception):
             start.before_run_ends()
+
+
+def _loaded() -> Any:
+    name = STARTED_BY_SUPERVISOR if STARTED_BY_SUPERVISOR in sys.modules else __name__
+    return sys.modules.get(name.rsplit(".", 2)[0] + "._diagnosis.start")
 
 
 def _start() -> Any:

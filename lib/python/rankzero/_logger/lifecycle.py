@@ -18,7 +18,7 @@ from .._base.messages import say_line
 from .._base.values import cut_text
 from .._journal import forks
 from .._journal.writer import now_ms
-from . import ended_runs, sigterm
+from . import diagnosis, ended_runs, sigterm
 from .agent import AgentKeeper
 from .attachments import Attachments
 from .flush import Delivery, wait_later
@@ -254,6 +254,8 @@ class Lifecycle:
             return
         if self.autolog is not None and not self._ending:
             self.autolog.flush(recorder)
+        if not at_exit and not self._ending:
+            diagnosis.end_run(self._journal.instance, bool(self._exit) or self._error is not None)
         self._journal.look(last=True)
         if pending.deadline == FOREVER:
             pending.deadline = monotonic() + self.facts.exit_timeout_ms / 1000

@@ -1,8 +1,8 @@
 """Calls of log() whose values a device is still computing. Their records are written when the values arrive.
 
-All pending calls have the same step and no metric in common. A call with another step, or with one of their
-metrics, is written after them, so each metric keeps the order of its calls. The journal's header has the
-number of pending points, which count as lost if the process is killed.
+The script's pending calls have the same step and no metric in common. A call with another step, or with one
+of their metrics, is written after them, so each metric keeps the order of its calls. The journal's header has
+the number of pending points, which count as lost if the process is killed.
 """
 from time import monotonic, sleep
 from typing import Any, Dict, List, Optional, Sequence, Set, Tuple
@@ -73,6 +73,13 @@ class PendingValues:
             return self.settle()
         # Before the write, so that after a kill the header never understates what was pending.
         self._promise(len(names))
+
+    def may_overtake(self, names: Sequence[str]) -> bool:
+        """For automatic metrics, which never wait for the device. If false, the call must be held too."""
+        if any(call.begun or not set(names).isdisjoint(call.names) for call in self.calls):
+            return False
+        self._promise(len(names))
+        return True
 
     def settle(self, until: float = FOREVER) -> None:
         """Writes the pending calls, waiting for the device until the monotonic time `until`."""

@@ -48,7 +48,7 @@ class Recorder:
         self._nested_left = REENTRANT_MAX
         state._journal = journal
         state._nested = []
-        state._busy = False
+        state._busy = state._exclusive = False
 
     @property
     def is_open(self) -> bool:

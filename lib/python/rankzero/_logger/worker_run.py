@@ -249,7 +249,10 @@ class WorkerRun(Run, RunState):
         else:
             take(shape.spans, step)
         if self._known is not self._shapes.single:
-            self._pending.make_way(names, step)
+            if not self._exclusive:
+                self._pending.make_way(names, step)
+            elif not self._pending.may_overtake(names):
+                waits = True
         if waits:
             self._pending.hold(Call(names, numbers, step, weight))
         else:

@@ -1,0 +1,35 @@
+"""Facts about the process groups of `torch.distributed`, from its private registry."""
+
+import sys
+from contextlib import suppress
+from typing import Any, List, Set
+
+
+def registry() -> Any:
+    """The module that has the groups."""
+    return sys.modules["torch.distributed.distributed_c10d"]
+
+
+def _backends() -> List[Any]:
+    groups = list(registry()._world.pg_names)
+    return [group._get_backend(device) for group in groups for device in group._device_types]
+
+
+def backend_names() -> Set[str]:
+    """Such as `gloo`, `nccl` and `nccl2`. The name that a script passes may stand for another one."""
+    return {each.name() for each in _backends()}
+
+
+def members_of(name: str) -> List[int]:
+    c10d = registry()
+    for group, group_name in list(c10d._world.pg_names.items()):
+        if group_name == name:
+            return list(c10d.get_process_group_ranks(group))
+    return []
+
+
+def shortest_timeout_ms() -> float:
+    """NaN if that of some group is unknown."""
+    with suppress(Exception):
+        return 1000 * float(min(each.options._timeout.total_seconds() for each in _backends()))
+    return float("nan")

@@ -1,0 +1,23 @@
+/** Describes a diagnosis check that is off. */
+import type { CheckOff } from './diagnosis.ts'
+
+/** What is lost without a check, by the name that the probe or the engine gives it. */
+const LOST = new Map([
+  ['torch', 'steps are not observed, so only crashes and logged values are diagnosed'],
+  ['timing', 'stragglers behind collectives are not found'],
+  ['data', 'time in a DataLoader counts as compute, and duplicate data is not found'],
+  ['flight_recorder', 'the collectives of a hang are known only from Python stacks'],
+  ['compilation', 'time in torch.compile counts as compute'],
+  ['gpu', 'stragglers and hangs on a GPU may be missed'],
+  ['graphs', 'steps that replay it are not timed, so stragglers are not found'],
+  ['ranks', 'hangs are not found, and other faults only on the remaining ranks'],
+  ['automatic_metrics', 'the torch/* metrics are missing from here on'],
+])
+
+/** Starts with a colon. Empty if the name of the check says it all. */
+export const lossWithout = (check: string): string => (LOST.has(check) ? `: ${LOST.get(check)}` : '')
+
+export function checkOffText({ check, reason, rank }: CheckOff): string {
+  const where = rank === undefined ? '' : ` on rank ${rank}`
+  return `the check '${check}' is off${where} (${reason.split('\n', 1)[0]})${lossWithout(check)}`
+}
