@@ -51,6 +51,8 @@ if (pythonDir !== null && shimsAt >= 0 && !path.includes(pythonDir)) {
 function projectOf(file: string): string {
   // Framework tests expect no finding, and another file's load would make a rank a straggler.
   if (file.includes('.alone.') || file.startsWith('test/frameworks/')) return 'alone'
+  // Each of these files runs five jobs at a time.
+  if (file.startsWith('test/gpu/')) return 'gpu'
   const isShared = tierOf(file) === 'quick' && !readFileSync(join(ROOT, file), 'utf8').includes('vi.mock(')
   return isShared ? 'shared' : 'isolated'
 }
@@ -62,6 +64,7 @@ const PROJECTS = {
   isolated: together,
   shared: { ...together, isolate: false, setupFiles: 'test/setup/shared-worker.ts' },
   alone: { maxWorkers: 1, sequence: { groupOrder: 2 } },
+  gpu: { maxWorkers: 2, sequence: { groupOrder: 3 } },
 }
 
 export default defineConfig({

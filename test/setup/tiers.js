@@ -30,6 +30,7 @@ export const END_TO_END = new Map([
   ['trackers', 'full'],
   ['clusters', 'full'],
   ['frameworks', 'long'],
+  ['gpu', 'long'],
   ['sim', 'long'],
   ['drill', 'long'],
   ['launchers', 'long'],
