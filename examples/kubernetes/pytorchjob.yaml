@@ -34,6 +34,7 @@ spec:
                 - {name: RANKZERO_SECRET_FILE, value: /secrets/rankzero/secret}
                 - {name: RANKZERO_EXIT_TIMEOUT, value: "30"}
               resources:
+                # For a GPU per rank, add `nvidia.com/gpu: 2` here, and pass `--device cuda` to train.py.
                 limits: {cpu: "2", memory: 8Gi}
               volumeMounts:
                 - {name: data, mountPath: /data}

@@ -32,6 +32,7 @@ spec:
                 - {name: RANKZERO_SECRET_FILE, value: /secrets/rankzero/secret}
                 - {name: RANKZERO_EXIT_TIMEOUT, value: "30"}
               resources:
+                # For GPUs, add `nvidia.com/gpu: 1` here, and `num_gpus=1` to the actors that need one.
                 limits: {cpu: "2", memory: 8Gi}
               volumeMounts:
                 - {name: data, mountPath: /data}

@@ -70,4 +70,5 @@ spec:
       - {name: RANKZERO_KEY, value: digits-trainjob}
       - {name: RANKZERO_RESUME, value: allow}
     resourcesPerNode:
+      # For a GPU per rank, add `nvidia.com/gpu: 2` here, and pass `--device cuda` to train.py.
       limits: {cpu: "2", memory: 8Gi}
