@@ -61,8 +61,9 @@ async function job(o: Shared): Promise<string> {
   const secret = o.shared ? null : join(place.root, 'secret')
   if (secret !== null) writeFileSync(secret, randomBytes(32).toString('base64'), { mode: 0o600 })
   const command = commandOf(o.supervised)
+  // These ranks never wait for each other, so on a busy machine the head's pod ends long before the others.
   const pods = Array.from({ length: PODS }, (_, pod) =>
-    net.start(pod, command, podEnv(pod, o.shared, secret)).ended)
+    net.start(pod, command, { ...podEnv(pod, o.shared, secret), RANKZERO_EXIT_TIMEOUT: '60' }).ended)
   for (const { code, stderr } of await Promise.all(pods)) expect(code, stderr).toBe(0)
   return o.shared ? place.dir : join(place.root, 'home-0', 'runs')
 }

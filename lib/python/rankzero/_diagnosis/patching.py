@@ -1,5 +1,6 @@
 """Wraps PyTorch functions so that Dynamo, pybind11 and tracebacks behave as they do without the wrapper."""
 
+import os
 from types import CodeType
 from typing import Any, Callable, List
 
@@ -113,7 +114,7 @@ class GradientHooks:
     """The hooks of one check on parameters. They are removed with the probe, and keep no tensor alive."""
 
     def __init__(self, torch: Any, probe: Probe) -> None:
-        self._torch = torch
+        self._torch, self._pid = torch, os.getpid()
         self._handles: List[Any] = []
         probe.on("close", self._remove)
 
@@ -129,7 +130,8 @@ class GradientHooks:
         return next((hook.state for hook in hooks if getattr(hook, "owner", None) is self), None)
 
     def _remove(self) -> None:
-        while self._handles:
+        # A forked child must not free the device memory that a hook holds.
+        while self._handles and os.getpid() == self._pid:
             self._handles.pop().remove()
 
 
