@@ -82,7 +82,8 @@ describe.each(Object.entries(PROGRAMS))('in %s', (_, program) => {
   it('they do so under rankzero run, too', async () => {
     script(place, '', 'go')
     const { stdout, stderr } = await place.run(['run', '--', ...program()], envOf(place))
-    expect(stdout, stderr).toBe('1 1 1 live\n2 2 1 live\n12\n')
+    // The first run is the job's, and stays open. The second may have ended by the time it is read.
+    expect(stdout, stderr).toMatch(/^1 1 1 live\n2 2 1 \w+\n12\n$/)
   }, 120_000)
 
   it('a short later run is delivered while the process lives', async () => {

@@ -124,8 +124,10 @@ it('is let in by TLS with a password, which nobody sees', async () => {
   }
   const train = ['run', '--backend', 'kafka', '--nproc', '2', '--', process.execPath, TRAINER]
   const wrong = { ...settings, RANKZERO_KAFKA_PASSWORD: 'wrong' }
-  const told = await place.run(['doctor', '--backend', 'kafka'], wrong)
-  expect(told.stdout).toMatch(/error +kafka: cannot reach .*: .*authentication/i)
+  const doctor = async (): Promise<string> =>
+    (await place.run(['doctor', '--backend', 'kafka'], wrong)).stdout
+  // On a busy machine, a broker's first TLS handshake takes longer than the client waits.
+  await expect.poll(doctor, { timeout: 120_000 }).toMatch(/error +kafka: cannot reach .*: .*authentication/i)
   const env = { ...settings, RANKZERO_KAFKA_PASSWORD: USER.password }
   await mustEnd(place.start(train, env))
   const plain = { ...env, RANKZERO_KAFKA_MECHANISM: 'plain' }
