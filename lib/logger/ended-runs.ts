@@ -11,13 +11,7 @@ import { AGENT } from '../journal/format.ts'
 import { agentCellIn } from '../journal/owner-header.ts'
 import type { RunStatus } from '../record/run-status.ts'
 import type { AgentKeeper } from './keeper.ts'
-import {
-  BEAT_STALE_MS,
-  LOGGER_TICK_MS,
-  READ_OWN_POLL_MS,
-  READ_OWN_RUNS,
-  READ_OWN_STATUS_MS,
-} from './limits.ts'
+import { BEAT_STALE_MS, LOGGER_TICK_MS, READ_OWN_POLL_MS, READ_OWN_RUNS } from './limits.ts'
 
 export interface EndedRun {
   /** The path of its journal, which the agent removes once everything is stored. */
@@ -59,27 +53,33 @@ function deliver(): EndedRun[] {
 
 /** Returns when the status of each ended run includes all that this process logged, or after a timeout. */
 export function waitUntilReadable(): void {
-  let pending = deliver()
-  for (let [left, until] = [Infinity, Infinity]; pending.length > 0; pending = deliver()) {
-    if (pending.length < left) [left, until] = [pending.length, monotonicMs() + pending[0]!.timeoutMs]
-    else if (monotonicMs() >= until) break
-    sleepSync(READ_OWN_POLL_MS)
-  }
-  pending[0]?.say(
-    `a run that this process has ended is not stored after ${pending[0].timeoutMs / 1000} s ` +
+  const pending = waitForNone(deliver)
+  const missing = [...pending, ...awaitStatuses(unread.filter(({ journal }) => !existsSync(journal)))]
+  missing[0]?.say(
+    `a run that this process has ended is not stored after ${missing[0].timeoutMs / 1000} s ` +
       '(RANKZERO_EXIT_TIMEOUT), so reading it may miss values. Read it again later, or run rankzero doctor.',
   )
-  awaitStatuses(unread.filter(({ journal }) => !existsSync(journal)))
   unread = pending
 }
 
-/** The wait is short, because the directory may be on another node. */
-function awaitStatuses(ended: readonly EndedRun[]): void {
-  const until = monotonicMs() + READ_OWN_STATUS_MS
+/** Polls until no run is left, or none has left for the timeout. Returns those that are left. */
+function waitForNone(look: () => EndedRun[]): EndedRun[] {
+  let runs = look()
+  for (let [left, until] = [Infinity, Infinity]; runs.length > 0; runs = look()) {
+    if (runs.length < left) [left, until] = [runs.length, monotonicMs() + runs[0]!.timeoutMs]
+    else if (monotonicMs() >= until) break
+    sleepSync(READ_OWN_POLL_MS)
+  }
+  return runs
+}
+
+/** Returns the runs whose status does not show that this process has left them. */
+function awaitStatuses(ended: EndedRun[]): EndedRun[] {
   /** The state of the run, by the processes that have left it. */
   const states = new Map<string, string>()
   const final = new Set<string>()
-  for (let runs = ended; monotonicMs() < until; sleepSync(READ_OWN_POLL_MS)) {
+  let runs = ended
+  return waitForNone(() => {
     for (const directory of directoriesOf(runs)) {
       const status = final.has(directory) ? null : statusIn(directory)
       if (status?.state === 'ended') final.add(directory)
@@ -89,8 +89,8 @@ function awaitStatuses(ended: readonly EndedRun[]): void {
     runs = runs.filter(({ instance, isAlone }) =>
       isAlone ? states.get(instance) !== 'ended' : !states.has(instance),
     )
-    if (runs.length === 0) return
-  }
+    return runs
+  }).filter(({ instance }) => !states.has(instance))
 }
 
 /** A run whose ID is not known is new, so it is among the newest. */

@@ -52,5 +52,3 @@ export const ALERT_CHARS_MAX = 8192
 /** `read()` waits for at most this many runs that the process has ended, looking this often (ms). */
 export const READ_OWN_RUNS = 256
 export const READ_OWN_POLL_MS = 20
-/** Once they are stored, it waits this long (ms) for their status, which is written twice a second. */
-export const READ_OWN_STATUS_MS = 5000

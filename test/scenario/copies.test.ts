@@ -175,7 +175,7 @@ while not os.path.exists("stop"):
 it(`files copied in random order and time give a prefix or an error (seed ${SEED})`, async () => {
   const next = random(SEED)
   const job = train(place.dir, 0, 0, ENDLESS)
-  await until('the first points', 60_000, () => place.picture()?.books.admitted)
+  await until('the first points', 60_000, () => Boolean(place.picture()?.books.admitted))
   const warnings = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
   const counts = { rounds: sized({ long: 60, full: 400 }), read: 0 }
   for (let round = 0; round < counts.rounds; round++) {

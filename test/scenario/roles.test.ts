@@ -173,7 +173,7 @@ it('lets a pool of rankzero run outlive a worker with --on-failure continue', as
     '{"rank": "auto"}',
     code,
   ])
-  await until('the failure', 60_000, () => place.picture()?.failed.length)
+  await until('the failure', 60_000, () => Boolean(place.picture()?.failed.length))
   place.stop()
   expect((await started.ended).code).toBe(1)
   expect(place.rows()).toMatchObject([{ role: 'rollout', count: 2 }])

@@ -11,7 +11,7 @@ from time import monotonic, sleep
 from typing import Callable, Dict, List, NamedTuple, Optional, Set
 
 from .._base.format import BEAT
-from .._base.limits import BEAT_STALE_MS, LOGGER_TICK_MS, READ_OWN_POLL_MS, READ_OWN_RUNS, READ_OWN_STATUS_MS
+from .._base.limits import BEAT_STALE_MS, LOGGER_TICK_MS, READ_OWN_POLL_MS, READ_OWN_RUNS
 from .._journal.header import OwnerHeader
 from .._journal.writer import now_ms
 from .agent import AgentKeeper
@@ -91,39 +91,48 @@ def wait_until_readable() -> None:
         runs = list(_unread)
     if not runs:
         return
-    left, until = len(runs) + 1, 0.0
-    pending = _deliver(runs)
-    while pending and (len(pending) < left or monotonic() < until):
-        if len(pending) < left:
-            left, until = len(pending), monotonic() + pending[0].timeout_s
-        sleep(READ_OWN_POLL_MS / 1000)
-        pending = _deliver(runs)
-    if pending:
-        pending[0].say(
+    pending = _wait_for_none(lambda: _deliver(runs))
+    missing = pending + _await_statuses([run for run in runs if not os.path.exists(run.journal)])
+    if missing:
+        missing[0].say(
             "a run that this process has ended is not stored after %g s (RANKZERO_EXIT_TIMEOUT), so reading "
-            "it may miss values. Read it again later, or run rankzero doctor." % pending[0].timeout_s
+            "it may miss values. Read it again later, or run rankzero doctor." % missing[0].timeout_s
         )
-    _await_statuses([run for run in runs if not os.path.exists(run.journal)])
     with _lock:
         _unread[:] = [run for run in _unread if run not in runs or run in pending]
 
 
-def _await_statuses(runs: List[EndedRun]) -> None:
-    """The wait is short, because the directory may be on another node."""
-    until = monotonic() + READ_OWN_STATUS_MS / 1000
+def _wait_for_none(look: Callable[[], List[EndedRun]]) -> List[EndedRun]:
+    """Polls until no run is left, or none has left for the timeout. Returns those that are left."""
+    runs = look()
+    left, until = len(runs) + 1, 0.0
+    while runs and (len(runs) < left or monotonic() < until):
+        if len(runs) < left:
+            left, until = len(runs), monotonic() + runs[0].timeout_s
+        sleep(READ_OWN_POLL_MS / 1000)
+        runs = look()
+    return runs
+
+
+def _await_statuses(ended: List[EndedRun]) -> List[EndedRun]:
+    """Returns the runs whose status does not show that this process has left them."""
     states: Dict[str, str] = {}
     final: Set[str] = set()
-    while monotonic() < until:
-        for directory in _directories(runs) - final:
+
+    def awaited() -> List[EndedRun]:
+        return [
+            run
+            for run in ended
+            if run.instance not in states or (run.is_alone and states[run.instance] != "ended")
+        ]
+
+    def look() -> List[EndedRun]:
+        for directory in _directories(awaited()) - final:
             if _read_states(directory, states) == "ended":
                 final.add(directory)
-        awaited = [run for run in runs if run.instance not in states]
-        runs = awaited + [
-            run for run in runs if run.is_alone and states.get(run.instance, "ended") != "ended"
-        ]
-        if not runs:
-            return
-        sleep(READ_OWN_POLL_MS / 1000)
+        return awaited()
+
+    return [run for run in _wait_for_none(look) if run.instance not in states]
 
 
 def _directories(runs: List[EndedRun]) -> Set[str]:
