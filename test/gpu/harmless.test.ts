@@ -30,10 +30,14 @@ onEachBackend((backend) => {
     // 60 steps record about 540 events.
     expect(on.events - off.events).toBeLessThan(360)
     expect(on.place.points('latest', '--metric', 'torch/grad_norm').length).toBeGreaterThan(110)
+    expect(on.place.status().checksOff).toBeUndefined()
+  })
 
-    // Loading takes 50 ms on the host, while the GPU computes for 100 ms. DDP waits in its first steps.
-    const { phases, checksOff } = on.place.status()
-    for (const { meanMs } of phases![0]!.ranks) expect(meanMs.data).toBeLessThan(30)
-    expect(checksOff).toBeUndefined()
+  it('counts no time for a loader that the GPU hides', async (test) => {
+    const job = await GpuJob.start(test, ['hidden_loader.py'], { backend, ranks: 1 })
+    const { code, stderr } = await job.started.ended
+    expect(code, stderr).toBe(0)
+    const { data, compute } = job.place.status().phases![0]!.ranks[0]!.meanMs
+    expect([data < 50, compute > 1200], `data: ${data} ms, compute: ${compute} ms`).toEqual([true, true])
   })
 })
