@@ -38,12 +38,12 @@ import { reportFailedStart } from './disk-fault.ts'
 import { Forking } from './forking.ts'
 import { Intake } from './intake.ts'
 import { KeyGuard } from './key-guard.ts'
+import { rewinder, summarizer, type LedgerTask } from './ledger-tasks.ts'
 import { listen, showToOthers, type Ears } from './listen.ts'
 import { createRun, isFenced, takeFence, type Fence, type Loaded, type Served } from './open.ts'
 import type { AggregatorOptions } from './options.ts'
 import { ReplayReporter, restore, type Restored } from './replay.ts'
 import { StatusWriter } from './status-writer.ts'
-import { Summarizer } from './summarizer.ts'
 import { Versions } from './versions.ts'
 
 /** One head, from the lock that it won to the end of its session, or until another one takes over. */
@@ -68,7 +68,10 @@ export class Aggregator {
   private readonly chosen: string
   private outboxes!: Outboxes
   private versions!: Versions
-  private summarizer!: Summarizer
+  private summarizer!: LedgerTask
+  private rewinder!: LedgerTask
+  /** About rewinds and the fork. */
+  private readonly historyNotices: Notice[] = []
   private indexing!: IndexSchedule
   private forking: Forking | undefined
   private diagnosis: Diagnosis | undefined
@@ -203,9 +206,12 @@ export class Aggregator {
       commit: (body, done) => committer.push({ type: 'note', kind: 'outbox', body, at: clock() }, done),
     })
     this.versions = new Versions({ run, dir, state, clock, report, committer, session })
-    this.summarizer = new Summarizer({ state, committer, clock, report })
+    this.summarizer = summarizer({ state, committer, clock, report })
+    this.rewinder = rewinder({ state, committer, clock, report }, this.historyNotices)
     this.indexing = new IndexSchedule({ ledger: this.ledger, pos: state.pos, term: fence.term, report })
-    if (this.told === null) this.forking = new Forking({ run, dir, state, clock }, committer, report)
+    if (this.told === null) {
+      this.forking = new Forking({ run, dir, state, clock }, committer, report, this.historyNotices)
+    }
     const { diagnosis = true, onHang = 'report' } = this.options
     if (diagnosis) this.diagnosis = new Diagnosis({ dir, state, committer, clock, report, onHang })
     const { shmDir, closing } = this.options
@@ -320,7 +326,7 @@ export class Aggregator {
     if (isUrgent) this.pulse?.within(0)
     else if (kind !== 'seal') this.pulse?.kick()
     // The end of a run does not wait for what agents say of nodes, nor for backends, which have a bound.
-    const isNews = kind !== 'outbox' && kind !== 'summary' && !this.state.isOfAgent(entry[0])
+    const isNews = !['outbox', 'summary', 'cut'].includes(kind ?? '') && !this.state.isOfAgent(entry[0])
     if (isNews) this.lastChange = this.clock()
     if (kind === 'joined') this.endAfter = null
   }
@@ -349,6 +355,7 @@ export class Aggregator {
       for (const note of lostMembers(this.state, lost)) this.committer.push(note)
       isWhole = this.committer.flush()
     }
+    if (isWhole && !this.session.closing) this.rewinder.tick()
     if (isWhole && !this.session.closing) this.diagnosis?.tick()
     this.adoptAsked()
     if (this.mayDeliver()) this.outboxes.tick()
@@ -419,7 +426,7 @@ export class Aggregator {
     try {
       this.committer.stopGrouping()
       await this.session.drain()
-      await sealAll(this.state, this.committer, this.clock)
+      await sealAll(this.state, this.committer, this.clock, this.rewinder)
       if (this.diagnosis?.finish() === true) await this.committer.settled()
       await this.summarizer.finish()
       await this.versions.finish(this.options.endMs)
@@ -451,7 +458,7 @@ export class Aggregator {
   }
 
   private get notices(): Notice[] {
-    return [...this.outboxes.notices, ...this.diagnosis?.notices ?? []]
+    return [...this.outboxes.notices, ...this.diagnosis?.notices ?? [], ...this.historyNotices]
   }
 
   private noticed(): void {
@@ -511,6 +518,7 @@ export class Aggregator {
     this.won.lockServers?.close()
     this.versions?.close()
     this.summarizer?.close()
+    this.rewinder?.close()
     void this.indexing?.stop()
     this.replayReporter.clear()
     if (!this.fenced && this.intake !== undefined) this.writeStatus(true, ended)
@@ -529,10 +537,15 @@ export class Aggregator {
   }
 }
 
-/** Ends and verdicts on suspects come first, the seals build on them. */
-async function sealAll(state: State, committer: Committer, clock: () => number): Promise<void> {
+/** Ends, verdicts on suspects and rewinds come first, the seals build on them. */
+async function sealAll(
+  state: State, committer: Committer, clock: () => number, rewinds: LedgerTask,
+): Promise<void> {
   const due = (now: number): NoteDraft[] => [...silentMembers(state, now), ...state.drain(now)]
-  for (let notes = due(clock()); notes.length > 0; notes = due(clock())) {
+  for (;;) {
+    if (state.timeline.unresolved.size > 0) await rewinds.finish()
+    const notes = due(clock())
+    if (notes.length === 0) return
     for (const note of notes) committer.push(note)
     await committer.settled()
   }

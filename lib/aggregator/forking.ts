@@ -3,7 +3,9 @@
  * the steps in order. The records stay in their journals and spools meanwhile, so training does not wait.
  */
 import { messageOf } from '../base/errors.ts'
+import { printable } from '../base/printable.ts'
 import type { ForkTarget } from '../fork/index.ts'
+import type { Notice } from '../journal/notices.ts'
 import { Kind, type ForkRequest } from '../record/index.ts'
 import { jsonOf } from '../state/payload.ts'
 import type { Batch } from '../wire/index.ts'
@@ -14,10 +16,18 @@ export class Forking {
   isCopying = false
   readonly #target: ForkTarget
   readonly #report: (line: string) => void
+  readonly #notices: Notice[]
   #held: (() => void)[] = []
   #heldBytes = 0
 
-  constructor(run: Omit<ForkTarget, 'commit'>, committer: Committer, report: (line: string) => void) {
+  /** `notices` gets the lines for the job's stderr. */
+  constructor(
+    run: Omit<ForkTarget, 'commit'>,
+    committer: Committer,
+    report: (line: string) => void,
+    notices: Notice[],
+  ) {
+    this.#notices = notices
     const commit: ForkTarget['commit'] = (drafts) => {
       for (const draft of drafts) committer.push(draft)
       const settled = committer.settled()
@@ -39,8 +49,9 @@ export class Forking {
   inspect({ payloads }: Batch): void {
     const open = payloads.find(({ kind }) => kind === Kind.open)
     if (open === undefined) return
-    const { forkFrom: from, forkStep: step } = jsonOf(open.body)
-    if (typeof from === 'string' && typeof step === 'number') this.#request({ from, step })
+    const { forkFrom: from, forkStep: step, forkState: at } = jsonOf(open.body)
+    if (typeof from !== 'string' || typeof step !== 'number') return
+    this.#request({ from, step, ...(typeof at === 'string' && { at }) })
   }
 
   /** Runs `retry` after the copy. Beyond the limit it is dropped, and the agent sends the frame again. */
@@ -65,7 +76,11 @@ export class Forking {
       .then(({ copyHistory }) => copyHistory(this.#target, request))
       .then(() => this.#target.state.fork?.error, messageOf)
       .then((error) => {
-        if (error !== undefined) this.#report(`cannot copy the history of ${request.from}: ${error}`)
+        const failure = error === undefined ? [] : [`cannot copy the history of ${request.from}: ${error}`]
+        for (const [i, line] of [...failure, ...(this.#target.state.fork?.warnings ?? [])].entries()) {
+          this.#report(line)
+          this.#notices.push({ id: `fork:${i}`, line: printable(line) })
+        }
         this.isCopying = false
         this.#heldBytes = 0
         for (const retry of this.#held.splice(0)) retry()

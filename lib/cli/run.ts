@@ -16,7 +16,7 @@ import { readKeys } from '../transport/secret.ts'
 import { checkNames } from './options/backend-names.ts'
 import { command, type Exit } from './define.ts'
 import { findRun, parentOf } from '../reader/find-run.ts'
-import { forkVariables } from './fork.ts'
+import { forkVariables, prepareFork } from './fork.ts'
 import { addSettings, typedSettings } from './options/setting-options.ts'
 import { commandSources } from './options/sources.ts'
 
@@ -61,7 +61,9 @@ Exit status:
 Example:
   rankzero run --nproc 4 --project digits -- node train.js --epochs 3`)
   .action(async (words: string[], _flags: object, own: Command) => {
-    const options = superviseOptions(words, typedSettings(own), commandSources())
+    const [flags, sources] = [typedSettings(own), commandSources()]
+    const options = superviseOptions(words, flags, sources)
+    await prepareFork({ ...sources, flags })
     // What we start for disks and output has no use for keys; who has, is given its own environment.
     for (const name of options.secrets) delete process.env[name]
     exit(await supervise(options))

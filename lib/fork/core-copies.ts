@@ -7,7 +7,7 @@
 import { createHash } from 'node:crypto'
 import type { EntryDraft } from '../ledger/index.ts'
 import { Kind, type Inheritance } from '../record/index.ts'
-import type { Member } from '../state/model.ts'
+import type { Member, Metric } from '../state/model.ts'
 import type { JoinedBody } from '../state/types.ts'
 import { BatchBuilder } from '../wire/index.ts'
 import { FORK_CHUNK_BYTES, FORK_CHUNK_RECORDS, FORK_CHUNK_VALUES } from './limits.ts'
@@ -15,8 +15,9 @@ import { FORK_CHUNK_BYTES, FORK_CHUNK_RECORDS, FORK_CHUNK_VALUES } from './limit
 interface Copy {
   instance: string
   seq: number
-  /** By the JSON of their names. */
+  /** By the IDs of their metrics, and by the list itself, which is usually that of a shape. */
   layouts: Map<string, number>
+  known: WeakMap<readonly Metric[], number>
 }
 
 const utf8 = new TextEncoder()
@@ -58,14 +59,16 @@ export class Copies {
     this.#bytes += body.length
   }
 
-  /** The ID under which the copy of a process logs these names. */
-  layout(member: Member, names: readonly string[], time: number): number {
-    const { layouts } = this.#copyOf(member)
-    const key = JSON.stringify(names)
-    const known = layouts.get(key)
-    if (known !== undefined) return known
-    const id = layouts.size + 1
+  /** The ID under which the copy of a process logs these metrics. */
+  layout(member: Member, metrics: readonly Metric[], time: number): number {
+    const { layouts, known } = this.#copyOf(member)
+    if (known.has(metrics)) return known.get(metrics)!
+    const key = metrics.map(({ id }) => id).join()
+    const id = layouts.get(key) ?? layouts.size + 1
+    known.set(metrics, id)
+    if (layouts.has(key)) return id
     layouts.set(key, id)
+    const names = metrics.map(({ name }) => name)
     this.payload(member, Kind.layout, time, utf8.encode(JSON.stringify({ id, names })))
     return id
   }
@@ -106,13 +109,19 @@ export class Copies {
   #copyOf(member: Member): Copy {
     const known = this.#copies.get(member)
     if (known !== undefined) return known
-    const copy = { instance: this.#renamed(member.instance), seq: 0, layouts: new Map<string, number>() }
+    const instance = this.#renamed(member.instance)
+    const copy: Copy = { instance, seq: 0, layouts: new Map(), known: new WeakMap() }
     this.#copies.set(member, copy)
     const body = { ...this.#joins.get(member.instance)! }
     delete body.layouts
     const { parent } = member.origin
     const { order: launch, kind } = member.launch!
-    const inherited = { ...this.#parent, launch, ...(kind === 'legacy' && { legacy: true as const }) }
+    const inherited: Inheritance = {
+      ...this.#parent,
+      launch,
+      ...(kind === 'legacy' && { legacy: true }),
+      ...((member.origin.inherited?.ordered ?? member.origin.inherited === undefined) && { ordered: true }),
+    }
     const origin = {
       ...member.origin,
       instance: copy.instance,

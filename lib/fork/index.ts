@@ -15,6 +15,8 @@ import { upTo } from '../ledger/prefix.ts'
 import { openToRead } from '../query/index.ts'
 import { contentOfAsset, type Asset, type ForkRequest } from '../record/index.ts'
 import type { State } from '../state/index.ts'
+import { OPEN_ROWS_BYTES_MAX } from '../state/limits.ts'
+import { isInherited } from '../state/members.ts'
 import { sealsAll } from '../state/seal.ts'
 import type { ForkBody, Notes } from '../state/types.ts'
 import { inheritedChunks } from './history.ts'
@@ -31,7 +33,7 @@ export interface ForkTarget {
 }
 
 /** Starts or continues the copy. A failure is recorded in the last `fork` note, not thrown. */
-export async function copyHistory(target: ForkTarget, { from, step }: ForkRequest): Promise<void> {
+export async function copyHistory(target: ForkTarget, { from, step, at }: ForkRequest): Promise<void> {
   const { state, clock, commit } = target
   const note = (body: ForkBody): Promise<void> => commit([{ type: 'note', kind: 'fork', at: clock(), body }])
   let fork: ForkBody = state.fork ?? {
@@ -41,6 +43,8 @@ export async function copyHistory(target: ForkTarget, { from, step }: ForkReques
     ledger: '',
     pos: 0,
     state: 'copying',
+    ordered: true,
+    ...(at !== undefined && { at }),
   }
   let parent: Ledger | undefined
   try {
@@ -50,8 +54,12 @@ export async function copyHistory(target: ForkTarget, { from, step }: ForkReques
       await note((fork = { ...fork, run, ledger: parent.id, pos: await lastPos(parent) }))
     }
     if (parent.id !== fork.ledger) throw new Error(`the ledger in ${from} was replaced`)
-    await copy(target, upTo(parent, fork.pos), fork)
-    fork = { ...fork, state: 'complete' }
+    if (fork.ordered === undefined && state.roster.list.some(isInherited)) {
+      throw new Error('an earlier version of rankzero began the copy in another order; fork the run again')
+    }
+    if (fork.ordered === undefined) await note((fork = { ...fork, ordered: true }))
+    const warnings = await copy(target, upTo(parent, fork.pos), fork)
+    fork = { ...fork, state: 'complete', ...(warnings.length > 0 && { warnings }) }
   } catch (error) {
     fork = { ...fork, state: 'failed', error: messageOf(error) }
   } finally {
@@ -61,19 +69,30 @@ export async function copyHistory(target: ForkTarget, { from, step }: ForkReques
   await note(fork)
 }
 
-async function copy(target: ForkTarget, parent: Ledger, { run, step, dir }: ForkBody): Promise<void> {
-  const { state, clock, commit } = target
+/** Returns the warnings for the job. */
+async function copy(target: ForkTarget, parent: Ledger, fork: ForkBody): Promise<string[]> {
+  const { run, state, clock, commit } = target
   const onAsset = (asset: Asset): void =>
-    shareContent(asset, storeOf(dirname(dir)), storeOf(dirname(target.dir)))
+    shareContent(asset, storeOf(dirname(fork.dir)), storeOf(dirname(target.dir)))
+  const warnings: string[] = []
   const pause = pacer()
-  for (const chunk of inheritedChunks(parent, { run: target.run, parent: { run, step }, clock, onAsset })) {
-    const missing = chunk?.filter((draft) => !isStored(state, draft)) ?? []
+  for (const chunk of inheritedChunks(parent, {
+    run,
+    fork,
+    clock,
+    onAsset,
+    warn: (line) => warnings.push(line),
+  })) {
+    const missing = chunk?.drafts.filter((draft) => !isStored(state, draft)) ?? []
     if (missing.length > 0) {
       await commit(missing)
-      await commit(sealsAll(state.inside().metrics, clock()))
+      // If the ranks of the parent were delivered one after the other, memory comes before complete rows.
+      const below = state.openRowsBytes() > OPEN_ROWS_BYTES_MAX ? undefined : chunk!.completeBelow
+      await commit(sealsAll(state.inside().metrics, clock(), below))
     }
     await pause()
   }
+  return warnings
 }
 
 function isStored(state: State, draft: EntryDraft): boolean {

@@ -7,5 +7,3 @@ export const FORK_CHUNK_VALUES = 131_072
 export const FORK_CHUNK_BYTES = 1_048_576
 /** Copying yields to the event loop after this long (ms), so that heartbeats are answered. */
 export const FORK_SLICE_MS = 20
-/** Metrics with more than this share of the most frequent one's rows can stand for the training's step. */
-export const FREQUENT_SHARE = 0.8

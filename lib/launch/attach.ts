@@ -11,6 +11,7 @@ import { DEFAULT_ROLE } from '../record/index.ts'
 import type { Part } from './core-part.ts'
 import type { DaemonPlace } from './daemons.ts'
 import type { JobPlace, SuperviseOptions, Wanted } from './job.ts'
+import type { Continuation } from '../record/run-state.ts'
 
 export const RESUME_MODES: readonly string[] = ['allow', 'must', 'never']
 
@@ -28,6 +29,7 @@ export interface Attached {
   resumed: boolean
   /** The last step of the caller's role before this launch. */
   lastStep: number | null
+  continuation?: Continuation | undefined
   key: string | null
   /** An aggregator holds the run already. */
   served: boolean
@@ -115,6 +117,14 @@ function call({ cli, env }: DaemonPlace, args: readonly string[], signal: AbortS
 
 /** Tells init() what the supervisor found, which saves each rank a look-up. */
 export const attachedVariable = (attached: Attached, role?: string | null): string => {
-  const { run, key, resumed, lastStep, provisional } = attached
-  return JSON.stringify({ role: role ?? DEFAULT_ROLE, key, resumed, lastStep, run, provisional })
+  const { run, key, resumed, lastStep, continuation, provisional } = attached
+  return JSON.stringify({
+    role: role ?? DEFAULT_ROLE,
+    key,
+    resumed,
+    lastStep,
+    continuation,
+    run,
+    provisional,
+  })
 }

@@ -11,6 +11,7 @@ import type { Identity } from '../rank/index.ts'
 import { DEFAULT_ROLE } from '../record/index.ts'
 import type { NamedSettings } from './settings.ts'
 import { isFirst, type Where } from './where.ts'
+import type { Continuation } from '../record/run-state.ts'
 
 /** The errors that init() throws. After any other, training goes on. */
 const REFUSALS: readonly string[] = ['USAGE', 'NO_SUCH_RUN', 'COLLISION', 'NOT_READABLE', 'NOT_WRITABLE']
@@ -20,6 +21,7 @@ export interface Attached {
   run: string | null
   resumed: boolean
   lastStep: number | null
+  continuation?: Continuation | undefined
   /** The key and name that `rankzero run` was given, if it did not open this run under them. */
   labels?: { key: string; name?: string } | undefined
 }
@@ -61,6 +63,7 @@ export function attach(request: Request, say: (line: string) => void): Attached 
     run: answer?.run ?? null,
     resumed: answer?.resumed === true,
     lastStep: answer?.lastStep ?? null,
+    continuation: answer?.continuation,
     labels: answer?.labels,
   }
 }

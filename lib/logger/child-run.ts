@@ -35,6 +35,8 @@ export class ChildRun implements Run {
   readonly name: Run['name'] = (...args) => this.#opened().name(...args)
   readonly define: Run['define'] = (...args) => this.#opened().define(...args)
   readonly resume: Run['resume'] = (...args) => this.#opened().resume(...args)
+  readonly stateDict: Run['stateDict'] = () => this.#opened().stateDict()
+  readonly loadStateDict: Run['loadStateDict'] = (state) => this.#opened().loadStateDict(state)
   readonly end: Run['end']
   readonly #begin: () => Run
   #target: Run | null = null

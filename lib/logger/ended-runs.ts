@@ -23,7 +23,7 @@ export interface EndedRun {
   run: string | null
   /** No other process keeps the run open, so its final status follows at once. */
   isAlone: boolean
-  keeper: AgentKeeper
+  keeper: Pick<AgentKeeper, 'canDeliver' | 'ensure'>
   timeoutMs: number
   say: (line: string) => void
 }

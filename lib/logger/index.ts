@@ -11,4 +11,4 @@ export type {
 } from './types.ts'
 export type { Summary } from './summary.ts'
 export type { Bins, Classes, Numbers } from './types.ts'
-export type { DefineOptions } from './types.ts'
+export type { DefineOptions, StateDict } from './types.ts'

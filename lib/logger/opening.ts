@@ -75,6 +75,7 @@ export function openWorker(
   })
   const opened = new WorkerRun({
     rank, worldSize, localRank, role, node, dir: settings.dir, run, resumed, lastStep, mesh: who.mesh ?? null,
+    meeting, continuation: found.continuation,
     open: {
       ...openBody(identity, settings, options, say), ...request, ...found.labels, ...runtime && { runtime },
     },
@@ -121,6 +122,7 @@ export function openChild(who: Who, owner: Owner, options: InitOptions): WorkerR
     rank, worldSize, localRank, role, node, dir, run: null, exitTimeoutMs: EXIT_TIMEOUT_MS, capture: false,
     open: { source: 'child', ...own && { config: own } }, described: tags.length > 0 ? { tags } : {},
     config: givenConfig(options), isSupervised: () => true, onEnd: () => {},
+    meeting: owner.meeting,
     isPod: false, resumed: owner.lastStep !== undefined, lastStep: owner.lastStep ?? null,
   }, journal, keeper)
   setOpenRun({ named: undefined, dir: () => opened.dir, isChild: true })

@@ -13,6 +13,7 @@ import type { JournalWriter } from '../journal/index.ts'
 import { RECORD_BYTES_MAX } from '../journal/limits.ts'
 import { REENTRANT_MAX } from './limits.ts'
 import { BESTS, Kind, MERGES, REDUCES, type Bodies, type Mesh } from '../record/index.ts'
+import { parseState, stateTextOf, type RunState } from '../record/run-state.ts'
 import { AlertLimiter, type AlertOptions } from './alerts.ts'
 import { assetBody, isFacts } from './assets.ts'
 import { overOf, unknownDimension } from './mesh.ts'
@@ -50,6 +51,8 @@ export class Recorder {
   #begin: [Kind, object][] = []
   /** The current one: that of the last log(), or of a resume() since; -1 before the first. */
   #step = -1
+  /** The steps before a metric's first one in this process have values too. */
+  #isContinued = false
   readonly #onLate: () => void
   /** Undefined if it is not known; see RunFacts. */
   readonly #mesh: Mesh | null | undefined
@@ -161,6 +164,7 @@ export class Recorder {
   /** Calls without a step go on after the stored ones. */
   startAt(step = -1): void {
     this.#step = Math.min(step, Number.MAX_SAFE_INTEGER)
+    this.#isContinued = step >= 0
   }
 
   resume(options: { step: number; metrics?: string | readonly string[] }): void {
@@ -171,7 +175,30 @@ export class Recorder {
       this.#step = step
       this.#shapes.steps.rewind(step, metrics)
       this.#counted.rewind(step, metrics?.flatMap((glob) => [`histogram ${glob}`, `confusion ${glob}`]))
-      return this.#payload(Kind.resume, { step, ...metrics && { metrics } })
+      return this.#payload(Kind.resume, { step, ...metrics && { metrics }, rule: 2 })
+    })
+  }
+
+  /** `make` gets the step of the next call without one. After the end, the state has only its time. */
+  checkpoint(make: (step: number | null) => string): string {
+    const after = Math.max(this.#shapes.steps.firstFree(this.#step), this.#counted.firstFree(this.#step))
+    const state = make(after < 0 ? null : after)
+    if (!this.#ended) this.#between('stateDict', null, () => this.#payload(Kind.checkpoint, { state }))
+    return state
+  }
+
+  /** `isOwn`: whether calls without a step continue from a state. */
+  load(given: unknown, isOwn: (state: RunState) => boolean): void {
+    this.#between('loadStateDict', given, () => {
+      const text = stateTextOf(given)
+      const state = parseState(text)
+      if (state === null) return false
+      if (state.step !== null && isOwn(state)) {
+        this.#step = state.step
+        this.#isContinued = true
+        for (const steps of [this.#shapes.steps, this.#counted]) steps.rewind(state.step)
+      }
+      return this.#payload(Kind.resume, { state: text })
     })
   }
 
@@ -355,8 +382,10 @@ export class Recorder {
   #commitAll(shape: Shape, numbers: number[], step: number, weight: number): void {
     const journal = this.#journal
     const now = wallMs()
+    const fresh = step < 0 && this.#isContinued ? shape.spans.filter(({ first, last }) => last < first) : []
     if (step >= 0) take(shape.spans, step)
     else step = this.#step = nextStep(shape.spans, this.#step)
+    for (const span of fresh) span.first = 0
     if (shape.best !== null) this.#shapes.bests.take(shape.best, numbers, 0)
     let from = 0
     for (const { id, names } of shape.layouts) {

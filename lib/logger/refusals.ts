@@ -33,6 +33,11 @@ const NOTES = {
   define: ['the metric definition is invalid and was ignored',
     'Pass a metric name with reduce (mean, sum, min, max, last or rank0), over (mesh dimensions), '
       + 'merge (last, mean, sum, min or max), best (min or max) or stepMetric (a metric name).'],
+  stateDict: ['loading this state rewinds by time only', 'Free space in the directory of the journals.'],
+  loadStateDict: [
+    'the history is unchanged',
+    'Pass what run.stateDict() returned, from this version of rankzero or an earlier one.',
+  ],
   resume: [
     'the call was ignored',
     'Call run.resume({ step }) with an integer from 0 to 2^53-1. metrics takes a glob or an array of globs.',

@@ -34,6 +34,8 @@ export class SilentRun implements Run {
   readonly name: Run['name'] = () => {}
   readonly define: Run['define'] = () => {}
   readonly resume: Run['resume'] = () => {}
+  readonly stateDict: Run['stateDict'] = () => ({ rankzero: '' })
+  readonly loadStateDict: Run['loadStateDict'] = () => {}
   readonly end: Run['end']
 
   constructor(

@@ -55,6 +55,13 @@ export class Steps {
     return [...new Set(names.map((name) => this.#spans.get(name)!))]
   }
 
+  /** The first step from `current` on that is free for every metric with a value at `current`. */
+  firstFree(current: number): number {
+    let step = current
+    for (const span of this.#spans.values()) if (isTaken(span, current)) step = Math.max(step, span.last + 1)
+    return Math.min(step, STEP_MAX)
+  }
+
   /** Training went back: what was logged from `step` on is going to be logged anew, in `globs` if given. */
   rewind(step: number, globs: readonly string[] = ['*']): void {
     const patterns = globs.map(globToRegExp)

@@ -8,6 +8,12 @@ import type { Summary } from './summary.ts'
  */
 export type Values = { readonly [name: string]: number | bigint | boolean | Values }
 
+/** One moment of a run, from `stateDict()`. The string is opaque. */
+export interface StateDict {
+  /** Names the moment. */
+  rankzero: string
+}
+
 /** Options of `log()`. */
 export interface LogOptions {
   /**
@@ -66,9 +72,9 @@ export interface InitOptions {
    * throws, and `never` throws if it exists. Defaults to `RANKZERO_RESUME`.
    */
   resume?: 'allow' | 'must' | 'never'
-  /** ID, key or name of a run whose history the new run starts with. */
-  forkFrom?: string
-  /** First step that is not copied from `forkFrom`. */
+  /** The history to start with: a state from `stateDict()`, or the ID, key or name of a run. */
+  forkFrom?: string | StateDict
+  /** First step that is not copied from the run that `forkFrom` names. Omit it with a state. */
   forkStep?: number
   /**
    * Sizes of the parallelism dimensions, outermost first, such as `{ pp: 2, dp: 2, tp: 2 }`. Their product
@@ -361,7 +367,19 @@ export interface Run {
    */
   define(metric: string, options: DefineOptions): void
   /**
-   * Declares that training has rolled back, for example after loading a checkpoint. What the ranks of this
+   * Returns the current moment of the run, to save in a checkpoint. It changes no value and waits for
+   * nothing. A call on one rank is enough.
+   */
+  stateDict(): StateDict
+  /**
+   * Rewinds every metric, histogram and image of this role to the moment of a state. Calls without a step
+   * continue from there. A call on one rank is enough. A state of another run or role changes nothing, and
+   * prints one line.
+   * @param state What `stateDict()` returned, on any rank.
+   */
+  loadStateDict(state: StateDict): void
+  /**
+   * Declares that training has rolled back to a checkpoint that has no `stateDict()`. What the ranks of this
    * role logged after `step` is superseded, and so are the values of `step` once it is logged again. A call
    * on one rank is enough.
    * @param options.step The step to continue from, which becomes the current step.

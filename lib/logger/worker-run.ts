@@ -13,6 +13,7 @@ import { wallMs } from '../base/clock.ts'
 import type { JournalWriter } from '../journal/index.ts'
 import { LOGGER_TICK_MS } from './limits.ts'
 import { DEFAULT_ROLE, type Bodies, type Mesh } from '../record/index.ts'
+import { STATE_KEY, type Continuation } from '../record/run-state.ts'
 import { callsOf } from './calls.ts'
 import { Capture } from './capture.ts'
 import { waitForAll, waitLater } from './deliveries.ts'
@@ -20,6 +21,7 @@ import { addEndedRun } from './ended-runs.ts'
 import type { AgentKeeper } from './keeper.ts'
 import { PodNews } from './pod.ts'
 import { Recorder } from './recorder.ts'
+import { States } from './run-state.ts'
 import { endOnSigterm } from './sigterm.ts'
 import type { Summary } from './summary.ts'
 import type { Run } from './types.ts'
@@ -32,6 +34,8 @@ export interface RunFacts {
   role?: string
   resumed?: boolean
   lastStep?: number | null
+  continuation?: Continuation | undefined
+  meeting: string
   /** Null without a mesh. Absent in a child process, which does not know its parent's. */
   mesh?: Mesh | null
   node: string
@@ -93,6 +97,8 @@ export class WorkerRun implements Run {
   readonly name: Run['name']
   readonly define: Run['define']
   readonly resume: Run['resume']
+  readonly stateDict: Run['stateDict']
+  readonly loadStateDict: Run['loadStateDict']
   readonly end: Run['end']
   readonly #facts: RunFacts
   readonly #journal: JournalWriter
@@ -145,6 +151,12 @@ export class WorkerRun implements Run {
     this.name = calls.name
     this.define = calls.define
     this.resume = calls.resume
+    const states = new States({
+      instance: journal.instance, meeting: facts.meeting, role: this.role, continuation: facts.continuation,
+      run: () => journal.runId() ?? facts.run, isFork: facts.open.forkFrom !== undefined && !this.resumed,
+    })
+    this.stateDict = () => ({ [STATE_KEY]: recorder.checkpoint((step) => states.next(step)) })
+    this.loadStateDict = (state) => recorder.load(state, (parsed) => states.isOwn(parsed))
     this.end = () => this.#ending ??= this.#end()
     this.#capture = facts.capture ? new Capture((line, stream) => recorder.text(line, stream)) : null
     const say = (line: string): void => sayLine(facts.rank, line)

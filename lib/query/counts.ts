@@ -117,7 +117,7 @@ export class CountsReader {
       : roster.list.reduce((sum, { turns, ended }) => sum + turns.length + (ended === null ? 0 : 1), 0)
     const placed = roster.list.filter((member) => isAccepted(member) && member.launch !== null)
     const calls = [...timeline.rewinds.values()].flat().flatMap(({ callers }) => [...callers.values()])
-    return placed.length + calls.reduce((sum, seq) => sum + seq + 1, 0) + ends
+    return placed.length + calls.reduce((sum, seq) => sum + seq + 1, 0) + ends + timeline.cutCount
   }
 
   /** In order of their first record. */

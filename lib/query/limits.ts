@@ -41,3 +41,5 @@ export const CHANGED_RANGES_MAX = 8
 export const TAIL_BLOCK_ENTRIES = 128
 /** Newest values of an x axis kept for the row stream, besides those that open rows need (16 bytes each). */
 export const AXIS_VALUES_KEPT = 4096
+/** The ledger is read from this long (ms) before a state was taken: ranks ahead and clock errors are less. */
+export const STATE_MARGIN_MS = 60_000

@@ -15,6 +15,7 @@ import type { SessionNote } from '../session/index.ts'
 import { openToRead } from './index.ts'
 import { newState } from './reading.ts'
 import { restoreReadState } from './restore.ts'
+import { applyMissingCuts } from './rewind/index.ts'
 import { statusOf, type OutboxView } from './status.ts'
 
 /** Of a session whose first note has not come yet. */
@@ -48,6 +49,7 @@ export class LedgerStatus {
     this.#ledger = ledger.id
     const state = this.#state
     for (const entry of ledger.entries(state.pos + 1)) state.apply(entry)
+    for (const cuts = applyMissingCuts(ledger, state); cuts.next().done !== true;);
   }
 
   #picture(meta: Readonly<Record<string, string>>): RunStatus {

@@ -19,6 +19,7 @@ import type { Standing } from '../state/delivered.ts'
 import { sideStreamOf } from '../state/delivered.ts'
 import type { State } from '../state/index.ts'
 import { largestWorldSize, launchViews } from '../state/launch-views.ts'
+import { continuationsOf } from '../state/continuations.ts'
 import { isInherited } from '../state/members.ts'
 import { mainTest, outcomeOf, roleViews, type Outcome } from '../state/outcome.ts'
 import { roleField, roleOf } from '../state/roles.ts'
@@ -114,7 +115,7 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
     reason: session.reason, fault: fault || null,
     ...damages.length === 0 ? {} : { damages }, ranks: largestWorldSize(state.roster, state.timeline),
     ledger: { entries: state.pos, inode: inodeOf(ledgerPath(dir)) }, ...launchViews(state.timeline),
-    lastSteps: lastStepsOf(state),
+    ...continuationsOf(state),
     ...roles.length > 0 && { roles }, ...forkOf(state),
     ...times, ...queuedField(owners, times.endedAt), updatedAt: now, ...goodputField(state, workers, times),
     ...phasesField(state.findings.totals.get(PHASE_TIMES)),
@@ -164,9 +165,6 @@ function queuedField(owners: readonly MemberView[], endedAt: number | null): Pic
   const queuedMs = Math.round(gapsBetween(lifetimes, endedAt ?? Infinity))
   return queuedMs > 0 ? { queuedMs } : {}
 }
-
-const lastStepsOf = (state: State): RunStatus['lastSteps'] =>
-  [...state.timeline.lastSteps(state.inside().metrics.families)].map(([role, step]) => ({ role, step }))
 
 /** A relay's copy of a fork has the inherited processes, but no `fork` note. */
 function forkOf({ fork, roster }: State): Pick<RunStatus, 'fork'> {

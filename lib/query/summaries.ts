@@ -88,16 +88,19 @@ function* read(
         const [summary, how] = [found.get(metric)!, metrics.bestOf(metric)]
         const order = withMerged(winners, metric, { metrics, timeline })
         const columns = columnsOf(order.records, metric)
-        const isClosed = (step: number): boolean => sealed.get(metric)!.has(step)
+        const isDiscarded = timeline.discardedScores(metric)
+        const counts = (step: number, row: number): boolean =>
+          sealed.get(metric)!.has(step) &&
+          (isDiscarded === null || !sourcesAt(order, row).every((source) => isDiscarded(step, source)))
         for (let row = 0; how !== null && row < order.steps.length; row++) {
           if (row % SUMMARY_SLICE_ROWS === 0) yield
           const step = order.steps[row]!
-          if (!isClosed(step)) continue
+          if (!counts(step, row)) continue
           sample = sampleOf(sample, order, columns, ranks, row)
           const value = valueOf(sample, reduce(sample), metrics.viewOf(metric))
           summary.best = betterOf(summary.best, step, value, how)
         }
-        const row = order.steps.findLastIndex(isClosed)
+        const row = order.steps.findLastIndex(counts)
         if (row < 0 || !(metric.shown || (how !== null && spareValues > 0))) continue
         const { values, weights } = (sample = sampleOf(sample, order, columns, ranks, row))
         const points = sourcesAt(order, row).map(

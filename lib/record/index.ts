@@ -38,6 +38,8 @@ export const Kind = {
   counts: 14,
   /** Versions: what a rank says of one, what is stored of it, what was read (artifact.ts). */
   artifact: 15,
+  /** A call of `stateDict()`. */
+  checkpoint: 16,
 } as const
 export type Kind = (typeof Kind)[keyof typeof Kind]
 
@@ -71,6 +73,8 @@ export interface Bodies {
     resume?: 'allow' | 'must' | 'never'
     /** The directory of the run whose history before `forkStep` this one starts with. */
     forkFrom?: string; forkStep?: number
+    /** The state to fork at. `forkStep` is then its step. */
+    forkState?: string
   }
   layout: { id: number; names: string[] }
   params: { params: Record<string, unknown> }
@@ -80,7 +84,13 @@ export interface Bodies {
   define: {
     metric: string; reduce?: Reduce; best?: Best; over?: string[]; merge?: MergeMode; stepMetric?: string
   }
-  resume: { step: number; metrics?: string[] }
+  /** `rule`: absent in records of earlier versions, which are read as before (state/legacy-axes.ts). */
+  resume: { step: number; metrics?: string[]; rule?: 2 } | { state: string }
+  /**
+   * `pending`: steps and names of calls that precede the moment and are written later. If a state has several
+   * records, the last one is its moment.
+   */
+  checkpoint: { state: string; pending?: [step: number, names: string[]][] }
   /** Points that log() accepted and that no room was left for, since the last such record. */
   lost: { points: Record<string, number>; cause: string }
   /** Values that are no points, since the last such record, by metric and by cause. */
@@ -227,11 +237,14 @@ export interface Origin {
   meshIndex?: number
 }
 
-/** The parent run and fork step, and the place and kind of the process's launch in the parent. */
-export interface Inheritance { run: string; step: number; launch: number; legacy?: true }
+/**
+ * The parent run and fork step, and the place and kind of the process's launch in the parent. `ordered`: its
+ * records are in their original order.
+ */
+export interface Inheritance { run: string; step: number; launch: number; legacy?: true; ordered?: true }
 
-/** `from`: the parent's run directory. */
-export interface ForkRequest { from: string; step: number }
+/** `from`: the parent's run directory. `at`: a state, in place of the step. */
+export interface ForkRequest { from: string; step: number; at?: string }
 
 export type Mesh = [name: string, size: number][]
 

@@ -6,6 +6,7 @@ import type { CheckOff, Finding, Goodput, PhaseTimes } from './diagnosis.ts'
 import type { Failure } from './failure.ts'
 import type { Asset, CountsOf } from './index.ts'
 import type { Provenance } from './provenance.ts'
+import type { Continuation } from './run-state.ts'
 
 export type { Failure }
 
@@ -78,10 +79,12 @@ export interface RunStatus {
   provenance?: Provenance
   /** The newest starts of each role's ranks; absent while no role was started twice. */
   launches?: LaunchStatus[]
-  /** The newest calls of `resume()`, once for all ranks. */
+  /** The newest calls of `resume()` and `load_state_dict()`, once for all ranks. */
   rewinds?: RewindStatus[]
-  /** The highest step of each role that has a row, after rewinds. Absent in files of earlier versions. */
+  /** The highest step of each role's own metrics, after rewinds. Absent in files of earlier versions. */
   lastSteps?: { role: string; step: number }[]
+  /** For `init()` in a job that continues the run. Absent in files of earlier versions. */
+  continuations?: ({ role: string } & Continuation)[]
   metricCount: number
   /** The newest row of each metric, as many as are shown. */
   metrics: MetricStatus[]
@@ -99,7 +102,7 @@ export interface RunStatus {
   alertsDropped?: number
   /** In the last status of a run without a supervisor: IDs of findings and notices to print at exit. */
   findingsAtExit?: string[]
-  /** Problems of backends and checks that are off, as printed on the job's stderr. Absent if none. */
+  /** What the job's stderr got about backends, rewinds, the fork and checks that are off. Absent if none. */
   notices?: { id: string; line: string }[]
   /** Newest system metrics of each node, by lowest rank; absent when there are none. */
   nodes?: NodeStatus[]

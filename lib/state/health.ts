@@ -25,6 +25,7 @@ import { jsonOf } from './payload.ts'
 import { compareRoles, roleField, worldSizeOf } from './roles.ts'
 import { offsetOf, stagesOf } from './runners.ts'
 import type { Batch } from './types.ts'
+import { stepOfResume } from '../record/run-state.ts'
 
 type Group = Batch['groups'][number]
 
@@ -57,8 +58,8 @@ export class Health {
     let first = from
     for (const { kind, seq, body } of batch.payloads) {
       if (kind !== Kind.resume || seq < from) continue
-      const { step } = jsonOf(body)
-      if (typeof step !== 'number') continue
+      const step = stepOfResume(jsonOf(body))
+      if (step === null) continue
       pace.rewind(step)
       first = seq
     }

@@ -22,6 +22,7 @@ import { Findings } from './findings.ts'
 import { Health, type HealthFacts } from './health.ts'
 import { isAccepted, isInherited, Members, renewCurrent, revive } from './members.ts'
 import { Merge, pointsFrom, shapedGroups } from './merge.ts'
+import { familiesOf } from './metric-ranges.ts'
 import { Metrics } from './metrics.ts'
 import { isOver, type Family, type Member } from './model.ts'
 import { noteLast } from './last-record.ts'
@@ -30,10 +31,11 @@ import { Params } from './params.ts'
 import { jsonOf, sumOf } from './payload.ts'
 import { PoolRanks, roleOf } from './roles.ts'
 import { Repeats } from './repeats.ts'
+import { markRestored } from './restored.ts'
 import { RowStream, type TakeRows } from './row-stream.ts'
 import { RunMetadata } from './run-metadata.ts'
 import { SavedSteps } from './saved-steps.ts'
-import { familiesOf, sealsAll, sealsDue } from './seal.ts'
+import { sealsAll, sealsDue } from './seal.ts'
 import { Summaries } from './summaries.ts'
 import { Systems } from './system-metrics.ts'
 import { Timeline } from './timeline.ts'
@@ -135,7 +137,7 @@ export class State {
 
   /** In order of pos, once durable. `decoded` spares the work when the caller has read the blob anyway. */
   apply(entry: Entry, decoded?: Batch): void {
-    this.pos = this.summaries.pos = entry.pos
+    this.pos = this.summaries.pos = this.timeline.pos = entry.pos
     this.at = entry.at
     this.firstAt ||= entry.at
     if (entry.at > this.latestAt) this.latestAt = entry.at
@@ -157,6 +159,7 @@ export class State {
       case 'heir': return this.heir(body)
       case 'launch': return this.launch(body)
       case 'summary': return this.summaries.apply(body, this.roster.list)
+      case 'cut': return this.cut(body)
       case 'skip': return this.skip(body)
       case 'ended': return this.ended(body)
       case 'seal': return this.seal(body, entry.at)
@@ -227,6 +230,8 @@ export class State {
     if (verdicts.length === 0 && options.relayed !== true) {
       verdicts.push(...launches.verdicts(now, woke, false))
     }
+    // Trackers must not get the steps after a rewind before the rewind itself.
+    if (this.timeline.awaitsCut) return verdicts
     const { repeats } = this
     const seals = sealsDue({ members, launches, metrics, repeats, options, openBytes, now, woke })
     const { amended, amendedAt } = this.merge
@@ -343,6 +348,7 @@ export class State {
   private joined(body: Notes['joined'], at: number): void {
     if (!(body.origin.worldSize <= WORLD_SIZE_MAX)) throw new Error('its world size is too large')
     const member = this.roster.join(body, at)
+    if (member !== null) member.pos = this.pos
     const isOwn = body.origin.inherited === undefined
     if (isOwn && this.roster.isMain(body.origin)) this.eventLog.joined(body.origin.role, at)
     if (isOwn && member !== null) this.present.joined(body.origin.role, member.index)
@@ -392,8 +398,24 @@ export class State {
     }
   }
 
+  private cut(body: Notes['cut']): void {
+    const { timeline, catalogue: metrics } = this
+    const changed = new Map<Family, number>()
+    const rewind = timeline.cut(body, { members: this.roster.list, metrics }, (family, step) => {
+      changed.set(family, step)
+      this.rewound(family, step)
+    })
+    if (rewind === undefined) return
+    for (const [family, from] of changed) markRestored(family, from, rewind, timeline)
+    // Also those of other rewinds, which this one may have undone.
+    for (const { resolved } of [...timeline.rewinds.values()].flat()) {
+      const { metrics: ranges = [], step = 0 } = resolved?.cut.scores ?? {}
+      for (const family of familiesOf(metrics, ranges)) this.summaries.rewound(family, step)
+    }
+  }
+
   private readonly rewound = (family: Family, step: number): void => {
-    if (family.sealed.top < step) return
+    if (family.sealed.top < Math.max(0, step)) return
     this.rewoundTops.set(family, family.sealed.top)
     this.savedSteps.invalidate()
     this.summaries.rewound(family, step)
@@ -545,6 +567,9 @@ export class State {
             if (wanted.length > 0) keepBest(wanted, start + stride * i, this.catalogue, this.merge)
             this.stream?.seal(family, start + stride * i, at)
             this.merge.seal(family, start + stride * i)
+            if (family.restored?.has(start + stride * i) !== true) continue
+            family.amended.add(start + stride * i)
+            this.rewound(family, start + stride * i)
           }
         }
       }

@@ -39,6 +39,8 @@ export function launchViews(timeline: Timeline): { launches?: LaunchStatus[]; re
         .slice(-LAUNCHES_SHOWN_MAX)
   const rewinds = [...timeline.rewinds.values()]
     .flat()
+    // A state of another run changes nothing.
+    .filter(({ rule, resolved }) => rule !== 'state' || resolved?.saver != null)
     .map(({ launch: { role, order, kind }, step, time, metrics }) => ({
       role,
       launch: kind === 'pool' ? null : order + 1,

@@ -117,6 +117,14 @@ export class Launches {
     return null
   }
 
+  /** A launch without processes that follows all others of the role. */
+  imagine(role: string): Launch {
+    const times = { started: Infinity, joinedAt: Infinity, order: 0 }
+    const launch: Launch = { role, kind: 'ranks', worldSize: 0, ...times, members: [], ranks: new Set() }
+    this.arrange(role, [...this.of({ name: role }), launch])
+    return launch
+  }
+
   /** In order of start. */
   of({ name }: Pick<Role, 'name'>): readonly Launch[] {
     return this.byRole.get(name) ?? []

@@ -350,6 +350,7 @@ function newMember(
     end: null, layouts: new Map(), tracks: new Map(), held: [], lastStep: null, lastTime: null,
     textLines: 0, badWeights: 0, pace: null, admitted: 0, duplicates: 0, lostInBand: 0, lostSkipped: 0,
     skips: 0, refused: 0, delivered: 0, superseded: 0, rejected: 0, holes: [], soft: null,
-    launch: null, turns: [], stretches: new Map(), highest: -1, firstLoggedAt: Infinity, loggedAt: -Infinity,
+    launch: null, turns: [], stretches: new Map(), highest: -1, highestOwn: -1, pos: 0,
+    firstLoggedAt: Infinity, loggedAt: -Infinity,
   }
 }

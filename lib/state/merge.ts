@@ -10,6 +10,7 @@
  */
 import { Kind } from '../record/index.ts'
 import { Blocks, openFamilies, slotsOf, widthOf } from './blocks.ts'
+import { momentLimit } from './cuts.ts'
 import { precedes } from './launches.ts'
 import { isChild, type Members } from './members.ts'
 import { holdersOf } from './mesh.ts'
@@ -17,7 +18,7 @@ import {
   HOLDER, isOlder, SEQ, SLOT_HEAD, WEIGHT, type Block, type Family, type Launch, type Member, type Metric,
   type Newest, type Shape, type Track,
 } from './model.ts'
-import type { ShapedGroup } from './passes.ts'
+import { passOf, type ShapedGroup } from './passes.ts'
 import { jsonOf } from './payload.ts'
 import { takeVacantSlot } from './pool-slots.ts'
 import { goodWeight, newSample, reserve, type Sample } from './reduce.ts'
@@ -108,9 +109,11 @@ export class Merge {
     if (holder !== 0) {
       const other = this.members.list[holder - 1]!
       if (other === member ? seq < data[place + SEQ]! : yieldsTo(member, other)) {
+        this.displaced(shape, step, other, data[place + SEQ]!)
         member.superseded += open
         return
       }
+      if (other !== member) this.displaced(shape, step, member, seq)
       other.superseded += open
     }
     data[place + HOLDER] = member.index + 1
@@ -118,6 +121,15 @@ export class Merge {
     data[place + WEIGHT] = weight
     const { count, values } = group
     for (let at = i, to = place + SLOT_HEAD; at < values.length; at += count, to++) data[to] = values[at]!
+  }
+
+  /** If a rewind has discarded the value that holds a slot, the one that lost it may count (restored.ts). */
+  private displaced({ families }: Shape, step: number, holder: Member, seq: number): void {
+    for (const family of families) {
+      if (step <= momentLimit(family.cuts?.moments ?? null, holder, passOf(holder, seq))) continue
+      family.restored ??= new StepSet()
+      family.restored.add(step)
+    }
   }
 
   /**
@@ -390,6 +402,8 @@ function isReplaced(member: Member, family: Family, step: number): boolean {
   const { lives } = member.rank!
   for (let i = lives.length - 1; lives[i] !== member; i--) {
     if (!yieldsTo(member, lives[i]!)) continue
+    // After a rewind to a moment, a newer launch may have lost a step that an older one keeps.
+    if (family.cuts?.moments != null && lives[i]!.launch !== member.launch) continue
     for (const shape of family.shapes) {
       if (lives[i]!.tracks.get(shape)?.steps.has(step)) return true
     }
@@ -419,8 +433,10 @@ function rewindsOf(batch: Batch): Rewind[] {
   const rewinds: Rewind[] = []
   for (const { kind, seq, body } of batch.payloads) {
     if (kind !== Kind.resume) continue
-    const { step } = jsonOf(body)
-    if (typeof step === 'number') rewinds.push({ seq, step })
+    const { step, state } = jsonOf(body)
+    // After a state is loaded, each axis continues from a step of its own.
+    if (state !== undefined) rewinds.push({ seq, step: 0 })
+    else if (typeof step === 'number') rewinds.push({ seq, step })
   }
   return rewinds
 }

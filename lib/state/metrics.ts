@@ -8,6 +8,7 @@
  */
 import { SNAPSHOT_METRICS_MAX, SNAPSHOT_METRICS_MIN, SNAPSHOT_VALUES_MAX } from './limits.ts'
 import { BESTS, DEFAULT_ROLE, REDUCES, type Best, type Reduce } from '../record/index.ts'
+import { isAutomatic } from './axes.ts'
 import { BlockTable } from './block-table.ts'
 import { Declared } from './declared.ts'
 import { MergeRules } from './merge-rules.ts'
@@ -65,6 +66,7 @@ export class Metrics {
     const shape: Shape = {
       metrics, column: new Map(metrics.map((metric, column) => [metric, column])), families: [],
       sealedTop: -1, ranks: [], tracks: [], ordered: null, blocks: new BlockTable(), launches: new Map(),
+      isAutomatic: isAutomatic({ metrics }),
     }
     const touched = new Map<Family, Metric[]>()
     for (const metric of shape.column.keys()) {
@@ -106,6 +108,7 @@ export class Metrics {
     cut.amended = family.amended.copy()
     cut.firstAt = family.firstAt
     cut.cuts = family.cuts
+    cut.restored = family.restored
     this.families.add(cut)
     return cut
   }
@@ -184,7 +187,7 @@ export class Metrics {
 function newFamily(role: string): Family {
   return {
     role, metrics: [], shapes: [], sealed: new StepSet(), amended: new StepSet(), firstAt: Infinity,
-    cuts: null,
+    cuts: null, restored: null,
   }
 }
 

@@ -9,11 +9,12 @@
  * the same ranks at the same steps, so they seal together: all decisions are made per family.
  */
 import type { Best, Origin } from '../record/index.ts'
+import type { RunState } from '../record/run-state.ts'
 import type { BlockTable, Linked } from './block-table.ts'
 import type { Pace } from './pace.ts'
 import type { Sample, View } from './reduce.ts'
 import type { StepSet } from './steps.ts'
-import type { EndedBody, MemberState } from './types.ts'
+import type { Cut, EndedBody, MemberState } from './types.ts'
 
 export interface Metric {
   /** Order of first appearance in the ledger; seal notes name metrics by it. */
@@ -53,6 +54,8 @@ export interface Family {
   sealed: StepSet
   /** Sealed rows that a late point changed. */
   amended: StepSet
+  /** Open rows whose values a rewind has replaced by older ones, which only the ledger has. */
+  restored: StepSet | null
   /** Aggregator time of the metric's first value in the launch that began to log it last. */
   firstAt: number
   /** Null until its role calls `resume()`. */
@@ -65,6 +68,8 @@ export interface Shape {
   families: Family[]
   /** Highest sealed step of any family: above it nothing can be late. */
   sealedTop: number
+  /** It has only metrics that rankzero logs itself. */
+  isAutomatic: boolean
   /** The ranks that ever logged this shape, by slot. */
   ranks: Rank[]
   /** By slot: where the present life of the rank stands; null when it has not logged this shape. */
@@ -175,6 +180,8 @@ export interface Member {
   /** Start in the aggregator's clock; orders the lives of a rank. */
   started: number
   joinedAt: number
+  /** The ledger position of its `joined` note. */
+  pos: number
   first: number
   ledgerBefore: string | null
   acked: number
@@ -191,6 +198,8 @@ export interface Member {
   turns: Turn[]
   stretches: Map<Shape, Stretch>
   highest: number
+  /** … without the automatic metrics. */
+  highestOwn: number
   /** Times of its first and last values, by its own clock. */
   firstLoggedAt: number
   loggedAt: number
@@ -248,7 +257,20 @@ export function isOlder(a: Member, b: Member): boolean {
 export interface Turn { seq: number; time: number; step: number | null }
 
 /** A call of `resume()`. `pass` is the one that continues after it; `time` is by the aggregator's clock. */
-export interface Call { seq: number; step: number; metrics: string[] | null; pass: number; time: number }
+export interface Call {
+  seq: number
+  step: number
+  metrics: string[] | null
+  pass: number
+  time: number
+  /**
+   * `explicit`: the step applies to the named metrics, or is 0. `bare`: its axis must be found. `state`: a
+   * call of `load_state_dict()`. `legacy`: the record has no `rule` (legacy-axes.ts).
+   */
+  rule: 'explicit' | 'bare' | 'state' | 'legacy'
+  /** One for each process whose state was loaded. */
+  states: RunState[]
+}
 
 /** The steps at which one process logged one shape in one pass. */
 export interface Stretch {
@@ -256,6 +278,9 @@ export interface Stretch {
   pass: number
   steps: StepSet
   first: number
+  firstSeq: number
+  /** At its last record, the process had logged a higher step in another metric of the script. */
+  isBehind: boolean
   /** The first step above 0; Infinity until there is one. */
   firstPositive: number
   last: number
@@ -267,7 +292,7 @@ export interface Presence {
   stretches: Stretch[]
   /** The stretch that was last to get its `firstPositive`. */
   latest: Stretch | null
-  /** The highest step, and the scale (axes.ts) when it was logged. */
+  /** The highest step, and the scale (legacy-axes.ts) when it was logged. */
   top: number
   scale: number
 }
@@ -275,10 +300,33 @@ export interface Presence {
 /** The equal calls of `resume()` in one launch. `time` is that of the latest. */
 export interface Rewind extends Omit<Call, 'seq'> {
   launch: Launch
+  firstTime: number
   /** The seq of each process's latest call. */
   callers: Map<Member, number>
-  /** How far the step axis that it refers to had come (axes.ts); Infinity for the fastest axis. */
+  /** How far the step axis that it refers to had come (legacy-axes.ts); Infinity for the fastest axis. */
   reach: number
+  /** Null until its `cut` note, and for the rules that need none. */
+  resolved: Resolved | null
+}
+
+/** A `cut` note, with its numbers looked up. */
+export interface Resolved {
+  cut: Cut
+  /** One process of each launch in `cut.launches`. */
+  launches: Member[]
+  records: Map<Member, StepSet>
+  /** The process that took the state; null for a bare step and for a foreign state. */
+  saver: Member | null
+}
+
+/** What rewinds have cut off one family at a moment in time. */
+export interface Moments {
+  /** Their step does not apply to the family. */
+  rewinds: Set<Pick<Rewind, 'resolved'>>
+  /** Nothing of them survives. */
+  launches: Set<Launch>
+  /** The highest step that survives, by process and pass. */
+  passes: Map<Member, Map<number, number>>
 }
 
 /** For one family, the highest step that survives. */
@@ -286,4 +334,5 @@ export interface Cuts {
   byRewind: Map<Rewind, number>
   /** … the rewinds of all later launches, by `Launch.order`. */
   byLaunch: number[]
+  moments: Moments | null
 }

@@ -6,14 +6,16 @@
  * in-process rollback on every rank without comparing clocks, also on ranks that do not call `resume()`.
  */
 import { Kind } from '../record/index.ts'
-import { scaleOf } from './axes.ts'
+import { parseState } from '../record/run-state.ts'
+import { scaleOf } from './legacy-axes.ts'
 import { PASSES_MAX } from './limits.ts'
 import type { Launch, Member, Shape, Turn, Call, Stretch, Presence } from './model.ts'
 import { jsonOf } from './payload.ts'
 import { StepSet } from './steps.ts'
 import type { Batch } from './types.ts'
 
-export type ShapedGroup = [shape: Shape, group: Batch['groups'][number]]
+type Group = Batch['groups'][number]
+export type ShapedGroup = [shape: Shape, group: Group]
 
 /** What a batch has changed, besides steps. */
 export interface Changes {
@@ -71,18 +73,30 @@ function ascends(member: Member, [shape, { count, seqs, steps }]: ShapedGroup, f
 
 /** The usual batch, which needs no sorting by seq. */
 function followAscending(member: Member, groups: readonly ShapedGroup[], changes: Changes): void {
-  let lead = groups[0]?.[1]
-  for (const [, group] of groups)
-    if (group.steps[group.count - 1]! > lead!.steps[lead!.count - 1]!) lead = group
-  if (lead === undefined) return
-  for (const [shape, { count, seqs, steps }] of groups) {
-    const stretch = stretchOf(member, shape, steps[0]!, changes)
-    for (let i = 0; i < count; i++) extend(stretch, shape, steps[i]!, changes)
-    let before = lead.count - 1
-    while (before >= 0 && lead.seqs[before]! > seqs[count - 1]!) before--
-    reached(member, shape, stretch.last, Math.max(member.highest, before < 0 ? -1 : lead.steps[before]!))
+  let lead: Group | undefined
+  let ownLead: Group | undefined
+  for (const [shape, group] of groups) {
+    if (lastOf(group) > lastOf(lead)) lead = group
+    if (!shape.isAutomatic && lastOf(group) > lastOf(ownLead)) ownLead = group
   }
-  member.highest = Math.max(member.highest, lead.steps[lead.count - 1]!)
+  for (const [shape, { count, seqs, steps }] of groups) {
+    const stretch = stretchOf(member, shape, steps[0]!, seqs[0]!, changes)
+    for (let i = 0; i < count; i++) extend(stretch, shape, steps[i]!, changes)
+    const seq = seqs[count - 1]!
+    reached(member, shape, stretch.last, Math.max(member.highest, stepAt(lead, seq)))
+    stretch.isBehind = Math.max(member.highestOwn, stepAt(ownLead, seq)) > stretch.last + 1
+  }
+  member.highest = Math.max(member.highest, lastOf(lead))
+  member.highestOwn = Math.max(member.highestOwn, lastOf(ownLead))
+}
+
+const lastOf = (group: Group | undefined): number => group?.steps[group.count - 1] ?? -1
+
+/** The step of the group's last record up to `seq`; -1 if there is none. */
+function stepAt(group: Group | undefined, seq: number): number {
+  let at = (group?.count ?? 0) - 1
+  while (at >= 0 && group!.seqs[at]! > seq) at--
+  return at < 0 ? -1 : group!.steps[at]!
 }
 
 function logged(
@@ -97,7 +111,10 @@ function logged(
   if (isBack && member.turns.length < PASSES_MAX && member.launch!.kind !== 'legacy') {
     turn(member, { seq, time: time + member.clock.offset, step: null })
   }
-  extend(stretchOf(member, shape, step, changes), shape, step, changes)
+  const stretch = stretchOf(member, shape, step, seq, changes)
+  extend(stretch, shape, step, changes)
+  stretch.isBehind = member.highestOwn > step + 1
+  if (!shape.isAutomatic) member.highestOwn = Math.max(member.highestOwn, step)
   member.highest = Math.max(member.highest, step)
   reached(member, shape, step, member.highest)
 }
@@ -106,27 +123,43 @@ function called(
   member: Member,
   seq: number,
   at: number,
-  { step, metrics }: Record<string, unknown>,
+  { step, metrics, rule, state: text }: Record<string, unknown>,
   changes: Changes,
 ): void {
-  if (typeof step !== 'number') return
   const time = at + member.clock.offset
-  if (member.highest > step) turn(member, { seq, time, step })
-  const globs = Array.isArray(metrics) ? metrics.map(String) : null
-  changes.calls.push({ seq, step, metrics: globs, pass: member.turns.length, time })
+  const state = parseState(text)
+  if (state !== null) {
+    const call = { seq, time, step: state.step ?? 0 }
+    if (member.highest >= 0) turn(member, call)
+    changes.calls.push({ ...call, metrics: null, pass: member.turns.length, rule: 'state', states: [state] })
+  } else if (typeof step === 'number') {
+    if (member.highest > step) turn(member, { seq, time, step })
+    const globs = Array.isArray(metrics) ? metrics.map(String) : null
+    const how = rule === undefined ? 'legacy' : globs === null && step > 0 ? 'bare' : 'explicit'
+    changes.calls.push({ seq, step, metrics: globs, pass: member.turns.length, time, rule: how, states: [] })
+  }
 }
 
 function turn(member: Member, next: Turn): void {
   member.turns.push(next)
   member.stretches.clear()
-  member.highest = -1
+  member.highest = member.highestOwn = -1
 }
 
-function stretchOf(member: Member, shape: Shape, first: number, changes: Changes): Stretch {
+function stretchOf(member: Member, shape: Shape, first: number, firstSeq: number, changes: Changes): Stretch {
   const known = member.stretches.get(shape)
   if (known !== undefined) return known
   const pass = member.turns.length
-  const stretch = { member, pass, steps: new StepSet(), first, firstPositive: Infinity, last: first }
+  const stretch = {
+    member,
+    pass,
+    steps: new StepSet(),
+    first,
+    firstSeq,
+    isBehind: false,
+    firstPositive: Infinity,
+    last: first,
+  }
   member.stretches.set(shape, stretch)
   const presence = presenceOf(shape, member.launch!)
   presence.ranks.add(member.rank!)

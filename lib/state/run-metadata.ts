@@ -60,6 +60,8 @@ export interface BesideView {
 
 export class RunMetadata {
   readonly provenance: Provenance
+  /** Some histogram, confusion matrix or media file has a step. */
+  hasStepped = false
   private readonly others = new Params()
   private readonly summary = new Params()
   private readonly name = new LowestWord()
@@ -136,6 +138,7 @@ export class RunMetadata {
 
   private count(counts: CountsOf | null): void {
     if (counts === null) return
+    this.hasStepped = true
     const key = `${counts.type} ${counts.name}`
     const known = this.counts.get(key)
     if (known !== undefined) known.step = Math.max(known.step, counts.step)
@@ -145,6 +148,7 @@ export class RunMetadata {
   private asset(member: Member, seq: number, body: Record<string, unknown>): void {
     const asset = assetOf(body)
     if (asset === null) return
+    this.hasStepped ||= isOfStep(asset)
     const identity = identityOf(asset)
     const known = this.newest.get(identity)
     if (known !== undefined && !isOlder(member, known.member)) Object.assign(known, { member, seq })

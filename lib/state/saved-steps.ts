@@ -7,6 +7,7 @@
 import { STEP_INDEX_BATCHES, STEP_INDEX_RANGES, STEP_INDEX_RECORDS } from './limits.ts'
 import type { CommittedVersion } from '../record/artifact.ts'
 import { Kind } from '../record/index.ts'
+import { stepOfResume } from '../record/run-state.ts'
 import type { Member } from './model.ts'
 import { jsonOf } from './payload.ts'
 import type { Batch } from './types.ts'
@@ -62,8 +63,8 @@ export class SavedSteps {
     for (const { kind, seq, time, body } of batch.payloads) {
       // It may change how the values of the ranks are reduced.
       if (kind === Kind.define) this.invalidate()
-      const step = kind === Kind.resume ? jsonOf(body)['step'] : null
-      if (typeof step === 'number') this.rewinds.push({ member, seq, time, step })
+      const step = kind === Kind.resume ? stepOfResume(jsonOf(body)) : null
+      if (step !== null) this.rewinds.push({ member, seq, time, step })
     }
     if (batch.groups.length === 0) return
     const span = this.spanFor(pos)

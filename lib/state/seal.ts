@@ -12,11 +12,12 @@ import { forOpenBlocks, openFamilies } from './blocks.ts'
 import { precedes, type Launches } from './launches.ts'
 import type { Members } from './members.ts'
 import type { Metrics } from './metrics.ts'
-import type { Block, Family, Launch, Metric, Rank, Role } from './model.ts'
+import type { Block, Family, Launch, Rank, Role } from './model.ts'
 import type { Repeats } from './repeats.ts'
 import { worldSizeOf } from './roles.ts'
 import { StepSet, type Run } from './steps.ts'
 import type { NoteDraft, SealBody, SealedBy, StateOptions } from './types.ts'
+import { rangesOf } from './metric-ranges.ts'
 
 type Chosen = Map<SealedBy, Map<Family, StepSet>>
 
@@ -70,10 +71,13 @@ function attendanceOf(role: Role, facts: SealFacts): { live: number; joining: bo
 }
 
 /** Every open row. */
-export function sealsAll(metrics: Metrics, now: number): NoteDraft[] {
+export function sealsAll(
+  metrics: Metrics, now: number, below: (family: Family) => number = () => Infinity,
+): NoteDraft[] {
   const chosen: Chosen = new Map()
   for (const family of metrics.families) {
-    forOpenBlocks(family, ({ step }) => choose(chosen, 'drain', family, step))
+    const bound = below(family)
+    forOpenBlocks(family, ({ step }) => { if (step < bound) choose(chosen, 'drain', family, step) })
   }
   return [...chosen].map(([by, rows]) => ({ type: 'note', at: now, kind: 'seal', body: encode(by, rows) }))
 }
@@ -184,29 +188,3 @@ function encode(by: SealedBy, rows: ReadonlyMap<Family, StepSet>): SealBody {
   }
   return { by, groups: [...groups.values()].map(({ ids, steps }) => ({ metrics: rangesOf(ids), steps })) }
 }
-
-function rangesOf(ids: number[]): [number, number][] {
-  const ranges: [number, number][] = []
-  for (const id of ids.sort((a, b) => a - b)) {
-    const last = ranges.at(-1)
-    if (last !== undefined && last[1] === id - 1) last[1] = id
-    else ranges.push([id, id])
-  }
-  return ranges
-}
-
-/** The families that a group of a seal note means; one of which only a part is meant is split. */
-export function familiesOf(metrics: Metrics, ranges: readonly [number, number][]): Set<Family> {
-  const parts = new Map<Family, Metric[]>()
-  for (const [from, to] of ranges) {
-    for (let id = from; id <= Math.min(to, metrics.list.length - 1); id++) {
-      const metric = metrics.list[id]
-      if (metric === undefined) continue
-      const part = parts.get(metric.family)
-      if (part === undefined) parts.set(metric.family, [metric])
-      else part.push(metric)
-    }
-  }
-  return new Set([...parts].map(([family, part]) => metrics.split(family, part)))
-}
-

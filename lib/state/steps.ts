@@ -14,6 +14,15 @@ export class StepSet {
   /** Highest step, -1 when empty. */
   top = -1
 
+  /** `runs`: as `toRuns` gives them. */
+  static of(runs: readonly Run[]): StepSet {
+    const set = new StepSet()
+    set.runs = runs.flat()
+    const [start, stride, count] = runs.at(-1) ?? [-1, 1, 1]
+    set.top = start + stride * (count - 1)
+    return set
+  }
+
   /** False when it was in already. */
   add(step: number): boolean {
     if (step > this.top) {
@@ -51,10 +60,31 @@ export class StepSet {
   /** The highest step that is at most `limit`; -1 if there is none. */
   floor(limit: number): number {
     if (this.top <= limit) return this.top
-    const run = this.toRuns().findLast(([start]) => start <= limit)
-    if (run === undefined) return -1
-    const [start, stride, count] = run
+    const at = this.runAt(limit)
+    if (at < 0) return -1
+    const [start, stride, count] = this.runs.slice(at, at + 3) as Run
     return start + stride * Math.min(count - 1, Math.floor((limit - start) / stride))
+  }
+
+  /** The lowest step that is at least `limit`; Infinity if there is none. */
+  ceiling(limit: number): number {
+    if (this.top < limit) return Infinity
+    const at = Math.max(0, this.runAt(limit))
+    const [start, stride, count] = this.runs.slice(at, at + 3) as Run
+    const index = Math.max(0, Math.ceil((limit - start) / stride))
+    return index < count ? start + stride * index : this.runs[at + 3]!
+  }
+
+  /** Where the last run that starts at or below `step` is in `runs`; negative if there is none. */
+  private runAt(step: number): number {
+    this.settle()
+    let [low, high] = [0, this.runs.length / 3]
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if (this.runs[3 * middle]! <= step) low = middle + 1
+      else high = middle
+    }
+    return 3 * (low - 1)
   }
 
   toRuns(): Run[] {

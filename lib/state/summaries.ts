@@ -33,7 +33,8 @@ export class Summaries {
     const displaces =
       newest?.step === step &&
       ((launch.kind !== 'pool' && newest.launch !== launch) ||
-        (member.turns.length > 0 && [...(cuts?.byRewind.values() ?? [])].includes(step)))
+        (member.turns.length > 0 && [...(cuts?.byRewind.values() ?? [])].includes(step)) ||
+        [...(cuts?.moments?.passes.get(member)?.values() ?? [])].includes(step))
     if (launch.kind === 'legacy' && !this.stale.has(metric)) metric.isBestKnown = false
     else if (displaces || this.stale.has(metric) || this.metrics.bestOf(metric) !== null) this.changed(metric)
     if (displaces) metric.newest = null

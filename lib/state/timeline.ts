@@ -6,30 +6,37 @@
  * Invariant: it keeps no values, and nothing for each step.
  */
 import { groupBy } from './group-by.ts'
-import { globToRegExp } from '../record/index.ts'
-import { axisOf, continuesFrom, isOnAxis, reachOf } from './axes.ts'
+import { ANY_PASS, type LimitOf } from './axes.ts'
+import { cutsOf, firstDifference, inForce, matcherOf, momentLimit, momentsOf, resolvedOf } from './cuts.ts'
 import { Launches, precedes } from './launches.ts'
-import { isAccepted, isChild } from './members.ts'
+import { isAccepted } from './members.ts'
 import type { Metrics } from './metrics.ts'
 import {
-  isOlder,
   type Family,
   type Launch,
   type Member,
-  type Shape,
+  type Metric,
+  type Moments,
   type Call,
   type Presence,
   type Stretch,
   type Rewind,
   type Cuts,
 } from './model.ts'
+import { abandons, hasLoadedBefore, isSameCall } from './rollbacks.ts'
 import { follow, movePresence, passOf, type ShapedGroup } from './passes.ts'
-import type { Batch } from './types.ts'
+import type { Batch, Cut, CutBody } from './types.ts'
 
 /** A record that is a candidate for a row. */
 export interface Source {
   member: Member
   seq: number
+}
+
+/** The parts of the state that a `cut` note refers to by number. */
+export interface Inside {
+  members: readonly Member[]
+  metrics: Metrics
 }
 
 /** Told that rows of the family may have changed or vanished from `step` on. */
@@ -38,6 +45,14 @@ export type Rewound = (family: Family, step: number) => void
 export class Timeline {
   readonly launches = new Launches()
   readonly rewinds = new Map<Launch, Rewind[]>()
+  /** Those whose `cut` note is missing or outdated, with the ledger position that made it so. */
+  readonly unresolved = new Map<Rewind, number>()
+  /** The ledger position of the entry that is being applied. */
+  pos = 0
+  /** How many `cut` notes were applied. */
+  cutCount = 0
+  /** By role, oldest first. */
+  private readonly standing = new Map<string, Rewind[]>()
   private readonly rewoundRoles = new Set<string>()
   /** Roles that have logged since their last `renew`, which takes time for every launch and family. */
   private readonly advancedRoles = new Set<string>()
@@ -56,6 +71,7 @@ export class Timeline {
     const { calls, stretches } = follow(member, batch, groups, from)
     const known = this.rewinds.get(launch)?.length
     for (const call of calls) this.called(member, call)
+    for (let pass = passes; pass <= member.turns.length; pass++) this.outdate(member, pass)
     this.advancedRoles.add(launch.role)
     if (stretches > 0 || this.rewinds.get(launch)?.length !== known) this.renew(launch.role, metrics, rewound)
     if (calls.length > 0 || member.turns.length > passes) this.report(member, passes, rewound)
@@ -66,7 +82,113 @@ export class Timeline {
     if (member.launch === null) return
     if (isAccepted(member)) this.reunite(member, true, metrics, rewound)
     if (this.advancedRoles.has(member.launch.role)) this.renew(member.launch.role, metrics, rewound)
+    this.outdate(member, member.turns.length)
     this.report(member, member.turns.length, rewound)
+  }
+
+  /** Applies a `cut` note. Returns its rewind, unless the caller has called again since. */
+  cut({ instance, seq, pos, cut }: CutBody, state: Inside, rewound: Rewound): Rewind | undefined {
+    const caller = state.members.find((member) => member.instance === instance)
+    const rewind = this.rewinds
+      .get(caller?.launch as Launch)
+      ?.find(({ callers }) => callers.get(caller!) === seq)
+    if (rewind === undefined) return undefined
+    if ((this.unresolved.get(rewind) ?? Infinity) <= pos) this.unresolved.delete(rewind)
+    this.resolve(rewind, cut, state, rewound)
+    return rewind
+  }
+
+  /** For a fork, which reads its parent as if a further launch of each role had made this cut. */
+  assume(cut: Cut, roles: readonly string[], state: Inside): void {
+    for (const role of roles) {
+      const launch = this.launches.imagine(role)
+      const call = { step: 0, metrics: null, pass: 0, time: Infinity, rule: 'bare' as const, states: [] }
+      const rewind = {
+        ...call,
+        firstTime: Infinity,
+        launch,
+        callers: new Map(),
+        reach: Infinity,
+        resolved: null,
+      }
+      this.rewinds.set(launch, [rewind])
+      this.rewoundRoles.add(role)
+      this.resolve(rewind, { ...cut, step: null }, state, () => {})
+    }
+  }
+
+  private resolve(rewind: Rewind, cut: Cut, { members, metrics }: Inside, rewound: Rewound): void {
+    const { role } = rewind.launch
+    this.cutCount++
+    rewind.resolved = resolvedOf(cut, members)
+    const moments = momentsOf(inForce(this.rewindsOf(role)), metrics, members)
+    this.renew(role, metrics, rewound, (family) => moments.get(family) ?? null)
+  }
+
+  /** Whether a rewind applies to this pass of a process. With `seq`, also to records that begin no pass. */
+  reaches(rewind: Rewind, member: Member, pass: number, seq = Infinity): boolean {
+    const { launch } = member
+    if (launch === null || launch.role !== rewind.launch.role) return false
+    if (launch !== rewind.launch) return precedes(launch, rewind.launch)
+    if (seq < (rewind.callers.get(member) ?? 0)) return true
+    return abandons(rewind, member, pass) && !hasLoadedBefore(rewind, member, this.rewinds.get(launch)!)
+  }
+
+  /** `limitOf` as it was before this rewind, and -1 for what the rewind does not apply to. */
+  limitsBefore(rewind: Rewind, { members, metrics }: Inside): LimitOf {
+    const { launch } = rewind
+    const all = this.rewindsOf(launch.role)
+    const earlier = inForce(all.slice(0, all.indexOf(rewind)))
+    const moments = momentsOf(earlier, metrics, members)
+    const families = [...metrics.families].filter(({ role }) => role === launch.role)
+    const launches = this.launches.of({ name: launch.role })
+    const cuts = cutsOf(families, launches, earlier, (family) => moments.get(family) ?? null)
+    return (family, member, pass) =>
+      (pass === ANY_PASS && member.launch === launch) || this.reaches(rewind, member, pass)
+        ? this.limitOf({ cuts: cuts.get(family) ?? null }, member, pass)
+        : -1
+  }
+
+  /** Some rewind has no `cut` note yet. */
+  get awaitsCut(): boolean {
+    return this.unresolved.size > 0 && [...this.unresolved.keys()].some(({ resolved }) => resolved === null)
+  }
+
+  /** A test of whether a record of an evaluation job scores a checkpoint that a rewind has discarded. */
+  discardedScores({ id }: Metric): ((step: number, source: Source) => boolean) | null {
+    const all = [...this.standing.values()]
+      .flat()
+      .flatMap(({ resolved }) => resolved?.cut.scores ?? [])
+      .filter(({ metrics }) => metrics.some(([from, to]) => from <= id && id <= to))
+      .map(({ step, members }) => ({ after: step, seqs: new Map(members) }))
+    if (all.length === 0) return null
+    return (step, { member, seq }) =>
+      all.some(({ after, seqs }) => step > after && seq <= (seqs.get(member.index) ?? 0))
+  }
+
+  /** The rewinds of a role that no later one has undone, oldest first. */
+  private inForce(role: string): readonly Rewind[] {
+    return this.standing.get(role) ?? []
+  }
+
+  /** Oldest first. */
+  private rewindsOf(role: string): Rewind[] {
+    const order = ({ kind, order: place }: Launch): number => (kind === 'pool' ? -1 : place)
+    const launches = [...this.rewinds.keys()].filter((launch) => launch.role === role)
+    return launches
+      .sort((a, b) => order(a) - order(b))
+      .flatMap((launch) => this.rewinds.get(launch)!.toSorted((a, b) => a.firstTime - b.firstTime))
+  }
+
+  /** More has become known about this pass, which may change what the rewinds that apply to it cut. */
+  private outdate(member: Member, pass: number): void {
+    const launch = member.launch!
+    if (!this.rewoundRoles.has(launch.role)) return
+    const later =
+      launch.kind === 'pool' ? [launch] : this.launches.of({ name: launch.role }).slice(launch.order)
+    for (const rewind of later.flatMap((one) => this.rewinds.get(one) ?? [])) {
+      if (needsNote(rewind) && this.reaches(rewind, member, pass)) this.unresolved.set(rewind, this.pos)
+    }
   }
 
   /** False: every point of the family counts, unless a later one of its rank replaces it. */
@@ -76,23 +198,31 @@ export class Timeline {
 
   /** Those of the records of one row that count. Of several of one rank, the caller takes the last. */
   select<One extends Source>(family: Family, step: number, sources: readonly One[]): One[] {
-    return choose(step, sources, (member, pass) => this.limitOf(family, member, pass))
+    const { cuts } = family
+    const atMoment = (member: Member, pass: number): number =>
+      momentLimit(cuts?.moments ?? null, member, pass)
+    return choose(step, sources, (member, pass) => this.stepLimit(cuts, member, pass), atMoment)
   }
 
   /** `select` for what has a name and a step but is no metric, such as a histogram. */
   selectNamed<One extends Source>(name: string, step: number, sources: readonly One[]): One[] {
     const byRole = groupBy(sources, ({ member }) => member.launch?.role)
-    const cutOf = ({ step: cut, metrics, reach }: Rewind): number =>
-      (metrics === null ? step <= reach : matcherOf(metrics)(name)) ? cut : Infinity
+    const cutOf = (rewind: Rewind): number => {
+      const { step: cut, metrics, reach } = rewind
+      return !needsNote(rewind) && (metrics === null ? step <= reach : matcherOf(metrics)(name))
+        ? cut
+        : Infinity
+    }
     const limitOf = (member: Member, pass: number, seq: number): number => {
-      let limit = this.innerLimit(member, pass, cutOf, seq)
-      for (const [launch, rewinds] of this.rewinds) {
-        if (launch.role !== member.launch!.role || !precedes(member.launch!, launch)) continue
-        for (const rewind of rewinds) limit = Math.min(limit, cutOf(rewind))
+      let limit = Infinity
+      for (const rewind of this.inForce(member.launch!.role)) {
+        if (discards(rewind, member, seq)) return -1
+        const cut = cutOf(rewind)
+        if (cut < limit && this.reaches(rewind, member, pass, seq)) limit = cut
       }
       return limit
     }
-    return [...byRole.values()].flatMap((ofRole) => choose(step, ofRole, limitOf))
+    return [...byRole.values()].flatMap((ofRole) => choose(step, ofRole, limitOf, () => Infinity))
   }
 
   /** Whether a rewind has superseded this record, or a later launch has logged its row. */
@@ -132,49 +262,37 @@ export class Timeline {
     }
   }
 
-  /** For each role that has a row, the highest step that no rewind has superseded. */
-  lastSteps(families: Iterable<Family>): Map<string, number> {
-    const last = new Map<string, number>()
-    for (const family of families) {
-      let found = last.get(family.role) ?? -1
-      // The newest launch usually has the answer, which rules out the others without a look at their ranks.
-      for (const [launch, { top, stretches }] of presencesOf(family).reverse()) {
-        const cut = launch.kind === 'pool' ? undefined : family.cuts?.byLaunch[launch.order]
-        const bound = Math.min(top, cut ?? Infinity)
-        for (const { member, pass, steps } of stretches) {
-          if (found >= bound) break
-          if (steps.top > found) found = Math.max(found, steps.floor(this.limitOf(family, member, pass)))
-        }
-      }
-      if (found >= 0) last.set(family.role, found)
-    }
-    return last
+  /** The highest step of a pass that no rewind has superseded. */
+  limitOf({ cuts }: Pick<Family, 'cuts'>, member: Member, pass: number): number {
+    if (cuts === null) return Infinity
+    return Math.min(this.stepLimit(cuts, member, pass), momentLimit(cuts.moments, member, pass))
   }
 
-  /** The highest step of a pass that no rewind has superseded. */
-  limitOf({ cuts }: Family, member: Member, pass: number): number {
+  private stepLimit(cuts: Cuts | null, member: Member, pass: number): number {
     if (cuts === null) return Infinity
     const { kind, order } = member.launch!
-    const inner = this.innerLimit(member, pass, (rewind) => cuts.byRewind.get(rewind) ?? Infinity)
+    const cutOf = (rewind: Rewind): number => cuts.byRewind.get(rewind) ?? Infinity
+    const inner = pass === ANY_PASS ? Infinity : this.innerLimit(member, pass, cutOf)
     return kind === 'pool' ? inner : Math.min(inner, cuts.byLaunch[order] ?? Infinity)
   }
 
   /** After the order of the role's launches or its steps have changed. */
-  renew(role: string, metrics: Metrics, rewound: Rewound): void {
+  renew(role: string, metrics: Metrics, rewound: Rewound, momentsIn = keptMoments): void {
     if (!this.rewoundRoles.has(role)) return
     this.advancedRoles.delete(role)
-    const all = [...this.rewinds].flatMap(([launch, rewinds]) => (launch.role === role ? rewinds : []))
+    const all = inForce(this.rewindsOf(role))
+    this.standing.set(role, all)
     for (const globs of new Set(all.flatMap(({ metrics: globs }) => (globs === null ? [] : [globs])))) {
       splitBy(metrics, role, matcherOf(globs))
     }
     const families = [...metrics.families].filter((family) => family.role === role)
-    const cuts = cutsOf(families, this.launches.of({ name: role }), all)
+    const cuts = cutsOf(families, this.launches.of({ name: role }), all, momentsIn)
     for (const family of families) {
       const [before, after] = [family.cuts, cuts.get(family)!]
       family.cuts = after
-      let from = Infinity
-      for (const [rewind, cut] of after.byRewind) {
-        const old = before?.byRewind.get(rewind) ?? Infinity
+      let from = firstDifference(family, before?.moments ?? null, after.moments) - 1
+      for (const rewind of new Set([...(before?.byRewind.keys() ?? []), ...after.byRewind.keys()])) {
+        const [old, cut] = [before?.byRewind.get(rewind) ?? Infinity, after.byRewind.get(rewind) ?? Infinity]
         const step = Math.min(old, cut)
         if (old !== cut && step < from && hasAbandoned(family, rewind, step)) from = step
       }
@@ -192,13 +310,14 @@ export class Timeline {
   private unite(launch: Launch, other: Launch, metrics: Metrics, rewound: Rewound): void {
     const moved = this.rewinds.get(other) ?? []
     for (const rewind of moved) rewind.launch = launch
+    for (const rewind of this.rewindsOf(launch.role).filter(needsNote)) this.unresolved.set(rewind, this.pos)
     this.rewinds.delete(other)
     if (moved.length > 0) this.rewinds.set(launch, [...(this.rewinds.get(launch) ?? []), ...moved])
     const lowest = new Map(metrics.shapes.map((shape) => [shape, movePresence(shape, other, launch)]))
     this.renew(launch.role, metrics, rewound)
     for (const family of metrics.families) {
       if (family.role !== launch.role) continue
-      const cuts = moved.map((rewind) => family.cuts!.byRewind.get(rewind)!)
+      const cuts = moved.map((rewind) => family.cuts!.byRewind.get(rewind) ?? Infinity)
       const from = Math.min(...family.shapes.map((shape) => lowest.get(shape)!), ...cuts)
       if (from === Infinity) continue
       if (family.sealed.has(from)) family.amended.add(from)
@@ -206,31 +325,39 @@ export class Timeline {
     }
   }
 
-  /** Only metrics begin passes, so other records need their `seq` to show that they precede a call. */
-  private innerLimit(member: Member, pass: number, cutOf: (rewind: Rewind) => number, seq?: number): number {
+  private innerLimit(member: Member, pass: number, cutOf: (rewind: Rewind) => number): number {
     let limit = Infinity
     for (const rewind of this.rewinds.get(member.launch!) ?? []) {
       const cut = cutOf(rewind)
-      if (cut >= limit) continue
-      const isBeforeCall = seq !== undefined && seq < (rewind.callers.get(member) ?? 0)
-      if (isBeforeCall || abandons(rewind, member, pass)) limit = cut
+      if (cut < limit && abandons(rewind, member, pass)) limit = cut
     }
     return limit
   }
 
-  private called(member: Member, { seq, ...call }: Call): void {
+  private called(member: Member, made: Call): void {
+    const { seq, ...call } = made
     const launch = member.launch!
     const rewinds = this.rewinds.get(launch) ?? []
-    const same = rewinds.findLast(
-      ({ step, pass, metrics }) =>
-        step === call.step && pass === call.pass && String(metrics) === String(call.metrics),
-    )
-    if (same === undefined) {
-      rewinds.push({ ...call, launch, callers: new Map([[member, seq]]), reach: Infinity })
-    } else {
-      same.callers.set(member, seq)
-      same.time = Math.max(same.time, call.time)
+    const same = rewinds.findLast((rewind) => isSameCall(rewind, made, member))
+    const rewind: Rewind = same ?? {
+      ...call,
+      states: [],
+      firstTime: call.time,
+      launch,
+      callers: new Map(),
+      reach: Infinity,
+      resolved: null,
     }
+    if (same === undefined) rewinds.push(rewind)
+    const fresh = call.states.filter((state) => !rewind.states.some((one) => one.instance === state.instance))
+    const isNews =
+      same === undefined || fresh.length > 0 || rewind.callers.has(member) || member.firstLoggedAt < Infinity
+    if (isNews && needsNote(rewind)) this.unresolved.set(rewind, this.pos)
+    rewind.states.push(...fresh)
+    rewind.callers.set(member, seq)
+    rewind.time = Math.max(rewind.time, call.time)
+    rewind.firstTime = Math.min(rewind.firstTime, call.time)
+    rewind.pass = Math.max(rewind.pass, call.pass)
     this.rewinds.set(launch, rewinds)
     this.rewoundRoles.add(launch.role)
   }
@@ -253,33 +380,22 @@ export class Timeline {
   }
 }
 
-/** Whether a rewind applies to a pass of a process of its own launch. */
-function abandons(
-  { callers, launch, pass: next, step, time }: Rewind,
-  member: Member,
-  pass: number,
-): boolean {
-  if (callers.has(member)) return pass < next
-  if (launch.kind === 'pool') return false
-  const { lives } = member.rank!
-  const isReplaced =
-    !isChild(member) && lives.some((life) => callers.has(life) && !isChild(life) && isOlder(member, life))
-  if (isReplaced) return true
-  if (pass >= next) return false
-  const start = member.turns[pass - 1]
-  // Its own call began this pass, and its own call ends it.
-  if (start?.step === step && member.turns[pass]?.step !== null) return false
-  if ((start?.time ?? member.started) > time) return false
-  // A rank that logs on without going back has not taken part in the rollback.
-  return (
-    pass < member.turns.length || (member.ended !== null && member.loggedAt + member.clock.offset <= time)
-  )
+const keptMoments = ({ cuts }: Family): Moments | null => cuts?.moments ?? null
+
+const needsNote = ({ rule }: Rewind): boolean => rule === 'bare' || rule === 'state'
+
+/** Whether the rewind's note discards this histogram or media file. */
+function discards({ resolved }: Rewind, member: Member, seq: number): boolean {
+  if (resolved === null) return false
+  const isInLaterLaunch = resolved.launches.some(({ launch }) => launch === member.launch)
+  return isInLaterLaunch || resolved.records.get(member)?.has(seq) === true
 }
 
 function choose<One extends Source>(
   step: number,
   sources: readonly One[],
   limitOf: (member: Member, pass: number, seq: number) => number,
+  atMoment: (member: Member, pass: number) => number,
 ): One[] {
   const left: { source: One; launch: Launch; pass: number; isLast: boolean }[] = []
   let latest: Launch | null = null
@@ -291,7 +407,14 @@ function choose<One extends Source>(
     if (launch === null) continue
     const pass = passOf(member, source.seq)
     const limit = limitOf(member, pass, source.seq)
-    if (step > limit) continue
+    const moment = atMoment(member, pass)
+    if (step > limit || step > moment) continue
+    // Ranks need not agree on the number of a pass, so here only the process's own values replace it.
+    const isLater = (other: One): boolean => {
+      const its = other.member === member ? passOf(member, other.seq) : -1
+      return its > pass && step <= Math.min(atMoment(member, its), limitOf(member, its, other.seq))
+    }
+    if (step === moment && sources.some(isLater)) continue
     left.push({ source, launch, pass, isLast: step === limit })
     if (launch.kind !== 'pool' && (latest === null || precedes(latest, launch))) latest = launch
   }
@@ -323,96 +446,10 @@ const hasAbandoned = (family: Family, { launch, pass, callers }: Rewind, step: n
           ))),
   )
 
-function matcherOf(globs: readonly string[]): (name: string) => boolean {
-  const patterns = globs.map(globToRegExp)
-  return (name) => patterns.some((pattern) => pattern.test(name))
-}
-
 /** Afterwards, all metrics of a family match, or none does. */
 function splitBy(metrics: Metrics, role: string, matches: (name: string) => boolean): void {
   for (const family of [...metrics.families].filter((one) => one.role === role)) {
     const part = family.metrics.filter(({ name }) => matches(name))
     if (part.length > 0) metrics.split(family, part)
   }
-}
-
-function cutsOf(
-  families: readonly Family[],
-  launches: readonly Launch[],
-  rewinds: readonly Rewind[],
-): Map<Family, Cuts> {
-  const cuts = new Map(
-    families.map((family): [Family, Cuts] => [family, { byRewind: new Map(), byLaunch: [] }]),
-  )
-  const byLaunch = groupBy(rewinds, ({ launch }) => launch)
-  const scales = new Map<Family, number>()
-  let highest = 0
-  for (const launch of [...launches, ...[...byLaunch.keys()].filter(({ kind }) => kind === 'pool')]) {
-    const own = byLaunch.get(launch) ?? []
-    // A call at the start of a launch refers to what earlier launches logged.
-    for (const rewind of own) if (rewind.pass === 0 && scales.size > 0) cut(rewind, cuts, scales, highest)
-    const isFirst = scales.size === 0
-    for (const family of families) {
-      const last = furthest(family.shapes, launch)
-      if (last === null) continue
-      scales.set(family, Math.max(scales.get(family) ?? 1, last.scale))
-      highest = Math.max(highest, last.top)
-    }
-    for (const rewind of own) if (rewind.pass > 0 || isFirst) cut(rewind, cuts, scales, highest)
-  }
-  for (const { byRewind, byLaunch: limits } of cuts.values()) {
-    let limit = Infinity
-    for (const launch of launches.toReversed()) {
-      limits.push(limit)
-      for (const rewind of byLaunch.get(launch) ?? []) limit = Math.min(limit, byRewind.get(rewind)!)
-    }
-    limits.reverse()
-  }
-  return cuts
-}
-
-function furthest(shapes: readonly Shape[], launch: Launch): Presence | null {
-  let found: Presence | null = null
-  for (const { launches } of shapes) {
-    const one = launches.get(launch)
-    if (one !== undefined && one.top > (found?.top ?? -1)) found = one
-  }
-  return found
-}
-
-function cut(
-  rewind: Rewind,
-  cuts: ReadonlyMap<Family, Cuts>,
-  scales: ReadonlyMap<Family, number>,
-  highest: number,
-): void {
-  const { step, metrics } = rewind
-  const axis = axisOf(step, scales.values(), highest)
-  rewind.reach = isOnAxis(1, axis) ? Infinity : reachOf(axis!, highest)
-  const matches = metrics === null ? null : matcherOf(metrics)
-  const isFaster = (scale: number): boolean => axis !== null && scale < axis && !isOnAxis(scale, axis)
-  // Early in training, a batch number can pass for an epoch. A faster metric that goes on from it shows that.
-  const isMistaken =
-    matches === null &&
-    [...scales].some(([family, scale]) => isFaster(scale) && continuesFrom(step, resumedAt(family, rewind)))
-  for (const [family, { byRewind }] of cuts) {
-    const isMeant = matches?.(family.metrics[0]!.name) ?? isOnAxis(scales.get(family) ?? 1, axis)
-    const own = matches === null && (isMistaken || !isMeant) ? resumedAt(family, rewind) : Infinity
-    byRewind.set(rewind, Math.min(own, isMeant ? step : Infinity))
-  }
-}
-
-/**
- * A metric on another axis goes back to the step at which it is first logged after the rewind. Step 0 does
- * not count, because scripts log a baseline there at every start.
- */
-function resumedAt({ shapes }: Family, { launch, pass }: Rewind): number {
-  let found = { pass: Infinity, firstPositive: Infinity }
-  for (const { launches } of shapes) {
-    for (const one of launches.get(launch)?.stretches ?? []) {
-      if (one.pass < pass || one.firstPositive === Infinity) continue
-      if ((one.pass - found.pass || one.firstPositive - found.firstPositive) < 0) found = one
-    }
-  }
-  return found.firstPositive
 }

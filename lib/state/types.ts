@@ -10,6 +10,7 @@ import type { RunEvent } from '../record/run-event.ts'
 import type { ForkStatus } from '../record/run-status.ts'
 import type { Batch } from '../wire/index.ts'
 import type { OutboxNote } from './delivered.ts'
+import type { Run } from './steps.ts'
 
 export type { Batch, Entry, Row }
 
@@ -54,6 +55,8 @@ export interface Notes {
   launch: { instance: InstanceId; peer: InstanceId | null }
   /** Last and best rows, recomputed after closed rows changed. */
   summary: SummaryBody
+  /** What a rewind to a state or to a bare step discards. Replaces an earlier note about the same call. */
+  cut: CutBody
   skip: { instance: InstanceId; from: number; to: number; points: LostPoints; cause: string }
   ended: EndedBody
   seal: SealBody
@@ -96,7 +99,38 @@ export interface JoinedBody {
 }
 
 /** `dir`, `ledger`, `pos`: the parent's directory, the ID of its ledger, and the last entry that is read. */
-export interface ForkBody extends ForkStatus { dir: string; ledger: string; pos: number }
+export interface ForkBody extends ForkStatus {
+  dir: string
+  ledger: string
+  pos: number
+  /** The state that it is forked at, in place of `step`. */
+  at?: string
+  /** The records are copied in the order of the parent. Absent in notes of earlier versions. */
+  ordered?: true
+  /** For the job's stderr. */
+  warnings?: string[]
+}
+
+/** `instance` and `seq`: one call of the rewind. `pos`: the last entry that was taken into account. */
+export interface CutBody { instance: InstanceId; seq: number; pos: number; cut: Cut }
+
+/** Metrics are ranges of IDs, as in a seal note, and processes are member indexes. */
+export interface Cut {
+  /** The last step that survives of the metrics that are not timed. Null: all of them survive. */
+  step: number | null
+  /** The metrics that are cut at a moment in time, with the last step that survives of each pass. */
+  timed: { metrics: [number, number][]; passes: (readonly [member: number, pass: number, limit: number])[] }[]
+  /** One process of each launch that came wholly after the moment. */
+  launches: number[]
+  /** The seqs of the histograms and media that are discarded, besides those of `launches`. */
+  records: [member: number, seqs: Run[]][]
+  /** Who took the state and when, by the aggregator's clock. `isMissing`: its record is not in the ledger. */
+  saved?: { member: number; time: number; isMissing?: true }
+  /** Values of evaluation jobs that do not rank the run: those after `step`, up to each process's seq. */
+  scores?: { step: number; metrics: [number, number][]; members: [member: number, seq: number][] }
+  /** For the job's stderr. */
+  line?: string
+}
 
 export interface EndedBody {
   instance: InstanceId

@@ -46,8 +46,10 @@ export const originSchema: z.ZodMiniType<Origin> = z.object({
   jobRank: z.optional(whole),
   jobRole: z.optional(z.string()),
   pool: z.optional(z.literal(true)),
-  inherited: z.optional(
-    z.object({ run: text, step: whole, launch: whole, legacy: z.optional(z.literal(true)) })),
+  inherited: z.optional(z.object({
+    run: text, step: whole, launch: whole,
+    legacy: z.optional(z.literal(true)), ordered: z.optional(z.literal(true)),
+  })),
   mesh: z.optional(z.array(z.tuple([z.string(), whole]))),
   meshIndex: z.optional(whole),
 })

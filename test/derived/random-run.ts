@@ -76,11 +76,11 @@ class Simulation {
     desk.note('fork', { ...fork, state: 'copying' })
     for (const chunk of inheritedChunks(parent, {
       run: 'fork',
-      parent: { run: fork.run, step },
+      fork,
       clock: () => desk.now,
       onAsset: () => {},
     })) {
-      desk.commit(chunk ?? [])
+      desk.commit(chunk?.drafts ?? [])
       desk.commit(sealsAll(desk.state.inside().metrics, desk.now))
     }
     for (const { origin, acked, admitted } of desk.state.roster.list) {

@@ -160,12 +160,12 @@ describe('reads from segments and the tail', () => {
       fc.asyncProperty(runsWithCuts, bound, async ({ entries, cuts }, step) => {
         const ledger = await indexed(entries, 40, cuts)
         const hasMesh = historyOf(ledger).members.list.some(({ origin }) => origin.mesh !== undefined)
-        const fork = { run: 'fork', parent: { run: 'parent', step }, clock: () => 1, onAsset: () => {} }
+        const fork = { run: 'fork', fork: { run: 'parent', step }, clock: () => 1, onAsset: () => {} }
         const split = hasMesh ? { by: 'dp' } : {}
         const read = (from: Ledger) => ({
           rows: [split, { ...split, samples: 5 }].map((options) => [...rows(from, options)]),
           points: [...points(from, { merged: true, steps: [step, Infinity] })],
-          fork: [...inheritedChunks(from, fork)].flatMap((chunk) => chunk ?? []),
+          fork: [...inheritedChunks(from, fork)].flatMap((chunk) => chunk?.drafts ?? []),
         })
         expect(read(ledger)).toEqual(read(withoutDerived(ledger)))
       }),

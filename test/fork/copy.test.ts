@@ -1,8 +1,9 @@
 /** Copying a parent's history, over ledgers as runs leave them. */
-import { mkdtempSync, rmSync } from 'node:fs'
+import fc from 'fast-check'
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, it } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { copyHistory } from '../../lib/fork/index.ts'
 import { FORK_CHUNK_RECORDS } from '../../lib/fork/limits.ts'
 import { openLedger, type EntryDraft, type Ledger } from '../../lib/ledger/index.ts'
@@ -12,7 +13,10 @@ import { histogramsOf } from '../../lib/query/counts.ts'
 import { rowTables } from '../../lib/query/tables.ts'
 import { histogramOf } from '../../lib/record/histogram.ts'
 import { Kind, type Origin } from '../../lib/record/index.ts'
+import { launchViews } from '../../lib/state/launch-views.ts'
 import { Desk, MemoryLedger } from '../state/desk.ts'
+import { briefsOf, Job, SEED } from '../state/history-model.ts'
+import { deliver, finalRows, newDesk } from '../state/resume-desk.ts'
 import { originOf, Sender } from '../state/sender.ts'
 import { LONG } from '../setup/tier.ts'
 
@@ -114,7 +118,7 @@ it('continues a copy that was interrupted after any entry', LONG, async () => {
     } = audit(ledger)
     return [problems, local!.delivered, local!.superseded, local!.pending]
   }
-  expect(whole.list.filter(({ type }) => type === 'batch')).toHaveLength(4)
+  expect(whole.list.filter(({ type }) => type === 'batch')).toHaveLength(3)
   for (let kept = 1; kept < whole.list.length; kept++) {
     const part = new MemoryLedger()
     part.append(whole.list.slice(0, kept))
@@ -127,6 +131,69 @@ it('continues a copy that was interrupted after any entry', LONG, async () => {
       0,
     ])
   }
+})
+
+describe('a job with several axes', () => {
+  let forks = 0
+  /** Forks the run of `parent` in a directory of its own. */
+  async function forkOf(parent: Desk, step: number, at?: string): Promise<Desk> {
+    const from = join(dir, `${++forks}`)
+    mkdirSync(from)
+    const ledger = openLedger(join(from, 'ledger.sqlite'))
+    ledger.append(parent.drain().ledger.list)
+    ledger.close()
+    const desk = newDesk()
+    const commit = async (drafts: readonly EntryDraft[]): Promise<void> => desk.commit(drafts)
+    const target = { run: `fork-${forks}`, dir, state: desk.state, clock: () => desk.now, commit }
+    await copyHistory(target, { from, step, ...(at && { at }) })
+    return desk
+  }
+
+  const generation = fc.record({
+    size: fc.integer({ min: 1, max: 3 }),
+    checkpoint: fc.nat(99),
+    by: fc.constantFrom('state', 'step'),
+    how: fc.constantFrom('fork', 'rewind'),
+    steps: fc.integer({ min: 2, max: 12 }),
+  })
+
+  it('has what was logged at the checkpoint, through forks of forks and rewinds in them', LONG, async () => {
+    const property = fc.asyncProperty(fc.array(generation, { minLength: 1, maxLength: 4 }), async (all) => {
+      let job = new Job(2).train(20)
+      let checkpoints = [job.save(), job.train(9).save(true)]
+      let desk = deliver(newDesk(), job.train(5).ranks)
+      for (const { size, checkpoint, by, how, steps } of all) {
+        const at = checkpoint % checkpoints.length
+        const loaded = checkpoints[at]!
+        const state = by === 'state' ? loaded.states[checkpoint % loaded.states.length] : undefined
+        job = new Job(size).goTo(loaded)
+        if (how === 'fork') desk = await forkOf(desk, loaded.step, state)
+        else if (state === undefined) job.at(job.ranks[0]!).resume(loaded.step - 1)
+        else job.load(loaded, () => state)
+        checkpoints = [...checkpoints.slice(0, at + 1), job.train(steps).save()]
+        deliver(desk, job.train(3).ranks)
+      }
+      expect(finalRows(desk)).toEqual(briefsOf(job.table))
+    })
+    await fc.assert(property, { numRuns: 60, seed: SEED })
+  })
+
+  it('does not take a state from beyond the fork for its own', async () => {
+    const job = new Job(1).train(20)
+    const later = job.train(9).save()
+    const desk = await forkOf(deliver(newDesk(), job.ranks), 20)
+    const before = finalRows(desk)
+    expect(finalRows(deliver(desk, new Job(1).load(later, () => later.states[0]).ranks))).toEqual(before)
+    expect(launchViews(desk.state.timeline).rewinds).toBeUndefined()
+  })
+
+  it('warns about a step beyond the end', async () => {
+    const parent = deliver(newDesk(), new Job(1).train(20).ranks)
+    const warningsAt = async (step: number): Promise<string> =>
+      String((await forkOf(parent, step)).state.fork?.warnings)
+    expect(await warningsAt(20)).not.toContain('ends at')
+    expect(await warningsAt(30)).toContain('ends at step 19, so the fork at step 30 lacks')
+  })
 })
 
 it('records a parent that cannot be read', async () => {

@@ -58,7 +58,8 @@ describe('the others', () => {
     run.params!({ lr: 1 }, { lr: 2 })
     run.asset!({ uri: 's3://b/model' }, 'final', 'model', 3)
     expect(journal.payloads.map(({ body }) => body)).toEqual([
-      { metric: 'loss', reduce: 'max' }, { metric: 'acc', reduce: 'min' }, { step: 7 }, { line: 'a line' },
+      { metric: 'loss', reduce: 'max' }, { metric: 'acc', reduce: 'min' }, { step: 7, rule: 2 },
+      { line: 'a line' },
       { tags: ['a', 'b'] }, { params: { lr: 1 } },
       { name: 'final', type: 'model', step: 3, size: null, sha256: null, uri: 's3://b/model' },
     ])

@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { addEndedRun, waitUntilReadable } from '../../lib/logger/ended-runs.ts'
-import type { AgentKeeper } from '../../lib/logger/keeper.ts'
 
 const clock = vi.hoisted(() => ({ now: 0, onSleep: (): void => {} }))
 vi.mock('../../lib/base/clock.ts', async (original) => ({
@@ -33,7 +32,7 @@ it.each([
     if (clock.now >= statusAtMs) writeFileSync(join(dir, 'run', 'status.json'), status)
   }
   const said: string[] = []
-  const delivered = { journal: join(dir, 'gone.jnl'), keeper: { canDeliver: true } as AgentKeeper }
+  const delivered = { journal: join(dir, 'gone.jnl'), keeper: { canDeliver: true, ensure() {} } }
   const say = (line: string): void => void said.push(line)
   addEndedRun({ ...delivered, instance: 'a', dir, run: 'run', isAlone: true, timeoutMs: 30_000, say }, false)
   waitUntilReadable()

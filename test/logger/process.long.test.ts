@@ -121,7 +121,8 @@ describe('a run from init to end', () => {
     expect(values).toHaveLength(100)
     expect(values[99]).toMatchObject({ step: 99, weight: '2', values: { loss: '0.01', acc: '-0' } })
     expect([bodies(Kind.params), bodies(Kind.text), bodies(Kind.define), bodies(Kind.resume)]).toEqual([
-      [{ params: { a: 1 } }], [{ line: 'hello' }], [{ metric: 'loss', reduce: 'max' }], [{ step: 50 }],
+      [{ params: { a: 1 } }], [{ line: 'hello' }], [{ metric: 'loss', reduce: 'max' }],
+      [{ step: 50, rule: 2 }],
     ])
     expect(bodies(Kind.refused)).toEqual([{ values: { loss: 1 }, causes: { string: 1 } }])
     expect(bodies(Kind.end)).toEqual([{ exit: 0, logged: 200, refused: 1 }])

@@ -262,7 +262,7 @@ describe('params, text, define, resume', () => {
           lr: 0.1, big: '10', nan: 'NaN', at: '1970-01-01T00:00:00.000Z', list: [1], self: '[circular]',
         },
       },
-      { metric: 'loss/*', reduce: 'max' }, { step: 5 }, { line: 'ä\n' },
+      { metric: 'loss/*', reduce: 'max' }, { step: 5, rule: 2 }, { line: 'ä\n' },
     ])
   })
 

@@ -44,7 +44,7 @@ print("whole")
   const bodies = left!.taken.map(({ kind, body }) => [kind, body])
   expect(bodies).toContainEqual([Kind.define, { metric: 'loss', reduce: 'mean' }])
   expect(bodies).toContainEqual([Kind.facts, { tags: ['a', 'b'] }])
-  expect(bodies).toContainEqual([Kind.resume, { step: 7 }])
+  expect(bodies).toContainEqual([Kind.resume, { step: 7, rule: 2 }])
 })
 
 it('calls without a step get the same one in Python and in Node', () => {

@@ -70,7 +70,7 @@ with launch(): trainer(4).evaluate(data)
 with launch():
     trainer(1).train('saved/checkpoint-2')
     trainer(3).train('saved/checkpoint-4')`)
-  expect(rewinds()).toEqual([4])
+  expect(rewinds()).toEqual([5])
   expect(place.rows('latest', '--metric', 'train/loss').map(({ step }) => step)).toEqual([1, 2, 3, 4, 5, 6])
 })
 
@@ -78,15 +78,14 @@ it("rewinds to the purge_step of torch's SummaryWriter, within the writer's dire
   await train(`from torch.utils.tensorboard import SummaryWriter
 from rankzero.tensorboard import follow
 follow()
-def write(directory, start, stop, job):
-    with SummaryWriter(directory, purge_step=start) as writer:
-        for step in range(start, stop): writer.add_scalar('job', job, step)
-with launch():
-    write('train', 0, 6, 1)
-    write('val', 0, 4, 1)
-with launch():
-    write('train', 3, 4, 2)
-    write('val', 1, 2, 2)`)
+def write(job, steps, val_steps):
+    train = SummaryWriter('train', purge_step=steps[0])
+    with train, SummaryWriter('val', purge_step=val_steps[0]) as val:
+        for at, step in enumerate(steps):
+            train.add_scalar('job', job, step)
+            if at < len(val_steps): val.add_scalar('job', job, val_steps[at])
+with launch(): write(1, range(6), range(4))
+with launch(): write(2, [3], [1])`)
   expect(rewinds()).toEqual([3, 1])
   expect([curve('job'), curve('val/job')]).toEqual(['0:1 1:1 2:1 3:2', '0:1 1:2'])
 })

@@ -180,7 +180,7 @@ run.text("line with \\u6f22"); run.define("loss/*", reduce="max"); run.resume(st
     })
     expect(left!.texts).toEqual([{ line: 'line with 漢' }])
     expect(bodiesOf(left!, Kind.define)).toEqual([{ metric: 'loss/*', reduce: 'max' }])
-    expect(bodiesOf(left!, Kind.resume)).toEqual([{ step: 40 }])
+    expect(bodiesOf(left!, Kind.resume)).toEqual([{ step: 40, rule: 2 }])
   })
 
   it('a text over 1 MiB is cut and marked, large params go one by one', () => {

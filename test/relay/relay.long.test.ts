@@ -173,8 +173,8 @@ it('rebuilds a fork of a run with roles, a pool and a rewind on fewer ranks', as
   deliver(parent, [15, 4, 2].map((first) => new Trainer(0, 1, 3000, { jobRole: 'rollout', pool: true })
     .train(first, 15, () => ({ reward: first }))))
   const fork = newDesk()
-  const options = { run: JOB.run, parent: { run: 'parent', step: 10 }, clock: () => fork.now, onAsset() {} }
-  for (const chunk of inheritedChunks(parent.drain().ledger, options)) fork.commit(chunk ?? [])
+  const options = { run: JOB.run, fork: { run: 'parent', step: 10 }, clock: () => fork.now, onAsset() {} }
+  for (const chunk of inheritedChunks(parent.drain().ledger, options)) fork.commit(chunk?.drafts ?? [])
   for (const { instance, acked: seq, admitted: logged } of fork.state.roster.list) {
     const departure = { exit: 0, signal: null, cause: 'end-record' }
     fork.note('ended', { instance, seq, logged, lost: 0, refused: 0, departure, at: fork.now })

@@ -3,6 +3,7 @@ import { State } from '../../lib/state/index.ts'
 import type { EndedBody, NoteDraft } from '../../lib/state/types.ts'
 import { decodeBatch } from '../../lib/wire/index.ts'
 import type { Sender } from './sender.ts'
+import { nextRewind, resolveRewind } from '../../lib/query/rewind/index.ts'
 
 /** A ledger in memory; notes go through JSON as they do on disk. */
 export class MemoryLedger implements Ledger {
@@ -45,6 +46,10 @@ const withoutLaunches = (draft: EntryDraft): EntryDraft => draft.type === 'note'
   ? { ...draft, body: { ...draft.body as object, launches: undefined } } : draft
 
 /** An aggregator without sockets: append, then apply. `now` is the test's to move. */
+export function finish<Result>(reading: Generator<void, Result>): Result {
+  for (let next = reading.next(); ; next = reading.next()) if (next.done === true) return next.value
+}
+
 export class Desk {
   readonly ledger: MemoryLedger
   state: State
@@ -103,9 +108,17 @@ export class Desk {
     return this
   }
 
+  /** What the aggregator does with the rewinds that need a note. */
+  resolve(): this {
+    while (this.state.timeline.unresolved.size > 0) {
+      this.note('cut', finish(resolveRewind(this.ledger, this.state, nextRewind(this.state))))
+    }
+    return this
+  }
+
   /** `look` sees each decision before it is applied. */
   decide(look: (note: NoteDraft) => void = () => {}): NoteDraft[] {
-    const notes = this.state.decide(this.now)
+    const notes = this.resolve().state.decide(this.now)
     notes.forEach(look)
     this.commit(notes)
     return notes
@@ -113,7 +126,7 @@ export class Desk {
 
   drain(): this {
     for (;;) {
-      const notes = this.state.drain(this.now)
+      const notes = this.resolve().state.drain(this.now)
       if (notes.length === 0) return this
       this.commit(notes)
     }

@@ -4,8 +4,9 @@ import { rows } from '../../lib/query/export-rows.ts'
 import { readRows } from '../../lib/query/row-reader.ts'
 import { summarize } from '../../lib/query/summaries.ts'
 import { Kind, type Origin } from '../../lib/record/index.ts'
+import { formatState } from '../../lib/record/run-state.ts'
 import type { Row } from '../../lib/state/types.ts'
-import { Desk } from './desk.ts'
+import { Desk, finish } from './desk.ts'
 import { originOf, Sender } from './sender.ts'
 
 let ids = 0
@@ -13,9 +14,10 @@ let ids = 0
 /** A process with a clock: each record is 1 ms after the one before. */
 export class Trainer extends Sender {
   time: number
+  private saves = 0
 
   constructor(rank: number, worldSize: number, startedAt: number, more: Partial<Origin> = {}) {
-    super(originOf((++ids).toString(16).padStart(32, '0'), rank, { worldSize, startedAt, ...more }))
+    super(originOf((++ids).toString(16).padStart(16, '0').repeat(2), rank, { worldSize, startedAt, ...more }))
     this.time = startedAt
   }
 
@@ -25,8 +27,23 @@ export class Trainer extends Sender {
     return this
   }
 
+  /** `{ rule: undefined }` gives the record of an earlier version. */
   resume(step: number, more: object = {}): this {
-    return this.say(Kind.resume, { step, ...more }, ++this.time)
+    return this.say(Kind.resume, { step, rule: 2, ...more }, ++this.time)
+  }
+
+  /** `state_dict()`. */
+  save(step: number | null = null, pending: [number, string[]][] = []): string {
+    const { instance, meeting, jobRole: role = 'default' } = this.origin
+    const [ordinal, time] = [this.saves++, ++this.time]
+    const who = { instance: instance.slice(0, 16), job: meeting.slice(0, 8), run: null, role }
+    const state = formatState({ ...who, ordinal, time, step, optimizerSteps: null })
+    this.say(Kind.checkpoint, { state, pending }, time)
+    return state
+  }
+
+  load(state: string): this {
+    return this.say(Kind.resume, { state }, ++this.time)
   }
 }
 
@@ -46,10 +63,7 @@ export function deliver(desk: Desk, launch: readonly Sender[]): Desk {
 
 /** What the aggregator's summarizer does. */
 export function recompute(desk: Desk): Desk {
-  const reading = summarize(desk.ledger, desk.state)
-  for (let next = reading.next(); ; next = reading.next()) {
-    if (next.done === true) return desk.note('summary', next.value)
-  }
+  return desk.note('summary', finish(summarize(desk.ledger, desk.resolve().state)))
 }
 
 export type Brief = [metric: string, step: number, value: Row['value'], count: number, expected: number]

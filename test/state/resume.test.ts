@@ -183,7 +183,7 @@ describe('resume()', () => {
       desk,
       launchOf(16, 2000).map((one) => one.resume(3).train(3, 4, loss(2))),
     )
-    expect(renew.mock.calls.length).toBeLessThan(4)
+    expect(renew.mock.calls.length).toBeLessThan(5)
     expect(finalRows(desk)).toEqual([...span(0, 2, 1, 16), ...span(3, 4, 2, 16)])
   })
 
@@ -215,9 +215,9 @@ describe('resume()', () => {
     ])
   })
 
-  test('at a batch that could also be an epoch drops the abandoned epochs', () => {
+  test('of an earlier version, at a batch that could also be an epoch, drops the abandoned epochs', () => {
     const first = new Trainer(0, 1, 1000)
-    const second = new Trainer(0, 1, 9000).resume(20)
+    const second = new Trainer(0, 1, 9000).resume(20, { rule: undefined })
     for (const [one, from, to, value] of [
       [first, 0, 29, 1],
       [second, 2, 3, 2],

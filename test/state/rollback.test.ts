@@ -38,7 +38,7 @@ function inTurns(ranks: readonly Trainer[]): Desk {
   return desk
 }
 
-const valuesOf = (desk: Desk): unknown[] => [...rows(desk.ledger)].map(({ value }) => value)
+const valuesOf = (desk: Desk): unknown[] => [...rows(desk.resolve().ledger)].map(({ value }) => value)
 
 describe.each<[string, (ranks: Trainer[]) => Desk]>([
   ['in one batch per rank', (ranks) => deliver(newDesk(), ranks)],

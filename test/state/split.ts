@@ -19,7 +19,7 @@ export const hashed = (partitions: number, salt: number): PlaceOf => (metric) =>
 /** Of a later version, so readers pass it on: holds the seq of a record that says nothing to a partition. */
 const FILLER = KIND_MAX as typeof Kind.event
 /** PayloadReader to all: they bear on metrics of any partition. */
-const SHARED: readonly Kind[] = [Kind.define, Kind.resume]
+const SHARED: readonly Kind[] = [Kind.define, Kind.resume, Kind.checkpoint]
 
 /** What one partition is told of an instance: all seqs and times, and the points of its own metrics. */
 class Line extends Sender {

@@ -51,11 +51,12 @@ export async function attach(caller: Caller, opened: Opened | null): Promise<Att
     )
   }
   try {
-    const { resumed, lastStep } = await admit(found, caller, isOwn, check)
+    const { resumed, lastStep, continuation } = await admit(found, caller, isOwn, check)
     const answer = {
       ...none,
       ...found,
       lastStep,
+      continuation,
       served: look(found).isServed,
       ...(provisional && { provisional }),
     }

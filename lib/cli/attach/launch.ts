@@ -25,6 +25,7 @@ import { otherHolder } from './access.ts'
 import { createOnce, exclusively } from './exclusive.ts'
 import { currentStatus, deliverLeftovers, isHere, look, ofRole, type Look } from './look.ts'
 import type { Caller } from './types.ts'
+import type { Continuation } from '../../record/run-state.ts'
 
 interface Process {
   host: string
@@ -46,6 +47,7 @@ export interface Launch {
   members: number
   resumed: boolean
   lastStep: number | null
+  continuation?: Continuation | undefined
 }
 
 const groupOf = ({ job, worldSize, place: { env } }: Caller): string =>
@@ -110,6 +112,7 @@ export function admit(
       members: ofRole(status?.members ?? [], caller.role).length,
       resumed,
       lastStep: lastStepOf(status, caller.role),
+      continuation: status?.continuations?.find(({ role }) => role === caller.role),
     }
     mkdirSync(join(dir, launch.id))
     takeSeat(launch)

@@ -34,13 +34,14 @@ function replicasOf(samples: Iterable<Sample>): Sample[][] {
   return sets.filter((set) => set.length > 1 && set.length === (set[0]!.group?.size ?? set.length))
 }
 
-function findingOf(id: string, launch: Launch, set: readonly Sample[], step: number): FindingDraft {
+function findingOf(id: string, launch: Launch, set: readonly Sample[], step: number | null): FindingDraft {
   const majority = partition(set, (one) => one.parameters).find(({ length }) => 2 * length > set.length)
   const ranks = majority ? ranksOf(set.filter((one) => one.parameters !== majority[0]!.parameters)) : []
+  const since = step === null ? '' : `, first seen at step ${step}`
   const message = majority
-    ? `The parameters of ${ranksText(ranks)} differ from those of the other ${majority.length} replicas, ` +
-      `first seen at step ${step}. Look for an update that only some ranks make.`
-    : `The parameters of ${ranksText(ranksOf(set))} differ, first seen at step ${step}; origin unknown. ` +
+    ? `The parameters of ${ranksText(ranks)} differ from those of the other ${majority.length} replicas` +
+      `${since}. Look for an update that only some ranks make.`
+    : `The parameters of ${ranksText(ranksOf(set))} differ${since}; origin unknown. ` +
       'Check that the replicas start out equal and that gradients are averaged.'
   return { id, kind: 'drift', level: 'warning', ranks, ...roleField(launch.role), step, message }
 }

@@ -1,7 +1,7 @@
 /** Finds the rank and the step at which a NaN or infinity arose, before gradients were averaged. */
 import type { LoggedNonfinite } from '../../record/nonfinite.ts'
 import { ranksText } from '../../record/rank-text.ts'
-import { scriptStep } from '../steps.ts'
+import { atStep, scriptStep } from '../steps.ts'
 import type { Detector, DetectorInput, FindingDraft, Launch, ObservedProcess, Verdict } from '../types.ts'
 import { EVIDENCE_WAIT_MS, LOGGED_WAIT_MS } from './limits.ts'
 import { loggedFindings } from './logged.ts'
@@ -51,13 +51,13 @@ export function originOf(launch: Launch, now: number, final: boolean): FindingDr
     return { id, kind: 'nonfinite', level: 'error', ranks, ...roleField(launch.role), step, message }
   }
   const ranks = ranksOf(sources.map(({ process }) => process))
-  const where = `The gradient became NaN or infinite on ${ranksText(ranks)} at step ${step}`
+  const where = `The gradient became NaN or infinite on ${ranksText(ranks)}${atStep(step)}`
   if (launch.worldSize === 1 && ranks.length === 1) return finding(ranks, `${where}.`)
   if (ranks.length === 0) {
-    return finding([], `Parameters became NaN or infinite at step ${step}; origin unknown.`)
+    return finding([], `Parameters became NaN or infinite${atStep(step)}; origin unknown.`)
   }
   if (ranks.length === launch.worldSize) {
-    return finding([], `The gradient became NaN or infinite on all ranks at step ${step}; origin unknown.`)
+    return finding([], `The gradient became NaN or infinite on all ranks${atStep(step)}; origin unknown.`)
   }
   if (ranks.length + cleared.length < launch.worldSize) {
     return finding([], `${where}; origin unknown, because not all other ranks could be checked.`)

@@ -6,15 +6,18 @@ Out: one run. It begins when the trainer first asks for it, since Lightning star
 """
 
 from argparse import Namespace
-from typing import Any, Callable, Dict, Mapping, Optional, Union
+from typing import Any, Callable, Dict, List, Mapping, Optional, Union
 from weakref import ref
 
 try:
+    from lightning.pytorch.callbacks import Callback
     from lightning.pytorch.loggers.logger import Logger
 except ImportError:
+    from pytorch_lightning.callbacks import Callback
     from pytorch_lightning.loggers.logger import Logger
 
-from ._logger import start
+from ._base.trainers import lightning_step
+from ._logger import run_state, start
 from ._logger.resuming import begin_training
 from .types import Run
 
@@ -25,11 +28,50 @@ def _no_model() -> None:
     return None
 
 
+class _Checkpoints(Callback):  # type: ignore[misc]
+    """Saves and loads the state of the run. The logger adds it, because a logger has no such hooks."""
+
+    def __init__(self, logger: "RankzeroLogger") -> None:
+        self._logger = logger
+        self._loaded: Optional[Mapping[str, str]] = None
+        self._saved: List[Mapping[str, str]] = []
+        """Since the last training batch began."""
+
+    def join(self, trainer: Any) -> None:
+        self._saved = []
+        # Most strategies have restored the checkpoint by now. The others call `on_load_checkpoint` later.
+        restored = getattr(getattr(trainer, "_checkpoint_connector", None), "_loaded_checkpoint", None)
+        self.on_load_checkpoint(trainer, None, restored or {})
+        if self not in trainer.callbacks:
+            trainer.callbacks.insert(0, self)
+
+    def on_load_checkpoint(self, trainer: Any, pl_module: Any, checkpoint: Mapping[str, Any]) -> None:
+        self._loaded = {run_state.KEY: checkpoint[run_state.KEY]} if run_state.KEY in checkpoint else None
+
+    def on_train_start(self, trainer: Any, pl_module: Any) -> None:
+        if self._loaded is not None:
+            begin_training(self._logger.experiment, None, self._loaded)
+
+    def on_save_checkpoint(self, trainer: Any, pl_module: Any, checkpoint: Dict[str, Any]) -> None:
+        self._saved.append(self._logger.experiment.state_dict())
+        checkpoint.update(self._saved[-1])
+
+    def extend(self) -> None:
+        """Lightning logs the values of a step, a validation or an epoch only after it has saved."""
+        for state in self._saved:
+            self._logger.experiment._extend_state(state)
+
+    def on_train_batch_start(self, *_: Any, **__: Any) -> None:
+        if self._saved:
+            self.extend()
+            self._saved = []
+
+
 class RankzeroLogger(Logger):  # type: ignore[misc]
     """A logger for Lightning: `Trainer(logger=RankzeroLogger(project="digits"))`.
 
-    Every rank logs its own values, so `sync_dist` is not needed. `logger.experiment` is the `Run`. A
-    resumed run is rewound to the checkpoint that `fit()` restores.
+    Every rank logs its own values, so `sync_dist` is not needed. `logger.experiment` is the `Run`.
+    Checkpoints include `state_dict()`, and `fit(ckpt_path=...)` rewinds the run to it.
 
     Args:
         **init: Arguments for `rankzero.init()`, such as `project` and `name`.
@@ -40,6 +82,7 @@ class RankzeroLogger(Logger):  # type: ignore[misc]
         self._init = init
         self._model: Callable[[], Any] = _no_model
         """From the start of a fit, validation or test until its first metrics."""
+        self._checkpoints = _Checkpoints(self)
 
     def __getstate__(self) -> Dict[str, Any]:
         return {**vars(self), "_model": _no_model}
@@ -62,6 +105,9 @@ class RankzeroLogger(Logger):  # type: ignore[misc]
     def log_graph(self, model: Any, input_array: Any = None) -> None:
         """The only call that tells a logger about the trainer. The graph is not logged."""
         self._model = ref(model)
+        trainer = getattr(model, "_trainer", None)
+        if trainer is not None:
+            self._checkpoints.join(trainer)
 
     def _rewind(self, step: int) -> None:
         model, self._model = self._model(), _no_model
@@ -69,14 +115,14 @@ class RankzeroLogger(Logger):  # type: ignore[misc]
         if trainer is None or trainer.state.fn != "fit":
             return
         # `step` may be an epoch, a validation batch or a constant 0, and would then hide valid steps.
-        batches = getattr(trainer.fit_loop.epoch_loop, "_batches_that_stepped", trainer.global_step)
-        begin_training(self.experiment, max(step, batches) if trainer.ckpt_path else None)
+        restored = max(step, lightning_step(trainer)) if trainer.ckpt_path else None
+        begin_training(self.experiment, restored, None)
 
     def log_metrics(self, metrics: Mapping[str, Any], step: Optional[int] = None) -> None:
         if step is not None and self._model is not _no_model:
             self._rewind(step)
-        # `epoch` is of the trainer, and would only be another curve.
-        self.experiment.log({name: value for name, value in metrics.items() if name != "epoch"}, step=step)
+        self.experiment.log(dict(metrics), step=step)
+        self._checkpoints.extend()
 
     def log_hyperparams(self, params: Union[Mapping[str, Any], Namespace], *_: Any, **__: Any) -> None:
         given: Dict[str, Any] = vars(params) if isinstance(params, Namespace) else dict(params)

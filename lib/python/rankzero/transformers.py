@@ -5,11 +5,11 @@ loss, is logged once; the time of a step, by every rank.
 """
 
 from time import perf_counter
-from typing import Any, Dict, Mapping, Optional
+from typing import Any, Callable, Dict, Mapping, Optional, cast
 
 from transformers import TrainerCallback
 
-from ._logger import start
+from ._logger import run_state, start
 from ._logger.resuming import begin_training
 from .types import Run
 
@@ -19,12 +19,27 @@ LAST = ("train_runtime", "train_samples_per_second", "train_steps_per_second", "
 """Of the whole training: facts, and no curves."""
 
 
+class _StateOnSave(str):
+    """Becomes the run's state when `TrainerState` is copied to be saved.
+
+    No event comes before a save, and any callback can ask for one. Anywhere else, this is an empty string.
+    """
+
+    take: Callable[[], str]
+
+    def __deepcopy__(self, _: Any) -> str:
+        return self.take()
+
+    def __reduce_ex__(self, _: Any) -> Any:
+        return str, ()
+
+
 class RankzeroCallback(TrainerCallback):  # type: ignore[misc]
     """A callback for Transformers and TRL: `Trainer(callbacks=[RankzeroCallback()])`.
 
     Values that the trainer has already reduced, such as the loss, are logged once; every rank logs its step
-    time. The run's name defaults to `run_name` of the training arguments. A resumed run is rewound to the
-    checkpoint that the trainer restores.
+    time. The run's name defaults to `run_name` of the training arguments. Checkpoints include
+    `state_dict()`, and `train(resume_from_checkpoint=...)` rewinds the run to it.
 
     Args:
         **init: Arguments for `rankzero.init()`, such as `project` and `name`.
@@ -34,16 +49,25 @@ class RankzeroCallback(TrainerCallback):  # type: ignore[misc]
         self._init = init
         self._run: Optional[Run] = None
         self._begun = 0.0
+        self._saved: Optional[Mapping[str, str]] = None
+        """The state that was saved since the last step began."""
 
     def on_train_begin(self, args: Any, state: Any, control: Any, **_: Any) -> None:
         run = self._open(args)
+        stored = getattr(state, "stateful_callbacks", {})
         # A checkpoint of a finished training abandons nothing: later steps belong to the next stage.
         if state.global_step < state.max_steps:
-            begin_training(run, state.global_step)
+            restored = stored.get(run_state.KEY) if state.global_step > 0 else None
+            begin_training(run, state.global_step, {run_state.KEY: restored} if restored else None)
+        self._saved = None
+        stored[run_state.KEY] = on_save = _StateOnSave()
+        on_save.take = self._take_state
         if state.is_world_process_zero:
             run.params(args.to_sanitized_dict())
 
     def on_step_begin(self, args: Any, state: Any, control: Any, **_: Any) -> None:
+        self._extend_state()
+        self._saved = None
         self._begun = perf_counter()
 
     def on_step_end(self, args: Any, state: Any, control: Any, **_: Any) -> None:
@@ -60,6 +84,17 @@ class RankzeroCallback(TrainerCallback):  # type: ignore[misc]
                 run.other(name, logs[name])
         values = {_as_others(name): value for name, value in logs.items() if _is_curve(name, value)}
         run.log(values, step=state.global_step)
+        self._extend_state()
+
+    def _take_state(self) -> str:
+        self._saved = self._saved or cast(Run, self._run).state_dict()
+        self._extend_state()
+        return self._saved[run_state.KEY]
+
+    def _extend_state(self) -> None:
+        """The trainer logs the end of an epoch after it has saved the epoch's last step."""
+        if self._saved is not None:
+            cast(Run, self._run)._extend_state(self._saved)
 
     def _open(self, args: Any) -> Run:
         """By now the rank is known."""

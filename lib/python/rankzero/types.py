@@ -27,8 +27,8 @@ class Run:
         world_size: The number of ranks in the role. With `rank="auto"`, it is always 1.
         role: The role of this process, or `default`.
         resumed: Whether this process continues a run that existed before its launch.
-        last_step: The last step that the role had logged before this launch, or None. It is the same on all
-            ranks, and can be later than the last checkpoint.
+        last_step: The highest step that the script had logged in this role before this launch, or None. It is
+            the same on all ranks, and can be later than the last checkpoint.
         local_rank: The rank within this node.
         node: The host name.
     """
@@ -43,6 +43,10 @@ class Run:
 
     _first_step = 0
     """Where calls without a step begin."""
+    _parent_dir: Optional[str] = None
+    """Of a new fork: the directory of the run that it was copied from."""
+    _counts_rows = False
+    """The steps are a tracker's row numbers, which say nothing about the training's step."""
     _config: Optional[Config] = None
     _named: Tuple[Tuple[str, str], ...] = ()
     """Project and name, as far as this process knows them."""
@@ -320,8 +324,30 @@ class Run:
         """
         raise NotImplementedError
 
+    def state_dict(self) -> Dict[str, str]:
+        """Returns the current moment of the run, to save in a checkpoint.
+
+        The moment includes values that are still on a device. The call changes no value and waits for
+        nothing, and a call on one rank is enough. The result has one key and an opaque string.
+        """
+        raise NotImplementedError
+
+    def load_state_dict(self, state_dict: Mapping[str, str]) -> None:
+        """Rewinds every metric, histogram and image of this role to the moment of a state.
+
+        Calls without a step continue from there. A call on one rank is enough. A state of another run or
+        role changes nothing, and prints one line.
+
+        Args:
+            state_dict: What `state_dict()` returned, on any rank.
+        """
+        raise NotImplementedError
+
+    def _extend_state(self, state: Mapping[str, str]) -> None:
+        """Moves the moment of a state that this process took to now, for trainers that log after saving."""
+
     def resume(self, step: int, metrics: Union[str, Sequence[str], None] = None) -> None:
-        """Declares that training restarts from an earlier step, for example after loading a checkpoint.
+        """Declares that training restarts from a checkpoint that has no `state_dict()`.
 
         What the ranks of this role logged after `step` is superseded, and so are the values of `step` once it
         is logged again. A call on one rank is enough.
@@ -463,6 +489,12 @@ class SilentRun(Run):
         pass
 
     def resume(self, /, *_: Any, **__: Any) -> None:
+        pass
+
+    def state_dict(self) -> Dict[str, str]:
+        return {"rankzero": ""}
+
+    def load_state_dict(self, /, *_: Any, **__: Any) -> None:
         pass
 
     def end(self) -> None:

@@ -64,6 +64,7 @@ class Kind:
     facts = 13
     counts = 14
     artifact = 15
+    checkpoint = 16
 
 
 def pad8(size: int) -> int:

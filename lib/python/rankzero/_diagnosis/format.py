@@ -45,13 +45,14 @@ COUNTERS = (
     "cuda",
     "timeoutMs",
     "left",
+    "resumed",
 )
 UNKNOWN_AT_START = ("finiteStep", "stepOffset", "stepAt", "firstStepAt", "timeoutMs")
 
 STEPS = COUNTERS.index("steps")
 """Optimizer steps that this process has completed, which is also the index of the step in progress."""
 STEP_OFFSET = COUNTERS.index("stepOffset")
-"""The script's step number minus `steps`. Known only on ranks that log."""
+"""The script's step number minus `steps`. Known only on ranks that log or have a trainer."""
 STEP_AT = COUNTERS.index("stepAt")
 FIRST_STEP_AT = COUNTERS.index("firstStepAt")
 """When the last and the first step ended, in milliseconds since the epoch."""
@@ -81,5 +82,7 @@ TIMEOUT_MS = COUNTERS.index("timeoutMs")
 """The shortest timeout of its process groups."""
 LEFT = COUNTERS.index("left")
 """1 once the process has left this probe's run, and goes on. The probe then counts as ended."""
+RESUMED = COUNTERS.index("resumed")
+"""1 if training continues from a checkpoint, so that `steps` alone is not the script's step."""
 TOTALS = COUNTERS.index("wallMs")
 """The first of six totals over all timing samples, in the order of a sample's columns."""

@@ -9,6 +9,7 @@ from typing import Any, Callable, Dict, List, Optional
 from weakref import WeakKeyDictionary, WeakSet, ref
 
 from .._base.optimizer_steps import OptimizerSteps
+from .._base.trainers import find_trainer
 from . import format
 from .ddp_buckets import BucketWaits
 from .gpu import Gpu
@@ -238,8 +239,7 @@ class Training:
         counters, timer = self._counters, self._timer
         if get_ident() != self._thread and not self._is_training_thread():
             self._thread = get_ident()
-        if self._anchor.seen_at != counters[format.STEPS]:
-            self._anchor.observe(is_step_end=True)
+        self._anchor.end_step()
         try:
             if timer.wait.depth:
                 timer.wait.abandon()
@@ -272,6 +272,7 @@ class Training:
         if seen[1] > 1:
             self._timer.skip_step()
         self._main = ref(optimizer)
+        self._anchor.trainer = find_trainer()
         self._calls.seen.clear()
         parameters = [each for group in optimizer.param_groups for each in group["params"]]
         if self._gpu is not None:

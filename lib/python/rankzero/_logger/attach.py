@@ -25,6 +25,8 @@ class Attached(NamedTuple):
     last_step: Optional[int] = None
     labels: Mapping[str, str] = {}
     """The key and name that `rankzero run` was given, if it did not open this run under them."""
+    continuation: Mapping[str, Any] = {}
+    """See `Continuation` in lib/record/run-state.ts."""
 
 
 class Request(NamedTuple):
@@ -58,6 +60,7 @@ def attach(request: Request, say: Callable[[str], None]) -> Attached:
         answer.get("resumed") is True,
         answer.get("lastStep"),
         answer.get("labels") or {},
+        answer.get("continuation") or {},
     )
 
 

@@ -5,20 +5,21 @@ step. Invariants: nothing is imported, computed or waited for that the loop does
 the script stay its own; whatever goes wrong here, it is switched off and the loop goes on. The loss and the
 gradients are not touched.
 
-A record belongs to the step that the script names next, so it is written when the following step ends,
-or after the first step that finds its values back from the device.
+A record belongs to the trainer's step, or else to the step that the script names next. So it is written when
+the following step ends, or after the first step that finds its values back from the device.
 """
 import os
 import sys
 from collections import deque
 from time import perf_counter
-from typing import Any, Callable, Deque, Dict, Optional, Tuple
+from typing import Any, Callable, Deque, Dict, List, Optional, Tuple
 from weakref import ref
 
 from .._base import active_run
 from .._base.device import Arriving, never_free, without_stop
 from .._base.optimizer_steps import OptimizerSteps
 from .._base.patches import replace
+from .._base.trainers import TrainerStep, find_trainer
 from .._base.values import replicated_tensor
 from .._journal import forks
 from . import diagnosis
@@ -79,6 +80,9 @@ class Auto:
         self._assumed = 0
         """The step at which a resumed run goes on, until the script names one."""
         self._is_numbered = False
+        self._trainer: Optional[TrainerStep] = None
+        self._trainer_step: Optional[int] = None
+        """Of the waiting record."""
 
     def install(self) -> None:
         torch = self._torch
@@ -120,6 +124,7 @@ class Auto:
             self._run, self._waiting, self._ended, self._last = run, {}, 0.0, -1
             self._assumed = run._first_step
             self._is_numbered = self._is_off = False
+            self._count_from(run._optimizer_steps)
             # The traceback of a failed trial keeps its optimizer alive.
             self._optimizer = lambda: None
             self._arriving.clear()
@@ -131,6 +136,7 @@ class Auto:
             self._optimizer = ref(optimizer)
             self._ended = 0.0
             self._calls.seen.clear()
+            self._trainer = find_trainer()
         now = perf_counter()
         try:
             if not self._calls.begins_step(optimizer):
@@ -141,8 +147,9 @@ class Auto:
                 self._last += 1  # The first step of an optimizer has no record, but it counts.
             elif self._ended and not self._is_numbered:
                 self._is_numbered = True
-                self._last = self._assumed if run._step == self._assumed else 0
+                self._last = self._assumed if run._step == self._assumed or run._counts_rows else 0
             if self._ended:
+                self._trainer_step = None if self._trainer is None else self._trainer.logged_at()
                 rate = optimizer.param_groups[0]["lr"]
                 self._waiting = values = {
                     "torch/step_ms": 1000 * (now - self._ended), "torch/data_ms": 1000 * self._waited,
@@ -179,12 +186,48 @@ class Auto:
             self._waiting, self._arriving = {}, deque()
 
     def rewind(self, recorder: Recorder) -> None:
-        """Training goes back, and the count of steps with it."""
+        """Training goes back, and the count of steps with it, unless the script counts something else."""
         self.flush(recorder)
-        self._last, self._assumed, self._is_numbered = -1, 0, True
+        run: Any = recorder.state
+        if run._optimizer_steps is None or (run is self._run and self._last <= run._step + 1):
+            self._last, self._assumed, self._is_numbered = -1, 0, True
+
+    def continue_at(self, recorder: Recorder, count: Optional[int]) -> None:
+        """A state was loaded that had this `count`."""
+        self.flush(recorder)
+        self._count_from(count or 0)
+
+    def _count_from(self, count: Optional[int]) -> None:
+        if count is not None:
+            self._last, self._assumed, self._is_numbered = count - 1, 0, True
+
+    def count(self, run: Any) -> Optional[int]:
+        """The step of the next optimizer step."""
+        if run is not self._run:
+            return run._optimizer_steps  # type: ignore[no-any-return]
+        if self._waiting:
+            return self._next(run) + 1
+        return (self._last if self._is_numbered else self._assumed) + 1
+
+    def unwritten(self, run: Any) -> List[List[Any]]:
+        """The steps and names of the records that are not logged yet."""
+        if run is not self._run:
+            return []
+        waiting = [(self._next(run), self._waiting)] if self._waiting else []
+        return [[step, list(values)] for step, values in [*self._arriving, *waiting]]
+
+    def _next(self, run: Any) -> int:
+        """The step of the waiting record: that of the script's last call, or else the one after the last."""
+        if self._trainer_step is not None:
+            return self._trainer_step
+        if run._counts_rows:
+            return self._last + 1
+        named, last = run._step, self._last
+        if self._assumed and named < self._assumed:
+            last = -1  # The script goes on from a checkpoint before the last step.
+        return named if named > last else last + 1
 
     def flush(self, recorder: Recorder, is_last: bool = True) -> None:
-        """The step is that of the script's last call; if it has not logged since, the one after the last."""
         if recorder.state is not self._run:
             return
         values, self._waiting = self._waiting, {}
@@ -196,10 +239,13 @@ class Auto:
                 run._exclusive = True
                 before = run._step
                 if values:
-                    if self._assumed and before != self._assumed:
-                        # The script may go on from a checkpoint before the last step.
-                        self._last, self._assumed = self._last if before > self._assumed else -1, 0
-                    self._last = before if before > self._last else self._last + 1
+                    self._last = self._next(run)
+                    if before != self._assumed:
+                        self._assumed = 0
+                    if run._has_axis_pattern and (self._trainer_step is not None or run._counts_rows):
+                        # That axis is logged by row, and these values are not.
+                        run.define("torch/*", step_metric="_step")
+                        run._has_axis_pattern = False
                     self._arriving.append((self._last, values))
                 while self._arriving and (is_last or _has_arrived(self._arriving[0][1])):
                     step, values = self._arriving.popleft()

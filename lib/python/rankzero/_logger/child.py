@@ -111,6 +111,15 @@ class ChildRun(Run):
     def resume(self, /, *args: Any, **kwargs: Any) -> None:
         self._opened().resume(*args, **kwargs)
 
+    def state_dict(self) -> Dict[str, str]:
+        return self._opened().state_dict()
+
+    def load_state_dict(self, /, *args: Any, **kwargs: Any) -> None:
+        self._opened().load_state_dict(*args, **kwargs)
+
+    def _extend_state(self, state: Mapping[str, str]) -> None:
+        self._opened()._extend_state(state)
+
     def end(self, /, *args: Any, **kwargs: Any) -> None:
         if self._target is not None:
             self._target.end(*args, **kwargs)

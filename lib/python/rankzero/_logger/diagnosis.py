@@ -15,9 +15,18 @@ def join(run: Any, origin: Mapping[str, Any], env: Mapping[str, str]) -> None:
     """Starts the probe, or gives a running one the identity that `init()` resolved. Never raises."""
     if not is_enabled(env):
         return
-    weak = ref(run)
+    weak: Any = ref(run)
     with suppress(Exception):
-        _start().join(origin, env, lambda: getattr(weak(), "_step", -1))
+        _start().join(origin, env, lambda: -1 if getattr(weak(), "_counts_rows", True) else weak()._step)
+    if run.resumed or run._first_step > 0:
+        mark_resumed()
+
+
+def mark_resumed() -> None:
+    """Tells the probe that its own count is not the script's step. Never raises."""
+    with suppress(Exception):
+        start = _loaded()
+        start.current().counters[start.format.RESUMED] = 1
 
 
 def end_run(journal: str, has_failed: bool) -> None:

@@ -1,11 +1,15 @@
 """Validates `fork_from` and `fork_step`, and finds the parent run. A port of lib/logger/fork.ts."""
 
+import json
 import os
+from contextlib import suppress
 from typing import Any, Mapping, NamedTuple, Optional, Union
 
+from .._base.bounded_io import read_aside
 from .._base.texts import as_native
 from .._base.values import step_of
 from ..errors import RankzeroError
+from . import run_state
 from .attach import ask
 
 VARIABLES = ("RANKZERO_FORK_FROM", "RANKZERO_FORK_STEP")
@@ -14,6 +18,8 @@ VARIABLES = ("RANKZERO_FORK_FROM", "RANKZERO_FORK_STEP")
 class Fork(NamedTuple):
     parent: str
     step: int
+    is_state: bool = False
+    """`parent` is the string of a state."""
 
 
 def _is_launched(env: Mapping[str, str]) -> bool:
@@ -30,12 +36,15 @@ def fork_request(options: Mapping[str, Any], env: Mapping[str, str]) -> Optional
             step = int(step)
     if parent is None and step is None:
         return None
+    state = run_state.parse(parent) if step is None else None
+    if state is not None:
+        return Fork(str(state), state.step or 0, True)
     number = None if isinstance(step, str) else step_of(step)
     if not isinstance(parent, str) or not parent or number is None:
         raise RankzeroError(
             "USAGE",
             "init() got %s=%s and %s=%s" % (names[0], repr(parent)[:200], names[1], repr(step)[:200]),
-            "Pass both: the ID, key or name of a run, and a non-negative integer step.",
+            "Pass both: the ID, key or name of a run, and a non-negative integer step. Or pass only a state.",
         )
     return Fork(parent, number)
 
@@ -58,3 +67,14 @@ def find_parent(
         if may_resume or _is_launched(env):
             return error
         raise
+
+
+def inherited_optimizer_steps(request: Mapping[str, Any], role: str) -> Optional[int]:
+    """Where the automatic metrics of a fork continue, so that they replace none of the copied ones."""
+    state = run_state.parse({run_state.KEY: request.get("forkState")})
+    if state is not None:
+        return state.optimizer_steps
+    with suppress(ValueError, LookupError, TypeError):
+        status = json.loads(read_aside(os.path.join(request["forkFrom"], "status.json")))
+        return int({one["role"]: one for one in status["continuations"]}[role]["optimizerSteps"])
+    return None

@@ -29,9 +29,11 @@ from ..errors import RankzeroError
 from . import diagnosis, exit_hooks
 from .agent import AgentKeeper, KeeperOptions
 from .attach import Attached
+from .forking import inherited_optimizer_steps
 from .lifecycle import RunFacts
 from .provenance import runtime
 from .refusals import TOLD_MAX, placeholder_warning
+from .run_state import States
 from .worker_run import WorkerRun
 
 Say = Callable[[str], None]
@@ -109,6 +111,7 @@ def open_worker(
     ), journal, keeper)
     opened.role = identity.role
     _continue(opened, found.resumed, found.last_step, request.get("forkStep"))
+    _continue_states(opened, place.meeting, request, found)
     opened._dimensions = [name for name, _ in identity.mesh.get("mesh", ())]
     if is_separate:
         opened._separate = owner
@@ -152,6 +155,7 @@ def open_child(who: Who, owner: Owner, options: Mapping[str, Any]) -> WorkerRun:
     ), journal, keeper)
     opened.role = owner.role
     _continue(opened, owner.last_step is not None, owner.last_step, None)
+    opened._states = States(journal.instance, owner.meeting, owner.role, {}, False)
     opened._lifecycle.start(capture=False)
     exit_hooks.watch(opened)
     return opened
@@ -163,6 +167,18 @@ def _continue(run: WorkerRun, resumed: bool, last_step: Optional[int], fork_step
     first = fork_step if last_step is None else min(last_step + 1, STEP_MAX)
     if first is not None:
         run._step = run._first_step = first
+        run._is_continued = True
+
+
+def _continue_states(run: WorkerRun, meeting: str, request: Mapping[str, Any], found: Attached) -> None:
+    """Tells the run which states are its own, and where its automatic metrics continue."""
+    is_fork = "forkFrom" in request and not found.resumed
+    jobs = found.continuation.get("jobs", {})
+    run._states = States(run._journal.instance, meeting, run.role, jobs, is_fork)
+    run._optimizer_steps = found.continuation.get("optimizerSteps")
+    if is_fork:
+        run._parent_dir = request["forkFrom"]
+        run._optimizer_steps = inherited_optimizer_steps(request, run.role)
 
 
 def _origin(who: Who, directory: str, cli: Optional[List[str]]) -> Dict[str, Any]:

@@ -44,6 +44,11 @@ NOTES = {
                "metric name)."),
     "summary": ("values that the device is still computing are missing",
                 "Check the output for the first device error."),
+    "state_dict": ("loading this state rewinds by time only", "Free space in the directory of the journals."),
+    "load_state_dict": (
+        "the history is unchanged",
+        "Pass what run.state_dict() returned, from this version of rankzero or an earlier one.",
+    ),
     "resume": (
         "the call was ignored",
         "Call run.resume(step=) with an integer from 0 to 2^53-1. metrics= takes a glob or a list of globs.",

@@ -35,12 +35,14 @@ def resume_request(
     return {} if mode is None else {"resume": mode}
 
 
-def begin_training(run: Run, restored_step: Optional[int]) -> None:
-    """Rewinds a resumed run to the checkpoint that its first training restored, if any.
+def begin_training(run: Run, restored_step: Optional[int], state: Optional[Mapping[str, str]]) -> None:
+    """Rewinds a run to the checkpoint that its first training restored, if any. It may have no `state`.
 
     A later training in the process, such as fine-tuning the best checkpoint, must not hide the first one.
     """
     is_first = run not in _trained
     _trained.add(run)
-    if is_first and run.resumed and restored_step:
+    if is_first and state is not None and all(state.values()):
+        run.load_state_dict(state)
+    elif is_first and run.resumed and restored_step:
         run.resume(restored_step)

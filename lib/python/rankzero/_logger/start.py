@@ -68,7 +68,7 @@ def init(
     notes: Optional[str] = None,
     role: Optional[str] = None,
     resume: Optional[str] = None,
-    fork_from: Optional[str] = None,
+    fork_from: Union[str, Mapping[str, str], None] = None,
     fork_step: Optional[int] = None,
     mesh: Any = None,
 ) -> Run:
@@ -101,8 +101,10 @@ def init(
             own ranks, world size and steps. Defaults to `RANKZERO_ROLE`, the parent's role, or `default`.
         resume: What to do if a run with this `key` exists: `allow` continues it or creates it, `must`
             continues it or raises, and `never` raises if it exists. Defaults to `RANKZERO_RESUME`.
-        fork_from: The ID, key or name of a run whose history the new run starts with.
-        fork_step: The first step that is not copied from `fork_from`.
+        fork_from: The history that the new run starts with: a state from `state_dict()`, or the ID, key or
+            name of a run.
+        fork_step: The first step that is not copied from the run that `fork_from` names. Omit it with a
+            state.
         mesh: A torch `DeviceMesh` with named dimensions, or their sizes, outermost first, such as
             `{"pp": 2, "dp": 2, "tp": 2}`. It must cover all ranks. Enables `define(over=...)` and
             `rows(by=...)`.
@@ -358,6 +360,7 @@ def _begin(who: Who, place: select_run.Where, options: Mapping[str, Any]) -> Run
         raise parent
     if fork is not None:
         request.update({"forkStep": fork.step}, **({"forkFrom": parent} if isinstance(parent, str) else {}))
+        request.update({"forkState": fork.parent} if fork.is_state else {})
     place = place._replace(meeting=found.meeting)
     return open_worker(who._replace(env=env), place, settings, options, request, found, _closer(options))
 

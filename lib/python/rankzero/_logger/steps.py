@@ -6,7 +6,7 @@ that training went back. Of each metric the first and the last step with a value
 them counts as taken. Metrics that were always logged together share these two numbers, which is what makes
 the rule cheap: most calls have one pair. native/python/writer.c has take() and next_step(), too.
 """
-from typing import Dict, List, Sequence
+from typing import Container, Dict, List, Sequence
 
 from .._base.limits import STEP_MAX
 from .._journal.native import SpanState
@@ -58,6 +58,11 @@ class Steps:
             if name not in self._spans:
                 self._spans[name] = Span(1)
         return list({self._spans[name] for name in names})
+
+    def first_free(self, current: int, ignored: Container[str] = ()) -> int:
+        """The first step from `current` on that is free for every metric with a value at `current`."""
+        spans = {span for name, span in list(self._spans.items()) if name not in ignored}
+        return min(STEP_MAX, max([current, *(span.last + 1 for span in spans if span.first <= current)]))
 
     def rewind(self, step: int, globs: Sequence[str]) -> None:
         """Training went back: what was logged in `globs` from `step` on is going to be logged anew."""

@@ -41,6 +41,7 @@ from .._journal.native import RunState, writer
 from .._journal.writer import Journal
 from .._rank.detect import Owner
 from ..types import MERGES, REDUCES, Run
+from . import diagnosis, run_state
 from .agent import AgentKeeper
 from .arguments import LOG_TAKES, forgiving, sort_out
 from .attachments import Attachments
@@ -52,6 +53,9 @@ from .shapes import Shapes
 from .steps import next_step, take
 from .summary import BESTS, Summary
 from .versions import Artifact
+
+AUTOMATIC = frozenset("torch/" + name for name in ("step_ms", "data_ms", "lr", "grad_norm", "gpu_memory_gb"))
+"""The metrics of autolog.py. lib/state/axes.ts has the same list."""
 
 Method = TypeVar("Method", bound=Callable[..., Any])
 
@@ -82,6 +86,13 @@ class WorkerRun(Run, RunState):
     """The mark of the logger above this process, which the mark of this run hides."""
     _dimensions: Optional[Sequence[str]] = None
     """The names in `init(mesh=)`. None in a child process, which does not know its parent's."""
+    _states: run_state.States
+    _optimizer_steps: Optional[int] = None
+    """Where the automatic metrics continue, if that is not the script's step."""
+    _is_continued = False
+    """The steps before a metric's first one in this process have values too."""
+    _has_axis_pattern = False
+    """A pattern such as `*` has given the automatic metrics an x axis."""
 
     def __init__(self, facts: RunFacts, journal: Journal, keeper: AgentKeeper) -> None:
         self.rank = facts.rank
@@ -245,7 +256,10 @@ class WorkerRun(Run, RunState):
     ) -> None:
         shape = self._shapes.of(tuple(names))
         if step is None:
+            fresh = [span for span in shape.spans if span.last < span.first] if self._is_continued else []
             self._step = step = next_step(shape.spans, self._step)
+            for span in fresh:
+                span.first = 0
         else:
             take(shape.spans, step)
         if self._known is not self._shapes.single:
@@ -276,6 +290,7 @@ class WorkerRun(Run, RunState):
             if not is_name(metric) or not is_known or not (step_metric is None or is_name(step_metric)):
                 return False
             body["stepMetric"] = step_metric
+            self._has_axis_pattern |= step_metric is not None and metric == "*"
             if over is not None:
                 from .._rank.mesh import over_of, unknown_dimension
 
@@ -303,17 +318,68 @@ class WorkerRun(Run, RunState):
             if number is None or not (globs is None or is_list):
                 return False
             self._pending.settle()
-            self._step = number
-            rewound = ["*"] if globs is None else globs
-            self._shapes.steps.rewind(number, rewound)
-            counted = [what + glob for what in ("histogram", "confusion") for glob in rewound]
-            self._attachments.steps.rewind(number, counted)
+            self._go_back(number, ["*"] if globs is None else globs)
             body = {"step": number, "metrics": globs} if is_list else {"step": number}
-            return self._recorder.payload(Kind.resume, body)
+            return self._recorder.payload(Kind.resume, {**body, "rule": 2})
 
         if self._lifecycle.autolog is not None:
             self._lifecycle.autolog.rewind(self._recorder)
         self._recorder.submit("resume", step, write)
+
+    def _go_back(self, step: int, globs: Sequence[str]) -> None:
+        self._step = step
+        self._shapes.steps.rewind(step, globs)
+        counted = [what + glob for what in ("histogram", "confusion") for glob in globs]
+        self._attachments.steps.rewind(step, counted)
+        if step > 0:
+            diagnosis.mark_resumed()
+
+    @_fork_aware
+    def state_dict(self) -> Dict[str, str]:
+        autolog = self._lifecycle.autolog
+        with self._recorder.lock:
+            metrics, counts = self._shapes.steps, self._attachments.steps
+            step = max(metrics.first_free(self._step, AUTOMATIC), counts.first_free(self._step))
+            count = self._optimizer_steps if autolog is None else autolog.count(self)
+            taken = self._states.next(None if step < 0 else step, count, self._known_id())
+        state = {run_state.KEY: str(taken)}
+        self._extend_state(state)
+        return state
+
+    @_fork_aware
+    def _extend_state(self, state: Mapping[str, str]) -> None:
+        def write() -> bool:
+            autolog = self._lifecycle.autolog
+            pending = [[call.step, call.names] for call in self._pending.calls]
+            pending[:0] = [] if autolog is None else autolog.unwritten(self)
+            body = {"state": state[run_state.KEY], "pending": pending}
+            return self._recorder.payload(Kind.checkpoint, body)
+
+        # After the end, the state has only its time, which is later than every value of this process.
+        if not self._recorder.ended:
+            self._recorder.submit("state_dict", None, write)
+
+    @_public
+    def load_state_dict(self, state_dict: Mapping[str, str]) -> None:
+        state = run_state.parse(state_dict)
+        is_own = state is not None and self._states.is_own(state, self._known_id())
+
+        def write() -> bool:
+            if state is None:
+                return False
+            # Values that the rewind discards must precede its record. Only a rollback has any on a device.
+            if is_own and any(call.time >= state.time for call in self._pending.calls):
+                self._pending.settle()
+            if is_own and state.step is not None:
+                self._go_back(state.step, ["*"])
+                self._is_continued = True
+            return self._recorder.payload(Kind.resume, {"state": str(state)})
+
+        if state is not None and is_own:
+            self._optimizer_steps = state.optimizer_steps
+            if self._lifecycle.autolog is not None:
+                self._lifecycle.autolog.continue_at(self._recorder, state.optimizer_steps)
+        self._recorder.submit("load_state_dict", state_dict, write)
 
     # --- everything else
 

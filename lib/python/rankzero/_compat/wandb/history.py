@@ -66,6 +66,7 @@ class History:
                     self.commit()
                 at = self.step = step
             is_commit = step is None if commit is None else commit
+            self._run._counts_rows = step is None
             if is_commit:
                 self.step = at + 1
             if is_plain:

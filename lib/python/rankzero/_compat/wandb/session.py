@@ -101,6 +101,8 @@ class Session:
         session = cls(run, target, described, setting_of("mode", options, settings, os.environ) == "shared")
         if run.resumed:
             session._restore()
+        elif run._parent_dir is not None:
+            session._store.inherited = session._inherited_values
         session._activate()
         return session
 
@@ -175,6 +177,18 @@ class Session:
 
             # These children run no exit handlers.
             Finalize(None, _at_exit, exitpriority=exit_hooks.BEFORE_QUEUES + 1)
+
+    def _inherited_values(self, name: str) -> List[float]:
+        from ...reading import read_run  # Lazy, since it starts a process.
+
+        run, last = self.run, self.starting_step - 1
+        try:
+            parent = read_run(str(run._parent_dir), None)
+            rows = parent.rows(name, role=run.role, steps=(0, last)) if last >= 0 else ()
+            return [float(row["value"]) for row in rows if row["metric"] == name and row["value"] is not None]
+        except RankzeroError as error:
+            say_once("wandb", "summary of a fork", "it omits the copied values: %s" % error.message)
+            return []
 
     def _restore(self) -> None:
         """A resumed wandb run has its earlier config and summary. They need the run directory."""

@@ -3,7 +3,19 @@
 import threading
 from contextlib import suppress
 from math import nan
-from typing import Any, Dict, Iterator, List, Mapping, MutableMapping, Sequence, Set, Tuple
+from typing import (
+    Any,
+    Callable,
+    Dict,
+    Iterator,
+    List,
+    Mapping,
+    MutableMapping,
+    Optional,
+    Sequence,
+    Set,
+    Tuple,
+)
 
 from ...types import Run as OurRun
 from ..limits import WANDB_SUMMARY_BATCH_VALUES
@@ -62,6 +74,9 @@ class SummaryStore:
         """Committed rows by their names. wandb aggregates every metric, also before it is defined; doing
         that by column keeps it off the hot path."""
         self._batch_values = 0
+        self.inherited: Optional[Callable[[str], Sequence[float]]] = None
+        """In a fork: reads the values of a metric that were copied from the parent."""
+        self._completed: Set[str] = set()
 
     def commit(self, row: Mapping[str, Any], step: int) -> None:
         """Call it with `lock` held."""
@@ -93,6 +108,12 @@ class SummaryStore:
         kinds, aggregate = self._definitions.summary_of(name), self._aggregates.get(name)
         if aggregate is None:
             return {}
+        if kinds and self.inherited is not None and name not in self._completed:
+            self._completed.add(name)
+            earlier = self.inherited(name)
+            if earlier:
+                aggregate.add(earlier)
+                aggregate.first = earlier[0]
         return {kind: last if kind == "last" else getattr(aggregate, kind) for kind in kinds}
 
     def read(self) -> Dict[str, Any]:

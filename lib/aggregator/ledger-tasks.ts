@@ -1,0 +1,130 @@
+/**
+ * Work that reads the ledger and stores its result in a note: resolving rewinds, and recomputing last and
+ * best values. It reads in short slices and pauses between readings, so that no acknowledgement is late.
+ */
+import { setImmediate } from 'node:timers/promises'
+import { monotonicMs } from '../base/clock.ts'
+import { messageOf } from '../base/errors.ts'
+import { printable } from '../base/printable.ts'
+import type { Notice } from '../journal/notices.ts'
+import { nextRewind, noteOf, resolveRewind } from '../query/rewind/index.ts'
+import { summarize } from '../query/summaries.ts'
+import { NO_CUT } from '../state/cuts.ts'
+import type { State } from '../state/index.ts'
+import type { CutBody, Notes } from '../state/types.ts'
+import type { Committer } from './commit.ts'
+import { SUMMARY_PART_MAX, SUMMARY_REST_MS, SUMMARY_SLICE_MS } from './limits.ts'
+
+export interface TaskOptions {
+  state: State
+  committer: Committer
+  clock: () => number
+  report: (line: string) => void
+}
+
+interface Task<Kind extends keyof Notes> {
+  kind: Kind
+  /** For an error message. */
+  what: string
+  /** How many notes are needed. */
+  due: () => number
+  /** Whether rows wait for it, so that it must not rest. */
+  isUrgent: () => boolean
+  read: () => Generator<void, Notes[Kind]>
+}
+
+export class LedgerTask<Kind extends keyof Notes = keyof Notes> {
+  readonly #options: TaskOptions
+  readonly #task: Task<Kind>
+  #reading: Promise<void> | null = null
+  #restUntil = 0
+  #isClosed = false
+
+  constructor(options: TaskOptions, task: Task<Kind>) {
+    this.#options = options
+    this.#task = task
+  }
+
+  tick(): void {
+    if (monotonicMs() >= this.#restUntil || this.#task.isUrgent()) this.#start()
+  }
+
+  /** At the end of the run: the final status must have the final values. */
+  async finish(): Promise<void> {
+    await this.#reading
+    this.#start()
+    await this.#reading
+  }
+
+  close(): void {
+    this.#isClosed = true
+  }
+
+  #start(): void {
+    if (this.#reading !== null || this.#task.due() === 0) return
+    const begun = monotonicMs()
+    this.#reading = this.#readAll()
+      .catch((error) => this.#options.report(`cannot ${this.#task.what}: ${messageOf(error)}`))
+      .finally(() => {
+        this.#reading = null
+        this.#restUntil =
+          monotonicMs() + Math.max(SUMMARY_REST_MS, (monotonicMs() - begun) / SUMMARY_PART_MAX)
+      })
+  }
+
+  async #readAll(): Promise<void> {
+    for (let left = this.#task.due(); left > 0 && this.#task.due() > 0; left--) await this.#read()
+  }
+
+  async #read(): Promise<void> {
+    const { committer, clock } = this.#options
+    const reading = this.#task.read()
+    for (let until = monotonicMs() + SUMMARY_SLICE_MS; !this.#isClosed;) {
+      const { done, value: body } = reading.next()
+      if (done === true) {
+        const { kind } = this.#task
+        return new Promise((resolve) => committer.push({ type: 'note', kind, body, at: clock() }, resolve))
+      }
+      if (monotonicMs() < until) continue
+      await setImmediate()
+      until = monotonicMs() + SUMMARY_SLICE_MS
+    }
+  }
+}
+
+/** After closed rows have changed (state/summaries.ts). */
+export const summarizer = (options: TaskOptions): LedgerTask =>
+  new LedgerTask(options, {
+    kind: 'summary',
+    what: 'recompute last and best values',
+    due: () => Math.min(1, options.state.summaries.stale.size),
+    isUrgent: () => false,
+    read: () => summarize(options.committer.ledger, options.state),
+  })
+
+/** `notices` gets one line for each rewind that has something to say. */
+export function rewinder(options: TaskOptions, notices: Notice[]): LedgerTask {
+  const { state, committer } = options
+  function* read(): Generator<void, CutBody> {
+    const [rewind, { pos }] = [nextRewind(state), state]
+    let body: CutBody
+    try {
+      body = yield* resolveRewind(committer.ledger, state, rewind)
+    } catch (error) {
+      // Without a note, no row would close any more.
+      const line = `cannot rewind the run: ${messageOf(error)}. The discarded steps stay; run rankzero audit.`
+      body = noteOf(rewind, pos, rewind.resolved?.cut ?? { ...NO_CUT, line })
+    }
+    const [id, { line }] = [`rewind:${body.instance}:${body.seq}`, body.cut]
+    if (line !== undefined && rewind.resolved?.cut.line === undefined)
+      notices.push({ id, line: printable(line) })
+    return body
+  }
+  return new LedgerTask(options, {
+    kind: 'cut',
+    what: 'rewind the run',
+    due: () => state.timeline.unresolved.size,
+    isUrgent: () => state.timeline.awaitsCut,
+    read,
+  })
+}

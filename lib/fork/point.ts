@@ -1,0 +1,77 @@
+/** Rewinds a private reading of the parent to the point of a fork, by the rules of any other rewind. */
+import type { Ledger } from '../ledger/index.ts'
+import { cutAtStates } from '../query/rewind/by-state.ts'
+import { cutAtStep } from '../query/rewind/by-step.ts'
+import { applyMissingCuts } from '../query/rewind/index.ts'
+import { stepOfState } from '../query/rewind/core-cut.ts'
+import type { Scope } from '../query/rewind/core-scope.ts'
+import { parseState, type RunState } from '../record/run-state.ts'
+import type { State } from '../state/index.ts'
+import type { Family } from '../state/model.ts'
+import { familiesOf } from '../state/metric-ranges.ts'
+import type { Cut, ForkBody } from '../state/types.ts'
+
+/** The parent, and the step or state to fork it at. */
+export type ForkPoint = Pick<ForkBody, 'run' | 'step' | 'at'>
+
+export interface Point {
+  /** The last step to copy of a family, besides what the parent's timeline discards. */
+  lastOf: (family: Family) => number
+  /** … of the histograms and media of a role. */
+  lastNamedOf: (role: string) => number
+  warnings: string[]
+}
+
+/** Changes `state`, which must be the caller's own. @throws Error if the parent does not have the state. */
+export function* rewindToFork(ledger: Ledger, state: State, fork: ForkPoint): Generator<void, Point> {
+  const { members, metrics, timeline } = state.inside()
+  yield* applyMissingCuts(ledger, state)
+  const saved = parseState(fork.at)
+  const roles = saved === null ? members.mainRoles().map(({ name }) => name) : [saved.role]
+  // A role that joined later, such as an evaluation job, logs at the step of a checkpoint at any time.
+  const isLater = (role: string): boolean => !roles.includes(role) && members.roles.get(role)!.generation > 0
+  const scope: Scope = {
+    ledger,
+    state,
+    pos: state.pos,
+    launch: null,
+    roles,
+    families: [...metrics.families].filter(({ role }) => !isLater(role)),
+    reaches: ({ launch }) => launch !== null && !isLater(launch.role),
+    limitOf: (...pass) => timeline.limitOf(...pass),
+  }
+  const { cut, warnings } = saved === null ? yield* atStep(scope, fork) : yield* atState(scope, saved, fork)
+  const lastOfLater = cut.step ?? stepOfState(scope, cut, fork.step).step
+  timeline.assume(cut, [...members.roles.keys()], { members: members.list, metrics })
+  const timed = new Set(cut.timed.flatMap((group) => [...familiesOf(metrics, group.metrics)]))
+  return {
+    lastOf: (family) => (timed.has(family) ? Infinity : lastOfLater),
+    lastNamedOf: (role) => (isLater(role) ? lastOfLater : Infinity),
+    warnings,
+  }
+}
+
+type Found = Generator<void, { cut: Cut; warnings: string[] }>
+
+function* atStep(scope: Scope, { run, step }: ForkPoint): Found {
+  const { axis, ...cut } = yield* cutAtStep(scope, step, step - 1)
+  const warnings = cut.line === undefined ? [] : [cut.line]
+  const hasNothing = scope.families.length === 0
+  if (step > (axis?.reach ?? (hasNothing ? 0 : Infinity))) {
+    const has = axis === undefined ? 'has no metrics' : `ends at step ${axis.top}`
+    warnings.push(
+      `run ${run} ${has}, so the fork at step ${step} lacks the steps in between. ${remedyOf(run)}`,
+    )
+  }
+  return { cut, warnings }
+}
+
+function* atState(scope: Scope, saved: RunState, { run }: ForkPoint): Found {
+  const cut = yield* cutAtStates(scope, [saved])
+  if (cut === null) throw new Error(`run ${run} has nothing of the process that took the state`)
+  const warning = `run ${run} ends before the state, so the fork lacks its last values. ${remedyOf(run)}`
+  return { cut, warnings: cut.saved?.isMissing === true ? [warning] : [] }
+}
+
+const remedyOf = (run: string): string =>
+  `If its job was killed, run rankzero sync ${run} on each of its nodes, and fork again.`

@@ -1,0 +1,46 @@
+"""Finds the step that a trainer shows to its user, whichever tracker the trainer reports to."""
+
+import sys
+from typing import Any, Callable, Optional
+from weakref import ref
+
+LIGHTNING = ("lightning.pytorch.trainer.trainer", "pytorch_lightning.trainer.trainer")
+TRANSFORMERS = "transformers.trainer"
+
+
+def lightning_step(trainer: Any) -> int:
+    """Lightning logs by this count. `global_step` counts each optimizer of a batch."""
+    return int(getattr(trainer.fit_loop.epoch_loop, "_batches_that_stepped", trainer.global_step))
+
+
+class TrainerStep:
+    def __init__(self, trainer: Any, read: Callable[[Any], int], first: int) -> None:
+        """`first`: the step at which the trainer logs the values of its first optimizer step."""
+        self._trainer, self._read = ref(trainer), read
+        self._first = first
+
+    def completed(self) -> Optional[int]:
+        """The steps before the one in progress, also of earlier jobs. None if the trainer is gone."""
+        try:
+            return self._read(self._trainer())
+        except (AttributeError, TypeError):
+            return None
+
+    def logged_at(self) -> Optional[int]:
+        """The step at which the trainer logs the values of the step in progress."""
+        completed = self.completed()
+        return None if completed is None else completed + self._first
+
+
+def find_trainer() -> Optional[TrainerStep]:
+    """The trainer that is running in this thread, if any. Call it once per optimizer."""
+    frame: Any = sys._getframe()
+    while frame is not None:
+        # Reading `f_locals` keeps a frame's tensors alive, so only the outermost methods are looked at.
+        where = (frame.f_globals.get("__name__"), frame.f_code.co_name)
+        if where == (TRANSFORMERS, "train"):
+            return TrainerStep(frame.f_locals["self"], lambda trainer: int(trainer.state.global_step), 1)
+        if where[0] in LIGHTNING and where[1] == "_fit_impl":
+            return TrainerStep(frame.f_locals["self"], lightning_step, 0)
+        frame = frame.f_back
+    return None

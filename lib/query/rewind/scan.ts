@@ -1,0 +1,111 @@
+/** Reads what a rewind applies to from the ledger. Each reading yields after every batch. */
+import { entriesWith, payloadTopic } from '../../derived/positions.ts'
+import type { Entry } from '../../ledger/index.ts'
+import { countsOf, isOfStep, Kind, type Asset } from '../../record/index.ts'
+import type { State } from '../../state/index.ts'
+import { isAccepted } from '../../state/members.ts'
+import { shapeOf } from '../../state/merge.ts'
+import type { Family, Member, Shape, Stretch } from '../../state/model.ts'
+import { passOf } from '../../state/passes.ts'
+import { jsonOf } from '../../state/payload.ts'
+import { assetOf } from '../../state/run-metadata.ts'
+import type { BatchOutline, BatchPayload } from '../../wire/batch-decode.ts'
+import { outlined } from '../reading.ts'
+import { byPass, shapesOf, stretchesOf, type Moment, type Named, type Scope } from './core-scope.ts'
+
+/** Of the processes whose values are in the rows. */
+export function* batchesIn(
+  { state, pos }: Pick<Scope, 'state' | 'pos'>,
+  entries: Iterable<Entry>,
+  isWanted: (member: Member) => boolean,
+): Generator<[Member, BatchOutline] | null> {
+  for (const entry of entries) {
+    if (entry.pos > pos) return
+    const member = entry.type === 'batch' ? state.roster.get(entry.instance) : undefined
+    const isMerged = member !== undefined && member.launch !== null && isAccepted(member)
+    const batch = isMerged && entry.type === 'batch' && isWanted(member) ? outlined(entry.data) : null
+    yield batch === null ? null : [member!, batch]
+  }
+}
+
+type Take = (shape: Shape, member: Member, pass: number, seq: number, step: number, time: number) => void
+
+/** Calls `take` for each record of these shapes that the rewind applies to. */
+export function* readRecords(
+  scope: Scope,
+  from: number,
+  shapes: ReadonlySet<Shape>,
+  take: Take,
+): Generator<void> {
+  if (shapes.size === 0 || from > scope.pos) return
+  for (const found of batchesIn(scope, scope.ledger.entries(from), (member) => scope.reaches(member, 0))) {
+    yield
+    if (found === null) continue
+    const [member, batch] = found
+    for (const group of batch.groups) {
+      const shape = shapeOf(member, batch, group)
+      for (let i = 0; shape !== null && shapes.has(shape) && i < group.count; i++) {
+        const seq = group.seqs[i]!
+        const pass = passOf(member, seq)
+        const time = group.times[i]! + member.clock.offset
+        if (scope.reaches(member, pass)) take(shape, member, pass, seq, group.steps[i]!, time)
+      }
+    }
+  }
+}
+
+/** For each stretch that is read, the last step that belongs before the moment; Infinity if all do. */
+export function* limitsAt(
+  scope: Scope,
+  moment: Moment,
+  families: readonly Family[],
+): Generator<void, Map<Stretch, number>> {
+  const shapes = shapesOf(families)
+  const stretches = new Map([...shapes].map((shape) => [shape, byPass(stretchesOf({ shapes: [shape] }))]))
+  const seen = new Map<Stretch, { after: number; before: number }>()
+  yield* readRecords(scope, moment.from, shapes, (shape, member, pass, seq, step, time) => {
+    const stretch = stretches.get(shape)!(member, pass)
+    if (stretch === undefined) return
+    // Its first step may have been logged before the entries that are read, and again since.
+    const one = seen.get(stretch) ?? { after: Infinity, before: stretch.firstSeq < seq ? stretch.first : -1 }
+    seen.set(stretch, one)
+    if (moment.isAfter(member, pass, seq, time, stretch)) one.after = Math.min(one.after, step)
+    else one.before = Math.max(one.before, step)
+  })
+  return new Map([...seen].map(([stretch, { after, before }]) => [stretch, Math.max(after - 1, before)]))
+}
+
+/** A histogram, confusion matrix or media file of a step. */
+export interface Stepped {
+  name: string
+  step: number
+  asset?: Asset
+}
+
+/** Null for any other record. */
+export function steppedOf(
+  { runMetadata }: State,
+  member: Member,
+  { kind, body }: BatchPayload,
+): Stepped | null {
+  if (kind === Kind.counts) return runMetadata.named(countsOf(jsonOf(body)), member.rank!)
+  const asset = kind === Kind.asset ? assetOf(jsonOf(body)) : null
+  return asset !== null && isOfStep(asset) ? { name: asset.name, step: asset.step!, asset } : null
+}
+
+/** The histograms and media that the rewind applies to. */
+export function* readNamed(scope: Scope, from: number): Generator<void, Named[]> {
+  const all: Named[] = []
+  if (!scope.state.runMetadata.hasStepped || from > scope.pos) return all
+  const entries = entriesWith(scope.ledger, [payloadTopic(Kind.counts), payloadTopic(Kind.asset)], from)
+  for (const found of batchesIn(scope, entries, (member) => scope.reaches(member, 0, 0))) {
+    yield
+    for (const payload of found?.[1].payloads ?? []) {
+      const [member, { seq, time }] = [found![0], payload]
+      const item = steppedOf(scope.state, member, payload)
+      if (item === null || !scope.reaches(member, passOf(member, seq), seq)) continue
+      all.push({ name: item.name, step: item.step, member, seq, time: time + member.clock.offset })
+    }
+  }
+  return all
+}
