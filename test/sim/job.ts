@@ -10,6 +10,7 @@ import type { Keys } from '../../lib/config/keys.ts'
 import { SETTING_NAMES } from '../../lib/config/settings.ts'
 import { AGENT_PATIENCE_MS, BEAT_STALE_MS, LOGGER_TICK_MS } from '../../lib/logger/limits.ts'
 import { Kind, type Origin, type SupervisorEvent } from '../../lib/record/index.ts'
+import { formatState } from '../../lib/record/run-state.ts'
 import { Sender } from '../state/sender.ts'
 import type { Laws } from './laws.ts'
 import type { Random } from './random.ts'
@@ -44,6 +45,8 @@ export interface JobPlan {
   backend: boolean
   /** The default role also logs a metric by epoch, and so tells `resume()` which metrics it means. */
   logsEpochs: boolean
+  /** It also logs by token and by epoch, and takes a state after each step. */
+  savesStates: boolean
 }
 
 /** What a process was started as. The oracle takes launches from here, not from the ledger. */
@@ -56,6 +59,8 @@ export interface Part {
   until: number
   /** It calls `resume(step)` with its first step. */
   rewinds: boolean
+  /** It calls `load_state_dict()` instead. */
+  state?: string
   pool?: boolean
 }
 
@@ -67,6 +72,8 @@ export interface Life {
   step: number
   /** Ended by itself, all steps logged. */
   well: boolean
+  /** With the step that follows each. */
+  states: { state: string; step: number }[]
 }
 
 export class Job {
@@ -130,19 +137,22 @@ export class Job {
 
   /** A new life of a rank, from a checkpoint of step `from`. */
   start(
-    rank: number, from: number, node = this.nodeOf(rank), part = { ...this.part, rewinds: from > 0 },
+    rank: number, from: number, node = this.nodeOf(rank),
+    part: Part = { ...this.part, rewinds: from > 0, state: undefined },
   ): Process | null {
     if (!node.up) return null
     const name = `${part.role === 'default' ? 'rank' : part.role}${rank}`
     return this.world.spawn(node, 'trainer', `${this.plan.name}${node.name}/${name}`, (process) => {
       const journal = this.openJournal(process, rank, 'worker', part)
-      const life: Life = { rank, part, journal, process, step: from, well: false }
+      const life: Life = { rank, part, journal, process, step: from, well: false, states: [] }
       this.lives.push(life)
       const { key } = this.plan
       const open = { source: 'test', config: { rank }, ...key === null ? {} : { key } }
       journal.say(Kind.open, open, this.world.wall(node))
-      const metrics = this.logsEpochs(life) ? { metrics: ['loss', 'acc', 'lr', 'val'] } : {}
-      if (part.rewinds) journal.say(Kind.resume, { step: from, ...metrics }, this.world.wall(node))
+      const hasAxes = this.logsEpochs(life) || this.savesStates(life)
+      const bare = { step: from, rule: 2, ...hasAxes && { metrics: ['loss', 'acc', 'lr', 'val'] } }
+      const call = part.state === undefined ? bare : { state: part.state }
+      if (part.rewinds) journal.say(Kind.resume, call, this.world.wall(node))
       this.train(life)
       this.keep(life)
     })
@@ -173,12 +183,28 @@ export class Job {
       if (life.step >= life.part.until) return this.leave(life, 0)
       this.logStep(life)
       life.step += random.chance(0.05) ? 2 : 1
+      if (this.savesStates(life)) this.save(life)
       this.train(life)
     })
   }
 
   private logsEpochs({ part }: Life): boolean {
     return this.plan.logsEpochs && part.role === 'default'
+  }
+
+  private savesStates({ part }: Life): boolean {
+    return this.plan.savesStates && part.role === 'default'
+  }
+
+  private save({ journal, process, rank, step, states }: Life): void {
+    const time = Math.floor(this.world.wall(process.node))
+    if (rank === 0) journal.log({ speed: step }, 4096 * step, { time })
+    if (rank === 1 && step % 3 === 0) journal.log({ score: step }, step / 3, { time })
+    const { instance, meeting } = journal.sender.origin
+    const who = { instance: instance.slice(0, 16), job: meeting.slice(0, 8), run: null, role: 'default' }
+    const state = formatState({ ...who, ordinal: states.length, time, step, optimizerSteps: null })
+    journal.say(Kind.checkpoint, { state }, time)
+    states.push({ state, step })
   }
 
   private logStep(life: Life): void {
@@ -386,9 +412,9 @@ export class Job {
   }
 
   /** Starts all ranks of the default role again, for the steps from `from` to before `until`. */
-  launch(worldSize: number, from: number, rewinds: boolean, until: number): void {
+  launch(worldSize: number, from: number, rewinds: boolean, until: number, state?: string): void {
     this.worldSize = worldSize
-    this.part = { role: 'default', worldSize, launch: this.nextLaunch(), until, rewinds }
+    this.part = { role: 'default', worldSize, launch: this.nextLaunch(), until, rewinds, state }
     for (let rank = 0; rank < worldSize; rank++) this.start(rank, from, this.nodeOf(rank), this.part)
   }
 }

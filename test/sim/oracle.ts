@@ -15,6 +15,8 @@ export interface Writer {
   /** Higher for a later launch of the role. Null in a pool. */
   launch: number | null
   isRejected: boolean
+  /** What is added to the times of its records. */
+  offset: number
 }
 
 interface Logged extends EventLog {
@@ -26,6 +28,8 @@ export interface Expected {
   rows: NaiveRow[]
   /** How many points were superseded by a rewind, and how many others by a larger or smaller launch. */
   rewound: number
+  /** Of the rewound ones: by a state. */
+  restored: number
   grown: number
   shrunk: number
 }
@@ -38,8 +42,26 @@ function startedBefore({ sender: a }: Writer, { sender: b }: Writer): boolean {
   return gap > 0 || (gap === 0 && a.instance < b.instance)
 }
 
+/** Whether a point is not part of what the ranks had logged at the checkpoint with this state. */
+function isAfter(point: Logged, state: string, writers: readonly Writer[], all: readonly Logged[]): boolean {
+  const [, instance, , time] = state.split(':')
+  const saver = writers.find(({ sender, isRejected }) => !isRejected && sender.instance.startsWith(instance!))
+  if (saver === undefined) return false
+  if (point.writer.launch !== saver.launch) return point.writer.launch! > saver.launch!
+  const call = saver.sender.records.find(
+    (record) => record.kind === Kind.checkpoint && (record.body as { state: string }).state === state,
+  )
+  const own = all.filter(
+    (one) => one.writer === saver && one.metric === point.metric && one.seq < (call?.seq ?? 0),
+  )
+  if (own.length > 0) return own.every(({ step }) => step < point.step)
+  if (point.writer === saver && call !== undefined) return true
+  return point.time + point.writer.offset > Number(time) + saver.offset
+}
+
 /** A rewind reaches all ranks of earlier launches, and the earlier attempts of the caller's own rank. */
-function isRewound({ writer, metric, step }: Logged, writers: readonly Writer[]): boolean {
+function isRewound(point: Logged, writers: readonly Writer[], all: readonly Logged[] | null): boolean {
+  const { writer, metric, step } = point
   return writers.some((caller) => {
     if (caller.isRejected || caller.role !== writer.role) return false
     if (caller.launch === null || writer.launch === null || caller.launch < writer.launch) return false
@@ -47,7 +69,8 @@ function isRewound({ writer, metric, step }: Logged, writers: readonly Writer[])
     if (caller.launch === writer.launch && !isOwnAttempt) return false
     return caller.sender.records.some((record) => {
       if (record.kind !== Kind.resume) return false
-      const call = record.body as { step: number; metrics?: string[] }
+      const call = record.body as { step: number; metrics?: string[]; state?: string }
+      if (call.state !== undefined) return all !== null && isAfter(point, call.state, writers, all)
       return step > call.step && (call.metrics?.includes(metric) ?? true)
     })
   })
@@ -65,15 +88,16 @@ export function expectedOf(writers: readonly Writer[]): Expected {
     const key = `${one.writer.role} ${one.metric} ${one.step}`
     byRow.set(key, [...(byRow.get(key) ?? []), one])
   }
-  const expected: Expected = { points: [], rows: [], rewound: 0, grown: 0, shrunk: 0 }
+  const expected: Expected = { points: [], rows: [], rewound: 0, restored: 0, grown: 0, shrunk: 0 }
   for (const logged of byRow.values()) {
     const accepted = logged.filter(({ writer }) => !writer.isRejected)
-    const left = accepted.filter((one) => !isRewound(one, writers))
+    const left = accepted.filter((one) => !isRewound(one, writers, all))
     const latest = Math.max(...left.map(({ writer }) => writer.launch ?? 0))
     const ofLatest = left.filter(({ writer }) => (writer.launch ?? 0) === latest)
     const kept = [...new Map(ofLatest.map((one) => [rankOf(one.writer), one])).values()]
     expected.points.push(...logged.map((one) => pointOf(one, kept.includes(one), writers)))
     expected.rewound += accepted.length - left.length
+    expected.restored += accepted.filter((one) => !isRewound(one, writers, null)).length - left.length
     if (kept.length === 0) continue
     expected.rows.push(rowOf(kept, all))
     const { worldSize } = kept[0]!.sender.origin

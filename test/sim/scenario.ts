@@ -194,6 +194,7 @@ export class Scenario {
       journalBytes: plan.journalBytes, spoolBytes: plan.spoolBytes, exitTimeoutMs: 10_000,
       backend: plan.tracker !== null, sealAfterMs: plan.sealAfterMs, joinTimeoutMs: plan.joinTimeoutMs,
       logsEpochs: plan.workload.relaunches.length === 0,
+      savesStates: plan.workload.relaunches.some(({ stateOf }) => stateOf !== undefined),
     }
     const add = (more: Partial<JobPlan>, n: number): void => {
       const job: JobPlan = { ...base, meeting: world.random.hex(16), ...more }

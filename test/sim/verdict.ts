@@ -73,8 +73,9 @@ function snapshotsAgree({ id, entries }: LedgerFile): void {
 }
 
 /** A feature counts only if it made a difference to a row. `isKnown`: the launches were checked, too. */
-function featuresOf({ rows: all, rewound, grown, shrunk }: Expected, isKnown: boolean): Feature[] {
+function featuresOf({ rows: all, rewound, restored, grown, shrunk }: Expected, isKnown: boolean): Feature[] {
   const found: Record<Feature, boolean> = {
+    state: restored > 0,
     roles: all.some(({ role }) => role === 'rollout') && all.some(({ role }) => role === 'default'),
     pool: all.some(({ role, count }) => role === 'actor' && count > 1),
     grown: isKnown && grown > 0, shrunk: isKnown && shrunk > 0, rewind: isKnown && rewound > 0,
@@ -213,7 +214,7 @@ function writersOf(
     }
     writers.push({
       sender: here, role: origin.jobRole ?? 'default', launch: launches.get(instance) ?? null,
-      isRejected: content.rejected.has(instance),
+      isRejected: content.rejected.has(instance), offset: clock.offset,
     })
   }
   return writers

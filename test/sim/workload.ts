@@ -25,10 +25,12 @@ interface Relaunch {
   back: number
   /** Whether the new ranks call `resume(step)`. If they do, they stop before the abandoned steps end. */
   rewinds: boolean
+  /** They load a state instead: that of this rank, modulo the world size. */
+  stateOf?: number
 }
 
 /** What a workload can bring about in the rows. The tests require that each occurs. */
-export const FEATURES = ['roles', 'pool', 'grown', 'shrunk', 'rewind'] as const
+export const FEATURES = ['roles', 'pool', 'grown', 'shrunk', 'rewind', 'state'] as const
 export type Feature = (typeof FEATURES)[number]
 
 export const PLAIN: Workload = { rollout: null, pool: [], relaunches: [] }
@@ -69,6 +71,8 @@ export function planWorkload(
         : { at: during(0.5), role: 'default', worldSize: null, back, rewinds: true },
     )
   }
+  const rewind = relaunches.find(({ role, rewinds }) => role === 'default' && rewinds)
+  if (rewind !== undefined && random.chance(0.6)) rewind.stateOf = random.below(4)
   return { rollout, pool, relaunches }
 }
 
@@ -101,17 +105,35 @@ export function runWorkload({ rollout, pool, relaunches }: Workload, job: Job, w
       world.after(killedAfter, null, () => world.kill(process, 'SIGKILL'))
     })
   }
-  for (const { at, role, worldSize, back, rewinds } of relaunches) {
+  for (const { at, role, worldSize, back, rewinds, stateOf } of relaunches) {
     whileTraining(at, () => {
       const old = job.lives.filter(({ part }) => part.role === role)
       if (old.length === 0 || job.restarts > 0) return
-      const from = Math.max(0, lowestStep(old) - back)
+      const saved = stateOf === undefined ? undefined : checkpointOf(job, stateOf, back)
+      const from = saved?.step ?? Math.max(0, lowestStep(old) - back)
       job.relaunch(role, () => {
         if (role === 'rollout') return startRollout(from, from + 2, rewinds)
-        job.launch(worldSize ?? job.worldSize, from, rewinds, rewinds ? from + 2 : job.plan.steps)
+        job.launch(
+          worldSize ?? job.worldSize,
+          from,
+          rewinds,
+          rewinds ? from + 2 : job.plan.steps,
+          saved?.state,
+        )
       })
     })
   }
+}
+
+/** One of a rank's last states. None from before a restart, whose own rewind it would undo. */
+function checkpointOf(
+  { current, lives }: Job,
+  rank: number,
+  back: number,
+): Life['states'][number] | undefined {
+  const { states } = current[rank % current.length]!
+  const hasRestarted = lives.filter(({ part }) => part.role === 'default').length > current.length
+  return hasRestarted ? undefined : states.at(-Math.min(states.length, 1 + back))
 }
 
 /** The step that every rank of the latest launch among `lives` has reached. */

@@ -1,0 +1,64 @@
+/** Real trainers that are killed twice and resumed from their checkpoints, once on fewer ranks. */
+import { resolve } from 'node:path'
+import { expect, it } from 'vitest'
+import { envOf } from '../python/kit.ts'
+import { ofEachAge, ofNewest, upTo, type Scripts } from './kit.ts'
+
+const SCRIPT = resolve(import.meta.dirname, 'preempted.py')
+
+/** Ranks, and the step in which they are killed. Checkpoints follow every fifth step. */
+const ATTEMPTS = [
+  [2, 8],
+  [1, 13],
+  [1, -1],
+] as const
+
+async function train(place: Scripts, framework: string): Promise<void> {
+  for (const [attempt, [ranks, killAt]] of ATTEMPTS.entries()) {
+    const command = place.torchrun(ranks, SCRIPT, framework, `${attempt}`, `${killAt}`)
+    const env = { ...envOf(place), PYTHONDONTWRITEBYTECODE: '' }
+    const { code, stderr } = await place.run(
+      ['run', '--key', 'k', '--resume', 'allow', '--', ...command],
+      env,
+    )
+    expect(code === 0, stderr).toBe(killAt < 0)
+  }
+}
+
+const curve = (place: Scripts, metric: string): unknown[] =>
+  place.rows('k', '--metric', metric).map(({ step, value }) => [step, value])
+
+function expectHistory(place: Scripts, epochSteps: number[]): void {
+  expect(curve(place, 'attempt')).toEqual(upTo(20).map((step) => [step, Math.min(2, Math.floor(step / 5))]))
+  expect(curve(place, 'by_epoch')).toEqual(epochSteps.map((step, epoch) => [step, Math.min(2, epoch)]))
+  expect(curve(place, 'doomed')).toEqual([])
+  const crashes = place.status('k').findings!.filter(({ kind }) => kind === 'crash')
+  expect(crashes.map(({ step }) => step)).toEqual([8, 13])
+}
+
+ofNewest('transformers', (scripts) => {
+  it('a DDP script with torch.distributed.checkpoint, which logs without steps', async () => {
+    await train(scripts(), 'ddp')
+    expectHistory(scripts(), [0, 1, 2, 3])
+  })
+})
+
+ofEachAge('lightning', (scripts) => {
+  it('keeps what it logs just after saving, and has the epoch as a metric', async () => {
+    await train(scripts(), 'lightning')
+    expectHistory(scripts(), [4, 9, 14, 19])
+    expect(curve(scripts(), 'epoch')).toEqual(upTo(20).map((step) => [step, Math.floor(step / 5)]))
+  })
+})
+
+ofEachAge('transformers', (scripts) => {
+  it('keeps what is logged at the end of an epoch, after the checkpoint of its last step', async () => {
+    await train(scripts(), 'transformers')
+    expectHistory(scripts(), [1, 2, 3, 4])
+    expect(
+      scripts()
+        .rows('k', '--metric', 'train/loss')
+        .map(({ step }) => step),
+    ).toEqual(upTo(20, 1, 1))
+  })
+})
