@@ -28,18 +28,20 @@ def load_digits():
     return (pixels[:TRAIN], labels[:TRAIN]), (pixels[TRAIN:], labels[TRAIN:])
 
 
-def save(path, step, model, optimizer):
+def save(path, step, model, optimizer, run):
     state = {"step": step, "model": model.state_dict(), "optimizer": optimizer.state_dict()}
+    state["run"] = run.state_dict()
     torch.save(state, f"{path}.new")
     os.replace(f"{path}.new", path)
 
 
-def load(path, model, optimizer):
+def load(path, model, optimizer, run):
     if not path or not os.path.exists(path):
         return 0
     state = torch.load(path)
     model.load_state_dict(state["model"])
     optimizer.load_state_dict(state["optimizer"])
+    run.load_state_dict(state["run"])
     return state["step"]
 
 
@@ -71,9 +73,7 @@ def main():
     model = torch.nn.parallel.DistributedDataParallel(torch.nn.Sequential(*layers).to(device))
     optimizer = torch.optim.SGD(model.parameters(), lr=args.lr)
 
-    step = load(args.checkpoint, model, optimizer)
-    if step > 0:
-        run.resume(step=step)
+    step = load(args.checkpoint, model, optimizer, run)
     while step < args.steps:
         for pixels, labels in batches:
             pixels, labels = pixels.to(device), labels.to(device)
@@ -86,7 +86,7 @@ def main():
             run.log({"train/loss": loss, "train/accuracy": accuracy}, step=step, weight=len(labels))
             step += 1
             if rank == 0 and args.checkpoint and step % args.save_every == 0:
-                save(args.checkpoint, step, model, optimizer)
+                save(args.checkpoint, step, model, optimizer, run)
             if step == args.steps:
                 break
 
