@@ -88,6 +88,8 @@ export function mayDrain(facts: DrainFacts): boolean {
   const patience = facts.closing ? NODE_LOST_MS : JOIN_TIMEOUT_MS
   if (facts.supervised && facts.closing !== true) return now - facts.openedAt >= patience
   const waited = now - (facts.firstJoinAt ?? facts.openedAt)
+  // On a busy machine, the agent that started this aggregator can take seconds to announce its first rank.
+  if (facts.firstJoinAt === null && facts.closing !== true) return waited >= patience
   // Tasks of one job come one after the other; a short one may be done before the last has come.
   const orphans = !facts.commandsOver && facts.closing !== true
     && (facts.joinedRanks === 0 || facts.joinedRanks < facts.worldSize)

@@ -40,6 +40,12 @@ describe('mayDrain', () => {
     expect(mayDrain(facts({ ...killed, closing: true, helloAt: 0 }))).toBe(true)
   })
 
+  it('waits for the first rank of an agent that is slow to announce it, but not for ever', () => {
+    const nobody = { firstJoinAt: null, joinedRanks: 0, worldSize: 0, supervisors: 0, supervisorsExpected: 0 }
+    expect(mayDrain(facts({ ...nobody, now: JOIN_TIMEOUT_MS - 1 }))).toBe(false)
+    expect(mayDrain(facts({ ...nobody, now: JOIN_TIMEOUT_MS }))).toBe(true)
+  })
+
   it('waits for ranks of other nodes, which may come late, but not for ever', () => {
     expect(mayDrain(facts({ wide: true }))).toBe(true)
     expect(mayDrain(facts({ wide: true, joinedRanks: 2 }))).toBe(false)
