@@ -105,20 +105,21 @@ export const summarizer = (options: TaskOptions): LedgerTask =>
 /** `notices` gets one line for each rewind that has something to say. */
 export function rewinder(options: TaskOptions, notices: Notice[]): LedgerTask {
   const { state, committer } = options
+  const tell = (id: string, line: string | undefined): void => {
+    if (line !== undefined && !notices.some((one) => one.id === id)) notices.push({ id, line: printable(line) })
+  }
   function* read(): Generator<void, CutBody> {
-    const [rewind, { pos }] = [nextRewind(state), state]
-    let body: CutBody
+    const rewind = nextRewind(state)
     try {
-      body = yield* resolveRewind(committer.ledger, state, rewind)
+      const body = yield* resolveRewind(committer.ledger, state, rewind)
+      if (rewind.resolved?.cut.line === undefined) tell(`rewind:${body.instance}:${body.seq}`, body.cut.line)
+      return body
     } catch (error) {
-      // Without a note, no row would close any more.
-      const line = `cannot rewind the run: ${messageOf(error)}. The discarded steps stay; run rankzero audit.`
-      body = noteOf(rewind, pos, rewind.resolved?.cut ?? { ...NO_CUT, line })
+      if (rewind.resolved !== null) throw error
+      tell('rewind', `cannot rewind the run: ${messageOf(error)}. The discarded steps stay until a retry succeeds.`)
+      // Rows close again once there is a note, and one of position 0 is outdated from the start.
+      return noteOf(rewind, 0, NO_CUT)
     }
-    const [id, { line }] = [`rewind:${body.instance}:${body.seq}`, body.cut]
-    if (line !== undefined && rewind.resolved?.cut.line === undefined)
-      notices.push({ id, line: printable(line) })
-    return body
   }
   return new LedgerTask(options, {
     kind: 'cut',

@@ -208,10 +208,10 @@ export class Timeline {
   selectNamed<One extends Source>(name: string, step: number, sources: readonly One[]): One[] {
     const byRole = groupBy(sources, ({ member }) => member.launch?.role)
     const cutOf = (rewind: Rewind): number => {
-      const { step: cut, metrics, reach } = rewind
-      return !needsNote(rewind) && (metrics === null ? step <= reach : matcherOf(metrics)(name))
-        ? cut
-        : Infinity
+      const { step: cut, metrics, reach, resolved } = rewind
+      // A note lists the later records. Those of its own step stay until that is logged again.
+      if (needsNote(rewind)) return resolved?.cut.step === step ? step : Infinity
+      return (metrics === null ? step <= reach : matcherOf(metrics)(name)) ? cut : Infinity
     }
     const limitOf = (member: Member, pass: number, seq: number): number => {
       let limit = Infinity
