@@ -5,11 +5,12 @@ import { runAgent } from '../../lib/agent/index.ts'
 import { MiniHead, pointsOf, until } from './mini-head.ts'
 import { expected, makePlace, Owner } from './place.ts'
 
-// A new connection would release the burst too, and on a busy machine these timeouts would cause one.
+// A new connection or the spool would release the burst too, and on a busy machine these timeouts cause that.
 vi.mock('../../lib/agent/limits.ts', async (original) => ({
   ...(await original<object>()),
   ACK_STALL_MS: 3_600_000,
   PEER_SILENT_MS: 3_600_000,
+  SPOOL_AFTER_MS: 3_600_000,
 }))
 
 test.each(['fills', 'is closed'])('a burst waits in its ring for a slow head, until it %s', async (how) => {
