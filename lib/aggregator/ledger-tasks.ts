@@ -106,7 +106,8 @@ export const summarizer = (options: TaskOptions): LedgerTask =>
 export function rewinder(options: TaskOptions, notices: Notice[]): LedgerTask {
   const { state, committer } = options
   const tell = (id: string, line: string | undefined): void => {
-    if (line !== undefined && !notices.some((one) => one.id === id)) notices.push({ id, line: printable(line) })
+    if (line !== undefined && !notices.some((one) => one.id === id))
+      notices.push({ id, line: printable(line) })
   }
   function* read(): Generator<void, CutBody> {
     const rewind = nextRewind(state)
@@ -116,7 +117,10 @@ export function rewinder(options: TaskOptions, notices: Notice[]): LedgerTask {
       return body
     } catch (error) {
       if (rewind.resolved !== null) throw error
-      tell('rewind', `cannot rewind the run: ${messageOf(error)}. The discarded steps stay until a retry succeeds.`)
+      tell(
+        'rewind',
+        `cannot rewind the run: ${messageOf(error)}. The discarded steps stay until a retry succeeds.`,
+      )
       // Rows close again once there is a note, and one of position 0 is outdated from the start.
       return noteOf(rewind, 0, NO_CUT)
     }
