@@ -426,7 +426,7 @@ export class Aggregator {
     try {
       this.committer.stopGrouping()
       await this.session.drain()
-      await sealAll(this.state, this.committer, this.clock, this.rewinder)
+      await sealAll(this.state, this.committer, this.clock, () => this.rewinder.finishAll(deadline))
       if (this.diagnosis?.finish() === true) await this.committer.settled()
       await this.summarizer.finish()
       await this.versions.finish(this.options.endMs)
@@ -539,11 +539,11 @@ export class Aggregator {
 
 /** Ends, verdicts on suspects and rewinds come first, the seals build on them. */
 async function sealAll(
-  state: State, committer: Committer, clock: () => number, rewinds: LedgerTask,
+  state: State, committer: Committer, clock: () => number, resolveRewinds: () => Promise<void>,
 ): Promise<void> {
   const due = (now: number): NoteDraft[] => [...silentMembers(state, now), ...state.drain(now)]
   for (;;) {
-    if (state.timeline.unresolved.size > 0) await rewinds.finish()
+    if (state.timeline.unresolved.size > 0) await resolveRewinds()
     const notes = due(clock())
     if (notes.length === 0) return
     for (const note of notes) committer.push(note)

@@ -3,7 +3,7 @@
  * best values. It reads in short slices and pauses between readings, so that no acknowledgement is late.
  */
 import { setImmediate } from 'node:timers/promises'
-import { monotonicMs } from '../base/clock.ts'
+import { monotonicMs, sleep } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import { printable } from '../base/printable.ts'
 import type { Notice } from '../journal/notices.ts'
@@ -13,7 +13,7 @@ import { NO_CUT } from '../state/cuts.ts'
 import type { State } from '../state/index.ts'
 import type { CutBody, Notes } from '../state/types.ts'
 import type { Committer } from './commit.ts'
-import { SUMMARY_PART_MAX, SUMMARY_REST_MS, SUMMARY_SLICE_MS } from './limits.ts'
+import { SUMMARY_PART_MAX, SUMMARY_REST_MS, SUMMARY_SLICE_MS, TASK_RETRY_MS } from './limits.ts'
 
 export interface TaskOptions {
   state: State
@@ -54,6 +54,15 @@ export class LedgerTask<Kind extends keyof Notes = keyof Notes> {
     await this.#reading
     this.#start()
     await this.#reading
+  }
+
+  /** `finish`, and again after a read error until `deadline`, by the monotonic clock. */
+  async finishAll(deadline: number): Promise<void> {
+    await this.finish()
+    while (this.#task.due() > 0 && !this.#isClosed && monotonicMs() < deadline) {
+      await sleep(TASK_RETRY_MS)
+      await this.finish()
+    }
   }
 
   close(): void {

@@ -56,6 +56,8 @@ export const SUMMARY_SLICE_MS = 5
 export const SUMMARY_REST_MS = 1000
 /** … and for at most this part of the time. */
 export const SUMMARY_PART_MAX = 0.1
+/** At the end of a run, a rewind whose reading has failed is tried again after this long (ms). */
+export const TASK_RETRY_MS = 200
 /** The run directory is checked this often (ms) for a job that wants to join from another node. */
 export const REQUESTS_POLL_MS = 1000
 /** The detectors run this often (ms) while the run has probes … */
