@@ -55,7 +55,11 @@ it.each([
   const sentence = viewer.page.locator('.heading .verdict')
   await expect.poll(async () => await sentence.textContent()).toMatch(expected)
   const rank = /rank (\d)/.exec(expected.source)![1]!
-  const { failed, health } = place.status(run)
-  const known = [failed[0]?.rank, health.firstNaN[0]?.rank, health.stragglers[0]?.rank, health.hang?.ranks]
-  expect(known.map(String)).toContain(rank)
+  // A straggler is a live measurement, which a pause of the machine can clear for a moment.
+  const known = (): string[] => {
+    const { failed, health } = place.status(run)
+    const { firstNaN, stragglers, hang } = health
+    return [failed[0]?.rank, firstNaN[0]?.rank, stragglers[0]?.rank, hang?.ranks].map(String)
+  }
+  await expect.poll(known).toContain(rank)
 })
