@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { delimiter, dirname, join, relative } from 'node:path'
-import { defineConfig } from 'vitest/config'
+import { defineConfig, type Plugin } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
 import { stateFingerprint } from './lib/derived/fingerprint-plugin.js'
 import { buildFor } from './test/setup/built.js'
@@ -67,8 +67,15 @@ const PROJECTS = {
   gpu: { maxWorkers: 2, sequence: { groupOrder: 3 } },
 }
 
+const SEEDED = join(ROOT, 'test/setup/fast-check.ts')
+const seededProperties: Plugin = {
+  name: 'seeded-properties',
+  enforce: 'pre',
+  resolveId: (source, importer) => (source === 'fast-check' && importer !== SEEDED ? SEEDED : null),
+}
+
 export default defineConfig({
-  plugins: [stateFingerprint],
+  plugins: [stateFingerprint, seededProperties],
   test: {
     sequence: { sequencer: SlowFirst },
     tags: TIERS.slice(1).map((name) => includes(tier, name) ? { name } : { name, skip: true }),

@@ -5,6 +5,7 @@ import { createInterface } from 'node:readline'
 import { join } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
 import { native } from '../../lib/base/native.ts'
+import { newSeed } from '../setup/seed.ts'
 import { makePlace, Owner, expected, originOf, valueOf, type Place } from './place.ts'
 import { MiniHead, pointsOf, until } from './mini-head.ts'
 import { randomOf } from './sim-head.ts'
@@ -38,7 +39,7 @@ setInterval(log, 5)
 `
 
 const ROUNDS = Number(process.env['RANKZERO_TEST_ROUNDS'] ?? 3)
-const SEED = Number(process.env['RANKZERO_TEST_SEED'] ?? Date.now() % 1_000_000)
+const SEED = Number(process.env['RANKZERO_TEST_SEED'] ?? newSeed() % 1_000_000)
 const places: Place[] = []
 const heads: MiniHead[] = []
 const children: ChildProcess[] = []

@@ -6,13 +6,14 @@ import { spawnSync } from 'node:child_process'
 import { readFileSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
+import { newSeed } from '../setup/seed.ts'
 import { FULL } from '../setup/tier.ts'
 import { fuzz, mutateBytes, type Target } from './kit.ts'
 import { BYTE_TARGETS, removeScratch as removeBytes } from './targets.ts'
 import { removeScratch as removeText, TEXT_TARGETS } from './targets-text.ts'
 
 const SECONDS = Number(process.env['RANKZERO_FUZZ_SECONDS'] ?? 2)
-const SEED = Number(process.env['RANKZERO_FUZZ_SEED'] ?? Date.now() % 1e9)
+const SEED = Number(process.env['RANKZERO_FUZZ_SEED'] ?? newSeed())
 const ONLY = (process.env['RANKZERO_FUZZ_TARGETS'] ?? '').split(' ').filter(Boolean)
 const chosen = (name: string): boolean => ONLY.length === 0 || ONLY.includes(name)
 /** A loaded machine needs longer for the corpus itself. */

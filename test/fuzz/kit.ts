@@ -42,6 +42,8 @@ const INPUT_MS_MAX = 5000
 const BYTES_MAX = 48 << 20
 const BYTES_PER_BYTE = 64
 const POOL_MAX = 400
+/** A busy machine must not leave a target untried. */
+const CHANGES_MIN = 100
 /** After this long (ms of the processor) without an answer the input is saved: see watchdog.js. */
 const HANG_MS = 30_000
 const SHARED_BYTES = 8 << 20
@@ -99,7 +101,7 @@ export function fuzz(target: Target, seed: number, ms: number): Report {
   }
   for (const input of pool) attempt(input)
   const mutate = target.mutate ?? mutateBytes
-  while (performance.now() < end) {
+  for (let left = ms > 0 ? CHANGES_MIN : 0; left > 0 || performance.now() < end; left--) {
     const from = dice() < 0.5 || fresh.length === 0 ? pick(dice, pool) : pick(dice, fresh)
     attempt(mutate(from, dice, pool))
   }

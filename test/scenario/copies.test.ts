@@ -100,31 +100,27 @@ it.each<[string, () => Promise<() => unknown>]>([
   ['rsync --delete', () => Promise.resolve(() => rsync('--delete'))],
   ['cp', () => Promise.resolve(() => execFileSync('cp', ['-a', `${place.dir}/.`, copy]))],
   ['rclone through S3', rclone],
-])(
-  'a live run is watched through %s, and resumed from its last copy',
-  async (_, prepare) => {
-    const refresh = await prepare()
-    const job = train(place.dir, 0, 120)
-    await stored(50)
-    refresh()
-    const chart = await dashboard()
-    await vi.waitFor(async () => expect(await chart()).toBe(50), { timeout: 30_000 })
-    release(49)
-    await stored(100)
-    refresh()
-    await vi.waitFor(async () => expect(await chart()).toBe(100), { timeout: 30_000 })
-    release(99)
-    await job
-    await until('the exit of the aggregator', 60_000, () => place.processes('aggregator').length === 0)
-    refresh()
-    await vi.waitFor(async () => expect(await chart()).toBe(120), { timeout: 30_000 })
-    expect(await exported()).toEqual({ steps: upTo(120), stderr: '' })
-    expect((await train(copy, 120, 130)).code).toBe(0)
-    expect(await exported()).toEqual({ steps: upTo(130), stderr: '' })
-    await vi.waitFor(async () => expect(await chart()).toBe(130), { timeout: 30_000 })
-  },
-  180_000,
-)
+])('a live run is watched through %s, and resumed from its last copy', async (_, prepare) => {
+  const refresh = await prepare()
+  const job = train(place.dir, 0, 120)
+  await stored(50)
+  refresh()
+  const chart = await dashboard()
+  await vi.waitFor(async () => expect(await chart()).toBe(50), { timeout: 30_000 })
+  release(49)
+  await stored(100)
+  refresh()
+  await vi.waitFor(async () => expect(await chart()).toBe(100), { timeout: 30_000 })
+  release(99)
+  await job
+  await until('the exit of the aggregator', 60_000, () => place.processes('aggregator').length === 0)
+  refresh()
+  await vi.waitFor(async () => expect(await chart()).toBe(120), { timeout: 30_000 })
+  expect(await exported()).toEqual({ steps: upTo(120), stderr: '' })
+  expect((await train(copy, 120, 130)).code).toBe(0)
+  expect(await exported()).toEqual({ steps: upTo(130), stderr: '' })
+  await vi.waitFor(async () => expect(await chart()).toBe(130), { timeout: 30_000 })
+})
 
 it('a copy whose ledger is behind its status is reported by every reader, and not written', async () => {
   const job = train(place.dir, 0, 60)

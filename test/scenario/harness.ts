@@ -12,12 +12,13 @@ import { readStatus } from '../../lib/backend/local.ts'
 import { sleepSync } from '../../lib/base/clock.ts'
 import type { RunStatus } from '../../lib/record/run-status.ts'
 import type { Audit, Point, Row } from '../../lib/state/types.ts'
+import { newSeed } from '../setup/seed.ts'
 
 export const CLI = resolve(import.meta.dirname, '../../dist/cli/main.js')
 export const TRAINER = resolve(import.meta.dirname, 'trainer.js')
 /** How often each randomised scenario runs (more of them find more). */
 export const ROUNDS = Number(process.env['RANKZERO_TEST_ROUNDS'] ?? 1)
-export const SEED = Number(process.env['RANKZERO_TEST_SEED'] ?? Date.now() % 1e9)
+export const SEED = Number(process.env['RANKZERO_TEST_SEED'] ?? newSeed())
 
 /** Printed seeds replay the instants as far as the machine lets them. */
 export { generator as random } from '../../lib/cli/drill/core-plan.ts'
