@@ -2,6 +2,7 @@
 import { resolve } from 'node:path'
 import { expect, it } from 'vitest'
 import { envOf } from '../python/kit.ts'
+import { FULL } from '../setup/tier.ts'
 import { ofEachAge, ofNewest, upTo, type Scripts } from './kit.ts'
 
 const SCRIPT = resolve(import.meta.dirname, 'preempted.py')
@@ -13,10 +14,10 @@ const ATTEMPTS = [
   [1, -1],
 ] as const
 
-async function train(place: Scripts, framework: string): Promise<void> {
+async function train(place: Scripts, framework: string, more: NodeJS.ProcessEnv = {}): Promise<void> {
   for (const [attempt, [ranks, killAt]] of ATTEMPTS.entries()) {
     const command = place.torchrun(ranks, SCRIPT, framework, `${attempt}`, `${killAt}`)
-    const env = { ...envOf(place), PYTHONDONTWRITEBYTECODE: '' }
+    const env = { ...envOf(place), PYTHONDONTWRITEBYTECODE: '', ...more }
     const { code, stderr } = await place.run(
       ['run', '--key', 'k', '--resume', 'allow', '--', ...command],
       env,
@@ -28,8 +29,10 @@ async function train(place: Scripts, framework: string): Promise<void> {
 const curve = (place: Scripts, metric: string): unknown[] =>
   place.rows('k', '--metric', metric).map(({ step, value }) => [step, value])
 
+const ATTEMPT_BY_STEP = upTo(20).map((step) => [step, Math.min(2, Math.floor(step / 5))])
+
 function expectHistory(place: Scripts, epochSteps: number[]): void {
-  expect(curve(place, 'attempt')).toEqual(upTo(20).map((step) => [step, Math.min(2, Math.floor(step / 5))]))
+  expect(curve(place, 'attempt')).toEqual(ATTEMPT_BY_STEP)
   expect(curve(place, 'by_epoch')).toEqual(epochSteps.map((step, epoch) => [step, Math.min(2, epoch)]))
   expect(curve(place, 'doomed')).toEqual([])
   const crashes = place.status('k').findings!.filter(({ kind }) => kind === 'crash')
@@ -43,6 +46,22 @@ ofNewest('transformers', (scripts) => {
   })
 })
 
+ofNewest('accelerate', (scripts) => {
+  it('register_for_checkpointing', FULL, async () => {
+    await train(scripts(), 'accelerate')
+    expectHistory(scripts(), [0, 1, 2, 3])
+  })
+})
+
+for (const framework of ['lightning', 'transformers']) {
+  ofNewest(framework, (scripts) => {
+    it('resumes from checkpoints without a state', FULL, async () => {
+      await train(scripts(), framework, { WITHOUT_STATE: '1' })
+      expect(curve(scripts(), 'attempt')).toEqual(ATTEMPT_BY_STEP)
+    })
+  })
+}
+
 ofEachAge('lightning', (scripts) => {
   it('keeps what it logs just after saving, and has the epoch as a metric', async () => {
     await train(scripts(), 'lightning')
@@ -52,7 +71,7 @@ ofEachAge('lightning', (scripts) => {
 })
 
 ofEachAge('transformers', (scripts) => {
-  it('keeps what is logged at the end of an epoch, after the checkpoint of its last step', async () => {
+  it('keeps what is logged after the checkpoint of an epoch, and after the best checkpoint', async () => {
     await train(scripts(), 'transformers')
     expectHistory(scripts(), [1, 2, 3, 4])
     expect(

@@ -20,11 +20,16 @@ def train(run, device):
         if step == 15:  # DDP itself waits in its first steps, for its statistics.
             before = sim.count("synchronizations")
         model.zero_grad()
-        model(batch).sum().backward()
+        loss = model(batch).sum()
+        loss.backward()
         torch.nn.utils.clip_grad_norm_(model.parameters(), 1.0)
         for optimizer in optimizers:
             optimizer.step()
         run.log({"step": step}, step=step)
+    run.log({"loss": loss}, step=step)
+    time.sleep(0.002)  # A rollback waits for the values of the state's own millisecond.
+    assert run._pending.calls, "the loss must still be on the device"
+    run.load_state_dict(run.state_dict())
     waits = sim.count("synchronizations") - before
     torch.cuda.synchronize()
     return waits

@@ -30,6 +30,7 @@ onEachBackend((backend) => {
     // 60 steps record about 540 events.
     expect(on.events - off.events).toBeLessThan(360)
     expect(on.place.points('latest', '--metric', 'torch/grad_norm').length).toBeGreaterThan(110)
+    expect(on.place.rows('latest', '--metric', 'loss')).toMatchObject([{ step: 59, count: 2 }])
     expect(on.place.status().checksOff).toBeUndefined()
   })
 

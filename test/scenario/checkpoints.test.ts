@@ -1,8 +1,8 @@
 /** `state_dict()` and `load_state_dict()` with real processes, in Python and Node. */
 import { join, resolve } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { envOf, PYTHON, script } from '../python/kit.ts'
-import { Place, until } from './harness.ts'
+import { envOf, PYTHON, script, VENV_PYTHON } from '../python/kit.ts'
+import { Place, until, type Ended } from './harness.ts'
 
 const LIB = resolve(import.meta.dirname, '../../dist/index.js')
 
@@ -138,3 +138,43 @@ for acc in ${values}: run.log({"acc": acc})`
   await train('fork_from="parent?_step=2"', '[0.4]')
   expect(place.status().summary).toContainEqual({ key: 'acc.max', value: 0.9 })
 }, 180_000)
+
+describe('with PyTorch', () => {
+  const TRAINER = `import os, sys, time, torch, rankzero
+run = rankzero.init()
+optimizer = torch.optim.SGD([torch.nn.Parameter(torch.ones(1))], lr=0.5)
+while run._lifecycle.autolog is None: time.sleep(0.05)
+def train(steps):
+    for _ in range(steps): optimizer.step()
+`
+  const run = (code: string, ...flags: string[]): Promise<Ended> =>
+    place.run(['run', '--key', 'k', ...flags, '--', VENV_PYTHON, script(place, TRAINER + code)], envOf(place))
+  const stepsOf = (metric: string): number[] => place.rows('k', '--metric', metric).map(({ step }) => step)
+
+  it('a rollback by epoch does not restart torch/* at the number of the epoch', async () => {
+    const { code, stderr } = await run(`for epoch in range(3):
+    train(10)
+    run.log({"val": 1}, step=epoch)
+run.resume(step=2)
+optimizer.param_groups[0]["lr"] = 0.25
+train(10)`)
+    expect(code, stderr).toBe(0)
+    const rates = place.rows('k', '--metric', 'torch/lr').map(({ value }) => value)
+    expect(rates.slice(0, 18)).toEqual(Array(18).fill(0.5))
+  })
+
+  it('a state survives weights_only=True; after a resume without one, findings have no step', async () => {
+    await run(`train(10)
+torch.save({"run": run.state_dict()}, "last.pt")
+train(3)`)
+    await run(
+      `run.load_state_dict(torch.load("last.pt", weights_only=True)["run"])
+train(1)`,
+      '--resume',
+      'must',
+    )
+    expect(stepsOf('torch/lr').at(-1)).toBeLessThan(11)
+    await run('train(5)\nraise ValueError("bad batch")', '--resume', 'must')
+    expect(place.status('k').findings).toMatchObject([{ kind: 'crash', step: null }])
+  })
+})

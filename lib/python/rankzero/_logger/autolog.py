@@ -80,6 +80,9 @@ class Auto:
         self._assumed = 0
         """The step at which a resumed run goes on, until the script names one."""
         self._is_numbered = False
+        self._script_step = -1
+        self._follows_script = True
+        """Whether the script's step kept up with the count when it last changed."""
         self._trainer: Optional[TrainerStep] = None
         self._trainer_step: Optional[int] = None
         """Of the waiting record."""
@@ -124,6 +127,7 @@ class Auto:
             self._run, self._waiting, self._ended, self._last = run, {}, 0.0, -1
             self._assumed = run._first_step
             self._is_numbered = self._is_off = False
+            self._script_step, self._follows_script = run._step, run._optimizer_steps is None
             self._count_from(run._optimizer_steps)
             # The traceback of a failed trial keeps its optimizer alive.
             self._optimizer = lambda: None
@@ -189,7 +193,7 @@ class Auto:
         """Training goes back, and the count of steps with it, unless the script counts something else."""
         self.flush(recorder)
         run: Any = recorder.state
-        if run._optimizer_steps is None or (run is self._run and self._last <= run._step + 1):
+        if run is self._run and (self._follows_script or self._last <= run._step + 1):
             self._last, self._assumed, self._is_numbered = -1, 0, True
 
     def continue_at(self, recorder: Recorder, count: Optional[int]) -> None:
@@ -239,6 +243,8 @@ class Auto:
                 run._exclusive = True
                 before = run._step
                 if values:
+                    if before != self._script_step:
+                        self._script_step, self._follows_script = before, self._last <= before + 1
                     self._last = self._next(run)
                     if before != self._assumed:
                         self._assumed = 0
