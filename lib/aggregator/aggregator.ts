@@ -46,6 +46,8 @@ import { ReplayReporter, restore, type Restored } from './replay.ts'
 import { StatusWriter } from './status-writer.ts'
 import { Versions } from './versions.ts'
 
+const DERIVED_NOTES = new Set<string | null>(['outbox', 'summary', 'cut'])
+
 /** One head, from the lock that it won to the end of its session, or until another one takes over. */
 export class Aggregator {
   private readonly options: AggregatorOptions
@@ -326,7 +328,7 @@ export class Aggregator {
     if (isUrgent) this.pulse?.within(0)
     else if (kind !== 'seal') this.pulse?.kick()
     // The end of a run does not wait for what agents say of nodes, nor for backends, which have a bound.
-    const isNews = !['outbox', 'summary', 'cut'].includes(kind ?? '') && !this.state.isOfAgent(entry[0])
+    const isNews = !DERIVED_NOTES.has(kind) && !this.state.isOfAgent(entry[0])
     if (isNews) this.lastChange = this.clock()
     if (kind === 'joined') this.endAfter = null
   }

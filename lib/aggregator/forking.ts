@@ -19,6 +19,8 @@ export class Forking {
   readonly #notices: Notice[]
   #held: (() => void)[] = []
   #heldBytes = 0
+  /** A copy that fails without a note must not start again for each frame that it held. */
+  #hasStarted = false
 
   /** `notices` gets the lines for the job's stderr. */
   constructor(
@@ -67,11 +69,11 @@ export class Forking {
       ({ rank, ended, admitted }) =>
         rank !== null && admitted > 0 && (ended !== null || roster.ends.length > 0),
     )
-    if (!this.isCopying && fork === null && !isResumed) this.#copy(request)
+    if (!this.#hasStarted && fork === null && !isResumed) this.#copy(request)
   }
 
   #copy(request: ForkRequest): void {
-    this.isCopying = true
+    this.isCopying = this.#hasStarted = true
     import('../fork/index.ts')
       .then(({ copyHistory }) => copyHistory(this.#target, request))
       .then(() => this.#target.state.fork?.error, messageOf)

@@ -6,6 +6,7 @@
  */
 import { createHash } from 'node:crypto'
 import type { EntryDraft } from '../ledger/index.ts'
+import { isOrdered } from '../query/rewind/core-scope.ts'
 import { Kind, type Inheritance } from '../record/index.ts'
 import type { Member, Metric } from '../state/model.ts'
 import type { JoinedBody } from '../state/types.ts'
@@ -120,7 +121,7 @@ export class Copies {
       ...this.#parent,
       launch,
       ...(kind === 'legacy' && { legacy: true }),
-      ...((member.origin.inherited?.ordered ?? member.origin.inherited === undefined) && { ordered: true }),
+      ...(isOrdered(member) && { ordered: true }),
     }
     const origin = {
       ...member.origin,

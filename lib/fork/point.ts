@@ -47,8 +47,26 @@ export function* rewindToFork(ledger: Ledger, state: State, fork: ForkPoint): Ge
   return {
     lastOf: (family) => (timed.has(family) ? Infinity : lastOfLater),
     lastNamedOf: (role) => (isLater(role) ? lastOfLater : Infinity),
-    warnings,
+    warnings: [...unfinishedCopy(state, fork), ...unmerged(state, fork), ...warnings],
   }
+}
+
+/** Each fork passes such warnings on to its own forks. */
+const PARTIAL = 'so the fork lacks a part of its history.'
+
+function unfinishedCopy({ fork: own }: State, { run }: ForkPoint): string[] {
+  if (own === null) return []
+  if (own.state === 'complete') return (own.warnings ?? []).filter((line) => line.includes(PARTIAL))
+  const lacks = `run ${run} has not copied all of run ${own.run}, ${PARTIAL}`
+  const remedy =
+    own.state === 'failed' ? `Fork run ${own.run} to get it.` : `Run rankzero sync ${run}, and fork again.`
+  return [`${lacks} ${remedy}`]
+}
+
+/** Values are held until the launch of their process is known, which a killed aggregator leaves open. */
+function unmerged({ roster }: State, { run }: ForkPoint): string[] {
+  if (roster.list.every(({ held }) => held.length === 0)) return []
+  return [`run ${run} has not merged the values of its last processes, ${PARTIAL} ${remedyOf(run)}`]
 }
 
 type Found = Generator<void, { cut: Cut; warnings: string[] }>
@@ -68,7 +86,8 @@ function* atStep(scope: Scope, { run, step }: ForkPoint): Found {
 
 function* atState(scope: Scope, saved: RunState, { run }: ForkPoint): Found {
   const cut = yield* cutAtStates(scope, [saved])
-  if (cut === null) throw new Error(`run ${run} has nothing of the process that took the state`)
+  if (cut === null)
+    throw new Error(`run ${run} has no merged values of the process that took the state. ${remedyOf(run)}`)
   const warning = `run ${run} ends before the state, so the fork lacks its last values. ${remedyOf(run)}`
   return { cut, warnings: cut.saved?.isMissing === true ? [warning] : [] }
 }

@@ -9,7 +9,7 @@ import { isKey } from '../../lib/config/find.ts'
 import type { Keys } from '../../lib/config/keys.ts'
 import { SETTING_NAMES } from '../../lib/config/settings.ts'
 import { AGENT_PATIENCE_MS, BEAT_STALE_MS, LOGGER_TICK_MS } from '../../lib/logger/limits.ts'
-import { Kind, type Origin, type SupervisorEvent } from '../../lib/record/index.ts'
+import { Kind, type ForkRequest, type Origin, type SupervisorEvent } from '../../lib/record/index.ts'
 import { formatState } from '../../lib/record/run-state.ts'
 import { Sender } from '../state/sender.ts'
 import type { Laws } from './laws.ts'
@@ -47,6 +47,8 @@ export interface JobPlan {
   logsEpochs: boolean
   /** It also logs by token and by epoch, and takes a state after each step. */
   savesStates: boolean
+  /** It starts at this point of another run. `loads`: its ranks also call `load_state_dict()`. */
+  fork?: { request: ForkRequest; loads: boolean }
 }
 
 /** What a process was started as. The oracle takes launches from here, not from the ledger. */
@@ -98,7 +100,9 @@ export class Job {
     this.laws = laws
     this.random = random
     this.worldSize = plan.worldSize
-    this.part = { role: 'default', worldSize: plan.worldSize, launch: 0, until: plan.steps, rewinds: false }
+    const state = plan.fork?.loads === true ? plan.fork.request.at : undefined
+    const { worldSize, steps: until } = plan
+    this.part = { role: 'default', worldSize, launch: 0, until, rewinds: state !== undefined, state }
     this.meeting = plan.meeting
     this.meetings = new Set([plan.meeting])
     world.at(plan.startAt, null, () => this.begin())
@@ -125,7 +129,11 @@ export class Job {
   private begin(): void {
     const { supervised, nodes } = this.plan
     if (supervised) this.supervise(nodes[0]!)
-    else for (let rank = 0; rank < this.worldSize; rank++) this.start(rank, 0)
+    else this.startAll(this.plan.fork?.request.step ?? 0)
+  }
+
+  private startAll(from: number): void {
+    for (let rank = 0; rank < this.worldSize; rank++) this.start(rank, from, this.nodeOf(rank), this.part)
   }
 
   nodeOf(rank: number): Node {
@@ -146,8 +154,9 @@ export class Job {
       const journal = this.openJournal(process, rank, 'worker', part)
       const life: Life = { rank, part, journal, process, step: from, well: false, states: [] }
       this.lives.push(life)
-      const { key } = this.plan
-      const open = { source: 'test', config: { rank }, ...key === null ? {} : { key } }
+      const { key, fork: { request } = {} } = this.plan
+      const fork = request && { forkFrom: request.from, forkStep: request.step, forkState: request.at }
+      const open = { source: 'test', config: { rank }, ...key === null ? {} : { key }, ...fork }
       journal.say(Kind.open, open, this.world.wall(node))
       const hasAxes = this.logsEpochs(life) || this.savesStates(life)
       const bare = { step: from, rule: 2, ...hasAxes && { metrics: ['loss', 'acc', 'lr', 'val'] } }
@@ -294,6 +303,8 @@ export class Job {
         settings: backendSettings({}), endMs: 20_000,
         usual: { key: null, project: null, name: null }, keys: () => Promise.resolve(NO_KEYS),
         debug: false, remarks: [],
+        // `rankzero run` knows of a fork at a step, and only the script of one at a state.
+        fork: plan.supervised && plan.fork?.request.at === undefined ? plan.fork?.request ?? null : null,
         ...more,
         tell: (line) => {
           world.tell(process.name, `tells ${JSON.stringify(line)}`)
@@ -347,7 +358,7 @@ export class Job {
     const journal = this.openJournal(process, -1, 'supervisor')
     this.supervisor = { process, journal }
     this.event({ type: 'started', command: 'train', nproc: this.worldSize })
-    for (let rank = 0; rank < this.worldSize; rank++) this.start(rank, 0)
+    this.startAll(this.plan.fork?.request.step ?? 0)
   }
 
   private event(event: SupervisorEvent): void {
@@ -415,6 +426,6 @@ export class Job {
   launch(worldSize: number, from: number, rewinds: boolean, until: number, state?: string): void {
     this.worldSize = worldSize
     this.part = { role: 'default', worldSize, launch: this.nextLaunch(), until, rewinds, state }
-    for (let rank = 0; rank < worldSize; rank++) this.start(rank, from, this.nodeOf(rank), this.part)
+    this.startAll(from)
   }
 }

@@ -21,7 +21,7 @@ export const KNOBS = [
   'backend', 'backend-busy', 'backend-fails', 'backend-hangs', 'backend-stores',
 ] as const
 /** These shape the job (workload.ts). They do not change which faults a seed has. */
-export const WORKLOAD_KNOBS = ['roles', 'pool', 'resize', 'rewind'] as const
+export const WORKLOAD_KNOBS = ['roles', 'pool', 'resize', 'rewind', 'fork'] as const
 export type Knob = (typeof KNOBS)[number] | (typeof WORKLOAD_KNOBS)[number]
 export const ALL_KNOBS: readonly Knob[] = [...KNOBS, ...WORKLOAD_KNOBS]
 

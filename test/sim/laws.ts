@@ -48,6 +48,8 @@ export class Laws {
   /** Directory of the locks, and where the wall clock is no measure: then no key's rest is judged. */
   lockDir = ''
   clocksLie = false
+  /** Told which aggregator has begun to copy the history of a fork. */
+  whenCopying: ((process: Process) => void) | null = null
   private readonly world: World
   private readonly accounts = new Map<LedgerFile, Account>()
   /** Who writes which ledger. */
@@ -105,7 +107,7 @@ export class Laws {
       if (entry.type === 'batch') {
         const { instance, firstSeq, lastSeq } = entry
         this.next(account, instance, firstSeq, lastSeq)
-        this.seals.took(file, instance, firstSeq, lastSeq)
+        this.seals.took(file, entry)
       } else {
         this.noted(file, entry.kind, entry.body as never, process)
         this.seals.noted(file, entry.kind, entry.body as never)
@@ -157,6 +159,8 @@ export class Laws {
         this.broken('term never falls', `term ${term} after ${account.term} in the ledger`)
       }
       account.term = term
+    } else if (kind === 'fork') {
+      this.whenCopying?.(process)
     } else if (kind === 'outbox') {
       this.delivery.noted(file.path, body as unknown as OutboxNote)
     } else if (kind === 'conflict') {

@@ -32,6 +32,8 @@ export interface Expected {
   restored: number
   grown: number
   shrunk: number
+  /** The keys of the points that a later value for the same step replaced. */
+  replaced: string[]
 }
 
 const rankOf = ({ sender }: Writer): number => sender.origin.rank
@@ -76,19 +78,32 @@ function isRewound(point: Logged, writers: readonly Writer[], all: readonly Logg
   })
 }
 
-export function expectedOf(writers: readonly Writer[]): Expected {
+const keyOf = ({ sender, seq, metric }: EventLog): string => `${sender.instance} ${seq} ${metric}`
+
+/** `absent`: the keys of points that a fork did not copy. */
+export function expectedOf(writers: readonly Writer[], absent: ReadonlySet<string>): Expected {
   const bySender = new Map(writers.map((writer) => [writer.sender, writer]))
   // Sorted by metric, step, rank, attempt and sequence number.
-  const all = toldBy([...bySender.keys()]).map((one): Logged => ({
-    ...one,
-    writer: bySender.get(one.sender)!,
-  }))
+  const all = toldBy([...bySender.keys()])
+    .filter((one) => !absent.has(keyOf(one)))
+    .map((one): Logged => ({
+      ...one,
+      writer: bySender.get(one.sender)!,
+    }))
   const byRow = new Map<string, Logged[]>()
   for (const one of all) {
     const key = `${one.writer.role} ${one.metric} ${one.step}`
     byRow.set(key, [...(byRow.get(key) ?? []), one])
   }
-  const expected: Expected = { points: [], rows: [], rewound: 0, restored: 0, grown: 0, shrunk: 0 }
+  const expected: Expected = {
+    points: [],
+    rows: [],
+    rewound: 0,
+    restored: 0,
+    grown: 0,
+    shrunk: 0,
+    replaced: [],
+  }
   for (const logged of byRow.values()) {
     const accepted = logged.filter(({ writer }) => !writer.isRejected)
     const left = accepted.filter((one) => !isRewound(one, writers, all))
@@ -96,6 +111,7 @@ export function expectedOf(writers: readonly Writer[]): Expected {
     const ofLatest = left.filter(({ writer }) => (writer.launch ?? 0) === latest)
     const kept = [...new Map(ofLatest.map((one) => [rankOf(one.writer), one])).values()]
     expected.points.push(...logged.map((one) => pointOf(one, kept.includes(one), writers)))
+    expected.replaced.push(...left.filter((one) => !kept.includes(one)).map(keyOf))
     expected.rewound += accepted.length - left.length
     expected.restored += accepted.filter((one) => !isRewound(one, writers, null)).length - left.length
     if (kept.length === 0) continue

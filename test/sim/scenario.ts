@@ -9,6 +9,7 @@ import { JOIN_TIMEOUT_MS, SEAL_AFTER_MS } from '../../lib/base/limits.ts'
 import { audit } from '../../lib/query/audit.ts'
 import { enter } from './context.ts'
 import { apply, LEASE_MS } from './faults.ts'
+import { Forks } from './forks.ts'
 import { installGlobals } from './globals.ts'
 import { Job, type JobPlan } from './job.ts'
 import { forgetful, WORKLOAD_KNOBS, type Fault, type Knob, type NetKnobs } from './knobs.ts'
@@ -160,6 +161,7 @@ export class Scenario {
   readonly net: Net
   readonly jobs: Job[] = []
   readonly random: Random
+  private readonly forks = new Forks(this)
   private struck = 0
   private features: Feature[] = []
 
@@ -185,29 +187,34 @@ export class Scenario {
       node.disk.makeDirectory('/home', true)
     }
     world.shared.makeDirectory('/shared', true)
-    const dir = plan.shared ? '/shared/rz' : '/home/rz'
-    const lockDir = plan.shared && !plan.ownLocks ? '/shared/locks' : '/home/locks'
-    laws.lockDir = lockDir
-    const base: JobPlan = {
-      name: '', meeting: '', key: plan.key, onCollision: 'wait', supervised: plan.supervised,
-      worldSize: plan.ranks, steps: plan.steps, pace: plan.pace, startAt: 0, nodes: world.nodes, dir, lockDir,
-      journalBytes: plan.journalBytes, spoolBytes: plan.spoolBytes, exitTimeoutMs: 10_000,
-      backend: plan.tracker !== null, sealAfterMs: plan.sealAfterMs, joinTimeoutMs: plan.joinTimeoutMs,
-      logsEpochs: plan.workload.relaunches.length === 0,
-      savesStates: plan.workload.relaunches.some(({ stateOf }) => stateOf !== undefined),
-    }
-    const add = (more: Partial<JobPlan>, n: number): void => {
-      const job: JobPlan = { ...base, meeting: world.random.hex(16), ...more }
-      this.jobs.push(new Job(job, world, laws, new Random(plan.seed, 10 + n)))
-    }
-    add({}, 0)
-    runWorkload(plan.workload, this.jobs[0]!, world)
+    laws.lockDir = plan.shared && !plan.ownLocks ? '/shared/locks' : '/home/locks'
+    const first = this.addJob({})
+    runWorkload(plan.workload, first, world)
+    this.forks.follow(first, plan.workload.forks)
     if (!plan.secondRun) return
     const onCollision = this.random.chance(0.5) ? 'wait' as const : 'rename' as const
-    add({
+    this.addJob({
       name: 'second:', onCollision, supervised: false, worldSize: 1, nodes: [world.nodes[0]!], steps: 10,
       startAt: this.random.between(0, 8000),
-    }, 1)
+    })
+  }
+
+  addJob(more: Partial<JobPlan>): Job {
+    const { plan, world, laws, laws: { lockDir } } = this
+    const { relaunches, forks } = plan.workload
+    const dir = plan.shared ? '/shared/rz' : '/home/rz'
+    const job: JobPlan = {
+      name: '', meeting: world.random.hex(16), key: plan.key, onCollision: 'wait', dir, lockDir,
+      supervised: plan.supervised, worldSize: plan.ranks, steps: plan.steps, pace: plan.pace, startAt: 0,
+      nodes: world.nodes,
+      journalBytes: plan.journalBytes, spoolBytes: plan.spoolBytes, exitTimeoutMs: 10_000,
+      backend: plan.tracker !== null, sealAfterMs: plan.sealAfterMs, joinTimeoutMs: plan.joinTimeoutMs,
+      logsEpochs: relaunches.length + forks.length === 0,
+      savesStates: [...relaunches, ...forks].some(({ stateOf }) => typeof stateOf === 'number'),
+      ...more,
+    }
+    this.jobs.push(new Job(job, world, laws, new Random(plan.seed, 10 + this.jobs.length)))
+    return this.jobs.at(-1)!
   }
 
   /** The whole life of a scenario on one screen. */
@@ -221,7 +228,8 @@ export class Scenario {
     world.check = () => laws.check()
     for (const fault of plan.faults) world.at(fault.at, null, () => { this.strike(fault) })
     // However it goes, trainers come to their end: the launcher's time limit.
-    const trained = (): boolean => this.jobs.every((job) => job.trained && job.restarts === 0)
+    const trained = (): boolean =>
+      !this.forks.isPending && this.jobs.every((job) => job.trained && job.restarts === 0)
     await world.run(600_000, () => this.faultsOver && trained())
     this.cease()
     const lost = losesPower(plan) || plan.faults.some(({ knob }) => knob === 'clock-jump' || knob === 'lease')

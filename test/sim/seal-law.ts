@@ -3,7 +3,10 @@
  * it.
  * Judged from the ledger's order and the trainers' own records, with none of the code that decides it.
  */
+import type { Entry } from '../../lib/ledger/index.ts'
+import { decoded } from '../../lib/query/reading.ts'
 import { Kind, type Origin } from '../../lib/record/index.ts'
+import { jsonOf } from '../../lib/state/payload.ts'
 import type { SealBody } from '../../lib/state/types.ts'
 import type { Laws } from './laws.ts'
 import type { LedgerFile } from './seams/ledger.ts'
@@ -26,6 +29,8 @@ interface Told {
   sealed: Set<string>
 }
 
+type Batch = Extract<Entry, { type: 'batch' }>
+
 const newTold = (): Told => ({ lives: new Map(), names: [], sealed: new Set() })
 
 export class SealLaw {
@@ -47,7 +52,7 @@ export class SealLaw {
     const life = lives.get(body['instance'] as string)
     if (kind === 'joined') {
       const { origin, rank = origin.rank } = body as unknown as { origin: Origin; rank?: number }
-      if (origin.role !== 'worker' || lives.has(origin.instance)) return
+      if (origin.role !== 'worker' || origin.inherited !== undefined || lives.has(origin.instance)) return
       const owner = this.laws.journals.get(origin.instance)?.owner
       const role = origin.jobRole ?? 'default'
       lives.set(origin.instance, { owner, role, rank, state: 'live', reached: new Map() })
@@ -58,11 +63,12 @@ export class SealLaw {
     }
   }
 
-  took(file: LedgerFile, instance: string, first: number, last: number): void {
+  took(file: LedgerFile, { instance, firstSeq: first, lastSeq: last, data }: Batch): void {
     const { lives, names } = this.of(file)
     const sender = this.laws.journals.get(instance)?.sender
     const life = lives.get(instance)
-    if (sender === undefined || life === undefined) return
+    if (sender === undefined) return this.inherited(names, data)
+    if (life === undefined) return
     if (life.state === 'lost') life.state = 'live'
     const ofRole = (metrics: string[]): string[] => metrics.map((name) => `${life.role} ${name}`)
     for (const record of sender.records.slice(first - 1, last)) {
@@ -77,6 +83,14 @@ export class SealLaw {
           life.reached.set(name, Math.max(life.reached.get(name) ?? -1, record.step))
         }
       }
+    }
+  }
+
+  /** What a fork has copied comes from no journal. */
+  private inherited(names: string[], data: Uint8Array): void {
+    for (const { kind, body } of decoded(data)!.payloads) {
+      const layout = kind === Kind.layout ? jsonOf(body)['names'] as string[] : []
+      for (const name of layout) if (!names.includes(`default ${name}`)) names.push(`default ${name}`)
     }
   }
 

@@ -39,6 +39,8 @@ const SIMPLER: ((plan: Plan) => Plan | null)[] = [
     : { ...plan, workload: { ...plan.workload, rollout: null } },
   (plan) => plan.workload.relaunches.length === 0 ? null
     : { ...plan, workload: { ...plan.workload, relaunches: plan.workload.relaunches.slice(1) } },
+  (plan) => plan.workload.forks.length === 0 ? null
+    : { ...plan, workload: { ...plan.workload, forks: plan.workload.forks.slice(0, -1) } },
   (plan) => plan.secondRun ? { ...plan, secondRun: false } : null,
   (plan) => plan.key === null || plan.secondRun ? null : { ...plan, key: null },
   (plan) => plan.ranks > plan.nodes ? { ...plan, ranks: plan.ranks - 1 } : null,

@@ -45,6 +45,16 @@ describe('the whole road, simulated', () => {
     expect(new Set(said.features)).toEqual(new Set(FEATURES))
   })
 
+  test('copies forks of forks whole, or says what they lack, when aggregators are killed', () => {
+    const knobs = 'fork,rewind,resize,kill-aggregator,delay,kill-agent,backend'
+    // Seeds 22 and 48 fork a half-copied fork. In 50, a clock offset changes before the fork loads its state.
+    const said = simulate(file, '--seed', '1', '--seeds', '50', '--knobs', knobs)
+    expect(said.violation, said.again).toBeNull()
+    expect(said.features).toContain('forks')
+    // Its parent has not merged the values of its last launch yet.
+    expect(simulate(file, '--seed', '336', '--knobs', knobs).violation).toBeNull()
+  })
+
   test(`keeps its promises under ${SEEDS} seeds of trouble`, () => {
     const [from, seeds] = repeated === undefined ? [FIRST, SEEDS] : [Number(repeated), 1]
     console.log(`simulates ${seeds} seeds from ${from} on`)

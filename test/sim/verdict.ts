@@ -6,11 +6,12 @@ import { isDeepStrictEqual } from 'node:util'
 import { audit, points, rows } from '../../lib/query/export-rows.ts'
 import { Kind, type Departure, type Origin } from '../../lib/record/index.ts'
 import type { RunStatus } from '../../lib/record/run-status.ts'
-import type { Audit, JoinedBody } from '../../lib/state/types.ts'
+import type { Audit, JoinedBody, Point } from '../../lib/state/types.ts'
 import { difference } from '../state/oracle.ts'
 import { Sender } from '../state/sender.ts'
 import { checkSnapshots } from '../state/snapshot-law.ts'
 import { figuresOf, keyOf } from './delivery-law.ts'
+import { forksAreMade, lineageOf } from './fork-law.ts'
 import type { Job } from './job.ts'
 import { isEvident, launchesOf } from './launch-law.ts'
 import type { Laws } from './laws.ts'
@@ -42,6 +43,10 @@ export function judge(scenario: Scenario): Feature[] {
   const { laws, jobs } = scenario
   const features: Feature[] = []
   const contents = new Map(laws.ledgers.map((file) => [file, contentsOf(file)]))
+  const writersIn = (file: LedgerFile): Writer[] =>
+    writersOf(contents.get(file) ?? contentsOf(file), laws.journals, launchesOf(readLedger(file), scenario))
+  forksAreMade(scenario, (file) =>
+    writersIn(file).some(({ sender }) => sender.records.some(({ kind }) => kind === Kind.open)))
   for (const journal of laws.journals.values()) {
     everyRecordOnce(journal, contents, laws.gone.get(journal) ?? Infinity)
   }
@@ -49,11 +54,13 @@ export function judge(scenario: Scenario): Feature[] {
     if (file.entries.length === 0) continue
     const books = booksOf(file)
     everyLossIsBooked(books, content, laws)
-    const writers = writersOf(content, laws.journals, launchesOf(readLedger(file), scenario))
-    const expected = expectedOf(writers)
-    rowsFollow(file, expected)
-    trackerAgrees(scenario, file, expected)
-    features.push(...featuresOf(expected, isEvident(scenario)))
+    const lineage = lineageOf(file, scenario, writersIn)
+    if (lineage !== null) {
+      const expected = expectedOf(lineage.writers, lineage.absent)
+      rowsFollow(file, expected, lineage.depth > 0)
+      trackerAgrees(scenario, file, expected)
+      features.push(...featuresOf(expected, isEvident(scenario), lineage.depth))
+    }
     pictureAgrees(scenario, file, books)
     snapshotsAgree(file)
   }
@@ -73,9 +80,10 @@ function snapshotsAgree({ id, entries }: LedgerFile): void {
 }
 
 /** A feature counts only if it made a difference to a row. `isKnown`: the launches were checked, too. */
-function featuresOf({ rows: all, rewound, restored, grown, shrunk }: Expected, isKnown: boolean): Feature[] {
+function featuresOf(expected: Expected, isKnown: boolean, ancestors: number): Feature[] {
+  const { rows: all, rewound, restored, grown, shrunk } = expected
   const found: Record<Feature, boolean> = {
-    state: restored > 0,
+    state: restored > 0, forks: ancestors > 1 && rewound > 0,
     roles: all.some(({ role }) => role === 'rollout') && all.some(({ role }) => role === 'default'),
     pool: all.some(({ role, count }) => role === 'actor' && count > 1),
     grown: isKnown && grown > 0, shrunk: isKnown && shrunk > 0, rewind: isKnown && rewound > 0,
@@ -233,16 +241,18 @@ function trackerAgrees({ laws, plan }: Scenario, file: LedgerFile, expected: Exp
 const byRole = <One extends { role: string }>(list: Iterable<One>): One[] =>
   [...list].sort((a, b) => a.role.localeCompare(b.role))
 
-function rowsFollow(file: LedgerFile, oracle: Expected): void {
+/** A fork copies only the points that count, and gives their processes new IDs. */
+const counted = (all: Point[]): Point[] =>
+  all.filter(({ superseded, rejected }) => superseded !== true && rejected === undefined)
+    .map((point) => ({ ...point, instance: '', attempt: 0 }))
+
+function rowsFollow(file: LedgerFile, oracle: Expected, isFork: boolean): void {
   const ledger = readLedger(file)
-  const got = byRole(points(ledger))
-  const want = byRole(oracle.points)
-  if (got.length !== want.length) {
-    broken('points as logged', `${file.path}: ${got.length} points, not ${want.length}`)
-  }
-  for (const [i, point] of got.entries()) {
-    if (isDeepStrictEqual(point, want[i])) continue
-    broken('points as logged', `${JSON.stringify(point)} should be ${JSON.stringify(want[i])}`)
+  const [got, want] = [byRole(points(ledger)), byRole(oracle.points)]
+    .map((all) => isFork ? counted(all) : all) as [Point[], Point[]]
+  for (let i = 0; i < Math.max(got.length, want.length); i++) {
+    if (isDeepStrictEqual(got[i], want[i])) continue
+    broken('points as logged', `${file.path}: ${JSON.stringify(got[i])} should be ${JSON.stringify(want[i])}`)
   }
   const gotRows = byRole(rows(ledger))
   const wantRows = byRole(oracle.rows)
@@ -255,7 +265,8 @@ function rowsFollow(file: LedgerFile, oracle: Expected): void {
       const due = `${expected.metric} ${expected.step}`
       broken('rows follow from points', `${row.metric} ${row.step} where ${due} is due`)
     }
-    const text = difference(row, expected)
+    // A fork does not know of a rank whose only values of the metric came after the cut.
+    const text = difference(row, isFork ? { ...expected, expected: row.expected } : expected)
     if (text !== '') broken('rows follow from points', text)
     if (!row.sealed) broken('rows follow from points', `${row.metric} step ${row.step} is not sealed`)
   }

@@ -1,11 +1,13 @@
 /**
- * What a job does besides training one group of ranks: other roles, a pool, relaunches and rewinds.
+ * What a job does besides training one group of ranks: other roles, a pool, relaunches, rewinds, forks.
  *
  * Planned from a random stream of its own, so a seed means the same cluster and faults with or without it.
  */
+import { planForks, type Fork } from './forks.ts'
 import type { Job, Life } from './job.ts'
 import type { Knob } from './knobs.ts'
 import { Random } from './random.ts'
+import type { Plan } from './scenario.ts'
 import type { World } from './world.ts'
 
 export interface Workload {
@@ -15,6 +17,7 @@ export interface Workload {
   pool: { at: number; steps: number; killedAfter: number | null }[]
   /** A role's ranks are killed and start again, `back` steps earlier. */
   relaunches: Relaunch[]
+  forks: Fork[]
 }
 
 interface Relaunch {
@@ -30,15 +33,15 @@ interface Relaunch {
 }
 
 /** What a workload can bring about in the rows. The tests require that each occurs. */
-export const FEATURES = ['roles', 'pool', 'grown', 'shrunk', 'rewind', 'state'] as const
+export const FEATURES = ['roles', 'pool', 'grown', 'shrunk', 'rewind', 'state', 'forks'] as const
 export type Feature = (typeof FEATURES)[number]
 
-export const PLAIN: Workload = { rollout: null, pool: [], relaunches: [] }
+export const PLAIN: Workload = { rollout: null, pool: [], relaunches: [], forks: [] }
 
 export function planWorkload(
   seed: number,
   knobs: readonly Knob[],
-  { ranks, steps, pace }: { ranks: number; steps: number; pace: number },
+  { ranks, steps, pace, knobs: faults }: Pick<Plan, 'ranks' | 'steps' | 'pace' | 'knobs'>,
 ): Workload {
   const random = new Random(seed, 5)
   const has = (knob: Knob): boolean => knobs.includes(knob)
@@ -73,7 +76,12 @@ export function planWorkload(
   }
   const rewind = relaunches.find(({ role, rewinds }) => role === 'default' && rewinds)
   if (rewind !== undefined && random.chance(0.6)) rewind.stateOf = random.below(4)
-  return { rollout, pool, relaunches }
+  // The oracle of forks knows one role.
+  const isAlone = rollout === null && pool.length === 0
+  if (!has('fork') || !(isAlone || random.chance(0.3))) return { rollout, pool, relaunches, forks: [] }
+  const byState = rewind?.stateOf !== undefined || random.chance(0.6)
+  const forks = planForks(random, byState, faults.includes('kill-aggregator'))
+  return { ...PLAIN, relaunches: relaunches.filter(({ role }) => role === 'default'), forks }
 }
 
 /** Schedules `workload` in `job`. Whatever is due after the job has ended does not happen. */

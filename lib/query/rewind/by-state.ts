@@ -35,7 +35,7 @@ export function* cutAtStates(scope: Scope, states: readonly RunState[]): Generat
   if (found.length === 0) return null
   const latest = found.reduce((a, b) => (b.time > a.time ? b : a))
   const marks = new Map(found.filter(({ member }) => member.launch === latest.member.launch).map(byMember))
-  const moment = momentOf(scope, marks, latest, from)
+  const moment = momentOf(scope, marks, latest, from, states)
   const limits = yield* limitsAt(scope, moment, scope.families)
   const named = yield* readNamed(scope, from)
 
@@ -90,9 +90,19 @@ function lastStepOf(
   return last
 }
 
-function momentOf(scope: Scope, marks: ReadonlyMap<Member, Mark>, latest: Mark, from: number): Moment {
+function momentOf(
+  scope: Scope,
+  marks: ReadonlyMap<Member, Mark>,
+  latest: Mark,
+  from: number,
+  states: readonly RunState[],
+): Moment {
   const saved = latest.member.launch!
+  // A fork's history ends at its state already. Clock offsets measured since would move the cut.
+  const start = parseState(scope.state.fork?.at)
+  const isForkPoint = start !== null && states.some((state) => idOf(state) === idOf(start))
   const isAfter: Moment['isAfter'] = (member, _, seq, time) => {
+    if (isForkPoint && isInherited(member)) return false
     const launch = member.launch!
     if (launch.role === saved.role && (precedes(launch, saved) || precedes(saved, launch))) {
       return precedes(saved, launch)
