@@ -197,8 +197,10 @@ class Auto:
             self._last, self._assumed, self._is_numbered = -1, 0, True
 
     def continue_at(self, recorder: Recorder, count: Optional[int]) -> None:
-        """A state was loaded that had this `count`."""
-        self.flush(recorder)
+        """A state was loaded that had this `count`. Only values that it discards must precede its record."""
+        self.flush(recorder, is_last=False)
+        if self._arriving and self._arriving[-1][0] >= (count or 0):
+            self.flush(recorder)
         self._count_from(count or 0)
 
     def _count_from(self, count: Optional[int]) -> None:
