@@ -72,3 +72,17 @@ for call in json.loads('${JSON.stringify(calls)}'):
   expect(journal.records.length).toBeGreaterThan(1500)
   expect(left!.logged.map(([step]) => step)).toEqual(journal.records.map(({ step }) => step))
 })
+
+it('a call that needs several layouts is written whole again, and an odd value in it is still refused', () => {
+  const { journals: [left], stderr } = leave(`
+import rankzero
+run = rankzero.init()
+values = {"layers/%d/%s" % (i, "x" * 200): float(i) for i in range(4000)}
+for _ in range(2): run.log(values)
+run.log({**values, next(iter(values)): "text"}, step=7)
+`)
+  const atStep = (step: number): number[] => left!.logged.flatMap(([at, values]) => at === step ? values : [])
+  const all = Array.from({ length: 4000 }, (_, i) => i)
+  expect(left!.logged.filter(([step]) => step === 1).length, stderr).toBeGreaterThan(1)
+  expect([atStep(0), atStep(1), atStep(7)]).toEqual([all, all, all.slice(1)])
+})

@@ -3,7 +3,7 @@
 A shape is an ordered tuple of names; it maps to one layout of the journal, or to several when it does not fit
 into one or when there are too many shapes already.
 """
-from typing import Callable, Dict, List, Optional, Sequence, Set, Tuple
+from typing import Any, Callable, Dict, List, Optional, Sequence, Set, Tuple
 
 from .._base.limits import LAYOUT_NAMES_MAX, LAYOUTS_MAX, NAMES_MAX, RECORD_BYTES_MAX
 from .._base.values import split_names
@@ -72,6 +72,13 @@ class Shapes:
         (self.single if len(parts) == 1 else self._split)[names] = shape
         self._held += len(names)
         return shape
+
+    def known_floats(self, values: Any) -> Optional[Tuple[Tuple[str, ...], List[float]]]:
+        """The names and values of a call that needs several layouts, if none needs a check of its own."""
+        if not self._split or type(values) is not dict:
+            return None
+        names, numbers = tuple(values), list(values.values())
+        return (names, numbers) if names in self._split and set(map(type, numbers)) == {float} else None
 
     def define_best(self, pattern: str, best: str) -> None:
         self.bests.define(pattern, best)

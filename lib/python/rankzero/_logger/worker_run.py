@@ -203,16 +203,19 @@ class WorkerRun(Run, RunState):
             values, step, weight = self._bind(values, more, step, weight, odd)
         if recorder.ended:
             return recorder.refuse_late(values)
-        items = items_of(values)
+        known = self._shapes.known_floats(values)
+        items = items_of(values) if known is None else values.items()
         if items is None:
             return recorder.refuse("values", "", values)
         if step is not None:
             number = step_of(step)
             if number is None:
-                return recorder.refuse_each("step", items, step)
+                return recorder.refuse_each("step", list(items), step)
             self._step = step = number
         if weight is not None:
             weight = self._weight_of(weight)
+        if known is not None:
+            return self._put(known[0], known[1], step, weight, False)
         names: List[str] = []
         numbers: List[Any] = []
         waits = False
@@ -252,7 +255,8 @@ class WorkerRun(Run, RunState):
         return 1.0
 
     def _put(
-        self, names: List[str], numbers: List[Any], step: Optional[int], weight: Optional[float], waits: bool
+        self, names: Sequence[str], numbers: List[Any], step: Optional[int], weight: Optional[float],
+        waits: bool,
     ) -> None:
         shape = self._shapes.of(tuple(names))
         if step is None:
@@ -268,7 +272,7 @@ class WorkerRun(Run, RunState):
             elif not self._pending.may_overtake(names):
                 waits = True
         if waits:
-            self._pending.hold(Call(names, numbers, step, weight))
+            self._pending.hold(Call(list(names), numbers, step, weight))
         else:
             self._pending.write(shape, numbers, step, weight)
 
