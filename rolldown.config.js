@@ -4,7 +4,6 @@ import { join } from 'node:path'
 import { defineConfig } from 'rolldown'
 import { kafkaBundle } from './lib/backend/kafka/bundle.js'
 import { processBundles } from './lib/cli/processes/bundle.js'
-import { stateFingerprint } from './lib/derived/fingerprint-plugin.js'
 import { pageBundle } from './lib/ui/page/bundle.js'
 
 const ENTRIES = [
@@ -18,7 +17,7 @@ const ENTRIES = [
 // Segments use a few functions of hyparquet, which as packages would load a dozen modules.
 const isOurs = (id) => /^([./]|zod(\/|$)|hyparquet(-writer)?\/src\/)/.test(id)
 
-const shared = { platform: 'node', external: (id) => !isOurs(id), plugins: [stateFingerprint] }
+const shared = { platform: 'node', external: (id) => !isOurs(id) }
 
 const library = {
   ...shared,

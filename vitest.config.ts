@@ -3,7 +3,6 @@ import { readFileSync } from 'node:fs'
 import { delimiter, dirname, join, relative } from 'node:path'
 import { defineConfig, type Plugin } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
-import { stateFingerprint } from './lib/derived/fingerprint-plugin.js'
 import { buildFor } from './test/setup/built.js'
 import { currentTier, END_TO_END, filesOf, includes, ROOT, tierOf, TIERS } from './test/setup/tiers.js'
 
@@ -75,7 +74,7 @@ const seededProperties: Plugin = {
 }
 
 export default defineConfig({
-  plugins: [stateFingerprint, seededProperties],
+  plugins: [seededProperties],
   test: {
     sequence: { sequencer: SlowFirst },
     tags: TIERS.slice(1).map((name) => includes(tier, name) ? { name } : { name, skip: true }),

@@ -136,7 +136,7 @@ export class Diagnosis {
     const isFailed = ({ ended, origin }: Member): boolean =>
       ended !== null && origin.role === 'worker' && ended.departure.exit !== 0
     const { state } = this.#options
-    return !this.#engine.processes.isEmpty || state.hasNonfinite || state.roster.list.some(isFailed)
+    return !this.#engine.processes.isEmpty || state.hasNonfinite || state.roster.recent.some(isFailed)
   }
 
   #check(final: boolean): void {

@@ -65,7 +65,7 @@ export class Forking {
   /** Only a new run is forked: a job that resumes one keeps its history. */
   #request(request: ForkRequest): void {
     const { fork, roster } = this.#target.state
-    const isResumed = roster.list.some(
+    const isResumed = roster.recent.some(
       ({ rank, ended, admitted }) =>
         rank !== null && admitted > 0 && (ended !== null || roster.ends.length > 0),
     )

@@ -1,4 +1,5 @@
 import { messageOf, RankzeroError } from '../base/errors.ts'
+import { greatest } from '../base/extremes.ts'
 import type { OpenRanks } from '../agent/core-exit.ts'
 import { CLOCK_UNKNOWN_MS } from '../agent/limits.ts'
 import { CREDIT_BYTES, SMALL_FRAME_BYTES } from './limits.ts'
@@ -95,7 +96,7 @@ export class Intake {
 
   /** When an agent last introduced itself; -Infinity: none did. */
   get helloAt(): number {
-    return Math.max(-Infinity, ...[...this.agents.values()].map(({ helloAt }) => helloAt))
+    return greatest([...this.agents.values()].map(({ helloAt }) => helloAt))
   }
 
   /** Never throws: a frame that cannot be read is counted, answered with REFUSE and dropped. */
@@ -153,7 +154,7 @@ export class Intake {
     const facts = drainFacts(this.state)
     if (facts !== null) return facts.joinedRanks < facts.worldSize ? 'missing' : null
     const meeting = this.meetings.get(agent) ?? this.served.meeting
-    const isOwnJob = this.state.roster.list.some(({ origin, ended }) =>
+    const isOwnJob = this.state.roster.recent.some(({ origin, ended }) =>
       ended === null && origin.role !== 'agent' && origin.meeting === meeting)
     return isOwnJob ? 'running' : 'other-jobs'
   }
@@ -218,7 +219,7 @@ export class Intake {
       ...served.apart === true ? { apart: true as const } : {},
       credit: CREDIT_BYTES,
       instances: hello.instances.map(({ origin: { instance } }) =>
-        this.state.member(instance) !== null && !refused.has(instance)
+        this.state.roster.get(instance) !== undefined && !refused.has(instance)
           ? { instance, acked: this.state.acked(instance), accepted: true }
           : { instance, acked: 0, accepted: false, why: refused.get(instance) ?? 'unknown reason' },
       ),
@@ -272,7 +273,12 @@ export class Intake {
     if (!this.takes(known)) return
     if (end.seq > this.cursor(instance)) return reply('ACK', { instance, seq: this.state.acked(instance) })
     this.ending.add(instance)
-    this.committer.push({ type: 'note', kind: 'ended', body: end, at: now }, done)
+    this.committer.push({ type: 'note', kind: 'ended', body: end, at: now }, () => {
+      // From here on, the state has the answer.
+      if (isOver(known)) this.ending.delete(instance)
+      if (this.cursor(instance) === known.acked) this.reserved.delete(instance)
+      done()
+    })
   }
 
   /** True when these seqs come next; then they are reserved. Else the sender is told where to go on. */

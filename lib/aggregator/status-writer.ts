@@ -17,7 +17,7 @@ export interface StatusWriterOptions {
 
 /** A job that has delivered its data does not wait for the others to end. */
 function jobsOf({ roster }: State): Pick<RunStatus, 'liveJobs'> {
-  const owners = roster.list.filter(({ origin }) => origin.role !== 'agent')
+  const owners = roster.recent.filter(({ origin }) => origin.role !== 'agent')
   if (owners.every(({ origin }) => origin.meeting === owners[0]!.origin.meeting)) return {}
   const live = new Set(owners.filter(({ ended }) => ended === null).map(({ origin }) => origin.meeting))
   return live.size === 0 ? {} : { liveJobs: [...live] }
@@ -25,7 +25,7 @@ function jobsOf({ roster }: State): Pick<RunStatus, 'liveJobs'> {
 
 /** The next job of their role may take their place. */
 function unheardOf({ roster }: State, now: number): Pick<RunStatus, 'unheard'> {
-  const unheard = roster.list.filter(({ origin, ended, soft, joinedAt }) =>
+  const unheard = roster.recent.filter(({ origin, ended, soft, joinedAt }) =>
     origin.role === 'worker' && ended === null && now - Math.max(soft?.at ?? 0, joinedAt) >= NODE_LOST_MS)
   return unheard.length === 0 ? {} : { unheard: unheard.map(({ instance }) => instance) }
 }

@@ -6,7 +6,7 @@
  */
 import { deserialize } from 'node:v8'
 import type { Ledger } from '../ledger/index.ts'
-import { STATE_FINGERPRINT } from '../state/fingerprint.ts'
+import { STATE_FORMAT } from '../state/format.ts'
 import type { DerivedFile } from './files.ts'
 import { openDerived, type Derived, type SectionKey } from './manifest.ts'
 
@@ -18,8 +18,8 @@ export interface Checkpoint extends DerivedFile {
   items: Record<StreamName, number>
 }
 
-/** Oldest first. The fingerprint also covers the logic of the cursors. */
-export const CHECKPOINTS: SectionKey<Checkpoint[]> = { name: 'streams', version: STATE_FINGERPRINT ?? '' }
+/** Oldest first. The state's format also covers the logic of the cursors. */
+export const CHECKPOINTS: SectionKey<Checkpoint[]> = { name: 'streams', version: STATE_FORMAT }
 
 /** Null: the file is missing or damaged, or a newer Node wrote it in a format that this one cannot read. */
 export function readCursors<Cursors>(derived: Derived, checkpoint: Checkpoint): Cursors | null {

@@ -19,7 +19,7 @@ export const MANIFEST_FORMAT = 1
 export interface SectionKey<T> {
   readonly name: string
   /** A section of any other version is ignored by readers and rebuilt by the indexer. */
-  readonly version: number | string
+  readonly version: number
   /** Never set: it only carries the type. */
   readonly type?: T
 }

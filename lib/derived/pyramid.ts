@@ -21,7 +21,7 @@ export interface PyramidFiles {
 }
 
 /** Raise the version when the files change, or the rules by which points merge into rows. */
-export const PYRAMID: SectionKey<PyramidFiles> = { name: 'pyramid', version: 1 }
+export const PYRAMID: SectionKey<PyramidFiles> = { name: 'pyramid', version: 2 }
 
 /** Consecutive buckets of `width` steps, with the steps of their first and last row. */
 export interface BlockSpan {

@@ -11,15 +11,11 @@ import type { ByteRange, DerivedFile } from './files.ts'
 import type { SectionKey } from './manifest.ts'
 import type { Chunk } from './parquet-chunk.ts'
 
-export const SEGMENTS: SectionKey<Segments> = { name: 'segments', version: 1 }
+export const SEGMENTS: SectionKey<Segments> = { name: 'segments', version: 2 }
 
 export interface Segments {
   /** Without gaps, from position 1 to the position of the section. */
   files: SegmentFile[]
-  /** The highest sequence number of each process, by instance. */
-  acked: [instance: string, seq: number][]
-  /** How many records the batches of all segments contain, including resent ones. */
-  counts: [instance: string, layout: number, records: number][]
 }
 
 export type StepRange = readonly [first: number, last: number]
@@ -34,8 +30,6 @@ export interface SegmentFile extends DerivedFile {
   systemSteps: StepRange | null
   /** Where the `SegmentIndex` is, as JSON. */
   index: ByteRange
-  /** Batches that repeat records, with their first new sequence number. Needed to replay this range alone. */
-  resent: [pos: number, firstSeq: number][]
 }
 
 /** The records of one process in the shape of one of its layouts. */

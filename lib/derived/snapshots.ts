@@ -3,14 +3,14 @@
  *
  * Layout: a CRC-32 of the rest (u32), a line of JSON (the header), then the output of `encodeState`.
  * A file proves its own validity, so recovery does not depend on the manifest. It is used only if it is
- * intact, was written by this build, and the ledger still has the same entry at its position.
+ * intact, has the current format, and the ledger still has the same entry at its position.
  */
 import { readdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { crc32 } from '../base/crc32.ts'
 import { readPlain } from '../base/files.ts'
 import type { Ledger } from '../ledger/index.ts'
-import { STATE_FINGERPRINT } from '../state/fingerprint.ts'
+import { STATE_FORMAT } from '../state/format.ts'
 import { State } from '../state/index.ts'
 import { SNAPSHOT_FILE_BYTES_MAX } from '../state/limits.ts'
 import type { TakeRows } from '../state/row-stream.ts'
@@ -21,7 +21,8 @@ const CRC_BYTES = 4
 const NAME = /^state-(\d+)\.bin$/
 
 export interface SnapshotHeader {
-  build: string | null
+  /** Absent in snapshots that were tied to a hash of the sources. */
+  format?: number
   ledger: string
   /** Position of the last entry that was applied. */
   pos: number
@@ -65,7 +66,7 @@ export function snapshotPositions(ledger: Ledger): number[] {
 export function snapshotFile(ledger: Ledger, state: State, extra?: unknown): Uint8Array {
   const body = encodeState(state, extra)
   const header: SnapshotHeader = {
-    build: STATE_FINGERPRINT,
+    format: STATE_FORMAT,
     ledger: ledger.id,
     pos: state.pos,
     entry: checksumAt(ledger, state.pos),
@@ -111,8 +112,7 @@ function readValid(ledger: Ledger, pos: number): { header: SnapshotHeader; body:
     const end = file.indexOf('\n', CRC_BYTES)
     const header = JSON.parse(file.toString('utf8', CRC_BYTES, end)) as SnapshotHeader
     const isValid =
-      header.build !== null &&
-      header.build === STATE_FINGERPRINT &&
+      header.format === STATE_FORMAT &&
       header.ledger === ledger.id &&
       header.pos === pos &&
       header.entry !== null &&

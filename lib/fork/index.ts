@@ -101,7 +101,7 @@ function isStored(state: State, draft: EntryDraft): boolean {
 }
 
 function endsOf(state: State, at: number): EntryDraft[] {
-  const open = state.roster.list.filter(
+  const open = state.roster.recent.filter(
     ({ origin, ended }) => origin.inherited !== undefined && ended === null,
   )
   return open.map(({ instance, acked: seq, admitted: logged }) => {

@@ -1,5 +1,6 @@
 /** Writes the checkpoints of the backends' streams (derived/checkpoints.ts), and decides which ones stay. */
 import { serialize } from 'node:v8'
+import { isOfEntries } from '../backend/index.ts'
 import { CHECKPOINTS, readCursors, type Checkpoint } from '../derived/checkpoints.ts'
 import { openDerived } from '../derived/index.ts'
 import { Places, type RowCursor } from '../query/core-places.ts'
@@ -12,11 +13,15 @@ import { DamagedDerivedFile, type Part, type Pass } from './part.ts'
 
 interface Cursors {
   rows: RowCursor
-  texts: TextCursor
+  /** Null, like `entries`: dropped, because it grows with every restart and no backend needs it. */
+  texts: TextCursor | null
   systems: SystemCursor
   counts: CountsCursor
-  entries: EntryCursor
+  entries: EntryCursor | null
 }
+
+/** No sender starts after this many items, so none uses a cursor that was dropped. */
+const NEVER = Number.MAX_SAFE_INTEGER
 
 export const checkpointsPart: Part<Checkpoint[]> = {
   key: CHECKPOINTS,
@@ -24,34 +29,36 @@ export const checkpointsPart: Part<Checkpoint[]> = {
     const { state } = pass
     const saved = previous === null ? null : cursorsOf(pass, previous.at(-1)!)
     const places = new Places(state.inside().metrics, saved?.rows)
-    const texts = new Texts(saved?.texts.payloads)
-    let textCount = saved?.texts.n ?? 0
+    const texts = saved?.texts === null ? null : new Texts(saved?.texts.payloads)
+    let textCount = saved?.texts?.n ?? 0
     const systems = saved?.systems ?? newSystemCursor()
     const counts = new CountsStream(state, saved?.counts)
-    const entries = saved?.entries ?? newEntryCursor()
+    const entries = saved === null ? newEntryCursor() : saved.entries
     return {
       rows: (group, merge) => places.take(group, merge),
       after(entry, batch) {
         places.endEntry()
         systems.n += samplesOf(systems.nodes, entry, batch).length
-        countEntry(entries, entry, batch)
+        if (entries !== null) countEntry(entries, entry, batch)
         // Most entries are batches of values alone, which change neither texts nor counts.
         if (batch?.payloads.length === 0 && !counts.isOver()) return
-        textCount += [...texts.take(entry, batch)].length
+        textCount += [...(texts?.take(entry, batch) ?? [])].length
         counts.skip(entry, batch)
       },
       finish() {
-        const { pos } = state
+        const { pos, archives, standings } = state
+        const isSmall = archives.all.length === 0
+        const hasTexts = texts !== null && (isSmall || standings.size > 0)
         const cursors: Cursors = {
           rows: places.cursor,
-          texts: { n: textCount, payloads: { ...texts.save(), pos } },
+          texts: hasTexts ? { n: textCount, payloads: { ...texts.save(), pos } } : null,
           systems,
           counts: counts.save(),
-          entries,
+          entries: isSmall || [...standings.keys()].some(isOfEntries) ? entries : null,
         }
         const file = pass.write(`derived/streams-${pos}.bin`, serialize(cursors))
         const rows = state.inside().stream!.next - 1
-        const items = { rows, texts: textCount, systems: systems.n, counts: counts.n, entries: entries.n }
+        const items = { rows, texts: cursors.texts?.n ?? NEVER, systems: systems.n, counts: counts.n, entries: cursors.entries?.n ?? NEVER }
         const all = [...(previous ?? []), { ...file, pos, items }]
         // A backend without a standing has received nothing, and starts from the first entry.
         return state.standings.size > 0 ? thinned(all) : all.slice(-2)

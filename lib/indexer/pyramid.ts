@@ -17,7 +17,7 @@ import { changesSince, marksOf } from '../query/changes.ts'
 import { encodeBuckets } from '../query/core-bucket-codec.ts'
 import { AT, lengthOf, STRIDE, widen, type Buckets } from '../query/core-buckets.ts'
 import { aligned, ALL_STEPS, covering, union, without } from '../query/core-ranges.ts'
-import type { History } from '../query/history.ts'
+import { historyIn, type History } from '../query/history.ts'
 import { CHANGED_RANGES_MAX } from '../query/limits.ts'
 import {
   joined,
@@ -42,7 +42,6 @@ import {
   PYRAMID_SPARSE_SHARE,
 } from './limits.ts'
 import { DamagedDerivedFile, type Part, type Pass } from './part.ts'
-import { historyOfPass } from './pass-history.ts'
 
 /** See the limits of the same names. Tests use small ones. */
 export interface PyramidSizes {
@@ -90,7 +89,7 @@ class PyramidWriter {
     this.#pass = pass
     this.#previous = previous
     this.#sizes = sizes
-    this.#history = historyOfPass(pass)
+    this.#history = historyIn(pass.state)
     this.#points = sumOf(this.#history.metrics.families, (one) => this.#recordsOf(one) * one.metrics.length)
     this.#old = openPyramid(openDerived(pass.ledger))
     if (previous.index !== null && this.#old === null) throw new UnreadablePyramid(previous.index.file)

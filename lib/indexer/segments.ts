@@ -9,7 +9,6 @@ import {
   type Segments,
 } from '../derived/segment-schema.ts'
 import type { Entry } from '../ledger/index.ts'
-import { LayoutCounts } from '../query/core-layout-counts.ts'
 import { decoded } from '../query/reading.ts'
 import type { Member } from '../state/model.ts'
 import type { Batch } from '../state/types.ts'
@@ -23,25 +22,20 @@ export const segmentsPart: Part<Segments> = {
 }
 
 /** The ledger entries of a segment. */
-type Extent = Pick<SegmentFile, 'first' | 'last' | 'resent'>
+type Extent = Pick<SegmentFile, 'first' | 'last'>
 
 class SegmentWriter implements PartWriter<Segments> {
   readonly #pass: Pass
   readonly #files: SegmentFile[]
-  readonly #acked: Map<string, number>
-  readonly #counts: LayoutCounts
   /** The rank that each pool process had when a segment first could contain it. */
   readonly #poolRanks = new Map<Member, number>()
   /** Of the segment that is being filled. */
   #first: number
-  #resent: SegmentFile['resent'] = []
   #buffer = new SegmentBuffer()
 
   constructor(pass: Pass, previous: Segments | null) {
     this.#pass = pass
     this.#files = [...(previous?.files ?? [])]
-    this.#acked = new Map(previous?.acked)
-    this.#counts = new LayoutCounts(previous?.counts)
     this.#first = pass.from
     this.#notePoolRanks()
     const last = this.#files.at(-1)
@@ -52,40 +46,34 @@ class SegmentWriter implements PartWriter<Segments> {
 
   after(entry: Entry, batch: Batch | null): void {
     if (entry.type === 'note' || batch === null) return
-    const { pos, instance, lastSeq } = entry
-    const member = this.#pass.state.roster.get(instance)
+    const [{ pos, instance }, { roster }] = [entry, this.#pass.state]
+    const member = roster.get(instance)
     if (member === undefined || member.seat === null) return
-    const acked = this.#acked.get(instance) ?? 0
-    if (batch.firstSeq <= acked) this.#resent.push([pos, acked + 1])
-    this.#acked.set(instance, Math.max(acked, lastSeq))
-    this.#counts.add(instance, batch)
-    this.#buffer.add(member, batch, acked + 1)
+    this.#buffer.add(member, batch, roster.resent.get(pos) ?? 0)
     if (this.#buffer.cells >= SEGMENT_CELLS_MAX) this.#write(pos)
   }
 
   finish(): Segments {
     const { pos } = this.#pass.state
     if (this.#first <= pos) this.#write(pos)
-    return { files: this.#withCurrentRanks(), acked: [...this.#acked], counts: this.#counts.list() }
+    return { files: this.#withCurrentRanks() }
   }
 
   /** Continues a small segment under its name, so that a run that is often resumed has few files. */
   #reopen(segment: SegmentFile): void {
     this.#first = segment.first
-    this.#resent = [...segment.resent]
     this.#buffer = this.#replay(segment)
   }
 
   #write(last: number): void {
-    this.#files.push(this.#encode(this.#buffer, { first: this.#first, last, resent: this.#resent }))
+    this.#files.push(this.#encode(this.#buffer, { first: this.#first, last }))
     this.#notePoolRanks()
     this.#first = last + 1
-    this.#resent = []
     this.#buffer = new SegmentBuffer()
   }
 
   #notePoolRanks(): void {
-    for (const member of this.#pass.state.roster.list) {
+    for (const member of this.#pass.state.roster.recent) {
       if (member.rank?.isPool !== true || this.#poolRanks.has(member)) continue
       this.#poolRanks.set(member, member.origin.rank)
     }
@@ -104,20 +92,20 @@ class SegmentWriter implements PartWriter<Segments> {
     })
   }
 
-  #replay({ first, last, resent }: Extent): SegmentBuffer {
+  #replay({ first, last }: Extent): SegmentBuffer {
     const { ledger, state } = this.#pass
-    const [buffer, firstSeqs] = [new SegmentBuffer(), new Map(resent)]
+    const buffer = new SegmentBuffer()
     for (const entry of ledger.entries(first)) {
       if (entry.pos > last) break
       if (entry.type === 'note') continue
       const [member, batch] = [state.roster.get(entry.instance), decoded(entry.data)]
-      if (member?.seat && batch !== null) buffer.add(member, batch, firstSeqs.get(entry.pos) ?? 0)
+      if (member?.seat && batch !== null) buffer.add(member, batch, state.roster.resent.get(entry.pos) ?? 0)
     }
     return buffer
   }
 
-  #encode(buffer: SegmentBuffer, { first, last, resent }: Extent): SegmentFile {
+  #encode(buffer: SegmentBuffer, { first, last }: Extent): SegmentFile {
     const { data, ...contents } = buffer.encode(columnNamesOf(this.#pass.state.inside()))
-    return { ...this.#pass.write(segmentName(first), data), first, last, ...contents, resent }
+    return { ...this.#pass.write(segmentName(first), data), first, last, ...contents }
   }
 }

@@ -4,7 +4,7 @@ import { openDerived, type DerivedFile, type SectionKey } from '../derived/index
 import { restoreSnapshot, snapshotFile, snapshotName } from '../derived/snapshots.ts'
 import type { Ledger } from '../ledger/index.ts'
 import { readingOptions } from '../query/restore.ts'
-import { STATE_FINGERPRINT } from '../state/fingerprint.ts'
+import { STATE_FORMAT } from '../state/format.ts'
 import type { State } from '../state/index.ts'
 import { SNAPSHOT_NEWEST_VALUES_MAX } from '../state/limits.ts'
 import type { TakeRows } from '../state/row-stream.ts'
@@ -13,7 +13,7 @@ import type { Part } from './part.ts'
 /** Oldest first. */
 type Snapshots = (DerivedFile & { pos: number })[]
 
-const SNAPSHOTS: SectionKey<Snapshots> = { name: 'snapshots', version: STATE_FINGERPRINT ?? '' }
+const SNAPSHOTS: SectionKey<Snapshots> = { name: 'snapshots', version: STATE_FORMAT }
 
 export const snapshotsPart: Part<Snapshots> = {
   key: SNAPSHOTS,

@@ -10,11 +10,11 @@ import { boundsOf, encodeParquet, type Repeat } from '../derived/parquet.ts'
 import { changesSince, marksOf, type Marks } from '../query/changes.ts'
 import { covering, overlaps, union, type StepRange } from '../query/core-ranges.ts'
 import { exclusionsIn, type Exclusion } from '../query/exclusions.ts'
+import { historyIn } from '../query/history.ts'
 import { isAccepted } from '../state/members.ts'
 import type { Member } from '../state/model.ts'
 import { SUPERSEDED_FILE_POINTS, SUPERSEDED_RANGES_MAX, SUPERSEDED_READ_BYTES } from './limits.ts'
 import { DamagedDerivedFile, type Part, type Pass } from './part.ts'
-import { historyOfPass } from './pass-history.ts'
 
 interface StepFile extends DerivedFile {
   steps: StepRange
@@ -36,7 +36,7 @@ interface Outsider {
   steps: StepRange
 }
 
-const SUPERSEDED: SectionKey<Superseded> = { name: 'superseded', version: 1 }
+const SUPERSEDED: SectionKey<Superseded> = { name: 'superseded', version: 2 }
 
 export const supersededPart: Part<Superseded> = {
   key: SUPERSEDED,
@@ -90,7 +90,7 @@ function update(
   previous: Superseded | null,
   alsoChanged: readonly StepRange[],
 ): Omit<Superseded, 'outsiders'> {
-  const history = historyOfPass(pass)
+  const history = historyIn(pass.state)
   const changes = changesSince(pass.ledger, previous && readMarks(pass, previous.marks), history)
   const families = [...history.metrics.families, ...history.systems.families]
   const changed = new Map(families.map((family) => [family, [...changes(family), ...alsoChanged]]))

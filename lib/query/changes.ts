@@ -11,17 +11,18 @@ import { ranksLogging } from '../state/expected.ts'
 import { PASSES_MAX } from '../state/limits.ts'
 import { isAccepted } from '../state/members.ts'
 import { shapeOf } from '../state/merge.ts'
+import { rangesOf as idRangesOf } from '../state/metric-ranges.ts'
 import { placeOf } from '../state/mesh.ts'
 import type { Family, Launch, Member, Metric, Shape, Stretch } from '../state/model.ts'
 import { ALL_STEPS, union, type StepRange } from './core-ranges.ts'
 import type { History } from './history.ts'
 import { outlined } from './reading.ts'
 
-/** Plain JSON. Its size depends on the number of processes and shapes, not on the number of steps. */
+/** Plain JSON. Its size depends on the recent processes, launches and shapes, not on the steps. */
 export interface Marks {
   pos: number
-  /** By member index. */
-  members: MemberMark[]
+  /** Of the recent members, by index. */
+  members: Record<number, MemberMark>
   /** By shape: triples of member index, number of records, and last step of the current pass or -1. */
   shapes: number[][]
   families: FamilyMark[]
@@ -40,11 +41,14 @@ type MemberMark = [
 ]
 
 interface FamilyMark {
-  metrics: number[]
+  /** Ranges of IDs. */
+  metrics: [number, number][]
   /** The ranks that log the family, by launch. */
   ranks: Record<number, number>
   /** The highest step that still counts, by `passKey`, of the passes that a rewind has cut. */
   limits: Record<string, number>
+  /** In place of both, by archived launch: `Timeline.limitsKey`. */
+  archived: Record<number, string>
 }
 
 /** Ascending ranges of steps, which may include steps that did not change. */
@@ -52,18 +56,18 @@ export type Changes = (family: Family) => StepRange[]
 
 /** Take the marks before a `HistoryReader` advances, since its state changes in place. */
 export function marksOf(history: History): Marks {
-  const { pos, members, metrics, records } = history
+  const { pos, members, metrics } = history
+  const shapes = new Map(metrics.shapes.map((shape): [Shape, number[]] => [shape, []]))
+  for (const { index, records, stretches } of members.recent) {
+    for (const [shape, count] of records) {
+      shapes.get(shape)?.push(index, count, stretches.get(shape)?.last ?? -1)
+    }
+  }
   const views = metrics.list.map((metric) => [metric.id, viewKey(history, metric)] as const)
   return {
     pos,
-    members: members.list.map(memberMark),
-    shapes: metrics.shapes.map((shape) =>
-      [...(records.get(shape) ?? [])].flatMap(([member, count]) => [
-        member.index,
-        count,
-        member.stretches.get(shape)?.last ?? -1,
-      ]),
-    ),
+    members: Object.fromEntries(members.recent.map((member) => [member.index, memberMark(member)])),
+    shapes: [...shapes.values()],
     families: [...metrics.families].map((family) => familyMark(history, family)),
     views: Object.fromEntries(views.filter((entry): entry is [number, string] => entry[1] !== undefined)),
   }
@@ -85,7 +89,9 @@ class Comparison {
   readonly #marks: Marks
   readonly #history: History
   /** By metric ID. A family only splits, so any of its metrics leads to the old one. */
-  readonly #families = new Map<number, FamilyMark>()
+  readonly #families: FamilyMark[] = []
+  /** Those that may have changed since the marks. */
+  readonly #members: Member[]
   readonly #shapeIds: Map<Shape, number>
   readonly #logged = new Map<Shape, StepRange[]>()
   #scanned: Map<Shape, StepRange[]> | null = null
@@ -95,7 +101,12 @@ class Comparison {
     this.#marks = marks
     this.#history = history
     this.#shapeIds = new Map(history.metrics.shapes.map((shape, id) => [shape, id]))
-    for (const family of marks.families) for (const id of family.metrics) this.#families.set(id, family)
+    this.#members = history.members.list.filter((member) => !this.#isUnchanged(member))
+    for (const family of marks.families) {
+      for (const [first, last] of family.metrics) {
+        for (let id = first; id <= last; id++) this.#families[id] = family
+      }
+    }
   }
 
   of(family: Family): StepRange[] {
@@ -104,10 +115,14 @@ class Comparison {
     if (history.systems.families.has(family)) {
       return union(family.shapes.flatMap((shape) => this.#scan(shape)))
     }
-    const old = this.#families.get(first.id)
+    const old = this.#families[first.id]
     const hasNewView = family.metrics.some((one) => viewKey(history, one) !== this.#marks.views[one.id])
     if (old === undefined || hasNewView) return [ALL_STEPS]
     return union([...family.shapes.flatMap((shape) => this.#inShape(shape)), ...this.#recounted(family, old)])
+  }
+
+  #isUnchanged({ archive }: Pick<Member, 'archive'>): boolean {
+    return archive !== null && archive.pos <= this.#marks.pos
   }
 
   /** Steps with new records, or with records of a process that was accepted or moved to another launch. */
@@ -117,18 +132,18 @@ class Comparison {
     const triples = this.#marks.shapes[this.#shapeIds.get(shape)!] ?? []
     const places = new Map<number, number>()
     for (let at = 0; at < triples.length; at += 3) places.set(triples[at]!, at)
-    const counts = this.#history.records.get(shape) ?? new Map<Member, number>()
-    const ranges = stretchesOf(shape).flatMap((stretch): StepRange[] => {
+    const presences = [...shape.launches.values()].filter((presence) => !this.#isUnchanged(presence))
+    const ranges = presences.flatMap(({ stretches }) => stretches).flatMap((stretch): StepRange[] => {
       const { member, pass, last, steps } = stretch
       const [old, at] = [this.#marks.members[member.index], places.get(member.index)]
       if (old === undefined || at === undefined || hasMoved(old, member)) return rangesOf(stretch)
-      const [added, from] = [(counts.get(member) ?? 0) - triples[at + 1]!, triples[at + 2]!]
+      const [added, from] = [(member.records.get(shape) ?? 0) - triples[at + 1]!, triples[at + 2]!]
       if (pass < old[3] || added === 0) return []
       if (pass > old[3] || from < 0) return rangesOf(stretch)
       // Steps do not go back within a pass, but the last one may be logged again.
       return [added === 1 ? [last, last] : [from, steps.top]]
     })
-    const needsScan = [...counts.keys()].some((member) => this.#isUnordered(member))
+    const needsScan = this.#members.some((member) => member.records.has(shape) && this.#isUnordered(member))
     const all = union(needsScan ? [...ranges, ...this.#scan(shape)] : ranges)
     this.#logged.set(shape, all)
     return all
@@ -139,7 +154,10 @@ class Comparison {
     const { timeline } = this.#history
     return family.shapes
       .flatMap(({ launches }) => [...launches])
-      .flatMap(([launch, { stretches }]) => {
+      .flatMap(([launch, presence]) => {
+        const key = this.#isUnchanged(presence) ? timeline.limitsKey(family, launch) : null
+        if (key === old.archived[launchId(launch)]) return []
+        const { stretches } = presence
         if (old.ranks[launchId(launch)] !== ranksLogging(family, launch)) return stretches.flatMap(rangesOf)
         if (family.cuts === null) return []
         return stretches.flatMap(({ member, pass, steps }): StepRange[] => {
@@ -190,9 +208,6 @@ class Comparison {
   }
 }
 
-const stretchesOf = ({ launches }: Shape): Stretch[] =>
-  [...launches.values()].flatMap(({ stretches }) => stretches)
-
 /** A baseline at step 0 and the step of a resume form a run of two. The steps between are not in it. */
 const rangesOf = ({ steps }: Stretch): StepRange[] =>
   steps.toRuns().flatMap(([start, stride, count]): StepRange[] => {
@@ -228,10 +243,14 @@ function hasMoved(old: MemberMark, member: Member): boolean {
 }
 
 function familyMark({ timeline }: History, family: Family): FamilyMark {
-  const mark: FamilyMark = { metrics: family.metrics.map(({ id }) => id), ranks: {}, limits: {} }
-  for (const [launch, { stretches }] of family.shapes.flatMap(({ launches }) => [...launches])) {
+  const mark: FamilyMark = { metrics: idRangesOf(family.metrics.map(({ id }) => id)), ranks: {}, limits: {}, archived: {} }
+  for (const [launch, presence] of family.shapes.flatMap(({ launches }) => [...launches])) {
+    if (presence.archive !== null) {
+      mark.archived[launchId(launch)] ??= timeline.limitsKey(family, launch)
+      continue
+    }
     mark.ranks[launchId(launch)] ??= ranksLogging(family, launch)
-    for (const { member, pass, steps } of family.cuts === null ? [] : stretches) {
+    for (const { member, pass, steps } of family.cuts === null ? [] : presence.stretches) {
       const limit = timeline.limitOf(family, member, pass)
       if (limit <= steps.top) mark.limits[passKey(member, pass)] = limit
     }

@@ -18,6 +18,8 @@ import type { BatchOutline } from '../wire/index.ts'
 export const RECORD_BYTES = 4 * 8 + 2 * 4
 export const VALUE_BYTES = 8
 const FIRST_SIZE = 16
+/** A little unused room is cheaper than doubling an array that is just too small. */
+const HEADROOM = 1.05
 
 /** What one life logged in one shape. */
 export interface Records {
@@ -43,12 +45,9 @@ export interface CollectOptions {
   bytesMax?: number
   /** No other step is wanted. */
   only?: ReadonlySet<number>
-  /** How many records will come, where that is known. */
-  sizes?: RecordCounts
+  /** What part of each process's records will come, where that is known. */
+  share?: number
 }
-
-/** Records of each life in each shape. */
-export type RecordCounts = ReadonlyMap<Shape, ReadonlyMap<Member, number>>
 
 export class Collector {
   /** Only steps below it were kept. */
@@ -58,7 +57,7 @@ export class Collector {
   private readonly bytesMax: number
   private readonly only: ReadonlySet<number> | null
   private readonly onlySorted: Float64Array | null
-  private readonly sizes: RecordCounts | null
+  private readonly share: number
   /** Wanted columns of each shape. */
   readonly wanted = new Map<Shape, boolean[]>()
   private readonly byLife = new Map<Shape, Map<Member, Records>>()
@@ -66,8 +65,8 @@ export class Collector {
   private scratch = new Float64Array(0)
 
   constructor(wanted: readonly Metric[], members: Members, options: CollectOptions = {}) {
-    const { from = 0, to = Infinity, bytesMax = Infinity, only = null, sizes = null } = options
-    this.sizes = sizes
+    const { from = 0, to = Infinity, bytesMax = Infinity, only = null, share = 0 } = options
+    this.share = share === 1 ? 1 : share * HEADROOM
     this.from = from
     this.to = to
     this.bytesMax = bytesMax
@@ -131,7 +130,7 @@ export class Collector {
     if (lives === undefined) this.byLife.set(shape, lives = new Map<Member, Records>())
     let records = lives.get(member)
     if (records !== undefined) return records
-    const size = this.sizes?.get(shape)?.get(member) ?? Math.max(FIRST_SIZE, count)
+    const size = Math.ceil(this.share * (member.records.get(shape) ?? 0)) || Math.max(FIRST_SIZE, count)
     const column = (): Float64Array => new Float64Array(size)
     records = {
       member, life: this.lives[member.index]!, shape, n: 0, steps: column(), seqs: column(), times: column(),

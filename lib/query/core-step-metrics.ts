@@ -24,7 +24,7 @@ export type LaunchStarts = ReadonlyMap<Launch | null, number>
 
 export function launchStartsOf(members: readonly Member[]): LaunchStarts {
   const starts = new Map<Launch, number>()
-  for (const { launch, origin: { startedAt } } of members) {
+  for (const { launch, startedAt } of members) {
     if (launch?.kind === 'ranks') starts.set(launch, Math.min(starts.get(launch) ?? startedAt, startedAt))
   }
   return starts
@@ -49,8 +49,8 @@ export class Passes {
   ) {
     this.#step = step
     // A rank that starts late is in the first pass of its launch, even if another rank has saved by then.
-    const startOf = ({ launch, origin }: Member, at: number): number =>
-      (at === 0 ? launchStarts.get(launch) : undefined) ?? origin.startedAt
+    const startOf = ({ launch, startedAt }: Member, at: number): number =>
+      (at === 0 ? launchStarts.get(launch) : undefined) ?? startedAt
     this.#starts = [
       ...rank.lives.filter((member) => !isChild(member))
         .map((member, at) => ({ member, seq: 0, time: startOf(member, at), step })),

@@ -20,21 +20,13 @@ export class TailIndex {
   /** The first ledger position that it covers. */
   from: number
   #blocks: Block[] = []
-  readonly #acked: Map<string, number>
-  /** By position, for the batches that begin with records that were stored before. */
-  readonly #resent = new Map<number, number>()
 
-  /** @param acked The last seq of each instance before `from`. */
-  constructor(from: number, acked: Iterable<[string, number]> = []) {
+  constructor(from: number) {
     this.from = from
-    this.#acked = new Map(acked)
   }
 
   /** Batches must come in ledger order. */
-  add({ pos, lastSeq }: { pos: number; lastSeq: number }, member: Member, batch: BatchOutline): void {
-    const acked = this.#acked.get(member.instance) ?? 0
-    if (batch.firstSeq <= acked) this.#resent.set(pos, acked + 1)
-    this.#acked.set(member.instance, Math.max(acked, lastSeq))
+  add({ pos }: { pos: number }, member: Member, batch: BatchOutline): void {
     let block = this.#blocks.at(-1)
     if (block === undefined || pos >= block.first + TAIL_BLOCK_ENTRIES) {
       this.#blocks.push((block = { first: pos, last: pos, steps: [] }))
@@ -56,12 +48,6 @@ export class TailIndex {
     if (pos < this.from) return
     this.from = pos + 1
     this.#blocks = this.#blocks.filter(({ last }) => last > pos)
-    for (const resent of this.#resent.keys()) if (resent <= pos) this.#resent.delete(resent)
-  }
-
-  /** The first record of the batch at `pos` that was not stored before. */
-  firstSeqAt(pos: number): number {
-    return this.#resent.get(pos) ?? 0
   }
 
   /** Ranges of positions, from `from` on, that may hold records for the collector. */

@@ -1,9 +1,5 @@
 /** Estimates from the manifest how the records of a run are spread over its steps. Pure. */
 import type { SegmentFile, StepRange } from '../derived/segment-schema.ts'
-import type { RecordCounts } from './core-records.ts'
-
-/** A little unused room is cheaper than doubling an array that is just too small. */
-const HEADROOM = 1.05
 
 /** Steps below `upTo` that follow the previous window, with an estimate of their share of all records. */
 export interface Window {
@@ -42,16 +38,4 @@ export function windowsOf(
   }
   const tail = segments.reduce((rest, segment) => rest - segment.records, total)
   return [...windows, { upTo: Infinity, share: Math.min(1, share + Math.max(1, tail) / total) }]
-}
-
-/** The room that a window needs at first, if every process logs evenly. */
-export function sizesIn({ share }: Window, counts: RecordCounts): RecordCounts {
-  const scaled = [...counts].map(
-    ([shape, ofShape]) =>
-      [
-        shape,
-        new Map([...ofShape].map(([member, count]) => [member, Math.ceil(count * share * HEADROOM)])),
-      ] as const,
-  )
-  return share === 1 ? counts : new Map(scaled)
 }

@@ -93,6 +93,6 @@ export class CountsStream {
   isOver(): boolean {
     const { session, roster } = this.#reader.state
     return (session['state'] === 'draining' || session['state'] === 'ended')
-      && !roster.list.some(({ state }) => state === 'suspect')
+      && !roster.recent.some(({ state }) => state === 'suspect')
   }
 }

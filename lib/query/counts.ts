@@ -114,7 +114,7 @@ export class CountsReader {
   accepted(): number {
     const { roster, timeline } = this.state
     const ends = timeline.rewinds.size === 0 ? 0
-      : roster.list.reduce((sum, { turns, ended }) => sum + turns.length + (ended === null ? 0 : 1), 0)
+      : roster.list.reduce((sum, { turns, hasEnded }) => sum + turns.length + Number(hasEnded), 0)
     const placed = roster.list.filter((member) => isAccepted(member) && member.launch !== null)
     const calls = [...timeline.rewinds.values()].flat().flatMap(({ callers }) => [...callers.values()])
     return placed.length + calls.reduce((sum, seq) => sum + seq + 1, 0) + ends + timeline.cutCount

@@ -22,7 +22,12 @@ export function goodputField(
     loggers: () =>
       workers
         .filter(({ lastStep, origin }) => lastStep !== null && origin.inherited === undefined)
-        .map(({ origin }) => ({ role: roleOf(origin), startedAt: origin.startedAt })),
+        .map(({ origin }) => ({ role: roleOf(origin), startedAt: origin.startedAt }))
+        .concat(
+          state.archives.summaries
+            .flatMap(({ loggers }) => loggers)
+            .flatMap(({ role, first, last }) => [first, last].map((startedAt) => ({ role, startedAt }))),
+        ),
   })
   return goodput === null ? {} : { goodput }
 }

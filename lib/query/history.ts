@@ -16,12 +16,11 @@ import type { Metrics } from '../state/metrics.ts'
 import type { Metric, Shape } from '../state/model.ts'
 import { compareRoles } from '../state/roles.ts'
 import type { Timeline } from '../state/timeline.ts'
-import { LayoutCounts } from './core-layout-counts.ts'
 import { seriesOf } from './core-series-names.ts'
 import { TailIndex } from './core-tail-index.ts'
-import { sizesIn, windowsOf } from './core-windows.ts'
+import { windowsOf } from './core-windows.ts'
 import { damagesOf } from './damages.ts'
-import { Collector, RECORD_BYTES, VALUE_BYTES, type RecordCounts } from './core-records.ts'
+import { Collector, RECORD_BYTES, VALUE_BYTES } from './core-records.ts'
 import { collect, outlined, type Known } from './reading.ts'
 import { restoreReadState } from './restore.ts'
 
@@ -56,9 +55,17 @@ export interface History extends Known {
   systems: Metrics
   timeline: Timeline
   ended: boolean
-  records: RecordCounts
-  /** … of all lives. */
+  /** How many records each shape has, if it has any. */
   totals: ReadonlyMap<Shape, number>
+}
+
+/** As of the last entry that the state has applied. */
+export function historyIn(state: State): History {
+  const { members, metrics, systems, timeline } = state.inside()
+  const shapes = metrics.shapes.concat(systems.shapes).filter(({ records }) => records > 0)
+  const totals = new Map(shapes.map((shape) => [shape, shape.records]))
+  const ended = state.session['state'] === 'ended'
+  return { members, metrics, systems, timeline, ended, pos: state.pos, totals }
 }
 
 export function historyOf(ledger: Ledger, options: ReadOptions = {}): History {
@@ -80,9 +87,8 @@ export class HistoryReader {
   /** Whether the last `advance` reached the end of the ledger. */
   isAtEnd = false
   readonly #ledger: Ledger
-  readonly #counts: LayoutCounts
   readonly #tail: TailIndex
-  /** The last entry in `#counts`. It differs from the state's if the newest snapshot is unusable. */
+  /** The last entry in `#tail`. It differs from the state's if the newest snapshot is unusable. */
   #counted: number
 
   constructor(ledger: Ledger) {
@@ -90,9 +96,8 @@ export class HistoryReader {
     // Nobody asks for the newest row here.
     this.state = restoreReadState(ledger, { shownMax: 0 }, false)
     const segments = openDerived(ledger)?.section(SEGMENTS)
-    this.#counts = new LayoutCounts(segments?.data.counts)
     this.#counted = segments?.pos ?? 0
-    this.#tail = new TailIndex(this.#counted + 1, segments?.data.acked)
+    this.#tail = new TailIndex(this.#counted + 1)
   }
 
   /**
@@ -104,7 +109,6 @@ export class HistoryReader {
     options: ReadOptions = {}, limit = { entries: Infinity, bytes: Infinity },
   ): Generator<void, History> {
     const { state } = this
-    const { members, metrics, systems, timeline } = state.inside()
     const last = state.pos + limit.entries
     let [entries, bytes] = [0, 0]
     this.isAtEnd = true
@@ -120,8 +124,7 @@ export class HistoryReader {
         if (entry.type === 'batch') bytes += entry.data.length
       }
       if (entry.pos > this.#counted && entry.type === 'batch' && batch !== null) {
-        this.#counts.add(batch.instance, batch)
-        const member = members.get(entry.instance)
+        const member = state.roster.get(entry.instance)
         if (member !== undefined && member.seat !== null) this.#tail.add(entry, member, batch)
       }
       this.#counted = Math.max(this.#counted, entry.pos)
@@ -130,9 +133,7 @@ export class HistoryReader {
     const tail = this.#tail
     tail.dropUpTo(openDerived(this.#ledger)?.section(SEGMENTS)?.pos ?? 0)
     damagesOf(state, this.#ledger.path).forEach((what) => options.damaged?.(what))
-    const ended = state.session['state'] === 'ended'
-    const counts = this.#counts.byShape(members)
-    return { members, metrics, systems, timeline, ended, tail, pos: state.pos, ...counts }
+    return { ...historyIn(state), tail }
   }
 }
 
@@ -156,7 +157,7 @@ export function* selections(
     for (const window of windows) {
       // What is known to fit must never be cut by step; what does not fit grows until it is cut.
       const limits = bytes * window.share > bytesMax && wanted.length === 1 ? { bytesMax }
-        : { sizes: sizesIn(window, history.records) }
+        : { share: window.share }
       while (from < window.upTo) {
         const to = Math.min(steps[1] + 1, window.upTo)
         const collector = new Collector(wanted, history.members, { from, to, ...limits })

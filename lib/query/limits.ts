@@ -43,3 +43,5 @@ export const TAIL_BLOCK_ENTRIES = 128
 export const AXIS_VALUES_KEPT = 4096
 /** The ledger is read from this long (ms) before a state was taken: ranks ahead and clock errors are less. */
 export const STATE_MARGIN_MS = 60_000
+/** A reader reports an unusable snapshot of at least this many entries. Fewer are replayed quickly. */
+export const REPLAY_TOLD_ENTRIES = 8192

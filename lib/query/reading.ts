@@ -8,7 +8,6 @@ import { openDerived } from '../derived/index.ts'
 import { readSegment } from '../derived/segment-reader.ts'
 import { SEGMENTS, type SegmentFile } from '../derived/segment-schema.ts'
 import type { Ledger } from '../ledger/index.ts'
-import type { BatchEntry } from '../ledger/ledger.ts'
 import type { Members } from '../state/members.ts'
 import type { TakeRows } from '../state/row-stream.ts'
 import { State } from '../state/index.ts'
@@ -46,34 +45,24 @@ export function* collect(
     for (const span of spans ?? []) collector.takeSpan(span)
     yield
     if (spans !== null) continue
-    const resent = new Map(segment.resent)
     const known = { members, pos: Math.min(pos, segment.last) }
-    yield* replay(ledger, segment.first, known, collector, (entry) => resent.get(entry.pos) ?? 0)
+    yield* replay(ledger, segment.first, known, collector)
   }
   const from = (section?.pos ?? 0) + 1
   if (tail !== undefined && tail.from <= from) {
     for (const [first, last] of tail.places(from, collector)) {
       const known = { members, pos: Math.min(pos, last) }
-      yield* replay(ledger, first, known, collector, (entry) => tail.firstSeqAt(entry.pos))
+      yield* replay(ledger, first, known, collector)
     }
     return
   }
-  const acked = new Map(section?.data.acked)
-  yield* replay(ledger, from, { members, pos }, collector, ({ instance, lastSeq }) => {
-    const last = acked.get(instance) ?? 0
-    acked.set(instance, Math.max(last, lastSeq))
-    return last + 1
-  })
+  yield* replay(ledger, from, { members, pos }, collector)
 }
 
 const mayHaveSteps = ({ steps, systemSteps }: SegmentFile, collector: Collector): boolean =>
   (steps !== null && collector.overlaps(steps)) || (systemSteps !== null && collector.overlaps(systemSteps))
 
-/** `firstSeqOf` gives the first record of a batch that was not stored before. */
-function* replay(
-  ledger: Ledger, from: number, { members, pos }: Known, collector: Collector,
-  firstSeqOf: (entry: BatchEntry) => number,
-): Generator<void> {
+function* replay(ledger: Ledger, from: number, { members, pos }: Known, collector: Collector): Generator<void> {
   if (from > pos) return
   for (const entry of ledger.entries(from)) {
     if (entry.pos > pos) return
@@ -81,7 +70,7 @@ function* replay(
     const member = members.get(entry.instance)
     const batch = outlined(entry.data)
     if (member === undefined || member.seat === null || batch === null) continue
-    collector.take(member, batch, firstSeqOf(entry))
+    collector.take(member, batch, members.resent.get(entry.pos) ?? 0)
     yield
   }
 }

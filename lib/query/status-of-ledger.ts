@@ -23,12 +23,14 @@ const BEGUN = { key: '', project: '', name: '', state: 'acquiring', status: null
 
 export class LedgerStatus {
   readonly #dir: string
+  readonly #listsAll: boolean
   #state = newState()
   #ledger = ''
 
-  /** `dir`: run directory. */
-  constructor(dir: string) {
+  /** `dir`: run directory. `listsAll`: also the processes of archived launches. */
+  constructor(dir: string, listsAll = false) {
     this.#dir = dir
+    this.#listsAll = listsAll
   }
 
   /** Its aggregator has pid 0 where nobody but its owner can tell. @throws RankzeroError LEDGER, DAMAGED. */
@@ -50,6 +52,7 @@ export class LedgerStatus {
     const state = this.#state
     for (const entry of ledger.entries(state.pos + 1)) state.apply(entry)
     for (const cuts = applyMissingCuts(ledger, state); cuts.next().done !== true;);
+    if (this.#listsAll) state.archives.dissolve()
   }
 
   #picture(meta: Readonly<Record<string, string>>): RunStatus {

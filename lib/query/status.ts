@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
+import { least } from '../base/extremes.ts'
 import { CHECKS_OFF, checksOffField } from '../diagnosis/engine/checks-off.ts'
 import { PHASE_TIMES, phasesField } from '../diagnosis/phases/tracker.ts'
 import { isOfEntries, isOfEvents, takesFilesOnly } from '../backend/index.ts'
@@ -10,11 +11,12 @@ import { coordinatesOf } from '../record/mesh.ts'
 import { SNAPSHOT_METRICS_MAX } from '../state/limits.ts'
 import { DEFAULT_ROLE, type Origin } from '../record/index.ts'
 import {
-  NO_BOOKS, type BackendStatus, type BooksStatus, type CallsStatus, type ClockStatus, type Failure,
+  type BackendStatus, type BooksStatus, type CallsStatus, type ClockStatus, type Failure,
   type HealthStatus, type MemberStatus, type ProcessStatus, type RunStatus,
 } from '../record/run-status.ts'
 import { withCulprits } from '../session/core-culprits.ts'
 import type { SessionNote } from '../session/index.ts'
+import { totalOf } from '../state/books.ts'
 import type { Standing } from '../state/delivered.ts'
 import { sideStreamOf } from '../state/delivered.ts'
 import type { State } from '../state/index.ts'
@@ -25,6 +27,7 @@ import { mainTest, outcomeOf, roleViews, type Outcome } from '../state/outcome.t
 import { roleField, roleOf } from '../state/roles.ts'
 import { byRole } from '../state/session-facts.ts'
 import type { InstanceBooks, MemberView } from '../state/types.ts'
+import { lifetimeOf } from '../state/views.ts'
 import { damagesOf } from './damages.ts'
 import { goodputField } from './goodput.ts'
 import { omissionsAt } from './omissions.ts'
@@ -99,15 +102,17 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
   const provenance = state.runMetadata.provenance.view(commandOf(state))
   const views = state.members()
   const { workers, supervisors } = byRole(views)
-  const books = new Map(state.books().map((book) => [book.instance, book]))
-  const owners = [...workers, ...supervisors]
+  const books = new Map(state.books(state.roster.recent).map((book) => [book.instance, book]))
+  const { summaries } = state.archives
+  const lifetimes = [...workers, ...supervisors].map(lifetimeOf)
+    .concat(summaries.flatMap((summary) => summary.lifetimes))
   const nodes = state.nodes()
   const outcome = outcomeOf(state)
   const { stopped, settled } = outcome
   const failed = failuresOf(state, outcome)
   const roles = roleViews(state, outcome)
-  const total = sum([...books.values()])
-  const startedAt = Math.min(context.startedAt, ...owners.map((view) => view.origin.startedAt))
+  const total = totalOf(books.values(), summaries.map((summary) => summary.books))
+  const startedAt = least(lifetimes.map(([from]) => from), context.startedAt)
   const times = { startedAt, endedAt: settled?.endedAt ?? endedAt }
   return {
     run, key: session.key, project: session.project, name: beside.name ?? session.name,
@@ -117,7 +122,7 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
     ledger: { entries: state.pos, inode: inodeOf(ledgerPath(dir)) }, ...launchViews(state.timeline),
     ...continuationsOf(state),
     ...roles.length > 0 && { roles }, ...forkOf(state),
-    ...times, ...queuedField(owners, times.endedAt), updatedAt: now, ...goodputField(state, workers, times),
+    ...times, ...queuedField(lifetimes, times.endedAt), updatedAt: now, ...goodputField(state, workers, times),
     ...phasesField(state.findings.totals.get(PHASE_TIMES)),
     ...checksOffField(state.findings.totals.get(CHECKS_OFF)),
     failed: withLogs(failed, dir), ...stopped === null ? {} : { stopped },
@@ -128,7 +133,7 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
         ({ role: 'agent', host, pid, procStart: host === hostname() ? procStart(pid) : 0 })),
       { role: 'aggregator', host: hostname(), pid: process.pid, procStart: procStart(process.pid) },
     ],
-    members: workers.map((view) => memberRow(view, books.get(view.instance), now)),
+    members: workers.map((view) => memberRow(view, books.get(view.instance), now)), ...omittedField(state),
     params: state.params(), ...group === null ? {} : { group }, ...notes === null ? {} : { notes },
     ...tags.length === 0 ? {} : { tags }, ...others.length === 0 ? {} : { others },
     ...summary.length === 0 ? {} : { summary },
@@ -158,10 +163,19 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
   }
 }
 
-/** A process that was killed counts up to its last record, because its end may be noticed days later. */
-function queuedField(owners: readonly MemberView[], endedAt: number | null): Pick<RunStatus, 'queuedMs'> {
-  const lifetimes = owners.map(({ origin: { startedAt }, state, lastTime }): Lifetime =>
-    [startedAt, state === 'live' ? Infinity : lastTime ?? startedAt])
+function omittedField({ archives: { all } }: State): Pick<RunStatus, 'omitted'> {
+  if (all.length === 0) return {}
+  const members = new Map<string, number>()
+  let [launches, failed] = [0, 0]
+  for (const archive of all) {
+    launches += archive.launches.length
+    failed += archive.summary.otherFailures
+    for (const [role, count] of archive.summary.workers) members.set(role, (members.get(role) ?? 0) + count)
+  }
+  return { omitted: { launches, members: Object.fromEntries(members), failed } }
+}
+
+function queuedField(lifetimes: readonly Lifetime[], endedAt: number | null): Pick<RunStatus, 'queuedMs'> {
   const queuedMs = Math.round(gapsBetween(lifetimes, endedAt ?? Infinity))
   return queuedMs > 0 ? { queuedMs } : {}
 }
@@ -267,21 +281,6 @@ function memberRow(view: MemberView, book: InstanceBooks | undefined, now: numbe
     lagMs: state === 'live' && lastTime !== null ? Math.max(0, Math.round(now - lastTime)) : null,
     ...before === null ? {} : { before }, ...origin.mesh !== undefined && { mesh: coordinatesOf(origin)! },
   }
-}
-
-const WHOLE = ['logged', 'admitted', 'lost', 'pending', 'refused'] as const
-const OF_LOCAL = ['superseded', 'rejected'] as const
-
-function sum(books: readonly (InstanceBooks | undefined)[]): BooksStatus {
-  const total = { ...NO_BOOKS }
-  for (const book of books) {
-    if (book === undefined) continue
-    for (const name of WHOLE) total[name] += book[name]
-    for (const name of OF_LOCAL) total[name] += book.local[name]
-    total.merged += book.local.delivered
-    total.open += book.local.pending
-  }
-  return total
 }
 
 /** Diagnoses and alerts, oldest first. */

@@ -23,10 +23,13 @@ const isCut = ({ metricCount, metrics }: RunStatus): boolean =>
 
 export class Viewer {
   readonly #found: FoundRun
+  readonly #listsAll: boolean
   readonly #wanted: RegExp | null
   #ledger: LedgerStatus | null = null
 
-  constructor(found: FoundRun, glob?: string) {
+  /** `listsAll`: also the processes and failures that `status.json` omits. */
+  constructor(found: FoundRun, glob?: string, listsAll = false) {
+    this.#listsAll = listsAll
     this.#found = found
     this.#wanted = glob === undefined ? null : globToRegExp(glob)
   }
@@ -37,15 +40,18 @@ export class Viewer {
     const picture = readStatus(dir)
     const isMissing = picture === null && existsSync(ledgerPath(dir))
     const lacks = this.#wanted !== null && picture !== null && isCut(picture)
-    const read = isMissing || lacks ? await this.#read() : null
+    const omits = this.#listsAll && picture?.omitted !== undefined
+    const read = isMissing || lacks || omits ? await this.#read() : null
     if (picture === null || read === null) return this.#chosen(picture ?? read)
-    return this.#chosen(read.fault === null ? { ...picture, metrics: read.metrics } : picture)
+    if (read.fault !== null) return this.#chosen(picture)
+    const all = omits && { members: read.members, failed: read.failed, omitted: undefined }
+    return this.#chosen({ ...picture, metrics: read.metrics, ...all })
   }
 
   async #read(): Promise<RunStatus> {
     const { LedgerStatus } = await import('../query/status-of-ledger.ts')
     try {
-      return (this.#ledger ??= new LedgerStatus(this.#found.dir)).read()
+      return (this.#ledger ??= new LedgerStatus(this.#found.dir, this.#listsAll)).read()
     } catch (error) {
       this.#ledger = null
       return unknown(this.#found, messageOf(error))

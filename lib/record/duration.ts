@@ -4,16 +4,21 @@ import type { RunStatus } from './run-status.ts'
 /** From the start of a process to its last sign of life, in ms since the epoch. */
 export type Lifetime = readonly [from: number, to: number]
 
+/** Ascending and disjoint. They cover the same time. */
+export function mergedLifetimes(lifetimes: readonly Lifetime[]): Lifetime[] {
+  const merged: [number, number][] = []
+  for (const [from, to] of lifetimes.toSorted((a, b) => a[0] - b[0])) {
+    const last = merged.at(-1)
+    if (last === undefined || from > last[1]) merged.push([from, Math.max(from, to)])
+    else last[1] = Math.max(last[1], to)
+  }
+  return merged
+}
+
 /** The time before `until` in which no process ran, although one had run and another would. */
 export function gapsBetween(lifetimes: readonly Lifetime[], until: number): number {
-  let gaps = 0
-  let reached: number | undefined
-  for (const [from, to] of lifetimes.toSorted((a, b) => a[0] - b[0])) {
-    if (from > until) break
-    gaps += Math.max(0, from - (reached ?? from))
-    reached = Math.max(reached ?? from, from, to)
-  }
-  return gaps
+  const merged = mergedLifetimes(lifetimes).filter(([from]) => from <= until)
+  return merged.slice(1).reduce((gaps, [from], i) => gaps + (from - merged[i]![1]), 0)
 }
 
 /** The run's duration in ms at the time `until`. */

@@ -20,4 +20,6 @@ export interface Failure {
   recovered: boolean
   /** It does not affect the run's status: the process was in a pool, or not of a main role. */
   tolerated?: true
+  /** Its launch ended long ago, so only the first failures of it are listed. */
+  summarized?: true
 }

@@ -51,6 +51,8 @@ export interface RunStatus {
   stopped?: StopStatus
   processes: ProcessStatus[]
   members: MemberStatus[]
+  /** What `members` and `failed` leave out of launches that ended long ago; absent if nothing. */
+  omitted?: OmittedStatus
   /** Rendezvous IDs of the jobs that are running; absent if none is, or if the run has only one job. */
   liveJobs?: string[]
   /** Instances that have not ended but send no heartbeats, as when their node died; absent if none. */
@@ -111,6 +113,13 @@ export interface RunStatus {
   clocks?: ClockStatus[]
   /** Connections that were closed since they did not prove the run secret. */
   denied?: number
+}
+
+export interface OmittedStatus {
+  launches: number
+  /** By role. `books` includes their points. */
+  members: Record<string, number>
+  failed: number
 }
 
 export interface RoleStatus {

@@ -30,6 +30,8 @@ export interface MemberEnd {
   lastStep: number | null
   /** Of its newest record. */
   lastTime: number | null
+  /** How it left, if it is archived together with the events that tell. */
+  archived?: Left
 }
 
 /** One event of a supervisor, with its host and time. */
@@ -85,15 +87,16 @@ export class Ends {
   /** Exits of no member's process, by host and rank: COMMAND is a script around the trainer. */
   private readonly byRank = new Map<string, SeenExit[]>()
   private readonly lives = new Map<number, MemberEnd[]>()
+  private hasFailedAlone: boolean | undefined
   private readonly known = new Map<MemberEnd, Left | null>()
 
   constructor(facts: EndFacts) {
     this.facts = facts
     const { members, seen, worldSize } = facts
     const pids = new Map<string, MemberEnd[]>()
-    for (const member of members) push(pids, `${member.host} ${member.pid}`, member)
+    for (const member of members) if (!member.archived) push(pids, `${member.host} ${member.pid}`, member)
     const starts = seen.filter(({ event }) => event.type === 'started').map(({ at }) => at)
-    const begun = Math.max(-Infinity, ...starts)
+    const begun = starts.reduce((a, b) => Math.max(a, b), -Infinity)
     this.now = seen.filter(({ at }) => at >= begun)
     this.commands = this.now.map(({ event }) => event).filter((event) => event.type === 'command-exit')
     for (const one of seen) {
@@ -113,7 +116,7 @@ export class Ends {
   }
 
   left(member: MemberEnd): Left | null {
-    if (!this.known.has(member)) this.known.set(member, this.leaving(member))
+    if (!this.known.has(member)) this.known.set(member, member.archived ?? this.leaving(member))
     return this.known.get(member)!
   }
 
@@ -150,8 +153,9 @@ export class Ends {
    */
   vanished(member: MemberEnd, { cause }: Left): boolean {
     if (cause !== 'unknown' || member.endRecord !== null) return false
+    if (member.archived) return true
     const { seen } = this.facts
-    return !seen.some(({ event }) => event.type === 'signal')
+    return this.hasFailedAlone ??= !seen.some(({ event }) => event.type === 'signal')
       && seen.some(({ event }) => event.type === 'command-exit' && isFailure(event))
   }
 
@@ -174,7 +178,7 @@ export class Ends {
   }
 
   /** Its exit as its parent saw it: that of its own process, else the only one of its rank on its host. */
-  private parent(member: MemberEnd): SeenExit | null {
+  parent(member: MemberEnd): SeenExit | null {
     const own = this.byMember.get(member)
     if (own !== undefined) return own
     const others = this.byRank.get(`${member.host} ${member.rank}`) ?? []

@@ -9,7 +9,7 @@
 import { CULPRIT_WAIT_MS, FAILURES_TOGETHER_MS } from './limits.ts'
 import { blameOf, type Blame } from '../record/blame.ts'
 import type { Failure, StopStatus } from '../record/run-status.ts'
-import { Ends, isFailure, isLoss, type EndFacts } from './core-ends.ts'
+import { Ends, isFailure, isLoss, type EndFacts, type MemberEnd } from './core-ends.ts'
 
 export type FinalStatus = 'finished' | 'failed' | 'killed' | 'preempted' | 'partial' | 'lost'
 
@@ -22,10 +22,13 @@ export interface Verdict {
 
 export function finalStatus(facts: EndFacts): Verdict {
   const ends = new Ends(facts)
-  const failed = failures(ends)
+  const failed = failures(ends).map(({ failure }) => failure)
   const stopped = stopOf(ends)
   return { status: statusOf(ends, failed, stopped), failed, stopped }
 }
+
+/** In the order of `Verdict.failed`. */
+export const failedMembers = (ends: Ends): MemberEnd[] => failures(ends).flatMap(({ member }) => member ?? [])
 
 function statusOf(ends: Ends, all: readonly Failure[], stopped: StopStatus | null): FinalStatus {
   const { last, now } = ends
@@ -79,21 +82,22 @@ interface Placed {
   failure: Failure
   /** The best that is known of the moment, in a clock of its node. */
   moment: number
-  startedAt?: number
+  member?: MemberEnd
 }
 
 /** In time order; a worker that died before it could log is known from its supervisor alone. */
-function failures(ends: Ends): Failure[] {
+function failures(ends: Ends): Placed[] {
   const list: Placed[] = []
   for (const member of ends.facts.members) {
     if (member.state === 'conflict') continue
     const left = ends.left(member)
     if (left === null || left.stopped || !isLoss(left, ends.vanished(member, left))) continue
-    const { rank, host, pid, lastStep, lastTime, startedAt } = member
+    const { rank, host, pid, lastStep, lastTime } = member
     const { exit, signal, cause, error, log, at, exact } = left
-    list.push({ moment: exact ? at : lastTime ?? at, startedAt, failure: {
+    list.push({ moment: exact ? at : lastTime ?? at, member, failure: {
       rank, host, pid, exit, signal, cause, ...(error === undefined ? {} : { error }),
       ...(log === undefined ? {} : { log }), lastStep, at, recovered: ends.recovered(member),
+      ...member.archived && { summarized: true },
     } })
   }
   for (const { host, at, event } of ends.strays()) {
@@ -112,7 +116,7 @@ const BLAME_ORDER: readonly Blame[] = ['own', 'unclear', 'peer', 'stopped']
  * Deaths are seen in rounds, and a launcher stops the others of a failed rank within a second. Among those
  * that were seen together, causes come before consequences, then the last sign of life decides.
  */
-function inOrder(list: Placed[]): Failure[] {
+function inOrder(list: Placed[]): Placed[] {
   list.sort((a, b) => a.failure.at - b.failure.at)
   const groups: Placed[][] = []
   for (const one of list) {
@@ -124,11 +128,12 @@ function inOrder(list: Placed[]): Failure[] {
   const told = ({ failure }: Placed): number => BLAME_ORDER.indexOf(blameOf(failure))
   return groups.flatMap((group) => group.sort((a, b) =>
     told(a) - told(b) || a.moment - b.moment || a.failure.at - b.failure.at
-    || a.failure.rank - b.failure.rank)).map(({ failure }) => failure)
+    || a.failure.rank - b.failure.rank))
 }
 
 /** Whether a process that fails late is what a group of ranks with broken collectives had lost. */
-function explains({ failure, startedAt = Infinity }: Placed, group: readonly Placed[]): boolean {
+function explains({ failure, member }: Placed, group: readonly Placed[]): boolean {
+  const startedAt = member?.startedAt ?? Infinity
   const first = group[0]?.failure
   if (first === undefined || startedAt > first.at || failure.at - first.at > CULPRIT_WAIT_MS) return false
   // By then, a SIGKILL is the launcher's.

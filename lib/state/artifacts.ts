@@ -128,7 +128,7 @@ export class Artifacts {
 
   /** Processes that will never finish a snapshot that they have begun. */
   endedInstances(): string[] {
-    return this.members.list.filter(({ ended }) => ended !== null).map(({ instance }) => instance)
+    return this.members.recent.filter(({ ended }) => ended !== null).map(({ instance }) => instance)
   }
 
   /** Lists of what is stored and in no whole version yet. */
@@ -262,7 +262,7 @@ export class Artifacts {
 
 function mayStillSay(role: Role, rank: number): boolean {
   const known = role.ranks.get(rank)
-  return known === undefined || known.lives.some(({ ended }) => ended === null)
+  return known === undefined || known.lives.some(({ hasEnded }) => !hasEnded)
 }
 
 /** Ignores the calls of earlier releases: replaying them could move an alias back to an older version. */

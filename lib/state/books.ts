@@ -5,6 +5,7 @@
  * `logged` is the owner's own count, so it can contradict the ledger: what it proves and nothing explains is
  * `missing`.
  */
+import { NO_BOOKS, type BooksStatus } from '../record/run-status.ts'
 import { attemptOf, isInherited } from './members.ts'
 import type { Member } from './model.ts'
 import { rankLabel, roleField, roleOf } from './roles.ts'
@@ -78,4 +79,22 @@ export function problemsOf(books: InstanceBooks): string[] {
       + `${local.superseded} + rejected ${local.rejected} + pending ${local.pending}`)
   }
   return problems
+}
+
+const WHOLE = ['logged', 'admitted', 'lost', 'pending', 'refused'] as const
+const OF_LOCAL = ['superseded', 'rejected'] as const
+
+/** `earlier`: further totals to add. */
+export function totalOf(books: Iterable<InstanceBooks>, earlier: readonly BooksStatus[] = []): BooksStatus {
+  const total = { ...NO_BOOKS }
+  for (const book of books) {
+    for (const name of WHOLE) total[name] += book[name]
+    for (const name of OF_LOCAL) total[name] += book.local[name]
+    total.merged += book.local.delivered
+    total.open += book.local.pending
+  }
+  for (const name of Object.keys(total) as (keyof BooksStatus)[]) {
+    for (const one of earlier) total[name] += one[name]
+  }
+  return total
 }

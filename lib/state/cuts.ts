@@ -8,8 +8,9 @@ import { globToRegExp } from '../record/index.ts'
 import { groupBy } from './group-by.ts'
 import { precedes } from './launches.ts'
 import { cutByScale } from './legacy-axes.ts'
+import { limitIn, limitsOf } from './pass-limits.ts'
 import type { Metrics } from './metrics.ts'
-import type { Cuts, Family, Launch, Member, Moments, Presence, Resolved, Rewind, Shape } from './model.ts'
+import type { Cuts, Family, Launch, Limits, Member, Moments, Presence, Resolved, Rewind, Shape } from './model.ts'
 import { familiesOf } from './metric-ranges.ts'
 import { StepSet } from './steps.ts'
 import type { Cut } from './types.ts'
@@ -22,11 +23,12 @@ export function matcherOf(globs: readonly string[]): (name: string) => boolean {
 }
 
 /** `members`: all of the run, by index. */
-export function resolvedOf(cut: Cut, members: readonly Member[]): Resolved {
+export function resolvedOf({ timed, records, ...cut }: Cut, members: readonly Member[]): Resolved {
   return {
     cut,
+    timed: timed.map(({ metrics, passes }) => ({ metrics, limits: limitsOf(passes, members) })),
     launches: cut.launches.map((index) => members[index]!),
-    records: new Map(cut.records.map(([index, seqs]) => [members[index]!, StepSet.of(seqs)])),
+    records: new Map(records.map(([index, seqs]) => [members[index]!, StepSet.of(seqs)])),
     saver: cut.saved === undefined ? null : members[cut.saved.member]!,
   }
 }
@@ -55,40 +57,47 @@ const newMoments = (): Moments => ({ rewinds: new Set(), launches: new Set(), pa
 export function momentsOf(
   rewinds: readonly Pick<Rewind, 'resolved'>[],
   metrics: Metrics,
-  members: readonly Member[],
 ): Map<Family, Moments> {
   const groups = rewinds.flatMap((rewind) =>
-    (rewind.resolved?.cut.timed ?? []).map((group) => ({ rewind, ...group })),
+    (rewind.resolved?.timed ?? []).map((group) => ({ rewind, ...group })),
   )
   const all = new Map<Family, Moments>()
-  for (const { rewind, metrics: ranges, passes } of groups) {
+  for (const { rewind, metrics: ranges, limits } of groups) {
     for (const family of familiesOf(metrics, ranges)) {
       const moments = all.get(family) ?? newMoments()
       all.set(family, moments)
       moments.rewinds.add(rewind)
       for (const { launch } of rewind.resolved!.launches) moments.launches.add(launch!)
-      for (const [index, pass, limit] of passes) {
-        const limits = moments.passes.get(members[index]!) ?? new Map<number, number>()
-        moments.passes.set(members[index]!, limits.set(pass, Math.min(limit, limits.get(pass) ?? Infinity)))
-      }
+      for (const one of limits) addLimits(moments, one.member.launch!, [one])
     }
   }
   return all
 }
+
+export function addLimits({ passes }: Moments, launch: Launch, limits: readonly Limits[]): void {
+  passes.set(launch, [...(passes.get(launch) ?? []), ...limits])
+}
+
+/** Equal for a launch whose passes have the same limits. */
+export const momentsKey = (moments: Moments | null, launch: Launch): string =>
+  moments?.launches.has(launch) === true
+    ? 'all'
+    : (moments?.passes.get(launch) ?? []).map(({ checksum }) => checksum).join()
 
 export const momentLimit = (moments: Moments | null, member: Member, pass: number): number =>
   moments === null
     ? Infinity
     : moments.launches.has(member.launch!)
       ? -1
-      : (moments.passes.get(member)?.get(pass) ?? Infinity)
+      : limitIn(moments.passes.get(member.launch!), member, pass)
 
 /** The lowest step whose row may differ between the two; Infinity if none does. */
 export function firstDifference({ shapes }: Family, before: Moments | null, after: Moments | null): number {
   let lowest = Infinity
   for (const { launches } of before === after ? [] : shapes) {
-    for (const { stretches } of launches.values()) {
-      for (const { member, pass, steps } of stretches) {
+    for (const [launch, presence] of launches) {
+      if (presence.archive !== null && momentsKey(before, launch) === momentsKey(after, launch)) continue
+      for (const { member, pass, steps } of presence.stretches) {
         const [old, now] = [momentLimit(before, member, pass), momentLimit(after, member, pass)]
         if (old !== now) lowest = Math.min(lowest, steps.ceiling(Math.min(old, now) + 1))
       }

@@ -2,8 +2,8 @@
  * Serializes a graph of objects, with its cycles, shared references and insertion orders. Pure.
  *
  * The encoder throws on any value that it could not give back as it was, so no field is dropped silently.
- * Layout: the length of a JSON document (u32), the document, then the contents of the typed arrays. JSON is
- * used because a process that has just started parses it much faster than it runs a decoder in JavaScript.
+ * Layout: the length of a JSON header (u32), the header, then the doubles, the nodes as 32-bit cells, and the
+ * contents of the typed arrays, each padded to 8 bytes. Decoding allocates nothing but the graph itself.
  * Neither direction recurses: a linked list may be arbitrarily long.
  */
 
@@ -15,19 +15,21 @@ export interface Schema {
   anchors: readonly object[]
 }
 
-/** A JSON primitive, or the index of a constant or object. */
-type Cell = string | number | boolean | null | [number]
-/** A kind, then the contents. A kind of 0 or more is the index of a layout. */
-type Node = [kind: number, ...cells: Cell[]]
 type Layout = [prototype: number, keys: string[]]
-type Document = [root: Cell, layouts: Layout[], nodes: Node[]]
+type Header = [root: number, layouts: Layout[], strings: string[], doubles: number, cells: number]
 
-/** The primitives that JSON lacks. */
-const CONSTANTS = [undefined, NaN, Infinity, -Infinity, -0]
+/** The low bits of a cell say what the others are: an index into one of three lists, or an integer. */
+const [OBJECT, STRING, DOUBLE, INTEGER, TAG_BITS, TAG_MASK] = [0, 1, 2, 3, 2, 3] as const
+/** They precede the objects in the list of objects. */
+const CONSTANTS = [null, undefined, false, true]
+/** A node is a kind, a length and that many cells. A kind of 0 or more is the index of a layout. */
 const [ARRAY, MAP, SET, REGEXP, FIRST_VIEW] = [-1, -2, -3, -4, -5] as const
+const NODE_HEAD = 2
 const VIEWS = [Float64Array, Int32Array, Uint8Array, Buffer] as const
 const PLAIN = [Object.prototype, null]
-const LENGTH_BYTES = 4
+const [LENGTH_BYTES, ALIGNMENT] = [4, 8]
+
+const aligned = (bytes: number): number => Math.ceil(bytes / ALIGNMENT) * ALIGNMENT
 
 /**
  * @param root The value to store.
@@ -49,8 +51,14 @@ class Encoder {
   /** Also the queue: iterating a Map visits the entries that are added meanwhile. */
   private readonly ids = new Map<object, number>()
   private readonly layoutIds = new Map<string, number>()
+  /** The last layout with each first key, which spares building the name of most. */
+  private readonly likelyLayouts = new Map<string | undefined, number>()
   private readonly layouts: Layout[] = []
-  private readonly views: Uint8Array[] = []
+  private readonly strings = new Map<string, number>()
+  private readonly doubles: number[] = []
+  private readonly views: ArrayBufferView[] = []
+  private cells = new Int32Array(1024)
+  private used = 0
 
   constructor({ prototypes, anchors }: Schema, substitutes: ReadonlyMap<object, object>) {
     this.prototypes = [...PLAIN, ...prototypes]
@@ -59,64 +67,95 @@ class Encoder {
   }
 
   encode(root: unknown): Uint8Array {
-    const document: Document = [this.cell(root, 'the root'), this.layouts, []]
-    for (const object of this.ids.keys()) document[2].push(this.node(object))
-    const text = Buffer.from(JSON.stringify(document))
-    const length = Buffer.alloc(LENGTH_BYTES)
-    length.writeUInt32LE(text.length)
-    return Buffer.concat([length, text, ...this.views])
-  }
-
-  private cell(value: unknown, where: string): Cell {
-    if (value === null || typeof value === 'string' || typeof value === 'boolean') return value
-    if (typeof value === 'number' && Number.isFinite(value) && !Object.is(value, -0)) return value
-    if (typeof value === 'object') {
-      if (!this.ids.has(value)) this.ids.set(value, CONSTANTS.length + this.ids.size)
-      return [this.ids.get(value)!]
+    const first = this.cell(root, 'the root')
+    for (const object of this.ids.keys()) this.node(object)
+    const header: Header = [first, this.layouts, [...this.strings.keys()], this.doubles.length, this.used]
+    const text = Buffer.from(JSON.stringify(header))
+    const parts = [Float64Array.from(this.doubles), this.cells.subarray(0, this.used), ...this.views]
+    let at = LENGTH_BYTES + text.length
+    const bytes = Buffer.alloc(parts.reduce((sum, { byteLength }) => sum + aligned(byteLength), at))
+    bytes.writeUInt32LE(text.length)
+    bytes.set(text, LENGTH_BYTES)
+    for (const { buffer, byteOffset, byteLength } of parts) {
+      bytes.set(new Uint8Array(buffer, byteOffset, byteLength), at)
+      at += aligned(byteLength)
     }
-    const constant = CONSTANTS.findIndex((each) => Object.is(each, value))
-    if (constant < 0) throw new TypeError(`cannot store a ${typeof value} in ${where}`)
-    return [constant]
+    return bytes
   }
 
-  private node(object: object): Node {
+  private cell(value: unknown, where: string): number {
+    if (typeof value === 'number') {
+      const isSmall = Object.is((value << TAG_BITS) >> TAG_BITS, value)
+      return isSmall ? (value << TAG_BITS) | INTEGER : ((this.doubles.push(value) - 1) << TAG_BITS) | DOUBLE
+    }
+    if (typeof value === 'string') return (idIn(this.strings, value) << TAG_BITS) | STRING
+    const isObject = typeof value === 'object' && value !== null
+    const id = isObject ? CONSTANTS.length + idIn(this.ids, value) : CONSTANTS.indexOf(value as null)
+    if (id < 0) throw new TypeError(`cannot store a ${typeof value} in ${where}`)
+    return (id << TAG_BITS) | OBJECT
+  }
+
+  private begin(kind: number, length: number): void {
+    if (this.used + NODE_HEAD + length > this.cells.length) {
+      const larger = new Int32Array(2 * (this.used + NODE_HEAD + length))
+      larger.set(this.cells)
+      this.cells = larger
+    }
+    this.cells[this.used++] = kind
+    this.cells[this.used++] = length
+  }
+
+  private node(object: object): void {
     const prototype = Object.getPrototypeOf(object) as object | null
     if (this.prototypes.includes(prototype)) return this.record(object, this.prototypes.indexOf(prototype))
-    if (prototype === Array.prototype) {
-      const array = object as unknown[]
-      if (Object.keys(array).length !== array.length) throw new TypeError('cannot store a sparse array')
-      return this.list(ARRAY, array)
-    }
+    if (prototype === Array.prototype) return this.list(ARRAY, object as unknown[])
     const view = VIEWS.findIndex((each) => each.prototype === prototype)
     if (view >= 0) {
-      const { buffer, byteOffset, byteLength } = object as ArrayBufferView
-      this.views.push(new Uint8Array(buffer, byteOffset, byteLength))
-      return [FIRST_VIEW - view, byteLength]
+      this.views.push(object as ArrayBufferView)
+      return this.list(FIRST_VIEW - view, [(object as Uint8Array).length])
     }
     if (Object.keys(object).length === 0) {
-      if (prototype === Map.prototype) return this.list(MAP, [...(object as Map<unknown, unknown>)].flat())
-      if (prototype === Set.prototype) return this.list(SET, object as Set<unknown>)
-      if (object instanceof RegExp && object.lastIndex === 0) return [REGEXP, object.source, object.flags]
+      if (prototype === Set.prototype) return this.list(SET, [...(object as Set<unknown>)])
+      if (prototype === Map.prototype) {
+        const map = object as Map<unknown, unknown>
+        return this.list(MAP, [...map.keys()].concat([...map.values()]))
+      }
+      const isPattern = object instanceof RegExp && object.lastIndex === 0
+      if (isPattern) return this.list(REGEXP, [object.source, object.flags])
     }
     throw new TypeError(`cannot store an instance of ${object.constructor.name}`)
   }
 
-  private list(kind: number, values: Iterable<unknown>): Node {
-    const node: Node = [kind]
-    for (const value of values) node.push(this.cell(value, 'a collection'))
-    return node
+  private list(kind: number, values: readonly unknown[]): void {
+    this.begin(kind, values.length)
+    for (let i = 0; i < values.length; i++) {
+      if (values[i] === undefined && !(i in values)) throw new TypeError('cannot store a sparse array')
+      this.cells[this.used++] = this.cell(values[i], 'a collection')
+    }
   }
 
-  private record(object: object, prototype: number): Node {
+  private record(object: object, prototype: number): void {
     const fields = (this.substitutes.get(object) ?? object) as Record<string, unknown>
     const keys = Object.keys(fields)
     if (Reflect.ownKeys(fields).length !== keys.length) throw new TypeError('cannot store a hidden property')
-    const name = JSON.stringify([prototype, keys])
-    if (!this.layoutIds.has(name)) this.layoutIds.set(name, this.layouts.push([prototype, keys]) - 1)
-    const node: Node = [this.layoutIds.get(name)!]
-    for (const key of keys) node.push(this.cell(fields[key], key))
-    return node
+    this.begin(this.layoutOf(prototype, keys), keys.length)
+    for (let i = 0; i < keys.length; i++) this.cells[this.used++] = this.cell(fields[keys[i]!], keys[i]!)
   }
+
+  private layoutOf(prototype: number, keys: string[]): number {
+    const likely = this.likelyLayouts.get(keys[0]) ?? -1
+    const known = this.layouts[likely]
+    const isSame = known?.[0] === prototype && known[1].length === keys.length
+    if (isSame && known[1].every((key, i) => key === keys[i])) return likely
+    const id = idIn(this.layoutIds, JSON.stringify([prototype, keys]))
+    this.layouts[id] = [prototype, keys]
+    this.likelyLayouts.set(keys[0], id)
+    return id
+  }
+}
+
+function idIn<Key>(ids: Map<Key, number>, key: Key): number {
+  return ids.get(key) ?? ids.set(key, ids.size).size - 1
 }
 
 /**
@@ -128,26 +167,57 @@ class Encoder {
  */
 export function decodeGraph(bytes: Uint8Array, { prototypes, anchors }: Schema): unknown {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
-  let offset = LENGTH_BYTES + buffer.readUInt32LE(0)
-  const [root, layouts, nodes] = JSON.parse(buffer.toString('utf8', LENGTH_BYTES, offset)) as Document
+  const end = LENGTH_BYTES + buffer.readUInt32LE(0)
+  const [root, layouts, strings, ...counts] = JSON.parse(buffer.toString('utf8', LENGTH_BYTES, end)) as Header
+  const arrays = new TypedArrays(bytes.subarray(end))
+  const [doubles, cells] = [arrays.next(Float64Array, counts[0]), arrays.next(Int32Array, counts[1])]
   const factories = layouts.map((layout) => factoryOf(layout, [...PLAIN, ...prototypes]))
-  const nextBytes = (length: number): ArrayBuffer => {
-    if (!(length >= 0 && offset + length <= bytes.length)) throw new Error('a typed array is truncated')
-    return new Uint8Array(bytes.subarray(offset, (offset += length))).buffer
+  const objects: unknown[] = [...CONSTANTS]
+  const lists = [objects, strings, doubles]
+  const valueOf = (cell: number): unknown => {
+    const tag = cell & TAG_MASK
+    const index = cell >> TAG_BITS
+    if (tag === INTEGER) return index
+    if (index < 0 || index >= lists[tag]!.length) throw new Error('a reference is out of range')
+    return tag === OBJECT ? objects[index] : tag === STRING ? strings[index] : doubles[index]
   }
-  const objects: unknown[] = [...CONSTANTS, ...anchors]
-  for (let i = anchors.length; i < nodes.length; i++) {
-    const node = nodes[i]!
-    objects.push(node[0] >= 0 ? factories[node[0]]!() : builtIn(node, nextBytes))
+  for (let at = 0; at < cells.length; at += NODE_HEAD + cells[at + 1]!) {
+    const kind = cells[at]!
+    const length = cells[at + 1]!
+    if (!(length >= 0 && at + NODE_HEAD + length <= cells.length)) throw new Error('a node is truncated')
+    const anchor = anchors[objects.length - CONSTANTS.length]
+    objects.push(anchor ?? (kind >= 0 ? factories[kind]!() : builtIn(cells, at, valueOf, arrays)))
   }
-  if (offset !== bytes.length) throw new Error('the length does not match the contents')
-  const valueOf = (cell: Cell | undefined): unknown => {
-    if (typeof cell !== 'object' || cell === null) return cell
-    if (!(cell[0] >= 0 && cell[0] < objects.length)) throw new Error('a reference is out of range')
-    return objects[cell[0]]
+  if (!arrays.isAtEnd) throw new Error('the length does not match the contents')
+  for (let at = 0, id = CONSTANTS.length; at < cells.length; at += NODE_HEAD + cells[at + 1]!) {
+    fill(objects[id++], cells, at, layouts, valueOf)
   }
-  for (let i = 0; i < nodes.length; i++) fill(objects[CONSTANTS.length + i], nodes[i]!, layouts, valueOf)
   return valueOf(root)
+}
+
+type ViewClass<View> = (new (buffer: ArrayBuffer, offset: number, length: number) => View) & {
+  BYTES_PER_ELEMENT: number
+}
+
+class TypedArrays {
+  /** A copy, which is aligned. */
+  private readonly buffer: ArrayBuffer
+  private offset = 0
+
+  constructor(bytes: Uint8Array) {
+    this.buffer = new Uint8Array(bytes).buffer
+  }
+
+  get isAtEnd(): boolean {
+    return this.offset === this.buffer.byteLength
+  }
+
+  /** @throws RangeError if it is truncated. */
+  next<View>(View: ViewClass<View>, length: number): View {
+    const view = new View(this.buffer, this.offset, length)
+    this.offset += aligned(length * View.BYTES_PER_ELEMENT)
+    return view
+  }
 }
 
 function factoryOf([index, keys]: Layout, prototypes: readonly (object | null)[]): () => object {
@@ -160,34 +230,36 @@ function factoryOf([index, keys]: Layout, prototypes: readonly (object | null)[]
   return () => ({ ...template })
 }
 
-function builtIn([kind, first, second]: Node, nextBytes: (length: number) => ArrayBuffer): object {
+type ValueOf = (cell: number) => unknown
+
+function builtIn(cells: Int32Array, at: number, valueOf: ValueOf, arrays: TypedArrays): object {
+  const kind = cells[at]!
   if (kind === ARRAY) return []
   if (kind === MAP) return new Map()
   if (kind === SET) return new Set()
-  if (kind === REGEXP) return new RegExp(first as string, second as string)
+  const first = valueOf(cells[at + NODE_HEAD]!)
+  if (kind === REGEXP) return new RegExp(first as string, valueOf(cells[at + NODE_HEAD + 1]!) as string)
   const View = VIEWS[FIRST_VIEW - kind]
   if (View === undefined) throw new Error('a kind of object is unknown')
-  const contents = nextBytes(first as number)
-  return View === Buffer ? Buffer.from(contents) : new (View as Uint8ArrayConstructor)(contents)
+  if (View === Buffer) return Buffer.from(arrays.next(Uint8Array, first as number))
+  return arrays.next(View as Uint8ArrayConstructor, first as number).slice()
 }
 
-function fill(
-  object: unknown,
-  node: Node,
-  layouts: readonly Layout[],
-  valueOf: (cell: Cell | undefined) => unknown,
-): void {
-  const kind = node[0]
+function fill(object: unknown, cells: Int32Array, at: number, layouts: Layout[], valueOf: ValueOf): void {
+  const kind = cells[at]!
+  const length = cells[at + 1]!
+  const from = at + NODE_HEAD
   if (kind >= 0) {
-    const [keys, fields] = [layouts[kind]![1], object as Record<string, unknown>]
-    if (keys.length !== node.length - 1) throw new Error('an object has the wrong number of fields')
-    for (let i = 0; i < keys.length; i++) fields[keys[i]!] = valueOf(node[i + 1])
+    const keys = layouts[kind]![1]
+    if (keys.length !== length) throw new Error('an object has the wrong number of fields')
+    for (let i = 0; i < length; i++) (object as Record<string, unknown>)[keys[i]!] = valueOf(cells[from + i]!)
   } else if (kind === ARRAY) {
-    for (let i = 1; i < node.length; i++) (object as unknown[]).push(valueOf(node[i]))
+    for (let i = 0; i < length; i++) (object as unknown[]).push(valueOf(cells[from + i]!))
   } else if (kind === SET) {
-    for (let i = 1; i < node.length; i++) (object as Set<unknown>).add(valueOf(node[i]))
+    for (let i = 0; i < length; i++) (object as Set<unknown>).add(valueOf(cells[from + i]!))
   } else if (kind === MAP) {
     const map = object as Map<unknown, unknown>
-    for (let i = 1; i < node.length; i += 2) map.set(valueOf(node[i]), valueOf(node[i + 1]))
+    const size = length >> 1
+    for (let i = from; i < from + size; i++) map.set(valueOf(cells[i]!), valueOf(cells[i + size]!))
   }
 }

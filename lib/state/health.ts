@@ -101,9 +101,9 @@ export class Health {
     return this.odd.size > 0
   }
 
-  loggedNonfinite(members: readonly Member[]): LoggedNonfinite[] {
+  loggedNonfinite(): LoggedNonfinite[] {
     const earliest = [...this.odd].sort(([, a], [, b]) => a.step - b.step).slice(0, NONFINITE_METRICS_MAX)
-    return earliest.map(([metric, odd]) => compareWithPeers(metric, odd, members))
+    return earliest.map(([metric, odd]) => compareWithPeers(metric, odd))
   }
 
   private scan(member: Member, metrics: readonly Metric[], { count, values, steps, seqs }: Group): void {
@@ -147,7 +147,8 @@ function isOrigin(metric: Metric, { member, step, ranks }: Odd, { findings }: He
     && (finding.step ?? step) <= step && !finding.ranks.includes(rank!)
   if (ranks.size > 1 || findings.some(clears)) return false
   return metric.family.shapes.some((shape) => shape.column.has(metric) && shape.ranks.some((other) =>
-    other !== member.rank && other.lives.some(({ tracks }) => (tracks.get(shape)?.progress ?? -1) >= step)))
+    other !== member.rank
+    && other.lives.findLastIndex(({ tracks }) => (tracks.get(shape)?.progress ?? -1) >= step) >= 0))
 }
 
 /** By step, then rank, then life: whatever the order of arrival. */

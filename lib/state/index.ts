@@ -13,6 +13,7 @@ import { Kind, type Origin } from '../record/index.ts'
 import type { LoggedNonfinite } from '../record/nonfinite.ts'
 import type { HealthStatus, MetricStatus, NodeStatus, ParamStatus } from '../record/run-status.ts'
 import { Alerts } from './alerts.ts'
+import { Archives } from './archive.ts'
 import { Artifacts } from './artifacts.ts'
 import { keepBest, withBest } from './best.ts'
 import { booksOf } from './books.ts'
@@ -25,10 +26,11 @@ import { Merge, pointsFrom, shapedGroups } from './merge.ts'
 import { familiesOf } from './metric-ranges.ts'
 import { Metrics } from './metrics.ts'
 import { isOver, type Family, type Member } from './model.ts'
-import { noteLast } from './last-record.ts'
+import { noteLast, noteStored } from './last-record.ts'
 import { keepNewest } from './newest.ts'
 import { Params } from './params.ts'
 import { jsonOf, sumOf } from './payload.ts'
+import { Present } from './present.ts'
 import { PoolRanks, roleOf } from './roles.ts'
 import { Repeats } from './repeats.ts'
 import { markRestored } from './restored.ts'
@@ -44,37 +46,6 @@ import type {
   SealBody, StateOptions,
 } from './types.ts'
 import { memberView, metricView } from './views.ts'
-
-/**
- * Which members are of the present life of a run that was taken up again, and whether it has begun. Pure.
- *
- * In: `term`, `session` and `joined` notes in ledger order. Out: the place of its first member, and who is
- * still to come. A life that no supervisor began (an aggregator that came too late, `sync`) is none of its
- * own.
- */
-export class Present {
-  /** Place of its first member. */
-  first = 0
-  /** A supervisor opened it and has not joined yet: also when our predecessor was killed meanwhile. */
-  awaitsSupervisor = false
-  /** Null: the run has ended, and nobody has come since. */
-  private firstSince: number | null = 0
-
-  opened({ supervised }: { supervised?: boolean }): void {
-    this.awaitsSupervisor ||= supervised === true
-  }
-
-  ended(): void {
-    this.firstSince = null
-  }
-
-  joined(role: string, place: number): void {
-    if (role !== 'agent') this.firstSince ??= place
-    if (role !== 'supervisor') return
-    this.first = this.firstSince ?? place
-    this.awaitsSupervisor = false
-  }
-}
 
 export class State {
   /** Position of the last entry applied. */
@@ -92,7 +63,6 @@ export class State {
   readonly heads = new Set<string>()
   /** The `session` notes, merged field by field. */
   session: Readonly<Record<string, unknown>> = {}
-  readonly events: EventView[] = []
   readonly eventLog = new EventLog()
   readonly findings = new Findings()
   readonly alerts = new Alerts()
@@ -108,6 +78,7 @@ export class State {
   fork: Notes['fork'] | null = null
   readonly runMetadata = new RunMetadata((instance) => this.roster.get(instance))
   readonly roster = new Members()
+  readonly archives = new Archives(this.roster)
   readonly artifacts = new Artifacts(this.roster)
   readonly savedSteps = new SavedSteps()
   private readonly options: StateOptions
@@ -273,6 +244,12 @@ export class State {
     return this.roster.worldSize()
   }
 
+  /** What the recent supervisors have reported. */
+  get events(): EventView[] {
+    return this.archives.events
+  }
+
+  /** Without archived and inherited processes. */
   members(): MemberView[] {
     return this.roster.own().map(memberView)
   }
@@ -293,10 +270,10 @@ export class State {
       .filter((view) => view !== null)
   }
 
-  books(): InstanceBooks[] {
+  books(members: readonly Member[] = this.roster.list): InstanceBooks[] {
     const open = this.merge.openPoints(this.catalogue.shapes)
     const asides = this.aside.length > 0
-    return this.roster.list.filter(({ rank }) => rank !== null)
+    return members.filter(({ rank }) => rank !== null)
       .map((member) => booksOf(member, open.get(member.index) ?? 0, asides))
   }
 
@@ -319,7 +296,7 @@ export class State {
   }
 
   loggedNonfinite(): LoggedNonfinite[] {
-    return this.wellbeing.loggedNonfinite(this.roster.list)
+    return this.wellbeing.loggedNonfinite()
   }
 
   openRowsBytes(): number {
@@ -390,12 +367,23 @@ export class State {
   private release(members: readonly Member[]): void {
     for (const member of members.filter(isAccepted)) {
       const { held, launch } = member
-      if (launch!.members[0] === member) this.timeline.renew(launch!.role, this.catalogue, this.rewound)
+      if (launch!.members[0] === member) this.launched(launch!.role)
       member.held = []
       if (held.length > 0) this.savedSteps.invalidate()
       for (const { data, from } of held) this.take(member, this.options.decode(data), from, this.at)
       if (member.ended !== null) this.timeline.ended(member, this.catalogue, this.rewound)
     }
+  }
+
+  private launched(role: string): void {
+    const { timeline, catalogue, archives } = this
+    timeline.renew(role, catalogue, this.rewound)
+    archives.collect({
+      pos: this.pos, launches: timeline.launches, open: () => this.merge.openPoints(catalogue.shapes),
+      hasAside: this.aside.length > 0, sizes: this.options.archiveSizes,
+    })
+    // A rewind that is being resolved holds stretches.
+    if (timeline.unresolved.size === 0) archives.pack()
   }
 
   private cut(body: Notes['cut']): void {
@@ -442,6 +430,7 @@ export class State {
     member.admitted += points
     this.payloads(member, batch, from)
     noteLast(member, batch)
+    noteStored(this.roster, member, entry.pos, batch)
     if (member.rank !== null) this.savedSteps.logged(member, entry.pos, batch)
     if (member.origin.role === 'agent') this.systems.take(member, batch)
     else if (member.state === 'rank-conflict' || member.rank === null) member.rejected += points

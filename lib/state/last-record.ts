@@ -1,5 +1,6 @@
-/** The step and the times of a process's latest records. Pure. */
+/** What a process has stored: the step and the times of its latest records, and their number. Pure. */
 import { KIND_VALUES_ELSEWHERE } from '../record/index.ts'
+import type { Members } from './members.ts'
 import type { Member } from './model.ts'
 import type { Batch } from './types.ts'
 
@@ -16,6 +17,20 @@ export function noteLast(member: Member, batch: Batch): void {
     member.lastTime = Math.max(member.lastTime ?? -Infinity, time)
     // All parts of a split run must arrive at the same launches.
     if (kind === KIND_VALUES_ELSEWHERE) noteLogged(member, time, time)
+  }
+}
+
+/** Tells readers how much memory a query needs, and which records of a resent batch to skip. */
+export function noteStored({ resent }: Members, member: Member, pos: number, batch: Batch): void {
+  if (member.seat === null) return
+  const { stored, layouts, records } = member
+  if (batch.firstSeq <= stored) resent.set(pos, stored + 1)
+  member.stored = Math.max(stored, batch.lastSeq)
+  for (const { layout, count } of batch.groups) {
+    const shape = layouts.get(layout)?.shape
+    if (shape === undefined) continue
+    records.set(shape, (records.get(shape) ?? 0) + count)
+    shape.records += count
   }
 }
 

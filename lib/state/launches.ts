@@ -11,7 +11,7 @@
  * then, the batches of the process are held.
  */
 import { HEIR_AFTER_MS, LAUNCH_GAP_MS, RANK_OVERLAP_MS } from './limits.ts'
-import { areKin, blurOf, hasLeft, isAccepted, isChild, isInherited, lastBeat, lastSign } from './members.ts'
+import { areKin, blurOf, hasLeft, isAccepted, isChild, isInherited, isStartedBy, lastBeat, lastSign } from './members.ts'
 import { isOlder, type Launch, type Member, type Role } from './model.ts'
 import type { NoteDraft } from './types.ts'
 
@@ -164,6 +164,7 @@ export class Launches {
 
   private enter(member: Member, launch: Launch): Member[] {
     this.pending.delete(member)
+    for (const one of [member, launch.members[0]]) one?.archive?.dissolve()
     member.launch = launch
     launch.members.push(member)
     if (!isChild(member)) launch.ranks.add(member.rank!)
@@ -205,21 +206,20 @@ export class Launches {
    * the first group that it starts are one launch. Undefined: not such a process; null: not known yet.
    */
   private withStarter(member: Member): Launch | null | undefined {
-    const { instance, origin, rank } = member
-    const isStartedBy = (one: Member, parent: string): boolean =>
-      one.origin.parent === parent && !isChild(one)
+    const { origin, rank } = member
+    const isRankOf = (one: Member, parent: Member): boolean => !isChild(one) && isStartedBy(one, parent)
     if (origin.worldSize === 1) {
       // Its ranks may have been delivered before it.
       return this.of(rank!.role).find(
         ({ kind, worldSize, members }) =>
-          kind === 'ranks' && worldSize > 1 && isStartedBy(members[0]!, instance),
+          kind === 'ranks' && worldSize > 1 && isRankOf(members[0]!, member),
       )
     }
-    const starter = rank!.role.ranks.get(0)?.lives.find((life) => isStartedBy(member, life.instance))
+    const starter = rank!.role.ranks.get(0)?.lives.find((life) => isRankOf(member, life))
     if (starter?.origin.worldSize !== 1 || starter.state === 'rank-conflict') return undefined
     const { launch } = starter
     if (launch === null) return null
-    const isTaken = launch.members.some((one) => one.rank === rank && isStartedBy(one, starter.instance))
+    const isTaken = launch.members.some((one) => one.rank === rank && isRankOf(one, starter))
     const fits = launch.kind === 'ranks' && [1, origin.worldSize].includes(launch.worldSize)
     return fits && !isTaken ? launch : undefined
   }
@@ -234,7 +234,7 @@ export class Launches {
     const isReplaced =
       before !== undefined &&
       (all[before.order + 1]?.started ?? Infinity) <= started &&
-      before.members.every(({ ended }) => ended !== null)
+      before.members.every(({ hasEnded }) => hasEnded)
     return [isReplaced ? undefined : before, after].filter((launch) => launch !== undefined)
   }
 }
@@ -281,7 +281,9 @@ const isNear = ({ members }: Launch, member: Member): boolean =>
  */
 function loggedTogether(a: Member, b: Member): boolean {
   const [first, second] = isOlder(a, b) ? [a, b] : [b, a]
-  const activeAt = first.end?.['exit'] === 0 ? lastSign(first) : first.loggedAt + first.clock.offset
+  // It runs for each pair of ranks of two launches, and the accessors of `Member` are slower.
+  const { end, loggedAt } = first.details ?? first
+  const activeAt = end?.['exit'] === 0 ? lastSign(first) : loggedAt + first.clock.offset
   return activeAt > second.started + blurOf(first, second)
 }
 

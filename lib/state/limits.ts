@@ -70,3 +70,10 @@ export const ALERTS_LISTED_MAX = 100
 export const [ALERT_TITLE_CHARS_MAX, ALERT_TEXT_CHARS_MAX] = [256, 4096] as const
 /** Metrics whose first NaN is compared across ranks. Each costs a pass over all members in every check. */
 export const NONFINITE_METRICS_MAX = 32
+/**
+ * The newest `keptLaunches` of each role and the newest `keptProcesses` are never archived, so that most runs
+ * have no archive. One holds at least `least` processes.
+ */
+export const ARCHIVE_SIZES = { keptLaunches: 2, keptProcesses: 1024, least: 256 }
+/** Failures that stay listed of an archived launch. Causes come before their consequences. */
+export const ARCHIVED_FAILURES_MAX = 3

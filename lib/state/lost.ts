@@ -40,7 +40,7 @@ export function lostMembers(state: State, facts: LostFacts): NoteDraft<'ended'>[
  * container has the same ones. `waited`: an agent that still has them has had time to reconnect.
  */
 function replacedMembers(state: State, { since, host }: LostFacts, waited: boolean): Set<string> {
-  const { list } = state.roster
+  const { recent: list } = state.roster
   const isOld = ({ joinedAt }: Member): boolean => joinedAt < since
   const isHeard = (member: Member): boolean =>
     !isOld(member) || member.soft !== null || state.reannounced.has(member.instance)
@@ -71,7 +71,7 @@ export const silentMembers = (state: State, now: number): NoteDraft<'ended'>[] =
 function asEnded(state: State, now: number, isLost: (view: MemberView) => boolean): NoteDraft<'ended'>[] {
   const lost = state.members().filter((view) => view.ended === null && isLost(view))
   if (lost.length === 0) return []
-  const books = new Map(state.books().map((book) => [book.instance, book]))
+  const books = new Map(state.books(state.roster.recent).map((book) => [book.instance, book]))
   return lost.map(({ instance, acked }) => {
     const { logged = 0, refused = 0 } = books.get(instance) ?? {}
     const departure = { exit: null, signal: null, cause: 'node-lost' } as const

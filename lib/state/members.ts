@@ -18,12 +18,16 @@
 import { CLOCK_UNKNOWN_MS } from '../agent/limits.ts'
 import { HEIR_AFTER_MS, RANK_OVERLAP_MS } from './limits.ts'
 import { DEFAULT_ROLE, type Origin } from '../record/index.ts'
-import { isOlder, type Clock, type Member, type Rank, type Role } from './model.ts'
+import { isOlder, Member, type Clock, type Rank, type Role } from './model.ts'
 import { compareRanks, mainRoles, newRole, roleOf, worldSizeOf } from './roles.ts'
 import type { BeatFacts, NoteDraft, Notes } from './types.ts'
 
 export class Members {
   readonly list: Member[] = []
+  /** Those that are not archived (archive.ts), in the same order. */
+  recent: Member[] = []
+  /** By ledger position: the first new seq of each batch that repeats stored records. */
+  readonly resent = new Map<number, number>()
   /** Of workers, in order of joining. */
   readonly roles = new Map<string, Role>()
   /** Of all roles, by `Rank.index`. */
@@ -36,7 +40,7 @@ export class Members {
   /** The `--role` of the supervisor that created the run. */
   private namedRole: string | null = null
   /** Rendezvous ID of the job that created the run. */
-  private creator: string | null = null
+  creator: string | null = null
   /** Each time that the run has ended, and how many members it had by then. */
   readonly ends: { at: number; members: number }[] = []
   /** Per boot of a node: lives that share a clock must share its correction. */
@@ -49,14 +53,8 @@ export class Members {
 
   /** Of those whom a run waits for; who was last heard of before `silentBefore` does not count. */
   someoneLives(silentBefore = -Infinity): boolean {
-    return this.list.some(({ origin, ended, soft, joinedAt }) => origin.role !== 'agent' && ended === null
+    return this.recent.some(({ origin, ended, soft, joinedAt }) => origin.role !== 'agent' && ended === null
       && Math.max(soft?.at ?? 0, joinedAt) >= silentBefore)
-  }
-
-  /** What workers asked for in init(). */
-  opens(): Record<string, unknown>[] {
-    return this.list.filter(({ origin }) => origin.role === 'worker').map(({ open }) => open)
-      .filter((open) => open !== null)
   }
 
   /** The aggregator's host: what is known by the clock of another cannot be bettered by that of this one. */
@@ -71,9 +69,10 @@ export class Members {
     const rank = origin.role === 'worker' ? this.rank(body) : null
     if (origin.role === 'supervisor' && this.isOriginal(origin)) this.namedRole ??= origin.jobRole ?? null
     const seat = origin.role === 'agent' ? this.node(origin) : rank
-    const member = newMember(this.list.length, body, at, this.clock(body), rank, seat)
+    const member = new Member(this.list.length, body, at, this.clock(body), rank, seat)
     member.clock.members.push(member)
     this.list.push(member)
+    this.recent.push(member)
     this.byInstance.set(member.instance, member)
     if (rank === null) {
       if (seat !== null) insert(seat, member)
@@ -119,9 +118,9 @@ export class Members {
     return [...this.roles.values()].filter(({ generation }) => generation < Infinity)
   }
 
-  /** Without the processes that a fork has inherited, which have no part in its status. */
+  /** The recent processes, without those that a fork has inherited, which have no part in its status. */
   own(): Member[] {
-    return this.list.filter((member) => !isInherited(member))
+    return this.recent.filter((member) => !isInherited(member))
   }
 
   /** Whether the process belongs to a main role. A supervisor without `--role` does, unless one was named. */
@@ -140,8 +139,8 @@ export class Members {
    */
   verdicts(now: number, woke: number, final: boolean): NoteDraft[] {
     const notes: NoteDraft[] = []
-    for (const rank of this.ranks) {
-      if (rank.lives.length < 2) continue
+    const disputed = new Set(this.recent.filter(({ state }) => state === 'suspect').map(({ rank }) => rank!))
+    for (const rank of [...disputed].sort((a, b) => a.index - b.index)) {
       const accepted = rank.lives.filter((life) => isAccepted(life) && !isChild(life) && !isInherited(life))
       for (const suspect of rank.lives) {
         if (suspect.state !== 'suspect') continue
@@ -207,7 +206,7 @@ export class Members {
 }
 
 const newRank = (role: Role, rank: number, index: number, isPool: boolean): Rank =>
-  ({ role, rank, isPool, index, lives: [], current: null, slots: new Map() })
+  ({ role, rank, isPool, index, lives: [], inherited: 0, current: null, slots: new Map() })
 
 /** A fixed rank joined after a pool process of its role had been given its number. */
 function renumber(rank: Rank): void {
@@ -220,20 +219,20 @@ function renumber(rank: Rank): void {
 /** A fork counts its own attempts from 1. */
 export function attemptOf(member: Member): number {
   const lives = member.seat?.lives ?? [member]
-  const isMixed = lives.some(isInherited)
+  const isMixed = (member.seat?.inherited ?? 0) > 0
   return (isMixed ? lives.filter((life) => isInherited(life) === isInherited(member)) : lives)
-    .indexOf(member) + 1
+    .lastIndexOf(member) + 1
 }
 
-/** A fork has copied its values from the parent run. */
-export const isInherited = ({ origin }: Member): boolean => origin.inherited !== undefined
+export const isInherited = (member: Member): boolean => member.isInherited
+export const isChild = (member: Member): boolean => member.isChild
 
-/** It logs for the rank of its parent, and has none of its own. */
-export const isChild = ({ origin }: Member): boolean => origin.shared === true
+/** An archived process was not started by one that came after it. */
+export const isStartedBy = (member: Member, parent: Member): boolean =>
+  (member.archive === null || isOlder(parent, member)) && member.origin.parent === parent.instance
 
 /** One of them started the other. */
-export const areKin = (a: Member, b: Member): boolean =>
-  a.origin.parent === b.instance || b.origin.parent === a.instance
+export const areKin = (a: Member, b: Member): boolean => isStartedBy(a, b) || isStartedBy(b, a)
 
 /** Its points are in the rows. */
 export const isAccepted = (member: Member): boolean => member.state === 'live' || member.state === 'ended'
@@ -256,6 +255,7 @@ export function revive(member: Member): void {
 }
 
 function insert(rank: Rank, member: Member): void {
+  if (member.isInherited) rank.inherited++
   const place = rank.lives.findIndex((life) => isOlder(member, life))
   rank.lives.splice(place === -1 ? rank.lives.length : place, 0, member)
 }
@@ -264,7 +264,7 @@ function enter(rank: Rank, member: Member): void {
   const others = isChild(member) || isInherited(member) ? [] : rank.lives.filter((life) =>
     life.state !== 'rank-conflict' && !isChild(life) && !isInherited(life) && !areKin(life, member))
   insert(rank, member)
-  const open = others.filter((life) => life.ended === null || life.state === 'suspect')
+  const open = others.filter((life) => !life.hasEnded || life.state === 'suspect')
   if (open.length === 0) {
     // By the ledger alone: what beats tell is not there when this is read again.
     if (others.some((life) => recordsOverlap(member, life))) member.state = 'suspect'
@@ -281,15 +281,11 @@ const inOrder = (a: Member, b: Member): [Member, Member] => (isOlder(a, b) ? [a,
 
 /** Gives the lives of this boot another offset, unless the lives of a rank would change places. */
 function keepsOrder(clock: Clock, offset: number): boolean {
-  const set = (to: number): void => {
-    clock.offset = to
-    for (const member of clock.members) member.started = member.origin.startedAt + to
-  }
   const before = clock.offset
-  set(offset)
-  const kept = clock.members.every(({ seat }) =>
+  clock.offset = offset
+  const kept = [...new Set(clock.members.map(({ seat }) => seat))].every((seat) =>
     seat === null || seat.lives.every((life, i) => i === 0 || isOlder(seat.lives[i - 1]!, life)))
-  if (!kept) set(before)
+  if (!kept) clock.offset = before
   return kept
 }
 
@@ -321,7 +317,7 @@ function overlap(a: Member, b: Member): boolean {
 }
 
 /** Time of the last thing it did, in the aggregator's clock. */
-export function lastSign({ started, origin: { startedAt }, lastTime }: Member): number {
+export function lastSign({ started, startedAt, lastTime }: Member): number {
   return Math.max(lastTime ?? startedAt, startedAt) + (started - startedAt)
 }
 
@@ -336,21 +332,6 @@ function gaveWay(suspect: Member, other: Member, since: number, now: number): bo
 
 /** Ended, seen dead, or not heard of for long: a silent node must not hold up its successor. */
 export function hasLeft(member: Member, since: number, now: number): boolean {
-  if (member.ended !== null || member.soft?.alive === false) return true
+  if (member.hasEnded || member.soft?.alive === false) return true
   return now - Math.max(member.soft?.at ?? -Infinity, since) >= HEIR_AFTER_MS
-}
-
-function newMember(
-  index: number, body: Notes['joined'], at: number, clock: Clock, rank: Rank | null, seat: Rank | null,
-): Member {
-  const { origin, first, ledgerBefore } = body
-  return {
-    index, instance: origin.instance, origin, rank, seat, clock, started: origin.startedAt + clock.offset,
-    joinedAt: at, first, ledgerBefore, acked: first - 1, state: 'live', holder: null, ended: null, open: null,
-    end: null, layouts: new Map(), tracks: new Map(), held: [], lastStep: null, lastTime: null,
-    textLines: 0, badWeights: 0, pace: null, admitted: 0, duplicates: 0, lostInBand: 0, lostSkipped: 0,
-    skips: 0, refused: 0, delivered: 0, superseded: 0, rejected: 0, holes: [], soft: null,
-    launch: null, turns: [], stretches: new Map(), highest: -1, highestOwn: -1, pos: 0,
-    firstLoggedAt: Infinity, loggedAt: -Infinity,
-  }
 }

@@ -66,7 +66,7 @@ export class Metrics {
     const shape: Shape = {
       metrics, column: new Map(metrics.map((metric, column) => [metric, column])), families: [],
       sealedTop: -1, ranks: [], tracks: [], ordered: null, blocks: new BlockTable(), launches: new Map(),
-      isAutomatic: isAutomatic({ metrics }),
+      isAutomatic: isAutomatic({ metrics }), records: 0,
     }
     const touched = new Map<Family, Metric[]>()
     for (const metric of shape.column.keys()) {

@@ -14,7 +14,7 @@ import type { BlockTable, Linked } from './block-table.ts'
 import type { Pace } from './pace.ts'
 import type { Sample, View } from './reduce.ts'
 import type { StepSet } from './steps.ts'
-import type { Cut, EndedBody, MemberState } from './types.ts'
+import type { Cut, EndedBody, MemberState, Notes } from './types.ts'
 
 export interface Metric {
   /** Order of first appearance in the ledger; seal notes name metrics by it. */
@@ -78,6 +78,8 @@ export interface Shape {
   ordered: Int32Array | null
   blocks: BlockTable<Block>
   launches: Map<Launch, Presence>
+  /** The sum of `Member.records`. */
+  records: number
 }
 
 /** One instance logging one shape. */
@@ -149,6 +151,8 @@ export interface Rank {
   index: number
   /** In order of start; the place, from 1, is the attempt. */
   lives: Member[]
+  /** How many of them a fork has inherited. */
+  inherited: number
   /** The newest life that is accepted and not ended; null: nobody is waited for. */
   current: Member | null
   slots: Map<Shape, number>
@@ -167,33 +171,26 @@ export interface Held {
   points: number
 }
 
-export interface Member {
-  index: number
-  instance: string
+/** What an archive packs of a process. `Member` has an accessor for each field. */
+export interface Details {
   /** Of a pool process, `rank` is the assigned one. */
   origin: Origin
-  /** null for a supervisor and for an agent's own instance. */
-  rank: Rank | null
-  /** What its points are listed under: the rank of a worker, the node of an agent; null for a supervisor. */
-  seat: Rank | null
-  clock: Clock
-  /** Start in the aggregator's clock; orders the lives of a rank. */
-  started: number
   joinedAt: number
   /** The ledger position of its `joined` note. */
   pos: number
   first: number
   ledgerBefore: string | null
   acked: number
-  state: MemberState
+  /** The last seq of its readable batches. */
+  stored: number
+  /** How many records of each shape its batches contain, including resent ones. */
+  records: Map<Shape, number>
   holder: string | null
   ended: EndedBody | null
   open: Record<string, unknown> | null
   end: Record<string, unknown> | null
   layouts: Map<number, Layout>
   tracks: Map<Shape, Track>
-  /** Null: it is no worker, or its launch is not known yet. */
-  launch: Launch | null
   /** Where it went back to an earlier step (passes.ts), and what it has logged since. */
   turns: Turn[]
   stretches: Map<Shape, Stretch>
@@ -206,7 +203,6 @@ export interface Member {
   /** Batches that are durable and acknowledged, and merge when its verdict and its launch are known. */
   held: Held[]
   lastStep: number | null
-  lastTime: number | null
   textLines: number
   badWeights: number
   /** Null before its first values. */
@@ -222,8 +218,93 @@ export interface Member {
   superseded: number
   rejected: number
   holes: [number, number][]
+}
+
+const newDetails = ({ origin, first, ledgerBefore }: Notes['joined'], joinedAt: number): Details => ({
+  origin, joinedAt, pos: 0, first, ledgerBefore, acked: first - 1, stored: 0, records: new Map(),
+  holder: null, ended: null, open: null, end: null, layouts: new Map(), tracks: new Map(), turns: [],
+  stretches: new Map(), highest: -1, highestOwn: -1, firstLoggedAt: Infinity, loggedAt: -Infinity, held: [],
+  lastStep: null, textLines: 0, badWeights: 0, pace: null, admitted: 0, duplicates: 0, lostInBand: 0,
+  lostSkipped: 0, skips: 0, refused: 0, delivered: 0, superseded: 0, rejected: 0, holes: [],
+})
+
+/** Holds the details of processes that ended long ago, compressed (archive.ts). */
+export interface Packed {
+  /** The ledger position at which it was made. None of its processes has changed since. */
+  pos: number
+  /** Gives its processes and presences their details, until the next packing. */
+  unpack(): void
+  /** Makes them ordinary again, before one of them changes. */
+  dissolve(): void
+}
+
+export interface Member extends Details {}
+
+/**
+ * One process. Its own fields are all that an archived one keeps in memory. Reading any other unpacks its
+ * archive, so work that is repeated while a run is live must keep to these, or to `Members.recent`.
+ */
+export class Member {
+  readonly index: number
+  readonly instance: string
+  /** null for a supervisor and for an agent's own instance. */
+  readonly rank: Rank | null
+  /** What its points are listed under: the rank of a worker, the node of an agent; null for a supervisor. */
+  readonly seat: Rank | null
+  readonly clock: Clock
+  /** By its own clock. */
+  readonly startedAt: number
+  /** It logs for the rank of its parent, and has none of its own. */
+  readonly isChild: boolean
+  /** A fork has copied its values from the parent run. */
+  readonly isInherited: boolean
+  /** Null: it is no worker, or its launch is not known yet. */
+  launch: Launch | null = null
+  state: MemberState = 'live'
+  lastTime: number | null = null
   /** From beats; never in the ledger. */
-  soft: Soft | null
+  soft: Soft | null = null
+  archive: Packed | null = null
+  /** Null while its archive is packed. */
+  details: Details | null
+
+  constructor(
+    index: number, body: Notes['joined'], at: number, clock: Clock, rank: Rank | null, seat: Rank | null,
+  ) {
+    const { instance, startedAt, shared, inherited } = body.origin
+    this.index = index
+    this.instance = instance
+    this.rank = rank
+    this.seat = seat
+    this.clock = clock
+    this.startedAt = startedAt
+    this.isChild = shared === true
+    this.isInherited = inherited !== undefined
+    this.details = newDetails(body, at)
+  }
+
+  /** Start in the aggregator's clock; orders the lives of a rank. */
+  get started(): number {
+    return this.startedAt + this.clock.offset
+  }
+
+  /** Its end is known, or estimated. */
+  get hasEnded(): boolean {
+    return this.archive !== null || this.ended !== null
+  }
+}
+
+for (const key of Object.keys(newDetails({} as Notes['joined'], 0)) as (keyof Details)[]) {
+  Object.defineProperty(Member.prototype, key, {
+    get(this: Member) {
+      if (this.details === null) this.archive!.unpack()
+      return this.details![key]
+    },
+    set(this: Member, value: never) {
+      this.archive?.dissolve()
+      this.details![key] = value
+    },
+  })
 }
 
 /** `at`: when it came; `sentAt`: when its agent said so, by the corrected clock of that. */
@@ -287,14 +368,21 @@ export interface Stretch {
 }
 
 /** What one launch logged in one shape. */
-export interface Presence {
-  ranks: Set<Rank>
-  stretches: Stretch[]
+export class Presence {
+  ranks = new Set<Rank>()
   /** The stretch that was last to get its `firstPositive`. */
-  latest: Stretch | null
+  latest: Stretch | null = null
   /** The highest step, and the scale (legacy-axes.ts) when it was logged. */
-  top: number
-  scale: number
+  top = -1
+  scale = 1
+  archive: Packed | null = null
+  /** Null while its archive is packed. */
+  details: Stretch[] | null = []
+
+  get stretches(): Stretch[] {
+    if (this.details === null) this.archive!.unpack()
+    return this.details!
+  }
 }
 
 /** The equal calls of `resume()` in one launch. `time` is that of the latest. */
@@ -311,12 +399,22 @@ export interface Rewind extends Omit<Call, 'seq'> {
 
 /** A `cut` note, with its numbers looked up. */
 export interface Resolved {
-  cut: Cut
+  cut: Omit<Cut, 'timed' | 'records'>
+  timed: { metrics: [number, number][]; limits: Limits[] }[]
   /** One process of each launch in `cut.launches`. */
   launches: Member[]
   records: Map<Member, StepSet>
   /** The process that took the state; null for a bare step and for a foreign state. */
   saver: Member | null
+}
+
+/** The highest step that survives a cut, for passes of the processes of one launch. */
+export interface Limits {
+  /** One of them. Its launch may yet be merged into another. */
+  member: Member
+  /** Member index, pass and step, in ascending order. */
+  triples: Float64Array
+  checksum: number
 }
 
 /** What rewinds have cut off one family at a moment in time. */
@@ -325,8 +423,7 @@ export interface Moments {
   rewinds: Set<Pick<Rewind, 'resolved'>>
   /** Nothing of them survives. */
   launches: Set<Launch>
-  /** The highest step that survives, by process and pass. */
-  passes: Map<Member, Map<number, number>>
+  passes: Map<Launch, Limits[]>
 }
 
 /** For one family, the highest step that survives. */

@@ -15,12 +15,11 @@ export interface FirstNonfinite {
 export function compareWithPeers(
   metric: Metric,
   { member, step, value, ranks }: FirstNonfinite,
-  members: readonly Member[],
 ): LoggedNonfinite {
   const shapes = metric.family.shapes.filter(({ column }) => column.has(metric))
   let [finiteRanks, awaitedRanks] = [0, 0]
-  for (const peer of members) {
-    if (peer.launch !== member.launch || ranks.has(peer.origin.rank)) continue
+  for (const peer of member.launch!.members) {
+    if (ranks.has(peer.origin.rank)) continue
     const tracks = shapes.flatMap((shape) => peer.tracks.get(shape) ?? [])
     if (tracks.length === 0) continue
     if (tracks.some(({ steps }) => steps.has(step))) finiteRanks++

@@ -38,20 +38,19 @@ export function mainTest({ roster, events }: State): MainTest {
     if (origin.role !== 'worker') continue
     jobs.set(origin.meeting, jobs.get(origin.meeting) === true || roster.isMain(origin, main))
   }
-  const first = roster.own().find(({ origin }) => origin.role !== 'agent')?.origin.meeting
   const withdrawn = new Set(
     events.flatMap(({ instance, event }) => (event['type'] === 'withdrawn' ? instance : [])),
   )
   return (origin) =>
     roster.isMain(origin, main) &&
     !withdrawn.has(origin.instance) &&
-    (origin.role === 'worker' || origin.meeting === first || jobs.get(origin.meeting) !== false)
+    (origin.role === 'worker' || origin.meeting === roster.creator || jobs.get(origin.meeting) !== false)
 }
 
 function roleFacts(state: State, isMain: MainTest): RoleFacts[] {
-  const { roles, list } = state.roster
+  const { roles, recent } = state.roster
   const main = state.roster.mainRoles().map(({ name }) => name)
-  const supervisors = list.map(({ origin }) => origin).filter(({ role }) => role === 'supervisor')
+  const supervisors = recent.map(({ origin }) => origin).filter(({ role }) => role === 'supervisor')
   // The main role may have failed before any of its ranks could log.
   if (main.length === 0) main.push(roleOf(supervisors.find(isMain) ?? {}))
   const visitors = supervisors.filter((one) => !isMain(one)).map(roleOf)

@@ -9,7 +9,7 @@ import { Kind } from '../record/index.ts'
 import { parseState } from '../record/run-state.ts'
 import { scaleOf } from './legacy-axes.ts'
 import { PASSES_MAX } from './limits.ts'
-import type { Launch, Member, Shape, Turn, Call, Stretch, Presence } from './model.ts'
+import { Presence, type Launch, type Member, type Shape, type Turn, type Call, type Stretch } from './model.ts'
 import { jsonOf } from './payload.ts'
 import { StepSet } from './steps.ts'
 import type { Batch } from './types.ts'
@@ -184,14 +184,14 @@ export function movePresence(shape: Shape, from: Launch, to: Launch): number {
   shape.launches.delete(from)
   const presence = presenceOf(shape, to)
   for (const rank of moved.ranks) presence.ranks.add(rank)
-  presence.stretches = presence.stretches.concat(moved.stretches)
+  presence.details = presence.stretches.concat(moved.stretches)
   if (moved.top > presence.top) Object.assign(presence, { top: moved.top, scale: moved.scale })
   return moved.stretches.reduce((lowest, { first }) => Math.min(lowest, first), Infinity)
 }
 
 function presenceOf({ launches }: Shape, launch: Launch): Presence {
   const known = launches.get(launch)
-  const presence = known ?? { ranks: new Set(), stretches: [], latest: null, top: -1, scale: 1 }
+  const presence = known ?? new Presence()
   launches.set(launch, presence)
   return presence
 }

@@ -15,8 +15,8 @@ export function markRestored(family: Family, from: number, rewind: Rewind, timel
     if (step > from) open.push(step)
   })
   for (const { launches } of open.length === 0 ? [] : family.shapes) {
-    for (const { top, stretches } of launches.values()) {
-      for (const { member, pass, steps } of top < from ? [] : stretches) {
+    for (const presence of launches.values()) {
+      for (const { member, pass, steps } of presence.top < from ? [] : presence.stretches) {
         const limit = timeline.reaches(rewind, member, pass) ? timeline.limitOf(family, member, pass) : -1
         for (const step of open)
           if (step <= limit && steps.has(step)) (family.restored ??= new StepSet()).add(step)

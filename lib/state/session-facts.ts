@@ -1,12 +1,15 @@
 /** What the state says to the session: may it drain, how did it end, what did init() ask for. Pure. */
+import { greatest, least } from '../base/extremes.ts'
 import { parseHost } from '../rank/index.ts'
-import type { Bodies, Origin, SupervisorEvent } from '../record/index.ts'
-import type { EndFacts, MemberEnd } from '../session/core-ends.ts'
+import type { Bodies, Origin } from '../record/index.ts'
+import type { EndFacts } from '../session/core-ends.ts'
 import type { DrainFacts } from '../session/core-session.ts'
+import { asksForName } from './archive-summary.ts'
 import type { State } from './index.ts'
 import type { Role } from './model.ts'
 import { worldSizeOf } from './roles.ts'
 import type { MemberView } from './types.ts'
+import { memberEnd, seenOf } from './views.ts'
 
 type FromEntries =
   Omit<DrainFacts, 'now' | 'openedAt' | 'lastChangeAt' | 'wide' | 'closing' | 'helloAt'>
@@ -31,10 +34,10 @@ export function drainFacts(state: State, silentBefore = -Infinity): FromEntries 
     supervised: awaitsSupervisor,
     supervisors: supervisors.length,
     supervisorsExpected: expected(supervisors),
-    supervisorsEndedAt: Math.max(-Infinity, ...supervisors.map(({ ended }) => ended?.at ?? -Infinity)),
+    supervisorsEndedAt: greatest(supervisors.map(({ ended }) => ended?.at ?? -Infinity)),
     commandsOver: supervisors.every(({ instance, end }) => end !== null || over.has(instance)),
     ...patienceMs !== undefined && { patienceMs },
-    firstJoinAt: joins.length === 0 ? null : Math.min(...joins),
+    firstJoinAt: joins.length === 0 ? null : least(joins),
   }
 }
 
@@ -56,7 +59,7 @@ function attendance(
 
 /** How many this job has, as far as they know. */
 const expected = (supervisors: readonly MemberView[]): number =>
-  Math.max(1, ...supervisors.map(({ origin }) => origin.supervisors ?? 1))
+  greatest(supervisors.map(({ origin }) => origin.supervisors ?? 1), 1)
 
 /** Hosts that may lead other nodes to the head, as the members' own environments say. */
 export function headNames(state: State): Set<string> {
@@ -78,21 +81,22 @@ export function endFacts(state: State, isOwn: (origin: Origin) => boolean = () =
     .filter(({ instance }) => state.roster.get(instance)!.index >= state.present.first)
   // A child says nothing of how its rank ended: pools are stopped, data loaders killed.
   const own = workers.filter(({ origin }) => origin.shared !== true)
+  const archived = state.archives.summaries.flatMap(({ failures }) => failures)
+    .filter(({ origin }) => isOwn(origin))
   return {
     worldSize: state.worldSize(), supervisors: expected(present.length > 0 ? present : supervisors.slice(-1)),
-    members: own.map(memberEnd),
-    seen: state.events.filter(({ instance }) => origins.has(instance)).map(({ instance, time, event }) => {
-      const { node: host = '', pidns } = origins.get(instance) ?? {}
-      return { host, pidns, at: time, event: event as unknown as SupervisorEvent }
-    }),
+    members: archived.map(({ end }) => end).concat(own.map(memberEnd)), seen: seenOf(state.events, origins),
   }
 }
 
 /** What the first worker asked for that asked for anything; null while none did. `seen`: opens looked at. */
 export function askedByInit(state: State): { seen: number; asked: Bodies['open'] | null } {
-  const opens = state.roster.opens() as unknown as Bodies['open'][]
-  const asked = opens.find(({ key, project, name }) => (key ?? project ?? name) !== undefined)
-  return { seen: opens.length, asked: asked ?? null }
+  const { summaries } = state.archives
+  const opened = state.roster.recent.filter(({ rank, open }) => rank !== null && open !== null)
+  const askers = [opened.find(({ open }) => asksForName(open)), ...summaries.map(({ asked }) => asked)]
+  const [first] = askers.flatMap((one) => one ?? []).sort((a, b) => a.index - b.index)
+  const seen = summaries.reduce((sum, { opens }) => sum + opens, opened.length)
+  return { seen, asked: (first?.open ?? null) as Bodies['open'] | null }
 }
 
 /** … as far as no flag or variable has said it. */
@@ -119,15 +123,4 @@ export function isNextJob(state: State, { launch, bootId }: Origin): boolean {
   const all = [...workers, ...supervisors]
   const launches = all.filter(({ origin }) => origin.bootId === bootId).map(({ origin }) => origin.launch)
   return launches.length > 0 && launches.every((other) => other !== undefined && other !== launch)
-}
-
-function memberEnd(view: MemberView): MemberEnd {
-  const { rank, attempt, instance, origin, lastStep, lastTime, state, ended } = view
-  return {
-    rank, attempt, instance, host: origin.node, localWorldSize: origin.localWorldSize ?? null,
-    pid: origin.pid, pidns: origin.pidns, startedAt: origin.startedAt, lastStep, lastTime,
-    state: state === 'rank-conflict' ? 'conflict' : state === 'ended' ? 'ended' : 'live',
-    endRecord: view.end as Bodies['end'] | null,
-    departure: ended?.departure ?? null, endedAt: ended?.at ?? null,
-  }
 }

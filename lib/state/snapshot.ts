@@ -6,6 +6,7 @@
  * must be added to CLASSES, and it must not have #private fields, which the encoder cannot see.
  */
 import { Alerts } from './alerts.ts'
+import { Archive, Archives } from './archive.ts'
 import { Refusals } from './artifact-problems.ts'
 import { Artifacts } from './artifacts.ts'
 import { BlockTable } from './block-table.ts'
@@ -15,15 +16,17 @@ import { EventLog } from './event-log.ts'
 import { Findings } from './findings.ts'
 import { decodeGraph, encodeGraph, type Schema } from './graph.ts'
 import { Health } from './health.ts'
-import { Present, State } from './index.ts'
+import { State } from './index.ts'
 import { Launches } from './launches.ts'
 import { Members } from './members.ts'
 import { MergeRules } from './merge-rules.ts'
 import { Merge } from './merge.ts'
 import { OverDimensions } from './mesh.ts'
 import { Metrics } from './metrics.ts'
+import { Member, Presence } from './model.ts'
 import { Pace } from './pace.ts'
 import { Params } from './params.ts'
+import { Present } from './present.ts'
 import { Provenance } from './provenance.ts'
 import { Repeats } from './repeats.ts'
 import { PoolRanks } from './roles.ts'
@@ -38,6 +41,8 @@ import type { StateOptions } from './types.ts'
 
 const CLASSES = [
   Alerts,
+  Archive,
+  Archives,
   Artifacts,
   Blocks,
   BlockTable,
@@ -47,6 +52,7 @@ const CLASSES = [
   Health,
   Launches,
   LowestWord,
+  Member,
   Members,
   Merge,
   MergeRules,
@@ -55,6 +61,7 @@ const CLASSES = [
   Pace,
   Params,
   PoolRanks,
+  Presence,
   Present,
   Provenance,
   Refusals,
@@ -88,7 +95,10 @@ export function encodeState(state: State, extra?: unknown): Uint8Array {
     const fields = Object.entries(object).filter(([key]) => !omitted.includes(key))
     substitutes.set(object, Object.fromEntries(fields))
   }
-  for (const member of state.roster.list) substitutes.set(member, { ...member, soft: null })
+  state.archives.pack()
+  for (const member of state.roster.list) {
+    if (member.soft !== null) substitutes.set(member, { ...member, soft: null })
+  }
   // A block shares a slab with others, most of which are closed.
   for (const { blocks } of state.inside().metrics.shapes) {
     for (const block of blocks.values()) {
@@ -99,7 +109,7 @@ export function encodeState(state: State, extra?: unknown): Uint8Array {
 }
 
 /**
- * @param bytes The output of `encodeState` in a build with the same STATE_FINGERPRINT.
+ * @param bytes The output of `encodeState` in a build with the same STATE_FORMAT.
  * @param options As for `new State()`.
  * @param rows Receives the rows that close from here on.
  * @throws Error if the bytes are malformed.

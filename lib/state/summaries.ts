@@ -6,9 +6,13 @@
  */
 import { betterOf } from './best.ts'
 import type { Metrics } from './metrics.ts'
-import type { Family, Member, Metric } from './model.ts'
+import type { Family, Limits, Member, Metric } from './model.ts'
 import { amendNewest } from './newest.ts'
+import { limitIn } from './pass-limits.ts'
 import type { SummaryBody } from './types.ts'
+
+const isCutAt = (limits: Limits[] | undefined, member: Member, step: number): boolean =>
+  limits !== undefined && [...member.turns, null].some((_, pass) => limitIn(limits, member, pass) === step)
 
 export class Summaries {
   /** With the ledger position of the last change. */
@@ -34,7 +38,7 @@ export class Summaries {
       newest?.step === step &&
       ((launch.kind !== 'pool' && newest.launch !== launch) ||
         (member.turns.length > 0 && [...(cuts?.byRewind.values() ?? [])].includes(step)) ||
-        [...(cuts?.moments?.passes.get(member)?.values() ?? [])].includes(step))
+        isCutAt(cuts?.moments?.passes.get(launch), member, step))
     if (launch.kind === 'legacy' && !this.stale.has(metric)) metric.isBestKnown = false
     else if (displaces || this.stale.has(metric) || this.metrics.bestOf(metric) !== null) this.changed(metric)
     if (displaces) metric.newest = null

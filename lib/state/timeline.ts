@@ -7,7 +7,7 @@
  */
 import { groupBy } from './group-by.ts'
 import { ANY_PASS, type LimitOf } from './axes.ts'
-import { cutsOf, firstDifference, inForce, matcherOf, momentLimit, momentsOf, resolvedOf } from './cuts.ts'
+import { addLimits, cutsOf, firstDifference, inForce, matcherOf, momentLimit, momentsKey, momentsOf, resolvedOf } from './cuts.ts'
 import { Launches, precedes } from './launches.ts'
 import { isAccepted } from './members.ts'
 import type { Metrics } from './metrics.ts'
@@ -25,6 +25,7 @@ import {
 } from './model.ts'
 import { abandons, hasLoadedBefore, isSameCall } from './rollbacks.ts'
 import { follow, movePresence, passOf, type ShapedGroup } from './passes.ts'
+import type { StepSet } from './steps.ts'
 import type { Batch, Cut, CutBody } from './types.ts'
 
 /** A record that is a candidate for a row. */
@@ -88,7 +89,7 @@ export class Timeline {
 
   /** Applies a `cut` note. Returns its rewind, unless the caller has called again since. */
   cut({ instance, seq, pos, cut }: CutBody, state: Inside, rewound: Rewound): Rewind | undefined {
-    const caller = state.members.find((member) => member.instance === instance)
+    const caller = state.members.findLast((member) => member.instance === instance)
     const rewind = this.rewinds
       .get(caller?.launch as Launch)
       ?.find(({ callers }) => callers.get(caller!) === seq)
@@ -121,7 +122,7 @@ export class Timeline {
     const { role } = rewind.launch
     this.cutCount++
     rewind.resolved = resolvedOf(cut, members)
-    const moments = momentsOf(inForce(this.rewindsOf(role)), metrics, members)
+    const moments = momentsOf(inForce(this.rewindsOf(role)), metrics)
     this.renew(role, metrics, rewound, (family) => moments.get(family) ?? null)
   }
 
@@ -135,11 +136,11 @@ export class Timeline {
   }
 
   /** `limitOf` as it was before this rewind, and -1 for what the rewind does not apply to. */
-  limitsBefore(rewind: Rewind, { members, metrics }: Inside): LimitOf {
+  limitsBefore(rewind: Rewind, metrics: Metrics): LimitOf {
     const { launch } = rewind
     const all = this.rewindsOf(launch.role)
     const earlier = inForce(all.slice(0, all.indexOf(rewind)))
-    const moments = momentsOf(earlier, metrics, members)
+    const moments = momentsOf(earlier, metrics)
     const families = [...metrics.families].filter(({ role }) => role === launch.role)
     const launches = this.launches.of({ name: launch.role })
     const cuts = cutsOf(families, launches, earlier, (family) => moments.get(family) ?? null)
@@ -245,18 +246,29 @@ export class Timeline {
 
   /** A test of whether the family still has a row at a step from `from` on. */
   survivors(family: Family, from: number): (step: number) => boolean {
-    const left = presencesOf(family)
-      .flatMap(([, { top, stretches }]) => (top < from ? [] : stretches))
-      .map(({ member, pass, steps }) => ({
-        steps,
-        top: Math.min(steps.top, this.limitOf(family, member, pass)),
-      }))
+    const presences = presencesOf(family)
+      .map(([, presence]) => presence)
       .filter(({ top }) => top >= from)
       .sort((a, b) => b.top - a.top)
+    // Launches that end below the steps in question stay in their archives.
+    const known = new Map<Presence, { steps: StepSet; top: number }[]>()
+    const leftOf = (presence: Presence): { steps: StepSet; top: number }[] => {
+      const left =
+        known.get(presence) ??
+        presence.stretches
+          .map(({ member, pass, steps }) => ({ steps, top: Math.min(steps.top, this.limitOf(family, member, pass)) }))
+          .filter(({ top }) => top >= from)
+          .sort((a, b) => b.top - a.top)
+      known.set(presence, left)
+      return left
+    }
     return (step) => {
-      for (const { steps, top } of left) {
-        if (top < step) return false
-        if (steps.has(step)) return true
+      for (const presence of presences) {
+        if (presence.top < step) break
+        for (const { steps, top } of leftOf(presence)) {
+          if (top < step) break
+          if (steps.has(step)) return true
+        }
       }
       return false
     }
@@ -266,6 +278,14 @@ export class Timeline {
   limitOf({ cuts }: Pick<Family, 'cuts'>, member: Member, pass: number): number {
     if (cuts === null) return Infinity
     return Math.min(this.stepLimit(cuts, member, pass), momentLimit(cuts.moments, member, pass))
+  }
+
+  /** Changes whenever `limitOf` does for a process of this launch, if none of them has changed itself. */
+  limitsKey({ cuts }: Family, launch: Launch): string {
+    if (cuts === null) return ''
+    const own = (this.rewinds.get(launch) ?? []).map((rewind) => cuts.byRewind.get(rewind) ?? Infinity)
+    const steps = [cuts.byLaunch[launch.order] ?? Infinity, ...own].map((step) => (step < Infinity ? step : ''))
+    return `${steps.join()} ${momentsKey(cuts.moments, launch)}`
   }
 
   private stepLimit(cuts: Cuts | null, member: Member, pass: number): number {
@@ -314,6 +334,10 @@ export class Timeline {
     this.rewinds.delete(other)
     if (moved.length > 0) this.rewinds.set(launch, [...(this.rewinds.get(launch) ?? []), ...moved])
     const lowest = new Map(metrics.shapes.map((shape) => [shape, movePresence(shape, other, launch)]))
+    for (const { cuts } of metrics.families) {
+      const limits = cuts?.moments?.passes.get(other)
+      if (cuts?.moments?.passes.delete(other) === true) addLimits(cuts.moments, launch, limits!)
+    }
     this.renew(launch.role, metrics, rewound)
     for (const family of metrics.families) {
       if (family.role !== launch.role) continue
@@ -435,11 +459,11 @@ const presencesOf = ({ shapes }: Family): [Launch, Presence][] =>
 /** Whether anything was logged from `step` on before the rewind. */
 const hasAbandoned = (family: Family, { launch, pass, callers }: Rewind, step: number): boolean =>
   presencesOf(family).some(
-    ([other, { top, stretches }]) =>
-      top >= step &&
+    ([other, presence]) =>
+      presence.top >= step &&
       (precedes(other, launch) ||
         (other === launch &&
-          stretches.some(
+          presence.stretches.some(
             (one) =>
               one.steps.top >= step &&
               (one.pass < pass || (one.member.ended !== null && !callers.has(one.member))),

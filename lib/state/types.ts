@@ -29,6 +29,8 @@ export interface StateOptions {
   values?: boolean
   /** A relay's copy of a run: `launch` notes come from the original, which had the heartbeats. */
   relayed?: boolean
+  /** See ARCHIVE_SIZES. Tests use small ones. */
+  archiveSizes?: { keptLaunches: number; keptProcesses: number; least: number }
 }
 
 /** A note that is ready for `Ledger.append`; `at` is the time that the decision was given. */

@@ -1,6 +1,8 @@
 /** Snapshots of members and metrics for status, session and dashboard. Pure. */
-import { jsonNumber } from '../record/index.ts'
+import type { Lifetime } from '../record/duration.ts'
+import { jsonNumber, type Bodies, type Origin, type SupervisorEvent } from '../record/index.ts'
 import type { MetricStatus } from '../record/run-status.ts'
+import type { MemberEnd, Seen } from '../session/core-ends.ts'
 import { bestView } from './best.ts'
 import { forOpenBlocks } from './blocks.ts'
 import { ranksLogging } from './expected.ts'
@@ -10,7 +12,7 @@ import { valueOf } from './mesh.ts'
 import type { Metrics } from './metrics.ts'
 import type { Family, Member, Metric, Role } from './model.ts'
 import { reduce, type Sample, type View } from './reduce.ts'
-import type { MemberView } from './types.ts'
+import type { EventView, MemberView } from './types.ts'
 
 export function memberView(member: Member): MemberView {
   const { instance, origin, state, joinedAt, acked, first, ledgerBefore, lastStep, lastTime, soft } = member
@@ -22,6 +24,28 @@ export function memberView(member: Member): MemberView {
     alive: soft?.alive ?? null, backlog: soft?.backlog ?? null, heardAt: soft?.at ?? null,
   }
 }
+
+export function memberEnd(view: MemberView): MemberEnd {
+  const { rank, attempt, instance, origin, lastStep, lastTime, state, ended } = view
+  return {
+    rank, attempt, instance, host: origin.node, localWorldSize: origin.localWorldSize ?? null,
+    pid: origin.pid, pidns: origin.pidns, startedAt: origin.startedAt, lastStep, lastTime,
+    state: state === 'rank-conflict' ? 'conflict' : state === 'ended' ? 'ended' : 'live',
+    endRecord: view.end as Bodies['end'] | null,
+    departure: ended?.departure ?? null, endedAt: ended?.at ?? null,
+  }
+}
+
+/** The events of the supervisors in `origins`. */
+export const seenOf = (events: readonly EventView[], origins: ReadonlyMap<string, Origin>): Seen[] =>
+  events.filter(({ instance }) => origins.has(instance)).map(({ instance, time, event }) => {
+    const { node: host, pidns } = origins.get(instance)!
+    return { host, pidns, at: time, event: event as unknown as SupervisorEvent }
+  })
+
+/** A process that was killed counts up to its last record, because its end may be noticed days later. */
+export const lifetimeOf = (one: Pick<MemberView, 'origin' | 'state' | 'lastTime'>): Lifetime =>
+  [one.origin.startedAt, one.state === 'live' ? Infinity : one.lastTime ?? one.origin.startedAt]
 
 type Shown = Omit<MetricStatus, 'metric' | 'role' | 'expected' | 'sealed' | 'best'>
 

@@ -11,7 +11,6 @@ import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { kafkaBundle, packagesOf } from '../../lib/backend/kafka/bundle.js'
 import { processBundles } from '../../lib/cli/processes/bundle.js'
-import { stateFingerprint } from '../../lib/derived/fingerprint-plugin.js'
 import { pageBundle } from '../../lib/ui/page/bundle.js'
 import { librariesBundle, sharedLibraries } from './libraries.js'
 
@@ -54,7 +53,7 @@ async function bundle(out, modules) {
     platform: 'node',
     external: LEFT_OUT,
     resolve: { modules: [modules] },
-    plugins: [zeromqAddon, sharedLibraries, stateFingerprint],
+    plugins: [zeromqAddon, sharedLibraries],
     // Comments with paths would differ from one checkout to the next.
     experimental: { attachDebugInfo: 'none' },
   }

@@ -1,9 +1,8 @@
 /** What lib/cli/processes/bundle.js saves depends on how rolldown writes its output. */
 import { spawnSync } from 'node:child_process'
-import { readdirSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { STATE_FINGERPRINT } from '../../lib/state/fingerprint.ts'
 import { CLI } from '../scenario/harness.ts'
 
 describe.each(['run', 'agent', 'aggregator'])('the bundle of %s', (name) => {
@@ -19,13 +18,4 @@ describe.each(['run', 'agent', 'aggregator'])('the bundle of %s', (name) => {
     expect([status, stdout]).toEqual([2, ''])
     expect(stderr).toMatch(/^rankzero: /)
   })
-})
-
-test('all bundles have the state fingerprint of the sources, so they can use the same snapshots', () => {
-  const dist = join(CLI, '../..')
-  const found = readdirSync(dist, { recursive: true, encoding: 'utf8' })
-    .filter((name) => name.endsWith('.js'))
-    .flatMap((name) => / STATE_FINGERPRINT = (.*);/.exec(readFileSync(join(dist, name), 'utf8'))?.[1] ?? [])
-  expect(found.length).toBeGreaterThan(1)
-  expect(new Set(found)).toEqual(new Set([`"${STATE_FINGERPRINT}"`]))
 })

@@ -103,7 +103,7 @@ describe('reads from segments and the tail', () => {
         const ledger = await indexed(entries, size, cuts)
         const [plain, history] = [withoutDerived(ledger), historyOf(ledger)]
         const only = new Set([from, length, from + length])
-        for (const options of [{}, { from, to: from + length }, { only }, { sizes: history.records }]) {
+        for (const options of [{}, { from, to: from + length }, { only }, { share: 1 }]) {
           for (const pos of [history.pos, place % history.pos]) {
             expect(collected(ledger, history, options, pos)).toEqual(collected(plain, history, options, pos))
           }

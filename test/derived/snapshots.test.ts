@@ -1,17 +1,18 @@
-import { appendFileSync, cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest'
 import { crc32 } from '../../lib/base/crc32.ts'
-import { fingerprintOf } from '../../lib/derived/fingerprint-plugin.js'
+import * as terminal from '../../lib/base/terminal.ts'
 import { snapshotPath, snapshotPositions } from '../../lib/derived/snapshots.ts'
 import { snapshotsPart } from '../../lib/indexer/snapshots.ts'
 import { openLedger, type Entry, type Ledger } from '../../lib/ledger/index.ts'
 import { openSqlite } from '../../lib/ledger/sqlite.ts'
 import { audit } from '../../lib/query/audit.ts'
+import { REPLAY_TOLD_ENTRIES } from '../../lib/query/limits.ts'
 import { restoreReadState } from '../../lib/query/restore.ts'
 import { LedgerStatus } from '../../lib/query/status-of-ledger.ts'
-import { STATE_FINGERPRINT } from '../../lib/state/fingerprint.ts'
+import { STATE_FORMAT } from '../../lib/state/format.ts'
 import type { State } from '../../lib/state/index.ts'
 import { SNAPSHOT_METRICS_MIN } from '../../lib/state/limits.ts'
 import { indexInPasses, ledgerWith } from '../indexer/indexed.ts'
@@ -97,7 +98,7 @@ test.each<[string, () => void]>([
   ['is truncated', () => change((bytes) => bytes.subarray(0, -1))],
   ['has a changed bit', () => change((bytes) => bytes.map((byte, at) => (at === 900 ? byte ^ 1 : byte)))],
   ['has a malformed body', () => rewrite((text) => text.slice(0, -100))],
-  ['is from another build', () => rewrite((text) => text.replace(STATE_FINGERPRINT!, '0'.repeat(32)))],
+  ['has another format', () => rewrite((text) => text.replace(`"format":${STATE_FORMAT}`, '"format":0'))],
   ['is from another ledger', () => rewrite((text) => text.replace(ledger.id, '0'.repeat(32)))],
   ['is from another position', () => change(() => readFileSync(snapshotPath(ledger, OLDER)))],
   [
@@ -134,21 +135,13 @@ test('the status from the ledger starts from a snapshot and has every metric', (
   expect(status).toEqual(new LedgerStatus(join(dir, 'run')).read())
 })
 
-describe('the fingerprint', () => {
-  test('changes with the sources that determine a state, and only with those', () => {
-    const lib = join(dir, 'lib')
-    cpSync(join(import.meta.dirname, '../../lib'), lib, {
-      recursive: true,
-      filter: (path) => !/lib\/(python|ui|cli)$/.test(path),
-    })
-    appendFileSync(join(lib, 'aggregator/replay.ts'), '\n')
-    const seen = new Set([fingerprintOf(lib)])
-    expect([...seen]).toEqual([STATE_FINGERPRINT])
-    const files = ['state/pace.ts', 'state/limits.ts', 'wire/batch-decode.ts', 'record/mesh.ts']
-    for (const file of files) {
-      appendFileSync(join(lib, file), '\n')
-      seen.add(fingerprintOf(lib))
-    }
-    expect(seen.size).toBe(1 + files.length)
-  })
+test('a reader says once that it has to replay a long run, and how to stop that', () => {
+  const lines = vi.spyOn(terminal, 'say').mockImplementation(() => {})
+  restoreReadState(ledger)
+  expect(lines).not.toHaveBeenCalled()
+  renameSync(snapshotPath(ledger, OLDER), snapshotPath(ledger, REPLAY_TOLD_ENTRIES))
+  rewrite((text) => text.replace('"format":', '"build":'))
+  for (let i = 0; i < 2; i++) expect(restoreReadState(ledger).pos).toBe(0)
+  expect(lines.mock.calls).toEqual([[expect.stringContaining(`rankzero sync ${join(dir, 'run')}`)]])
+  lines.mockRestore()
 })

@@ -115,6 +115,7 @@ export function checkSnapshots(entries: readonly Entry[], cuts: readonly number[
     state = decodeState(encodeState(state), OPTIONS, recordInto(rows)).state
     // A live aggregator alone knows since when it has been waiting.
     expected['woke'] = null
+    expected.archives.pack()
     const difference = graphDifference(expected, state)
     if (difference !== null) fail(`after entry ${entry.pos}: state${difference}`)
     for (const now of [entry.at, entry.at + 60_000]) {

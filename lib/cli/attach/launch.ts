@@ -56,6 +56,12 @@ const groupOf = ({ job, worldSize, place: { env } }: Caller): string =>
 const launchPath = ({ dir }: FoundRun, { role }: Caller): string =>
   join(dir, 'launches', sha256(role).slice(0, 16), 'launch.json')
 
+/** How many processes the caller's role has had. */
+function processCount(status: RunStatus | null, { role }: Caller): number {
+  const omitted = new Map(Object.entries(status?.omitted?.members ?? {}))
+  return ofRole(status?.members ?? [], role).length + (omitted.get(role) ?? 0)
+}
+
 /** A job of the caller's role is running in this run, and was started by another command. */
 export function isTakenByOther(found: FoundRun, caller: Caller): boolean {
   const before = readJson<Launch>(launchPath(found, caller))
@@ -109,7 +115,7 @@ export function admit(
       signature: caller.signature.join(),
       first: { host: hostname(), pid: caller.pid, procStart: procStart(caller.pid) },
       at: wallMs(),
-      members: ofRole(status?.members ?? [], caller.role).length,
+      members: processCount(status, caller),
       resumed,
       lastStep: lastStepOf(status, caller.role),
       continuation: status?.continuations?.find(({ role }) => role === caller.role),
@@ -128,7 +134,8 @@ const removeSeats = (dir: string): Promise<void> =>
 
 /** Its processes have come and gone. Ranks that exited normally still leave a seat for one that is late. */
 function isOver({ members, at }: Launch, { status, live }: Look, caller: Caller): boolean {
-  const joined = ofRole(status?.members ?? [], caller.role).slice(members)
+  const listed = ofRole(status?.members ?? [], caller.role)
+  const joined = listed.slice(Math.max(0, members - (processCount(status, caller) - listed.length)))
   if (joined.length === 0 || ofRole(live, caller.role).length > 0) return false
   const isClean = joined.every(({ state }) => state === 'ended') && !status!.failed.some((one) => one.at > at)
   return !(isClean && new Set(joined.map(({ rank }) => rank)).size < caller.worldSize)
@@ -155,8 +162,7 @@ async function awaitExits(found: FoundRun, { role }: Caller): Promise<void> {
 /** `end()` does not wait for delivery, so a script can be back before its previous launch is stored. */
 async function awaitListed(found: FoundRun, caller: Caller, before: Launch): Promise<void> {
   if (caller.isSupervisor || caller.isPool) return
-  const isListed = (): boolean =>
-    ofRole(look(found).status?.members ?? [], caller.role).length > before.members
+  const isListed = (): boolean => processCount(look(found).status, caller) > before.members
   const until = monotonicMs() + ATTACH_REMOTE_MS
   while (isHere(before.first) && !isListed() && monotonicMs() < until) await sleep(ATTACH_POLL_MS)
 }
@@ -170,7 +176,7 @@ function rivalOf(seen: Look, caller: Caller, before: Launch | null): Process | M
     ({ rank, host, pool }) => pool !== true && (isSameSeat(`${rank}`) || host === caller.seat),
   )
   if (member !== undefined || before === null || !isSameSeat(before.seat)) return member ?? null
-  if (ofRole(seen.status?.members ?? [], caller.role).length > before.members) return null
+  if (processCount(seen.status, caller) > before.members) return null
   // It was admitted, and its ranks have not called init() yet.
   const { host, pid } = before.first
   if (host === hostname()) return pid !== caller.pid && isHere(before.first) ? before.first : null

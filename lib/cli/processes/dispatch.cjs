@@ -6,24 +6,29 @@ const major = parseInt(process.versions.node)
 /** The newest Node that these flags were tried with. V8 complains on stderr of one that it does not know. */
 const NEWEST = 24
 
-/** NODE_OPTIONS takes none of these flags. */
-function keepV8Small() {
+/** NODE_OPTIONS takes none of the flags that are set here. */
+function setV8Flags(flags) {
   // First, since a changed flag voids the code cache of Node's own modules.
   for (const builtin of ['child_process', 'crypto', 'module', 'os', 'zlib']) require(`node:${builtin}`)
-  const { setFlagsFromString } = require('node:v8')
+  require('node:v8').setFlagsFromString(flags)
+}
+
+function keepV8Small() {
   // Little outlives its round, so a young space that grows only costs memory.
-  setFlagsFromString('--semi-space-growth-factor=1')
+  setV8Flags('--semi-space-growth-factor=1')
   // The bytes of dead batches lie outside of that space, and go only when it is collected: do that earlier.
-  setFlagsFromString('--minor-gc-task-trigger=40')
+  setV8Flags('--minor-gc-task-trigger=40')
   // TurboFan maps 6 MB of code and keeps 3 MB in each process. Our hot loops need only Maglev, the compiler
   // below it, which is on from Node 24.
-  if (major >= 24 && process.config.variables.v8_enable_maglev) setFlagsFromString('--no-turbofan')
+  if (major >= 24 && process.config.variables.v8_enable_maglev) setV8Flags('--no-turbofan')
 }
 
 if (['run', 'agent', 'aggregator', 'attach'].includes(name)) {
   // An aggregator that serves many nodes, or may replay a long ledger, needs speed more than 15 MB.
   const isBusy = args.includes('--wide') || (args.includes('--resume') && !args.includes('--new'))
   if (major <= NEWEST && name !== 'attach' && !(name === 'aggregator' && isBusy)) keepV8Small()
+  // By default, a large heap may grow to four times its live size between collections.
+  else if (major <= NEWEST && name === 'aggregator') setV8Flags('--heap-growing-percent=30')
   require(`./${name}/index.js`)
 } else if (name === 'columns') {
   // oxlint-disable-next-line import/no-unassigned-import -- Loading the entry point runs it.

@@ -17,6 +17,7 @@ interface StatusFlags extends Shared {
   watch?: true
   metric?: string
   json?: true
+  allLaunches?: true
 }
 
 export const statusCommand = (): Command => command('status')
@@ -25,6 +26,7 @@ export const statusCommand = (): Command => command('status')
   .argument('[RUN]', 'Run ID, key, name, directory, or latest', 'latest')
   .option('--watch', 'Refresh until the run ends, fitting the output to the terminal')
   .option('--metric <GLOB>', 'Show only metrics that match GLOB; * also matches /')
+  .option('--all-launches', 'Include the processes and failures of old launches; reads the ledger')
   .option('--json', 'Print one JSON object; with --watch, print one line per change')
   .addHelpText('after', `
 Rank columns:
@@ -58,7 +60,7 @@ Example:
   .action(async (run: string, flags: StatusFlags) => {
     const found = findRunOrFault(dirOf(flags), run)
     const view: View = { found, json: flags.json === true, glob: flags.metric }
-    const viewer = new Viewer(found, flags.metric ?? (view.json ? '*' : undefined))
+    const viewer = new Viewer(found, flags.metric ?? (view.json ? '*' : undefined), flags.allLaunches)
     if (flags.watch === true) return watch(view, viewer)
     process.stdout.write(shown(view, await pictureOf(found, viewer)).text)
   })

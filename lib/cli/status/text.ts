@@ -104,7 +104,7 @@ function troubleFields(status: ShownStatus): Field[] {
   const { stopped } = status
   return [
     ...stopped === undefined ? [] : [['stopped', whoStopped(stopped)] satisfies Field],
-    ...failureFields(status.failed),
+    ...failureFields(status.failed), ...omittedFields(status),
     ...healthFields(status),
     ...status.incomplete === undefined ? [] : [['copy', style('red', status.incomplete)] satisfies Field],
     ...status.missingAssets === undefined ? [] : [['copy', status.missingAssets] satisfies Field],
@@ -252,4 +252,11 @@ export function metricTable(metrics: readonly MetricStatus[], listedMax: number)
   ])
   const head = ['metric', ...role.head, 'step', 'value', 'min (rank)', 'max (rank)', 'ranks']
   return table(someBest ? [...head, 'best (step)'] : head, rows)
+}
+
+function omittedFields({ omitted }: Pick<ShownStatus, 'omitted'>): Field[] {
+  if (omitted === undefined) return []
+  const members = Object.values(omitted.members).reduce((sum, ofRole) => sum + ofRole, 0)
+  const what = `${count(members)} processes and ${count(omitted.failed)} failures`
+  return [['omitted', `${what} of ${count(omitted.launches)} old launches; --all-launches includes them`]]
 }

@@ -52,6 +52,7 @@ function stateOf(ledger: Ledger): State {
 
 /** Records are appended; what comes before those that are in a ledger cannot be put there any more. */
 function checkOrder(into: FoundRun, other: FoundRun, here: State, there: State): void {
+  there.archives.dissolve()
   const earlier = there.members().some(({ instance, first }) => (here.member(instance)?.first ?? 0) > first)
   if (!earlier) return
   throw new RankzeroError('USAGE', `${other.dir} has the earlier records of this run`,

@@ -36,7 +36,9 @@ export class CrashDetector implements Detector {
     if (failures.length === 0 && probed.every(({ suspects }) => suspects.length === 0)) return {}
     const ending = input.ending?.() ?? UNKNOWN_ENDING
     const cases = [...probed, ...casesWithoutProbes(failures, probed, input, ending)]
-    const causes = cases.filter((one) => !followsChild(one, probed))
+    // What is left of an archived launch keeps the numbers of later cases, but is too little to judge.
+    const isWhole = ({ suspects }: Case): boolean => !suspects.some(({ failure }) => failure.summarized)
+    const causes = cases.filter((one) => isWhole(one) && !followsChild(one, probed))
     return { findings: causes.flatMap((one) => this.#judge(one, input, ending) ?? []) }
   }
 

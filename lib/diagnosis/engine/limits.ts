@@ -8,6 +8,8 @@ export const LAUNCH_JOIN_MS = 10_000
 export const LAUNCH_SPREAD_MS = 600_000
 /** Launches kept in memory. Beyond this, the oldest that is over is forgotten. */
 export const LAUNCHES_MAX = 32
+/** … or beyond the newest few, once they have this many processes in all. */
+export const [LAUNCHES_KEPT, PROCESSES_KEPT] = [4, 2048] as const
 /** Records of one process that wait for the next check. Beyond this, the oldest is dropped. */
 export const RECORDS_PER_CHECK_MAX = 4096
 /** Record types per process whose newest record is kept. The probe has about a dozen. */

@@ -5,8 +5,10 @@ import type { Launch, ObservedProcess } from '../types.ts'
 import {
   LAUNCH_JOIN_MS,
   LAUNCH_SPREAD_MS,
+  LAUNCHES_KEPT,
   LAUNCHES_MAX,
   PROCESS_SILENT_MS,
+  PROCESSES_KEPT,
   RECORD_TYPES_MAX,
   RECORDS_PER_CHECK_MAX,
 } from './limits.ts'
@@ -173,7 +175,7 @@ export class Processes {
   }
 
   #newGroup(identity: ProbeIdentity, startedAt: number, now: number): Group {
-    if (this.#groups.length >= LAUNCHES_MAX) this.#forgetOne(now)
+    while (this.#isFull && this.#forgetOne(now));
     let id = identity.id
     // A process that has moved may have named the launch that it left.
     while (this.#groups.some((group) => group.id === id)) id += '+'
@@ -183,10 +185,16 @@ export class Processes {
     return group
   }
 
-  #forgetOne(now: number): void {
+  get #isFull(): boolean {
+    const { length } = this.#groups
+    return length >= LAUNCHES_MAX || (length >= LAUNCHES_KEPT && this.#tracked.size > PROCESSES_KEPT)
+  }
+
+  #forgetOne(now: number): boolean {
     const index = this.#groups.findIndex((group) => isOver(group, now - PROCESS_SILENT_MS))
-    if (index < 0) return
+    if (index < 0) return false
     for (const { id } of this.#groups.splice(index, 1)[0]!.byRank.values()) this.#tracked.delete(id)
+    return true
   }
 }
 

@@ -8,7 +8,7 @@ import { parseState, type RunState } from '../../record/run-state.ts'
 import { groupBy } from '../../state/group-by.ts'
 import { precedes } from '../../state/launches.ts'
 import { isAccepted, isInherited } from '../../state/members.ts'
-import type { Member, Stretch } from '../../state/model.ts'
+import type { Launch, Member, Stretch } from '../../state/model.ts'
 import { passOf } from '../../state/passes.ts'
 import { jsonOf } from '../../state/payload.ts'
 import type { Cut } from '../../state/types.ts'
@@ -30,11 +30,14 @@ interface Mark {
 
 /** @param states One for each rank that loaded its own. Null if none is of this run and role. */
 export function* cutAtStates(scope: Scope, states: readonly RunState[]): Generator<void, Cut | null> {
-  const timed = scope.families.map(timedOf)
+  const families = scope.families.map(({ metrics, shapes }) => ({ metrics, shapes: [...shapes] }))
   const { marks: found, from } = yield* findMarks(scope, states)
   if (found.length === 0) return null
   const latest = found.reduce((a, b) => (b.time > a.time ? b : a))
   const marks = new Map(found.filter(({ member }) => member.launch === latest.member.launch).map(byMember))
+  const isCut = (launch: Launch): boolean =>
+    launch.role !== latest.member.launch!.role || !precedes(launch, latest.member.launch!)
+  const timed = families.map((family) => timedOf(family, isCut))
   const moment = momentOf(scope, marks, latest, from, states)
   const limits = yield* limitsAt(scope, moment, scope.families)
   const named = yield* readNamed(scope, from)
@@ -130,16 +133,16 @@ function* findMarks(
   const isOfRole = (member: Member): boolean =>
     member.launch !== null && isAccepted(member) && roles.includes(member.launch.role)
   const length = states[0]?.instance.length
-  const byInstance = new Map(
-    state.roster.list.filter(isOfRole).map((one) => [one.instance.slice(0, length), one]),
-  )
+  const prefixes = new Set(states.map(({ instance }) => instance))
+  const takers = state.roster.list.filter((one) => prefixes.has(one.instance.slice(0, length)) && isOfRole(one))
+  const byInstance = new Map(takers.map((one) => [one.instance.slice(0, length), one]))
   const lost = states.flatMap(({ instance, time }): Mark[] => {
     const member = byInstance.get(instance)
     return member ? [{ member, seq: null, time: time + member.clock.offset, pending: new Map() }] : []
   })
   // A fork has copied its parent's records under other instance IDs.
   const candidates = new Set(
-    lost.length > 0 ? lost.map(({ member }) => member) : [...byInstance.values()].filter(isInherited),
+    lost.length > 0 ? lost.map(({ member }) => member) : state.roster.list.filter(isInherited).filter(isOfRole),
   )
   if (candidates.size === 0 || states.length === 0) return { marks: [], from: Infinity }
   const earliest = lost.reduce((time, mark) => Math.min(time, mark.time), Infinity)

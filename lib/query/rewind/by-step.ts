@@ -2,7 +2,7 @@
  * Cuts at a bare step: its own axis at that step, and the other axes at the moment when it was passed.
  * The rule is in state/axes.ts and docs/guide/resume.md.
  */
-import { axesOf, axisOf, endsWith, floorOf, shareRank, type Axes, type Axis } from '../../state/axes.ts'
+import { ANY_PASS, axesOf, axisOf, endsWith, floorOf, shareRank, type Axes, type Axis } from '../../state/axes.ts'
 import { groupBy } from '../../state/group-by.ts'
 import type { Launch, Stretch } from '../../state/model.ts'
 import { StepSet } from '../../state/steps.ts'
@@ -76,7 +76,7 @@ function withPeers(
   limits: ReadonlyMap<Stretch, number>,
   axis: Axis,
 ): Map<Stretch, number> {
-  const onAxis = new Set(axis.families.flatMap(stretchesOf).map(({ member }) => member))
+  const onAxis = new Set(axis.families.flatMap((one) => stretchesOf(one)).map(({ member }) => member))
   const keyOf = ({ member, pass }: Stretch): string => `${member.launch!.order}:${pass}`
   const shared = new Map<string, number>()
   for (const one of stretches.filter((each) => onAxis.has(each.member) && limits.has(each))) {
@@ -111,16 +111,21 @@ function otherAxes(
 function launchesFrom({ state, limitOf }: Scope, { families }: Axis, last: number): Launch[] {
   const found = new Map<Launch, boolean>()
   for (const family of families) {
-    for (const { member, pass, steps } of stretchesOf(family)) {
-      const limit = limitOf(family, member, pass)
-      if (limit >= 0 && found.get(member.launch!) !== true)
-        found.set(member.launch!, steps.floor(limit) > last)
+    for (const [launch, presence] of family.shapes.flatMap(({ launches }) => [...launches])) {
+      const top = Math.min(presence.top, limitOf(family, launch.members[0]!, ANY_PASS))
+      // An archived launch that ends below the step need not be unpacked.
+      const isEarlier = presence.archive !== null && top <= last
+      if (isEarlier && top >= 0 && !found.has(launch)) found.set(launch, false)
+      for (const { member, pass, steps } of isEarlier ? [] : presence.stretches) {
+        const limit = limitOf(family, member, pass)
+        if (limit >= 0 && found.get(launch) !== true) found.set(launch, steps.floor(limit) > last)
+      }
     }
   }
   const launches = [...found.keys()].sort((a, b) => a.started - b.started)
   const { started } = launches.find((launch) => found.get(launch)) ?? launches.at(-1)!
-  const all = new Set(state.roster.list.flatMap(({ launch }) => launch ?? []))
-  return [...all].filter(
+  const all = new Set(state.roster.list.map(({ launch }) => launch))
+  return [...all].filter((launch) => launch !== null).filter(
     (launch) => launch.started >= started || !families.some(({ role }) => role === launch.role),
   )
 }

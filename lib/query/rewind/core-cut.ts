@@ -2,7 +2,7 @@
 import { axesOf, type Axis } from '../../state/axes.ts'
 import { momentLimit, momentsOf, resolvedOf } from '../../state/cuts.ts'
 import { groupBy } from '../../state/group-by.ts'
-import type { Family, Member, Stretch } from '../../state/model.ts'
+import type { Family, Launch, Member, Stretch } from '../../state/model.ts'
 import { rangesOf } from '../../state/metric-ranges.ts'
 import { StepSet } from '../../state/steps.ts'
 import type { Cut } from '../../state/types.ts'
@@ -11,9 +11,9 @@ import { stretchesOf, type Moment, type Named, type Scope } from './core-scope.t
 /** A family with its metrics, because it may split while the ledger is read. */
 export type Timed = Pick<Family, 'metrics'> & { stretches: Stretch[] }
 
-export const timedOf = (family: Family): Timed => ({
+export const timedOf = (family: Pick<Family, 'metrics' | 'shapes'>, isWanted?: (launch: Launch) => boolean): Timed => ({
   metrics: family.metrics,
-  stretches: stretchesOf(family),
+  stretches: stretchesOf(family, isWanted),
 })
 
 const idsOf = (families: readonly Pick<Family, 'metrics'>[]): [number, number][] =>
@@ -69,7 +69,7 @@ export function stepOfState(scope: Scope, cut: Cut, step: number): { step: numbe
     scope.limitOf,
   )
   const axis = own.find(({ reach }) => reach >= evaluated.top) ?? own.at(-1)
-  const moments = momentsOf([{ resolved: resolvedOf(cut, members.list) }], metrics, members.list)
+  const moments = momentsOf([{ resolved: resolvedOf(cut, members.list) }], metrics)
   const after = axesOf(axis?.families ?? [], (family, member, pass) =>
     Math.min(scope.limitOf(family, member, pass), momentLimit(moments.get(family) ?? null, member, pass)),
   )

@@ -39,8 +39,14 @@ export const firstPosOf = (launches: readonly Launch[]): number =>
 export const shapesOf = (families: readonly Family[]): Set<Shape> =>
   new Set(families.flatMap(({ shapes }) => shapes))
 
-export const stretchesOf = ({ shapes }: Pick<Family, 'shapes'>): Stretch[] =>
-  shapes.flatMap(({ launches }) => [...launches.values()].flatMap(({ stretches }) => stretches))
+/** `isWanted` spares unpacking the archives of other launches. */
+export const stretchesOf = (
+  { shapes }: Pick<Family, 'shapes'>,
+  isWanted: (launch: Launch) => boolean = () => true,
+): Stretch[] =>
+  shapes.flatMap(({ launches }) =>
+    [...launches].flatMap(([launch, presence]) => (isWanted(launch) ? presence.stretches : [])),
+  )
 
 /** A record of a histogram, confusion matrix or media file. */
 export interface Named {

@@ -25,7 +25,7 @@ export function noteOf({ callers }: Rewind, pos: number, cut: Cut): CutBody {
 
 /** A `cut` note's body, as of the last entry applied. It yields often; `state` may move on meanwhile. */
 export function* resolveRewind(ledger: Ledger, state: State, rewind: Rewind): Generator<void, CutBody> {
-  const { members, metrics, timeline } = state.inside()
+  const { metrics, timeline } = state.inside()
   const { launch, time, step } = rewind
   const scope: Scope = {
     ledger,
@@ -35,7 +35,7 @@ export function* resolveRewind(ledger: Ledger, state: State, rewind: Rewind): Ge
     roles: [launch.role],
     families: [...metrics.families].filter(({ role }) => role === launch.role),
     reaches: (member, pass, seq) => timeline.reaches(rewind, member, pass, seq),
-    limitOf: timeline.limitsBefore(rewind, { members: members.list, metrics }),
+    limitOf: timeline.limitsBefore(rewind, metrics),
   }
   const { axis, ...cut } =
     rewind.rule === 'bare'

@@ -5,13 +5,13 @@ import { countsOf, isOfStep, Kind, type Asset } from '../../record/index.ts'
 import type { State } from '../../state/index.ts'
 import { isAccepted } from '../../state/members.ts'
 import { shapeOf } from '../../state/merge.ts'
-import type { Family, Member, Shape, Stretch } from '../../state/model.ts'
+import type { Family, Member, Presence, Shape, Stretch } from '../../state/model.ts'
 import { passOf } from '../../state/passes.ts'
 import { jsonOf } from '../../state/payload.ts'
 import { assetOf } from '../../state/run-metadata.ts'
 import type { BatchOutline, BatchPayload } from '../../wire/batch-decode.ts'
 import { outlined } from '../reading.ts'
-import { byPass, shapesOf, stretchesOf, type Moment, type Named, type Scope } from './core-scope.ts'
+import { byPass, shapesOf, type Moment, type Named, type Scope } from './core-scope.ts'
 
 /** Of the processes whose values are in the rows. */
 export function* batchesIn(
@@ -61,10 +61,12 @@ export function* limitsAt(
   families: readonly Family[],
 ): Generator<void, Map<Stretch, number>> {
   const shapes = shapesOf(families)
-  const stretches = new Map([...shapes].map((shape) => [shape, byPass(stretchesOf({ shapes: [shape] }))]))
+  const stretches = new Map<Presence | undefined, ReturnType<typeof byPass>>()
   const seen = new Map<Stretch, { after: number; before: number }>()
   yield* readRecords(scope, moment.from, shapes, (shape, member, pass, seq, step, time) => {
-    const stretch = stretches.get(shape)!(member, pass)
+    const presence = shape.launches.get(member.launch!)
+    if (!stretches.has(presence)) stretches.set(presence, byPass(presence?.stretches ?? []))
+    const stretch = stretches.get(presence)!(member, pass)
     if (stretch === undefined) return
     // Its first step may have been logged before the entries that are read, and again since.
     const one = seen.get(stretch) ?? { after: Infinity, before: stretch.firstSeq < seq ? stretch.first : -1 }

@@ -1,0 +1,107 @@
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { greatest, least } from '../../lib/base/extremes.ts'
+import type { Entry } from '../../lib/ledger/index.ts'
+import { changesSince, marksOf } from '../../lib/query/changes.ts'
+import { historyIn } from '../../lib/query/history.ts'
+import { statusOf, type StatusContext } from '../../lib/query/status.ts'
+import { GOOD_HEALTH, type RunStatus } from '../../lib/record/run-status.ts'
+import { State } from '../../lib/state/index.ts'
+import { ARCHIVED_FAILURES_MAX } from '../../lib/state/limits.ts'
+import { outcomeOf } from '../../lib/state/outcome.ts'
+import { decodeState, encodeState } from '../../lib/state/snapshot.ts'
+import { runsWithCuts } from '../derived/random-run.ts'
+import { rounds } from '../setup/tier.ts'
+import type { Desk } from './desk.ts'
+import { launchOf, newDesk, recompute, type Trainer } from './resume-desk.ts'
+import { OPTIONS } from './snapshot-law.ts'
+
+const EAGER = { ...OPTIONS, archiveSizes: { keptLaunches: 1, keptProcesses: 0, least: 1 } }
+const NEVER = { ...OPTIONS, archiveSizes: { keptLaunches: 1, keptProcesses: Infinity, least: 1 } }
+const CONTEXT = {
+  run: 'r', dir: '/r', term: 1, startedAt: 2 ** 50, endedAt: null, session: {}, agents: [], health: GOOD_HEALTH,
+  outboxes: [], denied: 0, fault: '',
+} as unknown as StatusContext
+
+const shown = (state: State): RunStatus => statusOf(state, CONTEXT, 0)
+
+/** Goes through a snapshot at each of the positions `cuts`. */
+function replayed(entries: readonly Entry[], options = OPTIONS, cuts: readonly number[] = []): State {
+  let state = new State(options, () => {})
+  for (const entry of entries) {
+    state.apply(entry.type === 'note' ? structuredClone(entry) : entry)
+    if (cuts.includes(entry.pos)) state = decodeState(encodeState(state), options, () => {}).state
+  }
+  return state
+}
+
+test('archives change nothing in a status but the lists, which are whole on request', () => {
+  let archives = 0
+  const law = fc.property(runsWithCuts, ({ entries, cuts }) => {
+    const [plain, state] = [shown(replayed(entries, NEVER)), replayed(entries, EAGER, cuts)]
+    const { omitted, ...short } = shown(state)
+    archives += state.archives.all.length
+    expect({ ...short, members: plain.members, failed: plain.failed, processes: plain.processes }).toEqual(plain)
+    const left = Object.values(omitted?.members ?? {}).reduce((sum, count) => sum + count, 0)
+    expect(short.members.length + left).toBe(plain.members.length)
+    expect(short.failed.length + (omitted?.failed ?? 0)).toBe(plain.failed.length)
+    state.archives.dissolve()
+    expect(shown(state)).toEqual(plain)
+  })
+  fc.assert(law, { numRuns: rounds(150) })
+  expect(archives).toBeGreaterThan(0)
+})
+
+const [RANKS, LAUNCHES, STEPS] = [6, 8, 10]
+const KILLED = { departure: { exit: null, signal: 'SIGKILL', cause: 'pidfd' } } as const
+
+/** Each launch loads the state of the one before, and is killed two steps after it has taken its own. */
+function restarted(afterLaunch: (desk: Desk) => void = () => {}): { desk: Desk; first: Trainer[] } {
+  const desk = newDesk()
+  desk.state = new State(EAGER, () => {})
+  const launches = Array.from({ length: LAUNCHES }, (_, n) => launchOf(RANKS, 100_000 * (n + 1)))
+  let saved: string | null = null
+  for (const [n, launch] of launches.entries()) {
+    desk.now = launch[0]!.time + 1000
+    for (const one of launch) (saved === null ? one : one.load(saved)).train(n * STEPS, (n + 1) * STEPS - 1, () => ({ n }))
+    saved = launch[0]!.save()
+    for (const one of launch) desk.join(one.train((n + 1) * STEPS, (n + 1) * STEPS + 1, () => ({ n })))
+    for (const one of launch) desk.take(one)
+    for (const one of launch) desk.end(one, KILLED)
+    afterLaunch(desk.drain())
+    recompute(desk)
+  }
+  return { desk, first: launches[0]! }
+}
+
+test('a restart, its rewind, the status and the indexer leave older archives packed', () => {
+  const unpacked: number[] = []
+  const { desk } = restarted(({ state, ledger, now }) => {
+    shown(state)
+    state.health(now)
+    const changes = changesSince(ledger, { ...marksOf(historyIn(state)), pos: state.pos - 1 }, historyIn(state))
+    for (const family of state.inside().metrics.families) changes(family)
+    unpacked.push(state.archives.all.slice(0, -2).filter(({ isPacked }) => !isPacked).length)
+  })
+  expect(unpacked).toEqual(Array(LAUNCHES).fill(0))
+  const { members, failed, omitted, books, lastSteps } = shown(desk.state)
+  const old = LAUNCHES - 1
+  expect([members.length, failed.length]).toEqual([RANKS, RANKS + old * ARCHIVED_FAILURES_MAX])
+  expect(omitted).toEqual({ launches: old, members: { default: old * RANKS }, failed: old * (RANKS - ARCHIVED_FAILURES_MAX) })
+  expect([books.logged, lastSteps![0]!.step]).toEqual([LAUNCHES * RANKS * (STEPS + 2), LAUNCHES * STEPS + 1])
+  expect(outcomeOf(desk.state).status).toBe('failed')
+})
+
+test('late records of an archived process count', () => {
+  const { desk, first } = restarted()
+  const before = shown(desk.state)
+  desk.take(first[1]!.train(0, 2, () => ({ late: 1 })))
+  const after = shown(desk.state)
+  expect([after.books.admitted - before.books.admitted, after.members.length]).toEqual([3, 2 * RANKS])
+  expect(after.books).toEqual(shown(replayed(desk.ledger.list, NEVER)).books)
+})
+
+test('the extremes of more values than a call takes', () => {
+  const values = Array.from({ length: 200_000 }, (_, i) => i)
+  expect([least(values), greatest(values), least([]), greatest([], 1)]).toEqual([0, 199_999, Infinity, 1])
+})
