@@ -62,7 +62,9 @@ export function* collect(
 const mayHaveSteps = ({ steps, systemSteps }: SegmentFile, collector: Collector): boolean =>
   (steps !== null && collector.overlaps(steps)) || (systemSteps !== null && collector.overlaps(systemSteps))
 
-function* replay(ledger: Ledger, from: number, { members, pos }: Known, collector: Collector): Generator<void> {
+function* replay(
+  ledger: Ledger, from: number, { members, pos }: Known, collector: Collector,
+): Generator<void> {
   if (from > pos) return
   for (const entry of ledger.entries(from)) {
     if (entry.pos > pos) return

@@ -73,7 +73,7 @@ for call in json.loads('${JSON.stringify(calls)}'):
   expect(left!.logged.map(([step]) => step)).toEqual(journal.records.map(({ step }) => step))
 })
 
-it('a call that needs several layouts is written whole again, and an odd value in it is still refused', () => {
+it('a call that needs several layouts is written whole again, and an odd value is still refused', () => {
   const { journals: [left], stderr } = leave(`
 import rankzero
 run = rankzero.init()
