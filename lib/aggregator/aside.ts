@@ -8,7 +8,7 @@
  * one are none either: the rest is worth more.
  */
 import { existsSync } from 'node:fs'
-import { ledgerPath } from '../backend/local.ts'
+import { ledgerPath } from '../ledger/run-paths.ts'
 import { wallMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import { setSegmentsAside } from '../indexer/staging.ts'

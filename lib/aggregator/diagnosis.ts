@@ -3,7 +3,8 @@
  * Nothing here throws: a failure of diagnosis must not harm the run.
  */
 import { existsSync, rmSync } from 'node:fs'
-import { ledgerPath, readersOf } from '../backend/local.ts'
+import { readersOf } from '../backend/local.ts'
+import { ledgerPath } from '../ledger/run-paths.ts'
 import { atMost } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import { printable } from '../base/printable.ts'
@@ -22,7 +23,7 @@ import type { HealthStatus } from '../record/run-status.ts'
 import type { State } from '../state/index.ts'
 import type { Member } from '../state/model.ts'
 import { outcomeOf } from '../state/outcome.ts'
-import { loggedPacesOf } from '../state/runners.ts'
+import { loggedPacesOf } from '../state/membership/runners.ts'
 import type { Committer } from './commit.ts'
 import { DIAGNOSIS_INTERVAL_MS, DIAGNOSIS_PART_MAX, REQUESTS_POLL_MS, STACKS_WAIT_MS } from './limits.ts'
 

@@ -9,7 +9,7 @@ import { printable } from '../base/printable.ts'
 import type { Notice } from '../journal/notices.ts'
 import { nextRewind, noteOf, resolveRewind } from '../query/rewind/index.ts'
 import { summarize } from '../query/summaries.ts'
-import { NO_CUT } from '../state/cuts.ts'
+import { NO_CUT } from '../state/rewinds/cuts.ts'
 import type { State } from '../state/index.ts'
 import type { CutBody, Notes } from '../state/types.ts'
 import type { Committer } from './commit.ts'
@@ -101,7 +101,7 @@ export class LedgerTask<Kind extends keyof Notes = keyof Notes> {
   }
 }
 
-/** After closed rows have changed (state/summaries.ts). */
+/** After closed rows have changed (state/rows/summaries.ts). */
 export const summarizer = (options: TaskOptions): LedgerTask =>
   new LedgerTask(options, {
     kind: 'summary',

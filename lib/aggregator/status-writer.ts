@@ -1,6 +1,6 @@
 import type { Backend } from '../backend/index.ts'
 import { HEALTH_INTERVAL_MS } from './limits.ts'
-import { statusOf, type StatusContext } from '../query/status.ts'
+import { statusOf, type StatusContext } from '../query/status/status.ts'
 import { redactDocument } from '../record/redaction.ts'
 import { GOOD_HEALTH, type HealthStatus, type RunStatus } from '../record/run-status.ts'
 import { NODE_LOST_MS } from '../session/limits.ts'

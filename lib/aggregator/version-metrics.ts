@@ -8,7 +8,7 @@ import { monotonicMs } from '../base/clock.ts'
 import type { Ledger } from '../ledger/index.ts'
 import { VERSION_METRICS_SLICE_MS } from './limits.ts'
 import { StepMetrics } from '../query/step-metrics.ts'
-import type { DueVersion } from '../state/artifacts.ts'
+import type { DueVersion } from '../state/metadata/artifacts.ts'
 import type { State } from '../state/index.ts'
 import type { Metric } from '../state/model.ts'
 

@@ -1,9 +1,9 @@
 import { chmodSync, chownSync, existsSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { errnoOf, messageOf, RankzeroError } from '../base/errors.ts'
+import { endpointPath, ledgerPath, statusPath } from '../ledger/run-paths.ts'
 import { makeDirectory } from '../ledger/durable.ts'
 import { readJson, writeJson } from '../lock/meeting.ts'
-import { DEFAULT_ROLE } from '../record/index.ts'
 import type { Endpoint, RunStatus } from '../record/run-status.ts'
 import type { Backend } from './port.ts'
 
@@ -36,14 +36,6 @@ export const readersOf = (ledger: string): number =>
 /** Tells a file from its copies, also on other nodes that mount it. '' if it does not exist. */
 export const inodeOf = (path: string): string =>
   statSync(path, { bigint: true, throwIfNoEntry: false })?.ino.toString() ?? ''
-
-export const ledgerPath = (dir: string): string => join(dir, 'ledger.sqlite')
-export const statusPath = (dir: string): string => join(dir, 'status.json')
-export const endpointPath = (dir: string): string => join(dir, 'endpoint.json')
-export const logPath = (dir: string, role: string): string => join(dir, 'log', `${role}.log`)
-/** The output of a role's `--nproc` workers. Jobs with different roles write at the same time. */
-export const consolePath = (dir: string, role = DEFAULT_ROLE): string =>
-  role === DEFAULT_ROLE ? join(dir, 'console') : join(dir, 'console', `role-${role}`)
 
 /** @throws RankzeroError LEDGER, NOT_WRITABLE, naming the directory. */
 export function createRunDirectory(dir: string): void {

@@ -7,7 +7,7 @@ import type { Audit } from '../state/types.ts'
 import { command, dirOf, type Exit, type Shared } from './define.ts'
 import { blockedAudit, blockedByDisk, findRunOrFault, openOrFault } from './status/disk-fault.ts'
 import { roleColumn } from './status/roles-text.ts'
-import { rankLabel } from '../state/roles.ts'
+import { rankLabel } from '../state/membership/roles.ts'
 import { style, table } from './io/output.ts'
 
 interface Flags extends Shared {
@@ -50,7 +50,7 @@ Example:
     const found = findRunOrFault(dirOf(flags), run)
     const blocked = blockedByDisk(found)
     const { openToRead } = await import('../query/index.ts')
-    const { audit, lessThanShown } = await import('../query/audit.ts')
+    const { audit, lessThanShown } = await import('../query/status/audit.ts')
     const line = progress()
     const ledger = openOrFault(() => openToRead(found.dir), blocked)
     try {

@@ -8,7 +8,8 @@ import { spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { Option, type Command } from 'commander'
-import { ledgerPath, readStatus } from '../backend/local.ts'
+import { readStatus } from '../backend/local.ts'
+import { ledgerPath } from '../ledger/run-paths.ts'
 import { findSetting } from '../config/find.ts'
 import { EXIT, RankzeroError } from '../base/errors.ts'
 import { installation } from '../base/installation.ts'
@@ -111,7 +112,7 @@ function passOn(names: readonly NodeJS.Signals[], to: (name: NodeJS.Signals) => 
 
 async function resultText(id: string, dir: string): Promise<string> {
   const { openToRead } = await import('../query/index.ts')
-  const { audit, points, rows } = await import('../query/export-rows.ts')
+  const { audit, points, rows } = await import('../query/tables/export-rows.ts')
   const ledger = openToRead(dir)
   try {
     const { ranks, backends } = audit(ledger)

@@ -3,7 +3,7 @@ import type { Outcome, Writer } from '../backend/index.ts'
 import { monotonicMs, wallMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import { COMMIT_RETRY_MS, OUTBOX_LAG_MS, OUTBOX_SLICE_MS, OUTBOX_SYNC_LAG_MS } from './limits.ts'
-import type { OutboxNote } from '../state/delivered.ts'
+import type { OutboxNote } from '../state/accounting/delivered.ts'
 import type { State } from '../state/index.ts'
 import { Outbox, type OutboxEffect, type OutboxEvent, type Part } from './core-outbox.ts'
 

@@ -17,7 +17,7 @@ import {
 import { firstNames } from '../record/omissions.ts'
 import {
   deliveredOf, isShort, keepOf, keptOf, namesField, type OpenBatch, type OutboxNote, type Standing,
-} from '../state/delivered.ts'
+} from '../state/accounting/delivered.ts'
 import {
   cap, capMs, fit, freeOf, isRow, leadsOf, shortened, valuesOf, type Fit, type Part, type Row,
 } from './core-downsample.ts'

@@ -3,14 +3,14 @@ import type { Backend, Leftover, SentRow } from '../backend/index.ts'
 import { monotonicMs } from '../base/clock.ts'
 import type { Ledger } from '../ledger/index.ts'
 import { OUTBOX_SLICE_MS } from './limits.ts'
-import { readAssets } from '../query/asset-reader.ts'
-import { readCounts } from '../query/counts-stream.ts'
-import { readRows } from '../query/row-reader.ts'
-import { readSystems } from '../query/system-reader.ts'
-import { readTexts } from '../query/text-reader.ts'
+import { readAssets } from '../query/streams/asset-reader.ts'
+import { readCounts } from '../query/streams/counts-stream.ts'
+import { readRows } from '../query/streams/row-reader.ts'
+import { readSystems } from '../query/streams/system-reader.ts'
+import { readTexts } from '../query/streams/text-reader.ts'
 import {
   Gone, keptOf, sideStreamOf, type OutboxNote, type SideStream, type Standing,
-} from '../state/delivered.ts'
+} from '../state/accounting/delivered.ts'
 
 /** What a backend has not taken, to the end of the ledger; others have their turn meanwhile. */
 export async function* leftoversOf(

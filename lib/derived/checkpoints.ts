@@ -6,7 +6,7 @@
  */
 import { deserialize } from 'node:v8'
 import type { Ledger } from '../ledger/index.ts'
-import { STATE_FORMAT } from '../state/format.ts'
+import { STATE_FORMAT } from '../state/snapshot/format.ts'
 import type { DerivedFile } from './files.ts'
 import { openDerived, type Derived, type SectionKey } from './manifest.ts'
 

@@ -1,5 +1,5 @@
 /**
- * The files of the min/max/mean pyramid. lib/query/pyramid.ts interprets them.
+ * The files of the min/max/mean pyramid. lib/query/charts/pyramid.ts interprets them.
  *
  * A layer holds the buckets of some ranges of steps, and hides older layers in these ranges. It consists of
  * blocks of buckets, a table of the blocks of each metric, and a directory of the tables by metric ID. Each

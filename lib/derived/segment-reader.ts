@@ -1,5 +1,5 @@
 /** Reads the wanted columns of a segment. Every byte is verified before any record is returned. */
-import type { Members } from '../state/members.ts'
+import type { Members } from '../state/membership/members.ts'
 import type { Member, Shape } from '../state/model.ts'
 import type { GroupOutline } from '../wire/index.ts'
 import type { Derived } from './manifest.ts'

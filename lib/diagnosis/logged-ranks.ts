@@ -3,7 +3,7 @@
 /** A set of metrics that are logged together. Only its identity matters. */
 type Shape = object
 
-/** When a rank first logged each of its newest steps. See `Pace` in state/pace.ts. */
+/** When a rank first logged each of its newest steps. See `Pace` in state/membership/pace.ts. */
 export interface LoggedSteps {
   readonly top: number
   readonly topAt: number

@@ -1,6 +1,6 @@
 /** Recognizes sources that were imported before, by the `import.json` of their runs. */
 import { join } from 'node:path'
-import { ledgerPath } from '../backend/local.ts'
+import { ledgerPath } from '../ledger/run-paths.ts'
 import { RankzeroError } from '../base/errors.ts'
 import { isHeld, openLedger } from '../ledger/index.ts'
 import { fencePath, readJson } from '../lock/meeting.ts'

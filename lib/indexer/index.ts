@@ -20,7 +20,7 @@ import {
 import { DAMAGED } from '../ledger/entries.ts'
 import type { Entry, Ledger } from '../ledger/index.ts'
 import { decoded, newState } from '../query/reading.ts'
-import type { TakeRows } from '../state/row-stream.ts'
+import type { TakeRows } from '../state/rows/row-stream.ts'
 import { INDEX_PROGRESS_ENTRIES, PASS_BYTES, PASS_ENTRIES } from './limits.ts'
 import { DamagedDerivedFile, type Part, type PartWriter, type Pass, type PassSize } from './part.ts'
 import { PARTS, restoreAt, type Restored } from './parts.ts'

@@ -2,7 +2,7 @@
 import type { DerivedFile, SectionKey } from '../derived/index.ts'
 import type { Entry, Ledger } from '../ledger/index.ts'
 import type { State } from '../state/index.ts'
-import type { TakeRows } from '../state/row-stream.ts'
+import type { TakeRows } from '../state/rows/row-stream.ts'
 import type { Batch } from '../state/types.ts'
 
 /** One pass extends the derived files by a bounded number of ledger entries. */

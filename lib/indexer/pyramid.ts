@@ -13,9 +13,9 @@ import {
   type LayerFile,
   type PyramidFiles,
 } from '../derived/pyramid.ts'
-import { changesSince, marksOf } from '../query/changes.ts'
-import { encodeBuckets } from '../query/core-bucket-codec.ts'
-import { AT, lengthOf, STRIDE, widen, type Buckets } from '../query/core-buckets.ts'
+import { changesSince, marksOf } from '../query/charts/changes.ts'
+import { encodeBuckets } from '../query/charts/core-bucket-codec.ts'
+import { AT, lengthOf, STRIDE, widen, type Buckets } from '../query/charts/core-buckets.ts'
 import { aligned, ALL_STEPS, covering, union, without } from '../query/core-ranges.ts'
 import { historyIn, type History } from '../query/history.ts'
 import { CHANGED_RANGES_MAX } from '../query/limits.ts'
@@ -28,8 +28,8 @@ import {
   type Pyramid,
   type PyramidIndex,
   type StoredFamily,
-} from '../query/pyramid.ts'
-import { fill, Fold } from '../query/record-buckets.ts'
+} from '../query/charts/pyramid.ts'
+import { fill, Fold } from '../query/charts/record-buckets.ts'
 import type { Family, Metric } from '../state/model.ts'
 import {
   PYRAMID_BLOCK_BUCKETS,

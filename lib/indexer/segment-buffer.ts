@@ -2,7 +2,7 @@
 import type { Chunk } from '../derived/parquet-chunk.ts'
 import { boundsOf, ParquetBuilder, type Repeat } from '../derived/parquet.ts'
 import type { SegmentFile, SegmentIndex, Span, StepRange } from '../derived/segment-schema.ts'
-import { shapeOf } from '../state/merge.ts'
+import { shapeOf } from '../state/rows/merge.ts'
 import type { Member, Shape } from '../state/model.ts'
 import type { Batch } from '../state/types.ts'
 import type { Group } from '../wire/index.ts'

@@ -4,10 +4,10 @@ import { openDerived, type DerivedFile, type SectionKey } from '../derived/index
 import { restoreSnapshot, snapshotFile, snapshotName } from '../derived/snapshots.ts'
 import type { Ledger } from '../ledger/index.ts'
 import { readingOptions } from '../query/restore.ts'
-import { STATE_FORMAT } from '../state/format.ts'
+import { STATE_FORMAT } from '../state/snapshot/format.ts'
 import type { State } from '../state/index.ts'
 import { SNAPSHOT_NEWEST_VALUES_MAX } from '../state/limits.ts'
-import type { TakeRows } from '../state/row-stream.ts'
+import type { TakeRows } from '../state/rows/row-stream.ts'
 import type { Part } from './part.ts'
 
 /** Oldest first. */

@@ -7,11 +7,11 @@
  */
 import { openDerived, type DerivedFile, type SectionKey } from '../derived/index.ts'
 import { boundsOf, encodeParquet, type Repeat } from '../derived/parquet.ts'
-import { changesSince, marksOf, type Marks } from '../query/changes.ts'
+import { changesSince, marksOf, type Marks } from '../query/charts/changes.ts'
 import { covering, overlaps, union, type StepRange } from '../query/core-ranges.ts'
 import { exclusionsIn, type Exclusion } from '../query/exclusions.ts'
 import { historyIn } from '../query/history.ts'
-import { isAccepted } from '../state/members.ts'
+import { isAccepted } from '../state/membership/members.ts'
 import type { Member } from '../state/model.ts'
 import { SUPERSEDED_FILE_POINTS, SUPERSEDED_RANGES_MAX, SUPERSEDED_READ_BYTES } from './limits.ts'
 import { DamagedDerivedFile, type Part, type Pass } from './part.ts'

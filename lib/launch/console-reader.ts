@@ -7,16 +7,16 @@
 import { closeSync, existsSync, openSync, readdirSync, readSync } from 'node:fs'
 import { join } from 'node:path'
 import { StringDecoder } from 'node:string_decoder'
-import { consolePath, ledgerPath } from '../backend/local.ts'
+import { consolePath, ledgerPath } from '../ledger/run-paths.ts'
 import { wallMs } from '../base/clock.ts'
 import { openAsItIs } from '../query/index.ts'
 import {
   CONSOLE_FOLLOW_HOLD_MS, CONSOLE_FOLLOW_LAG_MS, CONSOLE_HELD_LINES_MAX, CONSOLE_ITEM_CHARS,
   CONSOLE_SORT_CHARS_MAX, CONSOLE_TEXT_WINDOW_MS,
 } from './limits.ts'
-import { Texts, type TextRecord } from '../query/texts.ts'
+import { Texts, type TextRecord } from '../query/streams/texts.ts'
 import { DEFAULT_ROLE } from '../record/index.ts'
-import { roleField } from '../state/roles.ts'
+import { roleField } from '../state/membership/roles.ts'
 import { Collapser, parseBlock, type Block } from './core-collapse.ts'
 
 export interface Now {

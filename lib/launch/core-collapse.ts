@@ -12,7 +12,7 @@
  * in one rank meets the k-th in another, whatever either says in between.
  */
 import { rolePrefix } from '../record/role-names.ts'
-import { rankText } from '../state/params.ts'
+import { rankText } from '../state/metadata/params.ts'
 
 export type Stream = 'stdout' | 'stderr'
 

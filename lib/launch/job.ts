@@ -1,7 +1,7 @@
 import { constants } from 'node:os'
 import { join } from 'node:path'
 import { jsonAside } from '../base/subprocess.ts'
-import { statusPath } from '../backend/local.ts'
+import { statusPath } from '../ledger/run-paths.ts'
 import { monotonicMs, sleep, wallMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import { jobRunsPath } from '../journal/job-runs.ts'

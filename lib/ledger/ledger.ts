@@ -7,7 +7,7 @@
  * Invariants: one append is one transaction, on disk when it returns, whole or absent after any crash; pos
  * grows by one from 1; nothing is changed or deleted; an entry is given back as it was appended, or as
  * damaged. One writer at a time (the aggregator's lock); readers at any time.
- * It does not look into blobs or notes (query/export-rows.ts).
+ * It does not look into blobs or notes (query/tables/export-rows.ts).
  */
 import { randomBytes } from 'node:crypto'
 import { closeSync, existsSync, openSync, statfsSync } from 'node:fs'

@@ -3,7 +3,8 @@
  * tells how far the original had come.
  */
 import { existsSync, realpathSync } from 'node:fs'
-import { inodeOf, ledgerPath, readEndpoint, readStatus } from '../backend/local.ts'
+import { inodeOf, readEndpoint, readStatus } from '../backend/local.ts'
+import { ledgerPath } from '../ledger/run-paths.ts'
 import { RankzeroError } from '../base/errors.ts'
 import { count, say } from '../base/terminal.ts'
 import { LOG_SUFFIXES, UnlockedLedger } from '../ledger/unlocked.ts'

@@ -5,9 +5,9 @@
  * Invariant: the order is that of `sorted`, which compares records one by one; merging what is in order
  * already, as nearly all of it is, takes a tenth of that.
  */
-import { isAccepted } from '../state/members.ts'
+import { isAccepted } from '../state/membership/members.ts'
 import type { Family, Rank } from '../state/model.ts'
-import type { Source, Timeline } from '../state/timeline.ts'
+import type { Source, Timeline } from '../state/rewinds/timeline.ts'
 import type { Records } from './core-records.ts'
 
 export interface Order {

@@ -9,8 +9,8 @@
  */
 import type { RecordColumns, SpanRecords } from '../derived/segment-reader.ts'
 import type { StepRange } from '../derived/segment-schema.ts'
-import { shapeOf } from '../state/merge.ts'
-import type { Members } from '../state/members.ts'
+import { shapeOf } from '../state/rows/merge.ts'
+import type { Members } from '../state/membership/members.ts'
 import type { Family, Member, Metric, Shape } from '../state/model.ts'
 import type { BatchOutline } from '../wire/index.ts'
 

@@ -1,8 +1,8 @@
 /** Applies `define(metric, merge=...)` to collected records. Pure. */
-import { append, partOf, resultOf, survivorsOf, type Part } from '../state/combine.ts'
-import { modeAt, type MergeRules } from '../state/merge-rules.ts'
+import { append, partOf, resultOf, survivorsOf, type Part } from '../state/rows/combine.ts'
+import { modeAt, type MergeRules } from '../state/rows/merge-rules.ts'
 import type { Metric } from '../state/model.ts'
-import type { Timeline } from '../state/timeline.ts'
+import type { Timeline } from '../state/rewinds/timeline.ts'
 import { orderOf, type Order } from './core-order.ts'
 import type { Records } from './core-records.ts'
 

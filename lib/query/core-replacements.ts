@@ -7,7 +7,7 @@
  */
 import type { Replacement } from '../backend/core-series.ts'
 import type { Metric } from '../state/model.ts'
-import type { Group } from '../state/row-stream.ts'
+import type { Group } from '../state/rows/row-stream.ts'
 
 export interface Rewound {
   /** Rows from this step on can be replaced. */

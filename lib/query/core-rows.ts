@@ -5,15 +5,15 @@
  * grows.
  */
 import type { Reduce } from '../record/index.ts'
-import { attemptOf } from '../state/members.ts'
-import { valueOf } from '../state/mesh.ts'
+import { attemptOf } from '../state/membership/members.ts'
+import { valueOf } from '../state/rows/mesh.ts'
 import type { Metric } from '../state/model.ts'
-import { newSample, quantiles, reduce, reserve, type Sample, type View } from '../state/reduce.ts'
+import { newSample, quantiles, reduce, reserve, type Sample, type View } from '../state/rows/reduce.ts'
 import type { Order } from './core-order.ts'
-import { Figures } from './core-figures.ts'
+import { Figures } from './tables/core-figures.ts'
 import type { Records } from './core-records.ts'
-import { Builder } from './core-table.ts'
-import type { TextRecord } from './texts.ts'
+import { Builder } from './tables/core-table.ts'
+import type { TextRecord } from './streams/texts.ts'
 
 const ROW = {
   metric: 'dict', step: 'f64', value: 'number', count: 'i32', expected: 'i32', mean: 'f64', min: 'f64',

@@ -5,9 +5,9 @@
  * several times with different weights. Each restart begins a new pass, and a version gets the values of the
  * pass that saved it. If it stays unclear which value is meant, the version gets none, so retention keeps it.
  */
-import { isChild } from '../state/members.ts'
+import { isChild } from '../state/membership/members.ts'
 import type { Launch, Member, Rank } from '../state/model.ts'
-import type { Rewind, Save } from '../state/saved-steps.ts'
+import type { Rewind, Save } from '../state/metadata/saved-steps.ts'
 
 /** One call of `log()`. */
 export interface Logged {

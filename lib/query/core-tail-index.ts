@@ -3,7 +3,7 @@
  *
  * With it, a read of a few steps skips the rest of that part, which is all of a run without derived files.
  */
-import { shapeOf } from '../state/merge.ts'
+import { shapeOf } from '../state/rows/merge.ts'
 import type { Member, Shape } from '../state/model.ts'
 import type { BatchOutline } from '../wire/index.ts'
 import type { Collector } from './core-records.ts'

@@ -2,7 +2,8 @@
  * Room query: reads the ledger of a run, live or finished: rows, points, texts, status, audit.
  * It writes nothing.
  */
-import { ledgerPath, readEndpoint, readStatus } from '../backend/local.ts'
+import { readEndpoint, readStatus } from '../backend/local.ts'
+import { ledgerPath } from '../ledger/run-paths.ts'
 import { RankzeroError } from '../base/errors.ts'
 import { openLedger, type Ledger } from '../ledger/index.ts'
 import { mayBeTorn, warnIncomplete, whyIncomplete } from './copy.ts'

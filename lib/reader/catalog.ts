@@ -4,7 +4,8 @@
  */
 import { mkdirSync, readFileSync, statSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { readEndpoint, readStatus, statusPath } from '../backend/local.ts'
+import { readEndpoint, readStatus } from '../backend/local.ts'
+import { statusPath } from '../ledger/run-paths.ts'
 import { replaceFile } from '../base/temporary.ts'
 import { resumeDir } from '../lock/resume.ts'
 import { editsPath, readEdits } from './edits.ts'

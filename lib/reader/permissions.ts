@@ -5,7 +5,7 @@
  */
 import { accessSync, constants, existsSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { ledgerPath } from '../backend/local.ts'
+import { ledgerPath } from '../ledger/run-paths.ts'
 import { errnoOf, RankzeroError } from '../base/errors.ts'
 
 const CLOSED = new Set(['EACCES', 'EPERM'])

@@ -6,12 +6,13 @@
  * there, however many the run has.
  */
 import { existsSync } from 'node:fs'
-import { ledgerPath, readStatus } from '../backend/local.ts'
+import { readStatus } from '../backend/local.ts'
+import { ledgerPath } from '../ledger/run-paths.ts'
 import { monotonicMs, wallMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import { SNAPSHOT_METRICS_MIN } from '../state/limits.ts'
 import { WATCH_GIVE_UP_MS, WATCH_GIVE_UP_NODES_MS } from './limits.ts'
-import type { LedgerStatus } from '../query/status-of-ledger.ts'
+import type { LedgerStatus } from '../query/status/status-of-ledger.ts'
 import { globToRegExp } from '../record/index.ts'
 import type { RunStatus } from '../record/run-status.ts'
 import { unknown, type ShownStatus } from './live-status.ts'
@@ -49,7 +50,7 @@ export class Viewer {
   }
 
   async #read(): Promise<RunStatus> {
-    const { LedgerStatus } = await import('../query/status-of-ledger.ts')
+    const { LedgerStatus } = await import('../query/status/status-of-ledger.ts')
     try {
       return (this.#ledger ??= new LedgerStatus(this.#found.dir, this.#listsAll)).read()
     } catch (error) {

@@ -84,7 +84,7 @@ export interface Bodies {
   define: {
     metric: string; reduce?: Reduce; best?: Best; over?: string[]; merge?: MergeMode; stepMetric?: string
   }
-  /** `rule`: absent in records of earlier versions, which are read as before (state/legacy-axes.ts). */
+  /** `rule`: absent in records of earlier versions, which are read as before (legacy-axes.ts). */
   resume: { step: number; metrics?: string[]; rule?: 2 } | { state: string }
   /**
    * `pending`: steps and names of calls that precede the moment and are written later. If a state has several

@@ -8,14 +8,14 @@
  */
 import { SNAPSHOT_METRICS_MAX, SNAPSHOT_METRICS_MIN, SNAPSHOT_VALUES_MAX } from './limits.ts'
 import { BESTS, DEFAULT_ROLE, REDUCES, type Best, type Reduce } from '../record/index.ts'
-import { isAutomatic } from './axes.ts'
-import { BlockTable } from './block-table.ts'
+import { isAutomatic } from './rewinds/axes.ts'
+import { BlockTable } from './rows/block-table.ts'
 import { Declared } from './declared.ts'
-import { MergeRules } from './merge-rules.ts'
-import { keepsValues, OverDimensions } from './mesh.ts'
+import { MergeRules } from './rows/merge-rules.ts'
+import { keepsValues, OverDimensions } from './rows/mesh.ts'
 import type { Family, Member, Metric, Shape } from './model.ts'
-import type { View } from './reduce.ts'
-import { roleOf } from './roles.ts'
+import type { View } from './rows/reduce.ts'
+import { roleOf } from './membership/roles.ts'
 import { StepSet } from './steps.ts'
 
 /** As a `stepMetric`, it selects the step, as in W&B. */

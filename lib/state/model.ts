@@ -10,9 +10,9 @@
  */
 import type { Best, Origin } from '../record/index.ts'
 import type { RunState } from '../record/run-state.ts'
-import type { BlockTable, Linked } from './block-table.ts'
-import type { Pace } from './pace.ts'
-import type { Sample, View } from './reduce.ts'
+import type { BlockTable, Linked } from './rows/block-table.ts'
+import type { Pace } from './membership/pace.ts'
+import type { Sample, View } from './rows/reduce.ts'
 import type { StepSet } from './steps.ts'
 import type { Cut, EndedBody, MemberState, Notes } from './types.ts'
 

@@ -10,10 +10,10 @@ import type { RoleStatus } from '../record/run-status.ts'
 import { runVerdict, withoutExitsOf, type RoleFacts, type RunVerdict } from '../session/core-roles.ts'
 import type { FinalStatus } from '../session/core-status.ts'
 import type { State } from './index.ts'
-import { largestWorldSizeOf } from './launch-views.ts'
-import { isInherited } from './members.ts'
+import { largestWorldSizeOf } from './membership/launch-views.ts'
+import { isInherited } from './membership/members.ts'
 import type { Member } from './model.ts'
-import { compareRoles, roleOf, worldSizeOf } from './roles.ts'
+import { compareRoles, roleOf, worldSizeOf } from './membership/roles.ts'
 import { endFacts } from './session-facts.ts'
 
 export interface Outcome extends RunVerdict {

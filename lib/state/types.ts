@@ -9,7 +9,7 @@ import type { Row } from '../record/row.ts'
 import type { RunEvent } from '../record/run-event.ts'
 import type { ForkStatus } from '../record/run-status.ts'
 import type { Batch } from '../wire/index.ts'
-import type { OutboxNote } from './delivered.ts'
+import type { OutboxNote } from './accounting/delivered.ts'
 import type { Run } from './steps.ts'
 
 export type { Batch, Entry, Row }

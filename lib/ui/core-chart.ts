@@ -16,7 +16,7 @@ import {
   widthFor,
   within,
   type Buckets,
-} from '../query/core-buckets.ts'
+} from '../query/charts/core-buckets.ts'
 import type { StepRange } from '../query/core-ranges.ts'
 import { factorPerRow, newColumns, smoothed, type Columns, type Cut } from './core-series.ts'
 

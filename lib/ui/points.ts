@@ -1,11 +1,11 @@
 /** The points of single ranks, for rank curves and the heatmap. They are read a window of steps at a time. */
 import type { Ledger } from '../ledger/index.ts'
-import { AT, NO_BUCKETS, STRIDE, type Buckets } from '../query/core-buckets.ts'
+import { AT, NO_BUCKETS, STRIDE, type Buckets } from '../query/charts/core-buckets.ts'
 import { countedIn, orderOf, winnersOf, type Order } from '../query/core-order.ts'
 import type { StepRange } from '../query/core-ranges.ts'
 import { Collector, RECORD_BYTES, VALUE_BYTES } from '../query/core-records.ts'
 import { withMerged } from '../query/core-repeats.ts'
-import { rowBuckets } from '../query/core-row-buckets.ts'
+import { rowBuckets } from '../query/charts/core-row-buckets.ts'
 import { columnsOf } from '../query/core-rows.ts'
 import type { History } from '../query/history.ts'
 import { collect } from '../query/reading.ts'

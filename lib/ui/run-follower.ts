@@ -6,7 +6,7 @@
  */
 import { monotonicMs } from '../base/clock.ts'
 import type { Ledger } from '../ledger/index.ts'
-import { changesSince, marksOf, type Marks } from '../query/changes.ts'
+import { changesSince, marksOf, type Marks } from '../query/charts/changes.ts'
 import type { StepRange } from '../query/core-ranges.ts'
 import { HistoryReader, type History } from '../query/history.ts'
 import { openToRead } from '../query/index.ts'

@@ -1,9 +1,9 @@
 /** The charts, heatmaps and step clock of one run. Each is read on demand and then only where it changes. */
-import { AT } from '../query/core-buckets.ts'
+import { AT } from '../query/charts/core-buckets.ts'
 import { ALL_STEPS, type StepRange } from '../query/core-ranges.ts'
 import { seriesOf } from '../query/core-series-names.ts'
 import type { History } from '../query/history.ts'
-import { roleOf } from '../state/roles.ts'
+import { roleOf } from '../state/membership/roles.ts'
 import { columnOf, type Chart } from './core-chart.ts'
 import { StepClock } from './core-clock.ts'
 import type { RankMap } from './core-frame.ts'

@@ -2,7 +2,7 @@
 import type { Ledger } from '../ledger/index.ts'
 import { ALL_STEPS, clipped, type StepRange } from '../query/core-ranges.ts'
 import type { History } from '../query/history.ts'
-import { readOverviews } from '../query/overview.ts'
+import { readOverviews } from '../query/charts/overview.ts'
 import type { Metric } from '../state/model.ts'
 import { bucketsOf, Chart } from './core-chart.ts'
 import { RankMapBuilder, type Basis } from './core-rank-map.ts'

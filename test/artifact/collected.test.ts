@@ -1,7 +1,7 @@
 /** Which versions a run has, from what its ranks said and its agents stored. */
 import { createHash } from 'node:crypto'
 import { expect, test } from 'vitest'
-import type { DueVersion } from '../../lib/state/artifacts.ts'
+import type { DueVersion } from '../../lib/state/metadata/artifacts.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { Desk } from '../state/desk.ts'
 import { originOf, Sender } from '../state/sender.ts'

@@ -4,7 +4,7 @@ import { pointsOf } from '../../lib/backend/core-series.ts'
 import { newsOf } from '../../lib/backend/mlflow/core-facts.ts'
 import { MetricKeys } from '../../lib/backend/mlflow/core-keys.ts'
 import { nameOf } from '../../lib/backend/mlflow/core-names.ts'
-import { readRows } from '../../lib/query/row-reader.ts'
+import { readRows } from '../../lib/query/streams/row-reader.ts'
 import type { RunStatus } from '../../lib/record/run-status.ts'
 import { deliver, launchOf, newDesk } from '../state/resume-desk.ts'
 

@@ -12,9 +12,9 @@ import { findSetting, settingOf } from '../../lib/config/find.ts'
 import { SETTING_NAMES } from '../../lib/config/settings.ts'
 import { BackendProblems } from '../../lib/delivery/problems.ts'
 import { HttpClient } from '../../lib/http/index.ts'
-import { omissionsAt } from '../../lib/query/omissions.ts'
+import { omissionsAt } from '../../lib/query/status/omissions.ts'
 import { backendReport } from '../../lib/record/omissions.ts'
-import { applyNote, newStanding, type OutboxNote } from '../../lib/state/delivered.ts'
+import { applyNote, newStanding, type OutboxNote } from '../../lib/state/accounting/delivered.ts'
 
 describe('a failing backend', () => {
   const failing = {

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { metricsOf } from '../../lib/backend/comet/core-values.ts'
 import { pointsOf, type SeriesRow } from '../../lib/backend/core-series.ts'
 import { itemsOfRow } from '../../lib/backend/otlp/core-metrics.ts'
-import { readRows } from '../../lib/query/row-reader.ts'
+import { readRows } from '../../lib/query/streams/row-reader.ts'
 import { deliver, launchOf, newDesk, Trainer } from '../state/resume-desk.ts'
 
 function streamed(): SeriesRow[] {

@@ -5,7 +5,7 @@ import { backendSettings, keysOf, type StreamEntry } from '../../lib/backend/ind
 import { resolveKeys } from '../../lib/config/keys.ts'
 import type { Entry } from '../../lib/ledger/index.ts'
 import { KAFKA_BATCH_BYTES, KAFKA_BATCH_ENTRIES } from '../../lib/backend/kafka/limits.ts'
-import { readEntries } from '../../lib/query/entry-reader.ts'
+import { readEntries } from '../../lib/query/streams/entry-reader.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { BatchBuilder } from '../../lib/wire/index.ts'
 import { originOf } from '../state/sender.ts'

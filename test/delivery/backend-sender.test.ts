@@ -9,7 +9,7 @@ import * as clock from '../../lib/base/clock.ts'
 import { sleep } from '../../lib/base/clock.ts'
 import { BackendSender } from '../../lib/delivery/backend-sender.ts'
 import { newState } from '../../lib/query/reading.ts'
-import { applyNote } from '../../lib/state/delivered.ts'
+import { applyNote } from '../../lib/state/accounting/delivered.ts'
 import { State } from '../../lib/state/index.ts'
 import { decodeBatch } from '../../lib/wire/index.ts'
 

@@ -6,7 +6,7 @@ import {
   OUTBOX_RETRY_AFTER_MS_MAX, OUTBOX_RETRY_MS_MAX, OUTBOX_RETRY_MS_MIN, OUTBOX_SEND_MS, OUTBOX_THIN_MS,
   OUTBOX_WINDOW_ROWS,
 } from '../../lib/delivery/limits.ts'
-import { newStanding } from '../../lib/state/delivered.ts'
+import { newStanding } from '../../lib/state/accounting/delivered.ts'
 import {
   CAN, firsts, figuresOf, pack, partOf, play, pointsOf, rowsOf, step, wholeRowsOf, World,
 } from './outbox-world.ts'

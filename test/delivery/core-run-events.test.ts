@@ -5,7 +5,7 @@ import { eventsDue, type EventFacts } from '../../lib/delivery/core-run-events.t
 import type { Finding } from '../../lib/record/diagnosis.ts'
 import type { RunEvent } from '../../lib/record/run-event.ts'
 import { GOOD_HEALTH, NO_BOOKS, type Failure, type RunStatus } from '../../lib/record/run-status.ts'
-import { EventLog } from '../../lib/state/event-log.ts'
+import { EventLog } from '../../lib/state/metadata/event-log.ts'
 
 const PICTURE: RunStatus = {
   run: 'r', key: 'k', project: 'p', name: 'n', dir: '/d', host: 'h', term: 1, state: 'live', status: null,

@@ -5,7 +5,9 @@ import type { Outcome } from '../../lib/backend/index.ts'
 import type { Figures } from '../../lib/delivery/core-downsample.ts'
 import { Outbox, type OutboxEffect, type OutboxEvent, type Part } from '../../lib/delivery/core-outbox.ts'
 import { OUTBOX_RETRY_MS_MAX, OUTBOX_SEND_MS } from '../../lib/delivery/limits.ts'
-import { applyNote, newStanding, type OutboxNote, type Standing } from '../../lib/state/delivered.ts'
+import {
+  applyNote, newStanding, type OutboxNote, type Standing,
+} from '../../lib/state/accounting/delivered.ts'
 
 export const CAN = { rowsMax: 4, bytesMax: 40, ageMs: 100, amends: true }
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes)

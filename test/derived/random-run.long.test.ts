@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { audit, points, rows } from '../../lib/query/export-rows.ts'
+import { audit, points, rows } from '../../lib/query/tables/export-rows.ts'
 import { historyOf } from '../../lib/query/history.ts'
 import { MemoryLedger } from '../state/desk.ts'
 import { randomRun } from './random-run.ts'

@@ -3,7 +3,7 @@ import fc from 'fast-check'
 import { inheritedChunks } from '../../lib/fork/history.ts'
 import type { Entry, Ledger } from '../../lib/ledger/index.ts'
 import { Kind, MERGES, type Mesh, type Origin } from '../../lib/record/index.ts'
-import { sealsAll } from '../../lib/state/seal.ts'
+import { sealsAll } from '../../lib/state/rows/seal.ts'
 import { Desk, SEAL_AFTER, type MemoryLedger } from '../state/desk.ts'
 import { originOf, Sender } from '../state/sender.ts'
 

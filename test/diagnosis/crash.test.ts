@@ -8,7 +8,7 @@ import type { RunEnding } from '../../lib/diagnosis/types.ts'
 import type { Finding, ProcessFacts } from '../../lib/record/diagnosis.ts'
 import { DEFAULT_ROLE } from '../../lib/record/index.ts'
 import type { Failure } from '../../lib/record/run-status.ts'
-import { Findings } from '../../lib/state/findings.ts'
+import { Findings } from '../../lib/state/metadata/findings.ts'
 import { rounds } from '../setup/tier.ts'
 
 const T = 1_000_000

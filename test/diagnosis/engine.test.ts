@@ -4,7 +4,7 @@ import { FINDINGS_PER_KIND_MAX, LAUNCHES_MAX, PROCESS_SILENT_MS } from '../../li
 import { scriptStep } from '../../lib/diagnosis/steps.ts'
 import type { Detector, DetectorInput, FindingDraft, Verdict } from '../../lib/diagnosis/types.ts'
 import type { Observation, ProbeIdentity } from '../../lib/record/diagnosis.ts'
-import { Findings } from '../../lib/state/findings.ts'
+import { Findings } from '../../lib/state/metadata/findings.ts'
 
 const T0 = 1_700_000_000_000
 

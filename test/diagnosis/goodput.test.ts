@@ -6,7 +6,7 @@ import { goodputOf, type RunFacts } from '../../lib/diagnosis/goodput/account.ts
 import { SPANS_MAX } from '../../lib/diagnosis/goodput/limits.ts'
 import { GOODPUT, GoodputTracker } from '../../lib/diagnosis/goodput/spans.ts'
 import type { Finding, Goodput, Observation } from '../../lib/record/diagnosis.ts'
-import { Findings } from '../../lib/state/findings.ts'
+import { Findings } from '../../lib/state/metadata/findings.ts'
 import { rounds } from '../setup/tier.ts'
 
 const T0 = 1_700_000_000_000

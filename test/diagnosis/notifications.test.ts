@@ -14,8 +14,8 @@ import type { Finding } from '../../lib/record/diagnosis.ts'
 import { FINDING_SETTLE_MS } from '../../lib/record/limits.ts'
 import type { RunEvent } from '../../lib/record/run-event.ts'
 import { GOOD_HEALTH, NO_BOOKS, type Failure, type RunStatus } from '../../lib/record/run-status.ts'
-import { Alerts } from '../../lib/state/alerts.ts'
-import { EventLog } from '../../lib/state/event-log.ts'
+import { Alerts } from '../../lib/state/metadata/alerts.ts'
+import { EventLog } from '../../lib/state/metadata/event-log.ts'
 
 const STATUS: RunStatus = {
   run: 'r',

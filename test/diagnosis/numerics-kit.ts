@@ -7,7 +7,7 @@ import { NonfiniteDetector } from '../../lib/diagnosis/numerics/nonfinite.ts'
 import type { Finding, Observation, ProbeRecord } from '../../lib/record/diagnosis.ts'
 import type { Mesh } from '../../lib/record/index.ts'
 import type { LoggedNonfinite } from '../../lib/record/nonfinite.ts'
-import { Findings } from '../../lib/state/findings.ts'
+import { Findings } from '../../lib/state/metadata/findings.ts'
 
 type Seen = Partial<Pick<Observation, 'counters' | 'os'>> & { records?: ProbeRecord[] }
 

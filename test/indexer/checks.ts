@@ -6,9 +6,9 @@ import { filesIn } from '../../lib/derived/files.ts'
 import { MANIFEST_FILE, openDerived } from '../../lib/derived/manifest.ts'
 import { isIndexed } from '../../lib/indexer/index.ts'
 import type { Ledger } from '../../lib/ledger/index.ts'
-import { points, rows } from '../../lib/query/export-rows.ts'
+import { points, rows } from '../../lib/query/tables/export-rows.ts'
 import { historyOf } from '../../lib/query/history.ts'
-import { overviewOf } from '../../lib/query/overview.ts'
+import { overviewOf } from '../../lib/query/charts/overview.ts'
 
 /** Rows, points and charts of every metric. */
 export function readsOf(ledger: Ledger): string {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { audit, points, rows } from '../../lib/query/export-rows.ts'
+import { audit, points, rows } from '../../lib/query/tables/export-rows.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { Desk, MemoryLedger } from '../state/desk.ts'
 import { originOf, Sender } from '../state/sender.ts'

@@ -1,9 +1,9 @@
 /** `define(metric, { stepMetric })`, from the ledger to the status, the tables and the row stream. */
 import { describe, expect, it } from 'vitest'
 import { metricsOf } from '../../lib/backend/comet/core-values.ts'
-import { rows, points } from '../../lib/query/export-rows.ts'
+import { rows, points } from '../../lib/query/tables/export-rows.ts'
 import { AXIS_VALUES_KEPT } from '../../lib/query/limits.ts'
-import { readRows } from '../../lib/query/row-reader.ts'
+import { readRows } from '../../lib/query/streams/row-reader.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { deliver, newDesk, Trainer } from '../state/resume-desk.ts'
 

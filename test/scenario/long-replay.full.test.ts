@@ -2,7 +2,7 @@
 import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'vitest'
-import { ledgerPath } from '../../lib/backend/local.ts'
+import { ledgerPath } from '../../lib/ledger/run-paths.ts'
 import { sleepSync } from '../../lib/base/clock.ts'
 import { openLedger } from '../../lib/ledger/index.ts'
 import { DAEMON_READY_MS } from '../../lib/launch/limits.ts'

@@ -1,7 +1,7 @@
 /** A real aggregator that starts from the snapshot of an earlier one. */
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { ledgerPath } from '../../lib/backend/local.ts'
+import { ledgerPath } from '../../lib/ledger/run-paths.ts'
 import { openSqlite } from '../../lib/ledger/sqlite.ts'
 import { Place, TRAINER, until } from './harness.ts'
 

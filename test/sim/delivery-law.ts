@@ -3,7 +3,7 @@
  * same bytes; nothing is left out, and in the end each row stands there as the ledger has it.
  */
 import type { Row } from '../../lib/record/row.ts'
-import type { OutboxNote } from '../../lib/state/delivered.ts'
+import type { OutboxNote } from '../../lib/state/accounting/delivered.ts'
 import type { Laws } from './laws.ts'
 import type { LedgerFile } from './seams/ledger.ts'
 

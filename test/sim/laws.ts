@@ -7,7 +7,7 @@
 import { scanEntries } from '../../lib/agent/spool/core-spool.ts'
 import type { Departure, Origin } from '../../lib/record/index.ts'
 import type { SessionNote } from '../../lib/session/index.ts'
-import type { OutboxNote } from '../../lib/state/delivered.ts'
+import type { OutboxNote } from '../../lib/state/accounting/delivered.ts'
 import type { SealBody } from '../../lib/state/types.ts'
 import { decodeFrame, FRAME_TYPES, peekBatch, type Hello } from '../../lib/wire/index.ts'
 import { DeliveryLaw } from './delivery-law.ts'

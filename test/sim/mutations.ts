@@ -27,7 +27,7 @@ const TIME = 'who may come is given time'
 const PAST = 'sealed when all are past'
 
 const OUTBOX = 'lib/delivery/core-outbox.ts'
-const STANDING = 'lib/state/delivered.ts'
+const STANDING = 'lib/state/accounting/delivered.ts'
 const TRACKED = ['backend', 'backend-busy', 'backend-fails', 'backend-hangs', 'backend-stores'] as const
 
 export const MUTATIONS: readonly Mutation[] = [
@@ -165,14 +165,14 @@ export const MUTATIONS: readonly Mutation[] = [
     laws: [ROWS, BOOKS, TRACKER], knobs: ['replay', 'oneway', 'backend'],
   },
   {
-    what: 'sealed too early: a rank that is behind is not waited for', file: 'lib/state/seal.ts',
+    what: 'sealed too early: a rank that is behind is not waited for', file: 'lib/state/rows/seal.ts',
     find: '  if (progress < standing.progress) standing.progress = progress\n',
     replace: '  const before = standing.progress === Infinity ? -1 : standing.progress\n'
       + '  standing.progress = Math.max(progress, before)\n',
     laws: [PAST], knobs: ['delay'],
   },
   {
-    what: 'a seal is not remembered by the replay', file: 'lib/state/merge.ts',
+    what: 'a seal is not remembered by the replay', file: 'lib/state/rows/merge.ts',
     find: '    family.sealed.add(step)\n', replace: '',
     laws: [ROWS, BOOKS], knobs: ['kill-aggregator'],
   },
@@ -266,12 +266,12 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: '', laws: [BOOKS, ROWS], knobs: ['elastic', 'replay', 'oneway'],
   },
   {
-    what: 'of two values of one step the first is kept', file: 'lib/state/merge.ts',
+    what: 'of two values of one step the first is kept', file: 'lib/state/rows/merge.ts',
     find: 'seq < data[place + SEQ]!', replace: 'seq > data[place + SEQ]!',
     laws: [TRACKER], knobs: ['backend'],
   },
   {
-    what: '… and where they came with other metrics', file: 'lib/state/merge.ts',
+    what: '… and where they came with other metrics', file: 'lib/state/rows/merge.ts',
     find: 'seqAt(found) > seqAt(other)', replace: 'seqAt(found) < seqAt(other)',
     laws: [TRACKER], knobs: ['backend'],
   },
@@ -346,18 +346,18 @@ export const MUTATIONS: readonly Mutation[] = [
     laws: ['a pause that was asked for'], knobs: TRACKED,
   },
   {
-    what: 'points that went with a node are given for certain', file: 'lib/state/lost.ts',
+    what: 'points that went with a node are given for certain', file: 'lib/state/membership/lost.ts',
     find: 'departure, at: now, estimated: true }', replace: 'departure, at: now }',
     laws: [BOOKS], knobs: ['lost-node'],
   },
   {
     what: 'a rank has a new holder at once when the old one was silent before',
-    file: 'lib/state/members.ts',
+    file: 'lib/state/membership/members.ts',
     find: 'now - Math.max(member.soft?.at ?? -Infinity, since)', replace: 'now - (member.soft?.at ?? since)',
     laws: [TIME], knobs: ['rival', 'cut'], seed: 900,
   },
   {
-    what: 'the time to join passes while nobody listens', file: 'lib/state/seal.ts',
+    what: 'the time to join passes while nobody listens', file: 'lib/state/rows/seal.ts',
     find: 'role.firstJoinAt, woke)', replace: 'role.firstJoinAt)',
     laws: [TIME], knobs: ['kill-aggregator', 'cut'], seed: 150,
   },
@@ -367,16 +367,16 @@ export const MUTATIONS: readonly Mutation[] = [
     laws: ['what is logged is written'], knobs: ['disk-full', 'small-journal'],
   },
   {
-    what: 'a rewind does not reach earlier launches', file: 'lib/state/timeline.ts',
+    what: 'a rewind does not reach earlier launches', file: 'lib/state/rewinds/timeline.ts',
     find: 'limits.push(limit)', replace: 'limits.push(Infinity)', laws: [POINTS], knobs: ['rewind'],
   },
   {
-    what: 'pool processes share a rank', file: 'lib/state/roles.ts',
+    what: 'pool processes share a rank', file: 'lib/state/membership/roles.ts',
     find: '{ rank: next }', replace: '{ rank: 0 }',
     laws: ['a pool process has its own rank'], knobs: ['pool'],
   },
   {
-    what: 'a row mixes launches', file: 'lib/state/timeline.ts',
+    what: 'a row mixes launches', file: 'lib/state/rewinds/timeline.ts',
     find: '(launch === latest && !(', replace: '(!(', laws: [POINTS], knobs: ['resize'],
   },
 ]

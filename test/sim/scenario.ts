@@ -6,7 +6,7 @@
  * changing what is left of it.
  */
 import { JOIN_TIMEOUT_MS, SEAL_AFTER_MS } from '../../lib/base/limits.ts'
-import { audit } from '../../lib/query/audit.ts'
+import { audit } from '../../lib/query/status/audit.ts'
 import { enter } from './context.ts'
 import { apply, LEASE_MS } from './faults.ts'
 import { Forks } from './forks.ts'

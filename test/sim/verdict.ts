@@ -3,7 +3,7 @@
  * what the trainers logged and with an oracle that shares no code with either.
  */
 import { isDeepStrictEqual } from 'node:util'
-import { audit, points, rows } from '../../lib/query/export-rows.ts'
+import { audit, points, rows } from '../../lib/query/tables/export-rows.ts'
 import { Kind, type Departure, type Origin } from '../../lib/record/index.ts'
 import type { RunStatus } from '../../lib/record/run-status.ts'
 import type { Audit, JoinedBody, Point } from '../../lib/state/types.ts'

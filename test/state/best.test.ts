@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { rows } from '../../lib/query/export-rows.ts'
+import { rows } from '../../lib/query/tables/export-rows.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { Desk } from './desk.ts'
 import { recompute } from './resume-desk.ts'

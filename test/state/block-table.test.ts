@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { generator } from '../../lib/cli/drill/core-plan.ts'
-import { BlockTable } from '../../lib/state/block-table.ts'
-import { Blocks } from '../../lib/state/blocks.ts'
+import { BlockTable } from '../../lib/state/rows/block-table.ts'
+import { Blocks } from '../../lib/state/rows/blocks.ts'
 import { Metrics } from '../../lib/state/metrics.ts'
 import type { Block } from '../../lib/state/model.ts'
 

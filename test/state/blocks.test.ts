@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { Blocks, slotsOf, widthOf } from '../../lib/state/blocks.ts'
+import { Blocks, slotsOf, widthOf } from '../../lib/state/rows/blocks.ts'
 import { Metrics } from '../../lib/state/metrics.ts'
 import { HOLDER, type Block } from '../../lib/state/model.ts'
 

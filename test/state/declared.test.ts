@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { rows } from '../../lib/query/export-rows.ts'
+import { rows } from '../../lib/query/tables/export-rows.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { Desk } from './desk.ts'
 import { originOf, Sender } from './sender.ts'

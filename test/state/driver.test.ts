@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { audit, points, rows } from '../../lib/query/export-rows.ts'
+import { audit, points, rows } from '../../lib/query/tables/export-rows.ts'
 import type { Row } from '../../lib/state/types.ts'
 import { newState } from './desk.ts'
 import { Driver, everySeed, type Knobs } from './driver.ts'

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { decodeGraph, encodeGraph } from '../../lib/state/graph.ts'
+import { decodeGraph, encodeGraph } from '../../lib/state/snapshot/graph.ts'
 import { graphDifference } from './snapshot-law.ts'
 
 class Known {

@@ -6,7 +6,7 @@ import type { DetectorInput, FindingDraft } from '../../lib/diagnosis/types.ts'
 import type { Finding } from '../../lib/record/diagnosis.ts'
 import { DEFAULT_ROLE } from '../../lib/record/index.ts'
 import type { HealthStatus } from '../../lib/record/run-status.ts'
-import { loggedPacesOf } from '../../lib/state/runners.ts'
+import { loggedPacesOf } from '../../lib/state/membership/runners.ts'
 import { Desk } from './desk.ts'
 import { originOf, Sender } from './sender.ts'
 

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { admit } from '../../lib/aggregator/core-admit.ts'
-import { points, rows } from '../../lib/query/export-rows.ts'
+import { points, rows } from '../../lib/query/tables/export-rows.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { Desk, newState } from './desk.ts'
 import { originOf, Sender } from './sender.ts'

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { NODE_LOST_MS } from '../../lib/session/limits.ts'
 import { finalStatus } from '../../lib/session/core-status.ts'
-import { lostMembers, silentMembers } from '../../lib/state/lost.ts'
+import { lostMembers, silentMembers } from '../../lib/state/membership/lost.ts'
 import { endFacts } from '../../lib/state/session-facts.ts'
 import type { NoteDraft } from '../../lib/state/types.ts'
 import { Desk } from './desk.ts'

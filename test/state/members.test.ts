@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { HEIR_AFTER_MS, RANK_OVERLAP_MS } from '../../lib/state/limits.ts'
-import { points, rows } from '../../lib/query/export-rows.ts'
+import { points, rows } from '../../lib/query/tables/export-rows.ts'
 import { Kind, type Origin } from '../../lib/record/index.ts'
 import type { NoteDraft } from '../../lib/state/types.ts'
 import { Desk } from './desk.ts'

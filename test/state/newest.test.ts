@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { SNAPSHOT_METRICS_MAX } from '../../lib/state/limits.ts'
-import { rows } from '../../lib/query/export-rows.ts'
+import { rows } from '../../lib/query/tables/export-rows.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { Desk } from './desk.ts'
 import { originOf, Sender } from './sender.ts'

@@ -5,7 +5,7 @@
 import { describe, expect, test } from 'vitest'
 import { admit } from '../../lib/aggregator/core-admit.ts'
 import type { Ledger } from '../../lib/ledger/index.ts'
-import { audit, points, rows } from '../../lib/query/export-rows.ts'
+import { audit, points, rows } from '../../lib/query/tables/export-rows.ts'
 import { Kind } from '../../lib/record/index.ts'
 import type { InstanceBooks, Row, SealBody } from '../../lib/state/types.ts'
 import { Desk, SEAL_AFTER } from './desk.ts'

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { newSample, quantiles, reduce, viewOf, type Stats } from '../../lib/state/reduce.ts'
+import { newSample, quantiles, reduce, viewOf, type Stats } from '../../lib/state/rows/reduce.ts'
 import { statistics, type EventLog } from './oracle.ts'
 import { originOf, Sender } from './sender.ts'
 

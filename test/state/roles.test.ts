@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { rows } from '../../lib/query/export-rows.ts'
+import { rows } from '../../lib/query/tables/export-rows.ts'
 import { Kind, type Origin } from '../../lib/record/index.ts'
 import { outcomeOf } from '../../lib/state/outcome.ts'
 import { drainFacts } from '../../lib/state/session-facts.ts'

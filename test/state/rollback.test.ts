@@ -1,8 +1,8 @@
 /** Rollbacks within one launch. Expected rows follow the table under "Rewinds" in docs/reference/rows.md. */
 import { describe, expect, test } from 'vitest'
-import { points, rows } from '../../lib/query/export-rows.ts'
+import { points, rows } from '../../lib/query/tables/export-rows.ts'
 import { Kind } from '../../lib/record/index.ts'
-import { launchViews } from '../../lib/state/launch-views.ts'
+import { launchViews } from '../../lib/state/membership/launch-views.ts'
 import type { Desk } from './desk.ts'
 import { deliver, finalRows, launchOf, newDesk, recompute, Trainer } from './resume-desk.ts'
 

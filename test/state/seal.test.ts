@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { SEAL_BACKLOG_MS } from '../../lib/base/limits.ts'
-import { rows } from '../../lib/query/export-rows.ts'
+import { rows } from '../../lib/query/tables/export-rows.ts'
 import { Kind } from '../../lib/record/index.ts'
 import type { NoteDraft, SealBody } from '../../lib/state/types.ts'
 import { Desk, JOIN_TIMEOUT, SEAL_AFTER } from './desk.ts'

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from 'vitest'
-import { audit, points, rows } from '../../lib/query/export-rows.ts'
+import { audit, points, rows } from '../../lib/query/tables/export-rows.ts'
 import { drainFacts, endFacts } from '../../lib/state/session-facts.ts'
 import { Desk, newState } from './desk.ts'
 import { originOf, Sender } from './sender.ts'

@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { logPath } from '../../lib/backend/local.ts'
+import { logPath } from '../../lib/ledger/run-paths.ts'
 import { cometKey } from '../../lib/backend/comet/core-names.ts'
 import { arrived, cometPlace, contentsOf, train, wantedOf } from '../comet/kit.ts'
 import { spawnStandIn, type Spawned } from '../comet/process.ts'

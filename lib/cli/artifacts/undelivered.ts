@@ -3,7 +3,7 @@ import { readChosen, takesVersions } from '../../backend/index.ts'
 import { readStatus } from '../../backend/local.ts'
 import type { Ledger } from '../../ledger/index.ts'
 import { restoreReadState } from '../../query/restore.ts'
-import { sideStreamOf } from '../../state/delivered.ts'
+import { sideStreamOf } from '../../state/accounting/delivered.ts'
 import type { FoundRun } from '../../reader/find-run.ts'
 import { neededBy } from './runs.ts'
 

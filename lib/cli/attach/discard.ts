@@ -10,7 +10,8 @@ import {
 } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
-import { consolePath, readEndpoint } from '../../backend/local.ts'
+import { readEndpoint } from '../../backend/local.ts'
+import { consolePath } from '../../ledger/run-paths.ts'
 import { monotonicMs, sleep } from '../../base/clock.ts'
 import { removeDerived } from '../../indexer/staging.ts'
 import { readBacklog } from '../../launch/backlog.ts'
@@ -51,7 +52,7 @@ export async function discardUnused(dir: string): Promise<string | null> {
 
 /** The ledger decides: status.json may be behind it. */
 async function whyNeeded(dir: string): Promise<string | null> {
-  const { LedgerStatus } = await import('../../query/status-of-ledger.ts')
+  const { LedgerStatus } = await import('../../query/status/status-of-ledger.ts')
   if (new LedgerStatus(dir).read().members.length > 0) return 'a process has logged to it'
   const meeting = readEndpoint(dir)?.meeting ?? null
   const backlog = readBacklog({ run: basename(dir), dir, meeting, parents: [dirname(dir)] })

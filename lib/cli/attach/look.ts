@@ -1,7 +1,8 @@
 /** The state of a run as a job that wants to continue it needs to know it. */
 import { execFile } from 'node:child_process'
 import { existsSync } from 'node:fs'
-import { ledgerPath, readStatus } from '../../backend/local.ts'
+import { readStatus } from '../../backend/local.ts'
+import { ledgerPath } from '../../ledger/run-paths.ts'
 import { monotonicMs, sleep, wallMs } from '../../base/clock.ts'
 import { say } from '../../base/terminal.ts'
 import { readBacklog } from '../../launch/backlog.ts'
@@ -55,7 +56,7 @@ export async function currentStatus(found: FoundRun): Promise<RunStatus | null> 
   await awaitNextStatus(found)
   const { status, isServed } = look(found)
   if (isServed || status?.state === 'ended' || !existsSync(ledgerPath(found.dir))) return status
-  const { LedgerStatus } = await import('../../query/status-of-ledger.ts')
+  const { LedgerStatus } = await import('../../query/status/status-of-ledger.ts')
   try {
     return new LedgerStatus(found.dir).read()
   } catch {

@@ -10,7 +10,8 @@
 import { spawn, type ChildProcess } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { ledgerPath, readStatus } from '../../backend/local.ts'
+import { readStatus } from '../../backend/local.ts'
+import { ledgerPath } from '../../ledger/run-paths.ts'
 import { monotonicMs, sleep } from '../../base/clock.ts'
 import { RankzeroError } from '../../base/errors.ts'
 import { ownFile } from '../../base/package.ts'
@@ -172,7 +173,7 @@ async function judge(root: string, options: DrillOptions, struck: Struck): Promi
   const { workers, seconds, seed } = options
   const found = findRun(join(root, 'runs'))
   const { openLedger } = await import('../../ledger/index.ts')
-  const { audit, points } = await import('../../query/export-rows.ts')
+  const { audit, points } = await import('../../query/tables/export-rows.ts')
   const oracle = new Oracle(DRILL_METRICS)
   for (let rank = 0; rank < workers; rank++) oracle.told(rank, stepsOf(root, rank))
   const ledger = openLedger(ledgerPath(found.dir), { readonly: true })

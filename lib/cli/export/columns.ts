@@ -3,8 +3,8 @@ import { findSetting } from '../../config/find.ts'
 import { RankzeroError } from '../../base/errors.ts'
 import { say } from '../../base/terminal.ts'
 import type { Ledger } from '../../ledger/index.ts'
-import type { Table } from '../../query/core-table.ts'
-import { stepsOfFlags } from '../../query/step-options.ts'
+import type { Table } from '../../query/tables/core-table.ts'
+import { stepsOfFlags } from '../../query/tables/step-options.ts'
 import { globToRegExp } from '../../record/index.ts'
 import { printable } from '../../base/printable.ts'
 import { command, dirOf, type Shared } from '../define.ts'
@@ -67,7 +67,7 @@ export const columnsCommand = (): Command => withQueryOptions(command('columns')
     const ledger = openToRead(found.dir)
     try {
       if (what === 'assets') {
-        const { assetsIn } = await import('../../query/asset-reader.ts')
+        const { assetsIn } = await import('../../query/streams/asset-reader.ts')
         const { storeOf } = await import('../../artifact/index.ts')
         return await write(jsonFrame({ store: storeOf(parentOf(found)), assets: assetsIn(ledger) }))
       }
@@ -121,7 +121,7 @@ async function tablesFrom(
   ledger: Ledger, what: string, metric: string[] | undefined, rank: number | null, flags: Flags,
 ): Promise<Iterable<Table>> {
   const { role, by } = flags
-  const { pointTables, rowTables, textTables } = await import('../../query/tables.ts')
+  const { pointTables, rowTables, textTables } = await import('../../query/tables/tables.ts')
   if (what === 'texts') return textTables(ledger, rank, role)
   const options = {
     ...stepsOfFlags(flags), x: flags.withX,

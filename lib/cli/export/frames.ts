@@ -16,7 +16,7 @@
  * `"nulls": true`: a second buffer follows, N bytes, where 1 is null. Numbers are little-endian. A frame
  * `{"json": …}` has no buffers; the last frame is `{"end": true}`: a stream without it was cut off.
  */
-import type { Column, Table } from '../../query/core-table.ts'
+import type { Column, Table } from '../../query/tables/core-table.ts'
 
 const utf8 = new TextEncoder()
 const PADDING = new Uint8Array(8)

@@ -4,8 +4,8 @@ import { RankzeroError } from '../../base/errors.ts'
 import { count, progress, say } from '../../base/terminal.ts'
 import { csvLine } from '../../record/csv.ts'
 import { printable } from '../../base/printable.ts'
-import type { Table } from '../../query/core-table.ts'
-import { stepsOfFlags, type StepSelection } from '../../query/step-options.ts'
+import type { Table } from '../../query/tables/core-table.ts'
+import { stepsOfFlags, type StepSelection } from '../../query/tables/step-options.ts'
 import { command, dirOf, type Shared } from '../define.ts'
 import { COUNTS, countsAsLines, type Counts } from './counts.ts'
 import { noMatch } from './no-match.ts'
@@ -136,7 +136,7 @@ async function exportRun(
   dir: string, { points, counts, format, metric, role, by, x, steps, samples }: Wanted, sink: Sink,
 ): Promise<void> {
   const { openToRead } = await import('../../query/index.ts')
-  const { pointTables, rowTables } = await import('../../query/tables.ts')
+  const { pointTables, rowTables } = await import('../../query/tables/tables.ts')
   const line = progress()
   const ledger = openToRead(dir)
   try {

@@ -6,7 +6,7 @@
  * NaN. Columns that tell metrics apart have bounds, so that a reader can pass over what it does not want.
  */
 import { ByteWriter, ParquetWriter, type Element, type Source } from 'hyparquet-writer'
-import type { Column, Table } from '../../query/core-table.ts'
+import type { Column, Table } from '../../query/tables/core-table.ts'
 
 /** Whole numbers of a double that need 64 bits. */
 const WHOLE = new Set(['step', 'time'])

@@ -5,7 +5,7 @@
  * column by column, since a run may have millions of them.
  */
 import { SPARSE } from '../../query/core-rows.ts'
-import { cellsOf, type Column, type Table } from '../../query/core-table.ts'
+import { cellsOf, type Column, type Table } from '../../query/tables/core-table.ts'
 import { csvCell } from '../../record/csv.ts'
 import { jsonText } from '../../record/row.ts'
 

@@ -1,6 +1,7 @@
 /** Writes a run's edits file: its name, tags and notes, and whether it is archived. */
 import { existsSync } from 'node:fs'
-import { ledgerPath, readersOf } from '../../backend/local.ts'
+import { readersOf } from '../../backend/local.ts'
+import { ledgerPath } from '../../ledger/run-paths.ts'
 import { messageOf, RankzeroError } from '../../base/errors.ts'
 import { replaceFile } from '../../base/temporary.ts'
 import { count } from '../../base/terminal.ts'

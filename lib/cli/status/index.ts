@@ -71,7 +71,7 @@ async function pictureOf(
 ): Promise<(RunStatus & Pick<ShownStatus, 'unindexed'>) | null> {
   const picture = await viewer.picture()
   if (picture?.state !== 'ended') return picture
-  const { isUnindexed } = await import('../../query/unindexed.ts')
+  const { isUnindexed } = await import('../../query/status/unindexed.ts')
   return isUnindexed(dir) ? { ...picture, unindexed: true } : picture
 }
 

@@ -1,6 +1,7 @@
 /** `sync` builds the derived files of an old run, and repairs those that are damaged or incomplete. */
 import { existsSync, statSync } from 'node:fs'
-import { ledgerPath, readStatus } from '../../backend/local.ts'
+import { readStatus } from '../../backend/local.ts'
+import { ledgerPath } from '../../ledger/run-paths.ts'
 import { monotonicMs, sleep } from '../../base/clock.ts'
 import { messageOf } from '../../base/errors.ts'
 import { printable } from '../../base/printable.ts'

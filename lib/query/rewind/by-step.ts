@@ -1,8 +1,10 @@
 /**
  * Cuts at a bare step: its own axis at that step, and the other axes at the moment when it was passed.
- * The rule is in state/axes.ts and docs/guide/resume.md.
+ * The rule is in state/rewinds/axes.ts and docs/guide/resume.md.
  */
-import { ANY_PASS, axesOf, axisOf, endsWith, floorOf, shareRank, type Axes, type Axis } from '../../state/axes.ts'
+import {
+  ANY_PASS, axesOf, axisOf, endsWith, floorOf, shareRank, type Axes, type Axis,
+} from '../../state/rewinds/axes.ts'
 import { groupBy } from '../../state/group-by.ts'
 import type { Launch, Stretch } from '../../state/model.ts'
 import { StepSet } from '../../state/steps.ts'

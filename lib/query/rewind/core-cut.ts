@@ -1,6 +1,6 @@
 /** Builds the body of a `cut` note. Pure. */
-import { axesOf, type Axis } from '../../state/axes.ts'
-import { momentLimit, momentsOf, resolvedOf } from '../../state/cuts.ts'
+import { axesOf, type Axis } from '../../state/rewinds/axes.ts'
+import { momentLimit, momentsOf, resolvedOf } from '../../state/rewinds/cuts.ts'
 import { groupBy } from '../../state/group-by.ts'
 import type { Family, Launch, Member, Stretch } from '../../state/model.ts'
 import { rangesOf } from '../../state/metric-ranges.ts'

@@ -1,9 +1,9 @@
 /** What the parts of resolving a rewind share. Pure. */
 import type { Ledger } from '../../ledger/index.ts'
-import type { LimitOf } from '../../state/axes.ts'
+import type { LimitOf } from '../../state/rewinds/axes.ts'
 import type { State } from '../../state/index.ts'
 import type { Family, Launch, Member, Shape, Stretch } from '../../state/model.ts'
-import { passOf } from '../../state/passes.ts'
+import { passOf } from '../../state/rewinds/passes.ts'
 
 /** A rewind, or the point of a fork, and what was logged before it. */
 export interface Scope {

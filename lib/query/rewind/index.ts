@@ -3,7 +3,7 @@
  * reads the ledger, and the aggregator stores the result in a `cut` note.
  */
 import type { Ledger } from '../../ledger/index.ts'
-import { NO_CUT } from '../../state/cuts.ts'
+import { NO_CUT } from '../../state/rewinds/cuts.ts'
 import type { State } from '../../state/index.ts'
 import type { Rewind } from '../../state/model.ts'
 import type { Cut, CutBody } from '../../state/types.ts'

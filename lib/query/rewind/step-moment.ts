@@ -1,5 +1,5 @@
 /** Finds the moment at which each process passed a step of an axis. */
-import type { Axis } from '../../state/axes.ts'
+import type { Axis } from '../../state/rewinds/axes.ts'
 import type { Launch, Member, Stretch } from '../../state/model.ts'
 import { isOrdered, shapesOf, type Moment, type Scope } from './core-scope.ts'
 import { readRecords } from './scan.ts'

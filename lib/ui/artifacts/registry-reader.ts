@@ -14,7 +14,7 @@ import { monotonicMs, sleep, wallMs } from '../../base/clock.ts'
 import { openSqlite, sqliteCode, storeError, type Sqlite, type SqlRow } from '../../ledger/sqlite.ts'
 import { REGISTRY_BUSY_MS } from '../../artifact/limits.ts'
 import { UI_SLICE_MS } from '../limits.ts'
-import { rankText } from '../../state/params.ts'
+import { rankText } from '../../state/metadata/params.ts'
 import { Catalog, type Entry } from './core-catalog.ts'
 
 /** Some file systems keep times in whole seconds, so a file this young (ms) can change and keep its time. */

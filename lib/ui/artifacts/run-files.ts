@@ -1,6 +1,6 @@
 /** What only the runs know, and the registry does not: which versions they read, and their assets. */
 import { readStatus } from '../../backend/local.ts'
-import { readAssets } from '../../query/asset-reader.ts'
+import { readAssets } from '../../query/streams/asset-reader.ts'
 import { openToRead } from '../../query/index.ts'
 import type { Asset } from '../../record/index.ts'
 import { stampOf } from '../run-index.ts'

@@ -55,7 +55,7 @@ from .summary import BESTS, Summary
 from .versions import Artifact
 
 AUTOMATIC = frozenset("torch/" + name for name in ("step_ms", "data_ms", "lr", "grad_norm", "gpu_memory_gb"))
-"""The metrics of autolog.py. lib/state/axes.ts has the same list."""
+"""The metrics of autolog.py. lib/state/rewinds/axes.ts has the same list."""
 
 Method = TypeVar("Method", bound=Callable[..., Any])
 

@@ -1,0 +1,290 @@
+import { existsSync } from 'node:fs'
+import { hostname } from 'node:os'
+import { join } from 'node:path'
+import { least } from '../../base/extremes.ts'
+import { CHECKS_OFF, checksOffField } from '../../diagnosis/engine/checks-off.ts'
+import { PHASE_TIMES, phasesField } from '../../diagnosis/phases/tracker.ts'
+import { isOfEntries, isOfEvents, takesFilesOnly } from '../../backend/index.ts'
+import { inodeOf } from '../../backend/local.ts'
+import { consolePath, ledgerPath } from '../../ledger/run-paths.ts'
+import { procStart } from '../../journal/index.ts'
+import { coordinatesOf } from '../../record/mesh.ts'
+import { SNAPSHOT_METRICS_MAX } from '../../state/limits.ts'
+import { DEFAULT_ROLE, type Origin } from '../../record/index.ts'
+import {
+  type BackendStatus, type BooksStatus, type CallsStatus, type ClockStatus, type Failure,
+  type HealthStatus, type MemberStatus, type ProcessStatus, type RunStatus,
+} from '../../record/run-status.ts'
+import { withCulprits } from '../../session/core-culprits.ts'
+import type { SessionNote } from '../../session/index.ts'
+import { totalOf } from '../../state/accounting/books.ts'
+import type { Standing } from '../../state/accounting/delivered.ts'
+import { sideStreamOf } from '../../state/accounting/delivered.ts'
+import type { State } from '../../state/index.ts'
+import { largestWorldSize, launchViews } from '../../state/membership/launch-views.ts'
+import { continuationsOf } from '../../state/rewinds/continuations.ts'
+import { isInherited } from '../../state/membership/members.ts'
+import { mainTest, outcomeOf, roleViews, type Outcome } from '../../state/outcome.ts'
+import { roleField, roleOf } from '../../state/membership/roles.ts'
+import { byRole } from '../../state/session-facts.ts'
+import type { InstanceBooks, MemberView } from '../../state/types.ts'
+import { lifetimeOf } from '../../state/views.ts'
+import { damagesOf } from './damages.ts'
+import { goodputField } from './goodput.ts'
+import { omissionsAt } from './omissions.ts'
+import { versionBooksOf } from '../streams/version-reader.ts'
+import { gapsBetween, type Lifetime } from '../../record/duration.ts'
+
+/** An agent, as its last HELLO named it. */
+export interface Agent {
+  host: string
+  pid: number
+  /** Our clock less its own (ms), null before it knows. */
+  offsetMs: number | null
+  /** Connections to its signpost without the run secret. */
+  denied: number
+  /** When it said so. */
+  helloAt: number
+}
+
+/** What `status` says beside what the notes tell. */
+export interface OutboxView {
+  name: string
+  fault: string
+  /** Texts and samples are no points: how they stand only shows in whether everything is delivered. */
+  sideStreamsEnded: boolean
+  /** What it took and does not show. */
+  missing: string | null
+  /** Null: it has no place for any. */
+  assets: Required<NonNullable<BackendStatus['assets']>> | null
+  /** Bytes of versions that this process has sent. */
+  versionBytes: number
+  offline: boolean
+  /** What it has not taken, as a file. */
+  archive: string | null
+  /** Of the oldest row that waits to be sent, ms. */
+  ageMs: number | null
+  use: { used: number; max: number; windowMs: number } | null
+  warning: string
+  calls: CallsStatus | null
+  /** Where people see the run there. */
+  link: string | null
+}
+
+/** The part of `status --json` that the ledger's entries do not tell. */
+export interface StatusContext {
+  run: string
+  dir: string
+  term: number
+  startedAt: number
+  endedAt: number | null
+  session: Readonly<SessionNote>
+  agents: readonly Agent[]
+  health: HealthStatus
+  outboxes: readonly OutboxView[]
+  /** Connections without the run secret. */
+  denied: number
+  /** Of who reads files of versions for the head; absent, and 0: nobody does. */
+  signs?: number
+  findingsAtExit?: string[]
+  notices?: RunStatus['notices']
+  /** Why the ledger takes nothing now, '' when it does. */
+  fault: string
+}
+
+/** The object behind `rankzero status --json`. Point counts are of worker instances. */
+export function statusOf(state: State, context: StatusContext, now: number): RunStatus {
+  const { run, dir, term, endedAt, fault, agents, session, signs = 0 } = context
+  const beside = state.runMetadata.view(state.timeline)
+  const { group, notes, tags, others, summary, assets, counts } = beside
+  const artifacts = state.artifacts.view()
+  const artifactProblems = state.artifacts.problems()
+  const damages = damagesOf(state, ledgerPath(dir))
+  const provenance = state.runMetadata.provenance.view(commandOf(state))
+  const views = state.members()
+  const { workers, supervisors } = byRole(views)
+  const books = new Map(state.books(state.roster.recent).map((book) => [book.instance, book]))
+  const { summaries } = state.archives
+  const lifetimes = [...workers, ...supervisors].map(lifetimeOf)
+    .concat(summaries.flatMap((summary) => summary.lifetimes))
+  const nodes = state.nodes()
+  const outcome = outcomeOf(state)
+  const { stopped, settled } = outcome
+  const failed = failuresOf(state, outcome)
+  const roles = roleViews(state, outcome)
+  const total = totalOf(books.values(), summaries.map((summary) => summary.books))
+  const startedAt = least(lifetimes.map(([from]) => from), context.startedAt)
+  const times = { startedAt, endedAt: settled?.endedAt ?? endedAt }
+  return {
+    run, key: session.key, project: session.project, name: beside.name ?? session.name,
+    dir, host: hostname(), term, state: session.state, status: session.status ?? settled?.status ?? null,
+    reason: session.reason, fault: fault || null,
+    ...damages.length === 0 ? {} : { damages }, ranks: largestWorldSize(state.roster, state.timeline),
+    ledger: { entries: state.pos, inode: inodeOf(ledgerPath(dir)) }, ...launchViews(state.timeline),
+    ...continuationsOf(state),
+    ...roles.length > 0 && { roles }, ...forkOf(state),
+    ...times, ...queuedField(lifetimes, times.endedAt), updatedAt: now,
+    ...goodputField(state, workers, times),
+    ...phasesField(state.findings.totals.get(PHASE_TIMES)),
+    ...checksOffField(state.findings.totals.get(CHECKS_OFF)),
+    failed: withLogs(failed, dir), ...stopped === null ? {} : { stopped },
+    processes: [
+      ...supervisors.map(({ origin }) => processOf('supervisor', origin)),
+      // Without its start time, a later container of this host name would find the agent's PID alive.
+      ...agents.map(({ host, pid }) =>
+        ({ role: 'agent', host, pid, procStart: host === hostname() ? procStart(pid) : 0 })),
+      { role: 'aggregator', host: hostname(), pid: process.pid, procStart: procStart(process.pid) },
+    ],
+    members: workers.map((view) => memberRow(view, books.get(view.instance), now)), ...omittedField(state),
+    params: state.params(), ...group === null ? {} : { group }, ...notes === null ? {} : { notes },
+    ...tags.length === 0 ? {} : { tags }, ...others.length === 0 ? {} : { others },
+    ...summary.length === 0 ? {} : { summary },
+    ...assets.count === 0 ? {} : { assets },
+    ...artifacts === null ? {} : { artifacts: { ...artifacts, ...signs > 0 && { signs } } },
+    ...artifactProblems.length > 0 && { artifactProblems },
+    ...counts.length === 0 ? {} : { counts },
+    ...provenance === null ? {} : { provenance },
+    metricCount: state.metricCount(), metrics: state.metrics(SNAPSHOT_METRICS_MAX),
+    books: total, health: context.health, ...(nodes.length === 0 ? {} : { nodes }),
+    findings: findingsOf(state), ...state.alerts.dropped > 0 && { alertsDropped: state.alerts.dropped },
+    ...context.findingsAtExit?.length ? { findingsAtExit: context.findingsAtExit } : {},
+    ...context.notices?.length ? { notices: context.notices } : {},
+    clocks: clocksOf(agents),
+    denied: context.denied,
+    backends: [
+      { name: 'local', state: session.state, pending: total.pending + total.open },
+      ...context.outboxes.map((view) => {
+        const [stream, all] = mainStreamOf(view.name, state, total)
+        const versions = versionsOf(state, view)
+        const sideStreamsEnded = view.sideStreamsEnded && (versions?.pending ?? 0) === 0
+        const row = backendRow({ ...view, sideStreamsEnded }, state.standing(stream), all, session.state)
+        const omissions = omissionsAt(state.standings, view.name)
+        return { ...row, ...versions !== undefined && { versions }, ...omissions.length > 0 && { omissions } }
+      }),
+    ],
+  }
+}
+
+function omittedField({ archives: { all } }: State): Pick<RunStatus, 'omitted'> {
+  if (all.length === 0) return {}
+  const members = new Map<string, number>()
+  let [launches, failed] = [0, 0]
+  for (const archive of all) {
+    launches += archive.launches.length
+    failed += archive.summary.otherFailures
+    for (const [role, count] of archive.summary.workers) members.set(role, (members.get(role) ?? 0) + count)
+  }
+  return { omitted: { launches, members: Object.fromEntries(members), failed } }
+}
+
+function queuedField(lifetimes: readonly Lifetime[], endedAt: number | null): Pick<RunStatus, 'queuedMs'> {
+  const queuedMs = Math.round(gapsBetween(lifetimes, endedAt ?? Infinity))
+  return queuedMs > 0 ? { queuedMs } : {}
+}
+
+/** A relay's copy of a fork has the inherited processes, but no `fork` note. */
+function forkOf({ fork, roster }: State): Pick<RunStatus, 'fork'> {
+  const parent = fork ?? roster.list.find(isInherited)?.origin.inherited
+  if (parent === undefined) return {}
+  const { state = 'complete', error } = fork ?? {}
+  return { fork: { run: parent.run, step: parent.step, state, ...error !== undefined && { error } } }
+}
+
+/** What the newest supervisor of the main role was given to start. */
+function commandOf(state: State): unknown {
+  const isMain = mainTest(state)
+  return state.events.findLast(({ instance, event }) =>
+    event['type'] === 'started' && isMain(state.roster.get(instance)!.origin))?.event['command']
+}
+
+/** The stream whose end is the end of the backend, and how many points or events belong into it. */
+function mainStreamOf(backend: string, state: State, total: BooksStatus): [stream: string, all: number] {
+  if (takesFilesOnly(backend)) return [sideStreamOf(backend, 'assets'), 0]
+  if (isOfEvents(backend)) return [sideStreamOf(backend, 'events'), state.eventLog.events.length]
+  return [backend, isOfEntries(backend) ? total.admitted : total.merged + total.open]
+}
+
+function versionsOf(state: State, { name, versionBytes: bytes }: OutboxView): BackendStatus['versions'] {
+  const books = versionBooksOf(state, name)
+  if (books === null) return undefined
+  const { pending, rejected } = books
+  const { refusal } = state.standing(sideStreamOf(name, 'versions'))
+  return { pending, ...rejected > 0 && { rejected }, ...refusal !== null && { refusal }, bytes }
+}
+
+/** `points`: in rows that are closed or still open; or events. */
+function backendRow(
+  {
+    name, fault, sideStreamsEnded, assets, missing, offline, archive, ageMs, use, warning, calls, link,
+  }: OutboxView,
+  standing: Readonly<Standing>, points: number, state: string,
+): BackendStatus {
+  const { delivered, thinned, shortened, rejected, resent, refusal, ended } = standing
+  const why = fault || refusal
+  const isOver = ended !== null && sideStreamsEnded && state === 'ended'
+  return {
+    name, state: isOver ? 'ended' : offline ? 'offline' : fault !== '' ? 'retrying' : state,
+    pending: points - delivered - thinned - rejected, ...why === null ? {} : { fault: why },
+    ...rejected === 0 ? {} : { rejected }, ...thinned === 0 ? {} : { thinned },
+    ...shortened === 0 ? {} : { shortened },
+    ...resent === 0 ? {} : { resent }, ...ageMs === null ? {} : { ageMs },
+    ...assetsOf(assets),
+    ...use === null ? {} : { use }, ...archive === null ? {} : { archive },
+    ...missing === null ? {} : { missing }, ...warning === '' ? {} : { warning },
+    ...calls === null ? {} : { calls }, ...link === null ? {} : { link },
+  }
+}
+
+function assetsOf(assets: OutboxView['assets']): Pick<BackendStatus, 'assets'> {
+  if (assets === null) return {}
+  const { pending, rejected, bytes } = assets
+  if (pending + rejected + bytes === 0) return {}
+  return { assets: { pending, ...rejected === 0 ? {} : { rejected }, bytes } }
+}
+
+function failuresOf(state: State, { failed, status }: Outcome): Failure[] {
+  const main = state.roster.mainRoles().map(({ name }) => name)
+  return withCulprits(failed, state.findings.list(), (culprit) => {
+    const isMain = main.length === 0 || main.includes(culprit.role ?? DEFAULT_ROLE)
+    return isMain ? { ...culprit, recovered: status === 'finished' } : { ...culprit, tolerated: true }
+  })
+}
+
+/** Under --nproc, the supervisor keeps what each rank printed. */
+function withLogs(failed: Failure[], dir: string): Failure[] {
+  if (failed.length === 0 || !existsSync(consolePath(dir))) return failed
+  return failed.map((one) => {
+    const log = join(consolePath(dir, one.role), `rank-${one.rank}.log`)
+    const isKept = one.log === undefined && one.rank >= 0 && one.tolerated !== true && existsSync(log)
+    return isKept ? { ...one, log } : one
+  })
+}
+
+/** One per node: a restarted agent replaces the one before. */
+function clocksOf(agents: readonly Agent[]): ClockStatus[] {
+  const clocks = new Map(agents.map(({ host, pid, offsetMs }) => [host, { host, offsetMs, agentPid: pid }]))
+  return [...clocks.values()].sort((a, b) => a.host < b.host ? -1 : 1)
+}
+
+const processOf = (role: string, { node, pid, procStart }: Origin): ProcessStatus =>
+  ({ role, host: node, pid, procStart })
+
+function memberRow(view: MemberView, book: InstanceBooks | undefined, now: number): MemberStatus {
+  const { rank, instance, attempt, origin, state, lastStep, lastTime, backlog } = view
+  const { logged = 0, admitted = 0, lost = 0, pending = 0, refused = 0 } = book ?? {}
+  const { first, ledgerBefore } = view
+  const before = first > 1 && ledgerBefore !== null ? { ledger: ledgerBefore, records: first - 1 } : null
+  const shown = view.ended?.departure.cause === 'node-lost' ? 'lost' : state
+  return {
+    ...roleField(roleOf(origin)), ...origin.pool === true && { pool: true as const },
+    rank, instance, attempt, host: origin.node, pid: origin.pid, procStart: origin.procStart, state: shown,
+    lastStep,
+    logged, admitted, lost, pending, refused, backlogBytes: backlog,
+    lagMs: state === 'live' && lastTime !== null ? Math.max(0, Math.round(now - lastTime)) : null,
+    ...before === null ? {} : { before }, ...origin.mesh !== undefined && { mesh: coordinatesOf(origin)! },
+  }
+}
+
+/** Diagnoses and alerts, oldest first. */
+export const findingsOf = ({ findings, alerts }: State): NonNullable<RunStatus['findings']> =>
+  [...findings.list(), ...alerts.list()].sort((a, b) => a.at - b.at)

@@ -1,0 +1,96 @@
+/**
+ * When the counts of one name at one step are whole, so that they can be sent as one. Pure.
+ *
+ * In: who logs which step, and when, in ledger order. Out: the steps that are due, each once, ascending as
+ * far as they come so. Invariants: it follows from the ledger alone, so a restart decides the same; a rank is
+ * done with a step when it has logged two later ones, or has ended: what it logs now may be said again.
+ */
+import { JOIN_TIMEOUT_MS } from '../../base/limits.ts'
+import type { Rank } from '../../state/model.ts'
+import { StepSet, type Run } from '../../state/steps.ts'
+
+/** Ranks are given by `Rank.index`. */
+export interface SavedOpenSteps {
+  firstAt: number
+  closed: Run[]
+  open: number[]
+  ranks: { rank: number; last: number; before: number }[]
+  done: number
+}
+
+export class OpenSteps {
+  /** Those that were due. */
+  readonly closed = new StepSet()
+  /** Ascending. */
+  private readonly open: number[] = []
+  /** Who logs the name, and the two highest steps of each. */
+  private readonly ranks: { rank: Rank; last: number; before: number }[] = []
+  private readonly places = new Map<Rank, number>()
+  /** So many of `ranks` are done with the first open step. */
+  private done = 0
+  private readonly firstAt: number
+
+  /** `at`: time of its first record, ms. */
+  constructor(at: number) {
+    this.firstAt = at
+  }
+
+  static restore(saved: SavedOpenSteps, ranks: readonly Rank[]): OpenSteps {
+    const steps = new OpenSteps(saved.firstAt)
+    for (const [start, stride, count] of saved.closed) {
+      for (let i = 0; i < count; i++) steps.closed.add(start + stride * i)
+    }
+    for (const step of saved.open) steps.open.push(step)
+    for (const one of saved.ranks) {
+      const rank = ranks[one.rank]!
+      steps.places.set(rank, steps.ranks.push({ ...one, rank }) - 1)
+    }
+    steps.done = saved.done
+    return steps
+  }
+
+  save(): SavedOpenSteps {
+    const { firstAt, open, done } = this
+    const ranks = this.ranks.map((one) => ({ ...one, rank: one.rank.index }))
+    return { firstAt, closed: this.closed.toRuns(), open, ranks, done }
+  }
+
+  hear(rank: Rank, step: number): void {
+    const place = this.places.get(rank) ?? this.ranks.push({ rank, last: -1, before: -1 }) - 1
+    this.places.set(rank, place)
+    const one = this.ranks[place]!
+    if (step > one.last) [one.last, one.before] = [step, one.last]
+    else if (step < one.last && step > one.before) one.before = step
+    if (this.closed.has(step)) return
+    let [low, high] = [0, this.open.length]
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if (this.open[middle]! < step) low = middle + 1
+      else high = middle
+    }
+    if (this.open[low] === step) return
+    this.open.splice(low, 0, step)
+    if (low === 0) this.done = 0
+  }
+
+  /** `isOver`: nobody logs any more; `isTooMuch`: what is open needs more memory than it may. */
+  * due(at: number, isOver: boolean, isTooMuch: () => boolean): Generator<number> {
+    while (this.open.length > 0) {
+      const step = this.open[0]!
+      if (!isOver && !isTooMuch() && !this.isWhole(step, at)) return
+      this.open.shift()
+      this.done = 0
+      this.closed.add(step)
+      yield step
+    }
+  }
+
+  /** Before all ranks have had the time to join, nobody knows who logs it. */
+  private isWhole(step: number, at: number): boolean {
+    if (at - this.firstAt < JOIN_TIMEOUT_MS) return false
+    const isDone = ({ rank, before }: { rank: Rank; before: number }): boolean =>
+      before > step || rank.current === null
+    while (this.done < this.ranks.length && isDone(this.ranks[this.done]!)) this.done++
+    return this.done === this.ranks.length
+  }
+}

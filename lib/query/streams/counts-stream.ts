@@ -1,0 +1,98 @@
+import type { StreamCounts } from '../../backend/index.ts'
+import type { Entry, Ledger } from '../../ledger/index.ts'
+import { COUNTS_OPEN_CHARS_MAX } from '../../artifact/limits.ts'
+import type { CountsType } from '../../record/index.ts'
+import type { State } from '../../state/index.ts'
+import type { Batch } from '../../state/types.ts'
+import { OpenSteps, type SavedOpenSteps } from './core-open-steps.ts'
+import { CountsReader, type SavedCounts } from '../counts.ts'
+import { outlined } from '../reading.ts'
+import { restoreWithCursor } from './restore-cursor.ts'
+
+interface Series { type: CountsType; name: string; steps: OpenSteps }
+
+export interface CountsCursor {
+  n: number
+  series: (Omit<Series, 'steps'> & { steps: SavedOpenSteps })[]
+  open: SavedCounts
+}
+
+/**
+ * Histograms and confusion matrices as a stream for backends: one per name and step, merged over ranks, as
+ * soon as it is whole. Numbered from 1, without end (see row-reader.ts). What comes later is in the ledger
+ * only.
+ */
+export function* readCounts(ledger: Ledger, from: number): Generator<StreamCounts | 'busy' | 'idle', never> {
+  const { state, cursor } = restoreWithCursor<CountsCursor>(ledger, 'counts', from)
+  const stream = new CountsStream(state, cursor)
+  for (;;) {
+    for (const entry of ledger.entries(state.pos + 1)) {
+      const batch = entry.type === 'batch' ? outlined(entry.data) : null
+      state.apply(entry, batch ?? undefined)
+      yield* stream.take(entry, batch, from)
+      yield 'busy'
+    }
+    yield 'idle'
+  }
+}
+
+const keyOf = (type: CountsType, name: string): string => `${type} ${name}`
+
+/** Follows a state that its owner advances. */
+export class CountsStream {
+  /** Items so far. */
+  n: number
+  readonly #all = new Map<string, Series>()
+  readonly #reader: CountsReader
+
+  constructor(state: State, saved?: CountsCursor) {
+    this.#reader = new CountsReader((name, type, step) =>
+      this.#all.get(keyOf(type, name))?.steps.closed.has(step) !== true, state)
+    this.n = saved?.n ?? 0
+    if (saved === undefined) return
+    this.#reader.restore(saved.open)
+    for (const { type, name, steps } of saved.series) {
+      this.#all.set(keyOf(type, name), { type, name, steps: OpenSteps.restore(steps, state.roster.ranks) })
+    }
+  }
+
+  save(): CountsCursor {
+    const series = [...this.#all.values()].map((one) => ({ ...one, steps: one.steps.save() }))
+    return { n: this.n, series, open: this.#reader.save() }
+  }
+
+  /** The items from number `from` on that are due after an entry. The state must have applied it. */
+  * take(entry: Entry, batch: Batch | null, from: number): Generator<StreamCounts> {
+    const [all, reader] = [this.#all, this.#reader]
+    const heard = new Set<Series>()
+    for (const { type, name, step, rank } of reader.hear(entry, batch)) {
+      const series = all.get(keyOf(type, name)) ?? { type, name, steps: new OpenSteps(entry.at) }
+      all.set(keyOf(type, name), series)
+      series.steps.hear(rank, step)
+      heard.add(series)
+    }
+    const isOver = this.isOver()
+    const isForAll = isOver || (entry.type === 'note' && entry.kind === 'ended')
+    for (const { type, name, steps } of isForAll ? all.values() : heard) {
+      for (const step of steps.due(entry.at, isOver, () => reader.size > COUNTS_OPEN_CHARS_MAX)) {
+        // Of a rival alone there is nothing.
+        if (reader.has(type, name, step) && ++this.n >= from) {
+          yield { n: this.n, time: entry.at, type, name, ...reader[type](name, step)! } as StreamCounts
+        }
+        reader.forget(type, name, step)
+      }
+    }
+  }
+
+  /** As `take`, but only counts the items. */
+  skip(entry: Entry, batch: Batch | null): void {
+    this.take(entry, batch, Infinity).next()
+  }
+
+  /** The run is over, and it is decided whose words count. */
+  isOver(): boolean {
+    const { session, roster } = this.#reader.state
+    return (session['state'] === 'draining' || session['state'] === 'ended')
+      && !roster.recent.some(({ state }) => state === 'suspect')
+  }
+}

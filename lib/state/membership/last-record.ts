@@ -1,0 +1,40 @@
+/** What a process has stored: the step and the times of its latest records, and their number. Pure. */
+import { KIND_VALUES_ELSEWHERE } from '../../record/index.ts'
+import type { Members } from './members.ts'
+import type { Member } from '../model.ts'
+import type { Batch } from '../types.ts'
+
+export function noteLast(member: Member, batch: Batch): void {
+  let last = 0
+  for (const { count, seqs, steps, times } of batch.groups) {
+    noteLogged(member, times[0]!, times[count - 1]!)
+    if (seqs[count - 1]! < last) continue
+    last = seqs[count - 1]!
+    member.lastStep = steps[count - 1]!
+    member.lastTime = Math.max(member.lastTime ?? -Infinity, times[count - 1]!)
+  }
+  for (const { kind, time } of batch.payloads) {
+    member.lastTime = Math.max(member.lastTime ?? -Infinity, time)
+    // All parts of a split run must arrive at the same launches.
+    if (kind === KIND_VALUES_ELSEWHERE) noteLogged(member, time, time)
+  }
+}
+
+/** Tells readers how much memory a query needs, and which records of a resent batch to skip. */
+export function noteStored({ resent }: Members, member: Member, pos: number, batch: Batch): void {
+  if (member.seat === null) return
+  const { stored, layouts, records } = member
+  if (batch.firstSeq <= stored) resent.set(pos, stored + 1)
+  member.stored = Math.max(stored, batch.lastSeq)
+  for (const { layout, count } of batch.groups) {
+    const shape = layouts.get(layout)?.shape
+    if (shape === undefined) continue
+    records.set(shape, (records.get(shape) ?? 0) + count)
+    shape.records += count
+  }
+}
+
+function noteLogged(member: Member, from: number, to: number): void {
+  member.firstLoggedAt = Math.min(member.firstLoggedAt, from)
+  member.loggedAt = Math.max(member.loggedAt, to)
+}

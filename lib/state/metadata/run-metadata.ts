@@ -1,0 +1,162 @@
+/**
+ * What ranks say of the run beside metrics, parameters and texts: assets, name, tags, others, and which
+ * histograms and confusion matrices there are. Pure.
+ *
+ * In: the bodies of `asset`, `counts` and `facts` records. Out: a view for the picture, and which assets are
+ * new.
+ * Invariants: equal assets (record/, identityOf) are one, whoever logs them and how often; the first says the
+ * metadata. Others collapse as parameters do; of name, group and notes the word of the lowest rank holds.
+ */
+import { TAGS_MAX } from '../../artifact/limits.ts'
+import { groupBy } from '../group-by.ts'
+import { ASSETS_SHOWN_MAX, COUNTS_SHOWN_MAX } from '../limits.ts'
+import { countsOf, identityOf, isOfStep, Kind, type Asset, type CountsOf } from '../../record/index.ts'
+import type { AssetStatus, ParamStatus } from '../../record/run-status.ts'
+import { isOlder, type Member, type Rank } from '../model.ts'
+import { Params } from './params.ts'
+import { Provenance } from './provenance.ts'
+import type { Source, Timeline } from '../rewinds/timeline.ts'
+import { comparePrecedence } from '../membership/roles.ts'
+
+/** Null: a body that no logger of ours writes. */
+export function assetOf(body: Record<string, unknown>): Asset | null {
+  const { name, type, step = null, metadata, size = null, sha256 = null, uri } = body
+  const isContent = typeof sha256 === 'string' && /^[0-9a-f]{64}$/.test(sha256)
+    && typeof size === 'number' && Number.isSafeInteger(size) && size >= 0
+  if (typeof name !== 'string' || typeof type !== 'string') return null
+  if (!isContent && typeof uri !== 'string') return null
+  return {
+    name, type, step: typeof step === 'number' ? step : null,
+    ...typeof metadata === 'object' && metadata !== null ? { metadata: metadata as Asset['metadata'] } : {},
+    size: typeof size === 'number' ? size : null, sha256: typeof sha256 === 'string' ? sha256 : null,
+    ...typeof uri === 'string' ? { uri } : {},
+  }
+}
+
+/** A text that the lowest rank which says one decides. */
+export class LowestWord {
+  text: string | null = null
+  private rank: Rank | null = null
+
+  take(rank: Rank, text: unknown): void {
+    if (typeof text !== 'string') return
+    const held = this.rank
+    if (held !== null && (comparePrecedence(rank.role, held.role) || rank.rank - held.rank) > 0) return
+    this.rank = rank
+    this.text = text
+  }
+}
+
+export interface BesideView {
+  name: string | null
+  group: string | null
+  notes: string | null
+  tags: string[]
+  others: ParamStatus[]
+  summary: ParamStatus[]
+  assets: { count: number; newest: AssetStatus[] }
+  counts: CountsOf[]
+}
+
+export class RunMetadata {
+  readonly provenance: Provenance
+  /** Some histogram, confusion matrix or media file has a step. */
+  hasStepped = false
+  private readonly others = new Params()
+  private readonly summary = new Params()
+  private readonly name = new LowestWord()
+  private readonly group = new LowestWord()
+  private readonly notes = new LowestWord()
+  private readonly tags = new Set<string>()
+  private readonly assets = new Set<string>()
+  /** By identity, each with the record that logged it last. */
+  private readonly newest = new Map<string, Source & { asset: AssetStatus }>()
+  private readonly counts = new Map<string, CountsOf>()
+  private readonly countsRoles = new Map<string, string>()
+
+  constructor(memberOf: (instance: string) => Member | undefined) {
+    this.provenance = new Provenance(memberOf)
+  }
+
+  take(member: Member, seq: number, kind: number, body: Record<string, unknown>): void {
+    const { rank, origin } = member
+    if (kind === Kind.facts && origin.role === 'agent') return this.provenance.take(body['provenance'])
+    if (rank === null) return
+    if (kind === Kind.asset) this.asset(member, seq, body)
+    else if (kind === Kind.counts) this.count(this.named(countsOf(body), rank))
+    else if (kind === Kind.facts) {
+      const { tags, others } = body
+      for (const what of ['name', 'group', 'notes'] as const) this[what].take(rank, body[what])
+      this.others.set(member, others)
+      this.summary.set(member, body['summary'])
+      for (const tag of Array.isArray(tags) ? tags : []) {
+        if (typeof tag === 'string' && this.tags.size < TAGS_MAX) this.tags.add(tag)
+      }
+    }
+  }
+
+  /** Of all ranks, each once. */
+  get assetCount(): number {
+    return this.assets.size
+  }
+
+  get hasCounts(): boolean {
+    return this.counts.size > 0
+  }
+
+  view(timeline: Timeline): BesideView {
+    const { name, group, notes } = this
+    return {
+      name: name.text, group: group.text, notes: notes.text, tags: [...this.tags], others: this.others.view(),
+      summary: this.summary.view(), assets: { count: this.assetCount, newest: this.shown(timeline) },
+      counts: [...this.counts.values()],
+    }
+  }
+
+  /** Roles are not merged: the first that uses a name keeps it, later ones get `<name>/role/<role>`. */
+  named(counts: CountsOf | null, { role }: Rank): CountsOf | null {
+    if (counts === null) return null
+    const key = `${counts.type} ${counts.name}`
+    if (!this.countsRoles.has(key)) this.countsRoles.set(key, role.name)
+    if (this.countsRoles.get(key) === role.name) return counts
+    return { ...counts, name: `${counts.name}/role/${role.name}` }
+  }
+
+  /** Images and other assets of a step follow the rules for rows. */
+  private shown(timeline: Timeline): AssetStatus[] {
+    const all = [...this.newest.values()]
+    const doubtful = all.filter(({ asset, member: { launch } }) =>
+      isOfStep(asset) && launch !== null && timeline.hasChoices(launch))
+    const hidden = new Set(doubtful)
+    const rows = groupBy(doubtful, ({ asset: { type, name, step } }) => `${type} ${step} ${name}`)
+    for (const same of rows.values()) {
+      const { name, step } = same[0]!.asset
+      for (const one of timeline.selectNamed(name, step!, same)) hidden.delete(one)
+    }
+    return all.filter((one) => !hidden.has(one)).map(({ asset }) => asset)
+  }
+
+  private count(counts: CountsOf | null): void {
+    if (counts === null) return
+    this.hasStepped = true
+    const key = `${counts.type} ${counts.name}`
+    const known = this.counts.get(key)
+    if (known !== undefined) known.step = Math.max(known.step, counts.step)
+    else if (this.counts.size < COUNTS_SHOWN_MAX) this.counts.set(key, counts)
+  }
+
+  private asset(member: Member, seq: number, body: Record<string, unknown>): void {
+    const asset = assetOf(body)
+    if (asset === null) return
+    this.hasStepped ||= isOfStep(asset)
+    const identity = identityOf(asset)
+    const known = this.newest.get(identity)
+    if (known !== undefined && !isOlder(member, known.member)) Object.assign(known, { member, seq })
+    if (this.assets.has(identity)) return
+    this.assets.add(identity)
+    const shown = { ...asset, host: member.origin.node, rank: member.rank!.rank }
+    delete shown.metadata
+    this.newest.set(identity, { member, seq, asset: shown })
+    if (this.newest.size > ASSETS_SHOWN_MAX) this.newest.delete(this.newest.keys().next().value!)
+  }
+}

@@ -1,0 +1,119 @@
+/**
+ * Which `define(metric, merge=...)` applies to a record. Pure.
+ *
+ * A rule applies to the records that follow it, by sequence number. So the live state, which sees each record
+ * once, and a query, which knows all definitions, combine the same values in the same order.
+ */
+import { globToRegExp, MERGES, type MergeMode } from '../../record/index.ts'
+import { isMoreExact } from '../declared.ts'
+import type { Member, Metric } from '../model.ts'
+import { roleOf } from '../membership/roles.ts'
+
+interface Rule {
+  glob: string
+  pattern: RegExp | null
+  mode: MergeMode
+}
+
+/** A rule that applies to a process's records after `seq`. */
+interface OwnRule extends Rule {
+  seq: number
+}
+
+/** The first rule of a role for a pattern. It also serves the processes that declare none. */
+interface SharedRule extends Rule {
+  /** By member index: its last record when the rule arrived. Members that joined later have no entry. */
+  seqs: number[]
+}
+
+/** A call of `resume()`. `globs` is null if it names no metrics. */
+interface Resume {
+  seq: number
+  step: number
+  globs: string[] | null
+}
+
+/** The modes of one metric in one process, each for the records after `seq`. Ascending. */
+export type Modes = readonly { seq: number; mode: MergeMode }[]
+
+export class MergeRules {
+  private readonly own = new Map<Member, OwnRule[]>()
+  private readonly shared = new Map<string, Map<string, SharedRule>>()
+  private readonly resumes = new Map<Member, Resume[]>()
+  /** The result of `applies`, until the next new pattern or mode. */
+  private readonly merged = new Map<Metric, boolean>()
+  private readonly mergedGlobs = new Map<string, Map<string, Rule>>()
+
+  /** False for runs that do not use the feature. */
+  get isUsed(): boolean {
+    return this.mergedGlobs.size > 0
+  }
+
+  /** Takes the body of a `define` record. `members` are all members so far. */
+  declare(member: Member, seq: number, body: Record<string, unknown>, members: readonly Member[]): void {
+    const { metric: glob, merge: mode } = body as { metric: unknown; merge: MergeMode }
+    if (typeof glob !== 'string' || !MERGES.includes(mode)) return
+    const role = roleOf(member.origin)
+    const rule = { glob, pattern: glob.includes('*') ? globToRegExp(glob) : null, mode }
+    const own = entryOf(this.own, member, () => [])
+    if (own.findLast((one) => one.glob === glob)?.mode !== mode) own.push({ ...rule, seq })
+    const shared = entryOf(this.shared, role, () => new Map<string, SharedRule>())
+    if (!shared.has(glob)) shared.set(glob, { ...rule, seqs: members.map(({ acked }) => acked) })
+    if (mode === 'last') return
+    const globs = entryOf(this.mergedGlobs, role, () => new Map<string, Rule>())
+    if (!globs.has(glob)) this.merged.clear()
+    globs.set(glob, rule)
+  }
+
+  /** Takes the body of a `resume` record. */
+  resumed(member: Member, seq: number, { step, metrics }: Record<string, unknown>): void {
+    if (typeof step !== 'number') return
+    const globs = Array.isArray(metrics) ? metrics.map(String) : null
+    entryOf(this.resumes, member, () => []).push({ seq, step, globs })
+  }
+
+  /** Whether the process called `resume()` with this very step between two of its records. */
+  restarts(member: Member, metric: Metric, step: number, after: number, before: number): boolean {
+    const resumes = this.resumes.get(member) ?? []
+    for (let i = resumes.length - 1; i >= 0 && resumes[i]!.seq > after; i--) {
+      const { seq, step: its, globs } = resumes[i]!
+      if (seq > before || its !== step) continue
+      if (globs?.some((glob) => globToRegExp(glob).test(metric.name)) ?? true) return true
+    }
+    return false
+  }
+
+  /** Whether any process may combine values of this metric. */
+  applies(metric: Metric): boolean {
+    const globs = this.mergedGlobs.get(metric.role)
+    if (globs === undefined) return false
+    return entryOf(this.merged, metric, () => [...globs.values()].some((rule) => matches(rule, metric)))
+  }
+
+  modesOf(member: Member, metric: Metric): Modes {
+    const own = (this.own.get(member) ?? []).filter((rule) => matches(rule, metric))
+    const shared = [...(this.shared.get(metric.role)?.values() ?? [])]
+      .filter((rule) => matches(rule, metric))
+      .map((rule) => ({ ...rule, seq: rule.seqs[member.index] ?? 0 }))
+      .filter(({ glob, seq }) => !own.some((rule) => rule.glob === glob && rule.seq <= seq))
+    let current: Rule | null = null
+    return [...shared, ...own]
+      .sort((a, b) => a.seq - b.seq)
+      .map((rule) => {
+        if (current === null || current.glob === rule.glob || isMoreExact(rule, current)) current = rule
+        return { seq: rule.seq, mode: current.mode }
+      })
+  }
+}
+
+const matches = ({ glob, pattern }: Rule, { name }: Metric): boolean => pattern?.test(name) ?? glob === name
+
+function entryOf<Key, Value>(map: Map<Key, Value>, key: Key, make: () => Value): Value {
+  if (!map.has(key)) map.set(key, make())
+  return map.get(key)!
+}
+
+export function modeAt(modes: Modes, seq: number): MergeMode {
+  for (let i = modes.length - 1; i >= 0; i--) if (modes[i]!.seq < seq) return modes[i]!.mode
+  return 'last'
+}

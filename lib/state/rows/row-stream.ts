@@ -1,0 +1,146 @@
+/**
+ * The row stream: rows in the order in which they close, numbered from 1, then again where late points have
+ * changed them. Pure.
+ *
+ * In: what State does while it applies a ledger. Out: groups of rows, all at one step and of one set of
+ * ranks.
+ * Invariants: numbers, order and points follow from the ledger alone, if it is applied `inParts`; a point
+ * that is delivered (in the books of `local`) is in exactly one row of the stream, or waits in `changed`.
+ * It keeps no rows: whoever wants them builds them while he is told.
+ */
+import { groupBy } from '../group-by.ts'
+import { STREAM_ROWS } from '../limits.ts'
+import type { Merge } from './merge.ts'
+import type { Family, Member, Metric } from '../model.ts'
+import type { Timeline } from '../rewinds/timeline.ts'
+import type { Entry, SealBody } from '../types.ts'
+
+export interface Group {
+  /** Number of the row of its first metric; the others follow. */
+  first: number
+  metrics: readonly Metric[]
+  step: number
+  /** Each row has one point of each of these, by the place of their member. */
+  of: readonly number[]
+  /** They were closed before; their values are in the ledger only. */
+  amends: boolean
+  at: number
+  /** No rows and no numbers: the rows of these metrics after `step` are void, unless they come again. */
+  isRewind?: true
+}
+
+export type Unsent = Pick<Group, 'metrics' | 'step' | 'of' | 'isRewind'>
+
+/** Called before the rows lose their values: `merge` has them, if the rows are no amendments. */
+export type TakeRows = (group: Group, merge: Merge) => void
+
+export class RowStream {
+  /** Number of the next row. */
+  next = 1
+  private readonly merge: Merge
+  private readonly take: TakeRows
+  /** Late points by the metrics that they came for: step to members. */
+  private readonly changed = new Map<readonly Metric[], Map<number, number[]>>()
+  /** The lowest step to which each metric was rewound since the last `amend` note. */
+  private readonly rewinds = new Map<Metric, number>()
+  private readonly timeline: Timeline
+  private of: readonly number[] = []
+  /** How often closed rows were rewound. */
+  rewindCount = 0
+
+  constructor(merge: Merge, timeline: Timeline, take: TakeRows) {
+    this.timeline = timeline
+    this.merge = merge
+    this.take = take
+    merge.onAmended = (family, step, member) => this.late(family, step, member)
+  }
+
+  /** Before the row closes. */
+  seal(family: Family, step: number, at: number): void {
+    if (family.sealed.has(step)) return
+    const of = this.shared(this.merge.holders(family, step))
+    if (of.length > 0) this.give({ metrics: family.metrics, step, of, amends: false, at })
+  }
+
+  amend(at: number): void {
+    for (const group of this.unsent()) this.give({ ...group, amends: true, at })
+    this.changed.clear()
+    this.rewinds.clear()
+  }
+
+  rewound({ metrics }: Family, step: number): void {
+    this.rewindCount++
+    for (const metric of metrics) this.rewinds.set(metric, Math.min(step, this.rewinds.get(metric) ?? step))
+  }
+
+  /** What no `amend` note has sent off yet, in the order in which one will. */
+  *unsent(): Iterable<Unsent> {
+    const rewound = groupBy(this.rewinds.keys(), ({ family }) => family)
+    const tails = new Map([...rewound].map(([family, metrics]) => {
+      const step = metrics.reduce((lowest, metric) => Math.min(lowest, this.rewinds.get(metric)!), Infinity)
+      const survives = this.timeline.survivors(family, step)
+      return [family, { step, survives, late: new Map<number, number[]>() }]
+    }))
+    for (const group of this.lateGroups()) {
+      const { step, of } = group
+      const parts = groupBy(tails.size === 0 ? [] : group.metrics, ({ family }) => family)
+      if (![...parts.keys()].some((family) => tails.has(family))) yield group
+      else for (const [family, metrics] of parts) {
+        const tail = tails.get(family)
+        // A row that has vanished still goes out, before its rewind: its points are booked as delivered.
+        if (tail === undefined || step < tail.step || !tail.survives(step)) {
+          yield { metrics: metrics.length === family.metrics.length ? family.metrics : metrics, step, of }
+        } else tail.late.set(step, [...tail.late.get(step) ?? [], ...of])
+      }
+    }
+    for (const [{ metrics }, { step }] of tails) yield { metrics, step, of: [], isRewind: true }
+    for (const [{ metrics, sealed, amended }, { step: from, survives, late }] of tails) {
+      for (const step of sealed.from(amended.has(from) ? from : from + 1)) {
+        if (survives(step)) yield { metrics, step, of: late.get(step) ?? [] }
+      }
+    }
+  }
+
+  private *lateGroups(): Iterable<Unsent> {
+    const families = [...this.changed].sort(([a], [b]) => a[0]!.id - b[0]!.id || a.length - b.length)
+    for (const [metrics, steps] of families) {
+      for (const [step, of] of [...steps].sort(([a], [b]) => a - b)) yield { metrics, step, of }
+    }
+  }
+
+  private late({ metrics }: Family, step: number, { index }: Member): void {
+    let steps = this.changed.get(metrics)
+    if (steps === undefined) this.changed.set(metrics, steps = new Map())
+    const of = steps.get(step)
+    if (of === undefined) steps.set(step, [index])
+    else of.push(index)
+  }
+
+  private give(group: Omit<Group, 'first'>): void {
+    this.take({ first: this.next, ...group }, this.merge)
+    if (group.isRewind !== true) this.next += group.metrics.length
+  }
+
+  /** Mostly all ranks are in all rows: one list for all of them. */
+  private shared(of: readonly number[]): readonly number[] {
+    const same = of.length === this.of.length && of.every((index, i) => index === this.of[i])
+    return this.of = same ? this.of : of
+  }
+}
+
+/** A seal of many rows as several of some, so that not all of them have to be in memory at once. */
+export function* inParts(entry: Entry): Iterable<Entry> {
+  if (entry.type !== 'note' || entry.kind !== 'seal') return void (yield entry)
+  const { by, groups } = entry.body as SealBody
+  for (const { metrics, steps } of groups) {
+    const rows = metrics.reduce((sum, [from, to]) => sum + to - from + 1, 0)
+    const most = Math.max(1, Math.floor(STREAM_ROWS / rows))
+    for (const [start, stride, count] of steps) {
+      for (let i = 0; i < count; i += most) {
+        const part: SealBody['groups'][number]['steps'][number] =
+          [start + stride * i, stride, Math.min(most, count - i)]
+        yield { ...entry, body: { by, groups: [{ metrics, steps: [part] }] } }
+      }
+    }
+  }
+}

@@ -1,0 +1,145 @@
+/**
+ * Encodes a State as bytes and back. Pure.
+ *
+ * Invariant: a decoded State that applies the remaining entries equals one that applied the whole ledger.
+ * Every field is stored unless it is named here, so a new field needs no change in this file. A new class
+ * must be added to CLASSES, and it must not have #private fields, which the encoder cannot see.
+ */
+import { Alerts } from '../metadata/alerts.ts'
+import { Archive, Archives } from '../membership/archive.ts'
+import { Refusals } from '../metadata/artifact-problems.ts'
+import { Artifacts } from '../metadata/artifacts.ts'
+import { BlockTable } from '../rows/block-table.ts'
+import { Blocks } from '../rows/blocks.ts'
+import { Declared } from '../declared.ts'
+import { EventLog } from '../metadata/event-log.ts'
+import { Findings } from '../metadata/findings.ts'
+import { decodeGraph, encodeGraph, type Schema } from './graph.ts'
+import { Health } from '../membership/health.ts'
+import { State } from '../index.ts'
+import { Launches } from '../membership/launches.ts'
+import { Members } from '../membership/members.ts'
+import { MergeRules } from '../rows/merge-rules.ts'
+import { Merge } from '../rows/merge.ts'
+import { OverDimensions } from '../rows/mesh.ts'
+import { Metrics } from '../metrics.ts'
+import { Member, Presence } from '../model.ts'
+import { Pace } from '../membership/pace.ts'
+import { Params } from '../metadata/params.ts'
+import { Present } from '../membership/present.ts'
+import { Provenance } from '../metadata/provenance.ts'
+import { Repeats } from '../rows/repeats.ts'
+import { PoolRanks } from '../membership/roles.ts'
+import { RowStream, type TakeRows } from '../rows/row-stream.ts'
+import { LowestWord, RunMetadata } from '../metadata/run-metadata.ts'
+import { SavedSteps } from '../metadata/saved-steps.ts'
+import { StepSet } from '../steps.ts'
+import { Summaries } from '../rows/summaries.ts'
+import { Systems } from '../metadata/system-metrics.ts'
+import { Timeline } from '../rewinds/timeline.ts'
+import type { StateOptions } from '../types.ts'
+
+const CLASSES = [
+  Alerts,
+  Archive,
+  Archives,
+  Artifacts,
+  Blocks,
+  BlockTable,
+  Declared,
+  EventLog,
+  Findings,
+  Health,
+  Launches,
+  LowestWord,
+  Member,
+  Members,
+  Merge,
+  MergeRules,
+  Metrics,
+  OverDimensions,
+  Pace,
+  Params,
+  PoolRanks,
+  Presence,
+  Present,
+  Provenance,
+  Refusals,
+  Repeats,
+  RowStream,
+  RunMetadata,
+  SavedSteps,
+  State,
+  StepSet,
+  Summaries,
+  Systems,
+  Timeline,
+]
+
+export interface Snapshot<Extra = unknown> {
+  state: State
+  extra: Extra
+}
+
+/**
+ * @param state It must have been built with values and with a row stream, so that it can serve every reader.
+ * @param extra Plain data to store along with it. References to objects of the state keep their identity.
+ * @throws TypeError if the state is incomplete, or holds something that cannot be stored.
+ */
+export function encodeState(state: State, extra?: unknown): Uint8Array {
+  if (state.inside().stream === null || state['options'].values === false) {
+    throw new TypeError('a snapshot needs a state with values and a row stream')
+  }
+  const substitutes = new Map<object, object>()
+  for (const [object, omitted] of anchorsOf(state)) {
+    const fields = Object.entries(object).filter(([key]) => !omitted.includes(key))
+    substitutes.set(object, Object.fromEntries(fields))
+  }
+  state.archives.pack()
+  for (const member of state.roster.list) {
+    if (member.soft !== null) substitutes.set(member, { ...member, soft: null })
+  }
+  // A block shares a slab with others, most of which are closed.
+  for (const { blocks } of state.inside().metrics.shapes) {
+    for (const block of blocks.values()) {
+      substitutes.set(block, { ...block, at: 0, data: block.data.subarray(block.at, block.at + block.size) })
+    }
+  }
+  return encodeGraph(extra, schemaOf(state), substitutes)
+}
+
+/**
+ * @param bytes The output of `encodeState` in a build with the same STATE_FORMAT.
+ * @param options As for `new State()`.
+ * @param rows Receives the rows that close from here on.
+ * @throws Error if the bytes are malformed.
+ */
+export function decodeState<Extra = unknown>(
+  bytes: Uint8Array,
+  options: StateOptions,
+  rows?: TakeRows,
+): Snapshot<Extra> {
+  const state = new State(options, rows)
+  return { state, extra: decodeGraph(bytes, schemaOf(state)) as Extra }
+}
+
+const schemaOf = (state: State): Schema => ({
+  prototypes: CLASSES.map(({ prototype }) => prototype as object),
+  anchors: anchorsOf(state).map(([object]) => object),
+})
+
+/**
+ * The objects with fields that do not follow from the ledger: settings, callbacks, scratch memory and what
+ * only a live aggregator knows. Those fields keep the values that the constructor gave them.
+ */
+function anchorsOf(state: State): [object: object, omitted: string[]][] {
+  const merge = state['merge']
+  return [
+    [state, ['options', 'rewound', 'stream', 'woke', 'reannounced']],
+    [state.inside().stream ?? {}, ['take']],
+    [merge, ['onAmended', 'values', 'sample', 'picked', 'winners', 'where', 'places']],
+    [merge.blocks, ['free', 'spare', 'slab', 'used']],
+    [state.runMetadata.provenance, ['memberOf']],
+    [state['poolRanks'], ['next']],
+  ]
+}
