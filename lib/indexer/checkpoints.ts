@@ -58,7 +58,13 @@ export const checkpointsPart: Part<Checkpoint[]> = {
         }
         const file = pass.write(`derived/streams-${pos}.bin`, serialize(cursors))
         const rows = state.inside().stream!.next - 1
-        const items = { rows, texts: cursors.texts?.n ?? NEVER, systems: systems.n, counts: counts.n, entries: cursors.entries?.n ?? NEVER }
+        const items = {
+          rows,
+          texts: cursors.texts?.n ?? NEVER,
+          systems: systems.n,
+          counts: counts.n,
+          entries: cursors.entries?.n ?? NEVER,
+        }
         const all = [...(previous ?? []), { ...file, pos, items }]
         // A backend without a standing has received nothing, and starts from the first entry.
         return state.standings.size > 0 ? thinned(all) : all.slice(-2)

@@ -51,7 +51,10 @@ test('a section that changes has a new version', async () => {
     ledger.close()
   }
   const now = Object.fromEntries(
-    parts.map(({ key: { name, version } }) => [`${name} ${version}`, hashes.get(name)!.digest('hex').slice(0, 16)]),
+    parts.map(({ key: { name, version } }) => [
+      `${name} ${version}`,
+      hashes.get(name)!.digest('hex').slice(0, 16),
+    ]),
   )
   const golden: unknown = JSON.parse(readFileSync(GOLDEN, 'utf8'))
   const remedy = `raise the version of each section that differs, then add its digest to ${GOLDEN}`

@@ -17,7 +17,10 @@ import { overlaps } from '../../lib/query/core-ranges.ts'
 import { objectsOf } from '../../lib/query/tables/core-table.ts'
 import { historyOf } from '../../lib/query/history.ts'
 import {
-  overviewOf, readOverviews, type Overview, type OverviewOptions,
+  overviewOf,
+  readOverviews,
+  type Overview,
+  type OverviewOptions,
 } from '../../lib/query/charts/overview.ts'
 import { openPyramid } from '../../lib/query/charts/pyramid.ts'
 import { pointTables, rowTables } from '../../lib/query/tables/tables.ts'

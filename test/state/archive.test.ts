@@ -19,8 +19,17 @@ import { OPTIONS } from './snapshot-law.ts'
 const EAGER = { ...OPTIONS, archiveSizes: { keptLaunches: 1, keptProcesses: 0, least: 1 } }
 const NEVER = { ...OPTIONS, archiveSizes: { keptLaunches: 1, keptProcesses: Infinity, least: 1 } }
 const CONTEXT = {
-  run: 'r', dir: '/r', term: 1, startedAt: 2 ** 50, endedAt: null, session: {}, agents: [], health: GOOD_HEALTH,
-  outboxes: [], denied: 0, fault: '',
+  run: 'r',
+  dir: '/r',
+  term: 1,
+  startedAt: 2 ** 50,
+  endedAt: null,
+  session: {},
+  agents: [],
+  health: GOOD_HEALTH,
+  outboxes: [],
+  denied: 0,
+  fault: '',
 } as unknown as StatusContext
 
 const shown = (state: State): RunStatus => statusOf(state, CONTEXT, 0)
@@ -41,7 +50,9 @@ test('archives change nothing in a status but the lists, which are whole on requ
     const [plain, state] = [shown(replayed(entries, NEVER)), replayed(entries, EAGER, cuts)]
     const { omitted, ...short } = shown(state)
     archives += state.archives.all.length
-    expect({ ...short, members: plain.members, failed: plain.failed, processes: plain.processes }).toEqual(plain)
+    expect({ ...short, members: plain.members, failed: plain.failed, processes: plain.processes }).toEqual(
+      plain,
+    )
     const left = Object.values(omitted?.members ?? {}).reduce((sum, count) => sum + count, 0)
     expect(short.members.length + left).toBe(plain.members.length)
     expect(short.failed.length + (omitted?.failed ?? 0)).toBe(plain.failed.length)
@@ -63,7 +74,8 @@ function restarted(afterLaunch: (desk: Desk) => void = () => {}): { desk: Desk; 
   let saved: string | null = null
   for (const [n, launch] of launches.entries()) {
     desk.now = launch[0]!.time + 1000
-    for (const one of launch) (saved === null ? one : one.load(saved)).train(n * STEPS, (n + 1) * STEPS - 1, () => ({ n }))
+    for (const one of launch)
+      (saved === null ? one : one.load(saved)).train(n * STEPS, (n + 1) * STEPS - 1, () => ({ n }))
     saved = launch[0]!.save()
     for (const one of launch) desk.join(one.train((n + 1) * STEPS, (n + 1) * STEPS + 1, () => ({ n })))
     for (const one of launch) desk.take(one)
@@ -79,7 +91,11 @@ test('a restart, its rewind, the status and the indexer leave older archives pac
   const { desk } = restarted(({ state, ledger, now }) => {
     shown(state)
     state.health(now)
-    const changes = changesSince(ledger, { ...marksOf(historyIn(state)), pos: state.pos - 1 }, historyIn(state))
+    const changes = changesSince(
+      ledger,
+      { ...marksOf(historyIn(state)), pos: state.pos - 1 },
+      historyIn(state),
+    )
     for (const family of state.inside().metrics.families) changes(family)
     unpacked.push(state.archives.all.slice(0, -2).filter(({ isPacked }) => !isPacked).length)
   })
@@ -87,7 +103,11 @@ test('a restart, its rewind, the status and the indexer leave older archives pac
   const { members, failed, omitted, books, lastSteps } = shown(desk.state)
   const old = LAUNCHES - 1
   expect([members.length, failed.length]).toEqual([RANKS, RANKS + old * ARCHIVED_FAILURES_MAX])
-  expect(omitted).toEqual({ launches: old, members: { default: old * RANKS }, failed: old * (RANKS - ARCHIVED_FAILURES_MAX) })
+  expect(omitted).toEqual({
+    launches: old,
+    members: { default: old * RANKS },
+    failed: old * (RANKS - ARCHIVED_FAILURES_MAX),
+  })
   expect([books.logged, lastSteps![0]!.step]).toEqual([LAUNCHES * RANKS * (STEPS + 2), LAUNCHES * STEPS + 1])
   expect(outcomeOf(desk.state).status).toBe('failed')
 })

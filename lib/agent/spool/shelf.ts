@@ -107,7 +107,7 @@ export class Shelf {
     }
     parts.push(encodeJsonEntry(instance, Entry.facts, facts))
     this.#write(fd, file, Buffer.concat(parts))
-    this.#units.push(...placed)
+    for (const unit of placed) this.#units.push(unit)
     this.facts = facts
   }
 

@@ -1,4 +1,5 @@
 /** A run in one sentence: the worst that is known of it, in the words of `rankzero status`. */
+import { greatest } from '../../base/extremes.ts'
 import { whoFailed, whoStopped } from '../../launch/core-outcome.ts'
 import { count, plural } from '../../base/terminal.ts'
 import type { Finding } from '../../record/diagnosis.ts'
@@ -53,7 +54,7 @@ export function verdictOf(status: ShownStatus, now: number): Verdict {
   // Processes of earlier launches may have come further, to steps that were abandoned.
   const live = status.members.filter((member) => member.state === 'live')
   const current = live.length > 0 ? live : status.members
-  const step = Math.max(-1, ...current.map(({ lastStep }) => lastStep ?? -1))
+  const step = greatest(current.map(({ lastStep }) => lastStep ?? -1), -1)
   const at = step < 0 ? '' : ` at step ${count(step)}`
   return good(`${ranks}${at}`.trim(), `running for ${duration(durationAt(status, now))}`)
 }

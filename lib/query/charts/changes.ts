@@ -133,16 +133,18 @@ class Comparison {
     const places = new Map<number, number>()
     for (let at = 0; at < triples.length; at += 3) places.set(triples[at]!, at)
     const presences = [...shape.launches.values()].filter((presence) => !this.#isUnchanged(presence))
-    const ranges = presences.flatMap(({ stretches }) => stretches).flatMap((stretch): StepRange[] => {
-      const { member, pass, last, steps } = stretch
-      const [old, at] = [this.#marks.members[member.index], places.get(member.index)]
-      if (old === undefined || at === undefined || hasMoved(old, member)) return rangesOf(stretch)
-      const [added, from] = [(member.records.get(shape) ?? 0) - triples[at + 1]!, triples[at + 2]!]
-      if (pass < old[3] || added === 0) return []
-      if (pass > old[3] || from < 0) return rangesOf(stretch)
-      // Steps do not go back within a pass, but the last one may be logged again.
-      return [added === 1 ? [last, last] : [from, steps.top]]
-    })
+    const ranges = presences
+      .flatMap(({ stretches }) => stretches)
+      .flatMap((stretch): StepRange[] => {
+        const { member, pass, last, steps } = stretch
+        const [old, at] = [this.#marks.members[member.index], places.get(member.index)]
+        if (old === undefined || at === undefined || hasMoved(old, member)) return rangesOf(stretch)
+        const [added, from] = [(member.records.get(shape) ?? 0) - triples[at + 1]!, triples[at + 2]!]
+        if (pass < old[3] || added === 0) return []
+        if (pass > old[3] || from < 0) return rangesOf(stretch)
+        // Steps do not go back within a pass, but the last one may be logged again.
+        return [added === 1 ? [last, last] : [from, steps.top]]
+      })
     const needsScan = this.#members.some((member) => member.records.has(shape) && this.#isUnordered(member))
     const all = union(needsScan ? [...ranges, ...this.#scan(shape)] : ranges)
     this.#logged.set(shape, all)
@@ -243,7 +245,12 @@ function hasMoved(old: MemberMark, member: Member): boolean {
 }
 
 function familyMark({ timeline }: History, family: Family): FamilyMark {
-  const mark: FamilyMark = { metrics: idRangesOf(family.metrics.map(({ id }) => id)), ranks: {}, limits: {}, archived: {} }
+  const mark: FamilyMark = {
+    metrics: idRangesOf(family.metrics.map(({ id }) => id)),
+    ranks: {},
+    limits: {},
+    archived: {},
+  }
   for (const [launch, presence] of family.shapes.flatMap(({ launches }) => [...launches])) {
     if (presence.archive !== null) {
       mark.archived[launchId(launch)] ??= timeline.limitsKey(family, launch)

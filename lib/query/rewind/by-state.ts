@@ -134,7 +134,9 @@ function* findMarks(
     member.launch !== null && isAccepted(member) && roles.includes(member.launch.role)
   const length = states[0]?.instance.length
   const prefixes = new Set(states.map(({ instance }) => instance))
-  const takers = state.roster.list.filter((one) => prefixes.has(one.instance.slice(0, length)) && isOfRole(one))
+  const takers = state.roster.list.filter(
+    (one) => prefixes.has(one.instance.slice(0, length)) && isOfRole(one),
+  )
   const byInstance = new Map(takers.map((one) => [one.instance.slice(0, length), one]))
   const lost = states.flatMap(({ instance, time }): Mark[] => {
     const member = byInstance.get(instance)
@@ -142,7 +144,9 @@ function* findMarks(
   })
   // A fork has copied its parent's records under other instance IDs.
   const candidates = new Set(
-    lost.length > 0 ? lost.map(({ member }) => member) : state.roster.list.filter(isInherited).filter(isOfRole),
+    lost.length > 0
+      ? lost.map(({ member }) => member)
+      : state.roster.list.filter(isInherited).filter(isOfRole),
   )
   if (candidates.size === 0 || states.length === 0) return { marks: [], from: Infinity }
   const earliest = lost.reduce((time, mark) => Math.min(time, mark.time), Infinity)

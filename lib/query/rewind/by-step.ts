@@ -3,7 +3,14 @@
  * The rule is in state/rewinds/axes.ts and docs/guide/resume.md.
  */
 import {
-  ANY_PASS, axesOf, axisOf, endsWith, floorOf, shareRank, type Axes, type Axis,
+  ANY_PASS,
+  axesOf,
+  axisOf,
+  endsWith,
+  floorOf,
+  shareRank,
+  type Axes,
+  type Axis,
 } from '../../state/rewinds/axes.ts'
 import { groupBy } from '../../state/group-by.ts'
 import type { Launch, Stretch } from '../../state/model.ts'
@@ -127,9 +134,9 @@ function launchesFrom({ state, limitOf }: Scope, { families }: Axis, last: numbe
   const launches = [...found.keys()].sort((a, b) => a.started - b.started)
   const { started } = launches.find((launch) => found.get(launch)) ?? launches.at(-1)!
   const all = new Set(state.roster.list.map(({ launch }) => launch))
-  return [...all].filter((launch) => launch !== null).filter(
-    (launch) => launch.started >= started || !families.some(({ role }) => role === launch.role),
-  )
+  return [...all]
+    .filter((launch) => launch !== null)
+    .filter((launch) => launch.started >= started || !families.some(({ role }) => role === launch.role))
 }
 
 /** A series that passes the step no faster than the axis is cut by step, which keeps more. */

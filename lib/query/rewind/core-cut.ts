@@ -11,7 +11,10 @@ import { stretchesOf, type Moment, type Named, type Scope } from './core-scope.t
 /** A family with its metrics, because it may split while the ledger is read. */
 export type Timed = Pick<Family, 'metrics'> & { stretches: Stretch[] }
 
-export const timedOf = (family: Pick<Family, 'metrics' | 'shapes'>, isWanted?: (launch: Launch) => boolean): Timed => ({
+export const timedOf = (
+  family: Pick<Family, 'metrics' | 'shapes'>,
+  isWanted?: (launch: Launch) => boolean,
+): Timed => ({
   metrics: family.metrics,
   stretches: stretchesOf(family, isWanted),
 })

@@ -47,7 +47,7 @@ export function audit(ledger: Ledger, read: (entries: number) => void = () => {}
   const { members, stream } = state.inside()
   const sent = stream === null ? { backends: [], problems: [] }
     : others.audit(books, members.list, stream, state.standings)
-  problems.push(...sent.problems, ...damagesOf(state, ledger.path))
+  for (const problem of sent.problems.concat(damagesOf(state, ledger.path))) problems.push(problem)
   const backends: Audit['backends'] = [
     localBooks(books), ...sent.backends.map((one) => ({ ...one, ...filesOf(state, one.name) })),
     ...chosen.filter(takesFilesOnly).map((name) => ({ name, ...NO_POINTS, ...filesOf(state, name) })),

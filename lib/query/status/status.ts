@@ -101,8 +101,7 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
   const artifactProblems = state.artifacts.problems()
   const damages = damagesOf(state, ledgerPath(dir))
   const provenance = state.runMetadata.provenance.view(commandOf(state))
-  const views = state.members()
-  const { workers, supervisors } = byRole(views)
+  const { workers, supervisors } = byRole(state.members())
   const books = new Map(state.books(state.roster.recent).map((book) => [book.instance, book]))
   const { summaries } = state.archives
   const lifetimes = [...workers, ...supervisors].map(lifetimeOf)

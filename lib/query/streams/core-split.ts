@@ -114,7 +114,7 @@ export class Splitter {
       const { id, names } = kind === Kind.layout ? jsonOf(body) : {}
       if (typeof id === 'number' && Array.isArray(names)) this.#layout(instance, id, names.map(String))
     }
-    for (const group of groups) records.push(...this.#values(instance, group, builders))
+    for (const group of groups) for (const one of this.#values(instance, group, builders)) records.push(one)
     const sums = this.#sumsOf(instance)
     for (const { seq, kind, time, body } of payloads) {
       records.push({ seq, add: () => builders.forEach((builder, part) => {

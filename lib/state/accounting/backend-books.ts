@@ -94,7 +94,7 @@ export class BackendBooks {
     const byInstance = new Map(books.map((book) => [book.instance, book]))
     for (const account of this.accounts.values()) {
       const { name, places } = account
-      problems.push(...account.problems.map((problem) => `backend ${name}: ${problem}`))
+      for (const problem of account.problems) problems.push(`backend ${name}: ${problem}`)
       const pending = this.pending(account, stream)
       const sum = {
         name, delivered: 0, superseded: 0, thinned: 0, rejected: 0, pending: 0,

@@ -59,7 +59,9 @@ export function summaryOf(
   const asker = workers.find(({ open }) => asksForName(open))
   const { exits, ...failures } = failuresOf(new Set(own), context)
   const summary = {
-    workers: new Map([...groupBy(own, ({ origin }) => roleOf(origin))].map(([role, all]) => [role, all.length])),
+    workers: new Map(
+      [...groupBy(own, ({ origin }) => roleOf(origin))].map(([role, all]) => [role, all.length]),
+    ),
     books: totalOf(workers.map((member) => booksOf(member, 0, context.hasAside))),
     lifetimes: mergedLifetimes([...own, ...supervisors].map(lifetimeOf)),
     jobs: startsOf(workers),

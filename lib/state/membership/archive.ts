@@ -16,7 +16,14 @@ import type { Launches } from './launches.ts'
 import { ARCHIVE_SIZES } from '../limits.ts'
 import type { Members } from './members.ts'
 import {
-  Member, type Details, type Launch, type Packed, type Presence, type Rank, type Shape, type Stretch,
+  Member,
+  type Details,
+  type Launch,
+  type Packed,
+  type Presence,
+  type Rank,
+  type Shape,
+  type Stretch,
 } from '../model.ts'
 import { StepSet } from '../steps.ts'
 import type { EventView, StateOptions } from '../types.ts'
@@ -81,7 +88,9 @@ export class Archives {
   }
 
   private shared(ranks: Set<Rank>): Set<Rank> {
-    const key = Int32Array.from(ranks, ({ index }) => index).sort().join()
+    const key = Int32Array.from(ranks, ({ index }) => index)
+      .sort()
+      .join()
     return this.rankSets.get(key) ?? this.rankSets.set(key, ranks).get(key)!
   }
 }
@@ -104,13 +113,21 @@ export class Archive implements Packed {
     this.launches = [...new Set(members.flatMap(({ launch }) => launch ?? []))]
     this.owner = owner
     this.members = members
-    this.shapes = [...new Set(members.flatMap(({ layouts }) => [...layouts.values()].map(({ shape }) => shape)))]
-    this.presences = this.shapes.flatMap(({ launches }) => this.launches.flatMap((one) => launches.get(one) ?? []))
+    this.shapes = [
+      ...new Set(members.flatMap(({ layouts }) => [...layouts.values()].map(({ shape }) => shape))),
+    ]
+    this.presences = this.shapes.flatMap(({ launches }) =>
+      this.launches.flatMap((one) => launches.get(one) ?? []),
+    )
     // Only the newest launch is judged by its pace.
     for (const member of members) member.pace = null
     for (const presence of this.presences) presence.latest = null
     const details = members.map((member) => member.details!)
-    const contents: Contents = { details, stretches: this.presences.map(({ stretches }) => stretches), events }
+    const contents: Contents = {
+      details,
+      stretches: this.presences.map(({ stretches }) => stretches),
+      events,
+    }
     const { schema } = this
     const encoded = encodeGraph(contents, schema, new Map(schema.anchors.map((anchor) => [anchor, {}])))
     // A copy, because zlib's result is a part of a larger buffer.

@@ -12,7 +12,15 @@
  */
 import { HEIR_AFTER_MS, LAUNCH_GAP_MS, RANK_OVERLAP_MS } from '../limits.ts'
 import {
-  areKin, blurOf, hasLeft, isAccepted, isChild, isInherited, isStartedBy, lastBeat, lastSign,
+  areKin,
+  blurOf,
+  hasLeft,
+  isAccepted,
+  isChild,
+  isInherited,
+  isStartedBy,
+  lastBeat,
+  lastSign,
 } from './members.ts'
 import { isOlder, type Launch, type Member, type Role } from '../model.ts'
 import type { NoteDraft } from '../types.ts'
@@ -213,8 +221,7 @@ export class Launches {
     if (origin.worldSize === 1) {
       // Its ranks may have been delivered before it.
       return this.of(rank!.role).find(
-        ({ kind, worldSize, members }) =>
-          kind === 'ranks' && worldSize > 1 && isRankOf(members[0]!, member),
+        ({ kind, worldSize, members }) => kind === 'ranks' && worldSize > 1 && isRankOf(members[0]!, member),
       )
     }
     const starter = rank!.role.ranks.get(0)?.lives.find((life) => isRankOf(member, life))

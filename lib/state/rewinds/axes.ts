@@ -35,9 +35,7 @@ export const isAutomatic = ({ metrics }: Pick<Family, 'metrics'>): boolean =>
 export function floorOf(family: Family, bound: number, limitOf: LimitOf): number {
   let found = -1
   // The newest launch usually has the answer, which rules out the others without a look at their ranks.
-  for (const [launch, presence] of family.shapes
-    .flatMap(({ launches }) => [...launches])
-    .reverse()) {
+  for (const [launch, presence] of family.shapes.flatMap(({ launches }) => [...launches]).reverse()) {
     const highest = Math.min(presence.top, bound, launchLimit(family, launch, limitOf))
     for (const { member, pass, steps } of found < highest ? presence.stretches : []) {
       if (found >= highest) break

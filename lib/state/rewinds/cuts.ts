@@ -11,7 +11,16 @@ import { cutByScale } from './legacy-axes.ts'
 import { limitIn, limitsOf } from './pass-limits.ts'
 import type { Metrics } from '../metrics.ts'
 import type {
-  Cuts, Family, Launch, Limits, Member, Moments, Presence, Resolved, Rewind, Shape,
+  Cuts,
+  Family,
+  Launch,
+  Limits,
+  Member,
+  Moments,
+  Presence,
+  Resolved,
+  Rewind,
+  Shape,
 } from '../model.ts'
 import { familiesOf } from '../metric-ranges.ts'
 import { StepSet } from '../steps.ts'

@@ -21,14 +21,15 @@ export function limitIn(all: readonly Limits[] | undefined, { index }: Member, p
   for (let i = 0; all !== undefined && i < all.length; i++) {
     const { triples } = all[i]!
     let low = 0
-    for (let high = triples.length / TRIPLE; low < high; ) {
+    for (let high = triples.length / TRIPLE; low < high;) {
       const middle = (low + high) >>> 1
       const order = triples[TRIPLE * middle + INDEX]! - index || triples[TRIPLE * middle + PASS]! - pass
       if (order < 0) low = middle + 1
       else high = middle
     }
     const at = TRIPLE * low
-    if (triples[at + INDEX] === index && triples[at + PASS] === pass) lowest = Math.min(lowest, triples[at + STEP]!)
+    if (triples[at + INDEX] === index && triples[at + PASS] === pass)
+      lowest = Math.min(lowest, triples[at + STEP]!)
   }
   return lowest
 }

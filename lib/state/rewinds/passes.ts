@@ -10,7 +10,13 @@ import { parseState } from '../../record/run-state.ts'
 import { scaleOf } from './legacy-axes.ts'
 import { PASSES_MAX } from '../limits.ts'
 import {
-  Presence, type Launch, type Member, type Shape, type Turn, type Call, type Stretch,
+  Presence,
+  type Launch,
+  type Member,
+  type Shape,
+  type Turn,
+  type Call,
+  type Stretch,
 } from '../model.ts'
 import { jsonOf } from '../payload.ts'
 import { StepSet } from '../steps.ts'

@@ -8,7 +8,15 @@
 import { groupBy } from '../group-by.ts'
 import { ANY_PASS, type LimitOf } from './axes.ts'
 import {
-  addLimits, cutsOf, firstDifference, inForce, matcherOf, momentLimit, momentsKey, momentsOf, resolvedOf,
+  addLimits,
+  cutsOf,
+  firstDifference,
+  inForce,
+  matcherOf,
+  momentLimit,
+  momentsKey,
+  momentsOf,
+  resolvedOf,
 } from './cuts.ts'
 import { Launches, precedes } from '../membership/launches.ts'
 import { isAccepted } from '../membership/members.ts'
@@ -258,7 +266,10 @@ export class Timeline {
       const left =
         known.get(presence) ??
         presence.stretches
-          .map(({ member, pass, steps }) => ({ steps, top: Math.min(steps.top, this.limitOf(family, member, pass)) }))
+          .map(({ member, pass, steps }) => ({
+            steps,
+            top: Math.min(steps.top, this.limitOf(family, member, pass)),
+          }))
           .filter(({ top }) => top >= from)
           .sort((a, b) => b.top - a.top)
       known.set(presence, left)
@@ -286,7 +297,9 @@ export class Timeline {
   limitsKey({ cuts }: Family, launch: Launch): string {
     if (cuts === null) return ''
     const own = (this.rewinds.get(launch) ?? []).map((rewind) => cuts.byRewind.get(rewind) ?? Infinity)
-    const steps = [cuts.byLaunch[launch.order] ?? Infinity, ...own].map((step) => (step < Infinity ? step : ''))
+    const steps = [cuts.byLaunch[launch.order] ?? Infinity, ...own].map((step) =>
+      step < Infinity ? step : '',
+    )
     return `${steps.join()} ${momentsKey(cuts.moments, launch)}`
   }
 
