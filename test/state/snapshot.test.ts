@@ -102,5 +102,6 @@ test('a snapshot does not grow with the closed rows', () => {
 test('lib/state has no #private fields, which a snapshot would lose', () => {
   const folder = join(import.meta.dirname, '../../lib/state')
   const hasOne = (name: string): boolean => /\.#\w/.test(readFileSync(join(folder, name), 'utf8'))
-  expect(readdirSync(folder).filter(hasOne)).toEqual([])
+  const names = readdirSync(folder, { recursive: true, encoding: 'utf8' })
+  expect(names.filter((name) => name.endsWith('.ts') && hasOne(name))).toEqual([])
 })
