@@ -84,6 +84,16 @@ os._exit(0)`
     expect(probes).toMatchObject([{ counters: { exited: 1 } }])
   })
 
+  it('has its thread running before the script can exit, since a late start crashes CPython', () => {
+    const code = `import sys, rankzero._diagnosis.listener as listener
+sys.setswitchinterval(100)
+thread = listener.Listener("fifo", "out", dict)
+before = len(sys._current_frames())
+thread.start()
+print(len(sys._current_frames()) - before)`
+    expect(run(code).stdout).toBe('1\n')
+  })
+
   const TASK = { SLURM_PROCID: '0', SLURM_STEP_NUM_TASKS: '2', SLURM_LOCALID: '0', SLURM_STEP_ID: '0' }
 
   it('withdraws the probe of an unknown launcher under srun', () => {

@@ -18,6 +18,8 @@ FRAMES_MAX = 100
 """Innermost frames in a stack, the same as faulthandler's limit."""
 NAME_CHARS_MAX = 250
 """Characters of a file or function name, so that a stack fits in one record."""
+START_S = 5.0
+"""Seconds that a process waits for the thread to start, on an overloaded machine."""
 JOIN_S = 0.5
 """Seconds that a fork waits for the thread to end. An answer takes less."""
 
@@ -37,7 +39,10 @@ class Listener:
         if isinstance(_thread.start_new_thread, BuiltinFunctionType) and self._ended is None:
             self._ended = threading.Event()
             # Not a threading.Thread: a script that joins all of threading.enumerate() would never exit.
-            _thread.start_new_thread(self._run, (self._ended,))
+            started = threading.Event()
+            _thread.start_new_thread(self._run, (started, self._ended))
+            # CPython can crash if a thread first runs while the interpreter exits.
+            started.wait(START_S)
 
     def stop(self) -> None:
         ended, self._ended = self._ended, None
@@ -59,7 +64,8 @@ class Listener:
         except OSError:
             return False
 
-    def _run(self, ended: threading.Event) -> None:
+    def _run(self, started: threading.Event, ended: threading.Event) -> None:
+        started.set()
         with suppress(Exception):
             # Signals for the process must keep interrupting the main thread.
             signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals())
