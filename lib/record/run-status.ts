@@ -51,7 +51,7 @@ export interface RunStatus {
   stopped?: StopStatus
   processes: ProcessStatus[]
   members: MemberStatus[]
-  /** What `members` and `failed` leave out of launches that ended long ago; absent if nothing. */
+  /** What `members` and `failed` omit of launches that ended long ago; absent if nothing. */
   omitted?: OmittedStatus
   /** Rendezvous IDs of the jobs that are running; absent if none is, or if the run has only one job. */
   liveJobs?: string[]
