@@ -228,7 +228,7 @@ const newDetails = ({ origin, first, ledgerBefore }: Notes['joined'], joinedAt: 
   lostSkipped: 0, skips: 0, refused: 0, delivered: 0, superseded: 0, rejected: 0, holes: [],
 })
 
-/** Holds the details of processes that ended long ago, compressed (archive.ts). */
+/** Holds the details of processes that ended long ago, serialized (archive.ts). */
 export interface Packed {
   /** The ledger position at which it was made. None of its processes has changed since. */
   pos: number

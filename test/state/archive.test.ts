@@ -101,8 +101,9 @@ test('a restart, its rewind, the status and the indexer leave older archives pac
   })
   expect(unpacked).toEqual(Array(LAUNCHES).fill(0))
   const { members, failed, omitted, books, lastSteps } = shown(desk.state)
-  const old = LAUNCHES - 1
-  expect([members.length, failed.length]).toEqual([RANKS, RANKS + old * ARCHIVED_FAILURES_MAX])
+  // When the last launch began, the one before still had the last process of most ranks.
+  const old = LAUNCHES - 2
+  expect([members.length, failed.length]).toEqual([2 * RANKS, 2 * RANKS + old * ARCHIVED_FAILURES_MAX])
   expect(omitted).toEqual({
     launches: old,
     members: { default: old * RANKS },
@@ -117,7 +118,7 @@ test('late records of an archived process count', () => {
   const before = shown(desk.state)
   desk.take(first[1]!.train(0, 2, () => ({ late: 1 })))
   const after = shown(desk.state)
-  expect([after.books.admitted - before.books.admitted, after.members.length]).toEqual([3, 2 * RANKS])
+  expect([after.books.admitted - before.books.admitted, after.members.length]).toEqual([3, 3 * RANKS])
   expect(after.books).toEqual(shown(replayed(desk.ledger.list, NEVER)).books)
 })
 

@@ -2,19 +2,18 @@
  * Archives the processes of launches that ended long ago, so that a run costs little more after hundreds of
  * restarts than after one. Pure.
  *
- * An archived process keeps its identity and a few fields (model.ts). The others are compressed, and are
+ * An archived process keeps its identity and a few fields (model.ts). The others are serialized, and are
  * unpacked when they are read, so queries need not know of archives. What is asked again and again while a
  * run is live comes from `Members.recent` and from the summaries.
  *
  * Invariants: which processes are archived follows from the ledger alone; an archive never changes, because
  * any change to one of its processes dissolves it first; whether it is unpacked changes no result.
  */
-import { deflateRawSync, inflateRawSync } from 'node:zlib'
 import { summaryOf, type ArchiveSummary } from './archive-summary.ts'
 import { decodeGraph, encodeGraph, type Schema } from '../snapshot/graph.ts'
 import type { Launches } from './launches.ts'
 import { ARCHIVE_SIZES } from '../limits.ts'
-import type { Members } from './members.ts'
+import { isAccepted, type Members } from './members.ts'
 import {
   Member,
   type Details,
@@ -129,9 +128,8 @@ export class Archive implements Packed {
       events,
     }
     const { schema } = this
-    const encoded = encodeGraph(contents, schema, new Map(schema.anchors.map((anchor) => [anchor, {}])))
-    // A copy, because zlib's result is a part of a larger buffer.
-    this.bytes = new Uint8Array(deflateRawSync(encoded, { level: 1 }))
+    // Not compressed, because snapshots may come from others (docs/reference/security.md).
+    this.bytes = encodeGraph(contents, schema, new Map(schema.anchors.map((anchor) => [anchor, {}])))
     this.events = events
     for (const one of [...members, ...this.presences]) one.archive = this
   }
@@ -152,7 +150,7 @@ export class Archive implements Packed {
 
   unpack(): void {
     if (!this.isPacked) return
-    const { details, stretches, events } = decodeGraph(inflateRawSync(this.bytes), this.schema) as Contents
+    const { details, stretches, events } = decodeGraph(this.bytes, this.schema) as Contents
     for (const [i, member] of this.members.entries()) member.details = details[i]!
     for (const [i, presence] of this.presences.entries()) presence.details = stretches[i]!
     this.events = events
@@ -174,6 +172,10 @@ export class Archive implements Packed {
   }
 }
 
+/** How the run has ended depends on it, also if later launches have lacked its rank. */
+const isLastOfRank = (member: Member): boolean =>
+  member.rank!.lives.findLast((life) => isAccepted(life) && !life.isChild && !life.isInherited) === member
+
 /** Whole launches that others have followed, and the processes around them. None if they are too few. */
 function dueOf(recent: readonly Member[], { launches, open, sizes = ARCHIVE_SIZES }: ArchiveFacts): Member[] {
   const older = recent.slice(0, Math.max(0, recent.length - sizes.keptProcesses))
@@ -188,7 +190,7 @@ function dueOf(recent: readonly Member[], { launches, open, sizes = ARCHIVE_SIZE
   const isDue = ({ kind, role, order, members }: Launch): boolean =>
     kind !== 'pool' &&
     order < launches.of({ name: role }).length - sizes.keptLaunches &&
-    members.every((member) => atRest.has(member))
+    members.every((member) => atRest.has(member) && !isLastOfRank(member))
   const due = new Set([...new Set(older.flatMap(({ launch }) => launch ?? []))].filter(isDue))
   // The supervisors and agents of the remaining workers stay with them.
   const starts = new Map<string, number>()
