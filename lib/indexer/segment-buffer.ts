@@ -2,6 +2,7 @@
 import type { Chunk } from '../derived/parquet-chunk.ts'
 import { boundsOf, ParquetBuilder, type Repeat } from '../derived/parquet.ts'
 import type { SegmentFile, SegmentIndex, Span, StepRange } from '../derived/segment-schema.ts'
+import { concat } from '../query/charts/core-buckets.ts'
 import { shapeOf } from '../state/rows/merge.ts'
 import type { Member, Shape } from '../state/model.ts'
 import type { Batch } from '../state/types.ts'
@@ -173,14 +174,4 @@ function partsByName(
     row += span.rows
   }
   return parts
-}
-
-function concat(parts: readonly Float64Array[]): Float64Array {
-  const all = new Float64Array(parts.reduce((sum, { length }) => sum + length, 0))
-  let at = 0
-  for (const part of parts) {
-    all.set(part, at)
-    at += part.length
-  }
-  return all
 }

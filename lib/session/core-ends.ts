@@ -6,6 +6,7 @@
  * Invariant: the first that knows is believed (docs/reference/endings.md), and what nobody knows stays
  * unknown.
  */
+import { greatest } from '../base/extremes.ts'
 import type { Bodies, Departure, SupervisorEvent } from '../record/index.ts'
 
 /** A worker instance, as far as the end of the run asks. Times are ms since the epoch. */
@@ -96,7 +97,7 @@ export class Ends {
     const pids = new Map<string, MemberEnd[]>()
     for (const member of members) if (!member.archived) push(pids, `${member.host} ${member.pid}`, member)
     const starts = seen.filter(({ event }) => event.type === 'started').map(({ at }) => at)
-    const begun = starts.reduce((a, b) => Math.max(a, b), -Infinity)
+    const begun = greatest(starts)
     this.now = seen.filter(({ at }) => at >= begun)
     this.commands = this.now.map(({ event }) => event).filter((event) => event.type === 'command-exit')
     for (const one of seen) {

@@ -33,6 +33,8 @@ export function joinRuns(into: FoundRun, other: FoundRun): void {
     }
     const here = stateOf(ours)
     const there = stateOf(theirs)
+    // All of its processes are taken over.
+    there.archives.dissolve()
     checkOrder(into, other, here, there)
     const [pending = ''] = pendingDirs(parentOf(into))
     const spool = new Spool({ directories: [pending], meeting, capBytes: Infinity, notes: new Diary() })
@@ -52,7 +54,6 @@ function stateOf(ledger: Ledger): State {
 
 /** Records are appended; what comes before those that are in a ledger cannot be put there any more. */
 function checkOrder(into: FoundRun, other: FoundRun, here: State, there: State): void {
-  there.archives.dissolve()
   const earlier = there.members().some(({ instance, first }) => (here.member(instance)?.first ?? 0) > first)
   if (!earlier) return
   throw new RankzeroError('USAGE', `${other.dir} has the earlier records of this run`,
