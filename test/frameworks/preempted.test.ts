@@ -70,9 +70,10 @@ ofEachAge('lightning', (scripts) => {
   })
 })
 
-ofEachAge('transformers', (scripts) => {
+ofEachAge('transformers', (scripts, age) => {
   it('keeps what is logged after the checkpoint of an epoch, and after the best checkpoint', async () => {
-    await train(scripts(), 'transformers')
+    // Transformers 4.41 cannot load its own RNG state with the default of PyTorch 2.6 and later.
+    await train(scripts(), 'transformers', age === 'oldest' ? { TORCH_FORCE_NO_WEIGHTS_ONLY_LOAD: '1' } : {})
     expectHistory(scripts(), [1, 2, 3, 4])
     expect(
       scripts()
