@@ -63,7 +63,8 @@ async function install(framework: string, age: Age, folder: string): Promise<voi
     mkdirSync(folder, { recursive: true })
     await run('python3', ['-m', 'venv', '--without-pip', folder], INSTALL_MS)
     const packages = packagesOf(folder)
-    writeFileSync(join(packages, 'shared.pth'), `${packagesOf(VENV)}\n`)
+    // Python does not run the .pth files of a directory that is added this way.
+    writeFileSync(join(packages, 'shared.pth'), `${packagesOf(VENV)}\nimport gloo_exit\n`)
     // pip comes from the shared packages too, and skips those that are there in the same version.
     const pip = ['-m', 'pip', 'install', '--disable-pip-version-check', '--no-deps', '--no-compile']
     if (/^[^#\s]/m.test(readFileSync(list, 'utf8'))) await run(python, [...pip, '-r', list], INSTALL_MS)

@@ -77,6 +77,7 @@ const wheels = () => step('wheels of what pip installs with rankzero', async () 
 
 const stubs = () => step('stubs for the CUDA libraries', async () => {
   await run(python, [join(here, 'cuda_stubs.py')], PIP_MS)
+  await run(python, [join(here, 'gloo_exit.py')], PIP_MS)
   // It loads; and what four ranks import at once is compiled by now.
   const used = 'torch._dynamo, torch.distributed.run, mlflow.artifacts, lightning, transformers.trainer'
   await run(python, ['-c', `import ${used}`], PIP_MS, { env: { PYTHONDONTWRITEBYTECODE: '' } })

@@ -12,7 +12,7 @@ export const LISTS = [
 ].map(own)
 /** Kept as wheels in .cache/pypi. */
 export const INSTALLED = own('requirements-pypi.txt')
+const SCRIPTS = ['horovod.sh', 'cuda_stubs.py', 'gloo_exit.py'].map(own)
 
 /** The file that marks a complete installation. A changed list or script gives another name. */
-export const stamp = () =>
-  join(VENV, `complete-${keyOf([...LISTS, INSTALLED, own('horovod.sh'), own('cuda_stubs.py')])}`)
+export const stamp = () => join(VENV, `complete-${keyOf([...LISTS, INSTALLED, ...SCRIPTS])}`)
