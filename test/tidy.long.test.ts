@@ -209,6 +209,19 @@ function clocksIn(source: Source): string[] {
   return found
 }
 
+/** `Math.min(...values)` overflows the stack above about 125,000 values; base/extremes.ts has no limit. */
+function spreadExtremes(sources: Source[]): string[] {
+  return sources.flatMap((source) => {
+    const complaints: string[] = []
+    walk(parse(source), (node, parents) => {
+      const callee = node.type === 'SpreadElement' ? parents.at(-1)!.callee : null
+      if (!isNode(callee) || !/^Math\.m(in|ax)$/.test(source.text.slice(callee.start, callee.end))) return
+      complaints.push(`${source.path}:${lineOf(source, node.start)}: use least() or greatest()`)
+    })
+    return complaints
+  })
+}
+
 function sizes(sources: Source[]): string[] {
   return sources.flatMap((source) => {
     const lines = source.text.replace(/\n$/, '').split('\n')
@@ -297,6 +310,7 @@ describe('the source keeps its laws', () => {
     expect(unusedDependencies([...lib, ...readSources('native').filter(isScript)], names)).toEqual([])
   })
   test('pure files import no node: module and read no clock', () => { expect(purity(lib)).toEqual([]) })
+  test('no list is spread into Math.min or Math.max', () => { expect(spreadExtremes(lib)).toEqual([]) })
   test('files and lines stay short', () => { expect(sizes(written)).toEqual([]) })
   test('functions stay short', () => { expect(functionSizes(written)).toEqual([]) })
   test('a room says at its door what it is', () => { expect(roomComments(lib)).toEqual([]) })
@@ -351,6 +365,10 @@ describe('each check can complain', () => {
 
   test('but not about a date that is given', () => {
     expect(purity([bad('lib/wire/a.ts', 'export const f = (ms: number) => new Date(ms)')])).toEqual([])
+  })
+
+  test('about a list in Math.max', () => {
+    expect(spreadExtremes([bad('lib/a.ts', 'Math.max(0, ...all); f(...all)')])).toHaveLength(1)
   })
 
   test('about a long file, a long line and a long function', () => {

@@ -7,14 +7,19 @@ const OPERATIONS = { rows: readRows, 'first chart': firstChart, resume: resume }
 /** Other load only adds CPU time, so the least of the rounds is compared. Only a failure takes them all. */
 const [ROUNDS_MIN, ROUNDS_MAX] = [2, 10]
 
-async function growthOf(space, runs, operation, limit) {
-  const least = runs.map(() => Infinity)
+/** The least CPU and memory of an operation on each of the runs, once `isEnough(costs, round)`. */
+export async function leastCosts(space, runs, operation, isEnough) {
+  const least = runs.map(() => ({ cpu: Infinity, memory: Infinity }))
   for (let round = 1; ; round++) {
-    for (const [i, run] of runs.entries()) least[i] = Math.min(least[i], (await operation(space, run)).cpu)
-    const growth = least[1] / least[0]
-    if (round === ROUNDS_MAX || (round >= ROUNDS_MIN && growth <= limit)) return growth
+    for (const [i, run] of runs.entries()) {
+      const { cpu, memory } = await operation(space, run)
+      least[i] = { cpu: Math.min(least[i].cpu, cpu), memory: Math.min(least[i].memory, memory) }
+    }
+    if (round === ROUNDS_MAX || (round >= ROUNDS_MIN && isEnough(least, round))) return least
   }
 }
+
+const growthOf = ([short, long]) => long.cpu / short.cpu
 
 /** Returns { name, bound, now } for the disk use of the longer run, and for each operation. */
 export const measureGrowth = () =>
@@ -23,7 +28,7 @@ export const measureGrowth = () =>
     for (const steps of TABLE_STEPS) runs.push((await syncedRun(space, { ...USUAL, steps })).run)
     const rows = [{ name: 'disk, bytes/point', bound: DISK_LIMIT, now: diskUse(runs[1]).total }]
     for (const [name, bound] of Object.entries(GROWTH_LIMITS)) {
-      const now = await growthOf(space, runs, OPERATIONS[name], bound)
+      const now = growthOf(await leastCosts(space, runs, OPERATIONS[name], (costs) => growthOf(costs) <= bound))
       rows.push({ name: `${name}, CPU / CPU at 4,000 steps`, bound, now })
     }
     return rows

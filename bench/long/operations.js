@@ -27,13 +27,14 @@ export const pointsOf = ({ ranks, metrics, steps }) => ranks * metrics * steps
 
 /**
  * Generates a finished run and syncs it once. `spareSteps` leaves time for steps that are added later.
+ * The steps are divided equally among the `launches`.
  *
  * Without a status.json, sync would first replay the run and wait 15 s for its nodes, which it does not do
  * for a real finished run. So it finds a provisional one, and an aggregator writes the real one afterwards.
  */
-export async function syncedRun(space, { ranks, metrics, steps, spareSteps = 0 }) {
+export async function syncedRun(space, { ranks, metrics, steps, spareSteps = 0, launches = 1 }) {
   const run = new GeneratedRun(space.newDirectory(), { ranks, metrics, plannedSteps: steps + spareSteps })
-  run.start().train(steps).finish()
+  for (let i = 0; i < launches; i++) run.start().train(steps / launches).finish()
   const books = { logged: 0, admitted: 0, pending: 0, lost: 0 }
   writeFileSync(join(run.dir, 'status.json'), JSON.stringify({ ...PROVISIONAL, run: run.id, books }))
   const sync = await space.measure([...RANKZERO, 'sync', '--dir', dirname(run.dir), run.id])

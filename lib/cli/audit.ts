@@ -57,7 +57,7 @@ Example:
       // Read first: what is admitted meanwhile is no contradiction.
       const picture = readStatus(found.dir)
       const books = audit(ledger, (entries) => line.show(`rankzero: ${count(entries)} batches counted`))
-      books.problems.push(...lessThanShown(books, picture))
+      books.problems = books.problems.concat(lessThanShown(books, picture))
       books.balanced = books.problems.length === 0
       line.clear()
       const asJson = flags.json === true

@@ -63,7 +63,9 @@ function stretches<Part extends Downsampled>(
   const metrics = new Set(parts.map(({ figures }) => figures.metric)).size
   for (let size = STRETCH_MIN * metrics; ; size *= 2) {
     const kept: Part[] = []
-    for (let at = 0; at < parts.length; at += size) kept.push(...essential(parts.slice(at, at + size)))
+    for (let at = 0; at < parts.length; at += size) {
+      for (const part of essential(parts.slice(at, at + size))) kept.push(part)
+    }
     if (size >= parts.length || isEnough(kept)) return kept
   }
 }

@@ -38,7 +38,7 @@ export const checkpointsPart: Part<Checkpoint[]> = {
       rows: (group, merge) => places.take(group, merge),
       after(entry, batch) {
         places.endEntry()
-        systems.n += samplesOf(systems.nodes, entry, batch).length
+        systems.n += samplesOf(systems, entry, batch).length
         if (entries !== null) countEntry(entries, entry, batch)
         // Most entries are batches of values alone, which change neither texts nor counts.
         if (batch?.payloads.length === 0 && !counts.isOver()) return

@@ -11,13 +11,16 @@ import type { RecordColumns, SpanRecords } from '../derived/segment-reader.ts'
 import type { StepRange } from '../derived/segment-schema.ts'
 import { shapeOf } from '../state/rows/merge.ts'
 import type { Members } from '../state/membership/members.ts'
-import type { Family, Member, Metric, Shape } from '../state/model.ts'
+import type { Family, Member, Metric, Packed, Shape } from '../state/model.ts'
 import type { BatchOutline } from '../wire/index.ts'
 
 /** Step, seq, time, weight, and two places in the order. */
 export const RECORD_BYTES = 4 * 8 + 2 * 4
 export const VALUE_BYTES = 8
 const FIRST_SIZE = 16
+/** Memory of the details of an archived process while they are unpacked, and of a typed array as such. */
+const [UNPACKED_BYTES, ARRAY_BYTES] = [5000, 200]
+const UNPACKED_BYTES_MAX = 32 * 2 ** 20
 /** A little unused room is cheaper than doubling an array that is just too small. */
 const HEADROOM = 1.05
 
@@ -63,6 +66,8 @@ export class Collector {
   private readonly byLife = new Map<Shape, Map<Member, Records>>()
   private readonly lives: Int32Array
   private scratch = new Float64Array(0)
+  /** Those of the spans so far, the memory that their processes take besides records, and the lowest step. */
+  private readonly archived = { all: new Set<Packed>(), bytes: 0, lowest: Infinity }
 
   constructor(wanted: readonly Metric[], members: Members, options: CollectOptions = {}) {
     const { from = 0, to = Infinity, bytesMax = Infinity, only = null, share = 0 } = options
@@ -96,8 +101,25 @@ export class Collector {
 
   /** Records of a wanted shape from a segment. */
   takeSpan(span: SpanRecords): void {
+    if (span.member.archive !== null) this.limitArchives(span, span.member.archive)
+    if (span.range[0] >= this.upTo) return
     const records = this.recordsOf(span.member, span.shape, Math.min(span.count, FIRST_SIZE))
     if (!this.wantsAll(...span.range) || !this.addWhole(records, span)) this.add(records, span, 0)
+  }
+
+  /** After many short launches, processes outweigh their records. The next reading starts with this one. */
+  private limitArchives({ member, shape, range: [first] }: SpanRecords, archive: Packed): void {
+    const { archived } = this
+    const isNext = !archived.all.has(archive) && first > archived.lowest && first < this.upTo
+    if (isNext && this.bytesMax < Infinity && archived.bytes > Math.min(this.bytesMax, UNPACKED_BYTES_MAX)) {
+      this.upTo = first
+      for (const one of this.all()) keepBelow(one, first)
+    }
+    if (first >= this.upTo) return
+    archived.all.add(archive)
+    archived.lowest = Math.min(archived.lowest, Math.max(this.from, first))
+    if (this.byLife.get(shape)?.has(member) === true) return
+    archived.bytes += UNPACKED_BYTES + ARRAY_BYTES * this.wanted.get(shape)!.filter(Boolean).length
   }
 
   wantsShape(shape: Shape): boolean {
@@ -130,7 +152,8 @@ export class Collector {
     if (lives === undefined) this.byLife.set(shape, lives = new Map<Member, Records>())
     let records = lives.get(member)
     if (records !== undefined) return records
-    const size = Math.ceil(this.share * (member.records.get(shape) ?? 0)) || Math.max(FIRST_SIZE, count)
+    const total = member.records.get(shape) ?? 0
+    const size = Math.ceil(this.share * total) || Math.max(Math.min(total, FIRST_SIZE), count)
     const column = (): Float64Array => new Float64Array(size)
     records = {
       member, life: this.lives[member.index]!, shape, n: 0, steps: column(), seqs: column(), times: column(),

@@ -11,6 +11,7 @@ import { asConfusion, mergeConfusions, type Confusion } from '../record/confusio
 import { asHistogram, edgesOf, mergeHistograms, type Histogram } from '../record/histogram.ts'
 import { countsOf, globToRegExp, Kind, type CountsOf, type CountsType } from '../record/index.ts'
 import type { State } from '../state/index.ts'
+import { turnsOf } from '../state/membership/archive-summary.ts'
 import { isAccepted } from '../state/membership/members.ts'
 import { isOlder, type Member, type Rank } from '../state/model.ts'
 import { jsonOf } from '../state/payload.ts'
@@ -113,8 +114,9 @@ export class CountsReader {
   /** Grows whenever steps that were read before may have gained or lost counts without a record of theirs. */
   accepted(): number {
     const { roster, timeline } = this.state
-    const ends = timeline.rewinds.size === 0 ? 0
-      : roster.list.reduce((sum, { turns, hasEnded }) => sum + turns.length + Number(hasEnded), 0)
+    const turns = this.state.archives.summaries.reduce((sum, one) => sum + one.turns, turnsOf(roster.recent))
+    const ended = roster.list.filter(({ hasEnded }) => hasEnded).length
+    const ends = timeline.rewinds.size === 0 ? 0 : turns + ended
     const placed = roster.list.filter((member) => isAccepted(member) && member.launch !== null)
     const calls = [...timeline.rewinds.values()].flat().flatMap(({ callers }) => [...callers.values()])
     return placed.length + calls.reduce((sum, seq) => sum + seq + 1, 0) + ends + timeline.cutCount

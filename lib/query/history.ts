@@ -65,7 +65,8 @@ export function historyIn(state: State): History {
   const shapes = metrics.shapes.concat(systems.shapes).filter(({ records }) => records > 0)
   const totals = new Map(shapes.map((shape) => [shape, shape.records]))
   const ended = state.session['state'] === 'ended'
-  return { members, metrics, systems, timeline, ended, pos: state.pos, totals }
+  const packArchives = (): void => state.packArchives()
+  return { members, metrics, systems, timeline, ended, pos: state.pos, totals, packArchives }
 }
 
 export function historyOf(ledger: Ledger, options: ReadOptions = {}): History {
@@ -157,7 +158,7 @@ export function* selections(
     for (const window of windows) {
       // What is known to fit must never be cut by step; what does not fit grows until it is cut.
       const limits = bytes * window.share > bytesMax && wanted.length === 1 ? { bytesMax }
-        : { share: window.share }
+        : { share: window.share, ...wanted.length === 1 && { bytesMax } }
       while (from < window.upTo) {
         const to = Math.min(steps[1] + 1, window.upTo)
         const collector = new Collector(wanted, history.members, { from, to, ...limits })

@@ -27,6 +27,8 @@ export interface Known {
   pos: number
   /** Without it, all entries after the last segment are read. */
   tail?: TailIndex
+  /** Frees the archives that earlier readings have unpacked. */
+  packArchives?: () => void
 }
 
 /**
@@ -34,8 +36,9 @@ export interface Known {
  * for one that extends beyond `pos`. Yields now and then, since a replay may take minutes.
  */
 export function* collect(
-  ledger: Ledger, { members, pos, tail }: Known, collector: Collector,
+  ledger: Ledger, { members, pos, tail, packArchives }: Known, collector: Collector,
 ): Generator<void> {
+  packArchives?.()
   const derived = openDerived(ledger)
   const section = derived?.section(SEGMENTS)
   for (const segment of section?.data.files ?? []) {

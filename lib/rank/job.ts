@@ -9,6 +9,7 @@
  * those: nobody knows whether it repeats them or goes on behind them. It begins the job's next run, with the
  * other ranks that were started again (`again`).
  */
+import { greatest } from '../base/extremes.ts'
 import { sha256 } from './sha256.ts'
 
 /** A run that a process of this node has begun, or is about to (`meeting` ''). */
@@ -86,7 +87,7 @@ export function firstOf(
   begun: readonly JobRun[], base: string, me: { rank: number; pid: number; restarted: boolean },
 ): { nth: number; again: boolean } {
   const runs = begun.filter((one) => one.base === base && one.meeting !== '' && one.exit == null)
-  const newest = Math.max(0, ...runs.map(({ nth }) => nth))
+  const newest = greatest(runs.map(({ nth }) => nth), 0)
   const last = runs.findLastIndex(({ rank, pid }) => rank === me.rank && pid !== me.pid)
   if (newest === 0 || !(last >= 0 || me.restarted)) return { nth: 0, again: false }
   const wave = runs.slice(last + 1).find(({ again }) => again)

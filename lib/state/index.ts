@@ -314,6 +314,11 @@ export class State {
     return this.roster.get(instance)?.origin.role === 'agent'
   }
 
+  /** Frees what has been unpacked, unless a rewind that is being resolved holds stretches of it. */
+  packArchives(): void {
+    if (this.timeline.unresolved.size === 0) this.archives.pack()
+  }
+
   /** For lib/query: what points and rows are named and ordered by. */
   inside(): {
     members: Members; metrics: Metrics; systems: Metrics; stream: RowStream | null; timeline: Timeline
@@ -382,8 +387,7 @@ export class State {
       pos: this.pos, launches: timeline.launches, open: () => this.merge.openPoints(catalogue.shapes),
       hasAside: this.aside.length > 0, sizes: this.options.archiveSizes,
     })
-    // A rewind that is being resolved holds stretches.
-    if (timeline.unresolved.size === 0) archives.pack()
+    this.packArchives()
   }
 
   private cut(body: Notes['cut']): void {
@@ -430,6 +434,7 @@ export class State {
     member.admitted += points
     this.payloads(member, batch, from)
     noteLast(member, batch)
+    if (member.launch !== null) member.launch.span = null
     noteStored(this.roster, member, entry.pos, batch)
     if (member.rank !== null) this.savedSteps.logged(member, entry.pos, batch)
     if (member.origin.role === 'agent') this.systems.take(member, batch)

@@ -140,6 +140,8 @@ export interface Launch {
   order: number
   members: Member[]
   ranks: Set<Rank>
+  /** The extremes over its processes (launches.ts). Null: one of them has changed since. */
+  span: { firstStart: number; lastStart: number; activeAt: number } | null
 }
 
 export interface Rank {

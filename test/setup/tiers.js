@@ -77,7 +77,7 @@ export function filesOf(tier, root = ROOT) {
     .flatMap((top) =>
       readdirSync(join(root, top), { recursive: true, encoding: 'utf8' }).map((path) => `${top}/${path}`),
     )
-    .filter((file) => /\.(test|spec)\.[cm]?[jt]sx?$/.test(file))
+    .filter((file) => /\.(test|spec)\.[cm]?[jt]sx?$/.test(file) && !file.includes('/node_modules/'))
     .filter((file) => includes(tier, tierOf(file)))
     .sort()
 }

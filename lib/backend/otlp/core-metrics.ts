@@ -5,6 +5,7 @@
  * body of a call. Invariants: the same items and run give the same bytes. A step is no attribute, since each
  * would begin a series of its own: it is in the exemplar, where OpenTelemetry has what series leave out.
  */
+import { greatest, least } from '../../base/extremes.ts'
 import type { Histogram } from '../../record/histogram.ts'
 import { jsonText } from '../../record/row.ts'
 import { pointsOf, seriesName, type RankSeries } from '../core-series.ts'
@@ -137,8 +138,8 @@ function exponentOf(place: number): number {
 
 function bucketsOf(counts: ReadonlyMap<number, number>): { offset: number; bucketCounts: string[] } {
   if (counts.size === 0) return { offset: 0, bucketCounts: [] }
-  const offset = Math.min(...counts.keys())
-  const length = Math.max(...counts.keys()) - offset + 1
+  const offset = least(counts.keys())
+  const length = greatest(counts.keys()) - offset + 1
   return { offset, bucketCounts: Array.from({ length }, (_, i) => `${counts.get(offset + i) ?? 0}`) }
 }
 

@@ -32,7 +32,7 @@ export const scalarsRecord = (
   at: number, step: number, values: readonly (readonly [tag: string, value: number])[],
 ): Uint8Array => record(
   double(1, at / 1000), whole(2, step),
-  message(5, ...values.map(([tag, value]) => message(1, text(1, tag), float(2, value)))))
+  message(5, Buffer.concat(values.map(([tag, value]) => message(1, text(1, tag), float(2, value))))))
 
 /**
  * Makes every reader discard the values of the record's tags from its step on. TensorBoard's default data
@@ -89,7 +89,7 @@ export function hparamsRecords(
   hparams: ReadonlyMap<string, Hparam>, startedAt: number, ended: { at: number; isGood: boolean } | null,
 ): Uint8Array {
   const entries = [...hparams].map(([name, value]) => message(1, text(1, name), message(2, valueOf(value))))
-  const start = message(3, ...entries, double(5, startedAt / 1000))
+  const start = message(3, Buffer.concat(entries), double(5, startedAt / 1000))
   const parts = [versionRecord(startedAt), session(startedAt, '_hparams_/session_start_info', start)]
   if (ended !== null) {
     const end = message(4, whole(1, ended.isGood ? 1 : 2), double(2, ended.at / 1000))

@@ -24,6 +24,9 @@ const timestamp = (field: number, at: number): Bytes =>
 /** A value under its name, in a history, a summary or a configuration. */
 export const item = (name: string, json: string): Bytes => message(1, text(1, name), text(16, json))
 
+const itemsOf = (values: ReadonlyMap<string, string>): Bytes =>
+  Buffer.concat([...values].map(([name, json]) => item(name, json)))
+
 /** As an item's value, it cancels the step's earlier item of that name when the history is rewritten. */
 export const WITHDRAWN = 'null'
 
@@ -36,14 +39,14 @@ export const nothingRecord = (): Bytes => record(FOOTER)
 
 /** One step of the history. Its number comes first, where it is found fast. */
 export const historyRecord = (step: number, items: readonly Bytes[]): Bytes =>
-  record(HISTORY, message(2, whole(1, step)), ...items)
+  record(HISTORY, message(2, whole(1, step)), Buffer.concat(items))
 
 /** As `define_metric(name, step_metric=axis)` writes it: with the options `step_sync` and `defined`. */
 export const metricRecord = (name: string, axis: string): Bytes =>
   record(METRIC, text(1, name), text(4, axis), message(6, whole(1, 1), whole(3, 1)))
 
 /** Newest values. */
-export const summaryRecord = (items: readonly Bytes[]): Bytes => record(SUMMARY, ...items)
+export const summaryRecord = (items: readonly Bytes[]): Bytes => record(SUMMARY, Buffer.concat(items))
 
 /** What each step has beside its metrics. `startedAt`: of the run. */
 export const timesOf = (step: number, at: number, startedAt: number): Bytes[] => [
@@ -72,15 +75,14 @@ export function runRecord(run: RunFacts): Bytes {
   const git = [...said(1, run.remote), ...said(2, run.commit)]
   return record(RUN,
     text(1, run.id), ...said(2, run.entity), ...said(3, run.project),
-    message(4, ...[...run.config].map(([name, json]) => item(name, json))),
+    message(4, itemsOf(run.config)),
     ...said(6, run.group), ...said(8, run.name), ...said(9, run.notes),
     ...run.tags.map((tag) => text(10, tag)), ...said(13, run.host), timestamp(17, run.startedAt),
     ...git.length === 0 ? [] : [message(21, ...git)])
 }
 
 /** Parameters that are new, or have changed. */
-export const configRecord = (config: ReadonlyMap<string, string>): Bytes =>
-  record(CONFIG, ...[...config].map(([name, json]) => item(name, json)))
+export const configRecord = (config: ReadonlyMap<string, string>): Bytes => record(CONFIG, itemsOf(config))
 
 export interface Environment {
   os: string
@@ -108,7 +110,7 @@ export function statsRecord({ host, time, values }: StreamSystem): Bytes {
     const told = systemName(name, value, all.get(`${name}/total`))
     return told === null ? [] : [message(3, text(1, `${told[0]}/l:${host}`), text(16, `${told[1]}`))]
   })
-  return record(STATS, timestamp(2, time), ...items)
+  return record(STATS, timestamp(2, time), Buffer.concat(items))
 }
 
 /** Of a GPU. */

@@ -5,6 +5,7 @@
  * doubled, changed or invented. A step counts once per rank, whichever life of it logged it.
  * Invariant: a worker that is killed may have logged one step more than it could write down, none else may.
  */
+import { greatest } from '../../base/extremes.ts'
 
 /** One bit per metric in a byte per step. */
 export const METRICS_MAX = 8
@@ -88,7 +89,7 @@ export class Oracle {
 
   /** Different (metric, step) that came out of any rank. */
   rowsExpected(): number {
-    const longest = Math.max(0, ...[...this.#ranks.values()].map(({ seen }) => seen.length))
+    const longest = greatest([...this.#ranks.values()].map(({ seen }) => seen.length), 0)
     let rows = 0
     for (let step = 0; step < longest; step++) {
       let bits = 0

@@ -1,4 +1,5 @@
 import { styleText } from 'node:util'
+import { greatest } from '../../base/extremes.ts'
 import { errnoOf, RankzeroError, messageOf } from '../../base/errors.ts'
 import { say } from '../../base/terminal.ts'
 import { withoutSecrets } from '../../record/secrets.ts'
@@ -33,7 +34,7 @@ type Cell = string | number | null | undefined
 export function table(head: readonly string[], rows: readonly (readonly Cell[])[]): string {
   const cells = rows.map((row) => row.map((cell) => cell === null || cell === undefined ? '–' : String(cell)))
   const right = head.map((_, at) => cells.length > 0 && cells.every((row) => NUMERIC.test(row[at] ?? '')))
-  const widths = head.map((name, at) => Math.max(width(name), ...cells.map((row) => width(row[at] ?? ''))))
+  const widths = head.map((name, at) => greatest(cells.map((row) => width(row[at] ?? '')), width(name)))
   const line = (row: readonly string[]): string => row.map((cell, at) => {
     const fill = ' '.repeat(Math.max(0, widths[at]! - width(cell)))
     return right[at] ? fill + cell : cell + fill

@@ -1,4 +1,5 @@
 /** The part of `rankzero status` that says what is wrong while a run goes on, and what ranks disagree on. */
+import { greatest } from '../../base/extremes.ts'
 import { count } from '../../base/terminal.ts'
 import type { Finding } from '../../record/diagnosis.ts'
 import { rolePrefix } from '../../record/role-names.ts'
@@ -73,7 +74,7 @@ export function paramsText(params: readonly ParamStatus[], title = 'param', plur
   if (params.length === 0) return ''
   const odd = (one: ParamStatus): number => one.divergence === undefined ? 1 : 0
   const listed = [...params].sort((a, b) => odd(a) - odd(b)).slice(0, LISTED_MAX)
-  const width = Math.max(...listed.map(({ key }) => [...key].length), title.length)
+  const width = greatest(listed.map(({ key }) => [...key].length), title.length)
   const lines = listed.map((param) => {
     const { key, divergence, otherRoles = [] } = param
     const others = otherRoles.map((one) => `; ${one.role}: ${valuesText(one)}`)

@@ -19,9 +19,9 @@ interface Node {
   told: Map<number, number>
 }
 
-export interface SystemCursor { n: number; nodes: Map<string, Node> }
+export interface SystemCursor { n: number; nodes: Map<string, Node>; hosts: Set<string> }
 
-export const newSystemCursor = (): SystemCursor => ({ n: 0, nodes: new Map() })
+export const newSystemCursor = (): SystemCursor => ({ n: 0, nodes: new Map(), hosts: new Set() })
 
 /** Single ranks' are in the export. */
 const OF_RANKS = 'sys/rank/'
@@ -39,27 +39,27 @@ export function* readSystems(
   const cursor = saved?.cursor ?? newSystemCursor()
   for (const entries = followEntries(ledger, ['note:joined', 'agent'], (saved?.pos ?? 0) + 1); ;) {
     const entry = entries.next().value
-    for (const sample of entry === 'idle' ? [] : samplesOf(cursor.nodes, entry, null, everyS)) {
+    for (const sample of entry === 'idle' ? [] : samplesOf(cursor, entry, null, everyS)) {
       if (++cursor.n >= from) yield { n: cursor.n, ...sample }
     }
     yield entry === 'idle' ? entry : 'busy'
   }
 }
 
-/** Advances `nodes` by one entry. `known`: its decoded batch, if the caller has it. */
+/** Advances the cursor by one entry. `known`: its decoded batch, if the caller has it. */
 export function samplesOf(
-  nodes: Map<string, Node>, entry: Entry, known: Batch | null, everyS = SYSTEM_TOLD_S,
+  cursor: SystemCursor, entry: Entry, known: Batch | null, everyS = SYSTEM_TOLD_S,
 ): Omit<StreamSystem, 'n'>[] {
   if (entry.type === 'note') {
-    if (entry.kind === 'joined') join(nodes, entry.body as Notes['joined'])
+    if (entry.kind === 'joined') join(cursor, entry.body as Notes['joined'])
     return []
   }
-  const node = nodes.get(entry.instance)
+  const node = cursor.nodes.get(entry.instance)
   const batch = node === undefined ? null : known ?? decoded(entry.data)
   if (node === undefined || batch === null) return []
   const samples: Omit<StreamSystem, 'n'>[] = []
   for (const { kind, body } of batch.payloads) if (kind === Kind.layout) learn(node, jsonOf(body))
-  const hosts = new Set([...nodes.values()].map(({ host }) => host)).size
+  const hosts = cursor.hosts.size
   for (const { layout, count, width, seqs, steps, times, values } of batch.groups) {
     const names = node.layouts.get(layout) ?? []
     if (names.length !== width) continue
@@ -81,11 +81,12 @@ export function samplesOf(
   return samples
 }
 
-function join(nodes: Map<string, Node>, { origin, offset, layouts = [] }: Notes['joined']): void {
+function join({ nodes, hosts }: SystemCursor, { origin, offset, layouts = [] }: Notes['joined']): void {
   if (origin.role !== 'agent' || nodes.has(origin.instance)) return
   const node: Node = { host: origin.node, offset, lastSeq: 0, layouts: new Map(), told: new Map() }
   for (const layout of layouts) learn(node, { ...layout })
   nodes.set(origin.instance, node)
+  hosts.add(origin.node)
 }
 
 function learn({ layouts }: Node, { id, names }: Record<string, unknown>): void {

@@ -6,6 +6,7 @@
  * Invariant: a point is counted by the row that holds it, and a row by the note that names its number; so the
  * sums that the notes state of themselves are checked, not believed.
  */
+import { least } from '../../base/extremes.ts'
 import { keptOf, type OutboxNote, type Plan, type Standing } from './delivered.ts'
 import type { RowStream, Group } from '../rows/row-stream.ts'
 import type { Audit, InstanceBooks } from '../types.ts'
@@ -155,7 +156,7 @@ export class BackendBooks {
 
   /** Now and then, so that it costs nothing. */
   private forget(): void {
-    const least = Math.min(...[...this.accounts.values()].map(({ group }) => group))
+    const least = least([...this.accounts.values()].map(({ group }) => group))
     if (least - this.dropped <= this.groups.length / 2) return
     this.groups = this.groups.slice(least - this.dropped)
     this.dropped = least

@@ -25,6 +25,8 @@ export interface ArchiveSummary {
   workers: Map<string, number>
   books: BooksStatus
   lifetimes: Lifetime[]
+  /** How often its processes went back to an earlier step. */
+  turns: number
   /** One for each role and job. */
   jobs: Starts[]
   /** … of the run's own workers that have logged a step. */
@@ -64,6 +66,7 @@ export function summaryOf(
     ),
     books: totalOf(workers.map((member) => booksOf(member, 0, context.hasAside))),
     lifetimes: mergedLifetimes([...own, ...supervisors].map(lifetimeOf)),
+    turns: turnsOf(members),
     jobs: startsOf(workers),
     loggers: startsOf(own.filter(({ lastStep }) => lastStep !== null)),
     opens: workers.filter(({ open }) => open !== null).length,
@@ -72,6 +75,9 @@ export function summaryOf(
   }
   return { summary, exits }
 }
+
+export const turnsOf = (members: readonly Member[]): number =>
+  members.reduce((sum, { turns }) => sum + turns.length, 0)
 
 export function startsOf(workers: readonly Member[]): Starts[] {
   const jobs = new Map<string, Starts>()

@@ -1,4 +1,5 @@
 /** Launches and rewinds as `status` shows them. Pure. */
+import { greatest } from '../../base/extremes.ts'
 import type { LaunchStatus, RewindStatus } from '../../record/run-status.ts'
 import { LAUNCHES_SHOWN_MAX } from '../limits.ts'
 import { isAccepted, isInherited, type Members } from './members.ts'
@@ -19,7 +20,7 @@ export function largestWorldSizeOf(role: Role, { launches }: Timeline): number {
 
 /** The largest world size among the launches of the roles that created the run. */
 export const largestWorldSize = (members: Members, timeline: Timeline): number =>
-  Math.max(0, ...members.mainRoles().map((role) => largestWorldSizeOf(role, timeline)))
+  greatest(members.mainRoles().map((role) => largestWorldSizeOf(role, timeline)), 0)
 
 /** Each list is absent while it would tell nothing: no role was started twice, or called `resume()`. */
 export function launchViews(timeline: Timeline): { launches?: LaunchStatus[]; rewinds?: RewindStatus[] } {

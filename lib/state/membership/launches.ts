@@ -10,6 +10,7 @@
  * is placed as the ledger is applied; what needs heartbeats or a timeout is placed by a `launch` note. Until
  * then, the batches of the process are held.
  */
+import { greatest, least } from '../../base/extremes.ts'
 import { HEIR_AFTER_MS, LAUNCH_GAP_MS, RANK_OVERLAP_MS } from '../limits.ts'
 import {
   areKin,
@@ -115,6 +116,7 @@ export class Launches {
       loggedTogether(member, peer)
     for (const other of [all[launch.order + 1], isThorough ? all[launch.order - 1] : undefined]) {
       if (other?.kind !== 'ranks' || other.worldSize !== launch.worldSize) continue
+      if (isThorough && !mayOverlap(member, other)) continue
       if (!(isThorough ? other.members.some(isPeer) : isPeer(other.members[0]!))) continue
       const [earlier, later] = precedes(launch, other) ? [launch, other] : [other, launch]
       for (const moved of later.members) this.enter(moved, earlier)
@@ -129,7 +131,7 @@ export class Launches {
 
   /** A launch without processes that follows all others of the role. */
   imagine(role: string): Launch {
-    const times = { started: Infinity, joinedAt: Infinity, order: 0 }
+    const times = { started: Infinity, joinedAt: Infinity, order: 0, span: null }
     const launch: Launch = { role, kind: 'ranks', worldSize: 0, ...times, members: [], ranks: new Set() }
     this.arrange(role, [...this.of({ name: role }), launch])
     return launch
@@ -177,6 +179,7 @@ export class Launches {
     for (const one of [member, launch.members[0]]) one?.archive?.dissolve()
     member.launch = launch
     launch.members.push(member)
+    launch.span = null
     if (!isChild(member)) launch.ranks.add(member.rank!)
     if (!isChild(member) && launch.kind === 'ranks' && launch.worldSize === 1) {
       launch.worldSize = member.origin.worldSize
@@ -257,6 +260,7 @@ const newLaunch = ({ rank, origin, started, joinedAt }: Member, kind: Launch['ki
   order: 0,
   members: [],
   ranks: new Set(),
+  span: null,
 })
 
 /** Once `b` has logged a row, the values of `a` no longer count in it. */
@@ -290,10 +294,22 @@ const isNear = ({ members }: Launch, member: Member): boolean =>
  */
 function loggedTogether(a: Member, b: Member): boolean {
   const [first, second] = isOlder(a, b) ? [a, b] : [b, a]
-  // It runs for each pair of ranks of two launches, and the accessors of `Member` are slower.
-  const { end, loggedAt } = first.details ?? first
-  const activeAt = end?.['exit'] === 0 ? lastSign(first) : loggedAt + first.clock.offset
-  return activeAt > second.started + blurOf(first, second)
+  return activeAt(first) > second.started + blurOf(first, second)
+}
+
+const activeAt = (member: Member): number =>
+  member.end?.['exit'] === 0 ? lastSign(member) : member.loggedAt + member.clock.offset
+
+/** False rules out `loggedTogether` for the whole launch, which spares comparing each pair of ranks. */
+function mayOverlap(member: Member, launch: Launch): boolean {
+  const span = (launch.span ??= spanOf(launch.members))
+  const { started } = member
+  return span.activeAt > started || (span.lastStart >= started && activeAt(member) > span.firstStart)
+}
+
+function spanOf(members: readonly Member[]): NonNullable<Launch['span']> {
+  const starts = members.map(({ started }) => started)
+  return { firstStart: least(starts), lastStart: greatest(starts), activeAt: greatest(members.map(activeAt)) }
 }
 
 /** The peer is alive while the newcomer trains, although it may log nothing itself. */

@@ -16,6 +16,7 @@
  * its points merge like those of a newer life; the rank is waited for and judged by the parent (`current`).
  */
 import { CLOCK_UNKNOWN_MS } from '../../agent/limits.ts'
+import { greatest } from '../../base/extremes.ts'
 import { HEIR_AFTER_MS, RANK_OVERLAP_MS } from '../limits.ts'
 import { DEFAULT_ROLE, type Origin } from '../../record/index.ts'
 import { isOlder, Member, type Clock, type Rank, type Role } from '../model.ts'
@@ -131,7 +132,7 @@ export class Members {
 
   /** The current one of the main role; the largest, if there are several. */
   worldSize(): number {
-    return Math.max(0, ...this.mainRoles().map(worldSizeOf))
+    return greatest(this.mainRoles().map(worldSizeOf), 0)
   }
 
   /**
@@ -286,6 +287,7 @@ function keepsOrder(clock: Clock, offset: number): boolean {
   const kept = [...new Set(clock.members.map(({ seat }) => seat))].every((seat) =>
     seat === null || seat.lives.every((life, i) => i === 0 || isOlder(seat.lives[i - 1]!, life)))
   if (!kept) clock.offset = before
+  for (const { launch } of clock.members) if (launch !== null) launch.span = null
   return kept
 }
 

@@ -4,6 +4,7 @@
  * A pool process (`rank="auto"`) gets a number that no other process of its role ever had, so its values
  * never replace those of another.
  */
+import { least } from '../../base/extremes.ts'
 import { DEFAULT_ROLE, type Origin } from '../../record/index.ts'
 import { rolePrefix } from '../../record/role-names.ts'
 import type { Rank, Role } from '../model.ts'
@@ -52,7 +53,7 @@ export function mainRoles(roles: readonly Role[], named: string | null): Role[] 
   const chosen = roles.filter(({ name }) => name === named)
   if (chosen.length > 0) return chosen
   // The first job can fail before it logs anything, or leave all logging to processes that join by key.
-  const first = Math.min(...roles.map(({ generation }) => generation))
+  const first = least(roles.map(({ generation }) => generation))
   if (first > 0 && named !== null) return []
   const candidates = roles.filter(({ generation }) => generation === first)
   const fixed = candidates.filter(({ newest }) => newest !== null)

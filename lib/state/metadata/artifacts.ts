@@ -6,6 +6,7 @@
  * a version of every rank is whole when each has given its part; parts of ranks that began anew are never
  * mixed with parts from before, and a whole version is never replaced by one that is not.
  */
+import { greatest } from '../../base/extremes.ts'
 import { ARTIFACTS_SHOWN_MAX, ARTIFACT_SKIPPED_MAX } from '../../artifact/limits.ts'
 import { sha256 } from '../../rank/sha256.ts'
 import {
@@ -191,7 +192,7 @@ export class Artifacts {
     const pieces = [...group.pieces.values()]
     if (!this.isCovered(pieces, group.committed)) return
     // A rank waits for a version that was said after its own start.
-    group.committed = { ...group.committed, at: Math.max(at, ...pieces.map(({ time }) => time)) }
+    group.committed = { ...group.committed, at: greatest(pieces.map(({ time }) => time), at) }
     this.close(group)
   }
 
@@ -241,7 +242,7 @@ export class Artifacts {
 
   private ranksOf(pieces: readonly Piece[]): number[] {
     if (pieces[0]!.member.rank!.isPool) return pieces.map(({ rank }) => rank)
-    const world = Math.max(...pieces.map(({ member, rank }) => Math.max(member.origin.worldSize, rank + 1)))
+    const world = greatest(pieces.map(({ member, rank }) => Math.max(member.origin.worldSize, rank + 1)))
     return Array.from({ length: world }, (_, rank) => rank)
   }
 
@@ -301,7 +302,7 @@ function describe(pieces: readonly Piece[]): Described {
       ...pieces.find(({ said }) => said.metadata !== undefined)?.said.metadata, ...skippedBy(pieces),
     },
     // So it is after the start of each rank that waits for it, by that rank's own clock.
-    at: Math.max(...pieces.map(({ time }) => time)),
+    at: greatest(pieces.map(({ time }) => time)),
   }
 }
 
@@ -310,7 +311,7 @@ function skippedBy(pieces: readonly Piece[]): Record<string, unknown> {
   const reports = pieces.flatMap(({ said }) => said.skipped ?? [])
   if (reports.length === 0) return {}
   const named = new Map(reports.flatMap(({ entries }) => Object.entries(entries)))
-  const count = Math.max(named.size, ...reports.map((report) => report.count))
+  const count = greatest(reports.map((report) => report.count), named.size)
   const entries = Object.fromEntries([...named].slice(0, ARTIFACT_SKIPPED_MAX))
   return { 'rankzero.skipped': { count, entries } }
 }

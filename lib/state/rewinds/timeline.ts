@@ -5,6 +5,7 @@
  * state and every query use; and which rows a rewind has changed.
  * Invariant: it keeps no values, and nothing for each step.
  */
+import { least } from '../../base/extremes.ts'
 import { groupBy } from '../group-by.ts'
 import { ANY_PASS, type LimitOf } from './axes.ts'
 import {
@@ -357,7 +358,7 @@ export class Timeline {
     for (const family of metrics.families) {
       if (family.role !== launch.role) continue
       const cuts = moved.map((rewind) => family.cuts!.byRewind.get(rewind) ?? Infinity)
-      const from = Math.min(...family.shapes.map((shape) => lowest.get(shape)!), ...cuts)
+      const from = least(family.shapes.map((shape) => lowest.get(shape)!), least(cuts))
       if (from === Infinity) continue
       if (family.sealed.has(from)) family.amended.add(from)
       rewound(family, from)

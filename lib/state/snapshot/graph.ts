@@ -2,10 +2,12 @@
  * Serializes a graph of objects, with its cycles, shared references and insertion orders. Pure.
  *
  * The encoder throws on any value that it could not give back as it was, so no field is dropped silently.
- * Layout: the length of a JSON header (u32), the header, then the doubles, the nodes as 32-bit cells, and the
- * contents of the typed arrays, each padded to 8 bytes. Decoding allocates nothing but the graph itself.
- * Neither direction recurses: a linked list may be arbitrarily long.
+ * Layout: the length of a JSON header (u32), the header, then the doubles, the nodes (cells.ts), and the
+ * contents of the typed arrays. Neither direction recurses: a linked list may be arbitrarily long.
  */
+import {
+  DOUBLE, INTEGER, NODE_HEAD, OBJECT, packCells, STRING, TAG_BITS, TAG_MASK, unpackCells,
+} from './cells.ts'
 
 /** What the encoder and the decoder must agree on. */
 export interface Schema {
@@ -16,20 +18,15 @@ export interface Schema {
 }
 
 type Layout = [prototype: number, keys: string[]]
-type Header = [root: number, layouts: Layout[], strings: string[], doubles: number, cells: number]
+type Header = [root: number, layouts: Layout[], strings: string[], doubles: number, cells: number, bytes: number]
 
-/** The low bits of a cell say what the others are: an index into one of three lists, or an integer. */
-const [OBJECT, STRING, DOUBLE, INTEGER, TAG_BITS, TAG_MASK] = [0, 1, 2, 3, 2, 3] as const
 /** They precede the objects in the list of objects. */
 const CONSTANTS = [null, undefined, false, true]
-/** A node is a kind, a length and that many cells. A kind of 0 or more is the index of a layout. */
+/** Kinds of nodes. One of 0 or more is the index of a layout. */
 const [ARRAY, MAP, SET, REGEXP, FIRST_VIEW] = [-1, -2, -3, -4, -5] as const
-const NODE_HEAD = 2
 const VIEWS = [Float64Array, Int32Array, Uint8Array, Buffer] as const
 const PLAIN = [Object.prototype, null]
-const [LENGTH_BYTES, ALIGNMENT] = [4, 8]
-
-const aligned = (bytes: number): number => Math.ceil(bytes / ALIGNMENT) * ALIGNMENT
+const LENGTH_BYTES = 4
 
 /**
  * @param root The value to store.
@@ -69,16 +66,18 @@ class Encoder {
   encode(root: unknown): Uint8Array {
     const first = this.cell(root, 'the root')
     for (const object of this.ids.keys()) this.node(object)
-    const header: Header = [first, this.layouts, [...this.strings.keys()], this.doubles.length, this.used]
+    const { layouts, strings, doubles, used } = this
+    const nodes = packCells(this.cells.subarray(0, used))
+    const header: Header = [first, layouts, [...strings.keys()], doubles.length, used, nodes.length]
     const text = Buffer.from(JSON.stringify(header))
-    const parts = [Float64Array.from(this.doubles), this.cells.subarray(0, this.used), ...this.views]
+    const parts = [Float64Array.from(doubles), nodes, ...this.views]
     let at = LENGTH_BYTES + text.length
-    const bytes = Buffer.alloc(parts.reduce((sum, { byteLength }) => sum + aligned(byteLength), at))
+    const bytes = Buffer.alloc(parts.reduce((sum, { byteLength }) => sum + byteLength, at))
     bytes.writeUInt32LE(text.length)
     bytes.set(text, LENGTH_BYTES)
     for (const { buffer, byteOffset, byteLength } of parts) {
       bytes.set(new Uint8Array(buffer, byteOffset, byteLength), at)
-      at += aligned(byteLength)
+      at += byteLength
     }
     return bytes
   }
@@ -170,7 +169,8 @@ export function decodeGraph(bytes: Uint8Array, { prototypes, anchors }: Schema):
   const end = LENGTH_BYTES + buffer.readUInt32LE(0)
   const [root, layouts, strings, ...counts] = JSON.parse(buffer.toString('utf8', LENGTH_BYTES, end)) as Header
   const arrays = new TypedArrays(bytes.subarray(end))
-  const [doubles, cells] = [arrays.next(Float64Array, counts[0]), arrays.next(Int32Array, counts[1])]
+  const doubles = arrays.next(Float64Array, counts[0])
+  const cells = unpackCells(arrays.take(counts[2]), counts[1])
   const factories = layouts.map((layout) => factoryOf(layout, [...PLAIN, ...prototypes]))
   const objects: unknown[] = [...CONSTANTS]
   const lists = [objects, strings, doubles]
@@ -183,8 +183,6 @@ export function decodeGraph(bytes: Uint8Array, { prototypes, anchors }: Schema):
   }
   for (let at = 0; at < cells.length; at += NODE_HEAD + cells[at + 1]!) {
     const kind = cells[at]!
-    const length = cells[at + 1]!
-    if (!(length >= 0 && at + NODE_HEAD + length <= cells.length)) throw new Error('a node is truncated')
     const anchor = anchors[objects.length - CONSTANTS.length]
     objects.push(anchor ?? (kind >= 0 ? factories[kind]!() : builtIn(cells, at, valueOf, arrays)))
   }
@@ -195,27 +193,31 @@ export function decodeGraph(bytes: Uint8Array, { prototypes, anchors }: Schema):
   return valueOf(root)
 }
 
-type ViewClass<View> = (new (buffer: ArrayBuffer, offset: number, length: number) => View) & {
-  BYTES_PER_ELEMENT: number
-}
+type ViewClass<View> = (new (length: number) => View) & { BYTES_PER_ELEMENT: number }
 
 class TypedArrays {
-  /** A copy, which is aligned. */
-  private readonly buffer: ArrayBuffer
+  private readonly bytes: Uint8Array
   private offset = 0
 
   constructor(bytes: Uint8Array) {
-    this.buffer = new Uint8Array(bytes).buffer
+    this.bytes = bytes
   }
 
   get isAtEnd(): boolean {
-    return this.offset === this.buffer.byteLength
+    return this.offset === this.bytes.length
   }
 
-  /** @throws RangeError if it is truncated. */
-  next<View>(View: ViewClass<View>, length: number): View {
-    const view = new View(this.buffer, this.offset, length)
-    this.offset += aligned(length * View.BYTES_PER_ELEMENT)
+  /** The next bytes, without copying them. */
+  take(length: number): Uint8Array {
+    const isValid = Number.isInteger(length) && length >= 0 && this.offset + length <= this.bytes.length
+    if (!isValid) throw new Error('an array is truncated')
+    return this.bytes.subarray(this.offset, (this.offset += length))
+  }
+
+  next<View extends ArrayBufferView>(View: ViewClass<View>, length: number): View {
+    const bytes = this.take(length * View.BYTES_PER_ELEMENT)
+    const view = new View(length)
+    new Uint8Array(view.buffer).set(bytes)
     return view
   }
 }
@@ -241,8 +243,8 @@ function builtIn(cells: Int32Array, at: number, valueOf: ValueOf, arrays: TypedA
   if (kind === REGEXP) return new RegExp(first as string, valueOf(cells[at + NODE_HEAD + 1]!) as string)
   const View = VIEWS[FIRST_VIEW - kind]
   if (View === undefined) throw new Error('a kind of object is unknown')
-  if (View === Buffer) return Buffer.from(arrays.next(Uint8Array, first as number))
-  return arrays.next(View as Uint8ArrayConstructor, first as number).slice()
+  if (View === Buffer) return Buffer.from(arrays.take(first as number))
+  return arrays.next(View as Uint8ArrayConstructor, first as number)
 }
 
 function fill(object: unknown, cells: Int32Array, at: number, layouts: Layout[], valueOf: ValueOf): void {
