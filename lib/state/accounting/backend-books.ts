@@ -156,10 +156,10 @@ export class BackendBooks {
 
   /** Now and then, so that it costs nothing. */
   private forget(): void {
-    const least = least([...this.accounts.values()].map(({ group }) => group))
-    if (least - this.dropped <= this.groups.length / 2) return
-    this.groups = this.groups.slice(least - this.dropped)
-    this.dropped = least
+    const first = least([...this.accounts.values()].map(({ group }) => group))
+    if (first - this.dropped <= this.groups.length / 2) return
+    this.groups = this.groups.slice(first - this.dropped)
+    this.dropped = first
   }
 }
 
