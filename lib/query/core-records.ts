@@ -66,6 +66,8 @@ export class Collector {
   private readonly byLife = new Map<Shape, Map<Member, Records>>()
   private readonly lives: Int32Array
   private scratch = new Float64Array(0)
+  /** Of all records, with their unused room. */
+  private bytes = 0
   /** Those of the spans so far, the memory that their processes take besides records, and the lowest step. */
   private readonly archived = { all: new Set<Packed>(), bytes: 0, lowest: Infinity }
 
@@ -152,7 +154,8 @@ export class Collector {
     if (lives === undefined) this.byLife.set(shape, lives = new Map<Member, Records>())
     let records = lives.get(member)
     if (records !== undefined) return records
-    const total = member.records.get(shape) ?? 0
+    // Asking an archived process would unpack it.
+    const total = member.archive === null ? member.records.get(shape) ?? 0 : 0
     const size = Math.ceil(this.share * total) || Math.max(Math.min(total, FIRST_SIZE), count)
     const column = (): Float64Array => new Float64Array(size)
     records = {
@@ -160,6 +163,7 @@ export class Collector {
       weights: null, columns: this.wanted.get(shape)!.map((isWanted) => isWanted ? column() : null),
     }
     lives.set(member, records)
+    this.bytes += bytesOf(records)
     return records
   }
 
@@ -220,9 +224,9 @@ export class Collector {
 
   /** Twice the room while that is allowed; else the upper half of the steps goes. */
   private makeRoom(records: Records): void {
-    let bytes = bytesOf(records)
-    for (const one of this.all()) bytes += bytesOf(one)
-    if (bytes > this.bytesMax && this.cut() && records.n < records.steps.length) return
+    const more = bytesOf(records)
+    if (this.bytes + more > this.bytesMax && this.cut() && records.n < records.steps.length) return
+    this.bytes += more
     records.steps = longer(records.steps)
     records.seqs = longer(records.seqs)
     records.times = longer(records.times)

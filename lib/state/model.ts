@@ -8,6 +8,7 @@
  * A **family** is a largest set of metrics that occur in exactly the same shapes. Its metrics are logged by
  * the same ranks at the same steps, so they seal together: all decisions are made per family.
  */
+import { greatest, least } from '../base/extremes.ts'
 import type { Best, Origin } from '../record/index.ts'
 import type { RunState } from '../record/run-state.ts'
 import type { BlockTable, Linked } from './rows/block-table.ts'
@@ -191,10 +192,8 @@ export interface Details {
   ended: EndedBody | null
   open: Record<string, unknown> | null
   end: Record<string, unknown> | null
-  layouts: Map<number, Layout>
   tracks: Map<Shape, Track>
-  /** Where it went back to an earlier step (passes.ts), and what it has logged since. */
-  turns: Turn[]
+  /** What it has logged since its last turn. */
   stretches: Map<Shape, Stretch>
   highest: number
   /** … without the automatic metrics. */
@@ -224,7 +223,7 @@ export interface Details {
 
 const newDetails = ({ origin, first, ledgerBefore }: Notes['joined'], joinedAt: number): Details => ({
   origin, joinedAt, pos: 0, first, ledgerBefore, acked: first - 1, stored: 0, records: new Map(),
-  holder: null, ended: null, open: null, end: null, layouts: new Map(), tracks: new Map(), turns: [],
+  holder: null, ended: null, open: null, end: null, tracks: new Map(),
   stretches: new Map(), highest: -1, highestOwn: -1, firstLoggedAt: Infinity, loggedAt: -Infinity, held: [],
   lastStep: null, textLines: 0, badWeights: 0, pace: null, admitted: 0, duplicates: 0, lostInBand: 0,
   lostSkipped: 0, skips: 0, refused: 0, delivered: 0, superseded: 0, rejected: 0, holes: [],
@@ -264,6 +263,9 @@ export class Member {
   launch: Launch | null = null
   state: MemberState = 'live'
   lastTime: number | null = null
+  layouts = new Map<number, Layout>()
+  /** Where it went back to an earlier step (passes.ts). Archived processes share this and `layouts`. */
+  turns: Turn[] = []
   /** From beats; never in the ledger. */
   soft: Soft | null = null
   archive: Packed | null = null
@@ -380,10 +382,18 @@ export class Presence {
   archive: Packed | null = null
   /** Null while its archive is packed. */
   details: Stretch[] | null = []
+  archivedExtent: [first: number, last: number] | null = null
 
   get stretches(): Stretch[] {
     if (this.details === null) this.archive!.unpack()
     return this.details!
+  }
+
+  /** The lowest first step and the highest step of its stretches. It unpacks nothing. */
+  get extent(): [first: number, last: number] {
+    if (this.archive !== null) return this.archivedExtent!
+    const { stretches } = this
+    return [least(stretches.map(({ first }) => first)), greatest(stretches.map(({ steps }) => steps.top), -1)]
   }
 }
 

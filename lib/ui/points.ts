@@ -25,9 +25,9 @@ export function extentOf({ totals }: History, { family: { shapes } }: Metric): E
   const extent = { first: Infinity, last: -1, records: 0 }
   for (const shape of shapes) {
     extent.records += totals.get(shape) ?? 0
-    for (const { first, steps } of [...shape.launches.values()].flatMap(({ stretches }) => stretches)) {
+    for (const { extent: [first, last] } of shape.launches.values()) {
       extent.first = Math.min(extent.first, first)
-      extent.last = Math.max(extent.last, steps.top)
+      extent.last = Math.max(extent.last, last)
     }
   }
   return extent.last < 0 ? { ...extent, first: 0, last: Infinity } : extent

@@ -4,6 +4,7 @@ import { ALL_STEPS, type StepRange } from '../query/core-ranges.ts'
 import { seriesOf } from '../query/core-series-names.ts'
 import type { History } from '../query/history.ts'
 import { roleOf } from '../state/membership/roles.ts'
+import type { Member } from '../state/model.ts'
 import { columnOf, type Chart } from './core-chart.ts'
 import { StepClock } from './core-clock.ts'
 import type { RankMap } from './core-frame.ts'
@@ -125,8 +126,9 @@ export class RunReader {
 
   /** The metric with the highest step, of the first role to log. Pool workers are at different steps. */
   #clockViews(history: History): ChartView[] {
-    const logging = history.members.list.filter(({ launch, highest }) => launch !== null && highest >= 0)
-    const member = logging.find(({ origin }) => origin.pool !== true) ?? logging[0]
+    const { list } = history.members
+    const hasLogged = (one: Member): boolean => one.launch !== null && one.highest >= 0
+    const member = list.find((one) => hasLogged(one) && one.origin.pool !== true) ?? list.find(hasLogged)
     const role = member === undefined ? null : roleOf(member.origin)
     const [lead] = [...history.metrics.families].filter((family) => family.role === role)
       .map(({ metrics: [metric] }) => ({ metric: metric!, ...extentOf(history, metric!) }))

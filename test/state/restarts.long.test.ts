@@ -34,8 +34,12 @@ test('a read unpacks a few archives at a time, and gives what a replay gives', a
   const reader = new HistoryReader(ledger)
   const { all } = reader.state.archives
   const unpacked: number[] = []
-  for (const _ of selections(ledger, finish(reader.advance()), options)) {
-    unpacked.push(all.filter(({ isPacked }) => !isPacked).length)
+  const countUnpacked = (): number => all.filter(({ isPacked }) => !isPacked).length
+  for (const { metric, collector } of selections(ledger, finish(reader.advance()), options)) {
+    expect(countUnpacked()).toBe(0)
+    // As a table of points does.
+    for (const { member } of collector.of(metric.family)) expect(member.origin.rank).toBeLessThan(RANKS)
+    unpacked.push(countUnpacked())
   }
   expect(all.length).toBeGreaterThanOrEqual(8)
   expect(Math.max(...unpacked)).toBeLessThan(0.6 * all.length)

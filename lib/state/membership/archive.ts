@@ -120,7 +120,11 @@ export class Archive implements Packed {
     )
     // Only the newest launch is judged by its pace.
     for (const member of members) member.pace = null
-    for (const presence of this.presences) presence.latest = null
+    for (const presence of this.presences) {
+      presence.latest = null
+      presence.archivedExtent = presence.extent
+    }
+    shareFields(members, this.shapes)
     const details = members.map((member) => member.details!)
     const contents: Contents = {
       details,
@@ -161,6 +165,7 @@ export class Archive implements Packed {
     const { owner, members } = this
     for (const one of [...members, ...this.presences]) one.archive = null
     for (const holder of this.rankHolders) holder.ranks = new Set(holder.ranks)
+    for (const member of members) [member.layouts, member.turns] = [new Map(member.layouts), [...member.turns]]
     owner.all = owner.all.filter((archive) => archive !== this)
     owner.events = this.events!.concat(owner.events)
     owner.roster.recent = members.concat(owner.roster.recent).sort((a, b) => a.index - b.index)
@@ -169,6 +174,18 @@ export class Archive implements Packed {
   /** Members and shapes stay outside. */
   private get schema(): Schema {
     return { prototypes: [StepSet.prototype, Member.prototype], anchors: [...this.members, ...this.shapes] }
+  }
+}
+
+/** Reading rows needs these of every process, so they stay in memory. Most ranks have equal ones. */
+function shareFields(members: readonly Member[], shapes: readonly Shape[]): void {
+  const ids = new Map(shapes.map((shape, id) => [shape, id]))
+  const layouts = new Map<string, Member['layouts']>()
+  const noTurns: Member['turns'] = []
+  for (const member of members) {
+    const key = Array.from(member.layouts, ([id, { shape, from }]) => [id, ids.get(shape), from]).join()
+    member.layouts = layouts.get(key) ?? layouts.set(key, member.layouts).get(key)!
+    if (member.turns.length === 0) member.turns = noTurns
   }
 }
 

@@ -27,6 +27,7 @@ const [ARRAY, MAP, SET, REGEXP, FIRST_VIEW] = [-1, -2, -3, -4, -5] as const
 const VIEWS = [Float64Array, Int32Array, Uint8Array, Buffer] as const
 const PLAIN = [Object.prototype, null]
 const LENGTH_BYTES = 4
+const SHARED_BYTES_MIN = 64 * 1024
 
 /**
  * @param root The value to store.
@@ -158,7 +159,7 @@ function idIn<Key>(ids: Map<Key, number>, key: Key): number {
 }
 
 /**
- * Returns the root. Typed arrays are copied, so the result does not keep `bytes` alive.
+ * Returns the root. Large buffers are views of `bytes`: they are archives, and then most of its length.
  *
  * @param bytes The output of `encodeGraph`. Verify a checksum first: a changed value cannot be noticed here.
  * @param schema The same classes, and the objects that receive the fields of the anchors.
@@ -243,7 +244,11 @@ function builtIn(cells: Int32Array, at: number, valueOf: ValueOf, arrays: TypedA
   if (kind === REGEXP) return new RegExp(first as string, valueOf(cells[at + NODE_HEAD + 1]!) as string)
   const View = VIEWS[FIRST_VIEW - kind]
   if (View === undefined) throw new Error('a kind of object is unknown')
-  if (View === Buffer) return Buffer.from(arrays.take(first as number))
+  if (View === Buffer) {
+    const bytes = arrays.take(first as number)
+    const view = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+    return view.length < SHARED_BYTES_MIN ? Buffer.from(view) : view
+  }
   return arrays.next(View as Uint8ArrayConstructor, first as number)
 }
 
