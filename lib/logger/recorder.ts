@@ -324,7 +324,7 @@ export class Recorder {
    * NaN is none, and so is a step of -1.
    */
   #tryShape(shape: Shape, values: Values, step: number, weight: number): boolean {
-    if (shape.id < 0) return false
+    if (shape.id < 0) return this.#trySplitShape(shape, values, step, weight)
     const names = shape.names
     const count = names.length
     const journal = this.#journal
@@ -346,6 +346,21 @@ export class Recorder {
     if (shape.best !== null) this.#shapes.bests.take(shape.best, f64, at)
     journal.commit(shape.id, count, step, weight, wallMs())
     return true
+  }
+
+  /** As `#tryShape`, for a shape of several layouts. */
+  #trySplitShape(shape: Shape, values: Values, step: number, weight: number): boolean {
+    const { names } = shape
+    const numbers: number[] = []
+    let i = 0
+    for (const name in values) {
+      if (name !== names[i]) return false
+      const value: unknown = values[name]
+      if (typeof value !== 'number' && typeof value !== 'boolean') return false
+      i = numbers.push(Number(value))
+    }
+    if (i === names.length) this.#commitAll(shape, numbers, step, weight)
+    return i === names.length
   }
 
   /** After a wrong guess: remembers what this shape came after, so that alternating shapes are guessed. */
@@ -376,7 +391,7 @@ export class Recorder {
     if (names.length === 0) return
     const shape = this.#shapes.of(names)
     this.#commitAll(shape, numbers, step, weight)
-    if (shape.id >= 0) this.#follow(shape)
+    if (shape.isKept) this.#follow(shape)
   }
 
   #commitAll(shape: Shape, numbers: number[], step: number, weight: number): void {

@@ -19,6 +19,8 @@ export interface Shape {
   layouts: readonly Layout[]
   /** The only layout's id, or -1. */
   id: number
+  /** False once there are too many shapes: it serves one call. */
+  isKept: boolean
   /** The shape that followed the last time that was guessed wrong; null: itself is the guess. */
   next: Shape | null
   /** Where its metrics have values. */
@@ -65,12 +67,12 @@ export class Shapes {
     if (this.#nextId > this.#max.layouts || this.#held + names.length > this.#max.names) {
       const layouts = names.map((name) => this.#single(name))
       const spans = this.steps.someOf(names)
-      return { names, layouts, id: -1, next: null, spans, best: this.bests.among(names) }
+      return { names, layouts, id: -1, isKept: false, next: null, spans, best: this.bests.among(names) }
     }
     const layouts = split(names).map((part) => this.#layout(part))
     const id = layouts.length === 1 ? layouts[0]!.id : -1
     const spans = this.steps.spansOf(names)
-    const shape: Shape = { names, layouts, id, next: null, spans, best: this.bests.among(names) }
+    const shape: Shape = { names, layouts, id, isKept: true, next: null, spans, best: this.bests.among(names) }
     this.#shapes.set(key, shape)
     this.#held += names.length
     return shape

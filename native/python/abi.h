@@ -82,6 +82,7 @@ PyObject *PyTuple_New(Py_ssize_t);
 int PyTuple_SetItem(PyObject *, Py_ssize_t, PyObject *);
 Py_ssize_t PyTuple_Size(PyObject *);
 PyObject *PyType_FromSpec(PyType_Spec *);
+int PyUnicode_Compare(PyObject *, PyObject *);
 PyObject *PyUnicode_InternFromString(const char *);
 
 #endif

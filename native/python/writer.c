@@ -16,9 +16,11 @@
 #include "abi.h"
 
 /* Raise it here and in native.py when the record, or any attribute that is named in this file, changes. */
-#define INTERFACE 2
+#define INTERFACE 3
 #define STEP_MAX ((1LL << 53) - 1)
 #define NO_STEP (-1)
+/* As in shapes.py. A call with this many names goes to Python, which has its values packed by pack(). */
+#define WIDE_NAMES 4096
 
 /* The format is in docs/reference/journal.md. Cells are indexes of doubles in the journal's header. */
 enum { KIND_VALUES = 2, FLAG_WEIGHT = 1, CELL_EVEN = 16, CELL_ODD = 18, CELL_HEAD = 23 };
@@ -82,6 +84,7 @@ static inline bool read_number(PyObject *object, double *out) {
 
 static bool read_call(PyObject *const *args, Py_ssize_t count, PyObject *keywords, Call *call) {
   if (count < 1 || count > 3 || Py_TYPE(args[0]) != &PyDict_Type) return false;
+  if (PyDict_Size(args[0]) >= WIDE_NAMES) return false;
   PyObject *step = count > 1 ? args[1] : Py_None, *weight = count > 2 ? args[2] : Py_None;
   for (Py_ssize_t i = keywords ? PyTuple_Size(keywords) : 0; i-- > 0;) {
     PyObject *keyword = PyTuple_GetItem(keywords, i), *value = args[count + i];
@@ -150,12 +153,16 @@ static void append(Journal *journal, const char *covered, uint32_t size) {
   store_cell(CELL_HEAD, cursor[LAP] + cursor[AT]);
 }
 
-/* False when a value is no plain number, or when a name is not the very object in the cache. */
-static bool pack_values(PyObject *values, char *out) {
+static inline bool is_same_name(PyObject *key, PyObject *known) {
+  return key == known || (Py_TYPE(key) == &PyUnicode_Type && PyUnicode_Compare(key, known) == 0);
+}
+
+/* False when a value is no plain number, or when the keys are not `names`. Both have `count` items. */
+static bool pack_values(PyObject *values, PyObject *names, Py_ssize_t count, char *out) {
   PyObject *key, *value;
   double number;
-  for (Py_ssize_t i = 0, at = 0; i < cache.count && PyDict_Next(values, &at, &key, &value); i++) {
-    if (key != PyTuple_GetItem(cache.names, i) || !read_number(value, &number)) return false;
+  for (Py_ssize_t i = 0, at = 0; i < count && PyDict_Next(values, &at, &key, &value); i++) {
+    if (!is_same_name(key, PyTuple_GetItem(names, i)) || !read_number(value, &number)) return false;
     memcpy(out + i * sizeof number, &number, sizeof number);
   }
   return true;
@@ -173,7 +180,7 @@ static bool write_record(Run *run, const Call *call) {
   PyObject *record = PyBytes_FromStringAndSize(NULL, size - COMMIT_BYTES);
   if (!record) return false;
   char *covered = PyBytes_AsString(record);
-  bool fits = pack_values(call->values, covered + values_at - COMMIT_BYTES) &&
+  bool fits = pack_values(call->values, cache.names, cache.count, covered + values_at - COMMIT_BYTES) &&
               PyObject_SetAttr(cache.layout, name.last, record) == 0;
   if (fits) {
     run->step = call->step == NO_STEP ? next_step(run->step) : call->step;
@@ -308,6 +315,24 @@ static int set_cursor(Journal *journal, PyObject *tuple, void *unused __attribut
   return 0;
 }
 
+/* pack(values, names): the values of a dict as doubles, or None unless pack_values() accepts them. */
+static PyObject *pack(PyObject *module __attribute__((unused)), PyObject *const *args, Py_ssize_t count,
+                      PyObject *keywords __attribute__((unused))) {
+  Py_ssize_t size = count == 2 ? PyTuple_Size(args[1]) : -1;
+  if (size < 0 || Py_TYPE(args[0]) != &PyDict_Type) {
+    PyErr_BadArgument();
+    return NULL;
+  }
+  PyObject *packed = PyBytes_FromStringAndSize(NULL, 8 * size);
+  if (!packed) return NULL;
+  if (PyDict_Size(args[0]) == size && pack_values(args[0], args[1], size, PyBytes_AsString(packed))) {
+    return packed;
+  }
+  Py_DecRef(packed);
+  Py_IncRef(Py_None);
+  return Py_None;
+}
+
 static void mark_forked(void) { *unforked = 0; }
 
 /* The buffer is never released, so the flag stays valid. The handler is for kernels that do not zero it. */
@@ -354,7 +379,8 @@ static bool add_class(PyObject *module, const char *path, int bytes, PyType_Slot
 #define INTERN(field, text) (name.field = PyUnicode_InternFromString(text))
 
 __attribute__((visibility("default"))) PyObject *PyInit__writer(void) {
-  static PyMethodDef functions[] = {{"watch_forks", watch_forks, METH_FASTCALL | METH_KEYWORDS, NULL}, {0}};
+  static PyMethodDef functions[] = {{"watch_forks", watch_forks, METH_FASTCALL | METH_KEYWORDS, NULL},
+                                    {"pack", pack, METH_FASTCALL | METH_KEYWORDS, NULL}, {0}};
   static PyModuleDef definition = {PyModuleDef_HEAD_INIT, .m_name = "rankzero._writer", .m_size = -1,
                                    .m_methods = functions};
   rz_crc32_init();

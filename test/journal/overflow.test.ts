@@ -25,7 +25,7 @@ for layout in layouts:
     journal.define(layout)
 for step in range(int(sys.argv[2])):
     layout, value = layouts[0], [float(step)]
-    assert journal.put_weighted(layout, step, step, value) if step % 2 else journal.put(layout, step, value)
+    assert journal.put_slowly(layout, step, step, value) if step % 2 else journal.put(layout, step, value)
 journal.close()
 `
 

@@ -35,7 +35,7 @@ def log(journal, layout, step, values, weight=None):
     if weight is None:
         done = journal.put(layout, step, values)
     else:
-        done = journal.put_weighted(layout, step, weight, values)
+        done = journal.put_slowly(layout, step, weight, values)
     if not done:
         journal.drop(layout)
 

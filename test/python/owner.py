@@ -28,7 +28,7 @@ def values_of(step, layout):
 def log(step):
     layout = layouts[1 if step % 5 == 0 else 0]
     if step % 3 == 0:
-        done = journal.put_weighted(layout, step, step / 7, values_of(step, layout))
+        done = journal.put_slowly(layout, step, step / 7, values_of(step, layout))
     else:
         done = journal.put(layout, step, values_of(step, layout))
     if not done:

@@ -36,8 +36,12 @@ const log = fc.tuple(names, fc.tuple(value, value, value), step, weight).chain((
   const odd = [`${s}, step=3`, `${s}, ${w}, weight=2`, `${s}, ${w}, 1`, 'commit=True']
   return mostly(usual, 15, ...odd).map((rest) => `run.log(${dict}, ${rest})`)
 })
+/** In two records. The last name varies, so that the first name and the count can mislead. */
+const splitLog = fc.tuple(fc.constantFrom('b', 'z'), value, fc.constantFrom('', 'step=7', 'weight=2'))
+  .map(([last, number, rest]) => `run.log({**{'w%d' % i: i for i in range(110)}, '${last}': ${number}}, ${rest})`)
 const statement = fc.oneof(
   { arbitrary: log, weight: 30 },
+  { arbitrary: splitLog, weight: 3 },
   fc.nat(30).map((to) => `run.resume(${to})`),
   fc.constant("run.log({'w%d' % i: i for i in range(100)})"),
   mostly(
@@ -71,6 +75,7 @@ itInEachPython('both twins write the same bytes for the same calls', (program) =
 
 itInEachPython('the C writer shows its signature and docstring, and leaks nothing', (program) => {
   const { stdout, stderr } = leave(`import gc, inspect, sys, rankzero
+from rankzero._journal.native import writer
 run = rankzero.init()
 run._lifecycle._stop.set(); run._lifecycle._thread.join()
 print(inspect.isbuiltin(run.log), inspect.signature(run.log), inspect.getdoc(run.log)[:25])
@@ -83,6 +88,7 @@ def counts():
     for _ in range(1000):
         run.log(values, step); run.log(values, weight=number); run.log({"m%d" % len(name): number})
         run.log(values, step=step, odd=number); run.log({"best": number})
+        writer.pack(values, (name,)); writer.pack(values, ("other",))
         try: run.log({name: Stop()})
         except KeyboardInterrupt: pass
     gc.collect()

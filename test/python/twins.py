@@ -14,6 +14,7 @@ from pathlib import Path
 from rankzero._base.format import AGENT_COPY, EPOCH, HEAD, OVERFLOW_DONE, TAIL
 from rankzero._journal import writer as journal_module
 from rankzero._journal.files import JournalOptions, find_place
+from rankzero._logger import shapes
 from rankzero._logger.lifecycle import RunFacts
 from rankzero._logger.summary import Summary
 from rankzero._logger.worker_run import WorkerRun
@@ -21,6 +22,8 @@ from rankzero._logger.worker_run import WorkerRun
 ORIGIN = {"instance": "ab" * 16, "dir": sys.argv[1]}
 TIME_AT = 28
 """In layout.last."""
+# So that calls of a few hundred bytes are split over several records.
+shapes.LAYOUT_NAMES_MAX = 101
 
 
 class Counting(WorkerRun):

@@ -11,7 +11,7 @@ from zlib import crc32
 
 from .._base.version import __version__
 
-INTERFACE = 2
+INTERFACE = 3
 """As in writer.c. It tells a stale binary in a checkout, where the version stays the same."""
 BINARY = os.path.join("native", "build", "writer.abi3.so")
 OBJECT_HEADER_BYTES = 16

@@ -50,7 +50,7 @@ class Journal(Placed):
         seq, points, at, end, lap = self._cursor
         stop = at + layout.size
         if stop > end:
-            return self._put_slowly(layout, step, None, numbers)
+            return self.put_slowly(layout, step, None, numbers)
         seq += 1
         count = layout.count
         # Packing, then copying, costs less than packing in place and a view of it for the crc.
@@ -73,14 +73,21 @@ class Journal(Placed):
         self._cursor = (seq, points, stop, end, lap)
         return True
 
-    def put_weighted(self, layout: Layout, step: int, weight: float, numbers: Iterable[float]) -> bool:
-        return self._put_slowly(layout, step, weight, numbers)
-
-    def put_late(
-        self, layout: Layout, step: int, weight: Optional[float], numbers: Iterable[float], time: int
+    def put_slowly(
+        self, layout: Layout, step: int, weight: Optional[float], numbers: Iterable[float],
+        time: Optional[int] = None,
     ) -> bool:
-        """As put, of a call that was made at `time` (ms since the epoch)."""
-        return self._put_slowly(layout, step, weight, numbers, time)
+        """As put, with a weight, the `time` of the call (ms since the epoch), or numbers that C has packed."""
+        values = numbers if isinstance(numbers, memoryview) else struct.pack("<%dd" % layout.count, *numbers)
+        weighted = b"" if weight is None else _DOUBLE.pack(weight)
+        size = layout.size + len(weighted)
+        head = REST.pack(layout.id, layout.count, step, now_ms() if time is None else time)
+        rest = b"".join((head, weighted, values))
+        layout.last = SIZE_AND_MARK.pack(size, self._cursor[0] + 1) + rest
+        if not self._make_room(size, False):
+            return False
+        flags = 0 if weight is None else FLAG_WEIGHT
+        return self._append(Kind.values | flags << 8, size, rest, layout.count)
 
     def promise(self, points: int) -> None:
         """So many are to follow those that are written or lost: counted as lost if we are killed before."""
@@ -214,21 +221,6 @@ class Journal(Placed):
         else:
             self._cursor = (seq, points, stop, 0, 0)
 
-    def _put_slowly(
-        self, layout: Layout, step: int, weight: Optional[float], numbers: Iterable[float],
-        time: Optional[int] = None,
-    ) -> bool:
-        values = struct.pack("<%dd" % layout.count, *numbers)
-        if weight is not None:
-            values = _DOUBLE.pack(weight) + values
-        size = HEAD_BYTES + len(values)
-        rest = REST.pack(layout.id, layout.count, step, now_ms() if time is None else time) + values
-        layout.last = SIZE_AND_MARK.pack(size, self._cursor[0] + 1) + rest
-        if not self._make_room(size, False):
-            return False
-        flags = 0 if weight is None else FLAG_WEIGHT
-        return self._append(Kind.values | flags << 8, size, rest, layout.count)
-
     def _payload(self, kind: int, layout: int, body: bytes, time: int) -> bool:
         size = HEAD_BYTES + pad8(len(body))
         if size > RECORD_BYTES_MAX or not self._make_room(size, kind in ABOVE_CAP):
@@ -252,7 +244,7 @@ class Journal(Placed):
         """Writes a record whose room was made; `kind` with the flags above it."""
         if self._in_ring:
             seq, sum_, at = self._cursor[:3]
-            record = sealed(self._seed, seq + 1, kind, size, rest)
+            record = memoryview(sealed(self._seed, seq + 1, kind, size, rest))
             self._u8[at + 4:at + size] = record[4:]
             self._u32[at >> 2] = COMMIT.unpack_from(record)[0]
         else:

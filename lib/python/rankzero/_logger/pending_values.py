@@ -110,7 +110,7 @@ class PendingValues:
             self._recorder.submit("summary", None, write)
 
     def write(
-        self, shape: Shape, numbers: List[float], step: int, weight: Optional[float],
+        self, shape: Shape, numbers: Sequence[float], step: int, weight: Optional[float],
         call: Optional[Call] = None,
     ) -> None:
         """Writes one record per layout. `call` is given if the values were pending."""
@@ -124,11 +124,11 @@ class PendingValues:
                 if journal.logged != call.begun.setdefault(at, journal.logged):
                     at += layout.count
                     continue
-                done = journal.put_late(layout, step, weight, part, call.time)
-            elif weight is None:
+                done = journal.put_slowly(layout, step, weight, part, call.time)
+            elif weight is None and type(part) is list:
                 done = journal.put(layout, step, part)
             else:
-                done = journal.put_weighted(layout, step, weight, part)
+                done = journal.put_slowly(layout, step, weight, part)
             at += layout.count
             if not done:
                 journal.drop(layout)

@@ -5,14 +5,17 @@ into one or when there are too many shapes already.
 """
 from typing import Any, Callable, Dict, List, Optional, Sequence, Set, Tuple
 
-from .._base.limits import LAYOUT_NAMES_MAX, LAYOUTS_MAX, NAMES_MAX, RECORD_BYTES_MAX
+from .._base.limits import LAYOUT_NAMES_MAX, LAYOUTS_MAX, NAMES_MAX, RECORD_BYTES_MAX, STEP_MAX
 from .._base.values import split_names
 from .._journal.layouts import Layout
+from .._journal.native import writer
 from .steps import Span, Steps
 from .summary import Bests, Tracked
 
 DEFINITION_BYTES_MAX = RECORD_BYTES_MAX // 2
 """Half of a record, since names are counted as JSON and the definition has a frame of its own."""
+WIDE_NAMES = 4096
+"""From this many names on, a call skips the fast paths of log(), which hash all names: see `find_wide`."""
 
 
 class Shape:
@@ -40,6 +43,8 @@ class Shapes:
         self.single: Dict[Tuple[str, ...], Shape] = {}
         """The shapes that are one layout: what the fast road of log() looks up."""
         self._split: Dict[Tuple[str, ...], Shape] = {}
+        self._wide: Dict[Tuple[str, int], List[Tuple[Tuple[str, ...], Shape]]] = {}
+        """Wide and split shapes with their names, by the first name and the count."""
         self._singles: Dict[str, Layout] = {}
         self._names: Set[str] = set()
         self.steps = Steps()
@@ -70,15 +75,21 @@ class Shapes:
         shape = Shape([self._layout(part) for part in parts], self.steps.spans_of(names))
         shape.best = self.bests.among(names)
         (self.single if len(parts) == 1 else self._split)[names] = shape
+        if len(parts) > 1 or len(names) >= WIDE_NAMES:
+            self._wide.setdefault((names[0], len(names)), []).append((names, shape))
         self._held += len(names)
         return shape
 
-    def known_floats(self, values: Any) -> Optional[Tuple[Tuple[str, ...], List[float]]]:
-        """The names and values of a call that needs several layouts, if none needs a check of its own."""
-        if not self._split or type(values) is not dict:
+    def find_wide(self, values: Any) -> Optional[Tuple[Tuple[str, ...], Shape, Sequence[float]]]:
+        """The names, shape and values of a repeated wide call, if no value needs a check of its own."""
+        first = next(iter(values), None) if self._wide and type(values) is dict else None
+        if type(first) is not str:
             return None
-        names, numbers = tuple(values), list(values.values())
-        return (names, numbers) if names in self._split and set(map(type, numbers)) == {float} else None
+        for names, shape in self._wide.get((first, len(values)), ()):
+            numbers = _plain_numbers(values, names)
+            if numbers is not None:
+                return names, shape, numbers
+        return None
 
     def define_best(self, pattern: str, best: str) -> None:
         self.bests.define(pattern, best)
@@ -90,6 +101,7 @@ class Shapes:
         """After the end: no call finds the fast road any more."""
         self.single.clear()
         self._split.clear()
+        self._wide.clear()
 
     def _single(self, name: str) -> Layout:
         layout = self._singles.get(name)
@@ -102,3 +114,15 @@ class Shapes:
         self._next_id += 1
         self._define(layout)
         return layout
+
+
+def _plain_numbers(values: Dict[str, Any], names: Tuple[str, ...]) -> Optional[Sequence[float]]:
+    """None unless the keys are `names` and the values are plain numbers."""
+    if writer is not None:
+        packed = writer.pack(values, names)
+        return None if packed is None else memoryview(packed).cast("d")
+    numbers = list(values.values())
+    if tuple(values) != names:
+        return None
+    others = [number for number in numbers if type(number) is not float]
+    return numbers if all(type(each) in (int, bool) and abs(each) <= STEP_MAX for each in others) else None

@@ -49,7 +49,7 @@ from .ended_runs import wait_until_readable
 from .lifecycle import Lifecycle, RunFacts
 from .pending_values import Call, PendingValues
 from .recorder import Recorder, sets_busy
-from .shapes import Shapes
+from .shapes import WIDE_NAMES, Shape, Shapes
 from .steps import next_step, take
 from .summary import BESTS, Summary
 from .versions import Artifact
@@ -156,7 +156,7 @@ class WorkerRun(Run, RunState):
                     step, more = more[0], ()
                 # The fast path: a dict with known names and plain numbers, and a plain step or none.
                 if type(values) is dict and weight is None and not more and not odd:
-                    shape = self._known.get(tuple(values))
+                    shape = self._known.get(tuple(values)) if len(values) < WIDE_NAMES else None
                     if shape is not None and (step is None or (type(step) is int and 0 <= step <= STEP_MAX)):
                         numbers = values.values()
                         for number in numbers:
@@ -203,7 +203,7 @@ class WorkerRun(Run, RunState):
             values, step, weight = self._bind(values, more, step, weight, odd)
         if recorder.ended:
             return recorder.refuse_late(values)
-        known = self._shapes.known_floats(values)
+        known = self._shapes.find_wide(values)
         items = items_of(values) if known is None else values.items()
         if items is None:
             return recorder.refuse("values", "", values)
@@ -215,7 +215,7 @@ class WorkerRun(Run, RunState):
         if weight is not None:
             weight = self._weight_of(weight)
         if known is not None:
-            return self._put(known[0], known[1], step, weight, False)
+            return self._put(*known, step, weight, False)
         names: List[str] = []
         numbers: List[Any] = []
         waits = False
@@ -232,7 +232,7 @@ class WorkerRun(Run, RunState):
                 numbers.append(taken)
                 waits = waits or isinstance(taken, Arriving)
         if names:
-            self._put(names, numbers, step, weight, waits)
+            self._put(names, self._shapes.of(tuple(names)), numbers, step, weight, waits)
 
     def _bind(
         self, values: Any, more: Sequence[Any], step: Any, weight: Any, odd: Mapping[str, Any]
@@ -255,10 +255,9 @@ class WorkerRun(Run, RunState):
         return 1.0
 
     def _put(
-        self, names: Sequence[str], numbers: List[Any], step: Optional[int], weight: Optional[float],
-        waits: bool,
+        self, names: Sequence[str], shape: Shape, numbers: Sequence[Any], step: Optional[int],
+        weight: Optional[float], waits: bool,
     ) -> None:
-        shape = self._shapes.of(tuple(names))
         if step is None:
             fresh = [span for span in shape.spans if span.last < span.first] if self._is_continued else []
             self._step = step = next_step(shape.spans, self._step)
@@ -272,7 +271,7 @@ class WorkerRun(Run, RunState):
             elif not self._pending.may_overtake(names):
                 waits = True
         if waits:
-            self._pending.hold(Call(list(names), numbers, step, weight))
+            self._pending.hold(Call(list(names), list(numbers), step, weight))
         else:
             self._pending.write(shape, numbers, step, weight)
 
