@@ -26,28 +26,33 @@ const FILE_NAME = new RegExp(`^(${DERIVED_DIRECTORIES.join('|')})/\\w[\\w.-]*$`)
 /** A manifest may come from someone else's run, so its names must not lead out of the run directory. */
 export const isDerivedName = (name: string): boolean => FILE_NAME.test(name)
 
-/** The whole file, or null if it is missing or differs from the listed one. */
-export const readChecked = (path: string, { bytes, crc }: Omit<DerivedFile, 'file'>): Uint8Array | null =>
-  readCheckedRange(path, { offset: 0, bytes, crc })
-
-/** The result has its own ArrayBuffer, so typed arrays can view it without copying. */
-export function readCheckedRange(path: string, { offset, bytes, crc }: ByteRange): Uint8Array | null {
+/** Null: the file is missing, or a range differs from the listed one. Each result has its own ArrayBuffer. */
+export function readCheckedRanges(path: string, ranges: readonly ByteRange[]): Uint8Array[] | null {
   let fd = -1
   try {
     fd = openPlain(path)
-    const data = new Uint8Array(bytes)
-    for (let done = 0; done < bytes;) {
-      const count = readSync(fd, data, done, bytes - done, offset + done)
-      if (count === 0) return null
-      done += count
+    const parts: Uint8Array[] = []
+    for (const { offset, bytes, crc } of ranges) {
+      const data = new Uint8Array(bytes)
+      for (let done = 0; done < bytes;) {
+        const count = readSync(fd, data, done, bytes - done, offset + done)
+        if (count === 0) return null
+        done += count
+      }
+      if (crc32(data) !== crc) return null
+      parts.push(data)
     }
-    return crc32(data) === crc ? data : null
+    return parts
   } catch {
     return null
   } finally {
     if (fd >= 0) closeSync(fd)
   }
 }
+
+/** The whole file, or null if it is missing or differs from the listed one. */
+export const readChecked = (path: string, { bytes, crc }: Omit<DerivedFile, 'file'>): Uint8Array | null =>
+  readCheckedRanges(path, [{ offset: 0, bytes, crc }])?.[0] ?? null
 
 /** Every `DerivedFile` anywhere in a JSON value. */
 export function filesIn(value: unknown, found: DerivedFile[] = []): DerivedFile[] {

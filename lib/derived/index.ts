@@ -5,5 +5,5 @@
  * read, so every function here returns null instead of unverified bytes, and the caller replays the ledger.
  * Nothing in this folder writes; lib/indexer does.
  */
-export { readChecked, readCheckedRange, type ByteRange, type DerivedFile } from './files.ts'
+export { readChecked, type ByteRange, type DerivedFile } from './files.ts'
 export { openDerived, type Derived, type Section, type SectionKey } from './manifest.ts'

@@ -9,7 +9,7 @@ import { dirname, join } from 'node:path'
 import { crc32 } from '../base/crc32.ts'
 import { readPlain } from '../base/files.ts'
 import type { Entry, Ledger } from '../ledger/index.ts'
-import { isDerivedName, readChecked, readCheckedRange, type ByteRange, type DerivedFile } from './files.ts'
+import { isDerivedName, readChecked, readCheckedRanges, type ByteRange, type DerivedFile } from './files.ts'
 import { DERIVED_MANIFEST_BYTES_MAX } from './limits.ts'
 
 export const MANIFEST_FILE = 'derived/manifest.json'
@@ -38,6 +38,8 @@ export interface Manifest {
   pos: number
   /** `anchorOf` the entry at `pos`. */
   anchor: number
+  /** The factor by which the next pass is longer than that of a small run. By default 1. */
+  passScale?: number
   sections: Record<string, Section<unknown>>
 }
 
@@ -62,8 +64,13 @@ export class Derived {
   }
 
   /** Like `read`, for a part of the file. */
-  readRange({ file }: Pick<DerivedFile, 'file'>, range: ByteRange): Uint8Array | null {
-    return isDerivedName(file) ? readCheckedRange(this.#pathOf(file), range) : null
+  readRange(file: Pick<DerivedFile, 'file'>, range: ByteRange): Uint8Array | null {
+    return this.readRanges(file, [range])?.[0] ?? null
+  }
+
+  /** Like `readRange`, but opens the file once for all. */
+  readRanges({ file }: Pick<DerivedFile, 'file'>, ranges: readonly ByteRange[]): Uint8Array[] | null {
+    return isDerivedName(file) ? readCheckedRanges(this.#pathOf(file), ranges) : null
   }
 }
 

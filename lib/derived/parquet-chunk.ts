@@ -4,7 +4,7 @@ import { deltaBinaryUnpack } from 'hyparquet/src/delta.js'
 /** A number stands for delta-encoded integers, and is the first of them. */
 export type Coding = 'f32' | 'f64' | 'i64' | number
 
-/** Where the non-null values of a numeric column are. A tuple, as a file may list thousands in JSON. */
+/** Where the non-null values of a numeric column are. */
 export type Chunk = [offset: number, bytes: number, crc: number, count: number, coding: Coding]
 
 /** `data` must start at a multiple of 8 bytes in its buffer. Little-endian machines only, as for journals. */

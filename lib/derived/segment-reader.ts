@@ -2,6 +2,7 @@
 import type { Members } from '../state/membership/members.ts'
 import type { Member, Shape } from '../state/model.ts'
 import type { GroupOutline } from '../wire/index.ts'
+import { readColumnPlaces } from './column-table.ts'
 import type { Derived } from './manifest.ts'
 import { decodeChunk, type Chunk } from './parquet-chunk.ts'
 import type { SegmentFile, SegmentIndex, StepRange } from './segment-schema.ts'
@@ -48,30 +49,23 @@ export function readSegment(
   const spans = all.filter(({ shape, range }) => query.wanted.has(shape) && query.overlaps(range))
   if (spans.length === 0) return []
 
-  const read = (chunk: Chunk | undefined): Values | null => {
-    const data = chunk && derived.readRange(segment, { offset: chunk[0], bytes: chunk[1], crc: chunk[2] })
-    return data ? decodeChunk(data, chunk) : null
-  }
-  const fixed = [index.step, index.seq, index.time, index.weight].map(read)
-  const columns = new Map<string, Values>()
-  const places = new Map(index.names.map((name, place) => [name, place]))
-  for (const shape of new Set(spans.map((span) => span.shape))) {
-    const isWanted = query.wanted.get(shape)!
-    for (const { name } of shape.metrics.filter((_, column) => isWanted[column])) {
-      const values = columns.get(name) ?? read(index.metrics[places.get(name) ?? -1])
-      if (values === null) return null
-      columns.set(name, values)
-    }
-  }
-  if (fixed.includes(null)) return null
+  const firsts = firstsOf(all)
+  const entries = [...new Set(spans.map(({ shape }) => shape))].flatMap((shape) =>
+    wantedColumns(query.wanted.get(shape)!, firsts.get(shape)!.entry),
+  )
+  const places = readColumnPlaces(index.columns, entries, (ranges) => derived.readRanges(segment, ranges))
+  if (places === null) return null
+  const fixed = [index.step, index.seq, index.time, index.weight]
+  const chunks = readChunks(derived, segment, fixed.concat(places.map(({ chunk }) => chunk)))
+  if (chunks === null) return null
 
-  const [steps, seqs, times, someWeights] = fixed as Float64Array[]
+  const [steps, seqs, times, someWeights] = chunks as Float64Array[]
   const weights = spread(someWeights!, index.weighted, steps!.length)
-  const starts = startsOf(all, columns)
+  const wanted = new Map(entries.map((entry, i) => [entry, i]))
   return spans.map(({ row, ...span }): SpanRecords => {
     const { shape, count } = span
     const part = (column: Float64Array): Float64Array => column.subarray(row, row + count)
-    const { firstRow, values } = starts.get(shape)!
+    const first = firsts.get(shape)!
     return {
       ...span,
       steps: part(steps!),
@@ -79,12 +73,32 @@ export function readSegment(
       times: part(times!),
       weights: weights !== null && !part(weights).every(Number.isNaN) ? part(weights) : null,
       read(column, out, to) {
-        const { name } = shape.metrics[column]!
-        const from = values.get(name)! + row - firstRow
-        out.set(columns.get(name)!.subarray(from, from + count), to)
+        const i = wanted.get(first.entry + column)!
+        const from = places[i]!.start + row - first.row
+        out.set(chunks[fixed.length + i]!.subarray(from, from + count), to)
       },
     }
   })
+}
+
+/** Reads each chunk once, although shapes that share a metric list it again. */
+function readChunks(derived: Derived, segment: SegmentFile, chunks: readonly Chunk[]): Values[] | null {
+  const distinct = [...new Map(chunks.map((chunk) => [chunk[0], chunk])).values()]
+  const data = derived.readRanges(
+    segment,
+    distinct.map(([offset, bytes, crc]) => ({ offset, bytes, crc })),
+  )
+  if (data === null) return null
+  const values = new Map(distinct.map((chunk, i) => [chunk[0], decodeChunk(data[i]!, chunk)]))
+  return chunks.map(([offset]) => values.get(offset)!)
+}
+
+function wantedColumns(isWanted: readonly boolean[], firstEntry: number): number[] {
+  const entries: number[] = []
+  for (let at = isWanted.indexOf(true); at >= 0; at = isWanted.indexOf(true, at + 1)) {
+    entries.push(firstEntry + at)
+  }
+  return entries
 }
 
 /** Null: the reader does not know a process or layout, because its ledger entry was damaged since. */
@@ -101,27 +115,16 @@ function locate({ spans }: SegmentIndex, members: Members): Located[] | null {
   return located
 }
 
-/** A column stores no nulls, so the values of a shape follow those of the earlier shapes with that name. */
-function startsOf(
-  spans: readonly Located[],
-  columns: ReadonlyMap<string, Values>,
-): Map<Shape, { firstRow: number; values: Map<string, number> }> {
-  const rows = new Map<Shape, number>()
-  for (const { shape, count } of spans) rows.set(shape, (rows.get(shape) ?? 0) + count)
-  const starts: ReturnType<typeof startsOf> = new Map()
-  const used = new Map<string, number>()
-  let firstRow = 0
-  for (const [shape, count] of rows) {
-    const values = new Map<string, number>()
-    for (const { name } of shape.column.keys()) {
-      if (!columns.has(name)) continue
-      values.set(name, used.get(name) ?? 0)
-      used.set(name, values.get(name)! + count)
-    }
-    starts.set(shape, { firstRow, values })
-    firstRow += count
+/** The first row of each shape, and its first entry in the column table. */
+function firstsOf(spans: readonly Located[]): Map<Shape, { row: number; entry: number }> {
+  const firsts: ReturnType<typeof firstsOf> = new Map()
+  let entry = 0
+  for (const { shape, row } of spans) {
+    if (firsts.has(shape)) continue
+    firsts.set(shape, { row, entry })
+    entry += shape.metrics.length
   }
-  return starts
+  return firsts
 }
 
 /** One weight per row, NaN for none. Null: no row has one. */

@@ -4,14 +4,14 @@
  *
  * Rows are sorted by shape, process and arrival, so the records of one process in one shape form a span of
  * rows. rankzero reads a segment through an index inside the file instead of the Parquet footer: it locates
- * the spans, has a checksum for each column, and stays cheap to parse with thousands of metrics.
+ * the spans and the pages of the column table (column-table.ts), so one metric costs the same among any number.
  */
 import type { Metrics } from '../state/metrics.ts'
 import type { ByteRange, DerivedFile } from './files.ts'
 import type { SectionKey } from './manifest.ts'
 import type { Chunk } from './parquet-chunk.ts'
 
-export const SEGMENTS: SectionKey<Segments> = { name: 'segments', version: 2 }
+export const SEGMENTS: SectionKey<Segments> = { name: 'segments', version: 3 }
 
 export interface Segments {
   /** Without gaps, from position 1 to the position of the section. */
@@ -44,9 +44,8 @@ export interface SegmentIndex {
   weight: Chunk
   /** The lengths of alternating runs of rows without and with a weight. */
   weighted: number[]
-  /** Metric names, and the column of each. */
-  names: string[]
-  metrics: Chunk[]
+  /** The pages of the column table. */
+  columns: ByteRange[]
 }
 
 export const FIXED_COLUMNS = ['step', 'rank', 'role', 'time', 'instance', 'seq', 'weight'] as const

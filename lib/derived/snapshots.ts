@@ -12,7 +12,7 @@ import { readPlain } from '../base/files.ts'
 import type { Ledger } from '../ledger/index.ts'
 import { STATE_FORMAT } from '../state/snapshot/format.ts'
 import { State } from '../state/index.ts'
-import { SNAPSHOT_FILE_BYTES_MAX } from '../state/limits.ts'
+import { SNAPSHOT_FILE_BYTES_MAX, SNAPSHOT_METRICS_MAX } from '../state/limits.ts'
 import type { TakeRows } from '../state/rows/row-stream.ts'
 import { decodeState, encodeState, type Snapshot } from '../state/snapshot/snapshot.ts'
 import type { StateOptions } from '../state/types.ts'
@@ -93,10 +93,11 @@ export function restoreSnapshot<Extra = unknown>(
   restore: RestoreOptions = {},
 ): Snapshot<Extra | undefined> {
   const { rows, shownMax = null, accept } = restore
+  const newestMax = shownMax === 'stored' ? Infinity : (shownMax ?? SNAPSHOT_METRICS_MAX)
   for (const pos of snapshotPositions(ledger)) {
     const file = readValid(ledger, pos)
     if (file === null || accept?.(file.header) === false) continue
-    const snapshot = decoded<Extra>(file.body, options, rows)
+    const snapshot = decoded<Extra>(file.body, options, rows, newestMax)
     if (snapshot === null) continue
     if (shownMax === 'stored' || snapshot.state.inside().metrics.showOnly(shownMax)) return snapshot
   }
@@ -124,9 +125,9 @@ function readValid(ledger: Ledger, pos: number): { header: SnapshotHeader; body:
   }
 }
 
-function decoded<Extra>(body: Uint8Array, options: StateOptions, rows?: TakeRows): Snapshot<Extra> | null {
+function decoded<Extra>(...args: Parameters<typeof decodeState>): Snapshot<Extra> | null {
   try {
-    return decodeState(body, options, rows)
+    return decodeState(...args)
   } catch {
     return null
   }

@@ -24,6 +24,7 @@ import type { TakeRows } from '../state/rows/row-stream.ts'
 import { INDEX_PROGRESS_ENTRIES, PASS_BYTES, PASS_ENTRIES } from './limits.ts'
 import { DamagedDerivedFile, type Part, type PartWriter, type Pass, type PassSize } from './part.ts'
 import { PARTS, restoreAt, type Restored } from './parts.ts'
+import { passScaleOf, reaches, scaled } from './pass-size.ts'
 import { recoverStaged, Staging } from './staging.ts'
 
 export interface IndexOptions {
@@ -159,6 +160,7 @@ class Indexer {
       ledger: ledger.id,
       pos: last.pos,
       anchor: anchorOf(last),
+      passScale: passScaleOf(pass.state),
       sections: previous?.sections ?? {},
     }
     for (const [
@@ -176,7 +178,7 @@ class Indexer {
 
   /** Returns the last entry of the pass. */
   #replay({ ledger, state, from, size }: Pass): Entry {
-    let [entries, bytes] = [0, 0]
+    const used: PassSize = { entries: 0, bytes: 0 }
     let last: Entry | undefined
     for (const entry of ledger.entries(from)) {
       if (entry.pos > this.#upTo || isDamaged(entry)) break
@@ -186,8 +188,9 @@ class Indexer {
       for (const writer of this.#writers) writer.after?.(entry, batch)
       last = entry
       if (entry.pos % INDEX_PROGRESS_ENTRIES === 0) this.#options.onProgress?.(entry.pos)
-      if (entry.type === 'batch') bytes += entry.data.length
-      if (++entries >= size.entries || bytes >= size.bytes) break
+      used.entries++
+      if (entry.type === 'batch') used.bytes += entry.data.length
+      if (reaches(used, size) && reaches(used, scaled(size, passScaleOf(state)))) break
     }
     return last!
   }

@@ -2,8 +2,12 @@
 
 /** A pass covers at most this many ledger entries, which bounds what a recovery or a read must replay. */
 export const PASS_ENTRIES = 16_384
-/** A pass also ends after this many bytes of batches, which bounds its memory. */
+/** A pass also ends after this many bytes of batches. */
 export const PASS_BYTES = 8 * 1024 * 1024
+/** Both grow by as much again for each so many processes or metrics, since a pass does work for each. */
+export const [PASS_PROCESSES, PASS_METRICS] = [512, 8192]
+/** They grow at most by this factor, which is reached at 16,384 ranks. */
+export const PASS_SCALE_MAX = 32
 /** A pass rewrites the last file of the position index until it has this many bytes, then starts another. */
 export const POSITIONS_FILE_BYTES = 64 * 1024
 /** No worker starts in an aggregator's first seconds (ms): a short run is replayed quickly anyway. */
@@ -27,6 +31,8 @@ export const INDEX_PROGRESS_ENTRIES = 256
  * stores a constant column as one value.
  */
 export const SEGMENT_CELLS_MAX = 3 * 2 ** 20
+/** With many metrics it may have this many for each, since a column has a fixed cost, up to a total. */
+export const [SEGMENT_METRIC_CELLS, WIDE_SEGMENT_CELLS_MAX] = [384, 16 * 2 ** 20]
 /** The next pass rewrites the last segment if it is smaller than this share of a full pass. */
 export const SEGMENT_RECUT_SHARE = 1 / 8
 /** A file in superseded/ lists about this many points, which bounds the cost of rewriting it. */
@@ -38,6 +44,11 @@ export const SUPERSEDED_RANGES_MAX = 4
 /** A run gets a pyramid once it has this many records or points. Below both, reading records is as quick. */
 export const PYRAMID_RECORDS_MIN = 65_536
 export const PYRAMID_POINTS_MIN = 4_194_304
+/**
+ * Metrics that the pyramid covers. With more, a pass would add less than a bucket to each and pay for all of
+ * them. The charts of the others are computed from segments.
+ */
+export const PYRAMID_METRICS_MAX = 8192
 /** Points of a metric per bucket of the finest level. A bucket takes about 60 bytes. */
 export const PYRAMID_BUCKET_POINTS = 256
 /** Rarely logged metrics share this part of the pyramid's size, to get finer buckets than that. */

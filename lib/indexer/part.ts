@@ -16,7 +16,7 @@ export interface Pass {
   readonly state: State
   /** The position of the first entry. */
   readonly from: number
-  /** The size of a full pass. Tests use small ones. */
+  /** The size of a full pass of a small run (see pass-size.ts). Tests use small ones. */
   readonly size: PassSize
   /** Stored with the snapshot. In `begin` it holds what the previous pass left, or nothing. */
   readonly extra: Record<string, unknown>

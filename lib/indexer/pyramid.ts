@@ -36,6 +36,7 @@ import {
   PYRAMID_BUCKET_POINTS,
   PYRAMID_FAN_OUT,
   PYRAMID_LAYER_BYTES_MAX,
+  PYRAMID_METRICS_MAX,
   PYRAMID_POINTS_MIN,
   PYRAMID_RECORD_BYTES_MAX,
   PYRAMID_RECORDS_MIN,
@@ -125,7 +126,7 @@ class PyramidWriter {
     const history = this.#history
     const changes = changesSince(this.#pass.ledger, this.#old?.index.marks ?? null, history)
     return new Map(
-      [...history.metrics.families].map((family): [Family, Update] => {
+      coveredOf(history.metrics.families).map((family): [Family, Update] => {
         const kept = this.#kept(family)
         if (kept === null) {
           const most = this.#bucketsFor(this.#recordsOf(family))
@@ -218,6 +219,14 @@ class PyramidWriter {
   #recordsOf({ shapes }: Family): number {
     return sumOf(shapes, (shape) => this.#history.totals.get(shape) ?? 0)
   }
+}
+
+/** The smallest families that fit, so that a loss keeps its pyramid beside per-layer statistics. */
+function coveredOf(families: ReadonlySet<Family>): Family[] {
+  let room = PYRAMID_METRICS_MAX
+  const bySize = [...families].sort((a, b) => a.metrics.length - b.metrics.length)
+  const covered = new Set(bySize.filter(({ metrics }) => (room -= metrics.length) >= 0))
+  return [...families].filter((family) => covered.has(family))
 }
 
 /** The new buckets of a metric, all of `width` steps. */

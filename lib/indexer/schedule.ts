@@ -19,6 +19,7 @@ import {
   SHORT_RUN_FINAL_BYTES,
 } from './limits.ts'
 import type { PassSize } from './part.ts'
+import { reaches, scaled } from './pass-size.ts'
 import { removeDerived } from './staging.ts'
 
 export interface ScheduleOptions {
@@ -38,6 +39,8 @@ export class IndexSchedule {
   readonly #workerAt: number
   readonly #stopping = new AbortController()
   #pos: number
+  /** Of the state at the end of the last pass. */
+  #scale: number
   /** What has been appended since the last pass became due. */
   #tail: PassSize = { entries: 0, bytes: 0 }
   /** The position that the next worker indexes up to; null if none is due. */
@@ -52,6 +55,7 @@ export class IndexSchedule {
     this.#options = options
     this.#size = options.size ?? { entries: PASS_ENTRIES, bytes: PASS_BYTES }
     this.#pos = options.pos
+    this.#scale = storedScale(options.ledger)
     if (options.pos > 0) this.#grow(backlogOf(options.ledger, options.pos))
     const afterMs = this.#due === null ? INDEX_WORKER_AFTER_MS : INDEX_CATCH_UP_AFTER_MS
     this.#workerAt = monotonicMs() + (options.workerAfterMs ?? afterMs)
@@ -79,6 +83,7 @@ export class IndexSchedule {
       })
       .finally(() => {
         this.#worker = null
+        this.#scale = storedScale(ledger)
       })
     return this.#worker
   }
@@ -95,10 +100,8 @@ export class IndexSchedule {
     if (this.#isDiskFull || ms < FINAL_PASS_MS) return
     const { ledger, term, report } = this.#options
     const [upTo, size] = [this.#pos, this.#size]
-    const backlogMax = {
-      entries: FINAL_PASSES_MAX * size.entries,
-      bytes: monotonicMs() < this.#workerAt ? SHORT_RUN_FINAL_BYTES : FINAL_PASSES_MAX * size.bytes,
-    }
+    const backlogMax = scaled(size, FINAL_PASSES_MAX * Math.min(this.#scale, ms / FINAL_PASS_MS))
+    if (monotonicMs() < this.#workerAt) backlogMax.bytes = SHORT_RUN_FINAL_BYTES
     try {
       // The first check spares loading the indexer and reading the backlog.
       const covered =
@@ -128,7 +131,7 @@ export class IndexSchedule {
   #grow({ entries, bytes }: PassSize): void {
     this.#tail.entries += entries
     this.#tail.bytes += bytes
-    if (this.#tail.entries < this.#size.entries && this.#tail.bytes < this.#size.bytes) return
+    if (!reaches(this.#tail, this.#size) || !reaches(this.#tail, scaled(this.#size, this.#scale))) return
     this.#tail = { entries: 0, bytes: 0 }
     this.#due = this.#pos
   }
@@ -146,6 +149,8 @@ export class IndexSchedule {
     return `run rankzero sync ${dirname(this.#options.ledger.path)}`
   }
 }
+
+const storedScale = (ledger: Ledger): number => openDerived(ledger)?.manifest.passScale ?? 1
 
 /** What earlier aggregators left unindexed. Its bytes are known only if that is the whole ledger. */
 function backlogOf(ledger: Ledger, pos: number): PassSize {

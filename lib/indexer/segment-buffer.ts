@@ -1,5 +1,6 @@
 /** Collects the records of one segment and encodes them as a Parquet file (see derived/segment-schema.ts). */
-import type { Chunk } from '../derived/parquet-chunk.ts'
+import { ColumnTableBuilder } from '../derived/column-table.ts'
+import type { ByteRange } from '../derived/files.ts'
 import { boundsOf, ParquetBuilder, type Repeat } from '../derived/parquet.ts'
 import type { SegmentFile, SegmentIndex, Span, StepRange } from '../derived/segment-schema.ts'
 import { concat } from '../query/charts/core-buckets.ts'
@@ -10,6 +11,9 @@ import type { Group } from '../wire/index.ts'
 
 /** The columns of a span before its metrics. */
 const [STEP, SEQ, TIME, WEIGHT, FIXED] = [0, 1, 2, 3, 4]
+/** About what a column takes besides its values: its page header, and its entries in table and footer. */
+const COLUMN_BYTES = 256
+const SHORT_COLUMN = 64
 
 /** The records of one process in one shape, column by column in one array. */
 class SpanBuffer {
@@ -37,10 +41,8 @@ class SpanBuffer {
       cells[TIME * room + to] = times[i]!
       cells[WEIGHT * room + to] = weights === null ? NaN : weights[i]!
     }
-    // Slow training has one record per batch, where a view per column would cost more than the copy.
-    for (let column = 0, to = FIXED * room + row; column < width; column++, to += room) {
-      if (count === 1) cells[to] = values[column]!
-      else cells.set(values.subarray(column * count + from, (column + 1) * count), to)
+    for (let column = 0; column < width; column++) {
+      copy(values, column * count + from, count - from, cells, (FIXED + column) * room + row)
     }
     this.rows += count - from
   }
@@ -49,15 +51,25 @@ class SpanBuffer {
     return this.#cells.subarray(column * this.#room, column * this.#room + this.rows)
   }
 
+  copyColumn(column: number, out: Float64Array, to: number): void {
+    copy(this.#cells, column * this.#room, this.rows, out, to)
+  }
+
   #grow(room: number): void {
     const columns = FIXED + this.shape.metrics.length
     const cells = new Float64Array(columns * room)
     for (let column = 0; this.rows > 0 && column < columns; column++) {
-      cells.set(this.column(column), column * room)
+      this.copyColumn(column, cells, column * room)
     }
     this.#cells = cells
     this.#room = room
   }
+}
+
+/** Slow training and wide calls have few records at a time, where a view would cost more than the copy. */
+function copy(source: Float64Array, from: number, count: number, out: Float64Array, to: number): void {
+  if (count > SHORT_COLUMN) out.set(source.subarray(from, from + count), to)
+  else for (let i = 0; i < count; i++) out[to + i] = source[from + i]!
 }
 
 export type EncodedSegment = { data: Uint8Array } & Pick<
@@ -88,45 +100,32 @@ export class SegmentBuffer {
 
   /** `columnNames` maps metric names to column names. */
   encode(columnNames: ReadonlyMap<string, string>): EncodedSegment {
-    const spans = [...this.#shapes.values()].flatMap((ofShape) =>
+    const byShape = [...this.#shapes.values()].map((ofShape) =>
       [...ofShape.values()].sort((a, b) => a.member.index - b.member.index),
     )
+    const spans = byShape.flat()
     const records = spans.reduce((sum, { rows }) => sum + rows, 0)
-    const file = new ParquetBuilder(records, Float32Array.BYTES_PER_ELEMENT * (this.cells + 1024))
+    const parts = partsByName(byShape)
+    const bytesHint = Float32Array.BYTES_PER_ELEMENT * this.cells + COLUMN_BYTES * (parts.size + 16)
+    const file = new ParquetBuilder(records, bytesHint)
     const fixed = addFixedColumns(file, spans)
-    const [names, metrics]: [string[], Chunk[]] = [[], []]
-    for (const [name, parts] of partsByName(spans)) {
-      const present: Repeat<boolean>[] = []
-      let end = 0
-      for (const { span, row } of parts) {
-        present.push([false, row - end], [true, span.rows])
-        end = row + span.rows
-      }
-      present.push([false, records - end])
-      const values = concat(parts.map(({ span, column }) => span.column(FIXED + column)))
-      names.push(name)
-      metrics.push(
-        file.add({
-          name: columnNames.get(name)!,
-          type: 'float',
-          values,
-          present: present.filter(([, rows]) => rows > 0),
-        })!,
-      )
-    }
+    const entries = [...this.#shapes.keys()].reduce((sum, { metrics }) => sum + metrics.length, 0)
+    const columns = addMetricColumns(file, records, parts, columnNames, entries)
     const listed = spans.map((span): Span => [
       span.member.instance,
       span.layout,
       span.rows,
       ...boundsOf(span.column(STEP)),
     ])
-    const contents: SegmentIndex = { spans: listed, ...fixed, names, metrics }
+    const contents: SegmentIndex = { spans: listed, ...fixed, columns }
     const index = file.addPrivate(Buffer.from(JSON.stringify(contents)))
     const rangeOf = (isSystem: boolean): StepRange | null => {
       const some = listed.filter((_, i) => (spans[i]!.member.origin.role === 'agent') === isSystem)
       return some.length === 0 ? null : boundsOf(Float64Array.from(some.flatMap(([, , , ...range]) => range)))
     }
-    const renamed = names.map((name) => [columnNames.get(name), name]).filter(([to, from]) => to !== from)
+    const renamed = [...parts.keys()]
+      .filter((name) => columnNames.get(name) !== name)
+      .map((name) => [columnNames.get(name), name])
     const data = file.finish({ 'rankzero.renamed': JSON.stringify(Object.fromEntries(renamed)) })
     return { data, records, index, steps: rangeOf(false), systemSteps: rangeOf(true) }
   }
@@ -135,7 +134,7 @@ export class SegmentBuffer {
 function addFixedColumns(
   file: ParquetBuilder,
   spans: readonly SpanBuffer[],
-): Omit<SegmentIndex, 'spans' | 'names' | 'metrics'> {
+): Omit<SegmentIndex, 'spans' | 'columns'> {
   const whole = (column: number): Float64Array => concat(spans.map((span) => span.column(column)))
   const each = <T>(valueOf: (span: SpanBuffer) => T): Repeat<T>[] =>
     spans.map((span) => [valueOf(span), span.rows])
@@ -160,18 +159,65 @@ function addFixedColumns(
   return { step, time, seq, weight, weighted }
 }
 
-/** For each metric name, the spans that have it, with their first row and its column in their shape. */
-function partsByName(
-  spans: readonly SpanBuffer[],
-): Map<string, { span: SpanBuffer; row: number; column: number }[]> {
-  const parts: ReturnType<typeof partsByName> = new Map()
-  let row = 0
-  for (const span of spans) {
-    for (const [{ name }, column] of span.shape.column) {
-      if (!parts.has(name)) parts.set(name, [])
-      parts.get(name)!.push({ span, row, column })
+/** The values of one metric in one shape. */
+interface Part {
+  spans: readonly SpanBuffer[]
+  firstRow: number
+  rows: number
+  /** In the shape, and in the column table. */
+  column: number
+  entry: number
+}
+
+function partsByName(byShape: readonly (readonly SpanBuffer[])[]): Map<string, Part[]> {
+  const parts = new Map<string, Part[]>()
+  let [firstRow, firstEntry] = [0, 0]
+  for (const spans of byShape) {
+    const { shape } = spans[0]!
+    const rows = spans.reduce((sum, span) => sum + span.rows, 0)
+    for (const [{ name }, column] of shape.column) {
+      const part = { spans, firstRow, rows, column, entry: firstEntry + column }
+      if (parts.get(name)?.push(part) === undefined) parts.set(name, [part])
     }
-    row += span.rows
+    firstRow += rows
+    firstEntry += shape.metrics.length
   }
   return parts
+}
+
+/** Returns the pages of the column table, which has `entries` entries. */
+function addMetricColumns(
+  file: ParquetBuilder,
+  records: number,
+  partsOf: ReadonlyMap<string, Part[]>,
+  columnNames: ReadonlyMap<string, string>,
+  entries: number,
+): ByteRange[] {
+  const table = new ColumnTableBuilder(entries)
+  const scratch = new Float64Array(records)
+  for (const [name, parts] of partsOf) {
+    const present: Repeat<boolean>[] = []
+    let [end, count] = [0, 0]
+    for (const { spans, firstRow, rows, column } of parts) {
+      present.push([false, firstRow - end], [true, rows])
+      end = firstRow + rows
+      for (const span of spans) {
+        span.copyColumn(FIXED + column, scratch, count)
+        count += span.rows
+      }
+    }
+    present.push([false, records - end])
+    const chunk = file.add({
+      name: columnNames.get(name)!,
+      type: 'float',
+      values: scratch.subarray(0, count),
+      present: present.filter(([, rows]) => rows > 0),
+    })!
+    let start = 0
+    for (const { entry, rows } of parts) {
+      table.set(entry, { chunk, start })
+      start += rows
+    }
+  }
+  return table.pages().map((page) => file.addPrivate(page))
 }

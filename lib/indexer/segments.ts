@@ -12,7 +12,7 @@ import type { Entry } from '../ledger/index.ts'
 import { decoded } from '../query/reading.ts'
 import type { Member } from '../state/model.ts'
 import type { Batch } from '../state/types.ts'
-import { SEGMENT_CELLS_MAX, SEGMENT_RECUT_SHARE } from './limits.ts'
+import { SEGMENT_CELLS_MAX, SEGMENT_METRIC_CELLS, SEGMENT_RECUT_SHARE, WIDE_SEGMENT_CELLS_MAX } from './limits.ts'
 import type { Part, PartWriter, Pass } from './part.ts'
 import { SegmentBuffer } from './segment-buffer.ts'
 
@@ -50,7 +50,10 @@ class SegmentWriter implements PartWriter<Segments> {
     const member = roster.get(instance)
     if (member === undefined || member.seat === null) return
     this.#buffer.add(member, batch, roster.resent.get(pos) ?? 0)
-    if (this.#buffer.cells >= SEGMENT_CELLS_MAX) this.#write(pos)
+    const { cells } = this.#buffer
+    if (cells < SEGMENT_CELLS_MAX) return
+    const metrics = this.#pass.state.inside().metrics.list.length
+    if (cells >= Math.min(SEGMENT_METRIC_CELLS * metrics, WIDE_SEGMENT_CELLS_MAX)) this.#write(pos)
   }
 
   finish(): Segments {

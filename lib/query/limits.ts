@@ -12,6 +12,8 @@ export const WINDOW_TAIL_SHARE_MAX = 1 / 16
 export const ARTIFACT_METRICS_MAX = 1000
 /** Each message says what its records are of, up to so many names. */
 export const KAFKA_NAMES_MAX = 1000
+/** A layout is compared with those of this many processes, the first of the run, to share their names. */
+export const SHARED_LAYOUT_PROBES = 16
 /**
  * Rows of a metric that closed together get times of their own, a ms apart: ahead of the clock by so much
  * (ms) at most, which only a run with more than a thousand steps each second comes to.

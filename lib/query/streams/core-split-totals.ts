@@ -7,6 +7,7 @@ import type { EntryBody } from '../../backend/port.ts'
 import { Kind } from '../../record/index.ts'
 import { jsonOf } from '../../state/payload.ts'
 import type { Batch } from '../../state/types.ts'
+import { SHARED_LAYOUT_PROBES } from '../limits.ts'
 
 /** Points by metric; '' stands for points of no known metric. */
 type Points = Map<string, number>
@@ -31,18 +32,18 @@ export function addToTotals(all: SplitTotals, instance: string, body: EntryBody,
       (totals = { layouts: new Map(), others: new Map(), lost: new Map(), refused: new Map() }),
     )
   }
-  if (body.is === 'joined') for (const { id, names } of body.body.layouts) define(totals, id, names)
+  if (body.is === 'joined') for (const { id, names } of body.body.layouts) define(all, totals, id, names)
   else if (body.is === 'skip') add(totals.others, body.body.points)
-  else if (batch !== null) addBatch(totals, batch)
+  else if (batch !== null) addBatch(all, totals, batch)
 }
 
-function addBatch(totals: InstanceTotals, { payloads, groups }: Batch): void {
+function addBatch(all: SplitTotals, totals: InstanceTotals, { payloads, groups }: Batch): void {
   for (const { kind, body } of payloads) {
     if (kind === Kind.lost) add(totals.lost, jsonOf(body)['points'])
     else if (kind === Kind.refused) add(totals.refused, jsonOf(body)['values'])
     else if (kind === Kind.layout) {
       const { id, names } = jsonOf(body)
-      if (typeof id === 'number' && Array.isArray(names)) define(totals, id, names.map(String))
+      if (typeof id === 'number' && Array.isArray(names)) define(all, totals, id, names.map(String))
     }
   }
   for (const { layout, count, width } of groups) {
@@ -52,8 +53,19 @@ function addBatch(totals: InstanceTotals, { payloads, groups }: Batch): void {
   }
 }
 
-function define({ layouts }: InstanceTotals, id: number, names: readonly string[]): void {
-  if (!layouts.has(id)) layouts.set(id, { names, records: 0 })
+function define(all: SplitTotals, { layouts }: InstanceTotals, id: number, names: readonly string[]): void {
+  if (!layouts.has(id)) layouts.set(id, { names: shared(all, id, names), records: 0 })
+}
+
+/** Ranks usually log the same names. One array for all of them is held and serialized once. */
+function shared(all: SplitTotals, id: number, names: readonly string[]): readonly string[] {
+  let probes = SHARED_LAYOUT_PROBES
+  for (const { layouts } of all.values()) {
+    const known = layouts.get(id)?.names
+    if (known?.length === names.length && known.every((name, i) => name === names[i])) return known
+    if (--probes === 0) break
+  }
+  return names
 }
 
 function add(points: Points, counts: unknown): void {

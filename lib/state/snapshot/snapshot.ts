@@ -24,6 +24,7 @@ import { Merge } from '../rows/merge.ts'
 import { OverDimensions } from '../rows/mesh.ts'
 import { Metrics } from '../metrics.ts'
 import { Member, Presence } from '../model.ts'
+import { packNewest, unpackNewest, type NewestTable } from './newest-table.ts'
 import { Pace } from '../membership/pace.ts'
 import { Params } from '../metadata/params.ts'
 import { Present } from '../membership/present.ts'
@@ -105,22 +106,28 @@ export function encodeState(state: State, extra?: unknown): Uint8Array {
       substitutes.set(block, { ...block, at: 0, data: block.data.subarray(block.at, block.at + block.size) })
     }
   }
-  return encodeGraph(extra, schemaOf(state), substitutes)
+  const { list } = state.inside().metrics
+  for (const metric of list) if (metric.newest !== null) substitutes.set(metric, { ...metric, newest: null })
+  return encodeGraph([extra, packNewest(list)], schemaOf(state), substitutes)
 }
 
 /**
  * @param bytes The output of `encodeState` in a build with the same STATE_FORMAT.
  * @param options As for `new State()`.
  * @param rows Receives the rows that close from here on.
+ * @param newestMax Only this many metrics get their newest rows. Call `Metrics.showOnly` with it next.
  * @throws Error if the bytes are malformed.
  */
 export function decodeState<Extra = unknown>(
   bytes: Uint8Array,
   options: StateOptions,
   rows?: TakeRows,
+  newestMax = Infinity,
 ): Snapshot<Extra> {
   const state = new State(options, rows)
-  return { state, extra: decodeGraph(bytes, schemaOf(state)) as Extra }
+  const [extra, newest] = decodeGraph(bytes, schemaOf(state)) as [Extra, NewestTable]
+  unpackNewest(newest, state.inside().metrics.list, newestMax)
+  return { state, extra }
 }
 
 const schemaOf = (state: State): Schema => ({
