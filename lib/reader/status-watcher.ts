@@ -19,7 +19,7 @@ import { unknown, type ShownStatus } from './live-status.ts'
 import type { FoundRun } from './find-run.ts'
 
 /** Whether status.json had no room for some metrics. In a small run, those it lacks have no value yet. */
-const isCut = ({ metricCount, metrics }: RunStatus): boolean =>
+export const isCut = ({ metricCount, metrics }: RunStatus): boolean =>
   metricCount > Math.max(metrics.length, SNAPSHOT_METRICS_MIN)
 
 export class Viewer {

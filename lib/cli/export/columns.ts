@@ -16,12 +16,13 @@ import { summaries } from '../../reader/run-list.ts'
 import { queryOf, withQueryOptions, type QueryFlags } from '../options/run-query.ts'
 import { findRun, noRuns, parentOf, type FoundRun } from '../../reader/find-run.ts'
 import { commandSources } from '../options/sources.ts'
-import { Viewer } from '../../reader/status-watcher.ts'
+import { isCut, Viewer } from '../../reader/status-watcher.ts'
 import { lookWithAssets } from '../../reader/missing-assets.ts'
 
 interface Flags extends Shared, QueryFlags {
   what?: string
   metric?: string[]
+  brief?: true
   rank?: string
   role?: string
   by?: string
@@ -41,6 +42,7 @@ export const columnsCommand = (): Command => withQueryOptions(command('columns')
   .argument('[RUN]', 'Run ID, key, name, directory, or latest', 'latest')
   .requiredOption('--what <W>', KINDS.join(', '))
   .option('--metric <GLOB>', 'Include only metrics that match GLOB; repeatable', more)
+  .option('--brief', 'With --what status, give metrics as null if the status file has no room for all')
   .option('--rank <N>', 'Include only points or texts from rank N')
   .option('--role <NAME>', 'Include only rows, points or texts of this role')
   .option('--by <DIM>', 'With --what rows, split them by this mesh dimension')
@@ -62,7 +64,7 @@ export const columnsCommand = (): Command => withQueryOptions(command('columns')
       return write(jsonFrame(answer(dirOf(flags), run, value ?? undefined)))
     }
     const found = findRun(dirOf(flags), run)
-    if (what === 'status') return write(await shown(found, metric))
+    if (what === 'status') return write(await (flags.brief ? brief(found) : shown(found, metric)))
     const { openToRead } = await import('../../query/index.ts')
     const ledger = openToRead(found.dir)
     try {
@@ -106,6 +108,13 @@ async function listed(flags: Flags): Promise<Uint8Array[]> {
   return jsonFrame(queryRuns(all, query).runs.map((one) => ({
     ...one, metrics: one.metrics.filter(({ metric }) => wanted?.some((each) => each.test(metric)) ?? true),
   })))
+}
+
+/** Opens no ledger for the metrics, which a reader of a few rows never asks for. */
+async function brief(found: FoundRun): Promise<Uint8Array[]> {
+  const status = lookWithAssets(found, await new Viewer(found).picture())
+  const { metrics } = status
+  return jsonFrame({ ...status, metrics: isCut(status) ? null : metrics, metricCount: metrics.length })
 }
 
 /** All metrics, also where its status file has no room for them. */

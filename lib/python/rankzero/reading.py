@@ -355,7 +355,8 @@ def _options(metric: Optional[Metrics]) -> List[str]:
 
 def read_run(run: Path, dir: Optional[Path]) -> RunReader:
     wait_until_readable()
-    return RunReader(ask_json(["--what", "status", *_below(dir), "--", os.fspath(run)]), monotonic())
+    status = ask_json(["--what", "status", "--brief", *_below(dir), "--", os.fspath(run)])
+    return RunReader(status, -inf if status["metrics"] is None else monotonic())
 
 
 def list_runs(
