@@ -10,10 +10,10 @@ import { callerProject } from './reader/artifacts/open.ts'
 import { Artifacts } from './reader/artifacts/reader.ts'
 import { lookAt, type ShownStatus } from './reader/live-status.ts'
 import { findRun, listRuns, noRuns, type FoundRun } from './reader/find-run.ts'
-import { limitOf, queryRuns, type RunQuery } from './reader/core-run-query.ts'
+import { limitOf, queryEntries, type RunQuery } from './reader/core-run-query.ts'
 import { readEdits } from './reader/edits.ts'
 import { missingAssets } from './reader/missing-assets.ts'
-import { summaryFrom } from './reader/run-list.ts'
+import { listEntriesSync } from './reader/run-list.ts'
 import { findSetting } from './config/find.ts'
 import { readConfig } from './config/layers.ts'
 import type { Ledger } from './ledger/index.ts'
@@ -25,7 +25,9 @@ import { confusionsOf, histogramsOf, type MergedConfusion, type MergedHistogram 
 import { openToRead } from './query/index.ts'
 import { Selection, type InNumbers } from './query/tables/selection.ts'
 import { LedgerStatus } from './query/status/status-of-ledger.ts'
+import type { TableOptions } from './query/tables/plans.ts'
 import { stepsOfOptions } from './query/tables/step-options.ts'
+import { withRunColumn } from './reader/core-run-column.ts'
 import { pointTables, rowTables, textTables } from './query/tables/tables.ts'
 import type { TextRecord } from './query/streams/texts.ts'
 import { matrixOf } from './record/confusion.ts'
@@ -111,22 +113,62 @@ export function read(run = 'latest', options: ReadOptions = {}): RunReader {
 /** Options of `runs()`: `dir`, `filter`, `sort`, `limit` and `archived`. */
 export interface RunsOptions extends ReadOptions, RunQuery {}
 
+/** Options of `rows()`. They are described at `RunReader.rows`. */
+export interface RowsOptions<By extends string, X extends boolean> {
+  role?: string
+  by?: By
+  steps?: Steps
+  samples?: number
+  x?: X
+}
+
+/** A row of `rows()`, with the columns that its options add. */
+export type RowWith<By extends string, X extends boolean> =
+  MergedRow & Record<By, number | null> & (X extends true ? XColumns : unknown)
+
+/** The array that `runs()` returns. */
+export interface Runs extends Array<RunReader> {
+  /**
+   * Selects the rows of all these runs, run by run. The first column, `run`, is the run ID.
+   * @param metric The metrics to include.
+   * @param options As in `RunReader.rows`. `samples` applies to each run.
+   */
+  rows<By extends string = never, X extends boolean = false>(
+    metric?: Metrics, options?: RowsOptions<By, X>,
+  ): Selection<{ run: string } & RowWith<By, X>>
+}
+
 /**
  * Lists runs, oldest first unless `sort` is given. If no run matches the filter, the list is empty.
  * @param options Where to look for runs, and which to list.
  * @throws RankzeroError `NO_SUCH_RUN` if the directory has none, `NOT_READABLE`, or `USAGE` if `filter`,
  * `sort` or `limit` is invalid.
  */
-export function runs(options: RunsOptions = {}): RunReader[] {
+export function runs(options: RunsOptions = {}): Runs {
   waitUntilReadable()
-  const dir = dirOf(options)
+  const readers = matching(dirOf(options), options).map((one) => new RunReader(one))
+  const rows: Runs['rows'] = (metric, rowsOptions) => {
+    const wanted = tableOptionsOf(metric, rowsOptions)
+    return new Selection(function* () {
+      for (const { id, dir } of readers) {
+        yield* withRunColumn(id, eachOf(dir, (ledger) => rowTables(ledger, wanted)), wanted.by)
+      }
+    })
+  }
+  // Not enumerable, so that the list still equals a plain array.
+  return Object.defineProperty(readers, 'rows', { value: rows }) as Runs
+}
+
+function matching(dir: string, query: RunQuery): FoundRun[] {
+  const { filter, sort, limit, archived } = query
+  if (filter || sort) {
+    const entries = listEntriesSync(dir, LedgerStatus)
+    if (entries.length === 0) throw noRuns(dir)
+    return queryEntries(entries, query).runs
+  }
   const found = listRuns(dir)
   if (found.length === 0) throw noRuns(dir)
-  const { filter, sort, limit, archived } = options
-  const listed = filter || sort
-    ? queryRuns(found.map((one) => summaryFrom(one, () => new RunReader(one).status)), options).runs
-    : found.filter((one) => archived || !readEdits(one.dir)?.archived).slice(0, limitOf(limit))
-  return listed.map((one) => new RunReader(one))
+  return found.filter((one) => archived || !readEdits(one.dir)?.archived).slice(0, limitOf(limit))
 }
 
 /** Options of `artifacts()`, in addition to `dir`. */
@@ -252,10 +294,9 @@ export class RunReader {
    * @throws RankzeroError `USAGE` if `steps` or `samples` is invalid.
    */
   rows<By extends string = never, X extends boolean = false>(
-    metric?: Metrics,
-    { role, by, steps, samples, x }: { role?: string; by?: By; steps?: Steps; samples?: number; x?: X } = {},
-  ): Selection<MergedRow & Record<By, number | null> & (X extends true ? XColumns : unknown)> {
-    const wanted = { ...optionsFor(metric), ...stepsOfOptions({ steps, samples }), role, by, x }
+    metric?: Metrics, options: RowsOptions<By, X> = {},
+  ): Selection<RowWith<By, X>> {
+    const wanted = tableOptionsOf(metric, options)
     return this.#select((ledger) => rowTables(ledger, wanted))
   }
 
@@ -295,7 +336,7 @@ export class RunReader {
    * @param name The histograms to include.
    */
   histograms(name?: Metrics): Iterable<MergedHistogram> {
-    return this.#each((ledger) => histogramsOf(ledger, { name }))
+    return eachOf(this.dir, (ledger) => histogramsOf(ledger, { name }))
   }
 
   /**
@@ -303,7 +344,7 @@ export class RunReader {
    * @param name The matrices to include.
    */
   confusions(name?: Metrics): Iterable<ConfusionMatrix> {
-    return this.#each(function* (ledger) {
+    return eachOf(this.dir, function* (ledger) {
       for (const { cells, labels, ...all } of confusionsOf(ledger, { name })) {
         yield { ...all, labels, matrix: matrixOf({ labels, cells }) }
       }
@@ -311,18 +352,22 @@ export class RunReader {
   }
 
   #select<One extends object>(tables: (ledger: Ledger) => Iterable<Table>): Selection<One> {
-    return new Selection(() => this.#each(tables))
-  }
-
-  * #each<One>(read: (ledger: Ledger) => Iterable<One>): Generator<One> {
-    const ledger = openToRead(this.dir)
-    try {
-      yield* read(ledger)
-    } finally {
-      ledger.close()
-    }
+    return new Selection(() => eachOf(this.dir, tables))
   }
 }
+
+function* eachOf<One>(dir: string, read: (ledger: Ledger) => Iterable<One>): Generator<One> {
+  const ledger = openToRead(dir)
+  try {
+    yield* read(ledger)
+  } finally {
+    ledger.close()
+  }
+}
+
+const tableOptionsOf = (
+  metric: Metrics | undefined, { role, by, steps, samples, x }: RowsOptions<string, boolean> = {},
+): TableOptions => ({ ...optionsFor(metric), ...stepsOfOptions({ steps, samples }), role, by, x })
 
 /** What is wrong with a ledger is told as Node tells warnings: the rest of it can be read. */
 const optionsFor = (metric: Metrics | undefined): Options => ({

@@ -9,7 +9,6 @@ import { findRun, listRuns, newestByKey, parentOf, type FoundRun } from '../read
 import { parseState, type RunState } from '../record/run-state.ts'
 import { command, dirOf, type Shared } from './define.ts'
 import { commandSources } from './options/sources.ts'
-import { Catalog } from '../reader/catalog.ts'
 
 /** The variables that tell COMMAND and the aggregator what to fork. @throws RankzeroError. */
 export function forkVariables(sources: Sources): NodeJS.ProcessEnv {
@@ -53,7 +52,7 @@ function isResumed(sources: Sources): boolean {
   const resume = findSetting('resume', sources).value
   if (resume !== 'allow') return resume !== null && resume !== 'never'
   const [dir, key] = [findSetting('dir', sources).value, findSetting('key', sources).value]
-  return key !== null && newestByKey(key, listRuns(dir), new Catalog(dir)).size > 0
+  return key !== null && newestByKey(key, listRuns(dir), dir).size > 0
 }
 
 /** Hidden: init() reads the one line of JSON that it prints. */

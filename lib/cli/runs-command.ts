@@ -1,11 +1,14 @@
 import type { Command } from 'commander'
 import { count, progress, say } from '../base/terminal.ts'
-import { printable, printableAll } from '../base/printable.ts'
+import { printable } from '../base/printable.ts'
 import { command, dirOf, type Shared } from './define.ts'
 import { brief, duration, table } from './io/output.ts'
-import { summaries, type RunSummary } from '../reader/run-list.ts'
+import {
+  ALL_METRICS, oncePerLayout, unpack, type PackedMetrics, type Selector,
+} from '../reader/catalog/core-packed.ts'
+import { listEntries, type ListEntry, type RunSummary } from '../reader/run-list.ts'
 import { assignedValue, fieldOf, partsOf } from '../reader/core-filter-fields.ts'
-import { queryRuns } from '../reader/core-run-query.ts'
+import { queryEntries } from '../reader/core-run-query.ts'
 import { globToRegExp } from '../record/index.ts'
 import { queryOf, withQueryOptions, type QueryFlags } from './options/run-query.ts'
 import { noRuns } from '../reader/find-run.ts'
@@ -61,27 +64,34 @@ async function listRuns(flags: Flags): Promise<void> {
   const [dir, query] = [dirOf(flags), queryOf(flags)]
   // A query can refer to any metric and needs all runs. Without one, each run is printed as it is read.
   const hasQuery = Boolean(query.filter || query.sort) || query.limit !== undefined
-  const glob = query.filter || query.sort ? '*' : flags.metric ?? (flags.json === true ? '*' : null)
+  const isJson = flags.json === true
+  const hasAllMetrics = Boolean(query.filter || query.sort) || flags.metric !== undefined || isJson
+  const matching = flags.metric === undefined ? null : metricsMatching(flags.metric)
+  const wanted = matching ?? ALL_METRICS
+  const shown = isJson ? wanted : oncePerLayout((layout) =>
+    matching?.(layout).slice(0, VALUES_SHOWN) ?? layout.first(VALUES_SHOWN))
   const line = progress()
   const sink = streamSink(process.stdout)
   const rows: (string | null)[][] = []
-  const print = async (one: RunSummary, columns: readonly string[]): Promise<void> => {
-    const shown = glob === '*' && flags.metric !== undefined ? withMetrics(one, flags.metric) : one
-    if (flags.json === true) await sink.write(`${JSON.stringify(shown)}\n`)
-    else rows.push(rowOf(printableAll(shown), columns.map((column) => cellOf(fieldOf(one, column)))))
+  const print = (one: RunSummary, packed: PackedMetrics, cells: (string | null)[]): Promise<unknown> | null => {
+    const metricCount = matching?.(packed.layout).length ?? one.metricCount
+    const whole = { ...one, packed: undefined, metrics: unpack(packed, shown), metricCount }
+    if (isJson) return sink.write(`${JSON.stringify(whole)}\n`)
+    rows.push(rowOf(whole, cells))
+    return null
   }
-  const held: RunSummary[] = []
+  const held: ListEntry[] = []
   let found = 0
-  for await (const one of summaries(dir, glob)) {
+  for await (const one of listEntries(dir, hasAllMetrics)) {
     if (hasQuery) held.push(one)
-    else if (query.archived || !one.archived) await print(one, [])
+    else if (query.archived || !one.facts.archived) await print(one.facts, one.metrics, [])
     line.show(`rankzero: ${count(++found)} runs read`)
   }
   line.clear()
   if (found === 0) throw noRuns(dir)
-  const { runs, columns } = queryRuns(held, query)
+  const { runs, columns } = queryEntries(held, query)
   const added = columns.filter((column) => partsOf(column).kind !== 'field')
-  for (const one of runs) await print(one, added)
+  for (const one of runs) await print(one, one.packed, added.map((column) => cellOf(fieldOf(one, column))))
   if (rows.length > 0) await sink.write(tableOf(rows, added.map((column) => headerOf(column, runs))))
   else if (flags.json !== true && query.limit !== 0) {
     say(query.filter ? 'no run matches the filter' : 'all runs are archived; --archived lists them')
@@ -89,11 +99,10 @@ async function listRuns(flags: Flags): Promise<void> {
   await sink.end()
 }
 
-function withMetrics(one: RunSummary, glob: string): RunSummary {
+function metricsMatching(glob: string): Selector {
   const wanted = globToRegExp(glob)
-  const metrics = one.metrics.filter(({ metric, role }) =>
-    wanted.test(metric) || metric.endsWith(`/role/${role}`) && wanted.test(metric.replace(/\/role\/.*/s, '')))
-  return { ...one, metrics, metricCount: metrics.length }
+  return oncePerLayout((layout) => layout.all().filter(([{ metric, role }]) =>
+    wanted.test(metric) || metric.endsWith(`/role/${role}`) && wanted.test(metric.replace(/\/role\/.*/s, ''))))
 }
 
 function headerOf(column: string, runs: readonly RunSummary[]): string {
@@ -140,5 +149,5 @@ function rowOf(one: RunSummary, added: readonly (string | null)[]): (string | nu
     count(books?.logged ?? 0),
     why ?? [...values, ...more].join(', '),
     summaryCell(one.summary),
-  ]
+  ].map((cell) => cell && printable(cell))
 }

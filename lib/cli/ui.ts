@@ -8,11 +8,10 @@ import { count, plural, say } from '../base/terminal.ts'
 import {
   ENDED_VIEWERS_MAX, SAVED_MEDIA_MB, SAVED_MEDIA_MB_MAX, SAVED_RUNS_MAX, UI_PORT,
 } from '../ui/limits.ts'
-import { linkTo, savedPage, serve, type RunLine, type RunSource, type Verdict } from '../ui/index.ts'
+import { linkTo, savedPage, serve, type RunSource, type Verdict } from '../ui/index.ts'
 import { command, dirOf, type Shared } from './define.ts'
-import { lookAt } from '../reader/live-status.ts'
-import { summaryOf } from '../reader/run-list.ts'
-import { findRun, listRuns, nameOf, noRuns, type FoundRun } from '../reader/find-run.ts'
+import { readRun } from '../reader/run-list.ts'
+import { findRun, listRuns, nameOf, noRuns, runsAmong, type FoundRun } from '../reader/find-run.ts'
 import { fileSink, streamSink } from './io/sink.ts'
 import { managerOf } from './manage/index.ts'
 import { verdictOf } from './status/verdict.ts'
@@ -28,6 +27,8 @@ interface Flags extends Shared {
   save?: string
   mediaLimit: string
 }
+
+type Hints = Parameters<RunSource['list']>[0]
 
 const more = (name: string, names: string[] = []): string[] => [...names, name]
 
@@ -61,7 +62,7 @@ Examples:
       if (flags.save !== undefined) return save(dir, opened, flags.save, mediaLimitOf(flags.mediaLimit))
       const { host, token, allowHost = [] } = flags
       const served = await serve({
-        source: sourceOf(dir, () => allOf(dir, opened)),
+        source: sourceOf(dir, (hints) => allOf(dir, opened, hints)),
         host,
         port: portOf(flags.port),
         hasToken: token,
@@ -125,19 +126,20 @@ async function save(dir: string, opened: readonly FoundRun[], path: string, medi
 }
 
 /** Those that were named may lie elsewhere than below `dir`. */
-function allOf(dir: string, opened: readonly FoundRun[]): FoundRun[] {
-  const found = listRuns(dir)
+function allOf(dir: string, opened: readonly FoundRun[], { only, isKnown }: Hints = {}): FoundRun[] {
+  const found = only === undefined ? listRuns(dir, isKnown) : runsAmong(resolve(dir), only)
+  if (opened.length === 0) return found
   const dirs = new Set(found.map((one) => one.dir))
   return [...found, ...opened.filter((one) => !dirs.has(one.dir))]
 }
 
 function listed(dir: string, opened: readonly FoundRun[], id: string): FoundRun {
-  const found = allOf(dir, opened).findLast((one) => nameOf(one) === id)
+  const found = allOf(dir, opened, { only: [id] }).findLast((one) => nameOf(one) === id)
   if (found !== undefined) return found
   throw new RankzeroError('NO_SUCH_RUN', `run ${id} no longer exists`, 'reload the dashboard')
 }
 
-function sourceOf(dir: string, all: () => readonly FoundRun[]): RunSource {
+function sourceOf(dir: string, all: (hints: Hints) => readonly FoundRun[]): RunSource {
   /** As they were listed last: to look for each of thousands among all of them would take a minute. */
   let known = new Map<string, FoundRun>()
   const find = (id: string): FoundRun => known.get(id) ?? findRun(dir, id)
@@ -160,15 +162,17 @@ function sourceOf(dir: string, all: () => readonly FoundRun[]): RunSource {
   }
   return {
     dir,
-    list() {
-      known = new Map(all().map((one) => [nameOf(one), one]))
-      return [...known].map(([id, one]) => ({ id, dir: one.dir }))
+    list(hints) {
+      const listed = new Map(all(hints).map((one) => [nameOf(one), one]))
+      if (hints?.only === undefined) known = listed
+      else for (const [id, one] of listed) known.set(id, one)
+      return [...listed].map(([id, one]) => ({ id, dir: one.dir }))
     },
     line: async (id) => {
       const found = find(id)
-      const line = await lineOf(found, viewerOf(found))
-      release(found, line.state)
-      return line
+      const read = await lineOf(found, viewerOf(found))
+      release(found, read.line.state)
+      return read
     },
     status: async (id) => {
       const found = find(id)
@@ -179,13 +183,12 @@ function sourceOf(dir: string, all: () => readonly FoundRun[]): RunSource {
   }
 }
 
-async function lineOf(found: FoundRun, viewer: Viewer): Promise<RunLine> {
-  const { run, state, status, project, name, group, tags, notes, startedAt, durationMs, ...rest } =
-    await summaryOf(found, viewer)
-  const stored = rest.why === undefined ? lookAt(found) : null
+async function lineOf(found: FoundRun, viewer: Viewer): ReturnType<RunSource['line']> {
+  const { summary, status: stored, fingerprint } = await readRun(found, viewer)
+  const { run, state, status, project, name, group, tags, notes, startedAt, durationMs, ...rest } = summary
   const verdict: Verdict = stored === null ? { is: 'bad', text: rest.why! } : verdictOf(stored, wallMs())
   const restarts = (stored?.launches ?? []).filter(({ launch }) => launch > 1)
-  return {
+  const line = {
     id: nameOf(found),
     run,
     state,
@@ -204,6 +207,7 @@ async function lineOf(found: FoundRun, viewer: Viewer): Promise<RunLine> {
     points: rest.books?.logged ?? 0,
     params: rest.params,
     summary: rest.summary,
-    metrics: rest.metrics.map(({ best, ...last }) => ({ ...last, best: best?.value, bestStep: best?.step })),
+    metrics: [],
   }
+  return { line, metrics: rest.metrics, fingerprint }
 }

@@ -133,6 +133,10 @@ function meaningsOf(name: string): { kind: ColumnKind; name: string; prefix: str
   return kind === undefined ? plain : [{ kind, name: name.slice(prefix.length), prefix }, ...plain]
 }
 
+/** The metrics that a name in a filter or sort order could refer to. */
+export const metricsMeantBy = (typed: string): string[] =>
+  meaningsOf(typed).flatMap(({ kind, name }) => (kind === 'metric' || kind === 'last' ? name : []))
+
 /** The column that a name in a filter or sort order refers to, or null if no run has it. */
 export function columnOf(typed: string, runs: readonly ListedRun[]): string | null {
   for (const { kind, name } of meaningsOf(typed)) {

@@ -66,6 +66,21 @@ export function parseFilter(text: string, runs: readonly ListedRun[], withArchiv
   }
 }
 
+/** Every name that `parseFilter` may look up. None if the syntax is invalid. */
+export function namesInFilter(text: string): string[] {
+  const namesIn = (expression: Expression): string[] => {
+    if (expression.kind === 'word') return [expression.word.text]
+    if (expression.kind === 'comparison') return [expression.name.text]
+    return expression.kind === 'not' ? namesIn(expression.operand) : expression.operands.flatMap(namesIn)
+  }
+  try {
+    return namesIn(expressionOf(text))
+  } catch (error) {
+    if (error instanceof FilterError) return []
+    throw error
+  }
+}
+
 /** Adds the columns that the expression compares to `columns`. */
 function compile(expression: Expression, runs: readonly ListedRun[], columns: string[]): RunTest {
   if (expression.kind === 'word') return wordTest(expression.word, runs)

@@ -1,8 +1,9 @@
 /** Filters, sorts and limits a list of runs for `rankzero runs` and the readers. Pure. */
 import { RankzeroError } from '../base/errors.ts'
 import { printable } from '../base/printable.ts'
-import { columnOf, missingName, quoted, sortRuns, type ListedRun } from './core-filter-fields.ts'
-import { parseFilter } from './core-filter.ts'
+import { ALL_METRICS, metricsNamed, unpack, type PackedMetrics } from './catalog/core-packed.ts'
+import { columnOf, metricsMeantBy, missingName, quoted, sortRuns, type ListedRun } from './core-filter-fields.ts'
+import { namesInFilter, parseFilter } from './core-filter.ts'
 
 /** Which runs to list, and in which order. */
 export interface RunQuery {
@@ -41,6 +42,41 @@ export function queryRuns<Run extends ListedRun>(
   return {
     runs: sortRuns(matching, sign + column).slice(0, limit),
     columns: [...new Set([column, ...columns])],
+  }
+}
+
+/** A run with only the metrics that a query names. `packed` has all. */
+export type Narrowed<Run> = Run & { packed: PackedMetrics }
+
+type Entries<Run> = readonly { facts: Run; metrics: PackedMetrics }[]
+
+/** Unpacks the metrics that the filter and the sort order need, so that the others cost nothing. */
+export function narrowed<Run extends ListedRun>(entries: Entries<Run>, query: RunQuery): Narrowed<Run>[] {
+  const names = [...namesInFilter(query.filter ?? ''), (query.sort ?? '').replace(/^-/, '')]
+  const select = metricsNamed(names.flatMap(metricsMeantBy))
+  return entries.map(({ facts, metrics }) => ({ ...facts, metrics: unpack(metrics, select), packed: metrics }))
+}
+
+/** Gives the first run of each layout all its metrics. An error message suggests the closest of them. */
+export function withEveryName<Run extends ListedRun>(runs: readonly Narrowed<Run>[]): Narrowed<Run>[] {
+  const seen = new Set<unknown>()
+  return runs.map((run) => {
+    if (seen.has(run.packed.layout)) return run
+    seen.add(run.packed.layout)
+    return { ...run, metrics: unpack(run.packed, ALL_METRICS) }
+  })
+}
+
+/** `queryRuns` for catalog entries. */
+export function queryEntries<Run extends ListedRun>(
+  entries: Entries<Run>,
+  query: RunQuery,
+): { runs: Narrowed<Run>[]; columns: string[] } {
+  const runs = narrowed(entries, query)
+  try {
+    return queryRuns(runs, query)
+  } catch {
+    return queryRuns(withEveryName(runs), query)
   }
 }
 

@@ -57,6 +57,10 @@ export function readEdits(dir: string): RunEdits | null {
   }
 }
 
+/** Such a run is not cached, so that every list repeats the warning of `readEdits`. */
+export const hasUnreadableEdits = (dir: string): boolean =>
+  existsSync(editsPath(dir)) && (reported.has(editsPath(dir)) || readEdits(dir) === null)
+
 export function withEdits<Status extends RunStatus>(
   status: Status,
   edits: RunEdits | null,

@@ -10,7 +10,7 @@ import { readEndpoint, readStatus } from '../backend/local.ts'
 import { errnoOf, RankzeroError } from '../base/errors.ts'
 import { unusedPath } from '../lock/resume.ts'
 import { isRunId } from '../record/run-id.ts'
-import { Catalog } from './catalog.ts'
+import { withLabels, type Labels } from './labels.ts'
 import { mustBeReadable, notReadable } from './permissions.ts'
 
 export interface FoundRun {
@@ -44,8 +44,11 @@ function idOf(dir: string): string {
   return isRunId(first) ? first : readEndpoint(dir)?.run ?? readStatus(dir)?.run ?? name
 }
 
-/** The runs below `dir`, oldest first: run ids sort by time. @throws RankzeroError NOT_READABLE. */
-export function listRuns(dir: string): FoundRun[] {
+/**
+ * The runs below `dir`, oldest first: run ids sort by time. @throws RankzeroError NOT_READABLE.
+ * @param isKnown Whether a directory was a run and has not changed since, which saves looking into it.
+ */
+export function listRuns(dir: string, isKnown?: (path: string) => boolean): FoundRun[] {
   const parent = resolve(dir)
   let names: string[]
   try {
@@ -54,9 +57,21 @@ export function listRuns(dir: string): FoundRun[] {
     if (errnoOf(error) === 'EACCES') throw notReadable(parent)
     return []
   }
-  return names.filter((name) => !name.startsWith('.')).map((name) => join(parent, name))
-    .filter((path) => isRun(path) && !isSecondName(path) && !isUnused(path))
-    .map(foundAt).sort(byAge)
+  return runsAmong(parent, names, isKnown)
+}
+
+/** Like `listRuns`, for some names in the absolute directory `parent`. They may come from a request. */
+export function runsAmong(
+  parent: string, names: readonly string[], isKnown?: (path: string) => boolean,
+): FoundRun[] {
+  const prefix = join(parent, '/')
+  return names.flatMap((name) => {
+    if (!/^[^./\0][^/\0]*$/.test(name)) return []
+    const dir = prefix + name
+    const isListed = isKnown?.(dir) === true || (isRun(dir) && !isUnused(dir))
+    if (isListed && isRunId(name)) return { run: name, dir }
+    return isListed && !isSecondName(dir) ? foundAt(dir) : []
+  }).sort(byAge)
 }
 
 /** Another process of the job may have logged to it after all. */
@@ -117,24 +132,25 @@ function byWord(word: string, runs: readonly FoundRun[], parent: string): FoundR
 }
 
 /** What a key means: in each project, the newest run that has it. `runs` are oldest first. */
-export function newestByKey(key: string, runs: readonly FoundRun[], catalog: Catalog): Map<string, FoundRun> {
+export const newestByKey = (key: string, runs: readonly FoundRun[], parent: string): Map<string, FoundRun> =>
+  newestOf(key, withLabels(runs, parent))
+
+function newestOf(key: string, labeled: readonly [FoundRun, Labels][]): Map<string, FoundRun> {
   const newest = new Map<string, FoundRun>()
-  for (const found of runs) {
-    const labels = catalog.labelsOf(found.dir)
-    if (labels?.key === key && !existsSync(unusedPath(found.dir))) newest.set(labels.project, found)
+  for (const [found, labels] of labeled) {
+    if (labels.key === key && !existsSync(unusedPath(found.dir))) newest.set(labels.project, found)
   }
   return newest
 }
 
 /** The newest run of each project with this key, and the runs with this name. */
 export function labelMeanings(label: string, runs: readonly FoundRun[], parent: string): Meaning[] {
-  const catalog = new Catalog(parent)
-  const keyed = [...newestByKey(label, runs, catalog)]
+  const labeled = withLabels(runs, parent)
+  const keyed = [...newestOf(label, labeled)]
     .map(([project, found]) => ({ found, as: `key in project ${project}` }))
-  const named = runs.flatMap((found) => {
-    const labels = catalog.labelsOf(found.dir)
+  const named = labeled.flatMap(([found, labels]) => {
     // The earlier runs of a key often have it as their name too.
-    if (labels?.name !== label || labels.key === label) return []
+    if (labels.name !== label || labels.key === label) return []
     return { found, as: `name in project ${labels.project}` }
   })
   return [...keyed.reverse(), ...named.reverse()]

@@ -20,3 +20,16 @@ export const FILTER_DEPTH_MAX = 64
 export const FILTER_QUOTED_CHARS_MAX = 120
 /** An edit waits this long (ms) for other edits of the same run, each of which syncs one small file. */
 export const EDIT_LOCK_MS = 15_000
+/**
+ * A file that changed less than this long ago (ms) could change again within the same timestamp, so its run
+ * is not cached yet. Linux advances file times every 10 ms at most; Lustre and FAT keep whole seconds.
+ */
+export const [FINE_TIMESTAMP_MS, COARSE_TIMESTAMP_MS] = [50, 3000] as const
+/** Fewer runs with fewer bytes of values (5,000 metrics) get no catalog: reading them takes some 20 ms. */
+export const [CATALOG_RUNS_MIN, CATALOG_VALUE_BYTES_MIN] = [32, 80_000] as const
+/** New catalog entries are committed after this many bytes, which keeps the write lock under 50 ms. */
+export const CATALOG_BATCH_BYTES = 2 * 2 ** 20
+/** A list waits this long (ms) for another process's lock on the catalog, and then does without it. */
+export const CATALOG_BUSY_MS = 500
+/** Creating a catalog deletes those that have not changed for this long (ms). */
+export const CATALOG_KEPT_MS = 30 * 86_400_000

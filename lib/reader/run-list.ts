@@ -2,15 +2,21 @@
  * The runs of a directory, each in a few facts.
  *
  * In: a parent of run directories. Out: a summary per run, oldest first.
- * Invariants: what is there for each run is read once, and its ledger only when status.json is unreadable or
- * lacks metrics that are asked for; a run that is damaged or closed to this user is in the list, and says so.
+ * Invariants: an ended run comes from the catalog until it changes; a ledger is read only when status.json is
+ * unreadable or lacks metrics that are asked for; a run that is damaged or closed to this user is in the
+ * list, and says so.
  */
 import { wallMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import { durationAt } from '../record/duration.ts'
 import { uniqueNames } from '../record/role-names.ts'
-import type { BooksStatus, MetricStatus, RoleStatus, RunStatus } from '../record/run-status.ts'
-import { lookAt } from './live-status.ts'
+import type { LedgerStatus } from '../query/status/status-of-ledger.ts'
+import type { BooksStatus, RoleStatus, RunStatus } from '../record/run-status.ts'
+import type { LastValue } from './catalog/core-packed.ts'
+import { fingerprintOf } from './catalog/fingerprint.ts'
+import { Catalog, type Entry } from './catalog/index.ts'
+import { hasUnreadableEdits } from './edits.ts'
+import { lookAt, type ShownStatus } from './live-status.ts'
 import { mustBeReadable } from './permissions.ts'
 import { listRuns, type FoundRun } from './find-run.ts'
 import { Viewer } from './status-watcher.ts'
@@ -52,36 +58,82 @@ export interface RunSummary {
   why?: string
 }
 
-/** `metric` is `<name>/role/<role>` where an earlier role has the same name. */
-export type LastValue =
-  Pick<MetricStatus, 'metric' | 'role' | 'step' | 'value' | 'best' | 'goal' | 'stepMetric'>
+/** A run of a list. `facts.metrics` is empty: unpack those that are needed from `metrics`. */
+export type ListEntry = Entry<RunSummary>
 
-/** `glob`: which metrics. Null: those in status.json, for which no ledger is replayed. */
-export async function* summaries(dir: string, glob: string | null = '*'): AsyncGenerator<RunSummary> {
-  for (const found of listRuns(dir)) yield await summaryOf(found, new Viewer(found, glob ?? undefined))
+/** `hasAllMetrics`: false limits them to those in status.json, for which no ledger is replayed. */
+export async function* listEntries(dir: string, hasAllMetrics = true): AsyncGenerator<ListEntry> {
+  const catalog = new Catalog<RunSummary>(dir, hasAllMetrics ? 'query' : 'list')
+  for (const [found, cached] of lookUp(dir, catalog)) {
+    const viewer = (): Viewer => new Viewer(found, hasAllMetrics ? '*' : undefined)
+    yield cached ?? addTo(catalog, await readRun(found, viewer()))
+  }
+  catalog.save()
 }
 
-export async function summaryOf(found: FoundRun, viewer: Viewer): Promise<RunSummary> {
+/** Like `listEntries` with all metrics, for a caller that cannot wait. */
+export function listEntriesSync(dir: string, Reader: typeof LedgerStatus): ListEntry[] {
+  const catalog = new Catalog<RunSummary>(dir, 'query')
+  const entries = lookUp(dir, catalog).map(([found, cached]) =>
+    cached ?? addTo(catalog, readRunSync(found, new Viewer(found, '*'), Reader)))
+  catalog.save()
+  return entries
+}
+
+function lookUp(dir: string, catalog: Catalog<RunSummary>): [FoundRun, ListEntry | null][] {
+  const cached = new Map<string, ListEntry | null>()
+  const runs = listRuns(dir, (path) => cached.set(path, catalog.take(path)).get(path) !== null)
+  return runs.map((found) => {
+    const entry = cached.get(found.dir) ?? null
+    // The ID of a renamed run can depend on where a link leads.
+    return [found, entry?.facts.run === found.run ? entry : null]
+  })
+}
+
+const addTo = (catalog: Catalog<RunSummary>, { summary, fingerprint }: Reading): ListEntry =>
+  catalog.add(summary.dir, fingerprint, { ...summary, metrics: [] }, summary.metrics)
+
+export interface Reading {
+  summary: RunSummary
+  /** Null: the run is unreadable. */
+  status: ShownStatus | null
+  /** Null: the result can change although the run's files do not, or it comes with a warning. */
+  fingerprint: string | null
+}
+
+/** Reads a run from its directory. */
+export async function readRun(found: FoundRun, viewer: Viewer): Promise<Reading> {
   try {
+    const fingerprint = fingerprintOf(found.dir)
     mustBeReadable(found.dir)
-    return asSummary(found, await viewer.picture())
+    return readingOf(found, await viewer.picture(), viewer.isDegraded ? null : fingerprint)
   } catch (error) {
     return unreadable(found, error)
   }
 }
 
-/** Like `summaryOf`, for a caller that reads the status synchronously. */
-export function summaryFrom(found: FoundRun, read: () => RunStatus): RunSummary {
+function readRunSync(found: FoundRun, viewer: Viewer, Reader: typeof LedgerStatus): Reading {
   try {
+    const fingerprint = fingerprintOf(found.dir)
     mustBeReadable(found.dir)
-    return asSummary(found, read())
+    return readingOf(found, viewer.pictureSync(Reader), viewer.isDegraded ? null : fingerprint)
   } catch (error) {
     return unreadable(found, error)
   }
 }
 
-const unreadable = (found: FoundRun, error: unknown): RunSummary =>
-  ({ ...NOTHING, ...found, state: 'unreadable', why: messageOf(error) })
+function readingOf(found: FoundRun, picture: RunStatus | null, fingerprint: string | null): Reading {
+  const status = lookAt(found, picture)
+  const isFinal = status.state === 'ended' && typeof status.endedAt === 'number'
+    && status.incomplete === undefined && !hasUnreadableEdits(found.dir)
+  return { summary: asSummary(found, status), status, fingerprint: isFinal ? fingerprint : null }
+}
+
+const unreadable = (found: FoundRun, error: unknown): Reading => ({
+  summary: { ...NOTHING, ...found, state: 'unreadable', why: messageOf(error) },
+  status: null,
+  fingerprint: null,
+})
 
 const NOTHING = {
   status: null, project: '', name: '', group: null, notes: null, tags: [], startedAt: null, endedAt: null,
@@ -89,11 +141,11 @@ const NOTHING = {
   books: null, params: {}, summary: {}, metrics: [], metricCount: 0,
 } satisfies Partial<RunSummary>
 
-function asSummary(found: FoundRun, picture: RunStatus | null): RunSummary {
+function asSummary(found: FoundRun, shown: ShownStatus): RunSummary {
   const {
     state, status, project, name, group = null, notes = null, tags = [], startedAt, endedAt, updatedAt, ranks,
     books, params, summary = [], metrics, metricCount, roles, others, archived, queuedMs,
-  } = lookAt(found, picture)
+  } = shown
   const names = uniqueNames(metrics)
   const isOver = state === 'interrupted' || state === 'silent'
   const until = endedAt ?? (isOver ? updatedAt : wallMs())

@@ -27,6 +27,8 @@ export class Viewer {
   readonly #listsAll: boolean
   readonly #wanted: RegExp | null
   #ledger: LedgerStatus | null = null
+  /** Whether the last picture is a substitute, because status.json or the ledger could not be read. */
+  isDegraded = false
 
   /** `listsAll`: also the processes and failures that `status.json` omits. */
   constructor(found: FoundRun, glob?: string, listsAll = false) {
@@ -37,22 +39,35 @@ export class Viewer {
 
   /** Null: there is none yet, and nothing in the ledger. */
   async picture(): Promise<RunStatus | null> {
-    const { dir } = this.#found
-    const picture = readStatus(dir)
-    const isMissing = picture === null && existsSync(ledgerPath(dir))
-    const lacks = this.#wanted !== null && picture !== null && isCut(picture)
-    const omits = this.#listsAll && picture?.omitted !== undefined
-    const read = isMissing || lacks || omits ? await this.#read() : null
+    const picture = readStatus(this.#found.dir)
+    if (!this.#needsLedger(picture)) return this.#merged(picture, null)
+    const { LedgerStatus } = await import('../query/status/status-of-ledger.ts')
+    return this.#merged(picture, this.#read(LedgerStatus))
+  }
+
+  /** Like `picture`, for a caller that has already loaded the code that reads ledgers. */
+  pictureSync(Reader: typeof LedgerStatus): RunStatus | null {
+    const picture = readStatus(this.#found.dir)
+    return this.#merged(picture, this.#needsLedger(picture) ? this.#read(Reader) : null)
+  }
+
+  #needsLedger(picture: RunStatus | null): boolean {
+    if (picture === null) return existsSync(ledgerPath(this.#found.dir))
+    return (this.#wanted !== null && isCut(picture)) || (this.#listsAll && picture.omitted !== undefined)
+  }
+
+  #merged(picture: RunStatus | null, read: RunStatus | null): RunStatus | null {
+    this.isDegraded = picture === null || (read !== null && read.fault !== null)
     if (picture === null || read === null) return this.#chosen(picture ?? read)
     if (read.fault !== null) return this.#chosen(picture)
+    const omits = this.#listsAll && picture.omitted !== undefined
     const all = omits && { members: read.members, failed: read.failed, omitted: undefined }
     return this.#chosen({ ...picture, metrics: read.metrics, ...all })
   }
 
-  async #read(): Promise<RunStatus> {
-    const { LedgerStatus } = await import('../query/status/status-of-ledger.ts')
+  #read(Reader: typeof LedgerStatus): RunStatus {
     try {
-      return (this.#ledger ??= new LedgerStatus(this.#found.dir, this.#listsAll)).read()
+      return (this.#ledger ??= new Reader(this.#found.dir, this.#listsAll)).read()
     } catch (error) {
       this.#ledger = null
       return unknown(this.#found, messageOf(error))

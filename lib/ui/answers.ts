@@ -13,8 +13,10 @@ import { whyNot, type Rules } from './core-guard.ts'
 import type { Access, RunManager } from './core-manage.ts'
 import { DEFAULT_FIELDS, FIELDS } from './core-series.ts'
 import { LAYOUT_BYTES_MAX } from './limits.ts'
+import { listRoute } from './list-routes.ts'
 import { mediaRoute } from './media-route.ts'
 import { answerWrite, checkRemoval, readBody } from './manage.ts'
+import { numberOf } from './parameters.ts'
 import { RunData } from './run-data.ts'
 import type { RunSource } from './run-index.ts'
 import type { CountsAsked, LinesAsked, SeriesAsked } from './types.ts'
@@ -157,9 +159,8 @@ export class Answers {
       const write = manager === null ? 'read-only' : isKnown ? 'allowed' : 'needs-token'
       return json({ write } satisfies Access)
     }
-    if (pathname === '/api/runs') {
-      return json({ ...(await this.#data.runs(numberOf(asked, 'since', 0))), server: this.#id })
-    }
+    const list = await listRoute(this.#data.index, pathname, asked, this.#id)
+    if (list !== null) return json(list)
     if (pathname === '/api/series') return binary(await this.#series(asked))
     if (pathname === '/api/media') return json(await mediaRoute(this.#data, asked))
     if (pathname === '/api/artifacts') return json(await this.#artifacts.answer(artifactsAsked(asked)))
@@ -190,7 +191,7 @@ export class Answers {
 
   /** Of several runs: those that are there. */
   async #series(asked: URLSearchParams): Promise<Uint8Array> {
-    const runs = asked.getAll('run').flatMap((id) => this.#data.find(id) ?? [])
+    const runs = this.#data.findAll(asked.getAll('run'))
     const wanted = seriesAsked(asked)
     const answers = await Promise.all(runs.map((run) => this.#data.series(run, wanted)))
     const series = answers.flatMap((one) => one.series)
@@ -310,10 +311,4 @@ function linesAsked(asked: URLSearchParams): LinesAsked {
 function orNull(asked: URLSearchParams, name: string): number | null {
   const number = numberOf(asked, name, NaN)
   return Number.isNaN(number) ? null : number
-}
-
-function numberOf(asked: URLSearchParams, name: string, otherwise: number): number {
-  const text = asked.get(name)
-  const number = text === null || text === '' ? NaN : Number(text)
-  return Number.isNaN(number) ? otherwise : number
 }

@@ -23,8 +23,12 @@ export function commonMetrics(runs: readonly RunLine[], most: number): string[] 
   for (const { metrics } of runs) {
     for (const { metric } of metrics) counts.set(metric, (counts.get(metric) ?? 0) + 1)
   }
-  return [...counts]
-    .sort(([a, its], [b, others]) => others - its || weightOf(a) - weightOf(b) || (a < b ? -1 : 1))
-    .slice(0, most)
-    .map(([name]) => name)
+  return mostCommonFirst(counts).slice(0, most)
 }
+
+/** `counts`: how many runs have each metric. */
+export const mostCommonFirst = (counts: ReadonlyMap<string, number>): string[] =>
+  [...counts]
+    .map(([name, count]) => ({ name, count, weight: weightOf(name) }))
+    .sort((a, b) => b.count - a.count || a.weight - b.weight || (a.name < b.name ? -1 : 1))
+    .map(({ name }) => name)

@@ -11,7 +11,7 @@ export interface Selection {
 
 export const DEFAULT_SELECTION: Selection = { others: 'newest', runs: {} }
 
-export const newestFirst = (runs: Iterable<RunLine>): RunLine[] =>
+export const newestFirst = <Run extends Pick<RunLine, 'id' | 'startedAt'>>(runs: Iterable<Run>): Run[] =>
   [...runs].sort((a, b) => (b.startedAt ?? 0) - (a.startedAt ?? 0) || (a.id < b.id ? 1 : -1))
 
 /** `listed` is newest first. Grouping shows all runs by default, since a group's mean needs all its runs. */

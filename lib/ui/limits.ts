@@ -77,6 +77,22 @@ export const GROWTH_POINTS_MAX = 1000
 /** Ended runs whose status stays in memory if it had to be computed from the ledger. */
 export const ENDED_VIEWERS_MAX = 4
 
+/** Bytes of runs in one answer of a paged list. A single run that is larger is sent alone. */
+export const RUN_PAGE_BYTES_MAX = 900_000
+/** Runs in a page of `api/run-page` unless `limit` says otherwise: a few screens of the table. */
+export const RUN_PAGE_RUNS = 100
+/** Up to this many latest values of all runs (1 MB), the browser gets all. Beyond, it gets columns. */
+export const RUN_VALUES_SENT_MAX = 10_000
+/** Undeclared metrics among those columns: the table's defaults, and some more targets of a sweep. */
+export const RUN_COLUMNS_COMMON = 6
+/** Metric names in one answer: what the Sweep page's list of targets can hold. */
+export const METRIC_NAMES_SENT_MAX = 10_000
+/**
+ * From this many runs on, polling checks the files of ended runs only once in so many ms per run: every 20 s
+ * for 10,000 runs. That keeps the checks at about 1% of a core.
+ */
+export const [RECHECK_RUNS_MIN, RECHECK_MS_PER_RUN] = [1000, 2] as const
+
 /** Runs that the workspace shows by default: one for each colour of the palette. */
 export const RUNS_VISIBLE_AT_FIRST = 10
 /** Runs that the workspace draws at once. Each costs the server a reader and every chart a line. */

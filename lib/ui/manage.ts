@@ -28,6 +28,8 @@ export async function answerWrite(
   } catch (error) {
     if (!(error instanceof RankzeroError)) throw error
     return { status: error.code === 'USAGE' ? 400 : 409, why: explain(error) }
+  } finally {
+    data.index.invalidate(run)
   }
 }
 

@@ -36,28 +36,28 @@ interface Open {
 }
 
 export class RunData {
+  readonly index: RunIndex
   readonly #source: RunSource
-  readonly #index: RunIndex
   /** In the order of their last use. */
   readonly #open = new Map<string, Open>()
 
   constructor(source: RunSource) {
     this.#source = source
-    this.#index = new RunIndex(source)
+    this.index = new RunIndex(source)
   }
 
   runs(since: number): Promise<RunsAnswer> {
-    return this.#index.changes(since)
+    return this.index.changes(since)
   }
 
   /** Undefined: there is none of this id. */
   find(id: string): Run | undefined {
-    return this.#source.list().find((one) => one.id === id)
+    return this.#source.list({ only: [id] }).find((one) => one.id === id)
   }
 
   /** In the order of `ids`, without those that do not exist. */
   findAll(ids: readonly string[]): Run[] {
-    const runs = new Map(this.#source.list().map((run) => [run.id, run]))
+    const runs = new Map(this.#source.list({ only: ids }).map((run) => [run.id, run]))
     return ids.flatMap((id) => runs.get(id) ?? [])
   }
 

@@ -55,7 +55,10 @@ export interface RunLine {
   summary?: Record<string, unknown>
 }
 
-/** `GET api/runs?since=N` */
+/**
+ * `GET api/runs?since=N`: all changes, with all metrics.
+ * `GET api/run-changes?since=N`: one page of them, with all metrics or, after `columns=1`, each `metric=…`.
+ */
 export interface RunsAnswer {
   /** What to ask since, the next time. */
   now: number
@@ -67,9 +70,49 @@ export interface RunsAnswer {
   gone: string[]
   /** The directory, as the user would type it. */
   dir: string
-  /** There are more, which are still being read. */
+  /** There are more: in the next page, or still being read. */
   isPart: boolean
+  /** In a page of a directory that is too large to send all metrics. It changes when names are added. */
+  namesVersion?: number
 }
+
+/** `GET api/run-page`: filters, sorts and pages the runs. */
+export interface RunPageAsked {
+  filter: string
+  /** A column, or a name as in a filter; with `-` in front, the highest is first. */
+  sort: string
+  archived: boolean
+  offset: number
+  limit: number
+  /** Wanted besides those of the filter, the sort order and the default columns. */
+  metrics: readonly string[]
+}
+
+export interface RunPage {
+  /** Fewer than `limit` if they would exceed 900 kB. */
+  runs: RunLine[]
+  /** How many runs match the filter, and how many there are. */
+  matching: number
+  total: number
+  /** The metrics that `runs` are limited to. Null in a small directory: they have all. */
+  metrics: string[] | null
+  /** What is wrong with the filter, which then hides no run; '': it is valid. */
+  error: string
+  /** Runs are still being read. */
+  isPart: boolean
+  /** As in `RunsAnswer`. */
+  namesVersion?: number
+}
+
+/** `GET api/metric-names?search=…&limit=N`: those that contain the text, the most common first. */
+export interface MetricNames {
+  names: string[]
+  /** How many match. */
+  matching: number
+}
+
+/** `GET api/run-metrics?run=…`: all metrics of those runs that exist. */
+export type RunMetrics = Pick<RunLine, 'id' | 'metrics'>[]
 
 /** Something that happened to ranks. */
 export interface Moment {

@@ -17,7 +17,6 @@ import {
   unusedPath,
 } from '../../lock/resume.ts'
 import { sha256 } from '../../rank/sha256.ts'
-import { Catalog } from '../../reader/catalog.ts'
 import { listRuns, newestByKey, type FoundRun } from '../../reader/find-run.ts'
 import { runIdOf } from '../../record/run-id.ts'
 import { REQUEUE_AGE_MS_MAX } from '../limits.ts'
@@ -42,10 +41,8 @@ function reserved(caller: Caller): FoundRun | null {
 
 /** By project, the newest run with the caller's key, other than `except`. */
 export function findByKey(caller: Caller, except: string | null): Map<string, FoundRun> {
-  const catalog = new Catalog(caller.place.dir)
   const runs = listRuns(caller.place.dir).filter(({ run }) => run !== except)
-  const keyed = newestByKey(caller.key!, runs, catalog)
-  catalog.save()
+  const keyed = newestByKey(caller.key!, runs, caller.place.dir)
   const [known, project] = [reserved(caller), projectOf(caller)]
   if (known !== null && known.run >= (keyed.get(project)?.run ?? '')) keyed.set(project, known)
   return keyed

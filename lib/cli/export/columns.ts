@@ -11,10 +11,10 @@ import { command, dirOf, type Shared } from '../define.ts'
 import { COUNTS, countsFrom } from './counts.ts'
 import { endFrame, jsonFrame, tableFrame } from './frames.ts'
 import { noMatch } from './no-match.ts'
-import { queryRuns } from '../../reader/core-run-query.ts'
-import { summaries } from '../../reader/run-list.ts'
+import { withRunColumn } from '../../reader/core-run-column.ts'
+import { packedRunFrames, runFrames } from './run-frames.ts'
 import { queryOf, withQueryOptions, type QueryFlags } from '../options/run-query.ts'
-import { findRun, noRuns, parentOf, type FoundRun } from '../../reader/find-run.ts'
+import { findRun, parentOf, type FoundRun } from '../../reader/find-run.ts'
 import { commandSources } from '../options/sources.ts'
 import { Viewer } from '../../reader/status-watcher.ts'
 import { lookWithAssets } from '../../reader/missing-assets.ts'
@@ -29,11 +29,14 @@ interface Flags extends Shared, QueryFlags {
   samples?: string
   withX?: true
   project?: string
+  of?: string[]
 }
 
 /** They fit into the pipe that frames.py makes: it reads them while the next ones are worked out. */
 const ROWS_AT_ONCE = 8192
-const KINDS = ['rows', 'points', 'texts', ...COUNTS, 'runs', 'status', 'use', 'version', 'assets']
+const KINDS = [
+  'rows', 'points', 'texts', ...COUNTS, 'runs', 'packed-runs', 'run-rows', 'status', 'use', 'version', 'assets',
+]
 
 /** What `rankzero.read` of Python starts: hidden, since its output is for programs (frames.ts). */
 export const columnsCommand = (): Command => withQueryOptions(command('columns'))
@@ -47,6 +50,7 @@ export const columnsCommand = (): Command => withQueryOptions(command('columns')
   .option('--steps <A:B>', 'Include only rows or points of steps A to B')
   .option('--samples <N>', 'Include rows or points of at most N steps per metric')
   .option('--with-x', 'Add the columns x and stepMetric to rows or points')
+  .option('--of <RUN>', 'With --what run-rows, a run directory; repeatable', more)
   .option('--project <P>', 'With --what use, the project of the calling run')
   .action(async (run: string, flags: Flags) => {
     const { what = '', metric } = flags
@@ -54,7 +58,9 @@ export const columnsCommand = (): Command => withQueryOptions(command('columns')
       throw new RankzeroError('USAGE', `--what is '${what}'`, `specify one of: ${KINDS.join(', ')}`)
     }
     const rank = rankOf(what, flags.rank)
-    if (what === 'runs') return write(await listed(flags))
+    if (what === 'runs') return write(await runFrames(dirOf(flags), queryOf(flags), metric))
+    if (what === 'packed-runs') return write(await packedRunFrames(dirOf(flags), queryOf(flags)))
+    if (what === 'run-rows') return writeRowsOfRuns(flags)
     if (what === 'use' || what === 'version') {
       const { describeVersion, useVersion } = await import('../../artifact/use.ts')
       const { value } = findSetting('project', { ...commandSources(), flags: { project: flags.project } })
@@ -97,15 +103,18 @@ function rankOf(what: string, text: string | undefined): number | null {
   throw new RankzeroError('USAGE', `--rank is '${text}'`, 'specify a single rank, for example --rank 3')
 }
 
-async function listed(flags: Flags): Promise<Uint8Array[]> {
-  const [dir, query] = [dirOf(flags), queryOf(flags)]
-  const all = []
-  for await (const one of summaries(dir)) all.push(one)
-  if (all.length === 0) throw noRuns(dir)
-  const wanted = flags.metric?.map(globToRegExp)
-  return jsonFrame(queryRuns(all, query).runs.map((one) => ({
-    ...one, metrics: one.metrics.filter(({ metric }) => wanted?.some((each) => each.test(metric)) ?? true),
-  })))
+async function writeRowsOfRuns(flags: Flags): Promise<void> {
+  const { openToRead } = await import('../../query/index.ts')
+  const parent = dirOf(flags)
+  for (const { run, dir } of (flags.of ?? []).map((one) => findRun(parent, one))) {
+    const ledger = openToRead(dir)
+    try {
+      const tables = await tablesFrom(ledger, 'rows', flags.metric, null, flags, `run ${run}: `)
+      for (const table of withRunColumn(run, tables, flags.by)) await write(tableFrame(table))
+    } finally {
+      ledger.close()
+    }
+  }
 }
 
 /** All metrics, also where its status file has no room for them. */
@@ -117,17 +126,18 @@ async function shown(found: FoundRun, globs: readonly string[] = ['*']): Promise
   })
 }
 
+/** `prefix` starts each warning. */
 async function tablesFrom(
-  ledger: Ledger, what: string, metric: string[] | undefined, rank: number | null, flags: Flags,
+  ledger: Ledger, what: string, metric: string[] | undefined, rank: number | null, flags: Flags, prefix = '',
 ): Promise<Iterable<Table>> {
   const { role, by } = flags
   const { pointTables, rowTables, textTables } = await import('../../query/tables/tables.ts')
   if (what === 'texts') return textTables(ledger, rank, role)
   const options = {
     ...stepsOfFlags(flags), x: flags.withX,
-    metric, role, tableRows: ROWS_AT_ONCE, damaged: (what: string) => say(`damaged: ${what}`),
+    metric, role, tableRows: ROWS_AT_ONCE, damaged: (what: string) => say(`${prefix}damaged: ${what}`),
     unmatched: (names: readonly string[]) =>
-      say(printable(noMatch(metric?.join(' '), names, 'metric', role))),
+      say(prefix + printable(noMatch(metric?.join(' '), names, 'metric', role))),
   }
   if (what === 'rows') return rowTables(ledger, { ...options, by })
   return pointTables(ledger, { ...options, rank })

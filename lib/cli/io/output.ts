@@ -1,5 +1,6 @@
 import { styleText } from 'node:util'
 import { errnoOf, RankzeroError, messageOf } from '../../base/errors.ts'
+import { greatest } from '../../base/extremes.ts'
 import { say } from '../../base/terminal.ts'
 import { withoutSecrets } from '../../record/secrets.ts'
 
@@ -33,7 +34,7 @@ type Cell = string | number | null | undefined
 export function table(head: readonly string[], rows: readonly (readonly Cell[])[]): string {
   const cells = rows.map((row) => row.map((cell) => cell === null || cell === undefined ? '–' : String(cell)))
   const right = head.map((_, at) => cells.length > 0 && cells.every((row) => NUMERIC.test(row[at] ?? '')))
-  const widths = head.map((name, at) => Math.max(width(name), ...cells.map((row) => width(row[at] ?? ''))))
+  const widths = head.map((name, at) => greatest(cells.map((row) => width(row[at] ?? '')), width(name)))
   const line = (row: readonly string[]): string => row.map((cell, at) => {
     const fill = ' '.repeat(Math.max(0, widths[at]! - width(cell)))
     return right[at] ? fill + cell : cell + fill
@@ -42,7 +43,7 @@ export function table(head: readonly string[], rows: readonly (readonly Cell[])[
 }
 
 /** In code points; names in wide scripts may stand a little out of line. */
-const width = (text: string): number => [...text].length
+const width = (text: string): number => /[\ud800-\udbff]/.test(text) ? [...text].length : text.length
 
 type Style = Parameters<typeof styleText>[0]
 

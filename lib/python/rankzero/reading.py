@@ -13,8 +13,9 @@ from ._reader.counts import Confusion, Histogram
 from ._reader.dataframes import library
 from ._reader.display import facts_html, last_values, rows_html
 from ._reader.findings import Finding as Finding
-from ._reader.frames import ask_each, ask_json, ask_table
+from ._reader.frames import ask_each, ask_json, ask_packed, ask_table
 from ._reader.manage import change
+from ._reader.run_list import PackedRuns
 from ._reader.steps import step_options
 from ._reader.table import Table
 
@@ -24,6 +25,9 @@ Metrics = Union[str, Iterable[str]]
 
 STATUS_FRESH_S = 1.0
 """So long a status is taken for the present one: aggregators write it as often."""
+
+RUNS_PER_COMMAND = 200
+"""Even the longest paths of this many runs fit into the 1 MB of arguments that macOS allows."""
 
 OF_A_RUN = ("run", "state", "status", "project", "name", "group", "ranks", "startedAt", "durationMs")
 
@@ -154,9 +158,7 @@ class RunReader:
         Raises:
             RankzeroError: `USAGE` if `steps` or `samples` is invalid.
         """
-        split = [] if by is None else ["--by=%s" % as_native(by)]
-        return ask_table(["--what", "rows", *_options(metric), *_of_role(role), *split,
-                          *step_options(steps, samples), *_with_x(x), "--", self.dir])
+        return ask_table(["--what", "rows", *_row_options(metric, role, by, steps, samples, x), "--", self.dir])
 
     def points(
         self, metric: Optional[Metrics] = None, rank: Optional[int] = None, role: Optional[str] = None,
@@ -264,10 +266,39 @@ class RunReader:
 class Runs(List[RunReader]):
     """A list of `RunReader`. `runs()` returns it."""
 
-    def __init__(self, summaries: List[Dict[str, Any]]) -> None:
+    def __init__(self, packed: PackedRuns) -> None:
         # A summary is less than a status.
-        super().__init__(RunReader(summary, -inf) for summary in summaries)
-        self._summaries = summaries
+        super().__init__(RunReader(summary, -inf) for summary in packed.runs)
+        self._packed = packed
+
+    @property
+    def _summaries(self) -> List[Dict[str, Any]]:
+        return self._packed.summaries()
+
+    def rows(
+        self, metric: Optional[Metrics] = None, role: Optional[str] = None, by: Optional[str] = None,
+        steps: Optional[Tuple[Optional[int], Optional[int]]] = None, samples: Optional[int] = None,
+        x: bool = False,
+    ) -> Table:
+        """Returns the rows of all these runs in one table, run by run. Its column `run` is the run ID.
+
+        A run without the metric adds no rows and causes a warning. Without runs, the table has no columns.
+
+        Args:
+            metric: The metrics, as in `RunReader.rows`.
+            role: Only this role. Defaults to all roles.
+            by: A mesh dimension. Gives one row per coordinate, in a column of that name.
+            steps: `(first, last)`, as in `RunReader.rows`.
+            samples: At most this many steps per run, metric and role, chosen as in `RunReader.rows`.
+            x: Adds the columns `x` and `stepMetric`, as in `RunReader.rows`.
+
+        Raises:
+            RankzeroError: An argument is invalid, or one of the runs cannot be read.
+        """
+        command = ["--what", "run-rows", *_row_options(metric, role, by, steps, samples, x)]
+        runs = ["--of=%s" % run.dir for run in self]
+        starts = range(0, len(runs), RUNS_PER_COMMAND)
+        return ask_table(*(command + runs[at:at + RUNS_PER_COMMAND] for at in starts))
 
     def _repr_html_(self) -> str:
         return rows_html(COLUMNS_SHOWN, [{**summary, "points": (summary["books"] or {}).get("logged"),
@@ -333,6 +364,14 @@ def _in_a_cell(values: List[Tuple[str, Any]]) -> str:
     return ", ".join("%s %s" % each for each in last_values(values))
 
 
+def _row_options(
+    metric: Optional[Metrics], role: Optional[str], by: Optional[str],
+    steps: Optional[Tuple[Optional[int], Optional[int]]], samples: Optional[int], x: bool,
+) -> List[str]:
+    split = [] if by is None else ["--by=%s" % as_native(by)]
+    return [*_options(metric), *_of_role(role), *split, *step_options(steps, samples), *_with_x(x)]
+
+
 def _with_x(x: bool) -> List[str]:
     return ["--with-x"] if x else []
 
@@ -368,7 +407,8 @@ def list_runs(
     wait_until_readable()
     given = {"filter": filter, "sort": sort, "limit": limit}
     query = ["--%s=%s" % (name, as_native(str(value))) for name, value in given.items() if value is not None]
-    return Runs(ask_json(["--what", "runs", *_below(dir), *query, *(["--archived"] if archived else [])]))
+    query += ["--archived"] if archived else []
+    return Runs(PackedRuns(*ask_packed(["--what", "packed-runs", *_below(dir), *query])))
 
 
 def _below(dir: Optional[Path]) -> List[str]:

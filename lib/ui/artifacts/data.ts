@@ -133,7 +133,7 @@ export class ArtifactData {
   }
 
   async #run(catalog: Catalog, asked: ArtifactsAsked): Promise<ArtifactAnswers['run'] | Problem> {
-    const dir = this.#source.list().find(({ id }) => id === asked.of)?.dir
+    const dir = this.#source.list({ only: [asked.of] }).find(({ id }) => id === asked.of)?.dir
     if (dir === undefined) return { problem: `Run ${asked.of} was not found.` }
     if (!this.#isInStore(dir)) {
       return { problem: 'This run is in another directory. Open it with rankzero ui --dir.' }

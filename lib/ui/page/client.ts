@@ -10,6 +10,10 @@ import type {
   FullStatus,
   LinesAnswer,
   LinesAsked,
+  MetricNames,
+  RunMetrics,
+  RunPage,
+  RunPageAsked,
   RunsAnswer,
   SeriesAsked,
 } from '../types.ts'
@@ -18,7 +22,8 @@ import type {
 export interface Client {
   /** It has no more than what was saved: nothing changes, and no rank can be looked at alone. */
   isSaved: boolean
-  runs(since: number): Promise<RunsAnswer>
+  /** One page. `metrics`: null for all. `isNext`: it continues a list, so the server skips its checks. */
+  runs(since: number, metrics: readonly string[] | null, isNext: boolean): Promise<RunsAnswer>
   status(run: string): Promise<FullStatus>
   /** In the order of the runs, and of each in that of the metrics. `fields`: those that are needed. */
   series(
@@ -47,7 +52,8 @@ export interface Client {
 /** The server that the page came from, whatever the address that a proxy gives it. */
 export const served: Client = {
   isSaved: false,
-  runs: (since) => json('runs', { since }),
+  runs: (since, metric, isNext) =>
+    json('run-changes', { since, metric, columns: metric && 1, next: isNext ? 1 : null }),
   status: (run) => json('status', { run }),
   lines: (run, asked) => json('console', { run, ...asked }),
   counts: (run, asked) => json('counts', { run, ...asked }),
@@ -78,6 +84,16 @@ export const served: Client = {
     }
   },
   map: async (run, metric, basis) => decodeMap(await binary('ranks', { run, metric, basis })),
+}
+
+/** Only for a server: a saved report has all metrics of its runs. */
+export const runQueries = {
+  page: (asked: Pick<RunPageAsked, 'filter' | 'sort' | 'archived' | 'metrics'>, isNext: boolean) => {
+    const { filter, sort, archived, metrics: metric } = asked
+    return json<RunPage>('run-page', { filter, sort, metric, archived: +archived, next: isNext ? 1 : null })
+  },
+  metrics: (run: readonly string[]) => json<RunMetrics>('run-metrics', { run }),
+  names: (search: string, limit: number) => json<MetricNames>('metric-names', { search, limit }),
 }
 
 /** Node's server takes 16 KB of headers, and proxies less: so long (characters) may the names in one be. */

@@ -4,7 +4,7 @@ import { tableCsv } from '../core-run-table.ts'
 import { download } from './download.ts'
 import { Icon } from './icon.tsx'
 import { RunFilter } from './run-filter.tsx'
-import { allRuns, filteredRuns, go, isLoaded, view } from './store.ts'
+import { allRuns, filteredRuns, go, isLoaded, isPaging, view } from './store.ts'
 import { GroupBy } from './sweep/group-by.tsx'
 import { ColumnPicker } from './table/column-picker.tsx'
 import { Grid } from './table/grid.tsx'
@@ -26,11 +26,17 @@ export function List(): JSX.Element {
         <span class="run-count dim" role="status">
           {listed < total && `${count(listed)} of `}
           {count(total)} {total === 1 ? 'run' : 'runs'}
+          {isPaging.value && ', loading…'}
         </span>
         <div class="controls">
           {selected.value.size > 0 && <Selection ids={[...selected.value]} />}
           <ColumnPicker />
-          <button type="button" aria-label="Download CSV" disabled={listed === 0} onClick={downloadCsv}>
+          <button
+            type="button"
+            aria-label="Download CSV"
+            disabled={listed === 0 || isPaging.value}
+            onClick={downloadCsv}
+          >
             <Icon name="download" /> CSV
           </button>
         </div>

@@ -1,6 +1,6 @@
 import { render } from 'preact'
 import { App } from './app.tsx'
-import { begin } from './store.ts'
+import { begin } from './run-feed.ts'
 
 begin()
 render(<App />, document.body)

@@ -16,7 +16,7 @@ import { Ranks } from './ranks.tsx'
 import { RunActions } from './run-actions.tsx'
 import { metricsOf, Sections } from './sections.tsx'
 import { Rows } from './series.ts'
-import { client, isLive, isLoaded, news, runs, view } from './store.ts'
+import { allMetrics, client, isLive, isLoaded, news, runs, view, withAllMetrics } from './store.ts'
 import { Strip } from './strip.tsx'
 import { ChartControls, Search, Tabs } from './toolbar.tsx'
 import { count, dateTime, formatDuration, titleOf } from './words.ts'
@@ -44,7 +44,8 @@ export function RunPage({ id }: { id: string }): JSX.Element {
   useEffect(() => () => rows.close(), [rows])
   const latest = useMemo(() => signal<FullStatus | null>(null), [id])
   useEffect(() => news.subscribe(() => void follow(id, latest)), [latest])
-  const [run, status] = [runs.value.get(id), latest.value]
+  const [listed, status] = [runs.value.get(id), latest.value]
+  const run = useMemo(() => listed && withAllMetrics(listed), [listed, allMetrics.value])
   const metrics = useMemo(() => metricsOf(run === undefined ? [] : [run]), [run])
   if (run === undefined) {
     return <main>{isLoaded.value && <p class="problem">Run {id} was not found in this directory.</p>}</main>

@@ -8,7 +8,7 @@ import { LINE, type Sent } from '../core-frame.ts'
 import type { View } from '../core-link.ts'
 import { FIELDS } from '../core-series.ts'
 import type { SeriesAsked } from '../types.ts'
-import { client, isLive, news, NEWS_MS, runs, view } from './store.ts'
+import { chartedRun, client, isLive, news, NEWS_MS, runs, view } from './store.ts'
 
 /** Charts that come near the screen are asked for before they are on it. */
 export const SIGHT = { rootMargin: '300px' }
@@ -103,7 +103,7 @@ export class Rows {
     const now = view.peek()
     const { x, from, to, smooth, rank } = now
     const key = keyOf(now)
-    const lines = this.ids.flatMap((id) => runs.peek().get(id) ?? [])
+    const lines = this.ids.flatMap((id) => chartedRun(id) ?? [])
     const axes = new Map(metrics.map((metric) => [metric, axisOf(x, metric, lines)]))
     const by = [...new Set([...axes.values()].flatMap((axis) => metricOfAxis(axis) ?? []))]
     const asked: Asked = {

@@ -1,24 +1,31 @@
 /** What the page knows: the view, which is also its link, and the runs, which it asks for again and again. */
-import { batch, computed, signal } from '@preact/signals'
+import { batch, computed, signal, untracked } from '@preact/signals'
 import { parseFilter } from '../../reader/core-filter.ts'
 import { linkOf, viewOf, type View } from '../core-link.ts'
 import { DEFAULT_SELECTION, newestFirst, visibleOf, type Selection } from '../core-workspace.ts'
-import type { RunLine, RunsAnswer } from '../types.ts'
+import type { RunLine } from '../types.ts'
 import { served } from './client.ts'
-import { preference, syncPreferences } from './preferences.ts'
+import { preference } from './preferences.ts'
 import { isSaved, saved } from './saved.ts'
 
 /** How often (ms) a page that is seen asks for news. */
 export const NEWS_MS = 2000
-/** It asks for the rest of a long list sooner (ms). */
-const PART_MS = 200
 
 export const client = isSaved() ? saved() : served
 /** A saved page that nobody has chosen anything in shows what it was saved for. */
-const first = (): View => viewOf(location.hash || document.body.dataset['view'] || '')
+export const viewOfLocation = (): View => viewOf(location.hash || document.body.dataset['view'] || '')
 
-export const view = signal<View>(first())
+export const view = signal<View>(viewOfLocation())
+/** In a large directory, they have only the metrics in `loadedMetrics`; see `withAllMetrics`. */
 export const runs = signal<ReadonlyMap<string, RunLine>>(new Map())
+/** Null: all. */
+export const loadedMetrics = signal<readonly string[] | null>(null)
+/** All metrics of the runs whose charts are shown, if `runs` lacks some. */
+export const allMetrics = signal<ReadonlyMap<string, RunLine['metrics']>>(new Map())
+/** The server's error for the filter. It knows the names that the page has not loaded. */
+export const serverFilterError = signal('')
+/** True while the pages of a large directory arrive, at first or with a new column. */
+export const isPaging = signal(false)
 export const dir = signal('')
 /** Why there is no news; '': there is. */
 export const problem = signal('')
@@ -43,7 +50,8 @@ export const linked = computed(() => JSON.parse(linkedKey.value) as string[])
 export const allRuns = computed(() => newestFirst(runs.value.values()))
 const filter = computed(() => parseFilter(runFilter.value, allRuns.value, showArchived.value))
 /** What is wrong with `View.runFilter`; '': it is valid. An invalid filter hides no run. */
-export const filterError = computed(() => filter.value.error?.message ?? '')
+export const filterError = computed(() => filter.value.error === null ? ''
+  : loadedMetrics.value === null ? filter.value.error.message : serverFilterError.value)
 /** The runs that match `View.runFilter`, newest first. An archived run that the link names is included. */
 export const filteredRuns = computed(() => {
   const named = new Set(linked.value)
@@ -58,7 +66,19 @@ export const selection = computed((): Selection => linked.value.length === 0
   ? stored.value
   : { others: 'none', runs: Object.fromEntries(linked.value.map((id) => [id, true])) })
 /** The runs that the workspace draws, newest first. */
-export const visibleRuns = computed(() => visibleOf(filteredRuns.value, selection.value, isGrouped.value))
+export const visibleRuns = computed(() =>
+  visibleOf(filteredRuns.value, selection.value, isGrouped.value).map(withAllMetrics))
+
+export function withAllMetrics(run: RunLine): RunLine {
+  const metrics = allMetrics.value.get(run.id)
+  return metrics === undefined ? run : { ...run, metrics }
+}
+
+/** A run whose charts are shown. */
+export const chartedRun = (id: string): RunLine | undefined => untracked(() => {
+  const run = runs.value.get(id)
+  return run && withAllMetrics(run)
+})
 
 export function select(next: Selection): void {
   batch(() => {
@@ -110,48 +130,4 @@ export function go(change: Partial<View>): void {
     // A page within the cell of a notebook has no address of its own.
   }
   view.value = next
-}
-
-let since = 0
-let server: string | undefined
-
-function accept(answer: RunsAnswer, isWhole: boolean): void {
-  dir.value = answer.dir
-  if (isWhole || answer.runs.length > 0 || answer.gone.length > 0) {
-    const all = new Map(isWhole ? [] : runs.peek())
-    for (const id of answer.gone) all.delete(id)
-    for (const run of answer.runs) all.set(run.id, run)
-    runs.value = all
-  }
-  if (!answer.isPart) isLoaded.value = true
-}
-
-/** Fetches the changes to the run list. */
-export async function look(): Promise<void> {
-  try {
-    const asked = since
-    const [answer] = await Promise.all([client.runs(asked), client.isSaved || syncPreferences()])
-    // A restarted server numbers its changes anew, and does not know which runs were deleted meanwhile.
-    const isRestarted = asked > 0 && answer.server !== server
-    server = answer.server
-    since = isRestarted ? 0 : answer.now
-    if (!isRestarted) batch(() => accept(answer, asked === 0 && !answer.isPart))
-    if (isRestarted || answer.isPart) setTimeout(() => void look(), PART_MS)
-    problem.value = ''
-  } catch (error) {
-    problem.value = error instanceof TypeError
-      ? 'Cannot reach the dashboard server. This page reconnects when rankzero ui runs on this port again.'
-      : error instanceof Error ? error.message : String(error)
-  }
-  news.value++
-}
-
-export function begin(): void {
-  const follow = (): void => { view.value = first() }
-  addEventListener('popstate', follow)
-  addEventListener('hashchange', follow)
-  void look()
-  if (client.isSaved) return
-  document.addEventListener('visibilitychange', () => { if (!document.hidden) void look() })
-  setInterval(() => { if (!document.hidden) void look() }, NEWS_MS)
 }

@@ -11,8 +11,9 @@ import sys
 import warnings
 from contextlib import suppress
 from fcntl import fcntl
+from itertools import chain
 from threading import Thread
-from typing import IO, Any, Dict, Iterator, List, NamedTuple
+from typing import IO, Any, Dict, Iterator, List, NamedTuple, Tuple
 
 from .._base.find_command import cli_of
 from .._base.texts import encodable
@@ -51,11 +52,23 @@ def ask_each(arguments: List[str]) -> List[Any]:
     return [frame.header["json"] for frame in frames]
 
 
-def ask_table(arguments: List[str]) -> Table:
-    """Raises RankzeroError: what the command says is wrong, or what keeps it from answering."""
+def ask_packed(arguments: List[str]) -> Tuple[Any, bytes]:
+    """One value of JSON, and the bytes of the frames after it. Raises RankzeroError as ask_table() does."""
+    value, parts = None, []
+    for header, columns in _ask(arguments):
+        value = header.get("json", value)
+        parts += [bytes(column.data) for column in columns]
+    return value, b"".join(parts)
+
+
+def ask_table(*commands: List[str]) -> Table:
+    """The answers to one or more lists of arguments, as one table.
+
+    Raises RankzeroError: what the command says is wrong, or what keeps it from answering.
+    """
     columns: List[Column] = []
     rows = 0
-    for header, parts in _ask(arguments):
+    for header, parts in chain.from_iterable(map(_ask, commands)):
         if not columns:
             columns = [
                 Column(each["name"], each["type"], each.get("bool", False)) for each in header["columns"]

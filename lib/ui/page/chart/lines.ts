@@ -3,7 +3,7 @@ import { downtimeGaps } from '../../core-downtime.ts'
 import { groupCurve, type GroupCurve } from '../../core-groups.ts'
 import type { Curve, Curves } from '../curves.ts'
 import { colourOfRun, dashOfRun, styleOfGroup } from '../run-colours.ts'
-import { runs, view } from '../store.ts'
+import { chartedRun, runs, view } from '../store.ts'
 
 /** The ID of the line of one rank. No run directory has this name. */
 export const RANK_LINE = '/rank'
@@ -90,7 +90,7 @@ export function linesOf(
     if (curves.length === 0) return []
     const colour = look.colour.startsWith('--') ? styleOf(look.colour) : look.colour
     const data = members === null ? ofRun(curves[0]!, isSmooth) : ofGroup(curves, axis === 'step', isSmooth)
-    const run = axis === 'time' && members === null ? runs.peek().get(curves[0]!.run) : undefined
+    const run = axis === 'time' && members === null ? chartedRun(curves[0]!.run) : undefined
     const gaps = run === undefined ? [] : downtimeGaps(run, metric, data.xs)
     return [{ ...look, colour, curves, ...data, restarts: gaps.map(([, to]) => to) }]
   })

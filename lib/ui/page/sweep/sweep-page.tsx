@@ -5,9 +5,10 @@ import { useMemo, useState } from 'preact/hooks'
 import { partsOf } from '../../../reader/core-filter-fields.ts'
 import type { View } from '../../core-link.ts'
 import { brushedRuns, sweepOf, targetsOf, type Brushes, type Sweep } from '../../core-sweep.ts'
-import { SWEEP_AXES_MAX } from '../../limits.ts'
+import { METRIC_NAMES_SENT_MAX, SWEEP_AXES_MAX } from '../../limits.ts'
+import { useMetricNames } from '../metric-names.ts'
 import { RunFilter } from '../run-filter.tsx'
-import { filteredRuns, go, isLoaded, view } from '../store.ts'
+import { filteredRuns, go, isLoaded, isPaging, view } from '../store.ts'
 import type { Range } from './brush-axis.tsx'
 import { ImportanceList } from './importance.tsx'
 import { Legend, Parallel } from './parallel.tsx'
@@ -29,7 +30,8 @@ export function SweepPage(): JSX.Element {
         <RunFilter />
         {sweep && <TargetSelect sweep={sweep} {...targets} />}
         <span class="spacer" />
-        {skipped > 0 && <small>Not shown: {countOf(skipped)} without this metric</small>}
+        {isPaging.value && <small>Loading runs…</small>}
+        {skipped > 0 && !isPaging.value && <small>Not shown: {countOf(skipped)} without this metric</small>}
       </div>
       {sweep && <Panels sweep={sweep} key={JSON.stringify([column, runFilter])} />}
       {!sweep && isLoaded.value && (
@@ -49,9 +51,12 @@ function TargetSelect({
   declared,
   others,
 }: { sweep: Sweep } & ReturnType<typeof targetsOf>): JSX.Element {
+  const { names } = useMetricNames('', METRIC_NAMES_SENT_MAX)
+  const loaded = new Set([...declared, ...others])
+  const unloaded = names.map((name) => `metric:${name}`).filter((column) => !loaded.has(column))
   const sections = Object.entries({
     'Declared metrics': declared,
-    Metrics: others.filter((column) => partsOf(column).kind === 'metric'),
+    Metrics: [...others.filter((column) => partsOf(column).kind === 'metric'), ...unloaded],
     'Summary values': others.filter((column) => partsOf(column).kind === 'summary'),
   }).filter(([, columns]) => columns.length > 0)
   return (

@@ -3,6 +3,7 @@ import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { TABLE_NAMES_SHOWN } from '../../limits.ts'
 import { Menu } from '../menu.tsx'
+import { useMetricNames } from '../metric-names.ts'
 import { count } from '../words.ts'
 import { availableColumns, columnChoices, columns } from './state.ts'
 
@@ -19,8 +20,16 @@ export function ColumnPicker(): JSX.Element {
 function Choices(): JSX.Element {
   const [search, setSearch] = useState('')
   const wanted = search.trim().toLowerCase()
-  const found = availableColumns.value.filter(({ title }) => title.toLowerCase().includes(wanted))
+  const loaded = availableColumns.value.filter(({ title }) => title.toLowerCase().includes(wanted))
+  const { names, matching } = useMetricNames(wanted, TABLE_NAMES_SHOWN)
+  const ids = new Set(loaded.map(({ id }) => id))
+  const unloaded = names
+    .map((title) => ({ id: `metric:${title}`, title, section: 'Metrics' }))
+    .filter(({ id }) => !ids.has(id))
+  const found = [...loaded, ...unloaded]
   const shown = new Set(columns.value.map(({ id }) => id))
+  // A chosen column is checked while its values load.
+  for (const { id } of unloaded) if (columnChoices.value[id] === true) shown.add(id)
   const choose = (choices: Record<string, boolean>): void => {
     columnChoices.value = choices
   }
@@ -47,6 +56,7 @@ function Choices(): JSX.Element {
         const own = found.filter((column) => column.section === section)
         const listed = own.filter(({ id }, at) => at < TABLE_NAMES_SHOWN || shown.has(id))
         if (own.length === 0) return null
+        const more = Math.max(own.length, section === 'Metrics' ? matching : 0) - listed.length
         return (
           <fieldset key={section}>
             <legend>{section}</legend>
@@ -61,7 +71,7 @@ function Choices(): JSX.Element {
                 {id.startsWith('last:') && <small>last</small>}
               </label>
             ))}
-            {listed.length < own.length && <p>Search to find {count(own.length - listed.length)} more.</p>}
+            {more > 0 && <p>Search to find {count(more)} more.</p>}
           </fieldset>
         )
       })}

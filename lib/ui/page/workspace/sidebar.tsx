@@ -5,7 +5,7 @@ import { DEFAULT_SELECTION } from '../../core-workspace.ts'
 import { RUNS_VISIBLE_AT_FIRST, RUNS_VISIBLE_MAX } from '../../limits.ts'
 import { Menu } from '../menu.tsx'
 import { RunFilter } from '../run-filter.tsx'
-import { allRuns, filteredRuns, go, groupBy, isLoaded, select, showArchived, visibleRuns } from '../store.ts'
+import { allRuns, filteredRuns, go, groupBy, isLoaded, isPaging, select, showArchived, visibleRuns } from '../store.ts'
 import { GroupBy } from '../sweep/group-by.tsx'
 import { count } from '../words.ts'
 import { RunList } from './run-list.tsx'
@@ -13,6 +13,7 @@ import { RunList } from './run-list.tsx'
 export function Sidebar(): JSX.Element {
   const [isVisibleOnly, setVisibleOnly] = useState(false)
   const [listed, visible] = [filteredRuns.value, visibleRuns.value]
+  const isLoading = !isLoaded.value || isPaging.value
   const archived = allRuns.value.filter((run) => run.archived === true).length
   return (
     <aside class="sidebar" aria-label="Runs">
@@ -22,7 +23,7 @@ export function Sidebar(): JSX.Element {
       </div>
       <div class="selection">
         <small class="ellipsis spacer" role="status">
-          {isLoaded.value ? `${count(visible.length)} of ${count(listed.length)} visible` : 'Loading runs…'}
+          {isLoading ? 'Loading runs…' : `${count(visible.length)} of ${count(listed.length)} visible`}
         </small>
         <button
           type="button"
