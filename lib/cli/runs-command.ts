@@ -75,14 +75,14 @@ async function listRuns(flags: Flags): Promise<void> {
   const rows: (string | null)[][] = []
   const print = (one: RunSummary, packed: PackedMetrics, cells: (string | null)[]): Promise<unknown> | null => {
     const metricCount = matching?.(packed.layout).length ?? one.metricCount
-    const whole = { ...one, packed: undefined, metrics: unpack(packed, shown), metricCount }
-    if (isJson) return sink.write(`${JSON.stringify(whole)}\n`)
-    rows.push(rowOf(whole, cells))
+    const metrics = unpack(packed, shown)
+    if (isJson) return sink.write(`${JSON.stringify({ ...one, packed: undefined, metrics, metricCount })}\n`)
+    rows.push(rowOf({ ...one, metrics, metricCount }, cells))
     return null
   }
   const held: ListEntry[] = []
   let found = 0
-  for await (const one of listEntries(dir, hasAllMetrics)) {
+  for await (const one of listEntries(dir, hasAllMetrics ? undefined : VALUES_SHOWN)) {
     if (hasQuery) held.push(one)
     else if (query.archived || !one.facts.archived) await print(one.facts, one.metrics, [])
     line.show(`rankzero: ${count(++found)} runs read`)

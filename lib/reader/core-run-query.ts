@@ -54,7 +54,7 @@ type Entries<Run> = readonly { facts: Run; metrics: PackedMetrics }[]
 export function narrowed<Run extends ListedRun>(entries: Entries<Run>, query: RunQuery): Narrowed<Run>[] {
   const names = [...namesInFilter(query.filter ?? ''), (query.sort ?? '').replace(/^-/, '')]
   const select = metricsNamed(names.flatMap(metricsMeantBy))
-  return entries.map(({ facts, metrics }) => ({ ...facts, metrics: unpack(metrics, select), packed: metrics }))
+  return entries.map(({ facts, metrics }) => ({ packed: metrics, ...facts, metrics: unpack(metrics, select) }))
 }
 
 /** Gives the first run of each layout all its metrics. An error message suggests the closest of them. */

@@ -13,7 +13,7 @@ import { uniqueNames } from '../record/role-names.ts'
 import type { LedgerStatus } from '../query/status/status-of-ledger.ts'
 import type { BooksStatus, RoleStatus, RunStatus } from '../record/run-status.ts'
 import type { LastValue } from './catalog/core-packed.ts'
-import { fingerprintOf } from './catalog/fingerprint.ts'
+import { fingerprintOf, type Fingerprint } from './catalog/fingerprint.ts'
 import { Catalog, type Entry } from './catalog/index.ts'
 import { hasUnreadableEdits } from './edits.ts'
 import { lookAt, type ShownStatus } from './live-status.ts'
@@ -61,19 +61,19 @@ export interface RunSummary {
 /** A run of a list. `facts.metrics` is empty: unpack those that are needed from `metrics`. */
 export type ListEntry = Entry<RunSummary>
 
-/** `hasAllMetrics`: false limits them to those in status.json, for which no ledger is replayed. */
-export async function* listEntries(dir: string, hasAllMetrics = true): AsyncGenerator<ListEntry> {
-  const catalog = new Catalog<RunSummary>(dir, hasAllMetrics ? 'query' : 'list')
+/** `firstMetrics`: keep only so many metrics of status.json, for which no ledger is replayed. */
+export async function* listEntries(dir: string, firstMetrics?: number): AsyncGenerator<ListEntry> {
+  const catalog = new Catalog<RunSummary>(dir, `summary ${firstMetrics ?? 'all'}`)
   for (const [found, cached] of lookUp(dir, catalog)) {
-    const viewer = (): Viewer => new Viewer(found, hasAllMetrics ? '*' : undefined)
-    yield cached ?? addTo(catalog, await readRun(found, viewer()))
+    const glob = firstMetrics === undefined ? '*' : undefined
+    yield cached ?? addTo(catalog, await readRun(found, new Viewer(found, glob)), firstMetrics)
   }
   catalog.save()
 }
 
 /** Like `listEntries` with all metrics, for a caller that cannot wait. */
 export function listEntriesSync(dir: string, Reader: typeof LedgerStatus): ListEntry[] {
-  const catalog = new Catalog<RunSummary>(dir, 'query')
+  const catalog = new Catalog<RunSummary>(dir, 'summary all')
   const entries = lookUp(dir, catalog).map(([found, cached]) =>
     cached ?? addTo(catalog, readRunSync(found, new Viewer(found, '*'), Reader)))
   catalog.save()
@@ -90,15 +90,15 @@ function lookUp(dir: string, catalog: Catalog<RunSummary>): [FoundRun, ListEntry
   })
 }
 
-const addTo = (catalog: Catalog<RunSummary>, { summary, fingerprint }: Reading): ListEntry =>
-  catalog.add(summary.dir, fingerprint, { ...summary, metrics: [] }, summary.metrics)
+const addTo = (catalog: Catalog<RunSummary>, { summary, fingerprint }: Reading, first?: number): ListEntry =>
+  catalog.add(summary.dir, fingerprint, { ...summary, metrics: [] }, summary.metrics.slice(0, first))
 
 export interface Reading {
   summary: RunSummary
   /** Null: the run is unreadable. */
   status: ShownStatus | null
   /** Null: the result can change although the run's files do not, or it comes with a warning. */
-  fingerprint: string | null
+  fingerprint: Fingerprint | null
 }
 
 /** Reads a run from its directory. */
@@ -122,7 +122,7 @@ function readRunSync(found: FoundRun, viewer: Viewer, Reader: typeof LedgerStatu
   }
 }
 
-function readingOf(found: FoundRun, picture: RunStatus | null, fingerprint: string | null): Reading {
+function readingOf(found: FoundRun, picture: RunStatus | null, fingerprint: Fingerprint | null): Reading {
   const status = lookAt(found, picture)
   const isFinal = status.state === 'ended' && typeof status.endedAt === 'number'
     && status.incomplete === undefined && !hasUnreadableEdits(found.dir)

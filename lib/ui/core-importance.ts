@@ -2,6 +2,7 @@
  * Hyperparameter importance: the share of the variance in the runs' ranking that one hyperparameter explains
  * alone. This is a one-way analysis of variance on ranks, adjusted for the number of levels. Pure.
  */
+import { least } from '../base/extremes.ts'
 import { numberOf } from '../reader/core-filter-fields.ts'
 import type { Goal } from './core-best.ts'
 import { identityOf, isSeed } from './core-groups.ts'
@@ -57,7 +58,7 @@ export function importanceOf(
     0,
   )
   const score = Math.max(0, 1 - ((1 - between / total) * (count - 1)) / (count - levels.length))
-  const best = goal === null || score === 0 ? [] : levels[means.indexOf(Math.min(...means))]!
+  const best = goal === null || score === 0 ? [] : levels[means.indexOf(least(means))]!
   return {
     score: Math.min(1, score),
     isSignificant: ((count - 1) * between) / total > chiSquared95(levels.length - 1),

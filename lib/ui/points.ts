@@ -1,4 +1,5 @@
 /** The points of single ranks, for rank curves and the heatmap. They are read a window of steps at a time. */
+import { least } from '../base/extremes.ts'
 import type { Ledger } from '../ledger/index.ts'
 import { AT, NO_BUCKETS, STRIDE, type Buckets } from '../query/charts/core-buckets.ts'
 import { countedIn, orderOf, winnersOf, type Order } from '../query/core-order.ts'
@@ -45,7 +46,7 @@ export function* readWindow(
   ledger: Ledger, history: History, metrics: readonly Metric[], [from, last]: StepRange,
 ): Generator<void, Window> {
   const extents = metrics.map((metric) => extentOf(history, metric)).filter((one) => one.last >= from)
-  const start = Math.max(from, Math.min(...extents.map(({ first }) => first)))
+  const start = Math.max(from, least(extents.map(({ first }) => first)))
   const bytes = VALUE_BYTES + RECORD_BYTES / metrics.length
   const bytesPerStep = extents.filter(({ first }) => first <= start)
     .reduce((sum, one) => sum + bytes * one.records / (one.last - one.first + 1), 0)

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { monotonicMs } from '../base/clock.ts'
 import { PLAIN_METRIC_BYTES, type LastValue, type Layout } from '../reader/catalog/core-packed.ts'
-import { isUnchanged } from '../reader/catalog/fingerprint.ts'
+import { isUnchanged, type Fingerprint } from '../reader/catalog/fingerprint.ts'
 import { Catalog, type Entry } from '../reader/catalog/index.ts'
 import { withChartNames } from './core-roles.ts'
 import { linesOf, selectorOf } from './core-run-page.ts'
@@ -20,7 +20,7 @@ export interface RunSource {
   /** `only`: the others may be skipped. `isKnown`: see `listRuns`. */
   list(hints?: { only?: readonly string[]; isKnown?: (dir: string) => boolean }): { id: string; dir: string }[]
   /** `line.metrics` is empty. `fingerprint`: see `Reading`. */
-  line(id: string): Promise<{ line: RunLine; metrics: LastValue[]; fingerprint: string | null }>
+  line(id: string): Promise<{ line: RunLine; metrics: LastValue[]; fingerprint: Fingerprint | null }>
   /** What `rankzero status --json` says. */
   status(id: string): Promise<unknown>
 }

@@ -78,7 +78,9 @@ async function partsOf(
   const withArtifacts = all.map(({ id }) => id).filter((id) => facts.status[id]!.artifacts !== undefined)
   if (withArtifacts.length > 0) facts.artifacts = await savedArtifacts(source, withArtifacts)
   const series: Sent[] = []
-  for (const run of all) series.push(...(await seriesOf(data, run, namesOf.get(run.id)!, most)))
+  for (const run of all) {
+    for (const one of await seriesOf(data, run, namesOf.get(run.id)!, most)) series.push(one)
+  }
   parts.set(SERIES, encodeSeries(series, false))
   // Runs that earlier versions stored were not redacted, and a report is made to be passed on.
   return parts.set(FACTS, Buffer.from(JSON.stringify(redactDocument(facts))))

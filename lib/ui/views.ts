@@ -1,4 +1,5 @@
 /** What the server keeps of a run between requests, and how each part is brought up to date. */
+import { least } from '../base/extremes.ts'
 import type { Ledger } from '../ledger/index.ts'
 import { ALL_STEPS, clipped, type StepRange } from '../query/core-ranges.ts'
 import type { History } from '../query/history.ts'
@@ -112,7 +113,7 @@ function sharingReads(history: History, stale: readonly Stale[]): Stale[][] {
 /** The highest step from which all of these charts can be replaced. */
 function sharedStart(group: readonly Stale[]): number {
   for (let from = group[0]!.view.staleFrom; ;) {
-    const lower = Math.min(...group.map(({ view }) => view.chart.boundary(from)))
+    const lower = least(group.map(({ view }) => view.chart.boundary(from)))
     if (lower === from) return from
     from = lower
   }

@@ -29,7 +29,8 @@ export async function checkReferences(
   ])
   const results: Checked[] = []
   for (const one of versions) {
-    results.push(...await checkFiles(idOf(one), withRegistry(dir, (registry) => registry.files(one))))
+    const files = withRegistry(dir, (registry) => registry.files(one))
+    for (const result of await checkFiles(idOf(one), files)) results.push(result)
   }
   for (const [by, read] of reads.values()) results.push(await checkRead(dir, by, read))
   return results

@@ -12,33 +12,47 @@ import { COARSE_TIMESTAMP_MS, FINE_TIMESTAMP_MS } from '../limits.ts'
 const ALWAYS = ['', '/status.json', '/ledger.sqlite', '/edits.json']
 /** Creating one of these changes the directory, so they are checked again only if they existed. */
 const FILES = [...ALWAYS, '/ledger.sqlite-wal', '/ledger.sqlite-journal', '/unused.json']
+const IF_EXISTS = { throwIfNoEntry: false } as const
+
+/** Four doubles per file: inode, size, change time and modification time. The size of a missing one is -1. */
+export type Fingerprint = DataView
+const FILE_BYTES = 32
+const MISSING = { ino: 0, size: -1, ctimeMs: 0, mtimeMs: 0 }
 
 /** Take it before reading the run. Null: a file is inaccessible, or too new to reveal a further change. */
-export const fingerprintOf = (dir: string): string | null => describe(dir, FILES)
-
-/** Whether the run is as it was when `fingerprint` was taken. It usually costs four `stat` calls. */
-export function isUnchanged(dir: string, fingerprint: string): boolean {
-  const files = ALWAYS.length === fingerprint.split('|').length ? ALWAYS : FILES
-  return describe(dir, files) === fingerprint
-}
-
-function describe(dir: string, files: readonly string[]): string | null {
+export function fingerprintOf(dir: string): Fingerprint | null {
   const now = wallMs()
-  const parts: string[] = []
+  const isRecent = (ms: number): boolean =>
+    now - ms < (ms % 1000 === 0 ? COARSE_TIMESTAMP_MS : FINE_TIMESTAMP_MS)
   try {
-    for (const name of files) {
-      const file = statSync(dir + name, { throwIfNoEntry: false })
-      if (file === undefined) {
-        parts.push('')
-        continue
-      }
-      const { ino, size, ctimeMs, mtimeMs } = file
-      if (now - ctimeMs < (ctimeMs % 1000 === 0 ? COARSE_TIMESTAMP_MS : FINE_TIMESTAMP_MS)) return null
-      parts.push(`${ino} ${size} ${ctimeMs} ${mtimeMs}`)
-    }
+    const files = FILES.map((name) => statSync(dir + name, IF_EXISTS))
+    if (files.some((file) => file !== undefined && isRecent(file.ctimeMs))) return null
+    const checked = files.slice(0, Math.max(ALWAYS.length, files.findLastIndex(Boolean) + 1))
+    const numbers = checked
+      .map((file) => file ?? MISSING)
+      .flatMap(({ ino, size, ctimeMs, mtimeMs }) => [ino, size, ctimeMs, mtimeMs])
+    const fingerprint = new DataView(new ArrayBuffer(FILE_BYTES * checked.length))
+    for (const [at, number] of numbers.entries()) fingerprint.setFloat64(8 * at, number)
+    return fingerprint
   } catch {
     return null
   }
-  while (parts.length > ALWAYS.length && parts.at(-1) === '') parts.pop()
-  return parts.join('|')
+}
+
+/** Whether the run is as it was when `fingerprint` was taken. It usually costs four `stat` calls. */
+export function isUnchanged(dir: string, fingerprint: Fingerprint): boolean {
+  try {
+    for (let at = 0; at < fingerprint.byteLength; at += FILE_BYTES) {
+      const { ino, size, ctimeMs, mtimeMs } = statSync(dir + FILES[at / FILE_BYTES]!, IF_EXISTS) ?? MISSING
+      const isSame =
+        ino === fingerprint.getFloat64(at) &&
+        size === fingerprint.getFloat64(at + 8) &&
+        ctimeMs === fingerprint.getFloat64(at + 16) &&
+        mtimeMs === fingerprint.getFloat64(at + 24)
+      if (!isSame) return false
+    }
+    return true
+  } catch {
+    return false
+  }
 }

@@ -8,12 +8,15 @@ import { existsSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
 import { CATALOG_BATCH_BYTES, CATALOG_RUNS_MIN, CATALOG_VALUE_BYTES_MIN } from '../limits.ts'
 import { Layout, pack, type LastValue, type PackedMetrics } from './core-packed.ts'
-import { isUnchanged } from './fingerprint.ts'
+import { isUnchanged, type Fingerprint } from './fingerprint.ts'
 import { CatalogStore, type StoredRun } from './store.ts'
+
+/** A stored run is the offsets of its facts and numbers, the fingerprint, the facts as JSON, and the numbers. */
+const HEADER_BYTES = 8
 
 export interface Entry<Facts> {
   /** Null: the run must be read again each time. */
-  fingerprint: string | null
+  fingerprint: Fingerprint | null
   facts: Facts
   metrics: PackedMetrics
 }
@@ -22,6 +25,7 @@ export interface Entry<Facts> {
 export class Catalog<Facts> {
   readonly #parent: string
   readonly #store: CatalogStore
+  /** Weak, because a live run in the dashboard gets a new layout with each new name. */
   readonly #layouts = new Map<string, WeakRef<Layout>>()
   readonly #changes = new Map<string, StoredRun | null>()
   /** The stored runs that nobody has asked for yet. */
@@ -29,6 +33,8 @@ export class Catalog<Facts> {
   readonly #hasFile: boolean
   #added = { runs: 0, valueBytes: 0 }
   #unsavedBytes = 0
+  /** Consecutive runs usually share their layout, and `deref` is slow. */
+  #recent: Layout | undefined
 
   /**
    * @param parent The directory that contains the runs.
@@ -43,25 +49,31 @@ export class Catalog<Facts> {
 
   /** Null if the run is not stored or has changed. Each entry is returned once; the caller keeps it. */
   take(dir: string): Entry<Facts> | null {
-    const name = basename(dir)
+    const name = dir.slice(dir.lastIndexOf('/') + 1)
     const stored = this.#stored.get(name)
     if (stored === undefined) return null
     this.#stored.delete(name)
     const { data, layout } = stored
-    const end = data.indexOf(0)
-    const [fingerprint, facts] = JSON.parse(data.toString('utf8', 0, end)) as [string, Facts]
-    if (isUnchanged(dir, fingerprint)) {
-      return { fingerprint, facts, metrics: { layout: this.#layoutOf(layout), numbers: data.subarray(end + 1) } }
+    const [factsAt, numbersAt] = [data.readUInt32LE(0), data.readUInt32LE(4)]
+    const fingerprint = new DataView(data.buffer, data.byteOffset + HEADER_BYTES, factsAt - HEADER_BYTES)
+    if (!isUnchanged(dir, fingerprint)) {
+      this.#changes.set(name, null)
+      return null
     }
-    this.#changes.set(name, null)
-    return null
+    const facts = JSON.parse(data.toString('utf8', factsAt, numbersAt)) as Facts
+    const metrics = { layout: this.#layoutOf(layout), numbers: data.subarray(numbersAt) }
+    return { fingerprint, facts, metrics }
   }
 
   /** `fingerprint`: from before the run was read, or null if the facts depend on more than its files. */
-  add(dir: string, fingerprint: string | null, facts: Facts, values: readonly LastValue[]): Entry<Facts> {
+  add(dir: string, fingerprint: Fingerprint | null, facts: Facts, values: readonly LastValue[]): Entry<Facts> {
     const metrics = pack(values, (text) => this.#layoutOf(text))
     if (fingerprint !== null) {
-      const data = Buffer.concat([Buffer.from(`${JSON.stringify([fingerprint, facts])}\0`), metrics.numbers])
+      const text = Buffer.from(JSON.stringify(facts))
+      const files = new Uint8Array(fingerprint.buffer, fingerprint.byteOffset, fingerprint.byteLength)
+      const data = Buffer.concat([Buffer.alloc(HEADER_BYTES), files, text, metrics.numbers])
+      data.writeUInt32LE(HEADER_BYTES + files.length, 0)
+      data.writeUInt32LE(HEADER_BYTES + files.length + text.length, 4)
       this.#changes.set(basename(dir), { layout: metrics.layout.text, data })
       this.#added.runs++
       this.#added.valueBytes += metrics.numbers.length
@@ -92,8 +104,9 @@ export class Catalog<Facts> {
   }
 
   #layoutOf(text: string): Layout {
-    let layout = this.#layouts.get(text)?.deref()
+    let layout = this.#recent?.text === text ? this.#recent : this.#layouts.get(text)?.deref()
     if (layout === undefined) this.#layouts.set(text, new WeakRef((layout = new Layout(text))))
+    this.#recent = layout
     return layout
   }
 }

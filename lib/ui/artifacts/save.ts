@@ -14,7 +14,7 @@ export async function savedArtifacts(source: RunSource, runs: string[]): Promise
     const answer = saved[artifactsKey(asked)] = await data.answer(asked)
     if ('problem' in answer) continue
     for (const list of [answer.made.rows, answer.read.filter(({ kind }) => kind === 'version')]) {
-      wanted.push(...list.map(({ id }, place) => ({ id, place })))
+      for (const [place, { id }] of list.entries()) wanted.push({ id, place })
     }
   }
   // Each run gets its newest version before any run gets a second one.

@@ -1,6 +1,7 @@
 /** The mean step of each rank or group of ranks, as a stacked bar of its phases. */
 import type { JSX } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
+import { greatest } from '../../../base/extremes.ts'
 import type { PhaseMeans } from '../../../record/diagnosis.ts'
 import { DEFAULT_ROLE } from '../../../record/index.ts'
 import { rolePrefix } from '../../../record/role-names.ts'
@@ -57,7 +58,7 @@ export function PhasesCard({ status, groupBy, isSlowestFirst }: Props): JSX.Elem
   if (ranks.length === 0) return null
   const layout: Layout = {
     phases: PHASES.filter((phase) => ranks.some(({ meanMs }) => meanMs[phase] > 0)),
-    longestMs: Math.max(...ranks.map(({ meanMs }) => totalOf(meanMs))),
+    longestMs: greatest(ranks.map(({ meanMs }) => totalOf(meanMs))),
     isSlowestFirst,
   }
   const worldSize = roles.reduce((sum, one) => sum + one.worldSize, 0)
