@@ -50,6 +50,14 @@ export async function readRows(space, run, { reader = 'rankzero', python = PYTHO
   return cost
 }
 
+/** As the page: with many values, it lists the runs with a few metrics, and asks for all of those it charts. */
+async function listRuns(get, ids) {
+  const { metrics } = JSON.parse(new TextDecoder().decode(await get('api/run-page')))
+  const columns = metrics === null ? [] : [['columns', 1], ...metrics.map((name) => ['metric', name])]
+  await get(`api/run-changes?${new URLSearchParams([['since', 0], ...columns])}`)
+  if (metrics !== null) await get(`api/run-metrics?${new URLSearchParams(ids.map((id) => ['run', id]))}`)
+}
+
 /** Starts the dashboard server and makes the page's requests until the loss chart of `ids` is complete. */
 export async function firstChart(space, run, ids = [run.id]) {
   const isSingle = ids.length === 1
@@ -67,8 +75,9 @@ export async function firstChart(space, run, ids = [run.id]) {
       if (!response.ok) throw new Error(`${path}: ${response.status} ${await response.text()}`)
       return response.arrayBuffer()
     }
-    for (const path of ['./', 'page.js', 'page.css', 'api/runs?since=0']) await get(path)
-    if (isSingle) await get(`api/status?run=${run.id}`)
+    for (const path of ['./', 'page.js', 'page.css']) await get(path)
+    await listRuns(get, ids)
+    if (isSingle) await get(`api/status?run=${run.id}&brief=1`)
     await until(
       'the chart',
       async () => {

@@ -1,5 +1,6 @@
 import { once } from 'node:events'
 import { hostname } from 'node:os'
+import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import type { Command } from 'commander'
 import { wallMs } from '../base/clock.ts'
@@ -10,6 +11,7 @@ import {
 } from '../ui/limits.ts'
 import { linkTo, savedPage, serve, type RunSource, type Verdict } from '../ui/index.ts'
 import { command, dirOf, type Shared } from './define.ts'
+import { statusPath } from '../ledger/run-paths.ts'
 import { readRun } from '../reader/run-list.ts'
 import { findRun, listRuns, nameOf, noRuns, runsAmong, type FoundRun } from '../reader/find-run.ts'
 import { fileSink, streamSink } from './io/sink.ts'
@@ -174,9 +176,10 @@ function sourceOf(dir: string, all: (hints: Hints) => readonly FoundRun[]): RunS
       release(found, read.line.state)
       return read
     },
-    status: async (id) => {
+    status: async (id, isBrief = false) => {
       const found = find(id)
-      const status = lookWithAssets(found, await viewerOf(found).picture())
+      const viewer = isBrief && existsSync(statusPath(found.dir)) ? new Viewer(found) : viewerOf(found)
+      const status = lookWithAssets(found, await viewer.picture())
       release(found, status.state)
       return { ...status, verdict: verdictOf(status, wallMs()) }
     },

@@ -169,7 +169,7 @@ export class Answers {
     if (run === undefined) return this.#say(request, response, 404, `run ${id} not found`)
     switch (pathname) {
       case '/api/status':
-        return json(await this.#data.status(run))
+        return json(await this.#data.status(run, undefined, asked.get('brief') === '1'))
       case '/api/removal':
         return json(checkRemoval(manager, id))
       case '/api/console':

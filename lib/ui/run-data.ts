@@ -62,8 +62,8 @@ export class RunData {
   }
 
   /** `ms`: what takes longer is said the next time. */
-  async status({ id, dir }: Run, ms = UI_READ_MS): Promise<FullStatus> {
-    const stored = (await this.#source.status(id)) as FullStatus
+  async status({ id, dir }: Run, ms = UI_READ_MS, isBrief = false): Promise<FullStatus> {
+    const stored = (await this.#source.status(id, isBrief)) as FullStatus
     if (stored.updatedAt === 0) return { ...stored, moments: [], isPart: false }
     const status = statusWithChartNames(stored)
     const { reader } = this.#of({ id, dir })
@@ -90,7 +90,7 @@ export class RunData {
   async asset({ id, dir }: Run, sha256: string): Promise<AssetFile | null> {
     let found = this.#open.get(id)?.media?.find(sha256)
     if (found === undefined) {
-      const { assets } = (await this.#source.status(id)) as RunStatus
+      const { assets } = (await this.#source.status(id, true)) as RunStatus
       found = assets?.newest.find((one) => one.sha256 === sha256)
       // A status lists only the newest assets.
       if (found === undefined && assets !== undefined) {
@@ -117,7 +117,7 @@ export class RunData {
   }
 
   async lines({ id, dir }: Run, asked: LinesAsked): Promise<LinesAnswer> {
-    const status = (await this.#source.status(id)) as RunStatus
+    const status = (await this.#source.status(id, true)) as RunStatus
     const open = this.#of({ id, dir })
     const console = (open.console ??= new RunConsole(dir, status.state !== 'ended'))
     const { clock, isPart } = await open.reader.clock(UI_READ_MS)

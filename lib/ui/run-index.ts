@@ -21,8 +21,8 @@ export interface RunSource {
   list(hints?: { only?: readonly string[]; isKnown?: (dir: string) => boolean }): { id: string; dir: string }[]
   /** `line.metrics` is empty. `fingerprint`: see `Reading`. */
   line(id: string): Promise<{ line: RunLine; metrics: LastValue[]; fingerprint: Fingerprint | null }>
-  /** What `rankzero status --json` says. */
-  status(id: string): Promise<unknown>
+  /** What `rankzero status --json` says. `isBrief`: with only the metrics that status.json has room for. */
+  status(id: string, isBrief?: boolean): Promise<unknown>
 }
 
 /**

@@ -122,7 +122,10 @@ export interface Moment {
   text: string
 }
 
-/** `GET api/status?run=…`: what `rankzero status --json` says, and more. */
+/**
+ * `GET api/status?run=…`: what `rankzero status --json` says, and more. With `brief=1`, `metrics` has only those
+ * in status.json, and `metricCount` counts all.
+ */
 export interface FullStatus extends RunStatus {
   verdict: Verdict
   moments: Moment[]

@@ -1,7 +1,6 @@
 import { styleText } from 'node:util'
 import { greatest } from '../../base/extremes.ts'
 import { errnoOf, RankzeroError, messageOf } from '../../base/errors.ts'
-import { greatest } from '../../base/extremes.ts'
 import { say } from '../../base/terminal.ts'
 import { withoutSecrets } from '../../record/secrets.ts'
 

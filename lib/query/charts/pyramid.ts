@@ -109,7 +109,7 @@ export class StoredMetric {
         for (const range of whole) pieces.push(this.#read(layer, table, width, range))
         left = left.flatMap((range) => without(range, whole))
       }
-      if (widths.length === 0) pieces.push(...left.map((range) => ({ range, buckets: NO_BUCKETS })))
+      if (widths.length === 0) for (const range of left) pieces.push({ range, buckets: NO_BUCKETS })
       ranges = ranges.flatMap((range) => without(range, table.ranges))
     }
     return pieces

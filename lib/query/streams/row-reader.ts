@@ -56,7 +56,7 @@ export function* readRows(
     else {
       const samples = merge.rows(group.metrics[0]!.family, group.step)
       const expected = expectedOf(group.metrics[0]!.family, group.of.map((index) => members.list[index]!))
-      rows.push(...rowsOf({ ...group, expected }, samples, metrics, places, from, ranks))
+      for (const row of rowsOf({ ...group, expected }, samples, metrics, places, from, ranks)) rows.push(row)
     }
   }
   // A rewind has no number, so one that precedes row `from` may also precede a checkpoint at that row.

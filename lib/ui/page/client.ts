@@ -24,7 +24,8 @@ export interface Client {
   isSaved: boolean
   /** One page. `metrics`: null for all. `isNext`: it continues a list, so the server skips its checks. */
   runs(since: number, metrics: readonly string[] | null, isNext: boolean): Promise<RunsAnswer>
-  status(run: string): Promise<FullStatus>
+  /** `isBrief`: a run with many metrics may list only the first. */
+  status(run: string, isBrief: boolean): Promise<FullStatus>
   /** In the order of the runs, and of each in that of the metrics. `fields`: those that are needed. */
   series(
     runs: readonly string[],
@@ -54,7 +55,7 @@ export const served: Client = {
   isSaved: false,
   runs: (since, metric, isNext) =>
     json('run-changes', { since, metric, columns: metric && 1, next: isNext ? 1 : null }),
-  status: (run) => json('status', { run }),
+  status: (run, isBrief) => json('status', { run, brief: isBrief ? 1 : null }),
   lines: (run, asked) => json('console', { run, ...asked }),
   counts: (run, asked) => json('counts', { run, ...asked }),
   artifacts: (asked) => json('artifacts', { ...asked }),

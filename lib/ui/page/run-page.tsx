@@ -43,7 +43,9 @@ export function RunPage({ id }: { id: string }): JSX.Element {
   const rows = useMemo(() => new Rows([id]), [id])
   useEffect(() => () => rows.close(), [rows])
   const latest = useMemo(() => signal<FullStatus | null>(null), [id])
-  useEffect(() => news.subscribe(() => void follow(id, latest)), [latest])
+  // Only the heatmap lists the metrics of the status.
+  const isBrief = view.value.tab !== 'ranks'
+  useEffect(() => news.subscribe(() => void follow(id, latest, isBrief)), [latest, isBrief])
   const [listed, status] = [runs.value.get(id), latest.value]
   const run = useMemo(() => listed && withAllMetrics(listed), [listed, allMetrics.value])
   const metrics = useMemo(() => metricsOf(run === undefined ? [] : [run]), [run])
@@ -78,12 +80,13 @@ export function RunPage({ id }: { id: string }): JSX.Element {
 }
 
 /** The status of an ended run is fetched only once. */
-async function follow(id: string, status: Signal<FullStatus | null>): Promise<void> {
+async function follow(id: string, status: Signal<FullStatus | null>, isBrief: boolean): Promise<void> {
   const [known, run] = [status.peek(), runs.peek().get(id)]
   const isOver = known !== null && ((known.state === 'ended' && !known.isPart) || client.isSaved)
-  if ((isOver && !isLive(run)) || (run === undefined && isLoaded.peek())) return
+  const lacks = known !== null && !isBrief && !client.isSaved && known.metricCount > known.metrics.length
+  if ((isOver && !lacks && !isLive(run)) || (run === undefined && isLoaded.peek())) return
   try {
-    status.value = await client.status(id)
+    status.value = await client.status(id, isBrief)
   } catch {
     // The request for the run list reports connection problems.
   }
