@@ -34,7 +34,11 @@ export const pointsOf = ({ ranks, metrics, steps }) => ranks * metrics * steps
  */
 export async function syncedRun(space, { ranks, metrics, steps, spareSteps = 0, launches = 1 }) {
   const run = new GeneratedRun(space.newDirectory(), { ranks, metrics, plannedSteps: steps + spareSteps })
-  for (let i = 0; i < launches; i++) run.start().train(steps / launches).finish()
+  for (let i = 0; i < launches; i++)
+    run
+      .start()
+      .train(steps / launches)
+      .finish()
   const books = { logged: 0, admitted: 0, pending: 0, lost: 0 }
   writeFileSync(join(run.dir, 'status.json'), JSON.stringify({ ...PROVISIONAL, run: run.id, books }))
   const sync = await space.measure([...RANKZERO, 'sync', '--dir', dirname(run.dir), run.id])

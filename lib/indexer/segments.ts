@@ -12,7 +12,12 @@ import type { Entry } from '../ledger/index.ts'
 import { decoded } from '../query/reading.ts'
 import type { Member } from '../state/model.ts'
 import type { Batch } from '../state/types.ts'
-import { SEGMENT_CELLS_MAX, SEGMENT_METRIC_CELLS, SEGMENT_RECUT_SHARE, WIDE_SEGMENT_CELLS_MAX } from './limits.ts'
+import {
+  SEGMENT_CELLS_MAX,
+  SEGMENT_METRIC_CELLS,
+  SEGMENT_RECUT_SHARE,
+  WIDE_SEGMENT_CELLS_MAX,
+} from './limits.ts'
 import type { Part, PartWriter, Pass } from './part.ts'
 import { SegmentBuffer } from './segment-buffer.ts'
 

@@ -132,6 +132,16 @@ describe('names', () => {
     expect(journal.layouts.size).toBeGreaterThan(5)
     for (const layout of journal.layouts.values()) expect(JSON.stringify(layout).length).toBeLessThan(600_000)
   })
+
+  it('notices any difference from the last call when that took several records', () => {
+    const names = Array.from({ length: 1200 }, (_, i) => `${'m'.repeat(500)}${i}`)
+    const all = Object.fromEntries(names.map((name) => [name, 1]))
+    const fewer = Object.fromEntries(names.slice(0, -1).map((name) => [name, 1]))
+    const calls = [all, fewer, { ...all, more: 1 }, { ...fewer, other: 1 }, all]
+    for (const [step, values] of calls.entries()) log(values, { step })
+    log({ ...all, [names.at(-1)!]: 'text' as never }, { step: 9 })
+    expect(journal.points().map(([name]) => name)).toEqual([...calls, fewer].flatMap(Object.keys))
+  })
 })
 
 describe('layouts', () => {

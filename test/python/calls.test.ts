@@ -73,6 +73,21 @@ for call in json.loads('${JSON.stringify(calls)}'):
   expect(left!.logged.map(([step]) => step)).toEqual(journal.records.map(({ step }) => step))
 })
 
+it('a wide call is checked only once, whatever its weight and however its names are built', () => {
+  const { journals: [left], stdout, stderr } = leave(`
+import rankzero
+run = rankzero.init()
+make = lambda step: {"m%d" % i: i + step for i in range(5000)}
+run.log(make(0))
+run._shapes.admit = lambda name: print("checked")
+run.log(make(1)); run.log(make(2), weight=2)
+print(run.summary["m4999"])
+`)
+  expect(stdout, stderr).toBe('5001.0\n')
+  const logged = [0, 1, 2].map((step) => [step, Array.from({ length: 5000 }, (_, i) => i + step)])
+  expect(left!.logged.map(([step, values]) => [step, values])).toEqual(logged)
+})
+
 it('a call that needs several layouts is written whole again, and an odd value is still refused', () => {
   const { journals: [left], stderr } = leave(`
 import rankzero

@@ -1,7 +1,8 @@
 /** The run list that the dashboard's server sends, for a real job. */
+import { execFileSync } from 'node:child_process'
 import { afterAll, expect, it } from 'vitest'
 import { SNAPSHOT_METRICS_MAX } from '../../lib/state/limits.ts'
-import type { RunsAnswer } from '../../lib/ui/types.ts'
+import type { FullStatus, RunsAnswer } from '../../lib/ui/types.ts'
 import { envOf, PYTHON, script } from '../python/kit.ts'
 import { Place } from '../scenario/harness.ts'
 import { serve } from './browser.ts'
@@ -32,6 +33,22 @@ it('has the goal and the best value after a rewind, also beyond the limit of sta
     await expect
       .poll(lastMetric)
       .toEqual({ metric: 'val/mAP', step: 3, value: 0.4, best: 0.5, bestStep: 1, goal: 'max' })
+    const counts = async (more: string): Promise<number[]> => {
+      const answer = await fetch(new URL(`api/status?run=${place.picture()!.run}${more}`, link))
+      const { metrics, metricCount } = (await answer.json()) as FullStatus
+      return [metrics.length, metricCount]
+    }
+    const all = SNAPSHOT_METRICS_MAX + 1
+    expect([await counts(''), await counts('&brief=1')]).toEqual([
+      [all, all],
+      [all - 1, all],
+    ])
+    const reading = script(
+      place,
+      "import rankzero, sys; print(rankzero.read(sys.argv[1]).summary['val/mAP'])",
+    )
+    const env = { ...process.env, ...envOf(place) }
+    expect(String(execFileSync(PYTHON, [reading, place.picture()!.dir], { env }))).toBe('0.4\n')
   } finally {
     server.child.kill()
     await server.ended

@@ -32,7 +32,11 @@ export function packNewest(metrics: readonly Metric[]): NewestTable {
 }
 
 /** Gives their newest rows back to the metrics with an ID below `count`. */
-export function unpackNewest({ numbers, launches }: NewestTable, metrics: readonly Metric[], count: number): void {
+export function unpackNewest(
+  { numbers, launches }: NewestTable,
+  metrics: readonly Metric[],
+  count: number,
+): void {
   for (let i = 0, at = 0; i < launches.length && numbers[at]! < count; i++) {
     const [from, room] = [at + HEAD, numbers[at + 3]!]
     const column = (nth: number): Float64Array => numbers.subarray(from + nth * room, from + (nth + 1) * room)
