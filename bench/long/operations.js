@@ -54,7 +54,7 @@ export async function readRows(space, run, { reader = 'rankzero', python = PYTHO
   return cost
 }
 
-/** As the page: with many values, it lists the runs with a few metrics, and asks for all of those it charts. */
+/** As the page does: with many values, it lists a few metrics, and asks for all of the charted runs. */
 async function listRuns(get, ids) {
   const { metrics } = JSON.parse(new TextDecoder().decode(await get('api/run-page')))
   const columns = metrics === null ? [] : [['columns', 1], ...metrics.map((name) => ['metric', name])]

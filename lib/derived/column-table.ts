@@ -1,8 +1,8 @@
 /**
  * Tells where the values of each metric are in a segment.
  *
- * It has an entry for each column of each shape, with the shapes in row order. Each page has a checksum of its
- * own, so a reader of one metric reads one page.
+ * It has an entry for each column of each shape, with the shapes in row order. Each page has a checksum of
+ * its own, so a reader of one metric reads one page.
  */
 import type { ByteRange } from './files.ts'
 import type { Chunk } from './parquet-chunk.ts'

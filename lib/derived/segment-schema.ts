@@ -4,7 +4,8 @@
  *
  * Rows are sorted by shape, process and arrival, so the records of one process in one shape form a span of
  * rows. rankzero reads a segment through an index inside the file instead of the Parquet footer: it locates
- * the spans and the pages of the column table (column-table.ts), so one metric costs the same among any number.
+ * the spans and the pages of the column table (column-table.ts), so the cost of reading one metric does
+ * not depend on how many there are.
  */
 import type { Metrics } from '../state/metrics.ts'
 import type { ByteRange, DerivedFile } from './files.ts'

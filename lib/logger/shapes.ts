@@ -72,7 +72,8 @@ export class Shapes {
     const layouts = split(names).map((part) => this.#layout(part))
     const id = layouts.length === 1 ? layouts[0]!.id : -1
     const spans = this.steps.spansOf(names)
-    const shape: Shape = { names, layouts, id, isKept: true, next: null, spans, best: this.bests.among(names) }
+    const best = this.bests.among(names)
+    const shape: Shape = { names, layouts, id, isKept: true, next: null, spans, best }
     this.#shapes.set(key, shape)
     this.#held += names.length
     return shape

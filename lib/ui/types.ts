@@ -123,8 +123,8 @@ export interface Moment {
 }
 
 /**
- * `GET api/status?run=…`: what `rankzero status --json` says, and more. With `brief=1`, `metrics` has only those
- * in status.json, and `metricCount` counts all.
+ * `GET api/status?run=…`: what `rankzero status --json` says, and more. With `brief=1`, `metrics` has only
+ * those in status.json, and `metricCount` counts all.
  */
 export interface FullStatus extends RunStatus {
   verdict: Verdict

@@ -38,7 +38,8 @@ const log = fc.tuple(names, fc.tuple(value, value, value), step, weight).chain((
 })
 /** In two records. The last name varies, so that the first name and the count can mislead. */
 const splitLog = fc.tuple(fc.constantFrom('b', 'z'), value, fc.constantFrom('', 'step=7', 'weight=2'))
-  .map(([last, number, rest]) => `run.log({**{'w%d' % i: i for i in range(110)}, '${last}': ${number}}, ${rest})`)
+  .map(([last, number, rest]) =>
+    `run.log({**{'w%d' % i: i for i in range(110)}, '${last}': ${number}}, ${rest})`)
 const statement = fc.oneof(
   { arbitrary: log, weight: 30 },
   { arbitrary: splitLog, weight: 3 },

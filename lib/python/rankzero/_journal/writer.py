@@ -77,7 +77,7 @@ class Journal(Placed):
         self, layout: Layout, step: int, weight: Optional[float], numbers: Iterable[float],
         time: Optional[int] = None,
     ) -> bool:
-        """As put, with a weight, the `time` of the call (ms since the epoch), or numbers that C has packed."""
+        """As put, with a weight, the `time` of the call (ms since the epoch), or packed numbers."""
         values = numbers if isinstance(numbers, memoryview) else struct.pack("<%dd" % layout.count, *numbers)
         weighted = b"" if weight is None else _DOUBLE.pack(weight)
         size = layout.size + len(weighted)
