@@ -34,7 +34,11 @@ export const pointsOf = ({ ranks, metrics, steps }) => ranks * metrics * steps
  */
 export async function syncedRun(space, { ranks, metrics, steps, spareSteps = 0, launches = 1 }) {
   const run = new GeneratedRun(space.newDirectory(), { ranks, metrics, plannedSteps: steps + spareSteps })
-  for (let i = 0; i < launches; i++) run.start().train(steps / launches).finish()
+  for (let i = 0; i < launches; i++)
+    run
+      .start()
+      .train(steps / launches)
+      .finish()
   const books = { logged: 0, admitted: 0, pending: 0, lost: 0 }
   writeFileSync(join(run.dir, 'status.json'), JSON.stringify({ ...PROVISIONAL, run: run.id, books }))
   const sync = await space.measure([...RANKZERO, 'sync', '--dir', dirname(run.dir), run.id])
@@ -48,6 +52,14 @@ export async function readRows(space, run, { reader = 'rankzero', python = PYTHO
   const cost = await space.measure([python, benchPath('long/read.py'), reader, path, METRIC])
   checkRows(run, JSON.parse(cost.output.trim().split('\n').at(-1)))
   return cost
+}
+
+/** As the page does: with many values, it lists a few metrics, and asks for all of the charted runs. */
+async function listRuns(get, ids) {
+  const { metrics } = JSON.parse(new TextDecoder().decode(await get('api/run-page')))
+  const columns = metrics === null ? [] : [['columns', 1], ...metrics.map((name) => ['metric', name])]
+  await get(`api/run-changes?${new URLSearchParams([['since', 0], ...columns])}`)
+  if (metrics !== null) await get(`api/run-metrics?${new URLSearchParams(ids.map((id) => ['run', id]))}`)
 }
 
 /** Starts the dashboard server and makes the page's requests until the loss chart of `ids` is complete. */
@@ -67,8 +79,9 @@ export async function firstChart(space, run, ids = [run.id]) {
       if (!response.ok) throw new Error(`${path}: ${response.status} ${await response.text()}`)
       return response.arrayBuffer()
     }
-    for (const path of ['./', 'page.js', 'page.css', 'api/runs?since=0']) await get(path)
-    if (isSingle) await get(`api/status?run=${run.id}`)
+    for (const path of ['./', 'page.js', 'page.css']) await get(path)
+    await listRuns(get, ids)
+    if (isSingle) await get(`api/status?run=${run.id}&brief=1`)
     await until(
       'the chart',
       async () => {

@@ -36,34 +36,34 @@ interface Open {
 }
 
 export class RunData {
+  readonly index: RunIndex
   readonly #source: RunSource
-  readonly #index: RunIndex
   /** In the order of their last use. */
   readonly #open = new Map<string, Open>()
 
   constructor(source: RunSource) {
     this.#source = source
-    this.#index = new RunIndex(source)
+    this.index = new RunIndex(source)
   }
 
   runs(since: number): Promise<RunsAnswer> {
-    return this.#index.changes(since)
+    return this.index.changes(since)
   }
 
   /** Undefined: there is none of this id. */
   find(id: string): Run | undefined {
-    return this.#source.list().find((one) => one.id === id)
+    return this.#source.list({ only: [id] }).find((one) => one.id === id)
   }
 
   /** In the order of `ids`, without those that do not exist. */
   findAll(ids: readonly string[]): Run[] {
-    const runs = new Map(this.#source.list().map((run) => [run.id, run]))
+    const runs = new Map(this.#source.list({ only: ids }).map((run) => [run.id, run]))
     return ids.flatMap((id) => runs.get(id) ?? [])
   }
 
   /** `ms`: what takes longer is said the next time. */
-  async status({ id, dir }: Run, ms = UI_READ_MS): Promise<FullStatus> {
-    const stored = (await this.#source.status(id)) as FullStatus
+  async status({ id, dir }: Run, ms = UI_READ_MS, isBrief = false): Promise<FullStatus> {
+    const stored = (await this.#source.status(id, isBrief)) as FullStatus
     if (stored.updatedAt === 0) return { ...stored, moments: [], isPart: false }
     const status = statusWithChartNames(stored)
     const { reader } = this.#of({ id, dir })
@@ -90,7 +90,7 @@ export class RunData {
   async asset({ id, dir }: Run, sha256: string): Promise<AssetFile | null> {
     let found = this.#open.get(id)?.media?.find(sha256)
     if (found === undefined) {
-      const { assets } = (await this.#source.status(id)) as RunStatus
+      const { assets } = (await this.#source.status(id, true)) as RunStatus
       found = assets?.newest.find((one) => one.sha256 === sha256)
       // A status lists only the newest assets.
       if (found === undefined && assets !== undefined) {
@@ -117,7 +117,7 @@ export class RunData {
   }
 
   async lines({ id, dir }: Run, asked: LinesAsked): Promise<LinesAnswer> {
-    const status = (await this.#source.status(id)) as RunStatus
+    const status = (await this.#source.status(id, true)) as RunStatus
     const open = this.#of({ id, dir })
     const console = (open.console ??= new RunConsole(dir, status.state !== 'ended'))
     const { clock, isPart } = await open.reader.clock(UI_READ_MS)

@@ -43,7 +43,7 @@ export function table(head: readonly string[], rows: readonly (readonly Cell[])[
 }
 
 /** In code points; names in wide scripts may stand a little out of line. */
-const width = (text: string): number => [...text].length
+const width = (text: string): number => /[\ud800-\udbff]/.test(text) ? [...text].length : text.length
 
 type Style = Parameters<typeof styleText>[0]
 
