@@ -40,6 +40,13 @@ describe('a run', () => {
     ])
     expect([minRank, sealed]).toEqual([Float64Array.of(0, NaN, 1), Uint8Array.of(1, 1, 1)])
   })
+  test('shares one table with the other runs of a list', () => {
+    const { run, step } = runs({ dir, sort: '-id' }).rows('loss', { steps: [1, 2] }).columns()
+    expect([run, [...step]]).toEqual([[NEW, NEW, OLD, OLD], [1, 2, 1, 2]])
+    expect([...runs({ dir, limit: 1 }).rows('loss')])
+      .toEqual([...read(OLD, { dir }).rows('loss')].map((row) => ({ run: OLD, ...row })))
+    expect([...runs({ dir, limit: 0 }).rows('loss')]).toEqual([])
+  })
   test('has a range of steps, or samples', () => {
     const run = read('latest', { dir })
     expect([...run.rows('loss', { steps: [1, null] }).columns().step]).toEqual([1, 2])

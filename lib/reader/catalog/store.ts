@@ -63,8 +63,7 @@ export class CatalogStore {
   /** Null deletes a run. */
   write(changes: ReadonlyMap<string, StoredRun | null>): void {
     this.#use(true, (db) => {
-      // Checksums detect what a power loss damages.
-      db.exec(`PRAGMA synchronous = OFF; PRAGMA page_size = 16384; BEGIN IMMEDIATE; ${SCHEMA}`)
+      db.exec('BEGIN IMMEDIATE')
       const addLayout = db.prepare('INSERT OR IGNORE INTO layouts VALUES (?, ?)')
       const addRun = db.prepare('INSERT OR REPLACE INTO runs VALUES (?, ?, ?)')
       const remove = db.prepare('DELETE FROM runs WHERE name = ?')
@@ -90,6 +89,8 @@ export class CatalogStore {
     let db: Sqlite | undefined
     try {
       db = openSqlite(path, { readonly: false, busyMs: CATALOG_BUSY_MS })
+      // Checksums detect what a power loss damages. A reader may find the file before it has tables.
+      db.exec(`PRAGMA synchronous = OFF; PRAGMA page_size = 16384; ${SCHEMA}`)
       work(db)
       return true
     } catch (error) {
