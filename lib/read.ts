@@ -113,12 +113,17 @@ export function read(run = 'latest', options: ReadOptions = {}): RunReader {
 /** Options of `runs()`: `dir`, `filter`, `sort`, `limit` and `archived`. */
 export interface RunsOptions extends ReadOptions, RunQuery {}
 
-/** Options of `rows()`. They are described at `RunReader.rows`. */
+/** Options of `rows()` of a list of runs. */
 export interface RowsOptions<By extends string, X extends boolean> {
+  /** Include only this role. */
   role?: string
+  /** A mesh dimension. Gives one row per coordinate, in a column of that name. */
   by?: By
+  /** `[first, last]`: include only these steps and those between. Null is an open end. */
   steps?: Steps
+  /** Include at most this many steps per run, metric and role, chosen as in `RunReader.rows`. */
   samples?: number
+  /** Add the columns `x` and `stepMetric`, for the axis that `define()` declared. */
   x?: X
 }
 
@@ -131,7 +136,7 @@ export interface Runs extends Array<RunReader> {
   /**
    * Selects the rows of all these runs, run by run. The first column, `run`, is the run ID.
    * @param metric The metrics to include.
-   * @param options As in `RunReader.rows`. `samples` applies to each run.
+   * @param options Which rows and columns to include.
    */
   rows<By extends string = never, X extends boolean = false>(
     metric?: Metrics, options?: RowsOptions<By, X>,
@@ -294,7 +299,8 @@ export class RunReader {
    * @throws RankzeroError `USAGE` if `steps` or `samples` is invalid.
    */
   rows<By extends string = never, X extends boolean = false>(
-    metric?: Metrics, options: RowsOptions<By, X> = {},
+    metric?: Metrics,
+    options: { role?: string; by?: By; steps?: Steps; samples?: number; x?: X } = {},
   ): Selection<RowWith<By, X>> {
     const wanted = tableOptionsOf(metric, options)
     return this.#select((ledger) => rowTables(ledger, wanted))

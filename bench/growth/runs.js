@@ -15,7 +15,7 @@ const SHAPES = {
   many: { runs: 10_000, names: 50 },
   wide: { runs: 100, names: 10_000 },
 }
-/** With the catalog, a list of `many` costs about 3 times that of `base`; reading every run costs far more. */
+/** With the catalog, a list of `many` costs about 3 times that of `base`; without it, far more. */
 const GUARD_SHAPES = { ...SHAPES, many: { runs: 2500, names: 50 }, wide: { runs: 100, names: 5000 } }
 const GUARD_RUNS_GROWTH = 4.5
 const ONE_RUN_NAMES = [1000, 50_000]
@@ -31,14 +31,28 @@ run.log({**{name: 1 / (i + 3) for i, name in enumerate(names)}, "loss": 0.1}, st
 /** Returns the directory that contains one real run. */
 async function realRun(space, names, ranks) {
   const dir = space.newDirectory()
-  await space.measure([...RANKZERO, 'run', '--dir', dir, '--nproc', `${ranks}`, '--', PYTHON, '-c', trainer(names)])
+  await space.measure([
+    ...RANKZERO,
+    'run',
+    '--dir',
+    dir,
+    '--nproc',
+    `${ranks}`,
+    '--',
+    PYTHON,
+    '-c',
+    trainer(names),
+  ])
   return dir
 }
 
 /** Copies of a real run, each with its own name, hyperparameters and loss. They share its ledger. */
 async function directoryOf(space, { runs, names }) {
   const parent = await realRun(space, names, names > 1000 ? 1 : 8)
-  const source = join(parent, readdirSync(parent).find((name) => !name.startsWith('.')))
+  const source = join(
+    parent,
+    readdirSync(parent).find((name) => !name.startsWith('.')),
+  )
   const { crc: _, ...status } = readStatus(source)
   const dir = space.newDirectory()
   for (let n = 0; n < runs; n++) {
@@ -48,9 +62,26 @@ async function directoryOf(space, { runs, names }) {
     linkSync(join(source, 'ledger.sqlite'), join(dir, run, 'ledger.sqlite'))
     const text = JSON.stringify({
       ...status,
-      ...{ run, key: run, name: `trial-${n}`, startedAt, endedAt: startedAt + 50_000 },
-      params: Object.entries({ lr: 0.1 / 10 ** (n % 4), seed: n }).map(([key, value]) => ({ key, value })),
-      metrics: status.metrics.map((one) => (one.metric === 'loss' ? { ...one, value: (n % 5) / 4 } : one)),
+      run,
+      key: run,
+      name: `trial-${n}`,
+      startedAt,
+      endedAt: startedAt + 5e4,
+      params: Object.entries({
+        lr: 0.1 / 10 ** (n % 4),
+        seed: n,
+      }).map(([key, value]) => ({
+        key,
+        value,
+      })),
+      metrics: status.metrics.map((one) =>
+        one.metric === 'loss'
+          ? {
+              ...one,
+              value: (n % 5) / 4,
+            }
+          : one,
+      ),
     })
     writeFileSync(join(dir, run, 'status.json'), text)
   }
@@ -134,7 +165,13 @@ async function directoriesOf(space, shapes) {
 async function trackioLists(space) {
   const measures = {}
   for (const shape of Object.values(SHAPES)) {
-    const command = ['unshare', '--net', BENCH_PYTHON, benchPath('growth/runs_trackio.py'), space.newDirectory()]
+    const command = [
+      'unshare',
+      '--net',
+      BENCH_PYTHON,
+      benchPath('growth/runs_trackio.py'),
+      space.newDirectory(),
+    ]
     await space.measure([...command, 'fill', `${shape.runs}`, `${shape.names}`])
     const costs = []
     for (let round = 0; round < 2; round++) costs.push(await printed(space, [...command, 'list'], shape.runs))

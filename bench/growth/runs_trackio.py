@@ -2,6 +2,7 @@
 
 `list` makes the call behind `trackio list runs`, which returns names without values, and prints their number.
 """
+
 import os
 import sqlite3
 import sys

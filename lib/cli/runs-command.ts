@@ -21,6 +21,8 @@ interface Flags extends Shared, QueryFlags {
   json?: true
 }
 
+type Cells = (string | null)[]
+
 /** In a line for people; --json has all. */
 const VALUES_SHOWN = 3
 const SUMMARY_CHARS_MAX = 24
@@ -73,7 +75,7 @@ async function listRuns(flags: Flags): Promise<void> {
   const line = progress()
   const sink = streamSink(process.stdout)
   const rows: (string | null)[][] = []
-  const print = (one: RunSummary, packed: PackedMetrics, cells: (string | null)[]): Promise<unknown> | null => {
+  const print = (one: RunSummary, packed: PackedMetrics, cells: Cells): Promise<unknown> | null => {
     const metricCount = matching?.(packed.layout).length ?? one.metricCount
     const metrics = unpack(packed, shown)
     if (isJson) return sink.write(`${JSON.stringify({ ...one, packed: undefined, metrics, metricCount })}\n`)
@@ -102,7 +104,8 @@ async function listRuns(flags: Flags): Promise<void> {
 function metricsMatching(glob: string): Selector {
   const wanted = globToRegExp(glob)
   return oncePerLayout((layout) => layout.all().filter(([{ metric, role }]) =>
-    wanted.test(metric) || metric.endsWith(`/role/${role}`) && wanted.test(metric.replace(/\/role\/.*/s, ''))))
+    wanted.test(metric)
+    || metric.endsWith(`/role/${role}`) && wanted.test(metric.replace(/\/role\/.*/s, ''))))
 }
 
 function headerOf(column: string, runs: readonly RunSummary[]): string {

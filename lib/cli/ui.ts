@@ -8,7 +8,7 @@ import { count, plural, say } from '../base/terminal.ts'
 import {
   ENDED_VIEWERS_MAX, SAVED_MEDIA_MB, SAVED_MEDIA_MB_MAX, SAVED_RUNS_MAX, UI_PORT,
 } from '../ui/limits.ts'
-import { linkTo, savedPage, serve, type RunSource, type Verdict } from '../ui/index.ts'
+import { linkTo, savedPage, serve, type ListHints, type RunSource, type Verdict } from '../ui/index.ts'
 import { command, dirOf, type Shared } from './define.ts'
 import { readRun } from '../reader/run-list.ts'
 import { findRun, listRuns, nameOf, noRuns, runsAmong, type FoundRun } from '../reader/find-run.ts'
@@ -27,8 +27,6 @@ interface Flags extends Shared {
   save?: string
   mediaLimit: string
 }
-
-type Hints = Parameters<RunSource['list']>[0]
 
 const more = (name: string, names: string[] = []): string[] => [...names, name]
 
@@ -126,7 +124,7 @@ async function save(dir: string, opened: readonly FoundRun[], path: string, medi
 }
 
 /** Those that were named may lie elsewhere than below `dir`. */
-function allOf(dir: string, opened: readonly FoundRun[], { only, isKnown }: Hints = {}): FoundRun[] {
+function allOf(dir: string, opened: readonly FoundRun[], { only, isKnown }: ListHints = {}): FoundRun[] {
   const found = only === undefined ? listRuns(dir, isKnown) : runsAmong(resolve(dir), only)
   if (opened.length === 0) return found
   const dirs = new Set(found.map((one) => one.dir))
@@ -139,7 +137,7 @@ function listed(dir: string, opened: readonly FoundRun[], id: string): FoundRun 
   throw new RankzeroError('NO_SUCH_RUN', `run ${id} no longer exists`, 'reload the dashboard')
 }
 
-function sourceOf(dir: string, all: (hints: Hints) => readonly FoundRun[]): RunSource {
+function sourceOf(dir: string, all: (hints: ListHints) => readonly FoundRun[]): RunSource {
   /** As they were listed last: to look for each of thousands among all of them would take a minute. */
   let known = new Map<string, FoundRun>()
   const find = (id: string): FoundRun => known.get(id) ?? findRun(dir, id)

@@ -2,7 +2,14 @@
 import { RankzeroError } from '../base/errors.ts'
 import { printable } from '../base/printable.ts'
 import { ALL_METRICS, metricsNamed, unpack, type PackedMetrics } from './catalog/core-packed.ts'
-import { columnOf, metricsMeantBy, missingName, quoted, sortRuns, type ListedRun } from './core-filter-fields.ts'
+import {
+  columnOf,
+  metricsMeantBy,
+  missingName,
+  quoted,
+  sortRuns,
+  type ListedRun,
+} from './core-filter-fields.ts'
 import { namesInFilter, parseFilter } from './core-filter.ts'
 
 /** Which runs to list, and in which order. */
@@ -54,7 +61,11 @@ type Entries<Run> = readonly { facts: Run; metrics: PackedMetrics }[]
 export function narrowed<Run extends ListedRun>(entries: Entries<Run>, query: RunQuery): Narrowed<Run>[] {
   const names = [...namesInFilter(query.filter ?? ''), (query.sort ?? '').replace(/^-/, '')]
   const select = metricsNamed(names.flatMap(metricsMeantBy))
-  return entries.map(({ facts, metrics }) => ({ packed: metrics, ...facts, metrics: unpack(metrics, select) }))
+  return entries.map(({ facts, metrics }) => ({
+    packed: metrics,
+    ...facts,
+    metrics: unpack(metrics, select),
+  }))
 }
 
 /** Gives the first run of each layout all its metrics. An error message suggests the closest of them. */

@@ -12,7 +12,10 @@ export interface Labels {
 }
 
 /** In the order of `runs`, without those that have no readable status yet. */
-export function withLabels<Run extends { dir: string }>(runs: readonly Run[], parent: string): [Run, Labels][] {
+export function withLabels<Run extends { dir: string }>(
+  runs: readonly Run[],
+  parent: string,
+): [Run, Labels][] {
   // A job that starts among a few runs should not wait for the home directory.
   const catalog = runs.length < CATALOG_RUNS_MIN ? null : new Catalog<Labels>(parent, 'labels')
   const labeled = runs.flatMap((run): [Run, Labels][] => {

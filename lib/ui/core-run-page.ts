@@ -26,7 +26,11 @@ export const selectorOf = (names: readonly string[] | null): Selector =>
 
 export const lineOf = ({ facts, metrics }: Packed, select: Selector): RunLine => ({
   ...facts,
-  metrics: unpack(metrics, select).map((one) => ({ ...one, best: one.best?.value, bestStep: one.best?.step })),
+  metrics: unpack(metrics, select).map((one) => ({
+    ...one,
+    best: one.best?.value,
+    bestStep: one.best?.step,
+  })),
 })
 
 /** As many of the first runs as fit into `bytesMax` of JSON, and at least one. */

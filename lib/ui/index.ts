@@ -15,7 +15,7 @@ import { linkOf, USUAL } from './core-link.ts'
 import { UserState } from './user-state.ts'
 
 export { savedPage } from './save.ts'
-export type { RunSource } from './run-index.ts'
+export type { ListHints, RunSource } from './run-index.ts'
 export type { RunLine, Verdict } from './types.ts'
 
 /** The part of a link that opens these runs. */

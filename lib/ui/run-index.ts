@@ -13,12 +13,18 @@ import {
 import type { RunLine, RunsAnswer } from './types.ts'
 import { within } from './within.ts'
 
+export interface ListHints {
+  /** The IDs that are wanted. The others may be skipped. */
+  only?: readonly string[]
+  /** See `listRuns`. */
+  isKnown?: (dir: string) => boolean
+}
+
 /** Where the server learns of runs: the commands know how to find and judge them. */
 export interface RunSource {
   /** Parent of the run directories. */
   dir: string
-  /** `only`: the others may be skipped. `isKnown`: see `listRuns`. */
-  list(hints?: { only?: readonly string[]; isKnown?: (dir: string) => boolean }): { id: string; dir: string }[]
+  list(hints?: ListHints): { id: string; dir: string }[]
   /** `line.metrics` is empty. `fingerprint`: see `Reading`. */
   line(id: string): Promise<{ line: RunLine; metrics: LastValue[]; fingerprint: Fingerprint | null }>
   /** What `rankzero status --json` says. */
@@ -79,7 +85,9 @@ export class RunIndex {
   async refresh(check: Check): Promise<boolean> {
     const isFirst = this.#checkedAllAt === -Infinity
     // Several pages that ask at once cost one look.
-    if (check !== 'none' || isFirst) this.#looking ??= this.#look(check).finally(() => { this.#looking = null })
+    if (check !== 'none' || isFirst) {
+      this.#looking ??= this.#look(check).finally(() => { this.#looking = null })
+    }
     return this.#looking === null || within(UI_READ_MS, this.#looking)
   }
 

@@ -31,7 +31,12 @@ async function ask(code: string): Promise<{ said: unknown; stderr: string }> {
 it('has the summaries that `rankzero runs --json` prints', async () => {
   const { stdout } = await place.run(['runs', '--json'])
   const { said } = await ask('print(json.dumps(rankzero.runs()._summaries))')
-  expect(said).toEqual(stdout.trim().split('\n').map((line) => JSON.parse(line) as unknown))
+  expect(said).toEqual(
+    stdout
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line) as unknown),
+  )
 })
 
 it('has the rows of the matching runs in one table, in the order of the list', async () => {

@@ -97,7 +97,12 @@ const METRICS = fc.array(
     .tuple(
       fc.constantFrom('loss', 'acc', 'a"\n[{"metric":"loss",', 'ü'),
       fc.oneof(fc.double({ noNaN: true, noDefaultInfinity: true }), fc.constantFrom(0, null, 'NaN' as const)),
-      fc.constantFrom({}, { best: { step: 3, value: 0.25 }, goal: 'min' }, { role: 'eval' }, { stepMetric: 'ü' }),
+      fc.constantFrom(
+        {},
+        { best: { step: 3, value: 0.25 }, goal: 'min' },
+        { role: 'eval' },
+        { stepMetric: 'ü' },
+      ),
     )
     .map((args) => metricOf(...args)),
   { maxLength: 4 },
@@ -115,7 +120,8 @@ function copy(from: string, to: string): void {
 }
 
 const CHANGES: Record<string, (dir: string, run: string, change: Change) => unknown> = {
-  resume: (dir, _, { n, metrics }) => writeRun(dir, n, metrics, { state: 'live', status: null, endedAt: null }),
+  resume: (dir, _, { n, metrics }) =>
+    writeRun(dir, n, metrics, { state: 'live', status: null, endedAt: null }),
   end: (dir, _, { n, metrics }) => writeRun(dir, n, metrics),
   edit: (_, run, { digit }) =>
     fs.existsSync(run) &&
@@ -168,12 +174,15 @@ it.each(Object.keys(CHANGES))('notices the change "%s" of a cached run', async (
   await compare(place.dir)
 })
 
-it('follows a real run beyond the limit of status.json, while several commands write the catalog', async () => {
-  const trainer = script(place, `
+it('follows a real run that is wider than status.json, while several commands write', async () => {
+  const trainer = script(
+    place,
+    `
 import sys, rankzero
 run = rankzero.init()
 run.log({"layer/%d" % n: n for n in range(${SNAPSHOT_METRICS_MAX})}, step=int(sys.argv[1]))
-run.log({"last": int(sys.argv[1])}, step=int(sys.argv[1]))`)
+run.log({"last": int(sys.argv[1])}, step=int(sys.argv[1]))`,
+  )
   const list = async (filter: string): Promise<string[]> => {
     const { code, stdout, stderr } = await place.run(['runs', '--filter', filter, '--metric', 'la*t'])
     expect([code, stderr]).toEqual([0, ''])
@@ -206,8 +215,14 @@ it('finds a run by its new name, and no longer by its old one', async () => {
 it.each<[string, (bytes: Buffer) => Buffer]>([
   ['another kind of file', () => Buffer.from('not a database'.repeat(100))],
   ['cut off', (bytes) => bytes.subarray(0, bytes.length / 2)],
-  ['one changed value', (bytes) => Buffer.from(bytes.toString('latin1').replaceAll('trial-7', 'trial-8'), 'latin1')],
-  ['other tables', (bytes) => Buffer.from(bytes.toString('latin1').replaceAll('data BLOB', 'more BLOB'), 'latin1')],
+  [
+    'one changed value',
+    (bytes) => Buffer.from(bytes.toString('latin1').replaceAll('trial-7', 'trial-8'), 'latin1'),
+  ],
+  [
+    'other tables',
+    (bytes) => Buffer.from(bytes.toString('latin1').replaceAll('data BLOB', 'more BLOB'), 'latin1'),
+  ],
 ])('replaces a damaged catalog: %s', async (_, damage) => {
   await fill(place.dir)
   await compare(place.dir)

@@ -22,10 +22,33 @@ export function writeRun(parent: string, n: number, metrics: MetricStatus[], mor
   const [startedAt, endedAt] = [START + 60_000 * n, START + 60_000 * n + 5000]
   mkdirSync(dir, { recursive: true })
   const status: RunStatus = {
-    ...unknown({ run: basename(dir), dir }),
-    ...{ key: `key-${n}`, project: 'p', name: `trial-${n}`, state: 'ended', status: 'finished', ranks: 1 },
-    ...{ startedAt, endedAt, updatedAt: endedAt, metrics, metricCount: metrics.length },
-    params: [{ key: 'lr', value: 10 ** -(n % 4) }, { key: 'seed', value: n }],
+    ...unknown({
+      run: basename(dir),
+      dir,
+    }),
+    key: `key-${n}`,
+    project: 'p',
+    name: `trial-${n}`,
+    state: 'ended',
+    status: 'finished',
+    ranks: 1,
+    ...{
+      startedAt,
+      endedAt,
+      updatedAt: endedAt,
+      metrics,
+      metricCount: metrics.length,
+    },
+    params: [
+      {
+        key: 'lr',
+        value: 10 ** -(n % 4),
+      },
+      {
+        key: 'seed',
+        value: n,
+      },
+    ],
     ...more,
   }
   writeJson(statusPath(dir), status, { mode: 0o644 })

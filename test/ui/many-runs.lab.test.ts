@@ -29,7 +29,10 @@ beforeAll(async () => {
   viewer = await Viewer.open(place, '--no-token')
   viewer.page.on('response', (response) => {
     if (!response.url().includes('/api/run')) return
-    response.body().then(({ length }) => sizes.push(length), () => {})
+    response.body().then(
+      ({ length }) => sizes.push(length),
+      () => {},
+    )
   })
 })
 afterAll(async () => {
@@ -62,7 +65,8 @@ test('the column picker and the sweep target offer metrics that were not loaded'
   await page.getByRole('button', { name: 'Columns' }).click()
   await page.getByLabel('Search columns').fill('layer/17')
   await page.getByRole('checkbox', { name: 'layer/17' }).check()
-  await expect.poll(() => page.locator('.run-table tr[data-run]').last().locator('td').allTextContents())
+  await expect
+    .poll(() => page.locator('.run-table tr[data-run]').last().locator('td').allTextContents())
     .toContain('17')
   await page.keyboard.press('Escape')
   await viewer.go('#/sweep?filter=seed%3C50')
@@ -87,7 +91,7 @@ test('polls carry only changes', async () => {
   expect(viewer.complaints).toEqual([])
 })
 
-test('the server filters, sorts, pages and searches names, and the unpaged route has everything', async () => {
+test('the server filters, sorts, pages and searches names; the unpaged route has all', async () => {
   const page = await get<RunPage>('run-page?filter=zeta>-3&sort=-loss&offset=1&limit=2&metric=layer/9')
   expect(page).toMatchObject({ matching: 5, error: '', runs: [{ name: 'trial-701' }, { name: 'trial-700' }] })
   expect(page.runs[0]!.metrics).toContainEqual({ metric: 'layer/9', step: 9, value: 9 })

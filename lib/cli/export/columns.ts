@@ -35,7 +35,8 @@ interface Flags extends Shared, QueryFlags {
 /** They fit into the pipe that frames.py makes: it reads them while the next ones are worked out. */
 const ROWS_AT_ONCE = 8192
 const KINDS = [
-  'rows', 'points', 'texts', ...COUNTS, 'runs', 'packed-runs', 'run-rows', 'status', 'use', 'version', 'assets',
+  'rows', 'points', 'texts', ...COUNTS, 'runs', 'packed-runs', 'run-rows', 'status', 'use', 'version',
+  'assets',
 ]
 
 /** What `rankzero.read` of Python starts: hidden, since its output is for programs (frames.ts). */

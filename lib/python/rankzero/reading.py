@@ -158,7 +158,8 @@ class RunReader:
         Raises:
             RankzeroError: `USAGE` if `steps` or `samples` is invalid.
         """
-        return ask_table(["--what", "rows", *_row_options(metric, role, by, steps, samples, x), "--", self.dir])
+        options = _row_options(metric, role, by, steps, samples, x)
+        return ask_table(["--what", "rows", *options, "--", self.dir])
 
     def points(
         self, metric: Optional[Metrics] = None, rank: Optional[int] = None, role: Optional[str] = None,

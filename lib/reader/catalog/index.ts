@@ -11,7 +11,7 @@ import { Layout, pack, type LastValue, type PackedMetrics } from './core-packed.
 import { isUnchanged, type Fingerprint } from './fingerprint.ts'
 import { CatalogStore, type StoredRun } from './store.ts'
 
-/** A stored run is the offsets of its facts and numbers, the fingerprint, the facts as JSON, and the numbers. */
+/** A stored run is the offsets of its facts and numbers, then its fingerprint, facts (JSON) and numbers. */
 const HEADER_BYTES = 8
 
 export interface Entry<Facts> {
@@ -66,7 +66,12 @@ export class Catalog<Facts> {
   }
 
   /** `fingerprint`: from before the run was read, or null if the facts depend on more than its files. */
-  add(dir: string, fingerprint: Fingerprint | null, facts: Facts, values: readonly LastValue[]): Entry<Facts> {
+  add(
+    dir: string,
+    fingerprint: Fingerprint | null,
+    facts: Facts,
+    values: readonly LastValue[],
+  ): Entry<Facts> {
     const metrics = pack(values, (text) => this.#layoutOf(text))
     if (fingerprint !== null) {
       const text = Buffer.from(JSON.stringify(facts))

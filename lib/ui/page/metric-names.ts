@@ -12,7 +12,11 @@ export function useMetricNames(search: string, limit: number): MetricNames {
   useEffect(() => {
     let isCurrent = isNeeded
     // The request for the run list reports connection problems.
-    if (isNeeded) runQueries.names(search, limit).then((answer) => isCurrent && setFound(answer), () => {})
+    if (isNeeded)
+      runQueries.names(search, limit).then(
+        (answer) => isCurrent && setFound(answer),
+        () => {},
+      )
     return () => {
       isCurrent = false
     }

@@ -1,4 +1,5 @@
 """A list of runs whose metrics are decoded on first use. See lib/cli/export/run-frames.ts."""
+
 import json
 from struct import unpack_from
 from typing import Any, Dict, List, Optional
@@ -29,7 +30,7 @@ class PackedRuns:
         for key, number in zip(("step", "value"), unpack_from("<2d", self._numbers, offset)):
             if template.get(key) == 0:
                 # As from JSON, in which a whole number is an int.
-                metric[key] = int(number) if number.is_integer() and abs(number) < 2 ** 53 else number
+                metric[key] = int(number) if number.is_integer() and abs(number) < 2**53 else number
         if "best" in template:
             metric["best"] = self._filled(template["best"], offset + 16)
         return metric

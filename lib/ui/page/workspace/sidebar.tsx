@@ -5,7 +5,17 @@ import { DEFAULT_SELECTION } from '../../core-workspace.ts'
 import { RUNS_VISIBLE_AT_FIRST, RUNS_VISIBLE_MAX } from '../../limits.ts'
 import { Menu } from '../menu.tsx'
 import { RunFilter } from '../run-filter.tsx'
-import { allRuns, filteredRuns, go, groupBy, isLoaded, isPaging, select, showArchived, visibleRuns } from '../store.ts'
+import {
+  allRuns,
+  filteredRuns,
+  go,
+  groupBy,
+  isLoaded,
+  isPaging,
+  select,
+  showArchived,
+  visibleRuns,
+} from '../store.ts'
 import { GroupBy } from '../sweep/group-by.tsx'
 import { count } from '../words.ts'
 import { RunList } from './run-list.tsx'
