@@ -13,23 +13,32 @@ function own({ measures, ...trial }) {
   }
 }
 
-/** One aggregator under thousands of ranks. Eight ranks a node; 20 s each. */
+/** The indexer starts 30 s after the aggregator, and `sync` indexes the rest. */
+const INDEXED = { rate: 1, slowRank: 5, sync: 1 }
+
+/** One aggregator under thousands of ranks, with diagnosis. Eight ranks a node; 20 s unless stated. */
 const SCALES = [
-  { name: '64', what: '64 ranks × 50 metrics × 10 steps/s', args: { ranks: 64 } },
-  { name: '512', what: '512 ranks × 50 metrics × 10 steps/s', args: { ranks: 512 } },
-  { name: '1024', what: '1,024 ranks × 50 metrics × 10 steps/s', args: { ranks: 1024 } },
-  { name: '2048', what: '2,048 ranks × 50 metrics × 10 steps/s', args: { ranks: 2048 } },
-  { name: '4096', what: '4,096 ranks × 50 metrics × 10 steps/s', args: { ranks: 4096 } },
-  { name: 'few-metrics', what: '4,096 ranks × 5 metrics × 10 steps/s', args: { ranks: 4096, metrics: 5 } },
-  { name: 'many-metrics', what: '64 ranks × 1,000 metrics × 10 steps/s', args: { ranks: 64, metrics: 1000 } },
-  { name: 'fast', what: '64 ranks × 50 metrics × 200 steps/s', args: { ranks: 64, rate: 200 } },
+  {
+    name: 'indexed-4096', what: '4,096 ranks × 50 metrics × 1 step/s, one of them slow',
+    args: { ranks: 4096, seconds: 60, ...INDEXED },
+    budgets: { cpu: '≤ 50', named: '≤ 30' },
+  },
+  {
+    name: 'indexed-16384', what: '16,384 ranks × 50 metrics × 1 step/s, one of them slow',
+    args: { ranks: 16384, seconds: 45, ...INDEXED },
+    budgets: { memory: null },
+  },
+  {
+    name: '4096', what: '4,096 ranks × 50 metrics × 10 steps/s', args: { ranks: 4096 },
+    budgets: { seal: '≤ 1000' },
+  },
   {
     name: 'straggler', what: '1,024 ranks, one node 5 s behind the others',
     args: { ranks: 1024, stragglerMs: 5000 },
   },
   {
     name: 'gone', what: '1,040 ranks, 13 of 130 nodes lost half-way',
-    args: { ranks: 1040, goneNodes: 13, seconds: 60 },
+    args: { ranks: 1040, goneNodes: 13, seconds: 30 },
   },
   {
     name: 'restart', what: '4,096 ranks, SIGKILL of the aggregator half-way',
@@ -37,14 +46,16 @@ const SCALES = [
   },
 ]
 
-const scaleTrial = ({ name, what, args }) => own({
+const scaleTrial = ({ name, what, args, budgets: { memory = '≤ 500', ...budgets } = {} }) => own({
   name: `scale-${name}`, title: `one aggregator, shared with its load: ${what}`, script: 'scale.js',
   args: Object.entries(args).map(([key, value]) => `${key}=${value}`),
   measures: {
     'ranks': higher('ranks'), 'offered': higher('points/s'), 'frames': lower('frames/s'),
     'all nodes in': lower('ms'), ...args.restart && { 'all nodes back': lower('ms') },
-    'seal, p50': lower('ms'), 'seal, p99': lower('ms', name === '4096' ? '≤ 1000' : null),
-    'late by': lower('ms'), 'aggregator, PSS': lower('MB', '≤ 500'), 'aggregator, CPU': lower('% of a core'),
+    'seal, p50': lower('ms'), 'seal, p99': lower('ms', budgets.seal),
+    'late by': lower('ms'), 'aggregator, PSS': lower('MB', memory), 'aggregator, CPU': lower('% of a core'),
+    ...args.sync && { 'with all indexing, CPU': lower('% of a core', budgets.cpu) },
+    ...args.slowRank && { 'straggler named after': lower('s', budgets.named) },
     'generator, CPU': lower('% of a core'), 'partial rows': lower('rows'), 'resent': lower('frames'),
     'points lost': lower('points', '0'),
   },

@@ -8,6 +8,7 @@ import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { context } from 'zeromq'
 import { importDist, report } from '../kit.js'
+import { SimulatedProbe } from './scale-probe.js'
 
 const plan = JSON.parse(process.argv[2])
 const { nodes, ranksPerNode, metrics, rate, seconds, stepsPerBatch, sendMs } = plan
@@ -21,11 +22,12 @@ const {
 context.maxSockets = 4 * nodes + 64
 /** So many ranks have values of their own. */
 const VARIANTS = 16
-const TICK_MS = 5
+const TICK_MS = 10
 /** Where batch-format.ts has the instance, and the crc at the end. */
 const INSTANCE_AT = 4
 const LAYOUT = 1
 const batches = Math.ceil(rate * seconds / stepsPerBatch)
+const beatMs = Math.max(BEAT_INTERVAL_MS, sendMs)
 const steps = batches * stepsPerBatch
 const { crc32 } = await import('node:zlib')
 const keys = readKeys(plan.secret)
@@ -74,6 +76,8 @@ class Rank {
     this.top = 0
     this.acked = 0
     this.ended = false
+    const slowFromStep = rank === plan.slowRank ? plan.slowAtS * rate : Infinity
+    this.probe = new SimulatedProbe(this.origin, 1000 / rate, slowFromStep)
   }
 
   get origin() {
@@ -102,16 +106,19 @@ class Node {
     /** Nodes do not send in step: their agents began at different moments. */
     this.phase = index / nodes * sendMs
     this.late = index === 0 ? plan.stragglerMs : 0
+    this.byProbe = new Map(this.ranks.map(({ probe }) => [probe.identity.id, probe]))
     this.flying = 0
     this.live = false
     this.gone = false
     this.failures = 0
     this.retryAt = 0
-    this.beatAt = Math.random() * BEAT_INTERVAL_MS
+    this.beatAt = Date.now() - Math.random() * beatMs
+    this.hasToldExit = false
     this.dealer = null
   }
 
   connect() {
+    for (const probe of this.byProbe.values()) probe.encoder.reset()
     const dealer = connectDealer({
       host: '127.0.0.1', port: target.port, keys,
       onUp: () => this.hello(dealer),
@@ -144,6 +151,7 @@ class Node {
     if (type === 'WELCOME') this.welcome(term, body)
     else if (type === 'ACK') this.ack(body)
     else if (type === 'REFUSE') throw new Error(`${this.name} is refused: ${body.message}`)
+    else for (const { id, revision } of body.probes ?? []) this.byProbe.get(id).encoder.confirm(revision)
   }
 
   welcome(term, { ledger, instances, credit }) {
@@ -155,6 +163,7 @@ class Node {
       const rank = this.byInstance.get(instance)
       rank.acked = acked
       rank.next = after(acked)
+      rank.ending = rank.ended
     }
     this.live = true
     this.failures = 0
@@ -182,13 +191,19 @@ class Node {
       return
     }
     if (!this.live) return
-    if (now - this.beatAt >= Math.max(BEAT_INTERVAL_MS, sendMs)) this.beat(now)
+    if (now - this.beatAt >= beatMs) this.beat(now, begun)
     if (begun === null) return
     const due = Math.min(batches, Math.floor((now - begun - this.phase - this.late) / sendMs))
     for (const rank of this.ranks) {
       while (rank.next < due && !this.dealer.full && this.flying < this.credit) this.send(rank)
-      if (rank.next === batches && rank.acked === lastOf(batches - 1) && !rank.ending) this.end(rank, now)
     }
+    if (!this.ranks.every(({ acked }) => acked === lastOf(batches - 1))) return
+    // An agent reports the exit of a process before its END.
+    if (!this.hasToldExit) {
+      this.hasToldExit = true
+      this.beat(now, begun)
+    }
+    for (const rank of this.ranks) if (!rank.ending) this.end(rank, now)
   }
 
   send(rank) {
@@ -202,13 +217,17 @@ class Node {
     rank.top = Math.max(rank.top, ++rank.next)
   }
 
-  beat(now) {
+  beat(now, begun) {
     this.beatAt = now
+    const alive = !this.hasToldExit
+    const done = begun === null ? 0 : Math.min(steps, Math.floor((now - begun) * rate / 1000))
+    const probes = this.ranks.map(({ probe }) => probe.observe(done, begun ?? now, alive))
     const instances = this.ranks.map(({ instance, acked, top }) => {
       const seq = top === 0 ? 0 : lastOf(top - 1)
-      return { instance, alive: true, logged: top * stepsPerBatch * metrics, lost: 0, backlog: seq - acked }
+      return { instance, alive, logged: top * stepsPerBatch * metrics, lost: 0, backlog: seq - acked }
     })
-    this.dealer.send(encodeFrame('BEAT', this.term, { sentAt: now, instances }))
+    const body = { sentAt: now, agent: this.agent, offset: 0, probes, instances }
+    this.dealer.send(encodeFrame('BEAT', this.term, body))
   }
 
   end(rank, at) {

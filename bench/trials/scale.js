@@ -2,20 +2,26 @@
 // that share the machine.
 //
 // In: argv as name=value, see DEFAULTS. Out: what the aggregator took, how long rows waited to seal, what it
-// cost. It throws when a point is missing, or delivered twice, that should not be.
+// cost with diagnosis and indexing. It throws when a point is missing, or delivered twice, that should not
+// be, or when diagnosis names the wrong rank.
 import { spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { quantile } from '../figures.js'
 import { benchPath, CLI, daemonEnv, importDist, readStatus, report, runJson } from '../kit.js'
-import { cpuSeconds, pss } from '../proc.js'
+import { Workspace } from '../long/workspace.js'
+import { pss } from '../proc.js'
 
 const DEFAULTS = {
   ranks: 64, ranksPerNode: 8, metrics: 50, rate: 10, seconds: 20,
   /** One node is late by so much; so many nodes are lost in the middle; SIGKILL of the aggregator there. */
   stragglerMs: 0, goneNodes: 0, restart: 0,
+  /** This rank computes three times as long as the others from that second on; -1: none does. */
+  slowRank: -1, slowAtS: 10,
+  /** 1: `rankzero sync` indexes what the aggregator has left, and its CPU is added. */
+  sync: 0,
   limitS: 240,
 }
 const given = Object.fromEntries(process.argv.slice(2).map((arg) => arg.split('=')).map(([k, v]) => [k, +v]))
@@ -29,6 +35,7 @@ const { drainIntervalMs } = await importDist('agent/index.js')
 
 const ownEnv = await daemonEnv()
 const SAMPLE_MS = 250
+const TICKS_PER_S = 100
 const RESTART_AT = 0.5
 const meeting = randomBytes(16).toString('hex')
 const { RANKZERO_DIR: dir, RANKZERO_LOCK_DIR: locks } = process.env
@@ -54,6 +61,33 @@ async function startHead() {
   return { pid: child.pid, port, run, ended }
 }
 
+/** Unlike `cpuSeconds` of proc.js, this includes the indexer's threads that have ended. */
+function totalCpuSeconds(pid) {
+  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1).split(' ')
+  return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_S
+}
+
+/** Resolves to the time when status.json first has a straggler, or to null once `isOver()`. */
+async function watchForStraggler(run, isOver) {
+  const path = join(run, 'status.json')
+  for (let seen = 0; !isOver(); await sleep(SAMPLE_MS)) {
+    const { mtimeMs } = statSync(path, { throwIfNoEntry: false }) ?? { mtimeMs: 0 }
+    // Parsing megabytes for each version would take CPU from the aggregator.
+    if (mtimeMs !== seen && readFileSync(path).includes('"id":"straggler:')) return Date.now()
+    seen = mtimeMs
+  }
+  return null
+}
+
+function namedAfterS({ findings = [] }, namedAt, begun) {
+  const named = findings.filter(({ kind }) => kind === 'straggler').flatMap((finding) => finding.ranks)
+  if (named.some((rank) => rank !== options.slowRank)) throw new Error(`ranks ${named} were named as slow`)
+  return namedAt === null ? null : (namedAt - begun) / 1000 - options.slowAtS
+}
+
+const syncCpuSeconds = (run) =>
+  Workspace.use(async (space) => (await space.measure([process.execPath, CLI, 'sync', run])).cpu)
+
 /** Memory and CPU of the heads, sampled until they are gone. */
 class Meter {
   peak = 0
@@ -67,7 +101,7 @@ class Meter {
     for (; ; await sleep(SAMPLE_MS)) {
       try {
         this.peak = Math.max(this.peak, pss(pid))
-        this.#last.set(pid, cpuSeconds(pid))
+        this.#last.set(pid, totalCpuSeconds(pid))
       } catch {
         return
       }
@@ -110,7 +144,7 @@ async function main() {
   const head = await startHead()
   const meter = new Meter()
   void meter.watch(head.pid)
-  const idle = cpuSeconds(head.pid)
+  const idle = totalCpuSeconds(head.pid)
   // As often as an agent sends, to a whole number of steps: else the rate would not be the one offered.
   const stepsPerBatch = Math.max(1, Math.round(options.rate * drainIntervalMs(ranks) / 1000))
   const sendMs = 1000 * stepsPerBatch / options.rate
@@ -119,24 +153,34 @@ async function main() {
     secret: join(locks, `meet-${meeting}.secret`), startAt: Date.now(), stepsPerBatch, sendMs,
   }
   const running = runJson([process.execPath, benchPath('trials/scale-agents.js'), JSON.stringify(plan)])
+  let isOver = false
+  const naming = options.slowRank < 0 ? null : watchForStraggler(head.run, () => isOver)
   const killedAt = Date.now() + RESTART_AT * seconds * 1000
   const last = options.restart ? await restart(head, meter, killedAt) : head
-  const told = await running
+  const told = await running.catch((error) => {
+    process.kill(last.pid, 'SIGKILL')
+    throw error
+  })
   // Whoever is gone may come back, for all that an aggregator knows: it would wait.
   if (goneNodes > 0) process.kill(last.pid, 'SIGTERM')
   await last.ended
+  isOver = true
   const status = readStatus(head.run)
   const { waits, rows } = sealsOf(head.run, told)
   const lost = lostOf(status, told)
   const loadS = (told.through - told.begun - sendMs) / 1000
+  const cpu = meter.cpu - idle
+  const percent = (cpuS) => 100 * cpuS / loadS
   report({
     'ranks': ranks, 'offered': ranks * metrics * options.rate, 'frames': told.frames / loadS,
     'all nodes in': told.welcomedAt - told.from,
     ...options.restart && { 'all nodes back': told.backAt - killedAt },
     'seal, p50': quantile(waits, 0.5), 'seal, p99': quantile(waits, 0.99),
     'late by': Math.max(0, 1000 * (loadS - seconds) - sendMs),
-    'aggregator, PSS': meter.peak, 'aggregator, CPU': 100 * (meter.cpu - idle) / loadS,
-    'generator, CPU': 100 * told.cpu / loadS,
+    'aggregator, PSS': meter.peak, 'aggregator, CPU': percent(cpu),
+    ...options.sync && { 'with all indexing, CPU': percent(cpu + await syncCpuSeconds(head.run)) },
+    ...naming && { 'straggler named after': namedAfterS(status, await naming, told.begun) },
+    'generator, CPU': percent(told.cpu),
     'partial rows': rows.deadline + rows.memory, 'resent': told.resent,
     'points lost': lost,
   })

@@ -9,7 +9,8 @@ import { importDist, report } from '../kit.js'
 const option = (value) => ({ type: 'string', default: value })
 const { values: options } = parseArgs({
   options: {
-    // Percent of a core, the terms of fit.js: the process, a million points/s, 1,000 frames/s, 1,000 ranks.
+    // Percent of a core, without diagnosis or indexing: the process, a million points/s, 1,000 frames/s,
+    // 1,000 ranks.
     a: option('14.6'), b: option('5.63'), c: option('4.3'), d: option('4.53'),
     ranks: option('4096,16384,32768,65536'),
     // Percent of a core that an aggregator may use.

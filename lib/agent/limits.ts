@@ -12,7 +12,7 @@ const MiB = 1024 * 1024
 export const DRAIN_INTERVAL_MS = 240
 /** … in jobs so large that their head would hear more than HEAD_BATCHES_PER_S, up to this (ms). */
 export const DRAIN_INTERVAL_MS_MAX = 1000
-/** A batch costs the head some 90 us whatever is in it (bench/fit.js): so many are two fifths of a core. */
+/** A batch costs the head some 90 us whatever is in it: so many are two fifths of a core. */
 export const HEAD_BATCHES_PER_S = 4096
 /**
  * … and this often (ms) while much comes (a ring is full in 50 ms), or an owner leaves (a run's end waits for
