@@ -49,7 +49,7 @@ export class Artifacts {
   tick(): ArtifactPart[] {
     const parts = this.#parts
     this.#parts = []
-    this.#told.push(...parts.map(({ of }) => of))
+    for (const { of } of parts) this.#told.push(of)
     return parts
   }
 

@@ -7,6 +7,7 @@
  * order of each round is look, read, send, save, so that what a dead owner left is read after its death was
  * seen.
  */
+import { greatest, least } from '../base/extremes.ts'
 import type { Storer } from '../artifact/storer.ts'
 import { wallMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
@@ -139,7 +140,7 @@ export class Shift {
     })
     const adopter = new Adopter({ meeting, dir, node })
     const start = (how: HeadStart): void => {
-      const begunAt = Math.min(...this.#owned().map(({ origin }) => origin.startedAt))
+      const begunAt = least(this.#owned().map(({ origin }) => origin.startedAt))
       const worker = this.#owned().find(({ origin }) => origin.role === 'worker')?.origin.pid
       options.startHead({ ...how, meeting, begunAt, supervised: arrivals.supervised, worker })
     }
@@ -327,7 +328,7 @@ export class Shift {
     this.#emptySince = feeds.length + this.#exits.count > 0 ? null : this.#emptySince ?? now
     this.#orphanedSince = feeds.every((feed) => feed.dead) ? this.#orphanedSince ?? now : null
     const progressAt = [this.#seeker.replayAt, ...feeds.map((feed) => feed.progressAt)]
-    this.#progressAt = Math.max(this.#progressAt, this.#artifacts.progressAt, ...progressAt)
+    this.#progressAt = greatest(progressAt, Math.max(this.#progressAt, this.#artifacts.progressAt))
     return mayLeave({
       // In a job of several nodes, others may still need our signpost.
       isAllOver: (this.#isCommandOver || this.#exits.isOver) && this.#feeds.size + this.#exits.count === 0

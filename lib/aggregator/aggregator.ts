@@ -371,7 +371,7 @@ export class Aggregator {
     if (facts !== null && mayDrain({
       ...facts, now, openedAt: this.openedAt, lastChangeAt: this.lastChange, wide: this.wide,
       closing: this.options.closing, deserted: this.ears.isDeserted, endAfter: this.endAfter,
-      helloAt: Math.max(this.options.alone ? this.openedAt : -Infinity, this.intake.helloAt),
+      helloAt: Math.max(this.options.alone ? this.openedAt : -Infinity, this.intake.agents.helloAt),
     })) void this.finish()
     // All have left, and somebody waits for the end: it comes when it may, not with the next idle tick.
     const lingersMs = Math.min(this.wide ? Infinity : END_POLL_MS, this.lastChange + ACK_LINGER_MS - now)
@@ -396,7 +396,7 @@ export class Aggregator {
 
   /** Here and at the signposts of this job. */
   private countDenied(): void {
-    const denied = this.ears.denied + this.intake.denied
+    const denied = this.ears.denied + this.intake.agents.denied
     if (denied <= this.denied) return
     if (this.denied === 0) {
       this.diary(
@@ -505,7 +505,7 @@ export class Aggregator {
 
   private statusContext(): Omit<StatusContext, 'health'> {
     const { won: { run, dir }, fence: { term }, startedAt, endedAt, fault, denied, findingsAtExit } = this
-    const [agents, outboxes] = [[...this.intake.agents.values()], this.outboxes.views()]
+    const [agents, outboxes] = [this.intake.agents.list(), this.outboxes.views()]
     const [session, { signs }] = [this.session.last, this.versions]
     return {
       run, dir, term, startedAt, endedAt, fault, denied, agents, outboxes, session, signs, findingsAtExit,

@@ -14,6 +14,13 @@ interface Queued {
   done: () => void
 }
 
+function entryOf(draft: EntryDraft, pos: number): Entry {
+  if (draft.type !== 'batch') return { ...draft, pos }
+  // A spread is several times slower, and makes the code that reads the entry slower too.
+  const { type, instance, firstSeq, lastSeq, data, at } = draft
+  return { type, instance, firstSeq, lastSeq, data, at, pos }
+}
+
 /**
  * Group commit: what arrives within COMMIT_INTERVAL_MS shares one durable transaction, then is applied, then
  * acknowledged. Order of arrival is order in the ledger is order of application.
@@ -97,7 +104,7 @@ export class Committer {
     this.bytes = 0
     this.pace(drafts.length, monotonicMs() - begun)
     this.report('')
-    for (const { draft, decoded } of group) if (draft !== null) this.apply({ ...draft, pos: ++pos }, decoded)
+    for (const { draft, decoded } of group) if (draft !== null) this.apply(entryOf(draft, ++pos), decoded)
     for (const { done } of group) done()
     return true
   }

@@ -18,14 +18,17 @@ import type { Notice } from '../journal/notices.ts'
 import { writeJson } from '../lock/index.ts'
 import { stacksAnswerPath, stacksRequestPath } from '../lock/stack-request.ts'
 import { checkOffText } from '../record/check-text.ts'
-import type { Observation, ProbeReply, ProbeRequest, StacksAnswer } from '../record/diagnosis.ts'
+import type { ProbeReply, ProbeRequest, StacksAnswer } from '../record/diagnosis.ts'
 import type { HealthStatus } from '../record/run-status.ts'
 import type { State } from '../state/index.ts'
 import type { Member } from '../state/model.ts'
 import { outcomeOf } from '../state/outcome.ts'
 import { loggedPacesOf } from '../state/membership/runners.ts'
+import { ObservationDecoder, type FullObservation, type WireObservation } from '../wire/observations.ts'
 import type { Committer } from './commit.ts'
 import { DIAGNOSIS_INTERVAL_MS, DIAGNOSIS_PART_MAX, REQUESTS_POLL_MS, STACKS_WAIT_MS } from './limits.ts'
+
+type RunOutcome = ReturnType<typeof outcomeOf>
 
 export interface DiagnosisOptions {
   /** Run directory. */
@@ -37,18 +40,25 @@ export interface DiagnosisOptions {
   onHang: DetectorInput['onHang']
 }
 
+/** An agent of an earlier release sends no revision, and no compact observations either. */
+const decoderAfter = (full: FullObservation): ObservationDecoder | undefined =>
+  full.revision === undefined ? undefined : new ObservationDecoder(full.revision, full)
+
 export class Diagnosis {
   readonly #options: DiagnosisOptions
   readonly #engine: Engine
   readonly #openedAt: number
   /** By process, until the next heartbeat of its agent. */
-  readonly #requests = new Map<string, Set<ProbeRequest['action']>>()
+  readonly #requests = new WeakMap<ObservedProcess, Set<ProbeRequest['action']>>()
+  readonly #decoders = new WeakMap<ObservedProcess, ObservationDecoder>()
   readonly #reported = new Set<string>()
   readonly #checkIfDue = atMost(DIAGNOSIS_INTERVAL_MS, DIAGNOSIS_PART_MAX, () => this.#check(false))
   readonly #lookIfDue = atMost(REQUESTS_POLL_MS, 1, () => this.#lookForStacksRequest())
   readonly #activity = new Activity()
   /** `health` last listed a straggler, which may be a rank without a probe. */
   #hasStragglers = false
+  /** Computed once per check, because that visits every rank. */
+  #outcome: RunOutcome | null = null
   /** The `rankzero stacks` that is being served. */
   #asked: { at: number; processes: ObservedProcess[] } | null = null
 
@@ -56,13 +66,14 @@ export class Diagnosis {
     const { state, clock, onHang } = options
     this.#options = options
     this.#openedAt = clock()
+    const outcome = (): RunOutcome => this.#outcome ??= outcomeOf(state)
     this.#engine = new Engine({
       detectors: createDetectors(),
       stored: state.findings,
       openedAt: this.#openedAt,
-      failures: () => outcomeOf(state).failed,
+      failures: () => outcome().failed,
       ending: () => {
-        const { stopped, status } = outcomeOf(state)
+        const { stopped, status } = outcome()
         const since = state.eventLog.began
         return { stopped, hasFailed: status === 'failed', worldSize: state.worldSize(), since }
       },
@@ -77,7 +88,7 @@ export class Diagnosis {
    *
    * @param clockOffsetMs The aggregator's clock minus the agent's.
    */
-  observe(observations: readonly Observation[], now: number, clockOffsetMs: number): ProbeReply[] {
+  observe(observations: readonly WireObservation[], now: number, clockOffsetMs: number): ProbeReply[] {
     const replies: ProbeReply[] = []
     // An exception would refuse the heartbeat, and with it the connection that carries the metrics.
     this.#guarded(() => {
@@ -86,14 +97,28 @@ export class Diagnosis {
     return replies
   }
 
-  #observeOne(observation: Observation, now: number, clockOffsetMs: number): ProbeReply {
-    const { id, pool, journal = '' } = observation.identity
+  #observeOne(sent: WireObservation, now: number, clockOffsetMs: number): ProbeReply {
+    const { processes } = this.#engine
+    const isCompact = Array.isArray(sent)
+    const id = isCompact ? sent[0] : sent.identity.id
+    const known = processes.get(id)
+    const decoder = isCompact ? known && this.#decoders.get(known) : decoderAfter(sent)
+    const observation = isCompact ? decoder?.decode(sent) ?? null : sent
+    // Without a revision in the reply, the agent sends the identity and the records again.
+    if (observation === null) return { id, checked: 0 }
+    const { pool, journal = '' } = observation.identity
     const assigned = pool === true ? this.#options.state.roster.get(journal)?.rank?.rank : undefined
-    if (assigned !== undefined) observation.identity.rank = assigned
-    const checked = this.#engine.processes.observe(observation, now, clockOffsetMs)
-    const actions = this.#requests.get(id)
-    this.#requests.delete(id)
-    return { id, checked, ...(actions !== undefined && { actions: [...actions] }) }
+    if (assigned !== undefined) observation.identity = { ...observation.identity, rank: assigned }
+    const reply: ProbeReply = { id, checked: processes.observe(observation, now, clockOffsetMs) }
+    const process = processes.get(id)
+    if (process !== undefined && decoder !== undefined) {
+      this.#decoders.set(process, decoder)
+      reply.revision = decoder.revision
+    }
+    const actions = known && this.#requests.get(known)
+    if (actions === undefined) return reply
+    this.#requests.delete(known!)
+    return { ...reply, actions: [...actions] }
   }
 
   /** `health` of the status, with what the probes add to it. */
@@ -144,6 +169,7 @@ export class Diagnosis {
     const { committer, clock, report } = this.#options
     const at = clock()
     const { findings, totals, requests, problems } = this.#engine.check(at, final)
+    this.#outcome = null
     problems.forEach(report)
     for (const body of totals) committer.push({ type: 'note', kind: 'totals', body, at })
     for (const body of findings) committer.push({ type: 'note', kind: 'finding', body, at })
@@ -151,8 +177,9 @@ export class Diagnosis {
     if (requests.length > 0) committer.barrier(() => requests.forEach((request) => this.#request(request)))
   }
 
-  #request({ process, action }: ProbeRequest): void {
-    if (this.#engine.processes.get(process)?.alive !== true) return
+  #request({ process: id, action }: ProbeRequest): void {
+    const process = this.#engine.processes.get(id)
+    if (process?.alive !== true) return
     this.#requests.set(process, (this.#requests.get(process) ?? new Set<typeof action>()).add(action))
   }
 

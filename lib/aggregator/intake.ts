@@ -1,10 +1,9 @@
 import { messageOf, RankzeroError } from '../base/errors.ts'
-import { greatest } from '../base/extremes.ts'
 import type { OpenRanks } from '../agent/core-exit.ts'
 import { CLOCK_UNKNOWN_MS } from '../agent/limits.ts'
 import { CREDIT_BYTES, SMALL_FRAME_BYTES } from './limits.ts'
-import type { Agent } from '../query/status/status.ts'
 import type { Origin } from '../record/index.ts'
+import { NODE_LOST_MS } from '../session/limits.ts'
 import type { State } from '../state/index.ts'
 import { isOver, type Member } from '../state/model.ts'
 import { drainFacts, isNextJob } from '../state/session-facts.ts'
@@ -21,6 +20,7 @@ import {
 } from '../wire/index.ts'
 import type { Committer } from './commit.ts'
 import { admit } from './core-admit.ts'
+import { Agents } from './core-agents.ts'
 import { Apart } from './core-apart.ts'
 import type { Diagnosis } from './diagnosis.ts'
 import type { Forking } from './forking.ts'
@@ -70,10 +70,8 @@ export class Intake {
   private readonly report: (line: string) => void
   private readonly apart: Apart | null
   private readonly reserved = new Map<string, number>()
-  /** By agent, if it is of another job. */
-  private readonly meetings = new Map<string, string>()
   private readonly ending = new Set<string>()
-  readonly agents = new Map<string, Agent>()
+  readonly agents = new Agents((instance, now) => this.isActive(instance, now))
   /** Batches and skips that were durable already. */
   duplicates = 0
   /** Frames that no peer of ours would send. */
@@ -85,18 +83,6 @@ export class Intake {
     this.committer = committer
     this.report = report
     this.apart = served.apart === true ? new Apart(state.members().map(({ origin }) => origin)) : null
-  }
-
-  /** Connections that agents' signposts refused. */
-  get denied(): number {
-    let denied = 0
-    for (const agent of this.agents.values()) denied += agent.denied
-    return denied
-  }
-
-  /** When an agent last introduced itself; -Infinity: none did. */
-  get helloAt(): number {
-    return greatest([...this.agents.values()].map(({ helloAt }) => helloAt))
   }
 
   /** Never throws: a frame that cannot be read is counted, answered with REFUSE and dropped. */
@@ -153,7 +139,7 @@ export class Intake {
     if (!this.served.open()) return null
     const facts = drainFacts(this.state)
     if (facts !== null) return facts.joinedRanks < facts.worldSize ? 'missing' : null
-    const meeting = this.meetings.get(agent) ?? this.served.meeting
+    const meeting = this.agents.get(agent)?.meeting ?? this.served.meeting
     const isOwnJob = this.state.roster.recent.some(({ origin, ended }) =>
       ended === null && origin.role !== 'agent' && origin.meeting === meeting)
     return isOwnJob ? 'running' : 'other-jobs'
@@ -181,11 +167,9 @@ export class Intake {
     const isNewcomer = ({ origin }: Hello['instances'][number]): boolean =>
       origin.role !== 'agent' && this.state.roster.get(origin.instance) === undefined
     if (isOtherJob && !served.open() && hello.instances.some(isNewcomer)) return
-    const { agent, host, pid, offset, blur } = hello
-    if (isOtherJob) this.meetings.set(agent, hello.meeting)
-    const known = this.agents.get(agent)
-    const { denied = 0 } = known ?? {}
-    this.agents.set(agent, { host, pid, offsetMs: offset ?? null, denied, helloAt: now })
+    const { host, offset, blur } = hello
+    if (this.agents.sweep(now)) this.releaseSettled()
+    this.agents.add(hello, now)
     const refused = new Map<string, string>()
     const told = hello.instances.map(({ origin }) => origin)
     const origins = this.apart?.take(told) ?? told
@@ -203,6 +187,20 @@ export class Intake {
       for (const note of this.state.join(origin, first, now, known)) this.committer.push(note)
     }
     this.committer.barrier(() => this.welcome(hello, now, refused, reply))
+  }
+
+  private isActive(instance: string, now: number): boolean {
+    const member = this.state.roster.get(instance)
+    return member?.ended === null && now - Math.max(member.soft?.at ?? 0, member.joinedAt) < NODE_LOST_MS
+  }
+
+  /** The processes of a lost node send no END, which would have removed their entries. */
+  private releaseSettled(): void {
+    const { roster } = this.state
+    for (const [instance, seq] of this.reserved) {
+      if (seq <= (roster.get(instance)?.acked ?? Infinity)) this.reserved.delete(instance)
+    }
+    for (const instance of this.ending) if (roster.get(instance) === undefined) this.ending.delete(instance)
   }
 
   private welcome(hello: Hello, now: number, refused: ReadonlyMap<string, string>, reply: Reply): void {

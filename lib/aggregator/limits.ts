@@ -18,6 +18,8 @@ export const COMMIT_BYTES = 4 * MiB
  * its agent gave up after HEAD_PATIENCE_MS, or is gone; `sync` on that node delivers the rest.
  */
 export const MEMBER_SILENT_MS = 600_000
+/** Agents that the status lists before those without a running process are removed from it. */
+export const AGENTS_KEPT = 256
 /** Health is looked at this often (ms): at 4,096 ranks a look costs some 20 ms. */
 export const HEALTH_INTERVAL_MS = 1000
 /** Runs that an aggregator looks at before it begins one: as many as may end while it starts. */

@@ -18,6 +18,7 @@ export interface ObservedProcess extends ProbeIdentity {
   diedAt: number | null
   /** Add this to a time of its host to get the aggregator's time (ms). */
   clockOffsetMs: number
+  /** Like `os`, it may be updated in place, so a detector copies the values that it keeps. */
   counters: Readonly<Record<string, number>>
   os: Readonly<ProcessFacts>
   /** The records that arrived since the previous check, in order. A detector keeps what it needs of them. */

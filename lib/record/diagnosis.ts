@@ -238,6 +238,8 @@ export interface ProbeReply {
   id: string
   /** The detectors have seen the records below this number. */
   checked: number
+  /** The revision of the identity that the aggregator holds, if any (wire/observations.ts). */
+  revision?: number
   actions?: ProbeRequest['action'][]
 }
 

@@ -101,9 +101,13 @@ function readBatch<G extends Group>(blob: Uint8Array, finish: Finish<G>): Batch 
 
 const DIGITS = [...'0123456789abcdef'].map((digit) => digit.charCodeAt(0))
 
-function hexOf(bytes: Uint8Array, from: number, to: number): InstanceId {
-  const codes: number[] = []
-  for (let i = from; i < to; i++) codes.push(DIGITS[bytes[i]! >> 4]!, DIGITS[bytes[i]! & 15]!)
+const codes = Array.from({ length: 2 * (HEAD_FIXED_BYTES - INSTANCE_AT) }, () => 0)
+
+function instanceOf(bytes: Uint8Array): InstanceId {
+  for (let at = INSTANCE_AT, i = 0; at < HEAD_FIXED_BYTES; at++) {
+    codes[i++] = DIGITS[bytes[at]! >> 4]!
+    codes[i++] = DIGITS[bytes[at]! & 15]!
+  }
   return String.fromCharCode(...codes)
 }
 
@@ -120,7 +124,7 @@ function readHead(reader: Reader): Parts {
   if (view.getUint16(0, true) !== BATCH_MAGIC || bytes[2] !== BATCH_VERSION || bytes[3] !== 0) {
     throw bad(`it does not start with a version ${BATCH_VERSION} batch header`)
   }
-  const instance = hexOf(bytes, INSTANCE_AT, HEAD_FIXED_BYTES)
+  const instance = instanceOf(bytes)
   reader.at = HEAD_FIXED_BYTES
   const firstSeq = reader.varint(Number.MAX_SAFE_INTEGER - BATCH_RECORDS_MAX, 'firstSeq')
   const records = reader.varint(BATCH_RECORDS_MAX, 'the number of records')
@@ -224,6 +228,12 @@ function singlesOf(reader: Reader, count: number): Float32Array {
 function readColumn(reader: Reader, tag: number, out: Float64Array, to: number, count: number): void {
   const { view } = reader
   const end = to + count
+  // Large jobs send one step per batch, and a call of `fill` costs more than a value.
+  if (count === 1) {
+    const isSingle = tag === Column.same32 || tag === Column.f32
+    out[to] = isSingle ? view.getFloat32(reader.take(4), true) : view.getFloat64(reader.take(8), true)
+    return
+  }
   switch (tag) {
     case Column.same32: return void out.fill(view.getFloat32(reader.take(4), true), to, end)
     case Column.same64: return void out.fill(view.getFloat64(reader.take(8), true), to, end)

@@ -1,8 +1,9 @@
 /** The bodies of the control frames: one zod schema each, and the types that follow from them. */
 import * as z from 'zod/mini'
 import { WORLD_SIZE_MAX } from '../base/limits.ts'
-import type { Observation, ProbeIdentity, ProbeReply } from '../record/diagnosis.ts'
+import type { ProbeIdentity, ProbeReply } from '../record/diagnosis.ts'
 import type { Origin } from '../record/index.ts'
+import { isCompactObservation, isWhole, type CompactObservation, type FullObservation } from './observations.ts'
 
 // The small form of zod, which agent and aggregator load in a fraction of the time, has no messages built in.
 z.config(z.locales.en())
@@ -14,7 +15,8 @@ const span = ms.check(z.gte(0))
 const rank = z.int().check(z.gte(-1))
 const text = z.string()
 const host = text.check(z.minLength(1))
-const id = text.check(z.regex(/^[0-9a-f]{32}$/, 'is not 32 hex digits'))
+const ID = /^[0-9a-f]{32}$/
+const id = text.check(z.regex(ID, 'is not 32 hex digits'))
 
 export const originSchema: z.ZodMiniType<Origin> = z.object({
   instance: id,
@@ -180,11 +182,17 @@ export const probeFileSchema = z.looseObject({
   counters: z.array(text),
 })
 
-const observation: z.ZodMiniType<Observation> = z.object({
+/** `z.record` would copy the map and check each name, which takes several times as long. */
+const counters = z.custom<FullObservation['counters']>((value) =>
+  value != null && Object.getPrototypeOf(value) === Object.prototype
+  && Object.values(value).every(Number.isFinite))
+
+const fullObservation: z.ZodMiniType<FullObservation> = z.object({
   identity: probeIdentitySchema,
+  revision: z.optional(whole),
   alive: z.boolean(),
   withdrawn: z.optional(z.literal(true)),
-  counters: z.record(text, z.number()),
+  counters,
   os: z.object({
     state: z.optional(text),
     rssBytes: z.optional(z.number()),
@@ -198,11 +206,23 @@ const observation: z.ZodMiniType<Observation> = z.object({
   records: z.array(z.tuple([whole, text])),
 })
 
+const observation = z.union([z.custom<CompactObservation>(isCompactObservation), fullObservation])
+
 const probeReply: z.ZodMiniType<ProbeReply> = z.object({
   id: text,
   checked: whole,
+  revision: z.optional(whole),
   actions: z.optional(z.array(z.enum(['stack', 'abort']))),
 })
+
+interface InstanceBeat { instance: string; alive: boolean; logged: number; lost: number; backlog: number }
+
+/** Written out, like `isCompactObservation`, because every rank has one in every heartbeat. */
+function isInstanceBeat(value: unknown): boolean {
+  const { instance, alive, logged, lost, backlog } = (value ?? {}) as Record<string, unknown>
+  return typeof instance === 'string' && ID.test(instance) && typeof alive === 'boolean'
+    && isWhole(logged) && isWhole(lost) && isWhole(backlog)
+}
 
 /** Agent to aggregator. */
 const beatUp = z.object({
@@ -219,13 +239,7 @@ const beatUp = z.object({
   endAfter: z.optional(endRequest),
   /** The probed processes of this node. */
   probes: z.optional(z.array(observation)),
-  instances: z.array(z.object({
-    instance: id,
-    alive: z.boolean(),
-    logged: whole,
-    lost: whole,
-    backlog: whole,
-  })),
+  instances: z.array(z.custom<InstanceBeat>(isInstanceBeat)),
 })
 
 /** Aggregator to agent: `sentAt` is an echo. */

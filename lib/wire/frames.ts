@@ -37,6 +37,14 @@ export type Frame = { [T in FrameType]: { type: T; term: number; body: Bodies[T]
 
 const typeOf = new Map(Object.entries(FRAME_TYPES).map(([name, n]) => [n as number, name as FrameType]))
 
+// Creating a DataView would cost more than the rest of a small frame.
+const readUint32 = (bytes: Uint8Array, at: number): number =>
+  (bytes[at]! | bytes[at + 1]! << 8 | bytes[at + 2]! << 16 | bytes[at + 3]! << 24) >>> 0
+
+function writeUint32(bytes: Uint8Array, at: number, value: number): void {
+  for (let i = 0; i < 4; i++) bytes[at + i] = value >>> 8 * i
+}
+
 /** Fresh bytes: they may be handed to a socket that sends without copying. */
 export function encodeFrame<T extends FrameType>(type: T, term: number, body: Bodies[T]): Uint8Array {
   const payload = type === 'BATCH' ? body as Uint8Array : pack(body)
@@ -46,12 +54,11 @@ export function encodeFrame<T extends FrameType>(type: T, term: number, body: Bo
       'send fewer records or instances per frame')
   }
   const bytes = new Uint8Array(size)
-  const view = new DataView(bytes.buffer)
-  view.setUint8(0, PROTOCOL_VERSION)
-  view.setUint8(1, FRAME_TYPES[type])
-  view.setUint32(4, term, true)
+  bytes[0] = PROTOCOL_VERSION
+  bytes[1] = FRAME_TYPES[type]
+  writeUint32(bytes, 4, term)
   bytes.set(payload, HEAD_BYTES)
-  view.setUint32(size - CRC_BYTES, crc32(bytes, 0, 0, size - CRC_BYTES), true)
+  writeUint32(bytes, size - CRC_BYTES, crc32(bytes, 0, 0, size - CRC_BYTES))
   return bytes
 }
 
@@ -64,24 +71,23 @@ export function decodeFrame(bytes: Uint8Array): Frame {
   if (bytes.length < HEAD_BYTES + CRC_BYTES || bytes.length > FRAME_BYTES_MAX) {
     throw damaged('a frame', `its size is ${bytes.length} bytes`)
   }
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   const end = bytes.length - CRC_BYTES
-  if (view.getUint32(end, true) !== crc32(bytes, 0, 0, end)) {
+  if (readUint32(bytes, end) !== crc32(bytes, 0, 0, end)) {
     throw damaged('a frame', 'CRC mismatch')
   }
-  const version = view.getUint8(0)
+  const version = bytes[0]!
   if (version !== PROTOCOL_VERSION) {
     throw new RankzeroError('PROTOCOL',
       `the peer uses protocol ${version}, but this process uses ${PROTOCOL_VERSION}`,
       SAME_VERSION, { detail: { version } })
   }
-  const code = view.getUint8(1)
+  const code = bytes[1]!
   const type = typeOf.get(code)
-  const reserved = view.getUint16(2, true)
+  const reserved = bytes[2]! + 256 * bytes[3]!
   if (type === undefined || reserved !== 0) {
     throw new RankzeroError('PROTOCOL', `frame type ${code} (reserved ${reserved}) is unknown`, SAME_VERSION)
   }
-  const term = view.getUint32(4, true)
+  const term = readUint32(bytes, 4)
   const body = bytes.subarray(HEAD_BYTES, end)
   if (type === 'BATCH') return { type, term, body }
   return { type, term, body: checkedBody(type, body) } as Frame

@@ -11,6 +11,7 @@ export {
 } from './frames.ts'
 export type { Ack, Decision, End, EndRequest, Hello, Layout, Refuse, Skip, Welcome } from './bodies.ts'
 export { decisionSchema, layoutsSchema, originSchema, schemas } from './bodies.ts'
+export { ObservationEncoder, type WireObservation } from './observations.ts'
 export { BatchBuilder } from './batch-build.ts'
 export {
   decodeBatch, outlineBatch, peekBatch, type Batch, type BatchOutline, type Group, type GroupOutline,

@@ -35,12 +35,19 @@ export function unpack(bytes: Uint8Array): unknown {
   }
 }
 
+/** Values still expected, per level. Shared, like `token`: a heartbeat has hundreds of values. */
+const open = new Float64Array(WIRE_DEPTH_MAX + 1)
+const token = {
+  /** Offset after this value's head and scalar bytes. */
+  next: 0,
+  /** Values that follow inside it; every one takes at least a byte. */
+  children: 0,
+}
+
 /**
  * Throws unless `bytes` is exactly one value, not deeper than WIRE_DEPTH_MAX, whose elements are all there.
  */
 function checkStructure(bytes: Uint8Array): void {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
-  const open = new Float64Array(WIRE_DEPTH_MAX + 1) // values still expected, per level
   let depth = 0
   let at = 0
   open[0] = 1
@@ -50,7 +57,7 @@ function checkStructure(bytes: Uint8Array): void {
       continue
     }
     open[depth]!--
-    const token = readToken(view, at)
+    readToken(bytes, at)
     at = token.next
     if (at > bytes.length || token.children > bytes.length - at) {
       throw bad(`msgpack that declares more than its ${bytes.length} bytes`)
@@ -60,13 +67,6 @@ function checkStructure(bytes: Uint8Array): void {
     open[depth] = token.children
   }
   if (at !== bytes.length) throw bad(`${bytes.length - at} trailing bytes after the msgpack value`)
-}
-
-interface Token {
-  /** Offset after this value's head and scalar bytes. */
-  next: number
-  /** Values that follow inside it; every one takes at least a byte. */
-  children: number
 }
 
 /** Length field of the sized types 0xc4..0xdf: bytes of the length, and what it counts. */
@@ -81,23 +81,29 @@ const SCALAR: Record<number, number> = {
   0xcc: 1, 0xcd: 2, 0xce: 4, 0xcf: 8, 0xd0: 1, 0xd1: 2, 0xd2: 4, 0xd3: 8,
 }
 
-function readToken(view: DataView, at: number): Token {
-  if (at >= view.byteLength) throw bad('truncated msgpack')
-  const head = view.getUint8(at)
+function setToken(next: number, children: number): void {
+  token.next = next
+  token.children = children
+}
+
+function readToken(bytes: Uint8Array, at: number): void {
+  if (at >= bytes.length) throw bad('truncated msgpack')
+  const head = bytes[at]!
   const next = at + 1
-  if (head < 0x80 || head >= 0xe0) return { next, children: 0 }
-  if (head < 0x90) return { next, children: 2 * (head & 15) }
-  if (head < 0xa0) return { next, children: head & 15 }
-  if (head < 0xc0) return { next: next + (head & 31), children: 0 }
+  if (head < 0x80 || head >= 0xe0) return setToken(next, 0)
+  if (head < 0x90) return setToken(next, 2 * (head & 15))
+  if (head < 0xa0) return setToken(next, head & 15)
+  if (head < 0xc0) return setToken(next + (head & 31), 0)
   const scalar = SCALAR[head]
-  if (scalar !== undefined) return { next: next + scalar, children: 0 }
+  if (scalar !== undefined) return setToken(next + scalar, 0)
   const sized = SIZED[head]
   if (sized === undefined) throw bad(`unsupported msgpack type 0x${head.toString(16)}`)
   const [width, unit] = sized
-  if (next + width > view.byteLength) throw bad('truncated msgpack')
-  const length = width === 1 ? view.getUint8(next) : width === 2 ? view.getUint16(next) : view.getUint32(next)
-  if (unit === 'bytes') return { next: next + width + length, children: 0 }
-  return { next: next + width, children: unit === 'items' ? length : 2 * length }
+  if (next + width > bytes.length) throw bad('truncated msgpack')
+  let length = 0
+  for (let i = 0; i < width; i++) length = 256 * length + bytes[next + i]!
+  if (unit === 'bytes') return setToken(next + width + length, 0)
+  setToken(next + width, unit === 'items' ? length : 2 * length)
 }
 
 function bad(found: string, cause?: unknown): Error {

@@ -5,6 +5,7 @@
  * Invariants: other nodes are asked with the run secret only; a target that welcomed us is kept until it
  * fails; of several, the one that failed least often is next, so none starves and none is asked for ever.
  */
+import { least } from '../../base/extremes.ts'
 import type { Endpoint } from '../../record/run-status.ts'
 import type { HostPort } from '../../rank/index.ts'
 import type { Place } from './core-signpost.ts'
@@ -68,8 +69,8 @@ export class Rotation {
     const kept = targets.find(({ mark }) => mark === this.#kept)
     if (kept !== undefined) return kept
     this.#kept = null
-    const least = Math.min(...known.values())
-    return targets.find(({ mark }) => known.get(mark) === least) ?? null
+    const fewest = least(known.values())
+    return targets.find(({ mark }) => known.get(mark) === fewest) ?? null
   }
 
   failed({ mark }: Target): void {

@@ -190,7 +190,7 @@ function helperWork(pid: number): HelperWork {
     const { cpuMs, ioBytes } = workOf(`/proc/${member}`)
     total.cpuMs += cpuMs
     total.ioBytes += ioBytes
-    if (tree.length < DESCENDANTS_MAX) tree.push(...childrenOf(member))
+    if (tree.length < DESCENDANTS_MAX) for (const child of childrenOf(member)) tree.push(child)
   }
   return total
 }

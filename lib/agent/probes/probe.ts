@@ -7,6 +7,7 @@ import { parseRecord } from '../../diagnosis/engine/processes.ts'
 import type { Observation, ProbeRequest } from '../../record/diagnosis.ts'
 import { secretsOf } from '../../record/secret-names.ts'
 import { withoutSecrets } from '../../record/secrets.ts'
+import { ObservationEncoder } from '../../wire/index.ts'
 import { ProbeControl } from './control.ts'
 import { RecordQueue } from './core-record-queue.ts'
 import { exitStatus, watchExit } from './exit-status.ts'
@@ -27,6 +28,7 @@ export function readCounters(directory: string, names: readonly string[]): Recor
 export class Probe {
   readonly directory: string
   readonly records = new RecordQueue()
+  readonly encoder = new ObservationEncoder()
   header: ProbeHeader
   presence: Presence = { alive: true, pid: null }
   /** The process turned out to be no rank. */

@@ -6,8 +6,9 @@
 import { existsSync, statSync } from 'node:fs'
 import { wallMs } from '../../base/clock.ts'
 import { messageOf } from '../../base/errors.ts'
-import type { Observation, ProbeReply } from '../../record/diagnosis.ts'
+import type { ProbeReply } from '../../record/diagnosis.ts'
 import type { Origin } from '../../record/index.ts'
+import type { WireObservation } from '../../wire/index.ts'
 import type { Notes } from '../notes.ts'
 import {
   identityPath,
@@ -70,7 +71,7 @@ export class Probes {
   }
 
   /** For the next heartbeat. If it cannot be sent, call `rewind`. */
-  observations(): Observation[] {
+  observations(): WireObservation[] {
     let chars = HEARTBEAT_CHARS_MAX
     // A wrapper gives up its rank before its child takes it, and a restart comes after what it replaces.
     const order = (a: Probe, b: Probe): number =>
@@ -81,16 +82,17 @@ export class Probes {
       .map((probe) => {
         const observation = probe.observation(chars)
         for (const [, json] of observation.records) chars -= json.length
-        return observation
+        return probe.encoder.encode(observation)
       })
   }
 
   replied(replies: readonly ProbeReply[]): void {
     const byId = new Map([...this.#probes.values()].map((probe) => [probe.header.identity.id, probe]))
-    for (const { id, checked, actions = [] } of replies) {
+    for (const { id, checked, revision, actions = [] } of replies) {
       const probe = byId.get(id)
       if (probe === undefined) continue
       probe.records.checked(checked)
+      if (!probe.encoder.confirm(revision)) probe.records.rewind()
       if (!probe.isOver)
         for (const action of actions) this.#attempt(probe.directory, () => probe.request(action))
       if (probe.end !== 'sent' || !probe.records.isChecked) continue
@@ -103,6 +105,7 @@ export class Probes {
   rewind(): void {
     for (const probe of this.#probes.values()) {
       probe.records.rewind()
+      probe.encoder.reset()
       probe.end = 'unsent'
     }
   }

@@ -77,8 +77,10 @@ export class Shelf {
     this.ledger = ledger
     for (const layout of layouts) this.layouts.set(layout.id, layout)
     this.facts = facts
-    this.#files.push(...files)
-    this.#unsynced.push(...files)
+    for (const file of files) {
+      this.#files.push(file)
+      this.#unsynced.push(file)
+    }
     this.#units = [...this.#units, ...units].sort((a, b) => a.first - b.first)
     for (const { path, bytes } of files) {
       this.#next = Math.max(this.#next, Number(basename(path).split('.')[1]) + 1)

@@ -38,6 +38,8 @@ export class Sampler {
     take(NODE_NAMES, nodeValues(this.#node, node))
     this.#node = node
     for (const worker of workers) this.#sampleRank(worker, at, take)
+    const live = new Set(workers.map(({ instance }) => instance))
+    for (const instance of this.#ranks.keys()) if (!live.has(instance)) this.#ranks.delete(instance)
     void this.#gpus?.sample(at, take)
     void this.#infiniband?.sample(take)
   }

@@ -23,12 +23,18 @@ function keepV8Small() {
   if (major >= 24 && process.config.variables.v8_enable_maglev) setV8Flags('--no-turbofan')
 }
 
+function tuneBusyAggregator() {
+  // By default, a large heap may grow to four times its live size between collections.
+  setV8Flags('--heap-growing-percent=30')
+  // Batches wait for their commit, so V8 would take them for long-lived, and need full collections for them.
+  setV8Flags('--no-allocation-site-pretenuring')
+}
+
 if (['run', 'agent', 'aggregator', 'attach'].includes(name)) {
   // An aggregator that serves many nodes, or may replay a long ledger, needs speed more than 15 MB.
   const isBusy = args.includes('--wide') || (args.includes('--resume') && !args.includes('--new'))
   if (major <= NEWEST && name !== 'attach' && !(name === 'aggregator' && isBusy)) keepV8Small()
-  // By default, a large heap may grow to four times its live size between collections.
-  else if (major <= NEWEST && name === 'aggregator') setV8Flags('--heap-growing-percent=30')
+  else if (major <= NEWEST && name === 'aggregator') tuneBusyAggregator()
   require(`./${name}/index.js`)
 } else if (name === 'columns') {
   // oxlint-disable-next-line import/no-unassigned-import -- Loading the entry point runs it.

@@ -39,7 +39,17 @@ export class CrashDetector implements Detector {
     // What is left of an archived launch keeps the numbers of later cases, but is too little to judge.
     const isWhole = ({ suspects }: Case): boolean => !suspects.some(({ failure }) => failure.summarized)
     const causes = cases.filter((one) => isWhole(one) && !followsChild(one, probed))
+    this.#forgetAllBut(cases)
     return { findings: causes.flatMap((one) => this.#judge(one, input, ending) ?? []) }
+  }
+
+  #forgetAllBut(cases: readonly Case[]): void {
+    const current = new Set(cases.map(({ id }) => id))
+    for (const id of this.#noticedAt.keys()) {
+      if (current.has(id)) continue
+      this.#noticedAt.delete(id)
+      this.#raised.delete(id)
+    }
   }
 
   #judge({ id, launch, suspects: all }: Case, input: DetectorInput, ending: RunEnding): FindingDraft | null {

@@ -22,6 +22,8 @@ export interface StoredLaunch {
 
 interface Tracked {
   view: ObservedProcess & { records: ProbeRecord[]; latest: Map<string, { record: ProbeRecord; at: number }> }
+  /** As last observed. Compact observations share one object, which spares comparing its fields. */
+  identity: ProbeIdentity | null
   /** The number after the last record that has arrived, and after the last one that detectors have seen. */
   received: number
   checked: number
@@ -37,7 +39,8 @@ interface Group extends StoredLaunch {
 const keyOf = ({ role, worldSize, start = '' }: ProbeIdentity): string =>
   worldSize > 1 ? `${role} ${worldSize} ${start}` : ''
 
-const placeOf = (identity: ProbeIdentity): string => `${identity.role} ${identity.rank} ${keyOf(identity)}`
+const isSamePlace = (a: ProbeIdentity, b: ProbeIdentity): boolean =>
+  a.role === b.role && a.rank === b.rank && keyOf(a) === keyOf(b)
 
 export class Processes {
   readonly #tracked = new Map<string, Tracked>()
@@ -69,10 +72,10 @@ export class Processes {
    */
   observe(observation: Observation, now: number, clockOffsetMs = 0): number {
     const { identity, alive, counters, os, records } = observation
-    const known = this.#tracked.get(identity.id)?.view
+    const known = this.#tracked.get(identity.id)
     // Until `init()`, a probe knows only what the environment says.
-    const hasMoved = known !== undefined && placeOf(known) !== placeOf(identity)
-    if (known !== undefined && (hasMoved || observation.withdrawn === true)) this.#remove(known)
+    const hasMoved = known !== undefined && known.identity !== identity && !isSamePlace(known.view, identity)
+    if (known !== undefined && (hasMoved || observation.withdrawn === true)) this.#remove(known.view)
     if (observation.withdrawn === true) return (records.at(-1)?.[0] ?? -1) + 1
     const tracked = this.#tracked.get(identity.id) ?? this.#add(identity, now, clockOffsetMs)
     const { view } = tracked
@@ -83,8 +86,15 @@ export class Processes {
       Object.assign(view, { alive: false, diedAt: view.diedAt ?? now })
       return (records.at(-1)?.[0] ?? -1) + 1
     }
-    this.#place(view, indexAlong(identity, [PIPELINE_DIMENSION]) ?? 0)
-    Object.assign(view, identity, { alive, counters, os, clockOffsetMs, observedAt: now })
+    if (tracked.identity !== identity) {
+      this.#place(view, indexAlong(identity, [PIPELINE_DIMENSION]) ?? 0)
+      Object.assign(view, (tracked.identity = identity))
+    }
+    view.alive = alive
+    view.counters = counters
+    view.os = os
+    view.clockOffsetMs = clockOffsetMs
+    view.observedAt = now
     view.diedAt = alive ? null : (view.diedAt ?? now)
     for (const [number, json] of records) {
       if (number < tracked.received) continue
@@ -124,8 +134,8 @@ export class Processes {
   #add(identity: ProbeIdentity, now: number, clockOffsetMs: number): Tracked {
     const startedAt = identity.startedAt + clockOffsetMs
     const group = this.#groupFor(identity, startedAt) ?? this.#newGroup(identity, startedAt, now)
-    const view: Tracked['view'] = {
-      ...identity,
+    // After a spread, V8 would give each view a shape of its own, which slows down every detector.
+    const fresh: Omit<Tracked['view'], keyof ProbeIdentity> = {
       launch: group.id,
       stage: 0,
       alive: true,
@@ -138,9 +148,10 @@ export class Processes {
       records: [],
       latest: new Map(),
     }
+    const view = Object.assign(fresh, identity)
     group.byRank.set(identity.rank, view)
     group.view = null
-    const tracked = { view, received: 0, checked: 0 }
+    const tracked = { view, identity: null, received: 0, checked: 0 }
     this.#tracked.set(identity.id, tracked)
     return tracked
   }
@@ -151,7 +162,7 @@ export class Processes {
     this.#tracked.delete(id)
     group.byRank.delete(rank)
     group.view = null
-    if (group.byRank.size === 0) this.#groups.splice(index, 1)
+    if (group.byRank.size === 0) this.#forget(index)
   }
 
   /** A script declares its mesh after it has started. */
@@ -193,8 +204,14 @@ export class Processes {
   #forgetOne(now: number): boolean {
     const index = this.#groups.findIndex((group) => isOver(group, now - PROCESS_SILENT_MS))
     if (index < 0) return false
-    for (const { id } of this.#groups.splice(index, 1)[0]!.byRank.values()) this.#tracked.delete(id)
+    this.#forget(index)
     return true
+  }
+
+  #forget(index: number): void {
+    const group = this.#groups.splice(index, 1)[0]!
+    for (const { id } of group.byRank.values()) this.#tracked.delete(id)
+    this.#left.delete(group.id)
   }
 }
 

@@ -1,4 +1,5 @@
 /** Finds hangs: pauses in which no rank makes progress while some wait in a collective. */
+import { least } from '../../base/extremes.ts'
 import type { Finding } from '../../record/diagnosis.ts'
 import { DEFAULT_ROLE } from '../../record/index.ts'
 import { ranksText } from '../../record/rank-text.ts'
@@ -70,7 +71,7 @@ class LaunchWatch {
     this.#checkedAt = now
     if (open?.aborted === true) {
       // Repeated until it has worked, since a request is lost with its connection.
-      actions.abort.push(...livingIds(launch))
+      for (const id of livingIds(launch)) actions.abort.push(id)
     } else if (open !== undefined && this.#hasRecovered(ranks, hasCulpritWorked)) {
       actions.resolve.push(open.id)
       this.#longestPause = Math.max(this.#longestPause, now - (open.since ?? open.at))
@@ -115,7 +116,7 @@ class LaunchWatch {
     } else if (onHang === 'abort') {
       finding.message += '. Aborting the job (--on-hang abort)'
       finding.aborted = true
-      actions.abort.push(...livingIds(launch))
+      for (const id of livingIds(launch)) actions.abort.push(id)
     }
     actions.findings.push(finding)
   }
@@ -157,7 +158,8 @@ function canHang(ranks: readonly RankWatch[]): boolean {
 /** Ranks that wait for a crashed one are a consequence of the crash. */
 function hasCrashed(launch: Launch, since: number, { findings }: DetectorInput): boolean {
   if (launch.processes.some(({ alive, counters }) => !alive && counters['exited'] !== 1)) return true
-  const started = Math.min(since, ...launch.processes.map((one) => one.startedAt + one.clockOffsetMs))
+  const starts = launch.processes.map((one) => one.startedAt + one.clockOffsetMs)
+  const started = least(starts, since)
   const hasDeaths = launch.processes.some(({ alive }) => !alive)
   const from = hasDeaths ? started : since - limits.SUSPECT_MS
   return findings.some(

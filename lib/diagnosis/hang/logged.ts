@@ -1,4 +1,5 @@
 /** Finds ranks that have stopped logging, in a job whose probes see no process group. Pure. */
+import { greatest, least } from '../../base/extremes.ts'
 import type { LoggedRank, LoggedStage } from '../logged-ranks.ts'
 import { ALL_SILENT_MS, SILENT_MS, SILENT_PAUSES } from './limits.ts'
 
@@ -35,10 +36,10 @@ export function silenceOf(
   const isIdle = (rank: number): boolean => now - (workedAt.get(rank) ?? -Infinity) > SILENT_MS
   const behind = heardStages.flatMap(lackingSteps).filter((one) => stopped.has(one) && isIdle(one.rank))
   const named = behind.length > 0 ? behind : heard
-  const sinceStep = Math.min(...named.map(({ pace }) => pace.top))
-  const forMs = Math.round(Math.max(...named.map(silentMs)))
+  const sinceStep = least(named.map(({ pace }) => pace.top))
+  const forMs = Math.round(greatest(named.map(silentMs)))
   if (behind.length > 0 && behind.length < heard.length) {
-    const others = Math.max(...heard.map(({ pace }) => pace.top))
+    const others = greatest(heard.map(({ pace }) => pace.top))
     return { ranks: behind.map(({ rank }) => rank).sort((a, b) => a - b), sinceStep, forMs, others }
   }
   if (stopped.size < heard.length || forMs < ALL_SILENT_MS || ![...workedAt.keys()].every(isIdle)) return null

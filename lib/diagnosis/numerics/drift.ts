@@ -1,4 +1,5 @@
 /** Finds replicas whose parameters differ although they must be equal. */
+import { least } from '../../base/extremes.ts'
 import type { Finding } from '../../record/diagnosis.ts'
 import { ranksText } from '../../record/rank-text.ts'
 import { scriptStep } from '../steps.ts'
@@ -95,7 +96,7 @@ class LaunchDrift {
     this.#differences.set(key, windows.set(layout, difference))
     if (difference.checks < DRIFT_CHECKS) return
     const known = findings.find((one) => one.id === id && one.resolvedAt === undefined)
-    const first = Math.min(...[...windows.values()].map((one) => one.step))
+    const first = least([...windows.values()].map((one) => one.step))
     const draft = findingOf(id, launch, set, scriptStep(launch, first))
     // The first verdict is the closest to the cause.
     if (known === undefined && !verdict.findings.some((one) => one.id === id)) verdict.findings.push(draft)

@@ -81,6 +81,7 @@ export class DuplicateDataDetector implements Detector {
 
   check({ launches, now, final }: DetectorInput): Verdict {
     const findings: FindingDraft[] = []
+    for (const id of this.#judged) if (!launches.some((launch) => launch.id === id)) this.#judged.delete(id)
     for (const launch of launches) {
       if (this.#judged.has(launch.id)) continue
       const finding = duplicatesOf(launch, now, final)

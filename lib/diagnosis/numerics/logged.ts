@@ -1,4 +1,5 @@
 /** The origin of a NaN or infinity in a job without PyTorch, judged by the values that its ranks log. */
+import { least } from '../../base/extremes.ts'
 import type { LoggedNonfinite } from '../../record/nonfinite.ts'
 import { ranksText } from '../../record/rank-text.ts'
 import type { FindingDraft } from '../types.ts'
@@ -27,7 +28,7 @@ function findingOf(value: LoggedNonfinite): FindingDraft {
 export function loggedFindings(values: readonly LoggedNonfinite[], final: boolean): FindingDraft[] {
   return partition(values, ({ role }) => role).flatMap((ofRole) => {
     const relevant = ofRole.filter((value) => hasOrigin(value) || isTrainingLoss(value.metric))
-    const step = Math.min(...relevant.map((value) => value.step))
+    const step = least(relevant.map((value) => value.step))
     const earliest = relevant.filter((value) => value.step === step)
     if (!final && earliest.some(({ awaitedRanks }) => awaitedRanks > 0)) return []
     const best = earliest.find(hasOrigin) ?? earliest[0]

@@ -1,4 +1,5 @@
 /** Finds the rank and the step at which a NaN or infinity arose, before gradients were averaged. */
+import { least } from '../../base/extremes.ts'
 import type { LoggedNonfinite } from '../../record/nonfinite.ts'
 import { ranksText } from '../../record/rank-text.ts'
 import { atStep, scriptStep } from '../steps.ts'
@@ -37,12 +38,12 @@ function isCleared({ counters }: ObservedProcess, step: number): boolean {
 export function originOf(launch: Launch, now: number, final: boolean): FindingDraft | null {
   const reports = launch.processes.flatMap(reportOf)
   if (reports.length === 0) return null
-  const first = Math.min(...reports.map(({ step }) => step))
+  const first = least(reports.map(({ step }) => step))
   const sources = reports.filter(({ step, isLocal }) => isLocal && step === first)
   const reported = new Set(reports.map(({ process }) => process))
   const cleared = launch.processes.filter((process) => isCleared(process, first))
   const heard = new Set([...reported, ...cleared]).size
-  const waitedMs = now - Math.min(...reports.map(({ at }) => at))
+  const waitedMs = now - least(reports.map(({ at }) => at))
   if (heard < launch.worldSize && !final && waitedMs < EVIDENCE_WAIT_MS) return null
 
   const step = scriptStep(launch, first)

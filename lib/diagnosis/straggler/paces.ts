@@ -1,4 +1,5 @@
 /** Compares the ranks of a stage by the times at which they log their steps. Pure. */
+import { greatest, least } from '../../base/extremes.ts'
 import type { LoggedPace } from '../../record/diagnosis.ts'
 import type { LoggedRank, LoggedStage } from '../logged-ranks.ts'
 import { lowerMedian } from './compare.ts'
@@ -60,7 +61,7 @@ export function lateRanksOf(stage: LoggedStage): LateRank[] {
 /** For long enough, and still no rank is ahead. */
 function inLockstep(ranks: LoggedStage): boolean {
   const tops = ranks.map(({ pace }) => pace.top)
-  const together = Math.max(...tops) - Math.min(...tops) <= 2
+  const together = greatest(tops) - least(tops) <= 2
   return together && ranks.every(({ pace }) => pace.length >= LOCKSTEP_MIN)
 }
 

@@ -59,11 +59,15 @@ export class TimedStragglers implements Detector {
     const known = new Map(findings.map((finding) => [finding.id, finding]))
     const verdict = { findings: [] as FindingDraft[], resolve: [] as string[] }
     for (const launch of launches) {
-      const stages = launch.stages.map((stage) => this.#update(stage))
       if (wasRestarted(launch, launches)) {
-        verdict.resolve.push(...launch.processes.map(idOf).filter((id) => isOpen(known.get(id))))
+        for (const process of launch.processes) {
+          // Its samples are most of what a process takes in memory.
+          this.#watched.delete(process)
+          if (isOpen(known.get(idOf(process)))) verdict.resolve.push(idOf(process))
+        }
         continue
       }
+      const stages = launch.stages.map((stage) => this.#update(stage))
       // A hang explains more than a slowdown does, and its step is no measure of speed.
       if (findings.some((finding) => isOpenHang(finding, launch))) continue
       if (!final && launch.processes.every(({ alive, records }) => !alive && records.length === 0)) {
