@@ -7,9 +7,7 @@ import { Outboxes } from '../delivery/index.ts'
 import { RunEvents } from '../delivery/run-events.ts'
 import { openDiary, type Diary } from '../daemon/log.ts'
 import { messageOf } from '../base/errors.ts'
-import { IndexSchedule } from '../indexer/schedule.ts'
 import { procStart } from '../journal/index.ts'
-import { noticesPath, type Notice } from '../journal/notices.ts'
 import { fullDiskIn } from '../ledger/full-disk.ts'
 import type { Ledger } from '../ledger/index.ts'
 import { END_POLL_MS } from '../delivery/limits.ts'
@@ -20,7 +18,7 @@ import {
 } from './limits.ts'
 import { removeMeeting, removeShared, writeMeeting } from '../lock/index.ts'
 import { joinRequestPath, unusedPath } from '../lock/resume.ts'
-import { findingsOf, type StatusContext } from '../query/status/status.ts'
+import type { StatusContext } from '../query/status/status.ts'
 import type { Endpoint, RunStatus } from '../record/run-status.ts'
 import { mayDrain } from '../session/core-session.ts'
 import { Session, type SessionNote } from '../session/index.ts'
@@ -30,21 +28,17 @@ import { outcomeOf } from '../state/outcome.ts'
 import { askedByInit, drainFacts, headNames, unsaid } from '../state/session-facts.ts'
 import type { NoteDraft } from '../state/types.ts'
 import { encodeFrame, type Bodies, type EndRequest, type FrameType } from '../wire/index.ts'
-import { Announcer } from './announcer.ts'
 import { Committer } from './commit.ts'
 import { Wake } from './core-wake.ts'
-import { Diagnosis } from './diagnosis.ts'
 import { reportFailedStart } from './disk-fault.ts'
-import { Forking } from './forking.ts'
 import { Intake } from './intake.ts'
 import { KeyGuard } from './key-guard.ts'
-import { rewinder, summarizer, type LedgerTask } from './ledger-tasks.ts'
 import { listen, showToOthers, type Ears } from './listen.ts'
 import { createRun, isFenced, takeFence, type Fence, type Loaded, type Served } from './open.ts'
 import type { AggregatorOptions } from './options.ts'
+import { Parts } from './parts.ts'
 import { ReplayReporter, restore, type Restored } from './replay.ts'
 import { StatusWriter } from './status-writer.ts'
-import { Versions } from './versions.ts'
 
 const DERIVED_NOTES = new Set<string | null>(['outbox', 'summary', 'cut'])
 
@@ -69,16 +63,7 @@ export class Aggregator {
   /** … but `local`, as the ledger keeps them. */
   private readonly chosen: string
   private outboxes!: Outboxes
-  private versions!: Versions
-  private summarizer!: LedgerTask
-  private rewinder!: LedgerTask
-  /** About rewinds and the fork. */
-  private readonly historyNotices: Notice[] = []
-  private indexing!: IndexSchedule
-  private forking: Forking | undefined
-  private diagnosis: Diagnosis | undefined
-  private announcer: Announcer | undefined
-  private findingsAtExit: string[] = []
+  private parts!: Parts
   private intake!: Intake
   private ears!: Ears
   private fault = ''
@@ -146,12 +131,12 @@ export class Aggregator {
     }, last)
     this.statusWriter = new StatusWriter({
       state, backends: this.backends, clock: this.clock, context: () => this.statusContext(),
-      health: (now) => this.diagnosis?.health(now) ?? state.health(now),
+      health: (now) => this.parts.diagnosis?.health(now) ?? state.health(now),
     })
     this.runEvents = new RunEvents({
       state: this.state, closing: options.closing, clock: this.clock, barrier: () => this.committer.settled(),
       isHeard: this.backends.some(({ events }) => events !== undefined),
-      evidence: () => options.diagnosis === false ? 'none' : this.diagnosis?.evidence ?? 'probes',
+      evidence: () => this.parts.diagnosis?.evidence ?? 'none',
       commit: (body) => this.committer.push({ type: 'note', kind: 'event', body, at: body.at }),
     })
   }
@@ -173,7 +158,7 @@ export class Aggregator {
       tell({ taken: true })
       return 0
     }
-    this.forking?.start(this.options.fork ?? null)
+    this.parts.forking?.start(this.options.fork ?? null)
     await this.listen()
     await this.session.start()
     this.announce()
@@ -207,19 +192,10 @@ export class Aggregator {
       writeStatus: () => this.writeStatus(true), held: this.guard.held, noticed: () => this.noticed(),
       commit: (body, done) => committer.push({ type: 'note', kind: 'outbox', body, at: clock() }, done),
     })
-    this.versions = new Versions({ run, dir, state, clock, report, committer, session })
-    this.summarizer = summarizer({ state, committer, clock, report })
-    this.rewinder = rewinder({ state, committer, clock, report }, this.historyNotices)
-    this.indexing = new IndexSchedule({ ledger: this.ledger, pos: state.pos, term: fence.term, report })
-    if (this.told === null) {
-      this.forking = new Forking({ run, dir, state, clock }, committer, report, this.historyNotices)
-    }
-    const { diagnosis = true, onHang = 'report' } = this.options
-    if (diagnosis) this.diagnosis = new Diagnosis({ dir, state, committer, clock, report, onHang })
-    const { shmDir, closing } = this.options
-    if (shmDir !== undefined && !closing) {
-      this.announcer = new Announcer(noticesPath(shmDir, meeting), findingsOf(state))
-    }
+    this.parts = new Parts(this.options, {
+      run, dir, meeting, term: fence.term, state, clock, report, committer, session,
+      deliveryNotices: () => this.outboxes.notices,
+    })
     if (aside !== null) {
       report(`moved the unreadable ledger to ${aside.file}: ${aside.why}; starting a new ledger`)
       committer.push({ type: 'note', kind: 'aside', body: aside, at: this.openedAt })
@@ -259,8 +235,8 @@ export class Aggregator {
     const { session, won: { run, dir, meeting, apart }, fence: { term } } = this
     this.intake = new Intake({
       run, dir, meeting, term, apart, ledger: this.ledger.id, startedAt: this.startedAt,
-      key: () => session.last.key, state: () => session.state, forking: this.forking,
-      diagnosis: this.diagnosis,
+      key: () => session.last.key, state: () => session.state, forking: this.parts.forking,
+      diagnosis: this.parts.diagnosis,
       open: () => session.state === 'live' || session.state === 'refused',
       tell: (time) => this.told?.tell(time), requestEnd: (endAfter) => this.requestEnd(endAfter),
     }, this.state, this.committer, this.diary)
@@ -318,7 +294,7 @@ export class Aggregator {
 
   private applied(...entry: Parameters<State['apply']>): void {
     this.state.apply(...entry)
-    this.indexing.appended(entry[0])
+    this.parts.applied(entry[0])
     this.statusWriter.changed()
     const kind = entry[0].type === 'note' ? entry[0].kind : null
     if (entry[0].type === 'batch') this.recordsSinceTick += entry[0].lastSeq - entry[0].firstSeq + 1
@@ -350,23 +326,18 @@ export class Aggregator {
     let isWhole = this.committer.flush()
     this.recordsSinceTick = 0
     // The copy closes its own rows, and the run must not end before it.
-    if (this.forking?.isCopying === true) return writeStatus()
+    if (this.parts.forking?.isCopying === true) return writeStatus()
     if (isWhole) {
       const lost = { now, since: this.wake.since, host: hostname(), closing: this.options.closing }
       for (const note of this.state.decide(now)) this.committer.push(note)
       for (const note of lostMembers(this.state, lost)) this.committer.push(note)
       isWhole = this.committer.flush()
     }
-    if (isWhole && !this.session.closing) this.rewinder.tick()
-    if (isWhole && !this.session.closing) this.diagnosis?.tick()
     this.adoptAsked()
     if (this.mayDeliver()) this.outboxes.tick()
     else if (this.session.state === 'live') this.outboxes.lookForProblems()
     if (this.options.closing) this.reportCatchUp()
-    if (isWhole) this.versions.tick()
-    if (isWhole && !this.session.closing) this.summarizer.tick()
-    // `sync` does its own indexing, with a progress bar.
-    if (isWhole && !this.options.closing) void this.indexing.tick()
+    if (isWhole) this.parts.tick(this.session.closing)
     const facts = isWhole && !this.session.closing ? drainFacts(this.state, silentBefore) : null
     if (facts !== null && mayDrain({
       ...facts, now, openedAt: this.openedAt, lastChangeAt: this.lastChange, wide: this.wide,
@@ -428,10 +399,8 @@ export class Aggregator {
     try {
       this.committer.stopGrouping()
       await this.session.drain()
-      await sealAll(this.state, this.committer, this.clock, () => this.rewinder.finishAll(deadline))
-      if (this.diagnosis?.finish() === true) await this.committer.settled()
-      await this.summarizer.finish()
-      await this.versions.finish(this.options.endMs)
+      await sealAll(this.state, this.committer, this.clock, () => this.parts.rewinder.finishAll(deadline))
+      await this.parts.finish()
       this.endedAt = this.clock()
       const { status } = outcomeOf(this.state)
       const picture = this.writeStatus(true)
@@ -439,11 +408,9 @@ export class Aggregator {
         await this.runEvents.end(picture, status)
         await this.outboxes.finish(status, this.options.endMs)
       }
-      // Now, so that no tick can publish the end of the run before the final pass is written.
-      await this.indexing.stop()
-      this.closeAnnouncer()
+      await this.parts.beforeEnd()
       await this.session.end(status, this.endedAt)
-      await this.indexing.finish(deadline - monotonicMs())
+      await this.parts.afterEnd(deadline - monotonicMs())
       this.diary(`ended: ${this.session.last.status}`)
       this.stop(0)
     } catch (error) {
@@ -452,20 +419,9 @@ export class Aggregator {
     }
   }
 
-  /** The last status lists what a trainer has to print at exit. A supervisor knows that by itself. */
-  private closeAnnouncer(): void {
-    const left = this.announcer?.close(findingsOf(this.state), this.notices) ?? []
-    this.announcer = undefined
-    if (!this.options.supervised) this.findingsAtExit = left
-  }
-
-  private get notices(): Notice[] {
-    return [...this.outboxes.notices, ...this.diagnosis?.notices ?? [], ...this.historyNotices]
-  }
-
   private noticed(): void {
     this.statusWriter.changed()
-    this.announcer?.tell(this.outboxes.notices, this.clock())
+    this.parts?.announceDelivery()
   }
 
   private faulted(fault: string): void {
@@ -474,7 +430,7 @@ export class Aggregator {
     this.diary(fault === '' ? 'the ledger is writable again'
       : `cannot write to the ledger: ${fault}; agents keep their data`)
     if (fullDiskIn(fault) === null) return
-    void this.indexing.releaseSpace()
+    this.parts.diskFull()
     if (this.isAnswered) return
     // The start goes on when there is space again, but training must not wait for that.
     reportFailedStart(this.options, this.won, new Error(fault))
@@ -497,19 +453,18 @@ export class Aggregator {
     // `rankzero run` returns on the last status, and a copy that is made then must find the ledger at rest.
     if (isLast) this.ledger.close()
     const status = this.statusWriter.write()
-    this.announcer?.look(status.findings ?? [], this.clock())
-    this.announcer?.tell(status.notices ?? [], this.clock())
+    this.parts.statusWritten(status)
     if (this.session.state === 'live' && this.mayDeliver()) this.runEvents.look(status)
     return status
   }
 
   private statusContext(): Omit<StatusContext, 'health'> {
-    const { won: { run, dir }, fence: { term }, startedAt, endedAt, fault, denied, findingsAtExit } = this
+    const { won: { run, dir }, fence: { term }, startedAt, endedAt, fault, denied } = this
     const [agents, outboxes] = [this.intake.agents.list(), this.outboxes.views()]
-    const [session, { signs }] = [this.session.last, this.versions]
+    const [session, { versions: { signs }, findingsAtExit, notices }] = [this.session.last, this.parts]
     return {
       run, dir, term, startedAt, endedAt, fault, denied, agents, outboxes, session, signs, findingsAtExit,
-      notices: this.notices,
+      notices,
     }
   }
 
@@ -518,10 +473,7 @@ export class Aggregator {
     const ended = this.session.state === 'ended'
     this.outboxes?.close()
     this.won.lockServers?.close()
-    this.versions?.close()
-    this.summarizer?.close()
-    this.rewinder?.close()
-    void this.indexing?.stop()
+    this.parts?.close()
     this.replayReporter.clear()
     if (!this.fenced && this.intake !== undefined) this.writeStatus(true, ended)
     // After the status: agents take the closed connection for the sign that it is written.

@@ -27,6 +27,7 @@ import { loggedPacesOf } from '../state/membership/runners.ts'
 import { ObservationDecoder, type FullObservation, type WireObservation } from '../wire/observations.ts'
 import type { Committer } from './commit.ts'
 import { DIAGNOSIS_INTERVAL_MS, DIAGNOSIS_PART_MAX, REQUESTS_POLL_MS, STACKS_WAIT_MS } from './limits.ts'
+import type { Part } from './part.ts'
 
 type RunOutcome = ReturnType<typeof outcomeOf>
 
@@ -44,7 +45,7 @@ export interface DiagnosisOptions {
 const decoderAfter = (full: FullObservation): ObservationDecoder | undefined =>
   full.revision === undefined ? undefined : new ObservationDecoder(full.revision, full)
 
-export class Diagnosis {
+export class Diagnosis implements Part {
   readonly #options: DiagnosisOptions
   readonly #engine: Engine
   readonly #openedAt: number
@@ -129,7 +130,8 @@ export class Diagnosis {
     return health
   }
 
-  tick(): void {
+  tick(isEnding: boolean): void {
+    if (isEnding) return
     this.#guarded(() => {
       if (this.#hasInput || this.#hasStragglers) this.#checkIfDue()
       if (this.#asked === null) this.#lookIfDue()
@@ -137,12 +139,12 @@ export class Diagnosis {
     })
   }
 
-  /** The last check, after every process has ended. False if there was nothing to check. */
-  finish(): boolean {
+  /** The last check, after every process has ended. */
+  async finish(): Promise<void> {
     const hasSlowRank = loggedPacesOf(this.#options.state.roster).some(({ isBehind }) => isBehind)
-    if (!this.#hasInput && !hasSlowRank && outcomeOf(this.#options.state).failed.length === 0) return false
+    if (!this.#hasInput && !hasSlowRank && outcomeOf(this.#options.state).failed.length === 0) return
     this.#guarded(() => this.#check(true))
-    return true
+    await this.#options.committer.settled()
   }
 
   /** For the job's stderr: the checks that were turned off since this aggregator started. */

@@ -14,6 +14,7 @@ import type { State } from '../state/index.ts'
 import type { CutBody, Notes } from '../state/types.ts'
 import type { Committer } from './commit.ts'
 import { SUMMARY_PART_MAX, SUMMARY_REST_MS, SUMMARY_SLICE_MS, TASK_RETRY_MS } from './limits.ts'
+import type { Part } from './part.ts'
 
 export interface TaskOptions {
   state: State
@@ -33,7 +34,7 @@ interface Task<Kind extends keyof Notes> {
   read: () => Generator<void, Notes[Kind]>
 }
 
-export class LedgerTask<Kind extends keyof Notes = keyof Notes> {
+export class LedgerTask<Kind extends keyof Notes = keyof Notes> implements Part {
   readonly #options: TaskOptions
   readonly #task: Task<Kind>
   #reading: Promise<void> | null = null
@@ -45,7 +46,8 @@ export class LedgerTask<Kind extends keyof Notes = keyof Notes> {
     this.#task = task
   }
 
-  tick(): void {
+  tick(isEnding: boolean): void {
+    if (isEnding) return
     if (monotonicMs() >= this.#restUntil || this.#task.isUrgent()) this.#start()
   }
 

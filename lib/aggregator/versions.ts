@@ -25,6 +25,7 @@ import type { DueVersion, Piece } from '../state/metadata/artifacts.ts'
 import type { State } from '../state/index.ts'
 import type { Notes } from '../state/types.ts'
 import type { Committer } from './commit.ts'
+import type { Part } from './part.ts'
 import { SnapshotCleaner } from './snapshots.ts'
 import { VersionMetrics } from './version-metrics.ts'
 
@@ -37,9 +38,11 @@ export interface VersionsOptions {
   report: (line: string) => void
   committer: Committer
   session: Session
+  /** The exit timeout, ms. */
+  endMs: number
 }
 
-export class Versions {
+export class Versions implements Part {
   readonly #options: VersionsOptions
   readonly #parent: string
   readonly #snapshots: SnapshotCleaner
@@ -80,8 +83,8 @@ export class Versions {
   }
 
   /** The last versions; who is missing then is missing. Takes `endMs` at most. */
-  async finish(endMs: number): Promise<void> {
-    const { state, committer } = this.#options
+  async finish(): Promise<void> {
+    const { state, committer, endMs } = this.#options
     const left = state.artifacts.open().filter(mayBeReachable)
     if (left.length > 0) await this.#storeAll(left, endMs)
     await committer.settled()

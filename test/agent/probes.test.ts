@@ -10,6 +10,7 @@ import { Probes, removeEndedProbes } from '../../lib/agent/probes/probes.ts'
 import { bootId, newInstanceId, pidNamespace, procStart } from '../../lib/journal/index.ts'
 import type { Observation } from '../../lib/record/diagnosis.ts'
 import { decodeFrame, encodeFrame } from '../../lib/wire/index.ts'
+import type { FullObservation } from '../../lib/wire/observations.ts'
 import { makePlace, originOf, type Place } from './place.ts'
 
 /** No process has this start time. */
@@ -139,6 +140,35 @@ test('ignores other jobs, other nodes and leftovers, and survives damaged files'
   const good = writeProbe()
   expect(heartbeat().map(({ identity }) => identity.id)).toEqual([good.id])
   expect(logged).toEqual(Array(3).fill(expect.stringContaining('cannot read the probe')))
+})
+
+test('sends the identity until it is confirmed, and again after a change, a reconnect or its loss', () => {
+  const { id, identify, emit } = writeProbe()
+  const next = (): FullObservation => heartbeat()[0]!
+  const isCompact = (): boolean => Array.isArray(next())
+  const { revision } = next()
+  // The reply of an earlier release.
+  probes.replied([{ id, checked: 0 }])
+  expect(isCompact()).toBe(false)
+  probes.replied([{ id, checked: 0, revision: revision! }])
+  expect(isCompact()).toBe(true)
+
+  identify({ rank: 3, worldSize: 4 })
+  const changed = next()
+  expect(changed.identity.rank).toBe(3)
+  probes.replied([{ id, checked: 0, revision: revision! }])
+  expect(isCompact()).toBe(false)
+  const confirmChange = (): void => probes.replied([{ id, checked: 0, revision: changed.revision! }])
+  confirmChange()
+  expect(isCompact()).toBe(true)
+
+  probes.rewind()
+  expect(isCompact()).toBe(false)
+  confirmChange()
+  emit({ type: 'a' })
+  expect(isCompact()).toBe(true)
+  probes.replied([{ id, checked: 0 }])
+  expect(recordsOf(next())).toEqual([{ type: 'a' }])
 })
 
 test('a directory that vanishes was a wrapper, unless its process has trained', () => {

@@ -5,6 +5,7 @@ import fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { Committer } from '../../lib/aggregator/commit.ts'
 import { Intake, type Reply } from '../../lib/aggregator/intake.ts'
+import { AGENTS_KEPT } from '../../lib/aggregator/limits.ts'
 import { openLedger, type EntryDraft, type Ledger } from '../../lib/ledger/index.ts'
 import { CLOCK_UNKNOWN_MS } from '../../lib/agent/limits.ts'
 import { Kind, type Origin } from '../../lib/record/index.ts'
@@ -122,6 +123,31 @@ afterEach(() => {
   committer.flush()
   ledger.close()
   rmSync(dir, { recursive: true })
+})
+
+describe('the table of agents', () => {
+  it('does not grow with launches, and keeps running agents and the count of denied connections', () => {
+    const launches = 2 * AGENTS_KEPT
+    const idOf = (n: number): string => n.toString(16).padStart(32, '0')
+    for (let n = 0; n < launches; n++) {
+      const [agent, now] = [idOf(n), 2000 + 60_000 * n]
+      const take = <T extends FrameType>(type: T, body: Bodies[T]): void =>
+        intake.take(encodeFrame(type, TERM, body), now, () => {})
+      const origin = { ...ORIGIN, instance: agent, role: 'supervisor', rank: -1, startedAt: now } as const
+      const instances = [{ origin, first: 1, next: 1, logged: 0, ledger: null }]
+      const first = { instance: idOf(0), alive: true, logged: 0, lost: 0, backlog: 0 }
+      take('BEAT', { sentAt: now, instances: [first] })
+      take('HELLO', {
+        agent, host: `h${n}`, pid: 2, run: null, meeting: MEETING, protocol: 1, sentAt: now, instances,
+      })
+      take('BEAT', { sentAt: now, agent, denied: 1, instances: [] })
+      if (n === 0) committer.flush()
+    }
+    const hosts = intake.agents.list().map(({ host }) => host)
+    expect(hosts.length).toBeLessThanOrEqual(AGENTS_KEPT)
+    expect([hosts[0], hosts.at(-1)]).toEqual(['h0', `h${launches - 1}`])
+    expect(intake.agents.denied).toBe(launches)
+  })
 })
 
 describe('frames of an agent', () => {

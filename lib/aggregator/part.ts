@@ -1,0 +1,29 @@
+/** The interface between the aggregator and the features that it runs beside intake and delivery. */
+import type { Notice } from '../journal/notices.ts'
+import type { Entry } from '../ledger/index.ts'
+import type { RunStatus } from '../record/run-status.ts'
+
+/** Every member is optional. The aggregator calls each one on all parts, in the order of `Parts`. */
+export interface Part {
+  /** Lines for the job's stderr. */
+  readonly notices?: readonly Notice[]
+  /** An entry is durable, and has been applied to the state. */
+  applied?(entry: Entry): void
+  /**
+   * Called several times a second, but not while the ledger cannot be written or a fork is being copied.
+   *
+   * @param isEnding The run has begun to drain, so `finish` is about to be called or has been.
+   */
+  tick?(isEnding: boolean): void
+  statusWritten?(status: RunStatus): void
+  /** The ledger needs disk space. */
+  diskFull?(): void
+  /** All rows are closed. What the part commits now is in the final status. */
+  finish?(): Promise<void>
+  /** Backends have the final status, and the end of the run is about to be committed. */
+  beforeEnd?(): Promise<void> | void
+  /** @param ms What remains of the exit timeout. */
+  afterEnd?(ms: number): Promise<void>
+  /** The process exits, whether or not the run has ended. */
+  close?(): void
+}

@@ -1,0 +1,130 @@
+/** Creates the optional parts of an aggregator, and passes its events to all of them. */
+import { IndexSchedule } from '../indexer/schedule.ts'
+import { noticesPath, type Notice } from '../journal/notices.ts'
+import type { Entry } from '../ledger/index.ts'
+import { findingsOf } from '../query/status/status.ts'
+import type { RunStatus } from '../record/run-status.ts'
+import { Announcer } from './announcer.ts'
+import { Diagnosis } from './diagnosis.ts'
+import { Forking } from './forking.ts'
+import { rewinder, summarizer, type LedgerTask } from './ledger-tasks.ts'
+import type { AggregatorOptions } from './options.ts'
+import type { Part } from './part.ts'
+import { Versions, type VersionsOptions } from './versions.ts'
+
+export interface PartsContext extends Omit<VersionsOptions, 'endMs'> {
+  meeting: string
+  term: number
+  /** The backends' problems. */
+  deliveryNotices: () => readonly Notice[]
+}
+
+export class Parts {
+  // The parts that the intake or the status also use directly.
+  readonly forking: Forking | undefined
+  readonly diagnosis: Diagnosis | undefined
+  readonly rewinder: LedgerTask
+  readonly versions: Versions
+  /** IDs of the findings and notices that a trainer has to print at exit. */
+  findingsAtExit: string[] = []
+  readonly #context: PartsContext
+  readonly #all: Part[]
+  #announcer: Announcer | undefined
+
+  constructor(options: AggregatorOptions, context: PartsContext) {
+    const { run, dir, state, clock, committer, report } = context
+    const { diagnosis = true, onHang = 'report', endMs } = options
+    const history: Notice[] = []
+    this.#context = context
+    this.versions = new Versions({ ...context, endMs })
+    this.rewinder = rewinder(context, history)
+    // A relay's copy of a run gets a fork's history from the topic.
+    if (options.time == null) this.forking = new Forking({ run, dir, state, clock }, committer, report, history)
+    if (diagnosis) this.diagnosis = new Diagnosis({ ...context, onHang })
+    this.#all = [
+      // Rewinds are resolved before the last rows close, which is earlier than `finish`.
+      { tick: (isEnding) => this.rewinder.tick(isEnding), close: () => this.rewinder.close() },
+      this.diagnosis ?? {},
+      { notices: history },
+      summarizer(context),
+      this.versions,
+      indexing(options, context),
+      this.#announcing(options),
+    ]
+  }
+
+  get notices(): Notice[] {
+    return [...this.#context.deliveryNotices(), ...this.#all.flatMap(({ notices = [] }) => notices)]
+  }
+
+  /** Prints the backends' problems without waiting for the next status. */
+  announceDelivery(): void {
+    this.#announcer?.tell(this.#context.deliveryNotices(), this.#context.clock())
+  }
+
+  applied(entry: Entry): void {
+    for (const part of this.#all) part.applied?.(entry)
+  }
+
+  tick(isEnding: boolean): void {
+    for (const part of this.#all) part.tick?.(isEnding)
+  }
+
+  statusWritten(status: RunStatus): void {
+    for (const part of this.#all) part.statusWritten?.(status)
+  }
+
+  diskFull(): void {
+    for (const part of this.#all) part.diskFull?.()
+  }
+
+  async finish(): Promise<void> {
+    for (const part of this.#all) await part.finish?.()
+  }
+
+  async beforeEnd(): Promise<void> {
+    for (const part of this.#all) await part.beforeEnd?.()
+  }
+
+  async afterEnd(ms: number): Promise<void> {
+    for (const part of this.#all) await part.afterEnd?.(ms)
+  }
+
+  close(): void {
+    for (const part of this.#all) part.close?.()
+  }
+
+  #announcing({ shmDir, closing, supervised }: AggregatorOptions): Part {
+    if (shmDir === undefined || closing) return {}
+    const { meeting, state, clock } = this.#context
+    this.#announcer = new Announcer(noticesPath(shmDir, meeting), findingsOf(state))
+    return {
+      statusWritten: ({ findings = [], notices = [] }) => {
+        this.#announcer?.look(findings, clock())
+        this.#announcer?.tell(notices, clock())
+      },
+      beforeEnd: () => {
+        const left = this.#announcer?.close(findingsOf(state), this.notices) ?? []
+        this.#announcer = undefined
+        // A supervisor finds out by itself what is left to print.
+        if (!supervised) this.findingsAtExit = left
+      },
+    }
+  }
+}
+
+function indexing({ closing }: AggregatorOptions, { committer, state, term, report }: PartsContext): Part {
+  const schedule = new IndexSchedule({ ledger: committer.ledger, pos: state.pos, term, report })
+  return {
+    applied: (entry) => schedule.appended(entry),
+    tick: () => {
+      // `sync` does its own indexing, with a progress bar.
+      if (!closing) void schedule.tick()
+    },
+    diskFull: () => void schedule.releaseSpace(),
+    // Now, so that no tick can publish the end of the run before the final pass is written.
+    beforeEnd: () => schedule.stop(),
+    afterEnd: (ms) => schedule.finish(ms),
+    close: () => void schedule.stop(),
+  }
+}
