@@ -191,7 +191,7 @@ class Node {
       return
     }
     if (!this.live) return
-    if (now - this.beatAt >= beatMs) this.beat(now, begun)
+    if (!this.hasToldExit && now - this.beatAt >= beatMs) this.beat(now, begun)
     if (begun === null) return
     const due = Math.min(batches, Math.floor((now - begun - this.phase - this.late) / sendMs))
     for (const rank of this.ranks) {

@@ -170,7 +170,8 @@ async function main() {
   const lost = lostOf(status, told)
   const loadS = (told.through - told.begun - sendMs) / 1000
   const cpu = meter.cpu - idle
-  const percent = (cpuS) => 100 * cpuS / loadS
+  // Of the time that was offered: an aggregator that falls behind needs more than it got.
+  const percent = (cpuS) => 100 * cpuS / seconds
   report({
     'ranks': ranks, 'offered': ranks * metrics * options.rate, 'frames': told.frames / loadS,
     'all nodes in': told.welcomedAt - told.from,

@@ -79,17 +79,16 @@ export class ObservationEncoder {
 /** Expands the compact observations that follow a full one. */
 export class ObservationDecoder {
   readonly revision: number
-  readonly #counterNames: readonly string[]
   readonly #identity: ProbeIdentity
-  readonly #counters: Observation['counters']
+  #counters: Observation['counters']
+  /** Null until it is needed: while replies are late, every heartbeat has a full observation. */
+  #counterNames: readonly string[] | null = null
   #os: Record<string, string | number> = {}
 
   constructor(revision: number, { identity, counters }: Observation) {
     this.revision = revision
     this.#identity = identity
-    this.#counterNames = Object.keys(counters)
-    // A copy, because V8 keeps the decoded map as a hash table, which is slow to read and to update.
-    this.#counters = Object.fromEntries(Object.entries(counters))
+    this.#counters = counters
   }
 
   /**
@@ -97,6 +96,11 @@ export class ObservationDecoder {
    * new ones for each rank and heartbeat would live long enough to cause full garbage collections.
    */
   decode([, revision, values, facts, records]: CompactObservation): Observation | null {
+    if (this.#counterNames === null) {
+      this.#counterNames = Object.keys(this.#counters)
+      // A copy, because V8 keeps the decoded map as a hash table, which is slow to read and to update.
+      this.#counters = Object.fromEntries(Object.entries(this.#counters))
+    }
     const [names, counters] = [this.#counterNames, this.#counters]
     if (revision !== this.revision || values.length !== names.length) return null
     for (let i = 0; i < names.length; i++) counters[names[i]!] = values[i]!
