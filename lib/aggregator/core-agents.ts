@@ -43,7 +43,15 @@ export class Agents {
     const { denied = 0, instances: earlier = [] } = this.#entries.get(agent) ?? {}
     const active = earlier.filter((instance) => this.#isActive(instance, now))
     const instances = [...new Set([...active, ...joining.map(({ origin }) => origin.instance)])]
-    this.#entries.set(agent, { host, pid, meeting, offsetMs: offset ?? null, denied, helloAt: now, instances })
+    this.#entries.set(agent, {
+      host,
+      pid,
+      meeting,
+      offsetMs: offset ?? null,
+      denied,
+      helloAt: now,
+      instances,
+    })
     this.helloAt = now
   }
 

@@ -67,7 +67,7 @@ export class Diagnosis implements Part {
     const { state, clock, onHang } = options
     this.#options = options
     this.#openedAt = clock()
-    const outcome = (): RunOutcome => this.#outcome ??= outcomeOf(state)
+    const outcome = (): RunOutcome => (this.#outcome ??= outcomeOf(state))
     this.#engine = new Engine({
       detectors: createDetectors(),
       stored: state.findings,
@@ -104,7 +104,7 @@ export class Diagnosis implements Part {
     const id = isCompact ? sent[0] : sent.identity.id
     const known = processes.get(id)
     const decoder = isCompact ? known && this.#decoders.get(known) : decoderAfter(sent)
-    const observation = isCompact ? decoder?.decode(sent) ?? null : sent
+    const observation = isCompact ? (decoder?.decode(sent) ?? null) : sent
     // Without a revision in the reply, the agent sends the identity and the records again.
     if (observation === null) return { id, checked: 0 }
     const { pool, journal = '' } = observation.identity

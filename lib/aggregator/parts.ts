@@ -39,7 +39,8 @@ export class Parts {
     this.versions = new Versions({ ...context, endMs })
     this.rewinder = rewinder(context, history)
     // A relay's copy of a run gets a fork's history from the topic.
-    if (options.time == null) this.forking = new Forking({ run, dir, state, clock }, committer, report, history)
+    if (options.time == null)
+      this.forking = new Forking({ run, dir, state, clock }, committer, report, history)
     if (diagnosis) this.diagnosis = new Diagnosis({ ...context, onHang })
     this.#all = [
       // Rewinds are resolved before the last rows close, which is earlier than `finish`.

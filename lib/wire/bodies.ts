@@ -3,7 +3,9 @@ import * as z from 'zod/mini'
 import { WORLD_SIZE_MAX } from '../base/limits.ts'
 import type { ProbeIdentity, ProbeReply } from '../record/diagnosis.ts'
 import type { Origin } from '../record/index.ts'
-import { isCompactObservation, isWhole, type CompactObservation, type FullObservation } from './observations.ts'
+import {
+  isCompactObservation, isWhole, type CompactObservation, type FullObservation,
+} from './observations.ts'
 
 // The small form of zod, which agent and aggregator load in a fraction of the time, has no messages built in.
 z.config(z.locales.en())

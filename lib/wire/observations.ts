@@ -4,7 +4,7 @@
  * An agent uses it only after the aggregator has echoed the `revision` of a full observation. An aggregator
  * of an earlier release never does, and a lost heartbeat or reply only delays the switch.
  */
-import type { Observation, ProbeIdentity, ProcessFacts } from '../record/diagnosis.ts'
+import type { Observation, ProbeIdentity } from '../record/diagnosis.ts'
 
 export type CompactObservation = [
   id: string,
@@ -107,7 +107,7 @@ export class ObservationDecoder {
     const hasSameFacts = OS_FIELDS.every((name, i) => (facts[i] == null) === (this.#os[name] === undefined))
     if (!hasSameFacts) this.#os = {}
     for (let i = 0; i < OS_FIELDS.length; i++) if (facts[i] != null) this.#os[OS_FIELDS[i]!] = facts[i]!
-    return { identity: this.#identity, alive: true, counters, os: this.#os as ProcessFacts, records }
+    return { identity: this.#identity, alive: true, counters, os: this.#os, records }
   }
 }
 

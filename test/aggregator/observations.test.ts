@@ -1,7 +1,11 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import fc from 'fast-check'
-import { expect, test } from 'vitest'
-import type { Committer } from '../../lib/aggregator/commit.ts'
+import { expect, onTestFinished, test } from 'vitest'
+import { Committer } from '../../lib/aggregator/commit.ts'
 import { Diagnosis } from '../../lib/aggregator/diagnosis.ts'
+import { openLedger } from '../../lib/ledger/index.ts'
 import type { Observation, ProbeIdentity, ProbeReply } from '../../lib/record/diagnosis.ts'
 import { State } from '../../lib/state/index.ts'
 import { decodeBatch, decodeFrame, encodeFrame, type Bodies } from '../../lib/wire/index.ts'
@@ -23,15 +27,23 @@ function overWire(sent: unknown): WireObservation {
 const decodeBeat = (frame: Uint8Array): WireObservation[] =>
   (decodeFrame(frame).body as { probes: WireObservation[] }).probes
 
-/** The receiving side of a new aggregator. Observing commits nothing. */
+/** The receiving side of a new aggregator. */
 function aggregator(): (sent: WireObservation) => ProbeReply {
   const limits = { sealAfterMs: 10_000, joinTimeoutMs: 30_000, openRowsBytesMax: 2 ** 28 }
+  const dir = mkdtempSync(join(tmpdir(), 'rz-observations-'))
+  const ledger = openLedger(join(dir, 'ledger.sqlite'))
+  onTestFinished(() => {
+    ledger.close()
+    rmSync(dir, { recursive: true })
+  })
+  const state = new State({ ...limits, decode: decodeBatch })
+  const report = (line: string): void => expect.unreachable(line)
   const diagnosis = new Diagnosis({
-    dir: '/nowhere',
-    state: new State({ ...limits, decode: decodeBatch }),
-    committer: {} as Committer,
+    dir,
+    state,
+    committer: new Committer(ledger, (entry) => state.apply(entry), report, report),
     clock: () => 0,
-    report: (line) => expect.unreachable(line),
+    report,
     onHang: 'report',
   })
   return (sent) => diagnosis.observe([overWire(sent)], 0, 0)[0]!
