@@ -4,13 +4,17 @@
  * In: results/guard.json, ratios to a peer of the same run, as often as they were measured, per machine. Out:
  * a table; 1 when a ratio is beyond its bound in each of TRIES runs. Ratios, as times are those of one
  * machine; they too differ with the processor. `--update` repeats the trials REPEATS times on this one.
- * It also holds the growth of CPU from a short to a long run, and that run's disk use (long/guard.js).
+ * It also holds the growth of cost with steps (long/guard.js), restarts, names, runs and ranks (growth/).
  */
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { format, judge, ratioOf } from './figures.js'
+import { guard as names } from './growth/names.js'
+import { guard as ranks } from './growth/ranks.js'
+import { guard as restarts } from './growth/restarts.js'
+import { guard as runs } from './growth/runs.js'
 import { benchPath, remove, runJson } from './kit.js'
 import { measureGrowth } from './long/guard.js'
 import { describeMachine } from './machine.js'
@@ -37,6 +41,7 @@ const HELD = [
   { measure: 'last log() to all gone', peer: 'rankzero', of: 'jsonl', slack: 1.8 },
   { measure: 'disk', peer: 'rankzero', of: 'jsonl', slack: 1.03 },
 ].map((held) => ({ trial: 'tree', ...held }))
+const GROWTH = { 'run of 40,000 steps': measureGrowth, restarts, names, runs, ranks }
 
 const path = benchPath('results/guard.json')
 const nameOf = ({ measure, peer, of }) => `${measure}: ${peer} / ${of}`
@@ -103,11 +108,13 @@ async function guard() {
 }
 
 async function guardGrowth() {
-  const rows = (await measureGrowth()).map((row) => ({ ...row, verdict: judge(row.now, row) }))
-  console.log(`\n${tableOf(
-    ['run of 40,000 steps', 'bound', 'now', 'verdict'],
-    rows.map(({ name, bound, now, verdict }) => [name, format(bound), format(now), verdict]))}`)
-  if (rows.some(({ verdict }) => verdict === 'worse')) process.exitCode = 1
+  for (const [subject, measureRows] of Object.entries(GROWTH)) {
+    const rows = (await measureRows()).map((row) => ({ ...row, verdict: judge(row.now, row) }))
+    console.log(`\n${tableOf(
+      [subject, 'bound', 'now', 'verdict'],
+      rows.map(({ name, bound, now, verdict }) => [name, format(bound), format(now), verdict]))}`)
+    if (rows.some(({ verdict }) => verdict === 'worse')) process.exitCode = 1
+  }
 }
 
 const { values } = parseArgs({ options: { update: { type: 'boolean', default: false } } })

@@ -1,4 +1,7 @@
 /** Trials of what only rankzero has, as data: scripts of trials/, each in a fresh process. */
+import { TRIAL as NAMES } from './growth/names.js'
+import { TRIAL as RESTARTS } from './growth/restarts.js'
+import { TRIAL as RUNS } from './growth/runs.js'
 import { LONG_TRIALS } from './long/definitions.js'
 
 const lower = (unit, budget = null) => ({ unit, better: 'lower', ...budget && { budget } })
@@ -64,6 +67,8 @@ const scaleTrial = ({ name, what, args, budgets: { memory = '≤ 500', ...budget
 export const OWN_TRIALS = [
   ...SCALES.map(scaleTrial),
   ...LONG_TRIALS.map(own),
+  ...[RESTARTS, NAMES, RUNS].map((trial) => (
+    own({ ...trial, script: 'growth.js', args: [trial.name.replace('growth-', '')] }))),
   own({
     name: 'ingest', title: 'one aggregator core: admission and durable commit',
     script: 'commit.js', args: ['admit'],

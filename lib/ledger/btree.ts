@@ -5,6 +5,7 @@
  * Invariants: it reads what is there and keeps nothing; wrong bytes are an error with the code of SQLite
  * (SQLITE_CORRUPT), never a loop without end nor more memory than the file is long.
  */
+import { greatest } from '../base/extremes.ts'
 import { COPY_SEARCHED_PAGES } from './limits.ts'
 import type { Value } from './sqlite.ts'
 
@@ -92,7 +93,7 @@ export function lastOf(pages: Pages, root: number): End {
       continue
     }
     const keys = cells.map((cell) => varint(page, varint(page, cell)[1])[0])
-    const key = Math.max(before, ...keys)
+    const key = greatest(keys, before)
     let strays = 0
     for (const one of keys) {
       if (one > before) before = one

@@ -5,6 +5,7 @@
  * pages of the database. Entries are only appended, so the faults are near the end: a table is behind the
  * other, or refers to pages that the copy lacks.
  */
+import { greatest } from '../base/extremes.ts'
 import { lastOf, lastReachable, Malformed, rowsFrom, type Cell, type Pages } from './btree.ts'
 import { COPY_CHECKED_ENTRIES } from './limits.ts'
 import type { Roots } from './schema.ts'
@@ -82,7 +83,7 @@ export function survey({ pages, roots }: Candidate): { last: number; rows: numbe
         rows++
       }
     }
-    return { last: Math.max(...tables.map((root) => lastOf(declared, root).key)), rows }
+    return { last: greatest(tables.map((root) => lastOf(declared, root).key)), rows }
   } catch (error) {
     if (isFault(error)) return null
     throw error

@@ -8,6 +8,7 @@
  * how far they go is read as of one commit, and what the writer moved meanwhile is read again.
  */
 import { existsSync, renameSync } from 'node:fs'
+import { greatest } from '../base/extremes.ts'
 import { monotonicMs, sleepSync } from '../base/clock.ts'
 import { messageOf, RankzeroError } from '../base/errors.ts'
 import { LEDGER_BUSY_MS, LEDGER_TORN_MS } from './limits.ts'
@@ -138,7 +139,7 @@ export class UnlockedLedger {
     const ends = this.#snapshot((view) => this.#isCopy
       ? [{ key: Math.max(this.#last, this.#part.last), strays: 0 }]
       : [lastOf(view, batches), lastOf(view, notes)])
-    this.#last = Math.max(...ends.map(({ key }) => key))
+    this.#last = greatest(ends.map(({ key }) => key))
     this.#strays = ends.reduce((sum, { strays }) => sum + strays, 0)
     if (this.#viewer.isReplaced) this.#followReplacement()
   }

@@ -1,4 +1,5 @@
 /** Short forms of values, durations and axis ticks. Pure. */
+import { least } from '../base/extremes.ts'
 
 const BYTES = /^sys\/(.*\/)?(memory|memory\/total|rss)$|(^|[/_.])(?<!per_)bytes$/
 const BYTE_RATES = /^sys\/(network|infiniband|disk)\/|(^|[/_.])bytes_per_s(ec(ond)?)?$/
@@ -68,7 +69,7 @@ export function tickLabels(ticks: readonly number[], metric = ''): string[] {
   return ticks.map((tick) => {
     let digits = DIGITS
     if (isInBytes(metric)) {
-      const gap = Math.min(...ticks.map((other) => Math.abs(other - tick) || Infinity))
+      const gap = least(ticks.map((other) => Math.abs(other - tick) || Infinity))
       if (tick !== 0) digits = Math.max(3, Math.ceil(Math.log10(Math.abs(tick) / gap)) + 1)
     } else while (digits < DIGITS_MAX && round(tick, digits) !== round(tick, DIGITS_MAX)) digits++
     return withUnit(tick, metric, Math.min(digits, DIGITS_MAX))

@@ -99,7 +99,7 @@ async function seriesOf(data: RunData, run: Run, metrics: readonly string[], mos
     const names = metrics.slice(from, from + SERIES_ASKED_MAX)
     const asked = { metrics: names, from: 0, to: Infinity, most, smoothing: 0, rank: null }
     const { series } = await data.series(run, asked, Infinity)
-    found.push(...series.filter(({ length }) => length > 0))
+    for (const one of series) if (one.length > 0) found.push(one)
   }
   return found
 }

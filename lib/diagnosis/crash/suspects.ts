@@ -1,4 +1,5 @@
 /** Combines what the probe, the kernel and the logger know about the end of one process. Pure. */
+import { least } from '../../base/extremes.ts'
 import { blameOf, blameOfErrors, type Blame } from '../../record/blame.ts'
 import type { ProbeRecord, StackFrame } from '../../record/diagnosis.ts'
 import { DEFAULT_ROLE } from '../../record/index.ts'
@@ -97,7 +98,7 @@ export function suspectOfProcess(process: ObservedProcess, listed: Failure | und
   if (!hasStatus && (hasLeft || (diedAt === null && listed?.cause !== 'node-lost'))) return null
   const exitAt = signal === null ? latest.get('exit')?.record['at'] : undefined
   const reports = [exitAt, listed?.at].filter((time) => typeof time === 'number')
-  const at = Math.min(diedAt ?? process.observedAt, ...reports.map((time) => time + clockOffsetMs))
+  const at = least(reports.map((time) => time + clockOffsetMs), diedAt ?? process.observedAt)
   // The NCCL watchdog aborts a rank whose GPU has failed, and the ranks that wait in vain or lose a peer.
   const isWatchdog = signal === 'SIGABRT' && (counters['group'] ?? 0) > 0
   const { stepAt = NaN, timeoutMs = NaN } = counters

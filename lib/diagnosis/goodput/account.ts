@@ -1,4 +1,5 @@
 /** Divides the wall time of a run among useful steps and the causes of lost time. Pure. */
+import { greatest } from '../../base/extremes.ts'
 import type { Finding, Goodput } from '../../record/diagnosis.ts'
 import { DEFAULT_ROLE } from '../../record/index.ts'
 import { CLOCK_SLACK_MS, UNOBSERVED_MS } from './limits.ts'
@@ -24,7 +25,7 @@ export function goodputOf(run: RunFacts): Goodput | null {
   const { role, startedAt } = spans[0]!
   const findings = run.findings.filter((finding) => (finding.role ?? DEFAULT_ROLE) === role)
   const from = Math.min(Math.round(run.startedAt), startedAt)
-  const to = Math.max(Math.round(run.endedAt ?? 0), ...spans.map(({ seenAt }) => seenAt))
+  const to = greatest(spans.map(({ seenAt }) => seenAt), Math.round(run.endedAt ?? 0))
   const lostMs = { startup: 0, stragglers: 0, hangs: 0, restarts: 0, repeatedSteps: 0, other: 0 }
   const discarded = discardedSteps(stepping, findings)
   let [cursor, usefulMs, hungMs] = [from, 0, 0]

@@ -4,6 +4,7 @@
  * Time is divided into stretches, on several scales. The lowest reading of each stretch is its floor, which
  * temporary allocations do not move.
  */
+import { least } from '../../base/extremes.ts'
 import { ranksText } from '../../record/rank-text.ts'
 import type { Detector, DetectorInput, FindingDraft, Launch, ObservedProcess, Verdict } from '../types.ts'
 import { LEAK_RATIO, LEAK_SCALES, LEAK_STRETCH_STEPS, LEAK_STRETCHES, LEAK_WARMUP_STEPS } from './limits.ts'
@@ -40,7 +41,7 @@ function isSteady({ floors }: Track): boolean {
     const before = floors[i]!
     return steps > before.steps ? bytes - before.bytes : 0
   })
-  return LEAK_RATIO * Math.min(...rises) >= lowerMedian(rises) && Math.min(...rises) > 0
+  return LEAK_RATIO * least(rises) >= lowerMedian(rises) && least(rises) > 0
 }
 
 /** The ranks of one pipeline stage on one time scale. */

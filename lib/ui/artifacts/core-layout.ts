@@ -3,6 +3,7 @@
  *
  * An edge that skips a column gets a thin lane there, so that it never runs behind a node.
  */
+import { greatest } from '../../base/extremes.ts'
 import type { Graph } from './types.ts'
 
 /** All in pixels. */
@@ -48,7 +49,7 @@ export function layoutOf(graph: Graph): Layout {
     })
   const columns: Slot[][] = []
   for (const slot of [...nodes, ...lanes.values()]) (columns[slot.column] ??= []).push(slot)
-  const height = Math.max(...columns.map(heightOf))
+  const height = greatest(columns.map(heightOf))
   for (const slots of columns) {
     let top = (height - heightOf(slots) + ROW_GAP) / 2
     // Fewer edges cross when each slot is near its sources.
@@ -70,7 +71,7 @@ function columnsOf({ nodes, edges }: Graph): number[] {
     if (!columns.has(node)) {
       columns.set(node, -1)
       const sources = edges.filter(([, to]) => to === node).map(([from]) => columnOf(from))
-      columns.set(node, 1 + Math.max(-1, ...sources))
+      columns.set(node, 1 + greatest(sources, -1))
     }
     return columns.get(node)!
   }

@@ -1,4 +1,5 @@
 /** Histograms over steps as a picture: steps from left to right, values from bottom to top. */
+import { greatest, least } from '../../base/extremes.ts'
 import type { ShownHistogram } from '../core-counts.ts'
 
 /** Lines of the picture: about as many as a histogram has bins. */
@@ -17,8 +18,8 @@ export interface Reach {
 
 export function reachOf(all: readonly ShownHistogram[]): Reach {
   const [from, to] = [all[0]?.step ?? 0, all.at(-1)?.step ?? 0]
-  const low = Math.min(...all.map(({ min }) => min ?? Infinity))
-  const high = Math.max(...all.map(({ max }) => max ?? -Infinity))
+  const low = least(all.map(({ min }) => min ?? Infinity))
+  const high = greatest(all.map(({ max }) => max ?? -Infinity))
   if (low > high) return { from, to, low: 0, high: 1 }
   // One value alone is in the middle.
   return low < high ? { from, to, low, high } : { from, to, low: low - 1, high: high + 1 }
@@ -55,7 +56,7 @@ export function paintHeat(canvas: HTMLCanvasElement, all: readonly ShownHistogra
   const context = canvas.getContext('2d')!
   context.fillStyle = getComputedStyle(canvas).color
   const columns = all.map((one) => linesOf(one, reach))
-  const most = Math.max(...columns.map((lines) => Math.max(...lines)))
+  const most = greatest(columns.map((lines) => greatest(lines)))
   for (const [at, lines] of columns.entries()) {
     const [from, to] = columnOf(all, at)
     const begin = Math.floor(from * width)
@@ -70,7 +71,7 @@ export function paintHeat(canvas: HTMLCanvasElement, all: readonly ShownHistogra
 
 /** The bins of one histogram as the outline of its bars, in a box of 1 by 1. */
 export function outlineOf({ counts }: ShownHistogram): string {
-  const most = Math.max(...counts)
+  const most = greatest(counts)
   const bars = counts.map((count, at) => `V${1 - count / most}H${(at + 1) / counts.length}`)
   return `M0 1${bars.join('')}V1Z`
 }

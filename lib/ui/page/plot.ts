@@ -1,5 +1,6 @@
 /** The axes, scales and zoom gesture of a chart, which are uPlot's part. */
 import uPlot from 'uplot'
+import { greatest, least } from '../../base/extremes.ts'
 import { isDeclared } from '../core-axis.ts'
 import { evenTicks, fitRange, logTicks, type Limits, type Range } from '../core-scale.ts'
 import { isInBytes, stepLabels, tickLabels, timeLabels } from '../core-units.ts'
@@ -52,8 +53,8 @@ export function xRangeOf(
   to: number | null,
 ): Range {
   const drawn = lines.filter(({ xs }) => xs.length > 0)
-  const first = (axis === 'step' ? from : null) ?? Math.min(...drawn.map(({ xs }) => xs[0]!))
-  const last = (axis === 'step' ? to : null) ?? Math.max(...drawn.map(({ xs }) => xs.at(-1)!))
+  const first = (axis === 'step' ? from : null) ?? least(drawn.map(({ xs }) => xs[0]!))
+  const last = (axis === 'step' ? to : null) ?? greatest(drawn.map(({ xs }) => xs.at(-1)!))
   if (!Number.isFinite(first) || !Number.isFinite(last)) return [from ?? 0, (from ?? 0) + 1]
   if (last > first) return [first, last]
   const margin = axis === 'step' ? 1 : Math.abs(first) / 10 || 1
@@ -163,5 +164,5 @@ let ruler: CanvasRenderingContext2D | undefined
 function widthOf(labels: readonly string[]): number {
   const context = (ruler ??= document.createElement('canvas').getContext('2d')!)
   context.font = FONT
-  return Math.max(0, ...labels.map((label) => context.measureText(label).width))
+  return greatest(labels.map((label) => context.measureText(label).width), 0)
 }

@@ -2,6 +2,7 @@
 import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import uPlot from 'uplot'
+import { greatest } from '../../../base/extremes.ts'
 import type { Growth } from '../../artifacts/types.ts'
 import { axisStyle, HEIGHT_PX, styleOf } from '../plot.ts'
 import { dateTime, size } from '../words.ts'
@@ -16,7 +17,7 @@ const FLAT_RATIO = 4
 
 export const GrowthCharts = (growth: Growth): JSX.Element => (
   <div class="beside">
-    {growth.logged.at(-1)! > FLAT_RATIO * Math.max(...growth.stored)
+    {growth.logged.at(-1)! > FLAT_RATIO * greatest(growth.stored)
       && <Chart {...growth} hasLogged={false} />}
     <Chart {...growth} hasLogged />
   </div>

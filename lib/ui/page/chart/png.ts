@@ -1,5 +1,6 @@
 /** A chart as a picture for slides: the same size everywhere, opaque, with its title and full legend. */
 import uPlot from 'uplot'
+import { greatest } from '../../../base/extremes.ts'
 import { metricOfAxis } from '../../core-axis.ts'
 import { dataOf, optionsOf, type Scene } from '../plot.ts'
 import { styleOf, type Line } from './lines.ts'
@@ -19,7 +20,7 @@ export async function pngOf(scene: Scene): Promise<Blob> {
   const canvas = document.createElement('canvas')
   const ctx = canvas.getContext('2d')!
   ctx.font = LEGEND_FONT
-  const widest = Math.max(...scene.lines.map((line) => ctx.measureText(labelOf(line)).width))
+  const widest = greatest(scene.lines.map((line) => ctx.measureText(labelOf(line)).width))
   const columns = Math.max(2, Math.floor(INNER / (widest + SWATCH + MARGIN)))
   const legendTop = TITLE_HEIGHT + PLOT_HEIGHT + 2 * ROW_HEIGHT
   const height = legendTop + Math.ceil(scene.lines.length / columns) * ROW_HEIGHT + MARGIN / 2

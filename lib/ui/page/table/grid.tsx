@@ -2,6 +2,7 @@
 import { computed, useSignal, type Signal } from '@preact/signals'
 import type { JSX } from 'preact'
 import { useEffect, useRef } from 'preact/hooks'
+import { greatest } from '../../../base/extremes.ts'
 import { cellOf, isAveraged, type TableColumn } from '../../core-run-table.ts'
 import { isShortcut } from '../keys.tsx'
 import { filteredRuns } from '../store.ts'
@@ -19,7 +20,7 @@ const SAMPLED_RUNS = 500
 const FIELD_PX: Readonly<Record<string, number>> = { status: 108, startedAt: 100, durationMs: 92 }
 
 const widthFor = (texts: readonly string[], mostCharacters: number): number =>
-  PADDING_PX + CHARACTER_PX * Math.min(mostCharacters, Math.max(...texts.map(({ length }) => length)))
+  PADDING_PX + CHARACTER_PX * Math.min(mostCharacters, greatest(texts.map(({ length }) => length)))
 
 function widthOf({ id, title }: TableColumn): number {
   const heading = `${title} ↓`
