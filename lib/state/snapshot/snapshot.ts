@@ -23,7 +23,8 @@ import { MergeRules } from '../rows/merge-rules.ts'
 import { Merge } from '../rows/merge.ts'
 import { OverDimensions } from '../rows/mesh.ts'
 import { Metrics } from '../metrics.ts'
-import { Member, Presence } from '../model.ts'
+import { blankMetric, packMetrics, unpackMetrics, type MetricTable } from './metric-table.ts'
+import { Member, Presence, type Metric } from '../model.ts'
 import { packNewest, unpackNewest, type NewestTable } from './newest-table.ts'
 import { Pace } from '../membership/pace.ts'
 import { Params } from '../metadata/params.ts'
@@ -77,6 +78,11 @@ const CLASSES = [
   Timeline,
 ]
 
+/** The number of metrics precedes the graph, in which they are anchors without fields. */
+const COUNT_BYTES = 4
+const NO_FIELDS = {}
+type Root = [extra: unknown, metrics: MetricTable, newest: NewestTable]
+
 export interface Snapshot<Extra = unknown> {
   state: State
   extra: Extra
@@ -107,8 +113,11 @@ export function encodeState(state: State, extra?: unknown): Uint8Array {
     }
   }
   const { list } = state.inside().metrics
-  for (const metric of list) if (metric.newest !== null) substitutes.set(metric, { ...metric, newest: null })
-  return encodeGraph([extra, packNewest(list)], schemaOf(state), substitutes)
+  for (const metric of list) substitutes.set(metric, NO_FIELDS)
+  const root: Root = [extra, packMetrics(list), packNewest(list)]
+  const count = Buffer.alloc(COUNT_BYTES)
+  count.writeUInt32LE(list.length)
+  return Buffer.concat([count, encodeGraph(root, schemaOf(state, list), substitutes)])
 }
 
 /**
@@ -125,14 +134,18 @@ export function decodeState<Extra = unknown>(
   newestMax = Infinity,
 ): Snapshot<Extra> {
   const state = new State(options, rows)
-  const [extra, newest] = decodeGraph(bytes, schemaOf(state)) as [Extra, NewestTable]
-  unpackNewest(newest, state.inside().metrics.list, newestMax)
-  return { state, extra }
+  const count = new DataView(bytes.buffer, bytes.byteOffset, bytes.length).getUint32(0, true)
+  if (count > bytes.length) throw new Error('the number of metrics is out of range')
+  const list = Array.from({ length: count }, blankMetric)
+  const [extra, metrics, newest] = decodeGraph(bytes.subarray(COUNT_BYTES), schemaOf(state, list)) as Root
+  unpackMetrics(metrics, list)
+  unpackNewest(newest, list, newestMax)
+  return { state, extra: extra as Extra }
 }
 
-const schemaOf = (state: State): Schema => ({
+const schemaOf = (state: State, metrics: readonly Metric[]): Schema => ({
   prototypes: CLASSES.map(({ prototype }) => prototype as object),
-  anchors: anchorsOf(state).map(([object]) => object),
+  anchors: [...anchorsOf(state).map(([object]) => object), ...metrics],
 })
 
 /**
