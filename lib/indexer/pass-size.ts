@@ -3,12 +3,14 @@ import type { State } from '../state/index.ts'
 import { PASS_METRICS, PASS_PROCESSES, PASS_SCALE_MAX } from './limits.ts'
 import type { PassSize } from './part.ts'
 
+const bounded = (scale: number): number => Math.min(PASS_SCALE_MAX, Math.max(1, Math.floor(scale)))
+
+export const metricScaleOf = (state: State): number =>
+  bounded(state.inside().metrics.list.length / PASS_METRICS)
+
 /** By which factor a pass over this state is longer than that of a small run. */
-export function passScaleOf(state: State): number {
-  const { members, metrics } = state.inside()
-  const scale = Math.max(1, members.recent.length / PASS_PROCESSES, metrics.list.length / PASS_METRICS)
-  return Math.min(PASS_SCALE_MAX, Math.floor(scale))
-}
+export const passScaleOf = (state: State): number =>
+  Math.max(metricScaleOf(state), bounded(state.roster.recent.length / PASS_PROCESSES))
 
 export const scaled = ({ entries, bytes }: PassSize, scale: number): PassSize => ({
   entries: scale * entries,

@@ -19,6 +19,7 @@ import {
   WIDE_SEGMENT_CELLS_MAX,
 } from './limits.ts'
 import type { Part, PartWriter, Pass } from './part.ts'
+import { metricScaleOf } from './pass-size.ts'
 import { SegmentBuffer } from './segment-buffer.ts'
 
 export const segmentsPart: Part<Segments> = {
@@ -50,21 +51,28 @@ class SegmentWriter implements PartWriter<Segments> {
   }
 
   after(entry: Entry, batch: Batch | null): void {
-    if (entry.type === 'note' || batch === null) return
-    const [{ pos, instance }, { roster }] = [entry, this.#pass.state]
-    const member = roster.get(instance)
-    if (member === undefined || member.seat === null) return
-    this.#buffer.add(member, batch, roster.resent.get(pos) ?? 0)
-    const { cells } = this.#buffer
-    if (cells < SEGMENT_CELLS_MAX) return
-    const metrics = this.#pass.state.inside().metrics.list.length
-    if (cells >= Math.min(SEGMENT_METRIC_CELLS * metrics, WIDE_SEGMENT_CELLS_MAX)) this.#write(pos)
+    const { roster } = this.#pass.state
+    if (entry.type === 'batch' && batch !== null) {
+      const member = roster.get(entry.instance)
+      if (member?.seat) this.#buffer.add(member, batch, roster.resent.get(entry.pos) ?? 0)
+    }
+    if (this.#isFull(entry.pos)) this.#write(entry.pos)
   }
 
   finish(): Segments {
     const { pos } = this.#pass.state
     if (this.#first <= pos) this.#write(pos)
     return { files: this.#withCurrentRanks() }
+  }
+
+  /** A segment grows with the metrics, but not with the processes: a reader looks up all that it has. */
+  #isFull(pos: number): boolean {
+    const { state, from, size } = this.#pass
+    const [entries, { cells }] = [pos + 1 - Math.max(from, this.#first), this.#buffer]
+    if (entries < size.entries && cells < SEGMENT_CELLS_MAX) return false
+    if (entries >= size.entries * metricScaleOf(state)) return true
+    const wanted = SEGMENT_METRIC_CELLS * state.inside().metrics.list.length
+    return cells >= Math.max(SEGMENT_CELLS_MAX, Math.min(wanted, WIDE_SEGMENT_CELLS_MAX))
   }
 
   /** Continues a small segment under its name, so that a run that is often resumed has few files. */

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { openDerived } from '../../lib/derived/index.ts'
 import { SEGMENTS } from '../../lib/derived/segment-schema.ts'
+import { snapshotPositions } from '../../lib/derived/snapshots.ts'
 import { PASS_METRICS, PASS_PROCESSES } from '../../lib/indexer/limits.ts'
 import { pyramidPart } from '../../lib/indexer/pyramid.ts'
 import { IndexSchedule } from '../../lib/indexer/schedule.ts'
@@ -45,12 +46,13 @@ function wideRun(): Entry[] {
 }
 
 const WIDE = wideRun()
-const firstPassOf = (ledger: Ledger): number => openDerived(ledger)!.section(SEGMENTS)!.data.files[0]!.last
+const firstSegmentEnd = (ledger: Ledger): number =>
+  openDerived(ledger)!.section(SEGMENTS)!.data.files[0]!.last
 
 test('a pass grows with the metrics, and the pyramid keeps to the small families', async () => {
   const ledger = open(WIDE)
   await indexInPasses(ledger, PASS, { parts })
-  expect(firstPassOf(ledger)).toBe(2 * PASS)
+  expect(firstSegmentEnd(ledger)).toBe(2 * PASS)
   const [history, pyramid] = [historyOf(ledger), openPyramid(openDerived(ledger))!]
   const covered = history.metrics.list.filter((metric) => pyramid.familyOf(metric) !== undefined)
   expect(covered.map(({ name }) => name)).toEqual(['loss'])
@@ -63,14 +65,15 @@ test('a pass grows with the metrics, and the pyramid keeps to the small families
   }
 })
 
-test('a pass grows with the processes', async () => {
+test('a pass grows with the processes, and a segment does not', async () => {
   const [desk, ranks] = [new Desk(), launchOf(2 * PASS_PROCESSES, 1000)]
   for (const one of ranks) desk.join(one)
   const size = desk.ledger.list.length + 1
   for (const step of [0, 1, 2]) for (const one of ranks) desk.take(one.train(step, step, () => ({ loss: 1 })))
   const ledger = open(desk.ledger.list)
   await indexInPasses(ledger, size, { parts: [segmentsPart, snapshotsPart] })
-  expect(firstPassOf(ledger)).toBe(2 * size)
+  expect(snapshotPositions(ledger).at(-1)).toBe(2 * size)
+  expect(firstSegmentEnd(ledger)).toBe(size)
 })
 
 test('an aggregator waits for a pass of the grown size', async () => {
