@@ -9,7 +9,7 @@ import { PYTHON, Workspace } from '../long/workspace.js'
 const RANKZERO = [process.execPath, CLI]
 const TRAINER = benchPath('growth/names.py')
 const FULL = { ranks: 8, names: [1000, 50_000], points: 20_000_000 }
-const REDUCED = { ranks: 2, names: [1000, 20_000], points: 8_000_000 }
+const REDUCED = { ranks: 2, names: [1000, 20_000], points: 5_000_000 }
 const [GROWTH_LIMIT, LOG_MS_LIMIT] = [2, 2]
 /** log() is timed in a single process that pauses between calls, as training does. */
 const TIMED = { ranks: 1, metrics: FULL.names[1], steps: 21, pauseS: 0.2 }

@@ -5,6 +5,7 @@
  * runs are delivered and the agent reports that these runs have ended, or that other ranks will see to it.
  */
 import { monotonicMs, sleepSync, wallMs } from '../base/clock.ts'
+import { greatest } from '../base/extremes.ts'
 import { ExitMark } from '../journal/exit-mark.ts'
 import { ackedIn } from '../journal/index.ts'
 import { BEAT_STALE_MS, EXIT_POLL_MS, EXIT_RUNS_MAX } from './limits.ts'
@@ -118,7 +119,7 @@ export function waitForAll(): void {
     if (left.length === 0) return
     const records = left.reduce((sum, one) => sum + leftOf(one), 0)
     const what = records > 0 ? `${records} records are still to be delivered` : 'waiting for the run to end'
-    const restMs = Math.max(...left.map(({ timeoutMs }) => timeoutMs)) - waited
+    const restMs = greatest(left.map(({ timeoutMs }) => timeoutMs)) - waited
     line.show(`rankzero: ${what}, ${Math.ceil(restMs / 1000)} s left`)
     sleepSync(EXIT_POLL_MS)
   }

@@ -4,6 +4,7 @@
  * Buckets come from the pyramid where it is current and fine enough, and from records elsewhere. The result
  * has the same bits either way.
  */
+import { least } from '../../base/extremes.ts'
 import { openDerived } from '../../derived/index.ts'
 import type { Ledger } from '../../ledger/index.ts'
 import type { Family, Metric } from '../../state/model.ts'
@@ -177,6 +178,6 @@ function fitted({ members }: History, fine: Buckets, folds: readonly Fold[], mos
     rest.firstTime[i]! += members.list[firstMember[i]!]!.clock.offset
     rest.lastTime[i]! += members.list[lastMember[i]!]!.clock.offset
   }
-  const openFrom = Math.min(...folds.map(({ open }) => open?.[0] ?? Infinity))
+  const openFrom = least(folds.map(({ open }) => open?.[0] ?? Infinity))
   return { width, length, openFrom, ...rest }
 }
