@@ -6,7 +6,6 @@
  */
 import { greatest } from '../base/extremes.ts'
 import { monotonicMs, sleepSync, wallMs } from '../base/clock.ts'
-import { greatest } from '../base/extremes.ts'
 import { ExitMark } from '../journal/exit-mark.ts'
 import { ackedIn } from '../journal/index.ts'
 import { BEAT_STALE_MS, EXIT_POLL_MS, EXIT_RUNS_MAX } from './limits.ts'
