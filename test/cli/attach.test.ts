@@ -1,13 +1,14 @@
 /** Finding the run that a job continues, on real directories but without processes. */
 import { existsSync, mkdirSync, readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { discardUnused } from '../../lib/cli/attach/discard.ts'
 import { findByKey, findRequeued } from '../../lib/cli/attach/find.ts'
 import { attach } from '../../lib/cli/attach/index.ts'
 import type { Caller } from '../../lib/cli/attach/types.ts'
 import { openLedger } from '../../lib/ledger/index.ts'
 import { recordSlurmRun, unusedPath } from '../../lib/lock/resume.ts'
+import { fingerprintOf } from '../../lib/reader/catalog/fingerprint.ts'
 import { findRun, listRuns } from '../../lib/reader/find-run.ts'
 import { isRunId, runIdOf } from '../../lib/record/run-id.ts'
 import { scratch } from '../journal/helpers.ts'
@@ -97,15 +98,20 @@ describe('RUN', () => {
     expect(() => findTarget(dir, 'latest')).toThrow(`${named} (name in project default), ${newest} (newest)`)
   })
 
-  it('is found among 2,000 runs, whose status files a later job does not read again', LONG, () => {
+  it('is found among 2,000 runs, whose status files a later job does not read again', LONG, async () => {
+    vi.stubEnv('HOME', join(dir, '.home'))
+    onTestFinished(() => void vi.unstubAllEnvs())
     const [oldest] = Array.from({ length: 2000 }, (_, i) => stored({ key: `key${i}` }))
+    await expect.poll(() => listRuns(dir).every((one) => fingerprintOf(one.dir) !== null)).toBe(true)
     expect(findByKey(caller({ key: 'key0' }), null).get('default')?.run).toBe(oldest)
     const parse = vi.spyOn(JSON, 'parse')
     expect([findByKey(caller({ key: 'key0' }), null).get('default')?.run, findRun(dir, 'key0').run]).toEqual([
       oldest,
       oldest,
     ])
-    expect(parse.mock.calls.length).toBeLessThan(10)
+    // Catalog entries are JSON too, but only a status has the run ID.
+    expect(readFileSync(join(dir, oldest!, 'status.json'), 'utf8')).toContain('"run":')
+    expect(parse.mock.calls.filter(([text]) => text.includes('"run":')).length).toBeLessThan(10)
   })
 })
 
