@@ -137,7 +137,7 @@ function listed(dir: string, opened: readonly FoundRun[], id: string): FoundRun 
   throw new RankzeroError('NO_SUCH_RUN', `run ${id} no longer exists`, 'reload the dashboard')
 }
 
-function sourceOf(dir: string, all: (hints: ListHints) => readonly FoundRun[]): RunSource {
+function sourceOf(dir: string, all: (hints?: ListHints) => readonly FoundRun[]): RunSource {
   /** As they were listed last: to look for each of thousands among all of them would take a minute. */
   let known = new Map<string, FoundRun>()
   const find = (id: string): FoundRun => known.get(id) ?? findRun(dir, id)
