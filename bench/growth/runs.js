@@ -53,7 +53,7 @@ async function directoryOf(space, { runs, names }) {
     parent,
     readdirSync(parent).find((name) => !name.startsWith('.')),
   )
-  const { crc: _, ...status } = readStatus(source)
+  const status = { ...readStatus(source), crc: undefined }
   const dir = space.newDirectory()
   for (let n = 0; n < runs; n++) {
     const startedAt = START + 60_000 * n

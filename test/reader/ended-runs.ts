@@ -32,13 +32,11 @@ export function writeRun(parent: string, n: number, metrics: MetricStatus[], mor
     state: 'ended',
     status: 'finished',
     ranks: 1,
-    ...{
-      startedAt,
-      endedAt,
-      updatedAt: endedAt,
-      metrics,
-      metricCount: metrics.length,
-    },
+    startedAt,
+    endedAt,
+    updatedAt: endedAt,
+    metrics,
+    metricCount: metrics.length,
     params: [
       {
         key: 'lr',

@@ -49,15 +49,15 @@ export class CatalogStore {
       db.exec('BEGIN')
       const layouts = new Map<Value | undefined, string>()
       for (const { id, data } of db.prepare('SELECT id, data FROM layouts').all()) {
-        layouts.set(id, verified(data, `${id}`).toString())
+        layouts.set(id, verified(data, String(id)).toString())
       }
       for (const { name, layout: id, data } of db.prepare('SELECT name, layout, data FROM runs').all()) {
         const layout = layouts.get(id)
         if (layout === undefined) throw new Error('a layout is missing')
-        runs.set(`${name}`, { layout, data: verified(data, `${id}`) })
+        runs.set(String(name), { layout, data: verified(data, String(id)) })
       }
     })
-    return isWhole ? runs : new Map()
+    return isWhole ? runs : new Map<string, StoredRun>()
   }
 
   /** Null deletes a run. */

@@ -9,7 +9,7 @@ import { batch, computed } from '@preact/signals'
 import { partsOf } from '../../reader/core-filter-fields.ts'
 import { pageOf } from '../core-link.ts'
 import { RUNS_VISIBLE_AT_FIRST } from '../limits.ts'
-import type { RunLine } from '../types.ts'
+import type { RunLine, RunPageAsked } from '../types.ts'
 import { runQueries } from './client.ts'
 import { syncPreferences } from './preferences.ts'
 import {
@@ -76,7 +76,7 @@ function merge(changed: readonly RunLine[], gone: readonly string[]): void {
 
 async function loadFirstRows(): Promise<void> {
   const asked = query.peek()
-  const page = await runQueries.page(JSON.parse(asked), answered !== null)
+  const page = await runQueries.page(JSON.parse(asked) as RunPageAsked, answered !== null)
   namesVersion = page.namesVersion
   answered = queryKey(asked)
   serverFilterError.value = page.error
