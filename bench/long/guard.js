@@ -28,7 +28,9 @@ export const measureGrowth = () =>
     for (const steps of TABLE_STEPS) runs.push((await syncedRun(space, { ...USUAL, steps })).run)
     const rows = [{ name: 'disk, bytes/point', bound: DISK_LIMIT, now: diskUse(runs[1]).total }]
     for (const [name, bound] of Object.entries(GROWTH_LIMITS)) {
-      const now = growthOf(await leastCosts(space, runs, OPERATIONS[name], (costs) => growthOf(costs) <= bound))
+      const now = growthOf(
+        await leastCosts(space, runs, OPERATIONS[name], (costs) => growthOf(costs) <= bound),
+      )
       rows.push({ name: `${name}, CPU / CPU at 4,000 steps`, bound, now })
     }
     return rows

@@ -98,7 +98,10 @@ export function suspectOfProcess(process: ObservedProcess, listed: Failure | und
   if (!hasStatus && (hasLeft || (diedAt === null && listed?.cause !== 'node-lost'))) return null
   const exitAt = signal === null ? latest.get('exit')?.record['at'] : undefined
   const reports = [exitAt, listed?.at].filter((time) => typeof time === 'number')
-  const at = least(reports.map((time) => time + clockOffsetMs), diedAt ?? process.observedAt)
+  const at = least(
+    reports.map((time) => time + clockOffsetMs),
+    diedAt ?? process.observedAt,
+  )
   // The NCCL watchdog aborts a rank whose GPU has failed, and the ranks that wait in vain or lose a peer.
   const isWatchdog = signal === 'SIGABRT' && (counters['group'] ?? 0) > 0
   const { stepAt = NaN, timeoutMs = NaN } = counters

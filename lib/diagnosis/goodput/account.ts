@@ -25,7 +25,10 @@ export function goodputOf(run: RunFacts): Goodput | null {
   const { role, startedAt } = spans[0]!
   const findings = run.findings.filter((finding) => (finding.role ?? DEFAULT_ROLE) === role)
   const from = Math.min(Math.round(run.startedAt), startedAt)
-  const to = greatest(spans.map(({ seenAt }) => seenAt), Math.round(run.endedAt ?? 0))
+  const to = greatest(
+    spans.map(({ seenAt }) => seenAt),
+    Math.round(run.endedAt ?? 0),
+  )
   const lostMs = { startup: 0, stragglers: 0, hangs: 0, restarts: 0, repeatedSteps: 0, other: 0 }
   const discarded = discardedSteps(stepping, findings)
   let [cursor, usefulMs, hungMs] = [from, 0, 0]

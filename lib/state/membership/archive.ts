@@ -165,7 +165,8 @@ export class Archive implements Packed {
     const { owner, members } = this
     for (const one of [...members, ...this.presences]) one.archive = null
     for (const holder of this.rankHolders) holder.ranks = new Set(holder.ranks)
-    for (const member of members) [member.layouts, member.turns] = [new Map(member.layouts), [...member.turns]]
+    for (const member of members)
+      [member.layouts, member.turns] = [new Map(member.layouts), [...member.turns]]
     owner.all = owner.all.filter((archive) => archive !== this)
     owner.events = this.events!.concat(owner.events)
     owner.roster.recent = members.concat(owner.roster.recent).sort((a, b) => a.index - b.index)

@@ -20,7 +20,10 @@ export function largestWorldSizeOf(role: Role, { launches }: Timeline): number {
 
 /** The largest world size among the launches of the roles that created the run. */
 export const largestWorldSize = (members: Members, timeline: Timeline): number =>
-  greatest(members.mainRoles().map((role) => largestWorldSizeOf(role, timeline)), 0)
+  greatest(
+    members.mainRoles().map((role) => largestWorldSizeOf(role, timeline)),
+    0,
+  )
 
 /** Each list is absent while it would tell nothing: no role was started twice, or called `resume()`. */
 export function launchViews(timeline: Timeline): { launches?: LaunchStatus[]; rewinds?: RewindStatus[] } {

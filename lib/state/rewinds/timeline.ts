@@ -358,7 +358,10 @@ export class Timeline {
     for (const family of metrics.families) {
       if (family.role !== launch.role) continue
       const cuts = moved.map((rewind) => family.cuts!.byRewind.get(rewind) ?? Infinity)
-      const from = least(family.shapes.map((shape) => lowest.get(shape)!), least(cuts))
+      const from = least(
+        family.shapes.map((shape) => lowest.get(shape)!),
+        least(cuts),
+      )
       if (from === Infinity) continue
       if (family.sealed.has(from)) family.amended.add(from)
       rewound(family, from)

@@ -6,7 +6,15 @@
  * contents of the typed arrays. Neither direction recurses: a linked list may be arbitrarily long.
  */
 import {
-  DOUBLE, INTEGER, NODE_HEAD, OBJECT, packCells, STRING, TAG_BITS, TAG_MASK, unpackCells,
+  DOUBLE,
+  INTEGER,
+  NODE_HEAD,
+  OBJECT,
+  packCells,
+  STRING,
+  TAG_BITS,
+  TAG_MASK,
+  unpackCells,
 } from './cells.ts'
 
 /** What the encoder and the decoder must agree on. */
@@ -18,7 +26,14 @@ export interface Schema {
 }
 
 type Layout = [prototype: number, keys: string[]]
-type Header = [root: number, layouts: Layout[], strings: string[], doubles: number, cells: number, bytes: number]
+type Header = [
+  root: number,
+  layouts: Layout[],
+  strings: string[],
+  doubles: number,
+  cells: number,
+  bytes: number,
+]
 
 /** They precede the objects in the list of objects. */
 const CONSTANTS = [null, undefined, false, true]

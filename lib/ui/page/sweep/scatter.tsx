@@ -29,7 +29,13 @@ export function Scatter({ sweep, params, selected, hovered, x }: PlotProps & { x
   const [box, width] = useWidth()
   const [isActive, setActive] = useState(false)
   const { runs, target } = sweep
-  const left = 36 + greatest(target.scale.ticks.map(({ label }) => label.length), 2) * CHAR_PX
+  const left =
+    36 +
+    greatest(
+      target.scale.ticks.map(({ label }) => label.length),
+      2,
+    ) *
+      CHAR_PX
   const inset = Math.max(INSET, (width - left) / (2 * new Set(x.scale.positions).size + 2))
   const length = Math.max(1, width - left - 2 * inset)
   const xOf = (at: number): number => left + inset + at * length
@@ -94,7 +100,13 @@ interface FrameProps {
 }
 
 function Frame({ x, y, left, width, xOf }: FrameProps): JSX.Element {
-  const label = Math.min(LABEL, greatest(x.scale.ticks.map((tick) => tick.label.length), 0) * CHAR_PX)
+  const label = Math.min(
+    LABEL,
+    greatest(
+      x.scale.ticks.map((tick) => tick.label.length),
+      0,
+    ) * CHAR_PX,
+  )
   const floor = HEIGHT - BOTTOM
   return (
     <g>
