@@ -6,9 +6,10 @@
 import os
 import sqlite3
 import sys
+from typing import Any
 
 
-def fill(storage, runs, names):
+def fill(storage: Any, runs: int, names: int) -> None:
     """Logs one run and copies its rows, as runs.js does for rankzero."""
     values = {"grad_norm/layers.%d.mlp.experts.%d" % divmod(i, 128): 1 / (i + 3) for i in range(names - 1)}
     storage.bulk_log("bench", "trial-0", [{**values, "loss": 0.1}], steps=[0], config={"lr": 0.1, "seed": 0})
@@ -22,7 +23,7 @@ def fill(storage, runs, names):
                 store.execute(insert, list({**row, "run_id": str(n), "run_name": "trial-%d" % n}.values()))
 
 
-def main():
+def main() -> None:
     os.environ["TRACKIO_DIR"] = sys.argv[1]
     from trackio.sqlite_storage import SQLiteStorage
 
