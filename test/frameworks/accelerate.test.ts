@@ -20,8 +20,8 @@ ofEachAge('accelerate', (scripts) => {
     expect(place.stepsOf('own/loss')).toEqual(onEach(RANKS, upTo(STEPS)))
     // What accelerate has reduced is what rankzero makes of the ranks' own.
     const [reduced, own] = ['train/loss', 'own/loss'].map((metric) =>
-      place.rows('latest', '--metric', metric).map(({ mean }) => Number(mean).toFixed(4)))
-    expect(own).toEqual(reduced)
+      place.rows('latest', '--metric', metric).map(({ mean }) => Number(mean)))
+    expect(own).toEqual(reduced!.map((mean): unknown => expect.closeTo(mean, 5)))
     expect(place.status()).toMatchObject({
       status: 'finished', project: 'digits', ranks: RANKS, failed: [],
       params: [{ key: 'batch_size' }, { key: 'epochs' }, { key: 'learning_rate' }],
