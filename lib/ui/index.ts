@@ -10,12 +10,12 @@ import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { errnoOf, messageOf, RankzeroError } from '../base/errors.ts'
 import { UI_PORTS_TRIED } from './limits.ts'
-import { Answers, type ServeOptions } from './answers.ts'
-import { linkOf, USUAL } from './core-link.ts'
-import { UserState } from './user-state.ts'
+import { Answers, type ServeOptions } from './server/answers.ts'
+import { linkOf, USUAL } from './model/core-link.ts'
+import { UserState } from './server/user-state.ts'
 
-export { savedPage } from './save.ts'
-export type { ListHints, RunSource } from './run-index.ts'
+export { savedPage } from './server/save.ts'
+export type { ListHints, RunSource } from './server/run-index.ts'
 export type { RunLine, Verdict } from './types.ts'
 
 /** The part of a link that opens these runs. */

@@ -1,7 +1,7 @@
 /** What the server of the page and the page itself say to each other, beside series (core-frame.ts). */
 import type { CountsType } from '../record/index.ts'
 import type { RunStatus } from '../record/run-status.ts'
-import type { ShownConfusion, ShownHistogram } from './core-counts.ts'
+import type { ShownConfusion, ShownHistogram } from './model/core-counts.ts'
 
 /** One sentence on a run. */
 export interface Verdict {

@@ -1,6 +1,6 @@
 /** Which value stands for a run in a table, and which run is marked as best. */
 import { expect, it } from 'vitest'
-import { bestOf, declaredMetrics, kindLabel, shownValue } from '../../lib/ui/core-best.ts'
+import { bestOf, declaredMetrics, kindLabel, shownValue } from '../../lib/ui/model/core-best.ts'
 import type { RunLine } from '../../lib/ui/types.ts'
 
 type Metric = RunLine['metrics'][number]

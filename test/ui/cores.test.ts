@@ -1,12 +1,12 @@
 import fc from 'fast-check'
 import { describe, expect, it, test } from 'vitest'
 import { ALL_STEPS } from '../../lib/query/core-ranges.ts'
-import { bucketsOf, Chart } from '../../lib/ui/core-chart.ts'
-import { decodeMap, decodeSeries, encodeMap, encodeSeries } from '../../lib/ui/core-frame.ts'
-import { whyNot, type Asked } from '../../lib/ui/core-guard.ts'
-import { linkOf, USUAL, viewOf } from '../../lib/ui/core-link.ts'
-import { RankMapBuilder } from '../../lib/ui/core-rank-map.ts'
-import { cutOf } from '../../lib/ui/core-series.ts'
+import { bucketsOf, Chart } from '../../lib/ui/model/core-chart.ts'
+import { decodeMap, decodeSeries, encodeMap, encodeSeries } from '../../lib/ui/model/core-frame.ts'
+import { whyNot, type Asked } from '../../lib/ui/model/core-guard.ts'
+import { linkOf, USUAL, viewOf } from '../../lib/ui/model/core-link.ts'
+import { RankMapBuilder } from '../../lib/ui/model/core-rank-map.ts'
+import { cutOf } from '../../lib/ui/model/core-series.ts'
 
 /** Adds one row per step. Rank 2 has a spike at the step `spike`. */
 function grow(chart: Chart, from: number, to: number, valueAt: (step: number) => number, spike = -1): Chart {

@@ -15,8 +15,8 @@ import {
   shownHistogram,
   thinned,
   type ShownHistogram,
-} from '../../lib/ui/core-counts.ts'
-import { RunCounts } from '../../lib/ui/counts.ts'
+} from '../../lib/ui/model/core-counts.ts'
+import { RunCounts } from '../../lib/ui/server/counts.ts'
 import type { CountsAnswer } from '../../lib/ui/types.ts'
 import { Desk } from '../state/desk.ts'
 import { originOf, Sender } from '../state/sender.ts'

@@ -1,7 +1,7 @@
 /** What charts draw when they go by another metric than the step. */
 import { beforeEach, expect, test, vi } from 'vitest'
-import { axisOf, metricOfAxis } from '../../lib/ui/core-axis.ts'
-import { FIELDS } from '../../lib/ui/core-series.ts'
+import { axisOf, metricOfAxis } from '../../lib/ui/model/core-axis.ts'
+import { FIELDS } from '../../lib/ui/model/core-series.ts'
 
 const sent = (run: string, metric: string, value: number) => ({
   run,

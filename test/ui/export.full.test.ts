@@ -1,7 +1,7 @@
 /** Tooltips, chart titles and table cells against `rankzero export`, on a long run with a rewind. */
 import type { Locator } from 'playwright-core'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { decodeSeries, encodeSeries } from '../../lib/ui/core-frame.ts'
+import { decodeSeries, encodeSeries } from '../../lib/ui/model/core-frame.ts'
 import type { RunsAnswer } from '../../lib/ui/types.ts'
 import { envOf, PYTHON, script } from '../python/kit.ts'
 import { Place } from '../scenario/harness.ts'

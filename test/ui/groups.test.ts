@@ -10,7 +10,7 @@ import {
   keyOfParams,
   meanAndStd,
   paramsOfKey,
-} from '../../lib/ui/core-groups.ts'
+} from '../../lib/ui/model/core-groups.ts'
 import { GROUP_POINTS_MAX } from '../../lib/ui/limits.ts'
 
 const runOf = (params: Record<string, unknown>, group: string | null = null) => ({ params, group })

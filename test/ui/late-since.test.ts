@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { lateSince, RankMapBuilder } from '../../lib/ui/core-rank-map.ts'
+import { lateSince, RankMapBuilder } from '../../lib/ui/model/core-rank-map.ts'
 
 /** Rank 0 of three logs each step `lateMs` after the others. */
 function since(steps: number, lateMs: (step: number) => number): number | null {

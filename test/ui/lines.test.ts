@@ -1,7 +1,7 @@
 /** The console of the page: any part of any line is found, with its place, also while more lines come. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { ConsoleLines } from '../../lib/ui/core-lines.ts'
+import { ConsoleLines } from '../../lib/ui/model/core-lines.ts'
 
 const RANKS = ['0', '1', '0-3', '2,5-7']
 const among: Record<string, number[]> = { 0: [0], 1: [1], '0-3': [0, 1, 2, 3], '2,5-7': [2, 5, 6, 7] }

@@ -1,7 +1,7 @@
 /** Pictures, sounds, tables and pages of a run in a real browser. */
 import type { Locator } from 'playwright-core'
 import { afterAll, beforeAll, expect, it, test } from 'vitest'
-import type { MediaAnswers } from '../../lib/ui/core-media.ts'
+import type { MediaAnswers } from '../../lib/ui/model/core-media.ts'
 import { envOf, PYTHON, script } from '../python/kit.ts'
 import { Place } from '../scenario/harness.ts'
 import { Viewer } from './browser.ts'

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest'
-import { sortedRows, tableOf } from '../../lib/ui/core-media-table.ts'
+import { sortedRows, tableOf } from '../../lib/ui/model/core-media-table.ts'
 import {
   mediaAnswer,
   MediaCatalog,
   NO_STEP,
   type MediaAnswers,
   type MediaFile,
-} from '../../lib/ui/core-media.ts'
+} from '../../lib/ui/model/core-media.ts'
 
 const fileOf = (name: string, step: number, rank = 0): MediaFile => ({
   name,

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
 import { shortenAtWord } from '../../lib/record/finding-text.ts'
 import type { RunStatus } from '../../lib/record/run-status.ts'
-import { attemptsOf, isEventful } from '../../lib/ui/core-attempts.ts'
-import { momentsOf } from '../../lib/ui/core-moments.ts'
-import { highestRow, linesOf, stepTicks } from '../../lib/ui/core-rank-lines.ts'
+import { attemptsOf, isEventful } from '../../lib/ui/model/core-attempts.ts'
+import { momentsOf } from '../../lib/ui/model/core-moments.ts'
+import { highestRow, linesOf, stepTicks } from '../../lib/ui/model/core-rank-lines.ts'
 
 const ranks = Array.from({ length: 1024 }, (_, rank) => ({
   role: 'default',

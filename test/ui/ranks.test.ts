@@ -1,10 +1,10 @@
 /** Who is slow and since when, what a run was doing at a time, and what is best: from numbers alone. */
 import fc from 'fast-check'
 import { describe, expect, it, test } from 'vitest'
-import { StepClock } from '../../lib/ui/core-clock.ts'
-import { inSight } from '../../lib/ui/core-list.ts'
-import { RankMapBuilder, shownBy, slowSince } from '../../lib/ui/core-rank-map.ts'
-import type { RankMap } from '../../lib/ui/core-frame.ts'
+import { StepClock } from '../../lib/ui/model/core-clock.ts'
+import { inSight } from '../../lib/ui/model/core-list.ts'
+import { RankMapBuilder, shownBy, slowSince } from '../../lib/ui/model/core-rank-map.ts'
+import type { RankMap } from '../../lib/ui/model/core-frame.ts'
 
 /** Own times of 8 ranks, of which one takes `ratio` times as long from a step on. */
 function mapOf(ratio: number, from: number, steps = 1000): RankMap {

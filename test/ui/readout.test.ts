@@ -2,11 +2,11 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { ALL_STEPS } from '../../lib/query/core-ranges.ts'
-import { bucketsOf, Chart } from '../../lib/ui/core-chart.ts'
-import { downtimeGaps } from '../../lib/ui/core-downtime.ts'
-import { decodeSeries, encodeSeries, LINE, type Sent } from '../../lib/ui/core-frame.ts'
-import { axisValueAt, lastReadout, readoutAt } from '../../lib/ui/core-readout.ts'
-import { cutOf, DEFAULT_FIELDS, FIELDS, type Field } from '../../lib/ui/core-series.ts'
+import { bucketsOf, Chart } from '../../lib/ui/model/core-chart.ts'
+import { downtimeGaps } from '../../lib/ui/model/core-downtime.ts'
+import { decodeSeries, encodeSeries, LINE, type Sent } from '../../lib/ui/model/core-frame.ts'
+import { axisValueAt, lastReadout, readoutAt } from '../../lib/ui/model/core-readout.ts'
+import { cutOf, DEFAULT_FIELDS, FIELDS, type Field } from '../../lib/ui/model/core-series.ts'
 
 /** The values of steps 0, 1, 2 and so on, in at most `most` buckets. */
 function served(values: number[], most: number): Sent {

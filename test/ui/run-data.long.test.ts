@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
 import { UI_RUNS_OPEN_MAX } from '../../lib/ui/limits.ts'
-import { RunData } from '../../lib/ui/run-data.ts'
+import { RunData } from '../../lib/ui/server/run-data.ts'
 import { writeRun } from '../query/a-run.ts'
 
 const dir = mkdtempSync(join(tmpdir(), 'rz-ui-'))

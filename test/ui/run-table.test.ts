@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { columnsOf, nextSort, sortedGroups } from '../../lib/ui/core-run-table.ts'
+import { columnsOf, nextSort, sortedGroups } from '../../lib/ui/model/core-run-table.ts'
 import { runLine } from '../reader/run-lines.ts'
 
 const losses = ['a', 'b', 'c', 'd'].map((name) => ({ metric: `loss/${name}`, step: 1, value: 1 }))

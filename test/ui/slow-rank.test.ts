@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { RankMapBuilder } from '../../lib/ui/core-rank-map.ts'
-import { withSlowRank } from '../../lib/ui/slow-rank.ts'
+import { RankMapBuilder } from '../../lib/ui/model/core-rank-map.ts'
+import { withSlowRank } from '../../lib/ui/server/slow-rank.ts'
 import type { FullStatus } from '../../lib/ui/types.ts'
 
 const builder = new RankMapBuilder(100, 'late')

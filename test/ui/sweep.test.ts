@@ -1,10 +1,10 @@
 /** Hyperparameter importance and the axes of the Sweep page. */
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { importanceOf } from '../../lib/ui/core-importance.ts'
-import { linkOf, USUAL, viewOf } from '../../lib/ui/core-link.ts'
-import { scaleOf } from '../../lib/ui/core-sweep-scale.ts'
-import { brushedRuns, sweepOf, targetsOf } from '../../lib/ui/core-sweep.ts'
+import { importanceOf } from '../../lib/ui/model/core-importance.ts'
+import { linkOf, USUAL, viewOf } from '../../lib/ui/model/core-link.ts'
+import { scaleOf } from '../../lib/ui/model/core-sweep-scale.ts'
+import { brushedRuns, sweepOf, targetsOf } from '../../lib/ui/model/core-sweep.ts'
 import type { RunLine } from '../../lib/ui/types.ts'
 
 const range = (length: number) => Array.from({ length }, (_, at) => at)

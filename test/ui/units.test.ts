@@ -1,7 +1,9 @@
 /** Number formats, ranges and ticks of the dashboard's charts. */
 import { expect, test } from 'vitest'
-import { evenTicks, fitRange, limitsError, logTicks } from '../../lib/ui/core-scale.ts'
-import { formatDuration, formatValue, stepLabels, tickLabels, timeLabels } from '../../lib/ui/core-units.ts'
+import { evenTicks, fitRange, limitsError, logTicks } from '../../lib/ui/model/core-scale.ts'
+import {
+  formatDuration, formatValue, stepLabels, tickLabels, timeLabels,
+} from '../../lib/ui/model/core-units.ts'
 
 test.each([
   [2.516e9, 'sys/memory', '2.34 GiB'],

@@ -12,7 +12,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { LAYOUT_BYTES_MAX } from '../../lib/ui/limits.ts'
-import { UserState } from '../../lib/ui/user-state.ts'
+import { UserState } from '../../lib/ui/server/user-state.ts'
 
 let home: string
 const stateOf = (dir = 'runs'): UserState => new UserState(join(home, dir), home)

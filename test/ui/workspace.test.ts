@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { viewOf } from '../../lib/ui/core-link.ts'
-import { byPrefix, DEFAULT_SELECTION, lineStyles, visibleOf } from '../../lib/ui/core-workspace.ts'
+import { viewOf } from '../../lib/ui/model/core-link.ts'
+import { byPrefix, DEFAULT_SELECTION, lineStyles, visibleOf } from '../../lib/ui/model/core-workspace.ts'
 import { RUNS_VISIBLE_MAX } from '../../lib/ui/limits.ts'
 import type { RunLine } from '../../lib/ui/types.ts'
 

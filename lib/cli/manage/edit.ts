@@ -12,7 +12,7 @@ import { lookAt, type ShownStatus } from '../../reader/live-status.ts'
 import { Viewer } from '../../reader/status-watcher.ts'
 import { secretsOf } from '../../record/secret-names.ts'
 import { withoutSecrets } from '../../record/secrets.ts'
-import type { EditedRun, RunChange } from '../../ui/core-manage.ts'
+import type { EditedRun, RunChange } from '../../ui/model/core-manage.ts'
 import { EDITED_TAGS_MAX, RUN_NAME_CHARS_MAX, RUN_NOTES_CHARS_MAX, RUN_TAG_CHARS_MAX } from '../limits.ts'
 import { mustBeWritable } from './target.ts'
 

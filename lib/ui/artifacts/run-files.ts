@@ -3,7 +3,7 @@ import { readStatus } from '../../backend/local.ts'
 import { readAssets } from '../../query/streams/asset-reader.ts'
 import { openToRead } from '../../query/index.ts'
 import type { Asset } from '../../record/index.ts'
-import { stampOf } from '../run-index.ts'
+import { stampOf } from '../server/run-index.ts'
 import type { Pace } from './pace.ts'
 
 export interface RunFacts {

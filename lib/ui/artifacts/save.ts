@@ -1,7 +1,7 @@
 /** What a saved page holds of artifacts: what its runs made and read, and not the rest of the store. */
 import { SAVED_FILES_READ_MAX, SAVED_VERSIONS_MAX } from '../limits.ts'
-import { artifactsKey, type SavedFacts } from '../core-saved.ts'
-import type { RunSource } from '../run-index.ts'
+import { artifactsKey, type SavedFacts } from '../model/core-saved.ts'
+import type { RunSource } from '../server/run-index.ts'
 import { FIRST_PAGE } from './core-paging.ts'
 import { ArtifactData } from './data.ts'
 

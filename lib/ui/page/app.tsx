@@ -2,7 +2,7 @@
 import { computed } from '@preact/signals'
 import type { JSX } from 'preact'
 import { useEffect } from 'preact/hooks'
-import { pageOf, type View } from '../core-link.ts'
+import { pageOf, type View } from '../model/core-link.ts'
 import { ArtifactsPage } from './artifacts/pages.tsx'
 import { CopyLink } from './copy-link.tsx'
 import { Keys } from './keys.tsx'

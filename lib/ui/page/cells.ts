@@ -1,7 +1,7 @@
 /** How a map of ranks becomes a picture. */
-import type { RankMap } from '../core-frame.ts'
-import { highestRow, type MapLine } from '../core-rank-lines.ts'
-import type { Basis } from '../core-rank-map.ts'
+import type { RankMap } from '../model/core-frame.ts'
+import { highestRow, type MapLine } from '../model/core-rank-lines.ts'
+import type { Basis } from '../model/core-rank-map.ts'
 
 /** Cividis, from low to high: the same order of lightness for everybody. */
 const COLOURS = [

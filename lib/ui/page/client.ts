@@ -1,9 +1,9 @@
 /** Where the page has its data from: a server, or the file that it was saved in. */
 import type { ArtifactAnswers, ArtifactsAsked, Problem } from '../artifacts/types.ts'
-import { decodeMap, decodeSeries, type RankMap, type Sent } from '../core-frame.ts'
-import type { MediaAnswer, MediaAnswers, MediaAsked } from '../core-media.ts'
-import type { Basis } from '../core-rank-map.ts'
-import { seriesKey } from '../core-saved.ts'
+import { decodeMap, decodeSeries, type RankMap, type Sent } from '../model/core-frame.ts'
+import type { MediaAnswer, MediaAnswers, MediaAsked } from '../model/core-media.ts'
+import type { Basis } from '../model/core-rank-map.ts'
+import { seriesKey } from '../model/core-saved.ts'
 import type {
   CountsAnswer,
   CountsAsked,

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { linkOf, pageOf } from '../core-link.ts'
+import { linkOf, pageOf } from '../model/core-link.ts'
 import { Menu } from './menu.tsx'
 import { view, visibleRuns } from './store.ts'
 

@@ -1,8 +1,8 @@
 /** What a chart draws: the buckets of each run by what the charts go by, ascending. */
-import { isDeclared } from '../core-axis.ts'
-import type { Sent } from '../core-frame.ts'
-import { axisValueAt, type AxisValue } from '../core-readout.ts'
-import { FIELDS, type Columns } from '../core-series.ts'
+import { isDeclared } from '../model/core-axis.ts'
+import type { Sent } from '../model/core-frame.ts'
+import { axisValueAt, type AxisValue } from '../model/core-readout.ts'
+import { FIELDS, type Columns } from '../model/core-series.ts'
 import type { Shown } from './series.ts'
 import { runs } from './store.ts'
 

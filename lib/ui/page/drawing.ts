@@ -1,7 +1,7 @@
 /** The uPlot instance of a chart. It is redrawn when its scene or the size of its element changes. */
 import { signal, type Signal } from '@preact/signals'
 import uPlot from 'uplot'
-import { isDeclared } from '../core-axis.ts'
+import { isDeclared } from '../model/core-axis.ts'
 import { dataOf, optionsOf, type Gestures, type Scene } from './plot.ts'
 import { isDark } from './run-colours.ts'
 

@@ -1,6 +1,6 @@
 /** Histograms over steps as a picture: steps from left to right, values from bottom to top. */
 import { greatest, least } from '../../base/extremes.ts'
-import type { ShownHistogram } from '../core-counts.ts'
+import type { ShownHistogram } from '../model/core-counts.ts'
 
 /** Lines of the picture: about as many as a histogram has bins. */
 const LINES = 72

@@ -1,7 +1,7 @@
 /** The keyboard shortcuts of the whole page, and the dialog that lists them. */
 import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { pageOf } from '../core-link.ts'
+import { pageOf } from '../model/core-link.ts'
 import { Icon } from './icon.tsx'
 import { client, go, view } from './store.ts'
 

@@ -1,5 +1,5 @@
 import type { ComponentChildren, JSX } from 'preact'
-import { linkOf, USUAL, type View } from '../core-link.ts'
+import { linkOf, USUAL, type View } from '../model/core-link.ts'
 import { go, view } from './store.ts'
 
 interface Props {

@@ -1,6 +1,6 @@
 /** The Runs page: a toolbar and the run table. */
 import type { JSX } from 'preact'
-import { tableCsv } from '../core-run-table.ts'
+import { tableCsv } from '../model/core-run-table.ts'
 import { download } from './download.ts'
 import { Icon } from './icon.tsx'
 import { RunFilter } from './run-filter.tsx'

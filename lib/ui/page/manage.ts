@@ -1,6 +1,6 @@
 /** Requests that change or delete runs. They update the run list at once, without waiting for a poll. */
 import { batch, signal } from '@preact/signals'
-import type { Access, EditedRun, RemovalCheck, RunChange } from '../core-manage.ts'
+import type { Access, EditedRun, RemovalCheck, RunChange } from '../model/core-manage.ts'
 import { go, runs, view } from './store.ts'
 
 /** Null until the server has answered. */

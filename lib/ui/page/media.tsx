@@ -1,7 +1,7 @@
 /** The media tab: images, sounds, tables and HTML pages in sections by prefix, each with one step slider. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { NO_STEP, type MediaAnswers } from '../core-media.ts'
+import { NO_STEP, type MediaAnswers } from '../model/core-media.ts'
 import type { RunLine } from '../types.ts'
 import { useMedia } from './media/answer.ts'
 import { Card } from './media/card.tsx'

@@ -1,9 +1,9 @@
 /** The axes, scales and zoom gesture of a chart, which are uPlot's part. */
 import uPlot from 'uplot'
 import { greatest, least } from '../../base/extremes.ts'
-import { isDeclared } from '../core-axis.ts'
-import { evenTicks, fitRange, logTicks, type Limits, type Range } from '../core-scale.ts'
-import { isInBytes, stepLabels, tickLabels, timeLabels } from '../core-units.ts'
+import { isDeclared } from '../model/core-axis.ts'
+import { evenTicks, fitRange, logTicks, type Limits, type Range } from '../model/core-scale.ts'
+import { isInBytes, stepLabels, tickLabels, timeLabels } from '../model/core-units.ts'
 import { styleOf, type Line } from './chart/lines.ts'
 import { paint } from './chart/paint.ts'
 

@@ -1,6 +1,6 @@
 /** The colour and dash pattern of each run. A component or an effect that reads them follows changes. */
 import { computed, signal } from '@preact/signals'
-import { lineStyles } from '../core-workspace.ts'
+import { lineStyles } from '../model/core-workspace.ts'
 import { allRuns, isLoaded, visibleRuns } from './store.ts'
 import { colourOf, COLOURS } from './words.ts'
 

@@ -1,7 +1,7 @@
 /** The dialogs of the run menu. */
 import { render, type ComponentChildren, type JSX } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
-import type { RemovalCheck } from '../core-manage.ts'
+import type { RemovalCheck } from '../model/core-manage.ts'
 import type { RunLine } from '../types.ts'
 import { Icon } from './icon.tsx'
 import { checkRemoval, editRun, removeRun } from './manage.ts'

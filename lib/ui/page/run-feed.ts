@@ -7,7 +7,7 @@
  */
 import { batch, computed } from '@preact/signals'
 import { partsOf } from '../../reader/core-filter-fields.ts'
-import { pageOf } from '../core-link.ts'
+import { pageOf } from '../model/core-link.ts'
 import { RUNS_VISIBLE_AT_FIRST } from '../limits.ts'
 import type { RunLine, RunPageAsked } from '../types.ts'
 import { runQueries } from './client.ts'

@@ -1,14 +1,14 @@
 /** The data of a saved page, as its server gave them. */
 import type { ArtifactAnswers, ArtifactsAsked, Problem } from '../artifacts/types.ts'
-import { decodeMap, decodeSeries, type Sent } from '../core-frame.ts'
-import { ConsoleLines } from '../core-lines.ts'
+import { decodeMap, decodeSeries, type Sent } from '../model/core-frame.ts'
+import { ConsoleLines } from '../model/core-lines.ts'
 import {
   mediaAnswer, MediaCatalog, type MediaAnswers, type MediaAsked,
-} from '../core-media.ts'
+} from '../model/core-media.ts'
 import {
   artifactsKey, countsKey, FACTS, filePart, mapPart, partId, SERIES, seriesKey, type SavedFacts,
-} from '../core-saved.ts'
-import { cutOf } from '../core-series.ts'
+} from '../model/core-saved.ts'
+import { cutOf } from '../model/core-series.ts'
 import { MEDIA_RUNS_SHOWN } from '../limits.ts'
 import type { LinesAnswer, LinesAsked } from '../types.ts'
 import type { Client } from './client.ts'

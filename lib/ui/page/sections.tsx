@@ -1,8 +1,8 @@
 /** Charts in collapsible sections: the pinned ones, then one section for each metric prefix. */
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { inSight } from '../core-list.ts'
-import { byPrefix } from '../core-workspace.ts'
+import { inSight } from '../model/core-list.ts'
+import { byPrefix } from '../model/core-workspace.ts'
 import type { RunLine } from '../types.ts'
 import { Icon } from './icon.tsx'
 import { preference } from './preferences.ts'

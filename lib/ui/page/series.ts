@@ -3,10 +3,10 @@
  * and again while a run goes on. What was drawn stays until its successor is there.
  */
 import { effect, signal, type Signal } from '@preact/signals'
-import { axisOf, metricOfAxis } from '../core-axis.ts'
-import { LINE, type Sent } from '../core-frame.ts'
-import type { View } from '../core-link.ts'
-import { FIELDS } from '../core-series.ts'
+import { axisOf, metricOfAxis } from '../model/core-axis.ts'
+import { LINE, type Sent } from '../model/core-frame.ts'
+import type { View } from '../model/core-link.ts'
+import { FIELDS } from '../model/core-series.ts'
 import type { SeriesAsked } from '../types.ts'
 import { chartedRun, client, isLive, news, NEWS_MS, runs, view } from './store.ts'
 

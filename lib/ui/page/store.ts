@@ -1,8 +1,8 @@
 /** What the page knows: the view, which is also its link, and the runs, which it asks for again and again. */
 import { batch, computed, signal, untracked } from '@preact/signals'
 import { parseFilter } from '../../reader/core-filter.ts'
-import { linkOf, viewOf, type View } from '../core-link.ts'
-import { DEFAULT_SELECTION, newestFirst, visibleOf, type Selection } from '../core-workspace.ts'
+import { linkOf, viewOf, type View } from '../model/core-link.ts'
+import { DEFAULT_SELECTION, newestFirst, visibleOf, type Selection } from '../model/core-workspace.ts'
 import type { RunLine } from '../types.ts'
 import { served } from './client.ts'
 import { preference } from './preferences.ts'

@@ -2,7 +2,7 @@
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { rolePrefix } from '../../record/role-names.ts'
-import { attemptsOf, isEventful, type Attempt } from '../core-attempts.ts'
+import { attemptsOf, isEventful, type Attempt } from '../model/core-attempts.ts'
 import type { FullStatus, Moment } from '../types.ts'
 import { EVENTS_SHOWN } from './all-ranks/limits.ts'
 import { cssPercent } from './all-ranks/text.ts'

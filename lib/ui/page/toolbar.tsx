@@ -1,7 +1,7 @@
 /** The controls above the charts of the workspace and of a run page. */
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import type { View } from '../core-link.ts'
+import type { View } from '../model/core-link.ts'
 import type { RunLine } from '../types.ts'
 import { go, view } from './store.ts'
 

@@ -1,7 +1,7 @@
 /** Numbers, times and runs as people read them. */
 import type { RunLine } from '../types.ts'
 
-export { formatDuration as duration, formatDuration, formatValue } from '../core-units.ts'
+export { formatDuration as duration, formatDuration, formatValue } from '../model/core-units.ts'
 
 export function brief(value: number | string | null | undefined): string {
   if (value === null || value === undefined) return '–'

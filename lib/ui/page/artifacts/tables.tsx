@@ -2,7 +2,7 @@
 import type { ComponentChildren, JSX } from 'preact'
 import { ARTIFACT_ROWS_SHOWN } from '../../limits.ts'
 import type { Change, Paged, VersionRow } from '../../artifacts/types.ts'
-import { inSight } from '../../core-list.ts'
+import { inSight } from '../../model/core-list.ts'
 import { client, go, view } from '../store.ts'
 import { brief, count, dateTime, size } from '../words.ts'
 import { ArtifactLink, RunLink } from './links.tsx'

@@ -2,7 +2,7 @@
 import type { JSX } from 'preact'
 import { commandLine } from '../../../record/command-line.ts'
 import type { FileRow, VersionDetails } from '../../artifacts/types.ts'
-import { inSight } from '../../core-list.ts'
+import { inSight } from '../../model/core-list.ts'
 import { view } from '../store.ts'
 import { brief, count, dateTime, size } from '../words.ts'
 import { Lineage } from './lineage.tsx'

@@ -1,7 +1,7 @@
 /** The buttons of a chart: pin, expand, and a menu with its scale and downloads. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { limitsError } from '../../core-scale.ts'
+import { limitsError } from '../../model/core-scale.ts'
 import { download } from '../download.ts'
 import { Icon } from '../icon.tsx'
 import { Menu } from '../menu.tsx'

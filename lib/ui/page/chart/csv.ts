@@ -1,7 +1,7 @@
 /** The data of a chart as CSV: rows as in `rankzero export`, or summaries whose columns say so. */
 import { csvLine } from '../../../record/csv.ts'
-import { metricOfAxis } from '../../core-axis.ts'
-import type { Field } from '../../core-series.ts'
+import { metricOfAxis } from '../../model/core-axis.ts'
+import type { Field } from '../../model/core-series.ts'
 import { hasExactSteps } from '../curves.ts'
 import type { Scene } from '../plot.ts'
 import { nameOfRun, RANK_LINE } from './lines.ts'

@@ -1,6 +1,6 @@
 /** What a chart draws for each run or group: its name, its style and its columns. */
-import { downtimeGaps } from '../../core-downtime.ts'
-import { groupCurve, type GroupCurve } from '../../core-groups.ts'
+import { downtimeGaps } from '../../model/core-downtime.ts'
+import { groupCurve, type GroupCurve } from '../../model/core-groups.ts'
 import type { Curve, Curves } from '../curves.ts'
 import { colourOfRun, dashOfRun, styleOfGroup } from '../run-colours.ts'
 import { chartedRun, runs, view } from '../store.ts'

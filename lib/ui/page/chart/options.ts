@@ -1,6 +1,6 @@
 /** What the user chose for single charts. It is kept by metric name. */
 import type { Signal } from '@preact/signals'
-import type { Limits } from '../../core-scale.ts'
+import type { Limits } from '../../model/core-scale.ts'
 import { preference } from '../preferences.ts'
 import { view } from '../store.ts'
 

@@ -1,7 +1,7 @@
 /** A chart as a picture for slides: the same size everywhere, opaque, with its title and full legend. */
 import uPlot from 'uplot'
 import { greatest } from '../../../base/extremes.ts'
-import { metricOfAxis } from '../../core-axis.ts'
+import { metricOfAxis } from '../../model/core-axis.ts'
 import { dataOf, optionsOf, type Scene } from '../plot.ts'
 import { styleOf, type Line } from './lines.ts'
 

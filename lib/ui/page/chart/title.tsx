@@ -1,8 +1,8 @@
 /** A chart's heading: the metric, and the exact last row of each run. It does not follow the pointer. */
 import type { JSX } from 'preact'
 import type { OddValue } from '../../../record/run-status.ts'
-import { isDeclared, metricOfAxis } from '../../core-axis.ts'
-import { limitsError } from '../../core-scale.ts'
+import { isDeclared, metricOfAxis } from '../../model/core-axis.ts'
+import { limitsError } from '../../model/core-scale.ts'
 import { hasExactSteps, newestPlace, type Curve } from '../curves.ts'
 import type { Scene } from '../plot.ts'
 import { count, formatValue } from '../words.ts'

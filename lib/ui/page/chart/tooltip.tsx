@@ -1,8 +1,8 @@
 /** The values at the pointer, in full: those of one step, or the summary of a step range, labeled as such. */
 import type { JSX } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
-import { metricOfAxis } from '../../core-axis.ts'
-import { readoutAt } from '../../core-readout.ts'
+import { metricOfAxis } from '../../model/core-axis.ts'
+import { readoutAt } from '../../model/core-readout.ts'
 import { hasExactSteps } from '../curves.ts'
 import type { Drawn } from '../drawing.ts'
 import type { Scene } from '../plot.ts'

@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
-import type { MediaAnswer, MediaAnswers, MediaAsked } from '../../core-media.ts'
+import type { MediaAnswer, MediaAnswers, MediaAsked } from '../../model/core-media.ts'
 import { client, isLive, news, runs } from '../store.ts'
 
 interface Loaded<Show extends keyof MediaAnswers> {

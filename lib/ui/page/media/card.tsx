@@ -1,6 +1,6 @@
 /** The files of one name at one step: runs and ranks side by side. */
 import type { JSX } from 'preact'
-import { NO_STEP, stemOf, type MediaCard, type MediaFile } from '../../core-media.ts'
+import { NO_STEP, stemOf, type MediaCard, type MediaFile } from '../../model/core-media.ts'
 import { colourOfRun } from '../run-colours.ts'
 import { client, runs } from '../store.ts'
 import { count } from '../words.ts'

@@ -1,7 +1,7 @@
 /** An image that enlarges on click. SVG is only ever drawn by `<img>`, which runs no script. */
 import type { JSX } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
-import type { MediaFile } from '../../core-media.ts'
+import type { MediaFile } from '../../model/core-media.ts'
 import { Icon } from '../icon.tsx'
 import { client } from '../store.ts'
 

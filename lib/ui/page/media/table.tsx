@@ -1,8 +1,8 @@
 /** A logged table, with paging, sorting and image cells. */
 import type { JSX, RefObject } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
-import { sortedRows, tableOf, type MediaTable, type TableOrder } from '../../core-media-table.ts'
-import { NO_STEP, type MediaFile } from '../../core-media.ts'
+import { sortedRows, tableOf, type MediaTable, type TableOrder } from '../../model/core-media-table.ts'
+import { NO_STEP, type MediaFile } from '../../model/core-media.ts'
 import { TABLE_BYTES_MAX, TABLE_CELL_CHARS_MAX, TABLE_COLUMNS_SHOWN, TABLE_ROWS_SHOWN } from '../../limits.ts'
 import { shortLists } from '../client.ts'
 import { SIGHT } from '../series.ts'

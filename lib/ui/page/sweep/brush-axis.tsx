@@ -1,8 +1,8 @@
 /** One axis of the parallel coordinates. Dragging along it, or its two sliders, selects a range. */
 import type { JSX, TargetedPointerEvent } from 'preact'
 import { useRef } from 'preact/hooks'
-import { shortText, spacedTicks } from '../../core-sweep-scale.ts'
-import type { Dimension } from '../../core-sweep.ts'
+import { shortText, spacedTicks } from '../../model/core-sweep-scale.ts'
+import type { Dimension } from '../../model/core-sweep.ts'
 import { CHAR_PX, clipped } from './parts.tsx'
 
 export type Range = readonly [low: number, high: number]

@@ -8,7 +8,7 @@ import {
   keyOfParams,
   paramsOfKey,
   varyingParams,
-} from '../../core-groups.ts'
+} from '../../model/core-groups.ts'
 import type { RunLine } from '../../types.ts'
 
 interface Props {

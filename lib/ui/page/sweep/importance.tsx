@@ -1,9 +1,9 @@
 /** The hyperparameters as bars, most important first. Choosing one puts it on the scatter plot's x axis. */
 import type { JSX } from 'preact'
-import { compareParams } from '../../core-groups.ts'
-import type { Importance } from '../../core-importance.ts'
-import { shortText } from '../../core-sweep-scale.ts'
-import type { Sweep } from '../../core-sweep.ts'
+import { compareParams } from '../../model/core-groups.ts'
+import type { Importance } from '../../model/core-importance.ts'
+import { shortText } from '../../model/core-sweep-scale.ts'
+import type { Sweep } from '../../model/core-sweep.ts'
 import { IMPORTANCE_RUNS_MIN } from '../../limits.ts'
 import { go } from '../store.ts'
 

@@ -1,8 +1,8 @@
 /** Parallel coordinates: a line per run across the hyperparameters, ending at the target. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import type { Brushes, Sweep } from '../../core-sweep.ts'
-import { formatValue } from '../../core-units.ts'
+import type { Brushes, Sweep } from '../../model/core-sweep.ts'
+import { formatValue } from '../../model/core-units.ts'
 import { BrushAxis, HEIGHT, yOf, type Range } from './brush-axis.tsx'
 import { openRun, RunTooltip, shadeOf, useWidth, type PlotProps } from './parts.tsx'
 

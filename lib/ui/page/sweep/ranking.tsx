@@ -1,9 +1,9 @@
 /** The selected runs, best first. It is also the text form of both plots. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { paramText } from '../../core-groups.ts'
-import { shortText } from '../../core-sweep-scale.ts'
-import { formatValue } from '../../core-units.ts'
+import { paramText } from '../../model/core-groups.ts'
+import { shortText } from '../../model/core-sweep-scale.ts'
+import { formatValue } from '../../model/core-units.ts'
 import { Link } from '../link.tsx'
 import { countOf, nameOf, shadeOf, type PlotProps } from './parts.tsx'
 

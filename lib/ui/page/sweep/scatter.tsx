@@ -2,8 +2,8 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { greatest } from '../../../base/extremes.ts'
-import { spacedTicks } from '../../core-sweep-scale.ts'
-import type { Dimension } from '../../core-sweep.ts'
+import { spacedTicks } from '../../model/core-sweep-scale.ts'
+import type { Dimension } from '../../model/core-sweep.ts'
 import { CHAR_PX, clipped, openRun, RunTooltip, shadeOf, useWidth, type PlotProps } from './parts.tsx'
 
 /** Sizes in pixels. `INSET` keeps the outermost points off the frame. */

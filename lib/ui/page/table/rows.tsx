@@ -1,9 +1,9 @@
 /** The header, run rows and group rows of the run table. */
 import type { ComponentChildren, JSX } from 'preact'
 import { partsOf, textOf } from '../../../reader/core-filter-fields.ts'
-import { kindLabel } from '../../core-best.ts'
-import type { RunGroup } from '../../core-groups.ts'
-import { cellOf, differs, isAveraged, nextSort, statisticsOf } from '../../core-run-table.ts'
+import { kindLabel } from '../../model/core-best.ts'
+import type { RunGroup } from '../../model/core-groups.ts'
+import { cellOf, differs, isAveraged, nextSort, statisticsOf } from '../../model/core-run-table.ts'
 import { RUNS_VISIBLE_MAX } from '../../limits.ts'
 import type { RunLine } from '../../types.ts'
 import { Badge } from '../badge.tsx'

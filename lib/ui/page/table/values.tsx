@@ -1,7 +1,7 @@
 /** Values as the run table and the differences view show them. */
 import type { JSX } from 'preact'
 import { textOf } from '../../../reader/core-filter-fields.ts'
-import { shownValue, type BestOf } from '../../core-best.ts'
+import { shownValue, type BestOf } from '../../model/core-best.ts'
 import type { RunLine } from '../../types.ts'
 import { count, formatValue } from '../words.ts'
 

@@ -1,5 +1,5 @@
 import { computed } from '@preact/signals'
-import { groupRuns } from '../../core-groups.ts'
+import { groupRuns } from '../../model/core-groups.ts'
 import { styleOfGroup } from '../run-colours.ts'
 import { filteredRuns, groupBy, visibleRuns } from '../store.ts'
 

@@ -1,7 +1,7 @@
 /** The run sidebar: which runs are listed, how they are grouped, and which are drawn. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { DEFAULT_SELECTION } from '../../core-workspace.ts'
+import { DEFAULT_SELECTION } from '../../model/core-workspace.ts'
 import { RUNS_VISIBLE_AT_FIRST, RUNS_VISIBLE_MAX } from '../../limits.ts'
 import { Menu } from '../menu.tsx'
 import { RunFilter } from '../run-filter.tsx'

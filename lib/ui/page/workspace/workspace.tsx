@@ -2,7 +2,7 @@
 import { computed } from '@preact/signals'
 import type { JSX } from 'preact'
 import { useEffect, useMemo, useRef } from 'preact/hooks'
-import { DEFAULT_SELECTION } from '../../core-workspace.ts'
+import { DEFAULT_SELECTION } from '../../model/core-workspace.ts'
 import { RUNS_VISIBLE_AT_FIRST } from '../../limits.ts'
 import { Chart } from '../chart.tsx'
 import { Compare } from '../compare.tsx'

@@ -1,0 +1,111 @@
+/** The mean curve of a group of runs, and its band. Pure. */
+import { meanAndStd } from './core-statistics.ts'
+import { GROUP_POINTS_MAX } from '../limits.ts'
+
+export interface GroupSeries {
+  /** Finite and ascending. For buckets of steps, the first step of each. */
+  xs: Float64Array
+  values: Float64Array
+  /** Steps per bucket, a power of two. Give it only if `xs` are steps. */
+  width?: number
+  /** The weight of each bucket when buckets are merged. The default is 1. */
+  rows?: Float64Array
+  /** The last step of each bucket. The default is its x. */
+  lastSteps?: Float64Array
+}
+
+/** All columns have one entry per x. */
+export interface GroupCurve {
+  xs: Float64Array
+  /** The last step that the point covers. It is greater than x where the point summarizes a step range. */
+  lastSteps: Float64Array
+  /** Each run has the same weight. NaN where `count` is 0. */
+  mean: Float64Array
+  /** The sample standard deviation over runs. NaN where `count` is below 2. */
+  std: Float64Array
+  /** The band: mean ± std, or the mean alone where there is one run. */
+  low: Float64Array
+  high: Float64Array
+  /** The number of runs that contribute. */
+  count: Float64Array
+  /** How many of those were interpolated. */
+  interpolated: Float64Array
+}
+
+interface Point {
+  x: number
+  lastStep: number
+  value: number
+  weight: number
+}
+
+/**
+ * Averages runs at every x that any of them has, or at GROUP_POINTS_MAX of those, evenly chosen.
+ *
+ * Buckets are first merged to the widest width, so all runs average the same steps. A run without a point at
+ * an x is interpolated linearly between its two adjacent points, if both are finite. It contributes nothing
+ * before its first point, after its last, or where it is NaN or infinite.
+ *
+ * @param series One series per run.
+ */
+export function groupCurve(series: readonly GroupSeries[]): GroupCurve {
+  const width = series.reduce((widest, one) => Math.max(widest, one.width ?? 1), 1)
+  const cellOf = (x: number): number => (width > 1 ? Math.floor(x / width) : x)
+  const runs = series.map((one) => mergedPoints(one, cellOf))
+  const grid = gridOf(runs, cellOf)
+  const next = runs.map(() => 0)
+  const points = grid.map(({ x, lastStep }) => {
+    let interpolated = 0
+    const values = runs.map((own, run) => {
+      while (next[run]! < own.length && cellOf(own[next[run]!]!.x) < cellOf(x)) next[run]!++
+      const [before, after] = [own[next[run]! - 1], own[next[run]!]]
+      if (after !== undefined && cellOf(after.x) === cellOf(x)) return after.value
+      if (before === undefined || after === undefined) return NaN
+      const value = before.value + ((after.value - before.value) * (x - before.x)) / (after.x - before.x)
+      if (Number.isFinite(value)) interpolated++
+      return value
+    })
+    return { x, lastStep, ...meanAndStd(values), interpolated }
+  })
+  const column = (of: (point: (typeof points)[number]) => number): Float64Array =>
+    Float64Array.from(points, of)
+  return {
+    xs: column(({ x }) => x),
+    lastSteps: column(({ lastStep }) => lastStep),
+    mean: column(({ mean }) => mean),
+    std: column(({ std }) => std),
+    low: column(({ mean, std }) => mean - (std || 0)),
+    high: column(({ mean, std }) => mean + (std || 0)),
+    count: column(({ count }) => count),
+    interpolated: column(({ interpolated }) => interpolated),
+  }
+}
+
+/** One point per cell: the weighted mean of the finite values in it, or NaN. */
+function mergedPoints({ xs, values, rows, lastSteps }: GroupSeries, cellOf: (x: number) => number): Point[] {
+  const points: Point[] = []
+  for (const [at, x] of xs.entries()) {
+    if (points.length === 0 || cellOf(points.at(-1)!.x) !== cellOf(x)) {
+      points.push({ x, lastStep: x, value: NaN, weight: 0 })
+    }
+    const [point, value, weight] = [points.at(-1)!, values[at]!, rows?.[at] || 1]
+    point.lastStep = Math.max(x, lastSteps?.[at] ?? x)
+    if (!Number.isFinite(value)) continue
+    const share = weight / (point.weight + weight)
+    point.value = point.weight === 0 ? value : point.value + (value - point.value) * share
+    point.weight += weight
+  }
+  return points
+}
+
+function gridOf(runs: readonly Point[][], cellOf: (x: number) => number): Pick<Point, 'x' | 'lastStep'>[] {
+  const cells = new Map<number, Pick<Point, 'x' | 'lastStep'>>()
+  for (const { x, lastStep } of runs.flat()) {
+    const known = cells.get(cellOf(x)) ?? { x, lastStep }
+    cells.set(cellOf(x), { x: Math.min(x, known.x), lastStep: Math.max(lastStep, known.lastStep) })
+  }
+  const all = [...cells.values()].toSorted((a, b) => a.x - b.x)
+  if (all.length <= GROUP_POINTS_MAX) return all
+  const stride = (all.length - 1) / (GROUP_POINTS_MAX - 1)
+  return Array.from({ length: GROUP_POINTS_MAX }, (_, at) => all[Math.round(at * stride)]!)
+}

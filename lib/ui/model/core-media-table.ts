@@ -1,0 +1,78 @@
+/** Reads and sorts a logged CSV table. Pure. */
+import { numberOf } from '../../reader/core-filter-fields.ts'
+import { csvRows, type Delimiter } from '../../record/csv.ts'
+
+export interface MediaTable {
+  head: string[]
+  rows: string[][]
+  /** By column: whether every cell that is not empty is a number. */
+  isNumeric: boolean[]
+  /** Spreadsheets separate cells with semicolons where numbers have a decimal comma. */
+  hasDecimalComma?: true
+}
+
+export interface TableOrder {
+  column: number
+  isDescending: boolean
+}
+
+/** Rows that decide between several delimiters in the first one. */
+const SAMPLED_ROWS = 20
+
+/** Commas come last, because they also occur in the numbers and sentences of other tables. */
+function delimiterOf(text: string): Delimiter {
+  const candidates = (['\t', ';', ','] as const)
+    .map((delimiter) => {
+      const rows = csvRows(text, SAMPLED_ROWS, delimiter).filter((row) => row.join('') !== '')
+      return { delimiter, widths: rows.map(({ length }) => length) }
+    })
+    .filter(({ widths: [first = 0] }) => first > 1)
+  const even = candidates.find(({ widths }) => widths.every((width) => width === widths[0]))
+  return (even ?? candidates.at(-1))?.delimiter ?? ','
+}
+
+const cellNumber = (cell: string, hasDecimalComma = false): number | null =>
+  numberOf(hasDecimalComma ? cell.replace(',', '.') : cell)
+
+/** `isWhole`: false if `bytes` are only the start of the file, whose last line is then incomplete. */
+export function tableOf(bytes: Uint8Array, isWhole: boolean): MediaTable {
+  const encoding = { '255,254': 'utf-16le', '254,255': 'utf-16be' }[bytes.subarray(0, 2).join()] ?? 'utf-8'
+  const decoded = new TextDecoder(encoding).decode(bytes).replace(/^sep=[,;\t]\r?\n/, '')
+  const text = isWhole && /[^\r\n]/.test(decoded.slice(-1)) ? `${decoded}\n` : decoded
+  const delimiter = delimiterOf(text)
+  const isNumber = (cell: string): boolean => cellNumber(cell, delimiter === ';') !== null
+  const lines = csvRows(text, Infinity, delimiter)
+  const width = lines.reduce((most, { length }) => Math.max(most, length), 0)
+  const rows = width > 1 ? lines.filter((row) => row.length > 1 || row[0] !== '') : lines
+  const [first = []] = rows
+  // An array that is logged without `columns` has no header. pandas numbers unnamed columns from 0.
+  const isData = first.every((cell) => isNumber(cell)) && first.some((cell, at) => cell !== `${at}`)
+  if (!isData) rows.shift()
+  const head = Array.from(
+    { length: width },
+    (_, at) => (isData ? undefined : first[at]) ?? `Column ${at + 1}`,
+  )
+  const isNumeric = head.map((_, at) => rows.every((row) => !row[at] || isNumber(row[at])))
+  return { head, rows, isNumeric, ...(delimiter === ';' && { hasDecimalComma: true as const }) }
+}
+
+/** Numbers come before text. Empty cells and NaN come last in both directions, and ties keep their order. */
+export function sortedRows({ rows, hasDecimalComma }: MediaTable, order: TableOrder | null): string[][] {
+  if (order === null) return rows
+  const collator = new Intl.Collator('en', { numeric: true })
+  const keyed = rows.map((row) => {
+    const text = row[order.column] ?? ''
+    const number = cellNumber(text, hasDecimalComma)
+    return { row, text, number, group: text === '' || Number.isNaN(number) ? 2 : Number(number === null) }
+  })
+  const direction = order.isDescending ? -1 : 1
+  keyed.sort((a, b) => {
+    if (a.group !== b.group || a.group === 2) return a.group - b.group
+    // The text decides between integers that are too large for a double to tell apart.
+    const byNumber = a.group === 0 && a.number !== b.number ? a.number! - b.number! : 0
+    const isTie = a.group === 0 && Math.abs(a.number!) <= Number.MAX_SAFE_INTEGER
+    const sign = a.group === 0 ? Math.sign(a.number!) : 1
+    return direction * (byNumber !== 0 || isTie ? byNumber : sign * collator.compare(a.text, b.text))
+  })
+  return keyed.map(({ row }) => row)
+}

@@ -1,0 +1,161 @@
+/** The columns, rows and CSV export of the run table. Pure. */
+import { fieldOf, namesOf, partsOf, sortRuns, textOf } from '../../reader/core-filter-fields.ts'
+import { csvLine } from '../../record/csv.ts'
+import { declaredMetrics, goalOf } from './core-best.ts'
+import { groupRuns, isRunLabel, meanAndStd, type RunGroup } from './core-groups.ts'
+import { commonMetrics, inSight } from './core-list.ts'
+import { TABLE_COLUMNS_AT_FIRST, TABLE_COLUMNS_FEW } from '../limits.ts'
+import type { RunLine } from '../types.ts'
+
+export interface TableColumn {
+  /** A column of `fieldOf`, or `verdict` for the status sentence. */
+  id: string
+  title: string
+  section: 'Run' | 'Metrics' | 'Hyperparameters' | 'Summary'
+  /** Whether it is shown unless the user chooses otherwise. */
+  isDefault: boolean
+}
+
+const field = (id: string, title: string, isDefault: boolean): TableColumn => ({
+  id,
+  title,
+  section: 'Run',
+  isDefault,
+})
+
+/** Whether the runs have different values in a column, or only some have one. */
+export function differs(runs: readonly RunLine[], column: string): boolean {
+  const first = runs[0] && fieldOf(runs[0], column)
+  return runs.some((run) => {
+    const value = fieldOf(run, column)
+    return value !== first && JSON.stringify(value) !== JSON.stringify(first)
+  })
+}
+
+/** Every column besides the name that these runs can fill, in table order. */
+export function columnsOf(runs: readonly RunLine[]): TableColumn[] {
+  const declared = declaredMetrics(runs)
+  const others = inSight(namesOf(runs, 'metric')).filter((name) => !declared.includes(name))
+  const common = commonMetrics(runs, TABLE_COLUMNS_FEW).filter((name) => !declared.includes(name))
+  const params = [...namesOf(runs, 'param')].toSorted()
+  const varying = params.filter((name) => !isRunLabel(name) && differs(runs, `param:${name}`))
+  const summary = [...namesOf(runs, 'summary')].toSorted()
+  const named = (section: TableColumn['section'], kind: string, names: string[], shown: string[]) =>
+    names.map((title) => ({ id: `${kind}:${title}`, title, section, isDefault: shown.includes(title) }))
+  const shownParams =
+    varying.length > 0 ? varying.slice(0, TABLE_COLUMNS_AT_FIRST) : params.slice(0, TABLE_COLUMNS_FEW)
+  const hasAny = (test: (run: RunLine) => unknown): boolean => runs.some(test)
+  return [
+    field('status', 'Status', true),
+    field('project', 'Project', differs(runs, 'project')),
+    field(
+      'group',
+      'Group',
+      hasAny(({ group }) => group),
+    ),
+    field(
+      'tags',
+      'Tags',
+      hasAny(({ tags }) => tags.length),
+    ),
+    ...named('Metrics', 'metric', declared, declared.slice(0, TABLE_COLUMNS_AT_FIRST)),
+    ...named('Metrics', 'last', declared, []),
+    ...named('Hyperparameters', 'param', params, shownParams),
+    ...named('Metrics', 'metric', others, common.slice(0, Math.max(1, TABLE_COLUMNS_FEW - declared.length))),
+    ...named('Summary', 'summary', summary, summary.slice(0, TABLE_COLUMNS_FEW)),
+    field('startedAt', 'Started', true),
+    field('durationMs', 'Duration', true),
+    field(
+      'ranks',
+      'Ranks',
+      hasAny(({ ranks }) => ranks > 1),
+    ),
+    field('points', 'Points', false),
+    field(
+      'verdict',
+      'Details',
+      hasAny(({ verdict }) => verdict.is !== 'good'),
+    ),
+    field(
+      'notes',
+      'Notes',
+      hasAny(({ notes }) => notes),
+    ),
+    field('id', 'ID', false),
+  ]
+}
+
+/** The value of a cell; undefined or null if the run has none. */
+export const cellOf = (run: RunLine, column: string): unknown =>
+  column === 'verdict' ? run.verdict.text : fieldOf(run, column)
+
+/** The order after a click on a header. The first click puts the best, newest or largest first. */
+export function nextSort(sort: string, column: string, runs: readonly RunLine[]): string {
+  if (sort === column) return `-${column}`
+  if (sort === `-${column}`) return column
+  const { kind, name } = partsOf(column)
+  // Runs of earlier versions may not store their goal. Without runs, `goalOf` goes by the name.
+  const isAscending =
+    kind === 'metric' || kind === 'last' || kind === 'summary'
+      ? (goalOf(runs, name).goal ?? goalOf([], name).goal) === 'min'
+      : !['startedAt', 'durationMs', 'ranks', 'points', 'verdict'].includes(column)
+  return isAscending ? column : `-${column}`
+}
+
+/** Whether group rows show the mean of a column. */
+export const isAveraged = (column: string): boolean =>
+  column === 'durationMs' || ['metric', 'last', 'summary'].includes(partsOf(column).kind)
+
+/** The mean and sample standard deviation of the finite values in a column, and their number. */
+export const statisticsOf = (runs: readonly RunLine[], column: string): ReturnType<typeof meanAndStd> =>
+  meanAndStd(runs.map((run) => fieldOf(run, column)).filter((value) => typeof value === 'number'))
+
+/** Groups of sorted runs. They are ordered by their mean if the sort column has one. */
+export function sortedGroups(runs: readonly RunLine[], groupBy: string, sort: string): RunGroup[] {
+  const groups = groupRuns(sortRuns(runs, sort), groupBy)
+  const column = sort.replace(/^-/, '')
+  if (column === 'startedAt') return groups
+  if (!isAveraged(column)) {
+    const byFirstRun = new Map(groups.map((group) => [group.runs[0]!, group]))
+    return sortRuns([...byFirstRun.keys()], sort).map((run) => byFirstRun.get(run)!)
+  }
+  const direction = sort.startsWith('-') ? -1 : 1
+  return groups
+    .map((group) => ({ group, mean: direction * statisticsOf(group.runs, column).mean }))
+    .toSorted((a, b) => Number(Number.isNaN(a.mean)) - Number(Number.isNaN(b.mean)) || a.mean - b.mean)
+    .map(({ group }) => group)
+}
+
+type CsvColumn = [header: string, value: (run: RunLine) => unknown]
+
+function csvColumnsOf(runs: readonly RunLine[], column: string): CsvColumn[] {
+  const { kind, name } = partsOf(column)
+  if (kind === 'metric' || kind === 'last') {
+    const last: CsvColumn = [`${name} (last)`, (run) => fieldOf(run, `last:${name}`)]
+    const best = (run: RunLine): unknown => run.metrics.find(({ metric }) => metric === name)?.best
+    const others: CsvColumn[] = [
+      [`summary.${name}`, (run) => fieldOf(run, `summary:${name}`)],
+      [`${name} (best)`, best],
+    ]
+    const filled = others.filter(
+      ([, cell]) => kind === 'metric' && runs.some((run) => cell(run) !== undefined),
+    )
+    return [...filled, last]
+  }
+  if (column === 'startedAt') {
+    return [['started', ({ startedAt }) => (startedAt === null ? null : new Date(startedAt).toISOString())]]
+  }
+  const prefix = { field: '', param: 'params.', summary: 'summary.' }[kind]
+  return [[column === 'verdict' ? 'details' : prefix + name, (run) => cellOf(run, column)]]
+}
+
+/** One line per run, with unrounded values. A metric with a goal has a column for its best and last value. */
+export function tableCsv(runs: readonly RunLine[], columns: readonly string[]): string {
+  const cells = new Map(['id', 'name', ...columns].flatMap((column) => csvColumnsOf(runs, column)))
+  const lines = runs.map((run) =>
+    [...cells.values()]
+      .map((cell) => cell(run))
+      .map((value) => (typeof value === 'object' && value !== null ? textOf(value) : value)),
+  )
+  return [[...cells.keys()], ...lines].map((line) => csvLine(line)).join('')
+}

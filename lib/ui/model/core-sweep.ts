@@ -1,0 +1,104 @@
+/** What the Sweep page shows of a set of runs. Pure. */
+import { fieldOf, flattened, namesOf, partsOf } from '../../reader/core-filter-fields.ts'
+import { bestOf, declaredMetrics, kindLabel, type Goal } from './core-best.ts'
+import { isRunLabel, isSeed, paramOf, varyingParams } from './core-groups.ts'
+import { importanceOf, type Importance } from './core-importance.ts'
+import { inSight } from './core-list.ts'
+import { scaleOf, type Scale } from './core-sweep-scale.ts'
+import type { RunLine } from '../types.ts'
+
+/** One axis. Its lists have an entry for each of `Sweep.runs`. */
+export interface Dimension<Value = unknown> {
+  /** A column of the run table, such as `param:lr`. */
+  column: string
+  name: string
+  values: readonly Value[]
+  scale: Scale
+}
+
+export interface Sweep {
+  /** The runs that have the target, best first, or highest first without a goal. NaN comes last. */
+  runs: RunLine[]
+  target: Dimension<number>
+  goal: Goal | null
+  /** Which value of the target stands for a run, such as "best" or "last". */
+  kind: string
+  /** The hyperparameters that differ, most important first. */
+  params: (Dimension & Importance)[]
+}
+
+/** A selected range of positions on each axis, by column. */
+export type Brushes = ReadonlyMap<string, readonly [low: number, high: number]>
+
+/** The columns that can be the target. The first is the default: the declared metric that most runs have. */
+export function targetsOf(runs: readonly RunLine[]): { declared: string[]; others: string[] } {
+  const counts = new Map<string, number>()
+  for (const { metric } of runs.flatMap(({ metrics }) => metrics)) {
+    counts.set(metric, (counts.get(metric) ?? 0) + 1)
+  }
+  const declared = declaredMetrics(runs)
+  const isHeldOut = (name: string): number =>
+    Number(/(^|[^a-z])(val(id(ation)?)?|eval)([^a-z]|$)/i.test(name))
+  const columns = (names: string[]): string[] =>
+    names
+      .sort((a, b) => counts.get(b)! - counts.get(a)! || isHeldOut(b) - isHeldOut(a))
+      .map((name) => `metric:${name}`)
+  const summaries = [...namesOf(runs, 'summary')]
+    .filter((name) => runs.some(({ summary }) => typeof flattened(summary).get(name) === 'number'))
+    .map((name) => `summary:${name}`)
+  const others = columns(inSight(counts.keys()).filter((name) => !declared.includes(name)))
+  return { declared: columns(declared), others: [...others, ...summaries.sort()] }
+}
+
+/** Undefined if the run lacks the target. A metric that ended without a finite value is NaN. */
+function targetOf(run: RunLine, column: string): number | undefined {
+  const [value, { kind, name }] = [fieldOf(run, column), partsOf(column)]
+  if (typeof value === 'number') return value
+  return kind === 'metric' && run.metrics.some(({ metric }) => metric === name) ? NaN : undefined
+}
+
+/**
+ * Relates the hyperparameters of runs to a target.
+ *
+ * @param all The runs. Those without the target are skipped.
+ * @param column The target, from `targetsOf`.
+ * @param chosenGoal Overrides the direction that is declared or that the target's name implies.
+ */
+export function sweepOf(all: readonly RunLine[], column: string, chosenGoal: Goal | null): Sweep {
+  const { kind, name } = partsOf(column)
+  const best = bestOf(all, name)
+  const goal = chosenGoal ?? best.goal
+  const rows = all
+    .map((run) => ({ run, value: targetOf(run, column) }))
+    .filter((row): row is { run: RunLine; value: number } => row.value !== undefined)
+    .sort(({ value: a }, { value: b }) => {
+      return Number(Number.isNaN(a)) - Number(Number.isNaN(b)) || (goal === 'min' ? a - b : b - a) || 0
+    })
+  const [runs, targets] = [rows.map(({ run }) => run), rows.map(({ value }) => value)]
+  const params = varyingParams(runs)
+    .filter((param) => !isRunLabel(param))
+    .map((param) => {
+      const values = runs.map((run) => paramOf(run, param))
+      const scale = scaleOf(values, { isCategorical: isSeed(param) })
+      const importance = importanceOf(param, values, targets, goal)
+      return { column: `param:${param}`, name: param, values, scale, ...importance }
+    })
+    .sort((a, b) => (b.score ?? -1) - (a.score ?? -1) || Number(isSeed(a.name)) - Number(isSeed(b.name)))
+  return {
+    runs,
+    target: { column, name, values: targets, scale: scaleOf(targets, { metric: name }) },
+    goal,
+    kind: kind === 'summary' ? kind : kindLabel(best),
+    params,
+  }
+}
+
+/** For each run, whether it is within the brush of every axis in `dimensions`. */
+export function brushedRuns(dimensions: readonly Dimension[], brushes: Brushes): boolean[] {
+  return (dimensions[0]?.values ?? []).map((_, run) =>
+    dimensions.every(({ column, scale }) => {
+      const [low, high] = brushes.get(column) ?? [0, 1]
+      return scale.positions[run]! >= low && scale.positions[run]! <= high
+    }),
+  )
+}

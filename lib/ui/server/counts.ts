@@ -1,0 +1,112 @@
+import { monotonicMs } from '../../base/clock.ts'
+import { COUNTS_KEPT_BYTES_MAX, COUNTS_STEPS_MAX, COUNTS_STEPS_MIN, UI_SLICE_MS } from '../limits.ts'
+import type { Ledger } from '../../ledger/index.ts'
+import { CountsReader } from '../../query/counts.ts'
+import { openToRead } from '../../query/index.ts'
+import type { CountsType } from '../../record/index.ts'
+import {
+  KeptSteps,
+  shownConfusion,
+  shownHistogram,
+  type ShownConfusion,
+  type ShownHistogram,
+} from '../model/core-counts.ts'
+import type { CountsAnswer, CountsAsked } from '../types.ts'
+import { within } from './within.ts'
+
+/** The histograms and confusion matrices of one run, read once, then only what is new. */
+export class RunCounts {
+  readonly #ledger: Ledger
+  readonly #reader: CountsReader
+  readonly #kept = { histogram: new Map<string, KeptSteps>(), confusion: new Map<string, KeptSteps>() }
+  /** What has changed since the last look at memory. */
+  readonly #new = new Set<KeptSteps>()
+  #now = 1
+  #accepted = 0
+  #reading: Promise<void> | null = null
+
+  /** @throws RankzeroError LEDGER, DAMAGED. */
+  constructor(dir: string) {
+    this.#ledger = openToRead(dir)
+    this.#reader = new CountsReader((name, type, step) => this.#touch(name, type, step))
+  }
+
+  /** Until it has all that there is now, but `ms` at most; whether it has. */
+  advance(ms: number): Promise<boolean> {
+    this.#reading ??= this.#read().finally(() => {
+      this.#reading = null
+    })
+    return within(ms, this.#reading)
+  }
+
+  answer({ type, name, since }: CountsAsked, isPart: boolean): CountsAnswer {
+    const kept = this.#kept[type].get(name)
+    const changed = kept?.steps(since).flatMap((step) => this.#shown(type, name, step) ?? []) ?? []
+    // What is being read now may change until it is read whole.
+    const now = this.#reading === null ? this.#now : this.#now - 1
+    // The page keeps every step that is listed, so those that a rewind has superseded must not be.
+    const isRewound = this.#reader.state.timeline.rewinds.size > 0
+    const steps = (kept?.steps() ?? []).filter((step) => !isRewound || this.#reader.has(type, name, step))
+    return { now, steps, width: kept?.width ?? 1, changed, isPart }
+  }
+
+  /** At once, or as soon as nobody is reading. */
+  close(): void {
+    if (this.#reading === null) this.#ledger.close()
+    else void this.#reading.finally(() => this.#ledger.close())
+  }
+
+  /** Null: nobody has it whose counts count. */
+  #shown(type: CountsType, name: string, step: number): ShownHistogram | ShownConfusion | null {
+    if (type === 'histogram') {
+      const found = this.#reader.histogram(name, step)
+      return found && shownHistogram({ ...found, ranks: found.ranks.length })
+    }
+    const found = this.#reader.confusion(name, step)
+    return found && shownConfusion(step, found.ranks.length, found)
+  }
+
+  #touch(name: string, type: CountsType, step: number): true {
+    let kept = this.#kept[type].get(name)
+    if (kept === undefined) this.#kept[type].set(name, (kept = new KeptSteps(COUNTS_STEPS_MAX[type])))
+    kept.touch(step, this.#now)
+    this.#new.add(kept)
+    return true
+  }
+
+  async #read(): Promise<void> {
+    this.#now++
+    let begun = monotonicMs()
+    for (const reading = this.#reader.read(this.#ledger); reading.next().done !== true;) {
+      if ([...this.#new].some(({ size, most }) => size > 2 * most)) this.#thin()
+      if (monotonicMs() - begun <= UI_SLICE_MS) continue
+      await new Promise(setImmediate)
+      begun = monotonicMs()
+    }
+    const accepted = this.#reader.accepted()
+    if (accepted !== this.#accepted) for (const { kept } of this.#all()) kept.touchAll(this.#now)
+    this.#accepted = accepted
+    if (this.#new.size > 0) this.#thin()
+  }
+
+  #all(): { type: CountsType; name: string; kept: KeptSteps }[] {
+    const types: CountsType[] = ['histogram', 'confusion']
+    return types.flatMap((type) => [...this.#kept[type]].map(([name, kept]) => ({ type, name, kept })))
+  }
+
+  #thin(): void {
+    const all = this.#all()
+    for (;;) {
+      for (const { type, name, kept } of all) {
+        if (this.#new.has(kept)) for (const step of kept.thin()) this.#reader.forget(type, name, step)
+      }
+      this.#new.clear()
+      const [largest] = all
+        .flatMap(({ kept }) => (kept.most > COUNTS_STEPS_MIN ? [kept] : []))
+        .sort((a, b) => b.records - a.records)
+      if (this.#reader.size <= COUNTS_KEPT_BYTES_MAX || largest === undefined) return
+      largest.most /= 2
+      this.#new.add(largest)
+    }
+  }
+}

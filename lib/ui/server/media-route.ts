@@ -1,0 +1,49 @@
+/** `GET api/media`: one page of the media of one or several runs. */
+import { readStatus } from '../../backend/local.ts'
+import { monotonicMs } from '../../base/clock.ts'
+import { mediaAnswer, type MediaAnswer, type MediaAnswers, type MediaAsked } from '../model/core-media.ts'
+import type { MediaCatalog } from '../model/core-media.ts'
+import { MEDIA_RUNS_SHOWN, UI_READ_MS } from '../limits.ts'
+import type { RunData } from './run-data.ts'
+
+/** The status of a run that has not ended may be behind its ledger. */
+export function mayHaveMedia(dir: string): boolean {
+  const status = readStatus(dir)
+  return status !== null && (status.state !== 'ended' || status.assets !== undefined)
+}
+
+function mediaAsked(query: URLSearchParams): MediaAsked {
+  const number = (name: string): number | null => {
+    const value = Number(query.get(name) || NaN)
+    return Number.isFinite(value) ? value : null
+  }
+  return {
+    show: (['section', 'cells'] as const).find((one) => one === query.get('show')) ?? 'sections',
+    filter: query.get('filter') ?? '',
+    section: query.get('section') ?? '',
+    cell: query.getAll('cell'),
+    page: number('page') ?? 0,
+    rank: number('rank') ?? 0,
+    step: number('step'),
+  }
+}
+
+/** Unknown runs and runs without media are skipped. */
+export async function mediaRoute(
+  data: RunData,
+  query: URLSearchParams,
+): Promise<MediaAnswer<keyof MediaAnswers>> {
+  const catalogs = new Map<string, MediaCatalog>()
+  const deadline = monotonicMs() + UI_READ_MS
+  let [isPart, hasMoreRuns] = [false, false]
+  for (const run of data.findAll(query.getAll('run'))) {
+    if (!mayHaveMedia(run.dir)) continue
+    const media = data.media(run)
+    if (!(await media.advance(Math.max(0, deadline - monotonicMs())))) isPart = true
+    if (media.catalog.files.size === 0) continue
+    hasMoreRuns = catalogs.size === MEDIA_RUNS_SHOWN
+    if (hasMoreRuns) break
+    catalogs.set(run.id, media.catalog)
+  }
+  return { ...mediaAnswer(catalogs, mediaAsked(query), { hasMoreRuns, omitted: '' }), isPart }
+}

@@ -1,0 +1,166 @@
+/** What the page may ask of runs: behind the server, and behind a saved page. */
+import { monotonicMs } from '../../base/clock.ts'
+import { SERIES_ASKED_MAX, UI_READ_MS, UI_RUNS_OPEN_MAX, UI_RUN_UNSEEN_MS } from '../limits.ts'
+import { redactDocument } from '../../record/redaction.ts'
+import type { RunStatus } from '../../record/run-status.ts'
+import { assetFile, type AssetFile } from './asset.ts'
+import { RunConsole } from './console.ts'
+import type { RankMap, Sent } from '../model/core-frame.ts'
+import { momentsOf } from '../model/core-moments.ts'
+import type { Basis } from '../model/core-rank-map.ts'
+import { statusWithChartNames } from '../model/core-roles.ts'
+import { RunCounts } from './counts.ts'
+import { RunIndex, type RunSource } from './run-index.ts'
+import { RunMedia } from './run-media.ts'
+import { RunReader } from './run-reader.ts'
+import { withSlowRank } from './slow-rank.ts'
+import type {
+  CountsAnswer,
+  CountsAsked,
+  FullStatus,
+  LinesAnswer,
+  LinesAsked,
+  RunsAnswer,
+  SeriesAsked,
+} from '../types.ts'
+
+type Run = ReturnType<RunSource['list']>[number]
+
+interface Open {
+  /** When somebody asked for it (ms). */
+  at: number
+  reader: RunReader
+  console: RunConsole | null
+  counts: RunCounts | null
+  media: RunMedia | null
+}
+
+export class RunData {
+  readonly index: RunIndex
+  readonly #source: RunSource
+  /** In the order of their last use. */
+  readonly #open = new Map<string, Open>()
+
+  constructor(source: RunSource) {
+    this.#source = source
+    this.index = new RunIndex(source)
+  }
+
+  runs(since: number): Promise<RunsAnswer> {
+    return this.index.changes(since)
+  }
+
+  /** Undefined: there is none of this id. */
+  find(id: string): Run | undefined {
+    return this.#source.list({ only: [id] }).find((one) => one.id === id)
+  }
+
+  /** In the order of `ids`, without those that do not exist. */
+  findAll(ids: readonly string[]): Run[] {
+    const runs = new Map(this.#source.list({ only: ids }).map((run) => [run.id, run]))
+    return ids.flatMap((id) => runs.get(id) ?? [])
+  }
+
+  /** `ms`: what takes longer is said the next time. */
+  async status({ id, dir }: Run, ms = UI_READ_MS, isBrief = false): Promise<FullStatus> {
+    const stored = (await this.#source.status(id, isBrief)) as FullStatus
+    if (stored.updatedAt === 0) return { ...stored, moments: [], isPart: false }
+    const status = statusWithChartNames(stored)
+    const { reader } = this.#of({ id, dir })
+    // The page needs the first status to draw its charts, so the heatmap behind the verdict comes later.
+    const isPart = !reader.isCaughtUp
+    const moments = momentsOf(status, await reader.starts(ms))
+    const verdict = isPart
+      ? status.verdict
+      : await withSlowRank(status, (metric, basis) => reader.map(metric, basis), ms)
+    // Runs that earlier versions stored were not redacted, and the overview shows these fields in full.
+    const { params, others, summary, provenance } = status
+    return { ...status, ...redactDocument({ params, others, summary, provenance }), verdict, moments, isPart }
+  }
+
+  /** After `ms` it returns what has been read so far, with `isPart`. */
+  async series(run: Run, asked: SeriesAsked, ms = UI_READ_MS): Promise<{ series: Sent[]; isPart: boolean }> {
+    const metrics = asked.metrics.slice(0, SERIES_ASKED_MAX)
+    const { cuts, isPart } = await this.#of(run).reader.cuts({ ...asked, metrics }, ms)
+    const series = cuts.map((cut, at) =>
+      ({ run: run.id, metric: metrics[at]!, length: cut.columns.step.length, ...cut }))
+    return { series, isPart }
+  }
+
+  async asset({ id, dir }: Run, sha256: string): Promise<AssetFile | null> {
+    let found = this.#open.get(id)?.media?.find(sha256)
+    if (found === undefined) {
+      const { assets } = (await this.#source.status(id, true)) as RunStatus
+      found = assets?.newest.find((one) => one.sha256 === sha256)
+      // A status lists only the newest assets.
+      if (found === undefined && assets !== undefined) {
+        const media = this.media({ id, dir })
+        await media.advance(Infinity)
+        found = media.find(sha256)
+      }
+    }
+    return found === undefined ? null : assetFile(dir, found, sha256)
+  }
+
+  media(run: Run): RunMedia {
+    return (this.#of(run).media ??= new RunMedia(run.dir))
+  }
+
+  map(run: Run, metric: string, basis: Basis): Promise<RankMap> {
+    return this.#of(run).reader.map(metric, basis)
+  }
+
+  async counts({ id, dir }: Run, asked: CountsAsked): Promise<CountsAnswer> {
+    const counts = (this.#of({ id, dir }).counts ??= new RunCounts(dir))
+    const isOver = await counts.advance(UI_READ_MS)
+    return counts.answer(asked, !isOver)
+  }
+
+  async lines({ id, dir }: Run, asked: LinesAsked): Promise<LinesAnswer> {
+    const status = (await this.#source.status(id, true)) as RunStatus
+    const open = this.#of({ id, dir })
+    const console = (open.console ??= new RunConsole(dir, status.state !== 'ended'))
+    const { clock, isPart } = await open.reader.clock(UI_READ_MS)
+    const isOver = await console.advance(status, UI_READ_MS)
+    return console.answer(asked, clock, isPart || !isOver)
+  }
+
+  /** Closes the run's files, which would keep its disk space in use after it is deleted. */
+  release(id: string): void {
+    const open = this.#open.get(id)
+    this.#open.delete(id)
+    open?.reader.close()
+    open?.counts?.close()
+  }
+
+  close(): void {
+    for (const { reader, counts, media } of this.#open.values()) {
+      reader.close()
+      counts?.close()
+      media?.close()
+    }
+    this.#open.clear()
+  }
+
+  #of({ id, dir }: Run): Open {
+    const now = monotonicMs()
+    const open: Open = this.#open.get(id) ?? {
+      at: 0,
+      reader: new RunReader(dir),
+      console: null,
+      counts: null,
+      media: null,
+    }
+    open.at = now
+    this.#open.delete(id)
+    this.#open.set(id, open)
+    for (const [oldest, its] of this.#open) {
+      if (this.#open.size <= UI_RUNS_OPEN_MAX || its.at > now - UI_RUN_UNSEEN_MS) break
+      this.#open.delete(oldest)
+      its.reader.close()
+      its.counts?.close()
+      its.media?.close()
+    }
+    return open
+  }
+}

@@ -1,0 +1,178 @@
+/** The charts, heatmaps and step clock of one run. Each is read on demand and then only where it changes. */
+import { AT } from '../../query/charts/core-buckets.ts'
+import { ALL_STEPS, type StepRange } from '../../query/core-ranges.ts'
+import { seriesOf } from '../../query/core-series-names.ts'
+import type { History } from '../../query/history.ts'
+import { roleOf } from '../../state/membership/roles.ts'
+import type { Member } from '../../state/model.ts'
+import { columnOf, type Chart } from '../model/core-chart.ts'
+import { StepClock } from '../model/core-clock.ts'
+import type { RankMap } from '../model/core-frame.ts'
+import type { Basis } from '../model/core-rank-map.ts'
+import type { Cut } from '../model/core-series.ts'
+import { CLOCK_BUCKETS, PRELOADED_BUCKETS, PRELOADED_METRICS_MAX, SERIES_BUCKETS_MAX } from '../limits.ts'
+import { extentOf } from './points.ts'
+import { RunFollower } from './run-follower.ts'
+import type { SeriesAsked } from '../types.ts'
+import { ChartView, isOfSystem, MapView, type ChartSpec } from './views.ts'
+import { within } from './within.ts'
+
+/** How one chart of a request is answered. */
+interface Plan {
+  /** The requested range in the metric's own steps. */
+  steps: StepRange
+  /** All steps, merged over ranks. */
+  whole: ChartView
+  /** Finer buckets or a single rank. Null: `whole` is enough, or has not been read yet. */
+  detail: ChartView | null
+}
+
+export class RunReader {
+  readonly #follower: RunFollower
+  /** Buckets per chart, for the charts that a replay fills in advance. */
+  readonly #preloaded = new Map<string, number>()
+  #lead: ChartView | null = null
+  #clock = { of: null as Chart['buckets'] | null, clock: new StepClock() }
+
+  /** @throws RankzeroError LEDGER, DAMAGED. */
+  constructor(dir: string) {
+    this.#follower = new RunFollower(dir, (history) => this.#preload(history))
+  }
+
+  /** Whether the whole ledger has been read at least once. */
+  get isCaughtUp(): boolean {
+    return this.#follower.isCaughtUp
+  }
+
+  /** When each process started, by instance: ms since the epoch. It waits at most `ms` for the ledger. */
+  async starts(ms: number): Promise<Map<string, number>> {
+    await within(ms, this.#follower.update(() => []))
+    const members = this.#follower.history?.members.list ?? []
+    return new Map(members.map(({ instance, started }) => [instance, started]))
+  }
+
+  /** Maps steps to times, for console lines and system metrics. `isPart`: it took longer than `ms`. */
+  async clock(ms: number): Promise<{ clock: StepClock; isPart: boolean }> {
+    const isDone = await within(ms, this.#follower.update((history) => this.#clockViews(history)))
+    return { clock: this.#currentClock(), isPart: !isDone }
+  }
+
+  /** One cut per metric. After `ms` it returns what it has, with `isPart`. */
+  async cuts(asked: SeriesAsked, ms: number): Promise<{ cuts: Cut[]; isPart: boolean }> {
+    const { metrics, most, smoothing, rank } = asked
+    const isDone = await within(ms, this.#follower.update((history) => {
+      const clock = metrics.some(isOfSystem) ? this.#clockViews(history) : []
+      const plans = metrics.map((name) => this.#plan(name, asked))
+      return [...clock, ...plans.flatMap(({ whole, detail }) => detail === null ? [whole] : [whole, detail])]
+    }))
+    const cuts = metrics.map((name) => {
+      const { steps, whole, detail } = this.#plan(name, asked)
+      const hasDetail = detail !== null && (rank !== null || detail.chart.buckets.length > 0)
+      const { chart } = hasDetail || detail?.isCurrent === true ? detail : whole
+      const cut = chart.cut(steps, most, smoothing)
+      return isOfSystem(name) ? this.#onTrainingSteps(cut) : cut
+    })
+    return { cuts, isPart: !isDone }
+  }
+
+  async map(metric: string, basis: Basis): Promise<RankMap> {
+    const key = JSON.stringify(['map', metric, basis])
+    const view = (): MapView => this.#follower.view(key, () => new MapView(metric, basis))
+    await this.#follower.update(() => [view()])
+    return view().builder.map(metric)
+  }
+
+  close(): void {
+    this.#follower.close()
+  }
+
+  #plan(name: string, { from, to, most, smoothing, rank }: SeriesAsked): Plan {
+    const whole = this.#whole(name, most)
+    const [first, last] = isOfSystem(name) ? this.#inSeconds(whole.chart, [from, to]) : [from, to]
+    const steps: StepRange = [Math.max(0, Math.floor(first)), Math.floor(last)]
+    const isWhole = steps[0] === 0 && last === Infinity
+    const isEnough = isWhole || !whole.isCurrent || !this.isCaughtUp || whole.chart.resolves(steps, most)
+    if (steps[0] > steps[1] || (rank === null && isEnough)) return { steps, whole, detail: null }
+    // Smoothing also needs earlier rows, which must not cost the visible ones their resolution.
+    const start = whole.chart.smoothingStart(steps, smoothing)
+    const earlier = most * (steps[0] - start) / (steps[1] - steps[0] + 1)
+    const buckets = Math.min(most + Math.ceil(earlier), Math.max(most, SERIES_BUCKETS_MAX))
+    const sealedOnly = rank === null && whole.spec.sealedOnly
+    const detail = this.#chart(name, { steps: [start, steps[1]], buckets, rank, sealedOnly })
+    return { steps, whole, detail }
+  }
+
+  #whole(name: string, most: number): ChartView {
+    const preloaded = this.#preloaded.get(name) ?? 0
+    const buckets = Math.max(most, preloaded)
+    // Rows of system metrics are sealed only when the run ends.
+    const spec = { steps: ALL_STEPS, buckets, rank: null, sealedOnly: !isOfSystem(name) }
+    return this.#chart(name, spec, preloaded >= most)
+  }
+
+  #chart(name: string, spec: ChartSpec, isKept = false): ChartView {
+    return this.#follower.view(JSON.stringify([name, spec]), () => new ChartView(name, spec), isKept)
+  }
+
+  #preload(history: History): ChartView[] {
+    const { metrics, systems } = history
+    const all = [...metrics.list, ...systems.list.filter(({ name }) => !name.startsWith('sys/rank/'))]
+    const [most, total] = PRELOADED_BUCKETS
+    const names = all.slice(0, PRELOADED_METRICS_MAX).map((metric) => seriesOf(metrics, metric))
+    const buckets = Math.min(most, Math.floor(total / names.length))
+    for (const name of names) if (!this.#preloaded.has(name)) this.#preloaded.set(name, buckets)
+    return names.map((name) => this.#whole(name, 0))
+  }
+
+  /** The metric with the highest step, of the first role to log. Pool workers are at different steps. */
+  #clockViews(history: History): ChartView[] {
+    const { list } = history.members
+    const hasLogged = (one: Member): boolean => one.launch !== null && one.highest >= 0
+    const member = list.find((one) => hasLogged(one) && one.origin.pool !== true) ?? list.find(hasLogged)
+    const role = member === undefined ? null : roleOf(member.origin)
+    const [lead] = [...history.metrics.families].filter((family) => family.role === role)
+      .map(({ metrics: [metric] }) => ({ metric: metric!, ...extentOf(history, metric!) }))
+      .filter(({ records }) => records > 0).sort((a, b) => b.last - a.last || b.records - a.records)
+    if (lead === undefined) return []
+    const spec = { steps: ALL_STEPS, buckets: CLOCK_BUCKETS, rank: null, sealedOnly: false }
+    const name = seriesOf(history.metrics, lead.metric)
+    // Without derived files, a chart of its own would cost another replay.
+    this.#lead = this.#preloaded.has(name) ? this.#whole(name, 0) : this.#chart(name, spec)
+    return [this.#lead]
+  }
+
+  #currentClock(): StepClock {
+    const buckets = this.#lead?.chart.buckets ?? null
+    if (buckets !== null && buckets !== this.#clock.of) {
+      const both = (first: number, last: number): number[] => {
+        const lasts = columnOf(buckets, last)
+        return [...columnOf(buckets, first)].flatMap((one, place) => [one, lasts[place]!])
+      }
+      const clock = new StepClock(both(AT.firstStep, AT.lastStep), both(AT.firstTime, AT.lastTime))
+      this.#clock = { of: buckets, clock }
+    }
+    return this.#clock.clock
+  }
+
+  /** The steps of a system metric that were sampled during these training steps. */
+  #inSeconds({ buckets }: Chart, [from, to]: StepRange): StepRange {
+    if (buckets.length === 0) return ALL_STEPS
+    const began = buckets[AT.firstTime]! - 1000 * buckets[AT.firstStep]!
+    const secondAt = (step: number): number => (this.#currentClock().timeAt(step) - began) / 1000
+    return [from > 0 ? secondAt(from) : 0, to < Infinity ? secondAt(to) : to]
+  }
+
+  /** A system metric has nodes instead of ranks, and NaN only means that a sensor has no reading. */
+  #onTrainingSteps({ width, columns }: Cut): Cut {
+    const clock = this.#currentClock()
+    const hasValue = (_: number, place: number): boolean => !Number.isNaN(columns.value[place])
+    const all = Object.entries(columns).map(([name, column]) => [name, column.filter(hasValue)])
+    const shown = Object.fromEntries(all) as Cut['columns']
+    shown.step = shown.time.map((time) => clock.stepAt(time))
+    shown.lastStep = shown.lastTime.map((time) => clock.stepAt(time))
+    for (const name of ['minRank', 'maxRank'] as const) shown[name].fill(-1)
+    for (const name of ['count', 'expected'] as const) shown[name].fill(1)
+    shown.odd.fill(0)
+    return { width, columns: shown }
+  }
+}

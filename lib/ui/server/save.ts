@@ -1,0 +1,170 @@
+/** One file that holds the page and what it shows of some runs: it needs no server. */
+import { createHash } from 'node:crypto'
+import { readFileSync } from 'node:fs'
+import { gzipSync } from 'node:zlib'
+import { SAVED_BUCKETS_MAX, SAVED_COUNTS_MAX, SAVED_LINES_MAX, SERIES_ASKED_MAX } from '../limits.ts'
+import { ownFile } from '../../base/package.ts'
+import { redactDocument } from '../../record/redaction.ts'
+import { savedArtifacts } from '../artifacts/save.ts'
+import { encodeMap, encodeSeries, type Sent } from '../model/core-frame.ts'
+import { thinned } from '../model/core-counts.ts'
+import { linkOf, USUAL } from '../model/core-link.ts'
+import { shownBy } from '../model/core-rank-map.ts'
+import { countsKey, FACTS, mapPart, partId, SERIES, type SavedFacts } from '../model/core-saved.ts'
+import { RunData } from './run-data.ts'
+import type { RunSource } from './run-index.ts'
+import { savedMedia } from './save-media.ts'
+import type { CountsAnswer, FullStatus, LinesAnswer } from '../types.ts'
+
+/** Buckets of one chart: as many as its columns on a wide screen, and some when there are many charts. */
+const [BUCKETS_MIN, BUCKETS_MAX] = [16, 800]
+
+/**
+ * `source` has the runs that are saved, and no others; of several, those in `opened` are seen at first.
+ * `omitted` names the media that did not fit into `mediaMb`, or is empty.
+ */
+export async function savedPage(
+  source: RunSource,
+  opened: readonly string[],
+  mediaMb: number,
+): Promise<{ page: string; omitted: string }> {
+  const data = new RunData(source)
+  try {
+    const [only, other] = source.list()
+    const isOne = only !== undefined && other === undefined
+    const { media, elements } = await savedMedia(data, source.list(), mediaMb)
+    const page = pageWith(await partsOf(source, data, media), elements, isOne ? [only.id] : opened)
+    return { page, omitted: media.omitted }
+  } finally {
+    data.close()
+  }
+}
+
+async function partsOf(
+  source: RunSource,
+  data: RunData,
+  media: SavedFacts['media'],
+): Promise<Map<string, Uint8Array>> {
+  let runs = await data.runs(0)
+  while (runs.isPart) runs = await data.runs(0)
+  const facts: SavedFacts = {
+    runs: { ...runs, dir: '' }, status: {}, lines: {}, counts: {}, artifacts: {}, maps: [], media,
+  }
+  const parts = new Map<string, Uint8Array>()
+  const all = source.list()
+  for (const run of all) {
+    // The first status of a run leaves out the slow rank.
+    await data.status(run, Infinity)
+    const status = (facts.status[run.id] = await data.status(run, Infinity))
+    if (status.updatedAt === 0) continue
+    facts.lines[run.id] = await lastLines(data, run)
+    const names = status.metrics.map(({ metric }) => metric)
+    const { metric, basis } = shownBy('', names)
+    if (metric === '') continue
+    parts.set(mapPart(facts.maps.length), encodeMap(await data.map(run, metric, basis)))
+    facts.maps.push({ run: run.id, metric, basis })
+  }
+  const namesOf = new Map(all.map(({ id }) => [id, chartsOf(facts.status[id]!)]))
+  const charts = [...namesOf.values()].reduce((sum, { length }) => sum + length, 0)
+  const most = Math.max(
+    BUCKETS_MIN,
+    Math.min(BUCKETS_MAX, Math.floor(SAVED_BUCKETS_MAX / Math.max(1, charts))),
+  )
+  const counted = all.reduce((sum, { id }) => sum + (facts.status[id]!.counts?.length ?? 0), 0)
+  for (const run of all) {
+    const its = await countsOf(data, run, facts.status[run.id]!, Math.floor(SAVED_COUNTS_MAX / counted))
+    facts.counts[run.id] = Object.fromEntries(its)
+  }
+  const withArtifacts = all.map(({ id }) => id).filter((id) => facts.status[id]!.artifacts !== undefined)
+  if (withArtifacts.length > 0) facts.artifacts = await savedArtifacts(source, withArtifacts)
+  const series: Sent[] = []
+  for (const run of all) {
+    for (const one of await seriesOf(data, run, namesOf.get(run.id)!, most)) series.push(one)
+  }
+  parts.set(SERIES, encodeSeries(series, false))
+  // Runs that earlier versions stored were not redacted, and a report is made to be passed on.
+  return parts.set(FACTS, Buffer.from(JSON.stringify(redactDocument(facts))))
+}
+
+type Run = Parameters<RunData['status']>[0]
+
+const chartsOf = ({ metrics, nodes = [] }: FullStatus): string[] => [
+  ...metrics.map(({ metric }) => metric),
+  ...new Set(nodes.flatMap(({ values }) => Object.keys(values)).map((name) => `sys/${name}`)),
+]
+
+async function seriesOf(data: RunData, run: Run, metrics: readonly string[], most: number): Promise<Sent[]> {
+  const found: Sent[] = []
+  for (let from = 0; from < metrics.length; from += SERIES_ASKED_MAX) {
+    const names = metrics.slice(from, from + SERIES_ASKED_MAX)
+    const asked = { metrics: names, from: 0, to: Infinity, most, smoothing: 0, rank: null }
+    const { series } = await data.series(run, asked, Infinity)
+    for (const one of series) if (one.length > 0) found.push(one)
+  }
+  return found
+}
+
+async function countsOf(
+  data: RunData,
+  run: Run,
+  { counts = [] }: FullStatus,
+  most: number,
+): Promise<[string, CountsAnswer][]> {
+  const found: [string, CountsAnswer][] = []
+  for (const { type, name } of counts) {
+    let answer: CountsAnswer
+    do answer = await data.counts(run, { type, name, since: 0 })
+    while (answer.isPart)
+    const { steps, width } = thinned(answer.steps, most, answer.width)
+    const changed = answer.changed.filter(({ step }) => steps.includes(step))
+    found.push([countsKey({ type, name }), { ...answer, steps, width, changed }])
+  }
+  return found
+}
+
+async function lastLines(data: RunData, run: Run): Promise<Pick<LinesAnswer, 'lines' | 'total'>> {
+  for (;;) {
+    const asked = { text: '', rank: null, first: null, step: null, most: SAVED_LINES_MAX }
+    const { lines, total, isPart } = await data.lines(run, asked)
+    if (!isPart) return { lines, total }
+  }
+}
+
+function pageWith(
+  parts: ReadonlyMap<string, Uint8Array>,
+  files: readonly string[],
+  ids: readonly string[],
+): string {
+  const own = (file: string): string => readFileSync(ownFile(`dist/ui/${file}`), 'utf8')
+  // Within markup, these would end the script, or hide its end.
+  const script = own('page.js')
+    .replaceAll('</script', String.raw`<\/script`)
+    .replaceAll('<!--', String.raw`<\!--`)
+  const style = own('page.css')
+  const hash = (text: string): string => `'sha256-${createHash('sha256').update(text).digest('base64')}'`
+  const policy = "default-src 'none'; img-src data: blob:; media-src data:; "
+    + `script-src ${hash(script)}; style-src ${hash(style)}`
+  const data = [...parts].map(
+    ([name, bytes]) =>
+      `<script type="application/octet-stream" id="${partId(name)}">`
+      + `${gzipSync(bytes, { level: 9 }).toString('base64')}</script>`,
+  )
+  // Ids are names of directories, which may have any character: a link has them encoded.
+  const view = linkOf({ ...USUAL, runs: [...ids] })
+  return `<!doctype html>
+<html lang="en">
+<head>
+<meta charset="utf-8">
+<meta http-equiv="content-security-policy" content="${policy}">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<title>rankzero</title>
+<link rel="icon" href="data:,">
+<style>${style}</style>
+</head>
+<body data-view="${view.replaceAll('&', '&amp;').replaceAll('"', '&quot;')}">
+${[...data, ...files].join('\n')}
+<script type="module">${script}</script>
+</body>
+</html>
+`
+}

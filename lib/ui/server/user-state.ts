@@ -1,0 +1,90 @@
+/**
+ * What the dashboard of one runs directory remembers between starts: its access token and its layout.
+ *
+ * Both are kept in the user's home directory, because other users can often read the runs directory.
+ */
+import { createHash, randomBytes } from 'node:crypto'
+import { existsSync, mkdirSync, realpathSync, statSync } from 'node:fs'
+import { basename, dirname, join, resolve } from 'node:path'
+import { errnoOf, messageOf } from '../../base/errors.ts'
+import { readOwn, whyNotOurs } from '../../base/files.ts'
+import { homeDirectory } from '../../base/home.ts'
+import { replaceFile } from '../../base/temporary.ts'
+import { LAYOUT_BYTES_MAX } from '../limits.ts'
+
+/** The page's preferences by key. The server does not interpret them. */
+export type Layout = Record<string, unknown>
+
+const TOKEN = /^[\w-]{43}$/
+const PRIVATE = { mode: 0o600 }
+const GROUP_AND_OTHERS = 0o077
+
+export class UserState {
+  readonly token: string
+  /** Why nothing can be stored, in which case the token lasts for this start only; null: it can. */
+  readonly problem: string | null = null
+  #layoutPath: string | null = null
+
+  constructor(runsDir: string, home = homeDirectory()) {
+    this.token = randomBytes(32).toString('base64url')
+    try {
+      if (home === null) throw new Error('there is no home directory')
+      const folder = join(home, '.rankzero', 'dashboard')
+      mkdirSync(folder, { recursive: true, mode: 0o700 })
+      const why = whyNotOurs(folder)
+      if (why !== null) throw new Error(why)
+      const name = createHash('sha256').update(canonical(runsDir)).digest('hex').slice(0, 16)
+      const tokenPath = join(folder, `${name}.token`)
+      const stored = storedToken(tokenPath)
+      if (stored === null) replaceFile(tokenPath, `${this.token}\n`, PRIVATE)
+      else this.token = stored
+      this.#layoutPath = join(folder, `${name}.json`)
+    } catch (error) {
+      this.problem = messageOf(error)
+    }
+  }
+
+  /** Null: no layout can be stored. A missing or damaged file gives the default layout. */
+  layout(): Layout | null {
+    if (this.#layoutPath === null) return null
+    try {
+      return parseLayout(readOwn(this.#layoutPath, LAYOUT_BYTES_MAX).toString()) ?? {}
+    } catch (error) {
+      return errnoOf(error) === 'ENOENT' ? {} : null
+    }
+  }
+
+  /** Replaces the keys of the JSON object `body` and keeps the others. Returns why not, or null. */
+  changeLayout(body: string): string | null {
+    const change = parseLayout(body)
+    if (change === null) return 'the request body is not a JSON object'
+    if (this.#layoutPath === null) return `cannot store the layout: ${this.problem}`
+    const text = JSON.stringify({ ...this.layout(), ...change })
+    if (Buffer.byteLength(text) > LAYOUT_BYTES_MAX) return `the layout exceeds ${LAYOUT_BYTES_MAX} bytes`
+    replaceFile(this.#layoutPath, text, PRIVATE)
+    return null
+  }
+}
+
+/** The same before and after the first run creates the directory. */
+function canonical(dir: string): string {
+  const path = resolve(dir)
+  return existsSync(path) ? realpathSync(path) : join(canonical(dirname(path)), basename(path))
+}
+
+/** Null if there is none, or if other users could have read it. */
+function storedToken(path: string): string | null {
+  const file = statSync(path, { throwIfNoEntry: false })
+  if (file === undefined || (file.mode & GROUP_AND_OTHERS) !== 0) return null
+  const token = readOwn(path, LAYOUT_BYTES_MAX).toString().trim()
+  return TOKEN.test(token) ? token : null
+}
+
+function parseLayout(text: string): Layout | null {
+  try {
+    const value: unknown = JSON.parse(text)
+    return typeof value === 'object' && !Array.isArray(value) ? (value as Layout | null) : null
+  } catch {
+    return null
+  }
+}
