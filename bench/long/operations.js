@@ -6,7 +6,7 @@ import { GeneratedRun, runIdAt } from './generate.js'
 import { checkChart, checkClose, checkRows, METRIC } from './values.js'
 import { PYTHON, until } from './workspace.js'
 
-const { decodeSeries, FIELDS, LINE } = await importDist('ui/core-frame.js')
+const { decodeSeries, FIELDS, LINE } = await importDist('ui/model/core-frame.js')
 const { openLedger } = await importDist('ledger/index.js')
 
 /** As the dashboard's page: buckets per chart, and the pause before it asks again for a partial answer. */
