@@ -1,6 +1,5 @@
 import { once } from 'node:events'
-import { hostname } from 'node:os'
-import { existsSync } from 'node:fs'
+import { existsSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import type { Command } from 'commander'
 import { wallMs } from '../base/clock.ts'
@@ -11,6 +10,7 @@ import {
 } from '../ui/limits.ts'
 import { linkTo, savedPage, serve, type ListHints, type RunSource, type Verdict } from '../ui/index.ts'
 import { command, dirOf, type Shared } from './define.ts'
+import { announce, linkOf } from './ui-links.ts'
 import { statusPath } from '../ledger/run-paths.ts'
 import { readRun } from '../reader/run-list.ts'
 import { findRun, listRuns, nameOf, noRuns, runsAmong, type FoundRun } from '../reader/find-run.ts'
@@ -26,6 +26,8 @@ interface Flags extends Shared {
   allowHost?: string[]
   token: boolean
   readOnly?: true
+  basePath: string
+  notebook?: true
   save?: string
   mediaLimit: string
 }
@@ -38,53 +40,72 @@ export const uiCommand = (): Command =>
     .description(
       'Serve a web dashboard that shows the runs in a directory and updates their charts live.',
     )
-    .argument('[RUN...]', 'Runs to open, overlaid in the same charts (default: the workspace)')
+    .argument('[RUN...]', 'Runs to open in the same charts, or a directory of runs (default: the workspace)')
     .option('--port <N>', 'Port to listen on; if it is in use, the next free one', String(UI_PORT))
     .option('--host <ADDRESS>', 'Address to listen on', 'localhost')
-    .option('--no-token', 'Let anyone who can reach the port read the runs; changes still need the token')
-    .option('--read-only', 'Disable renaming, tagging, annotating, archiving and deleting runs')
+    .option('--no-token', 'Let anyone who can reach the port read the runs; changes need the write token')
+    .option('--read-only', 'Refuse all changes to runs and saved views, and print only the read token')
+    .option('--base-path <PATH>', 'Also serve under this path of a reverse proxy; {port} is the port', '/')
+    .option('--notebook', 'Serve a read-only frame for rankzero.show() until stdin closes')
     .option('--allow-host <NAME>', 'With --no-token, also accept this host name; repeatable', more)
     .option('--save <FILE>', 'Save the dashboard and its data as a standalone HTML file; - for stdout')
     .option('--media-limit <MB>', 'With --save, embed at most this much media', String(SAVED_MEDIA_MB))
     .addHelpText(
       'after',
       `
-The URL contains an access token because other users of this machine can connect to local ports. It works
-through ssh -L, VS Code, and the JupyterHub and Open OnDemand proxies. Press Ctrl-C to stop the server.
+The links contain access tokens because other users of this machine can connect to local ports. The first
+can change and delete runs; share the read-only one. Press Ctrl-C to stop the server.
 
 Examples:
   rankzero ui latest
   rankzero ui latest --save report.html`,
     )
-    .action(async (runs: string[], flags: Flags) => {
-      const dir = dirOf(flags)
-      const opened = runs.map((run) => findRun(dir, run))
+    .action(async (names: string[], flags: Flags) => {
+      const { dir, opened } = locate(names, flags)
       if (flags.save !== undefined) return save(dir, opened, flags.save, mediaLimitOf(flags.mediaLimit))
-      const { host, token, allowHost = [] } = flags
+      const { host, token: hasToken, allowHost = [] } = flags
+      const isEmbedded = flags.notebook === true
+      const isReadOnly = flags.readOnly === true || isEmbedded
       const served = await serve({
         source: sourceOf(dir, (hints) => allOf(dir, opened, hints)),
         host,
         port: portOf(flags.port),
-        hasToken: token,
+        hasToken,
         allowed: allowHost,
-        manager: flags.readOnly === true ? null : managerOf((id) => listed(dir, opened, id)),
+        manager: isReadOnly ? null : managerOf((id) => listed(dir, opened, id)),
+        basePath: checkedBasePath(flags.basePath),
+        isEmbedded,
       })
-      const name = ['0.0.0.0', '::'].includes(host) ? hostname() : host
-      const place = `http://${name.includes(':') ? `[${name}]` : name}:${served.port}/`
-      const query = token ? `?token=${served.token}` : ''
-      say(`open ${place}${query}${opened.length === 0 ? '' : linkTo(opened.map(nameOf))}`)
-      if (!token && flags.readOnly !== true) {
-        say(`to rename, tag or delete runs, use this private link: ${place}?token=${served.token}`)
-      }
-      if (served.stateProblem !== null) {
-        say(`cannot store the token, so links stop working on restart: ${served.stateProblem}`)
-      }
-      if (process.env['SSH_CONNECTION'] !== undefined) {
-        say(`on your local machine, first run: ssh -L ${served.port}:localhost:${served.port} THIS_HOST`)
-      }
-      await Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')])
+      const hash = opened.length === 0 ? '' : linkTo(opened.map(nameOf))
+      const ends = [once(process, 'SIGINT'), once(process, 'SIGTERM')]
+      if (isEmbedded) {
+        process.stdout.write(`${linkOf(served, host, served.tokens.read)}${hash}\n`)
+        // The pipe closes however the kernel ends.
+        ends.push(once(process.stdin.resume(), 'end'))
+      } else announce(served, { host, hasToken, isReadOnly, hash })
+      await Promise.race(ends)
+      if (isEmbedded) process.stdin.destroy()
       served.close()
     })
+
+/** A single argument that names no run may be the directory of the runs, as for `tensorboard --logdir`. */
+function locate(names: readonly string[], flags: Flags): { dir: string; opened: FoundRun[] } {
+  const dir = dirOf(flags)
+  try {
+    return { dir, opened: names.map((name) => findRun(dir, name)) }
+  } catch (error) {
+    const isUnknown = error instanceof RankzeroError && error.code === 'NO_SUCH_RUN'
+    if (!isUnknown || names.length > 1 || flags.dir !== undefined) throw error
+    const path = names[0]!
+    if (existsSync(path) && statSync(path).isDirectory()) return { dir: resolve(path), opened: [] }
+    throw path.includes('/') && !existsSync(dir) ? noRuns(path) : error
+  }
+}
+
+function checkedBasePath(text: string): string {
+  if (!/[?#\\]|:\/\/|(^|\/)\.\.?(\/|$)/.test(text)) return text
+  throw new RankzeroError('USAGE', `--base-path is '${text}'`, 'specify only a path, such as /node/gpu17/{port}')
+}
 
 function portOf(text: string): number {
   const port = Number(text)

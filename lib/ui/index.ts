@@ -2,7 +2,7 @@
  * Room ui: the server of the page that `rankzero ui` opens, and the page itself (page/).
  *
  * In: runs of a directory, by a RunSource. Out: a page, and what it asks for, over HTTP.
- * Invariants: only manage.ts changes runs; nobody gets a word of a run without the token (core-guard.ts);
+ * Invariants: only manage.ts changes runs; nobody gets a word of a run without a token (core-guard.ts);
  * the page loads nothing from elsewhere; all its addresses are relative, so that it works below any prefix of
  * a proxy.
  */
@@ -11,7 +11,9 @@ import type { AddressInfo } from 'node:net'
 import { errnoOf, messageOf, RankzeroError } from '../base/errors.ts'
 import { UI_PORTS_TRIED } from './limits.ts'
 import { Answers, type ServeOptions } from './server/answers.ts'
+import { basePathOf } from './model/core-base-path.ts'
 import { linkOf, USUAL } from './model/core-link.ts'
+import { temporaryTokens, type Tokens } from './server/tokens.ts'
 import { UserState } from './server/user-state.ts'
 
 export { savedPage } from './server/save.ts'
@@ -24,9 +26,11 @@ export const linkTo = (runs: readonly string[]): string => linkOf({ ...USUAL, ru
 export interface Served {
   /** Port that was free. */
   port: number
-  /** Needed for changing runs, and with `hasToken` also for reading them. */
-  token: string
-  /** Why the token and the layout cannot be stored; null: they can. */
+  /** With a leading and a trailing slash. */
+  basePath: string
+  /** Without `hasToken`, reading needs neither. */
+  tokens: Tokens
+  /** Why the tokens and the layout cannot be stored; null: they can. */
   stateProblem: string | null
   close(): void
 }
@@ -34,12 +38,16 @@ export interface Served {
 /** @throws RankzeroError USAGE: the host is not ours, or no port is free. */
 export async function serve(options: ServeOptions): Promise<Served> {
   const user = new UserState(options.source.dir)
-  const answers = new Answers(options, user)
+  // A notebook is saved and passed on with the link of its frame.
+  const tokens = options.isEmbedded === true ? temporaryTokens() : user.tokens
+  const answers = new Answers(options, user, tokens)
   const server = createServer((request, response) => void answers.answer(request, response))
   const port = await listen(server, options.host, options.port)
+  const basePath = basePathOf(options.basePath ?? '', port)
   answers.port = port
+  answers.basePath = basePath
   return {
-    port, token: user.token, stateProblem: user.problem,
+    port, basePath, tokens, stateProblem: user.problem,
     close() {
       server.close()
       // Browsers keep theirs open.

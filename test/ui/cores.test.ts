@@ -175,14 +175,14 @@ describe('who may ask', () => {
     host: 'localhost:1',
     site: '',
     mode: '',
-    isKnown: true,
+    permission: 'read',
   }
   const open = { hasToken: false, hosts: ['localhost', '[::1]'] }
   const closed = { hasToken: true, hosts: [] }
   test.each([
     ['another method', { method: 'POST' }, closed, 405],
     ['another website', { site: 'cross-site', mode: 'no-cors' }, closed, 403],
-    ['somebody without the token', { isKnown: false }, closed, 403],
+    ['somebody without the token', { permission: 'none' as const }, closed, 403],
     ['a name that somebody else has pointed here', { host: 'evil.example:1' }, open, 403],
   ])('not %s', (_, change, rules, status) => {
     expect(whyNot({ ...good, ...change }, rules)?.status).toBe(status)
@@ -191,10 +191,10 @@ describe('who may ask', () => {
     ['who has the token, through any proxy', { host: 'hub.example' }, closed],
     [
       'who opens a link of a chat: the page has no data',
-      { path: '/', site: 'cross-site', mode: 'navigate', isKnown: false },
+      { path: '/', site: 'cross-site', mode: 'navigate', permission: 'none' as const },
       closed,
     ],
-    ['this host', { host: '[::1]:7', isKnown: false }, open],
+    ['this host', { host: '[::1]:7', permission: 'none' as const }, open],
   ])('%s', (_, change, rules) => {
     expect(whyNot({ ...good, ...change }, rules)).toBeNull()
   })

@@ -1,5 +1,6 @@
 import {
   chmodSync,
+  existsSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -12,6 +13,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { LAYOUT_BYTES_MAX } from '../../lib/ui/limits.ts'
+import { permissionOf } from '../../lib/ui/server/tokens.ts'
 import { UserState } from '../../lib/ui/server/user-state.ts'
 
 let home: string
@@ -28,14 +30,25 @@ beforeEach(() => {
 })
 afterEach(() => rmSync(home, { recursive: true }))
 
-test('each runs directory keeps one token, in a private file outside it', () => {
-  const { token } = stateOf()
+test('each runs directory keeps its two tokens, in private files outside it', () => {
+  const { tokens } = stateOf()
   mkdirSync(join(home, 'runs'))
   symlinkSync(home, join(home, 'alias'))
-  expect([stateOf().token, stateOf('alias/runs').token]).toEqual([token, token])
-  expect(statSync(fileOf('.token')).mode & 0o777).toBe(0o600)
+  expect([stateOf().tokens, stateOf('alias/runs').tokens]).toEqual([tokens, tokens])
+  for (const end of ['.read.token', '.write.token']) expect(statSync(fileOf(end)).mode & 0o777).toBe(0o600)
   expect(readdirSync(join(home, 'runs'))).toEqual([])
-  expect(stateOf('other').token).not.toBe(token)
+  const other = stateOf('other').tokens
+  expect(new Set([tokens.read, tokens.write, other.read, other.write]).size).toBe(4)
+})
+
+test('the token of an earlier release only reads, and an earlier release would accept no new one', () => {
+  const { read, write } = stateOf().tokens
+  const [path, old] = [fileOf('.read.token').replace('.read', ''), 'o'.repeat(43)]
+  expect(existsSync(path)).toBe(false)
+  writeFileSync(path, `${old}\n`, { mode: 0o600 })
+  const given = [[old], [read], [write], [read, write], [''], []]
+  const permissions = given.map((tokens) => permissionOf(tokens, stateOf().tokens))
+  expect(permissions).toEqual(['read', 'read', 'write', 'write', 'none', 'none'])
 })
 
 test.each([
@@ -43,21 +56,23 @@ test.each([
   ['is empty', (path: string) => writeFileSync(path, '')],
   ['was deleted', (path: string) => rmSync(path)],
 ])('a token file that %s is replaced', (_, damage) => {
-  const before = stateOf().token
-  damage(fileOf('.token'))
-  const { token } = stateOf()
-  expect(token).toMatch(/^[\w-]{43}$/)
-  expect(token).not.toBe(before)
-  expect(stateOf().token).toBe(token)
-  expect(statSync(fileOf('.token')).mode & 0o777).toBe(0o600)
+  for (const kind of ['read', 'write'] as const) {
+    const before = stateOf().tokens
+    damage(fileOf(`.${kind}.token`))
+    const { tokens } = stateOf()
+    expect(tokens).toEqual({ ...before, [kind]: expect.stringMatching(/^[\w-]{43}$/) })
+    expect(tokens[kind]).not.toBe(before[kind])
+    expect(stateOf().tokens).toEqual(tokens)
+    expect(statSync(fileOf(`.${kind}.token`)).mode & 0o777).toBe(0o600)
+  }
 })
 
 test('a folder that others can write to is not used, and the reason is given', () => {
-  const before = stateOf().token
+  const before = stateOf().tokens.write
   chmodSync(folder(), 0o777)
   const state = stateOf()
   expect(state.problem).toContain('chmod 700')
-  expect(state.token).not.toBe(before)
+  expect(state.tokens.write).not.toBe(before)
   expect(state.layout()).toBeNull()
 })
 

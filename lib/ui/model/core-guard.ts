@@ -5,9 +5,12 @@
  * there. So what tells of runs needs a token, which the link that we print carries, and then a cookie. The
  * page itself holds no data: it may be had without, and says what is missing.
  * Without a token (`--no-token`) a name that resolves to us would be enough for a website, so only known
- * names of this host are answered then. Changing a run always needs the token, and a same-origin request.
+ * names of this host are answered then. Every change needs the write token, and a same-origin request.
  */
-import { WRITING_PATHS } from './core-manage.ts'
+import { WRITING_PATHS, type Access } from './core-manage.ts'
+
+/** What a token allows. */
+export type Permission = 'none' | 'read' | 'write'
 
 export interface Asked {
   method: string
@@ -22,8 +25,8 @@ export interface Asked {
   origin?: string
   forwardedHost?: string
   type?: string
-  /** Whether link or cookie have the token. */
-  isKnown: boolean
+  /** Of the token in the link or the cookie. */
+  permission: Permission
 }
 
 export interface Rules {
@@ -40,7 +43,7 @@ export interface Refusal {
 
 /** Null: it may be answered. */
 export function whyNot(asked: Asked, { hasToken, hosts, isReadOnly }: Rules): Refusal | null {
-  const { method, path, host, site, mode, isKnown } = asked
+  const { method, path, host, site, mode, permission } = asked
   const isWrite = WRITING_PATHS.includes(path)
   const methods = isWrite ? ['POST'] : ['GET', 'HEAD']
   if (!methods.includes(method)) return { status: 405, why: `method not allowed; use ${methods[0]}` }
@@ -52,13 +55,22 @@ export function whyNot(asked: Asked, { hasToken, hosts, isReadOnly }: Rules): Re
   if (isWrite && isReadOnly === true) {
     return { status: 403, why: 'the dashboard was started with --read-only' }
   }
-  if ((hasToken || isWrite) && !isKnown && path.startsWith('/api/')) {
+  if ((hasToken || isWrite) && permission === 'none' && path.startsWith('/api/')) {
     return { status: 403, why: 'missing or invalid token; open the link printed by rankzero ui' }
   }
   return isWrite ? whyNotWrite(asked) : null
 }
 
+/** What the page is told about its right to change anything. */
+export function writeAccess(permission: Permission, { isReadOnly }: Rules): Access['write'] {
+  if (isReadOnly === true || permission === 'read') return 'read-only'
+  return permission === 'write' ? 'allowed' : 'needs-token'
+}
+
 function whyNotWrite(asked: Asked): Refusal | null {
+  if (asked.permission !== 'write') {
+    return { status: 403, why: 'this link is read-only; to make changes, open the link printed by rankzero ui' }
+  }
   if (!isSameOrigin(asked)) return { status: 403, why: 'cross-site request refused' }
   // A form cannot send this type, and a script of another origin needs a preflight, which is refused.
   if (/^application\/json\s*(;|$)/i.test(asked.type ?? '')) return null

@@ -1,4 +1,4 @@
-import { createHash, randomUUID, timingSafeEqual } from 'node:crypto'
+import { createHash, randomUUID } from 'node:crypto'
 import { createReadStream, readFileSync } from 'node:fs'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { pipeline } from 'node:stream/promises'
@@ -8,8 +8,10 @@ import { ownFile } from '../../base/package.ts'
 import { ArtifactData } from '../artifacts/data.ts'
 import type { ArtifactsAsked } from '../artifacts/types.ts'
 import { BYTES, PAGE } from './asset.ts'
+import { cookieFor, cookieTokens } from './cookies.ts'
+import { routeOf } from '../model/core-base-path.ts'
 import { encodeMap, encodeSeries } from '../model/core-frame.ts'
-import { whyNot, type Rules } from '../model/core-guard.ts'
+import { whyNot, writeAccess, type Permission, type Rules } from '../model/core-guard.ts'
 import type { Access, RunManager } from '../model/core-manage.ts'
 import { DEFAULT_FIELDS, FIELDS } from '../model/core-series.ts'
 import { LAYOUT_BYTES_MAX } from '../limits.ts'
@@ -19,21 +21,21 @@ import { answerWrite, checkRemoval, readBody } from './manage.ts'
 import { numberOf } from '../model/parameters.ts'
 import { RunData } from './run-data.ts'
 import type { RunSource } from './run-index.ts'
+import { permissionOf, type Tokens } from './tokens.ts'
 import type { CountsAsked, LinesAsked, SeriesAsked } from '../types.ts'
 import type { UserState } from './user-state.ts'
 
 const FILES: Record<string, { file: string; type: string }> = {
-  '/': { file: 'index.html', type: 'text/html; charset=utf-8' },
   '/page.js': { file: 'page.js', type: 'text/javascript; charset=utf-8' },
   '/page.css': { file: 'page.css', type: 'text/css; charset=utf-8' },
 }
+const POLICY = [
+  ...['default-src', 'base-uri', 'form-action'].map((what) => `${what} 'none'`),
+  ...['style', 'connect', 'media', 'frame'].map((what) => `${what}-src 'self'`),
+  "img-src data: blob: 'self'",
+  "script-src 'self'",
+].join('; ')
 const HEADERS = {
-  'content-security-policy': [
-    ...['default-src', 'base-uri', 'form-action'].map((what) => `${what} 'none'`),
-    ...['script', 'style', 'connect', 'media', 'frame'].map((what) => `${what}-src 'self'`),
-    "img-src data: blob: 'self'",
-    "frame-ancestors 'self'",
-  ].join('; '),
   'referrer-policy': 'no-referrer',
   'x-content-type-options': 'nosniff',
   'cache-control': 'no-store',
@@ -42,10 +44,8 @@ const HEADERS = {
  * What a run has logged may hold scripts. It loads nothing and is of no site, so that it reaches neither the
  * page nor what this server knows. Only pages run theirs, since charts that one can move need them.
  */
-const ASSET_POLICY = [
-  "default-src 'none'; style-src 'unsafe-inline'; img-src data: blob:; font-src data:",
-  "frame-ancestors 'self'; sandbox",
-].join('; ')
+const ASSET_POLICY =
+  "default-src 'none'; style-src 'unsafe-inline'; img-src data: blob:; font-src data:; sandbox"
 const PAGE_POLICY = `${ASSET_POLICY} allow-scripts; script-src 'unsafe-inline' 'unsafe-eval'`
 const ZIPPED_MIN = 1024
 
@@ -58,23 +58,31 @@ export interface ServeOptions {
   allowed: readonly string[]
   /** Null: `--read-only`. */
   manager: RunManager | null
+  /** `--base-path`, as typed. */
+  basePath?: string
+  /** For a notebook cell: any site may frame the dashboard, and its tokens end with it. Needs `manager: null`. */
+  isEmbedded?: boolean
 }
 
 /** What the page gets for its requests. */
 export class Answers {
   port = 0
+  basePath = '/'
   readonly #data: RunData
   readonly #artifacts: ArtifactData
   readonly #rules: Rules
-  readonly #token: string
+  readonly #tokens: Tokens
+  readonly #isEmbedded: boolean
   readonly #user: UserState
   readonly #id = randomUUID()
   readonly #manager: RunManager | null
 
-  constructor({ host, allowed, hasToken, source, manager }: ServeOptions, user: UserState) {
+  constructor(options: ServeOptions, user: UserState, tokens: Tokens) {
+    const { host, allowed, hasToken, source, manager, isEmbedded = false } = options
     this.#data = new RunData(source)
     this.#artifacts = new ArtifactData(source)
-    this.#token = user.token
+    this.#tokens = tokens
+    this.#isEmbedded = isEmbedded
     this.#user = user
     this.#manager = manager
     const hosts = ['localhost', '127.0.0.1', '[::1]', host, ...allowed]
@@ -97,10 +105,12 @@ export class Answers {
 
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { method = '', headers } = request
-    const url = new URL(request.url ?? '/', 'http://localhost')
+    // A proxy that strips a prefix without its slash sends two, which would start a host name.
+    const url = new URL((request.url ?? '/').replace(/^\/+/, '/'), 'http://localhost')
+    url.pathname = routeOf(url.pathname, this.basePath)
     const given = url.searchParams.get('token')
     const header = (name: string): string => String(headers[name] ?? '')
-    const isKnown = this.#isToken(given ?? this.#cookie(headers.cookie))
+    const permission = permissionOf(given === null ? cookieTokens(headers, this.port) : [given], this.#tokens)
     const refusal = whyNot(
       {
         method,
@@ -111,33 +121,43 @@ export class Answers {
         origin: header('origin'),
         forwardedHost: header('x-forwarded-host'),
         type: header('content-type'),
-        isKnown,
+        permission,
       },
       this.#rules,
     )
     if (refusal !== null) return this.#say(request, response, refusal.status, refusal.why)
     if (given !== null && url.pathname === '/') {
-      // The browser keeps what is behind the # of the link. Without a path, the cookie is of this prefix.
-      const cookie = `${this.#cookieName}=${given}; HttpOnly; SameSite=Strict`
-      const known = this.#isToken(given) ? { 'set-cookie': cookie } : {}
-      return void response.writeHead(303, { ...HEADERS, ...known, location: './' }).end()
+      const isThirdParty =
+        this.#isEmbedded && header('sec-fetch-site') === 'cross-site' && header('sec-fetch-dest') === 'iframe'
+      const cookie = permission !== 'none' && { 'set-cookie': cookieFor(given, permission, this.port, isThirdParty) }
+      // Only the query changes: the browser alone knows whether its path ends in a slash. See index.html.
+      return void response.writeHead(303, { ...this.#headers(), ...cookie, location: '?opened' }).end()
     }
+    if (url.pathname === '/') return this.#page(request, response)
     const file = FILES[url.pathname]
     if (file !== undefined) {
       return this.#send(request, response, file.type, readFileSync(ownFile(`dist/ui/${file.file}`)))
     }
     // Only /api/ needs the token, so no other path may depend on which runs exist.
     if (!url.pathname.startsWith('/api/')) return this.#say(request, response, 404, 'not found')
-    await this.#api(url, request, response, isKnown)
+    await this.#api(url, request, response, permission)
   }
 
-  async #api(url: URL, request: IncomingMessage, response: ServerResponse, isKnown: boolean): Promise<void> {
+  #page(request: IncomingMessage, response: ServerResponse): void {
+    const html = readFileSync(ownFile('dist/ui/index.html'))
+    const [, script = ''] = /<script>([^]*?)<\/script>/.exec(html.toString()) ?? []
+    const policy = `${POLICY} 'sha256-${createHash('sha256').update(script).digest('base64')}'`
+    this.#send(request, response, PAGE, html, policy)
+  }
+
+  async #api(url: URL, request: IncomingMessage, response: ServerResponse, permission: Permission): Promise<void> {
     const { pathname, searchParams: asked } = url
     const json = (value: unknown): void =>
       this.#send(request, response, 'application/json', Buffer.from(JSON.stringify(value)))
     const binary = (bytes: Uint8Array): void =>
       this.#send(request, response, 'application/octet-stream', bytes)
-    const manager = this.#manager
+    const write = writeAccess(permission, this.#rules)
+    const manager = write === 'allowed' ? this.#manager : null
     if (pathname === '/api/set-layout') {
       const body = await readBody(request, LAYOUT_BYTES_MAX)
       if (body === null) {
@@ -147,18 +167,15 @@ export class Answers {
       return why === null ? json({}) : this.#say(request, response, 400, why)
     }
     if (pathname === '/api/layout') {
-      return json({ layout: isKnown && manager !== null ? this.#user.layout() : null })
+      return json({ layout: write === 'allowed' ? this.#user.layout() : null })
     }
-    // Under --no-token, a link needs no token and must not pass on the right to write.
-    if (pathname === '/api/link') return json({ token: this.#rules.hasToken ? this.#token : '' })
+    // A link is made to be shared, so it never passes on the right to write.
+    if (pathname === '/api/link') return json({ token: this.#rules.hasToken ? this.#tokens.read : '' })
     if (request.method === 'POST' && manager !== null) {
       const answer = await answerWrite(pathname, request, { data: this.#data, manager })
       return 'json' in answer ? json(answer.json) : this.#say(request, response, answer.status, answer.why)
     }
-    if (pathname === '/api/access') {
-      const write = manager === null ? 'read-only' : isKnown ? 'allowed' : 'needs-token'
-      return json({ write } satisfies Access)
-    }
+    if (pathname === '/api/access') return json({ write } satisfies Access)
     const list = await listRoute(this.#data.index, pathname, asked, this.#id)
     if (list !== null) return json(list)
     if (pathname === '/api/series') return binary(await this.#series(asked))
@@ -220,8 +237,7 @@ export class Answers {
     const end = Math.min(to === '' ? Infinity : Number(to), asset.size - 1)
     const isPart = from !== '' && start <= end
     response.writeHead(isPart ? 206 : 200, {
-      ...HEADERS,
-      'content-security-policy': asset.type === PAGE ? PAGE_POLICY : ASSET_POLICY,
+      ...this.#headers(asset.type === PAGE ? PAGE_POLICY : ASSET_POLICY),
       'content-type': asset.type,
       'content-length': isPart ? end + 1 - start : asset.size,
       'accept-ranges': 'bytes',
@@ -232,34 +248,24 @@ export class Answers {
     await pipeline(createReadStream(asset.path, isPart ? { start, end } : {}), response)
   }
 
-  /** Cookies know no ports: each server of this host has its own name. */
-  get #cookieName(): string {
-    return `rankzero-${this.port}`
-  }
-
-  #cookie(text = ''): string | null {
-    const found = text.split(/; */).find((one) => one.startsWith(`${this.#cookieName}=`))
-    return found?.slice(this.#cookieName.length + 1) ?? null
-  }
-
-  #isToken(given: string | null): boolean {
-    const digest = (text: string): Buffer => createHash('sha256').update(text).digest()
-    return this.#token !== '' && given !== null && timingSafeEqual(digest(given), digest(this.#token))
+  #headers(policy = POLICY): Record<string, string> {
+    const frames = this.#isEmbedded ? '' : "; frame-ancestors 'self'"
+    return { ...HEADERS, 'content-security-policy': policy + frames }
   }
 
   #say(request: IncomingMessage, response: ServerResponse, status: number, text: string): void {
     if (response.headersSent) return void response.destroy()
     response
-      .writeHead(status, { ...HEADERS, 'content-type': 'text/plain; charset=utf-8' })
+      .writeHead(status, { ...this.#headers(), 'content-type': 'text/plain; charset=utf-8' })
       .end(request.method === 'HEAD' ? '' : `${text}\n`)
   }
 
-  #send(request: IncomingMessage, response: ServerResponse, type: string, bytes: Uint8Array): void {
+  #send(request: IncomingMessage, response: ServerResponse, type: string, bytes: Uint8Array, policy = POLICY): void {
     const isZipped = bytes.length >= ZIPPED_MIN && /\bgzip\b/.test(String(request.headers['accept-encoding']))
     const body = isZipped ? gzipSync(bytes, { level: 1 }) : bytes
     response
       .writeHead(200, {
-        ...HEADERS,
+        ...this.#headers(policy),
         'content-type': type,
         'content-length': body.length,
         ...(isZipped ? { 'content-encoding': 'gzip' } : {}),

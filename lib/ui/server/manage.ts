@@ -35,7 +35,7 @@ export async function answerWrite(
 
 export function checkRemoval(manager: RunManager | null, id: string): RemovalCheck {
   try {
-    return manager?.checkRemoval(id) ?? { refused: 'the dashboard was started with --read-only' }
+    return manager?.checkRemoval(id) ?? { refused: 'this link is read-only' }
   } catch (error) {
     if (!(error instanceof RankzeroError)) throw error
     return { refused: explain(error) }

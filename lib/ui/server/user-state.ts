@@ -1,32 +1,30 @@
 /**
- * What the dashboard of one runs directory remembers between starts: its access token and its layout.
+ * What the dashboard of one runs directory remembers between starts: its access tokens and its layout.
  *
  * Both are kept in the user's home directory, because other users can often read the runs directory.
  */
-import { createHash, randomBytes } from 'node:crypto'
-import { existsSync, mkdirSync, realpathSync, statSync } from 'node:fs'
+import { createHash } from 'node:crypto'
+import { existsSync, mkdirSync, realpathSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { errnoOf, messageOf } from '../../base/errors.ts'
 import { readOwn, whyNotOurs } from '../../base/files.ts'
 import { homeDirectory } from '../../base/home.ts'
 import { replaceFile } from '../../base/temporary.ts'
 import { LAYOUT_BYTES_MAX } from '../limits.ts'
+import { storedTokens, temporaryTokens, type Tokens } from './tokens.ts'
 
 /** The page's preferences by key. The server does not interpret them. */
 export type Layout = Record<string, unknown>
 
-const TOKEN = /^[\w-]{43}$/
 const PRIVATE = { mode: 0o600 }
-const GROUP_AND_OTHERS = 0o077
 
 export class UserState {
-  readonly token: string
-  /** Why nothing can be stored, in which case the token lasts for this start only; null: it can. */
+  readonly tokens: Tokens = temporaryTokens()
+  /** Why nothing can be stored, in which case the tokens last for this start only; null: it can. */
   readonly problem: string | null = null
   #layoutPath: string | null = null
 
   constructor(runsDir: string, home = homeDirectory()) {
-    this.token = randomBytes(32).toString('base64url')
     try {
       if (home === null) throw new Error('there is no home directory')
       const folder = join(home, '.rankzero', 'dashboard')
@@ -34,10 +32,7 @@ export class UserState {
       const why = whyNotOurs(folder)
       if (why !== null) throw new Error(why)
       const name = createHash('sha256').update(canonical(runsDir)).digest('hex').slice(0, 16)
-      const tokenPath = join(folder, `${name}.token`)
-      const stored = storedToken(tokenPath)
-      if (stored === null) replaceFile(tokenPath, `${this.token}\n`, PRIVATE)
-      else this.token = stored
+      this.tokens = storedTokens(join(folder, name))
       this.#layoutPath = join(folder, `${name}.json`)
     } catch (error) {
       this.problem = messageOf(error)
@@ -70,14 +65,6 @@ export class UserState {
 function canonical(dir: string): string {
   const path = resolve(dir)
   return existsSync(path) ? realpathSync(path) : join(canonical(dirname(path)), basename(path))
-}
-
-/** Null if there is none, or if other users could have read it. */
-function storedToken(path: string): string | null {
-  const file = statSync(path, { throwIfNoEntry: false })
-  if (file === undefined || (file.mode & GROUP_AND_OTHERS) !== 0) return null
-  const token = readOwn(path, LAYOUT_BYTES_MAX).toString().trim()
-  return TOKEN.test(token) ? token : null
 }
 
 function parseLayout(text: string): Layout | null {

@@ -1,0 +1,62 @@
+/** The access tokens of one runs directory. Every server of that directory and user accepts the same ones. */
+import { createHash, randomBytes, timingSafeEqual } from 'node:crypto'
+import { statSync } from 'node:fs'
+import { readOwn } from '../../base/files.ts'
+import { replaceFile } from '../../base/temporary.ts'
+import { LAYOUT_BYTES_MAX } from '../limits.ts'
+import type { Permission } from '../model/core-guard.ts'
+
+export interface Tokens {
+  read: string
+  write: string
+  /** The single token of earlier releases. It may have been shared as read-only, so it only reads. */
+  legacy: string | null
+}
+
+const TOKEN = /^[\w-]{43}$/
+const GROUP_AND_OTHERS = 0o077
+
+const newToken = (): string => randomBytes(32).toString('base64url')
+
+/** Tokens that are valid for one start of one server. */
+export const temporaryTokens = (): Tokens => ({ read: newToken(), write: newToken(), legacy: null })
+
+/**
+ * Reads the token files that start with `stem`, and creates the missing ones.
+ *
+ * The read token has a new file name because a server of an earlier release lets `<stem>.token` write.
+ */
+export function storedTokens(stem: string): Tokens {
+  return {
+    read: readOrCreate(`${stem}.read.token`),
+    write: readOrCreate(`${stem}.write.token`),
+    legacy: readToken(`${stem}.token`),
+  }
+}
+
+/** The most that any of the `given` tokens allows. */
+export function permissionOf(given: readonly string[], { read, write, legacy }: Tokens): Permission {
+  const digests = given.map(digestOf)
+  const has = (token: string | null): boolean =>
+    token !== null && digests.some((digest) => timingSafeEqual(digest, digestOf(token)))
+  if (has(write)) return 'write'
+  return has(read) || has(legacy) ? 'read' : 'none'
+}
+
+const digestOf = (text: string): Buffer => createHash('sha256').update(text).digest()
+
+function readOrCreate(path: string): string {
+  const stored = readToken(path)
+  if (stored !== null) return stored
+  const token = newToken()
+  replaceFile(path, `${token}\n`, { mode: 0o600 })
+  return token
+}
+
+/** Null if there is none, or if other users could have read it. */
+function readToken(path: string): string | null {
+  const file = statSync(path, { throwIfNoEntry: false })
+  if (file === undefined || (file.mode & GROUP_AND_OTHERS) !== 0) return null
+  const token = readOwn(path, LAYOUT_BYTES_MAX).toString().trim()
+  return TOKEN.test(token) ? token : null
+}
