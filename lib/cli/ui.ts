@@ -11,6 +11,7 @@ import {
 import { linkTo, savedPage, serve, type ListHints, type RunSource, type Verdict } from '../ui/index.ts'
 import { command, dirOf, type Shared } from './define.ts'
 import { announce, linkOf } from './ui-links.ts'
+import { TableViewer } from './ui-viewer.ts'
 import { statusPath } from '../ledger/run-paths.ts'
 import { readRun } from '../reader/run-list.ts'
 import { findRun, listRuns, nameOf, noRuns, runsAmong, type FoundRun } from '../reader/find-run.ts'
@@ -167,7 +168,7 @@ function sourceOf(dir: string, all: (hints?: ListHints) => readonly FoundRun[]):
   // Kept while a run is live, so that a ledger that must be replayed for its metrics is read only once.
   const viewers = new Map<string, Viewer>()
   const viewerOf = (found: FoundRun): Viewer => {
-    const viewer = viewers.get(found.dir) ?? new Viewer(found, '*')
+    const viewer = viewers.get(found.dir) ?? new TableViewer(found)
     viewers.set(found.dir, viewer)
     return viewer
   }

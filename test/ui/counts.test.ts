@@ -17,6 +17,7 @@ import {
   type ShownHistogram,
 } from '../../lib/ui/model/core-counts.ts'
 import { RunCounts } from '../../lib/ui/server/counts.ts'
+import { RunFollower } from '../../lib/ui/server/run-follower.ts'
 import type { CountsAnswer } from '../../lib/ui/types.ts'
 import { Desk } from '../state/desk.ts'
 import { originOf, Sender } from '../state/sender.ts'
@@ -93,13 +94,14 @@ describe('the counts of a run that goes on', () => {
   const say = (rank: number, step: number, ...values: number[]): void => {
     ranks[rank]!.say(Kind.counts, { name: 'w', step, histogram: histogramOf(values) })
   }
-  let counts: RunCounts
+  const counts = new RunCounts()
+  let follower: RunFollower
   const ask = async (since: number, type: 'histogram' | 'confusion' = 'histogram'): Promise<CountsAnswer> => {
-    while (!(await counts.advance(1000)));
+    await follower.catchUp(counts)
     return counts.answer({ type, name: 'w', since }, false)
   }
   afterAll(() => {
-    counts.close()
+    follower.close()
     ledger.close()
   })
 
@@ -107,7 +109,7 @@ describe('the counts of a run that goes on', () => {
     say(0, 10, 1, 2)
     say(0, 20, 3)
     commit()
-    counts = new RunCounts(dir)
+    follower = new RunFollower(dir)
     const first = await ask(0)
     const told = ({ changed }: CountsAnswer): unknown[] =>
       (changed as ShownHistogram[]).map((one) => [one.step, one.ranks, one.min, one.max])

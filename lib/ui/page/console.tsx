@@ -3,7 +3,7 @@ import { signal, type Signal } from '@preact/signals'
 import type { JSX } from 'preact'
 import { useEffect, useMemo, useRef } from 'preact/hooks'
 import type { LinesAnswer } from '../types.ts'
-import { client, go, isLive, news, runs, view } from './store.ts'
+import { client, follow, go, view } from './store.ts'
 import { clock, count } from './words.ts'
 
 /** As in styles/ranks.css. */
@@ -26,35 +26,29 @@ function useLines(run: string): Lines {
   const { filter, rank, step } = view.value
   const first = useMemo(() => signal<number | null>(null), [run, filter, rank, step])
   useEffect(() => {
-    let isGone = false
+    // Answers can overtake each other, and none is wanted after the cleanup.
+    let [requests, shown] = [0, 0]
     const load = async (): Promise<void> => {
-      const asked = {
-        text: filter,
-        rank,
-        first: first.value,
-        step: first.value === null ? step : null,
-        most: MOST,
-      }
-      try {
+      for (let isPart = true; isPart && shown < Infinity;) {
+        const [request, at] = [++requests, first.peek()]
+        const asked = { text: filter, rank, first: at, step: at === null ? step : null, most: MOST }
         const found = await client.lines(run, asked)
-        if (isGone) return
+        if (request < shown) return
+        shown = request
         answer.value = found
-        if (found.isPart) setTimeout(() => void load(), TYPED_MS)
-      } catch {
-        // The list of runs says what is wrong with the server.
+        isPart = found.isPart
       }
     }
-    const timer = setTimeout(() => void load(), answer.peek() === null ? 0 : TYPED_MS)
-    const stop = [
-      first.subscribe((at) => {
-        if (at !== null) void load()
-      }),
-      news.subscribe(() => {
-        if (first.peek() === null && isLive(runs.peek().get(run))) void load()
-      }),
-    ]
+    let stop: (() => void)[] = []
+    const begin = (): void => {
+      let isScrolled = false
+      // The list of runs says what is wrong with the server.
+      stop = [follow(run, load), first.subscribe(() => void (isScrolled && load().catch(() => {})))]
+      isScrolled = true
+    }
+    const timer = setTimeout(begin, answer.peek() === null ? 0 : TYPED_MS)
     return () => {
-      isGone = true
+      shown = Infinity
       clearTimeout(timer)
       for (const one of stop) one()
     }

@@ -28,7 +28,8 @@ export function useCounts<Shown extends CountsAnswer['changed'][number]>(
       for (let isPart = true; isPart;) {
         const answer = await client.counts(run, { type, name, since })
         ;({ now: since, isPart } = answer)
-        if (answer.changed.length === 0) continue
+        // A rewind can remove steps without changing any.
+        if (answer.changed.length === 0 && answer.steps.length === shown.peek().all.length) continue
         const steps = new Map(shown.peek().all.map((one) => [one.step, one]))
         for (const one of answer.changed) steps.set(one.step, one as Shown)
         shown.value = { all: answer.steps.flatMap((step) => steps.get(step) ?? []), width: answer.width }

@@ -16,7 +16,7 @@ import { Ranks } from './ranks.tsx'
 import { RunActions } from './run-actions.tsx'
 import { metricsOf, Sections } from './sections.tsx'
 import { Rows } from './series.ts'
-import { allMetrics, client, isLive, isLoaded, news, runs, view, withAllMetrics } from './store.ts'
+import { allMetrics, client, follow, isLoaded, runs, view, withAllMetrics } from './store.ts'
 import { Strip } from './strip.tsx'
 import { ChartControls, Search, Tabs } from './toolbar.tsx'
 import { count, dateTime, formatDuration, titleOf } from './words.ts'
@@ -45,7 +45,7 @@ export function RunPage({ id }: { id: string }): JSX.Element {
   const latest = useMemo(() => signal<FullStatus | null>(null), [id])
   // Only the heatmap lists the metrics of the status.
   const isBrief = view.value.tab !== 'ranks'
-  useEffect(() => news.subscribe(() => void follow(id, latest, isBrief)), [latest, isBrief])
+  useEffect(() => follow(id, () => loadStatus(id, latest, isBrief)), [latest, isBrief])
   const [listed, status] = [runs.value.get(id), latest.value]
   const run = useMemo(() => listed && withAllMetrics(listed), [listed, allMetrics.value])
   const metrics = useMemo(() => metricsOf(run === undefined ? [] : [run]), [run])
@@ -79,17 +79,10 @@ export function RunPage({ id }: { id: string }): JSX.Element {
   )
 }
 
-/** The status of an ended run is fetched only once. */
-async function follow(id: string, status: Signal<FullStatus | null>, isBrief: boolean): Promise<void> {
-  const [known, run] = [status.peek(), runs.peek().get(id)]
-  const isOver = known !== null && ((known.state === 'ended' && !known.isPart) || client.isSaved)
-  const lacks = known !== null && !isBrief && !client.isSaved && known.metricCount > known.metrics.length
-  if ((isOver && !lacks && !isLive(run)) || (run === undefined && isLoaded.peek())) return
-  try {
-    status.value = await client.status(id, isBrief)
-  } catch {
-    // The request for the run list reports connection problems.
-  }
+async function loadStatus(id: string, status: Signal<FullStatus | null>, isBrief: boolean): Promise<unknown> {
+  if (isLoaded.peek() && !runs.peek().has(id)) return null
+  status.value = await client.status(id, isBrief)
+  return status.peek()!.isPart && !client.isSaved ? 'again' : null
 }
 
 function Heading({ run, verdict }: { run: RunLine; verdict: Verdict }): JSX.Element {

@@ -8,7 +8,7 @@ import { LINE, type Sent } from '../model/core-frame.ts'
 import type { View } from '../model/core-link.ts'
 import { FIELDS } from '../model/core-series.ts'
 import type { SeriesAsked } from '../types.ts'
-import { chartedRun, client, isLive, news, NEWS_MS, runs, view } from './store.ts'
+import { chartedRun, client, news, NEWS_MS, outdatedCheck, view } from './store.ts'
 
 /** Charts that come near the screen are asked for before they are on it. */
 export const SIGHT = { rootMargin: '300px' }
@@ -46,6 +46,10 @@ export class Rows {
   readonly #stop: () => void
   /** Identifies the current view. Answers for another one are dropped. */
   #key = ''
+  #isOutdated = (): boolean => false
+  #requests = 0
+  /** By metric: the number of the request that is shown. Answers can overtake each other. */
+  readonly #answered = new Map<string, number>()
   #isClosed = false
   #timer: ReturnType<typeof setTimeout> | undefined
 
@@ -58,7 +62,7 @@ export class Rows {
     }
     this.#stop = effect(() => {
       const key = keyOf(view.value)
-      const isFresh = news.value > 0 && ids.some((id) => isLive(runs.peek().get(id)))
+      const isFresh = news.value > 0 && this.#isOutdated()
       if (key !== this.#key) this.#markLoading()
       if (key !== this.#key || isFresh) this.soon()
       this.#key = key
@@ -100,6 +104,8 @@ export class Rows {
   async #load(): Promise<void> {
     const metrics = [...this.#seen.keys()]
     if (metrics.length === 0) return
+    const request = ++this.#requests
+    this.#isOutdated = outdatedCheck(this.ids)
     const now = view.peek()
     const { x, from, to, smooth, rank } = now
     const key = keyOf(now)
@@ -130,6 +136,8 @@ export class Rows {
     const of = (name: string | null, all = answer.series): Sent[] =>
       all.filter(({ metric }) => metric === name)
     for (const [metric, axis] of axes) {
+      if (request < (this.#answered.get(metric) ?? 0)) continue
+      this.#answered.set(metric, request)
       const shown = this.rows(metric)
       const alone = its?.series.find((one) => one.metric === metric) ?? null
       shown.value = {

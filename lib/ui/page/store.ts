@@ -100,23 +100,30 @@ export const opened = computed(() => view.value.runs.flatMap((id) => runs.value.
 export const isLive = (run: RunLine | undefined): boolean =>
   !client.isSaved && run !== undefined && run.state !== 'ended'
 
-/** Calls `load` now, with all news of a live run, and once more after its end. Returns what stops it. */
-export function follow(run: string, load: () => Promise<unknown>): () => void {
-  let [isOver, isLoading] = [false, false]
-  return news.subscribe(() => {
-    if (isOver || isLoading) return
-    const isLast = !isLive(runs.peek().get(run))
+/**
+ * Call it before loading data of these runs. The result tells whether that data may be outdated: a run is live,
+ * or its row has changed since, as when it has ended, or was resumed while the tab was hidden.
+ */
+export function outdatedCheck(ids: readonly string[]): () => boolean {
+  const before = ids.map((id) => runs.peek().get(id))
+  return () => ids.some((id, at) => isLive(before[at]) || runs.peek().get(id) !== before[at])
+}
+
+/**
+ * Calls `load` now, and with each poll while its result is outdated or it has failed. Returns what stops it.
+ *
+ * @param load May resolve to `'again'` if its answer was incomplete.
+ */
+export function follow(ids: string | readonly string[], load: () => Promise<unknown>): () => void {
+  let isOutdated: (() => boolean) | null = null
+  let isLoading = false
+  return news.subscribe(async () => {
+    if (isLoading || isOutdated?.() === false) return
+    isOutdated = outdatedCheck([ids].flat())
     isLoading = true
-    load().then(
-      () => {
-        isOver = isLast
-        isLoading = false
-      },
-      // The list of runs says what is wrong with the server; it is asked again then.
-      () => {
-        isLoading = false
-      },
-    )
+    // The request for the run list reports connection problems.
+    if ((await load().catch(() => 'again')) === 'again') isOutdated = null
+    isLoading = false
   })
 }
 

@@ -1,30 +1,29 @@
-import { monotonicMs } from '../../base/clock.ts'
 import { ConsoleReader } from '../../launch/console-reader.ts'
-import { UI_LINES_MAX, UI_SLICE_MS } from '../limits.ts'
+import { UI_LINES_MAX } from '../limits.ts'
 import { uncoloured } from '../../record/lines.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import { rankText } from '../../state/metadata/params.ts'
 import { ConsoleLines } from '../model/core-lines.ts'
 import type { StepClock } from '../model/core-clock.ts'
 import type { LinesAnswer, LinesAsked } from '../types.ts'
-import { within } from './within.ts'
+import type { Subscriber } from './run-follower.ts'
 
-/** The lines of one run, read once, then only what is new. */
-export class RunConsole {
-  readonly #reader: ConsoleReader
-  readonly #lines = new ConsoleLines()
-  #reading: Promise<void> | null = null
-  #isDone = false
+/**
+ * The lines of one run, read once, then only what is new.
+ *
+ * Following a live run collapses lines within a shorter window than `rankzero console` does. So the reading
+ * starts over when the run stops, and again when it is resumed.
+ */
+export class RunConsole implements Subscriber {
+  /** The newest status of the run. Set it before each pass. */
+  status: RunStatus
+  readonly #dir: string
+  #reading: { phase: string; reader: ConsoleReader } | null = null
+  #lines = new ConsoleLines()
 
-  constructor(dir: string, isLive: boolean) {
-    this.#reader = new ConsoleReader(dir, isLive)
-  }
-
-  async advance({ ranks, state, updatedAt }: RunStatus, ms: number): Promise<boolean> {
-    if (this.#isDone) return true
-    const now = { ranks, isThere: updatedAt !== 0, isOver: state === 'ended' }
-    this.#reading ??= this.#read(now).finally(() => { this.#reading = null })
-    return within(ms, this.#reading)
+  constructor(dir: string, status: RunStatus) {
+    this.#dir = dir
+    this.status = status
   }
 
   answer({ first, step, most, ...wanted }: LinesAsked, clock: StepClock, isPart: boolean): LinesAnswer {
@@ -42,17 +41,21 @@ export class RunConsole {
     }
   }
 
-  async #read(now: { ranks: number; isThere: boolean; isOver: boolean }): Promise<void> {
-    let begun = monotonicMs()
-    for (const block of this.#reader.read(now)) {
-      if (block !== 'busy' && this.#lines.length < UI_LINES_MAX) {
+  * read(): Generator<void, void> {
+    const { ranks, state, updatedAt, launches = [] } = this.status
+    const isOver = state === 'ended' || state === 'interrupted'
+    // A whole attempt can pass between two requests.
+    const phase = JSON.stringify([isOver && state, launches.at(-1)?.startedAt])
+    if (this.#reading?.phase !== phase) {
+      this.#reading = { phase, reader: new ConsoleReader(this.#dir, !isOver) }
+      this.#lines = new ConsoleLines()
+    }
+    for (const block of this.#reading.reader.read({ ranks, isThere: updatedAt !== 0, isOver })) {
+      if (block === 'busy') yield
+      else if (this.#lines.length < UI_LINES_MAX) {
         this.#lines.add({ ...block, ranks: rankText(block.ranks), line: uncoloured(block.line) })
-      } else if (monotonicMs() - begun > UI_SLICE_MS) {
-        await new Promise(setImmediate)
-        begun = monotonicMs()
       }
     }
-    this.#isDone = now.isOver
   }
 }
 

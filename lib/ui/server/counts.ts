@@ -1,8 +1,7 @@
-import { monotonicMs } from '../../base/clock.ts'
-import { COUNTS_KEPT_BYTES_MAX, COUNTS_STEPS_MAX, COUNTS_STEPS_MIN, UI_SLICE_MS } from '../limits.ts'
+import { wallMs } from '../../base/clock.ts'
+import { COUNTS_KEPT_BYTES_MAX, COUNTS_STEPS_MAX, COUNTS_STEPS_MIN } from '../limits.ts'
 import type { Ledger } from '../../ledger/index.ts'
 import { CountsReader } from '../../query/counts.ts'
-import { openToRead } from '../../query/index.ts'
 import type { CountsType } from '../../record/index.ts'
 import {
   KeptSteps,
@@ -12,48 +11,28 @@ import {
   type ShownHistogram,
 } from '../model/core-counts.ts'
 import type { CountsAnswer, CountsAsked } from '../types.ts'
-import { within } from './within.ts'
+import type { Subscriber } from './run-follower.ts'
 
 /** The histograms and confusion matrices of one run, read once, then only what is new. */
-export class RunCounts {
-  readonly #ledger: Ledger
-  readonly #reader: CountsReader
+export class RunCounts implements Subscriber {
+  readonly #reader = new CountsReader((name, type, step) => this.#touch(name, type, step))
   readonly #kept = { histogram: new Map<string, KeptSteps>(), confusion: new Map<string, KeptSteps>() }
   /** What has changed since the last look at memory. */
   readonly #new = new Set<KeptSteps>()
-  #now = 1
+  /** Numbers the passes. It starts at the time, so that it exceeds what a page has from an earlier reader. */
+  #now = Math.floor(wallMs())
   #accepted = 0
-  #reading: Promise<void> | null = null
-
-  /** @throws RankzeroError LEDGER, DAMAGED. */
-  constructor(dir: string) {
-    this.#ledger = openToRead(dir)
-    this.#reader = new CountsReader((name, type, step) => this.#touch(name, type, step))
-  }
-
-  /** Until it has all that there is now, but `ms` at most; whether it has. */
-  advance(ms: number): Promise<boolean> {
-    this.#reading ??= this.#read().finally(() => {
-      this.#reading = null
-    })
-    return within(ms, this.#reading)
-  }
+  #isReading = false
 
   answer({ type, name, since }: CountsAsked, isPart: boolean): CountsAnswer {
     const kept = this.#kept[type].get(name)
     const changed = kept?.steps(since).flatMap((step) => this.#shown(type, name, step) ?? []) ?? []
     // What is being read now may change until it is read whole.
-    const now = this.#reading === null ? this.#now : this.#now - 1
+    const now = this.#isReading ? this.#now - 1 : this.#now
     // The page keeps every step that is listed, so those that a rewind has superseded must not be.
     const isRewound = this.#reader.state.timeline.rewinds.size > 0
     const steps = (kept?.steps() ?? []).filter((step) => !isRewound || this.#reader.has(type, name, step))
     return { now, steps, width: kept?.width ?? 1, changed, isPart }
-  }
-
-  /** At once, or as soon as nobody is reading. */
-  close(): void {
-    if (this.#reading === null) this.#ledger.close()
-    else void this.#reading.finally(() => this.#ledger.close())
   }
 
   /** Null: nobody has it whose counts count. */
@@ -74,15 +53,14 @@ export class RunCounts {
     return true
   }
 
-  async #read(): Promise<void> {
+  *read(ledger: Ledger): Generator<void, void> {
     this.#now++
-    let begun = monotonicMs()
-    for (const reading = this.#reader.read(this.#ledger); reading.next().done !== true;) {
+    this.#isReading = true
+    for (const reading = this.#reader.read(ledger); reading.next().done !== true;) {
       if ([...this.#new].some(({ size, most }) => size > 2 * most)) this.#thin()
-      if (monotonicMs() - begun <= UI_SLICE_MS) continue
-      await new Promise(setImmediate)
-      begun = monotonicMs()
+      yield
     }
+    this.#isReading = false
     const accepted = this.#reader.accepted()
     if (accepted !== this.#accepted) for (const { kept } of this.#all()) kept.touchAll(this.#now)
     this.#accepted = accepted

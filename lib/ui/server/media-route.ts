@@ -38,8 +38,8 @@ export async function mediaRoute(
   let [isPart, hasMoreRuns] = [false, false]
   for (const run of data.findAll(query.getAll('run'))) {
     if (!mayHaveMedia(run.dir)) continue
-    const media = data.media(run)
-    if (!(await media.advance(Math.max(0, deadline - monotonicMs())))) isPart = true
+    const { media, ...read } = await data.media(run, Math.max(0, deadline - monotonicMs()))
+    isPart ||= read.isPart
     if (media.catalog.files.size === 0) continue
     hasMoreRuns = catalogs.size === MEDIA_RUNS_SHOWN
     if (hasMoreRuns) break

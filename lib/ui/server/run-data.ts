@@ -10,6 +10,7 @@ import { momentsOf } from '../model/core-moments.ts'
 import type { Basis } from '../model/core-rank-map.ts'
 import { statusWithChartNames } from '../model/core-roles.ts'
 import { RunCounts } from './counts.ts'
+import { RunFollower, type Subscriber } from './run-follower.ts'
 import { RunIndex, type RunSource } from './run-index.ts'
 import { RunMedia } from './run-media.ts'
 import { RunReader } from './run-reader.ts'
@@ -23,16 +24,19 @@ import type {
   RunsAnswer,
   SeriesAsked,
 } from '../types.ts'
+import { within } from './within.ts'
 
 type Run = ReturnType<RunSource['list']>[number]
 
+/** A run's follower and its subscribers, which end together. */
 interface Open {
   /** When somebody asked for it (ms). */
   at: number
+  follower: RunFollower
   reader: RunReader
-  console: RunConsole | null
-  counts: RunCounts | null
-  media: RunMedia | null
+  console?: RunConsole
+  counts?: RunCounts
+  media?: RunMedia
 }
 
 export class RunData {
@@ -43,7 +47,7 @@ export class RunData {
 
   constructor(source: RunSource) {
     this.#source = source
-    this.index = new RunIndex(source)
+    this.index = new RunIndex(source, (id) => this.release(id))
   }
 
   runs(since: number): Promise<RunsAnswer> {
@@ -94,73 +98,68 @@ export class RunData {
       found = assets?.newest.find((one) => one.sha256 === sha256)
       // A status lists only the newest assets.
       if (found === undefined && assets !== undefined) {
-        const media = this.media({ id, dir })
-        await media.advance(Infinity)
+        const { media } = await this.media({ id, dir }, Infinity)
         found = media.find(sha256)
       }
     }
     return found === undefined ? null : assetFile(dir, found, sha256)
   }
 
-  media(run: Run): RunMedia {
-    return (this.#of(run).media ??= new RunMedia(run.dir))
+  /** After `ms` it returns what has been read so far, with `isPart`. */
+  async media(run: Run, ms: number): Promise<{ media: RunMedia; isPart: boolean }> {
+    const open = this.#of(run)
+    const media = (open.media ??= new RunMedia())
+    return { media, isPart: await isPartAfter(ms, open, media) }
   }
 
   map(run: Run, metric: string, basis: Basis): Promise<RankMap> {
     return this.#of(run).reader.map(metric, basis)
   }
 
-  async counts({ id, dir }: Run, asked: CountsAsked): Promise<CountsAnswer> {
-    const counts = (this.#of({ id, dir }).counts ??= new RunCounts(dir))
-    const isOver = await counts.advance(UI_READ_MS)
-    return counts.answer(asked, !isOver)
+  async counts(run: Run, asked: CountsAsked): Promise<CountsAnswer> {
+    const open = this.#of(run)
+    const counts = (open.counts ??= new RunCounts())
+    return counts.answer(asked, await isPartAfter(UI_READ_MS, open, counts))
   }
 
-  async lines({ id, dir }: Run, asked: LinesAsked): Promise<LinesAnswer> {
-    const status = (await this.#source.status(id, true)) as RunStatus
-    const open = this.#of({ id, dir })
-    const console = (open.console ??= new RunConsole(dir, status.state !== 'ended'))
+  async lines(run: Run, asked: LinesAsked): Promise<LinesAnswer> {
+    const status = (await this.#source.status(run.id, true)) as RunStatus
+    const open = this.#of(run)
+    const console = (open.console ??= new RunConsole(run.dir, status))
+    console.status = status
     const { clock, isPart } = await open.reader.clock(UI_READ_MS)
-    const isOver = await console.advance(status, UI_READ_MS)
-    return console.answer(asked, clock, isPart || !isOver)
+    return console.answer(asked, clock, (await isPartAfter(UI_READ_MS, open, console)) || isPart)
   }
 
   /** Closes the run's files, which would keep its disk space in use after it is deleted. */
   release(id: string): void {
-    const open = this.#open.get(id)
+    this.#open.get(id)?.follower.close()
     this.#open.delete(id)
-    open?.reader.close()
-    open?.counts?.close()
   }
 
   close(): void {
-    for (const { reader, counts, media } of this.#open.values()) {
-      reader.close()
-      counts?.close()
-      media?.close()
-    }
-    this.#open.clear()
+    for (const id of this.#open.keys()) this.release(id)
   }
 
   #of({ id, dir }: Run): Open {
     const now = monotonicMs()
-    const open: Open = this.#open.get(id) ?? {
-      at: 0,
-      reader: new RunReader(dir),
-      console: null,
-      counts: null,
-      media: null,
+    let open = this.#open.get(id)
+    if (open === undefined) {
+      const follower = new RunFollower(dir)
+      open = { at: now, follower, reader: new RunReader(follower) }
     }
     open.at = now
+    open.reader.includesOpenRows = this.index.entry(id)?.facts.state === 'interrupted'
     this.#open.delete(id)
     this.#open.set(id, open)
-    for (const [oldest, its] of this.#open) {
-      if (this.#open.size <= UI_RUNS_OPEN_MAX || its.at > now - UI_RUN_UNSEEN_MS) break
-      this.#open.delete(oldest)
-      its.reader.close()
-      its.counts?.close()
-      its.media?.close()
+    for (const [oldest, { at }] of this.#open) {
+      if (this.#open.size <= UI_RUNS_OPEN_MAX || at > now - UI_RUN_UNSEEN_MS) break
+      this.release(oldest)
     }
     return open
   }
 }
+
+/** Has `subscriber` catch up, and waits at most `ms` for it. */
+const isPartAfter = async (ms: number, { follower }: Open, subscriber: Subscriber): Promise<boolean> =>
+  !(await within(ms, follower.catchUp(subscriber)))

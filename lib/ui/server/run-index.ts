@@ -46,6 +46,7 @@ interface Known extends Entry<RunLine> {
 /** The runs of a directory, and which of them have changed since somebody asked. */
 export class RunIndex {
   readonly #source: RunSource
+  readonly #onGone: (id: string) => void
   /** In the order of `since`. */
   readonly #known = new Map<string, Known>()
   readonly #gone = new Map<string, number>()
@@ -56,8 +57,10 @@ export class RunIndex {
   #checkedAllAt = -Infinity
   #looking: Promise<void> | null = null
 
-  constructor(source: RunSource) {
+  /** @param onGone Called with each run whose directory has disappeared. */
+  constructor(source: RunSource, onGone: (id: string) => void = () => {}) {
     this.#source = source
+    this.#onGone = onGone
   }
 
   get entries(): Entry<RunLine>[] {
@@ -130,6 +133,7 @@ export class RunIndex {
       if (ids.has(id)) continue
       this.#known.delete(id)
       this.#gone.set(id, ++this.#now)
+      this.#onGone(id)
     }
     let begun = monotonicMs()
     for (const { id, dir } of found.reverse()) {

@@ -1,7 +1,6 @@
 /** Every asset of one run. The ledger is read once, and then only where it grows. */
 import { entriesWith, payloadTopic } from '../../derived/positions.ts'
 import type { Entry, Ledger } from '../../ledger/index.ts'
-import { openToRead } from '../../query/index.ts'
 import { outlined } from '../../query/reading.ts'
 import { restoreReadState } from '../../query/restore.ts'
 import { contentOfAsset, isOfStep, Kind, type Asset } from '../../record/index.ts'
@@ -12,16 +11,13 @@ import { jsonOf } from '../../state/payload.ts'
 import { assetOf } from '../../state/metadata/run-metadata.ts'
 import type { Source } from '../../state/rewinds/timeline.ts'
 import type { Batch } from '../../state/types.ts'
-import { Pace } from '../artifacts/pace.ts'
 import { MediaCatalog, mediaKindOf, NO_STEP, type MediaFile } from '../model/core-media.ts'
 import { CAPTION_CHARS_MAX } from '../limits.ts'
-import { within } from './within.ts'
+import type { Subscriber } from './run-follower.ts'
 
 type Logged = Source & { file: MediaFile; canBeSuperseded: boolean }
 
-export class RunMedia {
-  readonly #ledger: Ledger
-  readonly #pace = new Pace()
+export class RunMedia implements Subscriber {
   #state: State | null = null
   /** By `Member.index`: records up to this sequence number have been read. */
   readonly #lastSeqs = new Map<number, number>()
@@ -29,20 +25,6 @@ export class RunMedia {
   readonly #logged = new Map<string, Logged[]>()
   readonly #byDigest = new Map<string, Pick<Asset, 'name' | 'type'>>()
   #catalog: MediaCatalog | null = null
-  #reading: Promise<void> | null = null
-
-  /** @throws RankzeroError LEDGER, DAMAGED. */
-  constructor(dir: string) {
-    this.#ledger = openToRead(dir)
-  }
-
-  /** Reads new entries for at most `ms`. Returns whether it has read them all. */
-  advance(ms: number): Promise<boolean> {
-    this.#reading ??= this.#read().finally(() => {
-      this.#reading = null
-    })
-    return within(ms, this.#reading)
-  }
 
   /** Any asset that has been read, even one that is no media or that a rewind has superseded. */
   find(sha256: string): Pick<Asset, 'name' | 'type'> | undefined {
@@ -55,30 +37,23 @@ export class RunMedia {
     ))
   }
 
-  close(): void {
-    const close = (): void => this.#ledger.close()
-    this.#pace.stop()
-    if (this.#reading === null) close()
-    else void this.#reading.then(close, close)
-  }
-
-  async #read(): Promise<void> {
+  *read(ledger: Ledger): Generator<void, void> {
     if (this.#state === null) {
-      const restored = (this.#state = restoreReadState(this.#ledger, {}, false))
-      for (const entry of restored.pos === 0 ? [] : entriesWith(this.#ledger, [payloadTopic(Kind.asset)])) {
+      const restored = (this.#state = restoreReadState(ledger, {}, false))
+      for (const entry of restored.pos === 0 ? [] : entriesWith(ledger, [payloadTopic(Kind.asset)])) {
         if (entry.pos > restored.pos) break
         if (entry.type === 'batch') this.#take(entry, outlined(entry.data))
-        await this.#pace.pause()
+        yield
       }
     }
     const state = this.#state
-    for (const entry of this.#ledger.entries(state.pos + 1)) {
+    for (const entry of ledger.entries(state.pos + 1)) {
       const batch = entry.type === 'batch' ? outlined(entry.data) : null
       state.apply(entry, batch ?? undefined)
       if (entry.type === 'batch') this.#take(entry, batch)
       // A rewind supersedes files without a new asset record.
       if (state.timeline.rewinds.size > 0) this.#catalog = null
-      await this.#pace.pause()
+      yield
     }
   }
 

@@ -12,7 +12,8 @@ import type { Basis } from '../model/core-rank-map.ts'
 import type { Cut } from '../model/core-series.ts'
 import { CLOCK_BUCKETS, PRELOADED_BUCKETS, PRELOADED_METRICS_MAX, SERIES_BUCKETS_MAX } from '../limits.ts'
 import { extentOf } from './points.ts'
-import { RunFollower } from './run-follower.ts'
+import type { RunFollower } from './run-follower.ts'
+import { RunViews } from './run-views.ts'
 import type { SeriesAsked } from '../types.ts'
 import { ChartView, isOfSystem, MapView, type ChartSpec } from './views.ts'
 import { within } from './within.ts'
@@ -28,39 +29,40 @@ interface Plan {
 }
 
 export class RunReader {
-  readonly #follower: RunFollower
+  /** Whether charts include the rows that still wait for ranks, because nothing will close them. */
+  includesOpenRows = false
+  readonly #views: RunViews
   /** Buckets per chart, for the charts that a replay fills in advance. */
   readonly #preloaded = new Map<string, number>()
   #lead: ChartView | null = null
   #clock = { of: null as Chart['buckets'] | null, clock: new StepClock() }
 
-  /** @throws RankzeroError LEDGER, DAMAGED. */
-  constructor(dir: string) {
-    this.#follower = new RunFollower(dir, (history) => this.#preload(history))
+  constructor(follower: RunFollower) {
+    this.#views = new RunViews(follower, (history) => this.#preload(history))
   }
 
   /** Whether the whole ledger has been read at least once. */
   get isCaughtUp(): boolean {
-    return this.#follower.isCaughtUp
+    return this.#views.isCaughtUp
   }
 
   /** When each process started, by instance: ms since the epoch. It waits at most `ms` for the ledger. */
   async starts(ms: number): Promise<Map<string, number>> {
-    await within(ms, this.#follower.update(() => []))
-    const members = this.#follower.history?.members.list ?? []
+    await within(ms, this.#views.update(() => []))
+    const members = this.#views.history?.members.list ?? []
     return new Map(members.map(({ instance, started }) => [instance, started]))
   }
 
   /** Maps steps to times, for console lines and system metrics. `isPart`: it took longer than `ms`. */
   async clock(ms: number): Promise<{ clock: StepClock; isPart: boolean }> {
-    const isDone = await within(ms, this.#follower.update((history) => this.#clockViews(history)))
+    const isDone = await within(ms, this.#views.update((history) => this.#clockViews(history)))
     return { clock: this.#currentClock(), isPart: !isDone }
   }
 
   /** One cut per metric. After `ms` it returns what it has, with `isPart`. */
   async cuts(asked: SeriesAsked, ms: number): Promise<{ cuts: Cut[]; isPart: boolean }> {
     const { metrics, most, smoothing, rank } = asked
-    const isDone = await within(ms, this.#follower.update((history) => {
+    const isDone = await within(ms, this.#views.update((history) => {
       const clock = metrics.some(isOfSystem) ? this.#clockViews(history) : []
       const plans = metrics.map((name) => this.#plan(name, asked))
       return [...clock, ...plans.flatMap(({ whole, detail }) => detail === null ? [whole] : [whole, detail])]
@@ -77,13 +79,9 @@ export class RunReader {
 
   async map(metric: string, basis: Basis): Promise<RankMap> {
     const key = JSON.stringify(['map', metric, basis])
-    const view = (): MapView => this.#follower.view(key, () => new MapView(metric, basis))
-    await this.#follower.update(() => [view()])
+    const view = (): MapView => this.#views.view(key, () => new MapView(metric, basis))
+    await this.#views.update(() => [view()])
     return view().builder.map(metric)
-  }
-
-  close(): void {
-    this.#follower.close()
   }
 
   #plan(name: string, { from, to, most, smoothing, rank }: SeriesAsked): Plan {
@@ -106,12 +104,13 @@ export class RunReader {
     const preloaded = this.#preloaded.get(name) ?? 0
     const buckets = Math.max(most, preloaded)
     // Rows of system metrics are sealed only when the run ends.
-    const spec = { steps: ALL_STEPS, buckets, rank: null, sealedOnly: !isOfSystem(name) }
+    const sealedOnly = !isOfSystem(name) && !this.includesOpenRows
+    const spec = { steps: ALL_STEPS, buckets, rank: null, sealedOnly }
     return this.#chart(name, spec, preloaded >= most)
   }
 
   #chart(name: string, spec: ChartSpec, isKept = false): ChartView {
-    return this.#follower.view(JSON.stringify([name, spec]), () => new ChartView(name, spec), isKept)
+    return this.#views.view(JSON.stringify([name, spec]), () => new ChartView(name, spec), isKept)
   }
 
   #preload(history: History): ChartView[] {

@@ -17,8 +17,7 @@ interface Run {
 /** `age`: how many newer steps the name has. */
 async function candidatesOf(data: RunData, run: Run): Promise<{ run: Run; file: MediaFile; age: number }[]> {
   if (!mayHaveMedia(run.dir)) return []
-  const media = data.media(run)
-  await media.advance(Infinity)
+  const { media } = await data.media(run, Infinity)
   return [...media.catalog.files.values()].flatMap((files) =>
     [...groupBy(files, ({ step }) => step).values()]
       .toReversed()

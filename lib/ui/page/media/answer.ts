@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { MediaAnswer, MediaAnswers, MediaAsked } from '../../model/core-media.ts'
-import { client, isLive, news, runs } from '../store.ts'
+import { client, follow } from '../store.ts'
 
 interface Loaded<Show extends keyof MediaAnswers> {
   /** The previous answer stays until the next one arrives, so that a moving slider does not flicker. */
@@ -9,7 +9,7 @@ interface Loaded<Show extends keyof MediaAnswers> {
   isLoading: boolean
 }
 
-/** Asks again while a ledger is being read, while one of the runs is live, and after an error. */
+/** Asks again while a ledger is being read, when one of the runs may have changed, and after an error. */
 export function useMedia<Show extends keyof MediaAnswers>(
   ids: readonly string[],
   asked: MediaAsked & { show: Show },
@@ -17,10 +17,8 @@ export function useMedia<Show extends keyof MediaAnswers>(
   const key = JSON.stringify([ids, asked])
   const [loaded, setLoaded] = useState({ key: '', answer: null as MediaAnswer<Show> | null, error: '' })
   useEffect(() => {
-    let [isStopped, isBusy, isFinal] = [false, false, false]
+    let isStopped = false
     const load = async (): Promise<void> => {
-      const hasEnded = !ids.some((id) => isLive(runs.peek().get(id)))
-      isBusy = true
       try {
         for (let isPart = true; isPart;) {
           const answer = await client.media(ids, asked)
@@ -28,16 +26,12 @@ export function useMedia<Show extends keyof MediaAnswers>(
           setLoaded({ key, answer, error: '' })
           isPart = answer.isPart
         }
-        isFinal = hasEnded
       } catch (error) {
         if (!isStopped) setLoaded({ key, answer: null, error: (error as Error).message })
+        throw error
       }
-      isBusy = false
     }
-    const unsubscribe = news.subscribe(() => {
-      if (ids.some((id) => isLive(runs.peek().get(id)))) isFinal = false
-      if (!isBusy && !isFinal) void load()
-    })
+    const unsubscribe = follow(ids, load)
     return () => {
       isStopped = true
       unsubscribe()
