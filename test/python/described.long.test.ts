@@ -102,14 +102,15 @@ it('a run that ends at once has an ID, a directory and charts in a notebook', as
   const alone = new Place()
   onTestFinished(() => alone.dispose())
   const { stdout, stderr } = await alone.run([PYTHON, script(alone, `
-import base64, gzip, html, re, rankzero
+import base64, gzip, html, json, re, rankzero
 run = rankzero.init()
 run.log({"loss": 0.25}, step=3)
 run.end()
 page = html.unescape(run._repr_html_())
 series = gzip.decompress(base64.b64decode(re.search('id="saved-series">([^<]*)', page).group(1)))
-print(run.id, run.dir, b'"metric":"loss","length":1' in series)`)], envOf(alone))
+facts = json.loads(gzip.decompress(base64.b64decode(re.search('id="saved-facts">([^<]*)', page).group(1))))
+print(run.id, run.dir, b'"metric":"loss","length":1' in series, facts["runs"]["runs"][0]["state"])`)], envOf(alone))
   expect(stderr).toBe('')
   const [id] = alone.runs()
-  expect(stdout).toBe(`${id} ${alone.dir}/${id} True\n`)
+  expect(stdout).toBe(`${id} ${alone.dir}/${id} True ended\n`)
 }, 120_000)

@@ -47,11 +47,13 @@ SECTIONS = {
     "Reading runs": [
         ("__init__", "rankzero.read"),
         ("__init__", "rankzero.runs"),
+        ("__init__", "rankzero.show"),
         ("reading", "RunReader"),
         ("reading", "Runs"),
         ("_reader/table", "Table"),
         ("_reader/counts", "Histogram"),
         ("_reader/counts", "Confusion"),
+        ("_reader/live_frame", "LiveFrame"),
     ],
     "Managing artifacts": [
         ("_logger/versions", "Artifact"),

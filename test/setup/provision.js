@@ -5,13 +5,14 @@
  * What the commands print is in `.cache/provision.log`.
  */
 import {
-  accessSync, constants, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync,
+  accessSync, constants, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, symlinkSync,
+  writeFileSync,
 } from 'node:fs'
 import { arch } from 'node:os'
 import { join } from 'node:path'
 import { installPython, missingPythons } from './pythons.js'
 import { relocate } from './relocate.js'
-import { CACHE, INSTALLED, LISTS, stamp, VENV } from './stamps.js'
+import { CACHE, INSTALLED, JUPYTER_LIST, jupyterFolder, LISTS, stamp, VENV } from './stamps.js'
 import { ask, keyOf, makeSteps } from './steps.js'
 
 const here = import.meta.dirname
@@ -28,7 +29,7 @@ const SYSTEM = {
   'tinyproxy': 'tinyproxy', 'squid': 'squid-openssl', 'etcd': 'etcd-server',
   'chromium': 'chromium', 'ip': 'iproute2', 'iptables': 'iptables', 'nsenter': 'util-linux', 'ps': 'procps',
   'gcc': 'gcc', 'g++': 'g++', 'make': 'make', 'readelf': 'binutils', 'python3': 'python3',
-  'cmake': 'cmake', 'rsync': 'rsync', 'rclone': 'rclone', '/usr/bin/ipython3': 'ipython3',
+  'cmake': 'cmake', 'rsync': 'rsync', 'rclone': 'rclone', '/usr/bin/ipython3': 'ipython3', 'nginx': 'nginx',
 }
 
 function onPath(command) {
@@ -75,6 +76,13 @@ const wheels = () => step('wheels of what pip installs with rankzero', async () 
   await run(python, [...pip, '--dest', join(CACHE, 'pypi'), '-r', INSTALLED], PIP_MS)
 })
 
+const jupyter = (folder) => step('Jupyter and jupyter-server-proxy', async () => {
+  const pip = ['-m', 'pip', 'install', '--disable-pip-version-check', '--no-deps', '--no-compile']
+  rmSync(`${folder}.part`, { recursive: true, force: true })
+  await run(python, [...pip, '--target', `${folder}.part`, '-r', JUPYTER_LIST], PIP_MS)
+  renameSync(`${folder}.part`, folder)
+})
+
 const stubs = () => step('stubs for the CUDA libraries', async () => {
   await run(python, [join(here, 'cuda_stubs.py')], PIP_MS)
   await run(python, [join(here, 'gloo_exit.py')], PIP_MS)
@@ -119,7 +127,8 @@ async function provide(packages) {
 // --- the whole
 
 const packages = missingPackages()
-if (packages.length === 0 && missingPythons().length === 0 && existsSync(stamp())) process.exit(0)
+const isProvided = packages.length === 0 && missingPythons().length === 0 && existsSync(stamp())
+if (isProvided && existsSync(jupyterFolder())) process.exit(0)
 
 if (packages.length && !(process.getuid?.() === 0 && existsSync('/etc/debian_version'))) {
   console.error([
@@ -129,4 +138,7 @@ if (packages.length && !(process.getuid?.() === 0 && existsSync('/etc/debian_ver
   ].join('\n'))
   process.exit(1)
 }
-await whole(() => provide(packages))
+await whole(async () => {
+  if (!isProvided) await provide(packages)
+  if (!existsSync(jupyterFolder())) await jupyter(jupyterFolder())
+})

@@ -14,5 +14,9 @@ export const LISTS = [
 export const INSTALLED = own('requirements-pypi.txt')
 const SCRIPTS = ['horovod.sh', 'cuda_stubs.py', 'gloo_exit.py'].map(own)
 
+/** Jupyter has a folder of its own, so that its pins need not agree with those of the frameworks. */
+export const JUPYTER_LIST = own('requirements-jupyter.txt')
+export const jupyterFolder = () => join(CACHE, `jupyter-${keyOf([JUPYTER_LIST])}`)
+
 /** The file that marks a complete installation. A changed list or script gives another name. */
 export const stamp = () => join(VENV, `complete-${keyOf([...LISTS, INSTALLED, ...SCRIPTS])}`)

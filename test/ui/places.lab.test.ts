@@ -34,7 +34,7 @@ interface Manners {
   cuts?: number
 }
 
-/** As JupyterHub and Open OnDemand do: the path loses its prefix, the Host is the proxy's. */
+/** As JupyterHub and Open OnDemand's /rnode/ do: the path loses its prefix, the Host is the proxy's. */
 async function proxy(prefix: string, { holdsMs = 0, cuts = Infinity }: Manners): Promise<string> {
   let asked = 0
   const server = createServer((from, to) => {
@@ -69,7 +69,7 @@ async function proxy(prefix: string, { holdsMs = 0, cuts = Infinity }: Manners):
 
 it.each([
   ['strips a prefix', '/user/ada/proxy/6006/', {}],
-  ['holds answers back', '/node/n17/6006/', { holdsMs: 1500 }],
+  ['holds answers back', '/rnode/n17/6006/', { holdsMs: 1500 }],
   ['cuts connections', '/', { cuts: 4 }],
 ])('works through a proxy that %s', async (_, prefix, manners) => {
   const page = await viewer.browser.newPage()

@@ -23,10 +23,11 @@ from .types import Run
 if TYPE_CHECKING:
     import os
 
+    from ._reader.live_frame import LiveFrame
     from ._reader.registry import Artifacts
     from .reading import RunReader, Runs
 
-__all__ = ["RankzeroError", "Run", "artifacts", "end", "init", "log", "read", "runs"]
+__all__ = ["RankzeroError", "Run", "artifacts", "end", "init", "log", "read", "runs", "show"]
 
 run: Optional[Run]
 """The active run of this process, or None before `init()` and after `end()`."""
@@ -107,6 +108,41 @@ def runs(
     from .reading import list_runs
 
     return list_runs(dir, filter, sort, limit, archived)
+
+
+def show(
+    run: Union[Run, "RunReader", str, "os.PathLike[str]", None] = None,
+    dir: Optional[Union[str, "os.PathLike[str]"]] = None,
+    *,
+    height: int = 720,
+    proxy: Optional[str] = None,
+) -> "LiveFrame":
+    """Returns the live dashboard, which a notebook displays as a frame that keeps updating.
+
+    It starts a read-only dashboard server on `localhost`, which stops when this process exits.
+
+    Args:
+        run: The run to open: the result of `init()` or `read()`, or anything that `read()` accepts. Defaults
+            to the workspace with all runs.
+        dir: The parent of the run directories. Defaults to `RANKZERO_DIR`, or else `./rankzero`.
+        height: The height of the frame in pixels.
+        proxy: The base URL of a Jupyter server that has jupyter-server-proxy, usually `"/"`. The frame then
+            loads through it, which is needed if the kernel is on another machine than the browser. Under
+            JupyterHub, it defaults to the base URL of your server.
+
+    Raises:
+        RankzeroError: The run does not exist, or the `rankzero` command is not found or cannot start.
+    """
+    from ._reader.live_frame import live_frame
+    from .reading import RunReader
+
+    run_dir = None if run is None else (run if isinstance(run, (Run, RunReader)) else read(run, dir)).dir
+    if run is not None and run_dir is None:
+        raise RankzeroError(
+            "NO_SUCH_RUN", "this run has no directory, so there is nothing to show",
+            "Check that logging is enabled, or run rankzero doctor.",
+        )
+    return live_frame(run_dir, dir, height, proxy)
 
 
 def artifacts(

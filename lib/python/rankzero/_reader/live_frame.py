@@ -1,0 +1,89 @@
+"""The live dashboard in a notebook cell: a frame, and one `rankzero ui --notebook` per runs directory."""
+
+import os
+import subprocess
+import tempfile
+from html import escape
+from typing import Dict, NamedTuple, Optional, Tuple, Union
+from urllib.parse import quote, urlsplit
+
+from ..errors import RankzeroError
+from .frames import command_of, judge
+
+Path = Union[str, "os.PathLike[str]"]
+
+
+class Server(NamedTuple):
+    process: "subprocess.Popen[bytes]"
+    """It exits when its stdin closes, and so with this process."""
+    link: str
+
+
+_servers: Dict[Tuple[str, ...], Server] = {}
+
+
+class LiveFrame:
+    """The live dashboard, from `show()`. A notebook displays it as a frame.
+
+    Attributes:
+        url: The address of the frame. It has a read-only token that is valid until this process exits.
+    """
+
+    def __init__(self, url: str, height: int) -> None:
+        self.url: str = url
+        self._height = height
+
+    def __repr__(self) -> str:
+        return "<rankzero dashboard at %s>" % self.url
+
+    def _repr_html_(self) -> str:
+        style = "width:100%%;height:%dpx;border:0" % self._height
+        return '<iframe style="%s" title="rankzero dashboard" src="%s"></iframe>' % (style, escape(self.url))
+
+
+def live_frame(run_dir: Optional[str], dir: Optional[Path], height: int, proxy: Optional[str]) -> LiveFrame:
+    """Implements `rankzero.show`. Without `run_dir`, it shows the workspace of `dir`."""
+    view = ""
+    if run_dir is not None:
+        dir, name = os.path.split(run_dir)
+        view = "#/run/" + quote(name, safe="")
+    link = _server_of(dir).link
+    if proxy is None:
+        proxy = os.environ.get("JUPYTERHUB_SERVICE_PREFIX")
+    if proxy is not None:
+        parts = urlsplit(link)
+        link = "%s/proxy/%d/?%s" % (proxy.rstrip("/"), parts.port or 0, parts.query)
+    return LiveFrame(link + view, int(height))
+
+
+def _server_of(dir: Optional[Path]) -> Server:
+    # Without `dir`, the command chooses the directory, based on these.
+    key = (os.getcwd(), os.environ.get("RANKZERO_DIR", "")) if dir is None else (os.path.abspath(dir),)
+    if key not in _servers or _servers[key].process.poll() is not None:
+        _servers[key] = _start(dir)
+    return _servers[key]
+
+
+def _start(dir: Optional[Path]) -> Server:
+    argv = [*command_of("show the dashboard"), "ui", "--notebook", "--port", "0"]
+    if dir is not None:
+        argv += ["--dir", os.path.abspath(dir)]
+    with tempfile.TemporaryFile() as errors:
+        try:
+            # Its own session, because interrupting a cell signals the kernel's whole process group.
+            process = subprocess.Popen(
+                argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors, start_new_session=True
+            )
+        except OSError as error:
+            raise RankzeroError(
+                "NOT_EXECUTABLE",
+                "%s cannot be started: %s" % (argv[0], error.strerror),
+                "Set RANKZERO_CLI to the path of the rankzero command.",
+            ) from None
+        assert process.stdout is not None
+        link = process.stdout.readline().decode().strip()
+        if not link:
+            status = process.wait()
+            errors.seek(0)
+            judge(argv, status, False, errors.read().decode("utf-8", "replace"))
+    return Server(process, link)
