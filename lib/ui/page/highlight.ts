@@ -1,0 +1,4 @@
+import { signal } from '@preact/signals'
+
+/** The id of the run under the pointer in a run list. Charts draw its lines on top and dim the others. */
+export const highlightedRun = signal<string | undefined>(undefined)
