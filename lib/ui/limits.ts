@@ -48,6 +48,18 @@ export const CLASSES_SHOWN_MAX = 24
 export const MAP_COLUMNS_MAX = 512
 /** Points of a group's mean curve. On a time axis, runs share no x, so their union would be far larger. */
 export const GROUP_POINTS_MAX = 2000
+/** Characters and words of a metric search. They bound the work per name. */
+export const [SEARCH_CHARS_MAX, SEARCH_WORDS_MAX] = [200, 8] as const
+/** Metrics in a chart of several runs: one for each dash pattern that can be told apart. */
+export const OVERLAY_METRICS_MAX = 6
+/** Metrics of a combined chart that are drawn as lines of one run. More become a heatmap. */
+export const COMBINED_LINES_MAX = 20
+/** Combined charts that a view keeps. Each can cost as much as a heatmap. */
+export const PATTERNS_MAX = 12
+/** Metrics and columns of a heatmap. The server keeps about 20 kB per metric while it is on screen. */
+export const [HEATMAP_METRICS_MAX, HEATMAP_COLUMNS_MAX] = [5000, 128] as const
+/** Smoothing is weaker for a metric that skips steps and has fewer rows than this. */
+export const SMOOTHED_ROWS_MIN = 200
 /** Importance needs two levels of two runs. More bins of a number would fit noise rather than its effect. */
 export const [IMPORTANCE_RUNS_MIN, IMPORTANCE_BINS_MAX] = [4, 8] as const
 /** Hyperparameters in parallel coordinates. More axes leave no room for labels in a window of 1000 px. */

@@ -3,6 +3,7 @@
  *
  * Only what differs from the usual view is in it, so that links stay short. What it says wrongly is left out.
  */
+import { parseOptions, parseSpan, type NamedOptions, type Span } from './core-chart-options.ts'
 
 export interface View {
   /** The top-level page that is shown when no run and no artifact is open. */
@@ -36,6 +37,16 @@ export interface View {
   /** 0 to 0.99. */
   smooth: number
   isLog: boolean
+  /** The y range of each chart leaves out values far from the rest. */
+  ignoresOutliers: boolean
+  /** The overlays and other options of single charts. */
+  charts: NamedOptions[]
+  /** Metric searches that are kept as combined charts. */
+  patterns: string[]
+  /** Refines `from` and `to` for the charts on its axis. It has no effect without them. */
+  span: Span | null
+  /** The role of `rank`; '': any. */
+  rankRole: string
   /** Whose curves and lines are shown beside those of all, or alone; null: nobody's. */
   rank: number | null
   /** Where the console begins; null: at its end. */
@@ -54,6 +65,7 @@ export interface View {
 
 export const USUAL: Readonly<View> = {
   rankGroup: '',
+  ignoresOutliers: false, charts: [], patterns: [], span: null, rankRole: '',
   runs: [], tab: 'charts', chosen: [], filter: '', sort: '-startedAt', x: '', from: null, to: null,
   smooth: 0, isLog: false, rank: null, step: null, map: '', order: 'rank', artifact: null, page: 0,
   section: 'workspace', shown: [], runFilter: '', groupBy: '', showArchived: false,
@@ -81,6 +93,11 @@ export function linkOf(view: View): string {
   if (to !== null) more.set('to', String(to))
   if (smooth !== 0) more.set('smooth', String(smooth))
   if (isLog) more.set('log', '1')
+  if (view.ignoresOutliers) more.set('outliers', '0')
+  for (const options of view.charts) more.append('chart', JSON.stringify(options))
+  for (const pattern of view.patterns) more.append('pattern', pattern)
+  if (view.span !== null && from !== null) more.set('span', JSON.stringify(view.span))
+  if (view.rankRole !== '' && rank !== null) more.set('role', view.rankRole)
   if (rank !== null) more.set('rank', String(rank))
   if (step !== null) more.set('step', String(step))
   if (map !== '') more.set('map', map)
@@ -128,6 +145,9 @@ export function viewOf(link: string): View {
     smooth: Math.min(0.99, Math.max(0, number('smooth') ?? 0)), isLog: more.get('log') === '1',
     rank: number('rank'), step: number('step'), map: more.get('map') ?? '',
     rankGroup: more.get('ranks') ?? '',
+    ignoresOutliers: more.get('outliers') === '0', charts: more.getAll('chart').flatMap(parseOptions),
+    patterns: more.getAll('pattern'), span: parseSpan(more.get('span') ?? ''),
+    rankRole: more.get('role') ?? '',
     order: ORDERS.includes(order) ? order as View['order'] : USUAL.order,
     artifact: artifact && plain(artifact[1] ?? ''), page: Math.max(0, Math.floor(number('page') ?? 1) - 1),
   }
