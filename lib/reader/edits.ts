@@ -15,6 +15,8 @@ import { EDIT_LOCK_MS } from './limits.ts'
 export interface RunEdits {
   /** Replaces the logged name. */
   name?: string
+  /** Replaces the logged group. */
+  group?: string
   /** Replaces the logged notes; '' hides them. */
   notes?: string
   /** Tags are stored as differences, so that those which the run logs later still appear. */
@@ -47,9 +49,10 @@ export function readEdits(dir: string): RunEdits | null {
     reported.add(path)
     return null
   }
-  const { name, notes, addedTags, removedTags, archived } = stored
+  const { name, group, notes, addedTags, removedTags, archived } = stored
   return {
     ...(typeof name === 'string' && { name }),
+    ...(typeof group === 'string' && { group }),
     ...(typeof notes === 'string' && { notes }),
     addedTags: texts(addedTags),
     removedTags: texts(removedTags),
@@ -69,7 +72,8 @@ export function withEdits<Status extends RunStatus>(
   const { name = status.name, notes = status.notes, addedTags = [], removedTags = [], archived } = edits
   const kept = (status.tags ?? []).filter((tag) => !removedTags.includes(tag))
   const tags = [...new Set([...kept, ...addedTags])]
-  const edited = { ...status, name, tags, notes, ...(archived && { archived }) }
+  const { group } = edits
+  const edited = { ...status, name, tags, notes, ...(group && { group }), ...(archived && { archived }) }
   if (!notes) delete edited.notes
   return edited
 }

@@ -1,4 +1,4 @@
-/** Writes a run's edits file: its name, tags and notes, and whether it is archived. */
+/** Writes a run's edits file: its name, group, tags and notes, and whether it is archived. */
 import { existsSync } from 'node:fs'
 import { readersOf } from '../../backend/local.ts'
 import { ledgerPath } from '../../ledger/run-paths.ts'
@@ -31,16 +31,17 @@ export async function editRun(found: FoundRun, change: RunChange): Promise<Edite
 }
 
 export function editableOf({ run, dir }: FoundRun, status: ShownStatus): EditedRun {
-  const { name, tags = [], notes = null, archived = false } = status
-  return { run, dir, name: name === run ? '' : name, tags, notes, archived }
+  const { name, group = null, tags = [], notes = null, archived = false } = status
+  return { run, dir, name: name === run ? '' : name, group, tags, notes, archived }
 }
 
-function validated({ name, notes, addTags = [], removeTags = [], archived }: RunChange): RunChange {
+function validated({ name, group, notes, addTags = [], removeTags = [], archived }: RunChange): RunChange {
   const redacted = (text: string): string => withoutSecrets(text, secretsOf(process.env))
   const tags = addTags.map((tag) => redacted(oneLine('a tag', tag, RUN_TAG_CHARS_MAX)))
   if (tags.includes('')) throw new RankzeroError('USAGE', 'a tag is empty', 'specify at least one character')
   return {
     name: name && oneLine('the name', name, RUN_NAME_CHARS_MAX),
+    group: group && oneLine('the group', group, RUN_NAME_CHARS_MAX),
     notes: notes && redacted(bounded('the note', notes, RUN_NOTES_CHARS_MAX)),
     addTags: tags,
     removeTags,
@@ -80,7 +81,7 @@ function storedEdits(dir: string): RunEdits {
 }
 
 function changed(edits: RunEdits, change: RunChange, loggedTags: readonly string[]): RunEdits {
-  const { name = edits.name, notes = edits.notes, archived = edits.archived } = change
+  const { name = edits.name, group = edits.group, notes = edits.notes, archived = edits.archived } = change
   const [add, remove] = [new Set(change.addTags), new Set(change.removeTags)]
   const addedTags = [...new Set([...(edits.addedTags ?? []).filter((tag) => !remove.has(tag)), ...add])]
   const hidden = new Set([...(edits.removedTags ?? []), ...loggedTags.filter((tag) => remove.has(tag))])
@@ -92,7 +93,8 @@ function changed(edits: RunEdits, change: RunChange, loggedTags: readonly string
     )
   }
   const removedTags = [...hidden].filter((tag) => !add.has(tag))
-  return { name: name || undefined, notes, addedTags, removedTags, archived: archived || undefined }
+  const labels = { name: name || undefined, group: group || undefined }
+  return { ...labels, notes, addedTags, removedTags, archived: archived || undefined }
 }
 
 function store(dir: string, edits: RunEdits): void {

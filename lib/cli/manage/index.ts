@@ -38,7 +38,7 @@ const editing = (name: string, summary: string): Command =>
   command(name)
     .summary(summary)
     .description(`${summary}. ${LOCAL_ONLY}`)
-    .option('--json', 'Print one JSON object per run: run, dir, name, tags, notes, archived')
+    .option('--json', 'Print one JSON object per run: run, dir, name, group, tags, notes, archived')
 
 /** All are resolved before the first is changed, and each is returned once. */
 function targetsOf(words: readonly string[], flags: Flags): FoundRun[] {

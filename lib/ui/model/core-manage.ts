@@ -4,6 +4,8 @@
 export interface RunChange {
   /** '' restores the logged name. */
   name?: string
+  /** '' restores the logged group. */
+  group?: string
   notes?: string
   addTags?: string[]
   removeTags?: string[]
@@ -14,6 +16,7 @@ export interface EditedRun {
   run: string
   dir: string
   name: string
+  group: string | null
   tags: string[]
   notes: string | null
   archived: boolean
@@ -44,14 +47,21 @@ export interface Access {
 /** `GET api/removal?run=ID` */
 export type RemovalCheck = Removal | { refused: string }
 
-/** The routes that accept POST. A body is a part of the layout, or `run` with, for `edit`, a RunChange. */
-export const WRITING_PATHS: readonly string[] = ['/api/edit', '/api/remove', '/api/set-layout']
+/** The routes that accept POST. The body of the first two is `run` with, for `edit`, a RunChange. */
+export const WRITING_PATHS: readonly string[] = [
+  '/api/edit',
+  '/api/remove',
+  '/api/set-layout',
+  '/api/set-viewer',
+  '/api/set-view',
+]
 
 const isText = (value: unknown): boolean => typeof value === 'string'
 const isTexts = (value: unknown): boolean => Array.isArray(value) && value.every(isText)
 const FIELDS = new Map([
   ['run', isText],
   ['name', isText],
+  ['group', isText],
   ['notes', isText],
   ['addTags', isTexts],
   ['removeTags', isTexts],
