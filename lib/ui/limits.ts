@@ -127,3 +127,5 @@ export const OVERVIEW_ROWS_SHOWN = 500
 export const UI_BODY_BYTES_MAX = 131_072
 /** The stored layout of one runs directory: about 25,000 runs shown or hidden by hand. */
 export const LAYOUT_BYTES_MAX = 1024 * 1024
+/** All saved views of one runs directory (a typical one has 1 kB), and the characters of a view's name. */
+export const [SAVED_VIEWS_BYTES_MAX, VIEW_NAME_CHARS_MAX] = [4 * 1024 * 1024, 100] as const

@@ -82,6 +82,8 @@ export interface RunPageAsked {
   /** A column, or a name as in a filter; with `-` in front, the highest is first. */
   sort: string
   archived: boolean
+  /** Only this project's runs; '': all. */
+  project?: string
   offset: number
   limit: number
   /** Wanted besides those of the filter, the sort order and the default columns. */

@@ -17,6 +17,12 @@ export interface View {
   /** The column that runs are grouped by; '': not grouped. */
   groupBy: string
   showArchived: boolean
+  /** The project whose runs are listed; '': all. */
+  project: string
+  /** The ID of the run that tables show differences from; '': none. */
+  baseline: string
+  /** The metric at whose best step the differences view shows all metrics; '': their best or last values. */
+  atBest: string
   /** Part of a run page. */
   tab: 'charts' | 'ranks' | 'media' | 'console' | 'system' | 'artifacts' | 'about'
   /** Seen in place of the list of runs: a name, a version, or '' for all artifacts; null: the list. */
@@ -69,7 +75,7 @@ export const USUAL: Readonly<View> = {
   runs: [], tab: 'charts', chosen: [], filter: '', sort: '-startedAt', x: '', from: null, to: null,
   smooth: 0, isLog: false, rank: null, step: null, map: '', order: 'rank', artifact: null, page: 0,
   section: 'workspace', shown: [], runFilter: '', groupBy: '', showArchived: false,
-  target: '', goal: '', param: '',
+  target: '', goal: '', param: '', project: '', baseline: '', atBest: '',
 }
 const TABS: readonly string[] = ['charts', 'ranks', 'media', 'console', 'system', 'artifacts', 'about']
 const ORDERS: readonly string[] = ['rank', 'highest', 'host']
@@ -82,12 +88,14 @@ export function linkOf(view: View): string {
   const isHome = pathOf(view) === '/'
   if (!isHome) for (const run of chosen) more.append('chosen', run)
   if (filter !== '') more.set(isHome ? 'metrics' : 'q', filter)
-  if (!isHome && sort !== USUAL.sort) more.set('sort', sort)
+  if (sort !== USUAL.sort) more.set(isHome ? 'by' : 'sort', sort)
   for (const run of view.shown) more.append('show', run)
   if (view.runFilter !== '') more.set('filter', view.runFilter)
   if (view.groupBy !== '') more.set('group', view.groupBy)
   if (view.showArchived) more.set('archived', '1')
   for (const key of ['target', 'goal', 'param'] as const) if (view[key] !== '') more.set(key, view[key])
+  for (const key of ['project', 'baseline'] as const) if (view[key] !== '') more.set(key, view[key])
+  if (view.atBest !== '') more.set('best', view.atBest)
   if (x !== USUAL.x) more.set('x', x)
   if (from !== null) more.set('from', String(from))
   if (to !== null) more.set('to', String(to))
@@ -140,7 +148,9 @@ export function viewOf(link: string): View {
     goal: (['min', 'max'] as const).find((goal) => goal === more.get('goal')) ?? '',
     runs: names.split('+').filter((name) => name !== '').map(plain),
     tab: TABS.includes(tab) ? tab as View['tab'] : USUAL.tab,
-    chosen: more.getAll('chosen'), filter: isOldTable ? '' : search, sort: more.get('sort') ?? USUAL.sort,
+    chosen: more.getAll('chosen'), filter: isOldTable ? '' : search,
+    sort: more.get('sort') ?? more.get('by') ?? USUAL.sort,
+    project: more.get('project') ?? '', baseline: more.get('baseline') ?? '', atBest: more.get('best') ?? '',
     x: more.get('x') || USUAL.x, from: number('from'), to: number('to'),
     smooth: Math.min(0.99, Math.max(0, number('smooth') ?? 0)), isLog: more.get('log') === '1',
     rank: number('rank'), step: number('step'), map: more.get('map') ?? '',

@@ -57,7 +57,8 @@ export function runPage(
   const explained = error && parseFilter(asked.filter, withEveryName(runs)).error
   const [, sign = '', name = ''] = /^(-?)(.*)$/s.exec(asked.sort) ?? []
   const sortColumn = columnOf(name, runs) ?? name
-  const matching = sortRuns(newestFirst(runs.filter((run) => matches(run))), sign + sortColumn)
+  const listed = runs.filter((run) => (!asked.project || run.project === asked.project) && matches(run))
+  const matching = sortRuns(newestFirst(listed), sign + sortColumn)
   const named = [...columns, sortColumn]
     .map(partsOf)
     .flatMap((column) => (column.kind === 'metric' || column.kind === 'last' ? column.name : []))

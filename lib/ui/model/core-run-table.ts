@@ -2,7 +2,8 @@
 import { fieldOf, namesOf, partsOf, sortRuns, textOf } from '../../reader/core-filter-fields.ts'
 import { csvLine } from '../../record/csv.ts'
 import { declaredMetrics, goalOf } from './core-best.ts'
-import { groupRuns, isRunLabel, meanAndStd, type RunGroup } from './core-groups.ts'
+import { groupRuns, isRunLabel, isSeed, meanAndStd, type RunGroup } from './core-groups.ts'
+import { importanceOf } from './core-importance.ts'
 import { commonMetrics, inSight } from './core-list.ts'
 import { TABLE_COLUMNS_AT_FIRST, TABLE_COLUMNS_FEW } from '../limits.ts'
 import type { RunLine } from '../types.ts'
@@ -32,13 +33,39 @@ export function differs(runs: readonly RunLine[], column: string): boolean {
   })
 }
 
+/** Importance is estimated from this many runs, since the table is rebuilt whenever a live run changes. */
+const IMPORTANCE_SAMPLE = 200
+
+/** Those that explain most of the metric come first, and seeds last. Live runs would keep changing the order. */
+function byImportance(runs: readonly RunLine[], params: readonly string[], metric = ''): string[] {
+  const column = `metric:${metric}`
+  const sample = runs.filter(({ state }) => state === 'ended').slice(0, IMPORTANCE_SAMPLE)
+  const scored = sample.filter((run) => fieldOf(run, column) !== undefined)
+  const [targets, { goal }] = [scored.map((run) => Number(fieldOf(run, column))), goalOf(scored, metric)]
+  const scoreOf = (name: string): number => {
+    const values = scored.map((run) => fieldOf(run, `param:${name}`))
+    return isSeed(name) ? -1 : (importanceOf(name, values, targets, goal).score ?? 0)
+  }
+  const scores = new Map(params.map((name) => [name, scoreOf(name)]))
+  return params.toSorted((a, b) => scores.get(b)! - scores.get(a)!)
+}
+
+/** The columns in `order` change places among themselves, and the others stay where they are. */
+export function inOrder(columns: readonly TableColumn[], order: readonly string[]): TableColumn[] {
+  const moved = [...new Set(order)].flatMap((id) => columns.find((column) => column.id === id) ?? [])
+  const queue = moved.values()
+  return columns.map((column) => (moved.includes(column) ? queue.next().value! : column))
+}
+
 /** Every column besides the name that these runs can fill, in table order. */
 export function columnsOf(runs: readonly RunLine[]): TableColumn[] {
   const declared = declaredMetrics(runs)
   const others = inSight(namesOf(runs, 'metric')).filter((name) => !declared.includes(name))
   const common = commonMetrics(runs, TABLE_COLUMNS_FEW).filter((name) => !declared.includes(name))
-  const params = [...namesOf(runs, 'param')].toSorted()
-  const varying = params.filter((name) => !isRunLabel(name) && differs(runs, `param:${name}`))
+  const alphabetical = [...namesOf(runs, 'param')].toSorted()
+  const differing = alphabetical.filter((name) => !isRunLabel(name) && differs(runs, `param:${name}`))
+  const varying = byImportance(runs, differing, declared[0] ?? common[0])
+  const params = [...new Set([...varying, ...alphabetical])]
   const summary = [...namesOf(runs, 'summary')].toSorted()
   const named = (section: TableColumn['section'], kind: string, names: string[], shown: string[]) =>
     names.map((title) => ({ id: `${kind}:${title}`, title, section, isDefault: shown.includes(title) }))

@@ -11,6 +11,12 @@ export interface Selection {
 
 export const DEFAULT_SELECTION: Selection = { others: 'newest', runs: {} }
 
+/** Exactly these runs. */
+export const selectionOf = (ids: readonly string[]): Selection => ({
+  others: 'none',
+  runs: Object.fromEntries(ids.map((id) => [id, true])),
+})
+
 export const newestFirst = <Run extends Pick<RunLine, 'id' | 'startedAt'>>(runs: Iterable<Run>): Run[] =>
   [...runs].sort((a, b) => (b.startedAt ?? 0) - (a.startedAt ?? 0) || (a.id < b.id ? 1 : -1))
 
@@ -31,29 +37,39 @@ export function visibleOf(listed: readonly RunLine[], selection: Selection, isGr
  * Gives every run a line style: `style % colours` is its colour, and the quotient its dash pattern.
  *
  * Runs take the colours in the order in which they started, so a new run changes no colour. Where visible
- * runs would share a colour, the newest keeps it and the others take free styles.
+ * runs would share a colour, the one that was visible first keeps it, or else the newest. The others take free
+ * styles.
  *
  * @param all The IDs of all runs, newest first.
+ * @param before The styles of the runs that were visible until now.
+ * @param chosen The colours that the user has given to runs. They may be equal.
  */
 export function lineStyles(
   all: readonly string[],
   visible: ReadonlySet<string>,
   colours: number,
+  before: ReadonlyMap<string, number> = new Map(),
+  chosen: ReadonlyMap<string, number> = new Map(),
 ): Map<string, number> {
-  const styles = new Map(all.map((id, at) => [id, (all.length - 1 - at) % colours]))
-  const taken = new Set<number>()
-  const clashing: string[] = []
-  for (const [id, style] of styles) {
-    if (!visible.has(id)) continue
-    if (taken.has(style)) clashing.push(id)
+  const styles = new Map(all.map((id, at) => [id, chosen.get(id) ?? (all.length - 1 - at) % colours]))
+  const shown = all.filter((id) => visible.has(id))
+  const taken = new Set(shown.flatMap((id) => chosen.get(id) ?? []))
+  const claim = (id: string, style: number | undefined): boolean => {
+    if (style === undefined || taken.has(style)) return false
     taken.add(style)
+    styles.set(id, style)
+    return true
   }
+  // A dashed line becomes solid again once there are enough colours for all.
+  const keptOf = (id: string): number | undefined =>
+    shown.length > colours || (before.get(id) ?? 0) < colours ? before.get(id) : undefined
+  const added = shown.filter((id) => !chosen.has(id) && !claim(id, keptOf(id)))
+  const clashing = added.filter((id) => !claim(id, styles.get(id)))
   for (const id of clashing) {
     const own = styles.get(id)!
     let style = own
     for (let n = 1; taken.has(style); n++) style = Math.floor(n / colours) * colours + ((own + n) % colours)
-    taken.add(style)
-    styles.set(id, style)
+    claim(id, style)
   }
   return styles
 }

@@ -8,10 +8,14 @@ import { CopyLink } from './copy-link.tsx'
 import { Keys } from './keys.tsx'
 import { Link } from './link.tsx'
 import { List } from './list.tsx'
+import { storageProblem } from './preferences.ts'
+import { ProjectPicker } from './project-picker.tsx'
 import { RunPage } from './run-page.tsx'
 import { client, dir, problem, runs, view } from './store.ts'
 import { SweepPage } from './sweep/sweep-page.tsx'
 import { Search } from './toolbar.tsx'
+import { linkProblem } from './views/address.ts'
+import { TemporaryBar, ViewMenu } from './views/view-menu.tsx'
 import { Workspace } from './workspace/workspace.tsx'
 
 const PAGES = { workspace: 'Workspace', runs: 'Runs', sweep: 'Sweep', artifacts: 'Artifacts' }
@@ -35,12 +39,16 @@ export function App(): JSX.Element {
   )
   return (
     <>
+      <button type="button" class="skip" onClick={skipToContent}>
+        Skip to content
+      </button>
       <Header />
-      {problem.value !== '' && (
-        <p class="problem" role="alert">
-          {problem.value}
+      <TemporaryBar />
+      {[problem.value, linkProblem.value, storageProblem.value].filter(Boolean).map((text) => (
+        <p class="problem" role="alert" key={text}>
+          {text}
         </p>
-      )}
+      ))}
       {page.value === 'workspace' && <Workspace />}
       {page.value === 'runs' && <List />}
       {page.value === 'sweep' && <SweepPage />}
@@ -48,6 +56,12 @@ export function App(): JSX.Element {
       {page.value === 'artifacts' && <ArtifactsPage of={artifact.value} key={artifact.value} />}
     </>
   )
+}
+
+/** A button, because a link to a fragment would replace the view in the address. */
+function skipToContent(): void {
+  const places = ['.chart [tabindex="0"]', '.run-table tbody a', '.content button', 'main :is(a, button, input)']
+  places.map((selector) => document.querySelector<HTMLElement>(selector)).find(Boolean)?.focus()
 }
 
 function Header(): JSX.Element {
@@ -62,6 +76,7 @@ function Header(): JSX.Element {
       <Link class="brand" to={{}}>
         rankzero
       </Link>
+      <ProjectPicker />
       <nav class="tabs" aria-label="Pages">
         {tab('workspace', {})}
         {tab('runs', { section: 'runs' })}
@@ -73,6 +88,7 @@ function Header(): JSX.Element {
       </span>
       {/* A saved report has only the first rows of each artifact table, so a search would miss the rest. */}
       {!client.isSaved && page.value === 'artifacts' && <Search what={listed} />}
+      {!client.isSaved && <ViewMenu />}
       {!client.isSaved && <CopyLink />}
       <Keys />
     </header>

@@ -89,9 +89,9 @@ export const served: Client = {
 
 /** Only for a server: a saved report has all metrics of its runs. */
 export const runQueries = {
-  page: (asked: Pick<RunPageAsked, 'filter' | 'sort' | 'archived' | 'metrics'>, isNext: boolean) => {
-    const { filter, sort, archived, metrics: metric } = asked
-    return json<RunPage>('run-page', { filter, sort, metric, archived: +archived, next: isNext ? 1 : null })
+  page: (asked: Omit<RunPageAsked, 'offset' | 'limit'>, isNext: boolean) => {
+    const { archived, metrics: metric, ...rest } = asked
+    return json<RunPage>('run-page', { ...rest, metric, archived: +archived, next: isNext ? 1 : null })
   },
   metrics: (run: readonly string[]) => json<RunMetrics>('run-metrics', { run }),
   names: (search: string, limit: number) => json<MetricNames>('metric-names', { search, limit }),

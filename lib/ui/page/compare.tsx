@@ -1,16 +1,19 @@
 /** The differences view: one column per run, with the hyperparameters that differ first. */
-import type { JSX } from 'preact'
+import type { ComponentChildren, JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { fieldOf, namesOf, textOf } from '../../reader/core-filter-fields.ts'
-import { bestOf, declaredMetrics, kindLabel } from '../model/core-best.ts'
+import { bestOf, declaredMetrics, goalOf, kindLabel } from '../model/core-best.ts'
 import { inSight } from '../model/core-list.ts'
 import { differs } from '../model/core-run-table.ts'
 import { TABLE_NAMES_SHOWN } from '../limits.ts'
 import type { RunLine } from '../types.ts'
 import { Badge } from './badge.tsx'
+import { BestStepOptions, BestStepRows, metricsWithGoal } from './best-step.tsx'
 import { Link } from './link.tsx'
 import { colourOfRun } from './run-colours.ts'
-import { MetricCell, nameOf, paramLabel } from './table/values.tsx'
+import { nameOf, RunName } from './run-name.tsx'
+import { baselineRun, go, view } from './store.ts'
+import { baselineValue, Delta, differsFromBaseline, MetricCell, paramLabel } from './table/values.tsx'
 import { count, dateTime, formatDuration, formatValue } from './words.ts'
 
 type Runs = readonly RunLine[]
@@ -24,13 +27,15 @@ const DETAILS: Readonly<Record<string, (run: RunLine) => string>> = {
   Duration: ({ durationMs }) => formatDuration(durationMs),
 }
 
-export function Compare({ runs }: { runs: Runs }): JSX.Element {
+export function Compare({ runs: visible }: { runs: Runs }): JSX.Element {
+  const baseline = baselineRun.value?.id
+  const runs = visible.toSorted((a, b) => Number(b.id === baseline) - Number(a.id === baseline))
   const params = [...namesOf(runs, 'param')].toSorted()
   const differing = new Set(params.filter((name) => differs(runs, `param:${name}`)))
   const metrics = new Set([...declaredMetrics(runs), ...inSight(namesOf(runs, 'metric'))])
   const details = Object.keys(DETAILS).filter((name) => runs.some(DETAILS[name]!))
-  const section = (title: string, names: Iterable<string>, row: SectionProps['Row']): JSX.Element => (
-    <Section title={title} names={[...names]} runs={runs} Row={row} />
+  const section = (title: string, names: Iterable<string>, Row: (props: RowProps) => JSX.Element): JSX.Element => (
+    <Section title={title} names={[...names]} runs={runs} rowsOf={rowsOf(Row, runs)} />
   )
   return (
     <div class="compare">
@@ -40,16 +45,17 @@ export function Compare({ runs }: { runs: Runs }): JSX.Element {
             <td />
             {runs.map((run) => (
               <th scope="col" key={run.id}>
-                <Link to={{ runs: [run.id] }} title={`${nameOf(run)} (${run.id})`}>
-                  <i class="colour" style={{ background: colourOfRun(run.id) }} /> {nameOf(run)}
+                <Link to={{ runs: [run.id] }} title={`${nameOf(run)} (${run.id})`} aria-label={nameOf(run)}>
+                  <i class="colour" style={{ background: colourOfRun(run.id) }} />
+                  <RunName run={run} />
                 </Link>
-                <small>{run.id.slice(-6)}</small> <Badge run={run} />
+                <small>{run.id === baseline ? 'baseline' : run.id.slice(-6)}</small> <Badge run={run} />
               </th>
             ))}
           </tr>
         </thead>
         {section('Hyperparameters that differ', differing, ParamRow)}
-        {section('Metrics', metrics, MetricRow)}
+        <Metrics names={[...metrics]} runs={runs} />
         {section('Summary', [...namesOf(runs, 'summary')].toSorted(), SummaryRow)}
         {section('Run', details, DetailRow)}
         {section('Identical hyperparameters', params.filter((name) => !differing.has(name)), ParamRow)}
@@ -67,22 +73,46 @@ interface SectionProps {
   title: string
   names: readonly string[]
   runs: Runs
-  Row: (props: RowProps) => JSX.Element
+  rowsOf: (names: readonly string[]) => ComponentChildren
+  /** Beside the title. */
+  children?: ComponentChildren
 }
 
-function Section({ title, names, runs, Row }: SectionProps): JSX.Element | null {
+const rowsOf =
+  (Row: (props: RowProps) => JSX.Element, runs: Runs): SectionProps['rowsOf'] =>
+  (names) =>
+    names.map((name) => <Row key={name} name={name} runs={runs} />)
+
+function Metrics({ names, runs }: Pick<SectionProps, 'names' | 'runs'>): JSX.Element {
+  const offered = metricsWithGoal(runs, names)
+  const by = offered.includes(view.value.atBest) ? view.value.atBest : ''
+  const atBest: SectionProps['rowsOf'] = (shown) => <BestStepRows key={by} runs={runs} metric={by} names={shown} />
+  return (
+    <Section title="Metrics" names={names} runs={runs} rowsOf={by === '' ? rowsOf(MetricRow, runs) : atBest}>
+      {offered.length > 0 && (
+        <select aria-label="Metric values" value={by} onChange={(event) => go({ atBest: event.currentTarget.value })}>
+          <option value="">Best or last values</option>
+          <BestStepOptions names={offered} />
+        </select>
+      )}
+    </Section>
+  )
+}
+
+function Section({ title, names, runs, rowsOf: rows, children }: SectionProps): JSX.Element | null {
   const [most, setMost] = useState(TABLE_NAMES_SHOWN)
   if (names.length === 0) return null
   return (
     <tbody>
       <tr class="section-title">
         <th scope="rowgroup" colSpan={runs.length + 1}>
-          <span>{title}</span>
+          <span>
+            {title}
+            {children}
+          </span>
         </th>
       </tr>
-      {names.slice(0, most).map((name) => (
-        <Row key={name} name={name} runs={runs} />
-      ))}
+      {rows(names.slice(0, most))}
       {names.length > most && (
         <tr>
           <th scope="row">
@@ -98,7 +128,7 @@ function Section({ title, names, runs, Row }: SectionProps): JSX.Element | null 
 
 interface TextRowProps extends RowProps {
   valueOf: (run: RunLine) => unknown
-  labelOf?: (value: unknown) => string
+  labelOf?: (value: unknown, run: RunLine) => ComponentChildren
 }
 
 function TextRow({ name, runs, valueOf, labelOf = paramLabel }: TextRowProps): JSX.Element {
@@ -109,7 +139,7 @@ function TextRow({ name, runs, valueOf, labelOf = paramLabel }: TextRowProps): J
       </th>
       {runs.map((run) => (
         <td key={run.id} title={textOf(valueOf(run))}>
-          {labelOf(valueOf(run))}
+          {labelOf(valueOf(run), run)}
         </td>
       ))}
     </tr>
@@ -117,14 +147,30 @@ function TextRow({ name, runs, valueOf, labelOf = paramLabel }: TextRowProps): J
 }
 
 const ParamRow = (row: RowProps): JSX.Element => (
-  <TextRow {...row} valueOf={(run) => fieldOf(run, `param:${row.name}`)} />
+  <TextRow
+    {...row}
+    valueOf={(run) => fieldOf(run, `param:${row.name}`)}
+    labelOf={(value, run) =>
+      differsFromBaseline(`param:${row.name}`, run) ? <mark>{paramLabel(value)}</mark> : paramLabel(value)
+    }
+  />
 )
 
 const SummaryRow = (row: RowProps): JSX.Element => (
   <TextRow
     {...row}
     valueOf={(run) => fieldOf(run, `summary:${row.name}`)}
-    labelOf={(value) => (typeof value === 'number' ? formatValue(value, row.name) : paramLabel(value))}
+    labelOf={(value, run) => (
+      <>
+        {typeof value === 'number' ? formatValue(value, row.name) : paramLabel(value)}
+        <Delta
+          value={value}
+          from={baselineValue(`summary:${row.name}`, run)}
+          name={row.name}
+          goal={goalOf([run], row.name).goal}
+        />
+      </>
+    )}
   />
 )
 

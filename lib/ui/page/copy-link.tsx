@@ -1,7 +1,10 @@
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { linkOf, pageOf } from '../model/core-link.ts'
+import { pageOf } from '../model/core-link.ts'
+import { linkWithLayout } from '../model/core-views.ts'
 import { Menu } from './menu.tsx'
+import { shownLayout } from './preferences.ts'
+import { request } from './request.ts'
 import { view, visibleRuns } from './store.ts'
 
 /** Copies a link that opens the current view in any browser. */
@@ -13,25 +16,29 @@ export function CopyLink(): JSX.Element {
   )
 }
 
-async function currentLink(): Promise<URL> {
-  const response = await fetch('api/link')
-  if (!response.ok) throw new Error((await response.text()).trim())
-  const { token } = (await response.json()) as { token: string }
+/** It names the visible runs, since "the newest ten" may be others by the time that it is opened. */
+function currentHash(): string {
   const now = view.peek()
   const isOwnSelection = pageOf(now) === 'workspace' && now.runs.length === 0
   const shown = isOwnSelection ? visibleRuns.peek().map(({ id }) => id) : []
+  return linkWithLayout({ ...now, shown }, { ...shownLayout(), ...(shown.length > 0 && { selection: undefined }) })
+}
+
+async function linkTo(hash: string): Promise<URL> {
+  const { token } = await request<{ token: string }>('link')
   const link = new URL(location.href)
   link.search = token === '' ? '' : `?token=${token}`
-  link.hash = linkOf({ ...now, shown })
+  link.hash = hash
   return link
 }
 
-function Copied(): JSX.Element {
+/** Copies the link to `hash`, by default that of the current view, and shows it. */
+export function Copied({ hash }: { hash?: string }): JSX.Element {
   const [link, setLink] = useState<URL | null>(null)
   const [outcome, setOutcome] = useState('Copying…')
   useEffect(() => {
     const copy = async (): Promise<void> => {
-      const made = await currentLink()
+      const made = await linkTo(hash ?? currentHash())
       setLink(made)
       try {
         await navigator.clipboard.writeText(made.href)
@@ -53,7 +60,7 @@ function Copied(): JSX.Element {
         onFocus={(event) => event.currentTarget.select()}
       />
       {link !== null && link.search !== '' && (
-        <small>It contains the access token: whoever has it can do all that you can do here.</small>
+        <small>Anyone with this link can read all runs here, but cannot change them or your view.</small>
       )}
     </div>
   )

@@ -1,20 +1,22 @@
 import type { ComponentChildren, JSX } from 'preact'
 import { linkOf, USUAL, type View } from '../model/core-link.ts'
+import { withSettings } from '../model/core-views.ts'
 import { go, view } from './store.ts'
 
 interface Props {
-  /** What differs from the usual view. The run filter and the grouping are kept. */
+  /** What differs from the home page. All settings are kept. */
   to: Partial<View>
   children: ComponentChildren
   class?: string
   title?: string
+  tabIndex?: number
+  'aria-label'?: string
   'aria-current'?: boolean
 }
 
 /** The view that a link leads to. */
 export function targetOf(to: Partial<View>): View {
-  const { runFilter, groupBy, showArchived } = view.value
-  return { ...USUAL, runFilter, groupBy, showArchived, ...to }
+  return { ...withSettings(USUAL, view.value), ...to }
 }
 
 /** A link within the page. It also works in the cell of a notebook, which has no address of its own. */

@@ -1,10 +1,11 @@
 /** The Runs page: a toolbar and the run table. */
 import type { JSX } from 'preact'
 import { tableCsv } from '../model/core-run-table.ts'
+import { BulkActions } from './bulk-actions.tsx'
 import { download } from './download.ts'
 import { Icon } from './icon.tsx'
 import { RunFilter } from './run-filter.tsx'
-import { allRuns, filteredRuns, go, isLoaded, isPaging, view } from './store.ts'
+import { allRuns, filteredRuns, go, isLoaded, isPaging, runs, view } from './store.ts'
 import { GroupBy } from './sweep/group-by.tsx'
 import { ColumnPicker } from './table/column-picker.tsx'
 import { Grid } from './table/grid.tsx'
@@ -57,6 +58,7 @@ function Selection({ ids }: { ids: string[] }): JSX.Element {
       <button type="button" class="quiet" onClick={() => go({ chosen: [] })}>
         Clear selection
       </button>
+      <BulkActions runs={ids.map((id) => runs.value.get(id)!)} />
       <button type="button" class="primary" onClick={() => openRuns(ids)}>
         {ids.length === 1 ? 'Open run' : `Compare ${ids.length} runs`}
       </button>
@@ -84,7 +86,7 @@ function NoRuns({ total }: { total: number }): JSX.Element {
       <p>
         {total === 0
           ? 'Runs appear here as soon as they start.'
-          : 'Change the filter. To list archived runs, add archived:true.'}
+          : 'Change the filter or the project. To list archived runs, add archived:true.'}
       </p>
     </div>
   )

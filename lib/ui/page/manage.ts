@@ -1,24 +1,24 @@
 /** Requests that change or delete runs. They update the run list at once, without waiting for a poll. */
 import { batch, signal } from '@preact/signals'
+import { useEffect } from 'preact/hooks'
 import type { Access, EditedRun, RemovalCheck, RunChange } from '../model/core-manage.ts'
-import { go, runs, view } from './store.ts'
+import { errorText, request } from './request.ts'
+import { client, go, runs, view } from './store.ts'
 
-/** Null until the server has answered. */
-export const access = signal<Access['write'] | null>(null)
+const access = signal<Access['write'] | null>(client.isSaved ? 'read-only' : null)
 
-async function request<Answer>(path: string, body?: object): Promise<Answer> {
-  const post = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) }
-  const response = await fetch(`api/${path}`, body === undefined ? {} : post).catch(() => {
-    throw new Error('Cannot reach the dashboard server. Check that rankzero ui is running.')
-  })
-  if (!response.ok) throw new Error((await response.text()).trim())
-  return (await response.json()) as Answer
+/** Whether this viewer may change runs. Null until the server has answered. */
+export function useAccess(): Access['write'] | null {
+  useEffect(() => {
+    if (access.peek() === null) void loadAccess()
+  }, [])
+  return access.value
 }
 
 let isAsking = false
 
 export async function loadAccess(): Promise<void> {
-  if (isAsking) return
+  if (isAsking || client.isSaved) return
   isAsking = true
   // The run list reports a server that cannot be reached.
   const answer = await request<Access>('access').catch(() => null)
@@ -27,13 +27,16 @@ export async function loadAccess(): Promise<void> {
 }
 
 export async function editRun(id: string, change: RunChange): Promise<void> {
-  const { name, tags, notes, archived } = await request<EditedRun>('edit', { run: id, ...change })
+  const { name, group, tags, notes, archived } = await request<EditedRun>('edit', { run: id, ...change })
   const run = runs.peek().get(id)
-  if (run !== undefined) runs.value = new Map(runs.peek()).set(id, { ...run, name, tags, notes, archived })
+  if (run === undefined) return
+  runs.value = new Map(runs.peek()).set(id, { ...run, name, group, tags, notes, archived })
 }
 
 export const checkRemoval = (run: string): Promise<RemovalCheck> =>
-  request(`removal?${new URLSearchParams({ run })}`)
+  request<RemovalCheck>(`removal?${new URLSearchParams({ run })}`).catch((error: unknown) => ({
+    refused: errorText(error),
+  }))
 
 export async function removeRun(id: string): Promise<void> {
   await request('remove', { run: id })

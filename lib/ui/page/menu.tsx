@@ -12,12 +12,13 @@ interface Props {
   trigger?: ComponentChildren
   /** The class of the button. */
   class?: string
+  tabIndex?: number | undefined
   /** Rendered only while open. A click on a button that is a direct child closes the menu. */
   children: ComponentChildren
 }
 
 /** A button with a popover. Escape or a click elsewhere closes it, and no scrolling container clips it. */
-export function Menu({ label, trigger, class: kind, children }: Props): JSX.Element {
+export function Menu({ label, trigger, class: kind, tabIndex, children }: Props): JSX.Element {
   const button = useRef<HTMLButtonElement>(null)
   const panel = useRef<HTMLDivElement>(null)
   const [isOpen, setOpen] = useState(false)
@@ -40,6 +41,7 @@ export function Menu({ label, trigger, class: kind, children }: Props): JSX.Elem
         type="button"
         class={kind ?? (trigger === undefined ? 'icon' : '')}
         title={label}
+        tabIndex={tabIndex}
         aria-label={label}
         aria-expanded={isOpen}
       >

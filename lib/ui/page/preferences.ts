@@ -1,85 +1,170 @@
 /**
- * Layout choices that outlive the page: pins, collapsed sections, columns and visible runs.
+ * One viewer's layout: pins, collapsed sections, chart options, columns and visible runs.
  *
- * The server stores them, so that they do not depend on its port. A viewer who may not write to the server
- * keeps them in the browser. A saved report keeps none.
+ * The server stores it under an ID in a cookie, because a browser's own storage is lost when the port changes.
+ * A viewer who may not write to the server keeps it in the browser. A saved report keeps none.
  */
 import { batch, signal, type Signal } from '@preact/signals'
+import { hasShapeOf, parseObject, type Layout, type ViewerAnswer } from '../model/core-views.ts'
+import { errorText, request } from './request.ts'
 
-const PREFIX = 'rankzero.'
+/** Earlier releases kept each preference under a key of its own. */
+const EARLIER_PREFIX = 'rankzero.'
+const COOKIE = 'rankzero-viewer'
+/** The longest that browsers allow (s). Each visit renews it. */
+const COOKIE_AGE = 400 * 86_400
+/** These are never part of a link or a saved view. */
+const PERSONAL = new Set(['settings', 'sidebar', 'sidebarWidth'])
 
 interface Known {
   value: Signal<unknown>
-  /** The value that storage has, or the default. */
-  stored: unknown
+  initial: unknown
+  /** The value that the layout has, or the default. */
+  recorded: unknown
 }
 
+/** A view from a link or from the saved views. It is shown instead of the viewer's own, which stays as it is. */
+export interface Temporary {
+  /** '' unless it is a saved view. */
+  name: string
+  layout: Layout
+}
+
+/** Change it with `showTemporary`. */
+export const temporary = signal<Temporary | null>(null)
+/** Null until the layout is loaded. */
+export const storage = signal<Pick<ViewerAnswer, 'isStored' | 'scope'> | null>(null)
+/** Why the last change was not stored; '': it was. */
+export const storageProblem = signal('')
+
 const known = new Map<string, Known>()
-let place: 'nowhere' | 'browser' | 'server' = 'nowhere'
-let layout: Record<string, unknown> = {}
+let own: Layout = {}
+let unsent: Layout = {}
+let viewerId = ''
 let isSending = false
 
 /**
  * A signal whose value is stored as JSON whenever it is assigned. Calls with the same key share one signal.
  *
- * @param initial The value until the user changes it. A stored value of another JSON type is ignored.
+ * @param initial The value until the user changes it. A stored value of another shape is ignored.
  */
 export function preference<Value>(key: string, initial: Value): Signal<Value> {
   if (!known.has(key)) {
-    const one: Known = { value: signal(initial), stored: initial }
+    const recorded = valueOf(key, initial)
+    const one: Known = { value: signal(recorded), initial, recorded }
     known.set(key, one)
-    restore(key, one)
     one.value.subscribe((now) => {
-      if (now !== one.stored) void storeChanges()
+      if (now === one.recorded) return
+      one.recorded = now
+      const shown = temporaryFor(key)
+      if (shown === null) changeOwn({ [key]: now })
+      else temporary.value = { ...shown, layout: { ...shown.layout, [key]: now } }
     })
   }
   return known.get(key)!.value as Signal<Value>
 }
 
+const temporaryFor = (key: string): Temporary | null => (PERSONAL.has(key) ? null : temporary.peek())
+
+function valueOf(key: string, initial: unknown): unknown {
+  const found = (temporaryFor(key)?.layout ?? own)[key]
+  return hasShapeOf(found, initial) ? found : initial
+}
+
+const shareable = (layout: Layout): Layout =>
+  Object.fromEntries(Object.entries(layout).filter(([key, value]) => value !== null && !PERSONAL.has(key)))
+
+export const ownLayout = (): Layout => shareable(own)
+/** What a link or a saved view needs to show the same. */
+export const shownLayout = (): Layout => shareable(temporary.peek()?.layout ?? own)
+
+/** Null returns to the viewer's own layout. */
+export function showTemporary(next: Temporary | null): void {
+  batch(() => {
+    temporary.value = next
+    for (const [key, one] of known) one.value.value = one.recorded = valueOf(key, one.initial)
+  })
+}
+
+/** Replaces the viewer's own layout, and shows it. */
+export function replaceLayout(layout: Layout): void {
+  changeOwn({ ...Object.fromEntries(Object.keys(ownLayout()).map((key) => [key, null])), ...layout })
+  showTemporary(null)
+}
+
+function changeOwn(change: Layout): void {
+  own = { ...own, ...change }
+  unsent = { ...unsent, ...change }
+  void storeChanges()
+}
+
 /** Loads the layout on the first call, and later retries changes that did not reach the server. */
 export async function syncPreferences(): Promise<void> {
-  if (place !== 'nowhere') return void storeChanges()
-  const response = await fetch('api/layout')
-  if (!response.ok) throw new Error((await response.text()).trim())
-  const answer = (await response.json()) as { layout: typeof layout | null }
-  if (place !== 'nowhere') return
-  place = answer.layout === null ? 'browser' : 'server'
-  layout = answer.layout ?? {}
-  batch(() => known.forEach((one, key) => restore(key, one)))
+  if (storage.peek() !== null) return void storeChanges()
+  viewerId = identify()
+  const { initial, own: served, isStored, scope } = await request<ViewerAnswer>(`viewer?id=${viewerId}`)
+  storage.value = { isStored, scope }
+  // A viewer can gain or lose the right to write, and then continues from the other copy.
+  const local = readLocally('layout')
+  const stored = isStored
+    ? { ...earlierLayout(), ...initial, ...local, ...served }
+    : { ...initial, ...earlierLayout(), ...served, ...local }
+  own = { ...stored, ...unsent }
+  showTemporary(temporary.peek())
 }
 
-const kindOf = (value: unknown): string => Object.prototype.toString.call(value)
-
-function restore(key: string, one: Known): void {
-  const found = place === 'browser' ? readLocally(key) : layout[key]
-  if (kindOf(found) === kindOf(one.stored)) one.value.value = one.stored = found
-}
-
-function readLocally(key: string): unknown {
+/** '' if cookies are blocked. */
+function identify(): string {
+  const stored = (): string => new RegExp(`${COOKIE}=([0-9a-f]{32})`).exec(document.cookie)?.[1] ?? ''
+  const random = Array.from(crypto.getRandomValues(new Uint8Array(32)), (byte) => (byte % 16).toString(16))
   try {
-    return JSON.parse(localStorage.getItem(PREFIX + key) ?? '')
+    document.cookie = `${COOKIE}=${stored() || random.join('')}; Path=/; Max-Age=${COOKIE_AGE}; SameSite=Lax`
+    return stored()
   } catch {
-    return undefined
+    return ''
   }
 }
 
+function earlierLayout(): Layout {
+  try {
+    const keys = Object.keys(localStorage).filter((key) => key.startsWith(EARLIER_PREFIX))
+    return Object.fromEntries(
+      keys.map((key) => [key.slice(EARLIER_PREFIX.length), JSON.parse(localStorage.getItem(key)!)]),
+    )
+  } catch {
+    return {}
+  }
+}
+
+const localKey = (part: string): string => `rankzero:${storage.peek()?.scope}:${part}`
+
+/** What this browser has stored for this runs directory. */
+export function readLocally(part: 'layout' | 'views'): Record<string, unknown> {
+  try {
+    return parseObject(localStorage.getItem(localKey(part)) ?? '') ?? {}
+  } catch {
+    return {}
+  }
+}
+
+/** @throws If the browser's storage is blocked or full. */
+export const writeLocally = (part: 'layout' | 'views', value: object): void =>
+  localStorage.setItem(localKey(part), JSON.stringify(value))
+
 /** One request at a time, so that an earlier value cannot overtake a later one. */
 async function storeChanges(): Promise<void> {
-  const changed = [...known].flatMap(([key, { value, stored }]) =>
-    value.peek() === stored ? [] : [[key, value.peek()] as const],
-  )
-  if (isSending || place === 'nowhere' || changed.length === 0) return
+  const [place, change] = [storage.peek(), unsent]
+  if (isSending || place === null || Object.keys(change).length === 0) return
   isSending = true
+  unsent = {}
   try {
-    if (place === 'server') {
-      const body = JSON.stringify(Object.fromEntries(changed))
-      const headers = { 'content-type': 'application/json' }
-      const response = await fetch('api/set-layout', { method: 'POST', headers, body })
-      if (!response.ok) console.warn(`The layout was not saved: ${await response.text()}`)
-    } else for (const [key, value] of changed) localStorage.setItem(PREFIX + key, JSON.stringify(value))
-    for (const [key, value] of changed) known.get(key)!.stored = value
-  } catch {
-    // The server is away, or the browser's storage is blocked. The next sync tries again.
+    if (place.isStored) await request(`set-viewer?id=${viewerId}`, change)
+    else writeLocally('layout', { ...readLocally('layout'), ...change })
+    storageProblem.value = ''
+  } catch (error) {
+    // If the server is away, the next sync tries again.
+    if (error instanceof TypeError) unsent = { ...change, ...unsent }
+    else storageProblem.value = `Your settings were not saved, and last until you reload: ${errorText(error)}`
     return
   } finally {
     isSending = false

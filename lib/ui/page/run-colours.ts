@@ -1,6 +1,7 @@
 /** The colour and dash pattern of each run. A component or an effect that reads them follows changes. */
 import { computed, signal } from '@preact/signals'
 import { lineStyles } from '../model/core-workspace.ts'
+import { preference } from './preferences.ts'
 import { allRuns, isLoaded, visibleRuns } from './store.ts'
 import { colourOf, COLOURS } from './words.ts'
 
@@ -13,15 +14,33 @@ scheme.addEventListener('change', () => {
   isDark.value = scheme.matches
 })
 
-const styles = computed(() =>
-  lineStyles(
+/** The place in the palette that the user has chosen, by run ID. */
+const chosen = preference<Record<string, number>>('colours', {})
+/** The styles of the visible runs, which they keep while other runs are shown and hidden. */
+let kept = new Map<string, number>()
+
+const styles = computed(() => {
+  const visible = visibleRuns.value.map(({ id }) => id)
+  const all = lineStyles(
     // The list arrives newest first. Counting from its growing end would change all colours with each part.
     (isLoaded.value ? allRuns.value : allRuns.value.toReversed()).map(({ id }) => id),
-    new Set(visibleRuns.value.map(({ id }) => id)),
+    new Set(visible),
     COLOURS.length,
-  ),
-)
-const palette = computed(() => ({ isDark: isDark.value, colours: COLOURS.map((_, at) => colourOf(at)) }))
+    kept,
+    new Map(Object.entries(chosen.value).filter(([, at]) => Number.isInteger(at) && at in COLOURS)),
+  )
+  if (isLoaded.value) kept = new Map(visible.map((id) => [id, all.get(id)!]))
+  return all
+})
+
+/** Null returns to the automatic colour. */
+export function chooseColour(id: string, at: number | null): void {
+  const others = Object.entries(chosen.peek()).filter(([other]) => other !== id)
+  kept.delete(id)
+  chosen.value = Object.fromEntries(at === null ? others : [...others, [id, at]])
+}
+
+export const palette = computed(() => ({ isDark: isDark.value, colours: COLOURS.map((_, at) => colourOf(at)) }))
 
 export const colourOfRun = (id: string): string =>
   palette.value.colours[(styles.value.get(id) ?? 0) % COLOURS.length]!

@@ -1,122 +1,63 @@
 /** The dialogs of the run menu. */
-import { render, type ComponentChildren, type JSX } from 'preact'
-import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
-import type { RemovalCheck } from '../model/core-manage.ts'
+import type { JSX } from 'preact'
+import { useEffect, useRef, useState } from 'preact/hooks'
+import type { RemovalCheck, RunChange } from '../model/core-manage.ts'
 import type { RunLine } from '../types.ts'
+import { Dialog, type DialogProps } from './dialog.tsx'
 import { Icon } from './icon.tsx'
 import { checkRemoval, editRun, removeRun } from './manage.ts'
+import { errorText } from './request.ts'
 
-/** A dialog has its own root, because the list row that opened it can scroll away or be filtered out. */
-export function openDialog(content: JSX.Element): void {
-  const root = document.body.appendChild(document.createElement('div'))
-  const discard = (): void => {
-    render(null, root)
-    root.remove()
-  }
-  root.addEventListener('close', discard, { capture: true })
-  render(content, root)
-}
-
-const textOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))
-
-interface DialogProps {
-  title: string
-  run: RunLine
-  /** Null: it cannot be submitted. If it fails, the dialog stays open and shows the error. */
-  submit: (() => Promise<void>) | null
-  action?: string
-  isDanger?: boolean
-  problem?: string
-  children?: ComponentChildren
-}
-
-function Dialog(props: DialogProps): JSX.Element {
-  const { title, run, submit, action = 'Save', isDanger = false, problem = '', children } = props
-  const dialog = useRef<HTMLDialogElement>(null)
-  const [isBusy, setBusy] = useState(false)
-  const [error, setError] = useState('')
-  useLayoutEffect(() => {
-    dialog.current!.showModal()
-    dialog.current!.querySelector('input')?.select()
-  }, [])
-  const close = (): void => dialog.current?.close()
-  const onSubmit = (event: Event): void => {
-    event.preventDefault()
-    if (submit === null || isBusy) return
-    setBusy(true)
-    submit().then(close, (failure: unknown) => {
-      setError(textOf(failure))
-      setBusy(false)
-    })
-  }
-  // The page's shortcuts do not apply inside a dialog.
-  const keepKeys = (event: Event): void => event.stopPropagation()
-  return (
-    <dialog ref={dialog} class="run-dialog" aria-label={title} onKeyDown={keepKeys}>
-      <form onSubmit={onSubmit} aria-busy={isBusy}>
-        <h2>{title}</h2>
-        <p class="subject">
-          {run.name !== '' && <bdi>{run.name}</bdi>}
-          <code>{run.id}</code>
-        </p>
-        {children}
-        {(error || problem) !== '' && (
-          <p class="field-error" role="alert">
-            {error || problem}
-          </p>
-        )}
-        <div class="actions">
-          <button type="button" onClick={close}>
-            Cancel
-          </button>
-          <button class={isDanger ? 'primary danger' : 'primary'} disabled={submit === null}>
-            {action}
-          </button>
-        </div>
-      </form>
-    </dialog>
+function RunDialog({ run, ...props }: DialogProps & { run: RunLine }): JSX.Element {
+  const subject = (
+    <>
+      {run.name !== '' && <bdi>{run.name}</bdi>}
+      <code>{run.id}</code>
+    </>
   )
+  return <Dialog {...props} subject={subject} />
 }
 
 export function RenameDialog({ run }: { run: RunLine }): JSX.Element {
   const box = useRef<HTMLInputElement>(null)
   return (
-    <Dialog title="Rename run" run={run} submit={() => editRun(run.id, { name: box.current!.value })}>
+    <RunDialog title="Rename run" run={run} submit={() => editRun(run.id, { name: box.current!.value })}>
       <label>
         Name
         <input ref={box} defaultValue={run.name} spellcheck={false} />
       </label>
       <small>An empty name restores the logged one.</small>
-    </Dialog>
+    </RunDialog>
   )
 }
 
 export function NotesDialog({ run }: { run: RunLine }): JSX.Element {
   const box = useRef<HTMLTextAreaElement>(null)
   return (
-    <Dialog title="Edit notes" run={run} submit={() => editRun(run.id, { notes: box.current!.value })}>
+    <RunDialog title="Edit notes" run={run} submit={() => editRun(run.id, { notes: box.current!.value })}>
       <label>
         Notes
         <textarea ref={box} rows={6} defaultValue={run.notes ?? ''} />
       </label>
-    </Dialog>
+    </RunDialog>
   )
 }
 
-export function TagsDialog({ run }: { run: RunLine }): JSX.Element {
+/** The form fields that add tags and remove some of `tags`, and the change that they describe. */
+export function useTagEditor(tags: readonly string[]): { fields: JSX.Element; change: () => RunChange } {
   const box = useRef<HTMLInputElement>(null)
   const [removeTags, setRemoved] = useState<string[]>([])
-  const kept = run.tags.filter((tag) => !removeTags.includes(tag))
-  const submit = (): Promise<void> => {
+  const kept = tags.filter((tag) => !removeTags.includes(tag))
+  const change = (): RunChange => {
     const addTags = box.current!.value.split(',').filter((tag) => tag.trim() !== '')
-    return editRun(run.id, { addTags, removeTags })
+    return { addTags, removeTags }
   }
   const remove = (tag: string): void => {
     setRemoved([...removeTags, tag])
     box.current!.focus()
   }
-  return (
-    <Dialog title="Edit tags" run={run} submit={submit}>
+  const fields = (
+    <>
       <label>
         Add tags
         <input ref={box} placeholder="Separate tags with commas" spellcheck={false} />
@@ -131,7 +72,17 @@ export function TagsDialog({ run }: { run: RunLine }): JSX.Element {
           </li>
         ))}
       </ul>
-    </Dialog>
+    </>
+  )
+  return { fields, change }
+}
+
+export function TagsDialog({ run }: { run: RunLine }): JSX.Element {
+  const { fields, change } = useTagEditor(run.tags)
+  return (
+    <RunDialog title="Edit tags" run={run} submit={() => editRun(run.id, change())}>
+      {fields}
+    </RunDialog>
   )
 }
 
@@ -139,19 +90,19 @@ export function TagsDialog({ run }: { run: RunLine }): JSX.Element {
 export function ArchiveFailure({ run, error }: { run: RunLine; error: unknown }): JSX.Element {
   const title = run.archived === true ? 'Cannot unarchive the run' : 'Cannot archive the run'
   const submit = (): Promise<void> => editRun(run.id, { archived: run.archived !== true })
-  return <Dialog title={title} run={run} submit={submit} action="Try again" problem={textOf(error)} />
+  return <RunDialog title={title} run={run} submit={submit} action="Try again" problem={errorText(error)} />
 }
 
 export function DeleteDialog({ run }: { run: RunLine }): JSX.Element {
   const [check, setCheck] = useState<RemovalCheck | null>(null)
   useEffect(() => {
-    checkRemoval(run.id).then(setCheck, (error: unknown) => setCheck({ refused: textOf(error) }))
+    void checkRemoval(run.id).then(setCheck)
   }, [run.id])
   const removal = check === null || 'refused' in check ? null : check
   const problem = check !== null && 'refused' in check ? check.refused : ''
   const submit = removal === null ? null : (): Promise<void> => removeRun(run.id)
   return (
-    <Dialog title="Delete run" run={run} submit={submit} action="Delete" isDanger problem={problem}>
+    <RunDialog title="Delete run" run={run} submit={submit} action="Delete" isDanger problem={problem}>
       {typeof removal?.linkTo === 'string' ? (
         <p>This deletes only a symbolic link. The run at {removal.linkTo} is kept.</p>
       ) : (
@@ -163,6 +114,6 @@ export function DeleteDialog({ run }: { run: RunLine }): JSX.Element {
           <code>rankzero sync {run.id}</code>.
         </p>
       )}
-    </Dialog>
+    </RunDialog>
   )
 }

@@ -11,7 +11,6 @@ import { pageOf } from '../model/core-link.ts'
 import { RUNS_VISIBLE_AT_FIRST } from '../limits.ts'
 import type { RunLine, RunPageAsked } from '../types.ts'
 import { runQueries } from './client.ts'
-import { syncPreferences } from './preferences.ts'
 import {
   allMetrics,
   client,
@@ -25,22 +24,22 @@ import {
   runs,
   serverFilterError,
   view,
-  viewOfLocation,
   visibleRuns,
 } from './store.ts'
 import { columnChoices } from './table/state.ts'
+import { followAddress, syncView } from './views/address.ts'
 
 /** The pause (ms) before asking again while the server is still reading runs. */
 const PART_MS = 200
 
 /** As JSON, so that only a real change counts as one. */
 const query = computed(() => {
-  const { runFilter: filter, sort, showArchived: archived, target } = view.value
+  const { runFilter: filter, sort, showArchived: archived, target, project } = view.value
   const chosen = Object.keys(columnChoices.value).filter((column) => columnChoices.value[column])
   const metrics = [...chosen, target]
     .map(partsOf)
     .flatMap(({ kind, name }) => (kind === 'metric' || kind === 'last' ? name : []))
-  return JSON.stringify({ filter, sort, archived, metrics })
+  return JSON.stringify({ filter, sort, archived, metrics, project })
 })
 const charted = computed(() => {
   const page = loadedMetrics.value === null ? null : pageOf(view.value)
@@ -148,7 +147,7 @@ async function update(reason: 'poll' | 'view'): Promise<void> {
     const isPoll: boolean = pending === 'poll'
     pending = null
     try {
-      if (isPoll && !client.isSaved) await syncPreferences()
+      if (isPoll && !client.isSaved) await syncView()
       if (!client.isSaved && answered !== queryKey()) await loadFirstRows()
       const hasMoreRuns = await loadChanges(!isPoll)
       const hasMoreMetrics = await loadAllMetrics()
@@ -170,11 +169,7 @@ function messageOf(error: unknown): string {
 }
 
 export function begin(): void {
-  const follow = (): void => {
-    view.value = viewOfLocation()
-  }
-  addEventListener('popstate', follow)
-  addEventListener('hashchange', follow)
+  addEventListener('popstate', followAddress)
   void update('poll')
   if (client.isSaved) return
   const poll = (): void => {

@@ -2,10 +2,12 @@
 import { batch, computed, signal, untracked } from '@preact/signals'
 import { parseFilter } from '../../reader/core-filter.ts'
 import { linkOf, viewOf, type View } from '../model/core-link.ts'
-import { DEFAULT_SELECTION, newestFirst, visibleOf, type Selection } from '../model/core-workspace.ts'
+import {
+  DEFAULT_SELECTION, newestFirst, selectionOf, visibleOf, type Selection,
+} from '../model/core-workspace.ts'
 import type { RunLine } from '../types.ts'
 import { served } from './client.ts'
-import { preference } from './preferences.ts'
+import { preference, temporary, type Temporary } from './preferences.ts'
 import { isSaved, saved } from './saved.ts'
 
 /** How often (ms) a page that is seen asks for news. */
@@ -40,6 +42,10 @@ const runFilter = computed(() => view.value.runFilter)
 export const groupBy = computed(() => view.value.groupBy)
 export const metricSearch = computed(() => view.value.filter)
 export const showArchived = computed(() => view.value.showArchived)
+export const project = computed(() => view.value.project)
+export const sort = computed(() => view.value.sort)
+/** The run that tables show differences from. No filter hides it. */
+export const baselineRun = computed(() => runs.value.get(view.value.baseline))
 const isGrouped = computed(() => view.value.groupBy !== '')
 const linkedKey = computed(() =>
   JSON.stringify(view.value.runs.length > 0 ? view.value.runs : view.value.shown))
@@ -52,19 +58,22 @@ const filter = computed(() => parseFilter(runFilter.value, allRuns.value, showAr
 /** What is wrong with `View.runFilter`; '': it is valid. An invalid filter hides no run. */
 export const filterError = computed(() => filter.value.error === null ? ''
   : loadedMetrics.value === null ? filter.value.error.message : serverFilterError.value)
-/** The runs that match `View.runFilter`, newest first. An archived run that the link names is included. */
+/**
+ * The project's runs that match `View.runFilter`, newest first. A run that the link names is included even if it
+ * is archived or in another project.
+ */
 export const filteredRuns = computed(() => {
   const named = new Set(linked.value)
   const { matches } = filter.value
-  return allRuns.value.filter((run) => matches(named.has(run.id) ? { ...run, archived: false } : run)
-    || (named.has(run.id) && matches(run)))
+  const chosen = project.value
+  return allRuns.value.filter((run) => named.has(run.id)
+    ? matches({ ...run, archived: false }) || matches(run)
+    : (chosen === '' || run.project === chosen) && matches(run))
 })
 
 const stored = preference<Selection>('selection', DEFAULT_SELECTION)
 /** Runs named in the link replace the stored selection. */
-export const selection = computed((): Selection => linked.value.length === 0
-  ? stored.value
-  : { others: 'none', runs: Object.fromEntries(linked.value.map((id) => [id, true])) })
+export const selection = computed((): Selection => linked.value.length === 0 ? stored.value : selectionOf(linked.value))
 /** The runs that the workspace draws, newest first. */
 export const visibleRuns = computed(() =>
   visibleOf(filteredRuns.value, selection.value, isGrouped.value).map(withAllMetrics))
@@ -96,6 +105,8 @@ export function showRuns(ids: readonly string[], isVisible: boolean): void {
 export const toggleRun = (id: string): void =>
   showRuns([id], !visibleRuns.peek().some((run) => run.id === id))
 
+export const toggleBaseline = (id: string): void => go({ baseline: view.peek().baseline === id ? '' : id })
+
 export const opened = computed(() => view.value.runs.flatMap((id) => runs.value.get(id) ?? []))
 export const isLive = (run: RunLine | undefined): boolean =>
   !client.isSaved && run !== undefined && run.state !== 'ended'
@@ -124,10 +135,19 @@ export function follow(run: string, load: () => Promise<unknown>): () => void {
 export function go(change: Partial<View>): void {
   const next = { ...view.value, ...('filter' in change && { page: 0 }), ...change }
   const isStep = 'runs' in change || 'tab' in change || 'artifact' in change || 'section' in change
+  record(isStep ? 'pushState' : 'replaceState', linkOf(next))
+  view.value = next
+}
+
+/** The state of the history entries that this page made. An entry without it comes from a link. */
+export interface HistoryEntry {
+  temporary: Temporary | null
+}
+
+export function record(how: 'pushState' | 'replaceState', link: string): void {
   try {
-    history[isStep ? 'pushState' : 'replaceState'](null, '', linkOf(next))
+    history[how]({ temporary: temporary.peek() } satisfies HistoryEntry, '', link)
   } catch {
     // A page within the cell of a notebook has no address of its own.
   }
-  view.value = next
 }

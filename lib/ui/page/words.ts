@@ -36,18 +36,21 @@ export function sign(state: string, status: string | null): { text: string; kind
   return { text: '●', kind: 'live' }
 }
 
-/** Ten that differ for colour-blind readers, too: Petroff, arXiv 2107.02270. */
+/**
+ * From Petroff's palette for color-blind readers (arXiv 2107.02270), with a green in place of its second gray.
+ * Neighbors differ in hue, since consecutive runs are compared most often.
+ */
 export const COLOURS = [
   '#3f90da',
   '#ffa90e',
   '#bd1f01',
-  '#94a4a2',
+  '#009e73',
   '#832db6',
-  '#a96b59',
   '#e76300',
-  '#b9ac70',
-  '#717581',
   '#92dadd',
+  '#a96b59',
+  '#717581',
+  '#b9ac70',
 ]
 /** The same where they are too dark for a dark page. */
 const LIGHTER: Readonly<Record<string, string>> = {

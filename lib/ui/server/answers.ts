@@ -24,6 +24,7 @@ import type { RunSource } from './run-index.ts'
 import { permissionOf, type Tokens } from './tokens.ts'
 import type { CountsAsked, LinesAsked, SeriesAsked } from '../types.ts'
 import type { UserState } from './user-state.ts'
+import { ViewStore } from './view-store.ts'
 
 const FILES: Record<string, { file: string; type: string }> = {
   '/page.js': { file: 'page.js', type: 'text/javascript; charset=utf-8' },
@@ -74,6 +75,7 @@ export class Answers {
   readonly #tokens: Tokens
   readonly #isEmbedded: boolean
   readonly #user: UserState
+  readonly #views: ViewStore
   readonly #id = randomUUID()
   readonly #manager: RunManager | null
 
@@ -84,6 +86,7 @@ export class Answers {
     this.#tokens = tokens
     this.#isEmbedded = isEmbedded
     this.#user = user
+    this.#views = new ViewStore(user, source.dir)
     this.#manager = manager
     const hosts = ['localhost', '127.0.0.1', '[::1]', host, ...allowed]
     this.#rules = { hasToken, hosts, isReadOnly: manager === null }
@@ -171,8 +174,11 @@ export class Answers {
     }
     // A link is made to be shared, so it never passes on the right to write.
     if (pathname === '/api/link') return json({ token: this.#rules.hasToken ? this.#tokens.read : '' })
+    let answer = await this.#views.answer(url, request, write === 'allowed')
     if (request.method === 'POST' && manager !== null) {
-      const answer = await answerWrite(pathname, request, { data: this.#data, manager })
+      answer ??= await answerWrite(pathname, request, { data: this.#data, manager })
+    }
+    if (answer !== null) {
       return 'json' in answer ? json(answer.json) : this.#say(request, response, answer.status, answer.why)
     }
     if (pathname === '/api/access') return json({ write } satisfies Access)

@@ -29,7 +29,7 @@ export async function listRoute(
       const query = { filter: asked.get('filter') ?? '', sort: asked.get('sort') || '-startedAt', metrics }
       const range = { offset: whole('offset', 0), limit: whole('limit', RUN_PAGE_RUNS) }
       const { entries, namesVersion } = index
-      const wanted = { ...query, ...range, archived: isOn('archived') }
+      const wanted = { ...query, ...range, archived: isOn('archived'), project: asked.get('project') ?? '' }
       return { ...runPage(entries, wanted, namesVersion !== undefined), isPart, namesVersion }
     }
     case '/api/run-metrics':

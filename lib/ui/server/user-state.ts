@@ -22,6 +22,8 @@ export class UserState {
   readonly tokens: Tokens = temporaryTokens()
   /** Why nothing can be stored, in which case the tokens last for this start only; null: it can. */
   readonly problem: string | null = null
+  /** The path that the names of this runs directory's files begin with; null: nothing can be stored. */
+  readonly stem: string | null = null
   #layoutPath: string | null = null
 
   constructor(runsDir: string, home = homeDirectory()) {
@@ -33,6 +35,7 @@ export class UserState {
       if (why !== null) throw new Error(why)
       const name = createHash('sha256').update(canonical(runsDir)).digest('hex').slice(0, 16)
       this.tokens = storedTokens(join(folder, name))
+      this.stem = join(folder, name)
       this.#layoutPath = join(folder, `${name}.json`)
     } catch (error) {
       this.problem = messageOf(error)

@@ -5,7 +5,7 @@ import { TABLE_NAMES_SHOWN } from '../../limits.ts'
 import { Menu } from '../menu.tsx'
 import { useMetricNames } from '../metric-names.ts'
 import { count } from '../words.ts'
-import { availableColumns, columnChoices, columns } from './state.ts'
+import { availableColumns, columnChoices, columns, hasOwnColumns, resetColumns } from './state.ts'
 
 const SECTIONS = ['Metrics', 'Hyperparameters', 'Summary', 'Run'] as const
 
@@ -43,11 +43,7 @@ function Choices(): JSX.Element {
           value={search}
           onInput={(event) => setSearch(event.currentTarget.value)}
         />
-        <button
-          type="button"
-          disabled={Object.keys(columnChoices.value).length === 0}
-          onClick={() => choose({})}
-        >
+        <button type="button" disabled={!hasOwnColumns.value} onClick={resetColumns}>
           Reset
         </button>
       </div>

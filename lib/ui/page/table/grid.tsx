@@ -5,10 +5,11 @@ import { useEffect, useRef } from 'preact/hooks'
 import { greatest } from '../../../base/extremes.ts'
 import { cellOf, isAveraged, type TableColumn } from '../../model/core-run-table.ts'
 import { isShortcut } from '../keys.tsx'
-import { filteredRuns } from '../store.ts'
+import { clearHighlight, nameOf, shortName } from '../run-name.tsx'
+import { baselineRun, filteredRuns } from '../store.ts'
 import { GroupRow, HeaderRow, RunRow } from './rows.tsx'
 import { columns, groups, openRuns, rows, toggleGroup, toggleSelected, winners } from './state.ts'
-import { nameOf, paramLabel } from './values.tsx'
+import { paramLabel } from './values.tsx'
 
 /** The heights of a row and of the header, as in table.css. */
 const [ROW_PX, HEADER_PX] = [36, 46]
@@ -16,6 +17,8 @@ const [ROW_PX, HEADER_PX] = [36, 46]
 const OVERSCAN = 8
 /** Widths are estimated from text length, because measuring the rendered rows would shift them on scroll. */
 const [CHARACTER_PX, PADDING_PX, ACTIONS_PX] = [7.6, 24, 44]
+/** The width of `.run-table .delta` with its margin. */
+const DELTA_PX = 66
 const SAMPLED_RUNS = 500
 const FIELD_PX: Readonly<Record<string, number>> = { status: 108, startedAt: 100, durationMs: 92 }
 
@@ -29,16 +32,16 @@ function widthOf({ id, title }: TableColumn): number {
   if (isAveraged(id) && values.every((value) => typeof value === 'number' || value === undefined)) {
     const isMixed = winners.value.get(id)?.kind === 'mixed'
     const widest = groups.value.length > 0 ? '★ 1.234e-5 ± 1.2e-6' : `★ 1.234e-5${isMixed ? ' best' : ''}`
-    return widthFor([heading, widest], 28)
+    return Math.max(widthFor([heading], 28), widthFor([widest], 28) + (baselineRun.value ? DELTA_PX : 0))
   }
   return widthFor([heading, 'config', ...values.map(paramLabel)], id === 'verdict' ? 56 : 24)
 }
 
 const widths = computed(() => {
-  const names = filteredRuns.value.slice(0, SAMPLED_RUNS).map(nameOf)
+  const names = filteredRuns.value.slice(0, SAMPLED_RUNS).map((run) => shortName(nameOf(run)))
   const labels = groups.value.slice(0, SAMPLED_RUNS).map(({ label }) => label)
-  // The first column also has a checkbox, a colour and the end of the run ID.
-  return [104 + widthFor(['Name ↓', ...names, ...labels], 28), ...columns.value.map(widthOf)]
+  // The first column also has a checkbox, a colour, the end of the run ID and the baseline button.
+  return [136 + widthFor(['Name ↓', ...names, ...labels], 36), ...columns.value.map(widthOf)]
 })
 
 export function Grid(): JSX.Element {
@@ -56,6 +59,7 @@ export function Grid(): JSX.Element {
     return () => {
       removeEventListener('resize', measure)
       removeEventListener('keydown', press)
+      clearHighlight()
     }
   }, [])
   const all = rows.value

@@ -1,21 +1,25 @@
 /** The header, run rows and group rows of the run table. */
 import type { ComponentChildren, JSX } from 'preact'
 import { partsOf, textOf } from '../../../reader/core-filter-fields.ts'
-import { kindLabel } from '../../model/core-best.ts'
+import { goalOf, kindLabel } from '../../model/core-best.ts'
 import type { RunGroup } from '../../model/core-groups.ts'
 import { cellOf, differs, isAveraged, nextSort, statisticsOf } from '../../model/core-run-table.ts'
 import { RUNS_VISIBLE_MAX } from '../../limits.ts'
 import type { RunLine } from '../../types.ts'
 import { Badge } from '../badge.tsx'
+import { BestStepDialog } from '../best-step.tsx'
+import { openDialog } from '../dialog.tsx'
 import { Icon } from '../icon.tsx'
 import { RunActions } from '../run-actions.tsx'
 import { colourOfRun } from '../run-colours.ts'
-import { filteredRuns, go, view } from '../store.ts'
+import { highlighting, nameOf, RunName } from '../run-name.tsx'
+import { baselineRun, filteredRuns, go, toggleBaseline, view } from '../store.ts'
 import { count, dateTime, formatDuration, formatValue, since } from '../words.ts'
 import {
   areSelected,
   collapsed,
   columns,
+  moveColumn,
   openRuns,
   selected,
   sortedRuns,
@@ -23,7 +27,7 @@ import {
   toggleSelected,
   winners,
 } from './state.ts'
-import { MetricCell, nameOf, paramLabel, Star } from './values.tsx'
+import { baselineValue, Delta, differsFromBaseline, MetricCell, paramLabel, Star } from './values.tsx'
 
 const NUMERIC_FIELDS = new Set(['startedAt', 'durationMs', 'ranks', 'points'])
 const alignmentOf = (column: string): string =>
@@ -48,13 +52,31 @@ function noteOf(column: string): string {
   return { field: '', param: 'config', metric: '', last: 'last', summary: 'summary' }[partsOf(column).kind]
 }
 
+const COLUMN_TYPE = 'application/x-rankzero-column'
+
+/** Event handlers that move a column when its header is dragged, or with Shift and an arrow key. */
+const moving = (column: string): JSX.HTMLAttributes<HTMLTableCellElement> => ({
+  draggable: true,
+  onDragStart: (event) => event.dataTransfer!.setData(COLUMN_TYPE, column),
+  onDragOver: (event) => event.preventDefault(),
+  onDrop: (event) => moveColumn(event.dataTransfer!.getData(COLUMN_TYPE), column),
+  onKeyDown: ({ key, shiftKey, target }) => {
+    const by = { ArrowLeft: -1, ArrowRight: 1 }[key]
+    if (by === undefined || !shiftKey) return
+    const ids = columns.peek().map(({ id }) => id)
+    moveColumn(column, ids[ids.indexOf(column) + by])
+    // Moving an element takes the focus from it.
+    requestAnimationFrame(() => (target as HTMLElement).focus())
+  },
+})
+
 function Heading(props: { column: string; title: string; children?: ComponentChildren }): JSX.Element {
   const { column, title, children } = props
   const { sort } = view.value
   const order = sort === column ? 'ascending' : sort === `-${column}` ? 'descending' : undefined
   const note = noteOf(column)
   return (
-    <th scope="col" class={alignmentOf(column)} aria-sort={order} data-column={column}>
+    <th scope="col" class={alignmentOf(column)} aria-sort={order} data-column={column} {...(column !== 'name' && moving(column))}>
       <div>
         {children}
         <button
@@ -101,7 +123,10 @@ function labelOf(value: unknown, column: string): string {
 
 function Cell({ run, column }: { run: RunLine; column: string }): JSX.Element {
   const best = winners.value.get(column)
-  if (best !== undefined) return <MetricCell run={run} of={best} />
+  if (best !== undefined) {
+    const open = (): void => openDialog(<BestStepDialog run={run} metric={best.metric} />)
+    return <MetricCell run={run} of={best} onOpen={open} />
+  }
   if (column === 'status') {
     return (
       <td>
@@ -128,9 +153,17 @@ function Cell({ run, column }: { run: RunLine; column: string }): JSX.Element {
     column === 'startedAt' ? dateTime(Number(value)) : column === 'durationMs' ? '' : textOf(value)
   return (
     <td class={`${alignmentOf(column)} ${tone}`} title={label === '–' ? '' : exact} data-column={column}>
-      {label}
+      {partsOf(column).kind === 'param' && differsFromBaseline(column, run) ? <mark>{label}</mark> : label}
+      <ColumnDelta value={value} column={column} run={run} />
     </td>
   )
+}
+
+function ColumnDelta({ value, column, run }: { value: unknown; column: string; run?: RunLine }): JSX.Element | null {
+  const { kind, name } = partsOf(column)
+  if (baselineRun.value === undefined || kind === 'field' || kind === 'param') return null
+  const { goal } = winners.value.get(column) ?? goalOf([baselineRun.value], name)
+  return <Delta value={value} from={baselineValue(column, run)} name={name} goal={goal} />
 }
 
 interface RowProps {
@@ -146,9 +179,11 @@ export function RunRow({ run, index, isCurrent }: RowProps & { run: RunLine }): 
     event.preventDefault()
     openRuns([id])
   }
+  const isBaseline = baselineRun.value?.id === id
   return (
     <tr
-      class={isCurrent ? 'here' : ''}
+      class={`${isCurrent ? 'here' : ''} ${isBaseline ? 'baseline' : ''}`}
+      {...highlighting(id)}
       data-run={id}
       aria-rowindex={index + 2}
       aria-selected={selected.value.has(id)}
@@ -158,14 +193,24 @@ export function RunRow({ run, index, isCurrent }: RowProps & { run: RunLine }): 
           <Selector runs={[run]} label={`Select ${id}`} />
           <i class="colour" style={{ background: colourOfRun(id) }} />
           <a
-            class="ellipsis"
+            aria-label={nameOf(run)}
             href={`#/run/${encodeURIComponent(id)}`}
             title={`${nameOf(run)} (${id})`}
             onClick={open}
           >
-            {nameOf(run)}
+            <RunName run={run} />
           </a>
-          <small>{run.archived ? 'archived' : id.slice(-6)}</small>
+          <small class="spacer">{isBaseline ? 'baseline' : run.archived ? 'archived' : id.slice(-6)}</small>
+          <button
+            type="button"
+            class="icon flag"
+            title={isBaseline ? 'Remove baseline' : 'Set as baseline'}
+            aria-label={`Use ${nameOf(run)} as the baseline`}
+            aria-pressed={isBaseline}
+            onClick={() => toggleBaseline(id)}
+          >
+            <Icon name="flag" />
+          </button>
         </div>
       </th>
       {columns.value.map((column) => (
@@ -199,6 +244,7 @@ function GroupCell({ runs, column }: { runs: readonly RunLine[]; column: string 
       {labelOf(mean, column)}
       {n > 1 && column !== 'durationMs' && <small> ± {labelOf(Number(std.toPrecision(2)), column)}</small>}
       {n < runs.length && <small> (n = {n})</small>}
+      <ColumnDelta value={mean} column={column} />
     </td>
   )
 }

@@ -1,8 +1,11 @@
 /** Values as the run table and the differences view show them. */
-import type { JSX } from 'preact'
-import { textOf } from '../../../reader/core-filter-fields.ts'
-import { shownValue, type BestOf } from '../../model/core-best.ts'
+import type { ComponentChildren, JSX } from 'preact'
+import { fieldOf, textOf } from '../../../reader/core-filter-fields.ts'
+import { differenceOf } from '../../model/core-baseline.ts'
+import { shownValue, type BestOf, type Goal } from '../../model/core-best.ts'
+import { differs } from '../../model/core-run-table.ts'
 import type { RunLine } from '../../types.ts'
+import { baselineRun, withAllMetrics } from '../store.ts'
 import { count, formatValue } from '../words.ts'
 
 /** Hyperparameters are never rounded, because two values that differ must look different. */
@@ -12,7 +15,38 @@ export function paramLabel(value: unknown): string {
   return isSmall ? value.toExponential() : textOf(value)
 }
 
-export const nameOf = ({ name, project, id }: RunLine): string => name || project || id
+/** The baseline's value in a column. Undefined if there is none, or if `run` is the baseline itself. */
+export function baselineValue(column: string, run?: RunLine): unknown {
+  const baseline = baselineRun.value
+  return baseline === undefined || baseline.id === run?.id ? undefined : fieldOf(withAllMetrics(baseline), column)
+}
+
+export const differsFromBaseline = (column: string, run: RunLine): boolean =>
+  baselineRun.value !== undefined && differs([baselineRun.value, run], column)
+
+interface DeltaProps {
+  value: unknown
+  /** The baseline's value. */
+  from: unknown
+  /** The metric, which may imply a unit. */
+  name: string
+  goal: Goal | null
+}
+
+/** A difference from the baseline. Its tooltip has the exact and the relative difference. */
+export function Delta({ value, from, name, goal }: DeltaProps): JSX.Element | null {
+  const difference = differenceOf(value, from, goal)
+  if (difference === null) return null
+  const { delta, relative, tone } = difference
+  const sign = delta > 0 ? '+' : delta < 0 ? '−' : '±'
+  const percent = relative === null ? '' : ` (${sign}${formatValue(Math.abs(100 * relative))}%)`
+  const title = `${sign}${Math.abs(delta)}${percent} from the baseline${tone && `: ${tone}`}`
+  return (
+    <span class={`delta ${tone}`} title={title} data-delta={delta}>
+      {sign + formatValue(Number(Math.abs(delta).toPrecision(3)), name)}
+    </span>
+  )
+}
 
 export function Star({ of: { goal, isDeclared }, what }: { of: BestOf; what: string }): JSX.Element {
   const guessed = isDeclared ? '' : " (the direction is guessed from the metric's name)"
@@ -24,12 +58,28 @@ export function Star({ of: { goal, isDeclared }, what }: { of: BestOf; what: str
   )
 }
 
+interface CellProps {
+  run: RunLine
+  of: BestOf
+  /** Makes a best value a button. */
+  onOpen?: () => void
+}
+
 /** A run's best or last value. Its tooltip has the exact value and the step. */
-export function MetricCell({ run, of }: { run: RunLine; of: BestOf }): JSX.Element {
+export function MetricCell({ run, of, onOpen }: CellProps): JSX.Element {
   const shown = shownValue(run, of.metric)
   if (shown === null) return <td class="number dim">–</td>
   const { value, kind, step } = shown
   const isBest = of.best !== null && value === of.best
+  const text = formatValue(value, of.metric)
+  const label: ComponentChildren =
+    kind === 'best' && onOpen !== undefined ? (
+      <button type="button" class="at-best" aria-label={`${text}: show all metrics at this step`} onClick={onOpen}>
+        {text}
+      </button>
+    ) : (
+      text
+    )
   return (
     <td
       class={isBest ? 'number winner' : 'number'}
@@ -39,8 +89,9 @@ export function MetricCell({ run, of }: { run: RunLine; of: BestOf }): JSX.Eleme
       data-kind={kind}
     >
       {isBest && <Star of={of} what="value" />}
-      {formatValue(value, of.metric)}
+      {label}
       {of.kind === 'mixed' && <small> {kind}</small>}
+      <Delta value={value} from={baselineValue(`metric:${of.metric}`, run)} name={of.metric} goal={of.goal} />
     </td>
   )
 }

@@ -1,5 +1,5 @@
 /** The home page: the run sidebar beside the charts of the visible runs. */
-import { computed } from '@preact/signals'
+import { computed, signal } from '@preact/signals'
 import type { JSX } from 'preact'
 import { useEffect, useMemo, useRef } from 'preact/hooks'
 import { DEFAULT_SELECTION } from '../../model/core-workspace.ts'
@@ -18,6 +18,7 @@ import {
   go,
   isLoaded,
   linked,
+  project,
   runs,
   select,
   view,
@@ -33,7 +34,13 @@ const EXAMPLE = `import rankzero
 run = rankzero.init(project="demo")
 run.log({"train/loss": 0.5}, step=0)`
 
-const hasSidebar = preference('sidebar', true)
+/** As in shell.css. On a narrow screen the sidebar covers the charts, so it starts closed. */
+const narrow = matchMedia('(max-width: 700px)')
+const isNarrow = signal(narrow.matches)
+narrow.addEventListener('change', () => {
+  isNarrow.value = narrow.matches
+})
+const [isDocked, isDrawerOpen] = [preference('sidebar', true), signal(false)]
 const metrics = computed(() => metricsOf(visibleRuns.value))
 const isComparison = computed(() => view.value.runs.length > 1)
 const tab = computed(() => (view.value.tab in TABS ? view.value.tab : 'charts'))
@@ -42,9 +49,10 @@ export function Workspace(): JSX.Element {
   if (allRuns.value.length === 0) return <main>{isLoaded.value && <NoRuns />}</main>
   const visible = visibleRuns.value
   const missing = isLoaded.value ? linked.value.filter((id) => !runs.value.has(id)) : []
+  const hasSidebar = isNarrow.value ? isDrawerOpen : isDocked
   return (
     <main class="workspace">
-      {hasSidebar.value && <Sidebar />}
+      {hasSidebar.value && <Sidebar metrics={metrics.value} />}
       <div class="content">
         <div class="toolbar">
           <button
@@ -118,9 +126,11 @@ function NothingVisible(): JSX.Element {
   const [title, action, act] =
     filteredRuns.value.length > 0
       ? ['No run is visible', 'Show the newest runs', () => select(DEFAULT_SELECTION)]
-      : view.value.runFilter === ''
-        ? ['All runs are archived', 'List archived runs', () => go({ showArchived: true })]
-        : ['No run matches the filter', 'Clear the filter', () => go({ runFilter: '' })]
+      : view.value.runFilter !== ''
+        ? ['No run matches the filter', 'Clear the filter', () => go({ runFilter: '' })]
+        : project.value !== ''
+          ? ['This project has no runs to list', 'Show all projects', () => go({ project: '' })]
+          : ['All runs are archived', 'List archived runs', () => go({ showArchived: true })]
   return (
     <div class="empty">
       <h2>{title}</h2>

@@ -1,0 +1,80 @@
+/** A modal dialog with a form. */
+import { render, type ComponentChildren, type JSX } from 'preact'
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { errorText } from './request.ts'
+
+/** A dialog has its own root, because the list row that opened it can scroll away or be filtered out. */
+export function openDialog(content: JSX.Element): void {
+  const root = document.body.appendChild(document.createElement('div'))
+  const discard = (): void => {
+    render(null, root)
+    root.remove()
+  }
+  root.addEventListener('close', discard, { capture: true })
+  render(content, root)
+}
+
+/** A click handler. It waits until a menu has closed, so that the focus later returns to the menu's button. */
+export const opening = (dialog: JSX.Element) => (): void => void setTimeout(() => openDialog(dialog))
+
+export interface DialogProps {
+  title: string
+  subject?: ComponentChildren
+  /**
+   * Null: it cannot be submitted yet. Absent: it only informs. If it fails, the dialog stays open and shows
+   * the error.
+   */
+  submit?: ((isClosed: () => boolean) => Promise<void>) | null
+  action?: string
+  isDanger?: boolean
+  isWide?: boolean
+  problem?: string
+  children?: ComponentChildren
+}
+
+export function Dialog(props: DialogProps): JSX.Element {
+  const { title, subject, submit, action = 'Save', isDanger = false, isWide, problem = '', children } = props
+  const dialog = useRef<HTMLDialogElement>(null)
+  const [isBusy, setBusy] = useState(false)
+  const [error, setError] = useState('')
+  useLayoutEffect(() => {
+    dialog.current!.showModal()
+    dialog.current!.querySelector('input')?.select()
+  }, [])
+  const close = (): void => dialog.current?.close()
+  const onSubmit = (event: Event): void => {
+    event.preventDefault()
+    if (!submit || isBusy) return
+    setBusy(true)
+    submit(() => dialog.current?.open !== true).then(close, (failure: unknown) => {
+      setError(errorText(failure))
+      setBusy(false)
+    })
+  }
+  // The page's shortcuts do not apply inside a dialog.
+  const keepKeys = (event: Event): void => event.stopPropagation()
+  return (
+    <dialog ref={dialog} class={isWide ? 'run-dialog wide' : 'run-dialog'} aria-label={title} onKeyDown={keepKeys}>
+      <form onSubmit={onSubmit} aria-busy={isBusy}>
+        <h2>{title}</h2>
+        {subject !== undefined && <p class="subject">{subject}</p>}
+        {children}
+        {(error || problem) !== '' && (
+          <p class="field-error" role="alert">
+            {error || problem}
+          </p>
+        )}
+        <div class="actions">
+          <button type="button" onClick={close}>
+            {submit === undefined ? 'Close' : 'Cancel'}
+          </button>
+          {submit !== undefined && (
+            <button class={isDanger ? 'primary danger' : 'primary'} disabled={submit === null}>
+              {action}
+            </button>
+          )}
+        </div>
+      </form>
+    </dialog>
+  )
+}

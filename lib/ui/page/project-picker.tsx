@@ -1,0 +1,55 @@
+import { computed } from '@preact/signals'
+import type { JSX } from 'preact'
+import { Icon } from './icon.tsx'
+import { targetOf } from './link.tsx'
+import { Menu } from './menu.tsx'
+import { allRuns, go, project, showArchived, view } from './store.ts'
+import { count } from './words.ts'
+
+/** The number of listed runs in each project, the most recently used project first. */
+const projects = computed(() => {
+  const counts = new Map<string, number>()
+  for (const run of allRuns.value) {
+    const isListed = showArchived.value || run.archived !== true
+    if (run.project !== '') counts.set(run.project, (counts.get(run.project) ?? 0) + Number(isListed))
+  }
+  return counts
+})
+
+/** Limits the workspace, the run table and the Sweep page to one project. */
+export function ProjectPicker(): JSX.Element {
+  const trigger = (
+    <>
+      <bdi class="ellipsis">{project.value || 'All projects'}</bdi>
+      <Icon name="down" />
+    </>
+  )
+  return (
+    <Menu label="Project" class="picker project" trigger={trigger}>
+      <Choices />
+    </Menu>
+  )
+}
+
+function Choices(): JSX.Element {
+  const choice = (name: string, runs: number): JSX.Element => (
+    <button
+      type="button"
+      key={name}
+      aria-current={name === project.value}
+      onClick={() => go(targetOf({ project: name, section: view.peek().section }))}
+    >
+      <bdi class="ellipsis spacer">{name || 'All projects'}</bdi>
+      <small>{count(runs)}</small>
+    </button>
+  )
+  const all = [...projects.value]
+  const total = all.reduce((sum, [, runs]) => sum + runs, 0)
+  return (
+    <>
+      {choice('', total)}
+      {all.length > 0 && <hr />}
+      {all.map(([name, runs]) => choice(name, runs))}
+    </>
+  )
+}

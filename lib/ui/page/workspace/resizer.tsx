@@ -1,0 +1,50 @@
+/** The handle on the sidebar's edge. Dragging or the arrow keys resize it, and a double click resets it. */
+import { computed, signal } from '@preact/signals'
+import type { JSX, TargetedPointerEvent } from 'preact'
+import { preference } from '../preferences.ts'
+
+const [LEAST_PX, DEFAULT_PX, MOST_PX, KEY_STEP_PX] = [220, 280, 720, 20]
+
+const stored = preference<number>('sidebarWidth', DEFAULT_PX)
+/** The width during a drag, which is stored only at its end. */
+const dragged = signal<number | null>(null)
+const bounded = (width: number): number => Math.round(Math.min(MOST_PX, Math.max(LEAST_PX, width)))
+
+export const sidebarWidth = computed(() => bounded(dragged.value ?? stored.value))
+
+function store(width: number): void {
+  stored.value = bounded(width)
+  dragged.value = null
+}
+
+function start(event: TargetedPointerEvent<HTMLElement>): void {
+  event.preventDefault()
+  event.currentTarget.setPointerCapture(event.pointerId)
+}
+
+function move({ currentTarget, pointerId, clientX }: TargetedPointerEvent<HTMLElement>): void {
+  if (currentTarget.hasPointerCapture(pointerId)) dragged.value = clientX
+}
+
+function press({ key }: KeyboardEvent): void {
+  const by = { ArrowLeft: -KEY_STEP_PX, ArrowRight: KEY_STEP_PX }[key]
+  if (by !== undefined) store(sidebarWidth.peek() + by)
+}
+
+export const Resizer = (): JSX.Element => (
+  <div
+    class="resizer"
+    role="separator"
+    tabIndex={0}
+    aria-label="Sidebar width"
+    aria-orientation="vertical"
+    aria-valuemin={LEAST_PX}
+    aria-valuemax={MOST_PX}
+    aria-valuenow={sidebarWidth.value}
+    onPointerDown={start}
+    onPointerMove={move}
+    onLostPointerCapture={() => store(sidebarWidth.peek())}
+    onDblClick={() => store(DEFAULT_PX)}
+    onKeyDown={press}
+  />
+)
