@@ -189,6 +189,10 @@ async function lineOf(found: FoundRun, viewer: Viewer): ReturnType<RunSource['li
   const { run, state, status, project, name, group, tags, notes, startedAt, durationMs, ...rest } = summary
   const verdict: Verdict = stored === null ? { is: 'bad', text: rest.why! } : verdictOf(stored, wallMs())
   const restarts = (stored?.launches ?? []).filter(({ launch }) => launch > 1)
+  // Scripts call resume(step=0) when they find no checkpoint.
+  const rewinds = (stored?.rewinds ?? [])
+    .filter(({ step, launch }) => step > 0 || launch !== 1)
+    .map(({ role, time: at, step, metrics }) => ({ role, at, step, metrics }))
   const line = {
     id: nameOf(found),
     run,
@@ -205,6 +209,7 @@ async function lineOf(found: FoundRun, viewer: Viewer): ReturnType<RunSource['li
     verdict,
     ranks: rest.ranks,
     ...(restarts.length > 0 && { restarts: restarts.map(({ role, startedAt: at }) => ({ role, at })) }),
+    ...(rewinds.length > 0 && { rewinds }),
     points: rest.books?.logged ?? 0,
     params: rest.params,
     summary: rest.summary,

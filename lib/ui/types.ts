@@ -37,6 +37,8 @@ export interface RunLine {
   verdict: Verdict
   /** When each launch after a role's first began, in ms since the epoch. Absent if there is none. */
   restarts?: { role: string; at: number }[]
+  /** When the run went back to a step, and the globs that this was limited to. Absent if it never did. */
+  rewinds?: { role: string; at: number; step: number; metrics?: string[] }[]
   metrics: {
     metric: string
     /** Absent when the run has only the default role. */
@@ -104,11 +106,13 @@ export interface RunPage {
   namesVersion?: number
 }
 
-/** `GET api/metric-names?search=…&limit=N`: those that contain the text, the most common first. */
+/** `GET api/metric-names?search=…&limit=N`: those that match its words and globs, the most common first. */
 export interface MetricNames {
   names: string[]
   /** How many match. */
   matching: number
+  /** Why the search was refused. */
+  error?: string
 }
 
 /** `GET api/run-metrics?run=…`: all metrics of those runs that exist. */

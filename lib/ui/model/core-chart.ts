@@ -18,7 +18,7 @@ import {
   type Buckets,
 } from '../../query/charts/core-buckets.ts'
 import type { StepRange } from '../../query/core-ranges.ts'
-import { factorPerRow, newColumns, smoothed, type Columns, type Cut } from './core-series.ts'
+import { factorPerRow, newColumns, smoothed, smoothingFor, type Columns, type Cut } from './core-series.ts'
 
 /** Smoothing ignores the rows that together have less than this weight. */
 const WEIGHT_IGNORED = 1e-4
@@ -84,6 +84,13 @@ export class Chart {
   /** Whether these steps can be shown in about `most` buckets without reading finer ones. */
   resolves(steps: StepRange, most: number): boolean {
     return this.width === 1 || countAt(this.#covering(steps), this.width) > most
+  }
+
+  /** See `smoothingFor`. The chart must cover all steps. */
+  ownSmoothing(smoothing: number): number {
+    const { buckets } = this
+    const span = (buckets.at(AT.lastStep - STRIDE) ?? 0) - (buckets[AT.firstStep] ?? 0)
+    return smoothing === 0 ? 0 : smoothingFor(smoothing, columnOf(buckets, AT.rows), span)
   }
 
   /** The first step whose row still affects the smoothed values of `steps`. */

@@ -1,4 +1,5 @@
 /** The mean curve of a group of runs, and its band. Pure. */
+import { greatest, least } from '../../base/extremes.ts'
 import { meanAndStd } from './core-statistics.ts'
 import { GROUP_POINTS_MAX } from '../limits.ts'
 
@@ -23,7 +24,7 @@ export interface GroupCurve {
   mean: Float64Array
   /** The sample standard deviation over runs. NaN where `count` is below 2. */
   std: Float64Array
-  /** The band: mean ± std, or the mean alone where there is one run. */
+  /** The band: mean ± std, cut at the lowest and highest run, so that it shows no impossible values. */
   low: Float64Array
   high: Float64Array
   /** The number of runs that contribute. */
@@ -65,7 +66,8 @@ export function groupCurve(series: readonly GroupSeries[]): GroupCurve {
       if (Number.isFinite(value)) interpolated++
       return value
     })
-    return { x, lastStep, ...meanAndStd(values), interpolated }
+    const finite = values.filter(Number.isFinite)
+    return { x, lastStep, ...meanAndStd(finite), min: least(finite), max: greatest(finite), interpolated }
   })
   const column = (of: (point: (typeof points)[number]) => number): Float64Array =>
     Float64Array.from(points, of)
@@ -74,8 +76,8 @@ export function groupCurve(series: readonly GroupSeries[]): GroupCurve {
     lastSteps: column(({ lastStep }) => lastStep),
     mean: column(({ mean }) => mean),
     std: column(({ std }) => std),
-    low: column(({ mean, std }) => mean - (std || 0)),
-    high: column(({ mean, std }) => mean + (std || 0)),
+    low: column(({ mean, std, min }) => Math.max(min, mean - (std || 0))),
+    high: column(({ mean, std, max }) => Math.min(max, mean + (std || 0))),
     count: column(({ count }) => count),
     interpolated: column(({ interpolated }) => interpolated),
   }

@@ -1,12 +1,14 @@
 /** The order in which metrics are shown. Pure. */
 import type { RunLine } from '../types.ts'
+import { sortNaturally } from './core-search.ts'
 
 export const METRIC = 'metric:'
 const HIGHER = /acc|reward|return|f1|auc|score|bleu|rouge|iou|recall|precision|r2/i
 
 /** What people look at first comes first: losses, then scores, then the rest, and times and rates last. */
-export const inSight = (names: Iterable<string>): string[] =>
-  [...names].sort((a, b) => weightOf(a) - weightOf(b) || (a < b ? -1 : 1))
+export const inSight = (names: Iterable<string>): string[] => sortNaturally(names, (name) => -weightOf(name))
+
+const WEIGHTS = 4
 
 const weightOf = (name: string): number =>
   /loss/i.test(name)
@@ -28,7 +30,4 @@ export function commonMetrics(runs: readonly RunLine[], most: number): string[] 
 
 /** `counts`: how many runs have each metric. */
 export const mostCommonFirst = (counts: ReadonlyMap<string, number>): string[] =>
-  [...counts]
-    .map(([name, count]) => ({ name, count, weight: weightOf(name) }))
-    .sort((a, b) => b.count - a.count || a.weight - b.weight || (a.name < b.name ? -1 : 1))
-    .map(({ name }) => name)
+  sortNaturally(counts.keys(), (name) => WEIGHTS * counts.get(name)! - weightOf(name))

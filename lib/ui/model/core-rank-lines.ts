@@ -49,7 +49,11 @@ export function linesOf(
 }
 
 /** The row with the highest value in a column; the first if none has a value. */
-export function highestRow({ steps, cells }: RankMap, rows: readonly number[], column: number): number {
+export function highestRow(
+  { steps, cells }: Pick<RankMap, 'steps' | 'cells'>,
+  rows: readonly number[],
+  column: number,
+): number {
   let [found, highest] = [rows[0]!, -Infinity]
   for (const row of rows) {
     const value = cells[row * steps.length + column]!
@@ -59,7 +63,7 @@ export function highestRow({ steps, cells }: RankMap, rows: readonly number[], c
 }
 
 /** Round steps, each with its position from 0 to 1. Columns are equally wide even where steps have gaps. */
-export function stepTicks({ steps, width }: RankMap): { step: number; at: number }[] {
+export function stepTicks({ steps, width }: Pick<RankMap, 'steps' | 'width'>): { step: number; at: number }[] {
   if (steps.length === 0) return []
   const [first, end] = [steps[0]!, steps.at(-1)! + width]
   const rough = Math.max(1, (end - first) / STEP_TICKS)

@@ -11,6 +11,7 @@ import { columnOf, partsOf, sortRuns } from '../../reader/core-filter-fields.ts'
 import { parseFilter } from '../../reader/core-filter.ts'
 import { narrowed, withEveryName } from '../../reader/core-run-query.ts'
 import { mostCommonFirst } from './core-list.ts'
+import { parseSearch } from './core-search.ts'
 import { newestFirst } from './core-workspace.ts'
 import { RUN_COLUMNS_COMMON, RUN_PAGE_BYTES_MAX, TABLE_COLUMNS_AT_FIRST } from '../limits.ts'
 import type { MetricNames, RunLine, RunPage, RunPageAsked } from '../types.ts'
@@ -85,9 +86,10 @@ function defaultMetrics(runs: readonly PackedMetrics[]): string[] {
 }
 
 export function metricNames(entries: readonly Packed[], search: string, limit: number): MetricNames {
-  const lower = search.toLowerCase()
+  const { matches, error } = parseSearch(search)
+  if (error !== '') return { names: [], matching: 0, error }
   const { counts } = namesIn(entries.map(({ metrics }) => metrics))
-  const found = new Map([...counts].filter(([name]) => name.toLowerCase().includes(lower)))
+  const found = new Map([...counts].filter(([name]) => matches(name)))
   return { names: mostCommonFirst(found).slice(0, limit), matching: found.size }
 }
 

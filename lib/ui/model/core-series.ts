@@ -4,7 +4,7 @@
  * A bucket holds all rows of `width` steps, from a multiple of `width` on. It keeps their lowest and highest
  * value with the ranks, so no spike is averaged away.
  */
-import { SMOOTHED_ROWS_MAX } from '../limits.ts'
+import { SMOOTHED_ROWS_MAX, SMOOTHED_ROWS_MIN } from '../limits.ts'
 
 /** What `api/series` returns unless the request names its fields. */
 export const DEFAULT_FIELDS = [
@@ -46,8 +46,9 @@ export function cutOf(kept: Kept, from: number, to: number, most: number, smooth
   let { width } = kept
   const begin = placeOf(kept, Math.floor(Math.max(0, from) / width))
   const end = to === Infinity ? kept.length : placeOf(kept, Math.floor(to / width) + 1)
-  const { value, rows, finite } = kept.columns
-  kept.columns.smooth = smoothed(value, finite, factorPerRow(smoothing, rows.subarray(begin, end)))
+  const { value, rows, finite, step, lastStep } = kept.columns
+  const own = smoothingFor(smoothing, rows, lastStep[kept.length - 1]! - step[0]!)
+  kept.columns.smooth = smoothed(value, finite, factorPerRow(own, rows.subarray(begin, end)))
   const part = slice(kept.columns, begin, end)
   let columns = part
   while (columns.step.length > most) columns = joined(part, (width *= 2))
@@ -76,6 +77,18 @@ const slice = (columns: Columns, begin: number, end: number): Columns =>
 
 function copy(into: Columns, at: number, from: Columns, of: number): void {
   for (const field of FIELDS) into[field][at] = from[field][of]!
+}
+
+/**
+ * The smoothing of one metric. A factor that suits a training loss would make a dozen validation results lag
+ * far behind, so a row of a short, sparse metric counts as several, up to the steps between its rows.
+ *
+ * @param rows The number of rows in each bucket of the whole metric.
+ * @param span The steps from its first row to its last.
+ */
+export function smoothingFor(smoothing: number, rows: Float64Array, span: number): number {
+  const total = rows.reduce((sum, one) => sum + one, 0)
+  return total < 2 ? smoothing : smoothing ** Math.max(1, Math.min(span / (total - 1), SMOOTHED_ROWS_MIN / total))
 }
 
 /**

@@ -1,85 +1,61 @@
-/** The card of one metric: its title, buttons and plot, and the dialog that enlarges them. */
+/** The card of a line chart: its title, buttons and plot, and the dialog that enlarges them. */
 import type { ComponentChildren, JSX } from 'preact'
-import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { OddValue } from '../../record/run-status.ts'
 import { Actions } from './chart/actions.tsx'
 import { PlotArea } from './chart/area.tsx'
-import { linesOf, looksOf, type ChartGroup } from './chart/lines.ts'
-import { isLogFor, optionsFor } from './chart/options.ts'
+import type { ChartGroup } from './chart/lines.ts'
+import { optionsFor } from './chart/options.ts'
+import { useScene } from './chart/scene.ts'
+import { useInSight } from './chart/sight.ts'
 import { Title } from './chart/title.tsx'
-import { curvesOf } from './curves.ts'
-import { xRangeOf, yRangeOf, type Scene } from './plot.ts'
-import { isDark } from './run-colours.ts'
-import { SIGHT, type Rows } from './series.ts'
-import { view } from './store.ts'
+import type { Rows } from './series.ts'
 
 interface Props {
+  /** The chart's own metric, or the search of a combined chart. */
   metric: string
+  /** What that search matches. */
+  matches?: readonly string[]
   rows: Rows
   /** The metric's first NaN or infinity. */
   odd?: OddValue | undefined
   /** Draws a mean line and a band for each of these, in place of a line for each run. */
   groups?: readonly ChartGroup[] | undefined
+  /** Further controls, beside the buttons. */
+  children?: ComponentChildren
 }
 
-export function Chart({ metric, rows, odd, groups }: Props): JSX.Element {
+export function Chart({ metric: name, matches, rows, odd, groups, children }: Props): JSX.Element {
   const card = useRef<HTMLElement>(null)
   const [isExpanded, setExpanded] = useState(false)
+  const metrics = matches ?? [...new Set([name, ...(optionsFor(name).with ?? [])])]
+  const isSeen = useInSight(card) || isExpanded
   useEffect(() => {
-    let isSeen = false
-    const see = (now: boolean): void => {
-      // `Rows` counts the charts of a metric, and a pinned metric may have two.
-      if (now !== isSeen) rows.show(metric, (isSeen = now))
-    }
-    const sight = new IntersectionObserver((entries) => see(entries.at(-1)!.isIntersecting), SIGHT)
-    sight.observe(card.current!)
-    return () => {
-      sight.disconnect()
-      see(false)
-    }
-  }, [metric, rows])
-  const scene = useScene(metric, rows, groups)
-  const isLoading = rows.rows(metric).value.isLoading
+    const shown = isSeen ? metrics : []
+    for (const metric of shown) rows.show(metric, true)
+    return () => shown.forEach((metric) => rows.show(metric, false))
+  }, [JSON.stringify(metrics), rows, isSeen])
+  const title = matches === undefined ? metrics.join(', ') : name
+  const scene = useScene({ name, title, metrics }, rows, groups)
+  const isLoading = metrics.some((metric) => rows.rows(metric).value.isLoading)
   const content = (isInDialog: boolean, toggleExpanded: () => void): JSX.Element => (
     <>
       <Title scene={scene} isComparison={rows.ids.length > 1} odd={odd} />
-      <Actions scene={scene} isLoading={isLoading} isExpanded={isInDialog} toggleExpanded={toggleExpanded} />
+      <Actions {...{ scene, isLoading, toggleExpanded }} isCombined={matches !== undefined} isExpanded={isInDialog}>
+        {children}
+      </Actions>
       <PlotArea scene={scene} isLoading={isLoading} />
     </>
   )
   return (
-    <section ref={card} class="chart chart-card" aria-busy={isLoading}>
+    <section ref={card} class={`chart chart-card${matches ? ' combined' : ''}`} aria-busy={isLoading}>
       {content(false, () => setExpanded(true))}
       {isExpanded && (
-        <Expanded label={metric} onClose={() => setExpanded(false)}>
+        <Expanded label={title} onClose={() => setExpanded(false)}>
           {(close) => content(true, close)}
         </Expanded>
       )}
     </section>
-  )
-}
-
-function useScene(metric: string, rows: Rows, groups: Props['groups']): Scene {
-  const shown = rows.rows(metric).value
-  const { from, to } = view.value
-  const { min, max } = optionsFor(metric).value
-  const isLog = isLogFor(metric)
-  const curves = useMemo(() => curvesOf(shown), [shown.runs])
-  const looks = looksOf(rows.ids, groups)
-  // The run list changes with every step of a live run; only a change of names or colors needs a new picture.
-  const key = JSON.stringify([looks, isDark.value])
-  const lines = useMemo(() => linesOf(metric, curves, looks, shown.isSmooth === true), [curves, key])
-  const { axis } = curves
-  return useMemo(
-    () => ({
-      metric,
-      axis,
-      lines,
-      isLog,
-      x: xRangeOf(lines, axis, from, to),
-      y: yRangeOf(lines, isLog, { min, max }),
-    }),
-    [metric, lines, isLog, from, to, min, max],
   )
 }
 

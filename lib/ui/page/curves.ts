@@ -1,5 +1,6 @@
 /** What a chart draws: the buckets of each run by what the charts go by, ascending. */
 import { isDeclared } from '../model/core-axis.ts'
+import type { Span } from '../model/core-chart-options.ts'
 import type { Sent } from '../model/core-frame.ts'
 import { axisValueAt, type AxisValue } from '../model/core-readout.ts'
 import { FIELDS, type Columns } from '../model/core-series.ts'
@@ -23,7 +24,8 @@ export interface Curves {
   rank: Curve | null
 }
 
-export function curvesOf(shown: Shown, axis = shown.axis): Curves {
+/** @param span Points outside it are dropped, if it is on this axis. */
+export function curvesOf(shown: Shown, axis = shown.axis, span: Span | null = null): Curves {
   const { runs: sent, by, earlier = [], rank } = shown
   // By the run, not by the place: a saved page has no entry for a run without the metric.
   const curveOf = (one: Sent): Curve[] => {
@@ -33,7 +35,18 @@ export function curvesOf(shown: Shown, axis = shown.axis): Curves {
   const all = sent.flatMap(curveOf)
   // Nobody chose a declared axis in the selector, so it must not hide a whole run.
   if (isDeclared(axis) && all.some(({ xs }) => xs.length === 0)) return curvesOf(shown, 'step')
-  return { axis, runs: all, rank: rank === null ? null : (curveOf(rank)[0] ?? null) }
+  const cut = (one: Curve): Curve => (span?.[0] === axis ? within(one, span) : one)
+  return { axis, runs: all.map(cut), rank: rank === null ? null : (curveOf(rank).map(cut)[0] ?? null) }
+}
+
+function within({ xs, columns, approximate = new Set(), ...rest }: Curve, [, from, to]: Span): Curve {
+  const [begin, end] = [xs.filter((x) => x < from).length, xs.filter((x) => x <= to).length]
+  return {
+    ...rest,
+    xs: xs.subarray(begin, end),
+    columns: Object.fromEntries(FIELDS.map((field) => [field, columns[field].subarray(begin, end)])) as Columns,
+    approximate: new Set([...approximate].filter((at) => at >= begin && at < end).map((at) => at - begin)),
+  }
 }
 
 /** `by`: parts of the axis's series, later steps first. */

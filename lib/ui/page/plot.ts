@@ -2,6 +2,7 @@
 import uPlot from 'uplot'
 import { greatest, least } from '../../base/extremes.ts'
 import { isDeclared } from '../model/core-axis.ts'
+import type { View } from '../model/core-link.ts'
 import { evenTicks, fitRange, logTicks, type Limits, type Range } from '../model/core-scale.ts'
 import { isInBytes, stepLabels, tickLabels, timeLabels } from '../model/core-units.ts'
 import { styleOf, type Line } from './chart/lines.ts'
@@ -25,7 +26,16 @@ const TIME_STEPS_S = [
 
 /** Everything that determines the picture of a chart. */
 export interface Scene {
+  /** The metric, or the search of a combined chart. Options and pins are kept by it. */
+  name: string
+  title: string
+  metrics: readonly string[]
+  /** The metric whose unit the y axis has; '' if the metrics' units differ. */
   metric: string
+  /** The toolbar's smoothing; 0 if the lines are not smoothed. */
+  smoothing: number
+  /** Whether the y range leaves out values as outliers. */
+  hidesOutliers: boolean
   /** As `axisOf` names it. */
   axis: string
   lines: readonly Line[]
@@ -49,9 +59,9 @@ export const axisStyle = (): uPlot.Axis => ({
 export function xRangeOf(
   lines: readonly Line[],
   axis: string,
-  from: number | null,
-  to: number | null,
+  { from, to, span }: Pick<View, 'from' | 'to' | 'span'>,
 ): Range {
+  if (span?.[0] === axis && from !== null) return [span[1], span[2]]
   const drawn = lines.filter(({ xs }) => xs.length > 0)
   const first = (axis === 'step' ? from : null) ?? least(drawn.map(({ xs }) => xs[0]!))
   const last = (axis === 'step' ? to : null) ?? greatest(drawn.map(({ xs }) => xs.at(-1)!))
@@ -61,11 +71,17 @@ export function xRangeOf(
   return [first - margin, first + margin]
 }
 
-export function yRangeOf(lines: readonly Line[], isLog: boolean, limits: Limits): Range {
+/** @param fences Values outside them do not count. */
+export function yRangeOf(
+  lines: readonly Line[],
+  isLog: boolean,
+  limits: Limits,
+  fences: Range = [-Infinity, Infinity],
+): Range {
   let [low, high] = [Infinity, -Infinity]
   for (const column of lines.flatMap(({ ys, raw, band }) => [ys, raw, band?.low, band?.high])) {
     for (const value of column ?? []) {
-      if (!Number.isFinite(value) || (isLog && value <= 0)) continue
+      if (!Number.isFinite(value) || (isLog && value <= 0) || value < fences[0] || value > fences[1]) continue
       low = Math.min(low, value)
       high = Math.max(high, value)
     }

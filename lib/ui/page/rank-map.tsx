@@ -131,7 +131,7 @@ function Cells({ map, run, status, groupBy, metric, basis }: HeatmapProps & { ma
       </div>
       <div class="under">
         <span aria-live="polite">{shown?.text ?? summary}</span>
-        {linked && <RankLinks run={run} rank={linked.rank} step={linked.step} />}
+        {linked && <RankLinks run={run} rank={linked.rank} role={status.roles && role} step={linked.step} />}
         <span class="spacer" />
         {lines.length < map.ranks.length && <small>Each line shows the highest of its ranks</small>}
         <Scale low={range[0]} high={range[1]} unit={UNITS[basis]} />

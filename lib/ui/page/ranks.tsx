@@ -1,6 +1,7 @@
 /** The Ranks tab: goodput, time per phase, the heatmap, and every process that logged. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
+import { DEFAULT_ROLE } from '../../record/index.ts'
 import { rolePrefix } from '../../record/role-names.ts'
 import type { Failure, MemberStatus } from '../../record/run-status.ts'
 import { groupingsOf } from '../model/core-rank-groups.ts'
@@ -79,7 +80,13 @@ function Processes({ status }: { status: FullStatus }): JSX.Element {
         </thead>
         <tbody>
           {sorted.slice(0, shown).map((one) => (
-            <Member one={one} failure={failureOf(one)} ratio={slow.get(seatOf(one))} key={one.instance} />
+            <Member
+              key={one.instance}
+              one={one}
+              rankRole={status.roles === undefined ? '' : (one.role ?? DEFAULT_ROLE)}
+              failure={failureOf(one)}
+              ratio={slow.get(seatOf(one))}
+            />
           ))}
         </tbody>
       </table>
@@ -90,10 +97,12 @@ function Processes({ status }: { status: FullStatus }): JSX.Element {
 
 function Member({
   one,
+  rankRole,
   failure,
   ratio,
 }: {
   one: MemberStatus
+  rankRole: string
   failure: Failure | undefined
   ratio: number | undefined
 }): JSX.Element {
@@ -110,7 +119,7 @@ function Member({
         {client.isSaved ? (
           seatOf(one)
         ) : (
-          <button type="button" title="Show this rank's metrics" onClick={() => go({ rank, tab: 'charts' })}>
+          <button type="button" title="Show this rank's metrics" onClick={() => go({ rank, rankRole, tab: 'charts' })}>
             {seatOf(one)}
           </button>
         )}

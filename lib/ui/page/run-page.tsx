@@ -152,5 +152,6 @@ function Charts({ rows, metrics, status }: ChartsProps): JSX.Element {
       .filter((of) => of.name === name)
       .map((of) => <Counts key={`${of.type} ${name}`} run={rows.ids[0]!} of={of} />),
   ]
-  return <Sections names={[...new Set([...metrics, ...counts.map(({ name }) => name)])]} chartOf={chartOf} />
+  const names = [...new Set([...metrics, ...counts.map(({ name }) => name)])]
+  return <Sections names={names} metrics={metrics} chartOf={chartOf} rows={rows} />
 }

@@ -2,11 +2,17 @@
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { inSight } from '../model/core-list.ts'
+import { hasGlob, parseSearch } from '../model/core-search.ts'
 import { byPrefix } from '../model/core-workspace.ts'
 import type { RunLine } from '../types.ts'
+import { CombinedCharts } from './chart/combined.tsx'
+import type { ChartGroup } from './chart/lines.ts'
+import { OfferedMetrics } from './chart/metric-picker.tsx'
+import { pinned } from './chart/options.ts'
 import { Icon } from './icon.tsx'
 import { preference } from './preferences.ts'
-import { metricSearch } from './store.ts'
+import type { Rows } from './series.ts'
+import { isLive, metricSearch, runs } from './store.ts'
 import { count } from './words.ts'
 
 /** Charts that a section shows at first. Each "Show more" doubles them. */
@@ -14,27 +20,39 @@ const PAGE = 24
 /** Sections after this many charts are rendered only when they come near the screen. */
 const EAGER_CHARTS = 24
 
-const pinned = preference<string[]>('pinned', [])
 const collapsed = preference<string[]>('collapsed', [])
 
 export const metricsOf = (runs: readonly RunLine[]): string[] =>
   inSight(new Set(runs.flatMap(({ metrics }) => metrics.map(({ metric }) => metric))))
 
-interface Props {
+interface GridProps {
   names: readonly string[]
   /** Returns the keyed chart, or charts, of a name. */
   chartOf: (name: string) => ComponentChildren
 }
 
-export function Sections({ names, chartOf }: Props): JSX.Element {
+interface Props extends GridProps {
+  /** Those of `names` that are metrics, if not all are. */
+  metrics?: readonly string[]
+  rows: Rows
+  groups?: readonly ChartGroup[]
+}
+
+export function Sections({ names, chartOf, metrics = names, rows, groups }: Props): JSX.Element {
   const search = metricSearch.value.trim()
-  const words = search.toLowerCase().split(/\s+/)
-  const found = names.filter((name) => words.every((word) => name.toLowerCase().includes(word)))
+  const { matches, error } = parseSearch(search)
+  const found = names.filter(matches)
+  if (names.length === 0) return <NoMetrics ids={rows.ids} />
   if (found.length === 0) {
     return (
       <div class="empty">
-        <h2>{names.length > 0 ? 'No metric matches the search' : 'No metrics yet'}</h2>
-        {names.length === 0 && <p>Charts appear here as soon as values are logged.</p>}
+        <h2>{error === '' ? 'No metric matches the search' : 'The search is too long'}</h2>
+        {error !== '' && <p role="alert">{error}</p>}
+        {error === '' && hasGlob(search) && (
+          <p>
+            A pattern must match the whole name, as in <code>layers/*/grad_norm</code> or <code>*loss*</code>.
+          </p>
+        )}
       </div>
     )
   }
@@ -46,6 +64,7 @@ export function Sections({ names, chartOf }: Props): JSX.Element {
   let before = 0
   return (
     <div class="sections">
+      <CombinedCharts {...{ search, metrics, rows, groups }} />
       {sections.map(({ id, title, names: its }) => {
         const isEager = before < EAGER_CHARTS
         before += its.length
@@ -57,10 +76,22 @@ export function Sections({ names, chartOf }: Props): JSX.Element {
             title={title}
             size={its.length}
           >
-            <Grid names={its} chartOf={chartOf} isEager={isEager} />
+            <OfferedMetrics.Provider value={metrics}>
+              <Grid names={its} chartOf={chartOf} isEager={isEager} />
+            </OfferedMetrics.Provider>
           </Section>
         )
       })}
+    </div>
+  )
+}
+
+function NoMetrics({ ids }: { ids: readonly string[] }): JSX.Element {
+  const canGrow = ids.some((id) => isLive(runs.value.get(id)))
+  return (
+    <div class="empty">
+      <h2>{canGrow ? 'No metrics yet' : 'No metrics were logged'}</h2>
+      {canGrow && <p>Charts appear here as soon as values are logged.</p>}
     </div>
   )
 }
@@ -93,7 +124,7 @@ export function Section({ id, title, size, children }: SectionProps): JSX.Elemen
   )
 }
 
-function Grid({ names, chartOf, isEager }: Props & { isEager: boolean }): JSX.Element {
+function Grid({ names, chartOf, isEager }: GridProps & { isEager: boolean }): JSX.Element {
   const box = useRef<HTMLDivElement>(null)
   const [wasSeen, setSeen] = useState(isEager)
   const [limit, setLimit] = useState(PAGE)

@@ -1,6 +1,7 @@
 /** The controls above the charts of the workspace and of a run page. */
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
+import { rolePrefix } from '../../record/role-names.ts'
 import type { View } from '../model/core-link.ts'
 import type { RunLine } from '../types.ts'
 import { go, view } from './store.ts'
@@ -41,6 +42,7 @@ export function Search({ what }: { what: string }): JSX.Element {
       class="search"
       data-search
       placeholder={`Search ${what}`}
+      title={what === 'metrics' ? 'Words, or a pattern such as layers/*/grad_norm' : undefined}
       aria-label={`Search ${what}`}
       value={view.value.filter}
       onInput={(event) => go({ filter: event.currentTarget.value })}
@@ -55,13 +57,21 @@ interface ControlsProps {
 }
 
 export function ChartControls({ runs, metrics }: ControlsProps): JSX.Element {
-  const { isLog, from, to, rank } = view.value
+  const { isLog, ignoresOutliers, from, to, rank, rankRole } = view.value
   return (
     <>
       <AxisSelect runs={runs} metrics={metrics} />
       <Smoothing />
       <button type="button" aria-pressed={isLog} onClick={() => go({ isLog: !isLog })}>
         Log scale
+      </button>
+      <button
+        type="button"
+        title="Fit the y axes to the bulk of the values"
+        aria-pressed={ignoresOutliers}
+        onClick={() => go({ ignoresOutliers: !ignoresOutliers })}
+      >
+        Ignore outliers
       </button>
       <button
         type="button"
@@ -72,7 +82,7 @@ export function ChartControls({ runs, metrics }: ControlsProps): JSX.Element {
       </button>
       {rank !== null && runs.length === 1 && (
         <button type="button" class="single" title="Hide this rank's line" onClick={() => go({ rank: null })}>
-          Rank {rank} ✕
+          {rolePrefix(rankRole || undefined) === '' ? 'Rank' : `${rankRole} rank`} {rank} ✕
         </button>
       )}
     </>

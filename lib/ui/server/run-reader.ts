@@ -69,7 +69,7 @@ export class RunReader {
       const { steps, whole, detail } = this.#plan(name, asked)
       const hasDetail = detail !== null && (rank !== null || detail.chart.buckets.length > 0)
       const { chart } = hasDetail || detail?.isCurrent === true ? detail : whole
-      const cut = chart.cut(steps, most, smoothing)
+      const cut = chart.cut(steps, most, whole.chart.ownSmoothing(smoothing))
       return isOfSystem(name) ? this.#onTrainingSteps(cut) : cut
     })
     return { cuts, isPart: !isDone }

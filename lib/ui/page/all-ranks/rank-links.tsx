@@ -7,18 +7,18 @@ import { count } from '../words.ts'
 const RETRY_MS = 500
 
 /** Buttons that open a rank's metrics, and its logs if it has any. */
-export function RankLinks(props: { run: string; rank: number; step?: number }): JSX.Element {
-  const { run, rank, step = null } = props
+export function RankLinks(props: { run: string; rank: number; role?: string; step?: number }): JSX.Element {
+  const { run, rank, role: rankRole = '', step = null } = props
   const hasLogs = useHasLogs(run, rank)
   return (
     <span class="leads" aria-busy={hasLogs === null}>
       {!client.isSaved && (
-        <button type="button" onClick={() => go({ tab: 'charts', rank, filter: '' })}>
+        <button type="button" onClick={() => go({ tab: 'charts', rank, rankRole, filter: '' })}>
           Rank {rank} metrics
         </button>
       )}
       {hasLogs === true && (
-        <button type="button" onClick={() => go({ tab: 'console', rank, step, filter: '' })}>
+        <button type="button" onClick={() => go({ tab: 'console', rank, rankRole, step, filter: '' })}>
           Rank {rank} logs{step !== null && ` at step ${count(step)}`}
         </button>
       )}

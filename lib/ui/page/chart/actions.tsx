@@ -1,6 +1,7 @@
-/** The buttons of a chart: pin, expand, and a menu with its scale and downloads. */
-import type { JSX } from 'preact'
+/** The buttons of a chart: pin, expand, and a menu with its metrics, scale and downloads. */
+import type { ComponentChildren, JSX } from 'preact'
 import { useState } from 'preact/hooks'
+import { PATTERNS_MAX } from '../../limits.ts'
 import { limitsError } from '../../model/core-scale.ts'
 import { download } from '../download.ts'
 import { Icon } from '../icon.tsx'
@@ -8,71 +9,59 @@ import { Menu } from '../menu.tsx'
 import type { Scene } from '../plot.ts'
 import { view } from '../store.ts'
 import { csvOf, isExact } from './csv.ts'
-import { changeOptions, optionsFor, pinned, togglePin } from './options.ts'
+import { MetricPicker } from './metric-picker.tsx'
+import { changeOptions, optionsFor, patterns, pinned, togglePattern, togglePin } from './options.ts'
 import { pngOf } from './png.ts'
 
 interface Props {
   scene: Scene
   isLoading: boolean
+  /** The chart shows the matches of a search. */
+  isCombined: boolean
   isExpanded: boolean
   toggleExpanded: () => void
+  children: ComponentChildren
 }
 
-export function Actions({ scene, isLoading, isExpanded, toggleExpanded }: Props): JSX.Element {
-  const { metric, isLog } = scene
-  const isIncomplete = isLoading || scene.lines.length === 0
+export function Actions(props: Props): JSX.Element {
+  const { scene, isLoading, isCombined, isExpanded, toggleExpanded, children } = props
+  const { name, title, isLog } = scene
+  const { isRaw = false } = optionsFor(name)
   return (
     <div class="chart-actions">
+      {children}
+      {!isExpanded && <Pin name={name} isCombined={isCombined} />}
       {!isExpanded && (
-        <button
-          type="button"
-          class="icon"
-          title="Pin"
-          aria-label={`Pin ${metric}`}
-          aria-pressed={pinned.value.includes(metric)}
-          onClick={() => togglePin(metric)}
-        >
-          <Icon name="pin" />
-        </button>
-      )}
-      {!isExpanded && (
-        <button
-          type="button"
-          class="icon"
-          title="Expand"
-          aria-label={`Expand ${metric}`}
-          onClick={toggleExpanded}
-        >
+        <button type="button" class="icon" title="Expand" aria-label={`Expand ${name}`} onClick={toggleExpanded}>
           <Icon name="expand" />
         </button>
       )}
-      <Menu label={`Options for ${metric}`}>
+      <Menu label={`Options for ${name}`}>
+        {!isCombined && <MetricPicker name={name} />}
         <label>
           <input
             type="checkbox"
             checked={isLog}
-            onChange={() =>
-              changeOptions(metric, { isLog: isLog === view.peek().isLog ? !isLog : undefined })
-            }
+            onChange={() => changeOptions(name, { isLog: isLog === view.peek().isLog ? !isLog : undefined })}
           />
           Log scale
         </label>
-        <YRange metric={metric} isLog={isLog} />
+        <label>
+          <input
+            type="checkbox"
+            checked={isRaw}
+            onChange={() => changeOptions(name, { isRaw: isRaw ? undefined : true })}
+          />
+          Never smooth
+        </label>
+        <YRange metric={name} isLog={isLog} />
         <hr />
-        <button
-          type="button"
-          disabled={isIncomplete}
-          onClick={() => void pngOf(scene).then((png) => download(`${metric}.png`, png))}
-        >
-          <Icon name="download" /> Download PNG
-        </button>
-        <button
-          type="button"
-          disabled={isIncomplete}
-          onClick={() => download(`${metric}.csv`, new Blob([csvOf(scene)], { type: 'text/csv' }))}
-        >
-          <Icon name="download" /> Download CSV
-        </button>
+        <Downloads
+          name={title}
+          isDisabled={isLoading || scene.lines.length === 0}
+          png={() => pngOf(scene)}
+          csv={() => csvOf(scene)}
+        />
         <CsvHint scene={scene} />
       </Menu>
       {isExpanded && (
@@ -81,6 +70,54 @@ export function Actions({ scene, isLoading, isExpanded, toggleExpanded }: Props)
         </button>
       )}
     </div>
+  )
+}
+
+/** A pinned combined chart stays when its search is cleared. */
+export function Pin({ name, isCombined }: { name: string; isCombined: boolean }): JSX.Element {
+  const isPinned = (isCombined ? patterns : pinned).value.includes(name)
+  const isFull = isCombined && !isPinned && patterns.value.length >= PATTERNS_MAX
+  return (
+    <button
+      type="button"
+      class="icon"
+      title={isFull ? `At most ${PATTERNS_MAX} combined charts can be pinned` : 'Pin'}
+      aria-label={`Pin ${name}`}
+      aria-pressed={isPinned}
+      disabled={isFull}
+      onClick={() => (isCombined ? togglePattern : togglePin)(name)}
+    >
+      <Icon name="pin" />
+    </button>
+  )
+}
+
+interface DownloadsProps {
+  /** Of the file, without its extension. */
+  name: string
+  isDisabled: boolean
+  png: () => Promise<Blob>
+  csv: () => string
+}
+
+export function Downloads({ name, isDisabled, png, csv }: DownloadsProps): JSX.Element {
+  return (
+    <>
+      <button
+        type="button"
+        disabled={isDisabled}
+        onClick={() => void png().then((blob) => download(`${name}.png`, blob))}
+      >
+        <Icon name="download" /> Download PNG
+      </button>
+      <button
+        type="button"
+        disabled={isDisabled}
+        onClick={() => download(`${name}.csv`, new Blob([csv()], { type: 'text/csv' }))}
+      >
+        <Icon name="download" /> Download CSV
+      </button>
+    </>
   )
 }
 
@@ -93,7 +130,7 @@ const CsvHint = ({ scene }: { scene: Scene }): JSX.Element | null =>
 
 /** Only valid limits are stored; the text stays in the fields while it is being typed. */
 function YRange({ metric, isLog }: { metric: string; isLog: boolean }): JSX.Element {
-  const { min, max } = optionsFor(metric).peek()
+  const { min, max } = optionsFor(metric)
   const [texts, setTexts] = useState({ min: String(min ?? ''), max: String(max ?? '') })
   const numberOf = (text: string): number | undefined => (text.trim() === '' ? undefined : Number(text))
   const limitsOf = (typed: typeof texts) => ({ min: numberOf(typed.min), max: numberOf(typed.max) })

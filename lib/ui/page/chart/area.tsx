@@ -2,10 +2,13 @@
 import { useSignal, type Signal } from '@preact/signals'
 import type { JSX } from 'preact'
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
+import type { Span } from '../../model/core-chart-options.ts'
 import { stepsWithin } from '../curves.ts'
 import { cursorOf, Drawing, type Drawn } from '../drawing.ts'
+import { highlightedRun } from '../highlight.ts'
 import type { Scene } from '../plot.ts'
 import { go } from '../store.ts'
+import type { Line } from './lines.ts'
 import { piecesOf, topOf } from './paint.ts'
 import { pointerAfter, pointerNear, readingOf, readingsAt, type Pointer, type Reading } from './pointer.ts'
 import { Tooltip } from './tooltip.tsx'
@@ -16,7 +19,10 @@ const MARKED_MAX = 20
 function zoom({ axis, lines }: Scene, from: number, to: number): void {
   const curves = lines.flatMap((line) => line.curves)
   const steps = axis === 'step' ? [Math.round(from), Math.round(to)] : stepsWithin(curves, from, to)
-  if (steps !== null) go({ from: steps[0], to: steps[1] })
+  // Runs reach an x at different steps, so the steps only serve the charts on other axes.
+  const short = (x: number): number => Number(x.toPrecision(12))
+  const span: Span | null = axis === 'step' ? null : [axis, short(from), short(to)]
+  if (steps !== null) go({ from: steps[0], to: steps[1], span })
 }
 
 export function PlotArea({ scene, isLoading }: { scene: Scene; isLoading: boolean }): JSX.Element {
@@ -60,7 +66,7 @@ export function PlotArea({ scene, isLoading }: { scene: Scene; isLoading: boolea
         class="plot"
         role="img"
         tabIndex={0}
-        aria-label={`chart of ${scene.metric}`}
+        aria-label={`chart of ${scene.title}`}
         onKeyDown={press}
         onMouseMove={hover}
         onMouseLeave={() => point(null)}
@@ -69,6 +75,7 @@ export function PlotArea({ scene, isLoading }: { scene: Scene; isLoading: boolea
       />
       {isLoading && <p class={isEmpty ? 'plot-note' : 'plot-note partial'}>Loading…</p>}
       {!isLoading && isEmpty && <p class="plot-note">No values in this range</p>}
+      {drawing !== null && <HighlightedRun drawing={drawing} />}
       <div aria-live={isByKey.value ? 'polite' : 'off'}>
         {drawing !== null && <Overlay drawing={drawing} pointer={pointer} />}
       </div>
@@ -100,30 +107,50 @@ function Overlay({
   )
 }
 
+/** Dims the plot and redraws the lines of the run, or of its group, that the pointer is on in a run list. */
+function HighlightedRun({ drawing }: { drawing: Drawing }): JSX.Element | null {
+  const [id, drawn] = [highlightedRun.value, drawing.drawn.value]
+  const own = drawn?.scene.lines.filter(({ curves }) => curves.some(({ run }) => run === id)) ?? []
+  if (drawn === null || own.length === 0 || own.length === drawn.scene.lines.length) return null
+  const { left, top, width, height } = drawn.plot.over.style
+  return (
+    <svg class="plot-marks" data-highlighted={id} style={{ left, top, width, height }} aria-hidden="true">
+      <rect class="veil" width="100%" height="100%" />
+      {own.map((line) => (
+        <Highlight key={line.key} drawn={drawn} line={line} />
+      ))}
+    </svg>
+  )
+}
+
 /** In SVG, so that moving the mouse never repaints the lines of 200 runs. */
-function Marks({ drawn, near }: { drawn: Drawn; near: Reading }): JSX.Element {
-  const { plot, scene } = drawn
-  const { line } = near
+function Highlight({ drawn, line }: { drawn: Drawn; line: Line }): JSX.Element {
   const path = useMemo(
     () =>
-      piecesOf(plot, line, line.ys)
+      piecesOf(drawn.plot, line, line.ys)
         .map((points) => (points.length > 0 ? `M${points.join(' ')}` : ''))
         .join(''),
     [drawn, line],
   )
+  return (
+    <>
+      <path class="highlight halo" d={path} />
+      <path class="highlight" d={path} stroke={line.colour} stroke-dasharray={line.dash.join(' ')} />
+    </>
+  )
+}
+
+function Marks({ drawn, near }: { drawn: Drawn; near: Reading }): JSX.Element {
+  const { plot, scene } = drawn
+  const { line } = near
   const marked = scene.lines.length > MARKED_MAX ? [near] : readingsAt(scene.lines, near, scene.axis)
   return (
     <>
-      {scene.lines.length > 1 && (
-        <>
-          <path class="highlight halo" d={path} />
-          <path class="highlight" d={path} stroke={line.colour} stroke-dasharray={line.dash.join(' ')} />
-        </>
-      )}
-      {marked.map(({ line: { id, xs, ys, colour }, at }) => {
+      {scene.lines.length > 1 && <Highlight drawn={drawn} line={line} />}
+      {marked.map(({ line: { key, xs, ys, colour }, at }) => {
         const [cx, cy] = [plot.valToPos(xs[at]!, 'x'), topOf(plot, ys[at]!)]
         return (
-          !Number.isNaN(cy) && <circle key={id} cx={cx} cy={cy} r={id === line.id ? 4.5 : 3} fill={colour} />
+          !Number.isNaN(cy) && <circle key={key} cx={cx} cy={cy} r={key === line.key ? 4.5 : 3} fill={colour} />
         )
       })}
     </>

@@ -21,8 +21,8 @@ export const isExact = ({ lines }: Scene): boolean =>
 
 /** A group contributes the rows of its runs, so that any statistic can be computed from the file. */
 export function csvOf(scene: Scene): string {
-  const { metric, axis, lines } = scene
-  const row = { [hasExactSteps(metric) ? 'step' : 'approximateStep']: 'step', value: 'last' } as const
+  const { metrics, axis, lines } = scene
+  const row = { [metrics.every(hasExactSteps) ? 'step' : 'approximateStep']: 'step', value: 'last' } as const
   const columnsOf = isExact(scene) ? row : SUMMARY
   const fields = Object.values(columnsOf)
   const isGrouped = lines.some(({ group }) => group !== null)
@@ -30,7 +30,7 @@ export function csvOf(scene: Scene): string {
   const isRough = lines.some(({ curves }) => curves.some(({ approximate }) => (approximate?.size ?? 0) > 0))
   const xHead =
     axis === 'step' ? [] : xName === null ? ['seconds'] : [isRough ? 'approximateX' : 'x', 'stepMetric']
-  const rows = lines.flatMap(({ id, name, curves }) =>
+  const rows = lines.flatMap(({ id, name, metric, curves }) =>
     curves.flatMap(({ run, xs, columns }) => {
       const lead = [run, id === RANK_LINE ? name : nameOfRun(run), ...(isGrouped ? [name] : []), metric]
       return Array.from(xs, (x, at) =>

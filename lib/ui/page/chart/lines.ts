@@ -1,6 +1,8 @@
 /** What a chart draws for each run or group: its name, its style and its columns. */
+import { rolePrefix } from '../../../record/role-names.ts'
 import { downtimeGaps } from '../../model/core-downtime.ts'
 import { groupCurve, type GroupCurve } from '../../model/core-groups.ts'
+import { marksOf, type Mark } from '../../model/core-marks.ts'
 import type { Curve, Curves } from '../curves.ts'
 import { colourOfRun, dashOfRun, styleOfGroup } from '../run-colours.ts'
 import { chartedRun, runs, view } from '../store.ts'
@@ -13,7 +15,7 @@ export interface ChartGroup {
   runs: readonly { id: string }[]
 }
 
-interface Look {
+export interface Look {
   id: string
   name: string
   colour: string
@@ -24,6 +26,9 @@ interface Look {
 }
 
 export interface Line extends Omit<Look, 'members'> {
+  /** Unique in its chart, where a run has one line for each metric. */
+  key: string
+  metric: string
   /** Ascending. All other columns have one entry per x. */
   xs: Float64Array
   ys: Float64Array
@@ -39,6 +44,7 @@ export interface Line extends Omit<Look, 'members'> {
   group: GroupCurve | null
   /** The x values at which the line starts anew, because the job was down before. */
   restarts: readonly number[]
+  marks: readonly Mark[]
 }
 
 export const styleOf = (name: string): string =>
@@ -59,7 +65,7 @@ export function looksOf(ids: readonly string[], groups: readonly ChartGroup[] = 
   const names = ids.map(nameOfRun)
   const uses = new Map<string, number>()
   for (const name of names) uses.set(name, (uses.get(name) ?? 0) + 1)
-  const { runs: opened, rank } = view.value
+  const { runs: opened, rank, rankRole } = view.value
   const looks = ids.map((id, at): Look => {
     const name = names[at]!
     return {
@@ -70,7 +76,15 @@ export function looksOf(ids: readonly string[], groups: readonly ChartGroup[] = 
       members: null,
     }
   })
-  return [...looks, { id: RANK_LINE, name: `rank ${rank}`, colour: '--single', dash: [5, 2], members: null }]
+  const name = `${rolePrefix(rankRole || undefined)}rank ${rank}`
+  return [...looks, { id: RANK_LINE, name, colour: '--single', dash: [5, 2], members: null }]
+}
+
+/** Each role numbers its ranks from 0, and each chart belongs to one role. */
+function isOfChosenRole({ run }: Curve, metric: string): boolean {
+  const { rankRole } = view.peek()
+  const role = chartedRun(run)?.metrics.find((one) => one.metric === metric)?.role
+  return rankRole === '' || role === undefined || role === rankRole
 }
 
 export function linesOf(
@@ -83,16 +97,18 @@ export function linesOf(
   return looks.flatMap(({ members, ...look }): Line[] => {
     const isRank = look.id === RANK_LINE
     const curves = isRank
-      ? rank === null
+      ? rank === null || !isOfChosenRole(rank, metric)
         ? []
         : [rank]
       : (members ?? [look.id]).flatMap((id) => byRun.get(id) ?? [])
     if (curves.length === 0) return []
     const colour = look.colour.startsWith('--') ? styleOf(look.colour) : look.colour
     const data = members === null ? ofRun(curves[0]!, isSmooth) : ofGroup(curves, axis === 'step', isSmooth)
-    const run = axis === 'time' && members === null ? chartedRun(curves[0]!.run) : undefined
-    const gaps = run === undefined ? [] : downtimeGaps(run, metric, data.xs)
-    return [{ ...look, colour, curves, ...data, restarts: gaps.map(([, to]) => to) }]
+    const run = members === null ? chartedRun(curves[0]!.run) : undefined
+    const gaps = run === undefined || axis !== 'time' ? [] : downtimeGaps(run, metric, data.xs)
+    const marks = run === undefined || isRank ? [] : marksOf(run, metric, curves[0]!, axis === 'step')
+    const key = `${look.id} ${metric}`
+    return [{ ...look, key, metric, colour, curves, ...data, restarts: gaps.map(([, to]) => to), marks }]
   })
 }
 

@@ -1,27 +1,32 @@
-/** What the user chose for single charts. It is kept by metric name. */
-import type { Signal } from '@preact/signals'
-import type { Limits } from '../../model/core-scale.ts'
+/** What the user chose for single charts. It is part of the view, and kept by the chart's name. */
+import { computed, type Signal } from '@preact/signals'
+import { PATTERNS_MAX } from '../../limits.ts'
+import { withOptions, type ChartOptions } from '../../model/core-chart-options.ts'
 import { preference } from '../preferences.ts'
-import { view } from '../store.ts'
+import { go, view } from '../store.ts'
 
-export interface ChartOptions extends Limits {
-  /** Overrides the toolbar's log scale. */
-  isLog?: boolean | undefined
+/** Earlier releases stored the log scale and y range with the layout. They apply until they are changed. */
+const storedOptions = (name: string): Signal<ChartOptions> => preference<ChartOptions>(`chart:${name}`, {})
+
+export const optionsFor = (name: string): ChartOptions =>
+  view.value.charts.find((one) => one.name === name) ?? storedOptions(name).value
+
+export function changeOptions(name: string, change: ChartOptions): void {
+  go({ charts: withOptions(view.peek().charts, name, { ...optionsFor(name), ...change }) })
+  if (Object.keys(storedOptions(name).peek()).length > 0) storedOptions(name).value = {}
 }
 
-export const optionsFor = (metric: string): Signal<ChartOptions> =>
-  preference<ChartOptions>(`chart:${metric}`, {})
-
-export const isLogFor = (metric: string): boolean => optionsFor(metric).value.isLog ?? view.value.isLog
-
-export function changeOptions(metric: string, change: ChartOptions): void {
-  const options = optionsFor(metric)
-  options.value = { ...options.peek(), ...change }
-}
+const toggled = (names: readonly string[], name: string): string[] =>
+  names.includes(name) ? names.filter((one) => one !== name) : [...names, name]
 
 export const pinned = preference<string[]>('pinned', [])
 
 export function togglePin(metric: string): void {
-  const others = pinned.peek().filter((name) => name !== metric)
-  pinned.value = others.length < pinned.peek().length ? others : [...others, metric]
+  pinned.value = toggled(pinned.peek(), metric)
 }
+
+const listed = computed(() => view.value.patterns)
+/** The searches of the pinned combined charts. A link may list any number. */
+export const patterns = computed(() => [...new Set(listed.value)].slice(0, PATTERNS_MAX))
+
+export const togglePattern = (search: string): void => go({ patterns: toggled(patterns.peek(), search) })

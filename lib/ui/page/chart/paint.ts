@@ -1,6 +1,6 @@
 /** Paints lines, bands and markers inside uPlot's axes. Each line has its own x values. */
 import type uPlot from 'uplot'
-import { styleOf, type Line } from './lines.ts'
+import { RANK_LINE, styleOf, type Line } from './lines.ts'
 
 /** Points get markers if they are at least this far apart on average (CSS pixels). */
 const SPARSE_PX = 14
@@ -28,7 +28,9 @@ export function topOf(plot: uPlot, value: number): number {
   return Number.isFinite(top) ? Math.max(-1e6, Math.min(1e6, top)) : NaN
 }
 
-export function paint(plot: uPlot, lines: readonly Line[], ratio: number): void {
+/** @param listed Newest first. Each line is painted over those after it, and that of a rank over all. */
+export function paint(plot: uPlot, listed: readonly Line[], ratio: number): void {
+  const lines = listed.toReversed().sort((a, b) => Number(a.id === RANK_LINE) - Number(b.id === RANK_LINE))
   const { ctx, bbox } = plot
   const [width, height] = [bbox.width / ratio, bbox.height / ratio]
   const isCrowded = lines.length > CROWD
@@ -61,6 +63,7 @@ export function paint(plot: uPlot, lines: readonly Line[], ratio: number): void 
     ctx.fillStyle = line.colour
     paintMarkers(ctx, points.filter(isInside), points.length === 1 ? MARK_PX - 0.5 : 2.2)
   }
+  paintMarks(plot, lines, width, height)
   paintNonFinite(plot, lines, width, height)
   ctx.restore()
 }
@@ -110,6 +113,33 @@ function paintMarkers(ctx: CanvasRenderingContext2D, points: readonly Point[], r
     ctx.arc(left, top, radius, 0, 2 * Math.PI)
   }
   ctx.fill()
+}
+
+/** A flag at the top for each restart and rewind. A single run has room to name them. */
+function paintMarks(plot: uPlot, lines: readonly Line[], width: number, foot: number): void {
+  const { ctx } = plot
+  const isOneRun = new Set(lines.map(({ curves }) => curves[0]!.run)).size === 1
+  const painted = new Set<string>()
+  let labelEnd = -Infinity
+  ctx.font = '10px system-ui'
+  ctx.textAlign = 'left'
+  ctx.textBaseline = 'top'
+  for (const { id, colour, marks } of lines) {
+    for (const { x, kind } of marks.toSorted((a, b) => a.x - b.x)) {
+      const left = Math.floor(plot.valToPos(x, 'x')) + 0.5
+      if (left < 0 || left > width + 1 || painted.has(`${id} ${left}`)) continue
+      painted.add(`${id} ${left}`)
+      ctx.strokeStyle = ctx.fillStyle = isOneRun ? styleOf('--dim') : colour
+      if (lines.length <= CROWD) stroke(ctx, [[[left, 0], [left, foot]]], 1, 0.7, [2, 3])
+      ctx.globalAlpha = 1
+      trace(ctx, [[[left - MARK_PX, -MARK_PX], [left + MARK_PX, -MARK_PX], [left, MARK_PX / 2]]])
+      ctx.fill()
+      const end = left + MARK_PX + ctx.measureText(kind).width
+      if (!isOneRun || left < labelEnd || end > width) continue
+      ctx.fillText(kind, left + MARK_PX, 2)
+      labelEnd = end
+    }
+  }
 }
 
 /** Marks NaN and infinite values on the x axis, so that they are not mistaken for a gap. */

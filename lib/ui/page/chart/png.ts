@@ -4,6 +4,7 @@ import { greatest } from '../../../base/extremes.ts'
 import { metricOfAxis } from '../../model/core-axis.ts'
 import { dataOf, optionsOf, type Scene } from '../plot.ts'
 import { styleOf, type Line } from './lines.ts'
+import { notesOf } from './scene.ts'
 
 /** In CSS pixels. */
 const [WIDTH, PLOT_HEIGHT, MARGIN, TITLE_HEIGHT, ROW_HEIGHT, SWATCH] = [1000, 440, 24, 56, 20, 24]
@@ -20,7 +21,7 @@ export async function pngOf(scene: Scene): Promise<Blob> {
   const canvas = document.createElement('canvas')
   const ctx = canvas.getContext('2d')!
   ctx.font = LEGEND_FONT
-  const widest = greatest(scene.lines.map((line) => ctx.measureText(labelOf(line)).width))
+  const widest = greatest(scene.lines.map((line) => ctx.measureText(labelOf(line, scene)).width))
   const columns = Math.max(2, Math.floor(INNER / (widest + SWATCH + MARGIN)))
   const legendTop = TITLE_HEIGHT + PLOT_HEIGHT + 2 * ROW_HEIGHT
   const height = legendTop + Math.ceil(scene.lines.length / columns) * ROW_HEIGHT + MARGIN / 2
@@ -34,13 +35,15 @@ export async function pngOf(scene: Scene): Promise<Blob> {
   ctx.textBaseline = 'middle'
   ctx.fillStyle = styleOf('--text')
   ctx.font = '600 18px system-ui'
-  ctx.fillText(scene.metric, MARGIN, TITLE_HEIGHT / 2 + 4, INNER)
+  ctx.fillText(scene.title, MARGIN, TITLE_HEIGHT / 2 - 4, INNER)
   ctx.font = LEGEND_FONT
   for (const [at, line] of scene.lines.entries()) {
     const [left, top] = [((at % columns) * INNER) / columns, Math.floor(at / columns) * ROW_HEIGHT]
-    paintEntry(ctx, line, MARGIN + left, legendTop + top, INNER / columns)
+    paintEntry(ctx, line, labelOf(line, scene), MARGIN + left, legendTop + top, INNER / columns)
   }
   ctx.fillStyle = styleOf('--dim')
+  const smoothing = scene.smoothing > 0 ? [`smoothing ${scene.smoothing}`] : []
+  ctx.fillText([...smoothing, ...notesOf(scene)].join(' · '), MARGIN, TITLE_HEIGHT / 2 + 16, INNER)
   ctx.textAlign = 'center'
   ctx.fillText(metricOfAxis(scene.axis) ?? scene.axis, WIDTH / 2, TITLE_HEIGHT + PLOT_HEIGHT + 8, INNER)
   return new Promise((resolve) => {
@@ -48,12 +51,15 @@ export async function pngOf(scene: Scene): Promise<Blob> {
   })
 }
 
-const labelOf = ({ name, group, curves }: Line): string =>
-  group === null ? name : `${name} (mean ± std, n = ${curves.length})`
+function labelOf({ name, metric, group, curves }: Line, { metrics }: Scene): string {
+  const label = group === null ? name : `${name} (mean ± std, n = ${curves.length})`
+  return metrics.length > 1 ? `${metric} · ${label}` : label
+}
 
 function paintEntry(
   ctx: CanvasRenderingContext2D,
   line: Line,
+  label: string,
   left: number,
   top: number,
   width: number,
@@ -65,5 +71,5 @@ function paintEntry(
   ctx.moveTo(left, top)
   ctx.lineTo(left + SWATCH, top)
   ctx.stroke()
-  ctx.fillText(labelOf(line), left + SWATCH + 6, top, width - SWATCH - 12)
+  ctx.fillText(label, left + SWATCH + 6, top, width - SWATCH - 12)
 }

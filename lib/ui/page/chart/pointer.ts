@@ -22,7 +22,7 @@ export interface Reading {
   at: number
 }
 
-const pointerAt = ({ line, at }: Reading): Pointer => ({ line: line.id, at, x: line.xs[at]! })
+const pointerAt = ({ line, at }: Reading): Pointer => ({ line: line.key, at, x: line.xs[at]! })
 
 function nearestPlace(xs: Float64Array, x: number): number {
   const at = placeOf(xs, x)
@@ -54,7 +54,7 @@ export function pointerNear({ plot, scene }: Drawn, left: number, top: number): 
 }
 
 export function readingOf(lines: readonly Line[], pointer: Pointer | null): Reading | null {
-  const line = lines.find(({ id, xs }) => id === pointer?.line && xs.length > 0)
+  const line = lines.find(({ key, xs }) => key === pointer?.line && xs.length > 0)
   if (line === undefined || pointer === null) return null
   return { line, at: line.xs[pointer.at] === pointer.x ? pointer.at : nearestPlace(line.xs, pointer.x) }
 }

@@ -2,16 +2,17 @@
 import type { JSX } from 'preact'
 import type { OddValue } from '../../../record/run-status.ts'
 import { isDeclared, metricOfAxis } from '../../model/core-axis.ts'
-import { limitsError } from '../../model/core-scale.ts'
+import { goalOf } from '../../model/core-best.ts'
 import { hasExactSteps, newestPlace, type Curve } from '../curves.ts'
 import type { Scene } from '../plot.ts'
+import { chartedRun } from '../store.ts'
 import { count, formatValue } from '../words.ts'
 import { RANK_LINE, type Line } from './lines.ts'
-import { optionsFor } from './options.ts'
+import { notesOf } from './scene.ts'
 import { Swatch } from './swatch.tsx'
 
-/** The legend has one line, which never has room for more entries. */
-const LEGEND_MAX = 12
+/** The legend has one line. With more runs, the few that fit would read as the chart's result. */
+const LEGEND_MAX = 3
 
 interface Props {
   scene: Scene
@@ -21,13 +22,15 @@ interface Props {
 }
 
 export function Title({ scene, isComparison, odd }: Props): JSX.Element {
-  const { metric, axis, lines } = scene
-  const only = isComparison || lines[0]?.group !== null ? undefined : lines[0].curves[0]
-  const rank = lines.find(({ id }) => id === RANK_LINE)
+  const { title, metrics, metric, axis, lines } = scene
+  const isOverlay = metrics.length > 1
+  const only = isComparison || isOverlay || lines[0]?.group !== null ? undefined : lines[0].curves[0]
+  const rank = isOverlay ? undefined : lines.find(({ id }) => id === RANK_LINE)
+  const notes = notesOf(scene)
   return (
-    <h3 title={metric}>
+    <h3 title={title}>
       <span class="chart-name">
-        <span class="metric">{metric}</span>
+        <span class="metric">{title}</span>
         {isDeclared(axis) && <small class="axis">by {metricOfAxis(axis)}</small>}
         {only !== undefined && <Last curve={only} metric={metric} isMain />}
       </span>
@@ -38,8 +41,9 @@ export function Title({ scene, isComparison, odd }: Props): JSX.Element {
             {rank.name}: <Last curve={rank.curves[0]!} metric={metric} />
           </span>
         )}
-        {only === undefined && lines.length > 0 && <Legend lines={lines} metric={metric} />}
-        <ScaleNote scene={scene} />
+        {isOverlay && <MetricLegend scene={scene} />}
+        {!isOverlay && only === undefined && lines.length > 0 && <Legend lines={lines} metric={metric} />}
+        {notes.length > 0 && <span class="badge">{notes.join(' · ')}</span>}
       </span>
     </h3>
   )
@@ -84,8 +88,9 @@ function Legend({ lines, metric }: { lines: readonly Line[]; metric: string }): 
   return (
     <span class="chart-legend">
       <small>{`${count(lines.length)} ${kind}${lines.length === 1 ? '' : 's'}`}</small>
-      {lines.slice(0, LEGEND_MAX).map((line) => (
+      {(lines.length > LEGEND_MAX ? leaderOf(lines, metric) : lines).map((line) => (
         <small key={line.id} data-line={line.id} title={line.name}>
+          {lines.length > LEGEND_MAX && 'best last value:'}
           <Swatch line={line} />
           <span class="ellipsis">{line.name}</span>
           {line.group === null && <Last curve={line.curves[0]!} metric={metric} />}
@@ -95,11 +100,36 @@ function Legend({ lines, metric }: { lines: readonly Line[]; metric: string }): 
   )
 }
 
-/** Options are stored, so a chart has to say when they hide data. */
-function ScaleNote({ scene: { metric, isLog, lines } }: { scene: Scene }): JSX.Element | null {
-  const limits = optionsFor(metric).value
-  const isFixed = (limits.min ?? limits.max) !== undefined && limitsError(limits, isLog) === ''
-  const hides = isLog && lines.some(({ ys, raw }) => (raw ?? ys).some((value) => value <= 0))
-  const notes = [isLog && 'log', hides && 'values ≤ 0 hidden', isFixed && 'fixed y range'].filter(Boolean)
-  return notes.length === 0 ? null : <span class="badge">{notes.join(' · ')}</span>
+/** The run whose last value in view is best. None if the metric has no direction, or all runs are equal. */
+function leaderOf(lines: readonly Line[], metric: string): Line[] {
+  if (lines[0]!.group !== null) return []
+  const { goal } = goalOf(lines.flatMap(({ id }) => chartedRun(id) ?? []), metric)
+  const ranked = lines
+    .map((line) => ({ line, last: line.curves[0]!.columns.last[newestPlace(line.curves[0]!)]! }))
+    .filter(({ last }) => Number.isFinite(last))
+    .sort((a, b) => (goal === 'max' ? b.last - a.last : a.last - b.last))
+  return goal === null || ranked[0]?.last === ranked.at(-1)?.last ? [] : [ranked[0]!.line]
+}
+
+/** The style of each metric: its color in one run, or its dashes in several. */
+function MetricLegend({ scene: { metrics, lines } }: { scene: Scene }): JSX.Element {
+  const merged = lines.filter(({ id }) => id !== RANK_LINE)
+  const isOneLineEach = merged.every(({ id }) => id === merged[0]!.id)
+  return (
+    <span class="chart-legend">
+      {metrics.length > LEGEND_MAX && <small>{count(metrics.length)} metrics</small>}
+      {metrics.map((metric) => {
+        const line = merged.find((one) => one.metric === metric)
+        return (
+          line !== undefined && (
+            <small key={metric} data-metric={metric} title={metric}>
+              <Swatch line={isOneLineEach ? line : { colour: 'currentcolor', dash: line.dash }} />
+              <span class="ellipsis">{metric}</span>
+              {isOneLineEach && line.group === null && <Last curve={line.curves[0]!} metric={metric} />}
+            </small>
+          )
+        )
+      })}
+    </span>
+  )
 }

@@ -26,7 +26,11 @@ const isRange = ({ line: { group, curves, firstSteps, lastSteps }, at }: Reading
 
 /** The optional columns of the table. */
 interface Layout {
-  hasUnit: boolean
+  /** The value as titles and tables round it, unless that repeats the exact one. */
+  hasShort: boolean
+  /** In a chart of several metrics. */
+  hasMetric: boolean
+  hasName: boolean
   hasRange: boolean
   hasSmooth: boolean
   hasSteps: boolean
@@ -48,7 +52,9 @@ export function Tooltip({ drawn, near }: { drawn: Drawn; near: Reading }): JSX.E
   const below = all.length - first - shown.length
   const isGrouped = near.line.group !== null
   const layout: Layout = {
-    hasUnit: !isGrouped && shown.some((one) => /[^\d]$/.test(shortOf(one, scene))),
+    hasShort: shown.some((one) => shortOf(one) !== String(valueOf(one))),
+    hasMetric: scene.metrics.length > 1,
+    hasName: scene.metrics.length === 1 || scene.lines.some(({ id }) => id !== near.line.id),
     hasRange: !isGrouped && shown.some(isRange),
     hasSmooth: !isGrouped && near.line.raw !== null,
     hasSteps: shown.some((one) => stepText(one) !== stepText(near)),
@@ -60,16 +66,14 @@ export function Tooltip({ drawn, near }: { drawn: Drawn; near: Reading }): JSX.E
         <Head layout={layout} isGrouped={isGrouped} isSmooth={near.line.raw !== null} />
         <tbody>
           {shown.map((one) => (
-            <Row
-              key={one.line.id}
-              reading={one}
-              isNear={one === near && all.length > 1}
-              {...{ layout, scene }}
-            />
+            <Row key={one.line.key} reading={one} isNear={one === near && all.length > 1} layout={layout} />
           ))}
         </tbody>
       </table>
-      <Ranks reading={near} scene={scene} />
+      <Ranks reading={near} />
+      {near.line.marks.map(
+        ({ at, text }) => at === near.at && <p key={text} class="tooltip-mark">{text}</p>,
+      )}
       {all.length > shown.length && (
         <p class="tooltip-more">{`Not listed: ${first} higher, ${below} lower`}</p>
       )}
@@ -89,12 +93,12 @@ function place(box: HTMLElement, area: DOMRect, left: number): void {
   style.top = within(isBelow ? below : area.top, innerHeight - height)
 }
 
-function Heading({ near, scene: { axis, metric } }: { near: Reading; scene: Scene }): JSX.Element {
+function Heading({ near, scene: { axis } }: { near: Reading; scene: Scene }): JSX.Element {
   const { line, at } = near
   const [x, by] = [line.xs[at]!, metricOfAxis(axis)]
   const hasSteps = !Number.isNaN(line.firstSteps[at])
   const isSummary = hasSteps ? isRange(near) : line.curves.some(({ width }) => width > 1)
-  const steps = `${hasExactSteps(metric) ? '' : '≈ '}${stepText(near)}`
+  const steps = `${hasExactSteps(line.metric) ? '' : '≈ '}${stepText(near)}`
   const isRough = line.curves.some(({ approximate }) => (hasSteps ? approximate?.has(at) : approximate?.size))
   const value = by === null ? formatDuration(1000 * x) : formatValue(x, by)
   const xText = `${by ?? 'time'} ${isRough ? '≈ ' : ''}${value}`
@@ -110,19 +114,17 @@ function Heading({ near, scene: { axis, metric } }: { near: Reading; scene: Scen
 const valueOf = ({ line, at }: Reading): number =>
   line.group?.mean[at] ?? readoutAt(line.curves[0]!.columns, at).value
 
-function shortOf(reading: Reading, { metric }: Scene): string {
-  const value = valueOf(reading)
-  return Number.isFinite(value) ? formatValue(value, metric) : ''
-}
+const shortOf = (reading: Reading): string => formatValue(valueOf(reading), reading.line.metric)
 
 function Head(props: { layout: Layout; isGrouped: boolean; isSmooth: boolean }): JSX.Element | null {
   const { layout, isGrouped, isSmooth } = props
-  const { hasUnit, hasRange, hasSmooth, hasSteps } = layout
+  const { hasShort, hasMetric, hasName, hasRange, hasSmooth, hasSteps } = layout
   if (!(isGrouped || hasRange || hasSmooth || hasSteps)) return null
   const names = [
-    isGrouped ? 'Group' : 'Run',
-    hasUnit && '',
+    !hasName ? 'Metric' : isGrouped ? 'Group' : 'Run',
+    hasName && hasMetric && 'Metric',
     isGrouped || hasRange ? 'Mean' : 'Value',
+    hasShort && '',
     ...(isGrouped ? ['Std', 'n'] : hasRange ? ['Min', 'Max'] : []),
     isSmooth && 'Smoothed',
     hasSteps && 'Step',
@@ -138,24 +140,25 @@ function Head(props: { layout: Layout; isGrouped: boolean; isSmooth: boolean }):
   )
 }
 
-function Row(props: { reading: Reading; isNear: boolean; layout: Layout; scene: Scene }): JSX.Element {
-  const { reading, isNear, layout, scene } = props
+function Row(props: { reading: Reading; isNear: boolean; layout: Layout }): JSX.Element {
+  const { reading, isNear, layout } = props
   const { line, at } = reading
   const { group } = line
   const [first, last] = stepsOf(reading)
   const { low, high, odd } = line.curves[0]!.columns
-  const short = (value: number | undefined): string => formatValue(value, scene.metric)
+  const short = (value: number | undefined): string => formatValue(value, line.metric)
   const id = { [group === null ? 'data-run' : 'data-group']: group === null ? line.id : line.name }
   return (
-    <tr class={isNear ? 'near' : ''} {...id} data-first={first} data-last={last}>
+    <tr class={isNear ? 'near' : ''} {...id} data-metric={line.metric} data-first={first} data-last={last}>
       <th scope="row">
         <span>
           <Swatch line={line} />
-          <span class="name ellipsis">{line.name}</span>
+          <span class="name ellipsis">{layout.hasName ? line.name : line.metric}</span>
           {group === null && odd[at]! > 0 && <em>{`${count(odd[at]!)} NaN or Inf`}</em>}
         </span>
       </th>
-      {layout.hasUnit && <td>{shortOf(reading, scene)}</td>}
+      {layout.hasName && layout.hasMetric && <td class="name ellipsis">{line.metric}</td>}
+      {layout.hasShort && <td class="short">{shortOf(reading)}</td>}
       <Exact kind="value" value={valueOf(reading)} />
       {layout.hasRange && <Exact kind="low" value={isRange(reading) ? low[at] : undefined} />}
       {layout.hasRange && <Exact kind="high" value={isRange(reading) ? high[at] : undefined} />}
@@ -174,26 +177,18 @@ function Row(props: { reading: Reading; isNear: boolean; layout: Layout; scene: 
   )
 }
 
-/** Every digit, as `rankzero export` writes it. Those after the fourth significant decimal are dimmed. */
-function Exact({ kind, value }: { kind: string; value: number | undefined }): JSX.Element {
-  const text = String(value ?? '')
-  const [, lead = text, tail, exponent] = /^(-?0\.0*\d{1,4}|-?\d+\.\d{1,3})(\d*)(e.*)?$/.exec(text) ?? []
-  return (
-    <td class={`exact ${kind}`}>
-      {lead}
-      <small>{tail}</small>
-      {exponent}
-    </td>
-  )
-}
+/** Every digit, as `rankzero export` writes it. */
+const Exact = ({ kind, value }: { kind: string; value: number | undefined }): JSX.Element => (
+  <td class={`exact ${kind}`}>{String(value ?? '')}</td>
+)
 
 /** The rank band at the pointer. Comparisons do not load it. */
-function Ranks({ reading, scene }: { reading: Reading; scene: Scene }): JSX.Element | null {
+function Ranks({ reading }: { reading: Reading }): JSX.Element | null {
   const { line, at } = reading
   const { min, max, minRank, maxRank, count: ranks, expected } = line.curves[0]!.columns
   if (line.group !== null || !(expected[at]! > 1)) return null
   const of = (value: number, rank: number): string =>
-    formatValue(value, scene.metric) + (rank < 0 ? '' : ` (rank ${rank})`)
+    formatValue(value, line.metric) + (rank < 0 ? '' : ` (rank ${rank})`)
   const notes = [
     max[at]! > min[at]! && `Ranks: ${of(min[at]!, minRank[at]!)} – ${of(max[at]!, maxRank[at]!)}`,
     ranks[at]! < expected[at]! &&

@@ -96,7 +96,7 @@ function Charts(): JSX.Element {
           </Section>
         </div>
       )}
-      <Sections names={metrics.value} chartOf={chartOf} />
+      <Sections names={metrics.value} chartOf={chartOf} rows={rows} groups={groups} />
     </>
   )
 }

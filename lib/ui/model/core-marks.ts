@@ -1,0 +1,46 @@
+/** The restarts and rewinds of a run, placed on one of its curves. Pure. */
+import type { RunLine } from '../types.ts'
+import { globMatcher } from './core-search.ts'
+import type { Columns } from './core-series.ts'
+
+export interface Mark {
+  x: number
+  /** The first point of the curve at or after the event. */
+  at: number
+  kind: 'restart' | 'rewind'
+  text: string
+}
+
+interface Points {
+  xs: Float64Array
+  columns: Pick<Columns, 'step' | 'lastStep' | 'time' | 'lastTime'>
+}
+
+/** Events outside the curve have no mark. A restart and the rewind that it began with share one. */
+export function marksOf(
+  run: Pick<RunLine, 'restarts' | 'rewinds' | 'metrics'>,
+  metric: string,
+  { xs, columns: { step, lastStep, time, lastTime } }: Points,
+  isByStep: boolean,
+): Mark[] {
+  if (run.restarts === undefined && run.rewinds === undefined) return []
+  const role = run.metrics.find((one) => one.metric === metric)?.role
+  const isOwn = (event: { role: string }): boolean => role === undefined || event.role === role
+  const restarts = new Set(run.restarts?.filter(isOwn).map(({ at }) => at))
+  const marks: Mark[] = []
+  for (const rewind of run.rewinds?.filter(isOwn) ?? []) {
+    if (rewind.metrics?.some((glob) => globMatcher(glob)(metric)) === false) continue
+    const began = [...restarts].findLast((at) => at <= rewind.at) ?? Infinity
+    const isRestart = !lastTime.some((one) => one >= began && one < rewind.at) && restarts.delete(began)
+    const at = lastStep.findIndex((one) => one >= rewind.step)
+    if (at < 0 || (at === 0 && step[0]! > rewind.step)) continue
+    const text = `${isRestart ? 'Restarted and rewound' : 'Rewound'} to step ${rewind.step.toLocaleString('en-US')}`
+    marks.push({ x: isByStep ? rewind.step : xs[at]!, at, kind: 'rewind', text })
+  }
+  for (const began of restarts) {
+    const at = lastTime.findIndex((one) => one >= began)
+    if (at < 0 || time[0]! >= began || marks.some((mark) => mark.at === at)) continue
+    marks.push({ x: xs[at]!, at, kind: 'restart', text: 'Restarted' })
+  }
+  return marks
+}

@@ -1,0 +1,86 @@
+/** Turns the rows of a chart's metrics and the view's settings into what the chart draws. */
+import { useMemo } from 'preact/hooks'
+import type { Span } from '../../model/core-chart-options.ts'
+import { fencesOf } from '../../model/core-outliers.ts'
+import { limitsError } from '../../model/core-scale.ts'
+import { curvesOf, type Curves } from '../curves.ts'
+import { xRangeOf, yRangeOf, type Scene } from '../plot.ts'
+import { isDark, styleOfGroup } from '../run-colours.ts'
+import type { Rows, Shown } from '../series.ts'
+import { view } from '../store.ts'
+import { formatValue } from '../words.ts'
+import { linesOf, looksOf, RANK_LINE, type ChartGroup, type Look } from './lines.ts'
+import { optionsFor } from './options.ts'
+
+/** One for each of OVERLAY_METRICS_MAX metrics, in pixels. */
+const DASHES = [[], [6, 3], [1.5, 2.5], [9, 3, 2, 3], [13, 5], [6, 2, 1.5, 2, 1.5, 2]]
+
+export function useScene(
+  { name, title, metrics }: Pick<Scene, 'name' | 'title' | 'metrics'>,
+  rows: Rows,
+  groups: readonly ChartGroup[] | undefined,
+): Scene {
+  const shown = metrics.map((metric) => rows.rows(metric).value)
+  const { from, to, smooth, ignoresOutliers } = view.value
+  const span = from === null ? null : view.value.span
+  const { min, max, isRaw = false, isLog = view.value.isLog } = optionsFor(name)
+  const curves = useMemo(
+    () => onOneAxis(shown, span),
+    [JSON.stringify([metrics, span]), ...shown.map(({ runs }) => runs)],
+  )
+  const looks = looksOf(rows.ids, groups)
+  const isSmooth = shown.map((one) => !isRaw && one.isSmooth === true)
+  // The run list changes with every step of a live run; only a change of names or colors needs a new picture.
+  const key = JSON.stringify([looks, isDark.value, isSmooth])
+  const lines = useMemo(
+    () =>
+      metrics.flatMap((metric, at) =>
+        linesOf(metric, curves[at]!, metrics.length > 1 ? looksOfMetric(looks, at) : looks, isSmooth[at]!),
+      ),
+    [curves, key],
+  )
+  return useMemo(() => {
+    const { axis } = curves.find(({ runs }) => runs.length > 0) ?? curves[0]!
+    const whole = yRangeOf(lines, isLog, { min, max })
+    const fences = ignoresOutliers ? fencesOf(lines.map(({ ys }) => ys), isLog) : null
+    const y = fences === null ? whole : yRangeOf(lines, isLog, { min, max }, fences)
+    const hasOneUnit = new Set(metrics.map((metric) => formatValue(1, metric))).size === 1
+    return {
+      name, title, metrics, axis, lines, isLog, y,
+      metric: hasOneUnit ? metrics[0]! : '',
+      smoothing: isSmooth.includes(true) ? smooth : 0,
+      hidesOutliers: String(y) !== String(whole),
+      x: xRangeOf(lines, axis, { from, to, span }),
+    }
+  }, [name, lines, isLog, from, to, min, max, smooth, ignoresOutliers])
+}
+
+/** Metrics that declare different axes meet on the step. */
+function onOneAxis(shown: readonly Shown[], span: Span | null): Curves[] {
+  const own = shown.map((one) => curvesOf(one, one.axis, span))
+  const axes = new Set(own.filter(({ runs }) => runs.length > 0).map(({ axis }) => axis))
+  return axes.size > 1 ? shown.map((one) => curvesOf(one, 'step')) : own
+}
+
+/** Color tells runs apart, and dashes metrics. A single run leaves color to its metrics. */
+function looksOfMetric(looks: readonly Look[], at: number): Look[] {
+  const isOneRun = looks.filter(({ id }) => id !== RANK_LINE).length === 1
+  return looks.map((look) => {
+    if (!isOneRun) return { ...look, dash: DASHES[at]! }
+    return { ...look, ...styleOfGroup(at), ...(look.id === RANK_LINE && { dash: DASHES[2]! }) }
+  })
+}
+
+/** Options are stored, so a chart has to say when they hide or change data. */
+export function notesOf({ name, isLog, lines, hidesOutliers }: Scene): string[] {
+  const options = optionsFor(name)
+  const isFixed = (options.min ?? options.max) !== undefined && limitsError(options, isLog) === ''
+  const hides = isLog && lines.some(({ ys, raw }) => (raw ?? ys).some((value) => value <= 0))
+  return [
+    isLog && 'log',
+    hides && 'values ≤ 0 hidden',
+    isFixed && 'fixed y range',
+    hidesOutliers && 'outliers hidden',
+    options.isRaw === true && view.value.smooth > 0 && 'not smoothed',
+  ].filter((note) => note !== false)
+}

@@ -1,0 +1,72 @@
+/** Loads the heatmap of one run's metrics, and keeps it current while the run is live. */
+import { useEffect, useState } from 'preact/hooks'
+import { messageOf } from '../../../base/errors.ts'
+import { HEATMAP_COLUMNS_MAX, SERIES_ASKED_MAX } from '../../limits.ts'
+import type { Sent } from '../../model/core-frame.ts'
+import { HEATMAP_FIELDS, heatmapOf, withExactOnsets, type Heatmap } from '../../model/core-heatmap.ts'
+import { client, isLive, runs, view } from '../store.ts'
+
+/** Pauses (ms): for the next keystroke of a search, while the server reads, and between live updates. */
+const [TYPING_MS, PART_MS, LIVE_MS] = [200, 100, 10_000]
+
+export interface Loaded {
+  /** The previous one stays while another search or zoom loads. */
+  map: Heatmap | null
+  isLoading: boolean
+  error: string
+}
+
+/** @param isWanted False: it is off screen, and loads nothing. */
+export function useHeatmap(run: string, metrics: readonly string[], isWanted: boolean): Loaded {
+  const { from, to } = view.value
+  const isGrowing = isLive(runs.value.get(run))
+  const key = JSON.stringify([run, metrics, from, to])
+  const [state, setState] = useState({ key: '', map: null as Heatmap | null, error: '', isFinal: false })
+  useEffect(() => {
+    if (!isWanted || (state.key === key && state.isFinal && !isGrowing)) return undefined
+    const stop = new AbortController()
+    const load = (names: readonly string[], first: number, last: number): Promise<Sent[]> =>
+      seriesOf(run, names, [first, last], stop.signal)
+    const update = async (): Promise<void> => {
+      let next = { key, map: null as Heatmap | null, error: '', isFinal: !isGrowing }
+      try {
+        if (document.hidden && isGrowing) return void (timer = setTimeout(() => void update(), LIVE_MS))
+        const series = await load(metrics, Math.floor(from ?? 0), Math.ceil(to ?? Infinity))
+        next.map = await withExactOnsets(heatmapOf(series), load)
+      } catch (error) {
+        next = { ...next, error: messageOf(error), isFinal: false }
+      }
+      if (stop.signal.aborted) return
+      setState(next)
+      if (!next.isFinal) timer = setTimeout(() => void update(), LIVE_MS)
+    }
+    let timer = setTimeout(() => void update(), TYPING_MS)
+    return () => {
+      stop.abort()
+      clearTimeout(timer)
+    }
+  }, [key, isWanted, isGrowing])
+  return { map: state.map, isLoading: state.key !== key, error: state.key === key ? state.error : '' }
+}
+
+/** One batch at a time, so that other charts get their turn and a new search stops the rest. */
+async function seriesOf(
+  run: string,
+  names: readonly string[],
+  [from, to]: [number, number],
+  signal: AbortSignal,
+): Promise<Sent[]> {
+  const all: Sent[] = []
+  for (let at = 0; at < names.length;) {
+    signal.throwIfAborted()
+    const metrics = names.slice(at, at + SERIES_ASKED_MAX)
+    const asked = { metrics, from, to, most: HEATMAP_COLUMNS_MAX, smoothing: 0, rank: null }
+    const { series, isPart } = await client.series([run], asked, HEATMAP_FIELDS)
+    if (isPart) await new Promise((resolve) => setTimeout(resolve, PART_MS))
+    else {
+      for (const one of series) if (one.length > 0) all.push(one)
+      at += SERIES_ASKED_MAX
+    }
+  }
+  return all
+}
