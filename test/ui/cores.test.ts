@@ -151,9 +151,9 @@ test('a link says all that is seen', () => {
       (view) => {
         const artifact = view.runs.length === 0 ? view.artifact : null
         const section = view.runs.length === 0 && artifact === null ? view.section : 'workspace'
-        // The home page has no table, so its link holds no sort order and no selected rows.
+        // The home page has no table, so its link holds no selected rows.
         const isHome = view.runs.length === 0 && artifact === null && section === 'workspace'
-        const table = isHome && { sort: USUAL.sort, chosen: [] }
+        const table = isHome && { chosen: [] }
         const expected = { ...USUAL, ...view, artifact, section, ...table }
         expect(viewOf(linkOf({ ...USUAL, ...view }))).toEqual(expected)
       },

@@ -5,7 +5,7 @@ import type { Locator, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { envOf, PYTHON, script } from '../python/kit.ts'
 import { Place } from '../scenario/harness.ts'
-import { serve, SIZE, Viewer } from './browser.ts'
+import { serve, Viewer } from './browser.ts'
 
 const ODD = '<img src=x onerror="document.title=1">'
 const RUNS = 12
@@ -51,9 +51,12 @@ const colours = async (): Promise<Record<string, string | null>> =>
         ]),
       ),
   )
-/** The layout as the server has stored it. */
+/** This viewer's layout as the server has stored it. */
 const storedLayout = (): Promise<unknown> =>
-  page.evaluate(async () => ((await (await fetch('api/layout')).json()) as { layout: unknown }).layout)
+  page.evaluate(async () => {
+    const response = await fetch(`api/viewer?id=${/viewer=(\w+)/.exec(document.cookie)![1]}`)
+    return ((await response.json()) as { own: unknown }).own
+  })
 
 it('starts in an empty directory, and then shows the newest ten runs as they arrive', async () => {
   await page.getByRole('heading', { name: 'No runs yet' }).waitFor()
@@ -90,6 +93,12 @@ it('keeps colours when runs are hidden or shown in another order', async () => {
   expect(new Set(Object.values(before)).size).toBe(10)
   await button('Show none').click()
   await page.getByRole('heading', { name: 'No run is visible' }).waitFor()
+  // These two take the same colour unless they are visible together.
+  await button('Show run-1').click()
+  const alone = await colours()
+  await button('Show run-11').click()
+  expect(await colours()).toMatchObject(alone)
+  await button('Show none').click()
   for (const name of ['run-3', 'run-11', 'run-1']) await button(`Show ${name}`).click()
   await expect.poll(shownNames).toEqual(['run-11', 'run-3', 'run-1'])
   const after = await colours()
@@ -129,16 +138,15 @@ it('keeps the layout and the link across a restart, also on another port', async
   expect(viewer.complaints).toEqual([])
 
   const other = await serve(place)
-  const context = await viewer.browser.newContext({ viewport: SIZE })
+  const again = await page.context().newPage()
   try {
     expect(other.link.search).toBe(viewer.link.search)
-    const again = await context.newPage()
     await again.goto(other.link.href)
     await expect.poll(() => shownNames(again)).toEqual(['run-11', 'run-10', 'run-3', 'run-1'])
     expect(await section('Pinned', again).locator('.metric').allTextContents()).toEqual(['val/acc'])
     expect(await section('train', again).locator('.chart').count()).toBe(0)
   } finally {
-    await context.close()
+    await again.close()
     other.server.child.kill()
     await other.server.ended
   }

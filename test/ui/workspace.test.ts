@@ -28,6 +28,26 @@ test('a new run changes no colour', () => {
   expect(after).toEqual(before)
 })
 
+test('a visible run keeps its colour while others are shown and hidden', () => {
+  const all = idsOf(30)
+  fc.assert(
+    fc.property(fc.array(fc.shuffledSubarray(all, { maxLength: 10 })), (selections) => {
+      let before = new Map<string, number>()
+      for (const visible of selections) {
+        const styles = lineStyles(all, new Set(visible), 10, before)
+        for (const id of visible) expect(styles.get(id)).toBe(before.get(id) ?? styles.get(id))
+        before = new Map(visible.map((id) => [id, styles.get(id)!]))
+        expect(new Set(before.values()).size).toBe(visible.length)
+      }
+    }),
+  )
+})
+
+test('a chosen colour wins, and the run that had it takes another', () => {
+  const styles = lineStyles(idsOf(2), new Set(idsOf(2)), 10, new Map([['r0', 0]]), new Map([['r1', 0]]))
+  expect(Object.fromEntries(styles)).toEqual({ r0: 1, r1: 0 })
+})
+
 test('the newest ten runs are visible, and all of them when grouped', () => {
   expect(visibleOf(runsOf(12), DEFAULT_SELECTION, false)).toEqual(runsOf(12).slice(0, 10))
   expect(visibleOf(runsOf(12), DEFAULT_SELECTION, true)).toEqual(runsOf(12))

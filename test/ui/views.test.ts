@@ -1,0 +1,98 @@
+/** The pure parts of views and of comparing runs. */
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { differenceOf } from '../../lib/ui/model/core-baseline.ts'
+import { bestStepOf, valuesAtStep, type ReadSeries } from '../../lib/ui/model/core-best-step.ts'
+import { USUAL, viewOf } from '../../lib/ui/model/core-link.ts'
+import { shortNames } from '../../lib/ui/model/core-names.ts'
+import { cutOf, newColumns } from '../../lib/ui/model/core-series.ts'
+import { extrasOf, hasShapeOf, linkWithLayout, settingsOf } from '../../lib/ui/model/core-views.ts'
+import { DEFAULT_SELECTION } from '../../lib/ui/model/core-workspace.ts'
+
+const shortened = (...names: string[]): string[] => names.map((name) => shortNames(names).get(name) ?? name)
+
+test('long names lose the words that they share, at the start, in the middle and at the end', () => {
+  const long = (variant: string): string => `gpt2-medium-fineweb-edu-${variant}`
+  expect(shortened(long('lion-bs64-seed1'), long('adam-bs64-seed2'))).toEqual([
+    '…lion-bs64-seed1',
+    '…adam-bs64-seed2',
+  ])
+  expect(shortened('lr0.003_cosine_schedule_s1_final_run', 'lr0.003_cosine_schedule_s2_final_run')).toEqual([
+    '…s1…',
+    '…s2…',
+  ])
+  expect(shortened(long('lion'), long('adam'), 'baseline', 'a-long-name-without-any-relative')).toEqual([
+    'gpt2…lion',
+    'gpt2…adam',
+    'baseline',
+    'a-long-name-without-any-relative',
+  ])
+  expect(shortened('resnet50-lr0.1', 'resnet50-lr0.2')).toEqual(['resnet50-lr0.1', 'resnet50-lr0.2'])
+  expect(shortened(long('lion'), long('lion'))).toEqual([long('lion'), long('lion')])
+})
+
+test('different names never get the same short form', () => {
+  const word = fc.constantFrom('transformer', '-fineweb', '_fineweb', '-a', '_a', '-1.5', '…', '-', '.')
+  const name = fc.array(word, { maxLength: 8 }).map((words) => words.join(''))
+  fc.assert(
+    fc.property(fc.uniqueArray(name), (names) => {
+      expect(new Set(shortened(...names)).size).toBe(names.length)
+    }),
+  )
+})
+
+test('settings are all but the place, and a link carries any layout', () => {
+  const settings = { smooth: 0.6, sort: 'name', project: 'a&b', baseline: 'r1', patterns: ['layers/*'] }
+  const view = { ...USUAL, ...settings, runs: ['r2'], filter: 'loss', from: 1, to: 9, rank: 3 }
+  expect(viewOf(settingsOf(view))).toEqual({ ...USUAL, ...settings })
+  const layout = { pinned: ['a?b#c&layout=1'] }
+  for (const one of [view, USUAL]) {
+    const link = linkWithLayout(one, layout)
+    expect([viewOf(link), extrasOf(link).layout]).toEqual([one, layout])
+  }
+  for (const text of ['[]', 'null', '{']) expect(extrasOf(`#/?layout=${text}`).layout).toBeNull()
+})
+
+test('a stored value of another shape is not used', () => {
+  const values = [{ others: 'all', runs: { a: true } }, {}, { others: 'all', runs: null }, [], null]
+  expect(values.map((value) => hasShapeOf(value, DEFAULT_SELECTION))).toEqual([true, false, false, false, false])
+})
+
+test('a difference from the baseline is better or worse by the direction of the metric', () => {
+  expect(differenceOf(1, 4, 'min')).toEqual({ delta: -3, relative: -0.75, tone: 'better' })
+  expect(differenceOf(-8, -4, 'max')).toEqual({ delta: -4, relative: -1, tone: 'worse' })
+  expect(differenceOf(1, 0, null)).toEqual({ delta: 1, relative: null, tone: '' })
+  for (const other of [NaN, Infinity, undefined, '1']) expect(differenceOf(1, other, 'min')).toBeNull()
+})
+
+/** Like the server, it answers with whole buckets, which reach beyond the requested steps. */
+function readerOf(rows: readonly (readonly [step: number, value: number])[]): ReadSeries {
+  const columns = newColumns(rows.length)
+  for (const [at, [step, value]] of rows.entries()) {
+    for (const field of ['step', 'lastStep'] as const) columns[field][at] = step
+    for (const field of ['value', 'last', 'low', 'high'] as const) columns[field][at] = value
+    columns.rows[at] = columns.finite[at] = 1
+  }
+  return async ([metric], from, to) => {
+    const end = to + Math.floor((to - from) / 8)
+    const cut = cutOf({ columns, width: 1, length: rows.length }, from, end, 8, 0)
+    return [{ run: 'a', metric: metric!, length: cut.columns.step.length, ...cut }]
+  }
+}
+
+test('the best step and the value at a step are exact, however coarse the first answer is', async () => {
+  const row = fc.tuple(fc.nat(5000), fc.integer({ min: -50, max: 50 }))
+  const logged = fc.uniqueArray(row, { selector: ([step]) => step, minLength: 1, maxLength: 200, size: 'max' })
+  await fc.assert(
+    fc.asyncProperty(logged, fc.nat(5000), async (unsorted, step) => {
+      const rows = unsorted.toSorted(([a], [b]) => a - b)
+      const read = readerOf(rows)
+      expect(await bestStepOf(read, 'm', 'min')).toBe(rows.toSorted((a, b) => a[1] - b[1])[0]![0])
+      expect(await bestStepOf(read, 'm', 'max')).toBe(rows.toSorted((a, b) => b[1] - a[1])[0]![0])
+      const latest = rows.findLast(([at]) => at <= step)
+      const found = (await valuesAtStep(read, ['m'], step)).get('m')
+      expect(found && [found.step, found.value]).toEqual(latest)
+    }),
+    { numRuns: 30 },
+  )
+})
