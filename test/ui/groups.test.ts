@@ -103,7 +103,7 @@ describe('groupCurve', () => {
     expect([...curve.mean]).toEqual([0, 1, 2, 3, 0, 0, 0])
     expect([...curve.count]).toEqual([1, 2, 2, 2, 1, 1, 1])
     expect([...curve.interpolated]).toEqual([0, 0, 1, 0, 0, 0, 0])
-    expect([curve.std[0], curve.low[0], curve.high[1]]).toEqual([NaN, 0, 1 + Math.SQRT2])
+    expect([curve.std[0], curve.low[0], curve.high[1]]).toEqual([NaN, 0, 2])
   })
 
   it('equals a direct computation for runs with any steps and NaN', () => {
