@@ -30,7 +30,8 @@ export const consoleCommand = (): Command => command('console')
   .addHelpText('after', `
 The output includes:
   - lines logged with run.text()
-  - stdout and stderr captured by init(capture=True), or init({ capture: true }) in Node
+  - what each rank prints between init() and end(), under rankzero run or with init(capture=True); the
+    output of native code and of child processes is not included
   - complete lines printed by ranks that were started with --nproc; their raw output, including progress
     bars, is in console/rank-<n>.log in the run directory
 

@@ -27,6 +27,12 @@ export function bare(name: string): Command {
     .helpOption('-h, --help', 'Show this help').showHelpAfterError(false).allowExcessArguments(false)
 }
 
+/** Commands of other tools, which are too far from ours for commander to suggest them. */
+const EQUIVALENTS = new Map(Object.entries({
+  watch: 'status --watch', show: 'status', info: 'status', ls: 'runs', list: 'runs', logs: 'console',
+  tail: 'console --follow', dashboard: 'ui', serve: 'ui', delete: 'rm', launch: 'run', help: '--help',
+}))
+
 /** What commander found wrong, in our words. Null: it only showed help or the version. */
 export function usageError(error: CommanderError, argv: readonly string[]): RankzeroError | null {
   if (error.exitCode === 0) return null
@@ -34,6 +40,9 @@ export function usageError(error: CommanderError, argv: readonly string[]): Rank
   const name = first === '' || first.startsWith('-') ? '' : ` ${first}`
   if (error.code === 'commander.help') {
     return new RankzeroError('USAGE', 'no command given', 'run rankzero --help to list the commands')
+  }
+  if (error.code === 'commander.unknownCommand' && EQUIVALENTS.has(first)) {
+    return new RankzeroError('USAGE', `unknown command '${first}'`, `use rankzero ${EQUIVALENTS.get(first)}`)
   }
   const text = error.message.replace(/^error: /, '').replace(/\n/g, ' ')
   const help = error.code === 'commander.unknownCommand' ? '' : name

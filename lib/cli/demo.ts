@@ -137,14 +137,15 @@ async function resultText(id: string, dir: string): Promise<string> {
 
 /** By its id where commands look by themselves, else by its directory. */
 function nextLines(id: string, dir: string): string[] {
-  const usual = findSetting('dir', commandSources()).value
-  const run = commandLine([dirname(dir) === usual ? id : dir])
+  const isUsual = dirname(dir) === findSetting('dir', commandSources()).value
+  const run = commandLine([isUsual ? id : dir])
   const { command: rankzero } = installation()
   return [
-    `  next steps     ${rankzero} status ${run}`,
+    `  next steps     ${rankzero} ui${isUsual ? '' : ` --dir ${commandLine([dirname(dir)])}`}`,
+    `                 ${rankzero} status ${run}`,
     `                 ${rankzero} export ${run} --metric 'train/*'`,
     `                 ${rankzero} audit ${run}`,
-    `  your script    ${rankzero} run --nproc 4 -- python3 train.py`,
+    `  your script    ${rankzero} run -- torchrun --nproc-per-node 4 train.py`,
   ]
 }
 

@@ -10,8 +10,14 @@ import { commandSources, readSources } from './options/sources.ts'
 
 export type Subcommand = (exit: Exit) => Command
 
-/** For programs only. */
-const HIDDEN = ['columns', 'fork-parent']
+/** The sections of --help. The other commands are for programs only. */
+const GROUPS = {
+  'Train:': ['run', 'demo'],
+  'View results:': ['ui', 'runs', 'status', 'console', 'export'],
+  'Organize runs:': ['rename', 'tag', 'note', 'archive', 'rm', 'artifacts'],
+  'Move data:': ['sync', 'import', 'relay'],
+  'Troubleshoot:': ['stacks', 'doctor', 'config', 'audit', 'drill'],
+}
 
 /** For every option that takes a path. @throws RankzeroError USAGE. */
 function refuseUrls(command: Command): void {
@@ -39,10 +45,16 @@ RUN is a run ID, a unique prefix or suffix of one, a run directory, or "latest" 
 run). Exit statuses are listed in docs/reference/errors.md.
 
 Example:
-  rankzero run --nproc 4 -- node train.js`)
-  for (const one of commands.map((make) => make(exit))) {
-    program.addCommand(one, { hidden: HIDDEN.includes(one.name()) })
+  rankzero run -- torchrun --nproc-per-node 4 train.py
+  rankzero ui`)
+  const ungrouped = new Set(commands.map((make) => make(exit)))
+  for (const [heading, names] of Object.entries(GROUPS)) {
+    for (const one of names.flatMap((name) => [...ungrouped].filter((each) => each.name() === name))) {
+      program.addCommand(one.helpGroup(heading))
+      ungrouped.delete(one)
+    }
   }
+  for (const one of ungrouped) program.addCommand(one, { hidden: true })
   program.hook('preAction', async (_, command) => {
     refuseUrls(command)
     await readSources(command)

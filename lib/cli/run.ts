@@ -3,8 +3,10 @@ import { ignoringBackends } from '../config/backend-settings.ts'
 import { keyVariables } from '../config/keys.ts'
 import { findSetting, settingOf, variableText, type Sources } from '../config/find.ts'
 import { BACKEND_SETTINGS, SETTING_NAMES, type SettingName, type Settings } from '../config/settings.ts'
+import { SYSTEM_INTERVAL_MS } from '../config/limits.ts'
 import { outboxEndMs } from '../delivery/core-retry.ts'
 import { RankzeroError } from '../base/errors.ts'
+import { say } from '../base/terminal.ts'
 import { RESUME_MODES } from '../launch/attach.ts'
 import { supervise, type SuperviseOptions } from '../launch/index.ts'
 import { EXIT_TIMEOUT_MS } from '../base/limits.ts'
@@ -58,11 +60,16 @@ Exit status:
   That of COMMAND, or 128+n for signal n. Before COMMAND starts: 2 for a usage error, 75 if the run key
   is held, 126 if COMMAND cannot be executed, 127 if it was not found.
 
-Example:
-  rankzero run --nproc 4 --project digits -- node train.js --epochs 3`)
+Examples:
+  rankzero run --project digits -- torchrun --nproc-per-node 4 train.py --epochs 3
+  rankzero run --nproc 4 -- python3 train.py`)
   .action(async (words: string[], _flags: object, own: Command) => {
     const [flags, sources] = [typedSettings(own), commandSources()]
     const options = superviseOptions(words, flags, sources)
+    if (flags.systemMetrics === '1') {
+      say(`--system-metrics 1 means yes, which samples every ${SYSTEM_INTERVAL_MS / 1000} s; `
+        + 'for every second, pass --system-metrics 1s')
+    }
     await prepareFork({ ...sources, flags })
     // What we start for disks and output has no use for keys; who has, is given its own environment.
     for (const name of options.secrets) delete process.env[name]
@@ -117,9 +124,12 @@ export function superviseOptions(
   }
   const secretFile = get('secretFile')
   if (secretFile !== null) readKeys(secretFile)
+  const output = consoleOf(nproc, sources)
+  // Unless output is raw, the supervisor records it from pipes.
+  const capture = variableText('capture', get('capture') && output === 'raw')
   return {
-    command: words, nproc, console: consoleOf(nproc, sources), cli,
-    env: { ...env, ...handedOn(sources), ...forkVariables(sources) },
+    command: words, nproc, console: output, cli,
+    env: { ...env, ...handedOn(sources), ...forkVariables(sources), RANKZERO_CAPTURE: capture },
     // COMMAND needs none: the aggregator delivers, and horovodrun shows its environment to all of the node.
     secrets: keyVariables(sources),
     attach, role: get('role'),
@@ -162,8 +172,7 @@ function consoleOf(
   if (value !== null && value !== 'raw' && origin.from === 'flag') {
     throw new RankzeroError('USAGE',
       `--console ${value} needs --nproc: without it, COMMAND writes directly to the terminal`,
-      'remove --console and capture the output of each rank with init(capture=True), '
-      + 'or init({ capture: true }) in Node; then view it with rankzero console')
+      'remove --console, and view the output of each rank with rankzero console')
   }
   return 'raw'
 }

@@ -4,7 +4,7 @@ import { printable } from '../base/printable.ts'
 import { command, dirOf, type Shared } from './define.ts'
 import { brief, duration, table } from './io/output.ts'
 import {
-  ALL_METRICS, oncePerLayout, unpack, type PackedMetrics, type Selector,
+  ALL_METRICS, declaredFirst, oncePerLayout, unpack, type PackedMetrics, type Selector,
 } from '../reader/catalog/core-packed.ts'
 import { listEntries, type ListEntry, type RunSummary } from '../reader/run-list.ts'
 import { assignedValue, fieldOf, partsOf } from '../reader/core-filter-fields.ts'
@@ -13,7 +13,7 @@ import { globToRegExp } from '../record/index.ts'
 import { queryOf, withQueryOptions, type QueryFlags } from './options/run-query.ts'
 import { noRuns } from '../reader/find-run.ts'
 import { short } from './status/health-text.ts'
-import { roleSizes } from './status/roles-text.ts'
+import { fittedTable, ranksCell, stateCell, valueCell, type Cells } from './runs-fitted.ts'
 import { streamSink } from './io/sink.ts'
 
 interface Flags extends Shared, QueryFlags {
@@ -21,10 +21,10 @@ interface Flags extends Shared, QueryFlags {
   json?: true
 }
 
-type Cells = (string | null)[]
-
 /** In a line for people; --json has all. */
 const VALUES_SHOWN = 3
+/** On a terminal, each gets a column if there is room. */
+const METRIC_COLUMNS_MAX = 8
 const SUMMARY_CHARS_MAX = 24
 const COLUMNS = ['run', 'state', 'name', 'group', 'time', 'ranks', 'points', 'last values', 'summary']
 /** Shown only if a run has a value. */
@@ -46,7 +46,9 @@ Columns:
   points  number of points logged by all ranks
   summary values assigned to run.summary; shown only if a run has any
 
-Hyperparameters, metrics and summary values named in --filter or --sort get a column each.
+Hyperparameters, metrics and summary values named in --filter or --sort get a column each. Metrics with a
+goal, from run.define(), come first. On a terminal, or if COLUMNS is set, the table is fitted to the width,
+with short IDs and a column for each metric and for each hyperparameter that differs.
 
 Filters (terms that are separated by spaces must all match):
   lr=3e-3  val/acc>0.9     compare with =, !=, <, <=, > or >=; metrics use their summary, best or last value
@@ -70,21 +72,22 @@ async function listRuns(flags: Flags): Promise<void> {
   const hasAllMetrics = Boolean(query.filter || query.sort) || flags.metric !== undefined || isJson
   const matching = flags.metric === undefined ? null : metricsMatching(flags.metric)
   const wanted = matching ?? ALL_METRICS
+  const kept = terminalWidth() > 0 ? METRIC_COLUMNS_MAX : VALUES_SHOWN
   const shown = isJson ? wanted : oncePerLayout((layout) =>
-    matching?.(layout).slice(0, VALUES_SHOWN) ?? layout.first(VALUES_SHOWN))
+    declaredFirst(matching?.(layout) ?? layout.leading(kept), ([one]) => one).slice(0, kept))
   const line = progress()
   const sink = streamSink(process.stdout)
-  const rows: (string | null)[][] = []
+  const rows: [RunSummary, Cells][] = []
   const print = (one: RunSummary, packed: PackedMetrics, cells: Cells): Promise<unknown> | null => {
     const metricCount = matching?.(packed.layout).length ?? one.metricCount
     const metrics = unpack(packed, shown)
     if (isJson) return sink.write(`${JSON.stringify({ ...one, packed: undefined, metrics, metricCount })}\n`)
-    rows.push(rowOf({ ...one, metrics, metricCount }, cells))
+    rows.push([{ ...one, metrics, metricCount }, cells])
     return null
   }
   const held: ListEntry[] = []
   let found = 0
-  for await (const one of listEntries(dir, hasAllMetrics ? undefined : VALUES_SHOWN)) {
+  for await (const one of listEntries(dir, hasAllMetrics ? undefined : kept)) {
     if (hasQuery) held.push(one)
     else if (query.archived || !one.facts.archived) await print(one.facts, one.metrics, [])
     line.show(`rankzero: ${count(++found)} runs read`)
@@ -93,13 +96,18 @@ async function listRuns(flags: Flags): Promise<void> {
   if (found === 0) throw noRuns(dir)
   const { runs, columns } = queryEntries(held, query)
   const added = columns.filter((column) => partsOf(column).kind !== 'field')
-  for (const one of runs) await print(one, one.packed, added.map((column) => cellOf(fieldOf(one, column))))
+  const cellsOf = (one: RunSummary): Cells => added.map((column) => valueCell(fieldOf(one, column)))
+  for (const one of runs) await print(one, one.packed, cellsOf(one))
   if (rows.length > 0) await sink.write(tableOf(rows, added.map((column) => headerOf(column, runs))))
   else if (flags.json !== true && query.limit !== 0) {
     say(query.filter ? 'no run matches the filter' : 'all runs are archived; --archived lists them')
   }
   await sink.end()
 }
+
+/** 0: the output goes to a file or a pipe. */
+const terminalWidth = (): number =>
+  Number(process.env['COLUMNS']) || (process.stdout.isTTY ? process.stdout.columns : 0)
 
 function metricsMatching(glob: string): Selector {
   const wanted = globToRegExp(glob)
@@ -117,14 +125,14 @@ function headerOf(column: string, runs: readonly RunSummary[]): string {
   return printable(`${name} (${[...new Set(kinds)].sort().join(' or ') || 'last'})`)
 }
 
-function cellOf(value: unknown): string | null {
-  if (value === undefined) return null
-  if (typeof value !== 'number') return printable(short(value, SUMMARY_CHARS_MAX))
-  return Number.isFinite(value) && !Number.isInteger(value) ? brief(value) : String(value)
-}
-
 /** `added`: the headers of the columns that the query refers to. They follow the name. */
-function tableOf(rows: (string | null)[][], added: readonly string[]): string {
+function tableOf(runs: readonly [RunSummary, Cells][], added: readonly string[]): string {
+  const width = terminalWidth()
+  if (width > 0) {
+    const asked = added.map((head, at) => ({ head, cells: runs.map(([, cells]) => cells[at] ?? null) }))
+    return fittedTable(runs.map(([one]) => one), asked, width)
+  }
+  const rows = runs.map(([one, cells]) => rowOf(one, cells))
   const head = COLUMNS.toSpliced(COLUMNS.indexOf('name') + 1, 0, ...added)
   const shown = head.map((name, at) => !OPTIONAL.includes(name) || rows.some((row) => row[at] !== null))
   return table(head.filter((_, at) => shown[at]), rows.map((row) => row.filter((_, at) => shown[at])))
@@ -139,16 +147,16 @@ function summaryCell(summary: RunSummary['summary']): string | null {
 }
 
 function rowOf(one: RunSummary, added: readonly (string | null)[]): (string | null)[] {
-  const { run, state, status, project, name, group, durationMs, ranks, books, metrics, why } = one
+  const { run, project, name, group, durationMs, books, metrics, why } = one
   const { metricCount } = one
   const values = metrics.slice(0, VALUES_SHOWN).map(({ metric, value, best }) =>
     `${metric} ${brief(value)}${best === undefined ? '' : ` (best ${brief(best.value)})`}`)
   const more = metricCount > VALUES_SHOWN ? [`… ${count(metricCount - values.length)} more`] : []
   return [
-    run, `${status ?? state}${one.archived ? ', archived' : ''}`,
+    run, stateCell(one),
     [project, name].filter((part) => part !== '').join(' · ') || null,
     ...added, group, durationMs === null ? null : duration(durationMs),
-    one.roles !== undefined ? roleSizes(one.roles) : ranks === 0 ? null : count(ranks),
+    ranksCell(one),
     count(books?.logged ?? 0),
     why ?? [...values, ...more].join(', '),
     summaryCell(one.summary),

@@ -82,6 +82,11 @@ const OF_COMMAND = {
     help: 'with --nproc, show identical lines from several ranks once (collapse), '
       + 'prefix each line with its rank (prefix), or pass output through (raw)',
   }),
+  capture: flag({
+    flag: '--no-capture', env: ['RANKZERO_CAPTURE'], initial: true, shown: 'yes under rankzero run',
+    help: 'record what each rank prints after init(), for rankzero console and the Logs tab',
+    no: 'do not record what ranks print, except with --nproc',
+  }),
   onFailure: choice('stop', 'continue')({
     flag: '--on-failure <how>', env: ['RANKZERO_ON_FAILURE'], initial: 'stop',
     help: 'with --nproc, choose what happens to the other ranks when one fails: stop or continue',
@@ -131,7 +136,8 @@ const OF_NODES = {
   systemMetrics: interval({
     flag: '--system-metrics [S]', env: ['RANKZERO_SYSTEM_METRICS'], initial: SYSTEM_INTERVAL_MS,
     handOn: ['flag'],
-    help: 'sample CPU, memory, network, disk and GPU usage on each node every S seconds, as sys/*',
+    help: 'sample CPU, memory, network, disk and GPU usage on each node every S seconds, as sys/*; '
+      + 'a bare 1 means yes, so write 1s for one second',
     no: 'disable system metrics',
   }),
   provenance: flag({

@@ -100,7 +100,7 @@ const voiceOf = (rank: number, source: Item['source']): number => 2 * rank + (so
 class Feed {
   private readonly dir: string
   private readonly ledger: string
-  private readonly texts = new Texts()
+  private readonly texts = new Texts(undefined, true)
   /** By role. */
   private readonly consoles = new Map<string, ConsoleFile>()
 
@@ -133,7 +133,9 @@ class Feed {
     const ledger = openAsItIs(this.dir)
     try {
       for (const text of this.texts.read(ledger)) {
-        if (text.stream === null || !this.consoles.get(text.role)?.heard.has(text.rank)) yield asItem(text)
+        // Ranks record output automatically only if it does not go to a console file.
+        const isOnlyHere = text.stream === null || text.isAutomatic === true
+        if (isOnlyHere || !this.consoles.get(text.role)?.heard.has(text.rank)) yield asItem(text)
       }
     } finally {
       ledger.close()

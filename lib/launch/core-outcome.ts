@@ -58,7 +58,7 @@ export const howItFailed = (failed: Failed): string =>
 /** The same for who has the output at hand. */
 export function whoFailed(failed: Failed): string {
   const who = failed.rank < 0 ? 'COMMAND' : `${rolePrefix(failed.role)}rank ${failed.rank}`
-  const step = failed.lastStep === null ? 'no step logged' : `last step ${failed.lastStep}`
+  const step = failed.lastStep === null ? 'no metrics logged' : `last step ${failed.lastStep}`
   const how = `${who} on ${failed.host} (pid ${failed.pid}) ${howItLeft(failed)}`
   const origin = blameOf(failed) === 'peer' ? '; the origin is probably another rank'
     : failed.isOriginUnknown === true ? '; the origin may be another rank' : ''

@@ -5,6 +5,12 @@ const MiB = 1024 * 1024
 
 /** Text over this is cut and marked. */
 export const TEXT_BYTES_MAX = MiB - 4 * KiB
+/** Printed output that one rank records without `capture`: this much at once, … */
+export const OUTPUT_BURST_BYTES = 16 * MiB
+/** … and then this much per second. Further lines are counted. */
+export const OUTPUT_BYTES_PER_S = 16 * KiB
+/** What each line counts for, in addition to its length. */
+export const OUTPUT_LINE_BYTES = 64
 /** Metric names, in code points. */
 export const NAME_CODEPOINTS_MAX = 1024
 /** Interned layouts of one instance; a log call that would need more is split into layouts of one name. */

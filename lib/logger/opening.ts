@@ -16,6 +16,7 @@ import { isFacts } from './assets.ts'
 import type { Attached } from './attach.ts'
 import { isSupervised } from './facts.ts'
 import { AgentKeeper } from './keeper.ts'
+import { captureOf } from './output.ts'
 import { jsonBytes, placeholderWarning, plain, shrink } from './plain.ts'
 import { runtimeOf } from './provenance.ts'
 import { setOpenRun } from './project.ts'
@@ -81,7 +82,7 @@ export function openWorker(
     },
     described: describedBy(settings, options, say),
     config: givenConfig(options), exitTimeoutMs: settings.exitTimeoutMs, isPod,
-    capture: options.capture === true, isSupervised: () => supervised && isSupervised(env),
+    capture: captureOf(options.capture, env), isSupervised: () => supervised && isSupervised(env),
     onEnd: (exit) => {
       onEnd()
       setOpenRun(null)

@@ -92,6 +92,12 @@ export class Recorder {
     this.#between('text', line, () => this.#payload(Kind.text, body()))
   }
 
+  /** Output that was recorded without `capture`, which only the console shows. */
+  printed(text: string, stream: 'stdout' | 'stderr'): void {
+    const { line, ...cut } = cutText(text)
+    this.#between('text', text, () => this.#payload(Kind.text, { printed: line, ...cut, stream }))
+  }
+
   asset(dir: string, source: AssetSource, options: AssetOptions = {}): void {
     this.say('asset', (step) => assetBody(dir, source, { step, ...options }))
   }

@@ -51,7 +51,10 @@ export interface InitOptions {
   group?: string
   /** Free-text description of the run. */
   notes?: string
-  /** Record the stdout and stderr of this process, for `rankzero console`. Defaults to false. */
+  /**
+   * Whether to record stdout and stderr as text, which trackers also receive. By default, they are recorded
+   * under `rankzero run`, only for the console and the Logs tab.
+   */
   capture?: boolean
   /**
    * Rank within the role, from 0 to `worldSize - 1`. Detected from the launcher by default; `rankzero doctor`

@@ -16,6 +16,7 @@ import { DEFAULT_ROLE, type Bodies, type Mesh } from '../record/index.ts'
 import { STATE_KEY, type Continuation } from '../record/run-state.ts'
 import { callsOf } from './calls.ts'
 import { Capture } from './capture.ts'
+import { OutputLog } from './output.ts'
 import { waitForAll, waitLater } from './deliveries.ts'
 import { addEndedRun } from './ended-runs.ts'
 import type { AgentKeeper } from './keeper.ts'
@@ -52,7 +53,7 @@ export interface RunFacts {
   /** No launcher started the ranks (Origin.pod). */
   isPod: boolean
   /** Whether what is printed is recorded. */
-  capture: boolean
+  capture: boolean | 'automatic'
   /** Whether a live supervisor waits for us, so that we need not. */
   isSupervised: () => boolean
   /** Called once, when the run is over for this process, with its exit status. */
@@ -104,7 +105,7 @@ export class WorkerRun implements Run {
   readonly #journal: JournalWriter
   readonly #recorder: Recorder
   readonly #keeper: AgentKeeper
-  readonly #capture: Capture | null
+  readonly #capture: Capture | OutputLog | null
   readonly #timer: NodeJS.Timeout
   /** Null also where a supervisor says it. */
   readonly #pod: PodNews | null
@@ -158,8 +159,9 @@ export class WorkerRun implements Run {
     this.stateDict = () => ({ [STATE_KEY]: recorder.checkpoint((step) => states.next(step)) })
     this.loadStateDict = (state) => recorder.load(state, (parsed) => states.isOwn(parsed))
     this.end = () => this.#ending ??= this.#end()
-    this.#capture = facts.capture ? new Capture((line, stream) => recorder.text(line, stream)) : null
     const say = (line: string): void => sayLine(facts.rank, line)
+    this.#capture = facts.capture === 'automatic' ? new OutputLog(recorder, say)
+      : facts.capture ? new Capture((line, stream) => recorder.text(line, stream)) : null
     this.#pod = new PodNews(journal, say, facts.isPod && !facts.isSupervised())
     this.#timer = setInterval(() => this.#tick(), LOGGER_TICK_MS).unref()
     process.on('exit', this.#onExit)

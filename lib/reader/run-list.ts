@@ -12,7 +12,7 @@ import { durationAt } from '../record/duration.ts'
 import { uniqueNames } from '../record/role-names.ts'
 import type { LedgerStatus } from '../query/status/status-of-ledger.ts'
 import type { BooksStatus, RoleStatus, RunStatus } from '../record/run-status.ts'
-import type { LastValue } from './catalog/core-packed.ts'
+import { declaredFirst, type LastValue } from './catalog/core-packed.ts'
 import { fingerprintOf, type Fingerprint } from './catalog/fingerprint.ts'
 import { Catalog, type Entry } from './catalog/index.ts'
 import { hasUnreadableEdits } from './edits.ts'
@@ -61,9 +61,9 @@ export interface RunSummary {
 /** A run of a list. `facts.metrics` is empty: unpack those that are needed from `metrics`. */
 export type ListEntry = Entry<RunSummary>
 
-/** `firstMetrics`: keep only so many metrics of status.json, for which no ledger is replayed. */
+/** `firstMetrics`: keep so many metrics of status.json, declared ones first, for which no ledger is replayed. */
 export async function* listEntries(dir: string, firstMetrics?: number): AsyncGenerator<ListEntry> {
-  const catalog = new Catalog<RunSummary>(dir, `summary ${firstMetrics ?? 'all'}`)
+  const catalog = new Catalog<RunSummary>(dir, firstMetrics ? `leading ${firstMetrics}` : 'summary all')
   for (const [found, cached] of lookUp(dir, catalog)) {
     const glob = firstMetrics === undefined ? '*' : undefined
     yield cached ?? addTo(catalog, await readRun(found, new Viewer(found, glob)), firstMetrics)
@@ -91,7 +91,8 @@ function lookUp(dir: string, catalog: Catalog<RunSummary>): [FoundRun, ListEntry
 }
 
 const addTo = (catalog: Catalog<RunSummary>, { summary, fingerprint }: Reading, first?: number): ListEntry =>
-  catalog.add(summary.dir, fingerprint, { ...summary, metrics: [] }, summary.metrics.slice(0, first))
+  catalog.add(summary.dir, fingerprint, { ...summary, metrics: [] },
+    first === undefined ? summary.metrics : declaredFirst(summary.metrics, (one) => one).slice(0, first))
 
 export interface Reading {
   summary: RunSummary

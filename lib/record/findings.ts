@@ -1,5 +1,6 @@
 /** Which findings come first, and when one is ready to be announced. Pure. */
 import type { Finding, FindingLevel } from './diagnosis.ts'
+import type { Failure } from './failure.ts'
 import { FINDING_SETTLE_MS } from './limits.ts'
 
 /** In ascending order of severity. */
@@ -7,6 +8,12 @@ export const FINDING_LEVELS: readonly FindingLevel[] = ['info', 'warning', 'erro
 
 /** A finding is announced only once, so its details and the other ranks of an alert get time to arrive. */
 export const isSettled = ({ at }: Finding, now: number): boolean => now - at >= FINDING_SETTLE_MS
+
+/** Whether a later attempt has made up for this crash. One of unknown origin counts once all failures do. */
+export function isRecovered({ kind, failure }: Finding, failed: readonly Failure[]): boolean {
+  const own = failed.filter(({ host, pid }) => !failure || (host === failure.host && pid === failure.pid))
+  return kind === 'crash' && own.length > 0 && own.every(({ recovered }) => recovered)
+}
 
 /** Open problems before resolved ones, then the higher level, diagnoses before alerts, and the newer. */
 export function byUrgency(findings: readonly Finding[]): Finding[] {

@@ -80,6 +80,8 @@ export interface Bodies {
   params: { params: Record<string, unknown> }
   /** `stream`: captured from there; without it, said by `run.text`. */
   text: { line: string; cut?: boolean; stream?: 'stdout' | 'stderr' }
+    // Output that was recorded without `capture`, which only the console shows.
+    | { printed: string; cut?: boolean; stream: 'stdout' | 'stderr' }
   /** How rows are shown over ranks, which of them is the best one, or both. */
   define: {
     metric: string; reduce?: Reduce; best?: Best; over?: string[]; merge?: MergeMode; stepMetric?: string

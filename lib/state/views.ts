@@ -65,14 +65,19 @@ export function metricView(metric: Metric, merge: Merge, metrics: Metrics, role:
   const { newest } = metric
   const sealed = newest !== null && newest.step > step
   if (!sealed && step < 0) return null
-  const sample = sealed ? merge.sampleOf(newest) : merge.column(metric, step)
-  const shown = shownOf(sealed ? newest.step : step, sample, metrics.viewOf(metric))
-  const pooled = sample.ranks.subarray(0, sample.n).filter((rank) => role.ranks.get(rank)?.isPool).length
-  const expected = ranksLogging(family, sealed ? newest.launch : merge.pickedLaunch()) + pooled
+  const rowOf = (closed: Metric['newest']): Shown & { expected: number } => {
+    const sample = closed !== null ? merge.sampleOf(closed) : merge.column(metric, step)
+    const shown = shownOf(closed?.step ?? step, sample, metrics.viewOf(metric))
+    const pooled = sample.ranks.subarray(0, sample.n).filter((rank) => role.ranks.get(rank)?.isPool).length
+    const launch = closed !== null ? closed.launch : merge.pickedLaunch()
+    return { ...shown, expected: ranksLogging(family, launch) + pooled }
+  }
+  const row = rowOf(sealed ? newest : null)
+  const before = !sealed && newest !== null && row.count < row.expected && { lastSealed: rowOf(newest) }
   const stepMetric = metrics.stepMetricOf(metric)
   const goal = metrics.hasBests ? metrics.bestOf(metric) : null
   const declared = { ...(goal !== null && { goal }), ...(stepMetric !== null && { stepMetric }) }
-  return { metric: name, role: metric.role, ...shown, expected, sealed, ...bestView(metric), ...declared }
+  return { metric: name, role: metric.role, ...row, sealed, ...before, ...bestView(metric), ...declared }
 }
 
 /** The highest open row that has a value; -1 if there is none. */

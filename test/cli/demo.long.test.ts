@@ -62,7 +62,7 @@ describe('demo', () => {
     expect(stdout).toMatch(/^ {2}status +finished, 2 ranks$/m)
     expect(stdout).not.toContain('finding')
     expect(stdout).toContain(`  run directory  ${dir}/`)
-    const next = /^ {2}next steps +npx rankzero (status \S+)$/m.exec(stdout)![1]!
+    const next = /^ {2}next steps +npx rankzero ui\n +npx rankzero (status \S+)$/m.exec(stdout)![1]!
     expect((await rankzero(next.split(' '))).stdout).toMatch(/state +ended, finished/)
   })
 

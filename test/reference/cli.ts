@@ -16,7 +16,9 @@ export interface Help {
 export async function collectHelp(path: string[] = []): Promise<Help[]> {
   // An empty environment keeps the caller's settings and colors out of the page.
   const { stdout } = await promisify(execFile)(process.execPath, [CLI, ...path, '--help'], { env: {} })
-  const listing = /^Commands:\n((?: .*\n)+)/m.exec(stdout)?.[1] ?? ''
+  // The top level has a heading for each group of commands.
+  const heading = path.length === 0 ? '(?!Options|Example)[A-Z][a-z ]+' : 'Commands'
+  const listing = stdout.match(new RegExp(`^${heading}:\\n(?: .*\\n)+`, 'gm'))?.join('') ?? ''
   const names = [...listing.matchAll(/^ {2}([\w-]+)/gm)].map((match) => match[1]!)
   const all = [{ path, text: stdout.replaceAll(ROOT, '<installation>').trimEnd() }]
   for (const name of names) {

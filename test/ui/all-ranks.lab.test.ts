@@ -138,6 +138,8 @@ it.each([true, false])('copies the traceback; Clipboard API available: %s', asyn
 it('labels attempts, the failure and the rewind on the timeline, with times', async () => {
   await viewer.go(`#/run/${restarted}`)
   const timeline = viewer.page.getByRole('region', { name: 'Timeline' })
+  await expect.poll(() => viewer.page.locator('.findings .resolved').innerText()).toMatch(/the run recovered/)
+  await timeline.getByText(/1 restart, \d failures?, 1 rewind in/).click()
   await expect
     .poll(() => timeline.locator('.attempt').allTextContents())
     .toEqual(['Attempt 1 · 4 ranks · failed', 'Attempt 2 · 4 ranks'])

@@ -50,5 +50,5 @@ export function wrapText(text: string, columns: number): string[] {
   return lines.map((line) => line.trimEnd())
 }
 
-const widthOf = (text: string): number =>
+export const widthOf = (text: string): number =>
   [...text.matchAll(PART)].reduce((sum, [part]) => sum + cellsOf(part), 0)

@@ -40,7 +40,7 @@ export function statusScreen(status: ShownStatus, now: number, size: Size, glob?
     (listed) => memberTable(members, failed, listed)))
   const all = Math.max(metricCount, metrics.length)
   const values = take(glob !== undefined && all === 0 ? ['', noMetric(glob)]
-    : tableLines(all, 'metrics', room, (listed) => metricTable(metrics, listed),
+    : tableLines(all, 'metrics', room, (listed) => metricTable(status, listed),
       glob === undefined ? '; filter with --metric GLOB' : ''))
   const more = rest.flatMap(({ lines }) => lines.length <= room ? take(lines) : [])
   return [...top, ...more, ...ranks, ...values].map((line) => `${cutLine(line, size.columns)}\n`).join('')

@@ -39,7 +39,7 @@ export function statusText(status: ShownStatus, now: number, glob?: string): str
   const none = glob === undefined || metrics.length > 0 ? '' : `\n${noMetric(glob)}\n`
   return [
     head, ...section(memberTable(members, failed, LISTED_MAX), members.length, LISTED_MAX, 'ranks'),
-    ...section(metricTable(metrics, listed), metrics.length, listed, 'metrics'), none,
+    ...section(metricTable(status, listed), metrics.length, listed, 'metrics'), none,
     paramsText(status.summary ?? [], 'summary', 'summary values'), paramsText(status.params),
   ].join('')
 }
@@ -239,10 +239,12 @@ function stateOf({ rank, pid, host, state }: MemberStatus, failed: readonly Fail
   return how.signal ?? (how.exit === null ? 'failed' : `exit ${how.exit}`)
 }
 
-export function metricTable(metrics: readonly MetricStatus[], listedMax: number): string {
+/** While a run is live, its newest rows hold only the fastest ranks, so complete ones are shown instead. */
+export function metricTable({ metrics, state }: ShownStatus, listedMax: number): string {
   const held = (value: MetricStatus['min'], rank: number | null): string =>
     rank === null ? brief(value) : `${brief(value)} (${rank})`
   const listed = metrics.slice(0, listedMax)
+    .map((row) => state === 'live' && row.lastSealed ? { ...row, ...row.lastSealed, sealed: true } : row)
   const role = roleColumn(metrics)
   const someBest = listed.some(({ best }) => best !== undefined)
   const rows = listed.map((row) => [

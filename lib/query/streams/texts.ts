@@ -12,13 +12,18 @@ export interface TextRecord {
   stream: 'stdout' | 'stderr' | null
   line: string
   role: string
+  /** @internal Recorded without `capture`. */
+  isAutomatic?: true
 }
 
 /** The texts of a ledger that grows, in order of admission, each once; those of one rank in order. */
 export class Texts {
   private readonly said: PayloadReader
+  private readonly withPrinted: boolean
 
-  constructor(saved?: PayloadCursor) {
+  /** `withPrinted`: also the output that was recorded without `capture`. */
+  constructor(saved?: PayloadCursor, withPrinted = false) {
+    this.withPrinted = withPrinted
     this.said = new PayloadReader(Kind.text, saved)
   }
 
@@ -48,10 +53,12 @@ export class Texts {
   }
 
   * take(entry: Entry, decoded?: Batch | null): Generator<TextRecord> {
-    for (const { role, rank, time, body: { line, stream, cut } } of this.said.take(entry, decoded)) {
+    for (const { role, rank, time, body } of this.said.take(entry, decoded)) {
+      const { printed, stream, cut, line = this.withPrinted ? printed : undefined } = body
       if (typeof line !== 'string') continue
       const from = stream === 'stdout' || stream === 'stderr' ? stream : null
-      yield { rank, time, stream: from, line: cut === true ? `${line}…` : line, role }
+      const automatic = printed === undefined ? null : { isAutomatic: true as const }
+      yield { rank, time, stream: from, line: cut === true ? `${line}…` : line, role, ...automatic }
     }
   }
 }

@@ -45,11 +45,26 @@ export class Layout {
       })
   }
 
-  first(count: number): Slot[] {
-    const lines = this.text.split('\n', count + 1).slice(1)
-    return lines.map((line) => JSON.parse(line) as Slot)
+  /** The first `count` slots, and the first `count` of those with a goal, in the order of the layout. */
+  leading(count: number): Slot[] {
+    const lines = new Set(this.text.split('\n', count + 1).slice(1))
+    for (let [left, at] = [count, this.text.indexOf(GOAL)]; left > 0 && at >= 0; left--) {
+      const end = this.text.indexOf('\n', at)
+      lines.add(this.text.slice(this.text.lastIndexOf('\n', at) + 1, end < 0 ? undefined : end))
+      at = this.text.indexOf(GOAL, at + 1)
+    }
+    return [...lines].map((line) => JSON.parse(line) as Slot)
   }
 }
+
+/** Quotes within a name are escaped, so only the field matches. */
+const GOAL = ',"goal":"'
+
+/** Moves the metrics for which the script declared a goal to the front. */
+export const declaredFirst = <Item>(items: readonly Item[], metricOf: (item: Item) => LastValue): Item[] => [
+  ...items.filter((item) => metricOf(item).goal !== undefined),
+  ...items.filter((item) => metricOf(item).goal === undefined),
+]
 
 export interface PackedMetrics {
   layout: Layout

@@ -3,7 +3,7 @@ import type { JSX } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { Finding } from '../../record/diagnosis.ts'
 import { findingDetails, findingLabel, findingMessage } from '../../record/finding-text.ts'
-import { byUrgency } from '../../record/findings.ts'
+import { byUrgency, isRecovered } from '../../record/findings.ts'
 import type { FullStatus } from '../types.ts'
 import { capitalized } from './all-ranks/text.ts'
 import { CopyButton } from './copy-button.tsx'
@@ -20,15 +20,21 @@ export function Findings({ status }: { status: FullStatus }): JSX.Element | null
   const { findings = [], alertsDropped = 0 } = status
   if (findings.length === 0) return null
   const shown = byUrgency(findings).slice(0, isExpanded ? Infinity : SHOWN_AT_FIRST)
+  const isOpen = (one: Finding): boolean => one.resolvedAt === undefined && !isRecovered(one, status.failed)
   // A run that recovered and finished is opened for its charts.
   const opened =
     status.status === 'finished'
       ? undefined
-      : shown.find((one) => one.resolvedAt === undefined && detailsOf(one).length > 0)
+      : shown.find((one) => isOpen(one) && detailsOf(one).length > 0)
   return (
     <section class="findings" aria-label="Findings">
       {shown.map((finding) => (
-        <Entry finding={finding} isOpen={finding === opened} key={finding.id} />
+        <Entry
+          finding={finding}
+          isOpen={finding === opened}
+          hasRecovered={isRecovered(finding, status.failed)}
+          key={finding.id}
+        />
       ))}
       {findings.length > SHOWN_AT_FIRST && (
         <button type="button" aria-expanded={isExpanded} onClick={() => setExpanded(!isExpanded)}>
@@ -50,18 +56,21 @@ function detailsOf(finding: Finding): Detail[] {
   return [{ heading: 'error', lines: [`${error.type}: ${error.message}`] }]
 }
 
-function Entry({ finding, isOpen }: { finding: Finding; isOpen: boolean }): JSX.Element {
+function Entry(props: { finding: Finding; isOpen: boolean; hasRecovered: boolean }): JSX.Element {
+  const { finding, isOpen, hasRecovered } = props
   const { level, at, resolvedAt } = finding
+  const isOver = resolvedAt !== undefined || hasRecovered
   return (
-    <article class={resolvedAt === undefined ? level : 'resolved'}>
+    <article class={isOver ? 'resolved' : level}>
       <div class="finding">
-        <b class={`badge ${resolvedAt === undefined ? BADGES[level] : ''}`}>
+        <b class={`badge ${isOver ? '' : BADGES[level]}`}>
           {capitalized(findingLabel(finding))}
         </b>
         <p>{findingMessage(finding)}</p>
         <small>
           <time title={clock(at)}>{dateTime(at)}</time>
           {resolvedAt !== undefined && `, resolved after ${formatDuration(resolvedAt - at)}`}
+          {hasRecovered && ', the run recovered'}
         </small>
       </div>
       {detailsOf(finding).map((detail, index) => (

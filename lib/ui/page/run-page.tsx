@@ -96,8 +96,9 @@ function Heading({ run, verdict }: { run: RunLine; verdict: Verdict }): JSX.Elem
   const facts = [
     run.id,
     run.startedAt !== null && `Started ${dateTime(run.startedAt)}`,
-    run.durationMs !== null && formatDuration(run.durationMs),
-    run.ranks > 1 && `${count(run.ranks)} ranks`,
+    // A good verdict states the duration and the ranks itself.
+    verdict.is !== 'good' && run.durationMs !== null && formatDuration(run.durationMs),
+    verdict.is !== 'good' && run.ranks > 1 && `${count(run.ranks)} ranks`,
   ]
   return (
     <div class="heading">

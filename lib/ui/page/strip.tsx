@@ -38,14 +38,17 @@ function Timeline({ status, rows }: Props): JSX.Element {
   const attempts = attemptsOf(status, end)
   const gaps = useIncompleteParts(status, rows, begin, end)
   const roles = [...new Set(attempts.map(({ role }) => role))]
-  // A single failure is already told by the status line and its finding.
-  const isOpen = moments.some(({ is }) => is === 'again' || is === 'rewind')
+  const counts = (['again', 'bad', 'rewind'] as const).flatMap((kind) => {
+    const times = moments.filter(({ is }) => is === kind).length
+    return times === 0 ? [] : `${count(times)} ${KINDS[kind].toLowerCase()}${times === 1 ? '' : 's'}`
+  })
   return (
     <section class="card timeline" aria-label="Timeline">
-      <details open={isOpen}>
+      <details>
         <summary>
           <h2>Timeline</h2>
           <small>
+            {counts.length > 0 && `${counts.join(', ')} in `}
             {formatDuration(end - begin)} from {dateTime(begin)}
             {gaps.length > 0 && '. Hatched: some ranks did not log'}
           </small>

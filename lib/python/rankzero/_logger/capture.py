@@ -38,8 +38,8 @@ class Tap:
         """The last line may have no end. Who has replaced write() since keeps that; ours only passes on."""
         with self._lock:
             rest, self._rest = self._rest, ""
-            self._tell(rest)
-            self._take = None
+        self._tell(rest)
+        self._take = None
         if self._own.get("write") is self:
             if self._before is None:
                 del self.stream.write
@@ -62,13 +62,14 @@ class Tap:
             # Of an unfinished line only the state after the last carriage return can still be shown.
             at = rest.rfind("\r", 0, len(rest) - 1)
             self._rest = rest[at + 1:][:LINE_LENGTH_MAX]
-            for line in lines:
-                self._tell(line)
+        for line in lines:
+            self._tell(line)
 
     def _tell(self, line: str) -> None:
         states = [state for state in line.split("\r") if state.strip()]
-        if states and self._take is not None:
-            self._take(states[-1], self._name)
+        take = self._take
+        if states and take is not None:
+            take(states[-1], self._name)
 
 
 class Capture:

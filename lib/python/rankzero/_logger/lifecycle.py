@@ -10,25 +10,22 @@ import signal
 import sys
 import threading
 from time import monotonic
-from typing import TYPE_CHECKING, Any, Callable, Dict, List, NamedTuple, Optional, Tuple
+from typing import Any, Callable, Dict, List, NamedTuple, Optional, Tuple
 
 from .._base.format import Kind
 from .._base.limits import LOGGER_TICK_MS
 from .._base.messages import say_line
-from .._base.values import cut_text
 from .._journal import forks
 from .._journal.writer import now_ms
 from . import diagnosis, ended_runs, sigterm
 from .agent import AgentKeeper
 from .attachments import Attachments
 from .flush import Delivery, wait_later
+from .output import OutputLog
 from .pending_values import FOREVER, PendingValues
 from .pod import PodNews
 from .recorder import Recorder, sets_busy
 from .shapes import Shapes
-
-if TYPE_CHECKING:
-    from .capture import Capture
 
 MESSAGE_LENGTH_MAX = 2000
 DEVICE_POLLS_PER_TICK = 4
@@ -120,10 +117,10 @@ class Lifecycle:
         self._ending = False
         self._stop = threading.Event()
         self._pod: Optional[PodNews] = None
-        self._capture: Optional[Capture] = None
+        self._output: Optional[OutputLog] = None
         self._thread = threading.Thread(target=self._monitor, name="rankzero", daemon=True)
 
-    def start(self, capture: bool) -> None:
+    def start(self, capture: bool, is_automatic: bool = False) -> None:
         facts = self.facts
         self._first_records.append((Kind.open, facts.open))
         if facts.described:
@@ -131,16 +128,14 @@ class Lifecycle:
         self._write_report()
         # A supervisor prints this warning itself.
         self._pod = PodNews(self._journal, self._say, facts.is_pod and not facts.is_supervised())
-        if capture:
-            from .capture import Capture  # Lazy, since few runs use it.
-
-            self._capture = Capture(self._write_output)
+        if capture or is_automatic:
+            self._output = OutputLog(self._recorder, self._say, is_requested=capture)
         forks.start_thread(self._thread.start)
 
     def detach(self) -> None:
         """Called in a forked child, which must never write to its parent's journal."""
-        if self._capture is not None:
-            self._capture.forget()
+        if self._output is not None:
+            self._output.forget()
         if self.autolog is not None:
             self.autolog.leave()
         self._recorder.detach()
@@ -151,14 +146,6 @@ class Lifecycle:
 
     def _say(self, line: str) -> None:
         say_line(self.facts.rank, line)
-
-    def _write_output(self, line: str, stream: str) -> None:
-        recorder = self._recorder
-
-        def write() -> bool:
-            return not recorder.is_open or recorder.payload(Kind.text, {**cut_text(line), "stream": stream})
-
-        recorder.submit("text", line, write)
 
     # --- the background thread
 
@@ -175,6 +162,8 @@ class Lifecycle:
                     return
                 self._journal.look()
                 self.report()
+                if self._output is not None and not self._ending:
+                    self._output.tick()
                 self._recorder.print_warnings()
                 if self._pod is not None and not self._ending:
                     self._pod.look()
@@ -287,8 +276,8 @@ class Lifecycle:
     def _stop_recording(self) -> None:
         self._ending = True
         self._stop.set()
-        if self._capture is not None:
-            self._capture.close()
+        if self._output is not None:
+            self._output.close()
         if sigterm.is_received():
             self._exit = 128 + signal.SIGTERM
             return self.write_end(self._exit, None, "SIGTERM")

@@ -26,7 +26,7 @@ from .._rank.rendezvous import head_candidates
 from .._rank.select_run import Where
 from .._rank.supervisor_env import is_supervised
 from ..errors import RankzeroError
-from . import diagnosis, exit_hooks
+from . import diagnosis, exit_hooks, output
 from .agent import AgentKeeper, KeeperOptions
 from .attach import Attached
 from .forking import inherited_optimizer_steps
@@ -118,7 +118,8 @@ def open_worker(
     else:
         opened._mark_above = before
         diagnosis.join(opened, origin, env)
-    opened._lifecycle.start(bool(options["capture"]))
+    capture = options["capture"]
+    opened._lifecycle.start(bool(capture), capture is None and not is_separate and output.is_automatic(env))
     exit_hooks.watch(opened)
     return opened
 

@@ -62,7 +62,7 @@ def init(
     rank: Union[int, str, None] = None,
     world_size: Optional[int] = None,
     local_rank: Optional[int] = None,
-    capture: bool = False,
+    capture: Optional[bool] = None,
     tags: Optional[Sequence[str]] = None,
     group: Optional[str] = None,
     notes: Optional[str] = None,
@@ -93,7 +93,8 @@ def init(
             doctor` shows the result. With `"auto"`, the process joins a pool of workers that come and go.
         world_size: The number of ranks in the role. Detected by default.
         local_rank: The rank within this node. Detected by default.
-        capture: Whether to also record the output of `sys.stdout` and `sys.stderr` as text.
+        capture: Whether to record the output of `sys.stdout` and `sys.stderr` as text, which trackers also
+            receive. By default, it is recorded under `rankzero run`, only for the console and the Logs tab.
         tags: Labels for finding the run, in addition to those in `RANKZERO_TAGS`.
         group: A name shared by related runs, such as a sweep. Defaults to `RANKZERO_GROUP`.
         notes: A free-text description. Defaults to `RANKZERO_NOTES`.

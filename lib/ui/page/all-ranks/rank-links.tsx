@@ -1,18 +1,18 @@
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { client, follow, go } from '../store.ts'
+import { client, follow, go, runs } from '../store.ts'
 import { count } from '../words.ts'
 
 /** How soon to ask again while the server still reads the logs (ms). */
 const RETRY_MS = 500
 
-/** Buttons that open a rank's metrics, and its logs if it has any. */
+/** Buttons that open a rank's metrics and logs, where there are any. */
 export function RankLinks(props: { run: string; rank: number; step?: number }): JSX.Element {
   const { run, rank, step = null } = props
   const hasLogs = useHasLogs(run, rank)
   return (
     <span class="leads" aria-busy={hasLogs === null}>
-      {!client.isSaved && (
+      {!client.isSaved && (runs.value.get(run)?.points ?? 0) > 0 && (
         <button type="button" onClick={() => go({ tab: 'charts', rank, filter: '' })}>
           Rank {rank} metrics
         </button>

@@ -97,7 +97,8 @@ class Session:
             is_own_id = sweeps.trial is not None or target.options.get("key") == str(run_id)
             if run_id and is_own_id and target.options.get("rank") is None:
                 described["name"] = described["name"] or run_id
-            run = _start({**described, "config": config, **target.options}, is_mirror)
+            capture = False if setting_of("console", {}, settings, os.environ) == "off" else None
+            run = _start({**described, "config": config, "capture": capture, **target.options}, is_mirror)
         session = cls(run, target, described, setting_of("mode", options, settings, os.environ) == "shared")
         if run.resumed:
             session._restore()

@@ -1,0 +1,141 @@
+/** The table of `rankzero runs` on a terminal: the most useful columns that fit its width. Pure. */
+import { greatest } from '../base/extremes.ts'
+import { printable } from '../base/printable.ts'
+import { count, plural } from '../base/terminal.ts'
+import type { LastValue } from '../reader/catalog/core-packed.ts'
+import type { RunSummary } from '../reader/run-list.ts'
+import { cutLine, widthOf } from './io/cells.ts'
+import { brief, duration, style, table } from './io/output.ts'
+import { short } from './status/health-text.ts'
+import { roleSizes } from './status/roles-text.ts'
+
+export type Cells = (string | null)[]
+
+export interface Column {
+  head: string
+  cells: Cells
+}
+
+const GAP = 2
+const VALUE_CHARS_MAX = 24
+const NAME_CHARS_MIN = 12
+/** The random part of a generated run ID, which other commands accept in its place. */
+const ID_SUFFIX = /^\d{8}-[\d.]+-([0-9a-f]{6})$/
+/** More cannot fit any terminal, so their cells are not computed. */
+const CANDIDATES_MAX = 50
+
+export const stateCell = ({ status, state, archived }: RunSummary): string =>
+  `${status ?? state}${archived ? ', archived' : ''}`
+
+export const ranksCell = ({ roles, ranks }: RunSummary): string | null =>
+  roles !== undefined ? roleSizes(roles) : ranks === 0 ? null : count(ranks)
+
+export function valueCell(value: unknown): string | null {
+  if (value === undefined) return null
+  if (typeof value !== 'number') return printable(short(value, VALUE_CHARS_MAX))
+  return Number.isFinite(value) && !Number.isInteger(value) ? brief(value) : String(value)
+}
+
+/**
+ * @param runs With the metrics to show.
+ * @param asked The columns that `--filter` and `--sort` name. They come first.
+ */
+export function fittedTable(runs: readonly RunSummary[], asked: readonly Column[], width: number): string {
+  const column = (head: string, cellOf: (run: RunSummary) => string | null | undefined): Column => ({
+    head: printable(head),
+    cells: runs.map((run) => printable(cellOf(run) ?? '') || null),
+  })
+  const metrics = namesIn(runs, (run) => run.metrics.map(({ metric }) => metric)).map((name) =>
+    metricColumn(name, runs),
+  )
+  const params = namesIn(runs, (run) => Object.keys(run.params), Infinity)
+    .filter((name) => new Set(runs.map((run) => JSON.stringify(run.params[name]))).size > 1)
+    .slice(0, CANDIDATES_MAX)
+  const candidates = [
+    ...asked,
+    ...metrics.filter(({ isDeclared }, at) => isDeclared || at === 0),
+    ...params.map((name) => column(name, (run) => valueCell(run.params[name]))),
+    column('time', ({ durationMs }) => (durationMs === null ? null : duration(durationMs))),
+    ...metrics,
+    ...namesIn(runs, (run) => Object.keys(run.summary)).map((name) =>
+      column(`${name} (summary)`, (run) => valueCell(run.summary[name])),
+    ),
+    column('group', (run) => run.group),
+    column('ranks', ranksCell),
+    column('points', (run) => count(run.books?.logged ?? 0)),
+  ].filter(
+    ({ head, cells }, at, all) =>
+      cells.some((cell) => cell !== null) && all.findIndex((other) => other.head === head) === at,
+  )
+  const hasProjects = new Set(runs.map(({ project }) => project)).size > 1
+  const names = column('name', ({ project, name }) =>
+    [hasProjects || name === '' ? project : '', name].filter(Boolean).join(' · '),
+  )
+  const fixed = [{ head: 'run', cells: shortIds(runs) }, column('state', stateCell)]
+  let room = width + GAP - fixed.reduce((sum, one) => sum + cellsOf(one), 0)
+  // Names take half of the room, and then whatever no other column uses.
+  const nameRoom = Math.min(cellsOf(names), Math.max(NAME_CHARS_MIN + GAP, Math.floor(room / 2)))
+  room -= nameRoom
+  const shown = candidates.filter((one) => cellsOf(one) <= room && (room -= cellsOf(one)) >= 0)
+  const all = [...fixed, { ...names, cells: shortNames(names.cells, nameRoom + room - GAP) }, ...shown]
+  const text = table(
+    all.map(({ head }) => head),
+    runs.map((_, row) => all.map(({ cells }) => cells[row])),
+  )
+  const hidden = candidates.length - shown.length
+  const note = style('dim', `${plural(hidden, 'more column')} would not fit; see --json or rankzero ui`)
+  const notes = hidden === 0 ? [] : [note]
+  const lines = [...text.split('\n').slice(0, -1), ...notes].map((line) => cutLine(line, width))
+  const problems = runs.flatMap(({ run, why }) => (why === undefined ? [] : printable(`${run}: ${why}`)))
+  return [...lines, ...problems].map((line) => `${line}\n`).join('')
+}
+
+const cellsOf = ({ head, cells }: Column): number =>
+  GAP +
+  greatest(
+    cells.map((cell) => widthOf(cell ?? '')),
+    widthOf(head),
+  )
+
+/** In order of first appearance. */
+const namesIn = (
+  runs: readonly RunSummary[],
+  namesOf: (run: RunSummary) => string[],
+  most = CANDIDATES_MAX,
+): string[] => [...new Set(runs.flatMap(namesOf))].slice(0, most)
+
+function metricColumn(name: string, runs: readonly RunSummary[]): Column & { isDeclared: boolean } {
+  const values = runs.map((run): LastValue | undefined => run.metrics.find(({ metric }) => metric === name))
+  const kinds = new Set(values.flatMap((one) => (one === undefined ? [] : one.best ? 'best' : 'last')))
+  return {
+    head: printable(`${name} (${[...kinds].toSorted().join(' or ')})`),
+    cells: values.map((one) => (one === undefined ? null : brief(one.best?.value ?? one.value))),
+    isDeclared: values.some((one) => one?.goal !== undefined),
+  }
+}
+
+function shortIds(runs: readonly RunSummary[]): string[] {
+  const ids = runs.map(({ run }) => printable(ID_SUFFIX.exec(run)?.[1] ?? run))
+  return new Set(ids).size === ids.length ? ids : runs.map(({ run }) => printable(run))
+}
+
+/** Names that are too long lose the prefix that all share, then their middle. */
+function shortNames(names: Cells, width: number): Cells {
+  const all = names.filter((name) => name !== null)
+  if (all.every((name) => widthOf(name) <= width)) return names
+  const words = all[0]!.split(/(?<=[-_ /])/)
+  let shared = ''
+  for (const word of all.length > 1 ? words.slice(0, -1) : []) {
+    if (!all.every((name) => name.startsWith(shared + word) && name !== shared + word)) break
+    shared += word
+  }
+  return names.map((name) => {
+    if (name === null) return null
+    const rest = shared === '' ? name : `…${name.slice(shared.length)}`
+    if (widthOf(rest) <= width) return rest
+    const letters = Array.from(rest)
+    let tail = ''
+    while (widthOf(letters.at(-1)! + tail) <= width / 2) tail = letters.pop()! + tail
+    return cutLine(`${letters.join('')}…`, width - widthOf(tail)) + tail
+  })
+}

@@ -1,0 +1,98 @@
+"""Writes what a rank prints to its journal, without ever making `print()` wait.
+
+Output that the script did not ask to record is stored as `printed` instead of `line`. Only the console shows
+it, so `texts()` and trackers receive the same lines with and without `rankzero run`.
+"""
+
+from collections import deque
+from time import monotonic
+from typing import Any, Callable, Deque, Dict, Mapping
+
+from .._base.format import Kind
+from .._base.limits import OUTPUT_BURST_BYTES, OUTPUT_BYTES_PER_S, OUTPUT_LINE_BYTES
+from .._base.values import cut_text
+from .capture import Capture
+from .recorder import Recorder
+
+QUEUED_LINES_MAX = 100_000
+"""Lines wait while another thread is inside log(), which may be blocked on a device."""
+
+
+def is_automatic(env: Mapping[str, str]) -> bool:
+    """Whether to record output although `init()` does not ask for it. `rankzero run` sets the variable."""
+    return env.get("RANKZERO_CAPTURE", "").strip().lower() in ("yes", "1", "true", "on")
+
+
+class OutputLog:
+    """Records both streams until `close()`. Automatic output is rate limited, so it cannot displace metrics."""
+
+    def __init__(self, recorder: Recorder, say: Callable[[str], None], is_requested: bool) -> None:
+        self._recorder = recorder
+        self._say = say
+        self._is_requested = is_requested
+        self._queue: Deque[Dict[str, Any]] = deque()
+        self._allowance: float = OUTPUT_BURST_BYTES
+        self._refilled_at = monotonic()
+        self._skipped = 0
+        self._has_warned = False
+        self._capture = Capture(self._take)
+
+    def tick(self) -> None:
+        """Writes queued lines, and the number of lines skipped since the last call."""
+        skipped, self._skipped = self._skipped, 0
+        if skipped:
+            self._enqueue("[rankzero: %d lines were printed too fast to be recorded]" % skipped, "stderr")
+            if not self._has_warned:
+                self._has_warned = True
+                self._say(
+                    "this rank prints too fast, so some lines are missing from rankzero console and the "
+                    "Logs tab. Print less, or pass --no-capture to rankzero run."
+                )
+        self._drain()
+
+    def close(self) -> None:
+        self._capture.close()
+        self.tick()
+
+    def forget(self) -> None:
+        """Called in a forked child: what is queued belongs to the parent."""
+        self._capture.forget()
+        self._queue.clear()
+
+    def _take(self, line: str, stream: str) -> None:
+        if len(self._queue) < QUEUED_LINES_MAX and (self._is_requested or self._spend(len(line))):
+            self._enqueue(line, stream)
+            self._drain()
+        else:
+            self._skipped += 1
+
+    def _spend(self, length: int) -> bool:
+        now = monotonic()
+        refill = (now - self._refilled_at) * OUTPUT_BYTES_PER_S
+        self._allowance, self._refilled_at = min(OUTPUT_BURST_BYTES, self._allowance + refill), now
+        if self._allowance < length + OUTPUT_LINE_BYTES:
+            return False
+        self._allowance -= length + OUTPUT_LINE_BYTES
+        return True
+
+    def _enqueue(self, line: str, stream: str) -> None:
+        body = {**cut_text(line), "stream": stream}
+        if not self._is_requested:
+            body["printed"] = body.pop("line")
+        self._queue.append(body)
+
+    def _drain(self) -> None:
+        recorder = self._recorder
+        if self._queue and recorder.lock.acquire(blocking=False):
+            try:
+                recorder.submit("text", "", self._write)
+            finally:
+                recorder.lock.release()
+
+    def _write(self) -> bool:
+        is_whole = True
+        while self._queue:
+            body = self._queue.popleft()
+            if self._recorder.is_open and not self._recorder.payload(Kind.text, body):
+                is_whole = False
+        return is_whole
