@@ -1,10 +1,14 @@
 /** How roles appear in messages, and in places that identify a metric by its name alone. */
 import { DEFAULT_ROLE } from './index.ts'
-import type { MemberStatus } from './run-status.ts'
+import type { MemberStatus, RunStatus } from './run-status.ts'
 
 /** What goes before `rank 3`: the role and a space, or nothing for the default role. */
 export const rolePrefix = (role: string | undefined): string =>
   role === undefined || role === DEFAULT_ROLE ? '' : `${role} `
+
+/** `RunStatus.ranks` is the world size of one role. */
+export const ranksOfAllRoles = ({ ranks, roles }: Pick<RunStatus, 'ranks' | 'roles'>): number =>
+  roles?.reduce((sum, role) => sum + role.ranks, 0) || ranks
 
 /** The first role that uses a name keeps it; for later roles it becomes `<metric>/role/<role>`. */
 export function uniqueNames(metrics: readonly { metric: string; role?: string }[]): string[] {

@@ -35,6 +35,8 @@ for step in range(first, end):
     if step % 50 == 49:
         run.log({"val/loss": 3 - step / 600, "val/acc": step / 599 * 11 / 12}, step=step)
         run.log({f"odd/{at}${ODD}": at + step / 7 for at in range(30)}, step=step)
+if end == 600:
+    run.log({"test/score": batch / 1000}, step=end - 1)
 `
 const ROLES = `
 import sys, rankzero
@@ -280,11 +282,20 @@ it('marks a rewind, alone and in a comparison', async () => {
   expect(await chart.locator('.tooltip-mark').textContent()).toBe('Restarted and rewound to step 200')
 })
 
+it('compares a value that each run logged once as bars', async () => {
+  await open(`#/run/${small}+${large}?q=test/score`)
+  const bars = viewer.chart('test/score').getByRole('listitem')
+  await expect.poll(() => bars.allTextContents()).toEqual(['large0.256', 'small0.064'])
+  const widthOf = async (at: number) => (await bars.nth(at).locator('i').boundingBox())!.width
+  expect((await widthOf(0)) / (await widthOf(1))).toBeCloseTo(4, 1)
+})
+
 it('draws a rank only in the charts of its role', async () => {
   await open(`#/run/${roles}?tab=ranks`)
   await viewer.page.getByRole('button', { name: 'rollout 1', exact: true }).click()
   expect(await (await loaded('rollout/x')).locator('.single').textContent()).toBe('rollout rank 1: 1')
   expect(await (await loaded('trainer/x')).locator('.single').count()).toBe(0)
+  expect(await viewer.page.locator('.verdict').textContent()).toMatch(/^5 ranks, /)
 })
 
 it('does not promise metrics for a run that has ended', async () => {

@@ -5,6 +5,7 @@ import { count, plural } from '../../base/terminal.ts'
 import type { Finding } from '../../record/diagnosis.ts'
 import { findingSummary } from '../../record/finding-text.ts'
 import { byUrgency } from '../../record/findings.ts'
+import { ranksOfAllRoles } from '../../record/role-names.ts'
 import type { Verdict } from '../../ui/types.ts'
 import { healthLines, withoutFindings } from './health-text.ts'
 import type { ShownStatus } from '../../reader/live-status.ts'
@@ -45,7 +46,8 @@ export function verdictOf(status: ShownStatus, now: number): Verdict {
   if (status.missingAssets !== undefined) return { is: 'odd', text: status.missingAssets }
   if (status.startedAt === 0) return { is: 'good', text: 'the run is starting' }
   // The number of ranks is unknown until one of them calls init().
-  const ranks = status.ranks === 0 ? '' : plural(status.ranks, 'rank')
+  const size = ranksOfAllRoles(status)
+  const ranks = size === 0 ? '' : plural(size, 'rank')
   const good = (...parts: string[]): Verdict => ({ is: 'good', text: parts.filter(Boolean).join(', ') })
   if (status.endedAt !== null) {
     const took = duration(durationAt(status, status.endedAt))

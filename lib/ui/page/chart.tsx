@@ -4,6 +4,7 @@ import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { OddValue } from '../../record/run-status.ts'
 import { Actions } from './chart/actions.tsx'
 import { PlotArea } from './chart/area.tsx'
+import { Bars, isLoggedOnce } from './chart/bars.tsx'
 import type { ChartGroup } from './chart/lines.ts'
 import { optionsFor } from './chart/options.ts'
 import { useScene } from './chart/scene.ts'
@@ -44,7 +45,7 @@ export function Chart({ metric: name, matches, rows, odd, groups, children }: Pr
       <Actions {...{ scene, isLoading, toggleExpanded }} isCombined={matches !== undefined} isExpanded={isInDialog}>
         {children}
       </Actions>
-      <PlotArea scene={scene} isLoading={isLoading} />
+      {isLoggedOnce(scene) ? <Bars scene={scene} /> : <PlotArea scene={scene} isLoading={isLoading} />}
     </>
   )
   return (

@@ -2,6 +2,7 @@
 import { signal, type Signal } from '@preact/signals'
 import type { JSX } from 'preact'
 import { useEffect, useMemo } from 'preact/hooks'
+import { ranksOfAllRoles } from '../../record/role-names.ts'
 import type { FullStatus, RunLine, Verdict } from '../types.ts'
 import { RankLinks } from './all-ranks/rank-links.tsx'
 import { RunArtifacts } from './artifacts/pages.tsx'
@@ -57,7 +58,7 @@ export function RunPage({ id }: { id: string }): JSX.Element {
   return (
     <main class="run">
       <div class="run-top">
-        <Heading run={run} verdict={status?.verdict ?? run.verdict} />
+        <Heading run={run} verdict={status?.verdict ?? run.verdict} ranks={ranksOfAllRoles(status ?? run)} />
         {status !== null && <Findings status={status} />}
         {status !== null && <Strip status={status} rows={rows} />}
       </div>
@@ -85,13 +86,13 @@ async function loadStatus(id: string, status: Signal<FullStatus | null>, isBrief
   return status.peek()!.isPart && !client.isSaved ? 'again' : null
 }
 
-function Heading({ run, verdict }: { run: RunLine; verdict: Verdict }): JSX.Element {
+function Heading({ run, verdict, ranks }: { run: RunLine; verdict: Verdict; ranks: number }): JSX.Element {
   const facts = [
     run.id,
     run.startedAt !== null && `Started ${dateTime(run.startedAt)}`,
     // A good verdict states the duration and the ranks itself.
     verdict.is !== 'good' && run.durationMs !== null && formatDuration(run.durationMs),
-    verdict.is !== 'good' && run.ranks > 1 && `${count(run.ranks)} ranks`,
+    verdict.is !== 'good' && ranks > 1 && `${count(ranks)} ranks`,
   ]
   return (
     <div class="heading">

@@ -7,6 +7,7 @@ import { axisOf, metricOfAxis } from '../model/core-axis.ts'
 import { LINE, type Sent } from '../model/core-frame.ts'
 import type { View } from '../model/core-link.ts'
 import { FIELDS } from '../model/core-series.ts'
+import { loadOfSpan } from '../model/core-span.ts'
 import type { SeriesAsked } from '../types.ts'
 import { chartedRun, client, news, NEWS_MS, outdatedCheck, view } from './store.ts'
 
@@ -86,7 +87,7 @@ export class Rows {
   /** Several charts that come into sight are one request. */
   soon(ms = 30): void {
     clearTimeout(this.#timer)
-    if (!this.#isClosed) this.#timer = setTimeout(() => void this.#load(), ms)
+    if (!this.#isClosed) this.#timer = setTimeout(() => void Promise.all([this.#load(false), this.#load(true)]), ms)
   }
 
   close(): void {
@@ -101,16 +102,19 @@ export class Rows {
     }
   }
 
-  async #load(): Promise<void> {
-    const metrics = [...this.#seen.keys()]
+  /** @param isOnSpan Whether to load the charts on the axis of `View.span`, or all others. */
+  async #load(isOnSpan: boolean): Promise<void> {
+    const now = view.peek()
+    const { x, from, to, smooth, rank } = now
+    const span = from === null ? null : now.span
+    const lines = this.ids.flatMap((id) => chartedRun(id) ?? [])
+    const seen = [...this.#seen.keys()].map((metric) => [metric, axisOf(x, metric, lines)] as const)
+    const axes = new Map(seen.filter(([, axis]) => (axis === span?.[0]) === isOnSpan))
+    const metrics = [...axes.keys()]
     if (metrics.length === 0) return
     const request = ++this.#requests
     this.#isOutdated = outdatedCheck(this.ids)
-    const now = view.peek()
-    const { x, from, to, smooth, rank } = now
     const key = keyOf(now)
-    const lines = this.ids.flatMap((id) => chartedRun(id) ?? [])
-    const axes = new Map(metrics.map((metric) => [metric, axisOf(x, metric, lines)]))
     const by = [...new Set([...axes.values()].flatMap((axis) => metricOfAxis(axis) ?? []))]
     const asked: Asked = {
       from: from === null ? 0 : Math.floor(from),
@@ -119,15 +123,17 @@ export class Rows {
       most: this.ids.length > MANY ? BUCKETS_OF_MANY : BUCKETS,
     }
     const isMany = this.ids.length > 1
+    const hasTimes = x === 'time' || lines.some(({ restarts }) => restarts !== undefined)
     const fields = !isMany
       ? FIELDS
-      : [...LINE, ...(x === 'time' ? ['time', 'lastTime'] : []), ...(smooth > 0 ? ['smooth'] : [])]
-    const answer = await seriesOf(this.ids, [...new Set([...metrics, ...by])], asked, null, fields)
+      : [...LINE, ...(hasTimes ? ['time', 'lastTime'] : []), ...(smooth > 0 ? ['smooth'] : [])]
+    const load = isOnSpan ? await loadOfSpan(seriesOf, span!, lines, metrics, asked.most) : seriesOf
+    const answer = await load(this.ids, [...new Set([...metrics, ...by])], asked, null, fields)
     const before = { ...asked, from: 0, to: asked.from - 1 }
     const earlier =
-      by.length > 0 && asked.from > 0 ? await seriesOf(this.ids, by, before, null, fields) : null
+      by.length > 0 && asked.from > 0 && !isOnSpan ? await seriesOf(this.ids, by, before, null, fields) : null
     const isAlone = rank !== null && !isMany && !client.isSaved
-    const its = isAlone ? await seriesOf(this.ids, metrics, asked, rank, fields) : null
+    const its = isAlone ? await load(this.ids, metrics, asked, rank, fields) : null
     // Somebody has zoomed on meanwhile: the next answer is on its way.
     if (key !== this.#key) return
     const isPart = answer.isPart || its?.isPart === true || earlier?.isPart === true
@@ -153,7 +159,8 @@ export class Rows {
   }
 }
 
-const keyOf = ({ x, from, to, smooth, rank }: View): string => JSON.stringify([x, from, to, smooth, rank])
+const keyOf = ({ x, from, to, span, smooth, rank }: View): string =>
+  JSON.stringify([x, from, to, span, smooth, rank])
 
 async function seriesOf(
   ids: readonly string[],

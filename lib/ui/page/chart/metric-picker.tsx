@@ -3,6 +3,7 @@ import { createContext, type JSX } from 'preact'
 import { useContext, useState } from 'preact/hooks'
 import { OVERLAY_METRICS_MAX } from '../../limits.ts'
 import { parseSearch } from '../../model/core-search.ts'
+import { MiddleCut } from '../run-name.tsx'
 import { count } from '../words.ts'
 import { changeOptions, optionsFor } from './options.ts'
 
@@ -54,7 +55,7 @@ export function MetricPicker({ name }: { name: string }): JSX.Element {
               disabled={isFull && !added.includes(metric)}
               onChange={() => toggle(metric)}
             />
-            <span class="ellipsis">{metric}</span>
+            <MiddleCut text={metric} />
           </label>
         ))}
       </div>

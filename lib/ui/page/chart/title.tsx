@@ -5,6 +5,7 @@ import { isDeclared, metricOfAxis } from '../../model/core-axis.ts'
 import { goalOf } from '../../model/core-best.ts'
 import { hasExactSteps, newestPlace, type Curve } from '../curves.ts'
 import type { Scene } from '../plot.ts'
+import { MiddleCut, shortName } from '../run-name.tsx'
 import { chartedRun } from '../store.ts'
 import { count, formatValue } from '../words.ts'
 import { RANK_LINE, type Line } from './lines.ts'
@@ -30,7 +31,9 @@ export function Title({ scene, isComparison, odd }: Props): JSX.Element {
   return (
     <h3 title={title}>
       <span class="chart-name">
-        <span class="metric">{title}</span>
+        <span class="metric">
+          <MiddleCut text={title} />
+        </span>
         {isDeclared(axis) && <small class="axis">by {metricOfAxis(axis)}</small>}
         {only !== undefined && <Last curve={only} metric={metric} isMain />}
       </span>
@@ -92,7 +95,7 @@ function Legend({ lines, metric }: { lines: readonly Line[]; metric: string }): 
         <small key={line.id} data-line={line.id} title={line.name}>
           {lines.length > LEGEND_MAX && 'best last value:'}
           <Swatch line={line} />
-          <span class="ellipsis">{line.name}</span>
+          <MiddleCut text={shortName(line.name)} />
           {line.group === null && <Last curve={line.curves[0]!} metric={metric} />}
         </small>
       ))}
@@ -124,7 +127,7 @@ function MetricLegend({ scene: { metrics, lines } }: { scene: Scene }): JSX.Elem
           line !== undefined && (
             <small key={metric} data-metric={metric} title={metric}>
               <Swatch line={isOneLineEach ? line : { colour: 'currentcolor', dash: line.dash }} />
-              <span class="ellipsis">{metric}</span>
+              <MiddleCut text={metric} />
               {isOneLineEach && line.group === null && <Last curve={line.curves[0]!} metric={metric} />}
             </small>
           )

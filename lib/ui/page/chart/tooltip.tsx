@@ -6,6 +6,7 @@ import { readoutAt } from '../../model/core-readout.ts'
 import { hasExactSteps } from '../curves.ts'
 import type { Drawn } from '../drawing.ts'
 import type { Scene } from '../plot.ts'
+import { MiddleCut, shortName } from '../run-name.tsx'
 import { count, formatDuration, formatValue } from '../words.ts'
 import { readingsAt, type Reading } from './pointer.ts'
 import { Swatch } from './swatch.tsx'
@@ -153,11 +154,13 @@ function Row(props: { reading: Reading; isNear: boolean; layout: Layout }): JSX.
       <th scope="row">
         <span>
           <Swatch line={line} />
-          <span class="name ellipsis">{layout.hasName ? line.name : line.metric}</span>
+          <span class="name">
+            <MiddleCut text={layout.hasName ? shortName(line.name) : line.metric} />
+          </span>
           {group === null && odd[at]! > 0 && <em>{`${count(odd[at]!)} NaN or Inf`}</em>}
         </span>
       </th>
-      {layout.hasName && layout.hasMetric && <td class="name ellipsis">{line.metric}</td>}
+      {layout.hasName && layout.hasMetric && <td class="name"><MiddleCut text={line.metric} /></td>}
       {layout.hasShort && <td class="short">{shortOf(reading)}</td>}
       <Exact kind="value" value={valueOf(reading)} />
       {layout.hasRange && <Exact kind="low" value={isRange(reading) ? low[at] : undefined} />}
