@@ -3,6 +3,7 @@
  *
  * Only what differs from the usual view is in it, so that links stay short. What it says wrongly is left out.
  */
+import { parseOptions, parseSpan, type NamedOptions, type Span } from './core-chart-options.ts'
 
 export interface View {
   /** The top-level page that is shown when no run and no artifact is open. */
@@ -16,6 +17,12 @@ export interface View {
   /** The column that runs are grouped by; '': not grouped. */
   groupBy: string
   showArchived: boolean
+  /** The project whose runs are listed; '': all. */
+  project: string
+  /** The ID of the run that tables show differences from; '': none. */
+  baseline: string
+  /** The metric at whose best step the differences view shows all metrics; '': their best or last values. */
+  atBest: string
   /** Part of a run page. */
   tab: 'charts' | 'ranks' | 'media' | 'console' | 'system' | 'artifacts' | 'about'
   /** Seen in place of the list of runs: a name, a version, or '' for all artifacts; null: the list. */
@@ -36,6 +43,16 @@ export interface View {
   /** 0 to 0.99. */
   smooth: number
   isLog: boolean
+  /** The y range of each chart leaves out values far from the rest. */
+  ignoresOutliers: boolean
+  /** The overlays and other options of single charts. */
+  charts: NamedOptions[]
+  /** Metric searches that are kept as combined charts. */
+  patterns: string[]
+  /** Refines `from` and `to` for the charts on its axis. It has no effect without them. */
+  span: Span | null
+  /** The role of `rank`; '': any. */
+  rankRole: string
   /** Whose curves and lines are shown beside those of all, or alone; null: nobody's. */
   rank: number | null
   /** Where the console begins; null: at its end. */
@@ -54,10 +71,11 @@ export interface View {
 
 export const USUAL: Readonly<View> = {
   rankGroup: '',
+  ignoresOutliers: false, charts: [], patterns: [], span: null, rankRole: '',
   runs: [], tab: 'charts', chosen: [], filter: '', sort: '-startedAt', x: '', from: null, to: null,
   smooth: 0, isLog: false, rank: null, step: null, map: '', order: 'rank', artifact: null, page: 0,
   section: 'workspace', shown: [], runFilter: '', groupBy: '', showArchived: false,
-  target: '', goal: '', param: '',
+  target: '', goal: '', param: '', project: '', baseline: '', atBest: '',
 }
 const TABS: readonly string[] = ['charts', 'ranks', 'media', 'console', 'system', 'artifacts', 'about']
 const ORDERS: readonly string[] = ['rank', 'highest', 'host']
@@ -70,17 +88,24 @@ export function linkOf(view: View): string {
   const isHome = pathOf(view) === '/'
   if (!isHome) for (const run of chosen) more.append('chosen', run)
   if (filter !== '') more.set(isHome ? 'metrics' : 'q', filter)
-  if (!isHome && sort !== USUAL.sort) more.set('sort', sort)
+  if (sort !== USUAL.sort) more.set(isHome ? 'by' : 'sort', sort)
   for (const run of view.shown) more.append('show', run)
   if (view.runFilter !== '') more.set('filter', view.runFilter)
   if (view.groupBy !== '') more.set('group', view.groupBy)
   if (view.showArchived) more.set('archived', '1')
   for (const key of ['target', 'goal', 'param'] as const) if (view[key] !== '') more.set(key, view[key])
+  for (const key of ['project', 'baseline'] as const) if (view[key] !== '') more.set(key, view[key])
+  if (view.atBest !== '') more.set('best', view.atBest)
   if (x !== USUAL.x) more.set('x', x)
   if (from !== null) more.set('from', String(from))
   if (to !== null) more.set('to', String(to))
   if (smooth !== 0) more.set('smooth', String(smooth))
   if (isLog) more.set('log', '1')
+  if (view.ignoresOutliers) more.set('outliers', '0')
+  for (const options of view.charts) more.append('chart', JSON.stringify(options))
+  for (const pattern of view.patterns) more.append('pattern', pattern)
+  if (view.span !== null && from !== null) more.set('span', JSON.stringify(view.span))
+  if (view.rankRole !== '' && rank !== null) more.set('role', view.rankRole)
   if (rank !== null) more.set('rank', String(rank))
   if (step !== null) more.set('step', String(step))
   if (map !== '') more.set('map', map)
@@ -123,11 +148,16 @@ export function viewOf(link: string): View {
     goal: (['min', 'max'] as const).find((goal) => goal === more.get('goal')) ?? '',
     runs: names.split('+').filter((name) => name !== '').map(plain),
     tab: TABS.includes(tab) ? tab as View['tab'] : USUAL.tab,
-    chosen: more.getAll('chosen'), filter: isOldTable ? '' : search, sort: more.get('sort') ?? USUAL.sort,
+    chosen: more.getAll('chosen'), filter: isOldTable ? '' : search,
+    sort: more.get('sort') ?? more.get('by') ?? USUAL.sort,
+    project: more.get('project') ?? '', baseline: more.get('baseline') ?? '', atBest: more.get('best') ?? '',
     x: more.get('x') || USUAL.x, from: number('from'), to: number('to'),
     smooth: Math.min(0.99, Math.max(0, number('smooth') ?? 0)), isLog: more.get('log') === '1',
     rank: number('rank'), step: number('step'), map: more.get('map') ?? '',
     rankGroup: more.get('ranks') ?? '',
+    ignoresOutliers: more.get('outliers') === '0', charts: more.getAll('chart').flatMap(parseOptions),
+    patterns: more.getAll('pattern'), span: parseSpan(more.get('span') ?? ''),
+    rankRole: more.get('role') ?? '',
     order: ORDERS.includes(order) ? order as View['order'] : USUAL.order,
     artifact: artifact && plain(artifact[1] ?? ''), page: Math.max(0, Math.floor(number('page') ?? 1) - 1),
   }

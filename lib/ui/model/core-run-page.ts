@@ -11,6 +11,7 @@ import { columnOf, partsOf, sortRuns } from '../../reader/core-filter-fields.ts'
 import { parseFilter } from '../../reader/core-filter.ts'
 import { narrowed, withEveryName } from '../../reader/core-run-query.ts'
 import { mostCommonFirst } from './core-list.ts'
+import { parseSearch } from './core-search.ts'
 import { newestFirst } from './core-workspace.ts'
 import { RUN_COLUMNS_COMMON, RUN_PAGE_BYTES_MAX, TABLE_COLUMNS_AT_FIRST } from '../limits.ts'
 import type { MetricNames, RunLine, RunPage, RunPageAsked } from '../types.ts'
@@ -57,7 +58,8 @@ export function runPage(
   const explained = error && parseFilter(asked.filter, withEveryName(runs)).error
   const [, sign = '', name = ''] = /^(-?)(.*)$/s.exec(asked.sort) ?? []
   const sortColumn = columnOf(name, runs) ?? name
-  const matching = sortRuns(newestFirst(runs.filter((run) => matches(run))), sign + sortColumn)
+  const listed = runs.filter((run) => (!asked.project || run.project === asked.project) && matches(run))
+  const matching = sortRuns(newestFirst(listed), sign + sortColumn)
   const named = [...columns, sortColumn]
     .map(partsOf)
     .flatMap((column) => (column.kind === 'metric' || column.kind === 'last' ? column.name : []))
@@ -85,9 +87,10 @@ function defaultMetrics(runs: readonly PackedMetrics[]): string[] {
 }
 
 export function metricNames(entries: readonly Packed[], search: string, limit: number): MetricNames {
-  const lower = search.toLowerCase()
+  const { matches, error } = parseSearch(search)
+  if (error !== '') return { names: [], matching: 0, error }
   const { counts } = namesIn(entries.map(({ metrics }) => metrics))
-  const found = new Map([...counts].filter(([name]) => name.toLowerCase().includes(lower)))
+  const found = new Map([...counts].filter(([name]) => matches(name)))
   return { names: mostCommonFirst(found).slice(0, limit), matching: found.size }
 }
 

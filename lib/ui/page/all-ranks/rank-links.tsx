@@ -1,24 +1,24 @@
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { client, follow, go } from '../store.ts'
+import { client, follow, go, runs } from '../store.ts'
 import { count } from '../words.ts'
 
 /** How soon to ask again while the server still reads the logs (ms). */
 const RETRY_MS = 500
 
-/** Buttons that open a rank's metrics, and its logs if it has any. */
-export function RankLinks(props: { run: string; rank: number; step?: number }): JSX.Element {
-  const { run, rank, step = null } = props
+/** Buttons that open a rank's metrics and logs, where there are any. */
+export function RankLinks(props: { run: string; rank: number; role?: string; step?: number }): JSX.Element {
+  const { run, rank, role: rankRole = '', step = null } = props
   const hasLogs = useHasLogs(run, rank)
   return (
     <span class="leads" aria-busy={hasLogs === null}>
-      {!client.isSaved && (
-        <button type="button" onClick={() => go({ tab: 'charts', rank, filter: '' })}>
+      {!client.isSaved && (runs.value.get(run)?.points ?? 0) > 0 && (
+        <button type="button" onClick={() => go({ tab: 'charts', rank, rankRole, filter: '' })}>
           Rank {rank} metrics
         </button>
       )}
       {hasLogs === true && (
-        <button type="button" onClick={() => go({ tab: 'console', rank, step, filter: '' })}>
+        <button type="button" onClick={() => go({ tab: 'console', rank, rankRole, step, filter: '' })}>
           Rank {rank} logs{step !== null && ` at step ${count(step)}`}
         </button>
       )}
