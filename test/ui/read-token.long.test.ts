@@ -8,6 +8,7 @@ import { Place, until } from '../scenario/harness.ts'
 
 const place = new Place()
 const LEGACY = 'o'.repeat(43)
+const VIEWER = 'a'.repeat(32)
 const OPTIONS = [[], ['--no-token', '--base-path', '/dash'], ['--read-only']]
 let run: string
 let servers: { base: URL; tokens: string[] }[]
@@ -17,6 +18,8 @@ let read: string
 /** For each route that changes anything, a request that does. They are sent in this order. */
 const changes = (): Record<string, object> => ({
   '/api/set-layout': { pinned: ['loss'] },
+  '/api/set-viewer': { pinned: ['loss'] },
+  '/api/set-view': { name: 'shared', link: '#/runs' },
   '/api/edit': { run, name: 'changed' },
   '/api/remove': { run },
 })
@@ -72,7 +75,7 @@ async function waysOf(base: URL, token: string): Promise<{ query: string; cookie
 async function ask(base: URL, method: string, path: string, { query, cookie }: { query: string; cookie: string }) {
   const body = method === 'GET' ? null : JSON.stringify(changes()[path] ?? { run })
   const headers = { cookie, 'content-type': 'application/json' }
-  const answer = await fetch(new URL(`.${path}?run=${run}${query}`, base), { method, headers, body })
+  const answer = await fetch(new URL(`.${path}?run=${run}&id=${VIEWER}${query}`, base), { method, headers, body })
   return { status: answer.status, text: await answer.text() }
 }
 

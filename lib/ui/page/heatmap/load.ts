@@ -20,7 +20,8 @@ export interface Loaded {
 export function useHeatmap(run: string, metrics: readonly string[], isWanted: boolean): Loaded {
   const { from, to } = view.value
   const isGrowing = isLive(runs.value.get(run))
-  const key = JSON.stringify([run, metrics, from, to])
+  // A whole attempt can pass while the tab is hidden.
+  const key = JSON.stringify([run, metrics, from, to, isGrowing || runs.value.get(run)?.points])
   const [state, setState] = useState({ key: '', map: null as Heatmap | null, error: '', isFinal: false })
   useEffect(() => {
     if (!isWanted || (state.key === key && state.isFinal && !isGrowing)) return undefined
