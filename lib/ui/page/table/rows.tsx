@@ -1,5 +1,5 @@
 /** The header, run rows and group rows of the run table. */
-import type { ComponentChildren, JSX } from 'preact'
+import type { ComponentChildren, HTMLAttributes, JSX } from 'preact'
 import { partsOf, textOf } from '../../../reader/core-filter-fields.ts'
 import { goalOf, kindLabel } from '../../model/core-best.ts'
 import type { RunGroup } from '../../model/core-groups.ts'
@@ -55,7 +55,7 @@ function noteOf(column: string): string {
 const COLUMN_TYPE = 'application/x-rankzero-column'
 
 /** Event handlers that move a column when its header is dragged, or with Shift and an arrow key. */
-const moving = (column: string): JSX.HTMLAttributes<HTMLTableCellElement> => ({
+const moving = (column: string): HTMLAttributes<HTMLTableCellElement> => ({
   draggable: true,
   onDragStart: (event) => event.dataTransfer!.setData(COLUMN_TYPE, column),
   onDragOver: (event) => event.preventDefault(),
