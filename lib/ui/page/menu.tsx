@@ -26,9 +26,14 @@ export function Menu({ label, trigger, class: kind, tabIndex, children }: Props)
     button.current!.popoverTargetElement = panel.current
   }, [])
   useLayoutEffect(() => {
-    if (!isOpen) return
-    place(panel.current!, button.current!.getBoundingClientRect())
+    if (!isOpen) return undefined
+    const fit = (): void => place(panel.current!, button.current!.getBoundingClientRect())
+    fit()
     itemsOf(panel.current!)[0]?.focus({ preventScroll: true })
+    // Items that arrive from the server can make it wider.
+    const items = new MutationObserver(fit)
+    items.observe(panel.current!, { childList: true })
+    return () => items.disconnect()
   }, [isOpen])
   const closeAfterChoice = ({ target }: MouseEvent): void => {
     if ((target as Element).closest('button, a')?.parentElement === panel.current)
