@@ -1,12 +1,21 @@
 /** A heatmap as a PNG and as CSV. */
 import { csvLine } from '../../../record/csv.ts'
 import type { Heatmap } from '../../model/core-heatmap.ts'
+import type { Field } from '../../model/core-series.ts'
 import { nameOfRun, styleOf } from '../chart/lines.ts'
 import { hasExactSteps } from '../curves.ts'
 import { paintPicture, type Picture } from './picture.ts'
 
 /** In CSS pixels. */
 const [WIDTH, MARGIN, TITLE_HEIGHT] = [1000, 24, 60]
+const ROW: Readonly<Record<string, Field>> = { step: 'step', value: 'last' }
+const SUMMARY: typeof ROW = {
+  firstStep: 'step',
+  lastStep: 'lastStep',
+  minOfSteps: 'low',
+  maxOfSteps: 'high',
+  valueAtLastStep: 'last',
+}
 
 export function pngOf(picture: Picture, title: string, subtitle: string): Promise<Blob> {
   const height = TITLE_HEIGHT + picture.height + MARGIN / 2
@@ -28,9 +37,7 @@ export function pngOf(picture: Picture, title: string, subtitle: string): Promis
 /** The columns are named as in the CSV of a line chart. */
 export function csvOf({ series }: Heatmap): string {
   const isExact = series.every(({ width, metric }) => width === 1 && hasExactSteps(metric))
-  const columns = isExact
-    ? ({ step: 'step', value: 'last' } as const)
-    : ({ firstStep: 'step', lastStep: 'lastStep', minOfSteps: 'low', maxOfSteps: 'high', valueAtLastStep: 'last' } as const)
+  const columns = isExact ? ROW : SUMMARY
   const fields = Object.values(columns)
   const rows = series.flatMap((one) =>
     Array.from(one.columns.step, (_, at) =>
