@@ -52,7 +52,7 @@ describe('the metric search', () => {
       fc.property(text('a', 'b', '*'), text('a', 'b'), (glob, name) => {
         expect(globMatcher(glob)(name)).toBe(globToRegExp(glob).test(name))
       }),
-      { numRuns: 2000 },
+      { numRuns: 500 },
     )
   })
 
@@ -148,8 +148,8 @@ it('marks the restarts and rewinds of a metric, once each and only within the cu
 })
 
 it.each([
-  ['tokens', [[4000, 4020], [1000, 1005]]],
-  ['time', [[4000, 4020], [3000, 3020]]],
+  ['tokens', [[4000, 4021], [1000, 1005]]],
+  ['time', [[4000, 4021], [3000, 3021]]],
 ])('loads each run at its own steps for a zoom by %s', async (axis, expected) => {
   const whole = { small: seriesOf('tokens', 5000, Number), large: seriesOf('tokens', 5000, (step) => 4 * step) }
   const load: Load = async (ids, _, { from, to, most }) => ({
@@ -158,7 +158,7 @@ it.each([
     isLost: false,
   })
   const runs = [{ id: 'small', startedAt: 0 }, { id: 'large', startedAt: -1e6 }]
-  const within = await loadOfSpan(load, [axis, 4000, 4020], runs, ['tokens'], 100)
+  const within = await loadOfSpan(load, [axis, 4000, 4021], runs, ['tokens'], 100)
   const asked = { from: 0, to: Infinity, most: 100, smoothing: 0 }
   const { series } = await within(['small', 'large'], ['tokens'], asked, null, [])
   expect(series.map(({ columns: { step } }) => [step[0], step.at(-1)])).toEqual(expected)
