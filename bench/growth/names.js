@@ -2,6 +2,7 @@
 import { readdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { BENCH_PYTHON, benchPath, CLI, readStatus } from '../kit.js'
+import { lower } from '../long/definitions.js'
 import { firstChart, pointsOf, readRows } from '../long/operations.js'
 import { checkClose, checkRows, lossAt, METRIC } from '../long/values.js'
 import { PYTHON, Workspace } from '../long/workspace.js'
@@ -20,7 +21,6 @@ const [ROUNDS_MIN, ROUNDS_MAX] = [2, 6]
 const WRITING = 'logging and sync'
 const READINGS = { filter, 'one metric': readRows, 'first chart': firstChart }
 
-const lower = (unit, limit) => ({ unit, better: 'lower', ...(limit && { budget: `≤ ${limit}` }) })
 const cpuName = (name, names) => `${name}, CPU with ${names.toLocaleString('en')} names`
 
 export const TRIAL = {

@@ -2,6 +2,7 @@
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import { CLI } from '../kit.js'
+import { lower } from '../long/definitions.js'
 import { leastCosts } from '../long/guard.js'
 import { firstChart, readRows, resume, syncedRun } from '../long/operations.js'
 import { Workspace } from '../long/workspace.js'
@@ -16,7 +17,6 @@ const status = (space, run) => space.measure([process.execPath, CLI, 'status', r
 const OPERATIONS = { status, rows: readRows, 'first chart': firstChart, resume }
 const BUDGETED = ['status', 'resume']
 
-const lower = (unit, limit) => ({ unit, better: 'lower', ...(limit && { budget: `≤ ${limit}` }) })
 
 export const TRIAL = {
   name: 'growth-restarts',

@@ -2,6 +2,7 @@
 import { linkSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { BENCH_PYTHON, benchPath, CLI, readStatus } from '../kit.js'
+import { lower } from '../long/definitions.js'
 import { runIdAt } from '../long/generate.js'
 import { PYTHON, Workspace } from '../long/workspace.js'
 
@@ -181,7 +182,6 @@ async function trackioLists(space) {
 }
 
 const labelOf = ({ runs, names }) => `${runs.toLocaleString('en')} runs × ${names.toLocaleString('en')} names`
-const lower = (unit, limit) => ({ unit, better: 'lower', ...(limit && { budget: `≤ ${limit}` }) })
 const perShape = (name, value) =>
   Object.values(SHAPES).map((shape, i) => [`${name}, ${labelOf(shape)}`, value(i)])
 

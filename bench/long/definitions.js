@@ -17,7 +17,7 @@ export const SHAPES = {
   '5000-metrics': { ranks: 8, metrics: 5000, steps: 1000 },
 }
 
-const lower = (unit, limit) => ({ unit, better: 'lower', ...(limit && { budget: `≤ ${limit}` }) })
+export const lower = (unit, limit) => ({ unit, better: 'lower', ...(limit && { budget: `≤ ${limit}` }) })
 const costMeasures = (name, limit) => ({
   [`${name}, CPU`]: lower('CPU-s'),
   [`${name}, relative`]: lower('× pyarrow', limit),
