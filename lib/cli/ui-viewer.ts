@@ -34,7 +34,8 @@ function storedMetrics(dir: string, status: RunStatus): RunStatus['metrics'] {
   try {
     const ledger = openToRead(dir)
     try {
-      if (ledger.entries(status.ledger.entries + 1).next().done === true) return status.metrics
+      const [newer] = ledger.entries(status.ledger.entries + 1)
+      if (newer === undefined) return status.metrics
     } finally {
       ledger.close()
     }

@@ -74,7 +74,7 @@ afterAll(async () => {
 /** The steps and values that a chart draws, from its download. */
 async function drawn(metric: string): Promise<number[][]> {
   const { page } = viewer
-  await page.getByLabel(`Options for ${metric}`, { exact: true }).click()
+  await page.getByRole('button', { name: `Options for ${metric}`, exact: true }).click()
   const [download] = await Promise.all([
     page.waitForEvent('download'),
     page.getByRole('button', { name: 'Download CSV' }).click(),

@@ -105,7 +105,7 @@ it.each([
     await page.goto(`${address()}${slash}${links.plain.search}#/run/${run}`)
     await expect.poll(() => lastLoss(page)).toBe('4')
     expect(page.url()).toBe(`${address()}/#/run/${run}`)
-    await page.getByLabel(/^Actions for/).click()
+    await page.getByRole('button', { name: /^Actions for/ }).click()
     await page.getByRole('button', { name: 'Rename…' }).click()
     await page.getByRole('dialog').getByRole('textbox').fill(name + slash)
     await page.keyboard.press('Enter')
@@ -140,7 +140,7 @@ it('shows a live, read-only frame in a notebook, directly and through Jupyter, u
   await expect.poll(losses).toEqual(['1', '1'])
   kernel.child.stdin!.write('\n')
   await expect.poll(losses).toEqual(['2', '2'])
-  for (const frame of frames) expect(await frame.getByLabel(/^Actions for/).count()).toBe(0)
+  for (const frame of frames) expect(await frame.getByRole('button', { name: /^Actions for/ }).count()).toBe(0)
 
   const { search, origin } = new URL(url)
   expect((await fetch(new URL(`api/runs${search}`, links.plain))).status).toBe(403)

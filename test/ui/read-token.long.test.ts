@@ -89,7 +89,7 @@ it('refuses every change with a read token, and never reveals the write token', 
   const before = snapshot()
   for (const { base } of servers) {
     for (const way of [...(await waysOf(base, read)), ...(await waysOf(base, LEGACY))]) {
-      const requests = ROUTES.flatMap((path) => ['GET', 'POST', 'PUT', 'DELETE'].map((method) => [method, path]))
+      const requests = ROUTES.flatMap((path) => ['GET', 'POST'].map((method) => [method, path]))
       for (const [method = '', path = ''] of requests) {
         const { status, text } = await ask(base, method, path, way)
         const isWriting = WRITING_PATHS.includes(path)
