@@ -7,7 +7,7 @@ import { runs } from '../../lib/read.ts'
 import { editsPath } from '../../lib/reader/edits.ts'
 import { envOf, PYTHON, script } from '../python/kit.ts'
 import { Place } from '../scenario/harness.ts'
-import { pixelsOf, SIZE, Viewer } from './browser.ts'
+import { SIZE, Viewer } from './browser.ts'
 
 const HOSTILE = '=1+1,<img src=x onerror="document.title=1">'
 const PREFIX = 'gpt2-medium-fineweb-edu-'
@@ -227,11 +227,19 @@ it('lists one project, and shows the part of long names that differs', async () 
     .poll(async () => (await page.locator('.tooltip .name').allTextContents()).toSorted())
     .toEqual(short.toSorted())
 
-  await page.getByRole('heading', { name: 'train', exact: false }).first().hover()
-  const before = await pixelsOf(chart)
-  await page.locator('.run-row').first().hover()
-  await expect.poll(() => pixelsOf(chart)).not.toBe(before)
+  const row = page.locator('.run-row').first()
+  await row.hover()
+  expect(await chart.locator('[data-highlighted]').getAttribute('data-highlighted')).toBe(await row.getAttribute('data-run'))
+  await button('Project').hover()
+  await chart.locator('[data-highlighted]').waitFor({ state: 'detached' })
+  await button(`Color of ${PREFIX}adam-bs64-seed2`).click()
+  await button('Color 9').click()
+  await expect.poll(() => row.locator('.swatch path').getAttribute('stroke')).toBe('#717581')
 
+  await page.getByLabel('Group by').selectOption('param:optimizer')
+  await page.locator('.group-name').first().click()
+  await expect.poll(() => page.locator('.run-name').allTextContents()).toEqual([short[1], short[0]])
+  await page.getByLabel('Group by').selectOption('')
   await page.getByLabel('Sort runs').selectOption('metric:val/acc')
   await button('Reverse the descending order').click()
   await expect.poll(() => page.locator('.run-row small b').allTextContents()).toEqual(['0.5', '0.625', '0.75', '0.875'])

@@ -30,7 +30,6 @@ export function List(): JSX.Element {
           {isPaging.value && ', loading…'}
         </span>
         <div class="controls">
-          {selected.value.size > 0 && <Selection ids={[...selected.value]} />}
           <ColumnPicker />
           <button
             type="button"
@@ -43,6 +42,7 @@ export function List(): JSX.Element {
         </div>
       </div>
       {listed > 0 ? <Grid /> : isLoaded.value && <NoRuns total={total} />}
+      {selected.value.size > 0 && <Selection ids={[...selected.value]} />}
     </main>
   )
 }
@@ -54,7 +54,8 @@ function downloadCsv(): void {
 
 function Selection({ ids }: { ids: string[] }): JSX.Element {
   return (
-    <>
+    <div class="bar selected-runs">
+      <b role="status">{count(ids.length)} selected</b>
       <button type="button" class="quiet" onClick={() => go({ chosen: [] })}>
         Clear selection
       </button>
@@ -62,7 +63,7 @@ function Selection({ ids }: { ids: string[] }): JSX.Element {
       <button type="button" class="primary" onClick={() => openRuns(ids)}>
         {ids.length === 1 ? 'Open run' : `Compare ${ids.length} runs`}
       </button>
-    </>
+    </div>
   )
 }
 

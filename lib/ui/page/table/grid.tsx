@@ -32,7 +32,7 @@ function widthOf({ id, title }: TableColumn): number {
   if (isAveraged(id) && values.every((value) => typeof value === 'number' || value === undefined)) {
     const isMixed = winners.value.get(id)?.kind === 'mixed'
     const widest = groups.value.length > 0 ? '★ 1.234e-5 ± 1.2e-6' : `★ 1.234e-5${isMixed ? ' best' : ''}`
-    return Math.max(widthFor([heading], 28), widthFor([widest], 28) + (baselineRun.value ? DELTA_PX : 0))
+    return widthFor([heading, widest], 28) + (baselineRun.value ? DELTA_PX : 0)
   }
   return widthFor([heading, 'config', ...values.map(paramLabel)], id === 'verdict' ? 56 : 24)
 }
@@ -41,7 +41,7 @@ const widths = computed(() => {
   const names = filteredRuns.value.slice(0, SAMPLED_RUNS).map((run) => shortName(nameOf(run)))
   const labels = groups.value.slice(0, SAMPLED_RUNS).map(({ label }) => label)
   // The first column also has a checkbox, a colour, the end of the run ID and the baseline button.
-  return [136 + widthFor(['Name ↓', ...names, ...labels], 36), ...columns.value.map(widthOf)]
+  return [152 + widthFor(['Name ↓', ...names, ...labels], 36), ...columns.value.map(widthOf)]
 })
 
 export function Grid(): JSX.Element {

@@ -1,6 +1,6 @@
 /** The run sidebar: which runs are listed, how they are grouped, and which are drawn. */
 import type { JSX } from 'preact'
-import { useState } from 'preact/hooks'
+import { useMemo, useState } from 'preact/hooks'
 import { partsOf } from '../../../reader/core-filter-fields.ts'
 import { nextSort } from '../../model/core-run-table.ts'
 import { DEFAULT_SELECTION } from '../../model/core-workspace.ts'
@@ -92,7 +92,10 @@ export function Sidebar({ metrics }: { metrics: readonly string[] }): JSX.Elemen
 function SortBy({ metrics }: { metrics: readonly string[] }): JSX.Element {
   const column = sort.value.replace(/^-/, '')
   const isDescending = column !== sort.value
-  const names = [...metricsWithGoal(visibleRuns.value, metrics), ...metrics.slice(0, TABLE_NAMES_SHOWN)]
+  const names = useMemo(
+    () => [...metricsWithGoal(visibleRuns.peek(), metrics), ...metrics.slice(0, TABLE_NAMES_SHOWN)],
+    [metrics],
+  )
   const offered = new Set(['startedAt', 'name', ...names.map((name) => `metric:${name}`), column])
   const titles = new Map(Object.entries({ startedAt: 'Start time', name: 'Name', durationMs: 'Duration' }))
   return (
