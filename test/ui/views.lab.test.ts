@@ -127,6 +127,14 @@ it('keeps settings across page changes, Back and a new visit, for this viewer on
   await expectState(DEFAULT, await profile())
 })
 
+it('keeps a change that had not reached the server before a reload', async () => {
+  page = await profile()
+  await page.route('**/api/set-viewer?*', () => {})
+  await button('Pin val/acc').click()
+  await page.reload()
+  await expectState({ ...DEFAULT, pinned: ['val/acc'] })
+})
+
 it("opens a link without changing the sender's or the recipient's own view", async () => {
   page = await profile()
   await changeView()

@@ -2,7 +2,8 @@
  * One viewer's layout: pins, collapsed sections, chart options, columns and visible runs.
  *
  * The server stores it under an ID in a cookie, because a browser's own storage is lost when the port changes.
- * A viewer who may not write to the server keeps it in the browser. A saved report keeps none.
+ * The browser keeps each change until the server has it, so a reload loses none. For a viewer who may not write,
+ * that is for good. A saved report keeps nothing.
  */
 import { batch, signal, type Signal } from '@preact/signals'
 import { hasShapeOf, parseObject, type Layout, type ViewerAnswer } from '../model/core-views.ts'
@@ -95,21 +96,28 @@ export function replaceLayout(layout: Layout): void {
 function changeOwn(change: Layout): void {
   own = { ...own, ...change }
   unsent = { ...unsent, ...change }
-  void storeChanges()
+  if (storage.peek() === null) return
+  try {
+    writeLocally('layout', { ...readLocally('layout'), ...change })
+  } catch (error) {
+    if (storage.peek()?.isStored === false) reportUnsaved(error)
+  }
+  void sendChanges()
+}
+
+function reportUnsaved(error: unknown): void {
+  storageProblem.value = `Your settings were not saved: ${errorText(error)}`
 }
 
 /** Loads the layout on the first call, and later retries changes that did not reach the server. */
 export async function syncPreferences(): Promise<void> {
-  if (storage.peek() !== null) return void storeChanges()
+  if (storage.peek() !== null) return void sendChanges()
   viewerId = identify()
   const { initial, own: served, isStored, scope } = await request<ViewerAnswer>(`viewer?id=${viewerId}`)
   storage.value = { isStored, scope }
-  // A viewer can gain or lose the right to write, and then continues from the other copy.
-  const local = readLocally('layout')
-  const stored = isStored
-    ? { ...earlierLayout(), ...initial, ...local, ...served }
-    : { ...initial, ...earlierLayout(), ...served, ...local }
-  own = { ...stored, ...unsent }
+  unsent = { ...readLocally('layout'), ...unsent }
+  const earlier = isStored ? { ...earlierLayout(), ...initial } : { ...initial, ...earlierLayout() }
+  own = { ...earlier, ...served, ...unsent }
   showTemporary(temporary.peek())
 }
 
@@ -152,22 +160,24 @@ export const writeLocally = (part: 'layout' | 'views', value: object): void =>
   localStorage.setItem(localKey(part), JSON.stringify(value))
 
 /** One request at a time, so that an earlier value cannot overtake a later one. */
-async function storeChanges(): Promise<void> {
-  const [place, change] = [storage.peek(), unsent]
-  if (isSending || place === null || Object.keys(change).length === 0) return
+async function sendChanges(): Promise<void> {
+  const change = unsent
+  if (isSending || storage.peek()?.isStored !== true || Object.keys(change).length === 0) return
   isSending = true
   unsent = {}
   try {
-    if (place.isStored) await request(`set-viewer?id=${viewerId}`, change)
-    else writeLocally('layout', { ...readLocally('layout'), ...change })
+    await request(`set-viewer?id=${viewerId}`, change)
     storageProblem.value = ''
+    const local = Object.entries(readLocally('layout'))
+    const newer = local.filter(([key, value]) => JSON.stringify(value) !== JSON.stringify(change[key]))
+    if (newer.length < local.length) writeLocally('layout', Object.fromEntries(newer))
   } catch (error) {
     // If the server is away, the next sync tries again.
     if (error instanceof TypeError) unsent = { ...change, ...unsent }
-    else storageProblem.value = `Your settings were not saved, and last until you reload: ${errorText(error)}`
+    else reportUnsaved(error)
     return
   } finally {
     isSending = false
   }
-  await storeChanges()
+  await sendChanges()
 }
