@@ -205,6 +205,11 @@ it('bounds the tooltip of many runs, and dashes lines once colors repeat', async
   expect(new Set(styles).size).toBe(12)
 })
 
+it('names only the best of many runs in the legend', async () => {
+  const entries = (await open(all, 'loss')).locator('.chart-legend [data-value]')
+  expect(await entries.getAttribute('data-value')).toBe(String(valuesOf(spiky, 'loss').at(-1)))
+})
+
 it('shows the mean, spread and size of a group', async () => {
   const chart = await open([spiky, odd], ODD_METRIC, '&group=group')
   await chart.locator('.plot').press('Home')

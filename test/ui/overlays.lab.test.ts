@@ -241,7 +241,7 @@ it('lets a short validation curve follow its values, states smoothing in the PNG
   await expect.poll(() => cells.allTextContents()).toEqual(['0.9167', `${11 / 12}`])
 })
 
-it('ignores a diverged run on request, names the best run, and highlights a hovered one', async () => {
+it('ignores a diverged run on request, and highlights a hovered one', async () => {
   const { page } = viewer
   await open(`#/run/${deep}+${small}+${large}?q=train/loss`)
   const chart = await loaded('train/loss')

@@ -77,7 +77,7 @@ describe('a heatmap', () => {
   const growing = (metric: string, size: number, onset: number, factor: number): Sent =>
     seriesOf(metric, 1000, (step) => size * (1 + Math.sin(step) / 4) * (step < onset ? 1 : factor))
 
-  it('names the first metric to grow, not the largest, a spike or a warmup', () => {
+  it('names the first metric to grow, not the largest, a spike, a warmup or an overflow', () => {
     const { onsets } = heatmapOf(
       [
         growing('large', 1e3, 700, 1e6),
@@ -86,6 +86,7 @@ describe('a heatmap', () => {
         seriesOf('warmup', 1000, (step) => Math.min(step + 10, 200)),
         seriesOf('frozen', 1000, () => 0),
         growing('nan', 1, 800, NaN),
+        seriesOf('overflows', 1000, (step) => (step < 40 || step % 100 === 7 ? NaN : 1)),
       ].map((one) => cut(one, 0, Infinity, 128)),
     )
     expect(onsets.map(({ row, step }) => [row, step])).toEqual([[1, 400], [0, 696], [5, 800]])

@@ -5,7 +5,7 @@ import type { Sent } from './core-frame.ts'
 import type { Field } from './core-series.ts'
 
 /** With `last`, the server sends every digit. */
-export const HEATMAP_FIELDS: readonly Field[] = ['step', 'lastStep', 'low', 'high', 'last', 'odd']
+export const HEATMAP_FIELDS: readonly Field[] = ['step', 'lastStep', 'low', 'high', 'last', 'rows', 'odd']
 /** A metric has grown once it exceeds this multiple of its earlier median … */
 export const GROWTH = 3
 /** … for this many points in a row, so that one noisy step among thousands of metrics does not count. */
@@ -28,7 +28,7 @@ export interface Heatmap {
   /** The first step of each column, and the steps that it covers. Steps without values have no column. */
   steps: Float64Array
   width: number
-  /** Row by row: the value of the largest magnitude. Infinity if one was not finite, and NaN for none. */
+  /** Row by row: the value of the largest magnitude. Infinity if they end non-finite, and NaN for none. */
   cells: Float64Array
   /** The median magnitude of each row before it grew. */
   usual: Float64Array
@@ -36,14 +36,18 @@ export interface Heatmap {
   onsets: Onset[]
 }
 
-export const peaksOf = ({ columns: { low, high, odd } }: Sent): Float64Array =>
-  high.map((one, at) => (odd[at]! > 0 ? Infinity : -low[at]! > one ? low[at]! : one))
+/** Loss scaling overflows now and then in a healthy run, so an isolated NaN does not count for its bucket. */
+const peaksOf = ({ columns: { low, high, last, rows, odd } }: Sent): Float64Array =>
+  high.map((one, at) => {
+    if (odd[at]! >= rows[at]! || !Number.isFinite(last[at])) return Infinity
+    return -low[at]! > one ? low[at]! : one
+  })
 
 const byOnset = (a: Onset, b: Onset): number => a.step - b.step || b.ratio - a.ratio || a.row - b.row
 
 function hasGrown(peaks: Float64Array, at: number, usual: number): boolean {
-  if (peaks[at] === Infinity) return true
-  return usual > 0 && peaks.subarray(at, at + SUSTAINED).every((peak) => Math.abs(peak) > GROWTH * usual)
+  const isHigh = (peak: number): boolean => peak === Infinity || (usual > 0 && Math.abs(peak) > GROWTH * usual)
+  return isHigh(peaks[at]!) && peaks.subarray(at, at + SUSTAINED).every(isHigh)
 }
 
 /** `at` is -1 if it never grew. */
@@ -52,8 +56,11 @@ function growthOf(peaks: Float64Array): { at: number; usual: number } {
   let length = 0
   const median = (): number => (length === 0 ? NaN : sorted[(length - 1) >> 1]!)
   for (const [at, peak] of peaks.entries()) {
-    if (hasGrown(peaks, at, length < BASELINE_POINTS_MIN ? NaN : median())) return { at, usual: median() }
-    if (Number.isNaN(peak)) continue
+    if (hasGrown(peaks, at, length < BASELINE_POINTS_MIN ? NaN : median())) {
+      // Loss scaling also starts with overflows.
+      if (length > 0 || peaks.at(-1) === Infinity) return { at, usual: median() }
+    }
+    if (!Number.isFinite(peak)) continue
     let place = length++
     for (; place > 0 && sorted[place - 1]! > Math.abs(peak); place--) sorted[place] = sorted[place - 1]!
     sorted[place] = Math.abs(peak)

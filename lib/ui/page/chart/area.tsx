@@ -115,7 +115,7 @@ function HighlightedRun({ drawing }: { drawing: Drawing }): JSX.Element | null {
   const { left, top, width, height } = drawn.plot.over.style
   return (
     <svg class="plot-marks" data-highlighted={id} style={{ left, top, width, height }} aria-hidden="true">
-      <rect class="veil" width="100%" height="100%" />
+      <rect class="veil" />
       {own.map((line) => (
         <Highlight key={line.key} drawn={drawn} line={line} />
       ))}

@@ -5,6 +5,7 @@ import { COMBINED_LINES_MAX, OVERLAY_METRICS_MAX } from '../../limits.ts'
 import { hasGlob, parseSearch, sortNaturally } from '../../model/core-search.ts'
 import { Chart } from '../chart.tsx'
 import { HeatmapCard } from '../heatmap/card.tsx'
+import { shortName } from '../run-name.tsx'
 import { Rows } from '../series.ts'
 import { chartedRun } from '../store.ts'
 import { count } from '../words.ts'
@@ -57,7 +58,7 @@ function Combined({ search, metrics, rows, groups }: Props): JSX.Element {
       value={run}
       onChange={({ currentTarget }) => changeOptions(search, { run: currentTarget.value })}
     >
-      {looksOf(ids).map(({ id, name }) => id !== RANK_LINE && <option key={id} value={id}>{name}</option>)}
+      {looksOf(ids).map(({ id, name }) => id !== RANK_LINE && <option key={id} value={id}>{shortName(name)}</option>)}
     </select>
   )
   const Card = metrics.length > COMBINED_LINES_MAX ? HeatmapCard : LinesOfRun

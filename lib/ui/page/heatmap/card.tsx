@@ -36,13 +36,14 @@ export function HeatmapCard({ search, metrics, run, children }: Props): JSX.Elem
   const note = isTooMany
     ? `A heatmap shows at most ${count(HEATMAP_METRICS_MAX)} metrics. Narrow the search.`
     : loaded.error || (isLoading ? 'Loading…' : picture === null ? 'No values in this range' : '')
+  const shown = isLoading || map === null ? metrics.length : map.series.length
   const summary = map === null ? '' : summaryOf(map)
   return (
     <section ref={card} class="chart chart-card combined heatmap" aria-busy={isLoading}>
       <h3 title={search}>
         <span class="chart-name">
           <span class="metric">{search}</span>
-          <small>{count(metrics.length)} metrics</small>
+          <small>{`${shown < metrics.length ? `${count(shown)} of ` : ''}${count(metrics.length)} metrics`}</small>
         </span>
         <span class="chart-details">{map !== null && !isLoading && <FirstToGrow map={map} />}</span>
       </h3>

@@ -19,34 +19,37 @@ export interface Loaded {
 /** @param isWanted False: it is off screen, and loads nothing. */
 export function useHeatmap(run: string, metrics: readonly string[], isWanted: boolean): Loaded {
   const { from, to } = view.value
-  const isGrowing = isLive(runs.value.get(run))
+  const line = runs.value.get(run)
+  const isGrowing = isLive(line)
+  // An ended run can be resumed and end again between two polls.
+  const ending = isGrowing ? null : `${line?.points} ${line?.durationMs}`
   // A whole attempt can pass while the tab is hidden.
   const key = JSON.stringify([run, metrics, from, to, isGrowing || runs.value.get(run)?.points])
-  const [state, setState] = useState({ key: '', map: null as Heatmap | null, error: '', isFinal: false })
+  const [state, setState] = useState({ key: '', map: null as Heatmap | null, error: '', ending })
   useEffect(() => {
-    if (!isWanted || (state.key === key && state.isFinal && !isGrowing)) return undefined
+    if (!isWanted || (state.key === key && state.ending === ending && !isGrowing)) return undefined
     const stop = new AbortController()
     const load = (names: readonly string[], first: number, last: number): Promise<Sent[]> =>
       seriesOf(run, names, [first, last], stop.signal)
     const update = async (): Promise<void> => {
-      let next = { key, map: null as Heatmap | null, error: '', isFinal: !isGrowing }
+      let next = { key, map: null as Heatmap | null, error: '', ending }
       try {
         if (document.hidden && isGrowing) return void (timer = setTimeout(() => void update(), LIVE_MS))
         const series = await load(metrics, Math.floor(from ?? 0), Math.ceil(to ?? Infinity))
         next.map = await withExactOnsets(heatmapOf(series), load)
       } catch (error) {
-        next = { ...next, error: messageOf(error), isFinal: false }
+        next = { ...next, error: messageOf(error), ending: null }
       }
       if (stop.signal.aborted) return
       setState(next)
-      if (!next.isFinal) timer = setTimeout(() => void update(), LIVE_MS)
+      if (next.ending === null) timer = setTimeout(() => void update(), LIVE_MS)
     }
     let timer = setTimeout(() => void update(), TYPING_MS)
     return () => {
       stop.abort()
       clearTimeout(timer)
     }
-  }, [key, isWanted, isGrowing])
+  }, [key, isWanted, ending])
   return { map: state.map, isLoading: state.key !== key, error: state.key === key ? state.error : '' }
 }
 

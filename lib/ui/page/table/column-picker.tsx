@@ -2,6 +2,7 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { TABLE_NAMES_SHOWN } from '../../limits.ts'
+import { parseSearch } from '../../model/core-search.ts'
 import { Menu } from '../menu.tsx'
 import { useMetricNames } from '../metric-names.ts'
 import { count } from '../words.ts'
@@ -20,7 +21,8 @@ export function ColumnPicker(): JSX.Element {
 function Choices(): JSX.Element {
   const [search, setSearch] = useState('')
   const wanted = search.trim().toLowerCase()
-  const loaded = availableColumns.value.filter(({ title }) => title.toLowerCase().includes(wanted))
+  const { matches } = parseSearch(wanted)
+  const loaded = availableColumns.value.filter(({ title }) => matches(title))
   const { names, matching } = useMetricNames(wanted, TABLE_NAMES_SHOWN)
   const ids = new Set(loaded.map(({ id }) => id))
   const unloaded = names
