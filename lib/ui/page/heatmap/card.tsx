@@ -86,7 +86,7 @@ function detailsOf({ onsets }: Heatmap): string {
   const later = onsets.length - tied - 1
   return [
     `${stepsOf(first)} (${first.ratio === Infinity ? 'NaN or Inf' : `${multipleOf(first.ratio)} its usual value`})`,
-    tied > 0 && `${count(tied)} more at the same time`,
+    tied > 0 && `${count(tied)} more in the same ${first.lastStep > first.step ? 'steps' : 'step'}`,
     later > 0 && `${count(later)} more later`,
   ].filter(Boolean).join(' · ')
 }
