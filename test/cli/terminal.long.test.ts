@@ -17,7 +17,7 @@ const SWEEP = `
 for (const [optimizer, lr] of [['lion', 0.001], ['adamw', 0.003]]) {
   const name = 'gpt2-medium-fineweb-edu-' + optimizer + '-bs64-seed1'
   const run = init({ project: 'pretraining', name, config: { lr, layers: 24 } })
-  run.define('val/acc', { summary: 'max' })
+  run.define('val/acc', { best: 'max' })
   for (let layer = 0; layer < 20; layer++) run.log({ ['layers/' + layer + '/grad_norm']: 1 }, { step: 0 })
   for (const [step, acc] of [100 * lr, 0].entries()) run.log({ 'val/acc': acc }, { step })
   await run.end()

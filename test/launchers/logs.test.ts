@@ -83,19 +83,19 @@ run.log({"loss": Slow()})
 const INDEX = JSON.stringify(resolve(import.meta.dirname, '../../dist/index.js'))
 
 it.each([
-  ['train.py', 'import rankzero\nrankzero.init()\nfor _ in range(400): print("x" * 50000)', PYTHON],
+  ['train.py', 'import rankzero\nrankzero.init()\nfor _ in range(1200): print("x" * 16000)', PYTHON],
   [
     'train.mjs',
-    `import { init } from ${INDEX}\ninit()\nfor (let i = 0; i < 400; i++) console.log('x'.repeat(50000))`,
+    `import { init } from ${INDEX}\ninit()\nfor (let i = 0; i < 1200; i++) console.log('x'.repeat(16000))`,
     process.execPath,
   ],
 ])('counts the lines of a flood that it does not record: %s', async (name, code, program) => {
   const done = await train(name, code, ['--', program])
-  expect(done.stdout).toHaveLength(400 * 50_001)
+  expect(done.stdout).toHaveLength(1200 * 16_001)
   expect(done.stderr.match(/this rank prints too fast/g)).toHaveLength(1)
   const lines = await logs()
   const skipped = lines.map((line) => Number(/\[rankzero: (\d+) lines/.exec(line)?.[1] ?? 0))
   const kept = skipped.filter((count) => count === 0).length
-  expect(kept).toBeLessThan(400)
-  expect(kept + skipped.reduce((sum, count) => sum + count)).toBe(400)
+  expect(kept).toBeLessThan(1200)
+  expect(kept + skipped.reduce((sum, count) => sum + count)).toBe(1200)
 })

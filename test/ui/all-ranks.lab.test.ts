@@ -17,7 +17,7 @@ sys.exit(max([one.wait() for one in ranks]))
 `
 const CRASH = `
 import rankzero
-run = rankzero.init(name="crashed")
+run = rankzero.init(name="crashed", capture=False)
 def allocate():
     raise MemoryError(${JSON.stringify(MESSAGE)})
 def forward():
