@@ -111,7 +111,8 @@ async function downloaded(chart: Locator, kind: string): Promise<Buffer> {
 }
 
 const rowsOf = (run: string, metric: string) => [...read(run, { dir: place.dir }).rows(metric)]
-const csvOf = async (chart: Locator) => csvRows((await downloaded(chart, 'CSV')).toString(), Infinity).slice(1)
+const csvOf = async (chart: Locator) =>
+  csvRows((await downloaded(chart, 'CSV')).toString(), Infinity).slice(1)
 
 it('overlays training and validation loss in two clicks from the home page', async () => {
   await open('#/')
@@ -123,10 +124,14 @@ it('overlays training and validation loss in two clicks from the home page', asy
   await chart.locator('.plot').press('End')
   const row = (run: string, metric: string) => chart.locator(`tr[data-run="${run}"][data-metric="${metric}"]`)
   const styleOf = (run: string, metric: string) =>
-    row(run, metric).locator('path').evaluate((path) => ['stroke', 'stroke-dasharray'].map((name) => path.getAttribute(name)))
+    row(run, metric)
+      .locator('path')
+      .evaluate((path) => ['stroke', 'stroke-dasharray'].map((name) => path.getAttribute(name)))
   for (const run of [small, large]) {
     for (const metric of ['train/loss', 'val/loss']) {
-      expect(await row(run, metric).locator('.value').textContent()).toBe(`${rowsOf(run, metric).at(-1)!.value}`)
+      expect(await row(run, metric).locator('.value').textContent()).toBe(
+        `${rowsOf(run, metric).at(-1)!.value}`,
+      )
     }
     const [train, val] = [await styleOf(run, 'train/loss'), await styleOf(run, 'val/loss')]
     expect([train[1], val]).toEqual(['', [train[0], '6 3']])
@@ -162,7 +167,11 @@ it('finds the layer whose gradient grew first among 2,000 in two clicks from the
     'Peak of steps 140–141',
     name,
   ])
-  const peak = Math.max(...rowsOf(deep, name).slice(140, 142).map(({ value }) => value as number))
+  const peak = Math.max(
+    ...rowsOf(deep, name)
+      .slice(140, 142)
+      .map(({ value }) => value as number),
+  )
   expect(await heatmap.locator('.tooltip .value').getAttribute('data-value')).toBe(String(peak))
   await finding.getByRole('button', { name }).click()
   await loaded(name)
@@ -181,7 +190,13 @@ it('keeps names as text in a heatmap and its downloads, and pins it with its run
   await heatmap.locator('canvas').press('ArrowRight')
   expect(await heatmap.locator('.tooltip .name').textContent()).toBe(`odd/0${ODD}`)
   expect((await csvOf(heatmap)).slice(-12)).toEqual(
-    rowsOf(small, `odd/29${ODD}`).map(({ step, value }) => [small, 'small', `odd/29${ODD}`, `${step}`, `${value}`]),
+    rowsOf(small, `odd/29${ODD}`).map(({ step, value }) => [
+      small,
+      'small',
+      `odd/29${ODD}`,
+      `${step}`,
+      `${value}`,
+    ]),
   )
   await drawnTexts()
   expect((await downloaded(heatmap, 'PNG')).subarray(1, 4).toString()).toBe('PNG')
@@ -265,10 +280,12 @@ it('draws the newest run on top', async () => {
   const drawn = await chart.locator('canvas').evaluate((canvas: HTMLCanvasElement) => {
     const { data } = canvas.getContext('2d')!.getImageData(0.53 * canvas.width, 0, 1, canvas.height - 30)
     const pixels = Array.from({ length: data.length / 4 }, (_, at) => [...data.subarray(4 * at, 4 * at + 4)])
-    const spread = (pixel: number[]): number => Math.max(...pixel.slice(0, 3)) - Math.min(...pixel.slice(0, 3))
+    const spread = (pixel: number[]): number =>
+      Math.max(...pixel.slice(0, 3)) - Math.min(...pixel.slice(0, 3))
     return pixels.filter((pixel) => spread(pixel) > 12).sort((a, b) => b[3]! - a[3]!)[0]!
   })
-  const distanceTo = async (run: string) => Math.hypot(...(await colourOf(run)).map((one, at) => one - drawn[at]!))
+  const distanceTo = async (run: string) =>
+    Math.hypot(...(await colourOf(run)).map((one, at) => one - drawn[at]!))
   expect(await distanceTo(large)).toBeLessThan(await distanceTo(small))
 })
 

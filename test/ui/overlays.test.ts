@@ -61,10 +61,13 @@ describe('the metric search', () => {
     expect([error, matches('a'.repeat(1024)), matches(`${'a'.repeat(1023)}b`)]).toEqual(['', false, true])
   })
 
-  it.each(['a'.repeat(SEARCH_CHARS_MAX + 1), 'a '.repeat(SEARCH_WORDS_MAX + 1)])('refuses excess %#', (text) => {
-    const { matches, error } = parseSearch(text)
-    expect([error, matches(text)]).toEqual(['A search can have at most 200 characters and 8 words.', false])
-  })
+  it.each(['a'.repeat(SEARCH_CHARS_MAX + 1), 'a '.repeat(SEARCH_WORDS_MAX + 1)])(
+    'refuses excess %#',
+    (text) => {
+      const { matches, error } = parseSearch(text)
+      expect([error, matches(text)]).toEqual(['A search can have at most 200 characters and 8 words.', false])
+    },
+  )
 
   it('sorts numbers by value', () => {
     const sorted = ['loss', 'h/1/w', 'h/2/w', 'h/2/w9', 'h/2/w10', 'h/10/w', 'h/x']
@@ -89,7 +92,11 @@ describe('a heatmap', () => {
         seriesOf('overflows', 1000, (step) => (step < 40 || step % 100 === 7 ? NaN : 1)),
       ].map((one) => cut(one, 0, Infinity, 128)),
     )
-    expect(onsets.map(({ row, step }) => [row, step])).toEqual([[1, 400], [0, 696], [5, 800]])
+    expect(onsets.map(({ row, step }) => [row, step])).toEqual([
+      [1, 400],
+      [0, 696],
+      [5, 800],
+    ])
   })
 
   it('finds the first step among metrics that grow within one column', async () => {
@@ -98,13 +105,19 @@ describe('a heatmap', () => {
     expect(coarse.onsets[0]).toMatchObject({ row: 0, step: 400, lastStep: 407 })
     const load = async (_: string[], from: number, to: number) => whole.map((one) => cut(one, from, to, 128))
     const { onsets } = await withExactOnsets(coarse, load)
-    expect(onsets).toMatchObject([{ row: 1, step: 403, lastStep: 403 }, { row: 0, step: 406 }])
+    expect(onsets).toMatchObject([
+      { row: 1, step: 403, lastStep: 403 },
+      { row: 0, step: 406 },
+    ])
     expect((await withExactOnsets(coarse, async () => coarse.series)).onsets).toEqual(coarse.onsets)
   })
 
   it('aligns metrics that are logged at different steps', () => {
     const { steps, cells } = heatmapOf([seriesOf('a', 3, Number, 10), seriesOf('b', 2, Number, 20)])
-    expect([[...steps], [...cells]]).toEqual([[0, 10, 20], [0, 10, 20, 0, NaN, 20]])
+    expect([[...steps], [...cells]]).toEqual([
+      [0, 10, 20],
+      [0, 10, 20, 0, NaN, 20],
+    ])
   })
 })
 
@@ -126,7 +139,15 @@ it('keeps the band of a group within its runs', () => {
 
 it('smooths a dozen validation results lightly, and a long sparse metric fully', () => {
   const lagOf = (rows: number): number =>
-    rows - 1 - cutOf(seriesOf('', rows, (step) => step / 50, 50), 0, Infinity, 800, 0.9).columns.smooth.at(-1)!
+    rows -
+    1 -
+    cutOf(
+      seriesOf('', rows, (step) => step / 50, 50),
+      0,
+      Infinity,
+      800,
+      0.9,
+    ).columns.smooth.at(-1)!
   expect(lagOf(12)).toBeLessThan(0.25)
   expect(lagOf(400)).toBeCloseTo(9, 6)
 })
@@ -135,7 +156,11 @@ it('marks the restarts and rewinds of a metric, once each and only within the cu
   const { columns } = seriesOf('loss', 10, Number, 10)
   const run = {
     metrics: [{ metric: 'loss', role: 'a', step: 0, value: 0 }],
-    restarts: [{ role: 'a', at: 25_000 }, { role: 'b', at: 45_000 }, { role: 'a', at: 75_000 }],
+    restarts: [
+      { role: 'a', at: 25_000 },
+      { role: 'b', at: 45_000 },
+      { role: 'a', at: 75_000 },
+    ],
     rewinds: [
       { role: 'a', at: 26_000, step: 22 },
       { role: 'a', at: 55_000, step: 50, metrics: ['val/*'] },
@@ -149,16 +174,34 @@ it('marks the restarts and rewinds of a metric, once each and only within the cu
 })
 
 it.each([
-  ['tokens', [[4000, 4021], [1000, 1005]]],
-  ['time', [[4000, 4021], [3000, 3021]]],
+  [
+    'tokens',
+    [
+      [4000, 4021],
+      [1000, 1005],
+    ],
+  ],
+  [
+    'time',
+    [
+      [4000, 4021],
+      [3000, 3021],
+    ],
+  ],
 ])('loads each run at its own steps for a zoom by %s', async (axis, expected) => {
-  const whole = { small: seriesOf('tokens', 5000, Number), large: seriesOf('tokens', 5000, (step) => 4 * step) }
+  const whole = {
+    small: seriesOf('tokens', 5000, Number),
+    large: seriesOf('tokens', 5000, (step) => 4 * step),
+  }
   const load: Load = async (ids, _, { from, to, most }) => ({
     series: ids.map((run) => ({ ...cut(whole[run as 'small'], from, to, most), run })),
     isPart: false,
     isLost: false,
   })
-  const runs = [{ id: 'small', startedAt: 0 }, { id: 'large', startedAt: -1e6 }]
+  const runs = [
+    { id: 'small', startedAt: 0 },
+    { id: 'large', startedAt: -1e6 },
+  ]
   const within = await loadOfSpan(load, [axis, 4000, 4021], runs, ['tokens'], 100)
   const asked = { from: 0, to: Infinity, most: 100, smoothing: 0 }
   const { series } = await within(['small', 'large'], ['tokens'], asked, null, [])
@@ -168,12 +211,19 @@ it.each([
 it('keeps chart options in the link, and drops what is invalid', () => {
   const charts = withOptions([], '__proto__?&', { with: ['a,b', '"'], min: 0, isLog: undefined })
   const view: View = {
-    ...USUAL, charts, patterns: ['h/* w'], ignoresOutliers: true, from: 1, span: ['\0epoch', 1, 2],
-    rank: 1, rankRole: 'rollout',
+    ...USUAL,
+    charts,
+    patterns: ['h/* w'],
+    ignoresOutliers: true,
+    from: 1,
+    span: ['\0epoch', 1, 2],
+    rank: 1,
+    rankRole: 'rollout',
   }
   expect(viewOf(linkOf(view))).toEqual(view)
   expect(withOptions(charts, '__proto__?&', { with: [] })).toEqual([])
   expect(viewOf('#/?chart=null&chart={&chart={"name":"a","min":"1","with":[1]}&span=["x",2,1]')).toEqual({
-    ...USUAL, charts: [{ name: 'a' }],
+    ...USUAL,
+    charts: [{ name: 'a' }],
   })
 })

@@ -46,7 +46,8 @@ const peaksOf = ({ columns: { low, high, last, rows, odd } }: Sent): Float64Arra
 const byOnset = (a: Onset, b: Onset): number => a.step - b.step || b.ratio - a.ratio || a.row - b.row
 
 function hasGrown(peaks: Float64Array, at: number, usual: number): boolean {
-  const isHigh = (peak: number): boolean => peak === Infinity || (usual > 0 && Math.abs(peak) > GROWTH * usual)
+  const isHigh = (peak: number): boolean =>
+    peak === Infinity || (usual > 0 && Math.abs(peak) > GROWTH * usual)
   return isHigh(peaks[at]!) && peaks.subarray(at, at + SUSTAINED).every(isHigh)
 }
 
@@ -77,7 +78,14 @@ function onsetAt({ columns }: Sent, row: number, at: number, peak: number, usual
 function columnsOf(series: readonly Sent[]): Pick<Heatmap, 'steps' | 'width'> {
   const all = new Set<number>()
   for (const { columns } of series) for (const step of columns.step) all.add(step)
-  for (let width = greatest(series.map((one) => one.width), 1); ; width *= 2) {
+  for (
+    let width = greatest(
+      series.map((one) => one.width),
+      1,
+    );
+    ;
+    width *= 2
+  ) {
     const steps = new Set([...all].map((step) => Math.floor(step / width) * width))
     if (steps.size <= HEATMAP_COLUMNS_MAX) return { steps: Float64Array.from(steps).sort(), width }
   }

@@ -20,7 +20,8 @@ export function fencesOf(lines: readonly Float64Array[], isLog: boolean): Range 
     .map((ys) => (isLog ? ys.map(Math.log10) : ys).filter(Number.isFinite).sort())
     .filter(({ length }) => length > 0)
   if (sorted.length === 0) return [-Infinity, Infinity]
-  const across = (share: number): Float64Array => Float64Array.from(sorted, (ys) => quantile(ys, share)).sort()
+  const across = (share: number): Float64Array =>
+    Float64Array.from(sorted, (ys) => quantile(ys, share)).sort()
   const shares = Array.from({ length: SAMPLES }, (_, at) => (at + 0.5) / SAMPLES)
   const pooled = Float64Array.from(sorted.flatMap((ys) => shares.map((share) => quantile(ys, share)))).sort()
   const low = Math.max(quantile(pooled, 0.25), across(0.25)[(sorted.length - 1) >> 1]!)

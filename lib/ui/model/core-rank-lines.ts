@@ -63,7 +63,10 @@ export function highestRow(
 }
 
 /** Round steps, each with its position from 0 to 1. Columns are equally wide even where steps have gaps. */
-export function stepTicks({ steps, width }: Pick<RankMap, 'steps' | 'width'>): { step: number; at: number }[] {
+export function stepTicks({
+  steps,
+  width,
+}: Pick<RankMap, 'steps' | 'width'>): { step: number; at: number }[] {
   if (steps.length === 0) return []
   const [first, end] = [steps[0]!, steps.at(-1)! + width]
   const rough = Math.max(1, (end - first) / STEP_TICKS)

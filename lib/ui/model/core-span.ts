@@ -54,7 +54,8 @@ export async function loadOfSpan(
     const { series } = await inRanges([...ranges.keys()], names, asked, null, fields)
     const narrowed = new Map<string, StepRange>()
     for (const one of series) {
-      const origin = axis === null ? (runs.find(({ id }) => id === one.run)!.startedAt ?? one.columns.time[0]!) : null
+      const origin =
+        axis === null ? (runs.find(({ id }) => id === one.run)!.startedAt ?? one.columns.time[0]!) : null
       const steps = stepsOf(one, span, origin)
       if (steps === null) continue
       const [first, last] = narrowed.get(one.run) ?? [Infinity, 0]

@@ -32,7 +32,13 @@ export function Actions(props: Props): JSX.Element {
       {children}
       {!isExpanded && <Pin name={name} isCombined={isCombined} />}
       {!isExpanded && (
-        <button type="button" class="icon" title="Expand" aria-label={`Expand ${name}`} onClick={toggleExpanded}>
+        <button
+          type="button"
+          class="icon"
+          title="Expand"
+          aria-label={`Expand ${name}`}
+          onClick={toggleExpanded}
+        >
           <Icon name="expand" />
         </button>
       )}

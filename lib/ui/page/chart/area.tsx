@@ -150,7 +150,9 @@ function Marks({ drawn, near }: { drawn: Drawn; near: Reading }): JSX.Element {
       {marked.map(({ line: { key, xs, ys, colour }, at }) => {
         const [cx, cy] = [plot.valToPos(xs[at]!, 'x'), topOf(plot, ys[at]!)]
         return (
-          !Number.isNaN(cy) && <circle key={key} cx={cx} cy={cy} r={key === line.key ? 4.5 : 3} fill={colour} />
+          !Number.isNaN(cy) && (
+            <circle key={key} cx={cx} cy={cy} r={key === line.key ? 4.5 : 3} fill={colour} />
+          )
         )
       })}
     </>

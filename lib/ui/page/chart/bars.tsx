@@ -10,9 +10,14 @@ import { count, formatValue } from '../words.ts'
 
 /** A live run may log more, a zoom may hide more, and bars have no log scale. */
 export const isLoggedOnce = ({ lines, metrics, isLog }: Scene): boolean =>
-  lines.length > 1 && metrics.length === 1 && !isLog && view.value.from === null && view.value.to === null &&
-  lines.every(({ id, group, curves: [curve] }) =>
-    group === null && curve!.xs.length === 1 && curve!.columns.rows[0] === 1 && !isLive(runs.value.get(id)),
+  lines.length > 1 &&
+  metrics.length === 1 &&
+  !isLog &&
+  view.value.from === null &&
+  view.value.to === null &&
+  lines.every(
+    ({ id, group, curves: [curve] }) =>
+      group === null && curve!.xs.length === 1 && curve!.columns.rows[0] === 1 && !isLive(runs.value.get(id)),
   )
 
 export function Bars({ scene: { lines, metric } }: { scene: Scene }): JSX.Element {
@@ -24,7 +29,11 @@ export function Bars({ scene: { lines, metric } }: { scene: Scene }): JSX.Elemen
     <ul class="bars" aria-label={`values of ${metric}`} tabIndex={0}>
       {lines.map(({ id, name, colour, lastSteps }, at) => {
         const value = values[at]!
-        const style = { background: colour, marginLeft: share(Math.min(0, value) - low), width: share(Math.abs(value)) }
+        const style = {
+          background: colour,
+          marginLeft: share(Math.min(0, value) - low),
+          width: share(Math.abs(value)),
+        }
         return (
           <li
             key={id}

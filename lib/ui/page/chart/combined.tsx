@@ -38,7 +38,11 @@ export function CombinedCharts({ search, metrics, ...rest }: Props): JSX.Element
   }
   // A pinned search may belong to the runs of another project.
   const charts = searches.flatMap((one, at) =>
-    found[at]!.length === 0 ? [] : <Combined key={search === '' && one} search={one} metrics={found[at]!} {...rest} />,
+    found[at]!.length === 0 ? (
+      []
+    ) : (
+      <Combined key={search === '' && one} search={one} metrics={found[at]!} {...rest} />
+    ),
   )
   return charts.length === 0 ? null : <div class="charts combined-charts">{charts}</div>
 }
@@ -50,7 +54,8 @@ function Combined({ search, metrics, rows, groups }: Props): JSX.Element {
     // The run list has no system metrics.
     return having.length > 0 ? having : rows.ids
   }, [metrics, rows])
-  if (metrics.length <= OVERLAY_METRICS_MAX) return <Chart metric={search} matches={metrics} {...{ rows, groups }} />
+  if (metrics.length <= OVERLAY_METRICS_MAX)
+    return <Chart metric={search} matches={metrics} {...{ rows, groups }} />
   const run = ids.find((id) => id === optionsFor(search).run) ?? ids[0]!
   const select = rows.ids.length > 1 && (
     <select
@@ -58,7 +63,14 @@ function Combined({ search, metrics, rows, groups }: Props): JSX.Element {
       value={run}
       onChange={({ currentTarget }) => changeOptions(search, { run: currentTarget.value })}
     >
-      {looksOf(ids).map(({ id, name }) => id !== RANK_LINE && <option key={id} value={id}>{shortName(name)}</option>)}
+      {looksOf(ids).map(
+        ({ id, name }) =>
+          id !== RANK_LINE && (
+            <option key={id} value={id}>
+              {shortName(name)}
+            </option>
+          ),
+      )}
     </select>
   )
   const Card = metrics.length > COMBINED_LINES_MAX ? HeatmapCard : LinesOfRun

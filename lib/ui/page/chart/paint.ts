@@ -130,9 +130,27 @@ function paintMarks(plot: uPlot, lines: readonly Line[], width: number, foot: nu
       if (left < 0 || left > width + 1 || painted.has(`${id} ${left}`)) continue
       painted.add(`${id} ${left}`)
       ctx.strokeStyle = ctx.fillStyle = isOneRun ? styleOf('--dim') : colour
-      if (lines.length <= CROWD) stroke(ctx, [[[left, 0], [left, foot]]], 1, 0.7, [2, 3])
+      if (lines.length <= CROWD)
+        stroke(
+          ctx,
+          [
+            [
+              [left, 0],
+              [left, foot],
+            ],
+          ],
+          1,
+          0.7,
+          [2, 3],
+        )
       ctx.globalAlpha = 1
-      trace(ctx, [[[left - MARK_PX, -MARK_PX], [left + MARK_PX, -MARK_PX], [left, MARK_PX / 2]]])
+      trace(ctx, [
+        [
+          [left - MARK_PX, -MARK_PX],
+          [left + MARK_PX, -MARK_PX],
+          [left, MARK_PX / 2],
+        ],
+      ])
       ctx.fill()
       const end = left + MARK_PX + ctx.measureText(kind).width
       if (!isOneRun || left < labelEnd || end > width) continue

@@ -42,11 +42,22 @@ export function useScene(
   return useMemo(() => {
     const { axis } = curves.find(({ runs }) => runs.length > 0) ?? curves[0]!
     const whole = yRangeOf(lines, isLog, { min, max })
-    const fences = ignoresOutliers ? fencesOf(lines.map(({ ys }) => ys), isLog) : null
+    const fences = ignoresOutliers
+      ? fencesOf(
+          lines.map(({ ys }) => ys),
+          isLog,
+        )
+      : null
     const y = fences === null ? whole : yRangeOf(lines, isLog, { min, max }, fences)
     const hasOneUnit = new Set(metrics.map((metric) => formatValue(1, metric))).size === 1
     return {
-      name, title, metrics, axis, lines, isLog, y,
+      name,
+      title,
+      metrics,
+      axis,
+      lines,
+      isLog,
+      y,
       metric: hasOneUnit ? metrics[0]! : '',
       smoothing: isSmooth.includes(true) ? smooth : 0,
       hidesOutliers: String(y) !== String(whole),

@@ -106,7 +106,10 @@ function Legend({ lines, metric }: { lines: readonly Line[]; metric: string }): 
 /** The run whose last value in view is best. None if the metric has no direction, or all runs are equal. */
 function leaderOf(lines: readonly Line[], metric: string): Line[] {
   if (lines[0]!.group !== null) return []
-  const { goal } = goalOf(lines.flatMap(({ id }) => chartedRun(id) ?? []), metric)
+  const { goal } = goalOf(
+    lines.flatMap(({ id }) => chartedRun(id) ?? []),
+    metric,
+  )
   const ranked = lines
     .map((line) => ({ line, last: line.curves[0]!.columns.last[newestPlace(line.curves[0]!)]! }))
     .filter(({ last }) => Number.isFinite(last))

@@ -73,7 +73,12 @@ export function Tooltip({ drawn, near }: { drawn: Drawn; near: Reading }): JSX.E
       </table>
       <Ranks reading={near} />
       {near.line.marks.map(
-        ({ at, text }) => at === near.at && <p key={text} class="tooltip-mark">{text}</p>,
+        ({ at, text }) =>
+          at === near.at && (
+            <p key={text} class="tooltip-mark">
+              {text}
+            </p>
+          ),
       )}
       {all.length > shown.length && (
         <p class="tooltip-more">{`Not listed: ${first} higher, ${below} lower`}</p>
@@ -160,7 +165,11 @@ function Row(props: { reading: Reading; isNear: boolean; layout: Layout }): JSX.
           {group === null && odd[at]! > 0 && <em>{`${count(odd[at]!)} NaN or Inf`}</em>}
         </span>
       </th>
-      {layout.hasName && layout.hasMetric && <td class="name"><MiddleCut text={line.metric} /></td>}
+      {layout.hasName && layout.hasMetric && (
+        <td class="name">
+          <MiddleCut text={line.metric} />
+        </td>
+      )}
       {layout.hasShort && <td class="short">{shortOf(reading)}</td>}
       <Exact kind="value" value={valueOf(reading)} />
       {layout.hasRange && <Exact kind="low" value={isRange(reading) ? low[at] : undefined} />}

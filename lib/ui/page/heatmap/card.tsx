@@ -88,7 +88,9 @@ function detailsOf({ onsets }: Heatmap): string {
     `${stepsOf(first)} (${first.ratio === Infinity ? 'NaN or Inf' : `${multipleOf(first.ratio)} its usual value`})`,
     tied > 0 && `${count(tied)} more in the same ${first.lastStep > first.step ? 'steps' : 'step'}`,
     later > 0 && `${count(later)} more later`,
-  ].filter(Boolean).join(' · ')
+  ]
+    .filter(Boolean)
+    .join(' · ')
 }
 
 const summaryOf = (map: Heatmap): string =>
@@ -103,7 +105,11 @@ function FirstToGrow({ map }: { map: Heatmap }): JSX.Element {
   return (
     <small class="first-to-grow" title={summaryOf(map)}>
       First to grow:{' '}
-      <button type="button" title="Show its chart" onClick={() => go({ filter: metric, tab: view.peek().tab })}>
+      <button
+        type="button"
+        title="Show its chart"
+        onClick={() => go({ filter: metric, tab: view.peek().tab })}
+      >
         {metric}
       </button>{' '}
       {detailsOf(map)}

@@ -8,7 +8,10 @@ import { count, formatValue } from '../words.ts'
 import { paintPicture, type Box, type Picture } from './picture.ts'
 
 const MOVES: Readonly<Record<string, [down: number, right: number]>> = {
-  ArrowUp: [-1, 0], ArrowDown: [1, 0], ArrowLeft: [0, -1], ArrowRight: [0, 1],
+  ArrowUp: [-1, 0],
+  ArrowDown: [1, 0],
+  ArrowLeft: [0, -1],
+  ArrowRight: [0, 1],
 }
 
 interface Cell {
@@ -30,11 +33,17 @@ export function Grid({ picture, label }: { picture: Picture; label: string }): J
     return () => resize.disconnect()
   }, [picture, isDark.value])
   const columns = map.steps.length
-  const cell = pointed && { row: clamp(pointed.row, map.series.length), column: clamp(pointed.column, columns) }
+  const cell = pointed && {
+    row: clamp(pointed.row, map.series.length),
+    column: clamp(pointed.column, columns),
+  }
   const cellAt = ({ offsetX, offsetY }: MouseEvent): Cell | null => {
     if (box === null) return null
     const column = clamp(((offsetX - box.left) / box.width) * columns, columns)
-    return { row: highestRow(shades, lines[clamp((offsetY - box.top) / lineHeight, lines.length)]!, column), column }
+    return {
+      row: highestRow(shades, lines[clamp((offsetY - box.top) / lineHeight, lines.length)]!, column),
+      column,
+    }
   }
   const press = (event: KeyboardEvent): void => {
     const by = MOVES[event.key]
@@ -93,7 +102,10 @@ function Pointer(props: { picture: Picture; box: Box; cell: Cell; from: number; 
   const step = map.steps[cell.column]!
   const last = columns.lastStep.findLast((one) => one >= step && one < step + map.width) ?? step
   const ratio = Math.abs(value) / map.usual[cell.row]!
-  const [left, top] = [box.left + from * columnWidth, box.top + Math.floor(cell.row / lines[0]!.length) * lineHeight]
+  const [left, top] = [
+    box.left + from * columnWidth,
+    box.top + Math.floor(cell.row / lines[0]!.length) * lineHeight,
+  ]
   const outline = to > from ? { top: box.top, height: box.height } : { top, height: lineHeight }
   const pixels = (sizes: Record<string, number>): Record<string, string> =>
     Object.fromEntries(Object.entries(sizes).map(([name, size]) => [name, `${size}px`]))
@@ -104,13 +116,19 @@ function Pointer(props: { picture: Picture; box: Box; cell: Cell; from: number; 
       <div class={`tooltip ${side}`} role="tooltip" style={pixels({ left, top })}>
         <p class="tooltip-head">
           <b class="tooltip-step">
-            {map.width === 1 ? `Step ${count(step)}` : `Peak of steps ${count(step)}–${count(Math.floor(last))}`}
+            {map.width === 1
+              ? `Step ${count(step)}`
+              : `Peak of steps ${count(step)}–${count(Math.floor(last))}`}
           </b>
         </p>
         <p class="name">{metric}</p>
         <p>
           <span class="value" data-value={value}>
-            {value === Infinity ? 'NaN or Inf' : Number.isNaN(value) ? 'No value' : formatValue(value, metric)}
+            {value === Infinity
+              ? 'NaN or Inf'
+              : Number.isNaN(value)
+                ? 'No value'
+                : formatValue(value, metric)}
           </span>
           {Number.isFinite(ratio) && <span class="dim"> · {multipleOf(ratio)} its usual value</span>}
         </p>

@@ -73,7 +73,8 @@ function byValue({ cells, series }: Heatmap): Shading {
 }
 
 /** Layer numbers are in the middle or at the end of a name. */
-const shortened = (name: string): string => (name.length > LABEL_CHARS ? `…${name.slice(1 - LABEL_CHARS)}` : name)
+const shortened = (name: string): string =>
+  name.length > LABEL_CHARS ? `…${name.slice(1 - LABEL_CHARS)}` : name
 
 /** @returns Where the cells are. */
 export function paintPicture(ctx: Context, picture: Picture, width: number): Box {
@@ -82,12 +83,15 @@ export function paintPicture(ctx: Context, picture: Picture, width: number): Box
   const first = map.onsets[0]?.row
   const firstLine = lines.findIndex((rows) => rows.includes(first ?? -1))
   const labels = lines.flatMap((rows, at) => {
-    const isNearFirst = firstLine >= 0 && Math.abs(at - firstLine) < Math.min(every, LABEL_HEIGHT / lineHeight)
+    const isNearFirst =
+      firstLine >= 0 && Math.abs(at - firstLine) < Math.min(every, LABEL_HEIGHT / lineHeight)
     if (at !== firstLine && (at % every !== 0 || isNearFirst)) return []
     return { at, text: shortened(map.series[at === firstLine ? first! : rows[0]!]!.metric) }
   })
   ctx.font = `600 ${FONT}`
-  const left = Math.ceil(Math.min(0.4 * width, greatest(labels.map(({ text }) => ctx.measureText(text).width)) + 10))
+  const left = Math.ceil(
+    Math.min(0.4 * width, greatest(labels.map(({ text }) => ctx.measureText(text).width)) + 10),
+  )
   const box = { left, top: TOP, width: width - left - RIGHT, height: lines.length * lineHeight }
   ctx.imageSmoothingEnabled = false
   ctx.drawImage(cellsOf(picture), box.left, box.top, box.width, box.height)
@@ -100,7 +104,11 @@ export function paintPicture(ctx: Context, picture: Picture, width: number): Box
   }
   if (firstLine >= 0) {
     const column = map.steps.findLastIndex((step) => step <= map.onsets[0]!.step)
-    paintRing(ctx, left + ((column + 0.5) / map.steps.length) * box.width, TOP + (firstLine + 0.5) * lineHeight)
+    paintRing(
+      ctx,
+      left + ((column + 0.5) / map.steps.length) * box.width,
+      TOP + (firstLine + 0.5) * lineHeight,
+    )
   }
   paintFoot(ctx, picture, box)
   return box
@@ -125,7 +133,10 @@ function cellsOf({ lines, shades }: Picture): OffscreenCanvas {
 function paintRing(ctx: Context, left: number, top: number): void {
   ctx.beginPath()
   ctx.arc(left, top, 7, 0, 2 * Math.PI)
-  for (const [colour, width] of [['#000', 4], ['#fff', 2]] as const) {
+  for (const [colour, width] of [
+    ['#000', 4],
+    ['#fff', 2],
+  ] as const) {
     ctx.strokeStyle = colour
     ctx.lineWidth = width
     ctx.stroke()
