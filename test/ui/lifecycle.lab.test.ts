@@ -79,7 +79,6 @@ async function drawn(metric: string): Promise<number[][]> {
     page.waitForEvent('download'),
     page.getByRole('button', { name: 'Download CSV' }).click(),
   ])
-  await page.keyboard.press('Escape')
   const lines = readFileSync(await download.path(), 'utf8').trim().split(/\r?\n/)
   const [head = [], ...rows] = lines.map((line) => line.split(','))
   return rows.map((row) => ['step', 'value'].map((name) => Number(row[head.indexOf(name)])))
@@ -136,7 +135,9 @@ async function expectCurrent(state: string, attempt: number, lastStep: number): 
   await viewer.go('#/runs')
   const cell = (metric: string): Promise<string | null> =>
     page.locator(`tr[data-run="${run}"] td[data-metric="${metric}"]`).getAttribute('data-value')
-  const best = Math.max(...exported('val/acc').map(([, value]) => value!))
+  // The best value is that of a closed row, and the end of the run closes those that lack a rank.
+  const closed = rows.filter(({ metric, count }) => metric === 'val/acc' && (count === 2 || state === 'Finished'))
+  const best = Math.max(...closed.map(({ value }) => Number(value)))
   await expect
     .poll(async () => (await Promise.all(METRICS.map(cell))).map(Number))
     .toEqual([exported('lr').at(-1)![1], exported('train/loss').at(-1)![1], best])

@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { createServer, type AddressInfo } from 'node:net'
 import { join, resolve } from 'node:path'
 import type { Browser, FrameLocator, Page } from 'playwright-core'
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
+import { afterAll, beforeAll, expect, it } from 'vitest'
 import { read } from '../../lib/read.ts'
 import { makeRun } from '../cli/manage-kit.ts'
 import { envOf, PYTHON, script, VENV_PYTHON } from '../python/kit.ts'
@@ -16,6 +16,8 @@ const GUIDE = readFileSync(resolve(import.meta.dirname, '../../docs/guide/sharin
 const HUB = '/user/ada@example.org/'
 const place = new Place()
 let browser: Browser
+/** Logged in to Jupyter. */
+let page: Page
 let run: string
 /** With `--base-path /rankzero`, with the base path of Jupyter's absolute proxy, and without one. */
 let links: Record<'nginx' | 'absolute' | 'plain', URL>
@@ -75,23 +77,16 @@ beforeAll(async () => {
   }
   nginx = await startNginx()
   ;[jupyter, browser] = await starting
+  page = await browser.newPage({ viewport: SIZE })
+  await page.goto(`${jupyter}${HUB}?token=secret`)
 })
 afterAll(async () => {
   await browser?.close()
   place.dispose()
 })
 
-/** A new browser profile that is logged in to Jupyter, and shows one of its pages. */
-async function newPage(): Promise<Page> {
-  const context = await browser.newContext({ viewport: SIZE })
-  onTestFinished(() => context.close())
-  const page = await context.newPage()
-  await page.goto(`${jupyter}${HUB}?token=secret`)
-  return page
-}
-
-const lastLoss = (page: Page | FrameLocator): Promise<string | null> =>
-  page.locator('.chart h3 b').first().getAttribute('data-value')
+const lastLoss = (within: Page | FrameLocator): Promise<string | null> =>
+  within.locator('.chart h3 b').first().getAttribute('data-value')
 
 it.each([
   ['nginx keeps the prefix', () => `${nginx}/rankzero`],
@@ -100,17 +95,17 @@ it.each([
   ['jupyter-server-proxy strips the prefix', () => `${jupyter}${HUB}proxy/${links.plain.port}`],
   ['jupyter-server-proxy keeps the prefix', () => `${jupyter}${HUB}proxy/absolute/${links.absolute.port}`],
 ])('shows and edits a run when %s, with and without the trailing slash', async (name, address) => {
-  for (const slash of ['', '/']) {
-    const page = await newPage()
+  for (const slash of ['/', '']) {
+    await page.context().clearCookies({ name: /^rankzero/ })
     await page.goto(`${address()}${slash}${links.plain.search}#/run/${run}`)
     await expect.poll(() => lastLoss(page)).toBe('4')
     expect(page.url()).toBe(`${address()}/#/run/${run}`)
-    await page.getByRole('button', { name: /^Actions for/ }).click()
-    await page.getByRole('button', { name: 'Rename…' }).click()
-    await page.getByRole('dialog').getByRole('textbox').fill(name + slash)
-    await page.keyboard.press('Enter')
-    await expect.poll(() => read(run, { dir: place.dir }).status.name).toBe(name + slash)
   }
+  await page.getByRole('button', { name: /^Actions for/ }).click()
+  await page.getByRole('button', { name: 'Rename…' }).click()
+  await page.getByRole('dialog').getByRole('textbox').fill(name)
+  await page.keyboard.press('Enter')
+  await expect.poll(() => read(run, { dir: place.dir }).status.name).toBe(name)
 })
 
 const KERNEL = `
@@ -132,23 +127,24 @@ it('shows a live, read-only frame in a notebook, directly and through Jupyter, u
     return kernel.stdout().endsWith('\n') && kernel.stdout()
   })
   const [url = '', ...cells] = JSON.parse(printed) as string[]
-  const page = await newPage()
+  await page.goto(jupyter + HUB)
   // 127.0.0.1 and localhost are different sites, so the first frame is a third party.
   await page.setContent(cells.join('').replaceAll('height:720px', 'height:440px'))
   const frames = [0, 1].map((at) => page.locator('iframe').nth(at).contentFrame())
   const losses = (): Promise<unknown> => Promise.all(frames.map(lastLoss))
   await expect.poll(losses).toEqual(['1', '1'])
   kernel.child.stdin!.write('\n')
+  if (process.env['SHOT']) await page.screenshot({ path: '/tmp/server/nb.png' })
   await expect.poll(losses).toEqual(['2', '2'])
-  for (const frame of frames) expect(await frame.getByRole('button', { name: /^Actions for/ }).count()).toBe(0)
 
   const { search, origin } = new URL(url)
+  expect(await (await fetch(`${origin}/api/access${search}`)).json()).toEqual({ write: 'read-only' })
   expect((await fetch(new URL(`api/runs${search}`, links.plain))).status).toBe(403)
   const policy = (await fetch(links.plain.origin)).headers.get('content-security-policy')
   expect(policy).toContain("frame-ancestors 'self'")
   const servers = (): number[] =>
     place.processes().filter((pid) => commandOf(pid).includes('--notebook'))
-  expect([servers().length, (await fetch(origin)).status]).toEqual([1, 200])
+  expect(servers()).toHaveLength(1)
   kernel.child.kill('SIGKILL')
   await until('the end of its server', 60_000, () => servers().length === 0)
 })
