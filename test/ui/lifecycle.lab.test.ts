@@ -1,7 +1,9 @@
 /** A page stays open while a run is live, is killed, resumes with a rewind and ends. It never reloads. */
 import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import type { Page } from 'playwright-core'
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { afterAll, beforeAll, expect, it, vi } from 'vitest'
+import { replaceFile } from '../../lib/base/temporary.ts'
 import { read } from '../../lib/read.ts'
 import { envOf, PYTHON, script } from '../python/kit.ts'
 import { kill, Place, until, type Started } from '../scenario/harness.ts'
@@ -97,12 +99,19 @@ const shownLines = (page: Page): Promise<Line[]> =>
 const byRank = (lines: Line[]): string[][] =>
   ['0', '1'].map((rank) => lines.filter(([ranks]) => ranks.includes(rank)).map(([, text]) => text))
 
-async function expectLogs(page: Page, state: string): Promise<void> {
+/** The output of `rankzero console`, once it has this line: from both ranks, if they are still running. */
+const consoleWith = (text: string, state: string): Promise<Line[]> =>
+  vi.waitFor(async () => {
+    const { stdout } = await place.run(['console', run, '--json'])
+    const blocks = stdout.trim().split('\n').map((one) => JSON.parse(one) as { ranks: string; line: string })
+    const lines = blocks.map(({ ranks, line }): Line => [ranks, line])
+    for (const texts of byRank(lines).slice(0, state === 'Live' ? 2 : 1)) expect(texts).toContain(text)
+    return lines
+  }, 60_000)
+
+async function expectLogs(page: Page, state: string, printed: Line[]): Promise<void> {
   const form = state === 'Live' ? byRank : (lines: Line[]): Line[] => lines
-  const { stdout } = await place.run(['console', run, '--json'])
-  const printed = stdout.trim().split('\n').map((text) => JSON.parse(text) as { ranks: string; line: string })
-  const expected = form(printed.map(({ ranks, line }): Line => [ranks, line]))
-  await expect.poll(async () => form(await shownLines(page))).toEqual(expected)
+  await expect.poll(async () => form(await shownLines(page))).toEqual(form(printed))
 }
 
 /** Compares the page with `export` and `console`, which must have the attempt's last step. */
@@ -121,16 +130,17 @@ async function expectCurrent(state: string, attempt: number, lastStep: number): 
     await expect.poll(() => title.getAttribute('data-value')).toBe(String(exported(metric).at(-1)![1]))
     await expect.poll(() => drawn(metric)).toEqual(exported(metric))
   }
-  const histograms = [...stored().histograms('grads')].length
   await viewer.chart('grads').scrollIntoViewIfNeeded()
-  await page.getByRole('img', { name: `histogram of grads over ${histograms} steps` }).waitFor()
+  const histograms = page.getByRole('img', { name: /^histogram of grads/ })
+  // A killed job may not have stored the last histogram and line.
+  const isKilled = state === 'Interrupted'
+  const steps = isKilled ? [...stored().histograms('grads')].length : (lastStep + 1) / 5
+  await expect.poll(() => histograms.getAttribute('aria-label')).toBe(`histogram of grads over ${steps} steps`)
 
-  await expect
-    .poll(async () => (await place.run(['console', run])).stdout)
-    .toContain(`attempt ${attempt}, step ${lastStep}`)
-  await expectLogs(logsTab, state)
+  const printed = await consoleWith(`attempt ${attempt}, step ${isKilled ? lastStep - 5 : lastStep}`, state)
+  await expectLogs(logsTab, state, printed)
   await page.getByRole('button', { name: 'Logs', exact: true }).click()
-  await expectLogs(page, state)
+  await expectLogs(page, state, printed)
 
   await viewer.go('#/runs')
   const cell = (metric: string): Promise<string | null> =>
@@ -154,11 +164,16 @@ it('follows the live run', async () => {
 })
 
 it('shows all that was stored when every process of the job is killed', async () => {
+  const statusFile = join(place.dir, run, 'status.json')
+  const earlier = readFileSync(statusFile)
   release('alone-1')
   await untilStored(1, 44, 1)
   // They restart each other, so all are stopped first.
   const processes = place.processes().filter((pid) => pid !== server)
-  for (const signal of ['SIGSTOP', 'SIGKILL'] as const) for (const pid of processes) kill(pid, signal)
+  for (const pid of processes) kill(pid, 'SIGSTOP')
+  // The status is written once a second, so a kill usually leaves it behind the ledger. Here it always does.
+  replaceFile(statusFile, earlier)
+  for (const pid of processes) kill(pid)
   await job.ended
   await expectCurrent('Interrupted', 1, 44)
 })
