@@ -253,6 +253,12 @@ it('lists one project, and shows the part of long names that differs', async () 
   await expect.poll(() => page.locator('.run-row small b').allTextContents()).toEqual(['0.5', '0.625', '0.75', '0.875'])
   await tab('Runs')
   await expect.poll(() => page.locator('tr[data-run] a').allTextContents()).toEqual(short)
+  expect(await (await api('run-page?project=lm')).json()).toMatchObject({ matching: 4, total: 5 })
+
+  // As `rankzero ui RUN RUN` prints it. The viewer's project and filter hide neither run.
+  await page.getByLabel('Filter runs').fill('optimizer=adam')
+  await page.goto(new URL(`#/run/${runOf(VARIANTS[0]!).run}+${runOf(HOSTILE).run}`, viewer.link).href)
+  await expect.poll(() => page.locator('.run-row:not(.off)').count()).toBe(2)
 })
 
 it('has a resizable sidebar, which neither the keyboard nor a phone has to get past', async () => {
