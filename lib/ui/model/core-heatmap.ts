@@ -110,7 +110,7 @@ export function heatmapOf(series: readonly Sent[]): Heatmap {
 }
 
 /**
- * Narrows the earliest onsets down to single steps. In a long run, one column covers the onsets of many layers.
+ * Narrows the earliest onsets down to single steps. In a long run, many of them share one column.
  *
  * @param load Returns the series of these metrics within these steps.
  */

@@ -34,7 +34,8 @@ export function marksOf(
     const isRestart = !lastTime.some((one) => one >= began && one < rewind.at) && restarts.delete(began)
     const at = lastStep.findIndex((one) => one >= rewind.step)
     if (at < 0 || (at === 0 && step[0]! > rewind.step)) continue
-    const text = `${isRestart ? 'Restarted and rewound' : 'Rewound'} to step ${rewind.step.toLocaleString('en-US')}`
+    const what = isRestart ? 'Restarted and rewound' : 'Rewound'
+    const text = `${what} to step ${rewind.step.toLocaleString('en-US')}`
     marks.push({ x: isByStep ? rewind.step : xs[at]!, at, kind: 'rewind', text })
   }
   for (const began of restarts) {

@@ -88,7 +88,8 @@ function copy(into: Columns, at: number, from: Columns, of: number): void {
  */
 export function smoothingFor(smoothing: number, rows: Float64Array, span: number): number {
   const total = rows.reduce((sum, one) => sum + one, 0)
-  return total < 2 ? smoothing : smoothing ** Math.max(1, Math.min(span / (total - 1), SMOOTHED_ROWS_MIN / total))
+  if (total < 2) return smoothing
+  return smoothing ** Math.max(1, Math.min(span / (total - 1), SMOOTHED_ROWS_MIN / total))
 }
 
 /**

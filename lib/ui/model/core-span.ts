@@ -1,4 +1,4 @@
-/** Loads a zoom on a custom axis. Each run reaches its x values at other steps, so each gets its own. Pure. */
+/** Loads a zoom on a custom axis. Each run gets the steps at which it reaches those x values. Pure. */
 import type { StepRange } from '../../query/core-ranges.ts'
 import { metricOfAxis } from './core-axis.ts'
 import type { Span } from './core-chart-options.ts'

@@ -36,20 +36,21 @@ export function Chart({ metric: name, matches, rows, odd, groups, children }: Pr
     for (const metric of shown) rows.show(metric, true)
     return () => shown.forEach((metric) => rows.show(metric, false))
   }, [JSON.stringify(metrics), rows, isSeen])
-  const title = matches === undefined ? metrics.join(', ') : name
+  const isCombined = matches !== undefined
+  const title = isCombined ? name : metrics.join(', ')
   const scene = useScene({ name, title, metrics }, rows, groups)
   const isLoading = metrics.some((metric) => rows.rows(metric).value.isLoading)
   const content = (isInDialog: boolean, toggleExpanded: () => void): JSX.Element => (
     <>
       <Title scene={scene} isComparison={rows.ids.length > 1} odd={odd} />
-      <Actions {...{ scene, isLoading, toggleExpanded }} isCombined={matches !== undefined} isExpanded={isInDialog}>
+      <Actions {...{ scene, isLoading, isCombined, toggleExpanded }} isExpanded={isInDialog}>
         {children}
       </Actions>
       {isLoggedOnce(scene) ? <Bars scene={scene} /> : <PlotArea scene={scene} isLoading={isLoading} />}
     </>
   )
   return (
-    <section ref={card} class={`chart chart-card${matches ? ' combined' : ''}`} aria-busy={isLoading}>
+    <section ref={card} class={`chart chart-card${isCombined ? ' combined' : ''}`} aria-busy={isLoading}>
       {content(false, () => setExpanded(true))}
       {isExpanded && (
         <Expanded label={title} onClose={() => setExpanded(false)}>

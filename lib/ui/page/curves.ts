@@ -41,10 +41,11 @@ export function curvesOf(shown: Shown, axis = shown.axis, span: Span | null = nu
 
 function within({ xs, columns, approximate = new Set(), ...rest }: Curve, [, from, to]: Span): Curve {
   const [begin, end] = [xs.filter((x) => x < from).length, xs.filter((x) => x <= to).length]
+  const parts = FIELDS.map((field) => [field, columns[field].subarray(begin, end)])
   return {
     ...rest,
     xs: xs.subarray(begin, end),
-    columns: Object.fromEntries(FIELDS.map((field) => [field, columns[field].subarray(begin, end)])) as Columns,
+    columns: Object.fromEntries(parts) as Columns,
     approximate: new Set([...approximate].filter((at) => at >= begin && at < end).map((at) => at - begin)),
   }
 }

@@ -119,7 +119,11 @@ function Member({
         {client.isSaved ? (
           seatOf(one)
         ) : (
-          <button type="button" title="Show this rank's metrics" onClick={() => go({ rank, rankRole, tab: 'charts' })}>
+          <button
+            type="button"
+            title="Show this rank's metrics"
+            onClick={() => go({ rank, rankRole, tab: 'charts' })}
+          >
             {seatOf(one)}
           </button>
         )}

@@ -87,7 +87,8 @@ export class Rows {
   /** Several charts that come into sight are one request. */
   soon(ms = 30): void {
     clearTimeout(this.#timer)
-    if (!this.#isClosed) this.#timer = setTimeout(() => void Promise.all([this.#load(false), this.#load(true)]), ms)
+    if (this.#isClosed) return
+    this.#timer = setTimeout(() => void Promise.all([this.#load(false), this.#load(true)]), ms)
   }
 
   close(): void {

@@ -43,7 +43,7 @@ export function HeatmapCard({ search, metrics, run, children }: Props): JSX.Elem
       <h3 title={search}>
         <span class="chart-name">
           <span class="metric">{search}</span>
-          <small>{`${shown < metrics.length ? `${count(shown)} of ` : ''}${count(metrics.length)} metrics`}</small>
+          <small>{[...new Set([shown, metrics.length])].map(count).join(' of ')} metrics</small>
         </span>
         <span class="chart-details">{map !== null && !isLoading && <FirstToGrow map={map} />}</span>
       </h3>
@@ -83,9 +83,10 @@ const stepsOf = ({ step, lastStep }: Onset): string =>
 function detailsOf({ onsets }: Heatmap): string {
   const first = onsets[0]!
   const tied = onsets.filter(({ step }) => step <= first.lastStep).length - 1
+  const size = first.ratio === Infinity ? 'NaN or Inf' : `${multipleOf(first.ratio)} its usual value`
   const later = onsets.length - tied - 1
   return [
-    `${stepsOf(first)} (${first.ratio === Infinity ? 'NaN or Inf' : `${multipleOf(first.ratio)} its usual value`})`,
+    `${stepsOf(first)} (${size})`,
     tied > 0 && `${count(tied)} more in the same ${first.lastStep > first.step ? 'steps' : 'step'}`,
     later > 0 && `${count(later)} more later`,
   ]
