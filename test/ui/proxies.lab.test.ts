@@ -134,7 +134,6 @@ it('shows a live, read-only frame in a notebook, directly and through Jupyter, u
   const losses = (): Promise<unknown> => Promise.all(frames.map(lastLoss))
   await expect.poll(losses).toEqual(['1', '1'])
   kernel.child.stdin!.write('\n')
-  if (process.env['SHOT']) await page.screenshot({ path: '/tmp/server/nb.png' })
   await expect.poll(losses).toEqual(['2', '2'])
 
   const { search, origin } = new URL(url)
