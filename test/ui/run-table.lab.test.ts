@@ -134,7 +134,12 @@ test('runs selected with the keyboard open in the workspace, with their differen
   const rows = page.locator('.compare tbody tr')
   await expect
     .poll(async () => (await rows.allTextContents()).slice(0, 4))
-    .toEqual(['Hyperparameters that differ', 'seed1231', expect.stringMatching(/^Metrics/), 'val/score best★ 0.1250.25'])
+    .toEqual([
+      'Hyperparameters that differ',
+      'seed1231',
+      expect.stringMatching(/^Metrics/),
+      'val/score best★ 0.1250.25',
+    ])
 })
 
 test('rankzero runs filters, sorts and limits, and hides archived runs', async () => {

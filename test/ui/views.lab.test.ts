@@ -23,7 +23,8 @@ for n, name in enumerate(${JSON.stringify([...VARIANTS.map((one) => PREFIX + one
         if step % 2 == 0:
             run.log({"train/loss": 4000 - step + n}, step=step)
         if step % 10 == 9:
-            run.log({"val/acc": 0.5 + n / 8 if step == 1009 + 10 * n else 0.25, "val/loss": abs(step - 2009)}, step=step)
+            acc = 0.5 + n / 8 if step == 1009 + 10 * n else 0.25
+            run.log({"val/acc": acc, "val/loss": abs(step - 2009)}, step=step)
     run.end()
 `
 
@@ -56,8 +57,10 @@ async function profile(link = ''): Promise<Page> {
 
 const button = (name: string, on = page): Locator => on.getByRole('button', { name, exact: true })
 const tab = (name: string, on = page): Promise<void> => on.getByRole('link', { name, exact: true }).click()
-const runOf = (variant: string) => runs({ dir: place.dir, archived: true }).find(({ status }) => status.name.endsWith(variant))!
-const rowOf = (variant: string): Locator => page.locator('tr[data-run]', { has: page.getByRole('link', { name: variant }) })
+const runOf = (variant: string) =>
+  runs({ dir: place.dir, archived: true }).find(({ status }) => status.name.endsWith(variant))!
+const rowOf = (variant: string): Locator =>
+  page.locator('tr[data-run]', { has: page.getByRole('link', { name: variant }) })
 const api = (path: string, body?: object, link = viewer.link): Promise<Response> =>
   fetch(new URL(`api/${path}${path.includes('?') ? '&' : '?'}${link.search.slice(1)}`, link), {
     ...(body && { method: 'POST', body: JSON.stringify(body) }),
@@ -88,7 +91,11 @@ async function changeView(): Promise<void> {
 /** Waits until the server has this text in the viewer's layout. */
 const stored = (text: string, on = page): Promise<void> =>
   expect
-    .poll(() => on.evaluate(async () => (await fetch(`api/viewer?id=${/viewer=(\w+)/.exec(document.cookie)![1]}`)).text()))
+    .poll(() =>
+      on.evaluate(async () =>
+        (await fetch(`api/viewer?id=${/viewer=(\w+)/.exec(document.cookie)![1]}`)).text(),
+      ),
+    )
     .toContain(text)
 
 async function copiedLink(): Promise<string> {
@@ -191,7 +198,10 @@ it('restores a saved view in a new browser profile in two clicks, and by its lin
 })
 
 it("keeps a reader's views in the browser, and refuses invalid ones", async () => {
-  const reader = new URL(`?token=${((await (await api('link')).json()) as { token: string }).token}`, viewer.link)
+  const reader = new URL(
+    `?token=${((await (await api('link')).json()) as { token: string }).token}`,
+    viewer.link,
+  )
   page = await profile(reader.href)
   await changeView()
   await saveAs('mine')
@@ -237,7 +247,9 @@ it('lists one project, and shows the part of long names that differs', async () 
 
   const row = page.locator('.run-row').first()
   await row.hover()
-  expect(await chart.locator('[data-highlighted]').getAttribute('data-highlighted')).toBe(await row.getAttribute('data-run'))
+  expect(await chart.locator('[data-highlighted]').getAttribute('data-highlighted')).toBe(
+    await row.getAttribute('data-run'),
+  )
   await button('Project').hover()
   await chart.locator('[data-highlighted]').waitFor({ state: 'detached' })
   await button(`Color of ${PREFIX}adam-bs64-seed2`).click()
@@ -250,7 +262,9 @@ it('lists one project, and shows the part of long names that differs', async () 
   await page.getByLabel('Group by').selectOption('')
   await page.getByLabel('Sort runs').selectOption('metric:val/acc')
   await button('Reverse the descending order').click()
-  await expect.poll(() => page.locator('.run-row small b').allTextContents()).toEqual(['0.5', '0.625', '0.75', '0.875'])
+  await expect
+    .poll(() => page.locator('.run-row small b').allTextContents())
+    .toEqual(['0.5', '0.625', '0.75', '0.875'])
   await tab('Runs')
   await expect.poll(() => page.locator('tr[data-run] a').allTextContents()).toEqual(short)
   expect(await (await api('run-page?project=lm')).json()).toMatchObject({ matching: 4, total: 5 })
@@ -360,7 +374,10 @@ it('tags, groups, archives and deletes selected runs, and reports those that fai
   await page.getByLabel('Select all').check()
   await apply('Delete')
   await dialog.waitFor({ state: 'detached' })
-  expect(place.runs().map((id) => join(place.dir, id)).toSorted()).toEqual(
-    [...VARIANTS.slice(2), HOSTILE].map((one) => runOf(one).dir).toSorted(),
-  )
+  expect(
+    place
+      .runs()
+      .map((id) => join(place.dir, id))
+      .toSorted(),
+  ).toEqual([...VARIANTS.slice(2), HOSTILE].map((one) => runOf(one).dir).toSorted())
 })

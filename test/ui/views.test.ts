@@ -55,7 +55,13 @@ test('settings are all but the place, and a link carries any layout', () => {
 
 test('a stored value of another shape is not used', () => {
   const values = [{ others: 'all', runs: { a: true } }, {}, { others: 'all', runs: null }, [], null]
-  expect(values.map((value) => hasShapeOf(value, DEFAULT_SELECTION))).toEqual([true, false, false, false, false])
+  expect(values.map((value) => hasShapeOf(value, DEFAULT_SELECTION))).toEqual([
+    true,
+    false,
+    false,
+    false,
+    false,
+  ])
 })
 
 test('a difference from the baseline is better or worse by the direction of the metric', () => {
@@ -82,7 +88,12 @@ function readerOf(rows: readonly (readonly [step: number, value: number])[]): Re
 
 test('the best step and the value at a step are exact, however coarse the first answer is', async () => {
   const row = fc.tuple(fc.nat(5000), fc.integer({ min: -50, max: 50 }))
-  const logged = fc.uniqueArray(row, { selector: ([step]) => step, minLength: 1, maxLength: 200, size: 'max' })
+  const logged = fc.uniqueArray(row, {
+    selector: ([step]) => step,
+    minLength: 1,
+    maxLength: 200,
+    size: 'max',
+  })
   await fc.assert(
     fc.asyncProperty(logged, fc.nat(5000), async (unsorted, step) => {
       const rows = unsorted.toSorted(([a], [b]) => a - b)

@@ -36,7 +36,7 @@ export function differs(runs: readonly RunLine[], column: string): boolean {
 /** Importance is estimated from this many runs, since the table is rebuilt whenever a live run changes. */
 const IMPORTANCE_SAMPLE = 200
 
-/** Those that explain most of the metric come first, and seeds last. Live runs would keep changing the order. */
+/** Those that explain most of the metric come first, and seeds last. Live runs would keep reordering them. */
 function byImportance(runs: readonly RunLine[], params: readonly string[], metric = ''): string[] {
   const column = `metric:${metric}`
   const sample = runs.filter(({ state }) => state === 'ended').slice(0, IMPORTANCE_SAMPLE)

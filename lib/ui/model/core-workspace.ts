@@ -37,8 +37,8 @@ export function visibleOf(listed: readonly RunLine[], selection: Selection, isGr
  * Gives every run a line style: `style % colours` is its colour, and the quotient its dash pattern.
  *
  * Runs take the colours in the order in which they started, so a new run changes no colour. Where visible
- * runs would share a colour, the one that was visible first keeps it, or else the newest. The others take free
- * styles.
+ * runs would share a colour, the one that was visible first keeps it, or else the newest. The others take
+ * free styles.
  *
  * @param all The IDs of all runs, newest first.
  * @param before The styles of the runs that were visible until now.

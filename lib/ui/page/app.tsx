@@ -60,7 +60,7 @@ export function App(): JSX.Element {
 
 /** A button, because a link to a fragment would replace the view in the address. */
 function skipToContent(): void {
-  const places = ['.chart [tabindex="0"]', '.run-table tbody a', '.content button', 'main :is(a, button, input)']
+  const places = ['.chart [tabindex="0"]', '.run-table tbody a', '.content button', 'main :is(a, input)']
   places.map((selector) => document.querySelector<HTMLElement>(selector)).find(Boolean)?.focus()
 }
 

@@ -1,7 +1,13 @@
 /** All metrics of some runs, each at the step where one metric was best. */
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { bestStepOf, STEP_FIELDS, valuesAtStep, type ReadSeries, type StepValue } from '../model/core-best-step.ts'
+import {
+  bestStepOf,
+  STEP_FIELDS,
+  valuesAtStep,
+  type ReadSeries,
+  type StepValue,
+} from '../model/core-best-step.ts'
 import { declaredMetrics, goalOf, type Goal } from '../model/core-best.ts'
 import { inSight } from '../model/core-list.ts'
 import { TABLE_NAMES_SHOWN } from '../limits.ts'
@@ -45,7 +51,12 @@ interface AtStep {
   values: ReadonlyMap<string, StepValue>
 }
 
-async function load(run: RunLine, metric: string, goal: Goal | null, names: readonly string[]): Promise<AtStep> {
+async function load(
+  run: RunLine,
+  metric: string,
+  goal: Goal | null,
+  names: readonly string[],
+): Promise<AtStep> {
   const read = readerOf(run.id)
   const step = declaredStep(run, metric) ?? (goal && (await bestStepOf(read, metric, goal)))
   return { step, values: step === null ? new Map() : await valuesAtStep(read, names, step) }
@@ -58,7 +69,11 @@ const declaredStep = ({ metrics }: RunLine, name: string): number | undefined =>
 function useValues(runs: Runs, metric: string, names: readonly string[]): [Map<string, AtStep>, string] {
   const [found, setFound] = useState(new Map<string, AtStep>())
   const [problem, setProblem] = useState('')
-  const key = JSON.stringify([runs.map((run) => [run.id, run.state, declaredStep(run, metric)]), metric, names])
+  const key = JSON.stringify([
+    runs.map((run) => [run.id, run.state, declaredStep(run, metric)]),
+    metric,
+    names,
+  ])
   useEffect(() => {
     let isCurrent = true
     const loadAll = async (): Promise<void> => {
@@ -101,7 +116,9 @@ export function BestStepRows({ runs, metric, names }: RowsProps): JSX.Element {
       <td key={id} title={`${one.value} (step ${count(one.step)})`} data-metric={name} data-value={one.value}>
         {formatValue(one.value, name)}
         {one.step !== own!.step && <small> at step {count(one.step)}</small>}
-        {own !== baseline && <Delta value={one.value} from={baseline?.values.get(name)?.value} {...{ name, goal }} />}
+        {own !== baseline && (
+          <Delta value={one.value} from={baseline?.values.get(name)?.value} {...{ name, goal }} />
+        )}
       </td>
     )
   }
@@ -110,7 +127,9 @@ export function BestStepRows({ runs, metric, names }: RowsProps): JSX.Element {
       <tr class="best-step">
         <th scope="row">Best step</th>
         {runs.map(({ id }) => (
-          <td key={id}>{found.has(id) ? (found.get(id)!.step?.toLocaleString('en-US') ?? 'unknown') : problem || '…'}</td>
+          <td key={id}>
+            {found.has(id) ? (found.get(id)!.step?.toLocaleString('en-US') ?? 'unknown') : problem || '…'}
+          </td>
         ))}
       </tr>
       {names.map((name) => {
@@ -154,7 +173,11 @@ export function BestStepDialog({ run, metric }: { run: RunLine; metric?: string 
       ) : (
         <>
           <div class="best-step-bar">
-            <select aria-label="Best step of" value={by} onChange={(event) => choose(event.currentTarget.value)}>
+            <select
+              aria-label="Best step of"
+              value={by}
+              onChange={(event) => choose(event.currentTarget.value)}
+            >
               <BestStepOptions names={offered} />
             </select>
             <input

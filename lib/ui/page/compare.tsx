@@ -34,7 +34,7 @@ export function Compare({ runs: visible }: { runs: Runs }): JSX.Element {
   const differing = new Set(params.filter((name) => differs(runs, `param:${name}`)))
   const metrics = new Set([...declaredMetrics(runs), ...inSight(namesOf(runs, 'metric'))])
   const details = Object.keys(DETAILS).filter((name) => runs.some(DETAILS[name]!))
-  const section = (title: string, names: Iterable<string>, Row: (props: RowProps) => JSX.Element): JSX.Element => (
+  const section = (title: string, names: Iterable<string>, Row: RowComponent): JSX.Element => (
     <Section title={title} names={[...names]} runs={runs} rowsOf={rowsOf(Row, runs)} />
   )
   return (
@@ -69,6 +69,8 @@ interface RowProps {
   runs: Runs
 }
 
+type RowComponent = (props: RowProps) => JSX.Element
+
 interface SectionProps {
   title: string
   names: readonly string[]
@@ -79,18 +81,24 @@ interface SectionProps {
 }
 
 const rowsOf =
-  (Row: (props: RowProps) => JSX.Element, runs: Runs): SectionProps['rowsOf'] =>
+  (Row: RowComponent, runs: Runs): SectionProps['rowsOf'] =>
   (names) =>
     names.map((name) => <Row key={name} name={name} runs={runs} />)
 
 function Metrics({ names, runs }: Pick<SectionProps, 'names' | 'runs'>): JSX.Element {
   const offered = metricsWithGoal(runs, names)
   const by = offered.includes(view.value.atBest) ? view.value.atBest : ''
-  const atBest: SectionProps['rowsOf'] = (shown) => <BestStepRows key={by} runs={runs} metric={by} names={shown} />
+  const atBest: SectionProps['rowsOf'] = (shown) => (
+    <BestStepRows key={by} runs={runs} metric={by} names={shown} />
+  )
   return (
     <Section title="Metrics" names={names} runs={runs} rowsOf={by === '' ? rowsOf(MetricRow, runs) : atBest}>
       {offered.length > 0 && (
-        <select aria-label="Metric values" value={by} onChange={(event) => go({ atBest: event.currentTarget.value })}>
+        <select
+          aria-label="Metric values"
+          value={by}
+          onChange={(event) => go({ atBest: event.currentTarget.value })}
+        >
           <option value="">Best or last values</option>
           <BestStepOptions names={offered} />
         </select>

@@ -21,7 +21,10 @@ function currentHash(): string {
   const now = view.peek()
   const isOwnSelection = pageOf(now) === 'workspace' && now.runs.length === 0
   const shown = isOwnSelection ? visibleRuns.peek().map(({ id }) => id) : []
-  return linkWithLayout({ ...now, shown }, { ...shownLayout(), ...(shown.length > 0 && { selection: undefined }) })
+  return linkWithLayout(
+    { ...now, shown },
+    { ...shownLayout(), ...(shown.length > 0 && { selection: undefined }) },
+  )
 }
 
 async function linkTo(hash: string): Promise<URL> {

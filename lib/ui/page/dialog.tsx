@@ -14,7 +14,7 @@ export function openDialog(content: JSX.Element): void {
   render(content, root)
 }
 
-/** A click handler. It waits until a menu has closed, so that the focus later returns to the menu's button. */
+/** A click handler. It waits until a menu has closed, so that the focus returns to the menu's button. */
 export const opening = (dialog: JSX.Element) => (): void => void setTimeout(() => openDialog(dialog))
 
 export interface DialogProps {
@@ -54,7 +54,12 @@ export function Dialog(props: DialogProps): JSX.Element {
   // The page's shortcuts do not apply inside a dialog.
   const keepKeys = (event: Event): void => event.stopPropagation()
   return (
-    <dialog ref={dialog} class={isWide ? 'run-dialog wide' : 'run-dialog'} aria-label={title} onKeyDown={keepKeys}>
+    <dialog
+      ref={dialog}
+      class={isWide ? 'run-dialog wide' : 'run-dialog'}
+      aria-label={title}
+      onKeyDown={keepKeys}
+    >
       <form onSubmit={onSubmit} aria-busy={isBusy}>
         <h2>{title}</h2>
         {subject !== undefined && <p class="subject">{subject}</p>}

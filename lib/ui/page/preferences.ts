@@ -1,8 +1,8 @@
 /**
  * One viewer's layout: pins, collapsed sections, chart options, columns and visible runs.
  *
- * The server stores it under an ID in a cookie, because a browser's own storage is lost when the port changes.
- * The browser keeps each change until the server has it, so a reload loses none. For a viewer who may not write,
+ * The server stores it under an ID in a cookie, because a browser's own storage is tied to the port. The
+ * browser keeps each change until the server has it, so a reload loses none. For a viewer who may not write,
  * that is for good. A saved report keeps nothing.
  */
 import { batch, signal, type Signal } from '@preact/signals'
@@ -24,7 +24,7 @@ interface Known {
   recorded: unknown
 }
 
-/** A view from a link or from the saved views. It is shown instead of the viewer's own, which stays as it is. */
+/** A linked or saved view. It is shown instead of the viewer's own, which stays as it is. */
 export interface Temporary {
   /** '' unless it is a saved view. */
   name: string

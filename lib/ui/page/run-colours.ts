@@ -40,7 +40,10 @@ export function chooseColour(id: string, at: number | null): void {
   chosen.value = Object.fromEntries(at === null ? others : [...others, [id, at]])
 }
 
-export const palette = computed(() => ({ isDark: isDark.value, colours: COLOURS.map((_, at) => colourOf(at)) }))
+export const palette = computed(() => ({
+  isDark: isDark.value,
+  colours: COLOURS.map((_, at) => colourOf(at)),
+}))
 
 export const colourOfRun = (id: string): string =>
   palette.value.colours[(styles.value.get(id) ?? 0) % COLOURS.length]!

@@ -15,7 +15,7 @@ export const nameOf = ({ name, project, id }: RunLine): string => name || projec
 const listedNames = computed(() => filteredRuns.value.map(nameOf).join('\0'))
 const short = computed(() => shortNames(listedNames.value.split('\0')))
 
-/** The part of a name that tells it from the other listed runs. Charts append an ID to a name that repeats. */
+/** The part of a name that tells it from the other listed runs. Charts append an ID to a repeated name. */
 export function shortName(label: string): string {
   const name = label.replace(/ \(\w{6}\)$/, '')
   return short.value.get(label) ?? (short.value.get(name) ?? name) + label.slice(name.length)

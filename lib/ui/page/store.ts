@@ -59,8 +59,8 @@ const filter = computed(() => parseFilter(runFilter.value, allRuns.value, showAr
 export const filterError = computed(() => filter.value.error === null ? ''
   : loadedMetrics.value === null ? filter.value.error.message : serverFilterError.value)
 /**
- * The project's runs that match `View.runFilter`, newest first. A run that the link names is included even if it
- * is archived or in another project.
+ * The project's runs that match `View.runFilter`, newest first. A run that the link names is included even
+ * if it is archived or in another project.
  */
 export const filteredRuns = computed(() => {
   const named = new Set(linked.value)
@@ -73,7 +73,8 @@ export const filteredRuns = computed(() => {
 
 const stored = preference<Selection>('selection', DEFAULT_SELECTION)
 /** Runs named in the link replace the stored selection. */
-export const selection = computed((): Selection => linked.value.length === 0 ? stored.value : selectionOf(linked.value))
+export const selection = computed((): Selection =>
+  linked.value.length === 0 ? stored.value : selectionOf(linked.value))
 /** The runs that the workspace draws, newest first. */
 export const visibleRuns = computed(() =>
   visibleOf(filteredRuns.value, selection.value, isGrouped.value).map(withAllMetrics))
@@ -105,7 +106,8 @@ export function showRuns(ids: readonly string[], isVisible: boolean): void {
 export const toggleRun = (id: string): void =>
   showRuns([id], !visibleRuns.peek().some((run) => run.id === id))
 
-export const toggleBaseline = (id: string): void => go({ baseline: view.peek().baseline === id ? '' : id })
+export const toggleBaseline = (id: string): void =>
+  go({ baseline: view.peek().baseline === id ? '' : id })
 
 export const opened = computed(() => view.value.runs.flatMap((id) => runs.value.get(id) ?? []))
 export const isLive = (run: RunLine | undefined): boolean =>

@@ -37,7 +37,7 @@ export function sign(state: string, status: string | null): { text: string; kind
 }
 
 /**
- * From Petroff's palette for color-blind readers (arXiv 2107.02270), with a green in place of its second gray.
+ * From Petroff's palette for color-blind readers (arXiv 2107.02270), with green in place of its second gray.
  * Neighbors differ in hue, since consecutive runs are compared most often.
  */
 export const COLOURS = [

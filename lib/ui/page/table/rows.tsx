@@ -76,7 +76,13 @@ function Heading(props: { column: string; title: string; children?: ComponentChi
   const order = sort === column ? 'ascending' : sort === `-${column}` ? 'descending' : undefined
   const note = noteOf(column)
   return (
-    <th scope="col" class={alignmentOf(column)} aria-sort={order} data-column={column} {...(column !== 'name' && moving(column))}>
+    <th
+      scope="col"
+      class={alignmentOf(column)}
+      aria-sort={order}
+      data-column={column}
+      {...(column !== 'name' && moving(column))}
+    >
       <div>
         {children}
         <button
@@ -159,7 +165,15 @@ function Cell({ run, column }: { run: RunLine; column: string }): JSX.Element {
   )
 }
 
-function ColumnDelta({ value, column, run }: { value: unknown; column: string; run?: RunLine }): JSX.Element | null {
+function ColumnDelta({
+  value,
+  column,
+  run,
+}: {
+  value: unknown
+  column: string
+  run?: RunLine
+}): JSX.Element | null {
   const { kind, name } = partsOf(column)
   if (baselineRun.value === undefined || kind === 'field' || kind === 'param') return null
   const { goal } = winners.value.get(column) ?? goalOf([baselineRun.value], name)

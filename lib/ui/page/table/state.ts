@@ -37,7 +37,9 @@ export function moveColumn(column: string, to: string | undefined): void {
   columnOrder.value = ids.filter((id) => id !== column).toSpliced(ids.indexOf(to), 0, column)
 }
 
-export const hasOwnColumns = computed(() => Object.keys(columnChoices.value).length + columnOrder.value.length > 0)
+export const hasOwnColumns = computed(
+  () => Object.keys(columnChoices.value).length + columnOrder.value.length > 0,
+)
 
 export function resetColumns(): void {
   columnChoices.value = {}

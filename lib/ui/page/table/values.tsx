@@ -18,7 +18,9 @@ export function paramLabel(value: unknown): string {
 /** The baseline's value in a column. Undefined if there is none, or if `run` is the baseline itself. */
 export function baselineValue(column: string, run?: RunLine): unknown {
   const baseline = baselineRun.value
-  return baseline === undefined || baseline.id === run?.id ? undefined : fieldOf(withAllMetrics(baseline), column)
+  return baseline === undefined || baseline.id === run?.id
+    ? undefined
+    : fieldOf(withAllMetrics(baseline), column)
 }
 
 export const differsFromBaseline = (column: string, run: RunLine): boolean =>
@@ -74,7 +76,12 @@ export function MetricCell({ run, of, onOpen }: CellProps): JSX.Element {
   const text = formatValue(value, of.metric)
   const label: ComponentChildren =
     kind === 'best' && onOpen !== undefined ? (
-      <button type="button" class="at-best" aria-label={`${text}: show all metrics at this step`} onClick={onOpen}>
+      <button
+        type="button"
+        class="at-best"
+        aria-label={`${text}: show all metrics at this step`}
+        onClick={onOpen}
+      >
         {text}
       </button>
     ) : (

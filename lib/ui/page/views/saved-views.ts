@@ -1,4 +1,4 @@
-/** Named views. The server stores them for all viewers; those who may not write keep theirs in the browser. */
+/** Named views. The server stores them for all viewers; readers keep theirs in the browser. */
 import { signal } from '@preact/signals'
 import { linkWithLayout, viewsIn, whyNotViewName, withView, type SavedView } from '../../model/core-views.ts'
 import { readLocally, shownLayout, storage, writeLocally } from '../preferences.ts'

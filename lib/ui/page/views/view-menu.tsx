@@ -61,9 +61,16 @@ function Items(): JSX.Element {
 
 function Item({ saved }: { saved: ListedView }): JSX.Element {
   const { name, isLocal } = saved
-  const close = (event: Event): void => (event.currentTarget as Element).closest<HTMLElement>('.menu')?.hidePopover()
+  const close = (event: Event): void =>
+    (event.currentTarget as Element).closest<HTMLElement>('.menu')?.hidePopover()
   const action = (label: string, icon: 'link' | 'trash', dialog: JSX.Element): JSX.Element => (
-    <button type="button" class="icon" aria-label={`${label} ${name}`} title={label} onClick={opening(dialog)}>
+    <button
+      type="button"
+      class="icon"
+      aria-label={`${label} ${name}`}
+      title={label}
+      onClick={opening(dialog)}
+    >
       <Icon name={icon} />
     </button>
   )

@@ -62,7 +62,8 @@ export function RunList({ isVisibleOnly }: { isVisibleOnly: boolean }): JSX.Elem
   const first = Math.max(0, Math.min(Math.floor(top / ROW_PX), rows.length - onScreen) - SPARE_ROWS)
   const rendered = rows.slice(first, first + onScreen + 2 * SPARE_ROWS)
   // Tab stops in one row only, and the arrow keys lead to the others.
-  const tabStop = rendered.find((row) => keyOf(row) === focused) ?? rows[Math.ceil(top / ROW_PX)] ?? rendered[0]
+  const tabStop =
+    rendered.find((row) => keyOf(row) === focused) ?? rows[Math.ceil(top / ROW_PX)] ?? rendered[0]
   return (
     <div class="run-list" ref={box} onScroll={(event) => setTop(event.currentTarget.scrollTop)}>
       <ul style={{ height: `${rows.length * ROW_PX}px`, paddingTop: `${first * ROW_PX}px` }}>
@@ -98,10 +99,22 @@ interface FocusProps {
   onFocus: () => void
 }
 
-function Eye(props: { name: string; isOn: boolean | 'mixed'; tabIndex: number; toggle: () => void }): JSX.Element {
+function Eye(props: {
+  name: string
+  isOn: boolean | 'mixed'
+  tabIndex: number
+  toggle: () => void
+}): JSX.Element {
   const { name, isOn, tabIndex, toggle } = props
   return (
-    <button type="button" class="icon eye" aria-label={`Show ${name}`} aria-pressed={isOn} tabIndex={tabIndex} onClick={toggle}>
+    <button
+      type="button"
+      class="icon eye"
+      aria-label={`Show ${name}`}
+      aria-pressed={isOn}
+      tabIndex={tabIndex}
+      onClick={toggle}
+    >
       <Icon name={isOn === false ? 'eyeOff' : 'eye'} />
     </button>
   )
@@ -122,7 +135,12 @@ function ColourMenu({ run, tabIndex }: { run: RunLine; tabIndex: number }): JSX.
     <span class="colour-menu">
       <Menu label={`Color of ${nameOf(run)}`} class="icon" trigger={swatch} tabIndex={tabIndex}>
         {palette.value.colours.map((colour, at) => (
-          <button type="button" key={colour} aria-label={`Color ${at + 1}`} onClick={() => chooseColour(run.id, at)}>
+          <button
+            type="button"
+            key={colour}
+            aria-label={`Color ${at + 1}`}
+            onClick={() => chooseColour(run.id, at)}
+          >
             <i class="colour" style={{ background: colour }} />
           </button>
         ))}
@@ -150,14 +168,19 @@ function Facts({ run }: { run: RunLine }): JSX.Element {
         since(run.startedAt)
       ) : (
         <>
-          <b>{kind !== 'param' && typeof value === 'number' ? formatValue(value, name) : paramLabel(value)}</b> {name}
+          <b>
+            {kind !== 'param' && typeof value === 'number' ? formatValue(value, name) : paramLabel(value)}
+          </b>{' '}
+          {name}
         </>
       )}
     </small>
   )
 }
 
-function RunRow(props: FocusProps & { run: RunLine; isVisible: boolean; group: Group | undefined }): JSX.Element {
+function RunRow(
+  props: FocusProps & { run: RunLine; isVisible: boolean; group: Group | undefined },
+): JSX.Element {
   const { run, isVisible, group, tabIndex, onFocus } = props
   const name = nameOf(run)
   const toggleOnSpace = (event: TargetedKeyboardEvent<HTMLElement>): void => {
@@ -166,11 +189,26 @@ function RunRow(props: FocusProps & { run: RunLine; isVisible: boolean; group: G
     toggleRun(run.id)
   }
   return (
-    <li class={isVisible ? 'run-row' : 'run-row off'} data-run={run.id} onFocusIn={onFocus} {...highlighting(run.id)}>
+    <li
+      class={isVisible ? 'run-row' : 'run-row off'}
+      data-run={run.id}
+      onFocusIn={onFocus}
+      {...highlighting(run.id)}
+    >
       <Eye name={name} isOn={isVisible} tabIndex={tabIndex} toggle={() => toggleRun(run.id)} />
-      {group === undefined ? <ColourMenu run={run} tabIndex={tabIndex} /> : <Swatch colour={group.colour} dash={group.dash} />}
+      {group === undefined ? (
+        <ColourMenu run={run} tabIndex={tabIndex} />
+      ) : (
+        <Swatch colour={group.colour} dash={group.dash} />
+      )}
       <div class="run-text" onKeyDown={toggleOnSpace}>
-        <Link class="run-name" to={{ runs: [run.id] }} title={`${titleOf(run)}\n${run.id}`} aria-label={name} tabIndex={tabIndex}>
+        <Link
+          class="run-name"
+          to={{ runs: [run.id] }}
+          title={`${titleOf(run)}\n${run.id}`}
+          aria-label={name}
+          tabIndex={tabIndex}
+        >
           <RunName run={run} />
         </Link>
         <Facts run={run} />
@@ -186,7 +224,12 @@ function GroupRow({ group, tabIndex, onFocus }: FocusProps & { group: Group }): 
   const isOn = shown === ids.length || (shown > 0 && 'mixed')
   return (
     <li class={shown > 0 ? 'run-row group-row' : 'run-row group-row off'} onFocusIn={onFocus}>
-      <Eye name={`group ${group.label}`} isOn={isOn} tabIndex={tabIndex} toggle={() => showRuns(ids, shown === 0)} />
+      <Eye
+        name={`group ${group.label}`}
+        isOn={isOn}
+        tabIndex={tabIndex}
+        toggle={() => showRuns(ids, shown === 0)}
+      />
       <Swatch colour={group.colour} dash={group.dash} />
       <button
         type="button"
