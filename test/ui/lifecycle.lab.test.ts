@@ -45,7 +45,10 @@ let server: number
 const release = (stage: string): string => script(place, '', stage)
 const launch = (attempt: number, first: number, ...stages: string[]): Started => {
   const command = [PYTHON, script(place, TRAINER), String(attempt), String(first), ...stages]
-  return place.start(['run', '--nproc', '2', '--key', 'k', '--resume', 'allow', '--', ...command], envOf(place))
+  return place.start(
+    ['run', '--nproc', '2', '--key', 'k', '--resume', 'allow', '--', ...command],
+    envOf(place),
+  )
 }
 const stored = (): ReturnType<typeof read> => read(run, { dir: place.dir })
 const untilStored = (attempt: number, step: number, ranks: number): Promise<boolean> =>
@@ -81,7 +84,9 @@ async function drawn(metric: string): Promise<number[][]> {
     page.waitForEvent('download'),
     page.getByRole('button', { name: 'Download CSV' }).click(),
   ])
-  const lines = readFileSync(await download.path(), 'utf8').trim().split(/\r?\n/)
+  const lines = readFileSync(await download.path(), 'utf8')
+    .trim()
+    .split(/\r?\n/)
   const [head = [], ...rows] = lines.map((line) => line.split(','))
   return rows.map((row) => ['step', 'value'].map((name) => Number(row[head.indexOf(name)])))
 }
@@ -103,7 +108,10 @@ const byRank = (lines: Line[]): string[][] =>
 const consoleWith = (text: string, state: string): Promise<Line[]> =>
   vi.waitFor(async () => {
     const { stdout } = await place.run(['console', run, '--json'])
-    const blocks = stdout.trim().split('\n').map((one) => JSON.parse(one) as { ranks: string; line: string })
+    const blocks = stdout
+      .trim()
+      .split('\n')
+      .map((one) => JSON.parse(one) as { ranks: string; line: string })
     const lines = blocks.map(({ ranks, line }): Line => [ranks, line])
     for (const texts of byRank(lines).slice(0, state === 'Live' ? 2 : 1)) expect(texts).toContain(text)
     return lines
@@ -135,7 +143,9 @@ async function expectCurrent(state: string, attempt: number, lastStep: number): 
   // A killed job may not have stored the last histogram and line.
   const isKilled = state === 'Interrupted'
   const steps = isKilled ? [...stored().histograms('grads')].length : (lastStep + 1) / 5
-  await expect.poll(() => histograms.getAttribute('aria-label')).toBe(`histogram of grads over ${steps} steps`)
+  await expect
+    .poll(() => histograms.getAttribute('aria-label'))
+    .toBe(`histogram of grads over ${steps} steps`)
 
   const printed = await consoleWith(`attempt ${attempt}, step ${isKilled ? lastStep - 5 : lastStep}`, state)
   await expectLogs(logsTab, state, printed)
@@ -146,7 +156,9 @@ async function expectCurrent(state: string, attempt: number, lastStep: number): 
   const cell = (metric: string): Promise<string | null> =>
     page.locator(`tr[data-run="${run}"] td[data-metric="${metric}"]`).getAttribute('data-value')
   // The best value is that of a closed row, and the end of the run closes those that lack a rank.
-  const closed = rows.filter(({ metric, count }) => metric === 'val/acc' && (count === 2 || state === 'Finished'))
+  const closed = rows.filter(
+    ({ metric, count }) => metric === 'val/acc' && (count === 2 || state === 'Finished'),
+  )
   const best = Math.max(...closed.map(({ value }) => Number(value)))
   await expect
     .poll(async () => (await Promise.all(METRICS.map(cell))).map(Number))

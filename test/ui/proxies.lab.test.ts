@@ -35,7 +35,9 @@ async function freePort(): Promise<number> {
 async function startNginx(): Promise<string> {
   const port = await freePort()
   const documented = /```nginx\n([^`]*)```/.exec(GUIDE)![1]!.replace('6006', links.nginx.port)
-  const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((one) => `${one}_temp_path ${one};`)
+  const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
+    (one) => `${one}_temp_path ${one};`,
+  )
   const config = `daemon off; master_process off; pid nginx.pid; events {}
     http { access_log off; ${temporary.join(' ')}
       server { listen 127.0.0.1:${port};
@@ -59,7 +61,9 @@ async function startJupyter(): Promise<string> {
     ...[`--ServerApp.base_url=${HUB}`, '--IdentityProvider.token=secret'],
     '--ServerApp.jpserver_extensions=jupyter_server_proxy=True',
   ]
-  const started = place.start([VENV_PYTHON, '-m', 'jupyter_server', ...options], { PYTHONPATH: jupyterFolder() })
+  const started = place.start([VENV_PYTHON, '-m', 'jupyter_server', ...options], {
+    PYTHONPATH: jupyterFolder(),
+  })
   return until('Jupyter', 120_000, () => {
     expect(started.child.exitCode, started.stderr()).toBeNull()
     return /is running at:[^]*?(http:\/\/127\.0\.0\.1:\d+)/.exec(started.stderr())?.[1]
@@ -141,8 +145,7 @@ it('shows a live, read-only frame in a notebook, directly and through Jupyter, u
   expect((await fetch(new URL(`api/runs${search}`, links.plain))).status).toBe(403)
   const policy = (await fetch(links.plain.origin)).headers.get('content-security-policy')
   expect(policy).toContain("frame-ancestors 'self'")
-  const servers = (): number[] =>
-    place.processes().filter((pid) => commandOf(pid).includes('--notebook'))
+  const servers = (): number[] => place.processes().filter((pid) => commandOf(pid).includes('--notebook'))
   expect(servers()).toHaveLength(1)
   kernel.child.kill('SIGKILL')
   await until('the end of its server', 60_000, () => servers().length === 0)

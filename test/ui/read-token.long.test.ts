@@ -72,10 +72,19 @@ async function waysOf(base: URL, token: string): Promise<{ query: string; cookie
   return [{ query: `&token=${token}`, cookie: '' }, ...cookies.map((cookie) => ({ query: '', cookie }))]
 }
 
-async function ask(base: URL, method: string, path: string, { query, cookie }: { query: string; cookie: string }) {
+async function ask(
+  base: URL,
+  method: string,
+  path: string,
+  { query, cookie }: { query: string; cookie: string },
+) {
   const body = method === 'GET' ? null : JSON.stringify(changes()[path] ?? { run })
   const headers = { cookie, 'content-type': 'application/json' }
-  const answer = await fetch(new URL(`.${path}?run=${run}&id=${VIEWER}${query}`, base), { method, headers, body })
+  const answer = await fetch(new URL(`.${path}?run=${run}&id=${VIEWER}${query}`, base), {
+    method,
+    headers,
+    body,
+  })
   return { status: answer.status, text: await answer.text() }
 }
 

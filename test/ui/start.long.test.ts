@@ -21,13 +21,16 @@ async function start(args: string[], env = {}): Promise<{ link: URL; ssh: string
 
 it('serves the directory that is its argument, and names this host for SSH', async () => {
   const { link, ssh } = await start(['runs'])
-  const answer = async () => (await (await fetch(new URL(`api/runs${link.search}`, link))).json()) as RunsAnswer
+  const answer = async () =>
+    (await (await fetch(new URL(`api/runs${link.search}`, link))).json()) as RunsAnswer
   await expect.poll(answer).toMatchObject({ dir: place.dir, runs: [{ id: run }] })
   expect(ssh).toBe(`ssh -L ${link.port}:localhost:${link.port} ${hostname()}`)
 })
 
 it('jumps through the login node inside a Slurm job, and puts the port into the base path', async () => {
-  const { link, ssh } = await start(['--base-path', 'node/gpu17/{port}'], { SLURM_SUBMIT_HOST: 'login.example' })
+  const { link, ssh } = await start(['--base-path', 'node/gpu17/{port}'], {
+    SLURM_SUBMIT_HOST: 'login.example',
+  })
   expect(ssh).toBe(`ssh -J login.example -L ${link.port}:localhost:${link.port} ${hostname()}`)
   expect(link.pathname).toBe(`/node/gpu17/${link.port}/`)
 })

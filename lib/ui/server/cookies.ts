@@ -22,7 +22,12 @@ export function cookieTokens({ cookie = '' }: IncomingHttpHeaders, port: number)
  *
  * @param isThirdParty The dashboard is in a frame of another site, where browsers keep only partitioned cookies.
  */
-export function cookieFor(token: string, permission: Permission, port: number, isThirdParty: boolean): string {
+export function cookieFor(
+  token: string,
+  permission: Permission,
+  port: number,
+  isThirdParty: boolean,
+): string {
   const scope = isThirdParty ? 'SameSite=None; Secure; Partitioned' : 'SameSite=Strict'
   return `${nameOf(port, permission)}=${token}; HttpOnly; ${scope}`
 }

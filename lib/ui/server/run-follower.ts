@@ -41,7 +41,8 @@ export class RunFollower {
     if (this.#isClosed) return Promise.resolve(false)
     return new Promise((resolve, reject) => {
       const waiting = this.#passes.find((pass) => pass.subscriber === subscriber && pass.steps === null)
-      if (waiting === undefined) this.#passes.push({ subscriber, steps: null, waiters: [{ resolve, reject }] })
+      if (waiting === undefined)
+        this.#passes.push({ subscriber, steps: null, waiters: [{ resolve, reject }] })
       else waiting.waiters.push({ resolve, reject })
       if (!this.#isRunning) void this.#run()
     })
@@ -81,7 +82,7 @@ export class RunFollower {
   /** Returns whether the pass is complete. */
   #slice(pass: Pass): boolean {
     const steps = (pass.steps ??= pass.subscriber.read(this.#ledger))
-    for (const end = monotonicMs() + UI_SLICE_MS; monotonicMs() <= end; ) {
+    for (const end = monotonicMs() + UI_SLICE_MS; monotonicMs() <= end;) {
       if (steps.next().done === true) return true
     }
     return false
