@@ -58,11 +58,12 @@ export const settingsOf = (view: View): string => linkOf(withSettings(USUAL, vie
 /** A link that opens the same view for any viewer. */
 export function linkWithLayout(view: View, layout: Layout): string {
   const link = linkOf(view)
-  return `${link}${link.includes('?') ? '&' : '?'}${new URLSearchParams({ layout: JSON.stringify(layout) })}`
+  const query = new URLSearchParams({ layout: JSON.stringify(layout) }).toString()
+  return `${link}${link.includes('?') ? '&' : '?'}${query}`
 }
 
 /** A link that opens a view stored on the server, including later changes to it. */
-export const linkToSaved = (name: string): string => `#/?${new URLSearchParams({ view: name })}`
+export const linkToSaved = (name: string): string => `#/?${new URLSearchParams({ view: name }).toString()}`
 
 /** What a link carries besides its `View`. */
 export function extrasOf(link: string): { name: string | null; layout: Layout | null } {
