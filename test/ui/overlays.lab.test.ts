@@ -82,10 +82,9 @@ afterAll(async () => {
   place.dispose()
 })
 
-/** A fresh page without stored settings. */
+/** A fresh page, so that no chart of the previous view is mistaken for the new one. */
 async function open(hash: string): Promise<void> {
   await viewer.page.mouse.move(0, 0)
-  await viewer.page.evaluate(() => localStorage.clear())
   await viewer.go(hash)
   await viewer.page.reload()
 }
