@@ -105,7 +105,7 @@ function locate(names: readonly string[], flags: Flags): { dir: string; opened: 
 
 function checkedBasePath(text: string): string {
   if (!/[?#\\]|:\/\/|(^|\/)\.\.?(\/|$)/.test(text)) return text
-  throw new RankzeroError('USAGE', `--base-path is '${text}'`, 'specify only a path, such as /node/gpu17/{port}')
+  throw new RankzeroError('USAGE', `--base-path is '${text}'`, 'specify only a path, such as /rankzero')
 }
 
 function portOf(text: string): number {

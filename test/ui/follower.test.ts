@@ -64,7 +64,7 @@ it('finds many runs with one look at only their directories', () => {
   expect(listings).toEqual([{ only: ids }])
 })
 
-it('lets subscribers take turns, starts a new pass for a late request, and abandons all on close', async () => {
+it('runs subscribers in turns, gives a late request a new pass, and abandons all on close', async () => {
   const follower = new RunFollower(run.dir)
   const passes = { started: 0, left: 0, mayEnd: 0 }
   const long: Subscriber = {

@@ -100,7 +100,7 @@ const shownLines = (page: Page): Promise<Line[]> =>
       rows.map((row): Line => [row.querySelector('b')!.title, row.querySelector('code')!.textContent]),
     )
 
-/** While a run is live, ranks that print a line over a second apart get a row each, as in `console --follow`. */
+/** In a live run, ranks that print a line over a second apart get a row each, as in `console --follow`. */
 const byRank = (lines: Line[]): string[][] =>
   ['0', '1'].map((rank) => lines.filter(([ranks]) => ranks.includes(rank)).map(([, text]) => text))
 

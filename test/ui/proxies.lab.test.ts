@@ -124,7 +124,7 @@ run.log({"loss": 2}, step=1)
 sys.stdin.readline()
 `
 
-it('shows a live, read-only frame in a notebook, directly and through Jupyter, until the kernel dies', async () => {
+it('shows a live notebook frame, directly and through Jupyter, until the kernel dies', async () => {
   const kernel = place.start([PYTHON, script(place, KERNEL)], envOf(place), place.root, 'pipe')
   const printed = await until('the cells', 60_000, () => {
     expect(kernel.child.exitCode, kernel.stderr()).toBeNull()

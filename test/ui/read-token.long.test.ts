@@ -65,7 +65,7 @@ beforeAll(async () => {
 })
 afterAll(() => place.dispose())
 
-/** The ways to present a token: in the query, in the cookie that it earns, and in the write token's cookie. */
+/** Ways to present a token: the query, the cookie that it earns, and the write token's cookie. */
 async function waysOf(base: URL, token: string): Promise<{ query: string; cookie: string }[]> {
   const opened = await fetch(`${base.href}?token=${token}`, { redirect: 'manual' })
   const cookies = [opened.headers.get('set-cookie')!.split(';')[0]!, `rankzero-${base.port}=${token}`]
@@ -113,7 +113,7 @@ it('refuses every change with a read token, and never reveals the write token', 
   expect(snapshot()).toEqual(before)
 })
 
-it('gives the owner a read link to copy, and lets the owner open it without losing the write token', async () => {
+it('gives the owner a read link, which does not replace the owner's write token', async () => {
   const { base } = servers[0]!
   const [[, owner], [, reader]] = [await waysOf(base, write), await waysOf(base, read)]
   expect(JSON.parse((await ask(base, 'GET', '/api/link', owner!)).text)).toEqual({ token: read })

@@ -69,7 +69,7 @@ export function writeAccess(permission: Permission, { isReadOnly }: Rules): Acce
 
 function whyNotWrite(asked: Asked): Refusal | null {
   if (asked.permission !== 'write') {
-    return { status: 403, why: 'this link is read-only; to make changes, open the link printed by rankzero ui' }
+    return { status: 403, why: 'this link is read-only; for changes, use the link with the write token' }
   }
   if (!isSameOrigin(asked)) return { status: 403, why: 'cross-site request refused' }
   // A form cannot send this type, and a script of another origin needs a preflight, which is refused.

@@ -114,7 +114,7 @@ export const isLive = (run: RunLine | undefined): boolean =>
   !client.isSaved && run !== undefined && run.state !== 'ended'
 
 /**
- * Call it before loading data of these runs. The result tells whether that data may be outdated: a run is live,
+ * Call it before loading data of these runs. The result tells whether it may be outdated: a run is live,
  * or its row has changed since, as when it has ended, or was resumed while the tab was hidden.
  */
 export function outdatedCheck(ids: readonly string[]): () => boolean {

@@ -61,7 +61,7 @@ export interface ServeOptions {
   manager: RunManager | null
   /** `--base-path`, as typed. */
   basePath?: string
-  /** For a notebook cell: any site may frame the dashboard, and its tokens end with it. Needs `manager: null`. */
+  /** For a notebook: any site may frame the server, and its tokens end with it. Needs `manager: null`. */
   isEmbedded?: boolean
 }
 
@@ -132,7 +132,9 @@ export class Answers {
     if (given !== null && url.pathname === '/') {
       const isThirdParty =
         this.#isEmbedded && header('sec-fetch-site') === 'cross-site' && header('sec-fetch-dest') === 'iframe'
-      const cookie = permission !== 'none' && { 'set-cookie': cookieFor(given, permission, this.port, isThirdParty) }
+      const cookie = permission !== 'none' && {
+        'set-cookie': cookieFor(given, permission, this.port, isThirdParty),
+      }
       // Only the query changes: the browser alone knows whether its path ends in a slash. See index.html.
       return void response.writeHead(303, { ...this.#headers(), ...cookie, location: '?opened' }).end()
     }
@@ -153,7 +155,12 @@ export class Answers {
     this.#send(request, response, PAGE, html, policy)
   }
 
-  async #api(url: URL, request: IncomingMessage, response: ServerResponse, permission: Permission): Promise<void> {
+  async #api(
+    url: URL,
+    request: IncomingMessage,
+    response: ServerResponse,
+    permission: Permission,
+  ): Promise<void> {
     const { pathname, searchParams: asked } = url
     const json = (value: unknown): void =>
       this.#send(request, response, 'application/json', Buffer.from(JSON.stringify(value)))
@@ -266,7 +273,13 @@ export class Answers {
       .end(request.method === 'HEAD' ? '' : `${text}\n`)
   }
 
-  #send(request: IncomingMessage, response: ServerResponse, type: string, bytes: Uint8Array, policy = POLICY): void {
+  #send(
+    request: IncomingMessage,
+    response: ServerResponse,
+    type: string,
+    bytes: Uint8Array,
+    policy = POLICY,
+  ): void {
     const isZipped = bytes.length >= ZIPPED_MIN && /\bgzip\b/.test(String(request.headers['accept-encoding']))
     const body = isZipped ? gzipSync(bytes, { level: 1 }) : bytes
     response

@@ -18,9 +18,9 @@ export function cookieTokens({ cookie = '' }: IncomingHttpHeaders, port: number)
 }
 
 /**
- * A Set-Cookie header. It has no path, so that the browser uses the prefix of whichever proxy it came through.
+ * A Set-Cookie header. It has no path, so that the browser uses the prefix of any proxy.
  *
- * @param isThirdParty The dashboard is in a frame of another site, where browsers keep only partitioned cookies.
+ * @param isThirdParty In a frame of another site, browsers keep only partitioned cookies.
  */
 export function cookieFor(
   token: string,
