@@ -76,6 +76,10 @@ afterAll(async () => {
   place.dispose()
 })
 
+/** Unlike Playwright's own scrolling, it does not fail if the chart is rendered anew meanwhile. */
+const bringIntoView = (name: string): Promise<void> =>
+  viewer.chart(name).evaluate((chart) => chart.scrollIntoView({ block: 'center' }))
+
 /** The steps and values that a chart draws, from its download. */
 async function drawn(metric: string): Promise<number[][]> {
   const { page } = viewer
@@ -133,12 +137,14 @@ async function expectCurrent(state: string, attempt: number, lastStep: number): 
 
   await expect.poll(() => page.locator('.heading .badge').textContent()).toContain(state)
   for (const metric of METRICS) {
-    const title = viewer.chart(metric).locator('h3 b')
-    await title.scrollIntoViewIfNeeded()
-    await expect.poll(() => title.getAttribute('data-value')).toBe(String(exported(metric).at(-1)![1]))
+    const title = async (): Promise<string | null> => {
+      await bringIntoView(metric)
+      return viewer.chart(metric).locator('h3 b').getAttribute('data-value')
+    }
+    await expect.poll(title).toBe(String(exported(metric).at(-1)![1]))
     await expect.poll(() => drawn(metric)).toEqual(exported(metric))
   }
-  await viewer.chart('grads').scrollIntoViewIfNeeded()
+  await bringIntoView('grads')
   const histograms = page.getByRole('img', { name: /^histogram of grads/ })
   // A killed job may not have stored the last histogram and line.
   const isKilled = state === 'Interrupted'

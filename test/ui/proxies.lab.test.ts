@@ -57,8 +57,12 @@ async function startNginx(): Promise<string> {
 
 async function startJupyter(): Promise<string> {
   const options = [
-    ...['--allow-root', '--no-browser', '--ip=127.0.0.1', `--port=${await freePort()}`],
-    ...[`--ServerApp.base_url=${HUB}`, '--IdentityProvider.token=secret'],
+    '--allow-root',
+    '--no-browser',
+    '--ip=127.0.0.1',
+    `--port=${await freePort()}`,
+    `--ServerApp.base_url=${HUB}`,
+    '--IdentityProvider.token=secret',
     '--ServerApp.jpserver_extensions=jupyter_server_proxy=True',
   ]
   const started = place.start([VENV_PYTHON, '-m', 'jupyter_server', ...options], {

@@ -113,7 +113,7 @@ it('refuses every change with a read token, and never reveals the write token', 
   expect(snapshot()).toEqual(before)
 })
 
-it('gives the owner a read link, which does not replace the owner's write token', async () => {
+it('gives the owner a read link, which does not replace the write token', async () => {
   const { base } = servers[0]!
   const [[, owner], [, reader]] = [await waysOf(base, write), await waysOf(base, read)]
   expect(JSON.parse((await ask(base, 'GET', '/api/link', owner!)).text)).toEqual({ token: read })

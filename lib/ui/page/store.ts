@@ -130,14 +130,15 @@ export function outdatedCheck(ids: readonly string[]): () => boolean {
 export function follow(ids: string | readonly string[], load: () => Promise<unknown>): () => void {
   let isOutdated: (() => boolean) | null = null
   let isLoading = false
-  return news.subscribe(async () => {
+  const update = async (): Promise<void> => {
     if (isLoading || isOutdated?.() === false) return
     isOutdated = outdatedCheck([ids].flat())
     isLoading = true
     // The request for the run list reports connection problems.
     if ((await load().catch(() => 'again')) === 'again') isOutdated = null
     isLoading = false
-  })
+  }
+  return news.subscribe(() => void update())
 }
 
 /** Another page is a step that "back" returns from; filters and zooms are not. */
