@@ -271,7 +271,7 @@ it('lists one project, and shows the part of long names that differs', async () 
 
   // As `rankzero ui RUN RUN` prints it. The viewer's project and filter hide neither run.
   await page.getByLabel('Filter runs').fill('optimizer=adam')
-  await page.goto(new URL(`#/run/${runOf(VARIANTS[0]!).run}+${runOf(HOSTILE).run}`, viewer.link).href)
+  await page.goto(new URL(`#/run/${runOf(VARIANTS[0]!).id}+${runOf(HOSTILE).id}`, viewer.link).href)
   await expect.poll(() => page.locator('.run-row:not(.off)').count()).toBe(2)
 })
 
