@@ -65,17 +65,26 @@ beforeAll(async () => {
 })
 afterAll(() => place.dispose())
 
-/** The ways to present a token: in the query, in the cookie that it earns, and in the write token's cookie. */
+/** Ways to present a token: the query, the cookie that it earns, and the write token's cookie. */
 async function waysOf(base: URL, token: string): Promise<{ query: string; cookie: string }[]> {
   const opened = await fetch(`${base.href}?token=${token}`, { redirect: 'manual' })
   const cookies = [opened.headers.get('set-cookie')!.split(';')[0]!, `rankzero-${base.port}=${token}`]
   return [{ query: `&token=${token}`, cookie: '' }, ...cookies.map((cookie) => ({ query: '', cookie }))]
 }
 
-async function ask(base: URL, method: string, path: string, { query, cookie }: { query: string; cookie: string }) {
+async function ask(
+  base: URL,
+  method: string,
+  path: string,
+  { query, cookie }: { query: string; cookie: string },
+) {
   const body = method === 'GET' ? null : JSON.stringify(changes()[path] ?? { run })
   const headers = { cookie, 'content-type': 'application/json' }
-  const answer = await fetch(new URL(`.${path}?run=${run}&id=${VIEWER}${query}`, base), { method, headers, body })
+  const answer = await fetch(new URL(`.${path}?run=${run}&id=${VIEWER}${query}`, base), {
+    method,
+    headers,
+    body,
+  })
   return { status: answer.status, text: await answer.text() }
 }
 
@@ -104,7 +113,7 @@ it('refuses every change with a read token, and never reveals the write token', 
   expect(snapshot()).toEqual(before)
 })
 
-it('gives the owner a read link to copy, and lets the owner open it without losing the write token', async () => {
+it('gives the owner a read link, which does not replace the owner's write token', async () => {
   const { base } = servers[0]!
   const [[, owner], [, reader]] = [await waysOf(base, write), await waysOf(base, read)]
   expect(JSON.parse((await ask(base, 'GET', '/api/link', owner!)).text)).toEqual({ token: read })
