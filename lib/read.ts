@@ -101,7 +101,7 @@ export interface ReadOptions {
 
 /**
  * Opens a live or finished run for reading. It first waits for the runs that this process has ended.
- * @param run A run ID, a unique prefix or suffix of one, a run directory, or `latest`.
+ * @param run A run ID, a unique prefix or suffix of one, a key, name or directory, or `latest`.
  * @param options Where to look for the run.
  * @throws RankzeroError `NO_SUCH_RUN`, `NOT_READABLE`, or `USAGE` if several runs match.
  */
@@ -247,7 +247,7 @@ export class RunReader {
     ]) as Record<string, unknown>
   }
 
-  /** Diagnosed problems and alerts, oldest first. Their fields are described in docs/guide/diagnosis.md. */
+  /** Diagnosed problems and alerts, oldest first. Their fields are described in docs/reference/diagnosis.md. */
   get findings(): Finding[] {
     return this.status.findings ?? []
   }

@@ -46,8 +46,15 @@ it.each(BACKENDS)('CI tests the backend %s', (name) => {
 })
 
 /** The test of any other page has the name of the page. */
-const OF_PAGE: Record<string, string> = { pytorch: 'launchers/ddp', 'scikit-learn': 'frameworks/sklearn' }
-const PAGES = readdirSync(join(ROOT, 'docs/guide/frameworks')).map((name) => name.replace(/\.md$/, ''))
+const OF_PAGE: Record<string, string> = {
+  pytorch: 'launchers/ddp',
+  'scikit-learn': 'frameworks/sklearn',
+  'megatron-lm': 'frameworks/megatron',
+}
+const SECTIONS = read('docs/guide/frameworks/others.md').match(/(?<=^## ).*/gm)!
+const PAGES = readdirSync(join(ROOT, 'docs/guide/frameworks'))
+  .flatMap((name) => (name === 'others.md' ? SECTIONS : name.replace(/\.md$/, '')))
+  .map((name) => name.toLowerCase())
 
 it.each(PAGES)('CI trains with %s', (page) => {
   expect(IN_CI).toContain(OF_PAGE[page] ?? `frameworks/${page}`)

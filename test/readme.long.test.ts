@@ -1,20 +1,15 @@
 /**
  * README and guide cannot lie: what their console blocks show is typed for real, in a scratch project that
  * has this checkout as its `rankzero`, and what comes out must have the shape that is shown.
- *
- * In a `console` block `$ ` begins a command and what follows is its output, with stderr. `…` stands for
- * any text in a line and, alone, for any lines. A `js` or `py` block begins with its file name. `text` blocks
- * are pictures; other kinds are refused. Ids, paths and most numbers are generalised; counts of points, ranks
- * and exit statuses are not.
  */
 import { chmodSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
-import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { pendingDirs, shmDir } from '../lib/journal/index.ts'
 import * as limits from './reference/limits.ts'
 import { API_KEY } from './comet/kit.ts'
 import { spawnStandIn, type Spawned } from './comet/process.ts'
+import { blocksOf, commandsOf, expectShown, FILE_NAME, matches, shapeOf } from './pages.ts'
 import { CLI, Place } from './scenario/harness.ts'
 
 const ROOT = join(import.meta.dirname, '..')
@@ -26,23 +21,8 @@ const PAGES = [
     .map((name) => `docs/guide/${name}.md`),
 ]
 
-interface Block { page: string; language: string; line: number; text: string }
-interface Command { command: string; shown: string }
-
-const blocks: Block[] = PAGES.flatMap((page) => {
-  const text = fromRoot(page)
-  return [...text.matchAll(/^```(.*)\n([^]*?)^```$/gm)].map((match) => ({
-    page, language: match[1]!, text: match[2]!, line: text.slice(0, match.index).split('\n').length + 1,
-  }))
-})
+const blocks = PAGES.flatMap(blocksOf)
 const prose = PAGES.map(fromRoot).join('\n').replace(/^```.*\n[^]*?^```$/gm, '').replace(/\s+/g, ' ')
-
-function commandsOf(text: string): Command[] {
-  return text.split(/^\$ /m).slice(1).map((part) => {
-    const end = part.indexOf('\n')
-    return { command: part.slice(0, end), shown: part.slice(end + 1) }
-  })
-}
 
 /** What continuous integration itself has done before this test runs; once is enough. */
 const isInstall = (command: string): boolean => /^(npm|pip) install( \S+)?$|^npm test$/.test(command)
@@ -51,40 +31,6 @@ const withoutInstall = (command: string): string =>
 
 /** Commands start in a second, and in many on a machine that is shared. */
 const TYPING_MS_MAX = 300_000
-
-/** The first line of a file that is shown. */
-const FILE_NAME = /^(?:\/\/|#) (\S+)\n/
-
-// --- what a user sees, without what differs from run to run
-
-const NUMBER = /(?<![\w.])(\d{1,3}(?:,\d{3})+(?!\d)|\d+)(\.\d+)?(e[-+]\d+)?/g
-/** Before or after these a number is a fact of the example: it stays. */
-const COUNTED = /^ (logged|merged|lost|pending|points|ranks|of \d)/
-const STATED = /( of|exit status|last step) $/
-
-function shapeOf(text: string): string {
-  return text
-    .replaceAll(hostname(), 'node1')
-    .replace(/\b\d{8}-\d{6}\.\d{3}-[0-9a-f]{6}\b/g, 'RUN')
-    .replace(/(^|[\s(])\/[^\s,)]+/gm, '$1PATH')
-    .replace(/\b([0-9a-f]{32}|[0-9a-f]{8})\b/g, 'HEX')
-    .replace(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, 'TIME')
-    .replace(NUMBER, (number, ...rest) => {
-      const [at, all] = rest.slice(-2) as [number, string]
-      const fact = COUNTED.test(all.slice(at + number.length)) || STATED.test(all.slice(0, at))
-      return fact ? number : '#'
-    })
-    .replace(/# (ms|min # s)/g, '# s')
-    .split('\n').map((line) => line.replace(/ +/g, ' ').trimEnd()).join('\n').trimEnd()
-}
-
-function matches(output: string, shown: string): boolean {
-  const escape = (text: string): string => text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&')
-  const lines = shown === '' ? [] : shown.split('\n')
-  const pattern = lines
-    .map((line) => line === '…' ? '(.*\n)*?' : `${line.split('…').map(escape).join('.*')}\n`).join('')
-  return new RegExp(`^${pattern}$`).test(output === '' ? '' : `${output}\n`)
-}
 
 // --- the machine of a new user
 
@@ -155,8 +101,7 @@ describe('what README and guide show is what comes out', () => {
       const results = await type(typed.map(({ command }) => command))
       for (const [at, { command, shown }] of typed.entries()) {
         const { output, status } = results[at]!
-        const [came, said] = [shapeOf(output), shapeOf(shown)]
-        if (!matches(came, said)) expect(`$ ${command}\n${came}`).toBe(`$ ${command}\n${said}`)
+        expectShown({ command, shown }, output)
         expect(status, command).toBe(0)
       }
     }, TYPING_MS_MAX)

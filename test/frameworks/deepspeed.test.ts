@@ -1,25 +1,17 @@
 /** DeepSpeed on several ranks without a GPU, by its own launcher and by torchrun. */
-import { readdirSync, rmSync } from 'node:fs'
 import { expect, onTestFinished } from 'vitest'
-import { ofEachAge, onEach, RANKS, upTo } from './kit.ts'
+import { ofEachAge, onEach, RANKS, removeDeepSpeedBuffers, upTo } from './kit.ts'
 import { itSampled } from '../setup/tier.ts'
 
 /** Two epochs of 1,437 images, 32 for each rank. */
 const STEPS = 2 * Math.ceil(1437 / 32 / RANKS)
-
-/** DeepSpeed leaves them in shared memory. */
-function removeBuffers(): void {
-  for (const name of readdirSync('/dev/shm')) {
-    if (name.startsWith('deepspeed_allreduce_buffer_')) rmSync(`/dev/shm/${name}`, { force: true })
-  }
-}
 
 ofEachAge('deepspeed', (scripts) => {
   itSampled([
     ['its launcher', true], ['torchrun', false],
   ])('%s, rankzero run: %s', async (launcher, isSupervised) => {
     const place = scripts()
-    onTestFinished(removeBuffers)
+    onTestFinished(removeDeepSpeedBuffers)
     const script = 'deepspeed_digits.py'
     const command = launcher === 'torchrun' ? place.torchrun(RANKS, script)
       : ['deepspeed', `--num_accelerators=${RANKS}`, script]

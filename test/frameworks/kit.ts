@@ -2,7 +2,7 @@
  * Scripts of examples/frameworks in a place of their own, as their users start them, and what their runs
  * have, in an environment per framework and age.
  */
-import { cpSync } from 'node:fs'
+import { cpSync, readdirSync, rmSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { afterEach, beforeAll, beforeEach, describe, expect } from 'vitest'
 import { agesOf, environment, extensionsOf, type Age } from './environment.ts'
@@ -108,6 +108,13 @@ const pathOf = (python: string): NodeJS.ProcessEnv =>
 function ok(done: Ended): Ended {
   expect(done.code, done.stderr + done.stdout).toBe(0)
   return done
+}
+
+/** DeepSpeed leaves them in shared memory. */
+export function removeDeepSpeedBuffers(): void {
+  for (const name of readdirSync('/dev/shm')) {
+    if (name.startsWith('deepspeed_allreduce_buffer_')) rmSync(`/dev/shm/${name}`, { force: true })
+  }
 }
 
 type Tests = (scripts: () => Scripts, age: Age) => void

@@ -1,6 +1,6 @@
 /**
  * Seeded sequences of wandb calls, with real wandb offline as the expected result. Comments
- * marked "Intended difference" match that section of docs/guide/frameworks/wandb.md.
+ * marked "Intended difference" match docs/reference/drop-ins.md.
  * `WANDB_SEEDS=100:40` runs 40 other sequences, from seed 100.
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'

@@ -42,6 +42,10 @@ it('npm ships it, beside the command line that it starts', () => {
   }
   expect(paths).toContain('lib/python/pyproject.toml')
   expect(paths.filter((path) => /pycache|\.pyc$/.test(path))).toEqual([])
+  const linked = paths.filter((path) => path.endsWith('.md')).flatMap((page) =>
+    [...readFileSync(join(root, page), 'utf8').matchAll(/\]\((?!https?:)([^)#\s]+)/g)]
+      .map(([, link]) => join(page, '..', link!)))
+  expect([...new Set(linked)].filter((path) => !paths.includes(path)), 'pages that it links to').toEqual([])
 })
 
 /**

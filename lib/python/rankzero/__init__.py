@@ -71,7 +71,7 @@ def read(
     """Opens a live or finished run for reading. It first waits for the runs that this process has ended.
 
     Args:
-        run: A run ID, a unique prefix or suffix of one, a run directory, or `latest`.
+        run: A run ID, a unique prefix or suffix of one, a key, name or directory, or `latest`.
         dir: The parent of the run directories. Defaults to `RANKZERO_DIR`, or else `./rankzero`.
 
     Raises:

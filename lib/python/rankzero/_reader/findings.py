@@ -35,7 +35,7 @@ class _RequiredFinding(TypedDict):
 
 
 class Finding(_RequiredFinding, total=False):
-    """A diagnosed problem or an alert. Its fields are described in docs/guide/diagnosis.md."""
+    """A diagnosed problem or an alert. Its fields are described in docs/reference/diagnosis.md."""
 
     role: str
     resolvedAt: float
