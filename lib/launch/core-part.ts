@@ -2,7 +2,7 @@
  * Which part a supervisor has in its job: the only one, the head among several, or a guest. Pure.
  *
  * In: who we are, what COMMAND is, the environment. Out: the part; whether a host name is ours is asked at
- * the edge (hosts.ts).
+ * the edge (index.ts).
  * Invariant: supervisors of one job come to the same meeting id from what each of them sees, and at most the
  * supervisors of one host take themselves for the head.
  */

@@ -10,7 +10,7 @@
  * that hangs delays neither signals nor output nor, beyond docs/reference/bounds.md, the exit.
  * It does not decide how the run ended (session/core-status.ts) and moves no point.
  */
-import { constants } from 'node:os'
+import { constants, hostname, networkInterfaces } from 'node:os'
 import { isSupervised, readFacts, withoutEndedRun } from '../logger/facts.ts'
 import { identify } from '../rank/index.ts'
 import { callsLauncher, torchNodesOf } from './core-command.ts'
@@ -19,11 +19,14 @@ import { statusOf } from './core-outcome.ts'
 import { partOf, type Part } from './core-part.ts'
 import type { DaemonPlace } from './daemons.ts'
 import { leftBefore } from './finish.ts'
-import { namesThisHost } from './hosts.ts'
+import { lookupAside } from '../base/subprocess.ts'
+import { HOST_LOOKUP_MS } from '../agent/limits.ts'
 import { Job, type JobPlace, type SuperviseOptions } from './job.ts'
 import { openAs, type Opening } from './open.ts'
 import { say } from '../base/terminal.ts'
-import { reapOrphans } from './reaper.ts'
+import type { ChildProcess } from 'node:child_process'
+import { subscribe } from 'node:diagnostics_channel'
+import { native } from '../base/native.ts'
 import { whyNotRunnable } from './runnable.ts'
 import { isInitProcess, listen, type Heard } from './signals.ts'
 
@@ -117,4 +120,47 @@ async function placeOf(options: SuperviseOptions): Promise<{ part: Part; among: 
       sizes: isTask ? identity : { worldSize, localWorldSize },
     },
   }
+}
+
+/**
+ * Whether a name or address is this host's: its own name, loopback, or an address of one of its interfaces.
+ * A name that nobody resolves in time is somebody else's.
+ */
+export async function namesThisHost(name: string): Promise<boolean> {
+  const own = hostname()
+  if (name === '') return false
+  if (name === own || name === 'localhost' || isOwnAddress(name)) return true
+  return (await lookupAside(name, HOST_LOOKUP_MS) ?? []).some(isOwnAddress)
+}
+
+function isOwnAddress(address: string): boolean {
+  if (/^127\.[\d.]+$/.test(address) || address === '::1') return true
+  const own = Object.values(networkInterfaces()).flatMap((all) => all ?? [])
+  return own.some((one) => one.address === address)
+}
+
+// As PID 1 of a container, the supervisor inherits every orphaned process. Node only waits for the children
+// that it spawned, so the others would stay zombies until the container's PID limit is reached.
+
+/** Reaps orphans for the rest of this process's life. Call it before spawning any child. */
+function reapOrphans(): void {
+  // Taking the exit status of a spawned child would hide that exit from Node.
+  const spawned = new Set<ChildProcess>()
+  subscribe('child_process', (message) => {
+    const { process: child } = message as { process: ChildProcess }
+    spawned.add(child)
+    child.once('exit', () => {
+      spawned.delete(child)
+      reap()
+    })
+  })
+
+  // The kernel reports one zombie at a time. At a spawned one this stops, and its `exit` event continues.
+  function reap(): void {
+    for (let pid = native.exitedChild(); pid !== 0; pid = native.exitedChild()) {
+      if ([...spawned].some((child) => child.pid === pid) || !native.reap(pid)) return
+    }
+  }
+  process.on('SIGCHLD', reap)
+  reap()
 }

@@ -1,18 +1,18 @@
 import { constants } from 'node:os'
 import { join } from 'node:path'
-import { jsonAside } from '../base/subprocess.ts'
+import { jsonAside, ask } from '../base/subprocess.ts'
 import { statusPath } from '../ledger/run-paths.ts'
 import { monotonicMs, sleep, wallMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import { jobRunsPath } from '../journal/job-runs.ts'
 import { bootId, procStart } from '../journal/index.ts'
 import { END_POLL_MS } from '../delivery/limits.ts'
-import { RUN_NAME_POLL_MS, SRUN_SURE_MS, STOPPED_WAIT_MS } from './limits.ts'
+import { RUN_NAME_POLL_MS, SRUN_SURE_MS, STOPPED_WAIT_MS, BATCH_ANSWER_MS } from './limits.ts'
 import { OWN_RUN } from '../logger/pod.ts'
 import { isPodSource } from '../rank/index.ts'
 import type { RunStatus } from '../record/run-status.ts'
 import { wordsWithoutSecrets } from '../record/secrets.ts'
-import { askBatch } from './batch.ts'
+import { whyStopped } from './core-batch.ts'
 import { Console, consoleDir, type ConsoleMode } from './console.ts'
 import { childEnv, commandLine, freePort, pythonDir, takerDir, workerEnv } from './command.ts'
 import { launcherOf, remoteHint } from './core-command.ts'
@@ -358,4 +358,15 @@ export class Job {
       supervisors: isFirst ? supervisors : 1,
     })
   }
+}
+
+/**
+ * Why the batch system stops this job; undefined: it does not say, or somebody cancelled it. The first task
+ * asks for all: thousands at once would be too much for its controller.
+ */
+async function askBatch(env: NodeJS.ProcessEnv): Promise<string | undefined> {
+  const job = env['SLURM_JOB_ID']
+  if (job === undefined || !/^\d+$/.test(job) || (env['SLURM_PROCID'] ?? '0') !== '0') return undefined
+  const answer = await ask(['scontrol', 'show', 'job', '--oneliner', job], BATCH_ANSWER_MS)
+  return whyStopped(answer?.stdout ?? '', Number(env['SLURM_RESTART_COUNT'] ?? 0))
 }

@@ -18,7 +18,8 @@ import { isSupervised } from './facts.ts'
 import { AgentKeeper } from './keeper.ts'
 import { captureOf } from './output.ts'
 import { jsonBytes, placeholderWarning, plain, shrink } from './plain.ts'
-import { runtimeOf } from './provenance.ts'
+import { findSetting } from '../config/find.ts'
+import type { Runtime } from '../record/provenance.ts'
 import { setOpenRun } from './project.ts'
 import type { ResumeRequest } from './resuming.ts'
 import type { NamedSettings } from './settings.ts'
@@ -216,4 +217,18 @@ function configOf(given: unknown, say: (line: string) => void): Record<string, u
   }
   for (const why of [...reasons].slice(0, WARNINGS_MAX)) say(placeholderWarning('init({ config })', why))
   return copy
+}
+
+/**
+ * What only the trainer knows of what made it; null where the setting says so. It costs some microseconds:
+ * the agent of the node finds out the rest (lib/agent/provenance/provenance.ts), once for all its ranks.
+ */
+function runtimeOf(env: NodeJS.ProcessEnv): Runtime | null {
+  if (!findSetting('provenance', { env, onInvalid: () => {} }).value) return null
+  try {
+    return { node: process.versions.node, directory: process.cwd() }
+  } catch {
+    // Its directory was removed, and the program goes on without.
+    return { node: process.versions.node }
+  }
 }

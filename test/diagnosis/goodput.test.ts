@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { goodputFields } from '../../lib/cli/status/goodput-text.ts'
+import { goodputFields } from '../../lib/cli/status/text.ts'
 import { Engine } from '../../lib/diagnosis/engine/engine.ts'
 import { goodputOf, type RunFacts } from '../../lib/diagnosis/goodput/account.ts'
 import { SPANS_MAX } from '../../lib/diagnosis/goodput/limits.ts'

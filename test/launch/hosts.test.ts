@@ -1,6 +1,6 @@
 import { hostname, networkInterfaces } from 'node:os'
 import { expect, test } from 'vitest'
-import { namesThisHost } from '../../lib/launch/hosts.ts'
+import { namesThisHost } from '../../lib/launch/index.ts'
 
 const own = Object.values(networkInterfaces()).flatMap((all) => all ?? []).map(({ address }) => address)
 

@@ -15,14 +15,15 @@ import type { Key } from '../../config/keys.ts'
 import type { Rate } from '../../config/kinds.ts'
 import type { Connect } from '../../http/index.ts'
 import { COMET_SERIES_POINTS } from '../../base/limits.ts'
-import { COMET_AGE_MS, COMET_BATCH_BYTES, COMET_METRICS_BATCH, COMET_OUTPUT_BATCH } from './limits.ts'
+import {
+  COMET_AGE_MS, COMET_BATCH_BYTES, COMET_METRICS_BATCH, COMET_OUTPUT_BATCH, COMET_CHECK_MS,
+} from './limits.ts'
 import { contentOfAsset } from '../../record/index.ts'
 import { AssetWriter } from '../asset-writer.ts'
 import { Budget, burstOf } from '../core-budget.ts'
 import { encoded, type RankSeries } from '../core-series.ts'
 import type {
-  Archive, Backend, BackendCheck, BackendPlace, Capabilities, Leftover, StreamCounts, StreamRow,
-  StreamSystem, StreamText, Writer,
+  Archive, Backend, BackendCheck, BackendPlace, Capabilities, Leftover, StreamCounts, StreamRow, StreamSystem, StreamText, Writer, Finding,
 } from '../port.ts'
 import { withReceipt } from '../receipt.ts'
 import { VersionWriter } from '../version-writer.ts'
@@ -34,11 +35,13 @@ import { extentLine, factLines, metricLine, outputLine } from './core-archive.ts
 import { assetIdOf, assetLine, isPage, pageLine } from './core-assets.ts'
 import { fileOf } from './core-counts.ts'
 import { rootOf, serverOfKey } from './core-names.ts'
-import { metricsBody, outputBody, type Kind } from './core-requests.ts'
+import { metricsBody, outputBody, type Kind, askWorkspaces } from './core-requests.ts'
 import { lineOf, metricsOf, systemOf } from './core-values.ts'
 import { Experiment } from './experiment.ts'
 import { apiKeyOf, Http, type HttpOptions } from './http.ts'
-import { preflight } from './preflight.ts'
+import { isAnswer } from '../../http/core-answer.ts'
+import { callText } from '../core-outcome.ts'
+import { isDenied, messageOf, SERVER_VARIABLE } from './core-answer.ts'
 import { verify } from './verify.ts'
 import { VersionUpload } from './version-upload.ts'
 
@@ -254,3 +257,28 @@ const rankSeriesOf = (place: BackendPlace): RankSeries => (place['rankSeries'] ?
 /** A row may have nothing to say in Comet: rank 0's view without rank 0. */
 const textsOf = (parts: readonly Uint8Array[]): string[] =>
   parts.filter(({ length }) => length > 0).map((part) => decoder.decode(part))
+
+// Checks server, API key and workspace with one request, within the budget of the run.
+
+const error = (what: string, remedy = ''): Finding[] => [{ level: 'error', what, remedy }]
+
+async function preflight(http: Http, key: Key, workspace: string | null): Promise<Finding[]> {
+  if ('why' in key) return error(key.why)
+  const { server } = http.client
+  const got = await http.call(askWorkspaces, AbortSignal.timeout(COMET_CHECK_MS))
+  if ('waitMs' in got) return []
+  if (!isAnswer(got)) return error(callText(got, `cannot reach ${server}`, SERVER_VARIABLE))
+  const said = messageOf(got, 'workspaces')
+  if (isDenied(got)) return error(`the server rejected the API key: ${said}`, 'check COMET_API_KEY')
+  // A busy server says nothing about the configuration.
+  if (got.status === 429 || got.status >= 500) return []
+  const names = got.body?.['workspaceNames']
+  if (!Array.isArray(names)) {
+    return error(`${server} does not respond like a Comet server: ${said}`, `check ${SERVER_VARIABLE}`)
+  }
+  if (workspace === null || names.includes(workspace)) return []
+  return error(
+    `the API key has no access to workspace ${workspace}`,
+    `set --workspace or COMET_WORKSPACE to one of: ${names.join(', ')}`,
+  )
+}

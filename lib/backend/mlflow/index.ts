@@ -23,11 +23,15 @@ import { nameOf } from './core-names.ts'
 import { logMetrics } from './core-requests.ts'
 import { Destination } from './destination.ts'
 import { MlflowFiles } from './files.ts'
-import type { MlflowAccess } from './login.ts'
+import { type MlflowAccess, clientOf } from './login.ts'
 import { OutputWriter } from './output.ts'
 import { MlflowRun } from './run.ts'
-import { storesOf } from './stores/connect.ts'
-import { transportOf } from './transport.ts'
+import { mlflowUrlLogin } from '../../config/backend-settings.ts'
+import type { Key } from '../../config/keys.ts'
+import { ClientStore } from './stores/client.ts'
+import { shownRoot } from './stores/core-roots.ts'
+import { ArtifactStores } from './stores/index.ts'
+import { transportOf, bridgeOf, needsClient } from './transport.ts'
 import { VersionUpload } from './version-upload.ts'
 
 /** `now`: the server and destination in this process's settings, for a run that has no usable ones. */
@@ -149,4 +153,32 @@ function metricWriter<Item>(run: MlflowRun, encode: (item: Item) => Encoded): Wr
     },
     end: async () => ({ is: 'done' }),
   }
+}
+
+// Gives each kind of artifact root its connections and logins.
+
+const NO_KEY: Key = { value: '' }
+
+/** `dir`: the run directory. */
+function storesOf(run: MlflowRun, access: MlflowAccess, job: Job, dir: string): ArtifactStores {
+  const { server } = run
+  return new ArtifactStores(run, {
+    needsClient: needsClient(server, access),
+    anonymous: (origin) => access.connect({ server: origin }),
+    loggedIn: (other) => clientOf(other, accessTo(other, server, access)),
+    clientFor(root) {
+      const bridge = bridgeOf(server, access, { subject: `uploading files to ${shownRoot(root)}`, root, job })
+      return new ClientStore(run, bridge, access.connect, dir)
+    },
+  })
+}
+
+/**
+ * MLflow's client sends the MLFLOW_TRACKING_* credentials to any host that an artifact root names, but not
+ * the password in the tracking URI or the Databricks token.
+ */
+function accessTo(other: string, server: string, access: MlflowAccess): MlflowAccess {
+  if (new URL(other).origin === new URL(server).origin) return access
+  const isInUri = mlflowUrlLogin({ env: process.env }) !== null
+  return { ...access, databricks: NO_KEY, ...(isInUri && { user: null, password: NO_KEY }) }
 }

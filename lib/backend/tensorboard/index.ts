@@ -11,17 +11,22 @@ import { mkdirSync, renameSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { messageOf } from '../../base/errors.ts'
 import { OUTBOX_AGE_MS } from '../limits.ts'
-import { TENSORBOARD_BATCH_BYTES, TENSORBOARD_BATCH_ROWS, TENSORBOARD_RANKS_MAX } from './limits.ts'
+import {
+  TENSORBOARD_BATCH_BYTES, TENSORBOARD_BATCH_ROWS, TENSORBOARD_RANKS_MAX, TENSORBOARD_IMAGE_BYTES_MAX, TENSORBOARD_TEXT_AGE_MS, TENSORBOARD_TEXT_LINES,
+} from './limits.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import { AppendFile } from '../append-file.ts'
 import { onIntegerSteps, pointsOf, type Point, type RankSeries } from '../core-series.ts'
-import type { Backend, BackendPlace, Capabilities, Writer } from '../port.ts'
+import type {
+  Backend, BackendPlace, Capabilities, Writer, Outcome, StreamAsset, StreamText,
+} from '../port.ts'
 import {
-  hparamsRecords, histogramRecord, rowRecord, scalarsRecord, versionRecord, type Hparam,
+  hparamsRecords, histogramRecord, rowRecord, scalarsRecord, versionRecord, type Hparam, imageRecord, textRecord,
 } from './core-events.ts'
-import { imageWriter } from './images.ts'
+import { contentOf, isThere } from '../../artifact/index.ts'
+import { ASSET_BATCH_BYTES } from '../../artifact/limits.ts'
+import { contentOfAsset } from '../../record/index.ts'
 import { RankWriter } from './ranks.ts'
-import { textWriter } from './texts.ts'
 
 const can: Capabilities = {
   rowsMax: TENSORBOARD_BATCH_ROWS, bytesMax: TENSORBOARD_BATCH_BYTES, ageMs: OUTBOX_AGE_MS, amends: false,
@@ -112,3 +117,66 @@ class HparamsFile {
 
 const plainOf = (value: unknown): Hparam =>
   ['number', 'boolean', 'string'].includes(typeof value) ? value as Hparam : JSON.stringify(value)
+
+/** Pictures of a run; TensorBoard has no place for other files. `parent`: of the store of contents. */
+const imageWriter = (file: AppendFile, parent: string): Writer<StreamAsset> => ({
+  can: { rowsMax: 1, bytesMax: ASSET_BATCH_BYTES, ageMs: 0, amends: true },
+  encode: (asset) => ({ data: Buffer.from(JSON.stringify(asset)), values: 1 }),
+  pack: (parts) => parts[0]!,
+  open: (cursor) => file.open(cursor),
+  async write(data): Promise<Outcome> {
+    const asset = JSON.parse(Buffer.from(data).toString()) as StreamAsset
+    const { type, name, step, time, host } = asset
+    const content = contentOfAsset(asset)
+    if (type !== 'image' || content === null) return file.write(new Uint8Array())
+    if (content.size > TENSORBOARD_IMAGE_BYTES_MAX) {
+      return { is: 'refused', message: `${name} is too large to display as an image (${content.size} bytes)` }
+    }
+    if (!isThere(parent, content)) {
+      return { is: 'refused', message: `the content of ${name} is on ${host}, which does not share the run `
+        + 'directory' }
+    }
+    const parts: Uint8Array[] = []
+    for await (const part of contentOf(parent, content)) parts.push(part)
+    const encoded = Buffer.concat(parts)
+    return file.write(imageRecord(time, step ?? 0, name.replace(/\.\w+$/, ''), encoded, sizeOf(encoded)))
+  },
+  end: () => file.close(),
+})
+
+/** Width and height of a PNG, which all our own calls make; null: another kind. */
+function sizeOf(encoded: Buffer): [number, number] | null {
+  const isPng = encoded.length > 24 && encoded.subarray(1, 4).toString('latin1') === 'PNG'
+  return isPng ? [encoded.readUInt32BE(16), encoded.readUInt32BE(20)] : null
+}
+
+/** By the tag under which the page has them. */
+const TAGS = { said: 'texts', printed: 'output' } as const
+
+type Line = Pick<StreamText, 'n' | 'rank' | 'line'> & { of: keyof typeof TAGS }
+
+/** What ranks say or print: the lines of a batch are one piece of text there, each with its rank. */
+const textWriter = (file: AppendFile): Writer<StreamText> => ({
+  can: {
+    rowsMax: TENSORBOARD_TEXT_LINES, bytesMax: TENSORBOARD_BATCH_BYTES, ageMs: TENSORBOARD_TEXT_AGE_MS,
+    amends: true,
+  },
+  encode({ n, rank, stream, line }) {
+    const told: Line = { n, rank, line, of: stream === null ? 'said' : 'printed' }
+    return { data: Buffer.from(`${JSON.stringify(told)},`), values: 1 }
+  },
+  pack(parts, at) {
+    const lines = JSON.parse(`[${Buffer.concat(parts).toString().slice(0, -1)}]`) as Line[]
+    return Buffer.concat(Object.entries(TAGS).map(([of, tag]) => {
+      const own = lines.filter((line) => line.of === of)
+      return own.length === 0 ? new Uint8Array() : textRecord(at, own[0]!.n, tag, markdownOf(own))
+    }))
+  },
+  open: (cursor) => file.open(cursor),
+  write: (bytes) => file.write(bytes),
+  end: () => file.close(),
+})
+
+/** Code by its indent, so that nothing in a line is markup. */
+const markdownOf = (lines: readonly Line[]): string =>
+  lines.map(({ rank, line }) => `    ${rank}: ${line.replaceAll('\n', '\n    ')}`).join('\n')

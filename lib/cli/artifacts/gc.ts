@@ -1,23 +1,30 @@
 import type { Command } from 'commander'
 import type { GcOptions, GcReport } from '../../artifact/gc.ts'
 import type { Registry } from '../../artifact/registry.ts'
-import { parseRule, readRules } from '../../config/core-rules.ts'
+import { parseRule, readRules, type Rule } from '../../config/core-rules.ts'
 import { findSetting } from '../../config/find.ts'
 import { messageOf, RankzeroError } from '../../base/errors.ts'
 import { plural } from '../../base/terminal.ts'
-import { ASSET_SEND_MS, GC_GRACE_MS } from '../../artifact/limits.ts'
+import { ASSET_SEND_MS, GC_GRACE_MS, ARTIFACTS_SHOWN_MAX } from '../../artifact/limits.ts'
 import { printableAll } from '../../base/printable.ts'
 import { command, dirOf } from '../define.ts'
-import { findRun } from '../../reader/find-run.ts'
+import { findRun, type FoundRun } from '../../reader/find-run.ts'
 import { commandSources } from '../options/sources.ts'
-import { recomputeMetrics } from './legacy-metrics.ts'
+import { ruleFor } from '../../artifact/core-retention.ts'
+import type { MetricsUpdate, Version } from '../../artifact/types.ts'
+import { restoreReadState } from '../../query/restore.ts'
+import { StepMetrics } from '../../query/step-metrics.ts'
 import { whoAmI, withStore } from '../../reader/artifacts/open.ts'
 import { projectOf, REMOTE_OPTION, type RemoteFlags } from './remote-option.ts'
 import { withRemote } from '../../reader/artifacts/remote.ts'
-import { contentsOf, runsWithAssets, type RunAssets } from './runs.ts'
-import { collectSnapshots } from './snapshots.ts'
+import { contentsOf, runsWithAssets, type RunAssets, neededBy } from './runs.ts'
+import { cleanSnapshots } from '../../artifact/snapshot-cleanup.ts'
+import { readStatus } from '../../backend/local.ts'
+import { wallMs } from '../../base/clock.ts'
 import { gcText, size } from './text.ts'
-import { undeliveredIn } from './undelivered.ts'
+import { readChosen, takesVersions } from '../../backend/index.ts'
+import type { Ledger } from '../../ledger/index.ts'
+import { sideStreamOf } from '../../state/accounting/delivered.ts'
 
 interface Flags extends RemoteFlags {
   dryRun?: true
@@ -152,3 +159,80 @@ const jsonOf = ({ verdicts, ...report }: GcReport, strays: ReadonlyMap<string, n
     ({ name, project, version, bytes, digest, stays: keep.length > 0, why: keep, rule: rule?.text ?? null })),
   ...report, strays: { contents: strays.size, bytes: sum(strays) },
 })
+
+// Recomputes the metrics of versions that registry format 1 stored. Those are the run's newest values at the
+// time of the commit, which may be of a later step, so retention must not rank by them.
+
+/** Covers the versions that a `best` rule ranks and whose run is still here. @throws RankzeroError LEDGER. */
+function recomputeMetrics(
+  versions: readonly Version[], rules: readonly Rule[], runs: readonly FoundRun[],
+): MetricsUpdate[] {
+  const wanted = versions.filter(({ name, metricsVerified }) =>
+    !metricsVerified && (ruleFor(rules, name)?.best.length ?? 0) > 0)
+  return runs.flatMap((found) => {
+    const own = wanted.filter(({ run }) => run === found.run)
+    return own.length === 0 ? [] : neededBy(found, (ledger) => {
+      const state = restoreReadState(ledger)
+      for (const entry of ledger.entries(state.pos + 1)) state.apply(entry)
+      return own.flatMap(({ name, version, run, step }) => {
+        if (step === null) return []
+        const save = state.savedSteps.saves.get(step)
+          ?.find((one) => one.name === name && one.version === version)
+        return save === undefined ? []
+          : [{ name, version, run, step, metrics: new StepMetrics(ledger, state, step).of(save) }]
+      })
+    })
+  })
+}
+
+// The part of `gc` that removes snapshots which no run has cleaned up.
+
+interface SnapshotGcOptions {
+  graceMs: number
+  /** Also remove finished snapshots. Their run may be on another node, so that takes the user's word. */
+  strays: boolean
+}
+
+function mayNeedSnapshots({ dir, lives }: RunAssets): boolean {
+  const pending = readStatus(dir)?.artifacts?.pending ?? []
+  return lives || pending.length >= ARTIFACTS_SHOWN_MAX || pending.some(({ error }) => error === undefined)
+}
+
+/** Returns how many finished snapshots remain that no run of this directory waits for. */
+function collectSnapshots(
+  dir: string, runs: readonly RunAssets[], options: SnapshotGcOptions,
+): number {
+  const before = wallMs() - options.graceMs
+  const mayBeNeeded = runs.some(mayNeedSnapshots)
+  let strays = 0
+  cleanSnapshots(dir, ({ state, changedAt }) => {
+    if (changedAt > before || (state !== 'unfinished' && mayBeNeeded)) return false
+    if (state !== 'finished' || options.strays) return true
+    strays++
+    return false
+  })
+  return strays
+}
+
+// The versions that runs have logged and their backends have yet to get, so that `gc` keeps them.
+
+/** By the digest of a version: who waits for it, in words. @throws RankzeroError LEDGER. */
+const undeliveredIn = (runs: readonly FoundRun[]): Map<string, string> =>
+  new Map(runs.filter(mayWait).flatMap((found) => neededBy(found, (ledger) => pendingIn(ledger, found.run))))
+
+function mayWait({ dir }: FoundRun): boolean {
+  const status = readStatus(dir)
+  return status?.state !== 'ended' || status.backends.some(({ versions }) => (versions?.pending ?? 0) > 0)
+}
+
+function pendingIn(ledger: Ledger, run: string): [digest: string, reason: string][] {
+  const backends = Object.keys(readChosen(ledger.meta())).filter(takesVersions)
+  if (backends.length === 0) return []
+  const state = restoreReadState(ledger, {}, false)
+  for (const entry of ledger.entries(state.pos + 1)) state.apply(entry)
+  return backends.flatMap((backend) => {
+    const { settled } = state.standing(sideStreamOf(backend, 'versions'))
+    const reason = `${backend} has not received it (rankzero sync ${run})`
+    return state.artifacts.complete.slice(settled).map(({ digest }): [string, string] => [digest, reason])
+  })
+}

@@ -2,15 +2,13 @@ import { howItFailed, whoStopped } from '../../launch/core-outcome.ts'
 import { count, plural } from '../../base/terminal.ts'
 import { omissionText } from '../../record/omissions.ts'
 import type {
-  BackendStatus, BooksStatus, ClockStatus, Failure, MemberStatus, MetricStatus,
+  BackendStatus, BooksStatus, ClockStatus, Failure, MemberStatus, MetricStatus, NodeStatus,
 } from '../../record/run-status.ts'
 import { artifactFields } from './artifacts-text.ts'
 import { size } from '../artifacts/text.ts'
-import { callFields } from './calls-text.ts'
 import { findingFields } from './findings-text.ts'
-import { goodputFields } from './goodput-text.ts'
+import type { Goodput } from '../../record/diagnosis.ts'
 import { healthFields, paramsText, short } from './health-text.ts'
-import { nodeFields } from './node-text.ts'
 import { provenanceFields } from './provenance-text.ts'
 import { roleColumn, roleFields } from './roles-text.ts'
 import { compareRoles } from '../../state/membership/roles.ts'
@@ -262,3 +260,75 @@ function omittedFields({ omitted }: Pick<ShownStatus, 'omitted'>): Field[] {
   const what = `${count(members)} processes and ${count(omitted.failed)} failures`
   return [['omitted', `${what} of ${count(omitted.launches)} old launches; --all-launches includes them`]]
 }
+
+// The part of `rankzero status` that says how the calls of a backend went.
+
+/** More are in --json. */
+const SLOW_SHOWN = 2
+
+/** Nothing for a backend without calls. */
+function callFields({ calls, warning, link }: BackendStatus): [string, string][] {
+  const lines: string[] = []
+  if (calls !== undefined) {
+    const { made, throttled, denied, failed, slowest } = calls
+    const bad = [
+      [throttled, 'rate limited (429)'], [denied, 'unauthorized (401, 403)'], [failed, 'failed'],
+    ] as const
+    const slow = slowest.slice(0, SLOW_SHOWN)
+      .map(({ ms, call, status }) => `${call} ${duration(ms)} (${status})`)
+    lines.push(`${count(made)} made`
+      + bad.filter(([n]) => n > 0).map(([n, what]) => `, ${count(n)} ${what}`).join('')
+      + `; slowest: ${slow.join(', ')}`)
+  }
+  if (link !== undefined) lines.push(link)
+  if (warning !== undefined) lines.push(style('yellow', warning))
+  return lines.map((line, at) => [at === 0 && calls !== undefined ? 'calls' : '', line])
+}
+
+export function goodputFields(goodput: Goodput | undefined): Field[] {
+  if (goodput === undefined) return []
+  const { role, share, wallMs, usefulMs, lostMs, restarts, repeatedSteps } = goodput
+  const causes: [string, number][] = [
+    ['start-up', lostMs.startup],
+    ['stragglers', lostMs.stragglers],
+    ['hangs', lostMs.hangs],
+    [plural(restarts, 'restart'), lostMs.restarts],
+    [
+      repeatedSteps === null ? 'repeated steps' : plural(repeatedSteps, 'repeated step'),
+      lostMs.repeatedSteps,
+    ],
+    ['other', lostMs.other],
+  ]
+  const lost = causes.filter(([, ms]) => ms > 0).map(([cause, ms]) => `${cause} ${duration(ms)}`)
+  const percent = `${repeatedSteps === null ? 'at most ' : ''}${(100 * share).toFixed(1)}%`
+  const steps = `useful steps${role === undefined ? '' : ` of ${role}`}`
+  const fields: Field[] = [
+    ['goodput', `${percent}: ${duration(usefulMs)} of ${duration(wallMs)} in ${steps}`],
+  ]
+  if (lost.length > 0) fields.push(['', `lost: ${lost.join(', ')}`])
+  if (repeatedSteps === null) fields.push(['', 'repeated steps are unknown: a launch logged no step numbers'])
+  return fields
+}
+
+/** More nodes than a screen holds are counted, not listed; --json has all of them. */
+const NODES_LISTED_MAX = 8
+
+function nodeFields(nodes: readonly NodeStatus[]): [string, string][] {
+  const lines = nodes.slice(0, NODES_LISTED_MAX).map(nodeText)
+  const more = nodes.length - lines.length
+  if (more > 0) lines.push(`… ${count(more)} more nodes (see --json)`)
+  return lines.map((line, at) => [at === 0 ? 'nodes' : '', line])
+}
+
+function nodeText({ host, values }: NodeStatus): string {
+  const parts: string[] = []
+  const of = (name: string): number | null => values[name] ?? null
+  const [cpu, memory, all] = [of('cpu'), of('memory'), of('memory/total')]
+  if (cpu !== null) parts.push(`cpu ${Math.round(cpu)} %`)
+  if (memory !== null && all !== null) parts.push(`memory ${gib(memory)} of ${gib(all)} GiB`)
+  const gpus = Object.keys(values).filter((name) => /^gpu\/\d+\/utilization$/.test(name))
+  if (gpus.length > 0) parts.push(`gpu ${gpus.map((name) => `${Math.round(values[name]!)} %`).join(', ')}`)
+  return `${host}: ${parts.join(', ')}`
+}
+
+const gib = (bytes: number): string => (bytes / 2 ** 30).toFixed(1)
