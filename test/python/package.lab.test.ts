@@ -1,6 +1,6 @@
 /** The package: that it installs, that its syntax is that of Python 3.8. `npm run lint` checks its types. */
 import { spawnSync } from 'node:child_process'
-import { cpSync, readdirSync } from 'node:fs'
+import { cpSync, readdirSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { expect, it } from 'vitest'
 import { scratch } from '../journal/helpers.ts'

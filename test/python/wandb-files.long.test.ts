@@ -79,25 +79,16 @@ assert wandb_log(lambda: 1)() == wandb_log(datasets=True)(lambda: 1)() == 1
   expect(stderr).toMatch(/catboost\.WandbCallback: .*saves no model/)
 })
 
-it('runs the callback of an installed package that cannot be tapped against the stand-in', async () => {
+it('warns that an installed package cannot be tapped, and uses the fallback callbacks', async () => {
   write('wandb/__init__.py', 'raise AssertionError("broken")')
-  write('wandb/integration/sb3/__init__.py', 'from .sb3 import WandbCallback')
-  write('wandb/integration/sb3/sb3.py', `
-import wandb
-from wandb.sdk.lib import telemetry
-def WandbCallback():
-    with telemetry.context() as used:
-        used.feature.sb3 = True
-    wandb.config.setdefaults({"lr": 1, "algo": "A2C"})
-`)
   const { stderr } = await take(`
 import wandb
-from wandb.integration import sb3
-wandb.init(config={"lr": 2})
-sb3.WandbCallback()
-assert wandb.config == {"lr": 2, "algo": "A2C"}
+from wandb.integration import catboost
+wandb.init()
+catboost.WandbCallback()
 `)
   expect(stderr.split('\n').filter((line) => line.includes('shown once'))).toEqual([
     expect.stringContaining('the installed wandb cannot be imported (AssertionError: broken)'),
+    expect.stringContaining('logs nothing and saves no model'),
   ])
 })

@@ -11,7 +11,7 @@ from types import ModuleType
 from typing import Any, Dict
 
 from ..shims import Missing, missing
-from .integrations import FRAMEWORKS, fallback_callback, framework_of, load_installed
+from .integrations import FRAMEWORKS, fallback_callback, framework_of
 from .names import Error, errors, telemetry, util
 
 SOME: Dict[str, Any] = {"errors": errors, "telemetry": telemetry, "util": util}
@@ -20,8 +20,6 @@ SOME: Dict[str, Any] = {"errors": errors, "telemetry": telemetry, "util": util}
 
 def fill(module: ModuleType, wandb: ModuleType) -> None:
     """`module`: a new one, whose name begins with `wandb.`. `wandb`: the module rankzero.wandb."""
-    if sys.modules.get(module.__name__) is module and load_installed(module):
-        return
     path = module.__name__
     last = path.rpartition(".")[2]
 
