@@ -16,24 +16,51 @@ export interface Storage {
   own: number
 }
 
-/** The largest first. */
-export function storageBy(holders: readonly Holder[]): Storage[] {
-  const groups = new Map<string, { versions: number; contents: Map<string, number> }>()
-  for (const { group, versions, contents } of holders) {
-    const there = groups.get(group) ?? { versions: 0, contents: new Map<string, number>() }
-    groups.set(group, there)
-    there.versions += versions
-    for (const [digest, size] of contents) there.contents.set(digest, size)
+/** Running totals by group, which keep each content only once. */
+export class StorageTotals {
+  readonly #groups = new Map<string, Storage>()
+  /** Most contents belong to one group, and then need no set. */
+  readonly #holders = new Map<string, Storage | Set<Storage>>()
+
+  has(digest: string): boolean {
+    return this.#holders.has(digest)
   }
-  const users = new Map<string, number>()
-  for (const { contents } of groups.values()) {
-    for (const digest of contents.keys()) users.set(digest, (users.get(digest) ?? 0) + 1)
+
+  addVersions(name: string, count: number): void {
+    this.#groupOf(name).versions += count
   }
-  return [...groups].map(([group, { versions, contents }]) => {
-    const own = [...contents].filter(([digest]) => users.get(digest) === 1)
-    return { group, versions, bytes: sum([...contents]), own: sum(own) }
-  }).sort((a, b) => b.bytes - a.bytes || (a.group < b.group ? -1 : 1))
+
+  addContent(name: string, digest: string, size: number): void {
+    const [group, others] = [this.#groupOf(name), this.#holders.get(digest)]
+    if (others === group || (others instanceof Set && others.has(group))) return
+    group.bytes += size
+    if (others === undefined) {
+      group.own += size
+      this.#holders.set(digest, group)
+    } else if (others instanceof Set) others.add(group)
+    else {
+      others.own -= size
+      this.#holders.set(digest, new Set([others, group]))
+    }
+  }
+
+  /** The largest first. */
+  list(): Storage[] {
+    return [...this.#groups.values()]
+      .map((group) => ({ ...group })).sort((a, b) => b.bytes - a.bytes || (a.group < b.group ? -1 : 1))
+  }
+
+  #groupOf(group: string): Storage {
+    if (!this.#groups.has(group)) this.#groups.set(group, { group, versions: 0, bytes: 0, own: 0 })
+    return this.#groups.get(group)!
+  }
 }
 
-const sum = (contents: readonly [string, number][]): number =>
-  contents.reduce((all, [, size]) => all + size, 0)
+export function storageBy(holders: readonly Holder[]): Storage[] {
+  const totals = new StorageTotals()
+  for (const { group, versions, contents } of holders) {
+    totals.addVersions(group, versions)
+    for (const [digest, size] of contents) totals.addContent(group, digest, size)
+  }
+  return totals.list()
+}

@@ -7,7 +7,7 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { BlockList, isIP, type Socket } from 'node:net'
 import { join } from 'node:path'
-import { createSecureContext, rootCertificates, type ConnectionOptions } from 'node:tls'
+import { rootCertificates, type ConnectionOptions } from 'node:tls'
 import type { Agent, buildConnector, Dispatcher } from 'undici'
 import { messageOf } from '../base/errors.ts'
 import { PROXY_ADDRESS } from './core-answer.ts'
@@ -126,10 +126,6 @@ export function dispatcherFor(
   const proxyTls = secureContext === undefined ? {} : { proxyTls: { secureContext } }
   return new undici.ProxyAgent({ ...options, ...proxy, requestTls: tls, ...proxyTls })
 }
-
-/** Whoever is trusted anyway, and those of a file or directory. @throws when it cannot be read. */
-export const trustOf = (path: string, env: Env): ConnectionOptions =>
-  ({ secureContext: createSecureContext({ ca: certificatesOf([path], env) }) })
 
 /** The default CAs, and those in these files or directories. @throws when one cannot be read. */
 export function certificatesOf(paths: readonly string[], env: Env): (string | Buffer)[] {

@@ -8,7 +8,7 @@ import { isIndexed } from '../../lib/indexer/index.ts'
 import type { Ledger } from '../../lib/ledger/index.ts'
 import { points, rows } from '../../lib/query/tables/export-rows.ts'
 import { historyOf } from '../../lib/query/history.ts'
-import { overviewOf } from '../../lib/query/charts/overview.ts'
+import { overviewOf } from '../query/overview-kit.ts'
 
 /** Rows, points and charts of every metric. */
 export function readsOf(ledger: Ledger): string {

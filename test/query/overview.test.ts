@@ -16,15 +16,11 @@ import { changesSince, marksOf } from '../../lib/query/charts/changes.ts'
 import { overlaps } from '../../lib/query/core-ranges.ts'
 import { objectsOf } from '../../lib/query/tables/core-table.ts'
 import { historyOf } from '../../lib/query/history.ts'
-import {
-  overviewOf,
-  readOverviews,
-  type Overview,
-  type OverviewOptions,
-} from '../../lib/query/charts/overview.ts'
+import { readOverviews, type Overview, type OverviewOptions } from '../../lib/query/charts/overview.ts'
 import { openPyramid } from '../../lib/query/charts/pyramid.ts'
 import { pointTables, rowTables } from '../../lib/query/tables/tables.ts'
 import { Kind } from '../../lib/record/index.ts'
+import { overviewOf } from './overview-kit.ts'
 import { randomRun, runsWithCuts } from '../derived/random-run.ts'
 import { indexInPasses, ledgerWith, withoutDerived } from '../indexer/indexed.ts'
 import { Desk } from '../state/desk.ts'

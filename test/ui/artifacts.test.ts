@@ -71,7 +71,7 @@ it('says what is damaged, and shows the rest', async () => {
     .toEqual({ problem: expect.stringContaining('cannot read the registry') })
 })
 
-it('has running totals that equal those of `artifacts list`', () => {
+it('has running totals that count shared contents once, and for no group as its own', () => {
   const word = fc.constantFrom('a', 'b', 'c')
   const version = fc.record({ name: word, run: word, type: word, sizes: fc.array(fc.nat(20)) })
   fc.assert(fc.property(fc.array(version), (versions) => {
@@ -81,6 +81,13 @@ it('has running totals that equal those of `artifacts list`', () => {
       for (const size of one.sizes) usage.addContent(one, String(size), size)
     }
     for (const by of GROUPINGS) {
+      for (const { group, bytes, own } of usage.totals()[by]) {
+        const sizesOf = (isOwn: boolean): number[] =>
+          [...new Set(versions.filter((one) => (one[by] === group) === isOwn).flatMap(({ sizes }) => sizes))]
+        expect(bytes).toBe(sizesOf(true).reduce((sum, size) => sum + size, 0))
+        const unshared = sizesOf(true).filter((size) => !sizesOf(false).includes(size))
+        expect(own).toBe(unshared.reduce((sum, size) => sum + size, 0))
+      }
       expect(usage.totals()[by]).toEqual(storageBy(versions.map((one) =>
         ({ group: one[by], versions: 1, contents: new Map(one.sizes.map((size) => [String(size), size])) }))))
     }

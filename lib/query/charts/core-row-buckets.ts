@@ -5,6 +5,7 @@ import { newSample, reduce, type View } from '../../state/rows/reduce.ts'
 import { AT, STRIDE, type Buckets } from './core-buckets.ts'
 import type { Order } from '../core-order.ts'
 import { columnsOf, ranksOf, sampleOf } from '../core-rows.ts'
+import { Figures } from '../tables/core-figures.ts'
 
 /**
  * @param order One entry per rank and step.
@@ -21,14 +22,21 @@ export function rowBuckets(
   const { records, steps, starts, of, at } = order
   const columns = columnsOf(records, metric)
   const ranks = ranksOf(records)
-  const isPlainMean = view === 'mean' && records.every(({ weights }) => weights === null)
+  const weights = records.some((one) => one.weights !== null) ? records.map((one) => one.weights) : null
+  const figures = new Figures()
   const all = new Float64Array(rows.length * STRIDE)
   let sample = newSample(0)
   for (let i = 0, to = 0; i < rows.length; i++, to += STRIDE) {
     const row = rows[i]!
     const step = steps[row]!
-    let value = isPlainMean ? putMean(all, to, order, row, columns, ranks) : NaN
-    if (Number.isNaN(value)) {
+    let value: number
+    if (view === 'mean' && figures.takeMean(order, row, columns, weights, ranks)) {
+      value = figures.mean
+      all[to + AT.min] = figures.min
+      all[to + AT.max] = figures.max
+      all[to + AT.minRank] = figures.minRank
+      all[to + AT.maxRank] = figures.maxRank
+    } else {
       sample = sampleOf(sample, order, columns, ranks, row)
       const stats = reduce(sample)
       value = valueOf(sample, stats, view) ?? NaN
@@ -54,44 +62,4 @@ export function rowBuckets(
     all[to + AT.firstMember] = all[to + AT.lastMember] = member.index
   }
   return all
-}
-
-/**
- * The usual row, with the same bits as `reduce` at a fraction of its cost. Stores the extremes and returns
- * the mean, or NaN if the row needs `reduce`.
- */
-function putMean(
-  all: Buckets,
-  to: number,
-  { starts, of, at }: Order,
-  row: number,
-  columns: readonly Float64Array[],
-  ranks: Float64Array,
-): number {
-  const from = starts[row]!
-  const end = starts[row + 1]!
-  let sum = -0
-  let min = Infinity
-  let max = -Infinity
-  let minAt = from
-  let maxAt = from
-  for (let i = from; i < end; i++) {
-    const value = columns[of[i]!]![at[i]!]!
-    sum += value
-    if (value < min) {
-      min = value
-      minAt = i
-    }
-    if (value > max) {
-      max = value
-      maxAt = i
-    }
-  }
-  if (!Number.isFinite(sum)) return NaN
-  all[to + AT.min] = min
-  all[to + AT.max] = max
-  all[to + AT.minRank] = ranks[of[minAt]!]!
-  all[to + AT.maxRank] = ranks[of[maxAt]!]!
-  if (min !== max) return sum / (end - from)
-  return min === 0 ? sum : min
 }

@@ -65,20 +65,6 @@ export interface Overview {
   lastTime: Float64Array
 }
 
-/** The overview of one metric of `history`. */
-export function overviewOf(
-  ledger: Ledger,
-  history: History,
-  metric: Metric,
-  options: OverviewOptions,
-): Overview {
-  const reading = readOverviews(ledger, history, [metric], options)
-  for (;;) {
-    const { done, value } = reading.next()
-    if (done === true) return value[0]!
-  }
-}
-
 /** The overviews of several metrics, which share their reads. It yields so that the caller can pause. */
 export function* readOverviews(
   ledger: Ledger,

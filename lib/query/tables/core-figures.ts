@@ -28,6 +28,18 @@ export class Figures {
 
   /** `values`, `weights` and `ranks` by the place of the records; null: nothing there has a weight. */
   take(
+    order: Order, row: number, values: readonly Float64Array[],
+    weights: readonly (Float64Array | null)[] | null, ranks: Float64Array,
+  ): boolean {
+    if (!this.takeMean(order, row, values, weights, ranks)) return false
+    const { count, sum } = this
+    this.std = this.min === this.max ? 0 : deviation(this.#finite, count, sum / count)
+    this.quantiles(this.#finite, count)
+    return true
+  }
+
+  /** Like `take`, without the deviation and the quantiles, which charts do not need. */
+  takeMean(
     { starts, of, at }: Order, row: number, values: readonly Float64Array[],
     weights: readonly (Float64Array | null)[] | null, ranks: Float64Array,
   ): boolean {
@@ -78,14 +90,11 @@ export class Figures {
     this.last = finite[n - 1]!
     if (min === max) {
       this.mean = min === 0 ? sum : min
-      this.std = 0
     } else {
       const mean = top / bottom
       if (isWeighted && !(mean - mean === 0 && bottom > 1e-250 && bottom < 1e250)) return false
       this.mean = isWeighted ? mean : sum / n
-      this.std = deviation(finite, n, sum / n)
     }
-    this.quantiles(finite, n)
     return true
   }
 

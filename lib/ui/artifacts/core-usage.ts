@@ -1,18 +1,10 @@
-/**
- * Running totals of stored bytes by name, run and type, and over time. Pure.
- *
- * The totals are those of `storageBy`. That function needs the contents of all versions at once; a live page
- * adds one version at a time, and keeps each content only once.
- */
-import type { Storage } from '../../artifact/core-storage.ts'
+/** Running totals of stored bytes by name, run and type, and over time. Pure. */
+import { StorageTotals } from '../../artifact/core-storage.ts'
 import { GROWTH_POINTS_MAX } from '../limits.ts'
 import type { Grouping, Growth, StorageReport } from './types.ts'
 
 export type Owner = Record<Grouping, string>
 export const GROUPINGS: readonly Grouping[] = ['name', 'run', 'type']
-
-/** Most contents belong to one group, and then need no set. */
-type Holders = Record<Grouping, Storage | Set<Storage> | null>
 
 /** Bytes that came or went, by time. */
 export class Timeline extends Map<number, number> {
@@ -22,47 +14,23 @@ export class Timeline extends Map<number, number> {
 }
 
 export class Usage {
-  readonly #groups: Record<Grouping, Map<string, Storage>> =
-    { name: new Map(), run: new Map(), type: new Map() }
-  readonly #contents = new Map<string, Holders>()
+  readonly #by = { name: new StorageTotals(), run: new StorageTotals(), type: new StorageTotals() }
 
   has(digest: string): boolean {
-    return this.#contents.has(digest)
+    return this.#by.name.has(digest)
   }
 
   addVersion(owner: Owner): void {
-    for (const by of GROUPINGS) this.#groupOf(owner, by).versions++
+    for (const by of GROUPINGS) this.#by[by].addVersions(owner[by], 1)
   }
 
   addContent(owner: Owner, digest: string, size: number): void {
-    let holders = this.#contents.get(digest)
-    if (holders === undefined) this.#contents.set(digest, holders = { name: null, run: null, type: null })
-    for (const by of GROUPINGS) {
-      const [group, others] = [this.#groupOf(owner, by), holders[by]]
-      if (others === group || (others instanceof Set && others.has(group))) continue
-      group.bytes += size
-      if (others === null) {
-        group.own += size
-        holders[by] = group
-      } else if (others instanceof Set) others.add(group)
-      else {
-        others.own -= size
-        holders[by] = new Set([others, group])
-      }
-    }
+    for (const by of GROUPINGS) this.#by[by].addContent(owner[by], digest, size)
   }
 
-  /** The largest first. */
   totals(): StorageReport['by'] {
-    const sorted = (by: Grouping): Storage[] => [...this.#groups[by].values()]
-      .map((group) => ({ ...group })).sort((a, b) => b.bytes - a.bytes || (a.group < b.group ? -1 : 1))
-    return { name: sorted('name'), run: sorted('run'), type: sorted('type') }
-  }
-
-  #groupOf(owner: Owner, by: Grouping): Storage {
-    const [groups, group] = [this.#groups[by], owner[by]]
-    if (!groups.has(group)) groups.set(group, { group, versions: 0, bytes: 0, own: 0 })
-    return groups.get(group)!
+    const { name, run, type } = this.#by
+    return { name: name.list(), run: run.list(), type: type.list() }
   }
 }
 
