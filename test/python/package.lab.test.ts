@@ -1,6 +1,6 @@
 /** The package: that it installs, that its syntax is that of Python 3.8. `npm run lint` checks its types. */
 import { spawnSync } from 'node:child_process'
-import { cpSync, readdirSync } from 'node:fs'
+import { cpSync, readdirSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { expect, it } from 'vitest'
 import { scratch } from '../journal/helpers.ts'
@@ -42,6 +42,10 @@ it('npm ships it, beside the command line that it starts', () => {
   }
   expect(paths).toContain('lib/python/pyproject.toml')
   expect(paths.filter((path) => /pycache|\.pyc$/.test(path))).toEqual([])
+  const linked = paths.filter((path) => path.endsWith('.md')).flatMap((page) =>
+    [...readFileSync(join(root, page), 'utf8').matchAll(/\]\((?!https?:)([^)#\s]+)/g)]
+      .map(([, link]) => join(page, '..', link!)))
+  expect([...new Set(linked)].filter((path) => !paths.includes(path)), 'pages that it links to').toEqual([])
 })
 
 /**
