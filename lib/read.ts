@@ -247,7 +247,7 @@ export class RunReader {
     ]) as Record<string, unknown>
   }
 
-  /** Diagnosed problems and alerts, oldest first. Their fields are described in docs/reference/diagnosis.md. */
+  /** Diagnosed problems and alerts, oldest first. docs/reference/diagnosis.md describes their fields. */
   get findings(): Finding[] {
     return this.status.findings ?? []
   }

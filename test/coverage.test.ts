@@ -51,9 +51,10 @@ const OF_PAGE: Record<string, string> = {
   'scikit-learn': 'frameworks/sklearn',
   'megatron-lm': 'frameworks/megatron',
 }
-const SECTIONS = read('docs/guide/frameworks/others.md').match(/(?<=^## ).*/gm)!
+const OTHERS = 'docs/guide/frameworks/others.md'
+const SECTIONS = read(OTHERS).match(/(?<=^## ).*/gm)!
 const PAGES = readdirSync(join(ROOT, 'docs/guide/frameworks'))
-  .flatMap((name) => (name === 'others.md' ? SECTIONS : name.replace(/\.md$/, '')))
+  .flatMap((name) => (OTHERS.endsWith(`/${name}`) ? SECTIONS : name.replace(/\.md$/, '')))
   .map((name) => name.toLowerCase())
 
 it.each(PAGES)('CI trains with %s', (page) => {

@@ -11,21 +11,35 @@ import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'vitest'
 
-interface Block { page: string; language: string; line: number; text: string }
-interface Command { command: string; shown: string }
+interface Block {
+  page: string
+  language: string
+  line: number
+  text: string
+}
+interface Command {
+  command: string
+  shown: string
+}
 
 export function blocksOf(page: string): Block[] {
   const text = readFileSync(join(import.meta.dirname, '..', page), 'utf8')
   return [...text.matchAll(/^```(.*)\n([^]*?)^```$/gm)].map((match) => ({
-    page, language: match[1]!, text: match[2]!, line: text.slice(0, match.index).split('\n').length + 1,
+    page,
+    language: match[1]!,
+    text: match[2]!,
+    line: text.slice(0, match.index).split('\n').length + 1,
   }))
 }
 
 export function commandsOf(text: string): Command[] {
-  return text.split(/^\$ /m).slice(1).map((part) => {
-    const end = part.indexOf('\n')
-    return { command: part.slice(0, end), shown: part.slice(end + 1) }
-  })
+  return text
+    .split(/^\$ /m)
+    .slice(1)
+    .map((part) => {
+      const end = part.indexOf('\n')
+      return { command: part.slice(0, end), shown: part.slice(end + 1) }
+    })
 }
 
 /** The first line of a file that is shown. */
@@ -51,14 +65,18 @@ export function shapeOf(text: string): string {
       return fact ? number : '#'
     })
     .replace(/# (ms|min # s)/g, '# s')
-    .split('\n').map((line) => line.replace(/ +/g, ' ').trimEnd()).join('\n').trimEnd()
+    .split('\n')
+    .map((line) => line.replace(/ +/g, ' ').trimEnd())
+    .join('\n')
+    .trimEnd()
 }
 
 export function matches(output: string, shown: string): boolean {
   const escape = (text: string): string => text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&')
   const lines = shown === '' ? [] : shown.split('\n')
   const pattern = lines
-    .map((line) => line === '…' ? '(.*\n)*?' : `${line.split('…').map(escape).join('.*')}\n`).join('')
+    .map((line) => (line === '…' ? '([^\n]*\n)*?' : `${line.split('…').map(escape).join('[^\n]*')}\n`))
+    .join('')
   return new RegExp(`^${pattern}$`).test(output === '' ? '' : `${output}\n`)
 }
 

@@ -17,7 +17,6 @@ const status = (space, run) => space.measure([process.execPath, CLI, 'status', r
 const OPERATIONS = { status, rows: readRows, 'first chart': firstChart, resume }
 const BUDGETED = ['status', 'resume']
 
-
 export const TRIAL = {
   name: 'growth-restarts',
   title: '1,024 ranks × 50 metrics after 200 launches of 2 steps, against one launch',

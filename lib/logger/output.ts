@@ -1,4 +1,4 @@
-/** Records printed output that the script did not ask for. It is rate limited, so it cannot displace metrics. */
+/** Records printed output by default. A rate limit keeps it from displacing metrics. */
 import { monotonicMs } from '../base/clock.ts'
 import { Capture } from './capture.ts'
 import { OUTPUT_BURST_BYTES, OUTPUT_BYTES_PER_S, OUTPUT_LINE_BYTES } from './limits.ts'
@@ -50,7 +50,10 @@ export class OutputLog {
 
   #reportSkipped(): void {
     if (this.#skipped === 0) return
-    this.#recorder.printed(`[rankzero: ${this.#skipped} lines were printed too fast to be recorded]`, 'stderr')
+    this.#recorder.printed(
+      `[rankzero: ${this.#skipped} lines were printed too fast to be recorded]`,
+      'stderr',
+    )
     this.#skipped = 0
     if (this.#hasWarned) return
     this.#hasWarned = true

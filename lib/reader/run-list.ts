@@ -61,7 +61,7 @@ export interface RunSummary {
 /** A run of a list. `facts.metrics` is empty: unpack those that are needed from `metrics`. */
 export type ListEntry = Entry<RunSummary>
 
-/** `firstMetrics`: keep so many metrics of status.json, declared ones first, for which no ledger is replayed. */
+/** `firstMetrics`: keep so many metrics of status.json, declared ones first, and replay no ledger. */
 export async function* listEntries(dir: string, firstMetrics?: number): AsyncGenerator<ListEntry> {
   const catalog = new Catalog<RunSummary>(dir, firstMetrics ? `leading ${firstMetrics}` : 'summary all')
   for (const [found, cached] of lookUp(dir, catalog)) {

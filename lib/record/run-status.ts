@@ -318,7 +318,8 @@ export interface MetricStatus {
   expected: number
   sealed: boolean
   /** The newest sealed row, while the row above still lacks ranks. */
-  lastSealed?: Omit<MetricStatus, 'metric' | 'role' | 'sealed' | 'lastSealed' | 'best' | 'goal' | 'stepMetric'>
+  lastSealed?:
+    Omit<MetricStatus, 'metric' | 'role' | 'sealed' | 'lastSealed' | 'best' | 'goal' | 'stepMetric'>
   /** The best closed row, where `define` said what is best; absent while it is being recomputed. */
   best?: { step: number; value: number }
   /** Whether the lowest or the highest value is best, if `define` declared it. */

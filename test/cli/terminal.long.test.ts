@@ -28,7 +28,7 @@ beforeAll(async () => {
   expect(done.code, done.stderr).toBe(0)
 })
 
-it('runs fits the terminal, with declared metrics, differing hyperparameters and distinct names', async () => {
+it('runs fits the terminal, with declared metrics and the names and settings that differ', async () => {
   for (const columns of [30, 60, 80, 200]) {
     const { stdout } = await place.run(['runs'], { COLUMNS: String(columns) })
     for (const line of stdout.split('\n')) expect(line.length).toBeLessThanOrEqual(columns)

@@ -18,7 +18,11 @@ it('trains on two nodes, and continues the same run after a requeue', async () =
     place.dispose()
   })
   // Both nodes are this machine, and their names do not resolve.
-  const env = { ...prepare(place, 'docs/guide/frameworks/pytorch.md'), ...cluster.env, MASTER_ADDR: 'localhost' }
+  const env = {
+    ...prepare(place, 'docs/guide/frameworks/pytorch.md'),
+    ...cluster.env,
+    MASTER_ADDR: 'localhost',
+  }
   const [batch, submit, status] = blocksOf('docs/guide/slurm.md')
   const onCpus = batch!.text.replace(/^#SBATCH --gpus-per-node.*\n/m, '').replace('04:00:00', '00:10:00')
   writeFileSync(join(place.root, 'train.sbatch'), onCpus)
@@ -27,7 +31,11 @@ it('trains on two nodes, and continues the same run after a requeue', async () =
   const state = (): string => /JobState=(\w+)/.exec(cluster.ask('scontrol', 'show', 'job', job))![1]!
   const output = (): string => readFileSync(join(place.root, `slurm-${job}.out`), 'utf8')
 
-  await until('a checkpoint', WAIT_MS, () => existsSync(join(place.root, 'checkpoint.pt')) || state() === 'FAILED')
+  await until(
+    'a checkpoint',
+    WAIT_MS,
+    () => existsSync(join(place.root, 'checkpoint.pt')) || state() === 'FAILED',
+  )
   expect(state(), output()).toBe('RUNNING')
   const [typed] = commandsOf(status!.text)
   expectShown(typed!, (await place.run(['/bin/bash', '-c', typed!.command], env)).stdout)

@@ -3,6 +3,7 @@ import { chmodSync, existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { expect } from 'vitest'
 import { blocksOf, commandsOf, expectShown, FILE_NAME } from '../pages.ts'
+import { VENV_PYTHON } from '../python/kit.ts'
 import { CLI } from '../scenario/harness.ts'
 import type { Scripts } from './kit.ts'
 
@@ -24,7 +25,7 @@ export function prepare(place: Scripts, page: string): NodeJS.ProcessEnv {
     if (language === 'py' && name !== undefined) writeFileSync(join(place.root, name), text)
   }
   expect(existsSync(join(place.root, 'train.py'))).toBe(true)
-  return { PATH: [bin, dirname(place.python), process.env['PATH']].join(':'), PYTHONDONTWRITEBYTECODE: '' }
+  return { PATH: [bin, dirname(place.python), dirname(VENV_PYTHON), process.env['PATH']].join(':'), PYTHONDONTWRITEBYTECODE: '' }
 }
 
 export async function follow(place: Scripts, page: string, env: NodeJS.ProcessEnv = {}): Promise<void> {

@@ -59,7 +59,7 @@ it('keeps the traceback of a crash, and the last line before a kill', async () =
   const begin = 'import os, rankzero\nrankzero.init()\n'
   await train('train.py', `${begin}raise ValueError("bad shard")`, ['--', PYTHON])
   expect((await logs()).at(-1)).toBe('0 stderr ValueError: bad shard')
-  await place.dispose()
+  place.dispose()
   await train('train.py', `${begin}print("last")\nos.kill(os.getpid(), 9)`, ['--', PYTHON])
   expect(await logs()).toEqual(['0 stdout last'])
 })

@@ -50,7 +50,7 @@ export interface Left {
   taken: Taken[]
   /** (step, values) of each values record, in order. */
   logged: [number, number[]][]
-  texts: Bodies['text'][]
+  texts: Extract<Bodies['text'], { line: string }>[]
   end: Bodies['end'] | null
   refused: Record<string, number>
   /** Whether the owner counts as alive. */
@@ -85,7 +85,7 @@ function leftIn(path: string): Left {
   return {
     origin, taken: sink.taken, alive, counters, refused,
     logged: sink.logged.map(({ step, values }) => [step!, values!]),
-    texts: bodies(sink.taken, Kind.text),
+    texts: bodies(sink.taken, Kind.text).filter((text) => 'line' in text),
     end: bodies<Bodies['end']>(sink.taken, Kind.end)[0] ?? null,
   }
 }

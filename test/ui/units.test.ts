@@ -2,7 +2,11 @@
 import { expect, test } from 'vitest'
 import { evenTicks, fitRange, limitsError, logTicks } from '../../lib/ui/model/core-scale.ts'
 import {
-  formatDuration, formatValue, stepLabels, tickLabels, timeLabels,
+  formatDuration,
+  formatValue,
+  stepLabels,
+  tickLabels,
+  timeLabels,
 } from '../../lib/ui/model/core-units.ts'
 
 test.each([

@@ -23,7 +23,8 @@ import { AssetWriter } from '../asset-writer.ts'
 import { Budget, burstOf } from '../core-budget.ts'
 import { encoded, type RankSeries } from '../core-series.ts'
 import type {
-  Archive, Backend, BackendCheck, BackendPlace, Capabilities, Leftover, StreamCounts, StreamRow, StreamSystem, StreamText, Writer, Finding,
+  Archive, Backend, BackendCheck, BackendPlace, Capabilities, Leftover, StreamCounts, StreamRow, StreamSystem,
+  StreamText, Writer, Finding,
 } from '../port.ts'
 import { withReceipt } from '../receipt.ts'
 import { VersionWriter } from '../version-writer.ts'

@@ -12,7 +12,8 @@ import { dirname, join } from 'node:path'
 import { messageOf } from '../../base/errors.ts'
 import { OUTBOX_AGE_MS } from '../limits.ts'
 import {
-  TENSORBOARD_BATCH_BYTES, TENSORBOARD_BATCH_ROWS, TENSORBOARD_RANKS_MAX, TENSORBOARD_IMAGE_BYTES_MAX, TENSORBOARD_TEXT_AGE_MS, TENSORBOARD_TEXT_LINES,
+  TENSORBOARD_BATCH_BYTES, TENSORBOARD_BATCH_ROWS, TENSORBOARD_RANKS_MAX, TENSORBOARD_IMAGE_BYTES_MAX,
+  TENSORBOARD_TEXT_AGE_MS, TENSORBOARD_TEXT_LINES,
 } from './limits.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import { AppendFile } from '../append-file.ts'
@@ -21,7 +22,8 @@ import type {
   Backend, BackendPlace, Capabilities, Writer, Outcome, StreamAsset, StreamText,
 } from '../port.ts'
 import {
-  hparamsRecords, histogramRecord, rowRecord, scalarsRecord, versionRecord, type Hparam, imageRecord, textRecord,
+  hparamsRecords, histogramRecord, rowRecord, scalarsRecord, versionRecord, type Hparam, imageRecord,
+  textRecord,
 } from './core-events.ts'
 import { contentOf, isThere } from '../../artifact/index.ts'
 import { ASSET_BATCH_BYTES } from '../../artifact/limits.ts'

@@ -10,7 +10,8 @@ import { installation, type Installation } from '../../base/installation.ts'
 import { native } from '../../base/native.ts'
 import { ownVersion } from '../../base/package.ts'
 import {
-  headCandidates, identify, meetingId, type Claim, type HeadCandidates, type Identity, isAlone, NODE_LEVEL, type Meeting,
+  headCandidates, identify, meetingId, type Claim, type HeadCandidates, type Identity, isAlone, NODE_LEVEL,
+  type Meeting,
 } from '../../rank/index.ts'
 import { commandSources, configProblems } from '../options/sources.ts'
 import type { HeadFacts, HeadOptions } from './head.ts'

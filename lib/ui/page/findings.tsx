@@ -23,9 +23,7 @@ export function Findings({ status }: { status: FullStatus }): JSX.Element | null
   const isOpen = (one: Finding): boolean => one.resolvedAt === undefined && !isRecovered(one, status.failed)
   // A run that recovered and finished is opened for its charts.
   const opened =
-    status.status === 'finished'
-      ? undefined
-      : shown.find((one) => isOpen(one) && detailsOf(one).length > 0)
+    status.status === 'finished' ? undefined : shown.find((one) => isOpen(one) && detailsOf(one).length > 0)
   return (
     <section class="findings" aria-label="Findings">
       {shown.map((finding) => (
@@ -63,9 +61,7 @@ function Entry(props: { finding: Finding; isOpen: boolean; hasRecovered: boolean
   return (
     <article class={isOver ? 'resolved' : level}>
       <div class="finding">
-        <b class={`badge ${isOver ? '' : BADGES[level]}`}>
-          {capitalized(findingLabel(finding))}
-        </b>
+        <b class={`badge ${isOver ? '' : BADGES[level]}`}>{capitalized(findingLabel(finding))}</b>
         <p>{findingMessage(finding)}</p>
         <small>
           <time title={clock(at)}>{dateTime(at)}</time>

@@ -24,7 +24,7 @@ def is_automatic(env: Mapping[str, str]) -> bool:
 
 
 class OutputLog:
-    """Records both streams until `close()`. Automatic output is rate limited, so it cannot displace metrics."""
+    """Records both streams until `close()`. A rate limit keeps automatic output from displacing metrics."""
 
     def __init__(self, recorder: Recorder, say: Callable[[str], None], is_requested: bool) -> None:
         self._recorder = recorder
