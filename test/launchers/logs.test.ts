@@ -1,7 +1,8 @@
 /** What ranks print is recorded under any launcher, although the script does not ask for it. */
-import { writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { afterEach, expect, it } from 'vitest'
+import { HIDDEN } from '../../lib/record/secret-names.ts'
 import { CLI, type Ended, type Place } from '../scenario/harness.ts'
 import { launcherPlace, PYTHON } from './kit.ts'
 
@@ -45,6 +46,16 @@ it('records each rank under torchrun, prints it unchanged, and leaves it out of 
   const { read } = await import('../../lib/read.ts')
   const texts = read('latest', { dir: place.dir }).texts()
   expect(Array.from(texts, ({ line }) => line)).toEqual(['trained', 'trained'])
+})
+
+it('stores no credential that a rank prints', async () => {
+  const code = 'import rankzero\nrankzero.init()\nprint("api_key=correct-horse-battery")'
+  const done = await train('train.py', code, ['--', PYTHON])
+  expect(done.stdout).toBe('api_key=correct-horse-battery\n')
+  expect(await logs()).toEqual([`0 stdout api_key=${HIDDEN}`])
+  const ledger = readFileSync(join(place.dir, place.runs()[0]!, 'ledger.sqlite'), 'latin1')
+  expect(ledger).toContain('api_key=')
+  expect(ledger).not.toContain('correct-horse')
 })
 
 it.each([
