@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { columnsOf, nextSort, sortedGroups } from '../../lib/ui/model/core-run-table.ts'
+import { cellOf, columnsOf, nextSort, sortedGroups } from '../../lib/ui/model/core-run-table.ts'
 import { runLine } from '../reader/run-lines.ts'
 
 const losses = ['a', 'b', 'c', 'd'].map((name) => ({ metric: `loss/${name}`, step: 1, value: 1 }))
@@ -33,6 +33,10 @@ test('the first click on a header puts the best or newest first, and the second 
     '-name',
     'startedAt',
   ])
+})
+
+test('a run whose ranks never called init() has no number of ranks', () => {
+  expect([0, 4].map((ranks) => cellOf(runLine('a', { ranks }), 'ranks'))).toEqual([null, 4])
 })
 
 test('groups are sorted by their mean, and those without one come last', () => {

@@ -113,8 +113,11 @@ export function columnsOf(runs: readonly RunLine[]): TableColumn[] {
 }
 
 /** The value of a cell; undefined or null if the run has none. */
-export const cellOf = (run: RunLine, column: string): unknown =>
-  column === 'verdict' ? run.verdict.text : fieldOf(run, column)
+export function cellOf(run: RunLine, column: string): unknown {
+  // The number of ranks is unknown until one of them calls init().
+  if (column === 'ranks' && run.ranks === 0) return null
+  return column === 'verdict' ? run.verdict.text : fieldOf(run, column)
+}
 
 /** The order after a click on a header. The first click puts the best, newest or largest first. */
 export function nextSort(sort: string, column: string, runs: readonly RunLine[]): string {

@@ -139,8 +139,8 @@ function NoLogs(): JSX.Element {
     <div class="empty">
       <h2>No logs were recorded</h2>
       <p>
-        To record them, use <code>init(capture=True)</code>, <code>run.text(…)</code> or{' '}
-        <code>rankzero run --nproc</code>.
+        This tab shows <code>run.text(…)</code> and what each rank prints after <code>init()</code>, unless
+        capture is turned off.
       </p>
     </div>
   )
