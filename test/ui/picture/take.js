@@ -46,6 +46,8 @@ for (const [name, hash] of [['run-page', new URL(link).hash], ['browser', '#/?sm
   await page.goto(new URL(hash, page.url()).href)
   await page.locator('.chart canvas').nth(2).waitFor()
   await page.locator('.chart[aria-busy=false]').nth(4).waitFor()
+  if (name === 'browser') await page.getByRole('button', { name: 'Make it my view' }).click()
+  await page.mouse.move(0, 0)
   await sleep(2000)
   await page.screenshot({ path: join(ROOT, `docs/guide/${name}.png`) })
 }
