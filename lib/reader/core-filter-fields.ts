@@ -10,25 +10,34 @@ import { FILTER_QUOTED_CHARS_MAX } from './limits.ts'
 
 /** What the run lists of the CLI and of the dashboard have in common. */
 export interface ListedRun {
+  /** The run ID. */
   run: string
   /** The name of the run directory, where it is known. */
   id?: string
+  /** As `status` shows it, or `unreadable`. */
   state: string
+  /** How it ended. */
   status: string | null
   project: string
+  /** Empty if it has none. */
   name: string
   group: string | null
-  tags: readonly string[]
+  tags: string[]
   notes: string | null
+  /** Lists hide the run unless archived runs are asked for. */
   archived?: boolean
+  /** ms since the epoch; null if unknown. */
   startedAt: number | null
+  /** Up to its end, to now, or to the last sign of it; without the time between its jobs. */
   durationMs: number | null
   ranks: number
   points?: number
   books?: { logged: number } | null
   verdict?: { is: 'good' | 'odd' | 'bad'; text: string }
   metrics: readonly { metric: string; value: number | string | null; best?: number | { value: number } }[]
+  /** Values by name; where ranks disagree, that of most. */
   params: Record<string, unknown>
+  /** Values that were assigned to `run.summary`. */
   summary?: Record<string, unknown>
 }
 

@@ -15,39 +15,19 @@ import type { BooksStatus, RoleStatus, RunStatus } from '../record/run-status.ts
 import { declaredFirst, type LastValue } from './catalog/core-packed.ts'
 import { fingerprintOf, type Fingerprint } from './catalog/fingerprint.ts'
 import { Catalog, type Entry } from './catalog/index.ts'
+import type { ListedRun } from './core-filter-fields.ts'
 import { hasUnreadableEdits } from './edits.ts'
 import { lookAt, type ShownStatus } from './live-status.ts'
 import { mustBeReadable } from './permissions.ts'
 import { listRuns, type FoundRun } from './find-run.ts'
 import { Viewer } from './status-watcher.ts'
 
-export interface RunSummary {
-  run: string
+export interface RunSummary extends ListedRun {
   dir: string
-  /** As `status` shows it; `unreadable`: see `why`. */
-  state: string
-  /** How it ended. */
-  status: string | null
-  project: string
-  /** '': nobody gave it one. */
-  name: string
-  group: string | null
-  notes: string | null
-  tags: string[]
-  /** Set by `rankzero archive`; otherwise absent. */
-  archived?: true
-  /** ms since the epoch; null: not known. */
-  startedAt: number | null
   endedAt: number | null
-  /** Up to its end, to now, or to the last sign of it; without the time between its jobs. */
-  durationMs: number | null
-  ranks: number
   /** Absent when the run has only the default role. */
   roles?: RoleStatus[]
   books: BooksStatus | null
-  /** Values by name; where ranks disagree, that of most. */
-  params: Record<string, unknown>
-  /** Values that were assigned to `run.summary`. */
   summary: Record<string, unknown>
   /** Values of `run.other()`. Absent when there are none. */
   others?: Record<string, unknown>
@@ -55,6 +35,7 @@ export interface RunSummary {
   metrics: LastValue[]
   /** How many metrics match; without a glob, how many the run has. */
   metricCount: number
+  /** Why the state is `unreadable`. */
   why?: string
 }
 

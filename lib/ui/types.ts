@@ -1,4 +1,5 @@
 /** What the server of the page and the page itself say to each other, beside series (core-frame.ts). */
+import type { ListedRun } from '../reader/core-filter-fields.ts'
 import type { CountsType } from '../record/index.ts'
 import type { RunStatus } from '../record/run-status.ts'
 import type { ShownConfusion, ShownHistogram } from './model/core-counts.ts'
@@ -12,26 +13,9 @@ export interface Verdict {
   rank?: number
 }
 
-export interface RunLine {
+export interface RunLine extends ListedRun {
   /** Name of the run directory: what links and the server call it. */
   id: string
-  /** Run id. */
-  run: string
-  state: string
-  /** How it ended. */
-  status: string | null
-  project: string
-  /** '': nobody gave it one. */
-  name: string
-  group: string | null
-  tags: string[]
-  notes: string | null
-  /** Lists hide the run unless archived runs are asked for. */
-  archived?: boolean
-  /** ms since the epoch; null: not known. */
-  startedAt: number | null
-  durationMs: number | null
-  ranks: number
   /** Logged by all ranks. */
   points: number
   verdict: Verdict
@@ -52,9 +36,6 @@ export interface RunLine {
     /** The chart name of its declared x axis. */
     stepMetric?: string
   }[]
-  params: Record<string, unknown>
-  /** Values that were assigned to `run.summary`. */
-  summary?: Record<string, unknown>
 }
 
 /**

@@ -5,7 +5,7 @@ import { ALL_STEPS } from '../../lib/query/core-ranges.ts'
 import { bucketsOf, Chart } from '../../lib/ui/model/core-chart.ts'
 import { downtimeGaps } from '../../lib/ui/model/core-downtime.ts'
 import { decodeSeries, encodeSeries, LINE, type Sent } from '../../lib/ui/model/core-frame.ts'
-import { axisValueAt, lastReadout, readoutAt } from '../../lib/ui/model/core-readout.ts'
+import { axisValueAt, readoutAt } from '../../lib/ui/model/core-readout.ts'
 import { cutOf, DEFAULT_FIELDS, FIELDS, type Field } from '../../lib/ui/model/core-series.ts'
 
 /** The values of steps 0, 1, 2 and so on, in at most `most` buckets. */
@@ -52,7 +52,7 @@ it('prints exact rows or true summaries, served or saved', () => {
             high: finite.length === 0 ? NaN : Math.max(...finite),
           })
         }
-        expect(lastReadout(columns)).toMatchObject({ step: values.length - 1, value: values.at(-1) })
+        expect([columns.lastStep.at(-1), columns.last.at(-1)]).toEqual([values.length - 1, values.at(-1)])
       }
     }),
   )

@@ -28,15 +28,6 @@ export function readoutAt({ step, lastStep, rows, value, last, low, high }: Colu
   }
 }
 
-/** The exact value at the highest step, as for a title. The columns may be in any order; null if empty. */
-export function lastReadout({ lastStep, last }: Columns): Readout | null {
-  if (lastStep.length === 0) return null
-  const at = lastStep.reduce((newest, one, place) => (one >= lastStep[newest]! ? place : newest), 0)
-  const [step, value] = [lastStep[at]!, last[at]!]
-  const finite = Number.isFinite(value) ? value : NaN
-  return { isExact: true, value, step, lastStep: step, rows: 1, low: finite, high: finite }
-}
-
 export interface AxisValue {
   /** NaN before the axis's first value. */
   x: number
