@@ -25,7 +25,10 @@ export function prepare(place: Scripts, page: string): NodeJS.ProcessEnv {
     if (language === 'py' && name !== undefined) writeFileSync(join(place.root, name), text)
   }
   expect(existsSync(join(place.root, 'train.py'))).toBe(true)
-  return { PATH: [bin, dirname(place.python), dirname(VENV_PYTHON), process.env['PATH']].join(':'), PYTHONDONTWRITEBYTECODE: '' }
+  return {
+    PATH: [bin, dirname(place.python), dirname(VENV_PYTHON), process.env['PATH']].join(':'),
+    PYTHONDONTWRITEBYTECODE: '',
+  }
 }
 
 export async function follow(place: Scripts, page: string, env: NodeJS.ProcessEnv = {}): Promise<void> {

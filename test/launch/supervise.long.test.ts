@@ -52,7 +52,8 @@ describe('a run', () => {
     const done = await started.ended
     expect(done.code, done.stderr).toBe(3)
     expect(done.stderr.split('\n')[0]).toBe(`rankzero: run ${RUN} ${join(place.dir, RUN)}`)
-    expect(done.stderr).toMatch(/first failure: rank 1 on \S+ \(pid \d+\) exited with status 3, no step/)
+    expect(done.stderr)
+      .toMatch(/first failure: rank 1 on \S+ \(pid \d+\) exited with status 3, no metrics logged/)
     const lines = done.stdout.trim().split('\n').sort()
     expect(lines).toEqual([0, 1].map((rank) => `rank ${rank}: ${rank}/2 ${RUN} ${place.dir}`))
     expect(events()).toEqual([

@@ -85,7 +85,7 @@ function leftIn(path: string): Left {
   return {
     origin, taken: sink.taken, alive, counters, refused,
     logged: sink.logged.map(({ step, values }) => [step!, values!]),
-    texts: bodies(sink.taken, Kind.text).filter((text) => 'line' in text),
+    texts: bodies<Bodies['text']>(sink.taken, Kind.text).filter((text) => 'line' in text),
     end: bodies<Bodies['end']>(sink.taken, Kind.end)[0] ?? null,
   }
 }

@@ -74,7 +74,7 @@ for file in root.rglob("*.py"):
             [node.module] if isinstance(node, ast.ImportFrom) and node.level == 0 else []
         for name in names:
             top = name.split(".")[0]
-            is_plain = top in sys.stdlib_module_names and \\
+            is_plain = name == "urllib.parse" or top in sys.stdlib_module_names and \\
                 top not in ("socket", "asyncio", "http", "urllib", "ssl")
             assert is_plain or top in plugs.get(str(file.relative_to(root))[:-3], ()), (file, name)
 print("good")

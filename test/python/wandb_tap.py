@@ -64,7 +64,11 @@ def train():
         child.start()
         child.join()
         seen[method] = child.exitcode
-    seen["isConsoleWrapped"] = "write" in vars(sys.stdout) or sys.stdout is not sys.__stdout__
+    # rankzero records printed lines itself. Nothing of wandb may be above or below its hook.
+    write = vars(sys.stdout).get("write")
+    seen["isConsoleWrapped"] = (
+        getattr(write, "_before", write) is not None or sys.stdout is not sys.__stdout__
+    )
     wandb.finish()
     return {**seen, "outside": outside, "after": wandb.run}
 

@@ -260,6 +260,8 @@ describe('an export', () => {
     expect(first).toMatchObject({ value: 2, sealed: true })
     expect(second).toMatchObject({ value: 1, count: 1, expected: 2, sealed: false })
     const shown = { value: 1, min: 1, max: 1, count: 1, expected: 2, minRank: 0, maxRank: 0, sealed: false }
-    expect(desk.state.metrics(1)).toEqual([{ metric: 'loss', role: 'default', step: 1, ...shown }])
+    const lastSealed = { step: 0, value: 2, min: 1, max: 3, count: 2, expected: 2, minRank: 0, maxRank: 1 }
+    expect(desk.state.metrics(1))
+      .toEqual([{ metric: 'loss', role: 'default', step: 1, ...shown, lastSealed }])
   })
 })
