@@ -45,7 +45,7 @@ export function paint(plot: uPlot, listed: readonly Line[], ratio: number): void
   const faint = isCrowded ? 0.5 : 1
   for (const line of lines) {
     ctx.strokeStyle = ctx.fillStyle = line.colour
-    if (line.band !== null) paintBand(plot, line, (lines.length > 2 ? 0.12 : 0.16) * faint)
+    if (line.band !== null) paintBand(plot, line, (lines.length > 2 ? 0.12 : 0.16) * faint, isCrowded)
     if (line.raw !== null) stroke(ctx, piecesOf(plot, line, line.raw), 1, 0.3 * faint)
   }
   const paths = lines.map((line) => ({ line, pieces: piecesOf(plot, line, line.ys) }))
@@ -90,7 +90,7 @@ function stroke(
   ctx.stroke()
 }
 
-function paintBand(plot: uPlot, line: Line, alpha: number): void {
+function paintBand(plot: uPlot, line: Line, alpha: number, isCrowded: boolean): void {
   const { ctx } = plot
   const { low, high } = line.band!
   // On a log scale, a band that reaches zero ends at the bottom of the plot.
@@ -99,9 +99,12 @@ function paintBand(plot: uPlot, line: Line, alpha: number): void {
   )
   const lower = piecesOf(plot, line, floors)
   const outlines = piecesOf(plot, line, high).map((upper, at) => upper.concat(lower[at]!.toReversed()))
-  ctx.globalAlpha = line.group === null ? alpha : 0.16
-  trace(ctx, outlines)
-  ctx.fill()
+  // Among many runs, the fill of one is too faint to see, and it is the slowest part to paint.
+  if (!isCrowded || line.group !== null) {
+    ctx.globalAlpha = line.group === null ? alpha : 0.16
+    trace(ctx, outlines)
+    ctx.fill()
+  }
   // A spike is one bucket wide, so the fill alone would be invisible.
   stroke(ctx, outlines, 1, line.group !== null && line.xs.length > 1 ? 0.16 : 3 * alpha)
 }
