@@ -85,6 +85,22 @@ test('the launcher is named where it is another command', () => {
 })
 
 test.each([
+  ['/env/bin/python /job/train.py 3', false],
+  ['python ./train.py 3', false],
+  ['/env/bin/python /old/job/train.py 3', true],
+  ['/env/bin/python /job/train.py 4', true],
+  ['/env/bin/ipython /job/train.py 3', true],
+])('`%s` differs from `python train.py 3` in /job: %s', (command, isDifferent) => {
+  const desk = job()
+  tell(desk, [
+    { of: [idOf(0), idOf(1)], facts: { command: 'python train.py 3', directory: '/job' } },
+    { of: [idOf(2)], facts: { command, directory: '/job' } },
+  ], 'n0', 'b')
+  const differs = [{ fact: 'command', ranks: '2', value: command }]
+  expect(viewOf(desk)!.differs).toEqual(isDifferent ? differs : undefined)
+})
+
+test.each([
   [{ commit: null, branch: 'main', untracked: ['train.py'] }, 'no commit yet on main, train.py not in git'],
   [{ commit: 'c'.repeat(40), changed: 2 }, 'ccccccc, 2 files changed'],
   [{ commit: 'c'.repeat(40), changed: 1, untracked: ['a', 'b'] },

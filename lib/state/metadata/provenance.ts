@@ -35,9 +35,11 @@ export class Provenance {
     if (all.length === 0) return null
     const shown: Record<string, unknown> = {}
     const differs: NonNullable<Shown['differs']> = []
+    const directory = all.find(({ key }) => key === 'directory')?.value
     for (const { key, value, divergence = [] } of all) {
       shown[key] = value
       for (const { ranks, value: other } of divergence.slice(1)) {
+        if (key === 'command' && relativeForm(value, directory) === relativeForm(other, directory)) continue
         const theirs = key === 'packages' ? otherPackages(value as Packages, other as Packages) : other
         differs.push({ fact: key as keyof MadeBy, ranks, value: theirs })
       }
@@ -50,6 +52,15 @@ export class Provenance {
     }
     return { ...shown, ...differs.length === 0 ? {} : { differs } }
   }
+}
+
+/**
+ * A command without the program's folder, and with paths relative to `directory`. Lightning starts its other
+ * ranks with absolute paths. Another interpreter still shows as another version or other packages.
+ */
+function relativeForm(command: unknown, directory: unknown): string {
+  const text = String(command).replace(/^\S*\//, '').replaceAll(' ./', ' ')
+  return typeof directory === 'string' ? text.replaceAll(` ${directory}/`, ' ') : text
 }
 
 /** Those of `theirs` that `usual` has not so; null: it is not there. */
