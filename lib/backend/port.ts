@@ -56,6 +56,8 @@ export interface Backend {
   use?(): BackendUse
   /** The run is over: what its budget keeps for later may be spent now. `isPatient`: nobody waits for it. */
   hurry?(isPatient: boolean): void
+  /** A client process is starting, so a lack of progress says nothing about the server. */
+  isStarting?(): boolean
   /** It is not to be called while the run lasts: all is left to the archive, and to `sync`. */
   readonly offline?: boolean
   readonly archive?: Archive

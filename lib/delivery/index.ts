@@ -213,7 +213,8 @@ export class Outboxes {
       const next = this.senders.map((sender) => sender.mark).join()
       const isPaused = this.senders.some(({ outbox }) => outbox.isPaused(now))
       // Nobody waits for `sync` so hard that it could not wait for an answer.
-      if (this.options.closing && this.senders.some(({ isCalling }) => isCalling)) hung += now - last
+      const awaitsAnswer = this.options.closing && this.senders.some(({ isCalling }) => isCalling)
+      if (awaitsAnswer || this.backends.some((backend) => backend.isStarting?.())) hung += now - last
       if (next !== mark || isPaused) [moved, hung] = [now, 0]
       mark = next
       last = now

@@ -45,7 +45,10 @@ export const OUTBOX_SLICE_MS = 5
  * pause, what is left is for `sync`.
  */
 export const OUTBOX_STALL_MS = 20_000
-/** … beside which `sync` waits this long (ms) for answers: one or two that never come end no delivery. */
+/**
+ * Added to that (ms) while a tracker's client starts, and while `sync` waits for responses, so that one or
+ * two lost responses end no delivery.
+ */
 export const OUTBOX_HANG_MS = 60_000
 /**
  * … and so much (ms) before the exit time-out is over, or half of it, so that whoever waits sees the end: a

@@ -236,6 +236,15 @@ it('signs with MLFLOW_TRACKING_AWS_SIGV4', async () => {
   expectWhole(server, place, 'sigv4')
 })
 
+it('waits at exit for a client that starts as slowly as from a cold network disk', async () => {
+  await createExperiment(server.url, 'slow', join(place.root, 'files'))
+  const slow = join(place.root, 'slow-python')
+  writeFileSync(slow, `#!/bin/sh\nsleep 30\nexec '${python}' "$@"\n`, { mode: 0o755 })
+  const login = { ...AWS, MLFLOW_TRACKING_URI: server.url, MLFLOW_TRACKING_AWS_SIGV4: 'true' }
+  await deliver(job(place, python, 'slow'), { ...login, ...NO_FILES, RANKZERO_MLFLOW_PYTHON: slow })
+  expectWhole(server, place, 'slow')
+})
+
 const PLUGIN = `
 class Provider:
     def get_name(self):

@@ -98,6 +98,7 @@ export function mlflowBackend(
       return opened.is === 'done' ? files.store(name, upload, signal) : opened
     }),
     preflight: () => stores.preflight(),
+    isStarting: () => job.startingClients > 0,
     leave: (status) => run.leave(status),
     close() {
       client.close()

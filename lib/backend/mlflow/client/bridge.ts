@@ -140,7 +140,9 @@ export class Bridge {
     const late = setTimeout(() => {
       started.stop(`did not import MLflow and log in within ${CLIENT_START_MS / 1000} s`)
     }, CLIENT_START_MS)
+    this.options.job.startingClients++
     const reply = await started.ask('load', { root: this.options.root })
+    this.options.job.startingClients--
     clearTimeout(late)
     if ('error' in reply) {
       started.stop()

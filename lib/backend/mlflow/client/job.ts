@@ -6,6 +6,8 @@ export class Job {
   provenance: Provenance = {}
   /** Ranks may still report more. */
   isRunning = false
+  /** The number of clients that are importing MLflow or logging in. */
+  startingClients = 0
 
   update({ provenance, status }: RunStatus): void {
     this.provenance = provenance ?? {}
