@@ -103,14 +103,20 @@ it('real wandb stores history for every sequence', () => {
   expect(reals.filter(({ rows }) => rows.length > 10)).toHaveLength(COUNT)
 })
 
-describe.each(['the real package', 'the stand-in'])('--take wandb with %s', (side) => {
+const PYTHONS = {
+  'the real package': () => python,
+  'the oldest supported package': () => environment('wandb-alone', 'oldest'),
+  // The shared environment has no wandb.
+  'the stand-in': () => VENV_PYTHON,
+}
+
+describe.each(Object.entries(PYTHONS))('--take wandb with %s', (_, pythonOf) => {
   let place: Scripts
   let sequences: Sequence[]
   let statuses: Status[]
 
   beforeAll(async () => {
-    // The shared environment has no wandb.
-    place = new Scripts(side === 'the stand-in' ? VENV_PYTHON : python)
+    place = new Scripts(await pythonOf())
     sequences = await withTake(place, 'wandb', SCRIPT)
     statuses = place.runs().flatMap((run) => place.picture(run) ?? [])
   })
