@@ -33,7 +33,13 @@ function testsOf(age: Age): void {
   })
 
   it('returns a real run without a key, wandb-core, the network or console redirection', () => {
-    expect(seen).toMatchObject({ isReal: true, login: true, outside: [], isConsoleWrapped: false, after: null })
+    expect(seen).toMatchObject({
+      isReal: true,
+      login: true,
+      outside: [],
+      isConsoleWrapped: false,
+      after: null,
+    })
     expect(seen['identity']).toEqual(['job7', 'job7', false, true, 'file://', false])
   })
 
@@ -59,5 +65,9 @@ function testsOf(age: Age): void {
   })
 }
 
-describe('the newest wandb', () => testsOf('newest'))
-describe('the oldest supported wandb', FULL, () => testsOf('oldest'))
+describe('the newest wandb', () => {
+  testsOf('newest')
+})
+describe('the oldest supported wandb', FULL, () => {
+  testsOf('oldest')
+})

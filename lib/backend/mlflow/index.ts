@@ -42,12 +42,11 @@ export function mlflowBackend(
   const destination = new Destination(dir, place, choiceOf(now))
   const { workspace } = destination.choice
   const access = { ...login, workspace }
-  const colons = place['names'] !== undefined
   const choice = (place['rankSeries'] ?? 'none') as RankSeries
   const labels = (place['tags'] ?? '').split(',').filter((tag) => tag !== '')
   const job = new Job()
   const client = transportOf(server, access, job)
-  const run = new MlflowRun(client, { labels, destination, colons })
+  const run = new MlflowRun(client, { labels, destination, colons: place['names'] !== undefined })
   const stores = storesOf(run, access, job, dir)
   const files = new MlflowFiles(run, dirname(dir), stores)
   const assets = new AssetWriter(files, dirname(dir))
