@@ -162,7 +162,7 @@ export const MUTATIONS: readonly Mutation[] = [
     find: '      member.held.push({ data: entry.data, from, points })\n',
     replace: "      if (member.state === 'suspect') member.rejected += points\n"
       + '      else member.held.push({ data: entry.data, from, points })\n',
-    laws: [ROWS, BOOKS, TRACKER], knobs: ['replay', 'oneway', 'backend'],
+    laws: [ROWS, BOOKS, TRACKER], knobs: ['rival'], seed: 59,
   },
   {
     what: 'sealed too early: a rank that is behind is not waited for', file: 'lib/state/rows/seal.ts',
@@ -367,7 +367,7 @@ export const MUTATIONS: readonly Mutation[] = [
     laws: ['what is logged is written'], knobs: ['disk-full', 'small-journal'],
   },
   {
-    what: 'a rewind does not reach earlier launches', file: 'lib/state/rewinds/timeline.ts',
+    what: 'a rewind does not reach earlier launches', file: 'lib/state/rewinds/cuts.ts',
     find: 'limits.push(limit)', replace: 'limits.push(Infinity)', laws: [POINTS], knobs: ['rewind'],
   },
   {
