@@ -2,6 +2,7 @@
 import { cpSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { inodeOf, readStatus, writeStatus } from '../../lib/backend/local.ts'
 import { openSqlite } from '../../lib/ledger/sqlite.ts'
 import { Place, TRAINER, until, type Ended } from '../scenario/harness.ts'
 
@@ -25,6 +26,12 @@ const sql = (text: string): void => {
   const db = openSqlite(at('ledger.sqlite'), { readonly: false, busyMs: 0 })
   db.exec(text)
   db.close()
+}
+
+/** A damaged copy gets other messages, and is recognized by its ledger's inode. */
+function markAsOriginal(): void {
+  const status = readStatus(dir)!
+  writeStatus(dir, { ...status, ledger: { ...status.ledger!, inode: inodeOf(at('ledger.sqlite')) } })
 }
 
 /** Exit status, and what stdout and stderr say together. */
@@ -74,6 +81,7 @@ test.each(CASES)('with %s', async (what, damage, told) => {
   // Whoever served it last may still close its files.
   rmSync(dir, { recursive: true, maxRetries: 50, retryDelay: 100 })
   cpSync(join(place.root, 'whole'), dir, { recursive: true })
+  markAsOriginal()
   damage()
   // With intact derived files, export never reads the damaged entry.
   if (what === 'a damaged note') rmSync(at('derived'), { recursive: true, force: true })
