@@ -4,8 +4,10 @@ import { expect, it, onTestFinished } from 'vitest'
 import { ofEachAge, removeDeepSpeedBuffers, Scripts } from './kit.ts'
 import { follow } from './pages-kit.ts'
 
-async function expectResumed(place: Scripts, page: string): Promise<void> {
-  await follow(place, `docs/guide/frameworks/${page}.md`, { RAY_TMPDIR: join(place.root, 'ray') })
+const OLD_TRANSFORMERS = { ACCELERATE_TORCH_DEVICE: 'cpu', TORCH_FORCE_NO_WEIGHTS_ONLY_LOAD: '1' }
+
+async function expectResumed(place: Scripts, page: string, env: NodeJS.ProcessEnv = {}): Promise<void> {
+  await follow(place, `docs/guide/frameworks/${page}.md`, { ...env, RAY_TMPDIR: join(place.root, 'ray') })
   expect(place.runs()).toHaveLength(1)
   const status = place.status()
   expect(status).toMatchObject({ status: 'finished', ranks: 2, failed: [], findings: [] })
@@ -14,10 +16,11 @@ async function expectResumed(place: Scripts, page: string): Promise<void> {
 }
 
 for (const framework of ['lightning', 'transformers', 'accelerate', 'deepspeed', 'ray']) {
-  ofEachAge(framework, (scripts) => {
+  ofEachAge(framework, (scripts, age) => {
     it('trains and resumes as its page says', async () => {
       onTestFinished(removeDeepSpeedBuffers)
-      await expectResumed(scripts(), framework)
+      const isOld = framework === 'transformers' && age === 'oldest'
+      await expectResumed(scripts(), framework, isOld ? OLD_TRANSFORMERS : {})
     })
   })
 }
