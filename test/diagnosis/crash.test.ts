@@ -181,6 +181,11 @@ describe('the culprit', () => {
     expect(JSON.stringify(finding)).not.toContain('hunter2secret')
   })
 
+  it('is reported without the color codes of its exception', () => {
+    const error = { type: 'ValueError', message: '\u001B[1mbad\u001B[0m shard' }
+    expect(verdict([fails(GLOO, T + 5), fails(error, T)])[0]!.message).toMatch(/ValueError: bad shard$/)
+  })
+
   it('is every rank with the same exception, but none with a later, different one', () => {
     const own = (rank: number): End => fails({ type: 'KeyError', message: `shard ${rank}` }, T + rank)
     const [finding] = verdict([own(0), own(1), fails(SHAPE, T + 50), own(3)])

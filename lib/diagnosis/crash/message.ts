@@ -1,5 +1,6 @@
 /** The message of a crash finding. Pure. */
 import { shortenAtWord } from '../../record/finding-text.ts'
+import { uncoloured } from '../../record/lines.ts'
 import { ranksText } from '../../record/rank-text.ts'
 import { rolePrefix } from '../../record/role-names.ts'
 import { ERROR_CHARS_MAX } from './limits.ts'
@@ -41,7 +42,7 @@ function symptom({ failure: { error, signal, exit }, blame }: Suspect): string {
 }
 
 function errorText({ type, message }: { type: string; message: string }): string {
-  const line = message.trim().split('\n', 1)[0]!
+  const line = uncoloured(message).trim().split('\n', 1)[0]!
   const text = shortenAtWord(line, ERROR_CHARS_MAX)
   return text === '' ? type : `${type}: ${text}`
 }
