@@ -31,6 +31,8 @@ export interface EventFacts {
   /** Final status, once nothing more can come. */
   status: string | null
   evidence: CrashEvidence
+  /** When this aggregator first saw a failure of this life of the run. */
+  failureSeenAt: number
   now: number
 }
 
@@ -54,14 +56,23 @@ export function eventsDue(facts: EventFacts): Due[] {
   return due
 }
 
-/** The crash finding knows best who failed first. Not every failure gets one, so the wait is limited. */
-function firstFailure({ picture, began, status, evidence, now }: EventFacts): RunEvent['failure'] {
-  const { failed, findings = [] } = picture
-  const first = failed.find(({ at, tolerated }) => at >= began && tolerated !== true)
+/** The first failure that counts for the life of the run that began at `began`. */
+export const failureSince = (began: number, { failed }: RunStatus): Failure | undefined =>
+  failed.find(({ at, tolerated }) => at >= began && tolerated !== true)
+
+/**
+ * The crash finding knows best who failed first. Not every failure gets one, so the wait is limited.
+ * It starts when the crash detector can start, which after an outage is long after the failure.
+ */
+function firstFailure(facts: EventFacts): RunEvent['failure'] {
+  const { picture, began, status, evidence, failureSeenAt, now } = facts
+  const { findings = [] } = picture
+  const first = failureSince(began, picture)
   if (first === undefined) return undefined
   const isDiagnosed = findings.some(({ kind, at, role, ranks }) => kind === 'crash' && at >= began
     && role === first.role && (ranks.length === 0 || ranks.includes(first.rank)))
-  return status !== null || isDiagnosed || now - first.at >= waitMsOf(first, evidence) ? first : undefined
+  const isOverdue = now - Math.max(first.at, failureSeenAt) >= waitMsOf(first, evidence)
+  return status !== null || isDiagnosed || isOverdue ? first : undefined
 }
 
 function waitMsOf(first: Failure, evidence: CrashEvidence): number {

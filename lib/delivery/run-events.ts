@@ -5,7 +5,7 @@ import type { RunStatus } from '../record/run-status.ts'
 import type { State } from '../state/index.ts'
 import { slackFields } from './core-event-text.ts'
 import { withFindings } from './core-finding-events.ts'
-import { eventsDue, type CrashEvidence } from './core-run-events.ts'
+import { eventsDue, failureSince, type CrashEvidence } from './core-run-events.ts'
 
 export interface RunEventsOptions {
   state: Pick<State, 'eventLog'>
@@ -26,6 +26,7 @@ export interface RunEventsOptions {
 export class RunEvents {
   private readonly options: RunEventsOptions
   private stood: boolean | null = null
+  private failureSeenAt = Infinity
   /** Decisions that are not applied yet must not be made again. */
   private busy = false
 
@@ -51,7 +52,11 @@ export class RunEvents {
     const { stood } = this
     const now = clock()
     const { events: told, before, began } = state.eventLog
-    const facts = { picture, told, before, began, stood, closing, status, evidence: evidence(), now }
+    const hasFailure = failureSince(began, picture) !== undefined
+    const failureSeenAt = this.failureSeenAt = hasFailure ? Math.min(this.failureSeenAt, now) : Infinity
+    const facts = {
+      picture, told, before, began, stood, closing, status, evidence: evidence(), failureSeenAt, now,
+    }
     const due = withFindings(eventsDue(facts), facts)
     if (due.length === 0) return
     this.busy = true

@@ -33,6 +33,7 @@ class Run {
     const { events: told, before, began } = this.ledger
     const facts: EventFacts = {
       picture, told, before, began, stood: this.stood, closing, status, evidence: this.evidence, now,
+      failureSeenAt: 0,
     }
     const due = eventsDue(facts)
     for (const one of due) {

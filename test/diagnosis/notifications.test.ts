@@ -2,6 +2,7 @@
 import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setImmediate } from 'node:timers/promises'
 import { stripVTControlCharacters } from 'node:util'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { Announcer } from '../../lib/aggregator/announcer.ts'
@@ -112,21 +113,24 @@ describe('the alerts of a run', () => {
 })
 
 describe('webhook events', () => {
+  const runEvents = (eventLog: EventLog, clock: () => number): RunEvents =>
+    new RunEvents({
+      state: { eventLog },
+      isHeard: true,
+      closing: false,
+      evidence: () => 'probes',
+      clock,
+      commit: (event) => eventLog.event(event),
+      barrier: () => Promise.resolve(),
+    })
+
   /** Each look is made by a new aggregator, which knows only the ledger. */
   async function eventsOf(
     looks: [now: number, status: Partial<RunStatus>, end?: string][],
   ): Promise<RunEvent[]> {
     const eventLog = new EventLog()
     for (const [now, more, end] of looks) {
-      const events = new RunEvents({
-        state: { eventLog },
-        isHeard: true,
-        closing: false,
-        evidence: () => 'probes',
-        clock: () => now,
-        commit: (event) => eventLog.event(event),
-        barrier: () => Promise.resolve(),
-      })
+      const events = runEvents(eventLog, () => now)
       if (end === undefined) events.look({ ...STATUS, ...more })
       else await events.end({ ...STATUS, ...more }, end)
     }
@@ -164,6 +168,21 @@ describe('webhook events', () => {
     ])
     expect(brief(events)).toEqual(['live -', 'stalled hang', 'failure crash', 'finding again'])
     expect(events[2]).toMatchObject({ failure: FAILURE, text: 'p/n (r): crash: Rank 2: crash.' })
+  })
+
+  it('wait for the finding of a failure that reaches the aggregator late', async () => {
+    const eventLog = new EventLog()
+    let now = 0
+    const events = runEvents(eventLog, () => now)
+    const look = async (at: number, more: Partial<RunStatus>): Promise<void> => {
+      now = at
+      events.look({ ...STATUS, ...more })
+      await setImmediate()
+    }
+    await look(FAILURE.at + 60_000, { failed: [FAILURE] })
+    await look(now + 3000, { failed: [FAILURE], findings: [finding('crash', { at: now + 3000 })] })
+    await look(now + 60_000, { failed: [FAILURE], findings: [finding('crash', { at: now })] })
+    expect(brief(eventLog.events)).toEqual(['live -', 'failure crash'])
   })
 
   it('keep user text from mentioning or linking in Slack', async () => {
