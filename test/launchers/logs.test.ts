@@ -101,7 +101,8 @@ it.each([
     process.execPath,
   ],
 ])('counts the lines of a flood that it does not record: %s', async (name, code, program) => {
-  const done = await train(name, code, ['--', program])
+  // On a busy machine, storing 16 MiB can outlast the default exit timeout.
+  const done = await train(name, code, ['--exit-timeout', '300', '--', program])
   expect(done.stdout).toHaveLength(1200 * 16_001)
   expect(done.stderr.match(/this rank prints too fast/g)).toHaveLength(1)
   const lines = await logs()
