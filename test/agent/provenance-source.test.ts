@@ -1,4 +1,5 @@
 /** Real repositories of every kind that a trainer may stand in, asked by the real git. */
+// @module-tag long
 import { execFileSync, spawn } from 'node:child_process'
 import {
   chownSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, utimesSync, writeFileSync,

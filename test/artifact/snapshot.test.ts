@@ -1,4 +1,5 @@
 /** Snapshots of both clients: what they protect, what they share, and when they are removed. */
+// @module-tag long
 import { execFileSync } from 'node:child_process'
 import {
   existsSync, mkdirSync, renameSync, rmSync, statSync, symlinkSync, truncateSync, utimesSync, writeFileSync,

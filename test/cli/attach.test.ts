@@ -1,4 +1,5 @@
 /** Finding the run that a job continues, on real directories but without processes. */
+// @module-tag long
 import { existsSync, mkdirSync, readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'

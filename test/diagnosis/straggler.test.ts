@@ -1,4 +1,5 @@
 /** The straggler detector on synthetic timing records. */
+// @module-tag long
 import { describe, expect, test } from 'vitest'
 import { Engine } from '../../lib/diagnosis/engine/engine.ts'
 import { TimedStragglers } from '../../lib/diagnosis/straggler/timed.ts'

@@ -1,4 +1,5 @@
 /** Streams that start from a checkpoint or use the position index equal a full replay, and read far less. */
+// @module-tag long
 import { mkdtempSync, readdirSync, rmSync, truncateSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'

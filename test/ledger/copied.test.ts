@@ -1,4 +1,5 @@
 /** Copies of a ledger that is being written: its files, and the pages of each, are of different moments. */
+// @module-tag long
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import fc from 'fast-check'

@@ -222,7 +222,7 @@ describe('real processes', () => {
     }
   })
 
-  it('can be read while another process writes it, and after that one was killed', async () => {
+  it('can be read while another process writes it, and after that one was killed', LONG, async () => {
     const writer = nodeChild('ledger.mjs', 'append', path)
     for (let i = 0; i < 5; i++) {
       const { pos } = (await writer.next<{ pos: number }>())!

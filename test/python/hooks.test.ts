@@ -1,4 +1,5 @@
 /** The hooks of the Python client leave the program and the parent's journal intact. */
+// @module-tag long
 import { expect, it } from 'vitest'
 import { leave } from './kit.ts'
 
