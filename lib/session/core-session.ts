@@ -95,7 +95,8 @@ export function mayDrain(facts: DrainFacts): boolean {
     && (facts.joinedRanks === 0 || facts.joinedRanks < facts.worldSize)
   const whole = !orphans && (!facts.wide || facts.joinedRanks >= facts.worldSize)
   if (facts.supervisors >= facts.supervisorsExpected && whole) return true
-  if (now - facts.supervisorsEndedAt >= (facts.patienceMs ?? Infinity) && facts.closing !== true) return true
+  const isStopping = facts.patienceMs !== undefined && now - facts.supervisorsEndedAt >= facts.patienceMs
+  if (isStopping && facts.closing !== true) return true
   if (facts.supervisors > 0) return waited >= patience
   if (facts.firstJoinAt === null) return waited >= patience
   return facts.joinedRanks >= facts.worldSize || waited >= patience

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterEach, expect, it } from 'vitest'
 import { envOf, PYTHON, script } from '../python/kit.ts'
 import { until } from '../scenario/harness.ts'
-import { TwoHosts, WAIT_FOR_ALL_HOSTS } from '../scenario/two-hosts.ts'
+import { TwoHosts } from '../scenario/two-hosts.ts'
 import { storedIn, versionsOf } from './versions.ts'
 
 let two: TwoHosts
@@ -22,7 +22,7 @@ run.artifact("ckpt", name, step=1, sharded=True)
 `
 
 it('files stay on their host, count as pending, and complete the version when they are copied', async () => {
-  two = await TwoHosts.make({ shared: false, metrics: 0, steps: 0, rate: 0, env: WAIT_FOR_ALL_HOSTS })
+  two = await TwoHosts.make({ shared: false, metrics: 0, steps: 0, rate: 0 })
   const { place, net } = two
   const train = script(place, TRAINER)
   const ranks = [0, 1].map((i) => net.start(i, [PYTHON, train], {

@@ -3,12 +3,12 @@ import { join } from 'node:path'
 import { afterEach, describe, expect, it } from 'vitest'
 import { from } from '../setup/tier.ts'
 import { kill, sleep, until } from './harness.ts'
-import { TwoHosts, WAIT_FOR_ALL_HOSTS, type Job } from './two-hosts.ts'
+import { TwoHosts, type Job } from './two-hosts.ts'
 
 let two: TwoHosts
 afterEach(() => two?.dispose())
 
-const job: Job = { shared: true, metrics: 2, steps: 300, rate: 100, env: WAIT_FOR_ALL_HOSTS }
+const job: Job = { shared: true, metrics: 2, steps: 300, rate: 100 }
 const NOTHING: Job = { ...job, shared: false }
 
 /** What may happen to a run of two nodes, each by its name. */

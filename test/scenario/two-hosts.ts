@@ -24,12 +24,6 @@ export interface Job {
 
 const PER_HOST = 2
 
-/**
- * For short jobs. The head waits half of the exit timeout for ranks on other hosts, and on a busy machine
- * their agent needs longer than half of the default to connect.
- */
-export const WAIT_FOR_ALL_HOSTS = { RANKZERO_EXIT_TIMEOUT: '120' }
-
 export class TwoHosts {
   readonly place = new Place()
   readonly secret = join(this.place.root, 'secret')

@@ -5,7 +5,7 @@ import { afterEach, describe, expect, it } from 'vitest'
 import { keysOf } from '../../lib/transport/index.ts'
 import { z85 } from '../../lib/transport/z85.ts'
 import { Place, TRAINER, until, type Ended } from '../scenario/harness.ts'
-import { TwoHosts, WAIT_FOR_ALL_HOSTS } from '../scenario/two-hosts.ts'
+import { TwoHosts } from '../scenario/two-hosts.ts'
 import { expectNowhere, filesBelow, processes } from './kit.ts'
 
 const cleanups: (() => void)[] = []
@@ -25,8 +25,7 @@ const CANARY = 'comet-canary-7f3a9e'
 
 describe('the run secret', () => {
   it('of a job on two hosts is in no process, file or answer but its own file', async () => {
-    const env = { ...WAIT_FOR_ALL_HOSTS, COMET_API_KEY: CANARY }
-    const job = { shared: false, metrics: 2, steps: 300, rate: 50, env }
+    const job = { shared: false, metrics: 2, steps: 300, rate: 50, env: { COMET_API_KEY: CANARY } }
     const two = await TwoHosts.make(job)
     cleanups.push(() => two.dispose())
     const { place } = two

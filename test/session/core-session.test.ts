@@ -52,6 +52,12 @@ describe('mayDrain', () => {
     expect(mayDrain(facts({ wide: true, joinedRanks: 2, now: JOIN_TIMEOUT_MS }))).toBe(true)
   })
 
+  it.each([true, false])('waits for missing ranks of a job without a supervisor (wide: %s)', (wide) => {
+    const unsupervised = { wide, joinedRanks: 2, supervisors: 0, supervisorsEndedAt: -Infinity }
+    expect(mayDrain(facts({ ...unsupervised, now: JOIN_TIMEOUT_MS - 1 }))).toBe(false)
+    expect(mayDrain(facts({ ...unsupervised, now: JOIN_TIMEOUT_MS }))).toBe(true)
+  })
+
   it('waits for the supervisor that took the run up again, but not for ever', () => {
     expect(mayDrain(facts({ supervised: true, now: JOIN_TIMEOUT_MS - 1 }))).toBe(false)
     expect(mayDrain(facts({ supervised: true, now: JOIN_TIMEOUT_MS }))).toBe(true)
