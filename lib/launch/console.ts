@@ -27,7 +27,7 @@ import { secretsOf } from '../record/secret-names.ts'
 import { withoutSecrets } from '../record/secrets.ts'
 import { blockLine, Collapser, prefixOf, shownBlock, type Block, type Stream } from './core-collapse.ts'
 import { fileOutlet, standardOutlet, type Outlet } from './outlet.ts'
-import { keepReading, makePipes, type Pipe } from './pipes.ts'
+import { keepReading, makePipes, restOf, type Pipe } from './pipes.ts'
 import { beforeWeSay, count, say } from '../base/terminal.ts'
 import { RedactedLog } from './redacted-log.ts'
 
@@ -121,7 +121,7 @@ export class Console {
       else if (now - this.heardAt > CONSOLE_QUIET_MS || now - begun > CONSOLE_DRAIN_MS) break
       await sleep(CONSOLE_TICK_MS / 5)
     }
-    for (const { socket } of this.sources) socket?.removeAllListeners('data').destroy()
+    for (const source of this.sources) this.takeRest(source)
     for (const source of this.sources) this.lastLines(source)
     this.show(this.collapser.flush())
     this.undraw()
@@ -148,6 +148,16 @@ export class Console {
     this.show(this.collapser.due(this.heardAt))
     this.heed()
     this.wind()
+  }
+
+  /** On a busy machine, the wait can run out after a pause while output is still in the pipe. */
+  private takeRest(source: Source): void {
+    const { socket, pipe } = source
+    if (socket === null || socket.destroyed) return
+    const buffered = socket.removeAllListeners('data').pause().read() as Buffer | null
+    if (buffered !== null) this.take(source, buffered)
+    if (pipe !== null) this.take(source, restOf(pipe))
+    socket.destroy()
   }
 
   private closed(source: Source): void {

@@ -1,5 +1,5 @@
 import { spawn, spawnSync } from 'node:child_process'
-import { closeSync, constants, mkdtempSync, openSync, rmSync } from 'node:fs'
+import { closeSync, constants, mkdtempSync, openSync, readSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
@@ -30,6 +30,19 @@ export function makePipes(count: number): Pipe[] | null {
     return null
   } finally {
     if (dir !== null) rmSync(dir, { recursive: true, force: true })
+  }
+}
+
+/** The most that an unprivileged process can make a Linux pipe hold. */
+const PIPE_BYTES_MAX = 1024 * 1024
+
+/** What the pipe holds now. It does not wait. */
+export function restOf({ read }: Pipe): Buffer {
+  const bytes = Buffer.allocUnsafe(PIPE_BYTES_MAX)
+  try {
+    return bytes.subarray(0, readSync(read, bytes))
+  } catch {
+    return bytes.subarray(0, 0) // Empty, and another process keeps it open.
   }
 }
 

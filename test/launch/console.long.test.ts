@@ -5,7 +5,8 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { parseBlock } from '../../lib/launch/core-collapse.ts'
-import { CLI, kill, Place, until, type Ended } from '../scenario/harness.ts'
+import { CONSOLE_DRAIN_MS } from '../../lib/launch/limits.ts'
+import { CLI, kill, Place, sleep, until, type Ended } from '../scenario/harness.ts'
 import { FULL } from '../setup/tier.ts'
 
 const FAKE = JSON.stringify([process.execPath, join(import.meta.dirname, 'fake-cli.js')])
@@ -326,6 +327,27 @@ process.stdout.write('end\\n')`
     expect(await new Promise((resolve) => child.on('close', resolve))).toBe(0)
     const gap = /\nrankzero: [\d,]+ bytes of output skipped .*; the full output is in (.*)\n/.exec(out)
     expect(gap?.[1]).toBe(consoleDir())
+  })
+
+  it('what a worker printed while the reader stood still is in its file after a late end', async () => {
+    // The child of rank 0 fills the queue of stdout, so nobody reads the last line of rank 1 when it exits.
+    const worker = shell(`if [ $RANK = 0 ]; then yes ${'x'.repeat(60)} | head -c 3000000 & exit; fi
+      until [ "$(wc -c < ${consoleDir()}/rank-0.log)" -gt 1000000 ]; do sleep 0.05; done
+      sleep 0.3; seq 13000; sleep 0.1; echo last; touch ${place.root}/printed`)
+    mkdirSync(place.dir, { recursive: true })
+    writeFileSync(join(place.dir, 'done'), '')
+    const child = spawn(process.execPath, [CLI, 'run', '--nproc', '2', '--', ...worker], {
+      env: place.env, stdio: ['ignore', 'pipe', 'ignore'],
+    })
+    const exited = new Promise((resolve) => child.on('exit', resolve))
+    await until('the last line', 60_000, () => existsSync(join(place.root, 'printed')))
+    await sleep(200)
+    child.kill('SIGSTOP')
+    await sleep(CONSOLE_DRAIN_MS + 500)
+    child.kill('SIGCONT')
+    expect(await exited).toBe(0)
+    child.stdout.destroy()
+    expect(logOf(1).toString().slice(-6)).toBe('\nlast\n')
   })
 })
 
