@@ -168,12 +168,15 @@ while not os.path.exists("stop"):
     time.sleep(0.005)
 `
 
-it(`files copied in random order and time give a prefix or an error (seed ${SEED})`, async () => {
-  const next = random(SEED)
+// Each round copies the whole run while it grows, so more rounds take more jobs, not a longer one.
+const SEEDS = upTo(sized({ long: 1, full: 7 })).map((i) => SEED + i)
+
+it.each(SEEDS)('files copied in random order and time give a prefix or an error (seed %i)', async (seed) => {
+  const next = random(seed)
   const job = train(place.dir, 0, 0, ENDLESS)
   await until('the first points', 60_000, () => Boolean(place.picture()?.books.admitted))
   const warnings = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
-  const counts = { rounds: sized({ long: 60, full: 400 }), read: 0 }
+  const counts = { rounds: 60, read: 0 }
   for (let round = 0; round < counts.rounds; round++) {
     if (round === counts.rounds - 10) place.stop()
     if (next() < 0.1) rmSync(copy, { recursive: true, force: true })
@@ -203,4 +206,4 @@ it(`files copied in random order and time give a prefix or an error (seed ${SEED
   expect(warnings.mock.calls.join()).not.toContain('damaged')
   rsync()
   expect((await exported()).stderr).toBe('')
-}, 300_000)
+})
