@@ -28,7 +28,8 @@ async function sync(env: NodeJS.ProcessEnv = {}): Promise<void> {
   expect(synced.code, synced.stderr + synced.stdout).toBe(0)
 }
 
-it('arrives whole through refusals, silence and lost answers', async () => {
+// The server looks up each metric of a repeated batch, which takes up to half an hour on a busy machine.
+it('arrives whole through refusals, silence and lost answers', { timeout: 3_600_000 }, async () => {
   const faults: Fault[] = ['pass', '429', 'pass', 'lost', 'pass', '503', 'pass', 'pass', 'lost']
   function* schedule(): Generator<Fault> {
     for (let call = 0; ; call++) yield call === 40 || call === 90 ? 'hang' : faults[call % faults.length]!

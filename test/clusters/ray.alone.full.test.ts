@@ -1,6 +1,7 @@
 /**
  * Real Ray jobs with roles. Ray runs in a network namespace that has only loopback, so its usage statistics
- * and cloud detection can reach nothing.
+ * and cloud detection can reach nothing. Ray gives its node a fixed 30 s to start, which other tests' load
+ * can exceed, so this file runs alone.
  */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
