@@ -18,10 +18,10 @@ describe('system metrics of real processes', () => {
     expect(place.points().length).toBe(400)
     expect(place.rows().every(({ metric }) => !metric.startsWith('sys/'))).toBe(true)
     const points = place.points('latest', '--metric', 'sys/*')
-    expect(new Set(points.map(({ metric }) => metric))).toEqual(new Set([
+    // The first sample has the ranks that have started by then, which may be only one.
+    expect(new Set(points.map(({ metric }) => metric.replace(/^sys\/rank\/[01]\//, '')))).toEqual(new Set([
       'sys/cpu', 'sys/load', 'sys/memory', 'sys/memory/total', 'sys/network/rx', 'sys/network/tx',
-      'sys/disk/read', 'sys/disk/write',
-      ...[0, 1].flatMap((rank) => [`sys/rank/${rank}/cpu`, `sys/rank/${rank}/rss`]),
+      'sys/disk/read', 'sys/disk/write', 'cpu', 'rss',
     ]))
     expect(points.every(({ step, rank }) => step % 10 === 0 && rank === 0)).toBe(true)
     expect(place.rows('latest', '--metric', 'sys/cpu')[0])
@@ -43,6 +43,9 @@ describe('system metrics of real processes', () => {
     await until('a sample', 60_000, () => place.runs().length > 0 && place.picture()?.nodes !== undefined)
     expect((await place.run(['status'])).stdout)
       .toMatch(/^nodes +\S+: cpu \d+ %, memory \d+\.\d of \d+\.\d GiB$/m)
+    const ofRanks = () => new Set(place.points('latest', '--metric', 'sys/rank/*').map((one) => one.metric))
+    await expect.poll(ofRanks, { interval: 1500 })
+      .toEqual(new Set([0, 1].flatMap((rank) => [`sys/rank/${rank}/cpu`, `sys/rank/${rank}/rss`])))
     const first = await place.one('agent')
     kill(first)
     await until('another agent', 60_000, () => place.processes('agent').some((pid) => pid !== first))
