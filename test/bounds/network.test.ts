@@ -6,6 +6,7 @@ import { HOST_LOOKUP_MS } from '../../lib/agent/limits.ts'
 import { DAEMON_READY_MS } from '../../lib/launch/limits.ts'
 import { sleep, until } from '../scenario/harness.ts'
 import { TwoHosts } from '../scenario/two-hosts.ts'
+import { itSampled } from '../setup/tier.ts'
 import { expectWithin, NODE_TRAINER, SLACK_MS } from './kit.ts'
 
 let two: TwoHosts
@@ -25,7 +26,7 @@ print("ready", flush=True)
 time.sleep(600)
 `
 
-it.each([
+itSampled([
   ['a name that nobody resolves', 'head.nowhere.example'],
   // A neighbour with an address of the wire that nobody has: packets go out and vanish.
   ['an address where nobody is', '10.77.0.99'],

@@ -2,6 +2,7 @@
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { Place, type Started } from '../scenario/harness.ts'
+import { FULL } from '../setup/tier.ts'
 import { firstFinding, VENV } from './hang-kit.ts'
 
 const TORCHRUN = [join(VENV, 'torchrun'), '--standalone', '--local-addr=127.0.0.1', '--nproc-per-node=4']
@@ -17,7 +18,7 @@ afterEach(() => place.dispose())
 const start = (fault: string, rank: number, ...flags: string[]): Started =>
   place.start(['run', ...flags, '--', ...TORCHRUN, TRAINER, fault, String(rank)])
 
-it('finds nothing in a healthy job whose rank 0 saves checkpoints', async () => {
+it('finds nothing in a healthy job whose rank 0 saves checkpoints', FULL, async () => {
   const { code, stderr } = await start('none', 0).ended
   expect(code, stderr).toBe(0)
   const { findings, goodput } = place.status()

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { VENV_PYTHON } from '../python/kit.ts'
 import { Place, type Ended } from '../scenario/harness.ts'
+import { itSampled } from '../setup/tier.ts'
 
 let place: Place
 beforeEach(() => {
@@ -13,16 +14,16 @@ afterEach(() => place.dispose())
 const run = (name: string): Promise<Ended> =>
   place.run(['run', '--', VENV_PYTHON, join(import.meta.dirname, 'structures.py'), name])
 
-it.each([
-  ['logging_parent', 'crash'],
-  ['logging_rank_zero', 'crash'],
-  ['first_optimizer', 'nonfinite'],
-  ['second_optimizer', 'nonfinite'],
-  ['main_parameters', 'nonfinite'],
-])('%s: has one %s finding, for rank 1 at step 12', async (name, kind) => {
-  const { stderr } = await run(name)
-  expect(place.status().findings, stderr).toMatchObject([{ kind, ranks: [1], step: 12 }])
-})
+for (const [kind, names] of [
+  ['crash', ['logging_parent', 'logging_rank_zero']],
+  ['nonfinite', ['second_optimizer', 'first_optimizer']],
+  ['nonfinite', ['main_parameters']],
+] as const) {
+  itSampled(names)(`%s: has one ${kind} finding, for rank 1 at step 12`, async (name) => {
+    const { stderr } = await run(name)
+    expect(place.status().findings, stderr).toMatchObject([{ kind, ranks: [1], step: 12 }])
+  })
+}
 
 it('does not take the shared prompts of GRPO for duplicate data', async () => {
   expect((await run('shared_prompts')).code).toBe(0)

@@ -16,28 +16,32 @@ function isRunning(pid: string): boolean {
 }
 
 onEachBackend((backend) => {
-  it.for<[string, number]>([
+  for (const [incident, seconds, tier = {}] of [
     // All ranks have the same collective, which alone is reported after two minutes.
     ['busy_before_collective', 135],
-    ['busy_gpu', 35],
+    ['busy_gpu', 35, FULL],
     ['busy_side_stream', 35],
-  ])('does not abort a job with a %s for %i s', async ([incident, seconds], test) => {
-    const env = { ...SLEEPING, LONG_S: `${seconds}` }
-    const options = { backend, ranks: 2, faulty: 1, flags: ABORT, env }
-    const job = await GpuJob.start(test, ['incidents.py', incident], options)
-    const { code, stderr } = await job.started.ended
-    expect(code, stderr).toBe(0)
-    expect(job.findings).toEqual([])
-  })
+  ] as const) {
+    it(`does not abort a job with a ${incident} for ${seconds} s`, tier, async (test) => {
+      const env = { ...SLEEPING, LONG_S: `${seconds}` }
+      const options = { backend, ranks: 2, faulty: 1, flags: ABORT, env }
+      const job = await GpuJob.start(test, ['incidents.py', incident], options)
+      const { code, stderr } = await job.started.ended
+      expect(code, stderr).toBe(0)
+      expect(job.findings).toEqual([])
+    })
+  }
 
-  it.for<[string, RegExp]>([
+  for (const [incident, message, tier = {}] of [
     ['early_barrier', /^Rank 1 calls (barrier|all_reduce of size 1) in early_barrier .*; ranks 0, 2 wait/],
-    ['other_size', /^Rank 1 calls all_reduce of size 8 .*; ranks 0, 2 wait in all_reduce of size 4/],
-  ])('names the rank that has the mismatch in %s', async ([incident, message], test) => {
-    const job = await GpuJob.start(test, ['incidents.py', incident], { backend, ranks: 3, faulty: 1 })
-    expect(await job.finding('hang')).toMatchObject({ ranks: [1], step: 10 })
-    expect(job.findings[0]!.message).toMatch(message)
-  })
+    ['other_size', /^Rank 1 calls all_reduce of size 8 .*; ranks 0, 2 wait in all_reduce of size 4/, FULL],
+  ] as const) {
+    it(`names the rank that has the mismatch in ${incident}`, tier, async (test) => {
+      const job = await GpuJob.start(test, ['incidents.py', incident], { backend, ranks: 3, faulty: 1 })
+      expect(await job.finding('hang')).toMatchObject({ ranks: [1], step: 10 })
+      expect(job.findings[0]!.message).toMatch(message)
+    })
+  }
 
   it('names the rank that does not send', async (test) => {
     const job = await GpuJob.start(test, ['incidents.py', 'missing_send'], { backend, ranks: 2, faulty: 0 })

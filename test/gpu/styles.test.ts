@@ -29,8 +29,8 @@ async function expectFindings(test: TestContext, script: string[], options: JobO
 }
 
 onEachBackend((backend) => {
-  it.for<[string, number, number]>([
-    ['ddp', 3, 2],
+  for (const [style, ranks, faulty, tier = {}] of [
+    ['ddp', 3, 2, FULL],
     ['accumulation', 2, 0],
     ['run_ahead', 2, 1],
     ['fsdp1', 2, 0],
@@ -40,9 +40,11 @@ onEachBackend((backend) => {
     ['graph', 2, 1],
     ['pipeline', 3, 0],
     ['subgroups', 4, 3],
-  ])('%s with %i ranks: names rank %i', ([style, ranks, faulty], test) =>
-    expectFindings(test, ['styles.py', style], { backend, ranks, faulty }),
-  )
+  ] as const) {
+    it(`${style} with ${ranks} ranks: names rank ${faulty}`, tier, (test) =>
+      expectFindings(test, ['styles.py', style], { backend, ranks, faulty }),
+    )
+  }
 })
 
 describe.for([

@@ -98,7 +98,7 @@ describe('the digits under DDP', () => {
   })
 })
 
-describe('the digits under DDP by torchrun, each rank with four data loaders', () => {
+describe('the digits under DDP by torchrun, each rank with four data loaders', FULL, () => {
   let done: Ended
   beforeAll(async () => { done = await train(['torchrun'], ['--steps', '30', '--loaders', '4']) })
   afterAll(() => place?.dispose())

@@ -7,7 +7,7 @@ import {
   alone, Job, launcherPlace, LAUNCHERS, PYTHON, type Launcher, WORKER,
 } from './kit.ts'
 import { slurm, type Slurm } from './slurm.ts'
-import { FULL } from '../setup/tier.ts'
+import { FULL, itSampled } from '../setup/tier.ts'
 
 /** Of a cgroup's end: everything gets SIGTERM, and what is there after this (ms) SIGKILL. */
 const CLEANUP_MS = 3000
@@ -32,7 +32,7 @@ const begin = (launcher: Launcher, argv: string[], env: NodeJS.ProcessEnv = {}):
 }
 
 describe('rankzero run as the task of the launcher', () => {
-  it.each([
+  itSampled([
     ['srun', ['srun', '--nodes=2', '--ntasks-per-node=2'], 4],
     ['srun', ['srun', '--ntasks=8'], 8],
     ['Open MPI', ['mpirun.openmpi', '-n', '4'], 4],
@@ -62,7 +62,7 @@ describe('without rankzero run', () => {
     expect(place.status()).toMatchObject({ status: 'finished', failed: [] })
   }
 
-  it('jobs one after the other with the same name and port are a run each', async () => {
+  it('jobs one after the other with the same name and port are a run each', FULL, async () => {
     place = launcherPlace(alone)
     const torchrun = { ...LAUNCHERS['torchrun']!, argv: ['torchrun', '--rdzv-id=job', '--master-port=29733',
       '--nproc-per-node=2', WORKER] }
@@ -93,7 +93,7 @@ describe('without rankzero run', () => {
 })
 
 describe('a trainer with pools', () => {
-  it('Open MPI: spawned and forked children log for their ranks', async () => {
+  it('Open MPI: spawned and forked children log for their ranks', FULL, async () => {
     place = launcherPlace()
     const { argv } = LAUNCHERS['Open MPI']!
     const pool = join(import.meta.dirname, 'pool.py')
@@ -115,7 +115,7 @@ describe('a trainer with pools', () => {
 })
 
 describe('a step that is cleaned up like a cgroup, its aggregator unable to answer', () => {
-  it.each(['here', 'on another node'])('sync %s completes the run', async (where) => {
+  itSampled(['on another node', 'here'])('sync %s completes the run', async (where) => {
     place = launcherPlace(cluster.env)
     const job = begin(LAUNCHERS['srun']!, [...RUN, ...LAUNCHERS['srun']!.argv], { T_STEPS: '1000000' })
     await job.reached(30)

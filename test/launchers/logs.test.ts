@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path'
 import { afterEach, expect, it } from 'vitest'
 import { HIDDEN } from '../../lib/record/secret-names.ts'
 import { CLI, type Ended, type Place } from '../scenario/harness.ts'
+import { itSampled } from '../setup/tier.ts'
 import { launcherPlace, PYTHON } from './kit.ts'
 
 let place: Place
@@ -58,7 +59,7 @@ it('stores no credential that a rank prints', async () => {
   expect(ledger).not.toContain('correct-horse')
 })
 
-it.each([
+itSampled([
   ['--no-capture', TRAIN, ['--no-capture']],
   ['capture=False', TRAIN.replace('init()', 'init(capture=False)'), []],
 ])('records nothing printed with %s', async (_, code, flags) => {
@@ -93,7 +94,7 @@ run.log({"loss": Slow()})
 
 const INDEX = JSON.stringify(resolve(import.meta.dirname, '../../dist/index.js'))
 
-it.each([
+itSampled([
   ['train.py', 'import rankzero\nrankzero.init()\nfor _ in range(1200): print("x" * 16000)', PYTHON],
   [
     'train.mjs',

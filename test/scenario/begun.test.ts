@@ -1,7 +1,8 @@
 /** An aggregator that is killed between making its run directory and telling where it is. */
 import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterEach, expect, it } from 'vitest'
+import { afterEach, expect } from 'vitest'
+import { itSampled } from '../setup/tier.ts'
 import { Place, TRAINER, until } from './harness.ts'
 
 let place: Place
@@ -23,7 +24,7 @@ fs.renameSync = (from, to) => {
 syncBuiltinESMExports()
 `
 
-it.each([
+itSampled([
   ['rankzero run', 0],
   ['init() alone', 0],
   // Worker and agent wait for five seconds; but somebody is at work yet.

@@ -2,6 +2,7 @@
 import { join, resolve } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { envOf, PYTHON, script, VENV_PYTHON } from '../python/kit.ts'
+import { describeSampled } from '../setup/tier.ts'
 import { Place, until, type Ended } from './harness.ts'
 
 const LIB = resolve(import.meta.dirname, '../../dist/index.js')
@@ -70,7 +71,7 @@ const curve = (): string =>
     .map(({ step, value }) => `${step}:${value}`)
     .join(' ')
 
-describe.each(Object.entries(PROGRAMS))('in %s', (_, program) => {
+describeSampled(Object.entries(PROGRAMS))('in %s', (_, program) => {
   /** Returns the lines on stderr, without the one that names the run. */
   async function job(mode: string, ...flags: string[]): Promise<string[]> {
     const { code, stderr } = await place.run(['run', ...flags, '--', ...program(), mode], envOf(place))

@@ -1,6 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import { join } from 'node:path'
 import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs'
+import { itSampled } from '../setup/tier.ts'
 import { kill, Place, ROUNDS, SEED, TRAINER, until } from './harness.ts'
 
 let place: Place
@@ -81,7 +82,7 @@ describe('two jobs with one key at once, from different directories', () => {
     expect((await first.ended).code).toBe(0)
   })
 
-  it.each(['wait', 'rename', 'fail'] as const)(
+  itSampled(['wait', 'rename', 'fail'] as const)(
     '%s does what it says when every process of the holder is killed with SIGKILL',
     async (how) => {
       place = new Place()

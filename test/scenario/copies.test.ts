@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { read } from '../../lib/read.ts'
 import { envOf, PYTHON, script } from '../python/kit.ts'
-import { sized } from '../setup/tier.ts'
+import { FULL, itSampled } from '../setup/tier.ts'
 import { S3Server } from '../trackers/s3-server.ts'
 import { Place, random, SEED, sleep, until, type Ended } from './harness.ts'
 
@@ -95,7 +95,7 @@ async function rclone(): Promise<() => void> {
   }
 }
 
-it.each<[string, () => Promise<() => unknown>]>([
+itSampled<[string, () => Promise<() => unknown>]>([
   ['rsync', () => Promise.resolve(() => rsync())],
   ['rsync --delete', () => Promise.resolve(() => rsync('--delete'))],
   ['cp', () => Promise.resolve(() => execFileSync('cp', ['-a', `${place.dir}/.`, copy]))],
@@ -169,41 +169,45 @@ while not os.path.exists("stop"):
 `
 
 // Each round copies the whole run while it grows, so more rounds take more jobs, not a longer one.
-const SEEDS = upTo(sized({ long: 1, full: 7 })).map((i) => SEED + i)
+const SEEDS = upTo(7).map((i) => SEED + i)
 
-it.each(SEEDS)('files copied in random order and time give a prefix or an error (seed %i)', async (seed) => {
-  const next = random(seed)
-  const job = train(place.dir, 0, 0, ENDLESS)
-  await until('the first points', 60_000, () => Boolean(place.picture()?.books.admitted))
-  const warnings = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
-  const counts = { rounds: 60, read: 0 }
-  for (let round = 0; round < counts.rounds; round++) {
-    if (round === counts.rounds - 10) place.stop()
-    if (next() < 0.1) rmSync(copy, { recursive: true, force: true })
-    const files = readdirSync(place.dir, { recursive: true, withFileTypes: true }).filter((one) =>
-      one.isFile(),
-    )
-    const chosen = files.map((file) => ({ file, order: next() })).filter(() => next() < 0.8)
-    for (const { file } of chosen.sort((a, b) => a.order - b.order)) {
-      const from = join(file.parentPath, file.name)
-      const to = from.replace(place.dir, copy)
-      mkdirSync(dirname(to), { recursive: true })
-      // Node's own copy never returns if the file shrinks meanwhile, as a WAL does.
-      const bytes = await readFile(from).catch(() => null)
-      if (bytes !== null) writeFileSync(to, bytes)
-      await sleep(20 * next())
+it.each(SEEDS)(
+  'files copied in random order and time give a prefix or an error (seed %i)',
+  FULL,
+  async (seed) => {
+    const next = random(seed)
+    const job = train(place.dir, 0, 0, ENDLESS)
+    await until('the first points', 60_000, () => Boolean(place.picture()?.books.admitted))
+    const warnings = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
+    const counts = { rounds: 60, read: 0 }
+    for (let round = 0; round < counts.rounds; round++) {
+      if (round === counts.rounds - 10) place.stop()
+      if (next() < 0.1) rmSync(copy, { recursive: true, force: true })
+      const files = readdirSync(place.dir, { recursive: true, withFileTypes: true }).filter((one) =>
+        one.isFile(),
+      )
+      const chosen = files.map((file) => ({ file, order: next() })).filter(() => next() < 0.8)
+      for (const { file } of chosen.sort((a, b) => a.order - b.order)) {
+        const from = join(file.parentPath, file.name)
+        const to = from.replace(place.dir, copy)
+        mkdirSync(dirname(to), { recursive: true })
+        // Node's own copy never returns if the file shrinks meanwhile, as a WAL does.
+        const bytes = await readFile(from).catch(() => null)
+        if (bytes !== null) writeFileSync(to, bytes)
+        await sleep(20 * next())
+      }
+      try {
+        const values = [...read('latest', { dir: copy }).rows('loss')].map(({ value }) => value)
+        expect(values).toEqual(upTo(values.length))
+        counts.read++
+      } catch (error) {
+        expect(error).toMatchObject({ name: 'RankzeroError' })
+      }
     }
-    try {
-      const values = [...read('latest', { dir: copy }).rows('loss')].map(({ value }) => value)
-      expect(values).toEqual(upTo(values.length))
-      counts.read++
-    } catch (error) {
-      expect(error).toMatchObject({ name: 'RankzeroError' })
-    }
-  }
-  await job
-  expect(counts.read).toBeGreaterThan(counts.rounds / 2)
-  expect(warnings.mock.calls.join()).not.toContain('damaged')
-  rsync()
-  expect((await exported()).stderr).toBe('')
-})
+    await job
+    expect(counts.read).toBeGreaterThan(counts.rounds / 2)
+    expect(warnings.mock.calls.join()).not.toContain('damaged')
+    rsync()
+    expect((await exported()).stderr).toBe('')
+  },
+)

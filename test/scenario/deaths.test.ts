@@ -3,6 +3,7 @@ import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, describe, expect, it } from 'vitest'
 import type { Row } from '../../lib/state/types.ts'
+import { itSampled } from '../setup/tier.ts'
 import { kill, Place, random, ROUNDS, SEED, sleep, TRAINER, until } from './harness.ts'
 import { nameOf, valueOf } from './value.js'
 
@@ -91,9 +92,9 @@ describe('our own processes killed with SIGKILL while 4 workers log', () => {
   const env = { T_METRICS: String(metrics), T_STEPS: String(steps), T_RATE: '200' }
   let undisturbed: Row[] | null = null
 
-  it.each(
+  itSampled(
     rounds.flatMap((seed) =>
-      (['aggregator', 'agent', 'both'] as const).map((victim) => [victim, seed] as const),
+      (['both', 'aggregator', 'agent'] as const).map((victim) => [victim, seed] as const),
     ),
   )(
     'loses and doubles nothing: %s (seed %i)',

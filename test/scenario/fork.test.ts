@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import type { Row } from '../../lib/state/types.ts'
 import { envOf, PYTHON, script as pythonScript } from '../python/kit.ts'
+import { itSampled } from '../setup/tier.ts'
 import { Place } from './harness.ts'
 
 let place: Place
@@ -84,7 +85,7 @@ it('init() forks without rankzero run', async () => {
   ])
 })
 
-it.each([
+itSampled([
   'import rankzero\nrun = rankzero.init(fork_from="base", fork_step=2)\nrun.log({"loss": -1})',
   'import rankzero.wandb as wandb\nwandb.init(fork_from="base?_step=1")\nwandb.log({"loss": -1})',
 ])('Python forks: %j', async (code) => {

@@ -2,6 +2,7 @@
 import { resolve } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { envOf, PYTHON, script } from '../python/kit.ts'
+import { itSampled } from '../setup/tier.ts'
 import { Place, until } from './harness.ts'
 
 let place: Place
@@ -72,7 +73,7 @@ for given in (dict(role='a/b'), dict(rank='auto', world_size=2), dict(resume='al
   expect(place.runs()).toEqual([])
 })
 
-it.each(['fork', 'spawn'])('puts a pool started by %s into the run of its parent', async (method) => {
+itSampled(['fork', 'spawn'])('puts a pool started by %s into the run of its parent', async (method) => {
   await job([
     PYTHON,
     script(
@@ -126,7 +127,7 @@ for _ in range(2): run.log({'loss': int(os.environ['LOSS'])})`,
   expect(place.runs()).toHaveLength(1)
 })
 
-it.each([
+itSampled([
   ['in shared mode', "wandb.Settings(mode='shared', x_primary=name == 'a')"],
   ['without settings', 'None'],
 ])('keeps the metrics of two live processes that share a wandb ID %s', async (_, settings) => {

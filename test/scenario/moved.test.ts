@@ -3,6 +3,7 @@ import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, r
 import { join } from 'node:path'
 import { afterEach, expect, it } from 'vitest'
 import { elect, headLockName, meetingPath } from '../../lib/lock/index.ts'
+import { FULL, itSampled } from '../setup/tier.ts'
 import { kill, Place, TRAINER, until } from './harness.ts'
 
 const [RANKS, METRICS] = [2, 2]
@@ -97,7 +98,7 @@ it('was moved to another parent: its rest waits for it where it was, also on dis
   expectWhole(now, was)
 })
 
-it('was moved with its parent, and what waited on disk with it', async () => {
+it('was moved with its parent, and what waited on disk with it', FULL, async () => {
   const was = await killed({ RANKZERO_SHM_DIR: '/proc/no-such-place' })
   const parent = join(was.away, 'runs')
   renameSync(place.dir, parent)
@@ -106,7 +107,7 @@ it('was moved with its parent, and what waited on disk with it', async () => {
 })
 
 const SIDES = [['copy', 0], ['original', 1]] as const
-it.each(SIDES)('was copied: both are whole, the %s first', async (_, first) => {
+itSampled(SIDES)('was copied: both are whole, the %s first', async (_, first) => {
   const was = await killed({}, ['--backend', 'jsonl'])
   const copy = join(was.away, was.run)
   cpSync(was.dir, copy, { recursive: true, preserveTimestamps: true })
@@ -118,7 +119,7 @@ it.each(SIDES)('was copied: both are whole, the %s first', async (_, first) => {
   expect(both.map(sent)).toEqual(both.map((dir) => place.rows(dir).length))
 })
 
-it('was copied and renamed: whichever is synced first gets the rest, the other follows', async () => {
+it('was copied and renamed: whichever is synced first gets the rest, the other follows', FULL, async () => {
   const was = await killed()
   const [copy, now] = [join(was.away, 'backup'), join(place.dir, 'final')]
   cpSync(was.dir, copy, { recursive: true })

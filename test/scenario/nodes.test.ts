@@ -78,10 +78,10 @@ async function killed(of: Job, kind: string, host: number): Promise<void> {
   await two.expectWhole()
 }
 
-// Sharing nothing is the hardest case and meets every event. In CI, the others meet one event each.
+// Sharing nothing is the hardest case and has most events in CI. The others have one event each.
 const SHARING: Record<string, { of: Job; events: RegExp }> = {
   'the run directory': { of: job, events: /aggregator/ },
-  'nothing': { of: NOTHING, events: /./ },
+  'nothing': { of: NOTHING, events: /are one run|heals|agent/ },
   'everything': { of: { ...job, home: 'one' }, events: /are one run$/ },
 }
 

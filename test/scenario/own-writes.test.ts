@@ -1,7 +1,8 @@
 /** A process that stays alive, such as a notebook kernel, reads the runs that it has ended. */
 import { join, resolve } from 'node:path'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { afterEach, beforeEach, expect, it } from 'vitest'
 import { envOf, PYTHON, script } from '../python/kit.ts'
+import { describeSampled } from '../setup/tier.ts'
 import { Place, until } from './harness.ts'
 
 const DIST = resolve(import.meta.dirname, '../../dist')
@@ -72,7 +73,7 @@ async function goOnWithoutAgent(): Promise<void> {
   script(place, '', 'go')
 }
 
-describe.each(Object.entries(PROGRAMS))('in %s', (_, program) => {
+describeSampled(Object.entries(PROGRAMS))('in %s', (_, program) => {
   it('read() and runs() see all that was logged before end()', async () => {
     const done = place.run(program(), envOf(place))
     await goOnWithoutAgent()

@@ -6,6 +6,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest'
 import { elect, headLockName } from '../../lib/lock/election.ts'
 import { meetingOfRun } from '../../lib/rank/index.ts'
 import type { RunSummary } from '../../lib/reader/run-list.ts'
+import { itSampled } from '../setup/tier.ts'
 import { Place, until, type Ended } from './harness.ts'
 
 let place: Place
@@ -74,7 +75,7 @@ const byProject = (): Record<string, unknown> =>
     }),
   )
 
-it.each([
+itSampled([
   ['digits', 'speech'],
   [null, 'speech'],
   ['digits', null],

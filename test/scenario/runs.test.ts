@@ -1,9 +1,10 @@
 /** One job, several runs: `end()`, then `init()`, on all ranks, with kills and restarts between. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { afterEach, beforeEach, expect, it } from 'vitest'
 import { readStatus } from '../../lib/backend/local.ts'
 import { envOf, PYTHON, script } from '../python/kit.ts'
+import { describeSampled, FULL } from '../setup/tier.ts'
 import { CLI, kill, Place, until, type Ended } from './harness.ts'
 
 let place: Place
@@ -61,7 +62,7 @@ function expectFolds(ranks: number, runs: number, steps: number): void {
 const named = ({ stderr }: Ended): string[] =>
   [...stderr.matchAll(/^rankzero: run (\S+) /gm)].map((match) => match[1]!).sort()
 
-describe.each(['Python', 'Node'])('several runs of a job in %s', (language) => {
+describeSampled(['Python', 'Node'])('several runs of a job in %s', (language) => {
   it('under rankzero run: each is named, delivered and ended when it returns', async () => {
     const env = { ...envOf(place), RUNS: '3', STEPS: '20' }
     const flags = ['--nproc', '2', '--exit-timeout', '120']
@@ -81,7 +82,7 @@ describe.each(['Python', 'Node'])('several runs of a job in %s', (language) => {
   })
 })
 
-it('thirty short runs in a row', async () => {
+it('thirty short runs in a row', FULL, async () => {
   const env = { ...envOf(place), RUNS: '30', STEPS: '3' }
   const done = await place.run(['run', '--exit-timeout', '250', '--', ...sweep('Python')], env)
   expect(done.code, done.stderr).toBe(0)

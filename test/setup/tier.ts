@@ -1,5 +1,5 @@
 /** For test files whose cases or sizes differ by tier. A case of a later tier is reported as skipped. */
-import { it } from 'vitest'
+import { describe, it } from 'vitest'
 import { currentTier, type Tier } from './tiers.js'
 
 /** Test options for a case that runs from this tier on. */
@@ -14,12 +14,17 @@ export function sized<T>(sizes: { quick: T; long?: T; full?: T } | { quick?: nev
   return { quick: quick ?? long, long, full }[currentTier()] as T
 }
 
-/** The number of random cases of a costly property test: a tenth of `count` in the quick tier. */
-export const rounds = (count: number): number => sized({ quick: Math.ceil(count / 10), long: count })
+/** The number of random cases of a costly property test: all `count` only in the full tier. */
+export const rounds = (count: number): number => Math.ceil(count / sized({ quick: 10, long: 4, full: 1 }))
+
+const sampled = <T extends typeof it | typeof describe>(define: T): T['each'] =>
+  ((rows: readonly unknown[]) => (name: string, body: () => void) => {
+    const [first, others] = [define.each(rows.slice(0, 1)), define.each(rows.slice(1))]
+    first(name, body)
+    others(name, FULL, body)
+  }) as T['each']
 
 /** `it.each` for costly variants of one test: CI runs the first row, and the full tier all of them. */
-export const itSampled = ((rows: readonly unknown[]) => (name: string, body: () => void) => {
-  const [first, others] = [it.each(rows.slice(0, 1)), it.each(rows.slice(1))]
-  first(name, body)
-  others(name, FULL, body)
-}) as typeof it.each
+export const itSampled: typeof it.each = sampled(it)
+/** The same for `describe.each`. */
+export const describeSampled: typeof describe.each = sampled(describe)

@@ -45,7 +45,7 @@ describe('the whole road, simulated', () => {
     expect(new Set(said.features)).toEqual(new Set(FEATURES))
   })
 
-  test('copies forks of forks whole, or says what they lack, when aggregators are killed', () => {
+  test('copies forks of forks whole, or says what they lack, when aggregators are killed', FULL, () => {
     const knobs = 'fork,rewind,resize,kill-aggregator,delay,kill-agent,backend'
     // Seeds 22 and 48 fork a half-copied fork. In 50, a clock offset changes before the fork loads its state.
     const said = simulate(file, '--seed', '1', '--seeds', '50', '--knobs', knobs)
