@@ -119,8 +119,9 @@ it('a job exits 75 before COMMAND starts, and doctor says which servers answer',
   expect([second.code, existsSync(stop)], second.stderr).toEqual([75, false])
   expect(second.stderr).toContain(`'shared' (project 'default') is held by run ${run} on host`)
   expect(there.runs()).toEqual([])
-  const { lockServers } = there.json<{ lockServers: object[] }>(['doctor', '--json'])
-  expect(lockServers).toEqual([{ server: servers.urls[0], version: expect.stringMatching(/^3\./) }])
+  // doctor waits two seconds for an answer, which a busy machine can exceed.
+  await expect.poll(() => there.json<{ lockServers: object[] }>(['doctor', '--json']).lockServers)
+    .toEqual([{ server: servers.urls[0], version: expect.stringMatching(/^3\./) }])
   here.stop()
   expect((await first.ended).code).toBe(0)
 })

@@ -56,14 +56,17 @@ threads = [threading.Thread(target=work, args=(n,)) for n in range(8)]
 import itertools
 count = itertools.count()
 def handler(*_):
+    global is_due
     n = next(count)
     run.log({"h": n}, step=n); run.text("t")
-    # A periodic timer would outrun the handler on a slow machine, and fill the bounded queue of calls.
-    if is_on: signal.setitimer(signal.ITIMER_REAL, 0.0002)
-is_on = True
+    # Bursts, since endless signals would outrun log() on a slow machine, and fill the bounded queue of calls.
+    if n % 16 == 15: is_due = True
+    elif is_on: signal.setitimer(signal.ITIMER_REAL, 0.0002)
+is_on = is_due = True
 signal.signal(signal.SIGALRM, handler)
-signal.setitimer(signal.ITIMER_REAL, 0.001)
-for i in range(100000): run.log({"m": i, "n": i}, step=i)
+for i in range(100000):
+    if is_due: is_due = False; signal.setitimer(signal.ITIMER_REAL, 0.0002)
+    run.log({"m": i, "n": i}, step=i)
 is_on = False
 signal.setitimer(signal.ITIMER_REAL, 0)
 print(next(count))
