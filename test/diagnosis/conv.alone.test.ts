@@ -45,13 +45,13 @@ it('finds the rank that hangs while its loader workers are idle', async () => {
   expect(findings![0]!.message).toMatch(/^Rank 0 is stuck in augment .*; ranks 1–3 wait in all_reduce/)
 })
 
-it('finds the rank on which a NaN originates', async () => {
+it('finds the rank on which a NaN originates', FULL, async () => {
   const { code, stderr } = await start('nan', 2).ended
   expect(code, stderr).toBe(0)
   expect(place.status().findings).toMatchObject([{ kind: 'nonfinite', ranks: [2], step: BAD_STEP }])
 })
 
-it('finds the rank that fails first', async () => {
+it('finds the rank that fails first', FULL, async () => {
   const { code, stderr } = await start('crash', 1).ended
   expect(code, stderr).not.toBe(0)
   const { findings } = place.status()
