@@ -38,8 +38,9 @@ const STREAMS = {
   parts: (ledger, from) => readEntries(ledger, from, 3),
 } satisfies Record<string, Stream>
 
-const root = mkdtempSync(join(tmpdir(), 'rankzero-streams-'))
+let root: string
 const ledgers: Ledger[] = []
+beforeAll(() => void (root = mkdtempSync(join(tmpdir(), 'rankzero-streams-'))))
 afterAll(() => {
   for (const ledger of ledgers) ledger.close()
   rmSync(root, { recursive: true })

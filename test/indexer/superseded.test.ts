@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import fc from 'fast-check'
 import { parquetReadObjects } from 'hyparquet'
-import { afterAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, test } from 'vitest'
 import { SUPERSEDED_FILE_POINTS } from '../../lib/indexer/limits.ts'
 import { segmentsPart } from '../../lib/indexer/segments.ts'
 import { snapshotsPart } from '../../lib/indexer/snapshots.ts'
@@ -18,7 +18,8 @@ import { indexInPasses, ledgerWith, withoutDerived } from './indexed.ts'
 import { LONG } from '../setup/tier.ts'
 
 const parts = [segmentsPart, supersededPart, snapshotsPart]
-const root = mkdtempSync(join(tmpdir(), 'rz-superseded-'))
+let root: string
+beforeAll(() => void (root = mkdtempSync(join(tmpdir(), 'rz-superseded-'))))
 afterAll(() => rmSync(root, { recursive: true }))
 
 async function withLedger(entries: readonly Entry[], use: (ledger: Ledger) => Promise<void>): Promise<void> {
