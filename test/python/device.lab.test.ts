@@ -214,6 +214,33 @@ slow.run()
     expect(points.filter(([name]) => name === 'torch/lr')).toHaveLength(2)
     expect(points.filter(([name]) => name === 'torch/step_ms')).toHaveLength(3)
   })
+
+  it.each([
+    ['another call of the step', 'optimizer.step(); run.log({"n": 3}, step=3)'],
+    ['a rollback', 'run.load_state_dict(state)'],
+  ])('an automatic metric that has arrived does not make %s wait for the loss', (_, call) => {
+    const { stdout, stderr, journals: [left] } = leave(`
+import time, rankzero, slow_device as slow, torch
+torch.nn.utils.clip_grad_norm_ = lambda: slow.tensor(7)
+optimizer = torch.optim.SGD([torch.nn.Parameter(torch.zeros(1))], lr=0.1)
+run = rankzero.init()
+while run._lifecycle.autolog is None: time.sleep(0.01)
+for step in range(3):
+    torch.nn.utils.clip_grad_norm_()
+    optimizer.step()
+    run.log({"n": step}, step=step)
+slow.run()
+run.log({"loss": slow.tensor(1)}, step=3)
+time.sleep(0.002)  # A rollback waits for the values of the state's own millisecond.
+state = run.state_dict()
+${call}
+print(slow.waits, slow.stops)
+slow.run()
+`, PATHS, VENV_PYTHON)
+    expect([stdout, stderr]).toEqual(['0 0\n', ''])
+    expect(left!.logged.filter(([, values]) => values.includes(7))).toHaveLength(2)
+    expect(left!.logged).toContainEqual([3, [1]])
+  })
 })
 
 it('killed on its way: the audit counts it as lost, and says why', async () => {

@@ -68,7 +68,8 @@ def begin(value: Any) -> Tuple[Union[float, Arriving, None], str]:
     if kind is float or kind is int:
         return number_of(value)
     if isinstance(value, Arriving):
-        return value, ""
+        # Held behind a value that is still on the device, it would make the next call wait for that one.
+        return value.read(0) if value.is_there() else (value, "")
     coming = copy_of(value)
     return number_of(value) if coming is None else (coming, "")
 
