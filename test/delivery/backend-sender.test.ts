@@ -81,6 +81,8 @@ it('gives up an upload only when no bytes have gone out for the time that a send
     backend: 'slow', name: 'slow', isOfRows: false,
     writer: {
       ...rows, can: { ...rows.can, ageMs: 0, sendMs: 1000 }, progress: () => ({ bytes, aside: 0 }),
+      // The retry after the timeout would open the file while its folder is being removed.
+      open: () => Promise.resolve({ is: 'done', cursor: null }),
       write: (_, signal) => new Promise(() => calls.push(signal)),
     },
     * read() {
