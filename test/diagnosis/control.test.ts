@@ -49,6 +49,29 @@ ask()`)
   expect(readFileSync(join(target.directory, 'stack.txt'), 'utf8')).toBe('')
 })
 
+it('counts the work of other threads, but not what the answer itself takes', async () => {
+  const target = await start(`import threading
+def work(seconds, size):
+    until = time.thread_time() + seconds
+    while time.thread_time() < until: sum(range(10_000))
+    with open(os.devnull, "wb") as file: file.write(bytes(size))
+def describe(record, may_query):
+    if not may_query: return
+    work(0.5, 1_000_000)
+    other = threading.Thread(target=work, args=(0.2, 100_000))
+    other.start(); other.join()
+    record["device"] = {"state": "idle", "passed": 0}
+own.on("stack", describe)
+print(flush=True); time.sleep(600)`)
+  const control = new ProbeControl(target)
+  let [before, after] = [await stackOf(control), await stackOf(control)]
+  while (after.device === undefined) [before, after] = [after, await stackOf(control)]
+  const grown = (name: 'cpuMs' | 'ioBytes'): number => after.helpers![name] - before.helpers![name]
+  expect(grown('cpuMs')).toBeGreaterThan(100)
+  expect(grown('cpuMs')).toBeLessThan(450)
+  expect(grown('ioBytes')).toBe(100_000)
+})
+
 it('sends one signal to a process that holds the GIL, however often it is asked', async () => {
   const target = await start('hold_gil()')
   const control = new ProbeControl(target)

@@ -14,6 +14,8 @@ const DESCENDANTS_MAX = 512
 /** Linux reports CPU time in ticks of 10 ms on all architectures that Node supports. */
 const TICK_MS = 10
 
+type Answer = StackSample & { thread?: number }
+
 export interface ControlTarget {
   /** The probe's directory. */
   directory: string
@@ -29,6 +31,8 @@ export class ProbeControl {
   #asked: { since?: number } | null = null
   /** The signal of this episode, which lasts until the probe's thread answers again. */
   #signaled: { at: number; offset: number } | null = null
+  /** The ID of the probe's thread, once it has answered. */
+  #thread: number | undefined
 
   constructor(target: ControlTarget) {
     this.#target = target
@@ -63,15 +67,16 @@ export class ProbeControl {
     const sample = this.#takeAnswer() ?? this.#withoutAnswer(now, now - (this.#asked.since ??= now))
     if (sample === null) return []
     this.#asked = null
-    const helpers = this.#stat() === null ? undefined : helperWork(this.#target.pid!)
+    const helpers = this.#stat() === null ? undefined : helperWork(this.#target.pid!, this.#thread)
     return [{ ...sample, type: 'stack', ...(helpers && { helpers }) }]
   }
 
   #takeAnswer(): StackSample | null {
     const path = join(this.#target.directory, 'stack.json')
     try {
-      const sample = JSON.parse(readFileSync(path, 'utf8')) as StackSample
+      const { thread, ...sample } = JSON.parse(readFileSync(path, 'utf8')) as Answer
       rmSync(path)
+      this.#thread = thread
       this.#signaled = null
       return sample
     } catch {
@@ -179,10 +184,18 @@ function childrenOf(pid: number): number[] {
   return lists.join(' ').split(' ').filter(Boolean).map(Number)
 }
 
-/** Downloads, checkpoints and compilation often run in other threads or processes. */
-function helperWork(pid: number): HelperWork {
-  const main = workOf(`/proc/${pid}/task/${pid}`)
-  const total = { cpuMs: -main.cpuMs, ioBytes: -main.ioBytes }
+/**
+ * Downloads, checkpoints and compilation often run in other threads or processes.
+ *
+ * @param probeThread Not counted: reading a full Flight Recorder takes enough CPU to look like progress.
+ */
+function helperWork(pid: number, probeThread: number | undefined): HelperWork {
+  const total = { cpuMs: 0, ioBytes: 0 }
+  for (const thread of probeThread === undefined ? [pid] : [pid, probeThread]) {
+    const { cpuMs, ioBytes } = workOf(`/proc/${pid}/task/${thread}`)
+    total.cpuMs -= cpuMs
+    total.ioBytes -= ioBytes
+  }
   const tree = [pid]
   for (const member of tree) {
     // Without a supervisor, a rank is the parent of our own daemons.

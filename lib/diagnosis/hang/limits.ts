@@ -26,9 +26,9 @@ export const CHECK_GAP_MS = 10_000
 export const MAIN_IO_BYTES = 16 * 1024
 /** The share of a core above which the main thread is busy. A loop that polls and sleeps uses far less. */
 export const MAIN_CPU_SHARE = 0.01
-/** The same for other threads and child processes, which include the logger and the probe itself. */
+/** The same for other threads and child processes, which include those of the logger. */
 export const HELPER_CPU_SHARE = 0.05
-/** Their I/O in bytes per ms that counts as progress. The probe's answers and keep-alives take less. */
+/** Their I/O in bytes per ms that counts as progress. Keep-alives and a loader worker's stack take less. */
 export const HELPER_IO_RATE = 16
 /** Rates are measured over at least this time, since CPU time advances in ticks of 10 ms. */
 export const RATE_MS_MIN = 2000

@@ -1,6 +1,6 @@
 """Reads the oldest unfinished collective from PyTorch's Flight Recorder.
 
-The API is private, and a full recorder takes about 30 ms to read, so only blocked ranks are asked.
+The API is private, and a full recorder takes about 0.1 s to read, so only blocked ranks are asked.
 """
 
 import json

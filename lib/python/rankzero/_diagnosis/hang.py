@@ -8,6 +8,7 @@ import faulthandler
 import os
 import signal
 import sys
+import threading
 import time
 from types import FrameType
 from typing import Any, Dict, Optional, Tuple
@@ -85,7 +86,7 @@ class Responder:
         before = self._position()
         time.sleep(BLOCKED_S)
         position = self._position()
-        record: Dict[str, Any] = {"frames": main_stack()}
+        record: Dict[str, Any] = {"frames": main_stack(), "thread": threading.get_native_id()}
         if position == before and not self._is_exiting:
             if _reads_stdin(main_frame()):
                 record["prompt"] = True
