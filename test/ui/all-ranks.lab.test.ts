@@ -177,6 +177,15 @@ it('shows goodput and the time per phase of a finished run', async () => {
   expect(card).toMatch(/Useful steps \d[^]*Restarts \(1\) \d/)
 })
 
+it('shows the phases of each rank on one line', async () => {
+  await viewer.go(`#/run/${restarted}?tab=ranks`)
+  await expect.poll(() => phaseRows('rank')).toHaveLength(4)
+  const heights = await viewer.page
+    .locator('.phases tr')
+    .evaluateAll((rows) => rows.map((row) => row.getBoundingClientRect().height))
+  expect(Math.max(...heights)).toBeLessThan(36)
+})
+
 it('groups the phase times and the heatmap by a mesh dimension or by host', async () => {
   const { page } = viewer
   await viewer.go(`#/run/${restarted}?tab=ranks&map=metric%3Aloss`)

@@ -26,7 +26,7 @@ export function Bars({ scene: { lines, metric } }: { scene: Scene }): JSX.Elemen
   const [low, high] = [least(finite, 0), greatest(finite, 0)]
   const share = (length: number): string => cssPercent(length / (high - low || 1))
   return (
-    <ul class="bars" aria-label={`values of ${metric}`} tabIndex={0}>
+    <ul class="value-bars" aria-label={`values of ${metric}`} tabIndex={0}>
       {lines.map(({ id, name, colour, lastSteps }, at) => {
         const value = values[at]!
         const style = {
