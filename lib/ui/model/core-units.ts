@@ -14,6 +14,8 @@ const DECIMAL = ['', 'k', 'M', 'B', 'T']
 const DIGITS = 4
 /** A double has no more significant digits that are free of rounding noise. */
 const DIGITS_MAX = 15
+/** `toLocaleString` would build this again for each value, and the run table formats those of all runs. */
+const GROUPED = new Intl.NumberFormat('en-US', { maximumFractionDigits: 20 })
 
 const round = (value: number, digits: number): number => Number(value.toPrecision(digits))
 
@@ -39,7 +41,7 @@ function plain(value: number, digits: number): string {
   if (size >= 1e6) return scaled(value, 1000, DECIMAL, digits)
   // Whole digits are never rounded away: 12,345 is as short as 12,350.
   const shown = size >= 10 ** digits ? Math.round(value) : rounded
-  return (shown + 0).toLocaleString('en-US', { maximumFractionDigits: 20 })
+  return GROUPED.format(shown + 0)
 }
 
 function scaled(value: number, base: number, units: readonly string[], digits: number): string {

@@ -1,48 +1,18 @@
 /** The scrolling run table. Only the rows near the viewport are rendered, so it handles thousands of runs. */
-import { computed, useSignal, type Signal } from '@preact/signals'
+import { useSignal, type Signal } from '@preact/signals'
 import type { JSX } from 'preact'
 import { useEffect, useRef } from 'preact/hooks'
-import { greatest } from '../../../base/extremes.ts'
-import { cellOf, isAveraged, type TableColumn } from '../../model/core-run-table.ts'
 import { isShortcut } from '../keys.tsx'
-import { clearHighlight, nameOf, shortName } from '../run-name.tsx'
-import { baselineRun, filteredRuns } from '../store.ts'
+import { clearHighlight } from '../run-name.tsx'
 import { GroupRow, HeaderRow, RunRow } from './rows.tsx'
-import { columns, groups, openRuns, rows, toggleGroup, toggleSelected, winners } from './state.ts'
-import { paramLabel } from './values.tsx'
+import { openRuns, rows, toggleGroup, toggleSelected } from './state.ts'
+import { widths } from './widths.ts'
 
 /** The heights of a row and of the header, as in table.css. */
 const [ROW_PX, HEADER_PX] = [36, 46]
 /** Rows rendered beyond each edge of the viewport. The window moves by this many at a time. */
 const OVERSCAN = 8
-/** Widths are estimated from text length, because measuring the rendered rows would shift them on scroll. */
-const [CHARACTER_PX, PADDING_PX, ACTIONS_PX] = [7.6, 24, 44]
-/** The width of `.run-table .delta` with its margin. */
-const DELTA_PX = 66
-const SAMPLED_RUNS = 500
-const FIELD_PX: Readonly<Record<string, number>> = { status: 108, startedAt: 100, durationMs: 92 }
-
-const widthFor = (texts: readonly string[], mostCharacters: number): number =>
-  PADDING_PX + CHARACTER_PX * Math.min(mostCharacters, greatest(texts.map(({ length }) => length)))
-
-function widthOf({ id, title }: TableColumn): number {
-  const heading = `${title} ↓`
-  if (id in FIELD_PX) return FIELD_PX[id]!
-  const values = filteredRuns.value.slice(0, SAMPLED_RUNS).map((run) => cellOf(run, id))
-  if (isAveraged(id) && values.every((value) => typeof value === 'number' || value === undefined)) {
-    const isMixed = winners.value.get(id)?.kind === 'mixed'
-    const widest = groups.value.length > 0 ? '★ 1.234e-5 ± 1.2e-6' : `★ 1.234e-5${isMixed ? ' best' : ''}`
-    return widthFor([heading, widest], 28) + (baselineRun.value ? DELTA_PX : 0)
-  }
-  return widthFor([heading, 'config', ...values.map(paramLabel)], id === 'verdict' ? 56 : 24)
-}
-
-const widths = computed(() => {
-  const names = filteredRuns.value.slice(0, SAMPLED_RUNS).map((run) => shortName(nameOf(run)))
-  const labels = groups.value.slice(0, SAMPLED_RUNS).map(({ label }) => label)
-  // The first column also has a checkbox, a colour, the end of the run ID and the baseline button.
-  return [152 + widthFor(['Name ↓', ...names, ...labels], 36), ...columns.value.map(widthOf)]
-})
+const ACTIONS_PX = 44
 
 export function Grid(): JSX.Element {
   const box = useRef<HTMLDivElement>(null)

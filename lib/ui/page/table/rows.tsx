@@ -27,7 +27,15 @@ import {
   toggleSelected,
   winners,
 } from './state.ts'
-import { baselineValue, Delta, differsFromBaseline, MetricCell, paramLabel, Star } from './values.tsx'
+import {
+  baselineValue,
+  Delta,
+  differsFromBaseline,
+  MetricCell,
+  paramLabel,
+  spreadLabel,
+  Star,
+} from './values.tsx'
 
 const NUMERIC_FIELDS = new Set(['startedAt', 'durationMs', 'ranks', 'points'])
 const alignmentOf = (column: string): string =>
@@ -256,8 +264,7 @@ function GroupCell({ runs, column }: { runs: readonly RunLine[]; column: string 
     >
       {mean === best?.bestMean && <Star of={best} what="mean" />}
       {labelOf(mean, column)}
-      {n > 1 && column !== 'durationMs' && <small> ± {labelOf(Number(std.toPrecision(2)), column)}</small>}
-      {n < runs.length && <small> (n = {n})</small>}
+      <small>{spreadLabel(runs, column)}</small>
       <ColumnDelta value={mean} column={column} />
     </td>
   )

@@ -1,9 +1,9 @@
 /** Values as the run table and the differences view show them. */
 import type { ComponentChildren, JSX } from 'preact'
-import { fieldOf, textOf } from '../../../reader/core-filter-fields.ts'
+import { fieldOf, partsOf, textOf } from '../../../reader/core-filter-fields.ts'
 import { differenceOf } from '../../model/core-baseline.ts'
 import { shownValue, type BestOf, type Goal } from '../../model/core-best.ts'
-import { differs } from '../../model/core-run-table.ts'
+import { differs, statisticsOf } from '../../model/core-run-table.ts'
 import type { RunLine } from '../../types.ts'
 import { baselineRun, withAllMetrics } from '../store.ts'
 import { count, formatValue } from '../words.ts'
@@ -35,17 +35,30 @@ interface DeltaProps {
   goal: Goal | null
 }
 
+const signOf = (delta: number): string => (delta > 0 ? '+' : delta < 0 ? '−' : '±')
+
+export const deltaLabel = (delta: number, name: string): string =>
+  signOf(delta) + formatValue(Number(Math.abs(delta).toPrecision(3)), name)
+
+/** What follows a group's mean: the standard deviation, and the count if some of its runs have no value. */
+export function spreadLabel(runs: readonly RunLine[], column: string): string {
+  const { std, count: n } = statisticsOf(runs, column)
+  const hasSpread = n > 1 && column !== 'durationMs'
+  const spread = hasSpread ? ` ± ${formatValue(Number(std.toPrecision(2)), partsOf(column).name)}` : ''
+  return spread + (n < runs.length ? ` (n = ${n})` : '')
+}
+
 /** A difference from the baseline. Its tooltip has the exact and the relative difference. */
 export function Delta({ value, from, name, goal }: DeltaProps): JSX.Element | null {
   const difference = differenceOf(value, from, goal)
   if (difference === null) return null
   const { delta, relative, tone } = difference
-  const sign = delta > 0 ? '+' : delta < 0 ? '−' : '±'
+  const sign = signOf(delta)
   const percent = relative === null ? '' : ` (${sign}${formatValue(Math.abs(100 * relative))}%)`
   const title = `${sign}${Math.abs(delta)}${percent} from the baseline${tone && `: ${tone}`}`
   return (
     <span class={`delta ${tone}`} title={title} data-delta={delta}>
-      {sign + formatValue(Number(Math.abs(delta).toPrecision(3)), name)}
+      {deltaLabel(delta, name)}
     </span>
   )
 }

@@ -1,0 +1,83 @@
+/** The run table's column widths. They follow the data: the rendered rows would shift them on scroll. */
+import { computed } from '@preact/signals'
+import { greatest } from '../../../base/extremes.ts'
+import { partsOf } from '../../../reader/core-filter-fields.ts'
+import { differenceOf } from '../../model/core-baseline.ts'
+import { shownValue } from '../../model/core-best.ts'
+import { cellOf, isAveraged, statisticsOf, type TableColumn } from '../../model/core-run-table.ts'
+import { nameOf, shortName } from '../run-name.tsx'
+import { baselineRun, filteredRuns } from '../store.ts'
+import { formatValue } from '../words.ts'
+import { columns, groups, winners } from './state.ts'
+import { baselineValue, deltaLabel, paramLabel, spreadLabel } from './values.tsx'
+
+const [CHARACTER_PX, PADDING_PX] = [7.6, 24]
+/** As in table.css: the fonts, and the minimum width and the margin of a delta and of "best" or "last". */
+const [BOLD, PLAIN, SMALL] = ['650 13px', '13px', '12px']
+const [DELTA_PX, DELTA_GAP_PX, KIND_PX, KIND_GAP_PX] = [60, 6, 32, 4]
+const SAMPLED_RUNS = 500
+const FIELD_PX: Readonly<Record<string, number>> = { status: 108, startedAt: 100, durationMs: 92 }
+
+/** An estimate is enough for text, which stays readable when it is cut. */
+const textWidth = (texts: readonly string[], mostCharacters: number): number =>
+  CHARACTER_PX * Math.min(mostCharacters, greatest(texts.map(({ length }) => length)))
+
+const isNumber = (value: unknown): value is number => typeof value === 'number'
+
+const ruler = document.createElement('canvas').getContext('2d')!
+
+/** Numbers are measured, because one that loses its last digits or its exponent reads as another value. */
+function numberWidth(labels: readonly string[], font: string): number {
+  ruler.font = `${font} system-ui, sans-serif`
+  // The table's digits all have one width, so few distinct labels remain.
+  const shapes = new Set(['', ...labels.map((label) => label.replace(/\d/g, '0'))])
+  return Math.ceil(greatest([...shapes].map((shape) => ruler.measureText(shape).width)))
+}
+
+/** The width of a metric's values and group means with what follows them, and that of their deltas. */
+function metricWidths(column: string): [number, number] {
+  const { name } = partsOf(column)
+  const runs = filteredRuns.value
+  const means = groups.value.map((group) => statisticsOf(group.runs, column).mean)
+  const values = [...runs.map((run) => cellOf(run, column)), ...means].filter(isNumber)
+  // The example keeps the column from changing width with each new value of a live run.
+  const labels = ['1.234e-5', ...values.map((value) => formatValue(value, name))]
+  const isMixed = winners.value.get(column)?.kind === 'mixed'
+  const kinds = isMixed ? runs.map((run) => shownValue(run, name)?.kind ?? '') : []
+  const spreads = groups.value.map((group) => spreadLabel(group.runs, column))
+  const suffix = Math.max(
+    isMixed ? KIND_GAP_PX + Math.max(KIND_PX, numberWidth(kinds, SMALL)) : 0,
+    numberWidth(spreads, SMALL),
+  )
+  const from = baselineValue(column)
+  const differences = values.flatMap((value) => differenceOf(value, from, null) ?? [])
+  const deltas = differences.map(({ delta }) => deltaLabel(delta, name))
+  return [
+    numberWidth(['★ '], BOLD) + numberWidth(labels, BOLD) + suffix,
+    baselineRun.value ? DELTA_GAP_PX + Math.max(DELTA_PX, numberWidth(deltas, SMALL)) : 0,
+  ]
+}
+
+function widthOf({ id, title }: TableColumn): number {
+  if (id in FIELD_PX) return FIELD_PX[id]!
+  const values = filteredRuns.value.slice(0, SAMPLED_RUNS).map((run) => cellOf(run, id))
+  const texts = [`${title} ↓`, 'config', ...values.filter((value) => !isNumber(value)).map(paramLabel)]
+  if (isAveraged(id)) {
+    const [ofValues, ofDeltas] = metricWidths(id)
+    return PADDING_PX + Math.max(textWidth(texts, 28), ofValues) + ofDeltas
+  }
+  // Group rows are bold, and show the hyperparameters that their runs share.
+  const ofNumbers = numberWidth(
+    values.filter(isNumber).map(paramLabel),
+    groups.value.length > 0 ? BOLD : PLAIN,
+  )
+  return PADDING_PX + Math.max(textWidth(texts, id === 'verdict' ? 56 : 24), ofNumbers)
+}
+
+/** The width in pixels of the name column, and then of each of `columns`. */
+export const widths = computed(() => {
+  const names = filteredRuns.value.slice(0, SAMPLED_RUNS).map((run) => shortName(nameOf(run)))
+  const labels = groups.value.slice(0, SAMPLED_RUNS).map(({ label }) => label)
+  // The first column also has a checkbox, a colour, the end of the run ID and the baseline button.
+  return [152 + PADDING_PX + textWidth(['Name ↓', ...names, ...labels], 36), ...columns.value.map(widthOf)]
+})
