@@ -63,3 +63,10 @@ it.each([
   }
   await expect.poll(known).toContain(rank)
 })
+
+it("labels a straggler's ratio as one of work time: synchronous ranks share a step time", async () => {
+  await viewer.go(`#/run/${place.runs()[2]!}?tab=ranks`)
+  await expect
+    .poll(() => viewer.page.locator('.processes tbody tr').first().innerText())
+    .toMatch(/^0\s.*\d\.\d × the work time of a typical rank/)
+})

@@ -111,7 +111,7 @@ function Member({
     failure !== undefined
       ? howItEnded(failure)
       : ratio !== undefined
-        ? `${ratio.toFixed(1)} × the median step time`
+        ? `${ratio.toFixed(1)} × the work time of a typical rank`
         : ''
   return (
     <tr class={failure ? 'bad' : ratio ? 'odd' : ''}>
