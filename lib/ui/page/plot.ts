@@ -7,6 +7,7 @@ import { evenTicks, fitRange, logTicks, type Limits, type Range } from '../model
 import { isInBytes, stepLabels, tickLabels, timeLabels } from '../model/core-units.ts'
 import { styleOf, type Line } from './chart/lines.ts'
 import { paint } from './chart/paint.ts'
+import { widestOf } from './ruler.ts'
 
 export { styleOf }
 
@@ -175,10 +176,4 @@ function yAxisOf(scene: () => Scene): uPlot.Axis {
   }
 }
 
-let ruler: CanvasRenderingContext2D | undefined
-
-function widthOf(labels: readonly string[]): number {
-  const context = (ruler ??= document.createElement('canvas').getContext('2d')!)
-  context.font = FONT
-  return greatest(labels.map((label) => context.measureText(label).width), 0)
-}
+const widthOf = (labels: readonly string[]): number => widestOf(labels, FONT)

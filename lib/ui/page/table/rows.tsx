@@ -264,7 +264,7 @@ function GroupCell({ runs, column }: { runs: readonly RunLine[]; column: string 
     >
       {mean === best?.bestMean && <Star of={best} what="mean" />}
       {labelOf(mean, column)}
-      <small>{spreadLabel(runs, column)}</small>
+      <small>{spreadLabel({ std, count: n }, runs.length, column)}</small>
       <ColumnDelta value={mean} column={column} />
     </td>
   )

@@ -3,7 +3,7 @@ import type { ComponentChildren, JSX } from 'preact'
 import { fieldOf, partsOf, textOf } from '../../../reader/core-filter-fields.ts'
 import { differenceOf } from '../../model/core-baseline.ts'
 import { shownValue, type BestOf, type Goal } from '../../model/core-best.ts'
-import { differs, statisticsOf } from '../../model/core-run-table.ts'
+import { differs } from '../../model/core-run-table.ts'
 import type { RunLine } from '../../types.ts'
 import { baselineRun, withAllMetrics } from '../store.ts'
 import { count, formatValue } from '../words.ts'
@@ -41,11 +41,14 @@ export const deltaLabel = (delta: number, name: string): string =>
   signOf(delta) + formatValue(Number(Math.abs(delta).toPrecision(3)), name)
 
 /** What follows a group's mean: the standard deviation, and the count if some of its runs have no value. */
-export function spreadLabel(runs: readonly RunLine[], column: string): string {
-  const { std, count: n } = statisticsOf(runs, column)
+export function spreadLabel(
+  { std, count: n }: { std: number; count: number },
+  runs: number,
+  column: string,
+): string {
   const hasSpread = n > 1 && column !== 'durationMs'
   const spread = hasSpread ? ` ± ${formatValue(Number(std.toPrecision(2)), partsOf(column).name)}` : ''
-  return spread + (n < runs.length ? ` (n = ${n})` : '')
+  return spread + (n < runs ? ` (n = ${n})` : '')
 }
 
 /** A difference from the baseline. Its tooltip has the exact and the relative difference. */

@@ -5,6 +5,7 @@ import { partsOf } from '../../../reader/core-filter-fields.ts'
 import { differenceOf } from '../../model/core-baseline.ts'
 import { shownValue } from '../../model/core-best.ts'
 import { cellOf, isAveraged, statisticsOf, type TableColumn } from '../../model/core-run-table.ts'
+import { widestOf } from '../ruler.ts'
 import { nameOf, shortName } from '../run-name.tsx'
 import { baselineRun, filteredRuns } from '../store.ts'
 import { formatValue } from '../words.ts'
@@ -24,27 +25,25 @@ const textWidth = (texts: readonly string[], mostCharacters: number): number =>
 
 const isNumber = (value: unknown): value is number => typeof value === 'number'
 
-const ruler = document.createElement('canvas').getContext('2d')!
-
 /** Numbers are measured, because one that loses its last digits or its exponent reads as another value. */
 function numberWidth(labels: readonly string[], font: string): number {
-  ruler.font = `${font} system-ui, sans-serif`
   // The table's digits all have one width, so few distinct labels remain.
-  const shapes = new Set(['', ...labels.map((label) => label.replace(/\d/g, '0'))])
-  return Math.ceil(greatest([...shapes].map((shape) => ruler.measureText(shape).width)))
+  const shapes = new Set(labels.map((label) => label.replace(/\d/g, '0')))
+  return Math.ceil(widestOf([...shapes], `${font} system-ui, sans-serif`))
 }
 
 /** The width of a metric's values and group means with what follows them, and that of their deltas. */
 function metricWidths(column: string): [number, number] {
   const { name } = partsOf(column)
   const runs = filteredRuns.value
-  const means = groups.value.map((group) => statisticsOf(group.runs, column).mean)
+  const statistics = groups.value.map((group) => statisticsOf(group.runs, column))
+  const means = statistics.map(({ mean }) => mean)
   const values = [...runs.map((run) => cellOf(run, column)), ...means].filter(isNumber)
   // The example keeps the column from changing width with each new value of a live run.
   const labels = ['1.234e-5', ...values.map((value) => formatValue(value, name))]
   const isMixed = winners.value.get(column)?.kind === 'mixed'
   const kinds = isMixed ? runs.map((run) => shownValue(run, name)?.kind ?? '') : []
-  const spreads = groups.value.map((group) => spreadLabel(group.runs, column))
+  const spreads = groups.value.map((group, at) => spreadLabel(statistics[at]!, group.runs.length, column))
   const suffix = Math.max(
     isMixed ? KIND_GAP_PX + Math.max(KIND_PX, numberWidth(kinds, SMALL)) : 0,
     numberWidth(spreads, SMALL),
