@@ -48,6 +48,8 @@ export interface EndFacts {
   worldSize: number
   /** How many supervisors the job has, as far as they know; absent: one. */
   supervisors?: number
+  /** The members are pool workers. */
+  isPool?: true
   members: readonly MemberEnd[]
   seen: readonly Seen[]
 }
@@ -149,12 +151,15 @@ export class Ends {
   }
 
   /**
-   * Gone without a word, and nobody saw how, in a job that failed by itself: it died before its agent had
-   * looked once.
+   * Gone without a word, and nobody saw how, in a pool or in a job that failed by itself: it died before its
+   * agent had looked once.
    */
-  vanished(member: MemberEnd, { cause }: Left): boolean {
+  vanished(member: MemberEnd, { cause, exit }: Left): boolean {
     if (cause !== 'unknown' || member.endRecord !== null) return false
     if (member.archived) return true
+    // A fixed rank with an unknown exit status makes the run `partial`. A pool finishes without such a
+    // worker, so only the list of failures can show that it may have been killed.
+    if (this.facts.isPool && exit === null) return true
     const { seen } = this.facts
     return this.hasFailedAlone ??= !seen.some(({ event }) => event.type === 'signal')
       && seen.some(({ event }) => event.type === 'command-exit' && isFailure(event))

@@ -67,10 +67,10 @@ function divided(facts: RoleFacts): { deciding: EndFacts; dropouts: Failure[] } 
   const { members, pool } = facts
   if (pool.length === 0) return { deciding: facts, dropouts: [] }
   const seen = withoutExitsOf(facts.seen, members)
-  const all = { ...facts, seen, members: pool, worldSize: Infinity }
+  const all: EndFacts = { ...facts, seen, members: pool, worldSize: Infinity, isPool: true }
   const ends = new Ends(all)
-  const pids = new Set(pool.map(({ host, pid }) => `${host} ${pid}`))
-  const dropouts = finalStatus(all).failed.filter(({ host, pid }) => pids.has(`${host} ${pid}`))
+  const pids = new Set(pool.map(processOf))
+  const dropouts = finalStatus(all).failed.filter((one) => pids.has(processOf(one)))
   if (members.length > 0) return { deciding: { ...facts, seen: withoutExitsOf(facts.seen, pool) }, dropouts }
   const well = pool.filter((member) => ends.well(member))
   if (well.length > 0) {
@@ -82,8 +82,13 @@ function divided(facts: RoleFacts): { deciding: EndFacts; dropouts: Failure[] } 
     return { deciding: asGroup({ ...facts, seen: withoutExitsOf(facts.seen, pool) }, live), dropouts }
   }
   const worldSize = pool.reduce((size, { rank }) => Math.max(size, rank + 1), 0)
-  return { deciding: { ...facts, members: pool, worldSize }, dropouts: [] }
+  const deciding = { ...facts, members: pool, worldSize }
+  // An unknown exit status does not fail the pool, but it shows in the run's status only for a main role.
+  const listed = new Set(finalStatus(deciding).failed.map(processOf))
+  return { deciding, dropouts: facts.isMain ? [] : dropouts.filter((one) => !listed.has(processOf(one))) }
 }
+
+const processOf = ({ host, pid }: { host: string; pid: number }): string => `${host} ${pid}`
 
 const asGroup = (facts: EndFacts, members: readonly MemberEnd[]): EndFacts => ({
   ...facts,
@@ -93,7 +98,7 @@ const asGroup = (facts: EndFacts, members: readonly MemberEnd[]): EndFacts => ({
 
 /** Drops what a supervisor reported about the exits of these processes. */
 export function withoutExitsOf(seen: readonly Seen[], members: readonly MemberEnd[]): readonly Seen[] {
-  const pids = new Set(members.map(({ host, pid }) => `${host} ${pid}`))
+  const pids = new Set(members.map(processOf))
   return seen.filter(({ host, event }) => event.type !== 'worker-exit' || !pids.has(`${host} ${event.pid}`))
 }
 

@@ -1,5 +1,6 @@
 /** Several groups of processes, and pools, in one run. */
-import { resolve } from 'node:path'
+import { existsSync, writeFileSync } from 'node:fs'
+import { join, resolve } from 'node:path'
 import { afterEach, expect, it } from 'vitest'
 import { read } from '../../lib/read.ts'
 import { kill, Place, until } from './harness.ts'
@@ -77,6 +78,26 @@ it('merges the values of pool workers, and finishes although one is killed', asy
   await started.ended
   expect(place.rows()).toMatchObject([{ value: 1.5, count: 4, expected: 4 }])
   expect(place.status()).toMatchObject({ status: 'finished', failed: [{ pid: last.pid, tolerated: true }] })
+})
+
+it('lists a pool worker that is killed before the agent has found it', async () => {
+  place = new Place({ PYTHONPATH })
+  const trainer = python({ rank: 0, world_size: 1 }, 'while not os.path.exists("stop"): time.sleep(0.05)')
+  const victim = python({ role: 'rollout', rank: 'auto' }, 'run.log({"x": 1}); os.kill(os.getpid(), 9)')
+  const script = `${trainer} & until [ -e go ]; do sleep 0.05; done; ${victim}; touch gone; wait`
+  const started = place.start(['run', '--', '/bin/sh', '-c', script])
+  await until('the trainer', 60_000, () => place.picture()?.members.length === 1)
+  const agent = await place.one('agent')
+  process.kill(agent, 'SIGSTOP')
+  writeFileSync(join(place.root, 'go'), '')
+  await until('the kill', 60_000, () => existsSync(join(place.root, 'gone')))
+  process.kill(agent, 'SIGCONT')
+  place.stop()
+  expect((await started.ended).stderr).toMatch(/rollout rank 0 .* exited with an unknown status/)
+  expect(place.status()).toMatchObject({
+    status: 'finished',
+    failed: [{ role: 'rollout', cause: 'unknown', lastStep: 0, tolerated: true }],
+  })
 })
 
 it('keeps the artifacts, histograms, texts and audits of two roles apart', async () => {

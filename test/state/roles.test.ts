@@ -15,6 +15,7 @@ const group = (role: string | undefined, worldSize: number): Sender[] =>
   Array.from({ length: worldSize }, (_, rank) => sender(role, rank, { worldSize }))
 const pooled = (role?: string): Sender => sender(role, 0, { pool: true })
 const KILLED = { departure: { exit: null, signal: 'SIGKILL', cause: 'pidfd' as const } }
+const UNKNOWN = { departure: { exit: null, signal: null, cause: 'unknown' as const } }
 const OTHER_JOB = { meeting: 'e'.repeat(32) }
 
 function deskOf(senders: readonly Sender[]): Desk {
@@ -143,6 +144,36 @@ describe('pools', () => {
       failed: [{ rank: 0, signal: 'SIGKILL', tolerated: true }],
     })
     expect(outcomeOf(deskOf([a, b]).end(a, KILLED).end(b, KILLED).state).status).toBe('failed')
+  })
+
+  it.each([undefined, 'rollout'])('lists a worker whose exit status is unknown (role: %s)', (role) => {
+    const [trainer, a, b] = [sender('trainer', 0), pooled(role), pooled(role)]
+    expect(outcomeOf(deskOf([trainer, a, b]).end(a, UNKNOWN).end(b).end(trainer).state)).toMatchObject({
+      status: 'finished',
+      failed: [{ pid: a.origin.pid, exit: null, signal: null, cause: 'unknown', tolerated: true }],
+    })
+  })
+
+  it('lists each worker once if none of another role has succeeded', () => {
+    const [trainer, a, b] = [sender(undefined, 0), pooled('rollout'), pooled('rollout')]
+    const { status, failed } = outcomeOf(
+      deskOf([trainer, a, b]).end(a, UNKNOWN).end(b, KILLED).end(trainer).state,
+    )
+    expect(status).toBe('finished')
+    expect(failed.map(({ cause }) => cause).sort()).toEqual(['pidfd', 'unknown'])
+  })
+
+  it('does not list a worker that called end() before it disappeared', () => {
+    const worker = pooled().say(Kind.end, { exit: null })
+    expect(outcomeOf(deskOf([worker]).end(worker, UNKNOWN).state)).toMatchObject({
+      status: 'finished',
+      failed: [],
+    })
+  })
+
+  it('is lost, not failed, if no exit status is known', () => {
+    const worker = pooled()
+    expect(outcomeOf(deskOf([worker]).end(worker, UNKNOWN).state).status).toBe('lost')
   })
 
   it('needs no more slots than it has workers with open rows', () => {
