@@ -84,8 +84,9 @@ function divided(facts: RoleFacts): { deciding: EndFacts; dropouts: Failure[] } 
   const worldSize = pool.reduce((size, { rank }) => Math.max(size, rank + 1), 0)
   const deciding = { ...facts, members: pool, worldSize }
   // An unknown exit status does not fail the pool, but it shows in the run's status only for a main role.
+  if (facts.isMain) return { deciding, dropouts: [] }
   const listed = new Set(finalStatus(deciding).failed.map(processOf))
-  return { deciding, dropouts: facts.isMain ? [] : dropouts.filter((one) => !listed.has(processOf(one))) }
+  return { deciding, dropouts: dropouts.filter((one) => !listed.has(processOf(one))) }
 }
 
 const processOf = ({ host, pid }: { host: string; pid: number }): string => `${host} ${pid}`
