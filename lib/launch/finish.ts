@@ -228,8 +228,8 @@ function howItStopped(signal: string, { status, exits }: Told): string {
 export function report(told: Told): void {
   const failed = firstFailure(told)
   // The ranks that --on-hang abort has killed are not listed as failed.
-  const isAborted = told.status?.failed.length === 0 && told.status.status === 'failed'
-    && told.status.findings?.some(({ aborted }) => aborted === true)
+  const isAborted = told.status?.status === 'failed' && failuresOfThisJob(told.status).length === 0
+    && told.status.findings?.some((finding) => finding.aborted === true && isOfThisJob(finding))
   if (isAborted) say('the job was aborted after a hang; see its cause with: rankzero status')
   else if (failed !== null) {
     const how = howItFailed({ ...failed, isOriginUnknown: isOriginUnknown(told.status) })
@@ -299,13 +299,22 @@ const backlog = (backends: readonly BackendStatus[]): string[] => [
     (versions?.pending ?? 0) > 0 ? [`${plural(versions!.pending, 'version')} to ${name}`] : []),
 ]
 
+/** The status of a resumed run also lists the failures and findings of its earlier jobs. */
+const isOfThisJob = ({ at }: { at: number }): boolean => at >= performance.timeOrigin
+
+/** Findings are timed by the head node's clock, but a failure by that of its own node. */
+function failuresOfThisJob(status: RunStatus | null): Failure[] {
+  const offsets = new Map(status?.clocks?.map(({ host, offsetMs }) => [host, offsetMs]))
+  return status?.failed.filter(({ at, host }) => isOfThisJob({ at: at + (offsets.get(host) ?? 0) })) ?? []
+}
+
 type First = Failed & { recovered: boolean }
 
 function firstFailure({ status, exits, signal, failedBefore }: Told): First | null {
   const own = signal === null ? exits.find((exit) => isFailure(exit) && !exit.stopped) ?? null : failedBefore
   // The first to exit is not always the first to fail.
   const culprits = culpritsOf(status)
-  const known = [...culprits, ...status?.failed ?? []]
+  const known = [...culprits, ...failuresOfThisJob(status)]
   const listed = known.find((failure) => !failure.recovered) ?? known[0] ?? null
   // The signal may be the launcher's, because somebody else had failed.
   if (signal !== null && own === null) return status?.status === 'failed' ? listed : null
@@ -318,7 +327,7 @@ function firstFailure({ status, exits, signal, failedBefore }: Told): First | nu
 /** The entries of `failed` that this job's crash findings name. Ranks in PID namespaces may share a PID. */
 function culpritsOf(status: RunStatus | null): Failure[] {
   return (status?.findings ?? []).flatMap(({ failure: crash }) => {
-    if (crash === undefined || crash.at < performance.timeOrigin) return []
+    if (crash === undefined || !isOfThisJob(crash)) return []
     return status?.failed.findLast(({ role, rank, host, pid }) =>
       role === crash.role && rank === crash.rank && host === crash.host && pid === crash.pid) ?? []
   })
@@ -326,7 +335,7 @@ function culpritsOf(status: RunStatus | null): Failure[] {
 
 /** This job has crashed, and no finding names a rank. */
 function isOriginUnknown(status: RunStatus | null): boolean {
-  const crashes = status?.findings?.filter(({ kind, at }) => kind === 'crash' && at >= performance.timeOrigin)
+  const crashes = status?.findings?.filter((finding) => finding.kind === 'crash' && isOfThisJob(finding))
   return crashes?.[0] !== undefined && crashes.every(({ ranks }) => ranks.length === 0)
 }
 

@@ -25,7 +25,7 @@ it('names the signal and the sync command when the run has no status yet', () =>
 })
 
 it('names a failure that a restart recovered from', () => {
-  const failed = [{ rank: 1, host: 'n0', pid: 7, exit: 3, signal: null, lastStep: 4, recovered: true }]
+  const failed = [{ ...failure(1), recovered: true }]
   const status = { state: 'ended', status: 'finished', failed, backends: [], books: { pending: 0, lost: 0 } }
   expect(printed({ status: status as unknown as RunStatus })).toMatch(/recovered from: rank 1/)
 })
@@ -61,4 +61,34 @@ it('names the rank of the crash finding, not a failure from before the run was r
 
 it('does not claim an origin that the crash finding does not know', () => {
   expect(afterCrash([failure(0), failure(1)], undefined, -1)).toContain('; the origin may be another rank')
+})
+
+it.each([{ recovered: true }, { tolerated: true }])('omits a failure of an earlier job (%o)', (kind) => {
+  const failed = [{ ...failure(1, 5), ...kind }]
+  const status = { state: 'ended', status: 'finished', failed, backends: [], books: { pending: 0, lost: 0 } }
+  expect(printed({ status: status as unknown as RunStatus })).toBe('')
+})
+
+it("names this job's failure without a crash finding, not an earlier job's", () => {
+  expect(afterCrash([failure(0, 5), failure(1)], undefined, -1)).toContain('first failure: rank 1 ')
+})
+
+it('reports the abort of a hung job whose run has failed before', () => {
+  const findings = [{ kind: 'hang', at: Date.now(), aborted: true }]
+  const failed = [failure(0, 5)]
+  const status = { state: 'ended', status: 'failed', failed, findings, backends: [], books: {} }
+  expect(printed({ status } as unknown as Partial<Told>)).toContain('aborted after a hang')
+})
+
+it("does not report an earlier job's abort", () => {
+  const findings = [{ kind: 'hang', at: 5, aborted: true }]
+  const status = { state: 'ended', status: 'failed', failed: [], findings, backends: [], books: {} }
+  expect(printed({ status } as unknown as Partial<Told>)).toBe('')
+})
+
+it("names a failure on a node whose clock is behind the head node's", () => {
+  const offsetMs = 3_600_000
+  const [failed, clocks] = [[failure(1, Date.now() - offsetMs)], [{ host: 'n0', offsetMs }]]
+  const status = { state: 'ended', status: 'failed', failed, clocks, backends: [], books: {} }
+  expect(printed({ status } as unknown as Partial<Told>)).toContain('first failure: rank 1 ')
 })

@@ -200,3 +200,15 @@ it('lets a pool of rankzero run outlive a worker with --on-failure continue', as
   expect(place.rows()).toMatchObject([{ role: 'rollout', count: 2 }])
   expect(place.status()).toMatchObject({ status: 'finished', failed: [{ tolerated: true }] })
 })
+
+it('reports the failure of a pool worker once, not again after a resume', async () => {
+  place = new Place({ PYTHONPATH })
+  const trainer = python({ role: 'trainer' }, 'run.log({"x": 1})')
+  const worker = python({ role: 'rollout', rank: 'auto' }, 'run.log({"x": 1}); sys.exit(3)')
+  const run = ['run', '--key', 'k', '--resume', 'allow', '--']
+  const first = await place.run([...run, '/bin/sh', '-c', `${worker}; ${trainer}`])
+  expect(first.stderr).toContain('first failure')
+  const second = await place.run([...run, '/bin/sh', '-c', trainer])
+  expect(second.stderr).not.toContain('first failure')
+  expect(place.status()).toMatchObject({ status: 'finished', failed: [{ role: 'rollout', tolerated: true }] })
+})
