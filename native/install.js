@@ -38,11 +38,22 @@ const NOT_FOR_OURS = new RegExp(`^npm_config_(${[
   'only', 'package_lock', 'package_lock_only', 'install_strategy', 'install_links',
 ].join('|')})$`, 'i')
 
+/**
+ * better-sqlite3 compiles with -O3 and SQLite's extensions, which takes four times as long. rankzero uses no
+ * extension, and stores large blobs, whose cost is in system calls. The user's own flags come last and win.
+ */
+function compilerFlags({ CFLAGS = '', CXXFLAGS = '' }) {
+  const unused = ['FTS3', 'FTS4', 'FTS5', 'RTREE', 'GEOPOLY', 'DBSTAT_VTAB', 'STAT4']
+  const flags = ['-O1', ...unused.map((name) => `-USQLITE_ENABLE_${name}`)].join(' ')
+  return { CFLAGS: `${flags} ${CFLAGS}`, CXXFLAGS: `-O1 ${CXXFLAGS}` }
+}
+
 function npmEnvironment() {
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !NOT_FOR_OURS.test(name)))
   const prefix = headersPrefix()
   // Without them node-gyp downloads some.
-  return { ...env, ...prefix === null ? {} : { npm_config_nodedir: prefix }, JOBS: 'max' }
+  const headers = prefix === null ? {} : { npm_config_nodedir: prefix }
+  return { ...env, ...headers, ...compilerFlags(env), JOBS: 'max' }
 }
 
 /** `npm ci` in our own copy; what it said, or null when all went well. */
@@ -72,7 +83,7 @@ async function installSqlite() {
     copyFileSync(join(here, 'sqlite', name), join(ownCopy, name))
   }
   const slow = setTimeout(() => {
-    tell(`compiling SQLite, once, for 1 to 3 minutes; ${node} has none, Node 22.13 and newer have`)
+    tell(`compiling SQLite, once, for about half a minute; ${node} has none, Node 22.13 and newer have`)
   }, QUIET_MS)
   const failure = await npmCi()
   clearTimeout(slow)
