@@ -22,6 +22,7 @@ import {
 import { startAgent, watchDaemons, type DaemonPlace } from './daemons.ts'
 import { EventLog, type Sizes } from './events.ts'
 import { FindingPrinter } from './findings.ts'
+import { LoadFailures } from './load-failures.ts'
 import {
   awaitDelivered, awaitEnd, isEarlierEnd, isUnused, removeUnused, report, reportLeft,
 } from './finish.ts'
@@ -108,6 +109,7 @@ export class Job {
   private readonly log: EventLog | null
   private readonly runs: Runs
   private readonly findings: FindingPrinter
+  private readonly loadFailures = new LoadFailures(supervisorMark())
   private readonly unwatch: () => void
   private readonly naming: NodeJS.Timeout
   private workers: Workers | null = null
@@ -150,7 +152,10 @@ export class Job {
       place, run: run.run, meeting: run.meeting, aggregatorPid: run.guest || run.joined ? null : run.pid ?? 0,
       beat: () => this.runs.beat(),
       goesOn: () => this.runs.later.size > 0,
-      onLook: () => this.printFindings(),
+      onLook: () => {
+        this.printFindings()
+        for (const event of this.loadFailures.take()) this.runs.note(event)
+      },
       ended: async () => {
         const dir = await this.runDir()
         const status = dir === null ? null : await jsonAside<RunStatus>(statusPath(dir))
@@ -209,6 +214,7 @@ export class Job {
     const code = statusOf(outcome, constants.signals)
     try {
       await this.batchAsked
+      for (const event of this.loadFailures.take(true)) this.runs.note(event)
       this.runs.end({ ...commandExit(exits, this.launcher), ...this.podPatience() }, code)
       const until = monotonicMs() + this.patienceMs()
       if (this.run.guest) await this.delivered(until)

@@ -3,6 +3,9 @@ import type { CheckOff } from './diagnosis.ts'
 
 /** What is lost without a check, by the name that the probe or the engine gives it. */
 const LOST = new Map([
+  ['probe', 'only exit statuses and logged values are diagnosed'],
+  ['--take wandb', 'calls to wandb are not recorded'],
+  ['--take tensorboard', 'calls to SummaryWriter are not recorded'],
   ['torch', 'steps are not observed, so only crashes and logged values are diagnosed'],
   ['timing', 'stragglers behind collectives are not found'],
   ['data', 'time in a DataLoader counts as compute, and duplicate data is not found'],
@@ -19,5 +22,6 @@ export const lossWithout = (check: string): string => (LOST.has(check) ? `: ${LO
 
 export function checkOffText({ check, reason, rank }: CheckOff): string {
   const where = rank === undefined ? '' : ` on rank ${rank}`
-  return `the check '${check}' is off${where} (${reason.split('\n', 1)[0]})${lossWithout(check)}`
+  const what = check === 'probe' ? 'the probe' : check.startsWith('--') ? check : `the check '${check}'`
+  return `${what} is off${where} (${reason.split('\n', 1)[0]})${lossWithout(check)}`
 }

@@ -165,6 +165,8 @@ export type SupervisorEvent =
   }
   /** Its script logs to another run, so this job has no part in how the run ended. */
   | { type: 'withdrawn' }
+  /** The probe or a `--take` plugin failed to load. A Python logger records this too, with its rank. */
+  | { type: 'check-off'; check: string; reason: string; rank?: number }
   /** `by`: what the batch system says of it. */
   | { type: 'signal'; signal: string; by?: string }
   | {

@@ -10,7 +10,7 @@ from importlib.util import find_spec
 from typing import Any, Dict, List, Optional
 
 from .archive import write_wheel
-from .contents import CLIENT_FOR_OTHERS, NODE, Build
+from .contents import NODE, Build
 from .modules import Node
 from .targets import this_machine
 
@@ -44,10 +44,7 @@ def build_editable(
     """The client is that of the checkout, always as it is there; the command is as it was at this moment."""
     target = this_machine()
     with Build(ROOT, find_node()) as build:
-        files = build.files(target, cross=False)
-        del files[CLIENT_FOR_OTHERS]
-        files = {path: data for path, data in files.items() if not path.startswith("rankzero/")}
-        files["rankzero.pth"] = (os.path.join(ROOT, "lib", "python") + "\n").encode()
+        files = build.files(target, cross=False, editable=True)
         return write_wheel(wheel_directory, build.about(), "py3-none-" + target.tag, files)
 
 

@@ -5,8 +5,8 @@ else that is installed here.
 """
 import os
 
-_above = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..", "..")
-__path__ = [os.path.join(os.path.normpath(_above), "rankzero")]
+_here = os.path.dirname(os.path.abspath(__file__))
+__path__ = [os.path.normpath(os.path.join(_here, "../../../../rankzero"))]
 __file__ = os.path.join(__path__[0], "__init__.py")
 with open(__file__, encoding="utf-8") as _source:
     exec(compile(_source.read(), __file__, "exec"))

@@ -144,7 +144,8 @@ print({each.rank or each.local[0] for each in LAUNCHERS} == set(RANK_VARIABLES))
 
   it('lets the script run if shared memory is unusable', () => {
     const { stdout, stderr } = run('print("ran")', { ...RANK, RANKZERO_SHM_DIR: '/dev/null/shm' })
-    expect([stdout, stderr]).toEqual(['ran\n', ''])
+    expect(stdout).toBe('ran\n')
+    expect(stderr).toMatch(/^rankzero: diagnosis is off, .*set RANKZERO_SHM_DIR.*\n$/)
   })
 
   it('disables its hooks and records why if PyTorch lacks a private API', () => {

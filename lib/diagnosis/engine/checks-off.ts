@@ -60,6 +60,20 @@ export class ChecksOff {
 const reasonOf = (missing: readonly number[]): string =>
   `nothing is known of ${ranksText(missing)}; start each node with rankzero run, or call init() on every rank`
 
-/** The `checksOff` field of the status, from the stored totals. */
-export const checksOffField = (totals: unknown): { checksOff?: CheckOff[] } =>
-  totals === undefined ? {} : { checksOff: totals as CheckOff[] }
+/** A supervisor's or logger's event. */
+interface Told {
+  time: number
+  event: Record<string, unknown>
+}
+
+/** The `checksOff` field of the status, from the stored totals and the parts that failed to load. */
+export function checksOffField(totals: unknown, events: readonly Told[] = []): { checksOff?: CheckOff[] } {
+  const all = new ChecksOff(totals)
+  for (const { time, event } of events) {
+    const { type, check, reason, rank } = event
+    if (type !== 'check-off' || typeof check !== 'string' || typeof reason !== 'string') continue
+    all.add({ check, reason, ...(typeof rank === 'number' && { rank }), at: time }, -Infinity)
+  }
+  const checksOff = all.list()
+  return checksOff.length === 0 ? {} : { checksOff }
+}

@@ -4,19 +4,61 @@ Python imports this file by itself, since `rankzero run` puts its folder first o
 names the trackers, with a `+` after a name if the script's own tracker continues next to rankzero.
 
 Every Python process of the job runs this file, so it must be fast and valid in any version of Python.
-Whatever goes wrong here, the script runs as it would without it.
+Whatever goes wrong here is reported, and the script runs as it would without this file.
 """
 
 import os
 import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
+CLIENT = os.path.normpath(os.path.join(HERE, "../rankzero"))
+"""A wheel has the client elsewhere, so its build replaces this path (native/pypi/contents.py)."""
 ALIAS = "_rankzero_probe"
 MODULES = {
     "wandb": ("wandb",),
     "tensorboard": ("tensorboardX", "torch.utils.tensorboard", "torch.utils.tensorboard.writer"),
 }
 TAKEN = [name.strip() for name in os.environ.get("RANKZERO_TAKE", "").split(",") if name.strip()]
+REPORTED = set()
+
+
+def tell_supervisor(check, reason):
+    """Leaves a file for lib/launch/load-failures.ts. Raises FileExistsError if another process has done so.
+
+    It is not in RANKZERO_SHM_DIR, which may be on a disk that hangs.
+    """
+    supervisor = os.environ["RANKZERO_SUPERVISOR"]
+    with open("/proc/sys/kernel/random/boot_id") as file:
+        if not supervisor.endswith(file.read().strip()):
+            return  # It is on another node.
+    shm = "/dev/shm/rankzero-%d" % os.getuid()
+    folder = os.path.join(shm, supervisor + ".off")
+    for path in (shm, folder):
+        os.makedirs(path, 0o700, True)
+    with open(os.path.join(folder, check), "x", encoding="utf-8", errors="replace") as file:
+        file.write(reason + "\n")
+
+
+def report(check, error):
+    """Says once that a part is off. It needs nothing of the client, which may be what failed to load."""
+    if check in REPORTED:
+        return
+    REPORTED.add(check)
+    reason = "%s: %s" % (type(error).__name__, error)
+    try:
+        tell_supervisor(check, reason)
+    except FileExistsError:
+        return
+    except Exception:
+        pass
+    what = "diagnosis" if check == "probe" else check
+    from contextlib import suppress
+
+    with suppress(Exception):
+        sys.stderr.write(
+            "rankzero: %s is off, because it failed to load in %s (%s). Training continues without it. "
+            "Run rankzero doctor to check the installation.\n" % (what, sys.executable, reason)
+        )
 
 
 class Taker:
@@ -42,8 +84,11 @@ class Taker:
         """For `importlib.metadata`. Only a lookup by name is answered, so pip lists no wandb."""
         if self._tracker != "wandb" or self._is_beside or getattr(context, "name", None) != "wandb":
             return iter(())
-        from rankzero._compat.wandb.distribution import find
-
+        try:
+            from rankzero._compat.wandb.distribution import find
+        except Exception as error:
+            report("--take wandb", error)
+            return iter(())
         return iter(find(context))
 
     def create_module(self, spec):
@@ -56,8 +101,12 @@ class Taker:
         self._loading.add(name)
         try:
             del sys.modules[name]
-            take = importlib.import_module("rankzero._compat.%s.take" % self._tracker)
-            sys.modules[name] = take.load(name, self._is_beside)
+            try:
+                take = importlib.import_module("rankzero._compat.%s.take" % self._tracker)
+            except Exception as error:
+                report("--take " + self._tracker, error)
+                take = None
+            sys.modules[name] = take.load(name, self._is_beside) if take else importlib.import_module(name)
         finally:
             self._loading.discard(name)
 
@@ -68,8 +117,8 @@ def start_diagnosis():
     That skips the logger, and leaves the name `rankzero` to the version that the script imports.
     """
     package = sys.modules[ALIAS] = type(sys)(ALIAS)
-    package.__path__ = [os.path.join(os.path.dirname(HERE), "rankzero")]
-    __import__(ALIAS + "._diagnosis.boot", fromlist=["boot"]).boot()
+    package.__path__ = [CLIENT]
+    __import__(ALIAS + "._diagnosis.boot", fromlist=["boot"]).boot(report)
 
 
 def go_on():
@@ -92,6 +141,7 @@ for each in TAKEN:
 if IS_SUPPORTED and os.name == "posix" and ALIAS not in sys.modules:
     try:
         start_diagnosis()
-    except Exception:
+    except Exception as error:
         sys.modules.pop(ALIAS + "._diagnosis.start", None)
+        report("probe", error)
 go_on()

@@ -125,7 +125,7 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
     ...times, ...queuedField(lifetimes, times.endedAt), updatedAt: now,
     ...goodputField(state, workers, times),
     ...phasesField(state.findings.totals.get(PHASE_TIMES)),
-    ...checksOffField(state.findings.totals.get(CHECKS_OFF)),
+    ...checksOffField(state.findings.totals.get(CHECKS_OFF), state.events),
     failed: withLogs(failed, dir), ...stopped === null ? {} : { stopped },
     processes: [
       ...supervisors.map(({ origin }) => processOf('supervisor', origin)),

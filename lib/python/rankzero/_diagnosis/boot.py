@@ -11,7 +11,7 @@ from .imports import when_imported
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from typing import Any, Mapping
+    from typing import Any, Callable, Mapping
 
 MARK = "RANKZERO_PROBE"
 """`<pid>|<signature>|<directory>` of the probe of this process or its nearest ancestor."""
@@ -30,6 +30,9 @@ RANK_VARIABLES = (
     "JAX_PROCESS_ID",
 )
 """Every launcher of _rank/launchers.py sets one of these."""
+
+report: Callable[[str, Exception], None] | None = None
+"""Under `rankzero run`: tells the user and the supervisor that a part failed to load."""
 
 
 def is_enabled(env: Mapping[str, str]) -> bool:
@@ -52,12 +55,28 @@ def load_start() -> Any:
     return __import__(__package__ + ".start", fromlist=["start"])
 
 
-def boot() -> None:
+def report_failure(error: Exception) -> bool:
+    """Reports that the probe cannot start. False without a supervisor."""
+    if report is not None:
+        report("probe", error)
+    return report is not None
+
+
+def _watch(torch: Any) -> None:
+    try:
+        load_start().watch(torch)
+    except Exception as error:
+        report_failure(error)
+
+
+def boot(on_failure: Callable[[str, Exception], None]) -> None:
     """Starts a probe if a launcher gave this process a rank. Any other process may become one with torch."""
+    global report
     if not is_enabled(os.environ) or "RANKZERO_MEETING" not in os.environ:
         return
+    report = on_failure
     pid, inherited, _ = read_mark()
     has_new_rank = inherited != signature() and any(name in os.environ for name in RANK_VARIABLES)
     if has_new_rank or pid == str(os.getpid()):
         load_start().at_startup()
-    when_imported("torch", lambda torch: load_start().watch(torch))
+    when_imported("torch", _watch)

@@ -13,7 +13,7 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any, Callable, Mapping, Optional, Tuple
 
 from . import format, identity
-from .boot import MARK, read_mark, signature
+from .boot import MARK, read_mark, report_failure, signature
 from .children import watch_children
 from .files import read_counters, remove_directory
 from .imports import when_imported
@@ -28,7 +28,7 @@ PLUGINS = ("crash", "hang", "numerics")
 _probe: Optional[Probe] = None
 _hooks: Optional["TorchHooks"] = None
 _logged_step: Optional[Callable[[], int]] = None
-_has_handlers = _has_warned = False
+_has_handlers = False
 _has_left_a_run = False
 """From then on, the process has a probe only while one of its runs is open."""
 
@@ -93,13 +93,18 @@ def _leave_run(probe: Probe) -> None:
 def watch(torch: Any) -> None:
     """Installs the hooks that notice when a process with PyTorch becomes a rank."""
     global _hooks
-    if _hooks is None:
-        from .hooks import TorchHooks  # Processes without PyTorch start without it.
+    try:
+        if _hooks is None:
+            from .hooks import TorchHooks  # Processes without PyTorch start without it.
 
-        _hooks = TorchHooks(torch, _on_group, _on_step, lambda: _logged_step() if _logged_step else -1)
-        watch_children(_shm_directory(os.environ))
-    if _probe is not None:
-        _hooks.attach(_probe)
+            _hooks = TorchHooks(torch, _on_group, _on_step, lambda: _logged_step() if _logged_step else -1)
+            watch_children(_shm_directory(os.environ))
+        if _probe is not None:
+            _hooks.attach(_probe)
+    except Exception as error:
+        if _probe is None:
+            raise
+        _probe.disable("torch", error)
 
 
 def _on_group(group: Optional[Tuple[int, int]]) -> None:
@@ -124,7 +129,10 @@ def _on_step() -> None:
 
 def _begin_under_supervisor(group: Optional[Tuple[int, int]]) -> None:
     if "RANKZERO_MEETING" in os.environ and not _has_left_a_run:
-        _begin(identity.from_environment(group)[0], os.environ)
+        try:
+            _begin(identity.from_environment(group)[0], os.environ)
+        except Exception as error:
+            report_failure(error)
 
 
 def _ancestor_counters() -> Tuple[float, ...]:
@@ -168,8 +176,7 @@ def _begin(fields: identity.Fields, env: Mapping[str, str]) -> Probe:
     try:
         _probe = probe = Probe(_shm_directory(env), {**identity.of_process(), **fields})
     except OSError as error:
-        _warn(fields, error)
-        raise
+        raise OSError("%s; free shared memory, or set RANKZERO_SHM_DIR" % error) from None
     if has_parent:
         probe.emit("parent", id=os.path.basename(directory)[: -len(format.SUFFIX)])
     os.environ[MARK] = "%d|%s|%s" % (os.getpid(), signature(), probe.directory)
@@ -182,18 +189,6 @@ def _begin(fields: identity.Fields, env: Mapping[str, str]) -> Probe:
     if _hooks is not None:
         _hooks.attach(probe)
     return probe
-
-
-def _warn(fields: identity.Fields, error: OSError) -> None:
-    """Once per node. Without PyTorch, little is lost, and the logger reports its own storage."""
-    global _has_warned
-    if not _has_warned and "torch" in sys.modules and not fields.get("localRank"):
-        _has_warned = True
-        print(
-            "rankzero: diagnosis is off on this node, because it cannot write to shared memory (%s). "
-            "Free some, or set RANKZERO_SHM_DIR." % error,
-            file=sys.stderr,
-        )
 
 
 def _shm_directory(env: Mapping[str, str]) -> str:

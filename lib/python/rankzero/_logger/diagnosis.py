@@ -5,6 +5,8 @@ from contextlib import suppress
 from typing import Any, Mapping
 from weakref import ref
 
+from .._base.format import Kind
+from .._base.messages import say_line
 from .._diagnosis.boot import is_enabled
 
 STARTED_BY_SUPERVISOR = "_rankzero_probe._diagnosis.boot"
@@ -16,10 +18,27 @@ def join(run: Any, origin: Mapping[str, Any], env: Mapping[str, str]) -> None:
     if not is_enabled(env):
         return
     weak: Any = ref(run)
-    with suppress(Exception):
+    try:
         _start().join(origin, env, lambda: -1 if getattr(weak(), "_counts_rows", True) else weak()._step)
+    except Exception as error:
+        with suppress(Exception):
+            _report_no_probe(run, error)
     if run.resumed or run._first_step > 0:
         mark_resumed()
+
+
+def _report_no_probe(run: Any, error: Exception) -> None:
+    reason = "%s: %s" % (type(error).__name__, error)
+    event = {"type": "check-off", "check": "probe", "reason": reason, "rank": run.rank}
+    run._lifecycle.record_at_start(Kind.event, event)
+    # The supervisor's report prints one line per node.
+    report = getattr(sys.modules.get(STARTED_BY_SUPERVISOR), "report_failure", None)
+    if report is None or not report(error):
+        say_line(
+            run.rank,
+            "diagnosis is off, because it failed to load (%s). Training continues without it. "
+            "Run rankzero doctor to check the installation." % reason,
+        )
 
 
 def mark_resumed() -> None:

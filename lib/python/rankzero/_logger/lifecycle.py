@@ -120,9 +120,13 @@ class Lifecycle:
         self._output: Optional[OutputLog] = None
         self._thread = threading.Thread(target=self._monitor, name="rankzero", daemon=True)
 
+    def record_at_start(self, kind: int, body: Dict[str, Any]) -> None:
+        """Keeps a record until `start` has written the first one."""
+        self._first_records.append((kind, body))
+
     def start(self, capture: bool, is_automatic: bool = False) -> None:
         facts = self.facts
-        self._first_records.append((Kind.open, facts.open))
+        self._first_records.insert(0, (Kind.open, facts.open))
         if facts.described:
             self._first_records.append((Kind.facts, facts.described))
         self._write_report()
