@@ -3,11 +3,10 @@
  * and writes down what it found. The other ranks read that, so all get the same answer however late they are.
  */
 import { randomBytes } from 'node:crypto'
-import { existsSync, mkdirSync } from 'node:fs'
+import { mkdirSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { dirname, join } from 'node:path'
-import { ledgerPath } from '../../ledger/run-paths.ts'
 import { monotonicMs, sleep, wallMs } from '../../base/clock.ts'
 import { errnoOf, RankzeroError } from '../../base/errors.ts'
 import { writersMode } from '../../base/files.ts'
@@ -23,7 +22,7 @@ import type { MemberStatus, RunStatus } from '../../record/run-status.ts'
 import { ATTACH_DELIVERY_MS, ATTACH_GRACE_MS, ATTACH_POLL_MS, ATTACH_REMOTE_MS } from '../limits.ts'
 import { otherHolder } from './access.ts'
 import { createOnce, exclusively } from './exclusive.ts'
-import { currentStatus, deliverLeftovers, isHere, look, ofRole, type Look } from './look.ts'
+import { currentStatus, deliverLeftovers, hasData, isHere, look, ofRole, type Look } from './look.ts'
 import type { Caller } from './types.ts'
 import type { Continuation } from '../../record/run-state.ts'
 
@@ -97,7 +96,7 @@ export function admit(
   return exclusively(join(dir, 'lock'), current, async () => {
     const before = readJson<Launch>(path)
     const isRestart = Number(caller.place.env['TORCHELASTIC_RESTART_COUNT']) > 0
-    const exists = (): boolean => (isOwn ? isRestart : existsSync(ledgerPath(found.dir)))
+    const exists = (): boolean => (isOwn ? isRestart : hasData(found, caller.place))
     if (!isOwn && before !== null) await awaitListed(found, caller, before)
     check(exists())
     if (!isOwn) await awaitColleague(found, caller).then(() => awaitTurn(found, caller, before))

@@ -64,6 +64,16 @@ export async function currentStatus(found: FoundRun): Promise<RunStatus | null> 
   }
 }
 
+/** The rendezvous ID of each dead process that has undelivered records on this node or in a shared spool. */
+const leftovers = (found: FoundRun, place: DaemonPlace, own: string | null): string[] =>
+  readBacklog({ ...found, meeting: own, parents: [place.dir] })
+    .filter(({ isAlive }) => !isAlive)
+    .map(({ origin }) => origin.meeting)
+
+/** A job that was killed in its first second has left journals, but no ledger. */
+export const hasData = (found: FoundRun, place: DaemonPlace): boolean =>
+  existsSync(ledgerPath(found.dir)) || leftovers(found, place, null).length > 0
+
 /**
  * Delivers what dead processes left on this node or in a shared spool, so that the last step includes it.
  * `own`: the rendezvous ID of restarted ranks, which may have died before they learned the run ID.
@@ -73,10 +83,7 @@ export async function deliverLeftovers(
   place: DaemonPlace,
   own: string | null,
 ): Promise<void> {
-  const left = (): string[] =>
-    readBacklog({ ...found, meeting: own, parents: [place.dir] })
-      .filter(({ isAlive }) => !isAlive)
-      .map(({ origin }) => origin.meeting)
+  const left = (): string[] => leftovers(found, place, own)
   const meetings = new Set(left())
   if (meetings.size === 0) return
   if (look(found).isServed) {
@@ -84,7 +91,9 @@ export async function deliverLeftovers(
     const until = monotonicMs() + ATTACH_DELIVERY_MS
     while (left().length > 0 && monotonicMs() < until) await sleep(ATTACH_POLL_MS)
   } else {
-    const [program, ...args] = [...place.cli, 'sync', found.dir, '--dir', place.dir]
+    // Without a ledger, only its journals know the run.
+    const name = existsSync(ledgerPath(found.dir)) ? found.dir : found.run
+    const [program, ...args] = [...place.cli, 'sync', name, '--dir', place.dir]
     await new Promise((done) =>
       execFile(program, args, { env: place.env, timeout: ATTACH_DELIVERY_MS }, done),
     )
