@@ -19,8 +19,25 @@ const isOurs = (id) => /^([./]|zod(\/|$)|hyparquet(-writer)?\/src\/)/.test(id)
 
 const shared = { platform: 'node', external: (id) => !isOurs(id) }
 
+/**
+ * `require()` gets the same modules as `import`, so a process has one open run however it loads rankzero.
+ * tsc writes the declarations to dist/types. They count as CommonJS, which both formats can import.
+ */
+const publicEntries = {
+  name: 'public-entries',
+  generateBundle() {
+    const emit = (fileName, source) => this.emitFile({ type: 'asset', fileName, source })
+    emit('types/package.json', '{ "type": "commonjs" }\n')
+    for (const name of ['index', 'read']) {
+      emit(`${name}.cjs`, `module.exports = require('./${name}.js')\n`)
+      for (const kind of ['ts', 'cts']) emit(`${name}.d.${kind}`, `export * from './types/${name}.js'\n`)
+    }
+  },
+}
+
 const library = {
   ...shared,
+  plugins: [publicEntries],
   input: {
     commands: 'lib/cli/main.ts', ...Object.fromEntries(ENTRIES.map((name) => [name, `lib/${name}.ts`])),
   },

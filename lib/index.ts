@@ -6,4 +6,6 @@ export {
   type Pixels, type Run, type Summary, type TableSource, type Values,
 } from './logger/index.ts'
 export type { Best, MergeMode, Reduce } from './record/index.ts'
-export type { Bins, Classes, DefineOptions, Numbers, StateDict } from './logger/index.ts'
+export type {
+  Bins, Classes, DefineOptions, Numbers, Scalar, StateDict, Tensor, ValuesOf,
+} from './logger/index.ts'

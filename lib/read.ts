@@ -12,6 +12,7 @@ import { lookAt, type ShownStatus } from './reader/live-status.ts'
 import { findRun, listRuns, noRuns, type FoundRun } from './reader/find-run.ts'
 import { limitOf, queryEntries, type RunQuery } from './reader/core-run-query.ts'
 import { readEdits } from './reader/edits.ts'
+import { changeRun } from './reader/manage.ts'
 import { missingAssets } from './reader/missing-assets.ts'
 import { listEntriesSync } from './reader/run-list.ts'
 import { findSetting } from './config/find.ts'
@@ -44,6 +45,8 @@ export { RankzeroError } from './base/errors.ts'
 export type { MergedHistogram } from './query/counts.ts'
 export type { Finding, FindingKind, FindingLevel, Goodput, Stack, StackFrame } from './record/diagnosis.ts'
 export type { RunQuery } from './reader/core-run-query.ts'
+export type { ShownStatus } from './reader/live-status.ts'
+export type { TextRecord } from './query/streams/texts.ts'
 export type { Selection } from './query/tables/selection.ts'
 
 /**
@@ -200,7 +203,7 @@ function dirOf({ dir }: ReadOptions): string {
   return findSetting('dir', { env, layers: readConfig(env).layers, flags: { dir } }).value
 }
 
-/** A read-only view of a run, returned by `read()` and `runs()`. Every access reads the current state. */
+/** A view of a run, returned by `read()` and `runs()`. Every access reads the current state. */
 export class RunReader {
   /** Run ID. */
   readonly id: string
@@ -255,6 +258,17 @@ export class RunReader {
   /** The share of wall time in useful steps, and where the rest went. Null where it cannot be known. */
   get goodput(): Goodput | null {
     return this.status.goodput ?? null
+  }
+
+  /** Name of the run, or null if it has none. */
+  get name(): string | null {
+    const { name } = this.status
+    return name === '' || name === this.id ? null : name
+  }
+
+  /** Whether the run is hidden from lists. */
+  get archived(): boolean {
+    return this.status.archived === true
   }
 
   /** Tags of the run. */
@@ -355,6 +369,48 @@ export class RunReader {
         yield { ...all, labels, matrix: matrixOf({ labels, cells }) }
       }
     })
+  }
+
+  /**
+   * Changes the name of the run. Its ID stays the same, and trackers do not see the change.
+   * @param name The new name. An empty string restores the logged name.
+   */
+  rename(name: string): void {
+    changeRun(['rename'], this.dir, [name])
+  }
+
+  /**
+   * Adds or removes tags. Trackers do not see the change.
+   * @param tags One tag, or several.
+   * @param options.remove Remove them instead, including tags that the run logged.
+   */
+  tag(tags: string | readonly string[], { remove = false }: { remove?: boolean } = {}): void {
+    const all = [tags].flat()
+    if (all.length > 0) changeRun(remove ? ['tag', '--remove'] : ['tag'], this.dir, all)
+  }
+
+  /**
+   * Replaces the notes of the run. Trackers do not see the change.
+   * @param text The new notes. An empty string clears them.
+   */
+  note(text: string): void {
+    changeRun(['note'], this.dir, [text])
+  }
+
+  /**
+   * Hides the run from lists without deleting it.
+   * @param options.undo Show the run again.
+   */
+  archive({ undo = false }: { undo?: boolean } = {}): void {
+    changeRun(undo ? ['archive', '--undo'] : ['archive'], this.dir)
+  }
+
+  /**
+   * Permanently deletes the run, without asking. Its artifact versions and forks are kept.
+   * @throws RankzeroError `LOCK_HELD` if the run is live.
+   */
+  delete(): void {
+    changeRun(['rm', '--yes'], this.dir)
   }
 
   #select<One extends object>(tables: (ledger: Ledger) => Iterable<Table>): Selection<One> {

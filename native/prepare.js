@@ -10,7 +10,7 @@ const root = join(import.meta.dirname, '..')
 /** Besides lib/. The last is written by each `npm install`: libraries are part of what is built. */
 const MADE_OF = ['package.json', 'rolldown.config.js', 'tsconfig.json', 'node_modules/.package-lock.json']
 /** Written last. */
-const MADE = 'dist/index.d.ts'
+const MADE = 'dist/types/index.d.ts'
 
 /** ms; 0: it is not there. */
 const writtenAt = (path) => statSync(join(root, path), { throwIfNoEntry: false })?.mtimeMs ?? 0

@@ -264,7 +264,12 @@ export class Shift {
   #adopt(origin: Origin, reader: JournalReader | null): void {
     const now = this.#now()
     // An older life of the rank that just died must be known as dead before the younger is announced.
-    for (const feed of this.#feeds.values()) this.#checkDeath(feed, now)
+    for (const feed of this.#feeds.values()) {
+      this.#checkDeath(feed, now)
+      const isClosing = feed.origin.rank === origin.rank
+        && this.#drain.attempt(feed, () => feed.reader?.isClosing() === true)
+      if (isClosing) this.#uplink.dead(feed.instance)
+    }
     const run = reader?.runId() ?? origin.run
     const named = { ...origin, run }
     const feed = new Feed(named, reader, this.#spool.shelf(named), now, origin.node !== this.#options.node)

@@ -103,7 +103,7 @@ type Addon = Omit<Native, 'kind' | 'statfs'>
 /** Loads one build of the addon; null when it is not there or does not load. */
 export function loadAddon(path: string): Native | null {
   try {
-    const addon = createRequire(import.meta.url)(path) as Addon
+    const addon = createRequire(path)(path) as Addon
     return { ...addon, kind: 'addon', statfs }
   } catch {
     return null

@@ -1,6 +1,7 @@
 /** Limits, timeouts and defaults of lib/cli. */
 import { SNAPSHOT_INTERVAL_MS } from '../aggregator/limits.ts'
 import { EXIT_TIMEOUT_MS, JOIN_TIMEOUT_MS } from '../base/limits.ts'
+import { CRASH_AFTER_END_MS } from '../logger/limits.ts'
 
 const KiB = 1024
 const MiB = 1024 * 1024
@@ -42,8 +43,8 @@ export const STATUS_REDRAW_MS = SNAPSHOT_INTERVAL_MS / 2
 
 /** A job that is about to continue a run looks at it this often (ms). */
 export const ATTACH_POLL_MS = 100
-/** How long (ms) it waits for a process of the previous job to exit before it reports a collision. */
-export const ATTACH_GRACE_MS = 2000
+/** How long (ms) it waits for a process of the previous job to leave before it reports a collision. */
+export const ATTACH_GRACE_MS = 2000 + CRASH_AFTER_END_MS
 /** The same for a process on another node, whose death shows only as missing heartbeats (ms). */
 export const ATTACH_REMOTE_MS = 30_000
 /** How long (ms) it waits for the previous job's data to be delivered. Training starts after that anyway. */

@@ -1,6 +1,6 @@
 import { CommanderError, type Command } from 'commander'
 import { RankzeroError } from '../base/errors.ts'
-import { ownVersion } from '../base/package.ts'
+import { VERSION } from '../base/package.ts'
 import { isUrl, NOT_LOCAL } from '../config/values.ts'
 import { withoutSecrets } from '../record/secrets.ts'
 import { mustAnswer, placesOf } from './answers.ts'
@@ -38,7 +38,7 @@ export async function runProgram(argv: readonly string[], commands: readonly Sub
   const program = bare('rankzero').enablePositionalOptions()
     .usage('<command> [options]')
     .description('Log metrics from every rank of a distributed training job to one run, exactly once.')
-    .version(ownVersion(), '-V, --version', 'Show the version')
+    .version(VERSION, '-V, --version', 'Show the version')
     .helpCommand(false)
     .addHelpText('after', `
 RUN is a run ID, a unique prefix or suffix of one, a run directory, or "latest" (the most recently started

@@ -42,7 +42,7 @@ export function readOwner(fd: number, gone: boolean): OwnerCells {
     refused: cells[OWNER.refused - FIRST]!,
     epoch: cells[OWNER.epoch - FIRST]!,
     head: cells[OWNER.head - FIRST]!,
-    closed: cells[OWNER.closed - FIRST] === 1,
+    closed: cells[OWNER.closed - FIRST]!,
     promised: cells[OWNER.promised - FIRST]!,
   }
 }

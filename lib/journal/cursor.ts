@@ -38,7 +38,8 @@ export interface OwnerCells {
   refused: number
   epoch: number
   head: number
-  closed: boolean
+  /** See `OWNER.closed`. */
+  closed: number
   promised: number
   /** The owner is gone: what its files hold counts, and not what these cells say of them. */
   gone: boolean

@@ -7,6 +7,7 @@
 import { closeSync, readSync, writeSync } from 'node:fs'
 import { openOwn } from '../base/files.ts'
 import { HEADER, PAGE_BYTES } from './format.ts'
+import { OwnerHeader } from './owner-header.ts'
 
 /** In the request cell: the owner has ended its run, and will wait when its process exits. */
 const LATER = -1
@@ -46,6 +47,11 @@ export class ExitMark {
   get released(): string | null {
     const reply = this.#get(HEADER.exitReply)
     return reply < 0 ? this.#read(HEADER.text, Math.min(-reply - 1, PAGE_BYTES)).toString() : null
+  }
+
+  /** Owner: the agent may learn the run ID only after the journal was closed. */
+  get runId(): string | null {
+    return new OwnerHeader(null, this.#fd).runId()
   }
 
   /** Agent: whether the owner waits, now or later. */

@@ -63,7 +63,10 @@ export const OWNER = {
   epoch: 22,
   /** Ring offset (ever growing) after the last record. */
   head: 23,
-  /** 1 when the owner has closed the journal, though its process may live on. */
+  /**
+   * 1 when the owner has closed the journal, though its process may live on. A time (ms since the epoch):
+   * the owner has written its end record, and the journal counts as closed from then on.
+   */
   closed: 24,
   /** What `points` and `lost` come to when the values have come that the owner waits for; an old one: 0. */
   promised: 25,

@@ -8,7 +8,7 @@
  */
 import { closeSync, existsSync, fstatSync, readSync, readdirSync, writeSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { monotonicMs } from '../base/clock.ts'
+import { monotonicMs, wallMs } from '../base/clock.ts'
 import { RankzeroError, errnoOf, messageOf } from '../base/errors.ts'
 import { openOwn, whyNotOurs } from '../base/files.ts'
 import { HOLE_CONFIRM_MS } from './limits.ts'
@@ -283,6 +283,10 @@ class Reader implements JournalReader {
     return !this.#gone
   }
 
+  isClosing(): boolean {
+    return this.#owner().closed > this.origin.startedAt
+  }
+
   remove(): void {
     const { fd, segments, header } = this.#files
     // Whoever finds the rest, should we be killed in between, must not take a missing lock for a live owner.
@@ -302,7 +306,9 @@ class Reader implements JournalReader {
 
   #isAlive(): boolean {
     const { origin, lockMode } = this.#files.header
-    if (this.#owner().closed) return false
+    const { closed } = this.#owner()
+    // No checksum covers the cell, so a time before the owner's start is damage.
+    if (closed === 1 || (closed > origin.startedAt && closed <= wallMs())) return false
     if (heldHere(origin.instance)) return true
     if (lockMode === LOCK_POSIX && native.kind === 'addon') {
       const holder = native.lockHolder(join(dirname(this.path), lockName(origin.instance)))

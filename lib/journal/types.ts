@@ -51,6 +51,8 @@ export interface JournalWriter {
   /** Points that log() accepted, lost ones included. */
   readonly logged: number
   readonly lost: number
+  /** From `time` (ms since the epoch) on, readers take the journal for closed, even without `close`. */
+  closeAt(time: number): void
   /** Releases lock and mapping; idempotent. The files stay for the agent. */
   close(): void
 }
@@ -110,6 +112,8 @@ export interface JournalReader {
   /** As `setRun` wrote it; also after the journal's files are gone. */
   runId(): string | null
   ownerAlive(): boolean
+  /** The owner has ended its run, and has set the time at which the journal closes. */
+  isClosing(): boolean
   /** Deletes journal, lock file and segments; for a dead owner whose records are all safe. */
   remove(): void
   close(): void

@@ -152,6 +152,12 @@ export class Writer implements JournalWriter {
     return this.#header.cells[OWNER.lost]!
   }
 
+  closeAt(time: number): void {
+    if (this.#closed) return
+    this.#header.cells[OWNER.closed] = Math.ceil(time)
+    this.#header.store()
+  }
+
   close(): void {
     if (this.#closed) return
     this.#reportLosses(wallMs())

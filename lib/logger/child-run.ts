@@ -37,6 +37,7 @@ export class ChildRun implements Run {
   readonly resume: Run['resume'] = (...args) => this.#opened().resume(...args)
   readonly stateDict: Run['stateDict'] = () => this.#opened().stateDict()
   readonly loadStateDict: Run['loadStateDict'] = (state) => this.#opened().loadStateDict(state)
+  readonly waitForId: Run['waitForId'] = () => this.#opened().waitForId()
   readonly end: Run['end']
   readonly #begin: () => Run
   #target: Run | null = null
@@ -73,6 +74,10 @@ export class ChildRun implements Run {
     return this.#target?.summary ?? assignable({ best: {} }, (key, value) => {
       this.#opened().summary[key] = value
     })
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.end()
   }
 
   #opened(): Run {

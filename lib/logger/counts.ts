@@ -9,6 +9,7 @@ import { cellsOf, inOrder, type Confusion } from '../record/confusion.ts'
 import { histogramOf, histogramOfBins, type Histogram } from '../record/histogram.ts'
 import { jsonBytes } from './plain.ts'
 import type { Bins, Classes, Numbers } from './types.ts'
+import { isTensor } from './tensors.ts'
 import { numberOf } from './values.ts'
 
 /** Room for the name, and for the frame of the record. */
@@ -16,14 +17,16 @@ const COUNTS_BYTES_MAX = RECORD_BYTES_MAX - 16 * 1024
 
 export function numbersToHistogram(values: Numbers | Bins): Histogram {
   if (typeof values === 'object' && values !== null && 'edges' in values) return fromBins(values)
-  return histogramOf(isNumbers(values) ? values : flat(values, []))
+  const data = isTensor(values) ? values.dataSync() : values
+  return histogramOf(isNumbers(data) ? data : flat(data, []))
 }
 
 /** BigInts become numbers one by one. */
 const isNumbers = (values: unknown): values is Float64Array => ArrayBuffer.isView(values)
   && !(values instanceof DataView) && typeof (values as Float64Array)[0] !== 'bigint'
 
-function flat(values: unknown, into: number[]): number[] {
+function flat(given: unknown, into: number[]): number[] {
+  const values = isTensor(given) ? given.dataSync() : given
   const isSeveral = typeof values === 'object' && values !== null && Symbol.iterator in values
   if (!isSeveral) {
     const number = numberOf(values)
@@ -58,11 +61,13 @@ export function classesToConfusion(
   labels: readonly string[] | null = null,
 ): Confusion {
   const names = labels === null ? null : Array.from(labels, String)
-  const confusion = predicted === null ? fromMatrix(actual as readonly ArrayLike<number>[], names)
-    : fromPairs(listOf(actual), listOf(predicted), names)
+  const confusion = predicted === null ? fromMatrix(arrayOf(actual) as readonly ArrayLike<number>[], names)
+    : fromPairs(listOf(arrayOf(actual)), listOf(arrayOf(predicted)), names)
   if (jsonBytes(confusion) <= COUNTS_BYTES_MAX) return confusion
   throw new Error('too many classes: the matrix exceeds the record limit of 1 MiB')
 }
+
+const arrayOf = (classes: unknown): unknown => isTensor(classes) ? classes.arraySync() : classes
 
 function listOf(classes: unknown): (number | string)[] {
   const isList = typeof classes === 'object' && classes !== null && Symbol.iterator in classes

@@ -9,6 +9,7 @@ import { monotonicMs, sleepSync, wallMs } from '../base/clock.ts'
 import { ExitMark } from '../journal/exit-mark.ts'
 import { ackedIn } from '../journal/index.ts'
 import { BEAT_STALE_MS, EXIT_POLL_MS, EXIT_RUNS_MAX } from './limits.ts'
+import { closeEndedRun } from './after-end.ts'
 import type { AgentKeeper } from './keeper.ts'
 import type { PodNews } from './pod.ts'
 import { WaitingLine } from './waiting-line.ts'
@@ -30,6 +31,8 @@ export interface Delivery {
   lastArtifact: string | null
   /** Null: only the records are waited for, not the end of the run. */
   mark: ExitMark | null
+  /** The run ID, as the mark last had it. */
+  run: string | null
 }
 
 let waiting: Delivery[] = []
@@ -42,29 +45,39 @@ function willRestart(): boolean {
 }
 
 /** Call before the journal is closed. `exit`: the status that the run ends with. */
-export function waitLater(delivery: Omit<Delivery, 'mark'>, exit: number): void {
+export function waitLater(delivery: Omit<Delivery, 'mark' | 'run'>, exit: number): Delivery {
   const mark = exit !== 0 && willRestart() ? null : ExitMark.open(delivery.path)
   mark?.announce()
-  waiting = [...waiting.filter((one) => !settle(one)), { ...delivery, mark }]
+  const added = { ...delivery, mark, run: null }
+  waiting = [...waiting.filter((one) => !settle(one)), added]
   for (const old of waiting.slice(0, -EXIT_RUNS_MAX)) {
     dropMark(old)
     old.pod?.end()
     old.pod = null
   }
-  if (hooked) return
+  if (!hooked) process.on('exit', waitForAll)
   hooked = true
-  process.on('exit', waitForAll)
+  return added
 }
+
+/** The process has crashed after all. `last`: the record that says so. */
+export function noteCrash(one: Delivery, last: number): void {
+  one.last = last
+  if (willRestart()) dropMark(one)
+}
+
+export const runIdOf = (one: Delivery): string | null => one.run ??= one.mark?.runId ?? null
 
 /** Records that are not safe at the aggregator; the agent removes the file after the last one. */
 const leftOf = ({ path, last }: Delivery): number => Math.max(0, last - (ackedIn(path) ?? last))
 
 function dropMark(one: Delivery): void {
+  runIdOf(one)
   one.mark?.close()
   one.mark = null
 }
 
-function isPending(one: Delivery): boolean {
+export function isPending(one: Delivery): boolean {
   if (one.mark === null) return leftOf(one) > 0
   // In this order: the agent writes its first heartbeat before it removes the journal.
   const isThere = ackedIn(one.path) !== null
@@ -101,6 +114,7 @@ function timeoutWarning(one: Delivery): string {
 
 /** Until all runs are settled, or the exit timeout is over; then it says what is left. */
 export function waitForAll(): void {
+  closeEndedRun()
   const begun = monotonicMs()
   let left = waiting.splice(0)
   for (const { mark } of left) mark?.beginExit(wallMs())

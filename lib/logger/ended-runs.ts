@@ -10,6 +10,7 @@ import { monotonicMs, sleepSync, wallMs } from '../base/clock.ts'
 import { AGENT } from '../journal/format.ts'
 import { agentCellIn } from '../journal/owner-header.ts'
 import type { RunStatus } from '../record/run-status.ts'
+import { closeEndedRun } from './after-end.ts'
 import type { AgentKeeper } from './keeper.ts'
 import { BEAT_STALE_MS, LOGGER_TICK_MS, READ_OWN_POLL_MS, READ_OWN_RUNS } from './limits.ts'
 
@@ -53,6 +54,7 @@ function deliver(): EndedRun[] {
 
 /** Returns when the status of each ended run includes all that this process logged, or after a timeout. */
 export function waitUntilReadable(): void {
+  closeEndedRun()
   const pending = waitForNone(deliver)
   const missing = [...pending, ...awaitStatuses(unread.filter(({ journal }) => !existsSync(journal)))]
   missing[0]?.say(

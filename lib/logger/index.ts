@@ -10,5 +10,5 @@ export type {
   InitOptions, LogOptions, Pixels, Run, TableSource, Values,
 } from './types.ts'
 export type { Summary } from './summary.ts'
-export type { Bins, Classes, Numbers } from './types.ts'
+export type { Bins, Classes, Numbers, Scalar, Tensor, ValuesOf } from './types.ts'
 export type { DefineOptions, StateDict } from './types.ts'

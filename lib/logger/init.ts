@@ -11,6 +11,7 @@ import {
   parseOwner, roleOf, SINGLE, TOO_LARGE, type Identity, type Owner,
 } from '../rank/index.ts'
 import { DEFAULT_ROLE } from '../record/index.ts'
+import { closeEndedRun } from './after-end.ts'
 import { attach } from './attach.ts'
 import { ChildRun } from './child-run.ts'
 import { readFacts, withoutEndedRun, withSupervisorAbove } from './facts.ts'
@@ -37,7 +38,13 @@ let open: { run: Run; options: string; warned: boolean } | null = null
  *   exceeds 2^20, `role` is not a valid name, `mesh` does not match the world size, or `resume`
  *   cannot be satisfied.
  */
-export function init(options: InitOptions = {}): Run {
+export function init<Config extends object = Record<string, unknown>>(
+  options: InitOptions<Config> = {},
+): Run<Config> {
+  return openOrStart(options as InitOptions) as Run<Config>
+}
+
+function openOrStart(options: InitOptions): Run {
   const given = JSON.stringify(safely(() => plain(options))) ?? ''
   if (open !== null) {
     if (given !== open.options && Object.keys(options ?? {}).length > 0 && !open.warned) {
@@ -58,6 +65,7 @@ const close = (): void => { open = null }
 export const currentRun = (): Run | null => open?.run ?? null
 
 function start(options: InitOptions): Run {
+  closeEndedRun()
   const who = whoAmI(options)
   const { env, facts, identity, say } = who
   if (process.platform === 'win32') {

@@ -31,7 +31,11 @@ export const BEAT_STALE_MS = 5000
 export const AGENT_START_PAUSE_MS_MAX = 60_000
 /** Without a supervisor, other local ranks leave it this long (ms) to local rank 0 to start the agent. */
 export const AGENT_PATIENCE_MS = 1500
-/** Whoever reads the run id in Python waits for it (ms), once, where the agent has to find the run first. */
+/** A crash this soon (ms) after `end()` in Node still fails the run; see after-end.ts. */
+export const CRASH_AFTER_END_MS = 1000
+/** The journal stays open this much longer (ms), so that the record of such a crash is in time. */
+export const CRASH_RECORD_MS = 250
+/** `run.id` in Python and `run.waitForId()` in Node wait this long (ms) for the agent to find the run. */
 export const ID_WAIT_MS = 10_000
 /** The shell that starts an agent leaves at once; one that hangs delays Python's end by this (ms) at most. */
 export const SHELL_MS = 5000

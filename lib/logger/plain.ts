@@ -5,6 +5,7 @@
 import { Buffer } from 'node:buffer'
 import { TEXT_BYTES_MAX } from './limits.ts'
 import { jsonNumber } from '../record/index.ts'
+import { isTensor, sizeOf } from './tensors.ts'
 
 const DEPTH_MAX = 16
 /** Values that are copied of one top-level entry. Ten times as many are copied in total. */
@@ -15,7 +16,10 @@ const TOO_LARGE = '[too large]'
 /** Receives the name and the reason for each value that is replaced by a placeholder. */
 export type Warn = (why: string) => void
 
-/** JSON-safe copy: numbers JSON lacks become words, BigInt digits, functions and too deep values a note. */
+/**
+ * JSON-safe copy: numbers JSON lacks become words, a BigInt beyond 2^53 its digits,
+ * functions and too deep values a note.
+ */
 export function plain(value: unknown, warn?: Warn): unknown {
   let [nodes, nodesMax] = [0, NODES_MAX]
   const above = new Set<object>()
@@ -52,9 +56,10 @@ export function plain(value: unknown, warn?: Warn): unknown {
   const copy = (from: unknown, depth: number): unknown => {
     nodes++
     if (typeof from === 'number') return jsonNumber(from)
-    if (typeof from === 'bigint') return from.toString()
+    if (typeof from === 'bigint') return Number.isSafeInteger(Number(from)) ? Number(from) : from.toString()
     if (typeof from === 'function' || typeof from === 'symbol') return `[${typeof from}]`
     if (typeof from !== 'object' || from === null) return from
+    if (isTensor(from)) return sizeOf(from) > NODES_MAX ? cut() : copy(from.arraySync(), depth)
     if (above.has(from)) return '[circular]'
     if (depth > DEPTH_MAX) return lose('[too deep]', `is nested more than ${DEPTH_MAX} levels deep`)
     above.add(from)

@@ -46,6 +46,7 @@ export class Recorder {
   #nested: (() => void)[] = []
   #nestedLeft = REENTRANT_MAX
   #ended = false
+  #end: Bodies['end'] | null = null
   #alerts: AlertLimiter | null = null
   /** What init() says, until a full disk has room for it. */
   #begin: [Kind, object][] = []
@@ -263,9 +264,14 @@ export class Recorder {
     if (dropped) this.#payload(Kind.facts, dropped)
     this.#ended = true
     const { logged } = this.#journal
-    const how = { exit, ...error && { error }, ...signal && { signal } }
-    this.#payload(Kind.end, { ...how, logged, refused: this.refusals.total })
+    this.#end = { exit, ...error && { error }, ...signal && { signal }, logged, refused: this.refusals.total }
+    this.#payload(Kind.end, this.#end)
     this.#busy = false
+  }
+
+  /** Replaces the exit status that `end` has written. */
+  correctEnd(exit: number, error: { type: string; message: string } | null): void {
+    this.#payload(Kind.end, { ...this.#end, exit, ...error && { error } })
   }
 
   get busy(): boolean {
@@ -318,9 +324,10 @@ export class Recorder {
     this.misuse('log', 'values, { step, weight }', [[name, value]])
   }
 
-  #weightOf(weight: unknown): number {
+  #weightOf(given: unknown): number {
+    const weight = typeof given === 'bigint' ? Number(given) : given
     if (typeof weight === 'number' && weight > 0 && weight < Infinity) return weight
-    this.refusals.note('weight', weight)
+    this.refusals.note('weight', given)
     return 1
   }
 
@@ -393,7 +400,8 @@ export class Recorder {
       names.push(name)
       numbers.push(number)
     }
-    if (entries.length === 0 && !isPlainObject(values)) return this.#refuseAll('values', values, values)
+    const isNoGroup = entries.length === 0 && !isPlainObject(values) && !(values instanceof Map)
+    if (isNoGroup) return this.#refuseAll('values', values, values)
     if (names.length === 0) return
     const shape = this.#shapes.of(names)
     this.#commitAll(shape, numbers, step, weight)

@@ -12,7 +12,8 @@ import { SOUND_RATE } from './limits.ts'
 import { extensionsOf, FIRST_BYTES, kindOf } from '../record/file-kinds.ts'
 import { pngOf, type Warn } from './png.ts'
 import { csvOf } from './tabular.ts'
-import type { AudioSource, Canvas, ImageSource, Pixels, TableSource } from './types.ts'
+import type { AudioSource, Canvas, ImageSource, Pixels, TableSource, Tensor } from './types.ts'
+import { isTensor } from './tensors.ts'
 
 export interface Shown {
   /** A path, or bytes. */
@@ -58,11 +59,20 @@ function textOf(text: string): string | Buffer {
 }
 
 function drawn(data: Exclude<ImageSource, string | Uint8Array>, warn: Warn): Buffer {
+  if (isTensor(data)) return pngOf(pixelsOfTensor(data), warn)
   const { getContext, then } = (data ?? {}) as { getContext?: unknown; then?: unknown }
   const pixels = typeof getContext === 'function' ? pixelsOf(data as Canvas) : data as Pixels | null
   if (typeof pixels?.data?.length === 'number') return pngOf(pixels, warn)
   const hint = then === undefined ? '' : ': it is a promise, so await it first'
   throw new Error(`expected a path, bytes or { data, width, height }${hint}`)
+}
+
+function pixelsOfTensor(tensor: Tensor): Pixels {
+  const [height, width, channels = 1, ...more] = tensor.shape
+  if (height === undefined || width === undefined || more.length > 0) {
+    throw new Error(`expected a tensor of shape [height, width, channels], got [${tensor.shape.join(', ')}]`)
+  }
+  return { data: tensor.dataSync() as ArrayLike<number>, width, height, channels }
 }
 
 function pixelsOf(canvas: Canvas): Pixels {

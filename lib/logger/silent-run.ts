@@ -36,6 +36,7 @@ export class SilentRun implements Run {
   readonly resume: Run['resume'] = () => {}
   readonly stateDict: Run['stateDict'] = () => ({ rankzero: '' })
   readonly loadStateDict: Run['loadStateDict'] = () => {}
+  readonly waitForId: Run['waitForId'] = () => Promise.resolve(null)
   readonly end: Run['end']
 
   constructor(
@@ -53,5 +54,9 @@ export class SilentRun implements Run {
       ended = true
       return Promise.resolve()
     }
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.end()
   }
 }

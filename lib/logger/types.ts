@@ -1,12 +1,45 @@
 /** The public types of a run. */
+/// <reference lib="esnext.disposable" preserve="true" />
 import type { Best, MergeMode, Reduce } from '../record/index.ts'
 import type { Summary } from './summary.ts'
 
+/** A tensor of TensorFlow.js. Its values are read at once, so it can be disposed after the call. */
+export interface Tensor {
+  /** Size of each dimension. */
+  readonly shape: readonly number[]
+  /** Returns the values in row-major order. */
+  dataSync(): ArrayLike<unknown>
+  /** Returns the values as nested arrays. */
+  arraySync(): unknown
+}
+
 /**
- * Metric values by name. Booleans are logged as 0 and 1, and a BigInt as the nearest number. Nested objects
- * produce names such as `outer/inner`. Any other value is skipped and counted, with one warning.
+ * The value of a metric. Booleans are logged as 0 and 1, and a BigInt as the nearest number. A typed array or
+ * tensor must have one element.
  */
-export type Values = { readonly [name: string]: number | bigint | boolean | Values }
+export type Scalar = number | bigint | boolean | (ArrayBufferView & ArrayLike<number | bigint>) | Tensor
+
+/**
+ * Metric values by name. Nested objects and maps produce names such as `outer/inner`. Any other value is
+ * skipped and counted, with one warning.
+ */
+export type Values =
+  { readonly [name: string]: Scalar | Values | ReadonlyMap<string, Scalar | Values> }
+
+/**
+ * An interface, class or `Map` whose values are all metrics. Of a class instance, the own enumerable fields
+ * are logged, and not its getters.
+ */
+export type ValuesOf<T> =
+  T extends Scalar | Iterable<unknown> | Date | PromiseLike<unknown> | Function
+    ? T extends ReadonlyMap<string, infer Item> ? ReadonlyMap<string, Field<Item>> : never
+    : T extends object ? { readonly [K in keyof T]: IsMethod<T, K> extends true ? T[K] : Field<T[K]> } : never
+
+type Field<T> = T extends Scalar ? T : ValuesOf<T>
+
+/** Only object literals have an implicit index signature, and a function in one is a mistake. */
+type IsMethod<T, K extends keyof T> =
+  T extends Record<string, unknown> ? false : T[K] extends Function ? true : false
 
 /** One moment of a run, from `stateDict()`. The string is opaque. */
 export interface StateDict {
@@ -21,19 +54,19 @@ export interface LogOptions {
    * of the previous call, or the next step if one of these metrics already has a value there. The first step
    * is 0, the step after `lastStep`, or the step passed to `resume()`.
    */
-  step?: number
+  step?: number | bigint
   /**
    * Weight of these values in the mean across ranks, such as the batch size. Defaults to 1, which is also
    * used if the weight is not finite and positive.
    */
-  weight?: number
+  weight?: number | bigint
 }
 
 /**
  * Options of `init()`. Under `rankzero run`, flags and environment variables override `project`, `name`,
  * `key`, `group` and `notes`.
  */
-export interface InitOptions {
+export interface InitOptions<Config extends object = Readonly<Record<string, unknown>>> {
   /** Project of the run. Defaults to `RANKZERO_PROJECT`, or `default`. */
   project?: string
   /** Display name of the run. Defaults to `RANKZERO_NAME`, or the run ID. */
@@ -43,8 +76,8 @@ export interface InitOptions {
    * key.
    */
   key?: string
-  /** Hyperparameters, as JSON-serializable values. */
-  config?: Readonly<Record<string, unknown>>
+  /** Hyperparameters, as JSON-serializable values. `run.config` has the same type. */
+  config?: Config
   /** Tags of the run. Add more with `run.tags()`. */
   tags?: readonly string[]
   /** Group that the run belongs to, such as a sweep. */
@@ -186,8 +219,11 @@ export interface Canvas {
   getContext(kind: '2d'): unknown
 }
 
-/** A path, an encoded image (bytes, SVG text or a `data:` URL), raw pixels or a canvas. */
-export type ImageSource = string | Uint8Array | Pixels | Canvas
+/**
+ * A path, an encoded image (bytes, SVG text or a `data:` URL), raw pixels, a canvas, or a tensor of
+ * shape `[height, width]` or `[height, width, channels]`.
+ */
+export type ImageSource = string | Uint8Array | Pixels | Canvas | Tensor
 
 /**
  * A path, encoded audio, or samples: integers in an `Int16Array`, otherwise floats from -1 to 1. Channels are
@@ -199,7 +235,7 @@ export type AudioSource = string | Uint8Array | Int16Array | ArrayLike<number>
 export type TableSource = Iterable<readonly unknown[] | object> | Readonly<Record<string, unknown>> | string
 
 /** Values for a histogram. Nested iterables are flattened. */
-export type Numbers = Iterable<number | bigint | boolean | Numbers>
+export type Numbers = Iterable<number | bigint | boolean | Numbers> | Tensor
 
 /** A precomputed histogram. */
 export interface Bins {
@@ -210,13 +246,13 @@ export interface Bins {
 }
 
 /** The class of each sample, as a number or a name. */
-export type Classes = Iterable<number | bigint | boolean | string>
+export type Classes = Iterable<number | bigint | boolean | string> | Tensor
 
 /**
  * This process's handle to the run, returned by `init()`. Its methods never throw or wait for other ranks;
  * problems are reported on stderr.
  */
-export interface Run {
+export interface Run<Config extends object = Record<string, unknown>> {
   /** Role of this process, or `default`. */
   readonly role: string
   /** Whether this process continues a run that existed before its launch. */
@@ -234,12 +270,12 @@ export interface Run {
   readonly localRank: number
   /** Host name of this node. */
   readonly node: string
-  /** Run ID, or null until this process has received it. */
+  /** Run ID, or null until this process has received it. See `waitForId()`. */
   readonly id: string | null
   /** Run directory on the head node, or null until this process has received it. */
   readonly dir: string | null
   /** The `config` passed to `init()`. */
-  readonly config: Readonly<Record<string, unknown>>
+  readonly config: Readonly<Config>
   /** Summary of what this process has logged. Assign to a key to store a result with the run. */
   readonly summary: Summary
   /**
@@ -247,12 +283,12 @@ export interface Run {
    * @param values One value per metric.
    * @param options Step and weight, or just the step.
    */
-  log(values: Values, options?: LogOptions | number): void
+  log<T = Values>(values: Values | (T & ValuesOf<T>), options?: LogOptions | number | bigint): void
   /**
    * Logs hyperparameters. Identical values from several ranks are shown once.
    * @param values JSON-serializable values by name.
    */
-  params(values: Readonly<Record<string, unknown>>): void
+  params(values: object): void
   /**
    * Logs a line of text.
    * @param line The text. Beyond about 1 MiB it is truncated and marked as such.
@@ -391,9 +427,18 @@ export interface Run {
    */
   resume(options: { step: number; metrics?: string | readonly string[] }): void
   /**
+   * Waits for the run ID, for at most 10 s. Without `rankzero run`, it is assigned about a second after
+   * `init()`. Then `id` and `dir` are set too.
+   * @returns The ID, or null if this process cannot learn it.
+   */
+  waitForId(): Promise<string | null>
+  /**
    * Ends the run for this process; the next `init()` starts a new run. It does not wait for delivery.
    * Instead, the process waits at exit for the aggregator to store any pending data, for up to
-   * `RANKZERO_EXIT_TIMEOUT`. Under `rankzero run`, the supervisor waits in its place.
+   * `RANKZERO_EXIT_TIMEOUT`. Under `rankzero run`, the supervisor waits in its place. If the process crashes
+   * within a second, as after `end()` in a `finally` block, the run still fails with that exception.
    */
   end(): Promise<void>
+  /** Calls `end()` at the end of the scope of `await using run = init()`. */
+  [Symbol.asyncDispose](): Promise<void>
 }

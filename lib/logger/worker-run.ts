@@ -9,15 +9,16 @@
 import { writeSync } from 'node:fs'
 import { constants } from 'node:os'
 import { join } from 'node:path'
-import { wallMs } from '../base/clock.ts'
+import { monotonicMs, sleep, wallMs } from '../base/clock.ts'
 import type { JournalWriter } from '../journal/index.ts'
-import { LOGGER_TICK_MS } from './limits.ts'
+import { ID_WAIT_MS, LOGGER_TICK_MS, READ_OWN_POLL_MS } from './limits.ts'
 import { DEFAULT_ROLE, type Bodies, type Mesh } from '../record/index.ts'
 import { STATE_KEY, type Continuation } from '../record/run-state.ts'
+import { closeUnlessCrashed } from './after-end.ts'
 import { callsOf } from './calls.ts'
 import { Capture } from './capture.ts'
 import { OutputLog } from './output.ts'
-import { waitForAll, waitLater } from './deliveries.ts'
+import { isPending, noteCrash, runIdOf, waitForAll, waitLater, type Delivery } from './deliveries.ts'
 import { addEndedRun } from './ended-runs.ts'
 import type { AgentKeeper } from './keeper.ts'
 import { PodNews } from './pod.ts'
@@ -26,6 +27,7 @@ import { States } from './run-state.ts'
 import { endOnSigterm } from './sigterm.ts'
 import type { Summary } from './summary.ts'
 import type { Run } from './types.ts'
+import { describeUncaught, type Uncaught } from './uncaught.ts'
 
 export interface RunFacts {
   rank: number
@@ -56,7 +58,7 @@ export interface RunFacts {
   capture: boolean | 'automatic'
   /** Whether a live supervisor waits for us, so that we need not. */
   isSupervised: () => boolean
-  /** Called once, when the run is over for this process, with its exit status. */
+  /** Called when the run is over for this process, with its exit status; again if a crash corrects that. */
   onEnd: (exit: number) => void
 }
 
@@ -101,6 +103,7 @@ export class WorkerRun implements Run {
   readonly stateDict: Run['stateDict']
   readonly loadStateDict: Run['loadStateDict']
   readonly end: Run['end']
+  readonly waitForId: Run['waitForId'] = () => this.#waitForId()
   readonly #facts: RunFacts
   readonly #journal: JournalWriter
   readonly #recorder: Recorder
@@ -109,11 +112,13 @@ export class WorkerRun implements Run {
   readonly #timer: NodeJS.Timeout
   /** Null also where a supervisor says it. */
   readonly #pod: PodNews | null
-  #error: { type: string; message: string } | null = null
+  #error: Uncaught | null = null
+  /** Set at the end of a run without a supervisor. */
+  #delivery: Delivery | null = null
   #ending: Promise<void> | null = null
   #closed = false
   readonly #onExit = (code: number): void => this.#exit(code)
-  readonly #onUncaught = (error: unknown): void => { this.#error = describe(error) }
+  readonly #onUncaught = (error: unknown): void => { this.#error = describeUncaught(error) }
 
   constructor(facts: RunFacts, journal: JournalWriter, keeper: AgentKeeper) {
     const recorder = new Recorder(journal, () => this.#tell(), facts.mesh)
@@ -171,7 +176,7 @@ export class WorkerRun implements Run {
   }
 
   get id(): string | null {
-    return this.#journal.runId() ?? this.#facts.run
+    return this.#journal.runId() ?? this.#facts.run ?? (this.#delivery && runIdOf(this.#delivery))
   }
 
   get dir(): string | null {
@@ -181,6 +186,18 @@ export class WorkerRun implements Run {
 
   get summary(): Summary {
     return this.#recorder.summary
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.end()
+  }
+
+  async #waitForId(): Promise<string | null> {
+    const until = monotonicMs() + ID_WAIT_MS
+    const isExpected = (): boolean => this.#keeper.canDeliver
+      && (!this.#closed || (this.#delivery !== null && isPending(this.#delivery)))
+    while (this.id === null && isExpected() && monotonicMs() < until) await sleep(READ_OWN_POLL_MS)
+    return this.id
   }
 
   #tick(): void {
@@ -204,11 +221,13 @@ export class WorkerRun implements Run {
     this.#capture?.stop()
     this.#recorder.end(exit, null)
     this.#tell()
-    this.#close(exit)
+    this.#close(exit, true)
   }
 
   /** No event loop runs any more: everything here is synchronous. */
-  #exit(code: number): void {
+  #exit(given: number): void {
+    // For an unsettled top-level await, Node sets only `exitCode`.
+    const code = given || Number(process.exitCode ?? 0)
     this.#capture?.stop()
     this.#recorder.end(code, code === 0 ? null : this.#error)
     this.#tell()
@@ -223,7 +242,14 @@ export class WorkerRun implements Run {
     this.#close(128 + constants.signals.SIGTERM)
   }
 
-  #close(exit: number): void {
+  #crashAfterEnd(exit: number, error: Uncaught | null): void {
+    this.#recorder.correctEnd(exit, error)
+    if (this.#delivery !== null) noteCrash(this.#delivery, this.#journal.seq())
+    this.#facts.onEnd(exit)
+  }
+
+  /** `goesOn`: the script is still running, and may yet turn out to have crashed. */
+  #close(exit: number, goesOn = false): void {
     if (this.#closed) return
     this.#closed = true
     clearInterval(this.#timer)
@@ -242,27 +268,15 @@ export class WorkerRun implements Run {
       }, isOnItsOwn)
     }
     if (journal.path !== '' && isOnItsOwn) {
-      waitLater({
+      this.#delivery = waitLater({
         path: journal.path, last, keeper: this.#keeper, timeoutMs: exitTimeoutMs, say, pod: this.#pod,
         isFirst: this.localRank === 0, dir: this.#facts.dir, lastArtifact: this.#recorder.lastArtifact,
       }, exit)
     } else {
       this.#pod?.end()
     }
-    journal.close()
+    if (goesOn && journal.path !== '') closeUnlessCrashed(journal, (...how) => this.#crashAfterEnd(...how))
+    else journal.close()
     onEnd(exit)
-  }
-}
-
-const MESSAGE_LENGTH_MAX = 2000
-
-/** Type and message of an uncaught exception; anything may be thrown, and looking at it may throw. */
-function describe(error: unknown): { type: string; message: string } {
-  try {
-    const type = error instanceof Error ? error.name : typeof error
-    const message = error instanceof Error ? error.message : String(error)
-    return { type: String(type).slice(0, 200), message: String(message).slice(0, MESSAGE_LENGTH_MAX) }
-  } catch {
-    return { type: 'unknown', message: '' }
   }
 }

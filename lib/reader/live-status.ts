@@ -14,13 +14,13 @@ import { readEdits, withEdits } from './edits.ts'
 import { mayRead, mayWrite } from './permissions.ts'
 import { nameOf, parentOf, type FoundRun } from './find-run.ts'
 
+/** The output of `rankzero status --json`. docs/reference/run-directory.md describes the other fields. */
 export interface ShownStatus extends RunStatus {
-  /**
-   * As the aggregator says, but when nobody speaks for the run any more: `recovering` (somebody is about to
-   * start an aggregator), `interrupted` (nobody works on it), `silent` (on another host: it cannot be told).
-   */
+  /** One of the states in docs/reference/endings.md, such as `live`, `ended` or `interrupted`. */
   state: string
+  /** rankzero's own processes. `alive` is null for those on other hosts. */
   processes: (ProcessStatus & { alive: boolean | null })[]
+  /** Diagnosed problems and alerts. */
   findings: NonNullable<RunStatus['findings']>
   /** What to do when the run cannot end by itself. */
   remedy?: string

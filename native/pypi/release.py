@@ -81,11 +81,14 @@ def versions(root: str) -> Dict[str, str]:
         with open(os.path.join(root, path), encoding="utf-8") as file:
             return file.read()
 
-    client = "lib/python/rankzero/_base/version.py"
-    match = re.search(r'^__version__ = "(.*)"$', read(client), re.MULTILINE)
+    def version_in(path: str) -> str:
+        match = re.search(r"^(?:__version__|export const VERSION) = .(.*).$", read(path), re.MULTILINE)
+        return match.group(1) if match else "none"
+
+    clients = ("lib/python/rankzero/_base/version.py", "lib/base/package.ts")
     return {
         "package-lock.json": json.loads(read("package-lock.json"))["packages"][""]["version"],
-        client: match.group(1) if match else "none",
+        **{path: version_in(path) for path in clients},
     }
 
 

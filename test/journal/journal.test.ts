@@ -1,6 +1,7 @@
 import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
+import { sleepSync } from '../../lib/base/clock.ts'
 import { listJournals, openReader } from '../../lib/journal/index.ts'
 import { native } from '../../lib/base/native.ts'
 import { Kind } from '../../lib/record/index.ts'
@@ -150,6 +151,23 @@ describe.each(forms)('a journal of $form', ({ ringBytes }) => {
     expect(writer.begin(1, false)).toBe(-1)
     expect(reader.ownerAlive()).toBe(false)
     reader.remove()
+  })
+
+  test('counts as closed from the time that its owner has set', () => {
+    const writer = journalIn(scratch(), { ringBytes })
+    const reader = openReader(writer.path)
+    const seen = (): boolean[] => [reader.isClosing(), reader.ownerAlive()]
+    expect(seen()).toEqual([false, true])
+    // As a flipped bit would set it.
+    writer.closeAt(2)
+    expect(seen()).toEqual([false, true])
+    writer.closeAt(Date.now() + 600_000)
+    expect(seen()).toEqual([true, true])
+    writer.closeAt(reader.origin.startedAt + 1)
+    sleepSync(2)
+    expect(reader.ownerAlive()).toBe(false)
+    writer.close()
+    reader.close()
   })
 
   test('leaves no file behind once it is removed', () => {

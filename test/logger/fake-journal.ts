@@ -69,6 +69,7 @@ export class FakeJournal implements JournalWriter {
   beat(): number { return 0 }
   runId(): string | null { return null }
   backlogBytes(): number { return 0 }
+  closeAt(): void {}
   close(): void {}
 
   /** All points in order. */

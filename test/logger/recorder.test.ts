@@ -68,7 +68,7 @@ describe('values', () => {
     expect(recorder.refusals.takeLines()).toEqual([])
   })
 
-  it.each([[undefined], [null], [5], ['loss'], [true], [[1, 2]], [() => 1], [new Map([['a', 1]])], [10n]])(
+  it.each([[undefined], [null], [5], ['loss'], [true], [[1, 2]], [() => 1], [new Set([1])], [10n]])(
     'refuses a call with %s instead of an object, as one', (values) => {
       log(values)
       expect(causes()).toEqual({ values: 1 })
@@ -269,7 +269,7 @@ describe('params, text, define, resume', () => {
     expect(journal.payloads.map(({ body }) => body)).toEqual([
       {
         params: {
-          lr: 0.1, big: '10', nan: 'NaN', at: '1970-01-01T00:00:00.000Z', list: [1], self: '[circular]',
+          lr: 0.1, big: 10, nan: 'NaN', at: '1970-01-01T00:00:00.000Z', list: [1], self: '[circular]',
         },
       },
       { metric: 'loss/*', reduce: 'max' }, { step: 5, rule: 2 }, { line: 'ä\n' },

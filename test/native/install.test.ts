@@ -29,7 +29,7 @@ test('a clone that npm only packs compiles nothing, and says why it takes long',
 
 test('dist/ is built once, and again when a source is newer', () => {
   checkout('prepare.js')
-  for (const folder of ['lib', 'dist']) mkdirSync(join(root, folder))
+  for (const folder of ['lib', 'dist', 'dist/types']) mkdirSync(join(root, folder))
   const write = (path: string, at: number): void => {
     writeFileSync(join(root, path), '')
     utimesSync(join(root, path), at, at)
@@ -41,7 +41,7 @@ test('dist/ is built once, and again when a source is newer', () => {
   }
   const soon = Date.now() / 1000 + 100
   expect(builds()).toBe(true)
-  write('dist/index.d.ts', soon)
+  write('dist/types/index.d.ts', soon)
   expect(builds()).toBe(false)
   write('lib/a.ts', soon + 1)
   expect(builds()).toBe(true)

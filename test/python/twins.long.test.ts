@@ -6,7 +6,7 @@ import { crc32 } from 'node:zlib'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { findPython, pythonFindings } from '../../lib/cli/doctor/python.ts'
-import { ownFile, ownVersion } from '../../lib/base/package.ts'
+import { ownFile, VERSION } from '../../lib/base/package.ts'
 import { scratch } from '../journal/helpers.ts'
 import { CLIENT, itInEachPython, leave, PYTHON } from './kit.ts'
 
@@ -133,7 +133,7 @@ log({"m": 2}); run.end(); log({"m": 9})
 })
 
 describe('log() falls back silently, and doctor says why', () => {
-  const stamp = (path: string, version = ownVersion()): void => {
+  const stamp = (path: string, version = VERSION): void => {
     writeFileSync(`${path}.stamp`, `${version} ${crc32(readFileSync(path))}\n`)
   }
   const forOtherProcessor = (path: string): void => {

@@ -80,7 +80,8 @@ function declared(text: string, node: Syntax, start: number): Entry {
   // Derived types name internal ones, so their JSDoc describes them instead.
   const isDerived = !type || /Omit<|InNumbers<|keyof /.test(slice(text, type))
   if (!isDerived) return { ...entry, signature: `type ${name} = ${slice(text, type)}` }
-  return { ...entry, members: members.filter(isPublic).map((member) => memberOf(text, member)) }
+  const all = members.filter(isPublic).map((member) => memberOf(text, member))
+  return { ...entry, members: all.filter(({ doc }) => !doc.startsWith('@internal')) }
 }
 
 const isPublic = ({ key, kind }: Syntax): boolean =>
@@ -190,7 +191,8 @@ export function nodeApiPage(): string {
   })
   const intro =
     'Generated from the JSDoc in `lib/`. Use `rankzero` to log from a training process, and\n' +
-    '`rankzero/read` to read runs and artifacts. Both are ES modules with TypeScript declarations.\n' +
+    '`rankzero/read` to read runs and artifacts.\n' +
+    'Both have TypeScript declarations; see the [guide](../guide/node.md).\n' +
     'See also [Settings](settings.md) for flags and variables, and [Errors](errors.md) for error codes.'
   return `${['# Node API', intro, ...sections].join('\n\n')}\n`
 }

@@ -107,6 +107,10 @@ export class SystemSource implements JournalReader {
     return true
   }
 
+  isClosing(): boolean {
+    return false
+  }
+
   runId(): string | null {
     return this.origin.run
   }

@@ -26,7 +26,7 @@ export interface Topic {
 function loadLibrary(): Library {
   const path = ownFile('dist/kafka/index.cjs')
   try {
-    return createRequire(import.meta.url)(path) as Library
+    return createRequire(path)(path) as Library
   } catch (cause) {
     throw new RankzeroError('USAGE', `cannot load the Kafka client from ${path}`, 'reinstall rankzero',
       { cause })

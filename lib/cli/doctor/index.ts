@@ -8,7 +8,7 @@ import { readFacts } from '../../logger/facts.ts'
 import { lockDirsOf } from '../../lock/meeting.ts'
 import { installation, type Installation } from '../../base/installation.ts'
 import { native } from '../../base/native.ts'
-import { ownVersion } from '../../base/package.ts'
+import { VERSION } from '../../base/package.ts'
 import {
   headCandidates, identify, meetingId, type Claim, type HeadCandidates, type Identity, isAlone, NODE_LEVEL,
   type Meeting,
@@ -105,7 +105,7 @@ export async function diagnose(
     conflicts, rejected, meeting: meeting.meeting, meetingFrom: meeting.from,
     launchedBy: above, launchers, python, torch, head: head.facts, native: native.kind, places,
     lockServers: servers.lockServers, limits,
-    versions: { rankzero: ownVersion(), node: process.versions.node }, installed: { by, path }, backends,
+    versions: { rankzero: VERSION, node: process.versions.node }, installed: { by, path }, backends,
     findings: findings.sort((a, b) => order.indexOf(a.level) - order.indexOf(b.level)),
   }
 }

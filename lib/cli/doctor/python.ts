@@ -4,7 +4,7 @@ import { delimiter, dirname, join } from 'node:path'
 import { installation } from '../../base/installation.ts'
 import { VERSION as FORMAT } from '../../journal/format.ts'
 import { pythonDir } from '../../launch/command.ts'
-import { ownVersion } from '../../base/package.ts'
+import { VERSION } from '../../base/package.ts'
 import type { Finding } from '../../backend/index.ts'
 import { answer, onPath } from './programs.ts'
 
@@ -95,7 +95,7 @@ const COMMAND_OF_PIP = 'rankzero_command'
 
 /** What the command can read decides whether it matters. */
 function differing({ path, version, format }: Client, install: string): Finding[] {
-  const own = ownVersion()
+  const own = VERSION
   const remedy = `use the same version everywhere: ${install}`
   const what = `Python has rankzero ${version} (${path}), but this command is ${own}`
   if (format !== null && format !== FORMAT && !existsSync(join(dirname(path), '..', COMMAND_OF_PIP))) {

@@ -4,13 +4,17 @@ import { Kind } from '../../record/index.ts'
 import type { Batch } from '../../state/types.ts'
 import { PayloadReader, type PayloadCursor } from './payload-reader.ts'
 
+/** A line that a rank has logged or printed. */
 export interface TextRecord {
+  /** Rank within its role. */
   rank: number
-  /** By the aggregator's clock, ms since the epoch; never goes back within one life of a rank. */
+  /** By the aggregator's clock, in ms since the epoch. It never decreases within one attempt of a rank. */
   time: number
-  /** Null: `run.text`. */
+  /** Where it was printed, or null for `run.text()`. */
   stream: 'stdout' | 'stderr' | null
+  /** The text. */
   line: string
+  /** Role of the rank. */
   role: string
   /** @internal Recorded without `capture`. */
   isAutomatic?: true

@@ -9,7 +9,7 @@ import { wallMs } from '../../base/clock.ts'
 import { crc32 } from '../../base/crc32.ts'
 import { whyNotOurs } from '../../base/files.ts'
 import { homeDirectory } from '../../base/home.ts'
-import { ownVersion } from '../../base/package.ts'
+import { VERSION } from '../../base/package.ts'
 import { openSqlite, sqliteCode, type Sqlite, type Value } from '../../ledger/sqlite.ts'
 import { CATALOG_BUSY_MS, CATALOG_KEPT_MS } from '../limits.ts'
 
@@ -29,17 +29,13 @@ export interface StoredRun {
 }
 
 export class CatalogStore {
-  readonly #name: string | null
+  readonly #name: string
 
   /** `key`: what the catalog lists. */
   constructor(key: string) {
-    try {
-      // A user who leaves a group may lose access to a run without any change to its files.
-      const user = [process.geteuid?.(), process.getgroups?.().toSorted()]
-      this.#name = `${digestOf(JSON.stringify([FORMAT, ownVersion(), user, key]))}.sqlite`
-    } catch {
-      this.#name = null // A bundle without package.json has no version.
-    }
+    // A user who leaves a group may lose access to a run without any change to its files.
+    const user = [process.geteuid?.(), process.getgroups?.().toSorted()]
+    this.#name = `${digestOf(JSON.stringify([FORMAT, VERSION, user, key]))}.sqlite`
   }
 
   /** By the name of the run directory. */
@@ -103,13 +99,12 @@ export class CatalogStore {
 
   /** Only in a folder that no other user can write to, since its content is trusted. */
   #path(mayCreate: boolean): string | null {
-    if (this.#name === null) return null
     const home = homeDirectory()
     const folders = [
       ...(home === null ? [] : [join(home, '.rankzero', 'catalog')]),
       `/tmp/rankzero-catalog-${process.getuid?.() ?? 0}`,
     ]
-    const paths = folders.map((folder) => join(folder, this.#name!))
+    const paths = folders.map((folder) => join(folder, this.#name))
     const found = paths.find((path) => existsSync(path) && whyNotOurs(dirname(path)) === null)
     return found ?? (mayCreate ? paths.find(create) : undefined) ?? null
   }
