@@ -1,5 +1,4 @@
 /** Copies of a ledger that is being written: its files, and the pages of each, are of different moments. */
-// @module-tag long
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import fc from 'fast-check'
@@ -8,7 +7,7 @@ import { openLedger, type EntryDraft, type Ledger } from '../../lib/ledger/index
 import { openSqlite } from '../../lib/ledger/sqlite.ts'
 import { UnlockedLedger } from '../../lib/ledger/unlocked.ts'
 import { scratch } from '../journal/helpers.ts'
-import { rounds } from '../setup/tier.ts'
+import { LONG, rounds } from '../setup/tier.ts'
 
 const [PAGE, GROUP, MOMENTS] = [4096, 25, 40]
 const SUFFIXES = ['', '-wal', '-journal'] as const
@@ -124,10 +123,31 @@ describe.each([
     return true
   }
 
+  it('has the entries of its database and log, or of a database that is newer than its log', () => {
+    const [early, middle, closed] = [moments[2]!, moments[11]!, moments.at(-1)!]
+    for (const [database, logs] of [
+      [early, early],
+      [middle, middle],
+      [closed, early],
+    ] as const) {
+      place(database.files['']!, logs)
+      expect(withCopy(path, prefixOf)).toBe(database.last)
+      expect(continues(database.last)).toBe(true)
+    }
+  })
+
+  it('is a shorter prefix that cannot be continued if its last pages are missing', () => {
+    const { files, last } = moments.at(-1)!
+    place(files['']!.subarray(0, -3 * PAGE), { last: 0, files: {} })
+    const found = withCopy(path, prefixOf)
+    expect([found > last - 2 * GROUP, found < last]).toEqual([true, true])
+    expect(continues(found)).toBe(false)
+  })
+
   const index = fc.nat({ max: 2 * MOMENTS })
   const at = (i: number): Moment => moments[i % moments.length]!
 
-  it('has the newest entries of its files, whichever moments they are of, and can be continued', () => {
+  it('has the newest entries of its files, whichever moments they are of, and can be continued', LONG, () => {
     fc.assert(
       fc.property(index, index, (one, other) => {
         const [database, logs] = [at(one), at(other)]
@@ -147,7 +167,7 @@ describe.each([
     )
   })
 
-  it('is a prefix or an error if its pages are of different moments, or if it is cut short', () => {
+  it('is a prefix or an error if its pages are of different moments, or if it is cut short', LONG, () => {
     const share = fc.nat({ max: 100 }).map((percent) => percent / 100)
     fc.assert(
       fc.property(index, index, index, share, fc.boolean(), (one, other, third, cut, grows) => {

@@ -1,4 +1,3 @@
-// @module-tag long
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { greatest, least } from '../../lib/base/extremes.ts'
@@ -12,7 +11,7 @@ import { ARCHIVED_FAILURES_MAX } from '../../lib/state/limits.ts'
 import { outcomeOf } from '../../lib/state/outcome.ts'
 import { decodeState, encodeState } from '../../lib/state/snapshot/snapshot.ts'
 import { runsWithCuts } from '../derived/random-run.ts'
-import { rounds } from '../setup/tier.ts'
+import { LONG, rounds } from '../setup/tier.ts'
 import type { Desk } from './desk.ts'
 import { launchOf, newDesk, recompute, type Trainer } from './resume-desk.ts'
 import { OPTIONS } from './snapshot-law.ts'
@@ -45,7 +44,7 @@ function replayed(entries: readonly Entry[], options = OPTIONS, cuts: readonly n
   return state
 }
 
-test('archives change nothing in a status but the lists, which are whole on request', () => {
+test('archives change nothing in a status but the lists, which are whole on request', LONG, () => {
   let archives = 0
   const law = fc.property(runsWithCuts, ({ entries, cuts }) => {
     const [plain, state] = [shown(replayed(entries, NEVER)), replayed(entries, EAGER, cuts)]
@@ -112,6 +111,28 @@ test('a restart, its rewind, the status and the indexer leave older archives pac
   })
   expect([books.logged, lastSteps![0]!.step]).toEqual([LAUNCHES * RANKS * (STEPS + 2), LAUNCHES * STEPS + 1])
   expect(outcomeOf(desk.state).status).toBe('failed')
+})
+
+test('packed archives, also from a snapshot, give the status of a state without any', () => {
+  const entries = restarted().desk.ledger.list
+  const plain = shown(replayed(entries, NEVER))
+  const state = replayed(entries, EAGER, [entries.length])
+  state.archives.pack()
+  expect(state.archives.all.map(({ isPacked }) => isPacked)).toEqual(Array(LAUNCHES - 2).fill(true))
+  const lists = { members: plain.members, failed: plain.failed, processes: plain.processes }
+  expect({ ...shown(state), ...lists, omitted: undefined }).toEqual(plain)
+  state.archives.dissolve()
+  expect(shown(state)).toEqual(plain)
+})
+
+test.each([
+  [{ keptLaunches: 3 }, LAUNCHES - 3],
+  [{ keptProcesses: 4 * RANKS }, 3],
+  [{ least: 2 * RANKS }, 6],
+  [{ least: 7 * RANKS }, 0],
+])('with the sizes %j, %i launches are archived', (sizes, launches) => {
+  const options = { ...OPTIONS, archiveSizes: { ...EAGER.archiveSizes, ...sizes } }
+  expect(shown(replayed(restarted().desk.ledger.list, options)).omitted?.launches ?? 0).toBe(launches)
 })
 
 test('late records of an archived process count', () => {

@@ -1,0 +1,86 @@
+/** What each token allows, from its file and its cookie to the guard. */
+import { chmodSync, statSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, expect, it } from 'vitest'
+import { whyNot, writeAccess, type Asked, type Permission } from '../../lib/ui/model/core-guard.ts'
+import { WRITING_PATHS } from '../../lib/ui/model/core-manage.ts'
+import { cookieFor, cookieTokens } from '../../lib/ui/server/cookies.ts'
+import { permissionOf, storedTokens, temporaryTokens } from '../../lib/ui/server/tokens.ts'
+import { scratch } from '../journal/helpers.ts'
+
+const LEGACY = 'o'.repeat(43)
+
+it('allows the most that a given token allows; that of an earlier release only reads', () => {
+  const tokens = { ...temporaryTokens(), legacy: LEGACY }
+  const { read, write } = tokens
+  const given = [[], [''], [write.slice(1)], [read], [LEGACY], [write], [read, 'wrong', write]]
+  const allowed = ['none', 'none', 'none', 'read', 'read', 'write', 'write']
+  expect(given.map((some) => permissionOf(some, tokens))).toEqual(allowed)
+  expect(permissionOf(['', 'null'], temporaryTokens())).toBe('none')
+})
+
+it('keeps tokens in private files, and replaces those that are exposed or damaged', () => {
+  const stem = join(scratch('shm'), 'runs')
+  writeFileSync(`${stem}.token`, `${LEGACY}\n`, { mode: 0o600 })
+  const first = storedTokens(stem)
+  expect([first.legacy, new Set(Object.values(first)).size]).toEqual([LEGACY, 3])
+  expect(statSync(`${stem}.write.token`).mode & 0o777).toBe(0o600)
+  expect(storedTokens(stem)).toEqual(first)
+  chmodSync(`${stem}.write.token`, 0o640)
+  writeFileSync(`${stem}.read.token`, '')
+  const second = storedTokens(stem)
+  expect([second.write === first.write, second.read.length]).toEqual([false, 43])
+})
+
+it('keeps the read and the write token in cookies of their own, for each port', () => {
+  const set = [
+    cookieFor('w', 'write', 80, false),
+    cookieFor('r', 'read', 80, false),
+    cookieFor('x', 'write', 8080, true),
+  ]
+  const pairs = set.map((header) => header.split(';')[0]!)
+  expect(new Set(pairs.map((pair) => pair.split('=')[0])).size).toBe(3)
+  expect(cookieTokens({ cookie: pairs.join('; ') }, 80)).toEqual(['w', 'r'])
+  expect(set[0]).toContain('HttpOnly; SameSite=Strict')
+})
+
+describe.each(WRITING_PATHS)('%s', (path) => {
+  const WRITE: Asked = {
+    method: 'POST',
+    path,
+    host: 'localhost:80',
+    site: 'same-origin',
+    mode: 'cors',
+    type: 'application/json',
+    permission: 'write',
+  }
+  const statusOf = (changed: Partial<Asked>, rules = {}) =>
+    whyNot({ ...WRITE, ...changed }, { hasToken: true, hosts: ['localhost'], ...rules })?.status ?? 200
+
+  it('needs the write token, also under --no-token, and is refused under --read-only', () => {
+    const permissions: Permission[] = ['none', 'read', 'write']
+    for (const hasToken of [true, false]) {
+      expect(permissions.map((permission) => statusOf({ permission }, { hasToken }))).toEqual([403, 403, 200])
+    }
+    expect(statusOf({}, { isReadOnly: true })).toBe(403)
+  })
+
+  it('needs a POST of JSON from its own origin', () => {
+    const requests = [
+      { method: 'GET' },
+      { type: 'text/plain' },
+      { site: 'same-site' },
+      { site: '', origin: 'http://localhost:81' },
+      { site: '', origin: 'http://localhost:80' },
+      { site: '', origin: 'https://proxy', forwardedHost: 'proxy' },
+    ]
+    expect(requests.map((one) => statusOf(one))).toEqual([405, 415, 403, 403, 200, 200])
+  })
+})
+
+it('tells the page whether it may write', () => {
+  const rules = { hasToken: true, hosts: [] }
+  const access = (['none', 'read', 'write'] as const).map((permission) => writeAccess(permission, rules))
+  expect(access).toEqual(['needs-token', 'read-only', 'allowed'])
+  expect(writeAccess('write', { ...rules, isReadOnly: true })).toBe('read-only')
+})
