@@ -1,16 +1,18 @@
 /**
- * README and guide cannot lie: what their console blocks show is typed for real, in a scratch project that
- * has this checkout as its `rankzero`, and what comes out must have the shape that is shown.
+ * README and guide cannot lie: what their console blocks show is typed for real, in a scratch project with
+ * the wheel and the npm package installed, and what comes out must have the shape that is shown.
  */
-import { chmodSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { pendingDirs, shmDir } from '../lib/journal/index.ts'
 import * as limits from './reference/limits.ts'
 import { API_KEY } from './comet/kit.ts'
 import { spawnStandIn, type Spawned } from './comet/process.ts'
+import { makeProject } from './packages/npm.ts'
+import { BIN, WheelPlace } from './packages/wheel.ts'
 import { blocksOf, commandsOf, expectShown, FILE_NAME, matches, shapeOf } from './pages.ts'
-import { CLI, Place } from './scenario/harness.ts'
+import type { Place } from './scenario/harness.ts'
 
 const ROOT = join(import.meta.dirname, '..')
 const fromRoot = (path: string): string => readFileSync(join(ROOT, path), 'utf8')
@@ -43,17 +45,13 @@ beforeAll(async () => {
   comet = await spawnStandIn()
   const ofNpm = Object.keys(process.env).filter((name) => /^(npm_|INIT_CWD|NO_COLOR|FORCE_COLOR)/i.test(name))
   const cleared = [...ofNpm, 'RANKZERO_DIR', 'RANKZERO_LOCK_DIR'].map((name) => [name, undefined])
-  place = new Place({
+  place = new WheelPlace({
     ...Object.fromEntries(cleared), npm_config_update_notifier: 'false',
     COMET_URL_OVERRIDE: `${comet.url}/clientlib/`, COMET_API_KEY: API_KEY, COMET_WORKSPACE: 'ws',
   })
   project = join(place.root, 'first')
-  const bin = join(project, 'node_modules', '.bin')
-  mkdirSync(bin, { recursive: true })
-  symlinkSync(ROOT, join(project, 'node_modules', 'rankzero'))
-  writeFileSync(join(bin, 'rankzero'), `#!/bin/sh\nexec '${process.execPath}' '${CLI}' "$@"\n`)
-  chmodSync(join(bin, 'rankzero'), 0o755)
-  writeFileSync(join(project, 'package.json'), '{ "type": "module" }')
+  mkdirSync(project)
+  makeProject(project)
   for (const { language, text } of blocks) {
     const name = FILE_NAME.exec(text)?.[1]
     if (name !== undefined && ['js', 'py'].includes(language)) writeFileSync(join(project, name), text)
@@ -71,8 +69,8 @@ async function type(commands: readonly string[]): Promise<{ output: string; stat
   const isDemo = commands.some((command) => command.endsWith('rankzero demo'))
   const script = commands.map((command) => `${command}\nprintf '\\n@@ %s\\n' $?\n`).join('')
   const env = {
-    // `rankzero` is found as after `pip install`.
-    PATH: `${join(project, 'node_modules', '.bin')}:${process.env['PATH']}`,
+    // As after `source bin/activate`.
+    PATH: `${BIN}:${process.env['PATH']}`,
     ...isDemo ? { RANKZERO_DIR: join(place.root, 'demo') } : {},
   }
   const shell = ['/bin/bash', '-c', `exec 2>&1\n${script}`]

@@ -6,6 +6,7 @@ import { join, resolve } from 'node:path'
 import { afterEach, describe, expect, it } from 'vitest'
 import { fileOf } from '../../lib/backend/comet/core-counts.ts'
 import { histogramOf } from '../../lib/record/histogram.ts'
+import { WheelPlace } from '../packages/wheel.ts'
 import { CLIENT, envOf, python, PYTHON, VENV_PYTHON } from '../python/kit.ts'
 import type { Place } from '../scenario/harness.ts'
 import type { View } from './desk.ts'
@@ -27,7 +28,7 @@ describe('the drop-in', () => {
 
   async function begin(): Promise<NodeJS.ProcessEnv> {
     server = await spawnStandIn()
-    place = cometPlace(server.url)
+    place = cometPlace(server.url, {}, WheelPlace)
     mkdirSync(join(place.root, 'folder', 'sub'), { recursive: true })
     writeFileSync(join(place.root, 'blob.bin'), 'content')
     writeFileSync(join(place.root, 'folder', 'sub', 'deep.txt'), 'deep')

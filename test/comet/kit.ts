@@ -18,7 +18,7 @@ const PATIENT = {
   RANKZERO_SYSTEM_METRICS: 'no', RANKZERO_SEAL_AFTER: '600', RANKZERO_JOIN_TIMEOUT: '600',
 }
 
-export const cometPlace = (url: string, more: NodeJS.ProcessEnv = {}): Place => new Place({
+export const cometPlace = (url: string, more: NodeJS.ProcessEnv = {}, Kind = Place): Place => new Kind({
   ...PATIENT, COMET_API_KEY: API_KEY, COMET_URL_OVERRIDE: `${url}/clientlib/`, COMET_WORKSPACE: 'ws', ...more,
 })
 

@@ -1,7 +1,8 @@
 /** From torchrun to the stored findings, for four ranks with loader workers and without DDP. */
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { Place, type Started } from '../scenario/harness.ts'
+import { WheelPlace } from '../packages/wheel.ts'
+import type { Place, Started } from '../scenario/harness.ts'
 import { FULL } from '../setup/tier.ts'
 import { firstFinding, VENV } from './hang-kit.ts'
 
@@ -11,7 +12,7 @@ const BAD_STEP = 40
 
 let place: Place
 beforeEach(() => {
-  place = new Place({ GLOO_SOCKET_IFNAME: 'lo', OMP_NUM_THREADS: '1' })
+  place = new WheelPlace({ GLOO_SOCKET_IFNAME: 'lo', OMP_NUM_THREADS: '1' })
 })
 afterEach(() => place.dispose())
 

@@ -4,12 +4,13 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { verdictOf } from '../../lib/cli/status/verdict.ts'
 import type { Finding } from '../../lib/record/diagnosis.ts'
+import { WheelPlace } from '../packages/wheel.ts'
 import { PYTHON } from '../python/kit.ts'
-import { Place } from '../scenario/harness.ts'
+import type { Place } from '../scenario/harness.ts'
 
 let place: Place
 beforeEach(() => {
-  place = new Place()
+  place = new WheelPlace()
 })
 afterEach(() => place.dispose())
 

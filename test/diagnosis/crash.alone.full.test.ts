@@ -2,6 +2,7 @@
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { launcherPlace, PYTHON } from '../launchers/kit.ts'
+import { WheelPlace } from '../packages/wheel.ts'
 import type { Place } from '../scenario/harness.ts'
 
 const TRAINER = join(import.meta.dirname, 'crash_trainer.py')
@@ -15,7 +16,7 @@ const JOB_MS = 300_000
 
 let place: Place
 beforeEach(() => {
-  place = launcherPlace({ GLOO_SOCKET_IFNAME: 'lo' })
+  place = launcherPlace({ GLOO_SOCKET_IFNAME: 'lo' }, WheelPlace)
 })
 afterEach(() => place.dispose())
 

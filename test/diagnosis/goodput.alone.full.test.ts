@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { read } from '../../lib/read.ts'
-import { Place } from '../scenario/harness.ts'
+import { WheelPlace } from '../packages/wheel.ts'
 
 const PYTHON = resolve(import.meta.dirname, '../../.cache/venv/bin/python')
 const TRAINER = `
@@ -22,7 +22,7 @@ for step in range(first, 150):
 `
 
 test('goodput spans a job that is killed and the job that resumes its run', async () => {
-  const place = new Place({ RANKZERO_PROVENANCE: '0' })
+  const place = new WheelPlace({ RANKZERO_PROVENANCE: '0' })
   onTestFinished(() => place.dispose())
   writeFileSync(join(place.root, 'train.py'), TRAINER)
   const job = ['run', '--nproc', '1', '--key', 'k', '--resume', 'allow', '--', PYTHON, 'train.py']

@@ -2,7 +2,8 @@
 import { join } from 'node:path'
 import { afterEach, expect, it } from 'vitest'
 import type { Stack } from '../../lib/record/diagnosis.ts'
-import { CLI, Place, until, type Started } from '../scenario/harness.ts'
+import { RANKZERO, WheelPlace } from '../packages/wheel.ts'
+import { type Place, until, type Started } from '../scenario/harness.ts'
 import { TwoHosts } from '../scenario/two-hosts.ts'
 import { firstFinding, HANG_TRAINER, startJob, VENV } from './hang-kit.ts'
 
@@ -13,7 +14,7 @@ it.each([
   ['hold_gil', /^Rank 1 is stuck in hold_gil /],
   ['stop', /^Rank 1 is stopped /],
 ])('aborts a job that hangs in %s, and records the hang as the cause', async (fault, message) => {
-  const place = (world = new Place())
+  const place = (world = new WheelPlace())
   const { code, stderr } = await startJob(place, fault, '--on-hang', 'abort').ended
   expect(code, stderr).toBe(1)
   expect(stderr).toContain('aborted after a hang')
@@ -26,7 +27,7 @@ it.each([
 })
 
 it('finds the rank that does not reach init_process_group', async () => {
-  const place = (world = new Place())
+  const place = (world = new WheelPlace())
   const torchrun = [join(VENV, 'torchrun'), '--standalone', '--local-addr=127.0.0.1', '--nproc-per-node=2']
   place.start(['run', '--', ...torchrun, HANG_TRAINER, 'resolve_host'], { GLOO_SOCKET_IFNAME: 'lo' })
   const message = /^Rank 1 is stuck in read_shard .*; rank 0 waits in init_process_group$/
@@ -38,7 +39,7 @@ it('finds the rank that does not reach init_process_group', async () => {
 })
 
 it.each(['download', 'preprocess'])('finds no hang while a rank waits for its %s', async (fault) => {
-  const place = (world = new Place())
+  const place = (world = new WheelPlace())
   const { code, stderr } = await startJob(place, fault, '--on-hang', 'abort').ended
   expect(code, stderr).toBe(0)
   expect(place.status().findings).toEqual([])
@@ -50,7 +51,7 @@ async function startOnTwoNodes(...flags: string[]): Promise<[Place, Started[]]> 
     const rendezvous = ['--node-rank', String(node), '--master-addr', 'h0', '--master-port', '29512']
     const torchrun = [join(VENV, 'torchrun'), '--nnodes', '2', ...rendezvous, HANG_TRAINER, 'hold_gil']
     const env = { ...two.envOf(node), GLOO_SOCKET_IFNAME: 'eth0', OMP_NUM_THREADS: '1' }
-    return two.net.start(node, [process.execPath, CLI, 'run', ...flags, '--', ...torchrun], env)
+    return two.net.start(node, [RANKZERO, 'run', ...flags, '--', ...torchrun], env)
   })
   return [two.place, jobs]
 }

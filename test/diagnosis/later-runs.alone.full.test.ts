@@ -2,11 +2,12 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { Place } from '../scenario/harness.ts'
+import { WheelPlace } from '../packages/wheel.ts'
+import type { Place } from '../scenario/harness.ts'
 
 let place: Place
 beforeEach(() => {
-  place = new Place({ RANKZERO_PROVENANCE: '0' })
+  place = new WheelPlace({ RANKZERO_PROVENANCE: '0' })
 })
 afterEach(() => place.dispose())
 

@@ -3,7 +3,8 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { requestStacks } from '../../lib/lock/stack-request.ts'
-import { CLI, until } from '../scenario/harness.ts'
+import { RANKZERO } from '../packages/wheel.ts'
+import { until } from '../scenario/harness.ts'
 import { TwoHosts } from '../scenario/two-hosts.ts'
 
 const SCRIPT = `
@@ -24,7 +25,7 @@ test('a rank on another node, in its own PID namespace, is observed until it cra
   writeFileSync(join(place.root, 'train.py'), SCRIPT)
   const jobs = [[], ['unshare', '--pid', '--fork', '--mount-proc']].map((wrapper, rank) => {
     const launcher = { RANK: `${rank}`, WORLD_SIZE: '2', MASTER_ADDR: net.name(0), MASTER_PORT: '29511' }
-    const argv = [process.execPath, CLI, 'run', '--', ...wrapper, 'python3', join(place.root, 'train.py')]
+    const argv = [RANKZERO, 'run', '--', ...wrapper, 'python3', join(place.root, 'train.py')]
     return net.start(rank, argv, { ...two.envOf(rank), ...launcher })
   })
   const run = await until('the run', 60_000, () => place.runs()[0])

@@ -2,8 +2,9 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { RANKZERO } from '../packages/wheel.ts'
 import { VENV_PYTHON } from '../python/kit.ts'
-import { CLI, until } from '../scenario/harness.ts'
+import { until } from '../scenario/harness.ts'
 import { TwoHosts } from '../scenario/two-hosts.ts'
 
 /** It never imports rankzero, and averages its gradients by hand. */
@@ -45,7 +46,7 @@ test('a straggler on another node is named with its phase and step, also after t
   const jobs = [0, 1].map((rank) => {
     const launcher = { RANK: `${rank}`, WORLD_SIZE: '2', MASTER_ADDR: net.name(0), MASTER_PORT: '29512' }
     const env = { ...two.envOf(rank), ...launcher, GLOO_SOCKET_IFNAME: 'eth0', OMP_NUM_THREADS: '1' }
-    return net.start(rank, [process.execPath, CLI, 'run', '--', VENV_PYTHON, path], env)
+    return net.start(rank, [RANKZERO, 'run', '--', VENV_PYTHON, path], env)
   })
   const finding = await until('the finding', 240_000, () => place.picture()?.findings?.[0])
   expect(finding).toMatchObject({ kind: 'straggler', ranks: [1], phase: 'data' })

@@ -1,13 +1,14 @@
 /** Findings in jobs with logging parents, several runs per process, or several optimizers. */
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
+import { WheelPlace } from '../packages/wheel.ts'
 import { VENV_PYTHON } from '../python/kit.ts'
-import { Place, type Ended } from '../scenario/harness.ts'
+import type { Place, Ended } from '../scenario/harness.ts'
 import { itSampled } from '../setup/tier.ts'
 
 let place: Place
 beforeEach(() => {
-  place = new Place({ GLOO_SOCKET_IFNAME: 'lo', OMP_NUM_THREADS: '1', RANKZERO_PROVENANCE: 'no' })
+  place = new WheelPlace({ GLOO_SOCKET_IFNAME: 'lo', OMP_NUM_THREADS: '1', RANKZERO_PROVENANCE: 'no' })
 })
 afterEach(() => place.dispose())
 

@@ -3,11 +3,12 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import type { Stack } from '../../lib/record/diagnosis.ts'
-import { Place } from '../scenario/harness.ts'
+import { WheelPlace } from '../packages/wheel.ts'
+import type { Place } from '../scenario/harness.ts'
 import { firstFinding, startJob } from './hang-kit.ts'
 
 let place: Place
-beforeEach(() => void (place = new Place()))
+beforeEach(() => void (place = new WheelPlace()))
 afterEach(() => place.dispose())
 
 it('reports a hang, shows the stacks, and resolves the hang when the job continues', async () => {

@@ -3,14 +3,14 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { imported, readerOf, seriesOf, type Series } from '../importer/kit.ts'
-import { Place } from '../scenario/harness.ts'
+import { WheelPlace } from '../packages/wheel.ts'
 import { environment } from './environment.ts'
 
 const METRICS = ['loss', 'nested/x', 'epoch', 'val/loss']
 
 it('imports an offline run that was resumed', { timeout: 600_000 }, async () => {
   const python = await environment('wandb', 'newest')
-  const place = new Place({ WANDB_ERROR_REPORTING: 'false' })
+  const place = new WheelPlace({ WANDB_ERROR_REPORTING: 'false' })
   onTestFinished(() => place.dispose())
   const written = await place.run([python, join(import.meta.dirname, 'import_wandb.py')])
   expect(written.code, written.stderr).toBe(0)

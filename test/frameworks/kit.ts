@@ -6,8 +6,9 @@ import { cpSync, readdirSync, rmSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { afterEach, beforeAll, beforeEach, describe, expect } from 'vitest'
 import { agesOf, environment, extensionsOf, type Age } from './environment.ts'
+import { WheelPlace } from '../packages/wheel.ts'
 import { envOf, VENV_PYTHON } from '../python/kit.ts'
-import { Place, until, type Ended } from '../scenario/harness.ts'
+import { until, type Ended } from '../scenario/harness.ts'
 import { FULL, sized } from '../setup/tier.ts'
 
 const EXAMPLES = resolve(import.meta.dirname, '../../examples')
@@ -36,7 +37,7 @@ export const upTo = (n: number, every = 1, from = 0): number[] =>
 export const onEach = <T>(ranks: number, value: T): Record<number, T> =>
   Object.fromEntries(upTo(ranks).map((rank) => [rank, value]))
 
-export class Scripts extends Place {
+export class Scripts extends WheelPlace {
   /** Where the scripts are. */
   readonly folder = join(this.root, 'frameworks')
   readonly python: string

@@ -3,8 +3,8 @@ import { chmodSync, existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { expect } from 'vitest'
 import { blocksOf, commandsOf, expectShown, FILE_NAME } from '../pages.ts'
+import { RANKZERO, SITE } from '../packages/wheel.ts'
 import { VENV_PYTHON } from '../python/kit.ts'
-import { CLI } from '../scenario/harness.ts'
 import type { Scripts } from './kit.ts'
 
 /** Returns an environment with the commands that pip would have installed, and writes the page's scripts. */
@@ -12,7 +12,7 @@ export function prepare(place: Scripts, page: string): NodeJS.ProcessEnv {
   const bin = join(place.root, 'bin')
   mkdirSync(bin, { recursive: true })
   const commands = {
-    rankzero: `'${process.execPath}' '${CLI}'`,
+    rankzero: `'${RANKZERO}'`,
     // The shared environment's torchrun would start its own Python.
     torchrun: `'${place.python}' -m torch.distributed.run`,
   }
@@ -27,6 +27,7 @@ export function prepare(place: Scripts, page: string): NodeJS.ProcessEnv {
   expect(existsSync(join(place.root, 'train.py'))).toBe(true)
   return {
     PATH: [bin, dirname(place.python), dirname(VENV_PYTHON), process.env['PATH']].join(':'),
+    PYTHONPATH: SITE,
     PYTHONDONTWRITEBYTECODE: '',
   }
 }

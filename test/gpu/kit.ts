@@ -7,8 +7,9 @@ import { describe, type TestContext } from 'vitest'
 import type { Finding, FindingKind } from '../../lib/record/diagnosis.ts'
 import type { RunStatus } from '../../lib/record/run-status.ts'
 import { environment } from '../frameworks/environment.ts'
+import { WheelPlace } from '../packages/wheel.ts'
 import { VENV_PYTHON } from '../python/kit.ts'
-import { Place, until, type Started } from '../scenario/harness.ts'
+import { type Place, until, type Started } from '../scenario/harness.ts'
 import { exclusive } from '../setup/exclusive.ts'
 import { CACHE } from '../setup/stamps.js'
 import { keyOf } from '../setup/steps.js'
@@ -92,7 +93,7 @@ export class GpuJob {
   static async start(test: TestContext, script: string[], options: JobOptions): Promise<GpuJob> {
     const { backend, ranks, faulty = -1, flags = [], env, torchrun } = options
     const [python, library] = [await backend.python(), await simulator()]
-    const place = new Place(QUIET)
+    const place = new WheelPlace(QUIET)
     test.onTestFinished(() => place.dispose())
     const launcher = ['-m', 'torch.distributed.run', '--standalone', '--local-addr=127.0.0.1']
     const command = [python, ...(torchrun === true ? [...launcher, `--nproc-per-node=${ranks}`] : [])]

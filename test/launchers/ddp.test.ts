@@ -2,7 +2,8 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
-import { CLI, type Ended, type Place } from '../scenario/harness.ts'
+import { WheelPlace } from '../packages/wheel.ts'
+import type { Ended, Place } from '../scenario/harness.ts'
 import { FULL } from '../setup/tier.ts'
 import { EXAMPLES, launcherPlace, PYTHON, RANKS } from './kit.ts'
 
@@ -28,9 +29,9 @@ function truthOf(rank: number): { told: Told[]; means: Map<number, number> } {
 }
 
 function train(launcher: string[], args: string[], env: NodeJS.ProcessEnv = {}): Promise<Ended> {
-  place = launcherPlace({ T_TRUTH: 'truth', ...env })
+  place = launcherPlace({ T_TRUTH: 'truth', ...env }, WheelPlace)
   const command = [...launcher, `--nproc-per-node=${RANKS}`, WITNESS, TRAINER, ...args]
-  return place.run([process.execPath, CLI, 'run', '--exit-timeout', '30', '--', ...command])
+  return place.run(['run', '--exit-timeout', '30', '--', ...command])
 }
 
 const everyRank = Array.from({ length: RANKS }, (_, rank) => rank)

@@ -73,8 +73,8 @@ export const LAUNCHERS: Record<string, Launcher> = {
 }
 
 /** A place where the launchers find Python, and run as root. */
-export const launcherPlace = (extra: NodeJS.ProcessEnv = {}): Place =>
-  new Place({
+export const launcherPlace = (extra: NodeJS.ProcessEnv = {}, Kind = Place): Place =>
+  new Kind({
     PATH: `${join(VENV, 'bin')}:${process.env['PATH']}`,
     OMPI_ALLOW_RUN_AS_ROOT: '1',
     OMPI_ALLOW_RUN_AS_ROOT_CONFIRM: '1',

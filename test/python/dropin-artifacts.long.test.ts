@@ -1,12 +1,13 @@
 /** Artifacts of the wandb stand-in and of the Comet drop-in are artifact versions. */
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { Place } from '../scenario/harness.ts'
+import { WheelPlace } from '../packages/wheel.ts'
+import type { Place } from '../scenario/harness.ts'
 import { envOf, PYTHON, script } from './kit.ts'
 import { checkArtifacts, stagedIn, versionsIn } from './wandb-artifacts-kit.ts'
 
 let place: Place
 beforeEach(() => {
-  place = new Place()
+  place = new WheelPlace()
 })
 afterEach(() => {
   place.dispose()

@@ -7,14 +7,15 @@ import { join, resolve } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { read } from '../../lib/read.ts'
 import { envOf, VENV_PYTHON } from './kit.ts'
-import { Place, type Ended } from '../scenario/harness.ts'
+import { WheelPlace } from '../packages/wheel.ts'
+import type { Place, Ended } from '../scenario/harness.ts'
 
 const EXAMPLES = resolve(import.meta.dirname, '../../examples')
 const TORCHRUN = [VENV_PYTHON, '-m', 'torch.distributed.run', '--nproc-per-node=2', '--standalone']
 
 let place: Place
 beforeEach(() => {
-  place = new Place()
+  place = new WheelPlace()
   cpSync(EXAMPLES, place.root, { recursive: true, filter: (path) => !/node_modules|__pycache__/.test(path) })
 })
 afterEach(() => {

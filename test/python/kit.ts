@@ -25,9 +25,7 @@ export function itInEachPython(name: string, test: (program: string) => unknown,
 
 /** Variables with which a Python of a place finds the client and the command line. */
 export const envOf = (place: Place): NodeJS.ProcessEnv =>
-  ({
-    PYTHONPATH: CLIENT, RANKZERO_CLI: place.cli, RANKZERO_EXIT_TIMEOUT: '60',
-  })
+  ({ ...place.client, RANKZERO_EXIT_TIMEOUT: '60' })
 
 /** Writes a script of the place and returns its path. */
 export function script(place: Place, text: string, name = 'train.py'): string {

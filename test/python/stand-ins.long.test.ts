@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { envOf, PYTHON, script } from './kit.ts'
-import { Place } from '../scenario/harness.ts'
+import { WheelPlace } from '../packages/wheel.ts'
 
 const COMET = `
 import rankzero.comet as comet_ml
@@ -45,7 +45,7 @@ wandb.finish()
 `
 
 it('comet_ml: all that scripts import, and one line for what is missing', async () => {
-  const place = new Place()
+  const place = new WheelPlace()
   try {
     const done = await place.run(['run', '--', PYTHON, script(place, COMET)], envOf(place))
     expect(done.code, done.stderr).toBe(0)
@@ -63,7 +63,7 @@ it('comet_ml: all that scripts import, and one line for what is missing', async 
 })
 
 it('comet_ml: an experiment per seed, none of them ended; calls without a step go on', async () => {
-  const place = new Place()
+  const place = new WheelPlace()
   try {
     const done = await place.run(['run', '--', PYTHON, script(place, SEEDS)], envOf(place))
     expect(done.code, done.stderr).toBe(0)
@@ -77,7 +77,7 @@ it('comet_ml: an experiment per seed, none of them ended; calls without a step g
 })
 
 it('wandb: steps, nested names, files, and one line for what is missing', async () => {
-  const place = new Place()
+  const place = new WheelPlace()
   try {
     const done = await place.run(['run', '--', PYTHON, script(place, WANDB)], envOf(place))
     expect(done.code, done.stderr).toBe(0)
@@ -110,7 +110,7 @@ for _ in range(3): run.image("odd", object())
 `
 
 it('a run shows pictures, sounds and tables, and says once what it cannot show', async () => {
-  const place = new Place()
+  const place = new WheelPlace()
   try {
     const done = await place.run(['run', '--', PYTHON, script(place, SHOWN)], envOf(place))
     expect(done.code, done.stderr).toBe(0)
@@ -148,7 +148,7 @@ wandb.agent(wandb.sweep({"method": "grid", "parameters": {"lr": {"values": [0.1,
 `
 
 it('wandb: a sweep, files that come late, steps of another metric, and a run that is off', async () => {
-  const place = new Place()
+  const place = new WheelPlace()
   try {
     const done = await place.run(['run', '--', PYTHON, script(place, MORE)], envOf(place))
     expect(done.code, done.stderr).toBe(0)

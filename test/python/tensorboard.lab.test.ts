@@ -1,12 +1,13 @@
 /** `--take tensorboard` with the real writers. test/frameworks/tensorboard.test.ts has more seeds. */
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { Place } from '../scenario/harness.ts'
+import { WheelPlace } from '../packages/wheel.ts'
+import type { Place } from '../scenario/harness.ts'
 import { VENV_PYTHON } from './kit.ts'
 import { expectSameAsTensorBoard, warningsOf } from './tensorboard-differential.ts'
 
 let place: Place
 beforeEach(() => {
-  place = new Place()
+  place = new WheelPlace()
 })
 afterEach(() => place.dispose())
 

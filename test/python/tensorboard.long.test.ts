@@ -1,11 +1,12 @@
 /** The TensorBoard stand-in, in a Python without packages, and the names of several writers' values. */
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { Place } from '../scenario/harness.ts'
+import { WheelPlace } from '../packages/wheel.ts'
+import type { Place } from '../scenario/harness.ts'
 import { envOf, PYTHON, script } from './kit.ts'
 
 let place: Place
 beforeEach(() => {
-  place = new Place()
+  place = new WheelPlace()
 })
 afterEach(() => place.dispose())
 

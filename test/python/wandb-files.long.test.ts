@@ -3,11 +3,12 @@ import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'n
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { Place, type Ended } from '../scenario/harness.ts'
+import { WheelPlace } from '../packages/wheel.ts'
+import type { Place, Ended } from '../scenario/harness.ts'
 import { envOf, PYTHON, script } from './kit.ts'
 
 let place: Place
-beforeEach(() => { place = new Place() })
+beforeEach(() => { place = new WheelPlace() })
 afterEach(() => { place.dispose() })
 
 async function take(code: string, env: NodeJS.ProcessEnv = {}): Promise<Ended> {

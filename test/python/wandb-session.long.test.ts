@@ -1,6 +1,7 @@
 /** wandb's semantics in the stand-in. The asserted steps and summaries are those of wandb 0.32 offline. */
 import { expect, it, onTestFinished } from 'vitest'
-import { Place } from '../scenario/harness.ts'
+import { WheelPlace } from '../packages/wheel.ts'
+import type { Place } from '../scenario/harness.ts'
 import { envOf, PYTHON, script } from './kit.ts'
 
 const ROWS = `
@@ -58,7 +59,7 @@ assert run.summary["loss"]["min"] == 1
 `
 
 function newPlace(): Place {
-  const place = new Place()
+  const place = new WheelPlace()
   onTestFinished(() => place.dispose())
   return place
 }

@@ -88,6 +88,9 @@ export class Place {
   readonly shm = `/dev/shm/rz-test-${this.root.slice(-6)}`
   readonly locks = join(this.root, 'locks')
   readonly cli = CLI
+  readonly command: readonly string[] = [process.execPath, CLI]
+  /** Variables with which a Python finds the client, and the client finds the command. */
+  readonly client: NodeJS.ProcessEnv = { PYTHONPATH: resolve(CLI, '../../../lib/python'), RANKZERO_CLI: CLI }
   readonly env: NodeJS.ProcessEnv
 
   constructor(extra: NodeJS.ProcessEnv = {}) {
@@ -116,7 +119,7 @@ export class Place {
     cwd = this.root,
     stdin: 'ignore' | 'pipe' = 'ignore',
   ): Started {
-    const argv = args[0]?.startsWith('/') ? args : [process.execPath, CLI, ...args]
+    const argv = args[0]?.startsWith('/') ? args : [...this.command, ...args]
     return begin(argv, { cwd, env: { ...this.env, ...env }, stdio: [stdin, 'pipe', 'pipe'] })
   }
 
@@ -125,7 +128,7 @@ export class Place {
   }
 
   json<T>(args: string[]): T {
-    const done = spawnSync(process.execPath, [CLI, ...args], {
+    const done = spawnSync(this.command[0]!, [...this.command.slice(1), ...args], {
       env: this.env,
       cwd: this.root,
       maxBuffer: 1 << 30,
@@ -138,7 +141,7 @@ export class Place {
 
   private lines<T>(args: string[]): T[] {
     const out = join(this.root, `export-${Math.random()}.jsonl`)
-    const done = spawnSync(process.execPath, [CLI, 'export', ...args, '--out', out], {
+    const done = spawnSync(this.command[0]!, [...this.command.slice(1), 'export', ...args, '--out', out], {
       env: this.env,
       cwd: this.root,
     })
