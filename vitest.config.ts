@@ -4,10 +4,14 @@ import { delimiter, dirname, join, relative } from 'node:path'
 import { defineConfig, type Plugin } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
 import { buildFor } from './test/setup/built.js'
-import { currentTier, END_TO_END, filesOf, includes, ROOT, tierOf, TIERS } from './test/setup/tiers.js'
+import {
+  currentTier, differsByTier, END_TO_END, filesOf, includes, ROOT, tierOf, TIERS,
+} from './test/setup/tiers.js'
 
 const tier = currentTier()
-const files = filesOf(tier)
+/** Set by .ci/run, which has just run `npm test`. */
+const isAfterQuick = process.env['RANKZERO_TESTS_AFTER_QUICK'] === '1'
+const files = filesOf(tier).filter((file) => !isAfterQuick || tierOf(file) !== 'quick' || differsByTier(file))
 
 /** A slow file that started last would leave the other workers idle. */
 class SlowFirst extends BaseSequencer {
@@ -49,7 +53,7 @@ if (pythonDir !== null && shimsAt >= 0 && !path.includes(pythonDir)) {
 /** Quick files share their workers, which saves starting one for each. A mocked module needs a new worker. */
 function projectOf(file: string): string {
   // Framework tests expect no finding, and another file's load would make a rank a straggler.
-  if (file.includes('.alone.') || file.startsWith('test/frameworks/')) return 'alone'
+  if (file.includes('.alone.') || /^test\/frameworks\/(?!preempted)/.test(file)) return 'alone'
   // Each of these files runs five jobs at a time.
   if (file.startsWith('test/gpu/')) return 'gpu'
   const isShared = tierOf(file) === 'quick' && !readFileSync(join(ROOT, file), 'utf8').includes('vi.mock(')
@@ -62,7 +66,9 @@ const together = { maxWorkers: 4, sequence: { groupOrder: 1 } }
 const PROJECTS = {
   isolated: together,
   shared: { ...together, isolate: false, setupFiles: 'test/setup/shared-worker.ts' },
-  alone: { maxWorkers: 1, sequence: { groupOrder: 2 } },
+  alone: {
+    maxWorkers: 1, sequence: { groupOrder: 2 }, globalSetup: isAfterQuick ? 'test/setup/ahead.ts' : [],
+  },
   gpu: { maxWorkers: 2, sequence: { groupOrder: 3 } },
 }
 

@@ -1,6 +1,6 @@
 /** Assigns each test file to a tier, by its suffix or else by its folder (docs/contributing/testing.md). */
-import { readdirSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
 
 /** @typedef {'quick' | 'long' | 'full'} Tier */
 
@@ -33,6 +33,7 @@ export const END_TO_END = new Map([
   ['gpu', 'long'],
   ['sim', 'long'],
   ['drill', 'long'],
+  ['packages', 'long'],
   ['launchers', 'long'],
   ['fuzz', 'long'],
   ['scenario', 'long'],
@@ -80,6 +81,22 @@ export function filesOf(tier, root = ROOT) {
     .filter((file) => /\.(test|spec)\.[cm]?[jt]sx?$/.test(file) && !file.includes('/node_modules/'))
     .filter((file) => includes(tier, tierOf(file)))
     .sort()
+}
+
+/** A tag or size of a tier, or a test that depends on its user. */
+const TIER_SIGNS = /@module-tag|currentTier|RANKZERO_TESTS|gete?uid|skipIf|runIf|\.skip\b/
+
+/**
+ * Whether a file of the quick tier may test more in a later tier, by itself or through a helper.
+ * @param {string} file a path from `root`
+ */
+export function differsByTier(file, root = ROOT, seen = new Set()) {
+  const path = join(root, file)
+  if (seen.has(file) || !file.startsWith('test/') || !existsSync(path)) return false
+  seen.add(file)
+  const text = readFileSync(path, 'utf8')
+  const imports = [...text.matchAll(/(?:from |import\()'(\.[^']+)'/g)]
+  return TIER_SIGNS.test(text) || imports.some(([, to]) => differsByTier(join(dirname(file), to), root, seen))
 }
 
 /**

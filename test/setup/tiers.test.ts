@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { expect, it } from 'vitest'
 import { scratch } from '../journal/helpers.ts'
-import { filesOf, tierOf } from './tiers.js'
+import { differsByTier, filesOf, tierOf } from './tiers.js'
 
 it.each([
   ['test/read.test.ts', 'quick'],
@@ -46,4 +46,20 @@ it.each([
   'lib/state/a.test.ts',
 ])('%s is an error, also in the quick tier', (file) => {
   expect(() => filesOf('quick', checkoutWith(file))).toThrow(`${file} belongs to no test tier`)
+})
+
+it('CI repeats a quick file if it or a helper depends on the tier or the user', () => {
+  const sources = {
+    'test/plain.test.ts': "import { a } from './kit.ts'",
+    'test/kit.ts': "import './plain.test.ts'; import { b } from '../lib/b.ts'",
+    'lib/b.ts': 'process.getuid()',
+    'test/sized.test.ts': "import { a } from './sizes.ts'",
+    'test/sizes.ts': 'currentTier()',
+    'test/tagged.test.ts': `// @module-tag long`,
+    'test/root.test.ts': 'if (process.getuid() === 0) {}',
+  }
+  const root = checkoutWith()
+  for (const [file, text] of Object.entries(sources)) writeFileSync(join(root, file), text)
+  const repeated = filesOf('quick', root).filter((file) => differsByTier(file, root))
+  expect(repeated).toEqual(['test/root.test.ts', 'test/sized.test.ts', 'test/tagged.test.ts'])
 })
