@@ -5,6 +5,7 @@ In: a plan as JSON in argv[1]: peer, dir (the peer's files), scratch (ours), met
 0: a pause after each burst), whole (a burst is timed as one, each call is told as its mean), kill (SIGKILL to
 itself after the last step). Out: rank-<r>.json in scratch; with "count": true instead, the points that can be
 read back, on stdout. Times are CLOCK_MONOTONIC in ns. The first stepsMin steps ignore the limit of seconds.
+With tensors, each value is a PyTorch scalar on the CPU.
 
 The line that is timed is written out as a user writes it: a dict of names and values.
 """
@@ -89,6 +90,10 @@ def train(plan, rank):
     log, close = peer.begin(plan["dir"], rank, plan["world"])
     opened = time.monotonic_ns()
     times, values, loop = array("q"), values_of(rank), compile_steps(plan["metrics"], plan["whole"])
+    if plan.get("tensors"):
+        import torch
+
+        values = [torch.tensor(value) for value in values]
     seconds = float("inf") if plan["seconds"] is None else plan["seconds"]
     time.sleep(plan["settleMs"] / 1000)
     first = time.monotonic_ns()

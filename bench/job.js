@@ -73,7 +73,8 @@ export async function runJob(peer, { count = false, ...given }) {
     const steps = Math.min(given.steps, peer.stepsMax ?? Infinity)
     const stepsMin = peer.file === 'rankzero' ? given.ownStepsMin ?? 0 : 0
     const plan = { ...PLAN, settleMs, ...given, steps, stepsMin, peer: peer.file, dir: files, scratch }
-    const driver = [...driverOf(peer, plan.script, plan.device, plan.driver), JSON.stringify(plan)]
+    const script = plan.tensors ? 'drive.py' : plan.script
+    const driver = [...driverOf(peer, script, plan.device, plan.driver), JSON.stringify(plan)]
     const wrapper = peer.wrap?.(plan.world, plan.metrics) ?? []
     const env = { ...environmentOf(peer, places, plan.network), ...plan.env }
     const tree = await runJson(['python3', benchPath('tree.py'), JSON.stringify({

@@ -39,7 +39,8 @@ export const PEERS = [
   { name: 'rankzero', language: 'python', ...OURS },
   {
     ...OURS, name: 'rankzero-pip', title: 'rankzero, by pip', language: 'python', needs: 'wheel',
-    keeps: false, wrap: (world) => [join(PYTHONS.wheel, '../rankzero'), ...supervised(world).slice(2)],
+    keeps: false,
+    wrap: (world) => [join(PYTHONS.wheel, '../rankzero'), 'run', '--nproc', String(world), '--'],
   },
   floorOf('floor-1', { processes: 1 }), floorOf('floor-2', { processes: 2 }),
   floorOf('floor-3', { processes: 3 }), floorOf('floor-duties', { processes: 3, duties: true }),

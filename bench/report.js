@@ -78,9 +78,11 @@ export function resultsByTrial(result) {
 const FIGURE = 'bench/results/cpu.svg'
 export const FIGURE_TITLE = 'CPU seconds of the whole process tree per million points'
 
-/** What the README's figure shows. */
-export const figureRows = ({ rows }) => rows.filter(({ trial, measure, peer }) => (
-  trial === 'tree' && measure === 'CPU' && !/^(node-|none$|rankzero-)/.test(peer)))
+/** What the README's figure shows. Its rankzero is the one that users install. */
+export const figureRows = ({ rows }) => rows
+  .filter(({ trial, measure, peer }) => (
+    trial === 'tree' && measure === 'CPU' && !/^(node-|none$|rankzero$)/.test(peer)))
+  .map((row) => row.peer === 'rankzero-pip' ? { ...row, peer: 'rankzero' } : row)
 
 /** The README's line with the figure, its words and its source; a README without that line is an error. */
 export function readmeWords(text, result) {

@@ -80,6 +80,17 @@ export const TRIALS = [
     },
   },
   {
+    name: 'tensors', title: 'the burst of tree with PyTorch scalars on the CPU in place of floats',
+    peers: ['rankzero-pip', 'wandb'], reference: 'wandb', needs: 'venv',
+    jobs: {
+      idle: { metrics: 10, steps: 20, rate: 20, tensors: true },
+      // Long enough for the import of PyTorch, which varies by half a second, not to matter.
+      full: { ...BURSTS, metrics: 10, seconds: 15, tensors: true },
+    },
+    fixed: ['rate'],
+    measures: { 'log(), mean of a burst': TREE['log(), mean of a burst'], CPU: TREE.CPU },
+  },
+  {
     name: 'take', title: 'cost of wandb.log under --take wandb, 10 metrics, mean of a burst of 500',
     peers: ['wandb', 'wandb-take'], reference: 'wandb',
     jobs: { paced: { ...BURSTS, metrics: 10 } },
