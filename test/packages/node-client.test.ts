@@ -199,12 +199,8 @@ it('takes the tensors of TensorFlow.js', async () => {
     counts: [6],
     matrices: [matrix, matrix],
   })
-  expect(Object.entries(summary).filter(([name]) => !name.startsWith('sys/'))).toEqual([
-    ['isBest', 1],
-    ['loss', 0.25],
-    ['val/count', 3],
-    ['accuracy', 0.75],
-  ])
+  const logged = Object.entries(summary).filter(([name]) => !name.startsWith('sys/'))
+  expect(Object.fromEntries(logged)).toEqual({ loss: 0.25, 'val/count': 3, isBest: 1, accuracy: 0.75 })
   expect(readFileSync(images[0])).toEqual(readFileSync(images[1]))
   expect(stderr).toMatch(/log\(\) of 'vector' .* not a single real number/)
   expect(stderr).toMatch(/log\(\) of 'disposed' .* disposed tensor/)

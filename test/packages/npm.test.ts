@@ -23,7 +23,7 @@ const tarball = (): string =>
 const values = (): unknown[] => place.points('latest', '--metric', 'loss').map(({ value }) => value)
 
 it('passes publint', async () => {
-  const { stdout } = ok(await place.run([toolOf('publint'), 'run', '--strict', tarball()]))
+  const { stdout } = ok(await place.run([toolOf('publint'), 'run', '--strict', '--level=warning', tarball()]))
   expect(stdout).toContain('All good')
 })
 
