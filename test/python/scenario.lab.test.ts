@@ -151,7 +151,10 @@ import rankzero
 run = rankzero.init()
 for step in range(20000): run.log({"a": step, "b": step}, step=step)
 print(run._journal.logged, run._journal.lost, run._journal.seq())
-`, { RANKZERO_SHM_DIR: '/proc/nowhere', RANKZERO_DIR: join(mount, 'runs'), HOME: '/proc/nowhere' })
+`, {
+    RANKZERO_SHM_DIR: '/proc/nowhere', RANKZERO_DIR: join(mount, 'runs'), HOME: '/proc/nowhere',
+    RANKZERO_DIAGNOSIS: 'off',
+  })
   expect(status).toBe(0)
   expect(stderr).toMatch(/^(rankzero: rank 0: full \d+: the journal is full, so it was not logged\. .*\n)?$/)
   const [logged, lost, seq] = stdout.split(' ').map(Number)
