@@ -23,7 +23,8 @@ import { ROOT } from '../setup/tiers.js'
 const INSTALL_MS = 900_000
 /** What the packages are made of, apart from the docs. */
 const SOURCES = ['lib', 'native', 'examples', 'package.json', 'rolldown.config.js', 'test/packages/project']
-const GENERATED = /(^|\/)(build|__pycache__|node_modules)(\/|$)/
+/** Tests write some of these. Python 2 puts its bytecode beside the source. */
+const GENERATED = /^(build|__pycache__|node_modules)$|\.pyc$/
 
 const digest = (text) => createHash('sha256').update(text).digest('hex').slice(0, 12)
 
