@@ -130,6 +130,11 @@ export const OWN_TRIALS = [
     measures: { 'CPU, off': lower('µs'), 'CPU, on': lower('µs'), 'overhead': lower('% of a step', '≤ 0.5') },
   }),
   own({
+    name: 'collectives', title: 'CPU of the training thread per 1,000 collectives, on a simulated GPU',
+    script: 'collectives.js', needs: 'venv',
+    measures: { 'CPU, off': lower('µs'), 'CPU, on': lower('µs'), 'overhead': lower('% of a step', '≤ 1') },
+  }),
+  own({
     name: 'server', title: '2 computing workers, and a Comet server that is well or ill', script: 'server.js',
     measures: Object.fromEntries([
       ['no backend, loop', lower('s')],

@@ -117,8 +117,11 @@ export class Shift {
     this.#progressAt = now()
     this.#arrivals = arrivals
     this.#spool = new Spool({ directories: pendingOf(options), meeting, capBytes: spoolCap, notes })
+    const owners = (): Origin[] => this.#owned().map(({ origin }) => origin)
+    const probes = new Probes({ shm: shmDir(env), meeting, node, notes, owners })
     this.#system = new SystemMetrics({
       meeting, dir, node, env, intervalMs: systemMetricsMs, notes, spool: this.#spool,
+      gpuUsers: () => probes.gpuUsers(),
     })
     this.#provenance = new Provenance({
       isOn: options.provenance, notes, isOurs: (origin) => this.#system.isOurs(origin),
@@ -127,10 +130,8 @@ export class Shift {
     this.#artifacts = new Artifacts({ dir, node, notes, storer: options.storer ?? null })
     this.#seeker = new Seeker({ meeting, dir, lockDir, node, secretFile, notes })
     const seeker = this.#seeker
-    const owners = (): Origin[] => this.#owned().map(({ origin }) => origin)
     this.#uplink = new Uplink({
-      meeting, get run() { return seeker.joins ?? run }, seeker, feeds, notes,
-      probes: new Probes({ shm: shmDir(env), meeting, node, notes, owners }),
+      meeting, get run() { return seeker.joins ?? run }, seeker, feeds, notes, probes,
       welcomed: (body) => this.#welcomed(body),
       done: (feed) => this.#remove(feed),
       freed: () => this.#drain.resume(this.#now()),

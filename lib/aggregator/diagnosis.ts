@@ -23,7 +23,7 @@ import type { HealthStatus } from '../record/run-status.ts'
 import type { State } from '../state/index.ts'
 import type { Member } from '../state/model.ts'
 import { outcomeOf } from '../state/outcome.ts'
-import { loggedPacesOf } from '../state/membership/runners.ts'
+import { lastLoggedAt, loggedPacesOf } from '../state/membership/runners.ts'
 import { ObservationDecoder, type FullObservation, type WireObservation } from '../wire/observations.ts'
 import type { Committer } from './commit.ts'
 import { DIAGNOSIS_INTERVAL_MS, DIAGNOSIS_PART_MAX, REQUESTS_POLL_MS, STACKS_WAIT_MS } from './limits.ts'
@@ -56,8 +56,8 @@ export class Diagnosis implements Part {
   readonly #checkIfDue = atMost(DIAGNOSIS_INTERVAL_MS, DIAGNOSIS_PART_MAX, () => this.#check(false))
   readonly #lookIfDue = atMost(REQUESTS_POLL_MS, 1, () => this.#lookForStacksRequest())
   readonly #activity = new Activity()
-  /** `health` last listed a straggler, which may be a rank without a probe. */
-  #hasStragglers = false
+  /** At the last status, a rank was behind or had a finding for it. It may have no probe. */
+  #hasSlowRank = false
   /** Computed once per check, because that visits every rank. */
   #outcome: RunOutcome | null = null
   /** The `rankzero stacks` that is being served. */
@@ -79,6 +79,7 @@ export class Diagnosis implements Part {
         return { stopped, hasFailed: status === 'failed', worldSize: state.worldSize(), since }
       },
       paces: () => loggedPacesOf(state.roster),
+      loggedAt: () => lastLoggedAt(state.roster),
       loggedNonfinite: () => state.loggedNonfinite(),
       onHang,
     })
@@ -126,14 +127,14 @@ export class Diagnosis implements Part {
   health(now: number): HealthStatus {
     const activity = this.#activity.update(this.#engine.processes.launches(now))
     const health = this.#options.state.health(now, activity)
-    this.#hasStragglers = health.stragglers.length > 0
+    this.#hasSlowRank = health.stragglers.length > 0 || (!this.#hasInput && this.#isRankBehind)
     return health
   }
 
   tick(isEnding: boolean): void {
     if (isEnding) return
     this.#guarded(() => {
-      if (this.#hasInput || this.#hasStragglers) this.#checkIfDue()
+      if (this.#hasInput || this.#hasSlowRank) this.#checkIfDue()
       if (this.#asked === null) this.#lookIfDue()
       this.#answerStacksRequest()
     })
@@ -141,8 +142,7 @@ export class Diagnosis implements Part {
 
   /** The last check, after every process has ended. */
   async finish(): Promise<void> {
-    const hasSlowRank = loggedPacesOf(this.#options.state.roster).some(({ isBehind }) => isBehind)
-    if (!this.#hasInput && !hasSlowRank && outcomeOf(this.#options.state).failed.length === 0) return
+    if (!this.#hasInput && !this.#isRankBehind && outcomeOf(this.#options.state).failed.length === 0) return
     this.#guarded(() => this.#check(true))
     await this.#options.committer.settled()
   }
@@ -165,6 +165,10 @@ export class Diagnosis implements Part {
       ended !== null && origin.role === 'worker' && ended.departure.exit !== 0
     const { state } = this.#options
     return !this.#engine.processes.isEmpty || state.hasNonfinite || state.roster.recent.some(isFailed)
+  }
+
+  get #isRankBehind(): boolean {
+    return loggedPacesOf(this.#options.state.roster).some(({ isBehind }) => isBehind)
   }
 
   #check(final: boolean): void {

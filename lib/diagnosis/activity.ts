@@ -1,5 +1,4 @@
 /** What probes add to `health`, which otherwise knows only what ranks log. Pure. */
-import { isTimed } from './straggler/logged.ts'
 import type { Launch, ObservedProcess } from './types.ts'
 
 /** A main thread that uses this part of a core is working. A loop that polls and sleeps uses far less. */
@@ -8,8 +7,6 @@ const PROGRESS_COUNTERS = ['steps', 'batches', 'forwards', 'backwards', 'collect
 
 /** The newest launch of one role. */
 export interface RoleActivity {
-  /** Its steps are timed, so findings tell whether it has stragglers. */
-  isTimed: boolean
   /** It has a process group, so findings tell whether it hangs. */
   isGrouped: boolean
   /** For each rank that has a probe, when it last showed work. */
@@ -29,8 +26,7 @@ export class Activity {
   /** By role. Work is detected by the change since the previous call. */
   update(launches: readonly Launch[]): Map<string, RoleActivity> {
     const newest = new Map(launches.map((launch) => [launch.role, launch]))
-    const activityOf = ({ role, processes }: Launch): RoleActivity => ({
-      isTimed: isTimed(launches, role),
+    const activityOf = ({ processes }: Launch): RoleActivity => ({
       isGrouped: processes.length > 1 && processes.some(({ counters }) => (counters['group'] ?? 0) > 0),
       workedAt: new Map(processes.map((process) => [process.rank, this.#workedAt(process)])),
     })

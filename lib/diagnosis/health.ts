@@ -1,15 +1,15 @@
 /**
  * The stragglers and the hang in `health`, which the status and the dashboard show. Pure.
  *
- * Open findings come first. For what a role's probes cannot tell, it adds what log times suggest but do not
- * prove. That part keeps no state, so it also works with diagnosis turned off.
+ * Stragglers repeat the open findings. So does the hang, unless the role has no process group: then it is
+ * what log times suggest, which needs no state and no probe.
  */
 import type { Finding } from '../record/diagnosis.ts'
 import type { Straggler } from '../record/run-status.ts'
 import type { RoleActivity } from './activity.ts'
 import { silenceOf, type Silence } from './hang/logged.ts'
 import type { LoggedStage } from './logged-ranks.ts'
-import { lateRanksOf, pacesOf } from './straggler/paces.ts'
+import { loggedIdOf } from './straggler/logged.ts'
 
 export interface RoleFacts {
   stages: readonly LoggedStage[]
@@ -24,27 +24,12 @@ export interface RoleFacts {
   over: boolean
 }
 
-const round = (value: number, digits: number): number => Number(value.toFixed(digits))
-
-export function stragglersOf({ stages, findings, activity }: RoleFacts): Straggler[] {
-  const logged = activity?.isTimed === true ? [] : stages.flatMap(loggedStragglersOf)
-  const diagnosed = findings
-    .filter(({ kind, ranks }) => kind === 'straggler' && !logged.some(({ rank }) => rank === ranks[0]))
-    .map(({ id, ranks, ratio = 1 }) => ({ rank: ranks[0]!, ratio, finding: id }))
-  return [...logged, ...diagnosed]
-}
-
-function loggedStragglersOf(stage: LoggedStage): Straggler[] {
-  const behind = pacesOf(stage).filter(({ isLive, isBehind }) => isLive && isBehind)
-  const late = lateRanksOf(stage).filter(({ rank }) => !behind.some((one) => one.rank === rank))
-  return [
-    ...behind.map(({ rank, stepMs, usualMs }) => ({
-      rank,
-      ratio: round(stepMs / usualMs, 2),
-      stepMs: round(stepMs, 1),
-    })),
-    ...late.map(({ rank, ratio, lateMs }) => ({ rank, ratio: round(ratio, 2), lateMs: round(lateMs, 1) })),
-  ]
+export function stragglersOf({ stages, findings }: RoleFacts): Straggler[] {
+  return findings.flatMap(({ kind, id, ranks: [rank], ratio = 1 }) => {
+    if (kind !== 'straggler' || rank === undefined) return []
+    const logged = stages.flat().find(({ instance }) => id === loggedIdOf(instance))
+    return { rank, ratio, ...(logged && { stepMs: Number(logged.stepMs.toFixed(1)) }), finding: id }
+  })
 }
 
 export function hangOf(facts: RoleFacts): (Silence & { finding?: string }) | null {

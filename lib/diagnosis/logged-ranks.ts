@@ -7,9 +7,6 @@ type Shape = object
 export interface LoggedSteps {
   readonly top: number
   readonly topAt: number
-  readonly length: number
-  newest(): number[]
-  timeOf(step: number): number
   commonestShape(): Shape | undefined
   stepsPerRecord(shape: Shape): number
   slowStretch(usualMs: number, stepMs: number): { slowSince: number | null; steps: number; ms: number }

@@ -69,6 +69,8 @@ export interface DetectorInput {
   loggedNonfinite?: () => readonly LoggedNonfinite[]
   /** How fast each rank logs, also one without a probe. */
   paces?: (() => readonly LoggedPace[]) | undefined
+  /** When any rank last wrote a record, by the aggregator's clock. */
+  loggedAt?: (() => number) | undefined
   onHang: 'report' | 'abort'
 }
 

@@ -146,10 +146,10 @@ function originOf(
 /** Whose process it was, and what may tell of it when it is gone. */
 function traces(env: NodeJS.ProcessEnv, where: Where): Partial<Origin> {
   const { job, parent, launch } = where
-  const errorFile = env.TORCHELASTIC_ERROR_FILE
+  const { TORCHELASTIC_ERROR_FILE: errorFile, CUDA_VISIBLE_DEVICES: gpus } = env
   return {
     ...isFirst(where) ? {} : { job }, ...parent ? { parent } : {}, ...launch ? { launch } : {},
-    ...errorFile ? { errorFile } : {},
+    ...errorFile ? { errorFile } : {}, ...gpus === undefined ? {} : { gpus },
   }
 }
 

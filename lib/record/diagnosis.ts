@@ -213,6 +213,19 @@ export interface ProcessFacts {
   signal?: string
 }
 
+/** The `gpu` record, which an agent adds to those of a probe that trains on a GPU. */
+export interface GpuHealth {
+  /** As nvidia-smi numbers it. */
+  index: number
+  /** Absent while the GPU is idle. */
+  smMHz?: number
+  /** Any of `power`, `thermal` and `hardware`. */
+  throttles: string[]
+  /** Since the driver was loaded. */
+  eccCorrected?: number
+  eccUncorrected?: number
+}
+
 /** One JSON record of a probe. The detector that knows `type` must validate the other fields. */
 export interface ProbeRecord {
   type: string

@@ -219,6 +219,10 @@ export interface Origin {
   launch?: string
   /** Where torchelastic has an exception of this process written, beside its output. */
   errorFile?: string
+  /** A worker of `multiprocessing.Pool`, whose ordinary end is a SIGTERM from its parent. */
+  terminable?: true
+  /** Its CUDA_VISIBLE_DEVICES. */
+  gpus?: string
   /** A supervisor that is not the head's. */
   guest?: true
   /** Of a supervisor: how many of them this job has, as far as known. */

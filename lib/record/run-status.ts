@@ -374,7 +374,7 @@ export interface ForkStatus {
 export interface HealthStatus {
   /** The live rank whose last record is the oldest. */
   lag: { role?: string; rank: number; ms: number } | null
-  /** Worst first. */
+  /** The ranks of the open straggler findings, worst first. */
   stragglers: Straggler[]
   hang: {
     role?: string
@@ -400,9 +400,9 @@ export interface Straggler {
   rank: number
   /** Its own part of a step to that of the usual rank. */
   ratio: number
-  /** It falls behind: its time of a step, ms. */
+  /** If it was found by log times: its time of a step, ms. */
   stepMs?: number
-  /** It keeps up, since the others wait for it: how much later than they it logs a step, ms. */
+  /** Only in runs of earlier releases: how much later than the others it logged a step, ms. */
   lateMs?: number
   /** The ID of the finding that this repeats. */
   finding?: string

@@ -19,11 +19,11 @@ export interface PendingCollective {
 export interface DeviceState {
   /**
    * `waiting`: its training stream has reached a collective. `queued`: it has unfinished work, and whether
-   * that runs or waits is unknown, as in a step that is not timed.
+   * that runs or waits is unknown, as in a step that is not timed. A GPU that cannot be queried is `queued`.
    */
-  state: 'idle' | 'computing' | 'waiting' | 'queued' | 'failed'
+  state: 'idle' | 'computing' | 'waiting' | 'queued'
   /** How many of the probe's events it has passed. */
-  passed: number
+  passed?: number
 }
 
 /** Cumulative work of a process's other threads and of its descendants. */
@@ -37,10 +37,12 @@ export interface StackSample {
   frames: StackFrame[]
   /** Null if there is none, and absent if that is unknown. */
   pending?: PendingCollective | null
-  /** Absent without CUDA, and if it could not be queried. */
+  /** Absent without CUDA, and unless the main thread is blocked. */
   device?: DeviceState
   /** The main thread reads standard input. */
   prompt?: boolean
+  /** Some thread is saving or loading a checkpoint, or compiling. */
+  isInLongCall?: boolean
   /** Why there are no frames. */
   error?: string
   helpers?: HelperWork
@@ -53,6 +55,19 @@ const INSTALLED_FILE = /\/(?:site|dist)-packages\//
 const STANDARD_FILE = /^<|\/lib(?:64)?\/python\d[\d.t]*\/(?!(?:site|dist)-packages\/)/
 const FRAMEWORK_FILE = /-packages\/torch\/|\/torchinductor_|\/rankzero\/(?:_\w+\/)?\w+\.py$/
 const C10D_FILE = /\/torch\/distributed\/distributed_c10d\.py$/
+
+/** Each as `file function`. Compiled code runs in some of the compilers' files, so those need a function. */
+const LONG_CALLS = [
+  /\/torch\/(?:serialization\.py |distributed\/checkpoint\/)/,
+  /\/(?:safetensors\/|orbax\/checkpoint\/|shutil\.py )/,
+  / (?:_?(?:save|load)_checkpoint|(?:save|from)_pretrained)$/,
+  /\/torch\/(?:_dynamo\/convert_frame\.py _compile$|_inductor\/compile_fx\.py compile_fx)/,
+  /\/(?:torch\/utils\/cpp_extension|(?:triton\/compiler|jax\/_src)\/compiler)\.py /,
+]
+
+/** Whether a thread is saving or loading a checkpoint, or compiling. These can block for any time. */
+export const isInLongCall = (frames: readonly StackFrame[]): boolean =>
+  frames.some(({ file, function: name }) => LONG_CALLS.some((call) => call.test(`${file} ${name}`)))
 
 const isFrame = (frame: Partial<StackFrame> | null): frame is StackFrame =>
   typeof frame?.file === 'string' && typeof frame.function === 'string' && typeof frame.line === 'number'

@@ -31,6 +31,8 @@ export interface MemberEnd {
   lastStep: number | null
   /** Of its newest record. */
   lastTime: number | null
+  /** As in its origin. */
+  terminable?: true
   /** How it left, if it is archived together with the events that tell. */
   archived?: Left
 }
@@ -78,6 +80,12 @@ export const isLoss = (left: Left, vanished: boolean): boolean =>
 /** Who saw it leave, or it says so itself. */
 const isSeen = ({ cause }: Departure): boolean => !['unknown', 'end-record', 'node-lost'].includes(cause)
 
+/** `multiprocessing.Pool` ends its workers with SIGTERM, which only Linux 6.15 and later show to an agent. */
+function asIntended({ terminable }: MemberEnd, left: Left | null): Left | null {
+  const isTerminated = left?.signal === 'SIGTERM' || left?.cause === 'unknown'
+  return terminable && isTerminated ? { ...left, exit: 0, signal: null, cause: 'parent' } : left
+}
+
 /** The members with what is known of their exits, looked up once. */
 export class Ends {
   readonly facts: EndFacts
@@ -119,7 +127,9 @@ export class Ends {
   }
 
   left(member: MemberEnd): Left | null {
-    if (!this.known.has(member)) this.known.set(member, member.archived ?? this.leaving(member))
+    if (!this.known.has(member)) {
+      this.known.set(member, member.archived ?? asIntended(member, this.leaving(member)))
+    }
     return this.known.get(member)!
   }
 

@@ -33,6 +33,7 @@ export function memberEnd(view: MemberView): MemberEnd {
     state: state === 'rank-conflict' ? 'conflict' : state === 'ended' ? 'ended' : 'live',
     endRecord: view.end as Bodies['end'] | null,
     departure: ended?.departure ?? null, endedAt: ended?.at ?? null,
+    ...origin.terminable && { terminable: true },
   }
 }
 

@@ -42,6 +42,8 @@ export const originSchema: z.ZodMiniType<Origin> = z.object({
   localWorldSize: z.optional(z.nullable(whole)),
   launch: z.optional(text),
   errorFile: z.optional(text),
+  terminable: z.optional(z.literal(true)),
+  gpus: z.optional(text),
   guest: z.optional(z.literal(true)),
   supervisors: z.optional(whole),
   head: z.optional(text),

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest'
-import { gpusOf, NODE_NAMES, nodeValues, rssOf } from '../../lib/agent/system/core-system.ts'
+import { gpusOf } from '../../lib/agent/system/core-gpus.ts'
+import { NODE_NAMES, nodeValues, rssOf } from '../../lib/agent/system/core-system.ts'
 
 it('reports each node counter as a rate under its own name', () => {
   const before = {

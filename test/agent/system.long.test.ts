@@ -4,7 +4,8 @@ import { cpus, tmpdir, totalmem } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
 import { runAgent } from '../../lib/agent/index.ts'
-import { cpuOf, diskOf, gpusOf, memoryOf, networkOf, ticksOf } from '../../lib/agent/system/core-system.ts'
+import { gpusOf } from '../../lib/agent/system/core-gpus.ts'
+import { cpuOf, diskOf, memoryOf, networkOf, ticksOf } from '../../lib/agent/system/core-system.ts'
 import { Sampler } from '../../lib/agent/system/sampler.ts'
 import { SystemSource } from '../../lib/agent/system/system-source.ts'
 import { procStart } from '../../lib/journal/index.ts'
@@ -40,7 +41,7 @@ describe('the texts of /proc', () => {
   })
 
   test('nvidia-smi may not know everything', () => {
-    expect(gpusOf('0, 37, 1024, 24576, 71.5, 55\n1, 0, 1, 2, [N/A], 40\nnonsense\n')).toEqual([
+    expect(gpusOf('0, 37, 1024, 24576, 71.5, 55\n1, 0, 1, 2, [N/A], 40\nnonsense\n')).toMatchObject([
       {
         names: ['utilization', 'memory', 'memory/total', 'power', 'temperature'].map((n) => `sys/gpu/0/${n}`),
         values: [37, 2 ** 30, 24 * 2 ** 30, 71.5, 55],
@@ -85,11 +86,10 @@ describe('the sampler', () => {
     const sampler = new Sampler({ PATH: `${bin}:${process.env['PATH']}` }, 0, () => {}, null)
     const seen: string[] = []
     const take = (names: readonly string[]): void => void seen.push(names[0]!)
-    sampler.sample([], 1, take)
-    sampler.sample([], 2, take)
-    expect(seen).toEqual(['sys/cpu', 'sys/cpu'])
-    await until(() => seen.length === 3, 'the answer')
-    expect(seen[2]).toBe('sys/gpu/0/utilization')
+    for (const at of [1, 2]) sampler.sampleGpus([originOf(place())], [], at, take)
+    expect(seen).toEqual([])
+    await until(() => seen.length > 0, 'the answer')
+    expect(seen).toEqual(['sys/gpu/0/utilization'])
     sampler.close()
   })
 })

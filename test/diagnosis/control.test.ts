@@ -64,12 +64,29 @@ def describe(record, may_query):
 own.on("stack", describe)
 print(flush=True); time.sleep(600)`)
   const control = new ProbeControl(target)
-  let [before, after] = [await stackOf(control), await stackOf(control)]
-  while (after.device === undefined) [before, after] = [after, await stackOf(control)]
+  const [before, after] = [await stackOf(control), await stackOf(control)]
   const grown = (name: 'cpuMs' | 'ioBytes'): number => after.helpers![name] - before.helpers![name]
   expect(grown('cpuMs')).toBeGreaterThan(100)
   expect(grown('cpuMs')).toBeLessThan(450)
   expect(grown('ioBytes')).toBe(100_000)
+})
+
+it.each([
+  ['a plain wait', 'def work(): time.sleep(600)', false],
+  ['a function that saves', 'def save_checkpoint(): time.sleep(600)\nwork = save_checkpoint', true],
+  ['an fsync', 'fsync = time.sleep\ndef work(): fsync(600)', true],
+  [
+    'a library that saves',
+    'exec(compile("def work(): time.sleep(600)", "/a/safetensors/torch.py", "exec"))',
+    true,
+  ],
+])('tells whether another thread is saving: %s', async (_, work, isSaving) => {
+  const target = await start(`import threading
+${work}
+threading.Thread(target=work, daemon=True).start()
+print(flush=True); time.sleep(600)`)
+  const sample = await stackOf(new ProbeControl(target))
+  expect([sample.isInLongCall, 'others' in sample]).toEqual([isSaving, false])
 })
 
 it('sends one signal to a process that holds the GIL, however often it is asked', async () => {

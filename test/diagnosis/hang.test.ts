@@ -24,7 +24,7 @@ class Rank {
   alive = true
   isReported = true
   counters: Record<string, number> = { steps: 35, group: 2, waiting: 0, collectives: 70, batches: 35 }
-  os = { state: 'S', ioBytes: 0, mainCpuMs: 0 }
+  os = { state: 'S', ioBytes: 0, cpuMs: 0, mainCpuMs: 0 }
   helpers = { cpuMs: 0, ioBytes: 0 }
   stack: StackSample = { frames: [MAIN, frame('read_shard')], pending: null }
 
@@ -42,6 +42,7 @@ class Job {
   readonly aborted = new Set<string>()
   now = 1000
   requests = 0
+  loggedAt = 0
   #engine!: Engine
   #asked = new Set<string>()
   readonly #totals = new Map<string, unknown>()
@@ -57,7 +58,7 @@ class Job {
   restartAggregator(): void {
     const stored = { list: () => [...this.findings.values()], totals: this.#totals }
     const options = { stored, openedAt: this.now, failures: () => [], onHang: this.#onHang }
-    this.#engine = new Engine({ ...options, detectors: [new HangDetector()] })
+    this.#engine = new Engine({ ...options, loggedAt: () => this.loggedAt, detectors: [new HangDetector()] })
   }
 
   run(seconds: number, everySecond: (second: number) => void = () => {}): Finding[] {
@@ -204,15 +205,24 @@ describe('a hang', () => {
     expect(job.run(5).map(({ resolvedAt }) => resolvedAt)).toEqual([undefined])
   })
 
-  it.each(['<frozen importlib._bootstrap>', `${TORCH}/serialization.py`])(
-    'takes longer inside %s',
-    (file) => {
-      const job = new Job(3, [2])
-      job.ranks[2]!.stack.frames.push(frame('call', 1, file))
-      expect(job.run(280)).toEqual([])
-      expect(job.run(40)).toHaveLength(1)
-    },
-  )
+  it.each([
+    ['an import', frame('call', 1, '<frozen importlib._bootstrap>'), 320],
+    ['compiled code', frame('run', 1, `${TORCH}/_inductor/compile_fx.py`), 25],
+  ])('is found inside %s', (_, inner, seconds) => {
+    const job = new Job(3, [2])
+    job.ranks[2]!.stack.frames.push(inner)
+    expect(job.run(seconds - 25)).toEqual([])
+    expect(job.run(25)).toHaveLength(1)
+  })
+
+  it('is found only a full timeout after a checkpoint', () => {
+    const job = new Job(3, [2], 'abort')
+    job.ranks[0]!.stack.isInLongCall = true
+    job.run(100)
+    job.ranks[0]!.stack.isInLongCall = false
+    expect(job.run(10)).toEqual([])
+    expect(job.run(20)).toMatchObject([{ ranks: [2], aborted: true }])
+  })
 
   it('ends every rank with --on-hang abort, but not before it has their stacks', () => {
     const job = new Job(3, [2], 'abort')
@@ -253,7 +263,7 @@ describe('on GPUs', () => {
 
   it('a GPU that passes events makes progress', () => {
     const job = onGpus(new Job(2, [], 'abort'), 'waiting', 'queued')
-    expect(job.run(400, () => job.ranks[1]!.stack.device!.passed++)).toEqual([])
+    expect(job.run(400, () => job.ranks[1]!.stack.device!.passed!++)).toEqual([])
   })
 
   it('a job is aborted if all its GPUs have reached the collective', () => {
@@ -281,6 +291,16 @@ describe('no hang', () => {
     ['evaluates', ({ counters }) => counters['batches']!++],
     ['runs a bare module on a device', (rank, t) => (rank.stack.frames = [call, frame('forward', t % 7)])],
     ['saves to a slow disk', ({ os }) => (os.ioBytes += 4096)],
+    [
+      'is in torch.save',
+      (rank) => (rank.stack.frames = [MAIN, frame('save', 1, `${TORCH}/serialization.py`)]),
+    ],
+    ['saves in another thread', ({ stack }) => (stack.isInLongCall = true)],
+    ['compiles', ({ counters }) => (counters['compiling'] = 1)],
+    [
+      'builds an extension',
+      (rank) => (rank.stack.frames = [frame('load', 1, `${TORCH}/utils/cpp_extension.py`)]),
+    ],
     ['downloads in other threads', ({ helpers }) => (helpers.ioBytes += 100_000)],
     ['waits for compile workers', ({ helpers }) => (helpers.cpuMs += 300)],
     [
@@ -333,6 +353,51 @@ describe('no hang', () => {
     const job = new Job(1024, [5])
     expect(job.run(25, () => job.step())).toEqual([])
     expect(job.requests).toBe(0)
+  })
+})
+
+describe('a job without a process group', () => {
+  function idleJob(size = 3): Job {
+    const job = new Job(size, [0, 1, 2], 'abort')
+    for (const rank of job.ranks) rank.counters = { steps: 0, group: 0 }
+    for (const rank of job.ranks.slice(1)) rank.stack = { frames: [MAIN, frame('average', 12)] }
+    return job
+  }
+
+  it('is reported once after five idle minutes, without a culprit or an abort', () => {
+    const job = idleJob()
+    expect(job.run(295)).toEqual([])
+    expect(job.requests).toBeLessThanOrEqual(3 * 10)
+    expect(job.run(15)).toMatchObject([
+      {
+        kind: 'hang',
+        ranks: [],
+        message: expect.stringContaining('ranks 1–2 are in average (train.py:12); rank 0 is in read_shard'),
+        stacks: [{ ranks: [0] }, { ranks: [1, 2] }],
+      },
+    ])
+    job.restartAggregator()
+    expect(job.run(600).map(({ resolvedAt }) => resolvedAt)).toEqual([undefined])
+    job.loggedAt = job.now
+    expect(job.run(2)).toMatchObject([{ resolvedAt: expect.any(Number) }])
+    expect(job.run(600)).toHaveLength(1)
+    expect(job.aborted.size).toBe(0)
+  })
+
+  it.each<[string, (rank: Rank, job: Job) => unknown]>([
+    ['logs', (_, job) => (job.loggedAt = job.now)],
+    ['prints a line', ({ os }) => (os.ioBytes += 20)],
+    ['computes in other threads', ({ os }) => (os.cpuMs += 30_000)],
+    ['computes in a child', ({ helpers }) => (helpers.cpuMs += 30_000)],
+  ])('is not reported if one rank %s every two minutes', (_, act) => {
+    const job = idleJob()
+    expect(job.run(900, (second) => second % 120 === 0 && act(job.ranks[1]!, job))).toEqual([])
+  })
+
+  it('is not reported with one rank, or while a rank is unknown', () => {
+    const job = idleJob()
+    job.ranks[2]!.isReported = false
+    expect([job.run(400), idleJob(1).run(400)]).toEqual([[], []])
   })
 })
 

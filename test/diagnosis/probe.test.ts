@@ -167,13 +167,14 @@ it('passes the unit tests of records and timing', () => {
 it('numbers the torch/ metrics of a rank that never logs as the script numbers its steps', () => {
   const { journals } = leave(`import rankzero
 from rankzero._logger.autolog import Auto
+from rankzero._diagnosis.loop import compiled_step
 class Optimizer:
     param_groups = [{"lr": 0.1}]
 run, optimizer = rankzero.init(), Optimizer()
-run._lifecycle.autolog = auto = Auto(None)
+run._lifecycle.autolog = auto = Auto(None, compiled_step)
 auto._look_at = float("inf")
 for step in range(4):
     auto._after_step(optimizer)
 run.end()`)
-  expect(journals[0]!.logged.map(([step]) => step)).toEqual([1, 2, 3])
+  expect(journals[0]!.logged.map(([step]) => step)).toEqual([0, 1, 2, 3])
 })

@@ -208,9 +208,24 @@ class Cuda(unittest.TestCase):
                 self.spend(WAIT, 1)
             samples += self.end_step()
         first, steps, wall, _, _, compute, wait, _ = samples[-1]
-        self.assertEqual((first + steps, steps), (1 + sum(each[1] for each in samples), 8))
+        self.assertEqual(first + steps, 1 + sum(each[1] for each in samples))
+        self.assertAlmostEqual(len([each for each in samples if each[0] > 80]), 320 / 4, delta=2)
         self.assertEqual([round(each / steps, 6) for each in (wall, compute, wait)], [0.2, 0.1, 0.1])
         self.assertLess(self.gpu.events, 210)
+
+    def test_measures_every_place_of_a_period_equally(self) -> None:
+        for period in (2, 4, 10):
+            self.setUp()
+            samples = []
+            for step in range(2000):
+                self.compute(100 * (step % period == 1))
+                for _ in range(50):
+                    self.compute(1)
+                    self.spend(WAIT, 1)
+                samples += self.end_step()
+            steps, compute = (sum(each[column] for each in samples) for column in (1, 5))
+            self.assertLess(len(samples), 1000)
+            self.assertAlmostEqual(1000 * compute / steps, 50 + 100 / period, delta=5)
 
     def test_takes_no_sample_of_a_step_that_was_not_measured_whole(self) -> None:
         self.spend(WAIT, 500)

@@ -3,7 +3,7 @@
 import { describe, expect, test } from 'vitest'
 import { Engine } from '../../lib/diagnosis/engine/engine.ts'
 import { TimedStragglers } from '../../lib/diagnosis/straggler/timed.ts'
-import type { Finding, ProbeIdentity } from '../../lib/record/diagnosis.ts'
+import type { Finding, GpuHealth, ProbeIdentity } from '../../lib/record/diagnosis.ts'
 import { DEFAULT_ROLE } from '../../lib/record/index.ts'
 import { LONG } from '../setup/tier.ts'
 
@@ -17,6 +17,7 @@ class Job {
   readonly stored = new Map<string, Finding>()
   now = 0
   step = 0
+  gpuOf: ((rank: number) => Partial<GpuHealth>) | null = null
   #engine = this.#newEngine()
   #checkedAt = 0
   #number = 0
@@ -58,10 +59,17 @@ class Job {
     for (const { identity, samples, runDelayMs } of this.#ranks) {
       const record = JSON.stringify({ type: 'timing', clock: 'host', samples: samples.splice(0) })
       const records: [number, string][] = [[this.#number, record]]
+      if (this.gpuOf !== null) {
+        const gpu = { index: identity.rank, smMHz: 1410, throttles: ['power'], eccUncorrected: 0 }
+        records.push([
+          this.#number + 1,
+          JSON.stringify({ type: 'gpu', ...gpu, ...this.gpuOf(identity.rank) }),
+        ])
+      }
       const observation = { identity, alive: !final, counters: {}, os: { runDelayMs }, records }
       this.#engine.processes.observe(observation, this.now)
     }
-    this.#number++
+    this.#number += 2
     const { findings, problems } = this.#engine.check(this.now, final)
     expect(problems).toEqual([])
     for (const finding of findings) this.stored.set(finding.id, finding)
@@ -206,4 +214,15 @@ test.each<[string, Fault]>([
   ['an unfair scheduler', (rank, _, random) => ({ delay: (rank === 1 ? 80 : 20) * random() })],
 ])('%s is no straggler', (_, fault) => {
   for (const worldSize of [2, 3]) expect(new Job(worldSize).train(70, fault).check(true).history).toEqual([])
+})
+
+test("adds how the slow rank's GPU differs from the others, once that is known", () => {
+  const job = new Job(4)
+  const slow: Fault = (rank) => rank === 2 && { compute: 100 }
+  job.gpuOf = (rank) => ({ smMHz: 1410 - 15 * rank })
+  expect(job.train(15, slow).findings[0]!.message).not.toContain('GPU')
+  job.gpuOf = (rank) => (rank === 2 ? { smMHz: 705, throttles: ['power', 'thermal'], eccUncorrected: 3 } : {})
+  expect(job.train(15, slow).findings[0]!.message).toMatch(
+    /GPU 2 runs at 705 MHz instead of 1410 MHz and is throttled \(thermal\) and has 3 uncorrected ECC/,
+  )
 })

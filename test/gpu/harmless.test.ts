@@ -10,8 +10,7 @@ async function run(test: TestContext, backend: Backend, state: 'on' | 'off') {
   const { place } = job
   for (const pause of ['idle', 'capturing']) {
     await job.until(pause, () => [0, 1].every((rank) => existsSync(join(place.root, `${pause}-${rank}`))))
-    // The device is queried from the second request on.
-    for (let times = 0; times < 3 && state === 'on'; times++) await place.run(['stacks'])
+    if (state === 'on') await place.run(['stacks'])
     job.create(`after-${pause}`)
   }
   const { code, stderr } = await job.started.ended

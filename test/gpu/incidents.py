@@ -73,6 +73,16 @@ def checkpoint_after_exchange(device):
             time.sleep(1)
 
 
+def slow_async_save(_):
+    """Its thread flushes to a slow disk. The host of the other rank waits for its own save."""
+    import torch.distributed.checkpoint as checkpoint
+
+    hosts, state = dist.new_group(backend="gloo"), {"shard-%d" % sim.rank(): torch.ones(8)}
+    if is_faulty():
+        os.fsync = lambda _: time.sleep(LONG_S)
+    checkpoint.async_save(state, checkpoint_id="checkpoint", process_group=hosts).result()
+
+
 def device_error(device):
     """The host is elsewhere, so the watchdog sees the error first."""
     sim.compute(300)

@@ -1,7 +1,8 @@
 /** Hangs, long pauses that are none, and crashes of a DDP job on simulated GPUs. */
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
+import { scratch } from '../journal/helpers.ts'
 import { until } from '../scenario/harness.ts'
 import { FULL } from '../setup/tier.ts'
 import { DEFAULT_BACKEND, EARLIER_BACKEND, GpuJob, onEachBackend } from './kit.ts'
@@ -21,6 +22,7 @@ onEachBackend((backend) => {
     ['busy_before_collective', 135],
     ['busy_gpu', 35, FULL],
     ['busy_side_stream', 35],
+    ['slow_async_save', 35],
   ] as const) {
     it(`does not abort a job with a ${incident} for ${seconds} s`, tier, async (test) => {
       const env = { ...SLEEPING, LONG_S: `${seconds}` }
@@ -89,6 +91,25 @@ describe('other settings', { concurrent: true }, () => {
     const job = await GpuJob.start(test, ['incidents.py', 'checkpoint_after_exchange'], options)
     expect((await job.started.ended).code).toBe(0)
     expect(job.findings).toEqual([])
+  })
+
+  it("shows a straggler's throttled GPU, also in a job that never calls init()", async (test) => {
+    const bin = scratch('disk')
+    const rows = ['4, 1410, 0x0', '5, 1410, 0x0', '6, 600, 0x40'].map((row) =>
+      row.replace(',', ', 99, 1, 2, 300, 80,'),
+    )
+    writeFileSync(join(bin, 'nvidia-smi'), `#!/bin/sh\necho "${rows.join('\n')}"\n`, { mode: 0o755 })
+    const env = { PATH: `${bin}:${process.env['PATH']}`, CUDA_VISIBLE_DEVICES: '6,4' }
+    const job = await GpuJob.start(test, ['styles.py', 'ddp'], {
+      backend: DEFAULT_BACKEND,
+      ranks: 2,
+      faulty: 0,
+      env,
+    })
+    job.create('slow_gpu')
+    const note = 'its GPU 6 runs at 600 MHz instead of 1410 MHz and is throttled (thermal).'
+    await job.until('the note', () => job.findings.some(({ message }) => message.endsWith(note)))
+    expect(job.findings).toMatchObject([{ kind: 'straggler', ranks: [0] }])
   })
 
   it('finds the straggler of the example, which uses CUDA and NCCL', async (test) => {

@@ -1,8 +1,6 @@
 /** Jobs of the unmodified CUDA build of PyTorch on simulated GPUs. See README.md. */
-import { execFile } from 'node:child_process'
-import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { promisify } from 'node:util'
 import { describe, type TestContext } from 'vitest'
 import type { Finding, FindingKind } from '../../lib/record/diagnosis.ts'
 import type { RunStatus } from '../../lib/record/run-status.ts'
@@ -14,12 +12,13 @@ import { exclusive } from '../setup/exclusive.ts'
 import { CACHE } from '../setup/stamps.js'
 import { keyOf } from '../setup/steps.js'
 import { FULL } from '../setup/tier.ts'
+import { buildSimulator, SOURCES } from './build.js'
 
 const HERE = import.meta.dirname
 /** Only a job that hangs takes this long (ms) to start, or to get a finding. */
 const WAIT_MS = 240_000
 
-const QUIET = {
+export const QUIET = {
   RANKZERO_PROVENANCE: 'no',
   OMP_NUM_THREADS: '1',
   GLOO_SOCKET_IFNAME: 'lo',
@@ -28,17 +27,13 @@ const QUIET = {
 }
 
 /** The path of the simulator, which is built at its first use. */
-async function simulator(): Promise<string> {
-  const files = readdirSync(join(HERE, 'simulator')).map((name) => join(HERE, 'simulator', name))
-  const folder = join(CACHE, `cuda-simulator-${keyOf(files)}`)
+export async function simulator(): Promise<string> {
+  const folder = join(CACHE, `cuda-simulator-${keyOf(SOURCES)}`)
   const library = join(folder, 'libcuda.so.1')
-  await exclusive(folder, async () => {
+  await exclusive(folder, () => {
     if (existsSync(library)) return
     mkdirSync(folder, { recursive: true })
-    // With this soname, PyTorch's dlopen("libcuda.so.1") finds the preloaded library.
-    const flags = ['-std=c++17', '-O1', '-w', '-shared', '-fPIC', '-pthread', '-Wl,-soname,libcuda.so.1']
-    const sources = files.filter((file) => file.endsWith('.cpp'))
-    await promisify(execFile)('g++', [...flags, '-o', `${library}.tmp`, ...sources])
+    buildSimulator(`${library}.tmp`)
     renameSync(`${library}.tmp`, library)
   })
   return library

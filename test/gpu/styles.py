@@ -117,8 +117,6 @@ def graph(device):
         loss = step()
     for _, batch in sim.batches():
         inputs.copy_(batch)
-        if sim.has_fault("slow_gpu"):
-            sim.compute(sim.STEP_MS * 2 / 3)
         captured.replay()
         loss.item()
 

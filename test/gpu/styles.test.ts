@@ -37,7 +37,6 @@ onEachBackend((backend) => {
     ['fsdp2', 2, 1],
     ['main_parameters', 3, 1],
     ['tensor_parallel', 2, 1],
-    ['graph', 2, 1],
     ['pipeline', 3, 0],
     ['subgroups', 4, 3],
   ] as const) {
@@ -45,6 +44,16 @@ onEachBackend((backend) => {
       expectFindings(test, ['styles.py', style], { backend, ranks, faulty }),
     )
   }
+
+  it('a graph with collectives: is not timed, and the rank that hangs is named', async (test) => {
+    const options = { backend, ranks: 2, faulty: 1, flags: ['--on-hang', 'abort'] }
+    const job = await GpuJob.start(test, ['styles.py', 'graph'], options)
+    const off = await job.until('the check that is off', () => job.status?.checksOff)
+    expect(off).toMatchObject([{ check: 'graphs' }])
+    job.create('hang')
+    expect(await job.finding('hang')).toMatchObject({ ranks: [1], aborted: true })
+    expect(job.status?.phases).toBeUndefined()
+  })
 })
 
 describe.for([

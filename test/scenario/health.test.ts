@@ -32,10 +32,20 @@ describe('health from the stream', () => {
       key: 'lr', value: 0.1, divergence: [{ value: 0.1, ranks: '0-2' }, { value: 0.2, ranks: '3' }],
     })
     const text = (await place.run(['status'])).stdout
-    expect(text)
-      .toMatch(/^health +rank 2 is a straggler: \d+\.\d × the typical step time \(\d+ ms per step\)$/m)
+    expect(text).toMatch(/^findings +straggler: Rank 2 on \S+ is slow/m)
+    expect(text).not.toMatch(/^health/m)
     expect(text).toMatch(/^lr +0\.1 \(ranks 0-2\), 0\.2 \(rank 3\)$/m)
     expect(text).toMatch(/^batch +32$/m)
+    kill(run.child.pid, 'SIGTERM')
+    await run.ended
+  })
+
+  it('names no slow rank with diagnosis turned off', async () => {
+    place = new Place()
+    const run = start(3, { T_STEPS: '6000', T_SLOW: '2:70', RANKZERO_DIAGNOSIS: 'off' })
+    await until('a slow rank that is far behind', 60_000,
+      () => (place.picture()?.members.find(({ rank }) => rank === 2)?.lastStep ?? 0) > 40)
+    expect(place.status()).toMatchObject({ health: { stragglers: [] }, findings: [] })
     kill(run.child.pid, 'SIGTERM')
     await run.ended
   })

@@ -41,7 +41,7 @@ class Job {
   health(afterMs: number, probes?: Partial<RoleActivity>): HealthStatus {
     this.desk.now = T + afterMs
     for (const sender of this.senders) this.desk.beat(sender)
-    const activity = { isTimed: false, isGrouped: false, workedAt: new Map(), ...probes }
+    const activity = { isGrouped: false, workedAt: new Map(), ...probes }
     return this.desk.state.health(this.desk.now, new Map(probes && [[DEFAULT_ROLE, activity]]))
   }
 
@@ -161,8 +161,8 @@ describe('stragglers from log times', () => {
     expect(job.end()).toEqual([])
   })
 
-  test('where probes time the steps, health repeats the findings', () => {
+  test('health repeats the findings, and names no other rank', () => {
     const job = paced(60, (rank) => (rank === 1 ? 40 : 10)).find({ kind: 'straggler', ranks: [2], ratio: 5 })
-    expect(job.health(3000, { isTimed: true }).stragglers).toEqual([{ rank: 2, ratio: 5, finding: 'f' }])
+    expect(job.health(3000).stragglers).toEqual([{ rank: 2, ratio: 5, finding: 'f' }])
   })
 })

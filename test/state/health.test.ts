@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { Kind } from '../../lib/record/index.ts'
+import { loggedPacesOf } from '../../lib/state/membership/runners.ts'
 import { Desk, newState } from './desk.ts'
 import { originOf, Sender } from './sender.ts'
 
@@ -21,6 +22,8 @@ function arrive(desk: Desk, senders: readonly Sender[], now: number): void {
   for (const sender of senders) desk.take(sender).beat(sender)
 }
 
+const behind = ({ state }: Desk): unknown[] => loggedPacesOf(state.roster).filter(({ isBehind }) => isBehind)
+
 describe('stragglers', () => {
   test('a rank whose steps take twice as long, once it is behind', () => {
     const { desk, senders } = job(4)
@@ -33,7 +36,12 @@ describe('stragglers', () => {
     const again = new Sender(slow.origin)
     for (let step = 0; step < 50; step++) again.log({ loss: 1 }, step, { time: T + step * 100 })
     arrive(desk, [senders[0]!, senders[1]!, again, senders[3]!], T + 5000)
-    expect(desk.state.health(desk.now).stragglers).toEqual([{ rank: 2, ratio: 2, stepMs: 100 }])
+    expect(behind(desk)).toMatchObject([{ rank: 2, usualMs: 50, stepMs: 100 }])
+    expect(desk.state.health(desk.now).stragglers).toEqual([])
+    const finding = { id: `straggler:logged:${slow.instance}`, kind: 'straggler', ranks: [2], ratio: 2 }
+    desk.note('finding', { ...finding, level: 'warning', message: '', at: T })
+    expect(desk.state.health(desk.now).stragglers)
+      .toEqual([{ rank: 2, ratio: 2, stepMs: 100, finding: finding.id }])
   })
 
   test('of two ranks the slower one is told, not half of it', () => {
@@ -41,10 +49,10 @@ describe('stragglers', () => {
     for (let step = 0; step < 60; step++) senders[0]!.log({ loss: 1 }, step, { time: T + step * 50 })
     for (let step = 0; step < 20; step++) senders[1]!.log({ loss: 1 }, step, { time: T + step * 150 })
     arrive(desk, senders, T + 3000)
-    expect(desk.state.health(desk.now).stragglers).toEqual([{ rank: 1, ratio: 3, stepMs: 150 }])
+    expect(behind(desk)).toMatchObject([{ rank: 1, usualMs: 50, stepMs: 150 }])
   })
 
-  test('in lockstep the one that logs each step late, whatever its clock says', () => {
+  test('a rank that only logs each step late is none', () => {
     const { desk } = job(0)
     const senders = [0, 1, 2, 3].map((rank) =>
       new Sender(originOf(`${rank}`.padStart(32, 'a'), rank, { startedAt: T, bootId: `b${rank}` })))
@@ -59,7 +67,7 @@ describe('stragglers', () => {
       }
     }
     arrive(desk, senders, T + 6000)
-    expect(desk.state.health(desk.now).stragglers).toEqual([{ rank: 3, ratio: 2.5, lateMs: 60 }])
+    expect([behind(desk), desk.state.health(desk.now).stragglers]).toEqual([[], []])
   })
 
   test('nobody is slow when all differ by chance, log bulks, or one merely started later', () => {
@@ -71,7 +79,8 @@ describe('stragglers', () => {
       }
     }
     arrive(desk, senders, T + 5300)
-    expect(desk.state.health(desk.now)).toMatchObject({ stragglers: [], hang: null, missing: null })
+    expect(behind(desk)).toEqual([])
+    expect(desk.state.health(desk.now)).toMatchObject({ hang: null, missing: null })
   })
 })
 

@@ -4,6 +4,7 @@ import { audit, points, rows } from '../../lib/query/tables/export-rows.ts'
 import { readRows } from '../../lib/query/streams/row-reader.ts'
 import { Kind, MERGES, REDUCES, type Mesh, type Origin } from '../../lib/record/index.ts'
 import { AMEND_AFTER_MS } from '../../lib/state/limits.ts'
+import { loggedPacesOf } from '../../lib/state/membership/runners.ts'
 import type { Row } from '../../lib/state/types.ts'
 import { Desk, MemoryLedger, SEAL_AFTER } from './desk.ts'
 import { expectedValue, type Call } from './mesh-oracle.ts'
@@ -201,7 +202,7 @@ test('stragglers are compared within their pipeline stage', () => {
         sender.log({ x: 1 }, step, { time: desk.now + step * ms })
       desk.take(sender)
     }
-    return desk.state.health(desk.now + 20_000).stragglers.map(({ rank }) => rank)
+    return loggedPacesOf(desk.state.roster).flatMap(({ rank, isBehind }) => (isBehind ? rank : []))
   }
   expect(stragglers('ep', [50, 50, 150, 150])).toEqual([2, 3])
   expect(stragglers('pp', [50, 50, 150, 150])).toEqual([])

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { rows } from '../../lib/query/tables/export-rows.ts'
 import { Kind, type Origin } from '../../lib/record/index.ts'
+import { loggedPacesOf } from '../../lib/state/membership/runners.ts'
 import { outcomeOf } from '../../lib/state/outcome.ts'
 import { drainFacts } from '../../lib/state/session-facts.ts'
 import { Desk, JOIN_TIMEOUT } from './desk.ts'
@@ -46,7 +47,8 @@ describe('roles', () => {
         for (let step = 0; step * ms < 9000; step++) one.log({ x: 1 }, step, { time: 1000 + step * ms })
         return one
       })
-    const stragglers = (senders: Sender[]): unknown => deskOf(senders).state.health(10_000).stragglers
+    const stragglers = (senders: Sender[]): unknown =>
+      loggedPacesOf(deskOf(senders).state.roster).filter(({ isBehind }) => isBehind)
     expect(stragglers(paced(group(undefined, 5), (rank) => (rank < 2 ? 600 : 100)))).toHaveLength(2)
     expect(
       stragglers([...paced(group('trainer', 2), () => 600), ...paced(group('rollout', 3), () => 100)]),

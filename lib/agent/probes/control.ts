@@ -3,7 +3,7 @@ import { closeSync, constants, openSync, readdirSync, readFileSync, rmSync, writ
 import { join } from 'node:path'
 import { parseProcStat, type ProcStat } from '../../base/proc-stat.ts'
 import type { ProbeRecord, ProbeRequest, StackFrame } from '../../record/diagnosis.ts'
-import { STOPPED, type HelperWork, type StackSample } from '../../record/stacks.ts'
+import { isInLongCall, STOPPED, type HelperWork, type StackSample } from '../../record/stacks.ts'
 
 /** The probe's thread needs 0.1 s. After this time (ms) without an answer, another thread holds the GIL. */
 const ANSWER_MS = 2000
@@ -14,7 +14,8 @@ const DESCENDANTS_MAX = 512
 /** Linux reports CPU time in ticks of 10 ms on all architectures that Node supports. */
 const TICK_MS = 10
 
-type Answer = StackSample & { thread?: number }
+/** `others`: the stacks of the other threads. */
+type Answer = StackSample & { thread?: number; others?: StackFrame[][] }
 
 export interface ControlTarget {
   /** The probe's directory. */
@@ -74,11 +75,11 @@ export class ProbeControl {
   #takeAnswer(): StackSample | null {
     const path = join(this.#target.directory, 'stack.json')
     try {
-      const { thread, ...sample } = JSON.parse(readFileSync(path, 'utf8')) as Answer
+      const { thread, others = [], ...sample } = JSON.parse(readFileSync(path, 'utf8')) as Answer
       rmSync(path)
       this.#thread = thread
       this.#signaled = null
-      return sample
+      return others.some(isInLongCall) ? { ...sample, isInLongCall: true } : sample
     } catch {
       return null
     }
@@ -91,6 +92,10 @@ export class ProbeControl {
     if (waited < ANSWER_MS) return null
     // The handler would run only after the system call, when the thread may be executing Python again.
     if (state === 'D') return { frames: [], error: 'the process is blocked in uninterruptible I/O' }
+    // That thread may hold the GIL while it writes a checkpoint.
+    if (state !== undefined && hasThreadInIo(this.#target.pid)) {
+      return { frames: [], error: 'a thread is blocked in uninterruptible I/O', isInLongCall: true }
+    }
     const path = join(this.#target.directory, 'stack.txt')
     if (this.#signaled === null) {
       const offset = read(path).length
@@ -178,6 +183,11 @@ function workOf(procDir: string): HelperWork {
     ioBytes: io === null ? 0 : Number(io[1]) + Number(io[2]),
   }
 }
+
+const hasThreadInIo = (pid: number | null): boolean =>
+  namesIn(`/proc/${pid}/task`).some(
+    (task) => parseProcStat(read(`/proc/${pid}/task/${task}/stat`))?.state === 'D',
+  )
 
 function childrenOf(pid: number): number[] {
   const lists = namesIn(`/proc/${pid}/task`).map((task) => read(`/proc/${pid}/task/${task}/children`))

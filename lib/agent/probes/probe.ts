@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { monotonicMs } from '../../base/clock.ts'
 import { openOwn, readOwn } from '../../base/files.ts'
 import { parseRecord } from '../../diagnosis/engine/processes.ts'
-import type { Observation, ProbeRequest } from '../../record/diagnosis.ts'
+import type { GpuHealth, Observation, ProbeRequest } from '../../record/diagnosis.ts'
 import { secretsOf } from '../../record/secret-names.ts'
 import { withoutSecrets } from '../../record/secrets.ts'
 import { ObservationEncoder } from '../../wire/index.ts'
@@ -25,6 +25,14 @@ export function readCounters(directory: string, names: readonly string[]): Recor
   return Object.fromEntries(values.filter(([, value]) => Number.isFinite(value)))
 }
 
+/** A process that trains on a GPU. */
+export interface GpuUser {
+  /** Its CUDA_VISIBLE_DEVICES, and the number of its GPU among those. */
+  visible: string | undefined
+  device: number
+  tell(health: GpuHealth): void
+}
+
 export class Probe {
   readonly directory: string
   readonly records = new RecordQueue()
@@ -35,6 +43,7 @@ export class Probe {
   isWithdrawn = false
   /** What the present connection knows about its end. */
   end: 'unsent' | 'sent' | 'received' = 'unsent'
+  gpuUser: GpuUser | null = null
   readonly #since: number
   #counters: Observation['counters'] = {}
   #os: Observation['os'] = {}
@@ -129,6 +138,15 @@ export class Probe {
   #addLine(json: string): void {
     const record = parseRecord(json)
     if (record === null || Number(record['at']) < this.#since) return
+    if (record.type === 'device') {
+      this.gpuUser = {
+        visible: typeof record['visible'] === 'string' ? record['visible'] : undefined,
+        device: Number(record['index']),
+        tell: (health) => {
+          if (!this.isOver) this.records.add('gpu', JSON.stringify({ type: 'gpu', ...health }))
+        },
+      }
+    }
     const place = this.#file * RECORDS_FILE_BYTES_MAX + this.#offset
     // Only this node knows the credentials in its environment, and exceptions tend to quote them.
     const isCrash = record.type === 'crash'

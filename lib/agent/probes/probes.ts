@@ -19,7 +19,7 @@ import {
   type ProbeHeader,
 } from './identity.ts'
 import { ABANDONED_AFTER_MS, DEAD_PROBES_MAX, HEARTBEAT_CHARS_MAX, LIVE_PROBES_MAX } from './limits.ts'
-import { Probe, readCounters } from './probe.ts'
+import { Probe, readCounters, type GpuUser } from './probe.ts'
 
 export interface ProbesOptions {
   /** The shared-memory directory. */
@@ -47,6 +47,10 @@ export class Probes {
     return this.#reported().some(
       (probe) => probe.records.hasUnsent || (probe.isOver && probe.end === 'unsent'),
     )
+  }
+
+  gpuUsers(): GpuUser[] {
+    return [...this.#probes.values()].flatMap(({ isOver, gpuUser }) => (isOver ? [] : (gpuUser ?? [])))
   }
 
   /** Brings all probes up to date. */

@@ -111,27 +111,3 @@ export function ticksOf(text: string, procStart: number | null): number | null {
 }
 
 export const rssOf = (status: string): number => 1024 * Number(/^VmRSS:\s+(\d+) kB/m.exec(status)?.[1] ?? 0)
-
-/** What `nvidia-smi` is asked for, and the names of the answer's columns after the first. */
-export const GPU_QUERY = 'index,utilization.gpu,memory.used,memory.total,power.draw,temperature.gpu'
-const GPU_NAMES = ['utilization', 'memory', 'memory/total', 'power', 'temperature']
-const MIB = 2 ** 20
-
-export interface GpuReading {
-  names: string[]
-  /** Percent, bytes, bytes, watts, degrees; NaN where the GPU does not say. */
-  values: number[]
-}
-
-export function gpusOf(csv: string): GpuReading[] {
-  const found: GpuReading[] = []
-  for (const line of csv.split('\n')) {
-    const [index = '', ...rest] = line.split(',').map((cell) => cell.trim())
-    if (!/^\d+$/.test(index) || rest.length !== GPU_NAMES.length) continue
-    const names = GPU_NAMES.map((name) => `sys/gpu/${index}/${name}`)
-    const isMiB = (at: number): boolean => GPU_NAMES[at]!.startsWith('memory')
-    const values = rest.map((cell, at) => (cell === '' ? NaN : Number(cell)) * (isMiB(at) ? MIB : 1))
-    found.push({ names, values })
-  }
-  return found
-}

@@ -1,7 +1,9 @@
-/** Samples GPUs with nvidia-smi, and keeps sampling the working ones when one is lost. */
+/** Samples the job's GPUs with nvidia-smi, and keeps sampling the working ones when one is lost. */
 import { execFile, type ChildProcess } from 'node:child_process'
 import { GPU_ERROR_CHARS_MAX, GPU_INDEXES_MAX, GPU_QUERY_MS, GPU_RECHECK_MS } from '../limits.ts'
-import { GPU_QUERY, gpusOf, type Take } from './core-system.ts'
+import { BASIC_QUERY, FULL_QUERY, gpusOf, isVisible, type GpuReading } from './core-gpus.ts'
+
+type Take = (gpu: GpuReading) => void
 
 /** `isLoss`: the node has GPUs and one of them fails, as opposed to a node without a working driver. */
 export type ReportGpus = (message: string, isLoss: boolean) => void
@@ -19,6 +21,7 @@ interface Output {
 }
 
 const NO_RESPONSE = 'no response'
+const ALL_INDEXES = Array.from({ length: GPU_INDEXES_MAX }, (_, index) => index)
 
 export class Gpus {
   readonly #path: string
@@ -30,6 +33,10 @@ export class Gpus {
   readonly #reported = new Set<number | 'loss' | 'driver'>()
   /** Set while the query of all GPUs fails: the GPUs to query instead, and until when. */
   #subset: { indexes: number[]; until: number } | null = null
+  #fields = FULL_QUERY
+  /** CUDA_VISIBLE_DEVICES of each process of the job. */
+  #visible: readonly (string | undefined)[] = []
+  readonly #uuids = new Map<number, string>()
   #isBusy = false
   #isClosed = false
 
@@ -39,9 +46,10 @@ export class Gpus {
   }
 
   /** Does nothing while the previous sample is in progress. Never rejects. */
-  async sample(at: number, take: Take): Promise<void> {
+  async sample(at: number, visible: readonly (string | undefined)[], take: Take): Promise<void> {
     if (this.#isBusy) return
     this.#isBusy = true
+    this.#visible = visible
     const subset = this.#subset !== null && at < this.#subset.until ? this.#subset.indexes : null
     const { working, error } = await this.#query(subset ?? [], take)
     if (error === null && subset?.length === 0) this.#subset = null
@@ -60,18 +68,24 @@ export class Gpus {
     for (const child of this.#running.values()) child.kill('SIGKILL')
   }
 
+  #isOurs(index: number): boolean {
+    const gpu = { index, uuid: this.#uuids.get(index) ?? '' }
+    return this.#visible.some((visible) => isVisible(gpu, visible))
+  }
+
   /** The indexes to try one by one. If a GPU was lost before the run began, their number is unknown. */
   #candidates(error: string): number[] {
     if (this.#known.size > 0) return [...this.#known]
     const isAboutGpu = error === NO_RESPONSE || error.includes('GPU')
-    return isAboutGpu ? Array.from({ length: GPU_INDEXES_MAX }, (_, index) => index) : []
+    return isAboutGpu ? ALL_INDEXES : []
   }
 
   #compare(working: readonly number[], error: string | null): void {
     const isFirst = this.#known.size === 0
     for (const index of working) this.#known.add(index)
     const cause = error === null ? '' : ` (nvidia-smi: ${error})`
-    const lost = [...this.#known].filter((index) => !working.includes(index) && !this.#reported.has(index))
+    const isLost = (index: number): boolean => !working.includes(index) && this.#isOurs(index)
+    const lost = [...this.#known].filter((index) => isLost(index) && !this.#reported.has(index))
     const others = working.length > 0 ? 'the other GPUs are still sampled' : 'no GPU is sampled'
     const advice = 'check nvidia-smi, and dmesg for Xid errors'
     if (lost.length > 0) {
@@ -81,6 +95,7 @@ export class Gpus {
     } else if (isFirst && error !== null) {
       // A slow first query, while the driver loads, is not a lost GPU.
       if (working.length > 0 && error === NO_RESPONSE) return
+      if (working.length > 0 && !ALL_INDEXES.some(isLost)) return
       const kind = working.length > 0 ? 'loss' : 'driver'
       if (this.#reported.has(kind)) return
       this.#reported.add(kind)
@@ -92,10 +107,15 @@ export class Gpus {
   /** Queries the GPUs with these indexes, or all if there are none. A failed query may still print rows. */
   async #query(indexes: readonly number[], take: Take): Promise<Result> {
     const { stdout, error } = await this.#run(indexes.join(','))
+    if (error?.includes('not a valid field') === true && this.#fields !== BASIC_QUERY) {
+      this.#fields = BASIC_QUERY
+      return this.#query(indexes, take)
+    }
     const working: number[] = []
-    for (const { names, values } of this.#isClosed ? [] : gpusOf(stdout)) {
-      take(names, values)
-      if (values.some(Number.isFinite)) working.push(Number(names[0]!.split('/')[2]))
+    for (const gpu of this.#isClosed ? [] : gpusOf(stdout)) {
+      if (gpu.uuid.startsWith('GPU-')) this.#uuids.set(gpu.index, gpu.uuid)
+      if (this.#isOurs(gpu.index)) take(gpu)
+      if (gpu.values.some(Number.isFinite)) working.push(gpu.index)
     }
     return { working, error }
   }
@@ -103,7 +123,7 @@ export class Gpus {
   #run(selector: string): Promise<Output> {
     const silent = { stdout: '', error: NO_RESPONSE }
     if (this.#isClosed || this.#running.has(selector)) return Promise.resolve(silent)
-    const args = [`--query-gpu=${GPU_QUERY}`, '--format=csv,noheader,nounits']
+    const args = [`--query-gpu=${this.#fields}`, '--format=csv,noheader,nounits']
     if (selector !== '') args.push('-i', selector)
     return new Promise<Output>((resolve) => {
       const child = execFile(this.#path, args, (failure, stdout, stderr) => {

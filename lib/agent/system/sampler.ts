@@ -8,10 +8,12 @@ import { existsSync, readFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { SYSTEM_PROCESSES_MAX } from '../limits.ts'
 import type { Origin } from '../../record/index.ts'
+import type { GpuUser } from '../probes/probe.ts'
 import {
   cpuOf, diskOf, memoryOf, networkOf, nodeValues, NODE_NAMES, rankNames, rankValues, rssOf, ticksOf,
   type NodeReading, type RankReading, type Take,
 } from './core-system.ts'
+import { isDevice } from './core-gpus.ts'
 import { Gpus, type ReportGpus } from './gpus.ts'
 import { Infiniband } from './infiniband.ts'
 
@@ -32,7 +34,7 @@ export class Sampler {
     void infiniband?.sample(() => {})
   }
 
-  /** `workers` live in our pid namespace. GPUs may be told later. */
+  /** `workers` live in our pid namespace. */
   sample(workers: readonly Origin[], at: number, take: Take): void {
     const node = this.#readNode(at)
     take(NODE_NAMES, nodeValues(this.#node, node))
@@ -40,8 +42,16 @@ export class Sampler {
     for (const worker of workers) this.#sampleRank(worker, at, take)
     const live = new Set(workers.map(({ instance }) => instance))
     for (const instance of this.#ranks.keys()) if (!live.has(instance)) this.#ranks.delete(instance)
-    void this.#gpus?.sample(at, take)
     void this.#infiniband?.sample(take)
+  }
+
+  /** Those that any of these processes can see. The values come later. */
+  sampleGpus(workers: readonly Origin[], users: readonly GpuUser[], at: number, take: Take): void {
+    const visible = [...workers.map(({ gpus }) => gpus), ...users.map((user) => user.visible)]
+    void this.#gpus?.sample(at, visible, (gpu) => {
+      take(gpu.names, gpu.values)
+      for (const user of users) if (isDevice(gpu, user.visible, user.device)) user.tell(gpu.health)
+    })
   }
 
   /** Called once a worker is known, so that its first rate is not since its birth. */

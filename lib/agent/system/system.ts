@@ -14,6 +14,8 @@ import { Kind, type Bodies, type InstanceId, type Origin } from '../../record/in
 import type { Welcome } from '../../wire/index.ts'
 import { Feed } from '../feed.ts'
 import type { Notes } from '../notes.ts'
+import type { GpuUser } from '../probes/probe.ts'
+import type { Take } from './core-system.ts'
 import { Sampler } from './sampler.ts'
 import type { Spool } from '../spool/spool.ts'
 import { SystemSource } from './system-source.ts'
@@ -28,6 +30,8 @@ export interface SystemOptions {
   intervalMs: number
   notes: Notes
   spool: Spool
+  /** The probed processes that train on a GPU, also those that do not log. */
+  gpuUsers: () => GpuUser[]
 }
 
 export class SystemMetrics {
@@ -86,13 +90,20 @@ export class SystemMetrics {
     const place = Math.max(0, Math.floor((wallMs() - this.#startedAt) / intervalMs))
     if (place <= this.#last) return null
     const live = workers.filter(({ dead, origin }) => !dead && origin.role === 'worker')
-    if (live.length === 0 || !this.isNamed(now)) return null
+    const users = this.#options.gpuUsers()
+    if (live.length === 0 ? users.length === 0 : !this.isNamed(now)) return null
     this.#last = place
+    if (live.length === 0) {
+      this.#sampler.sampleGpus([], users, now, () => {})
+      return null
+    }
     const fresh = this.#source === null ? this.#begin(now) : null
     const source = this.#source!
     const step = Math.floor(place * intervalMs / 1000)
-    const ours = live.map(({ origin }) => origin).filter((origin) => this.isOurs(origin))
-    this.#sampler.sample(ours, now, (names, values) => source.log(names, values, step, wallMs()))
+    const origins = live.map(({ origin }) => origin)
+    const take: Take = (names, values) => source.log(names, values, step, wallMs())
+    this.#sampler.sample(origins.filter((origin) => this.isOurs(origin)), now, take)
+    this.#sampler.sampleGpus(origins, users, now, take)
     return fresh
   }
 

@@ -114,7 +114,10 @@ export function statsRecord({ host, time, values }: StreamSystem): Bytes {
 }
 
 /** Of a GPU. */
-const GPU: Readonly<Record<string, string>> = { utilization: 'gpu', power: 'powerWatts', temperature: 'temp' }
+const GPU: Readonly<Record<string, string>> = {
+  utilization: 'gpu', power: 'powerWatts', temperature: 'temp', 'clock/sm': 'smClock',
+  'ecc/corrected': 'correctedMemoryErrors', 'ecc/uncorrected': 'uncorrectedMemoryErrors',
+}
 
 /** `total`: what there is of it. Null: it is in the percentage of another one. */
 function systemName(name: string, value: number, total: number | undefined): [string, number] | null {

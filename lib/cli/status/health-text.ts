@@ -3,7 +3,7 @@ import { greatest } from '../../base/extremes.ts'
 import { count } from '../../base/terminal.ts'
 import type { Finding } from '../../record/diagnosis.ts'
 import { rolePrefix } from '../../record/role-names.ts'
-import type { HealthStatus, OddValue, ParamStatus, Straggler } from '../../record/run-status.ts'
+import type { HealthStatus, OddValue, ParamStatus } from '../../record/run-status.ts'
 import { duration, style } from '../io/output.ts'
 
 /** As of a list in cli/status/text.ts: what a screen holds. */
@@ -25,7 +25,7 @@ export function healthFields(status: Examined): Field[] {
 export const withoutFindings = (health: HealthStatus, findings: readonly Finding[] = []): HealthStatus => ({
   ...health,
   hang: health.hang?.finding === undefined ? health.hang : null,
-  stragglers: health.stragglers.filter(({ finding }) => finding === undefined),
+  stragglers: [],
   // From its origin on, a NaN spreads to other ranks and metrics.
   firstNaN: health.firstNaN.filter((odd) => !findings.some(({ kind, role, step }) =>
     kind === 'nonfinite' && role === odd.role && (step ?? 0) <= odd.step)),
@@ -34,12 +34,12 @@ export const withoutFindings = (health: HealthStatus, findings: readonly Finding
 /** The worst first. */
 export function healthLines({ health, state, findings }: Examined): string[] {
   if (health === undefined) return []
-  const { missing, hang, stragglers, firstNaN } = withoutFindings(health, findings)
+  const { missing, hang, firstNaN } = withoutFindings(health, findings)
   const lines = hang === null ? [] : [hangText(hang)]
   const how = state === 'ended' ? 'never joined' : 'never joined, or no longer reporting'
   const absent = health.missingByRole ?? (missing === null ? [] : [{ role: undefined, ranks: missing }])
   for (const { role, ranks } of absent) lines.push(`${rolePrefix(role)}${ranksOf(ranks)} missing: ${how}`)
-  lines.push(...cut(stragglers.map(stragglerText), 'stragglers'), ...cut(firstNaN.map(oddText), 'metrics'))
+  lines.push(...cut(firstNaN.map(oddText), 'metrics'))
   return lines
 }
 
@@ -47,13 +47,6 @@ function hangText({ role, ranks, sinceStep, forMs, others }: NonNullable<HealthS
   const silent = `no record for ${duration(forMs)}, last step ${count(sinceStep)}`
   return others === null ? `all ${rolePrefix(role)}ranks have stopped: ${silent}`
     : `${rolePrefix(role)}${ranksOf(ranks)} stopped: ${silent}; others are at step ${count(others)}`
-}
-
-function stragglerText({ role, rank, ratio, stepMs, lateMs }: Straggler): string {
-  const why = stepMs !== undefined ? `${duration(stepMs)} per step`
-    : `logs ${duration(lateMs ?? 0)} after the others`
-  return `${rolePrefix(role)}rank ${rank} is a straggler: `
-    + `${ratio.toFixed(1)} × the typical step time (${why})`
 }
 
 const oddText = ({ metric, role, rank, step, kind, originUnknown }: OddValue): string =>

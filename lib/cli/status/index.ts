@@ -46,8 +46,8 @@ Metric columns:
   min, max   lowest and highest value, and the rank that logged it
   ranks      ranks that contributed to the row / ranks expected
 
-The health line appears only if there is a problem: a hang, missing ranks, stragglers (step time compared with
-the typical rank), or the first NaN of a metric.
+The health line appears only if there is a problem: a hang, missing ranks, or the first NaN of a metric.
+Stragglers are listed under findings.
 
 States that need attention:
   interrupted  the run has not ended and none of its processes is alive; finish it with rankzero sync

@@ -9,6 +9,7 @@ import { size } from '../artifacts/text.ts'
 import { findingFields } from './findings-text.ts'
 import type { Goodput } from '../../record/diagnosis.ts'
 import { healthFields, paramsText, short } from './health-text.ts'
+import { loaderFields } from './loader-text.ts'
 import { provenanceFields } from './provenance-text.ts'
 import { roleColumn, roleFields } from './roles-text.ts'
 import { compareRoles } from '../../state/membership/roles.ts'
@@ -65,6 +66,7 @@ export function fieldsOf(status: ShownStatus, now: number, withDetails = false):
       : status.ranks === 0 && joined === 0 ? [] // No rank has called init(), so their number is unknown.
       : [['ranks', `${joined} of ${status.ranks}${live > 0 ? `, ${live} live` : ''}`] satisfies Field],
     ...goodputFields(status.goodput),
+    ...loaderFields(status.phases),
     ...(status.checksOff ?? []).map((off): [string, string] => ['diagnosis', checkOffText(off)]),
     ['points', pointsLine(status.books)],
     ...artifactFields(status.artifacts),

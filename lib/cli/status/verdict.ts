@@ -35,8 +35,8 @@ export function verdictOf(status: ShownStatus, now: number): Verdict {
   if (open[0] !== undefined) return verdictOfFinding(open[0])
   const [worst] = healthLines(status)
   if (worst !== undefined) {
-    const { hang, missing, stragglers, firstNaN } = withoutFindings(status.health, status.findings)
-    const first = hang !== null || missing !== null ? undefined : (stragglers[0] ?? firstNaN[0])
+    const { hang, missing, firstNaN } = withoutFindings(status.health, status.findings)
+    const first = hang !== null || missing !== null ? undefined : firstNaN[0]
     return {
       is: hang === null ? 'odd' : 'bad',
       text: worst,

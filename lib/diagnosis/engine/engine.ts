@@ -18,7 +18,7 @@ export interface Stored {
 
 export interface EngineOptions extends Pick<
   DetectorInput,
-  'failures' | 'ending' | 'loggedNonfinite' | 'onHang' | 'paces'
+  'failures' | 'ending' | 'loggedAt' | 'loggedNonfinite' | 'onHang' | 'paces'
 > {
   detectors: readonly Detector[]
   stored: Stored
@@ -56,8 +56,8 @@ export class Engine {
 
   /** @param final The run is ending. */
   check(now: number, final = false): Outcome {
-    const { stored, failures, ending, loggedNonfinite, onHang, paces } = this.#options
-    const sources = { failures, ending, loggedNonfinite, onHang, paces }
+    const { stored, failures, ending, loggedAt, loggedNonfinite, onHang, paces } = this.#options
+    const sources = { failures, ending, loggedAt, loggedNonfinite, onHang, paces }
     const outcome: Outcome = { findings: [], totals: [], requests: [], problems: [] }
     const launches = this.processes.launches(now)
     this.#log.adopt(stored.list())

@@ -155,3 +155,16 @@ export function describe(
   // A role name keeps its case.
   return text.replace(/^rank/, 'Rank')
 }
+
+/** For a job without a process group, in which no rank does anything. */
+export function describeIdle(ranks: readonly RankWatch[], step: number | null, minutes: number): string {
+  const places = clauses(groupBy(ranks, placeOf), (group) => {
+    const [place = ''] = group.map(placeOf)
+    return place === ''
+      ? `${subject(group, 'has', 'have')} no stack`
+      : `${subject(group, 'is', 'are')} in ${place}`
+  })
+  const when = step === null ? '' : ` at step ${step}`
+  const why = `no rank has used the CPU, done I/O or logged for ${minutes} minutes`
+  return `The job may hang${when}: ${why}. Origin unknown: ${places}`
+}

@@ -1,4 +1,7 @@
-/** Finds hangs: pauses in which no rank makes progress while some wait in a collective. */
+/**
+ * Finds hangs: pauses in which no rank makes progress while some wait in a collective, and long pauses in
+ * which all ranks of a job without a process group are idle.
+ */
 import { least } from '../../base/extremes.ts'
 import type { Finding } from '../../record/diagnosis.ts'
 import { DEFAULT_ROLE } from '../../record/index.ts'
@@ -6,13 +9,15 @@ import { ranksText } from '../../record/rank-text.ts'
 import { groupStacks, STOPPED, type RankStack } from '../../record/stacks.ts'
 import { scriptStep } from '../steps.ts'
 import type { Detector, DetectorInput, FindingDraft, Launch, Verdict } from '../types.ts'
-import { blame, describe, type Blame } from './blame.ts'
+import { blame, describe, describeIdle, type Blame } from './blame.ts'
 import * as limits from './limits.ts'
 import { RankWatch } from './rank-watch.ts'
 
 type Actions = { [Name in 'findings' | 'resolve' | 'stacks' | 'abort']: NonNullable<Verdict[Name]>[number][] }
 
 const idPrefix = (launch: Launch): string => `hang:${launch.id}:`
+/** One per launch, so that a job that is idle now and then is reported once. */
+const idleId = (launch: Launch): string => `${idPrefix(launch)}idle`
 
 export class HangDetector implements Detector {
   readonly name = 'hang'
@@ -65,8 +70,13 @@ class LaunchWatch {
     })
     const stuck = open === undefined ? [] : ranks.filter((rank) => isStuckCulprit(rank, open))
     const changes = new Map(ranks.map((rank) => [rank, rank.update(now)]))
-    const isStill = [...changes.values()].every((change) => change === 'still')
-    const hasCulpritWorked = this.#hungAt !== null && stuck.some((rank) => changes.get(rank) === 'worked')
+    const isGrouped = ranks.some(hasGroup)
+    const isStill =
+      [...changes.values()].every((change) => change === 'still') &&
+      (isGrouped || (ranks.every(({ isIdle }) => isIdle) && (input.loggedAt?.() ?? 0) <= this.#since))
+    const hasWorked =
+      open?.id === idleId(launch) ? !isStill : stuck.some((rank) => changes.get(rank) === 'worked')
+    const hasCulpritWorked = this.#hungAt !== null && hasWorked
     const wasAway = now - this.#checkedAt > limits.CHECK_GAP_MS
     this.#checkedAt = now
     if (open?.aborted === true) {
@@ -81,7 +91,8 @@ class LaunchWatch {
       this.#since = now
       for (const rank of ranks) rank.reset(now)
     } else if (open === undefined && !final && now - this.#since >= limits.SUSPECT_MS) {
-      this.#investigate(launch, ranks, input, actions)
+      if (isGrouped) this.#investigate(launch, ranks, input, actions)
+      else this.#investigateIdle(launch, ranks, input, actions)
     }
   }
 
@@ -95,15 +106,9 @@ class LaunchWatch {
   #investigate(launch: Launch, ranks: readonly RankWatch[], input: DetectorInput, actions: Actions): void {
     const { now, onHang } = input
     const pause = now - this.#since
-    const running = ranks.filter(({ process, isStopped }) => process.alive && !isStopped)
     const interval = Math.min(limits.SAMPLE_MS_MAX, Math.max(limits.SAMPLE_MS, limits.SAMPLE_SHARE * pause))
-    for (const rank of running.filter(({ askedAt }) => now - askedAt >= interval)) {
-      rank.askedAt = now
-      actions.stacks.push(rank.process.id)
-    }
-    if (pause < limits.HANG_MS) return
-    if (running.some(({ samples }) => samples < limits.SAMPLES_MIN) || hasCrashed(launch, this.#since, input))
-      return
+    const hasStacks = requestStacks(ranks, now, interval, actions)
+    if (pause < limits.HANG_MS || !hasStacks || hasCrashed(launch, this.#since, input)) return
     const found = blameOf(launch, ranks)
     if (found === null) return
     const working = possiblyWorking(found, ranks)
@@ -121,6 +126,24 @@ class LaunchWatch {
     actions.findings.push(finding)
   }
 
+  /** Nothing shows who waits for whom, so it names no culprit and aborts nothing. Pool workers may idle. */
+  #investigateIdle(
+    launch: Launch,
+    ranks: readonly RankWatch[],
+    input: DetectorInput,
+    actions: Actions,
+  ): void {
+    const pause = input.now - this.#since
+    const living = ranks.filter(({ process }) => process.alive && process.pool !== true)
+    if (pause < limits.SAMPLE_MS_MAX || living.length < 2 || ranks.length < launch.worldSize) return
+    const hasStacks = requestStacks(ranks, input.now, limits.SAMPLE_MS_MAX, actions)
+    if (pause < limits.IDLE_MS || !hasStacks || hasCrashed(launch, this.#since, input)) return
+    const finding = findingOf(launch, ranks, { cause: 'unknown', culprits: [], waiting: living }, this.#since)
+    const message = describeIdle(living, finding.step, limits.IDLE_MS / 60_000)
+    const note = input.onHang === 'abort' ? '. A job without a process group is never aborted' : ''
+    actions.findings.push({ ...finding, id: idleId(launch), level: 'warning', message: message + note })
+  }
+
   /** How long a pause must last to be a hang. */
   #patience({ cause }: Blame, ranks: readonly RankWatch[], mayBeWorking: boolean): number {
     const { steps = 0, wallMs = 0, compileMs = 0 } = ranks[0]!.process.counters
@@ -133,6 +156,23 @@ class LaunchWatch {
     )
   }
 }
+
+/** Returns whether every running rank has given enough of them. */
+function requestStacks(
+  ranks: readonly RankWatch[],
+  now: number,
+  interval: number,
+  actions: Actions,
+): boolean {
+  const running = ranks.filter(({ process, isStopped }) => process.alive && !isStopped)
+  for (const rank of running.filter(({ askedAt }) => now - askedAt >= interval)) {
+    rank.askedAt = now
+    actions.stacks.push(rank.process.id)
+  }
+  return running.every(({ samples }) => samples >= limits.SAMPLES_MIN)
+}
+
+const hasGroup = ({ process }: RankWatch): boolean => (process.counters['group'] ?? 0) > 0
 
 /** Without a culprit, the other ranks may be waiting for any GPU that is not known to have arrived. */
 function possiblyWorking({ cause }: Blame, ranks: readonly RankWatch[]): RankWatch[] {
@@ -150,9 +190,8 @@ const isStuckCulprit = (rank: RankWatch, { ranks }: Finding): boolean =>
 function canHang(ranks: readonly RankWatch[]): boolean {
   if (ranks.some((rank) => rank.process.silent || rank.isAttended)) return false
   if (ranks.some(({ process }) => process.counters['left'] === 1)) return false
-  return ranks.some(
-    ({ process, isStopped }) => process.alive && !isStopped && (process.counters['group'] ?? 0) > 0,
-  )
+  const deciding = ranks.some(hasGroup) ? ranks.filter(hasGroup) : ranks
+  return deciding.some(({ process, isStopped }) => process.alive && !isStopped)
 }
 
 /** Ranks that wait for a crashed one are a consequence of the crash. */

@@ -12,6 +12,8 @@ export const HANG_PAUSES = 2
 export const UNKNOWN_ORIGIN_MS = 120_000
 /** The time if a rank may be inside one long call that works. It is half of NCCL's default timeout. */
 export const PATIENT_MS = 300_000
+/** The time in a job without a process group, where nothing shows that a rank waits for another. */
+export const IDLE_MS = 300_000
 /** The shortest interval between the stacks of a rank. */
 export const SAMPLE_MS = 3000
 /** The interval grows to this share of the pause, so that a long one costs little … */

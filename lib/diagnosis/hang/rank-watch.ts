@@ -2,6 +2,7 @@
 import {
   collectiveOf,
   hostWaitOf,
+  isInLongCall,
   stackSampleOf,
   type DeviceState,
   type HelperWork,
@@ -24,9 +25,6 @@ const STATE_COUNTERS = ['waiting', 'loading', 'compiling', 'group']
 const DEBUGGER_FILE = /\/python[\d.t]+\/(?:pdb|code|getpass)\.py$|\/(?:pudb|ipdb|_pyrepl|prompt_toolkit)\//
 const PAUSED_FUNCTION = /^_?do_wait_suspend$|^_input_request$/
 const MODULE_FILE = /\/torch\/nn\/modules\/module\.py$/
-/** One write, fsync or copy of these can take minutes, and /proc counts its bytes only at its end. */
-const SAVING_FILE = /\/torch\/(?:serialization\.py$|distributed\/checkpoint\/)|\/safetensors\/|\/shutil\.py$/
-
 /** Loading a large library from a cold network disk only causes page faults, which /proc does not count. */
 const IMPORTING_FILE = /^<frozen importlib|\/ctypes\/__init__\.py$/
 
@@ -48,7 +46,7 @@ export class RankWatch {
   isAhead = false
   #work = 0
   #state = ''
-  #start = { at: 0, cpuMs: 0 }
+  #start = { at: 0, cpuMs: 0, mainCpuMs: 0, ioBytes: 0 }
   #io = { at: 0, bytes: 0 }
   #helpers: (HelperWork & { at: number }) | undefined
   #hasMoved = false
@@ -77,7 +75,7 @@ export class RankWatch {
   /** Its GPU has work, or could not be asked. */
   get isDeviceBusy(): boolean {
     if (this.isStopped || !this.process.alive || this.process.counters['cuda'] !== 1) return false
-    return this.device?.state !== 'idle' && this.device?.state !== 'failed'
+    return this.device?.state !== 'idle'
   }
 
   /** A person holds it in a debugger or at a prompt. */
@@ -95,16 +93,24 @@ export class RankWatch {
     // The host of a rank may have queued a collective behind minutes of work.
     if (this.collective !== undefined) return this.device?.state === 'computing'
     if (this.isDeviceBusy) return true
-    if (os.ioBytes === undefined || counters['compiling'] === 1 || this.#isBusy()) return true
+    if (os.ioBytes === undefined || this.#isBusy()) return true
     const frames = this.sample?.frames ?? []
     if (frames.length === 0) return counters['group'] === 0
-    return IMPORTING_FILE.test(frames.at(-1)!.file) || frames.some(({ file }) => SAVING_FILE.test(file))
+    return IMPORTING_FILE.test(frames.at(-1)!.file)
+  }
+
+  /** Since `reset()`, it has used next to no CPU, and its main thread has done no I/O. */
+  get isIdle(): boolean {
+    const { os, observedAt } = this.process
+    const elapsed = Math.max(RATE_MS_MIN, observedAt - this.#start.at)
+    const usesCpu = this.#isBusy() || (os.cpuMs ?? 0) - this.#start.cpuMs >= HELPER_CPU_SHARE * elapsed
+    return !usesCpu && os.ioBytes === this.#start.ioBytes
   }
 
   /** Starts a new pause. */
   reset(now: number): void {
-    const { ioBytes = 0, mainCpuMs = 0 } = this.process.os
-    this.#start = { at: now, cpuMs: mainCpuMs }
+    const { ioBytes = 0, cpuMs = 0, mainCpuMs = 0 } = this.process.os
+    this.#start = { at: now, cpuMs, mainCpuMs, ioBytes }
     this.#io = { at: now, bytes: ioBytes }
     this.sample = null
     this.samples = 0
@@ -120,7 +126,8 @@ export class RankWatch {
     this.#state = STATE_COUNTERS.map((name) => counters[name]).join()
     const record = records.findLast(({ type }) => type === 'stack')
     const hasWorked = record !== undefined && this.#takeSample(stackSampleOf(record), now)
-    if (this.#work !== work || hasWorked) return 'worked'
+    const isCompiling = counters['compiling'] === 1 && this.process.alive && !this.isStopped
+    if (this.#work !== work || hasWorked || isCompiling) return 'worked'
     // A rank that waits may spin, or exchange keep-alives with the store.
     const isWaiting = hostWaitOf(this.sample?.frames ?? [], counters) !== undefined
     if (!isWaiting && (this.#hasIo(now) || (this.#hasMoved && this.#isBusy()))) return 'worked'
@@ -138,6 +145,7 @@ export class RankWatch {
     const [previous, wasPending, wasPassed] = [this.sample, this.pending, this.device?.passed]
     this.sample = sample
     this.samples++
+    if (sample.isInLongCall === true || isInLongCall(sample.frames)) return true
     if (sample.pending !== undefined) this.pending = sample.pending
     this.device = sample.device ?? this.device
     if (wasPassed !== undefined && wasPassed !== this.device?.passed) return true
@@ -166,6 +174,6 @@ export class RankWatch {
   #isBusy(): boolean {
     const { os, observedAt } = this.process
     const elapsed = Math.max(RATE_MS_MIN, observedAt - this.#start.at)
-    return (os.mainCpuMs ?? 0) - this.#start.cpuMs >= MAIN_CPU_SHARE * elapsed
+    return (os.mainCpuMs ?? 0) - this.#start.mainCpuMs >= MAIN_CPU_SHARE * elapsed
   }
 }

@@ -42,19 +42,15 @@ export const ENDED_TIER = { ratio: 3, lostMs: 500 } as const
 export const RECOVERED_AFTER_MS = 15_000
 /** Weight of the newest check in the moving average of the run-queue delay. */
 export const DELAY_SMOOTHING = 0.25
+/** An SM clock below this part of the peers' is mentioned. Healthy GPUs differ by a few percent. */
+export const CLOCK_SHARE_MAX = 0.9
 /** The figures in a message are renewed when the cost has changed by this factor. */
 export const RESTATE_FACTOR = 1.5
 
 /** By log times, a rank is slow if its steps take this many times as long as those of the others … */
 export const LOGGED_RATIO = TIERS[1].ratio
-/** … and it is this far behind (ms): twice the time that records may be on their way … */
+/** … and it is this far behind (ms): twice the time that records may be on their way. */
 export const BEHIND_MS = 500
-/** … or it logs each step this much later (ms): clocks of two nodes differ by about a millisecond … */
-export const LATE_MS_MIN = 5
-/** … in at least this many of its newest steps … */
-export const LATE_STEPS_MIN = 4
-/** … after this many steps in which no rank got ahead: ranks that run freely have drifted apart by then. */
-export const LOCKSTEP_MIN = 50
 /** Log times include waiting and noise, so they need this ratio for a finding at once … */
 export const LOGGED_RATIO_MIN = 2.5
 /** … or a smaller one that lasts this long (ms). */

@@ -14,6 +14,8 @@ import {
 
 const PREFIX = 'straggler:logged:'
 
+export const loggedIdOf = (instance: string): string => PREFIX + instance
+
 /** Probes time the steps of this role, which is more exact than log times. */
 export const isTimed = (launches: readonly Launch[], role: string): boolean =>
   launches.findLast((launch) => launch.role === role)?.processes.some(({ latest }) => latest.has('timing')) ??
@@ -30,7 +32,7 @@ export class LoggedStragglers implements Detector {
     const verdict = { findings: [] as FindingDraft[], resolve: [] as string[] }
     const all = [...(paces?.() ?? [])].sort((a, b) => b.stepMs - b.usualMs - (a.stepMs - a.usualMs))
     for (const pace of all) {
-      const id = PREFIX + pace.instance
+      const id = loggedIdOf(pace.instance)
       const known = stored.get(id)
       const isOpen = known !== undefined && known.resolvedAt === undefined
       const isSlow = isSlowEnough(pace)
@@ -66,7 +68,7 @@ export class LoggedStragglers implements Detector {
 /** Another process logs as this rank now. */
 const wasRestarted = ({ id, ranks, role = DEFAULT_ROLE }: Finding, paces: readonly LoggedPace[]): boolean =>
   id.startsWith(PREFIX) &&
-  paces.some((pace) => pace.rank === ranks[0] && pace.role === role && id !== PREFIX + pace.instance)
+  paces.some((pace) => pace.rank === ranks[0] && pace.role === role && id !== loggedIdOf(pace.instance))
 
 const isSlowEnough = ({ rank, isBehind, stepMs, usualMs }: LoggedPace): boolean =>
   isBehind && stepMs - usualMs >= (rank === 0 ? RANK_ZERO_ALLOWANCE_MS : EXCESS_MS_MIN)

@@ -10,6 +10,7 @@ import { scriptStep } from '../steps.ts'
 import type { Detector, DetectorInput, FindingDraft, Launch, ObservedProcess, Verdict } from '../types.ts'
 import { excessOf, lowerMedian, slowdownOf, type Slowdown } from './compare.ts'
 import { isUpToDate, ratioOf, stragglerFinding } from './finding.ts'
+import { GPU_NOTE, gpuNote } from './gpu.ts'
 import {
   ENDED_TIER,
   PAUSE_SAMPLES,
@@ -209,15 +210,22 @@ function report(
       : series.nextStep - episode.countedTo
   episode.countedTo = series.nextStep
   const lostMs = Math.round((known?.lostMs ?? 0) + (isSlowest ? steps * excessMs : 0))
-  if (isOpen(known) && isUpToDate(known, excessMs)) {
+  const note = gpuNote(process, launch.stages.find((stage) => stage.includes(process)) ?? [])
+  if (isOpen(known) && isUpToDate(known, excessMs) && (note === '' || known.message.includes(GPU_NOTE))) {
     return { ...known, lostMs }
   }
   const { role, rank, host } = process
   const step = isOpen(known) ? known.step : episode.step === null ? null : scriptStep(launch, episode.step)
   const isStarved = slow.delayMs >= STARVED_SHARE * excessMs
   const figures = { usualMs, excessMs, wallMs, isStarved, phase: slow.phase }
-  return {
-    ...stragglerFinding({ id: idOf(process), role, rank, host, step, measure: 'own work', ...figures }),
-    lostMs,
-  }
+  const finding = stragglerFinding({
+    id: idOf(process),
+    role,
+    rank,
+    host,
+    step,
+    measure: 'own work',
+    ...figures,
+  })
+  return { ...finding, message: finding.message + note, lostMs }
 }

@@ -115,19 +115,6 @@ export class Pace {
     return { stepMs: lower(steps), pauseMs: lower(pauses) }
   }
 
-  /** The PACE_MIN steps before the newest one, which others may not have reached. */
-  newest(): number[] {
-    const size = Math.min(PACE_MIN, this.size - 1)
-    return Array.from({ length: size }, (_, i) => this.steps[(this.count - 2 - i) % PACE_STEPS]!)
-  }
-
-  /** NaN when it is not among the newest. */
-  timeOf(step: number): number {
-    const { steps, size } = this
-    for (let at = 0; at < size; at++) if (steps[at] === step) return this.times[at]!
-    return NaN
-  }
-
   private get size(): number {
     return Math.min(this.count, PACE_STEPS)
   }

@@ -56,3 +56,12 @@ export function stagesOf(role: Role): LoggedStage[] {
 /** The pace of every rank that has a peer. */
 export const loggedPacesOf = ({ roles }: Members): LoggedPace[] =>
   [...roles.values()].flatMap((role) => stagesOf(role).flatMap(pacesOf))
+
+/** When any rank last wrote a record, by the aggregator's clock. */
+export function lastLoggedAt(members: Members): number {
+  let at = 0
+  for (const { current } of members.ranksInOrder()) {
+    if (current !== null && current.lastTime !== null) at = Math.max(at, current.lastTime + offsetOf(current))
+  }
+  return at
+}

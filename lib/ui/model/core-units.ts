@@ -7,6 +7,7 @@ const SYSTEM_UNITS: readonly (readonly [RegExp, string])[] = [
   [/^sys\/(.*\/)?(cpu|utilization)$/, '%'],
   [/^sys\/gpu\/.*\/power$/, ' W'],
   [/^sys\/gpu\/.*\/temperature$/, ' °C'],
+  [/^sys\/gpu\/.*\/clock\/sm$/, ' MHz'],
 ]
 const BINARY = [' B', ' KiB', ' MiB', ' GiB', ' TiB', ' PiB']
 const DECIMAL = ['', 'k', 'M', 'B', 'T']

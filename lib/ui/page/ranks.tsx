@@ -59,7 +59,9 @@ export function Ranks({ run, status }: { run: string; status: FullStatus | null 
 function Processes({ status }: { status: FullStatus }): JSX.Element {
   const [shown, setShown] = useState(PROCESS_ROWS_SHOWN)
   const { members, failed, health } = status
-  const slow = new Map(health.stragglers.map((one) => [seatOf(one), one.ratio]))
+  const slow = new Map(health.stragglers.flatMap((one) =>
+    // Earlier releases also stored suspicions, without a finding.
+    one.finding === undefined ? [] : [[seatOf(one), one.ratio] as const]))
   const failures = new Map(failed.map((one) => [`${one.rank} ${one.pid}`, one]))
   const failureOf = ({ rank, pid }: MemberStatus): Failure | undefined => failures.get(`${rank} ${pid}`)
   const weight = (one: MemberStatus): number => (failureOf(one) ? 2 : 0) + (slow.has(seatOf(one)) ? 1 : 0)

@@ -14,7 +14,6 @@ import { RunFollower, type Subscriber } from './run-follower.ts'
 import { RunIndex, type RunSource } from './run-index.ts'
 import { RunMedia } from './run-media.ts'
 import { RunReader } from './run-reader.ts'
-import { withSlowRank } from './slow-rank.ts'
 import type {
   CountsAnswer,
   CountsAsked,
@@ -71,15 +70,11 @@ export class RunData {
     if (stored.updatedAt === 0) return { ...stored, moments: [], isPart: false }
     const status = statusWithChartNames(stored)
     const { reader } = this.#of({ id, dir })
-    // The page needs the first status to draw its charts, so the heatmap behind the verdict comes later.
     const isPart = !reader.isCaughtUp
     const moments = momentsOf(status, await reader.starts(ms))
-    const verdict = isPart
-      ? status.verdict
-      : await withSlowRank(status, (metric, basis) => reader.map(metric, basis), ms)
     // Runs that earlier versions stored were not redacted, and the overview shows these fields in full.
     const { params, others, summary, provenance } = status
-    return { ...status, ...redactDocument({ params, others, summary, provenance }), verdict, moments, isPart }
+    return { ...status, ...redactDocument({ params, others, summary, provenance }), moments, isPart }
   }
 
   /** After `ms` it returns what has been read so far, with `isPart`. */

@@ -1,6 +1,7 @@
 // The parts of the CUDA 12 and 13 runtimes, driver and cuBLAS that PyTorch needs for training. See device.h.
 #include <dlfcn.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include "device.h"
 
@@ -146,6 +147,7 @@ static int action(void* stream, const char* counter, std::function<void()> run) 
 /** The rules of cudaThreadExchangeStreamCaptureMode for a "potentially unsafe" call. */
 static int unsafeCall(const char* counter) {
   gpu().counts[counter]++;
+  if (captureMode == GLOBAL && gettid() != getpid()) gpu().counts["strict_calls_of_other_threads"]++;
   int status = gpu().stickyError;
   for (Graph* graph : gpu().captures) {
     bool isOwn = graph->thread == std::this_thread::get_id();
@@ -208,6 +210,10 @@ int __cudaPopCallConfiguration(Dim3* grid, Dim3* block, size_t* shared, void** s
 }
 int __cudaGetKernel(const void** handle, const void* function) { return *handle = function, OK; }
 int cudaLaunchKernel(const void* function, Dim3, Dim3, void** arguments, size_t, void* stream) {
+  {
+    Lock lock(gpu().mutex);
+    gpu().kernels.insert(function), gpu().counts["loaded_kernels"] = gpu().kernels.size();
+  }
   return kernel(stream, function == sleepKernel ? *static_cast<int64_t*>(arguments[0]) : KERNEL_NS);
 }
 int __cudaLaunchKernel(const void*, Dim3, Dim3, void**, size_t, void*)
@@ -295,8 +301,12 @@ int cudaStreamGetPriority(void* stream, int* priority) {
 int cudaStreamQuery(void* stream) {
   Lock lock(gpu().mutex);
   if (int status = unsafeCall("queries")) return status;
+  if (streamOf(stream)->isDestroyed) gpu().counts["queries_of_destroyed_streams"]++;
+  if (Graph* graph = streamOf(stream)->capture)  // In every capture mode.
+    return graph->isInvalid = true, gpu().counts["capture_violations"]++, fail(IN_CAPTURE);
   return streamOf(stream)->queue.empty() ? OK : NOT_READY;
 }
+int cudaStreamDestroy(Stream* stream) { return stream->isDestroyed = true, OK; }
 int cudaStreamSynchronize(void* handle) {
   Lock lock(gpu().mutex);
   if (int status = unsafeCall("synchronizations")) return status;
@@ -384,6 +394,12 @@ int cudaMemcpyAsync(void* to, const void* from, size_t size, int, void* stream) 
     auto staged = std::make_shared<std::string>(static_cast<const char*>(from), size);
     return action(stream, "copies", [=] { memcpy(to, staged->data(), size); });
   }
+  static const int rate = option("CUDASIM_COPY_MB_S", 0);
+  if (rate > 0 && blockOf(from).type == 2 && blockOf(to).type != 2) {
+    launch(stream, "engine_turns", [=] {
+      return [=](Ns start) { return gpu().copiedUntil = std::max(start, gpu().copiedUntil) + size * US / rate; };
+    });
+  }
   int status = action(stream, "copies", [=] { memmove(to, from, size); });
   return status == OK && blockOf(to).type == 0 ? cudaStreamSynchronize(stream) : status;
 }
@@ -392,7 +408,7 @@ int cudaMemsetAsync(void* to, int value, size_t size, void* stream) {
 }
 
 // Graphs. The streams of a capture are merged into one sequence.
-int cudaThreadExchangeStreamCaptureMode(int* mode) { return std::swap(*mode, captureMode), OK; }
+int cudaThreadExchangeStreamCaptureMode(int* mode) { return useContext(), std::swap(*mode, captureMode), OK; }
 int cudaStreamBeginCapture(void* stream, int mode) {
   Lock lock(gpu().mutex);
   auto* graph = new Graph{{}, mode, uint64_t(++gpu().counts["captures"]), std::this_thread::get_id()};
@@ -451,7 +467,7 @@ int cublasLtMatmul(P, P, P, P, P, P, P, P, P, P, P, P, P, P, size_t, void* strea
 
 #define SUCCEEDS(name) int name() { return OK; }
 SUCCEEDS(__cudaRegisterFatBinaryEnd) SUCCEEDS(__cudaRegisterVar) SUCCEEDS(__cudaUnregisterFatBinary)
-SUCCEEDS(cudaFuncSetAttribute) SUCCEEDS(cudaStreamDestroy) SUCCEEDS(cudaGraphDestroy)
+SUCCEEDS(cudaFuncSetAttribute) SUCCEEDS(cudaGraphDestroy)
 SUCCEEDS(cudaGraphExecDestroy) SUCCEEDS(cudaUserObjectCreate) SUCCEEDS(cudaUserObjectRelease)
 SUCCEEDS(cudaGraphRetainUserObject) SUCCEEDS(cuCtxSetCurrent) SUCCEEDS(cublasDestroy_v2)
 SUCCEEDS(cublasSetMathMode) SUCCEEDS(cublasSetWorkspace_v2) SUCCEEDS(cublasSetPointerMode_v2)

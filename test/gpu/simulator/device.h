@@ -50,6 +50,7 @@ struct Stream {
   uint64_t launched = 0, finished = 0;
   int device = 0, priority = 0;
   Graph* capture = nullptr;
+  bool isDestroyed = false;
 };
 
 struct Device {
@@ -58,6 +59,9 @@ struct Device {
   std::vector<Stream*> streams;
   std::map<int, Stream*> defaults;
   std::set<Graph*> captures;
+  std::set<const void*> kernels;
+  /** When the one engine that copies to the host is free again. */
+  Ns copiedUntil = 0;
   std::map<std::string, int64_t> counts;
   std::atomic<int> contexts{0}, stickyError{0}, collectivesInFlight{0};
   bool isRunning = false;

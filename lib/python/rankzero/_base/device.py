@@ -5,6 +5,7 @@ reaches. Invariants: starting a copy waits for nothing and imports nothing; what
 read at once, as any other value.
 """
 import sys
+from threading import current_thread
 from time import monotonic, sleep
 from typing import Any, Callable, Dict, List, Optional, Tuple, Union
 
@@ -118,13 +119,14 @@ def without_stop(value: Any) -> Union[float, Arriving, None]:
 class _Slot:
     """A double in pinned memory that a device writes, and the event that says when. Neither is ever freed."""
 
-    __slots__ = ("event", "memory", "number", "word")
+    __slots__ = ("event", "memory", "number", "side", "staged", "word")
 
-    def __init__(self, memory: Any, event: Any) -> None:
+    def __init__(self, memory: Any, event: Any, staged: Any, side: Any) -> None:
         import ctypes
 
-        self.memory = memory
-        self.event = event
+        self.memory, self.event = memory, event
+        self.staged, self.side = staged, side
+        """With CUDA: a double on the device, and the stream that copies it to the host."""
         self.number = ctypes.c_double.from_address(memory.data_ptr())
         self.word = ctypes.c_uint64.from_address(memory.data_ptr())
 
@@ -145,7 +147,8 @@ class DeviceTensor(Arriving):
         return self._number is not None or self._slot.word.value != NOT_YET
 
     def _query(self) -> bool:
-        return bool(self._slot.event.query())
+        # In one of our threads, a query could invalidate a graph capture.
+        return not current_thread().name.startswith("rankzero") and bool(self._slot.event.query())
 
     def _wait(self) -> None:
         self._slot.event.synchronize()
@@ -171,11 +174,20 @@ def _of_torch(value: Any) -> Optional[Arriving]:
     try:
         slot = pool.pop()
     except IndexError:
-        pool.extend(_slots(module))
+        pool.extend(_slots(module, device))
         slot = pool.pop()
-    source = value.detach()
+    source = value.detach().reshape(()) if value.dim() else value.detach()
     slot.word.value = NOT_YET
-    slot.memory.copy_(source.reshape(()) if source.dim() else source, non_blocking=True)
+    if slot.side is None:
+        slot.memory.copy_(source, non_blocking=True)
+    else:
+        # All copies to the host share one queue, so on the training stream it would wait for an offload.
+        slot.staged.copy_(source)
+        slot.event.record(stream)
+        stream = slot.side
+        stream.wait_event(slot.event)
+        with module.stream(stream):
+            slot.memory.copy_(slot.staged, non_blocking=True)
     slot.event.record(stream)
     return DeviceTensor(slot, pool)
 
@@ -186,11 +198,14 @@ def _of_dtensor(value: Any) -> Optional[Arriving]:
     return None if local is None else copy_of(local)
 
 
-def _slots(module: Any) -> List[_Slot]:
+def _slots(module: Any, device: Any) -> List[_Slot]:
     torch = sys.modules["torch"]
+    # PyTorch hands out the same streams of each priority in turn, and scripts use only 0 and -1.
+    side = module.Stream(device, priority=-2) if device.type == "cuda" else None
     with torch.inference_mode(False):
         memory = torch.empty(SLOTS, dtype=torch.float64, device="cpu", pin_memory=True)
-        slots = [_Slot(memory[at], module.Event()) for at in range(SLOTS)]
+        staged = memory if side is None else torch.empty(SLOTS, dtype=torch.float64, device=device)
+        slots = [_Slot(memory[at], module.Event(), staged[at], side) for at in range(SLOTS)]
     never_free(slots)
     return slots
 

@@ -9,7 +9,6 @@ from collections import deque
 from typing import Any, Deque, Dict, List, Optional, Sequence, Tuple
 
 from .._base.device import never_free
-from .cuda_graphs import WaitFlag
 from .limits import CUDA_FULL_STEPS, CUDA_MARK_S, CUDA_MARKS_MAX, CUDA_MARKS_SHARE, CUDA_STRIDE_MAX, GC_S_MIN
 from .timing import COMPILE, COMPUTE, DATA, GC, STREAM, WAIT, Sample
 
@@ -18,8 +17,9 @@ StepEnd = Tuple[int, int, int]
 Mark = Tuple[Any, Optional[int], float, Optional[StepEnd]]
 """An event, the phase that it ends (None if unknown), the seconds of GC in that phase, and a step's end."""
 
-MEASURED_PLACE = 3
-"""The measured step of a stride. Scripts log, evaluate and save around the multiples of round numbers."""
+GOLDEN_RATIO = 0.6180339887498949
+"""The fractions of its multiples choose the measured steps. They fall evenly on the places of any period,
+with small gaps, and a rank with a short stride measures all the steps that one with a longer stride does."""
 
 _free: Dict[Any, List[Any]] = {}
 """Unused events by device. None is destroyed, since `cudaEventDestroy` can block while it holds the GIL."""
@@ -29,8 +29,6 @@ class CudaClock:
     def __init__(self, cuda: Any, device: Any, gc_seconds: Sequence[float]) -> None:
         self._cuda, self._gc = cuda, gc_seconds
         self.device = device
-        self.flag: Optional[WaitFlag] = None
-        """Set once a graph with collectives is replayed."""
         self.stream: Any = None
         """The training stream. None while the current step is not measured."""
         self._free = _free.setdefault(device, [])
@@ -38,7 +36,8 @@ class CudaClock:
         self._marks: Deque[Mark] = deque()
         self._gc_before = 0.0
         self._count = self._passed = 0
-        self._stride = 1
+        self._stride = 1.0
+        self._mean_marks = self._mean_wall = 0.0
         self._sampled_to: Optional[int] = None
         self._previous: Any = None
         """The last event that the device has passed."""
@@ -72,9 +71,9 @@ class CudaClock:
     def end_step(self, step: int, is_whole: bool) -> List[Sample]:
         """Returns the samples that the device has finished. `is_whole`: the start of this step is known."""
         self._phases.clear()
-        following, stride = step + 1, self._stride
+        following = step + 1
         first = self._sampled_to = following if self._sampled_to is None else self._sampled_to
-        measures_next = following < CUDA_FULL_STEPS or following % stride == MEASURED_PLACE % stride
+        measures_next = following < CUDA_FULL_STEPS or following * GOLDEN_RATIO % 1 * self._stride < 1
         if self.stream is not None or measures_next:
             stream = self._cuda.current_stream(self.device)
             if is_whole and first <= step and self.stream is not None and self.stream == stream:
@@ -152,12 +151,11 @@ class CudaClock:
     def _finish(self, first: int, steps: int, marks: int) -> None:
         seconds, self._seconds = self._seconds, [0.0] * (STREAM + 1)
         wall = sum(seconds)
-        in_graphs = 0.0 if self.flag is None else min(seconds[COMPUTE], wall * self.flag.share)
-        compute, wait = seconds[COMPUTE] - in_graphs, seconds[WAIT] + seconds[STREAM] + in_graphs
-        columns = (wall, seconds[DATA], seconds[GC], compute, wait, seconds[COMPILE])
+        wait = seconds[WAIT] + seconds[STREAM]
+        columns = (wall, seconds[DATA], seconds[GC], seconds[COMPUTE], wait, seconds[COMPILE])
         self._finished.append([first, steps, *[steps * each for each in columns]])
-        # Powers of two, so that ranks with different strides still measure some of the same steps.
-        stride = 1
-        while stride < CUDA_STRIDE_MAX and marks * CUDA_MARK_S > stride * wall * CUDA_MARKS_SHARE:
-            stride *= 2
-        self._stride = stride
+        # By moving averages: a stride that followed each step would measure the steps after a long one more.
+        self._mean_marks = 0.9 * self._mean_marks + marks
+        self._mean_wall = 0.9 * self._mean_wall + wall
+        affordable = self._mean_wall * CUDA_MARKS_SHARE / CUDA_MARK_S
+        self._stride = self._mean_marks / max(affordable, self._mean_marks / CUDA_STRIDE_MAX)

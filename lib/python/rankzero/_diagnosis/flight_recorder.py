@@ -12,7 +12,7 @@ from typing import Any, Dict, List, Optional
 from .process_groups import backend_names, members_of, registry
 
 SIZE_VARIABLES = ("TORCH_FR_BUFFER_SIZE", "TORCH_NCCL_TRACE_BUFFER_SIZE")
-ON_BY_DEFAULT = "2.6"
+RENAMED, ON_BY_DEFAULT = "2.8", "2.11"
 DEFAULT_SIZE = "2000"
 EQUAL_SIZES = ("all_reduce", "broadcast")
 """Collectives to which all ranks must pass the same number of values."""
@@ -20,10 +20,15 @@ EQUAL_SIZES = ("all_reduce", "broadcast")
 Entry = Dict[str, Any]
 
 
+def _size_variable(torch: Any) -> str:
+    """Later versions warn about the earlier name."""
+    return SIZE_VARIABLES[torch.__version__ < RENAMED]
+
+
 def turn_on(torch: Any) -> None:
-    """Gives older versions of PyTorch the default of later ones. Call it before the first group exists."""
-    if torch.__version__ < ON_BY_DEFAULT:
-        os.environ.setdefault(SIZE_VARIABLES[1], DEFAULT_SIZE)
+    """Gives every version of PyTorch the default of the latest. Call it before the first group exists."""
+    if not any(map(os.environ.get, SIZE_VARIABLES)):
+        os.environ[_size_variable(torch)] = DEFAULT_SIZE
 
 
 def why_off(torch: Any) -> Optional[str]:
@@ -34,24 +39,23 @@ def why_off(torch: Any) -> Optional[str]:
     if name is not None:
         return "%s is 0; unset it" % name if os.environ[name].strip() == "0" else None
     is_off = torch.__version__ < ON_BY_DEFAULT
-    return "it is off in this PyTorch; set %s=%s" % (SIZE_VARIABLES[1], DEFAULT_SIZE) if is_off else None
+    return "it is off in this PyTorch; set %s=%s" % (_size_variable(torch), DEFAULT_SIZE) if is_off else None
 
 
-def pending_collective(include_nccl: bool) -> Dict[str, Any]:
-    """Returns `{"pending": collective or None}`, or `{}` if that is unknown."""
+def pending_collective() -> Dict[str, Any]:
+    """Returns `{"pending": collective or None}`, or `{}` if that is unknown. NCCL queries its events."""
     try:
         native = sys.modules["torch"]._C._distributed_c10d
         if not registry().is_initialized():
             return {}
-        has_nccl = hasattr(native, "_dump_nccl_trace_json")
         dumps = _dumps_by_backend(native)
-        if has_nccl and include_nccl:
+        if hasattr(native, "_dump_nccl_trace_json"):
             dumps.append(native._dump_nccl_trace_json(True, False))
         recorders = [json.loads(dump).get("entries", ()) for dump in dumps]
         active = [entry for entries in recorders for entry in _unfinished(entries)]
         if active:
             return {"pending": _describe(min(active, key=lambda entry: entry["time_created_ns"]))}
-        return {"pending": None} if any(recorders) and (include_nccl or not has_nccl) else {}
+        return {"pending": None} if any(recorders) else {}
     except Exception:
         return {}
 

@@ -77,7 +77,7 @@ FINITE_STEP = COUNTERS.index("finiteStep")
 WATCHED = COUNTERS.index("watched")
 """1 once a parameter is checked for NaNs."""
 CUDA = COUNTERS.index("cuda")
-"""1 once the process has initialized CUDA."""
+"""1 once the process has initialized CUDA, or trains on another device that runs asynchronously."""
 TIMEOUT_MS = COUNTERS.index("timeoutMs")
 """The shortest timeout of its process groups."""
 LEFT = COUNTERS.index("left")

@@ -11,11 +11,12 @@ import sys
 import threading
 import time
 from types import FrameType
-from typing import Any, Dict, Optional, Tuple
+from typing import Any, Dict, Tuple
 
 from . import format
+from .capture_mode import relax_this_thread
 from .flight_recorder import pending_collective
-from .listener import Listener, main_frame, main_stack, private
+from .listener import Listener, frames_from, main_frame, private, stack_of
 from .probe import Probe
 
 SIGNAL_OFFSET = 21
@@ -41,7 +42,6 @@ class Responder:
         self._pid = os.getpid()
         self._signal = self._dump = -1
         self._is_closed = self._is_exiting = False
-        self._previous: Optional[Tuple[Any, ...]] = None
         self._listener = Listener(self._path("requests"), self._path("stack.json"), self._answer)
 
     def _path(self, name: str) -> str:
@@ -85,16 +85,12 @@ class Responder:
     def _answer(self) -> Dict[str, Any]:
         before = self._position()
         time.sleep(BLOCKED_S)
-        position = self._position()
-        record: Dict[str, Any] = {"frames": main_stack(), "thread": threading.get_native_id()}
-        if position == before and not self._is_exiting:
-            if _reads_stdin(main_frame()):
-                record["prompt"] = True
-            # A query would invalidate a graph capture in progress, also one that C++ code has begun.
-            may_query = position == self._previous and not self._probe.is_capturing
-            record.update(pending_collective(include_nccl=may_query))
+        is_blocked = self._position() == before and not self._is_exiting
+        may_query = not self._is_exiting and relax_this_thread() and self._probe.capture is None
+        record = {**_describe_threads(), "thread": threading.get_native_id()}
+        if is_blocked:
+            record.update(pending_collective() if may_query else {})
             self._probe.fire("stack", record, may_query)
-        self._previous = position
         return record
 
     def _position(self) -> Tuple[Any, ...]:
@@ -104,10 +100,23 @@ class Responder:
         return place, counters[format.STEPS], counters[format.COLLECTIVES]
 
 
-def _reads_stdin(frame: Optional[FrameType]) -> bool:
-    """Whether the current line uses `input` or `stdin`. Built-in functions have no frame to recognize."""
-    names = ("input", "stdin")
-    if frame is None or not set(names) & set(frame.f_code.co_names):
+def _describe_threads() -> Dict[str, Any]:
+    """Returns before anything slow, since a frame keeps its tensors alive."""
+    threads = {thread: frames_from(frame) for thread, frame in sys._current_frames().items()}
+    del threads[threading.get_ident()]
+    is_saving = any(_uses(frame, ("fsync", "fdatasync")) for frames in threads.values() for frame in frames)
+    main = threads.pop(threading.main_thread().ident or 0, [])
+    return {
+        "frames": stack_of(main),
+        "others": [stack_of(frames) for frames in threads.values()],
+        "prompt": bool(main) and _uses(main[-1], ("input", "stdin")),
+        "isInLongCall": is_saving,
+    }
+
+
+def _uses(frame: FrameType, names: Tuple[str, ...]) -> bool:
+    """Whether the current line uses one of these names. Built-in functions have no frame to recognize."""
+    if not set(names) & set(frame.f_code.co_names):
         return False
     import dis
 

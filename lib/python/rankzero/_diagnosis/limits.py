@@ -15,7 +15,7 @@ OPTIMIZER_SWITCH_STEPS = 16
 CUDA_MARK_S = 8e-6
 """Seconds that it is assumed to take to record and read one CUDA event."""
 CUDA_MARKS_SHARE = 0.002
-"""The part of the step time that events may take. Beyond it, only every nth step is measured."""
+"""The part of the step time that events may take. Beyond it, only one in n steps is measured."""
 CUDA_FULL_STEPS = 32
 """Steps at the start that are all measured, so that a rank that is slow from the start is found early."""
 CUDA_STRIDE_MAX = 256
@@ -24,14 +24,6 @@ CUDA_MARKS_MAX = 4096
 """Events that may be outstanding. The launch queue keeps the host closer than this."""
 GC_S_MIN = 0.001
 """Seconds of garbage collection between two events below which it counts as the surrounding phase."""
-GRAPH_WAITS_MAX = 32
-"""Waits in one CUDA graph that are measured. Each adds two copies of some microseconds to every replay."""
-GRAPH_TICK_S = 0.005
-"""Seconds between two samples of whether a graph is waiting."""
-GRAPH_WINDOW_S = 0.5
-"""Seconds over which these samples are averaged."""
-GRAPH_IDLE_S = 60.0
-"""Seconds after the last replay at which the sampling stops."""
 TRACEBACK_BYTES_MAX = 32 * 1024
 """Bytes of a traceback as JSON, about 150 frames. With the messages, it fits into one record."""
 CHAIN_LENGTH_MAX = 8
@@ -42,8 +34,6 @@ WATCHED_VALUES_MAX = 32 * 1024
 """Values in the parameter that is checked for NaNs in every step. Summing them takes a few microseconds."""
 WATCHED_OPTIMIZERS_MAX = 4
 """Optimizers that get such a parameter. An optimizer in the backward pass has one instance per parameter."""
-PARAMETER_SKIPS_MAX = 63
-"""Consecutive steps in which that parameter is not read, because its gradient is known to be finite."""
 CHECKSUM_VALUES = 128
 """Values of a tensor that a checksum covers at least. One with fewer than twice as many is read whole."""
 READINGS_PENDING_MAX = 64

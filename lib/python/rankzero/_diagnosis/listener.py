@@ -97,12 +97,18 @@ def main_frame() -> Optional[FrameType]:
     return sys._current_frames().get(threading.main_thread().ident or 0)
 
 
-def main_stack() -> List[Dict[str, Any]]:
+def frames_from(frame: Optional[FrameType]) -> List[FrameType]:
     """Outermost first."""
-    frames: List[Dict[str, Any]] = []
-    frame = main_frame()
+    frames: List[FrameType] = []
     while frame is not None and len(frames) < FRAMES_MAX:
-        file, function = frame.f_code.co_filename[-NAME_CHARS_MAX:], frame.f_code.co_name[:NAME_CHARS_MAX]
-        frames.append({"file": file, "line": frame.f_lineno or 0, "function": function})
+        frames.append(frame)
         frame = frame.f_back
     return frames[::-1]
+
+
+def stack_of(frames: List[FrameType]) -> List[Dict[str, Any]]:
+    places = [(each.f_code.co_filename, each.f_lineno or 0, each.f_code.co_name) for each in frames]
+    return [
+        {"file": file[-NAME_CHARS_MAX:], "line": line, "function": name[:NAME_CHARS_MAX]}
+        for file, line, name in places
+    ]

@@ -5,7 +5,6 @@ Each worker listens on the FIFO `worker-<pid>` in its rank's probe. An abort end
 
 import json
 import os
-import sys
 import time
 from contextlib import suppress
 from typing import Any, Dict, List
@@ -13,24 +12,22 @@ from typing import Any, Dict, List
 from .._base.patches import replace
 from .._base.process import remove_file
 from .boot import read_mark
-from .listener import STACK, Listener, main_stack
+from .listener import STACK, Listener, frames_from, main_frame, stack_of
 
 PREFIX = "worker-"
 ANSWER_S = 0.25
 """Seconds to wait for a worker. One that takes longer holds its GIL."""
 
 
-def watch_workers() -> None:
-    """Every worker calls this function of PyTorch first, and no other process does."""
-    module = sys.modules["torch.utils.data._utils.signal_handling"]
-    original = module._set_worker_signal_handlers
+def watch_workers(module: Any, name: str) -> None:
+    original = getattr(module, name)
 
     def wrapper(*args: Any) -> Any:
         with suppress(Exception):  # A rank without a probe has no directory.
             _listen(read_mark()[2])
         return original(*args)
 
-    replace(module, "_set_worker_signal_handlers", wrapper)
+    replace(module, name, wrapper)
 
 
 def _listen(directory: str) -> None:
@@ -52,7 +49,7 @@ def _is_other_process(pid: int) -> bool:
 
 def _own_stack() -> List[Dict[str, Any]]:
     """A forked worker still has the frames of its rank below its own."""
-    frames = main_stack()
+    frames = stack_of(frames_from(main_frame()))
     return frames[next((at for at, each in enumerate(frames) if each["function"] == "_worker_loop"), 0) :]
 
 

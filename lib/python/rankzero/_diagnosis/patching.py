@@ -1,13 +1,63 @@
 """Wraps PyTorch functions so that Dynamo, pybind11 and tracebacks behave as they do without the wrapper."""
 
 import os
-from types import CodeType
+import sys
+from functools import partial, reduce
+from inspect import isfunction, signature, unwrap
+from types import CodeType, SimpleNamespace
 from typing import Any, Callable, List
 
 from .._base.patches import replace
+from .format import COLLECTIVES
+from .imports import when_imported
+from .patch_table import CHECKS, NEWEST, OLDEST, TARGETS
 from .probe import Probe
 
 NOTHING: Any = object()
+FAILED: Any = object()
+untimed = SimpleNamespace(counters=None)
+"""Has the probe's counters during a step that the GPU's clock leaves out."""
+Before = Callable[[Any], Any]
+After = Callable[[Any, Any], None]
+Disable = Callable[[str, Exception], None]
+
+
+def apply(name: str, install: Callable[[Any, str], Any], disable: Disable) -> None:
+    """Calls `install(owner, attribute)` for each target of a patch, once its module is imported."""
+    version = ".".join(sys.modules["torch"].__version__.split(".")[:2])
+    is_newer = _numbers(version) > _numbers(NEWEST)
+
+    def apply_to(since: str, target: str, module: Any) -> None:
+        path, _, parameters = target.rstrip(")").partition("(")
+        *owners, attribute = path.split(".")
+        try:
+            owner = reduce(getattr, owners, module)
+            function = getattr(owner, attribute)
+            if is_newer and _has_changed(function, parameters):
+                raise TypeError("%s has changed in PyTorch %s; upgrade rankzero" % (path, version))
+            install(owner, attribute)
+        except Exception as error:
+            if since == OLDEST or _numbers(version) >= _numbers(since) or type(error) is not AttributeError:
+                disable(CHECKS[name], error)
+
+    for since, module, target in TARGETS[name]:
+        when_imported(module, partial(apply_to, since, target))
+
+
+def _numbers(version: str) -> List[int]:
+    return [int(each) for each in version.split(".")]
+
+
+def _has_changed(function: Any, parameters: str) -> bool:
+    """Native functions have no signature to compare."""
+    is_python = isfunction(unwrap(function))
+    if not parameters or not is_python:
+        return bool(parameters) != is_python
+    names, found = parameters.split(","), list(signature(function).parameters.values())
+    rest = [each for each in found[len(names) :] if each.kind not in (each.VAR_POSITIONAL, each.VAR_KEYWORD)]
+    return [each.name for each in found[: len(names)]] != names or any(
+        each.default is each.empty for each in rest
+    )
 
 
 class Patcher:
@@ -55,12 +105,11 @@ class Patcher:
         self.hide(shielded)
         return shielded
 
-    def surround(
-        self, owner: Any, name: str, before: Callable[[Any], Any], after: Callable[[Any, Any], None]
-    ) -> None:
+    def surround(self, before: Before, after: After, owner: Any, name: str, is_wait: bool = False) -> None:
         """Calls `before(self)` and `after(token, result)` around a method or function. Neither may raise.
 
-        `token` is what `before` returned. `result` is FAILED if the method raised.
+        `token` is what `before` returned, unless that is None. `result` is FAILED if the method raised.
+        A step may have thousands of waits, so in an untimed one they are only counted.
         """
         original, is_traced = getattr(owner, name), self.is_traced
         before, after = self.shield(before), self.shield(after)
@@ -68,7 +117,12 @@ class Patcher:
         def wrapper(self: Any = NOTHING, *args: Any, **kwargs: Any) -> Any:
             if is_traced():
                 return original(**kwargs) if self is NOTHING else original(self, *args, **kwargs)
-            token, result = before(self), FAILED
+            token, result = None, FAILED
+            counters = untimed.counters if is_wait else None
+            if counters is None:
+                token = before(self)
+            else:
+                counters[COLLECTIVES] += 1
             try:
                 result = original(**kwargs) if self is NOTHING else original(self, *args, **kwargs)
                 return result
@@ -76,7 +130,8 @@ class Patcher:
                 drop_frame(error)
                 raise
             finally:
-                after(token, result)
+                if token is not None:
+                    after(token, result)
 
         # pybind11 recognizes the call of a base method from an override by the name and first argument of
         # the calling frame. With another name, a Python subclass of ProcessGroup would recurse forever.
@@ -85,9 +140,7 @@ class Patcher:
         self.hide(drop_frame)
         replace(owner, name, wrapper)
 
-    def surround_operator(
-        self, packet: Any, before: Callable[[Any], Any], after: Callable[[Any, Any], None]
-    ) -> None:
+    def surround_operator(self, before: Before, after: After, owner: Any, name: str) -> None:
         """Like `surround`, for an operator of `torch.ops`, which compiled graphs call too."""
 
         class Operator:
@@ -105,24 +158,29 @@ class Patcher:
                 return getattr(object.__getattribute__(self, "native"), name)
 
         self.hide(Operator.__call__, callees=False)
-        self.surround(Operator, "__call__", before, after)
+        self.surround(before, after, Operator, "__call__", is_wait=True)
+        packet = getattr(owner, name)
         for each in (packet.default, packet):
             each._op = Operator(each._op)
 
 
 class GradientHooks:
-    """The hooks of one check on parameters. They are removed with the probe, and keep no tensor alive."""
+    """The autograd hooks of one check. They are removed with the probe, and keep no tensor alive."""
 
     def __init__(self, torch: Any, probe: Probe) -> None:
-        self._torch, self._pid = torch, os.getpid()
+        self._torch, self._probe, self._pid = torch, probe, os.getpid()
         self._handles: List[Any] = []
         probe.on("close", self._remove)
+        probe.on("compiled_autograd", self._remove)
 
-    def add(self, parameter: Any, hook: Any, state: object) -> None:
+    def add(self, owner: Any, hook: Any, state: object = None) -> None:
+        """`owner` is a parameter or a node of autograd."""
+        if "gradients" in self._probe.disabled:
+            return
         hook.owner, hook.state = self, state
         self._handles = [each for each in self._handles if each.hooks_dict_ref() is not None]
         # Otherwise, pickling the parameter would warn that the hook is left out.
-        self._handles.append(parameter.register_hook(self._torch.utils.hooks.unserializable_hook(hook)))
+        self._handles.append(owner.register_hook(self._torch.utils.hooks.unserializable_hook(hook)))
 
     def state_of(self, parameter: Any) -> Any:
         """None without a hook. Scripts may create a new optimizer for the same parameters in every epoch."""
@@ -133,9 +191,6 @@ class GradientHooks:
         # A forked child must not free the device memory that a hook holds.
         while self._handles and os.getpid() == self._pid:
             self._handles.pop().remove()
-
-
-FAILED: Any = object()
 
 
 def drop_frame(error: BaseException) -> None:

@@ -2,7 +2,7 @@
 
 import time
 from contextlib import suppress
-from typing import Any, Callable, Dict, List, Set, Tuple
+from typing import Any, Callable, Dict, List, Tuple
 
 from . import format
 from .files import ProbeFiles
@@ -14,11 +14,11 @@ EVENTS = {
     "destroy": "(): destroy_process_group is about to run.",
     "wrapped": "(ddp): DistributedDataParallel has wrapped a model. A copy of the wrapper skips this.",
     "model": "(ddp): a DistributedDataParallel model is about to run its first forward pass.",
-    "sharded": "(group): FSDP2 is about to use a parameter group for the first time.",
-    "optimizer": "(optimizer): an optimizer has completed its first step.",
+    "sharded": "(group): FSDP2 is about to use a parameter group.",
+    "compiled_autograd": "(): compiled autograd is about to trace the hooks of a backward pass.",
     "batch": "(batch): a DataLoader has returned a batch.",
     "inputs": "(inputs): DistributedDataParallel is about to call its model with (args, kwargs).",
-    "step": "(optimizer): a step has ended. `Probe.step` is still that step.",
+    "step": "(optimizer): an eager step is ending. `Probe.step` is still that step.",
     "other_step": "(optimizer): an optimizer whose steps are not counted has stepped.",
     "stack": "(record, may_query): in another thread, the blocked main thread's stack is being described.",
     "failure": "(): the process ends its run as failed.",
@@ -41,9 +41,10 @@ class Probe:
         self.counters: Any = self._files.counters
         """Indexed by the constants of format.py."""
         self.is_closed = False
-        self.is_capturing = False
-        """A CUDA graph is being captured, which a query from any thread would invalidate."""
-        self.disabled: Set[str] = set()
+        self.capture: Any = None
+        """The `Graph` that some thread is capturing, which a query could invalidate."""
+        self.disabled: Dict[str, str] = {}
+        """The reason for each check that is off."""
         self._callbacks: Dict[str, List[Tuple[str, Callback]]] = {event: [] for event in EVENTS}
 
     @property
@@ -54,7 +55,8 @@ class Probe:
     def on(self, event: str, callback: Callback) -> None:
         """Subscribes to one of EVENTS. The callback's module names the check that it belongs to."""
         check = getattr(callback, "func", callback).__module__.rpartition(".")[2]
-        self._callbacks[event].append((check, callback))
+        if check not in self.disabled or event == "close":
+            self._callbacks[event].append((check, callback))
 
     def off(self, event: str, callback: Callback) -> None:
         """Ends a subscription."""
@@ -66,6 +68,17 @@ class Probe:
                 callback(*args)
             except Exception as error:
                 self.disable(check, error)
+
+    def guarded(self, check: str, callback: Callback) -> Callback:
+        """A hook for PyTorch that turns the check off instead of raising."""
+
+        def hook(*args: Any) -> None:
+            try:
+                callback(*args)
+            except Exception as error:
+                self.disable(check, error)
+
+        return hook
 
     def emit(self, type: str, **fields: Any) -> None:
         """Appends a record. `at` and `step` default to the current time and step."""
@@ -80,13 +93,13 @@ class Probe:
 
     def disable(self, check: str, reason: object) -> None:
         """Ends the subscriptions of a check, except for its cleanup, and records why."""
-        for event, callbacks in self._callbacks.items():
-            if event != "close":
-                self._callbacks[event] = [each for each in callbacks if each[0] != check]
-        if check not in self.disabled:
-            self.disabled.add(check)
-            text = reason if isinstance(reason, str) else "%s: %s" % (type(reason).__name__, reason)
-            self.emit("disabled", check=check, reason=text[:REASON_CHARS_MAX])
+        if check in self.disabled:
+            return
+        for event in EVENTS.keys() - {"close"}:
+            self._callbacks[event] = [each for each in self._callbacks[event] if each[0] != check]
+        text = reason if isinstance(reason, str) else "%s: %s" % (type(reason).__name__, reason)
+        self.disabled[check] = text[:REASON_CHARS_MAX]
+        self.emit("disabled", check=check, reason=self.disabled[check])
 
     def identify(self, identity: Dict[str, Any]) -> None:
         """Publishes a more exact identity."""

@@ -5,8 +5,8 @@ each check covers one window, so that its cost does not depend on the size of th
 """
 
 from time import monotonic
-from typing import Any, Callable, Dict, List, Optional, Sequence
-from weakref import WeakKeyDictionary, WeakSet, ref
+from typing import Any, Dict, List, Optional, Sequence
+from weakref import WeakKeyDictionary
 from zlib import crc32
 
 from .limits import REPLICA_EVERY_S_MIN, REPLICA_EVERY_STEPS, REPLICA_TENSORS
@@ -40,11 +40,7 @@ class ReplicaCheck:
     def __init__(self, probe: Probe, torch: Any) -> None:
         self._probe, self._torch = probe, torch
         self._readings = Readings()
-        self._models: WeakSet[Any] = WeakSet()
         self._schedules: WeakKeyDictionary[Any, _Schedule] = WeakKeyDictionary()
-        self._optimizer: Callable[[], Any] = lambda: None
-        self._schedule = _Schedule()
-        """That of the optimizer that stepped last."""
         self._groups: WeakKeyDictionary[Any, Dict[str, int]] = WeakKeyDictionary()
         self._members: WeakKeyDictionary[Any, Any] = WeakKeyDictionary()
         """For each DDP model, the `id` of every parameter that it averages."""
@@ -56,22 +52,19 @@ class ReplicaCheck:
     def _on_model(self, model: Any) -> None:
         self._groups[model] = group_of(self._torch.distributed.get_process_group_ranks(model.process_group))
         self._members[model] = set(map(id, model._module_parameters))
-        self._models.add(model)
 
     def model_of(self, parameters: Sequence[Any]) -> Any:
         """The DDP model that averages the first of these parameters, or None."""
         first = id(parameters[0]) if parameters else None
-        return next((model for model in self._models if first in self._members[model]), None)
+        return next((model for model, members in self._members.items() if first in members), None)
 
     def peers_of(self, model: Any) -> Dict[str, int]:
         return self._groups[model]
 
     def _on_step(self, optimizer: Any) -> None:
         self._readings.poll()
-        if optimizer is not self._optimizer():
-            self._optimizer = ref(optimizer)
-            self._schedule = self._schedules.setdefault(optimizer, _Schedule())
-        number = self._schedule.due()
+        schedule = self._schedules.get(optimizer) or self._schedules.setdefault(optimizer, _Schedule())
+        number = schedule.due()
         if number is not None and self._probe.identity.get("worldSize", 1) > 1:
             self._check(optimizer, number)
 

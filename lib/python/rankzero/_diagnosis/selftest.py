@@ -6,14 +6,13 @@ Running the checks is the only test that cannot drift from the private PyTorch A
 import json
 import os
 import tempfile
-from glob import glob
 from importlib import import_module
 from typing import Any, Dict
 
 from . import format, start
 from .boot import MARK
 from .flight_recorder import pending_collective
-from .hooks import METHODS
+from .patch_table import TARGETS
 from .probe import Probe
 
 STEPS = 3
@@ -39,12 +38,12 @@ def _report(torch: Any) -> Dict[str, Any]:
     assert probe is not None
     _train(torch, probe)
     # A hook is installed, and can fail, only when its module is imported.
-    for _, module, *_ in METHODS:
+    for module in {module for targets in TARGETS.values() for _, module, _ in targets}:
         try:
             import_module(module)
         except ImportError:
             continue  # Then no script can use it either.
-    off = _disabled(probe)
+    off = probe.disabled
     if "torch" not in off and probe.counters[format.STEPS] != STEPS:
         off.setdefault("timing", "optimizer steps were not counted")
     return {"version": torch.__version__, "off": off}
@@ -63,15 +62,6 @@ def _train(torch: Any, probe: Probe) -> None:
         optimizer.step()
     if dist.is_available():
         # A probe reads it only during a hang.
-        if not pending_collective(include_nccl=True):
+        if not pending_collective():
             probe.disable("flight_recorder", "it is missing or empty; TORCH_FR_BUFFER_SIZE must not be 0")
         dist.destroy_process_group()
-
-
-def _disabled(probe: Probe) -> Dict[str, str]:
-    off = {}
-    for path in glob(os.path.join(probe.directory, format.RECORDS_FILE.replace("%d", "*"))):
-        with open(path, encoding="utf-8") as lines:
-            records = map(json.loads, lines)
-            off.update({each["check"]: each["reason"] for each in records if each["type"] == "disabled"})
-    return off

@@ -1,6 +1,7 @@
 """Reads a bounded part of a tensor without changing it and without waiting for its device."""
 
 from collections import deque
+from functools import lru_cache
 from typing import Any, Callable, Deque, List, Optional, Sequence, Tuple
 
 from .._base.device import Arriving, copy_of
@@ -55,15 +56,23 @@ def is_plain(torch: Any, tensor: Any) -> bool:
     )
 
 
+def has_memory(tensor: Any) -> bool:
+    """Offloading code frees a tensor by resizing its storage. Reading it would then crash the process."""
+    return bool(
+        tensor.untyped_storage().nbytes() >= (tensor.storage_offset() + tensor.numel()) * tensor.itemsize
+    )
+
+
 def is_capturing(torch: Any, tensor: Any) -> bool:
     """Whether an operation on this tensor would become part of a CUDA graph."""
     return bool(tensor.is_cuda and torch.cuda.is_current_stream_capturing())
 
 
 def sample(torch: Any, tensor: Any) -> Any:
-    """A view of evenly spaced values, or None if the tensor is empty or has gaps in memory."""
+    """A view of evenly spaced values, or None if the tensor is empty, is freed or has gaps in memory."""
     size = tensor.numel()
-    if size == 0 or not (tensor.is_contiguous() or tensor.is_contiguous(memory_format=torch.channels_last)):
+    is_dense = tensor.is_contiguous() or tensor.is_contiguous(memory_format=torch.channels_last)
+    if size == 0 or not is_dense or not has_memory(tensor):
         return None
     # An even stride would hit the same few columns in every row.
     stride = (size // CHECKSUM_VALUES) | 1
@@ -82,3 +91,19 @@ def checksum(torch: Any, tensors: Sequence[Any]) -> Any:
     device = views[0].device
     values = torch.cat([each.float() for each in views if each.device == device])
     return values.view(torch.int32).sum(dtype=torch.int64)
+
+
+@lru_cache(maxsize=None)
+def load_kernels(torch: Any, device: Any) -> None:
+    """Launches the kernels of the checks once, while the script is loading its own.
+
+    The first launch of a kernel waits for the device, so a later one could deadlock behind an open receive.
+    """
+    if device.type != "cuda" or torch.cuda.is_current_stream_capturing():
+        return
+    for dtype in (torch.float32, torch.bfloat16, torch.float16):
+        tensors = [torch.zeros(size, dtype=dtype, device=device) for size in (4, 4 * CHECKSUM_VALUES)]
+        total = tensors[0].sum(dtype=torch.float32)
+        sums = [total + total, *(checksum(torch, each) for each in (tensors, tensors[:1], tensors[:1] * 2))]
+        for each in sums:
+            each.double()

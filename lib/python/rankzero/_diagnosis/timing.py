@@ -39,8 +39,8 @@ class Phase:
         if self.depth == 1:
             self._counters[self._flag] = 1.0
             self._begun = self._now() - self._timer.claimed - self._gc[0]
-            if self._timer.marks is not None:
-                self._timer.marks.enter(self._phase)
+            if self._timer.device is not None:
+                self._timer.device.enter(self._phase)
 
     def leave(self) -> None:
         if self.depth:
@@ -51,8 +51,8 @@ class Phase:
             self.seconds += seconds
             self._timer.claimed += seconds
             self._counters[self._flag] = 0.0
-            if self._timer.marks is not None:
-                self._timer.marks.leave(self._phase)
+            if self._timer.device is not None:
+                self._timer.device.leave(self._phase)
 
     def abandon(self) -> None:
         """Forgets a call whose end was not seen, because an exception skipped it."""
@@ -72,8 +72,6 @@ class StepTimer:
         self.compile = Phase(self, format.COMPILING, COMPILE)
         self.device: Any = None
         """A `CudaClock`, if the model is on a GPU."""
-        self.marks: Any = None
-        """What is told of each phase: that clock, or the graph that is being captured."""
         self._ended: Optional[float] = None
         self._gc_before = self._flushed = 0.0
         self._samples: List[Sample] = []
@@ -112,7 +110,7 @@ class StepTimer:
             self.device.close()
 
     def _flush_all(self) -> None:
-        if self.device is not None and not self._probe.is_capturing:
+        if self.device is not None and self._probe.capture is None:
             with suppress(RuntimeError):  # The script reports a device that has failed.
                 for finished in self.device.collect():
                     self._add(finished)

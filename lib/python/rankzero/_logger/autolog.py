@@ -9,7 +9,6 @@ A record belongs to the trainer's step, or else to the step that the script name
 the following step ends, or after the first step that finds its values back from the device.
 """
 import os
-import sys
 from collections import deque
 from time import perf_counter
 from typing import Any, Callable, Deque, Dict, List, Optional, Tuple
@@ -25,7 +24,6 @@ from .._journal import forks
 from . import diagnosis
 from .recorder import Recorder
 
-OPTIMIZERS = "torch.optim.optimizer"
 MEMORY_EVERY_S = 10.0
 """The counters of a GPU are a dict of a hundred entries."""
 
@@ -33,37 +31,33 @@ MEMORY_EVERY_S = 10.0
 _auto: Optional["Auto"] = None
 
 
-def look(run_class: Any) -> Optional["Auto"]:
-    """Begins as soon as the process has torch, unless RANKZERO_AUTO_LOG says no."""
+def start(torch: Any, run_class: Any) -> "Auto":
+    """Installs the hooks once, unless RANKZERO_AUTO_LOG says no."""
     global _auto
-    torch = sys.modules.get("torch")
-    # Another thread may be in the middle of importing it.
-    if _auto is None and OPTIMIZERS in sys.modules and hasattr(torch, "compile"):
-        is_off = os.environ.get("RANKZERO_AUTO_LOG", "").strip().lower() in ("no", "0", "false", "off")
-        _auto = Auto(torch)
-        _keep_from_dynamo(torch, Auto._after_step, run_class._log)
-        if not is_off:
-            _auto.install()
+    if _auto is None:
+        loop = diagnosis.shared_loop()
+        patcher = loop.Patcher(torch)
+        # Like `torch.compiler.disable`, without its import and its cost per call: one graph break, no trace.
+        patcher.hide(run_class._log)
+        run_class._log._torchdynamo_disable = True
+        _auto = Auto(torch, loop.compiled_step)
+        if os.environ.get("RANKZERO_AUTO_LOG", "").strip().lower() not in ("no", "0", "false", "off"):
+            _auto.install(loop, patcher)
+    _auto.compiled_step.was_seen = False
     return _auto
-
-
-def _keep_from_dynamo(torch: Any, *functions: Any) -> None:
-    """Like `torch.compiler.disable`, without its import and its cost per call: one graph break, no trace."""
-    from .._diagnosis.patching import Patcher  # Lazy, to keep `import rankzero` fast.
-
-    try:
-        Patcher(torch).hide(*functions)
-    except AttributeError:
-        return  # This PyTorch has no Dynamo.
-    for function in functions:
-        function._torchdynamo_disable = True
 
 
 class Auto:
     """One per process, since the hooks are."""
 
-    def __init__(self, torch: Any) -> None:
+    def __init__(self, torch: Any, compiled_step: Any) -> None:
         self._torch = torch
+        self.compiled_step = compiled_step
+        self._is_installed = self._has_loader = False
+        self._skipped: Dict[str, Exception] = {}
+        """By check, why a patch is missing."""
+        self._off: Any = None
+        """The run for which an error or a compiled step has turned the metrics off."""
         self._optimizer: Callable[[], Any] = lambda: None
         """Of several, as GANs have them, the one that was seen first."""
         self._run: Any = None
@@ -75,11 +69,9 @@ class Auto:
         self._arriving: Deque[Tuple[int, Dict[str, Any]]] = deque()
         """Records with their steps, from the first one that has a value still on the device."""
         self._calls = OptimizerSteps()
-        self._is_off = False
         self._last = -1
         self._assumed = 0
         """The step at which a resumed run goes on, until the script names one."""
-        self._is_numbered = False
         self._script_step = -1
         self._follows_script = True
         """Whether the script's step kept up with the count when it last changed."""
@@ -87,46 +79,53 @@ class Auto:
         self._trainer_step: Optional[int] = None
         """Of the waiting record."""
 
-    def install(self) -> None:
-        torch = self._torch
-        sys.modules[OPTIMIZERS].register_optimizer_step_post_hook(self._after_step)
-        clip = torch.nn.utils.clip_grad_norm_
+    def install(self, loop: Any, patcher: Any) -> None:
+        def loaded(begun: float, _: Any) -> None:
+            self._waited += perf_counter() - begun
 
-        def clip_grad_norm_(*args: Any, **kwargs: Any) -> Any:
-            self._norm = norm = clip(*args, **kwargs)
-            return norm
+        def watch_norm(owner: Any, name: str) -> None:
+            clip, is_traced = getattr(owner, name), patcher.is_traced
 
-        replace(torch.nn.utils, "clip_grad_norm_", clip_grad_norm_)
-        loader = sys.modules.get("torch.utils.data.dataloader")
-        batches = getattr(loader, "_BaseDataLoaderIter", None)
-        if batches is not None:
-            self._time(batches)
+            def clip_grad_norm_(*args: Any, **kwargs: Any) -> Any:
+                norm = clip(*args, **kwargs)
+                if not is_traced():  # The norm would become an output of the compiled graph.
+                    self._norm = norm
+                return norm
 
-    def _time(self, batches: Any) -> None:
-        following = batches.__next__
+            patcher.hide(clip_grad_norm_, callees=False)
+            replace(owner, name, clip_grad_norm_)
 
-        def __next__(each: Any) -> Any:
-            begun = perf_counter()
-            try:
-                return following(each)
-            finally:
-                self._waited += perf_counter() - begun
+        self._is_installed = True
+        loop.watch_steps(patcher, self._after_step, self._skipped.__setitem__)
+        loop.watch_batches(patcher, lambda _: perf_counter(), loaded, self._skipped.__setitem__)
+        self._has_loader = "data" not in self._skipped
+        loop.apply("clip", watch_norm, self._skipped.__setitem__)
 
-        replace(batches, "__next__", __next__)
+    def report(self, run: Any) -> None:
+        """Says what is not recorded. No hook runs in a compiled step, so another thread calls this."""
+        while self._skipped:
+            diagnosis.report_off(run, *self._skipped.popitem())
+        if self._is_installed and self.compiled_step.was_seen:
+            self._turn_off(run, "optimizer.step() is compiled, and a hook would change its graph")
 
-    def _after_step(self, optimizer: Any, *_: Any) -> None:
+    def _turn_off(self, run: Any, reason: object) -> None:
+        if self._off is not run:
+            self._off = run
+            diagnosis.report_off(run, "automatic_metrics", reason)
+
+    def _after_step(self, optimizer: Any) -> None:
         """Some microseconds, between two steps of a script: hence no call that can be saved."""
         if not forks.unforked[0]:
             forks.check()
         run = active_run.opened
         lifecycle = getattr(run, "_lifecycle", None)
-        if lifecycle is None or lifecycle.autolog is not self or (self._is_off and run is self._run):
+        is_off = run is self._off or self.compiled_step.was_seen
+        if lifecycle is None or lifecycle.autolog is not self or is_off:
             self._norm = None
             return
         if run is not self._run:
-            self._run, self._waiting, self._ended, self._last = run, {}, 0.0, -1
-            self._assumed = run._first_step
-            self._is_numbered = self._is_off = False
+            self._run, self._waiting, self._ended = run, {}, 0.0
+            self._assumed, self._last = run._first_step, run._first_step - 1
             self._script_step, self._follows_script = run._step, run._optimizer_steps is None
             self._count_from(run._optimizer_steps)
             # The traceback of a failed trial keeps its optimizer alive.
@@ -147,30 +146,24 @@ class Auto:
                 return
             if self._waiting or self._arriving:
                 self.flush(run._recorder, is_last=False)
-            if not self._ended and self._is_numbered:
-                self._last += 1  # The first step of an optimizer has no record, but it counts.
-            elif self._ended and not self._is_numbered:
-                self._is_numbered = True
-                self._last = self._assumed if run._step == self._assumed or run._counts_rows else 0
-            if self._ended:
-                self._trainer_step = None if self._trainer is None else self._trainer.logged_at()
-                rate = optimizer.param_groups[0]["lr"]
-                self._waiting = values = {
-                    "torch/step_ms": 1000 * (now - self._ended), "torch/data_ms": 1000 * self._waited,
-                }
-                if rate.__class__ is not float:  # A tensor, which may be on a GPU.
-                    rate = without_stop(rate)
-                if rate is not None:
-                    values["torch/lr"] = rate
-                if self._norm is not None or now > self._look_at:
-                    self._add_seldom(values, now)
+            self._trainer_step = None if self._trainer is None else self._trainer.logged_at()
+            rate = optimizer.param_groups[0]["lr"]
+            self._waiting = values = {}
+            if self._ended:  # The start of an optimizer's first step is unknown.
+                values["torch/step_ms"] = 1000 * (now - self._ended)
+                if self._has_loader:
+                    values["torch/data_ms"] = 1000 * self._waited
+            if rate.__class__ is not float:  # A tensor, which may be on a GPU.
+                rate = without_stop(rate)
+            if rate is not None:
+                values["torch/lr"] = rate
+            if self._norm is not None or now > self._look_at:
+                self._add_seldom(values, optimizer, now)
         except Exception as error:
-            self._is_off = True
-            if not diagnosis.report_off("automatic_metrics", error):
-                run._recorder.refusals.warn("the automatic torch/* metrics are off after %r" % error)
+            self._turn_off(run, error)
         self._ended, self._waited = now, 0.0
 
-    def _add_seldom(self, values: Dict[str, Any], now: float) -> None:
+    def _add_seldom(self, values: Dict[str, Any], optimizer: Any, now: float) -> None:
         norm, self._norm = self._norm, None
         if hasattr(norm, "placements") and replicated_tensor(norm) is None:
             self._run._recorder.refusals.note("torch/grad_norm", norm)
@@ -181,7 +174,12 @@ class Auto:
         if now > self._look_at:
             self._look_at = now + MEMORY_EVERY_S
             if self._torch.cuda.is_initialized():
-                values["torch/gpu_memory_gb"] = self._torch.cuda.max_memory_allocated() / 1e9
+                parameters = (each for group in optimizer.param_groups for each in group["params"])
+                # Those of an offloaded optimizer are on the CPU. None stands for the current device.
+                devices = {each.device for each in parameters if each.is_cuda} or {None}
+                peak = max(map(self._torch.cuda.max_memory_allocated, devices))
+                if peak:
+                    values["torch/gpu_memory_gb"] = peak / 1e9
 
     def leave(self) -> None:
         """In a forked child."""
@@ -194,7 +192,7 @@ class Auto:
         self.flush(recorder)
         run: Any = recorder.state
         if run is self._run and (self._follows_script or self._last <= run._step + 1):
-            self._last, self._assumed, self._is_numbered = -1, 0, True
+            self._last, self._assumed = -1, 0
 
     def continue_at(self, recorder: Recorder, count: Optional[int]) -> None:
         """A state was loaded that had this `count`. Only values that it discards must precede its record."""
@@ -205,15 +203,13 @@ class Auto:
 
     def _count_from(self, count: Optional[int]) -> None:
         if count is not None:
-            self._last, self._assumed, self._is_numbered = count - 1, 0, True
+            self._last, self._assumed = count - 1, 0
 
     def count(self, run: Any) -> Optional[int]:
         """The step of the next optimizer step."""
         if run is not self._run:
             return run._optimizer_steps  # type: ignore[no-any-return]
-        if self._waiting:
-            return self._next(run) + 1
-        return (self._last if self._is_numbered else self._assumed) + 1
+        return (self._next(run) if self._waiting else self._last) + 1
 
     def unwritten(self, run: Any) -> List[List[Any]]:
         """The steps and names of the records that are not logged yet."""

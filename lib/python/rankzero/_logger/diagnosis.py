@@ -2,6 +2,7 @@
 
 import sys
 from contextlib import suppress
+from importlib import import_module
 from typing import Any, Mapping
 from weakref import ref
 
@@ -56,13 +57,26 @@ def end_run(journal: str, has_failed: bool) -> None:
             start.end_run(journal, has_failed)
 
 
-def report_off(check: str, error: Exception) -> bool:
-    """Lists a check as off in the status, which also prints it once. False if the process has no probe."""
+def report_off(run: Any, check: str, reason: object) -> None:
+    """Lists a check as off in the status, and says so once."""
     start = _loaded()
     probe = None if start is None else start.current()
     if probe is not None:
-        probe.disable(check, error)
-    return probe is not None
+        return probe.disable(check, reason)  # type: ignore[no-any-return]
+    text = reason if isinstance(reason, str) else "%s: %s" % (type(reason).__name__, reason)
+    event = {"type": "check-off", "check": check, "reason": text, "rank": run.rank}
+    run._lifecycle.record_at_start(Kind.event, event)
+    run._recorder.refusals.warn("automatic torch/* metrics are missing (%s). Training continues" % text)
+
+
+def shared_loop() -> Any:
+    """The module that has this process's hooks on optimizers and loaders."""
+    if STARTED_BY_SUPERVISOR in sys.modules:
+        with suppress(ImportError):  # An earlier release of the command has none.
+            return import_module(STARTED_BY_SUPERVISOR.replace(".boot", ".loop"))
+    from .._diagnosis import loop
+
+    return loop
 
 
 def before_run_ends() -> None:

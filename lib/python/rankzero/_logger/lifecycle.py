@@ -9,12 +9,16 @@ import os
 import signal
 import sys
 import threading
+from functools import partial
+from importlib import import_module
 from time import monotonic
 from typing import Any, Callable, Dict, List, NamedTuple, Optional, Tuple
+from weakref import ref
 
 from .._base.format import Kind
 from .._base.limits import LOGGER_TICK_MS
 from .._base.messages import say_line
+from .._diagnosis.imports import when_imported
 from .._journal import forks
 from .._journal.writer import now_ms
 from . import diagnosis, ended_runs, sigterm
@@ -85,6 +89,18 @@ def _is_main_running() -> bool:
     return frame.f_code.co_name == "<module>"
 
 
+def _start_autolog(weak: Callable[[], Any], _: Any) -> None:
+    from . import autolog
+
+    torch, lifecycle = import_module("torch"), weak()  # Another thread may still be importing it.
+    if lifecycle is not None and hasattr(torch, "compile"):
+        run = lifecycle._recorder.state
+        try:
+            lifecycle.autolog = autolog.start(torch, type(run))
+        except Exception as error:
+            diagnosis.report_off(run, "automatic_metrics", error)
+
+
 class Lifecycle:
     def __init__(
         self,
@@ -135,6 +151,8 @@ class Lifecycle:
         if capture or is_automatic:
             self._output = OutputLog(self._recorder, self._say, is_requested=capture)
         forks.start_thread(self._thread.start)
+        # In this thread: a hook that is added while an optimizer runs the others would raise in that step.
+        when_imported("torch", partial(_start_autolog, ref(self)))
 
     def detach(self) -> None:
         """Called in a forked child, which must never write to its parent's journal."""
@@ -158,10 +176,8 @@ class Lifecycle:
         while not self._recorder.detached and not self._ending:
             try:
                 self.keeper.look(now_ms())
-                if "torch" in sys.modules:
-                    from . import autolog
-
-                    self.autolog = autolog.look(type(self._recorder.state))
+                if self.autolog is not None:
+                    self.autolog.report(self._recorder.state)
                 if self._pause():
                     return
                 self._journal.look()
@@ -247,6 +263,7 @@ class Lifecycle:
             return
         if self.autolog is not None and not self._ending:
             self.autolog.flush(recorder)
+            self.autolog.report(recorder.state)
         if not at_exit and not self._ending:
             diagnosis.end_run(self._journal.instance, bool(self._exit) or self._error is not None)
         self._journal.look(last=True)

@@ -1,6 +1,7 @@
 """Opens a run of this process: its journal, who looks after the agent, its first record."""
 import json
 import os
+import sys
 from importlib import import_module
 from typing import Any, Callable, Dict, List, Mapping, NamedTuple, Optional
 
@@ -196,13 +197,17 @@ def _membership(role: str, pool: bool) -> Dict[str, Any]:
     return {**({} if role == DEFAULT_ROLE else {"jobRole": role}), **({"pool": True} if pool else {})}
 
 
-def _traces(env: Mapping[str, str], place: Where) -> Dict[str, str]:
+def _traces(env: Mapping[str, str], place: Where) -> Dict[str, Any]:
     """Whose process it was, and what may tell of it when it is gone."""
+    process = sys.modules.get("multiprocessing.process")
     traces = {
         "job": None if place.is_first else place.job, "parent": place.parent, "launch": place.launch,
         "errorFile": env.get("TORCHELASTIC_ERROR_FILE"),
+        "terminable": process is not None and "PoolWorker" in process.current_process().name,
     }
-    return {name: value for name, value in traces.items() if value}
+    # An empty list of GPUs differs from none, which means all.
+    gpus = {"gpus": env["CUDA_VISIBLE_DEVICES"]} if "CUDA_VISIBLE_DEVICES" in env else {}
+    return {**{name: value for name, value in traces.items() if value}, **gpus}
 
 
 def _find_cli(env: Dict[str, str], say: Say) -> Optional[List[str]]:

@@ -1,0 +1,56 @@
+/** The rules of docs/contributing/probe.md, and figures that depend on how a job uses its GPU. */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, it, type TestContext } from 'vitest'
+import { GpuJob, onEachBackend } from './kit.ts'
+
+onEachBackend((backend) => {
+  async function run(test: TestContext, name: string, ranks: number, env = {}) {
+    const { place, started } = await GpuJob.start(test, ['rules.py', name], { backend, ranks, env })
+    const { code, stderr } = await started.ended
+    expect(code, stderr).toBe(0)
+    const result: unknown = JSON.parse(readFileSync(join(place.root, `result-${ranks - 1}.json`), 'utf8'))
+    return { place, result }
+  }
+
+  it('queries only in relaxed mode, no capturing or external stream, and no other device', async (test) => {
+    const { place, result } = await run(test, 'queries', 2)
+    expect(result).toEqual({
+      states: ['idle', expect.stringMatching(/queued|computing/), 'queued'],
+      strict: 0,
+      capture_violations: 0,
+      queries_of_destroyed_streams: 0,
+      contexts: 0b10,
+    })
+    expect(place.status().checksOff).toMatchObject([
+      { check: 'abort', reason: expect.stringContaining('another library') },
+    ])
+  })
+
+  it('leaves a capture alone that begins during a request', async (test) => {
+    expect((await run(test, 'capture_during_a_request', 1)).result).toEqual({ capture_violations: 0 })
+  })
+
+  it('does not make the training stream wait for an offload', async (test) => {
+    const { place, result } = await run(test, 'offloading', 1, { CUDASIM_COPY_MB_S: '2' })
+    // Behind the offload, it would take 400 ms.
+    expect((result as { ms: number }).ms).toBeLessThan(300)
+    expect(place.points('latest', '--metric', 'loss')).toHaveLength(15)
+  })
+
+  it('loads no kernel after the first step', async (test) => {
+    expect((await run(test, 'kernels', 2)).result).toEqual({ later: 0 })
+  })
+
+  it('measures the wait behind a communication hook', async (test) => {
+    const { place } = await run(test, 'compression', 2)
+    const [fast, slow] = place.status().phases![0]!.ranks.map(({ meanMs }) => meanMs)
+    expect(fast!.wait).toBeGreaterThan(slow!.wait + 100)
+    expect(slow!.compute).toBeGreaterThan(fast!.compute + 100)
+  })
+
+  it("reports the memory of the model's GPU", async (test) => {
+    const { place } = await run(test, 'another_gpu', 1)
+    expect(place.points('latest', '--metric', 'torch/gpu_memory_gb')[0]!.value).toBeGreaterThan(1)
+  })
+})
