@@ -46,6 +46,7 @@ def answer_a_request():
 def queries(device):
     """What the probe's thread asks of CUDA, with a plain stream, a foreign capture and an external stream."""
     train(torch.nn.parallel.DistributedDataParallel(sim.model(1).to(device)), 5)
+    time.sleep(1)  # The watchdog of PyTorch 2.5 makes such calls until it has retired the last collective.
     before = sim.count("strict_calls_of_other_threads")
     states = [answer_a_request()["device"]["state"]]
     strict = sim.count("strict_calls_of_other_threads") - before

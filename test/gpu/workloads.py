@@ -13,6 +13,7 @@ from torch.nn.parallel import DistributedDataParallel
 from torch.utils.checkpoint import checkpoint
 
 STEPS = 4
+IS_OLDEST = torch.__version__ < "2.6"
 graphs = []
 """The code of every graph that Dynamo has compiled."""
 facts = {}
@@ -159,7 +160,8 @@ def compiled_full_step(device):
     optimizer = SignDescent(model.parameters())
 
     def step(optimizer):
-        nn.utils.clip_grad_norm_(optimizer.param_groups[0]["params"], 1.0)
+        if not IS_OLDEST:  # It cannot compile this function.
+            nn.utils.clip_grad_norm_(optimizer.param_groups[0]["params"], 1.0)
         optimizer.step()
 
     compiled = torch.compile(step, backend=recording, fullgraph=True)
@@ -240,3 +242,5 @@ ON_BOTH = [
     *(copied_model, exit_status),
 ]
 WORKLOADS = {"cpu": [*ON_BOTH, power_sgd_hook], "cuda": [*ON_BOTH, cuda_graph]}
+if IS_OLDEST:  # Its FSDP2 needs CUDA.
+    WORKLOADS["cpu"].remove(fsdp2)

@@ -68,7 +68,7 @@ for _ in range(3):
   const bodies = (wanted: Kind): unknown[] =>
     taken.filter(({ kind }) => kind === wanted).map(({ body }) => body)
   expect((bodies(Kind.layout) as Bodies['layout'][]).map(({ names }) => names))
-    .toEqual([['whole'], ['torch/step_ms', 'torch/data_ms', 'torch/lr']])
+    .toEqual([['whole'], ['torch/lr'], ['torch/step_ms', 'torch/data_ms', 'torch/lr']])
   expect([logged[0], refused]).toEqual([[0, [2]], { partial: 2 }])
   expect(taken.find(({ kind }) => kind === Kind.values)!.weight).toBe(1)
   expect(bodies(Kind.facts)).toEqual([{ summary: { sum: '[partial]' } }])

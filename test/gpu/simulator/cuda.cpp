@@ -313,13 +313,14 @@ int cudaStreamSynchronize(void* handle) {
   Stream* stream = streamOf(handle);
   return block(lock, [stream, target = stream->launched] { return stream->finished >= target; });
 }
-int cudaDeviceSynchronize() {
+static int waitForDevice(const char* counter) {
   Lock lock(gpu().mutex);
   useContext();
-  if (int status = unsafeCall("synchronizations")) return status;
+  if (int status = unsafeCall(counter)) return status;
   auto isIdle = [](Stream* stream) { return stream->device != currentDevice || stream->queue.empty(); };
   return block(lock, [&] { return std::all_of(gpu().streams.begin(), gpu().streams.end(), isIdle); });
 }
+int cudaDeviceSynchronize() { return waitForDevice("synchronizations"); }
 int cudaEventCreateWithFlags(Event** event, unsigned flags) {
   Lock lock(gpu().mutex);
   if (!(flags & 2)) gpu().counts["timing_events"]++;
@@ -373,7 +374,8 @@ int cudaHostAlloc(void** pointer, size_t size) { return allocate(pointer, size, 
 int cudaMallocHost(void**, size_t) __attribute__((alias("cudaHostAlloc")));
 int cudaFree(void* pointer) {
   if (!pointer) return useContext(), OK;
-  if (int status = cudaDeviceSynchronize()) return status;
+  // Counted apart: how many blocks empty_cache() frees depends on timing.
+  if (int status = waitForDevice("frees")) return status;
   Block found = blockOf(pointer);
   Lock lock(gpu().mutex);
   gpu().counts[found.type == 1 ? "host_bytes" : "device_bytes"] -= found.size;

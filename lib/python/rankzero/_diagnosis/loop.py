@@ -18,6 +18,10 @@ class CompiledStep:
     was_seen = False
 
 
+def unknown() -> None:
+    """Stands for the weak reference where Dynamo cannot trace one. A strong one would keep its memory."""
+
+
 compiled_step = CompiledStep()
 _on_step: List[Callable[[Any], None]] = []
 _on_batch: List[Tuple[Before, After]] = []
@@ -25,11 +29,11 @@ _on_batch: List[Tuple[Before, After]] = []
 
 def watch_steps(patcher: Patcher, listener: Callable[[Any], None], disable: Disable) -> None:
     """Calls `listener(optimizer)` at the end of each eager `optimizer.step()`."""
-    is_traced = patcher.is_traced
+    is_traced, traces_ref = patcher.is_traced, patcher.is_recent
 
     def after_step(optimizer: Any, args: Any, kwargs: Any) -> None:
         if is_traced():
-            compiled_step.optimizer, compiled_step.was_seen = ref(optimizer), True
+            compiled_step.optimizer, compiled_step.was_seen = ref(optimizer) if traces_ref else unknown, True
         elif not _is_inner_call(optimizer):
             for each in _on_step:
                 each(optimizer)

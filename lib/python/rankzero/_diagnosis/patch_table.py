@@ -22,10 +22,10 @@ group | torch | Finds ranks and hangs in the rendezvous, turns on the Flight Rec
   2.5 2.15 | torch.distributed: | destroy_process_group(group)
 wait | timing | Times waits for other ranks. Dynamo knows the functions of torch.distributed by identity.
   2.5 2.15 | torch.distributed:ProcessGroup | allreduce allreduce_coalesced reduce broadcast gather scatter
-  2.5 2.15 | torch.distributed:ProcessGroup | allgather _allgather_base allgather_coalesced _end_coalescing
+  2.5 2.15 | torch.distributed:ProcessGroup | allgather _allgather_base _end_coalescing
   2.5 2.15 | torch.distributed:ProcessGroup | allgather_into_tensor_coalesced alltoall alltoall_base
   2.5 2.15 | torch.distributed:ProcessGroup | reduce_scatter reduce_scatter_tensor_coalesced send recv
-  2.5 2.15 | torch.distributed:ProcessGroup | _reduce_scatter_base recv_anysource barrier monitored_barrier
+  2.5 2.15 | torch.distributed:ProcessGroup | _reduce_scatter_base barrier monitored_barrier
       2.15 | torch.distributed:ProcessGroup | all_gather_single all_gather_single_coalesced all_to_all_single
       2.15 | torch.distributed:ProcessGroup | gather_single reduce_scatter_single
       2.15 | torch.distributed:ProcessGroup | reduce_scatter_single_coalesced

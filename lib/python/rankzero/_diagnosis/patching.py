@@ -65,6 +65,8 @@ class Patcher:
 
     def __init__(self, torch: Any) -> None:
         self._frames = torch._C._dynamo.eval_frame
+        self.is_recent = hasattr(self._frames, "set_code_exec_strategy")
+        """PyTorch 2.7 or later."""
         compiler = getattr(torch, "compiler", None)
         self.is_traced: Callable[[], bool] = (
             getattr(compiler, "is_dynamo_compiling", None) or torch._utils.is_compiling
@@ -89,7 +91,7 @@ class Patcher:
     def shield(self, function: Callable[..., Any]) -> Callable[..., Any]:
         """Hides a function with all that it calls, also in versions of PyTorch that cannot skip callees."""
         self.hide(function)
-        if hasattr(self._frames, "set_code_exec_strategy"):
+        if self.is_recent:
             return function
         set_eval_frame, is_traced = self._frames.set_eval_frame, self.is_traced
 

@@ -17,7 +17,7 @@ from .gpu import Gpu
 from .limits import OPTIMIZER_SWITCH_STEPS
 from .listener import FRAMES_MAX
 from .loader_workers import awaited_stack
-from .loop import compiled_step
+from .loop import compiled_step, unknown
 from .patching import FAILED, GradientHooks, Patcher, untimed
 from .probe import Probe
 from .process_groups import shortest_timeout_ms
@@ -167,6 +167,8 @@ class Training:
 
     def after_compiled_step(self) -> None:
         if compiled_step.optimizer is not None and self._is_training_thread():
+            if compiled_step.optimizer is unknown:
+                self.probe.disable("timing", "optimizer.step() is compiled, and PyTorch is older than 2.7")
             optimizer, compiled_step.optimizer = compiled_step.optimizer(), None
             # By now, the script may have changed or freed the parameters.
             self.probe.disable("values", "optimizer.step() is compiled, so tensors cannot be read within it")
