@@ -54,7 +54,7 @@ const LIBRARIES: Record<string, string[]> = {
   'zod/mini': ['wire'],
 }
 const PURE = ['rank', 'record', 'diagnosis', 'state', 'wire']
-const PURE_FILES = /\/(core[^/]*|limits|base\/(errors|extremes|crc32|printable|proc-stat))\.ts$/
+const PURE_FILES = /\/(core[^/]*|limits|base\/(assert|errors|extremes|crc32|printable|proc-stat))\.ts$/
 /** Folders of independent modules, without a main file. */
 const TOOLBOXES = ['base', 'daemon', 'reader']
 const CLOCKS = ['Date.now', 'performance.now', 'process.hrtime', 'new Date()', 'setTimeout', 'setInterval']

@@ -7,6 +7,7 @@ import { Outboxes } from '../delivery/index.ts'
 import { RunEvents } from '../delivery/run-events.ts'
 import { openDiary, type Diary } from '../daemon/log.ts'
 import { messageOf } from '../base/errors.ts'
+import { setSegmentsAside } from '../indexer/staging.ts'
 import { procStart } from '../journal/index.ts'
 import { fullDiskIn } from '../ledger/full-disk.ts'
 import type { Ledger } from '../ledger/index.ts'
@@ -168,7 +169,7 @@ export class Aggregator {
 
   /** False: another aggregator works in this run directory. */
   private openDirectory(): boolean {
-    const { run, dir, meeting, ledger, aside, apart, lockServers } = this.won
+    const { run, dir, meeting, ledger, aside, gap, apart, lockServers } = this.won
     this.ledger = ledger ?? createRun(this.won, this.options.lockDir)
     const fence = takeFence(this.won, this.ledger)
     if (fence === null) return false
@@ -199,6 +200,11 @@ export class Aggregator {
     if (aside !== null) {
       report(`moved the unreadable ledger to ${aside.file}: ${aside.why}; starting a new ledger`)
       committer.push({ type: 'note', kind: 'aside', body: aside, at: this.openedAt })
+    }
+    if (gap !== null) {
+      // They may be the only copy of the missing points.
+      setSegmentsAside(dir, `.incomplete-${this.openedAt}`)
+      committer.push({ type: 'note', kind: 'gap', body: gap, at: this.openedAt })
     }
     const body = { term: fence.term, host: hostname(), supervised: this.options.supervised }
     committer.push({ type: 'note', kind: 'term', body, at: this.openedAt })

@@ -14,7 +14,7 @@ import {
   elect, fencePath, headLockName, readBegun, readMeeting, removeMeeting, writeBegun, writeMoved, type Begun,
   type Election, type Etcd,
 } from '../lock/index.ts'
-import { mustBeComplete } from '../query/copy.ts'
+import { gapIn, mustBeComplete, type Gap } from '../query/copy.ts'
 import { meetingOfRun } from '../rank/index.ts'
 import { runIdOf } from '../record/run-id.ts'
 import type { AggregatorOptions } from './options.ts'
@@ -33,6 +33,8 @@ export interface Won {
   fence: Fence | null
   /** A ledger that could not be read. */
   aside: Aside | null
+  /** What its ledger lacks of the entries that its last status counted. */
+  gap: Gap | null
   /** One pod has it to itself. */
   apart: boolean
 }
@@ -74,8 +76,8 @@ export function winRun(o: WinOptions): Won | null {
   const there = known !== null && known.run === run ? known.dir : join(o.parent, run)
   const dir = o.runDir ?? there
   if (dir !== there) moveMeeting(o.lockDir, meeting, { run, dir })
-  const found = { run, dir, meeting, election, apart: o.apart === true }
   mustBeComplete(dir)
+  const found = { run, dir, meeting, election, apart: o.apart === true, gap: gapIn(dir, readStatus(dir)) }
   if (!existsSync(ledgerPath(dir))) {
     // `attach` reserves a run as an empty directory, which the aggregators of two jobs may race for.
     const isReserved = o.adopt !== true && existsSync(dir) && readEndpoint(dir) === null
@@ -182,7 +184,7 @@ export interface Fence {
 
 /** The fence of a run directory. Null: another aggregator, perhaps of another host, works in it. */
 export function takeFence(
-  { dir, meeting, lock: held, ledger, fence }: Omit<Won, 'run' | 'election' | 'aside' | 'apart'>,
+  { dir, meeting, lock: held, ledger, fence }: Omit<Won, 'run' | 'election' | 'aside' | 'apart' | 'gap'>,
   into: Ledger,
 ): Fence | null {
   if (fence !== null && ledger === into) return fence

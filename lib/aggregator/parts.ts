@@ -1,7 +1,9 @@
 /** Creates the optional parts of an aggregator, and passes its events to all of them. */
+import { printable } from '../base/printable.ts'
 import { IndexSchedule } from '../indexer/schedule.ts'
 import { noticesPath, type Notice } from '../journal/notices.ts'
 import type { Entry } from '../ledger/index.ts'
+import { gapsOf } from '../query/status/gaps.ts'
 import { findingsOf } from '../query/status/status.ts'
 import type { RunStatus } from '../record/run-status.ts'
 import { Announcer } from './announcer.ts'
@@ -47,6 +49,7 @@ export class Parts {
       { tick: (isEnding) => this.rewinder.tick(isEnding), close: () => this.rewinder.close() },
       this.diagnosis ?? {},
       { notices: history },
+      newGaps(context),
       summarizer(context),
       this.versions,
       indexing(options, context),
@@ -111,6 +114,17 @@ export class Parts {
         if (!supervised) this.findingsAtExit = left
       },
     }
+  }
+}
+
+function newGaps({ state }: PartsContext): Part {
+  const earlier = gapsOf(state)
+  return {
+    get notices() {
+      return gapsOf(state).flatMap((line, i) =>
+        earlier.includes(line) ? [] : { id: `gap:${i}`, line: printable(line) },
+      )
+    },
   }
 }
 

@@ -37,6 +37,12 @@ export const readersOf = (ledger: string): number =>
 export const inodeOf = (path: string): string =>
   statSync(path, { bigint: true, throwIfNoEntry: false })?.ino.toString() ?? ''
 
+/** Changes when the file is written. */
+export function stampOf(path: string): string {
+  const found = statSync(path, { bigint: true, throwIfNoEntry: false })
+  return found === undefined ? '' : `${found.size}:${found.ctimeNs}`
+}
+
 /** @throws RankzeroError LEDGER, NOT_WRITABLE, naming the directory. */
 export function createRunDirectory(dir: string): void {
   try {

@@ -14,6 +14,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<Subcommand>>> = {
   note: async () => (await import('./manage/index.ts')).noteCommand,
   archive: async () => (await import('./manage/index.ts')).archiveCommand,
   rm: async () => (await import('./manage/index.ts')).rmCommand,
+  'undo-rewind': async () => (await import('./manage/undo-rewind.ts')).undoRewindCommand,
   artifacts: async () => (await import('./artifacts/index.ts')).artifactsCommand,
   audit: async () => (await import('./audit.ts')).auditCommand,
   sync: async () => (await import('./sync/index.ts')).syncCommand,
@@ -24,6 +25,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<Subcommand>>> = {
   drill: async () => (await import('./drill/command.ts')).drillCommand,
   demo: async () => (await import('./demo.ts')).demoCommand,
   'fork-parent': async () => (await import('./fork.ts')).forkParentCommand,
+  'state-step': async () => (await import('./state-step.ts')).stateStepCommand,
   columns: async () => (await import('./export/columns.ts')).columnsCommand,
 }
 

@@ -61,3 +61,6 @@ export const RUN_NOTES_CHARS_MAX = 10_000
 export const EDITED_TAGS_MAX = 100
 /** `rm` waits this long (ms) for the aggregator of an ended run to exit. */
 export const REMOVE_LOCK_MS = 5000
+
+/** How long `state-step` waits for the record of a state to be stored. */
+export const STATE_STEP_MS = 5_000

@@ -14,7 +14,7 @@ export type Subcommand = (exit: Exit) => Command
 const GROUPS = {
   'Train:': ['run', 'demo'],
   'View results:': ['ui', 'runs', 'status', 'console', 'export'],
-  'Organize runs:': ['rename', 'tag', 'note', 'archive', 'rm', 'artifacts'],
+  'Organize runs:': ['rename', 'tag', 'note', 'archive', 'rm', 'undo-rewind', 'artifacts'],
   'Move data:': ['sync', 'import', 'relay'],
   'Troubleshoot:': ['stacks', 'doctor', 'config', 'audit', 'drill'],
 }

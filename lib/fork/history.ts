@@ -19,6 +19,7 @@ import type { Batch, JoinedBody } from '../state/types.ts'
 import { Copies } from './core-copies.ts'
 import { isMerged, KeptPoints, type Part } from './kept-points.ts'
 import { rewindToFork, type ForkPoint, type Point } from './point.ts'
+import { selectNamed } from '../state/rows/surviving.ts'
 
 export interface InheritOptions {
   /** The ID of the fork. */
@@ -116,7 +117,8 @@ class Copier {
     const { seq, kind, time, body } = payload
     const item = steppedOf(this.#state, member, payload)
     if (item !== null) {
-      const isCounted = this.#history.timeline.selectNamed(item.name, item.step, [{ member, seq }]).length > 0
+      const isCounted =
+        selectNamed(this.#history.timeline, item.name, item.step, [{ member, seq }]).length > 0
       if (!isCounted || item.step > this.#point.lastNamedOf(member.launch!.role)) return
       if (item.asset !== undefined) this.#options.onAsset(item.asset)
     } else if (kind === Kind.checkpoint) {

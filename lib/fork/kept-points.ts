@@ -12,6 +12,7 @@ import type { Family, Member, Metric, Shape } from '../state/model.ts'
 import { passOf } from '../state/rewinds/passes.ts'
 import { StepSet } from '../state/steps.ts'
 import type { Point } from './point.ts'
+import { limitOf } from '../state/rows/surviving.ts'
 
 export const isMerged = (member: Member): boolean => isAccepted(member) && member.launch !== null
 
@@ -105,7 +106,7 @@ export class KeptPoints {
   }
 
   limitOf(family: Family, member: Member, pass: number): number {
-    return Math.min(this.#point.lastOf(family), this.#history.timeline.limitOf(family, member, pass))
+    return Math.min(this.#point.lastOf(family), limitOf(family, member, pass))
   }
 
   /** Whether the launch of a process had left the fork's history at this time of its clock. */

@@ -3,12 +3,15 @@ import type { Ledger } from '../ledger/index.ts'
 import { cutAtStates } from '../query/rewind/by-state.ts'
 import { cutAtStep } from '../query/rewind/by-step.ts'
 import { applyMissingCuts } from '../query/rewind/index.ts'
-import { stepOfState } from '../query/rewind/core-cut.ts'
+import { stepOfState } from '../query/rewind/core-scores.ts'
 import type { Scope } from '../query/rewind/core-scope.ts'
 import { parseState, type RunState } from '../record/run-state.ts'
 import type { State } from '../state/index.ts'
 import type { Family } from '../state/model.ts'
 import { familiesOf } from '../state/metric-ranges.ts'
+import type { LimitOf } from '../state/rewinds/axes.ts'
+import { limitUnder } from '../state/rewinds/cuts.ts'
+import { limitOf } from '../state/rows/surviving.ts'
 import type { Cut, ForkBody } from '../state/types.ts'
 
 /** The parent, and the step or state to fork it at. */
@@ -20,6 +23,7 @@ export interface Point {
   /** … of the histograms and media of a role. */
   lastNamedOf: (role: string) => number
   warnings: string[]
+  cut: Cut
 }
 
 /** Changes `state`, which must be the caller's own. @throws Error if the parent does not have the state. */
@@ -37,17 +41,22 @@ export function* rewindToFork(ledger: Ledger, state: State, fork: ForkPoint): Ge
     launch: null,
     roles,
     families: [...metrics.families].filter(({ role }) => !isLater(role)),
+    earlier: roles.flatMap((role) => timeline.rewindsOf(role)),
     reaches: ({ launch }) => launch !== null && !isLater(launch.role),
-    limitOf: (...pass) => timeline.limitOf(...pass),
+    limitOf,
   }
   const { cut, warnings } = saved === null ? yield* atStep(scope, fork) : yield* atState(scope, saved, fork)
-  const lastOfLater = cut.step ?? stepOfState(scope, cut, fork.step).step
-  timeline.assume(cut, [...members.roles.keys()], { members: members.list, metrics })
+  const before = new Map(scope.families.map((family) => [family, family.cuts]))
+  const around = { members: members.list, metrics, rewound: () => {} }
+  for (const role of members.roles.keys()) timeline.assume(cut, role, around)
+  const limitBefore: LimitOf = (family, member, pass) => limitUnder(before.get(family) ?? null, member, pass)
+  const lastOfLater = cut.step ?? stepOfState({ ...scope, limitOf: limitBefore }, limitOf, fork.step).step
   const timed = new Set(cut.timed.flatMap((group) => [...familiesOf(metrics, group.metrics)]))
   return {
     lastOf: (family) => (timed.has(family) ? Infinity : lastOfLater),
     lastNamedOf: (role) => (isLater(role) ? lastOfLater : Infinity),
     warnings: [...unfinishedCopy(state, fork), ...unmerged(state, fork), ...warnings],
+    cut,
   }
 }
 
@@ -85,7 +94,7 @@ function* atStep(scope: Scope, { run, step }: ForkPoint): Found {
 }
 
 function* atState(scope: Scope, saved: RunState, { run }: ForkPoint): Found {
-  const cut = yield* cutAtStates(scope, [saved])
+  const cut = yield* cutAtStates(scope, [[saved]])
   if (cut === null)
     throw new Error(`run ${run} has no merged values of the process that took the state. ${remedyOf(run)}`)
   const warning = `run ${run} ends before the state, so the fork lacks its last values. ${remedyOf(run)}`

@@ -309,3 +309,6 @@ export function isNetwork(directory: string): boolean {
     return false // The directory is not there: opening will say so.
   }
 }
+
+/** Closing another descriptor of such a file would release the locks of this process. */
+export const isWrittenHere = (path: string): boolean => written.has(path)

@@ -37,6 +37,8 @@ export interface Request {
 
 interface Answer extends Partial<Attached> {
   dir?: string
+  step?: number
+  why?: string
   role?: string | null
   key?: string | null
   provisional?: { project: string | null }

@@ -62,3 +62,6 @@ export const ALERT_CHARS_MAX = 8192
 /** `read()` waits for at most this many runs that the process has ended, looking this often (ms). */
 export const READ_OWN_RUNS = 256
 export const READ_OWN_POLL_MS = 20
+
+/** Earlier best values of one metric that a process keeps, for `run.summary.best` after a rewind. */
+export const BESTS_KEPT_MAX = 1000

@@ -55,6 +55,7 @@ export function openWorker(
     ...originOf(who, settings.dir, cli), meeting, run, rank, worldSize, localRank, localWorldSize,
     ...traces(env, where), ...headCandidates(env, identity), ...isPod ? { pod: true as const } : {},
     ...role && { jobRole: role }, ...pool && { pool }, ...who.mesh && { mesh: who.mesh },
+    ...found.continuation?.follows && { follows: found.continuation.follows },
   }
   const { overflowCap } = settings
   const journal = openJournal({ origin, env, overflowCap, localWorldSize: localWorldSize ?? worldSize, say })
@@ -140,6 +141,7 @@ function originOf(
   return {
     instance: newInstanceId(), role: 'worker', node, bootId: facts.bootId, pidns: pidNamespace(),
     pid: facts.pid, procStart: facts.procStart, startedAt: wallMs(), dir, cli: cli ? JSON.stringify(cli) : '',
+    rewindRules: 3,
   }
 }
 

@@ -14,6 +14,7 @@ import { RECORD_BYTES_MAX } from '../journal/limits.ts'
 import { REENTRANT_MAX } from './limits.ts'
 import { BESTS, Kind, MERGES, REDUCES, type Bodies, type Mesh } from '../record/index.ts'
 import { parseState, stateTextOf, type RunState } from '../record/run-state.ts'
+import type { States } from './run-state.ts'
 import { AlertLimiter, type AlertOptions } from './alerts.ts'
 import { assetBody, isFacts } from './assets.ts'
 import { overOf, unknownDimension } from './mesh.ts'
@@ -54,6 +55,9 @@ export class Recorder {
   #step = -1
   /** The steps before a metric's first one in this process have values too. */
   #isContinued = false
+  /** The loaded state, until a call has needed its step or has named its own. */
+  #unplaced: { state: RunState; states: States } | null = null
+  #omitsSteps = false
   readonly #onLate: () => void
   /** Undefined if it is not known; see RunFacts. */
   readonly #mesh: Mesh | null | undefined
@@ -120,6 +124,7 @@ export class Recorder {
     this.#between(type, name, () => {
       const spans = this.#counted.someOf([`${type} ${name}`])
       if (step !== null) take(spans, step)
+      this.#settle(step != null)
       this.#step = step ?? nextStep(spans, this.#step)
       return this.#payload(Kind.counts, { name, step: this.#step, [type]: counts })
     })
@@ -180,33 +185,57 @@ export class Recorder {
       const metrics = options.metrics === undefined ? undefined : [options.metrics].flat()
       if (step < 0 || metrics?.some((glob) => typeof glob !== 'string') === true) return false
       this.#step = step
+      this.#unplaced = null
       this.#shapes.steps.rewind(step, metrics)
+      this.#shapes.bests.rewindAfter(step, metrics)
       this.#counted.rewind(step, metrics?.flatMap((glob) => [`histogram ${glob}`, `confusion ${glob}`]))
       return this.#payload(Kind.resume, { step, ...metrics && { metrics }, rule: 2 })
     })
   }
 
-  /** `make` gets the step of the next call without one. After the end, the state has only its time. */
-  checkpoint(make: (step: number | null) => string): string {
-    const after = Math.max(this.#shapes.steps.firstFree(this.#step), this.#counted.firstFree(this.#step))
-    const state = make(after < 0 ? null : after)
+  /** After the end, the state has only its time. */
+  checkpoint(states: States): string {
+    if (!states.hasPeers) this.#place()
+    const all = [this.#shapes.steps, this.#counted]
+    const step = all.reduce((free, steps) => Math.max(free, steps.firstFree(this.#step)), 0)
+    const state = states.next(step, all.some((steps) => !steps.isEmpty), this.#unplaced?.state ?? null)
+    this.#shapes.bests.lastState = states.last
     if (!this.#ended) this.#between('stateDict', null, () => this.#payload(Kind.checkpoint, { state }))
     return state
   }
 
-  /** `isOwn`: whether calls without a step continue from a state. */
-  load(given: unknown, isOwn: (state: RunState) => boolean): void {
+  load(given: unknown, states: States): void {
     this.#between('loadStateDict', given, () => {
       const text = stateTextOf(given)
       const state = parseState(text)
       if (state === null) return false
-      if (state.step !== null && isOwn(state)) {
-        this.#step = state.step
-        this.#isContinued = true
-        for (const steps of [this.#shapes.steps, this.#counted]) steps.rewind(state.step)
+      if (states.isOwn(state)) {
+        this.#shapes.bests.rewindTo(state)
+        this.continueFrom(state, states)
       }
       return this.#payload(Kind.resume, { state: text })
     })
+  }
+
+  /** A step that only the ledger knows is looked up when a call needs it, because that takes a process. */
+  continueFrom(state: RunState, states: States): void {
+    this.#unplaced = { state: states.resolve(state), states }
+    if (this.#omitsSteps || this.#unplaced.state.step !== null) this.#place()
+  }
+
+  #place(): void {
+    if (this.#unplaced === null) return
+    this.#step = this.#unplaced.states.stepOf(this.#unplaced.state, this.#step)
+    this.#unplaced = null
+    this.#isContinued = true
+    for (const steps of [this.#shapes.steps, this.#counted]) steps.rewind(this.#step)
+  }
+
+  /** Before a call that has no step, or one that has. */
+  #settle(hasStep: boolean): void {
+    this.#omitsSteps ||= !hasStep
+    if (hasStep) this.#unplaced = null
+    else this.#place()
   }
 
   /** An asset that cannot be kept, and why. */
@@ -356,7 +385,7 @@ export class Recorder {
     if (i !== count) return false
     if (step >= 0) take(shape.spans, step)
     else step = this.#step = nextStep(shape.spans, this.#step)
-    if (shape.best !== null) this.#shapes.bests.take(shape.best, f64, at)
+    if (shape.best !== null) this.#shapes.bests.take(shape.best, f64, at, step)
     journal.commit(shape.id, count, step, weight, wallMs())
     return true
   }
@@ -410,12 +439,13 @@ export class Recorder {
 
   #commitAll(shape: Shape, numbers: number[], step: number, weight: number): void {
     const journal = this.#journal
+    this.#settle(step >= 0)
     const now = wallMs()
     const fresh = step < 0 && this.#isContinued ? shape.spans.filter(({ first, last }) => last < first) : []
     if (step >= 0) take(shape.spans, step)
     else step = this.#step = nextStep(shape.spans, this.#step)
     for (const span of fresh) span.first = 0
-    if (shape.best !== null) this.#shapes.bests.take(shape.best, numbers, 0)
+    if (shape.best !== null) this.#shapes.bests.take(shape.best, numbers, 0, step)
     let from = 0
     for (const { id, names } of shape.layouts) {
       const count = names.length

@@ -55,6 +55,10 @@ export class Steps {
     return [...new Set(names.map((name) => this.#spans.get(name)!))]
   }
 
+  get isEmpty(): boolean {
+    return this.#spans.size === 0
+  }
+
   /** The first step from `current` on that is free for every metric with a value at `current`. */
   firstFree(current: number): number {
     let step = current

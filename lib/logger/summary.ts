@@ -4,7 +4,10 @@
  * In: the values of each call that has such a metric. Out: a snapshot. Invariant: the others cost log()
  * nothing; that is why last values are not kept here, as they are in Python, where the journal has them.
  */
+import { wallMs } from '../base/clock.ts'
 import { globToRegExp, type Best } from '../record/index.ts'
+import type { RunState } from '../record/run-state.ts'
+import { BESTS_KEPT_MAX } from './limits.ts'
 
 /** Results of the run. `run.summary['test/acc'] = 0.93` stores any JSON-serializable value. */
 export interface Summary {
@@ -30,16 +33,26 @@ export interface Tracked {
   best: Best
 }
 
+/** A value that was the best when it was logged. `after`: the last state that the process had taken. */
+interface Improvement {
+  value: number
+  step: number
+  time: number
+  after: RunState | null
+}
+
 /** The best value of each metric that define() named, by itself or by a pattern, from then on. */
 export class Bests {
   readonly values = new Map<string, number>()
+  lastState: RunState | null = null
+  readonly #history = new Map<string, Improvement[]>()
   readonly #said = new Map<string, { pattern: RegExp; best: Best }>()
 
   define(glob: string, best: Best): void {
     if (this.#said.get(glob)?.best === best) return
     const pattern = globToRegExp(glob)
     this.#said.set(glob, { pattern, best })
-    for (const name of this.values.keys()) if (pattern.test(name)) this.values.delete(name)
+    this.#keep((name) => !pattern.test(name))
   }
 
   /** Those of a call's metrics that have one; null: none has, as in most calls. */
@@ -53,12 +66,37 @@ export class Bests {
   }
 
   /** `values` begin at `from`. What is not finite is no best. */
-  take(tracked: readonly Tracked[], values: ArrayLike<number>, from: number): void {
+  take(tracked: readonly Tracked[], values: ArrayLike<number>, from: number, step: number): void {
     for (const { at, name, best } of tracked) {
       const value = values[from + at]!
       const known = this.values.get(name)
       const isBetter = known === undefined || (best === 'max' ? value > known : value < known)
-      if (isBetter && Number.isFinite(value)) this.values.set(name, value)
+      if (!isBetter || !Number.isFinite(value)) continue
+      this.values.set(name, value)
+      const history = this.#history.get(name) ?? []
+      this.#history.set(name, history)
+      if (history.push({ value, step, time: wallMs(), after: this.lastState }) > BESTS_KEPT_MAX) thin(history)
+    }
+  }
+
+  /** Values of a step before another rank's state also stay, unless this process has saved since. */
+  rewindTo({ instance, ordinal, time, step }: RunState): void {
+    const isOwn = this.lastState?.instance === instance
+    this.#keep((_, one) => isOwn ? (one.after?.ordinal ?? -1) < ordinal
+      : one.time < time + 1 || ((one.after?.time ?? 0) < time && one.step < (step ?? 0)))
+  }
+
+  rewindAfter(step: number, globs: readonly string[] = ['*']): void {
+    const patterns = globs.map(globToRegExp)
+    this.#keep((name, one) => one.step <= step || !patterns.some((pattern) => pattern.test(name)))
+  }
+
+  #keep(isKept: (name: string, one: Improvement) => boolean): void {
+    for (const [name, history] of this.#history) {
+      history.length = history.findLastIndex((one) => isKept(name, one)) + 1
+      const last = history.at(-1)
+      if (last === undefined) this.values.delete(name)
+      else this.values.set(name, last.value)
     }
   }
 
@@ -68,4 +106,11 @@ export class Bests {
       .sort((a, b) => Number(b === name) - Number(a === name) || b.length - a.length || (a < b ? -1 : 1))
     return fitting.length === 0 ? null : this.#said.get(fitting[0]!)!.best
   }
+}
+
+/** Of the older half, only the last best before each state can still matter to `rewindTo`. */
+function thin(history: Improvement[]): void {
+  const older = history.splice(0, history.length >> 1)
+  const kept = older.filter((one, i) => one.after !== older[i + 1]?.after)
+  history.unshift(...kept.slice(-BESTS_KEPT_MAX / 4))
 }

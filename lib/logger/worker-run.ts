@@ -13,7 +13,7 @@ import { monotonicMs, sleep, wallMs } from '../base/clock.ts'
 import type { JournalWriter } from '../journal/index.ts'
 import { ID_WAIT_MS, LOGGER_TICK_MS, READ_OWN_POLL_MS } from './limits.ts'
 import { DEFAULT_ROLE, type Bodies, type Mesh } from '../record/index.ts'
-import { STATE_KEY, type Continuation } from '../record/run-state.ts'
+import { parseState, STATE_KEY, type Continuation } from '../record/run-state.ts'
 import { closeUnlessCrashed } from './after-end.ts'
 import { callsOf } from './calls.ts'
 import { Capture } from './capture.ts'
@@ -157,12 +157,16 @@ export class WorkerRun implements Run {
     this.name = calls.name
     this.define = calls.define
     this.resume = calls.resume
+    const { forkFrom, forkState } = facts.open
     const states = new States({
-      instance: journal.instance, meeting: facts.meeting, role: this.role, continuation: facts.continuation,
-      run: () => journal.runId() ?? facts.run, isFork: facts.open.forkFrom !== undefined && !this.resumed,
+      ...facts, instance: journal.instance, role: this.role, continuation: facts.continuation,
+      run: () => journal.runId() ?? facts.run, warn: (line) => recorder.refusals.warn(line),
+      fork: forkFrom === undefined || this.resumed ? null : { dir: forkFrom, state: forkState },
     })
-    this.stateDict = () => ({ [STATE_KEY]: recorder.checkpoint((step) => states.next(step)) })
-    this.loadStateDict = (state) => recorder.load(state, (parsed) => states.isOwn(parsed))
+    const start = this.resumed ? null : parseState(forkState)
+    if (start !== null) recorder.continueFrom(start, states)
+    this.stateDict = () => ({ [STATE_KEY]: recorder.checkpoint(states) })
+    this.loadStateDict = (state) => recorder.load(state, states)
     this.end = () => this.#ending ??= this.#end()
     const say = (line: string): void => sayLine(facts.rank, line)
     this.#capture = facts.capture === 'automatic' ? new OutputLog(recorder, say)

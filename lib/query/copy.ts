@@ -3,12 +3,17 @@
  * tells how far the original had come.
  */
 import { existsSync, realpathSync } from 'node:fs'
-import { inodeOf, readEndpoint, readStatus } from '../backend/local.ts'
+import { inodeOf, readEndpoint, readStatus, stampOf } from '../backend/local.ts'
+import { wallMs } from '../base/clock.ts'
+import { printable } from '../base/printable.ts'
+import { isWrittenHere } from '../ledger/ledger.ts'
 import { ledgerPath } from '../ledger/run-paths.ts'
 import { RankzeroError } from '../base/errors.ts'
 import { count, say } from '../base/terminal.ts'
 import { LOG_SUFFIXES, UnlockedLedger } from '../ledger/unlocked.ts'
 import type { RunStatus } from '../record/run-status.ts'
+import type { Notes } from '../state/types.ts'
+import { STATUS_LIVE_MS } from './limits.ts'
 
 const COPY_AGAIN = 'copy the run directory again'
 
@@ -27,25 +32,39 @@ export const mayBeTorn = (dir: string, status: RunStatus | null): boolean =>
 
 const hasLog = (dir: string): boolean => LOG_SUFFIXES.some((suffix) => existsSync(ledgerPath(dir) + suffix))
 
-/** What the copy lacks; null if it has every entry that its status counts, or is no copy. */
-export function whyIncomplete(dir: string, status: RunStatus | null): string | null {
-  const expected = status?.ledger?.entries ?? 0
-  if (expected === 0 || !isCopy(dir, status)) return null
-  const found = entriesIn(dir)
-  if (found >= expected) return null
-  return `${dir} is an incomplete copy: its ledger has ${count(found)} of ${count(expected)} entries`
+export type Gap = Notes['gap']
+
+/** Null if the ledger has every entry that its status counts. */
+export function gapIn(dir: string, status: RunStatus | null): Gap | null {
+  const [path, expected] = [ledgerPath(dir), status?.ledger?.entries ?? 0]
+  if (expected === 0 || isWrittenHere(path)) return null
+  const isOriginal = !isCopy(dir, status)
+  if (isOriginal && status?.state === 'ended' && status.ledger?.stamp === stampOf(path)) return null
+  // An original that cannot be read is damaged, which its readers report.
+  const found = existsSync(path) ? (entriesIn(path) ?? (isOriginal ? expected : 0)) : 0
+  return found < expected ? { found, expected } : null
 }
 
-function entriesIn(dir: string): number {
+/** `gapIn` as a sentence, for readers. They do not check an original that is being written. */
+export function whyIncomplete(dir: string, status: RunStatus | null): string | null {
+  const isLive = status?.state !== 'ended' && wallMs() - (status?.updatedAt ?? 0) < STATUS_LIVE_MS
+  const gap = isLive && !isCopy(dir, status) ? null : gapIn(dir, status)
+  return (
+    gap &&
+    `${dir} is an incomplete copy: its ledger has ${count(gap.found)} of ${count(gap.expected)} entries`
+  )
+}
+
+function entriesIn(path: string): number | null {
   try {
-    const ledger = new UnlockedLedger(ledgerPath(dir), true)
+    const ledger = new UnlockedLedger(path, true)
     try {
       return ledger.last()
     } finally {
       ledger.close()
     }
   } catch (error) {
-    if (error instanceof RankzeroError) return 0
+    if (error instanceof RankzeroError) return null
     throw error
   }
 }
@@ -62,6 +81,13 @@ export function warnIncomplete(dir: string, why: string | null): void {
   say(incompleteWarning(why))
 }
 
+export function warnGaps(dir: string, status: RunStatus | null): void {
+  for (const gap of status?.gaps ?? []) {
+    if (!warned.has(`${dir} ${gap}`)) say(printable(`${dir}: ${gap}`))
+    warned.add(`${dir} ${gap}`)
+  }
+}
+
 const unsafe = (why: string): RankzeroError =>
   new RankzeroError(
     'NOT_WRITABLE',
@@ -69,9 +95,13 @@ const unsafe = (why: string): RankzeroError =>
     `${COPY_AGAIN}; if the original is gone, continue from it with --fork-from`,
   )
 
-/** @throws RankzeroError NOT_WRITABLE if the directory is an incomplete copy. */
+/**
+ * A copy can be made again. If the original itself is incomplete, its job goes on and records the gap.
+ * @throws RankzeroError NOT_WRITABLE if the directory is an incomplete copy.
+ */
 export function mustBeComplete(dir: string): void {
-  const why = whyIncomplete(dir, readStatus(dir))
+  const status = readStatus(dir)
+  const why = isCopy(dir, status) ? whyIncomplete(dir, status) : null
   if (why !== null) throw unsafe(why)
 }
 

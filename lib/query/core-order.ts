@@ -7,8 +7,9 @@
  */
 import { isAccepted } from '../state/membership/members.ts'
 import type { Family, Rank } from '../state/model.ts'
-import type { Source, Timeline } from '../state/rewinds/timeline.ts'
+import type { Timeline } from '../state/rewinds/timeline.ts'
 import type { Records } from './core-records.ts'
+import { select, limitOf, type Source } from '../state/rows/surviving.ts'
 
 export interface Order {
   records: readonly Records[]
@@ -167,7 +168,7 @@ export function countedIn(order: Order, family: Family, timeline: Timeline): Uin
   if (!timeline.hasChoices(family) && members.every(({ launch }) => launch !== null)) return null
   // Below this step no rewind affects the process, which spares most rows the full rule.
   const safe = members.map((member) => member.launch === null ? -1 : [0, ...member.turns]
-    .reduce((lowest: number, _, pass) => Math.min(lowest, timeline.limitOf(family, member, pass)), Infinity))
+    .reduce((lowest: number, _, pass) => Math.min(lowest, limitOf(family, member, pass)), Infinity))
   const counted = new Uint8Array(of.length)
   for (let row = 0; row < steps.length; row++) {
     const [step, from, to] = [steps[row]!, starts[row]!, starts[row + 1]!]
@@ -177,7 +178,7 @@ export function countedIn(order: Order, family: Family, timeline: Timeline): Uin
     if (plain === to) counted.fill(1, from, to)
     else {
       const sources = sourcesAt(order, row).filter(({ member }) => isAccepted(member))
-      for (const { entry } of timeline.select(family, step, sources)) counted[entry] = 1
+      for (const { entry } of select(family, step, sources)) counted[entry] = 1
     }
   }
   return counted

@@ -2,13 +2,11 @@
 import { append, partOf, resultOf, survivorsOf, type Part } from '../state/rows/combine.ts'
 import { modeAt, type MergeRules } from '../state/rows/merge-rules.ts'
 import type { Metric } from '../state/model.ts'
-import type { Timeline } from '../state/rewinds/timeline.ts'
 import { orderOf, type Order } from './core-order.ts'
 import type { Records } from './core-records.ts'
 
 /** The parts of a state that decide which values are combined. */
 export interface Merging {
-  timeline: Timeline
   metrics: { merges: MergeRules }
 }
 
@@ -52,7 +50,7 @@ export function supersededAfterMerge(
 function* combinations(
   { records, steps, starts, of, at }: Order,
   metric: Metric,
-  { timeline, metrics: { merges } }: Merging,
+  { metrics: { merges } }: Merging,
 ): Generator<{ entries: number[]; result: Part }> {
   const modes = records.map(({ member }) => merges.modesOf(member, metric))
   const seqOf = (entry: number): number => records[of[entry]!]!.seqs[at[entry]!]!
@@ -69,7 +67,7 @@ function* combinations(
         const next = partOf(member, modeAt(modes[of[entry]!]!, seq), seq, value, weights?.[place] ?? NaN)
         append(parts, next, metric, steps[row]!, merges)
       }
-      const left = survivorsOf(parts, metric, steps[row]!, timeline)
+      const left = survivorsOf(parts, metric, steps[row]!)
       const entries = all.filter((entry) =>
         left.some((one) => one.firstSeq <= seqOf(entry) && seqOf(entry) <= one.seq),
       )

@@ -15,10 +15,10 @@ import { turnsOf } from '../state/membership/archive-summary.ts'
 import { isAccepted } from '../state/membership/members.ts'
 import { isOlder, type Member, type Rank } from '../state/model.ts'
 import { jsonOf } from '../state/payload.ts'
-import type { Source } from '../state/rewinds/timeline.ts'
 import type { Batch, Notes } from '../state/types.ts'
 import { newState, outlined } from './reading.ts'
 import { restoreReadState } from './restore.ts'
+import { selectNamed, type Source } from '../state/rows/surviving.ts'
 
 const AS = { histogram: asHistogram, confusion: asConfusion }
 
@@ -178,7 +178,7 @@ export class CountsReader {
 
   private counted(type: CountsType, name: string, step: number): Source[] {
     const all = [...this.said[type].get(name)?.get(step)?.values() ?? []]
-    return this.state.timeline.selectNamed(name, step, all.filter(({ member }) => isAccepted(member)))
+    return selectNamed(this.state.timeline, name, step, all.filter(({ member }) => isAccepted(member)))
   }
 
   private parts<T>(type: CountsType, name: string, step: number): { ranks: number[]; bodies: T[] } | null {

@@ -6,7 +6,7 @@ import { readEndpoint, readStatus } from '../backend/local.ts'
 import { ledgerPath } from '../ledger/run-paths.ts'
 import { RankzeroError } from '../base/errors.ts'
 import { openLedger, type Ledger } from '../ledger/index.ts'
-import { mayBeTorn, warnIncomplete, whyIncomplete } from './copy.ts'
+import { mayBeTorn, warnGaps, warnIncomplete, whyIncomplete } from './copy.ts'
 
 /** For commands. @throws RankzeroError LEDGER, DAMAGED, also for the ledger of another run. */
 export function openToRead(dir: string): Ledger {
@@ -23,6 +23,7 @@ export function openToRead(dir: string): Ledger {
 export function openAsItIs(dir: string): Ledger {
   const status = readStatus(dir)
   warnIncomplete(dir, whyIncomplete(dir, status))
+  warnGaps(dir, status)
   return openLedger(ledgerPath(dir), { readonly: true, isCopy: mayBeTorn(dir, status) })
 }
 

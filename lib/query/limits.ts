@@ -47,3 +47,9 @@ export const AXIS_VALUES_KEPT = 4096
 export const STATE_MARGIN_MS = 60_000
 /** A reader reports an unusable snapshot of at least this many entries. Fewer are replayed quickly. */
 export const REPLAY_TOLD_ENTRIES = 8192
+
+/** Ranges of steps that the line about a rewind lists. */
+export const RANGES_TOLD_MAX = 4
+
+/** A run whose status.json is younger than this is taken to be written by its aggregator. */
+export const STATUS_LIVE_MS = 30_000

@@ -19,6 +19,7 @@ import { SUMMARY_BYTES_MAX, SUMMARY_SLICE_ROWS } from './limits.ts'
 import { collect } from './reading.ts'
 import type { StepSet } from '../state/steps.ts'
 import type { Summary, SummaryBody } from '../state/types.ts'
+import { survivors, discardedScores } from '../state/rows/surviving.ts'
 
 interface Reading {
   ledger: Ledger
@@ -31,7 +32,7 @@ interface Reading {
 
 /** A `summary` note's body, as of the last entry applied. It yields often; `state` may move on meanwhile. */
 export function* summarize(ledger: Ledger, state: State): Generator<void, SummaryBody> {
-  const { metrics, timeline } = state.inside()
+  const { metrics } = state.inside()
   const { pos } = state
   const stale = [...state.summaries.stale.keys()]
   const families = new Set(stale.map(({ family }) => family))
@@ -45,7 +46,7 @@ export function* summarize(ledger: Ledger, state: State): Generator<void, Summar
   const lastOnly = new Map<Metric, number>()
   const withoutBest = stale.filter((metric) => metrics.bestOf(metric) === null)
   for (const [family, ofFamily] of groupBy(withoutBest, (metric) => metric.family)) {
-    const step = lastStepOf(sealed.get(ofFamily[0]!)!, timeline.survivors(family, 0))
+    const step = lastStepOf(sealed.get(ofFamily[0]!)!, survivors(family, 0))
     for (const metric of ofFamily) lastOnly.set(metric, metric.shown ? step : -1)
     yield
   }
@@ -86,9 +87,9 @@ function* read(
       const ranks = ranksOf(winners.records)
       for (const metric of ofFamily) {
         const [summary, how] = [found.get(metric)!, metrics.bestOf(metric)]
-        const order = withMerged(winners, metric, { metrics, timeline })
+        const order = withMerged(winners, metric, { metrics })
         const columns = columnsOf(order.records, metric)
-        const isDiscarded = timeline.discardedScores(metric)
+        const isDiscarded = discardedScores(timeline, metric)
         const counts = (step: number, row: number): boolean =>
           sealed.get(metric)!.has(step) &&
           (isDiscarded === null || !sourcesAt(order, row).every((source) => isDiscarded(step, source)))

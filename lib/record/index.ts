@@ -6,6 +6,7 @@
  * It does not encode bytes (journal, wire) and does not decide anything (aggregator).
  */
 
+import type { Follows } from './run-state.ts'
 import type { ArtifactBody } from './artifact.ts'
 import type { Confusion } from './confusion.ts'
 import type { Histogram } from './histogram.ts'
@@ -92,7 +93,12 @@ export interface Bodies {
    * `pending`: steps and names of calls that precede the moment and are written later. If a state has several
    * records, the last one is its moment.
    */
-  checkpoint: { state: string; pending?: [step: number, names: string[]][] }
+  checkpoint: {
+    state: string
+    pending?: [step: number, names: string[]][]
+    /** The optimizer steps that the process has made. Absent if they are not counted. */
+    updates?: number
+  }
   /** Points that log() accepted and that no room was left for, since the last such record. */
   lost: { points: Record<string, number>; cause: string }
   /** Values that are no points, since the last such record, by metric and by cause. */
@@ -221,6 +227,10 @@ export interface Origin {
   errorFile?: string
   /** A worker of `multiprocessing.Pool`, whose ordinary end is a SIGTERM from its parent. */
   terminable?: true
+  /** Its calls of `resume()` and `load_state_dict()` follow today's rules. Absent for earlier clients. */
+  rewindRules?: 3
+  /** Absent if the process did not look up a run to continue. */
+  follows?: Follows
   /** Its CUDA_VISIBLE_DEVICES. */
   gpus?: string
   /** A supervisor that is not the head's. */

@@ -16,7 +16,7 @@ export interface RunState {
   ordinal: number
   /** By the clock of that process, in ms since the epoch. */
   time: number
-  /** Where calls without a step continue. Null if the process had no step yet. */
+  /** Where calls without a step continue. Null if the process had logged nothing. */
   step: number | null
   /** Where the automatic metrics continue. Null if it had none. */
   optimizerSteps: number | null
@@ -34,6 +34,9 @@ export function formatState(state: RunState): string {
   const { instance, ordinal, time, step, optimizerSteps, job, run, role } = state
   return [1, instance, ordinal, time, step, optimizerSteps, job, run, role].join(':')
 }
+
+/** Tells it from every other state. */
+export const stateId = ({ instance, ordinal }: RunState): string => `${instance}:${ordinal}`
 
 /** Null if it is not a state of this format. */
 export function parseState(text: unknown): RunState | null {
@@ -62,10 +65,20 @@ export const stepOfResume = ({ step, state }: Record<string, unknown>): number |
 export const stateTextOf = (state: unknown): unknown =>
   (state as Record<string, unknown> | null | undefined)?.[STATE_KEY]
 
+/** What a job of a role came after, as `rankzero attach` found it. Unlike clocks, this always orders jobs. */
+export interface Follows {
+  /** How many jobs the role had before, stored or not. */
+  jobs: number
+  /** How many of their processes the run had stored. */
+  processes: number
+}
+
 /** What the processes of a role need to know to continue a run. */
 export interface Continuation {
   /** When each job of the role first started a process, by `RunState.job`. Shows whose a state is. */
   jobs: Record<string, number>
   /** Where the automatic metrics continue, if they do not count the script's steps. */
   optimizerSteps?: number
+  /** Of the newest job. */
+  follows?: Follows
 }

@@ -33,7 +33,11 @@ export interface RunStatus {
   /** What of its ledger is damaged, or was set aside; absent when nothing is. */
   damages?: string[]
   /** How many entries the ledger had, and which file it was. Absent in files of earlier versions. */
-  ledger?: { entries: number; inode: string }
+  ledger?: { entries: number; inode: string; stamp?: string }
+  /** Where the run was continued although a part of its history was missing; absent if nowhere. */
+  gaps?: string[]
+  /** How many of the admitted points the rewinds in force have superseded; absent if none. */
+  rewound?: number
   /** World size of the main role. */
   ranks: number
   /** Main roles first; absent when the run has only fixed ranks of the default role. */

@@ -40,9 +40,9 @@ import { SavedSteps } from './metadata/saved-steps.ts'
 import { sealsAll, sealsDue } from './rows/seal.ts'
 import { Summaries } from './rows/summaries.ts'
 import { Systems } from './metadata/system-metrics.ts'
-import { Timeline } from './rewinds/timeline.ts'
+import { Timeline, type Surroundings } from './rewinds/timeline.ts'
 import type {
-  Batch, BeatFacts, EndedBody, Entry, EventView, InstanceBooks, MemberView, NoteDraft, Notes,
+  Batch, BeatFacts, Cut, EndedBody, Entry, EventView, InstanceBooks, MemberView, NoteDraft, Notes,
   SealBody, StateOptions,
 } from './types.ts'
 import { memberView, metricView } from './views.ts'
@@ -71,6 +71,8 @@ export class State {
   readonly standings = new Map<string, Standing>()
   /** Ledgers of this run that could not be read and were set aside, in order. */
   readonly aside: Notes['aside'][] = []
+  /** Where the run was continued from an incomplete ledger. */
+  readonly gaps: Notes['gap'][] = []
   /** What of the ledger is damaged, as far as DAMAGES_MAX; the rest is counted. */
   readonly damages: string[] = []
   damageCount = 0
@@ -85,7 +87,7 @@ export class State {
   private readonly catalogue = new Metrics()
   readonly timeline = new Timeline()
   readonly summaries = new Summaries(this.catalogue)
-  private readonly repeats = new Repeats(this.catalogue.merges, this.timeline)
+  private readonly repeats = new Repeats(this.catalogue.merges)
   private readonly merge: Merge
   /** Of the entry that is being applied. */
   private at = 0
@@ -103,7 +105,7 @@ export class State {
   constructor(options: StateOptions, rows?: TakeRows) {
     this.options = options
     this.merge = new Merge(this.roster, this.timeline, this.summaries, this.repeats, options.values)
-    this.stream = rows === undefined ? null : new RowStream(this.merge, this.timeline, rows)
+    this.stream = rows === undefined ? null : new RowStream(this.merge, rows)
   }
 
   /** In order of pos, once durable. `decoded` spares the work when the caller has read the blob anyway. */
@@ -150,6 +152,7 @@ export class State {
         return
       case 'fork': this.fork = body; return
       case 'aside': this.aside.push(body); return
+      case 'gap': this.gaps.push(body); return
       case 'part': return this.artifacts.stored(body)
       case 'version':
         this.savedSteps.saved(body)
@@ -376,13 +379,13 @@ export class State {
       member.held = []
       if (held.length > 0) this.savedSteps.invalidate()
       for (const { data, from } of held) this.take(member, this.options.decode(data), from, this.at)
-      if (member.ended !== null) this.timeline.ended(member, this.catalogue, this.rewound)
+      if (member.ended !== null) this.timeline.ended(member, this.surroundings())
     }
   }
 
   private launched(role: string): void {
     const { timeline, catalogue, archives } = this
-    timeline.renew(role, catalogue, this.rewound)
+    timeline.renew(role, this.surroundings())
     archives.collect({
       pos: this.pos, launches: timeline.launches, open: () => this.merge.openPoints(catalogue.shapes),
       hasAside: this.aside.length > 0, sizes: this.options.archiveSizes,
@@ -393,17 +396,23 @@ export class State {
   private cut(body: Notes['cut']): void {
     const { timeline, catalogue: metrics } = this
     const changed = new Map<Family, number>()
-    const rewind = timeline.cut(body, { members: this.roster.list, metrics }, (family, step) => {
+    const scoresOf = (): NonNullable<Cut['scores']>[] =>
+      [...timeline.rewinds.values()].flat().flatMap(({ resolved }) => resolved?.cut.scores ?? [])
+    // Also those of other rewinds, which this one may undo, and its own, if it is undone.
+    const earlier = body.cut.isUndone === true ? scoresOf() : []
+    const rewind = timeline.cut(body, this.surroundings((family, step) => {
       changed.set(family, step)
       this.rewound(family, step)
-    })
+    }))
     if (rewind === undefined) return
     for (const [family, from] of changed) markRestored(family, from, rewind, timeline)
-    // Also those of other rewinds, which this one may have undone.
-    for (const { resolved } of [...timeline.rewinds.values()].flat()) {
-      const { metrics: ranges = [], step = 0 } = resolved?.cut.scores ?? {}
+    for (const { metrics: ranges, step } of [...earlier, ...scoresOf()]) {
       for (const family of familiesOf(metrics, ranges)) this.summaries.rewound(family, step)
     }
+  }
+
+  private surroundings(rewound = this.rewound): Surroundings {
+    return { members: this.roster.list, metrics: this.catalogue, rewound }
   }
 
   private readonly rewound = (family: Family, step: number): void => {
@@ -448,7 +457,7 @@ export class State {
   /** Of an accepted member. */
   private take(member: Member, batch: Batch, from: number, at: number): void {
     const groups = shapedGroups(member, batch, from)
-    this.timeline.take(member, batch, groups, from, this.catalogue, this.rewound)
+    this.timeline.take(member, batch, groups, from, this.surroundings())
     this.merge.take(member, batch, groups, from, at)
     if (this.options.values !== false && !isInherited(member)) this.wellbeing.take(member, batch, from)
   }
@@ -528,7 +537,7 @@ export class State {
     member.ended = body
     if (member.state === 'live') member.state = 'ended'
     if (member.rank !== null) renewCurrent(member.rank)
-    this.timeline.ended(member, this.catalogue, this.rewound)
+    this.timeline.ended(member, this.surroundings())
   }
 
   private amends(now: number): NoteDraft[] {

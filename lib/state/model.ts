@@ -8,9 +8,10 @@
  * A **family** is a largest set of metrics that occur in exactly the same shapes. Its metrics are logged by
  * the same ranks at the same steps, so they seal together: all decisions are made per family.
  */
+import { present } from '../base/assert.ts'
 import { greatest, least } from '../base/extremes.ts'
 import type { Best, Origin } from '../record/index.ts'
-import type { RunState } from '../record/run-state.ts'
+import type { Follows, RunState } from '../record/run-state.ts'
 import type { BlockTable, Linked } from './rows/block-table.ts'
 import type { Pace } from './membership/pace.ts'
 import type { Sample, View } from './rows/reduce.ts'
@@ -126,6 +127,8 @@ export interface Role {
   nextPoolRank: number
   /** 0: the job that created the run started it. Else 1 + the run's ends before it first joined. */
   generation: number
+  /** Of its newest job; null while no process has said. */
+  follows: Follows | null
 }
 
 /** One start of the ranks of a role (launches.ts). */
@@ -137,8 +140,10 @@ export interface Launch {
   /** Of its first process, by the aggregator's clock. */
   started: number
   joinedAt: number
-  /** Its place among the launches of its role by start, from 0. */
+  /** Its place among the launches of its role, from 0: by `job`, and then by start. */
   order: number
+  /** That of its processes. */
+  job: number | null
   members: Member[]
   ranks: Set<Rank>
   /** The extremes over its processes (launches.ts). Null: one of them has changed since. */
@@ -259,6 +264,10 @@ export class Member {
   readonly isChild: boolean
   /** A fork has copied its values from the parent run. */
   readonly isInherited: boolean
+  /** A client from before `Origin.rewindRules` wrote its records (rewinds/old-rules.ts). */
+  readonly hasOldRules: boolean
+  /** How many jobs its role had before the job of this process (`Origin.follows`). Null if unknown. */
+  job: number | null
   /** Null: it is no worker, or its launch is not known yet. */
   launch: Launch | null = null
   state: MemberState = 'live'
@@ -284,6 +293,8 @@ export class Member {
     this.startedAt = startedAt
     this.isChild = shared === true
     this.isInherited = inherited !== undefined
+    this.hasOldRules = body.origin.rewindRules === undefined
+    this.job = this.isInherited ? null : body.origin.follows?.jobs ?? null
     this.details = newDetails(body, at)
   }
 
@@ -333,28 +344,40 @@ export interface Clock {
 /** All of it is here, and how it ended is known, not only believed. */
 export const isOver = ({ ended }: Member): boolean => ended !== null && ended.estimated !== true
 
-/** Order of the lives of one rank: by start, ties by id, whatever the order of arrival. */
+/** One began after the other had left, whatever their clocks say. */
+export const areOfOtherJobs = ({ job: a }: Pick<Member, 'job'>, { job: b }: Pick<Member, 'job'>): boolean =>
+  a !== b && a !== null && b !== null
+
+/** Order of the lives of one rank: by job, then by start, ties by id, whatever the order of arrival. */
 export function isOlder(a: Member, b: Member): boolean {
+  if (areOfOtherJobs(a, b) && a.rank?.role === b.rank?.role) return Number(a.job) < Number(b.job)
   return a.started < b.started || (a.started === b.started && a.instance < b.instance)
 }
+
+export const launchOf = ({ launch }: Member): Launch => present(launch, 'a merged process has a launch')
+export const rankOf = ({ rank }: Member): Rank => present(rank, 'a worker has a rank')
+export const firstOf = ({ members }: Launch): Member => present(members[0], 'a launch has a process')
+/** A name that stands for all of the family's. */
+export const nameOf = ({ metrics }: Pick<Family, 'metrics'>): string =>
+  present(metrics[0], 'a family has a metric').name
 
 /** The start of a pass other than the first. `step`: that of `resume()`, null if it was not called. */
 export interface Turn { seq: number; time: number; step: number | null }
 
-/** A call of `resume()`. `pass` is the one that continues after it; `time` is by the aggregator's clock. */
+/** A call of `resume()` or `load_state_dict()`. `time` is by the aggregator's clock. */
 export interface Call {
   seq: number
   step: number
   metrics: string[] | null
+  /** The pass that continues after it. */
   pass: number
   time: number
   /**
    * `explicit`: the step applies to the named metrics, or is 0. `bare`: its axis must be found. `state`: a
-   * call of `load_state_dict()`. `legacy`: the record has no `rule` (legacy-axes.ts).
+   * call of `load_state_dict()`. `legacy`: the record has no `rule` (rewinds/old-rules.ts).
    */
   rule: 'explicit' | 'bare' | 'state' | 'legacy'
-  /** One for each process whose state was loaded. */
-  states: RunState[]
+  state: RunState | null
 }
 
 /** The steps at which one process logged one shape in one pass. */
@@ -376,7 +399,7 @@ export class Presence {
   ranks = new Set<Rank>()
   /** The stretch that was last to get its `firstPositive`. */
   latest: Stretch | null = null
-  /** The highest step, and the scale (legacy-axes.ts) when it was logged. */
+  /** The highest step, and the scale (rewinds/old-rules.ts) when it was logged. */
   top = -1
   scale = 1
   archive: Packed | null = null
@@ -397,26 +420,28 @@ export class Presence {
   }
 }
 
-/** The equal calls of `resume()` in one launch. `time` is that of the latest. */
+/** The calls with which the ranks of a launch go back once. `time` is that of the latest. */
 export interface Rewind extends Omit<Call, 'seq'> {
   launch: Launch
   firstTime: number
-  /** The seq of each process's latest call. */
+  /** The seq of each process's call. */
   callers: Map<Member, number>
-  /** How far the step axis that it refers to had come (legacy-axes.ts); Infinity for the fastest axis. */
+  /** The states that each process has loaded, in order. */
+  loads: Map<Member, readonly RunState[]>
+  /** How far the step axis that it refers to had come (old-rules.ts); Infinity for the fastest axis. */
   reach: number
-  /** Null until its `cut` note, and for the rules that need none. */
+  /** Null until its cut is known. */
   resolved: Resolved | null
 }
 
-/** A `cut` note, with its numbers looked up. */
+/** A `Cut`, with its numbers looked up. */
 export interface Resolved {
   cut: Omit<Cut, 'timed' | 'records'>
   timed: { metrics: [number, number][]; limits: Limits[] }[]
   /** One process of each launch in `cut.launches`. */
   launches: Member[]
   records: Map<Member, StepSet>
-  /** The process that took the state; null for a bare step and for a foreign state. */
+  /** The process that took the state; null for a step and for a foreign state. */
   saver: Member | null
 }
 
@@ -429,19 +454,20 @@ export interface Limits {
   checksum: number
 }
 
-/** What rewinds have cut off one family at a moment in time. */
-export interface Moments {
-  /** Their step does not apply to the family. */
-  rewinds: Set<Pick<Rewind, 'resolved'>>
-  /** Nothing of them survives. */
-  launches: Set<Launch>
-  passes: Map<Launch, Limits[]>
+/** What the cuts in force leave of one launch's points in one family. */
+export interface LaunchCut {
+  /** The last step that later launches have kept. */
+  readonly step: number
+  /** … and its own rewinds, each for the passes that it has abandoned. */
+  readonly rollbacks: readonly (readonly [Rewind, step: number])[]
+  /** The limits of single passes. */
+  readonly passes: readonly Limits[]
+  readonly isDiscarded: boolean
 }
 
-/** For one family, the highest step that survives. */
 export interface Cuts {
-  byRewind: Map<Rewind, number>
-  /** … the rewinds of all later launches, by `Launch.order`. */
-  byLaunch: number[]
-  moments: Moments | null
+  /** Without the launches that no cut applies to. */
+  byLaunch: ReadonlyMap<Launch, LaunchCut>
+  /** Some cut has a limit for each pass, so a launch may have lost a step that an earlier one keeps. */
+  isTimed: boolean
 }

@@ -75,6 +75,14 @@ export class StepSet {
     return index < count ? start + stride * index : this.runs[at + 3]!
   }
 
+  /** How many steps are above `after` and at most `upTo`. */
+  countBetween(after: number, upTo: number): number {
+    const below = (start: number, stride: number, count: number, step: number): number =>
+      Math.min(count, Math.max(0, Math.floor((step - start) / stride) + 1))
+    return this.toRuns()
+      .reduce((sum, run) => sum + Math.max(0, below(...run, upTo) - below(...run, after)), 0)
+  }
+
   /** Where the last run that starts at or below `step` is in `runs`; negative if there is none. */
   private runAt(step: number): number {
     this.settle()

@@ -57,7 +57,7 @@ export interface Notes {
   launch: { instance: InstanceId; peer: InstanceId | null }
   /** Last and best rows, recomputed after closed rows changed. */
   summary: SummaryBody
-  /** What a rewind to a state or to a bare step discards. Replaces an earlier note about the same call. */
+  /** What a rewind discards. Replaces an earlier note about the same call. */
   cut: CutBody
   skip: { instance: InstanceId; from: number; to: number; points: LostPoints; cause: string }
   ended: EndedBody
@@ -82,6 +82,8 @@ export interface Notes {
   fork: ForkBody
   /** First in a ledger: the one before could not be read, and is now `file`. */
   aside: { file: string; why: string }
+  /** The run was continued from a ledger that had fewer entries than its status.json counted. */
+  gap: { found: number; expected: number }
   /** Never appended: what the ledger gives in the place of what it cannot. */
   damaged: DamagedBody
 }
@@ -126,12 +128,21 @@ export interface Cut {
   launches: number[]
   /** The seqs of the histograms and media that are discarded, besides those of `launches`. */
   records: [member: number, seqs: Run[]][]
-  /** Who took the state and when, by the aggregator's clock. `isMissing`: its record is not in the ledger. */
-  saved?: { member: number; time: number; isMissing?: true }
+  /**
+   * Who took the state and when, by the aggregator's clock. `isMissing`: its record is not in the ledger.
+   * `isDoubtful`: the cut may keep steps of the next checkpoint.
+   */
+  saved?: { member: number; time: number; isMissing?: true; isDoubtful?: true }
   /** Values of evaluation jobs that do not rank the run: those after `step`, up to each process's seq. */
   scores?: { step: number; metrics: [number, number][]; members: [member: number, seq: number][] }
+  /** How many points it discards. Absent in notes of earlier versions. */
+  points?: number
   /** For the job's stderr. */
   line?: string
+  /** What the ledger lacks, if it ends before the state. */
+  gap?: string
+  /** `rankzero undo-rewind` has withdrawn the rewind. */
+  isUndone?: true
 }
 
 export interface EndedBody {

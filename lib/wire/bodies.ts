@@ -43,6 +43,8 @@ export const originSchema: z.ZodMiniType<Origin> = z.object({
   launch: z.optional(text),
   errorFile: z.optional(text),
   terminable: z.optional(z.literal(true)),
+  rewindRules: z.optional(z.literal(3)),
+  follows: z.optional(z.object({ jobs: whole, processes: whole })),
   gpus: z.optional(text),
   guest: z.optional(z.literal(true)),
   supervisors: z.optional(whole),

@@ -13,6 +13,7 @@ import { newSample } from '../../lib/state/rows/reduce.ts'
 import { rowOf } from '../../lib/state/rows/row.ts'
 import type { Point, Row } from '../../lib/state/types.ts'
 import { decodeBatch } from '../../lib/wire/index.ts'
+import { select } from '../../lib/state/rows/surviving.ts'
 
 interface Told {
   member: Member
@@ -27,7 +28,7 @@ interface Told {
 export function oneByOne(ledger: Ledger): { rows: Row[]; points: Point[] } {
   const state = newState()
   for (const entry of ledger.entries()) state.apply(entry)
-  const { timeline, members, metrics } = state.inside()
+  const { members, metrics } = state.inside()
   const lives = members.seats().flatMap((seat) => seat.lives)
   const told = new Map<Metric, Told[]>()
   const acked = new Map<string, number>()
@@ -56,7 +57,7 @@ export function oneByOne(ledger: Ledger): { rows: Row[]; points: Point[] } {
     all.sort((a, b) => a.step - b.step || a.life - b.life || a.seq - b.seq)
     for (const step of new Set(all.map((one) => one.step))) {
       const here = all.filter((one) => one.step === step)
-      const counted = timeline.select(metric.family, step, here.filter(({ member }) => isAccepted(member)))
+      const counted = select(metric.family, step, here.filter(({ member }) => isAccepted(member)))
       const won = [...new Map(counted.map((one) => [one.member.seat, one])).values()]
       out.points.push(...here.map((one) => pointOf(metric, one, won.includes(one))))
       if (won.length === 0) continue

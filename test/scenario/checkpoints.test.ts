@@ -84,7 +84,11 @@ describeSampled(Object.entries(PROGRAMS))('in %s', (_, program) => {
     expect(await place.run([...program(), 'first'], alone)).toMatchObject({ code: 0, stderr: '' })
     await until('the end of the run', 60_000, () => place.picture()?.state === 'ended')
 
-    expect(await job('load', '--key', 'k', '--resume', 'must')).toEqual([])
+    expect(await job('load', '--key', 'k', '--resume', 'must')).toEqual([
+      expect.stringMatching(
+        /discarded steps 3 to 6 of loss; 4 records of histograms .* rankzero undo-rewind 2/,
+      ),
+    ])
     expect(curve()).toBe('0:1 1:1 2:1 3:2')
     const histograms = await place.run(['export', '--histograms'])
     expect(histograms.stdout.trimEnd().split('\n')).toHaveLength(4)

@@ -368,7 +368,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     what: 'a rewind does not reach earlier launches', file: 'lib/state/rewinds/cuts.ts',
-    find: 'limits.push(limit)', replace: 'limits.push(Infinity)', laws: [POINTS], knobs: ['rewind'],
+    find: 'if (later !== WHOLE) cuts.set(launch, later)', replace: '', laws: [POINTS], knobs: ['rewind'],
   },
   {
     what: 'pool processes share a rank', file: 'lib/state/membership/roles.ts',
@@ -376,7 +376,7 @@ export const MUTATIONS: readonly Mutation[] = [
     laws: ['a pool process has its own rank'], knobs: ['pool'],
   },
   {
-    what: 'a row mixes launches', file: 'lib/state/rewinds/timeline.ts',
+    what: 'a row mixes launches', file: 'lib/state/rows/surviving.ts',
     find: '(launch === latest && !(', replace: '(!(', laws: [POINTS], knobs: ['resize'],
   },
 ]

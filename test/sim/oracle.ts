@@ -46,19 +46,50 @@ function startedBefore({ sender: a }: Writer, { sender: b }: Writer): boolean {
 
 /** Whether a point is not part of what the ranks had logged at the checkpoint with this state. */
 function isAfter(point: Logged, state: string, writers: readonly Writer[], all: readonly Logged[]): boolean {
-  const [, instance, , time] = state.split(':')
+  const [, instance, , stateTime] = state.split(':')
   const saver = writers.find(({ sender, isRejected }) => !isRejected && sender.instance.startsWith(instance!))
   if (saver === undefined) return false
   if (point.writer.launch !== saver.launch) return point.writer.launch! > saver.launch!
-  const call = saver.sender.records.find(
-    (record) => record.kind === Kind.checkpoint && (record.body as { state: string }).state === state,
-  )
-  const own = all.filter(
-    (one) => one.writer === saver && one.metric === point.metric && one.seq < (call?.seq ?? 0),
-  )
-  if (own.length > 0) return own.every(({ step }) => step < point.step)
-  if (point.writer === saver && call !== undefined) return true
-  return point.time + point.writer.offset > Number(time) + saver.offset
+  const isPeer = ({ launch, role, isRejected }: Writer): boolean =>
+    launch === saver.launch && role === saver.role && !isRejected
+  const calls = writers
+    .filter(isPeer)
+    .flatMap((writer) =>
+      writer.sender.records.flatMap(({ kind, seq, time, ...record }) =>
+        kind === Kind.checkpoint && 'body' in record
+          ? { writer, seq, time: time + writer.offset, ...(record.body as { state: string }) }
+          : [],
+      ),
+    )
+  const own = calls.find((call) => call.state === state) ?? {
+    writer: saver,
+    seq: Infinity,
+    time: Number(stateTime) + saver.offset,
+  }
+  const timeOf = ({ time, writer }: Logged): number => time + writer.offset
+  const nextValues = all.filter(({ writer, seq }) => writer === saver && seq > own.seq).map(timeOf)
+  const nextCalls = calls
+    .filter(({ writer, seq }) => writer === saver && seq > own.seq)
+    .map(({ time }) => time)
+  const until = Math.min(...(nextValues.length > 0 ? nextValues : nextCalls))
+  const others = calls.filter(({ writer, time }) => writer !== saver && time >= own.time && time < until)
+  const last = others.sort((a, b) => a.time - b.time).at(-1) ?? own
+  const isBefore = (one: Logged): boolean => {
+    const call = [own, last].find(({ writer }) => writer === one.writer)
+    return call === undefined || call.seq === Infinity
+      ? timeOf(one) <= (call ?? last).time
+      : one.seq < call.seq
+  }
+  const series = all.filter(({ writer, metric }) => isPeer(writer) && metric === point.metric)
+  const saved = series.filter(({ writer }) => writer === saver)
+  const isKept = (step: number): boolean =>
+    saved.some((one) => one.step >= step && isBefore(one)) ||
+    (!saved.some((one) => one.step === step) && series.some((one) => one.step === step && isBefore(one)))
+  const layoutOf = ({ sender, seq }: Logged): unknown =>
+    (sender.records.find((one) => one.seq === seq) as { layout: number }).layout
+  const isLaterInCall = (one: Logged): boolean =>
+    one.writer === point.writer && one.step >= point.step && layoutOf(one) === layoutOf(point)
+  return !series.some((one) => isLaterInCall(one) && isKept(one.step))
 }
 
 /** A rewind reaches all ranks of earlier launches, and the earlier attempts of the caller's own rank. */

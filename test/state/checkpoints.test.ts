@@ -2,6 +2,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { histogramsOf } from '../../lib/query/counts.ts'
+import { gapsOf } from '../../lib/query/status/gaps.ts'
 import { histogramOf } from '../../lib/record/histogram.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { continuationsOf } from '../../lib/state/rewinds/continuations.ts'
@@ -203,7 +204,11 @@ describe('a bare step', () => {
     one.time = 5000
     const desk = rewound([zero, one.train(0, 99, () => ({ other: 1 }))], 12)
     const steps = ['warmup', 'loss', 'other', 'late'].map((name) => stepsOf(desk, name))
-    expect([steps, lastLine(desk)]).toEqual([[upTo(12), upTo(12), upTo(12), [0, 10]], undefined])
+    expect(steps).toEqual([upTo(12), upTo(12), upTo(12), [0, 10]])
+    expect(lastLine(desk)).toBe(
+      'rewound to step 12, and discarded steps 13 to 20 of warmup; steps 13 to 99 of loss and 1 more; ' +
+        'steps 50 to 90 of late. To undo this once the run has ended: rankzero undo-rewind RUN',
+    )
   })
 
   test('and last_step ignore the automatic metrics, which go back to the same moment', () => {
@@ -240,4 +245,80 @@ test.each(['step', 'state'])('scores of checkpoints that a %s discards are neith
   expect(score()).toMatchObject({ step: 40, best: { step: 40 } })
   deliver(desk, [evaluate(4000, [90])])
   expect(score()).toMatchObject({ step: 90, best: { step: 90 } })
+})
+
+describe('a checkpoint of several ranks', () => {
+  const val = (one: Trainer, time: number, step: number): Trainer =>
+    Object.assign(one, { time }).train(step, step, () => ({ val: 1 }))
+  const loaded = (ranks: Trainer[], ...states: string[]): Desk => {
+    const next = launchOf(states.length, 90_000).map((one, rank) => one.load(states[rank]!))
+    return deliver(deliver(newDesk(), ranks), next)
+  }
+
+  test('is complete at the last call with its number of optimizer steps', () => {
+    const [zero, one] = launchOf(2, 1000) as [Trainer, Trainer]
+    const state = one.train(0, 4, loss(1)).save(5, [], 5)
+    one.train(4, 4, () => ({ seconds: 1 }))
+    val(zero, 2000, 4).save(5, [], 5)
+    val(zero, 3000, 9).save(10, [], 10)
+    expect(stepsOf(loaded([zero, one], state), 'val')).toEqual([4])
+  })
+
+  test('keeps what any loaded state keeps, also of an earlier launch', () => {
+    const first = new Trainer(0, 1, 1000).train(0, 2, loss(1))
+    const [early, late] = [first.save(), first.train(3, 8, loss(1)).save()]
+    const second = new Trainer(0, 1, 50_000).load(early).train(3, 4, loss(2))
+    const newest = second.save()
+    const desk = deliver(deliver(newDesk(), [first.train(9, 12, loss(1))]), [second.train(5, 20, loss(2))])
+    const [zero, one] = launchOf(2, 90_000) as [Trainer, Trainer]
+    const rows = finalRows(deliver(desk, [zero.load(late), one.load(newest)]))
+    expect(rows.map(([, , value]) => value)).toEqual([1, 1, 1, 2, 2, 1, 1, 1, 1])
+  })
+
+  test("a process's later load replaces its earlier one, unless it is of another run", () => {
+    const first = new Trainer(0, 1, 1000).train(0, 2, loss(1))
+    const [early, late] = [first.save(), first.train(3, 8, loss(1)).save()]
+    const second = new Trainer(0, 1, 50_000)
+      .load(late)
+      .load(early)
+      .load(new Trainer(0, 1, 1).save())
+    expect(stepsOf(deliver(deliver(newDesk(), [first]), [second]), 'loss')).toEqual(upTo(2))
+  })
+
+  test('keeps the histograms of other ranks that began before it', () => {
+    const [zero, one] = launchOf(2, 1000) as [Trainer, Trainer]
+    const show = (who: Trainer, time: number, step: number): Trainer =>
+      Object.assign(who, { time }).say(Kind.counts, { name: 'w', step, histogram: histogramOf([step]) }, time)
+    const state = Object.assign(show(zero, 1100, 2), { time: 2000 }).save()
+    show(show(one, 1500, 7), 3000, 9)
+    expect([...histogramsOf(loaded([zero, one], state).ledger)].map(({ step }) => step)).toEqual([2, 7])
+  })
+
+  test('whose last records were lost with their node leaves a gap', () => {
+    const one = new Trainer(0, 1, 1000).train(0, 5, loss(1))
+    const { seq } = one
+    const state = one.train(6, 7, loss(1)).save()
+    const desk = newDesk().join(one).take(one, seq).end(one, { seq, logged: 6, estimated: true })
+    deliver(desk, [new Trainer(0, 1, 99_000).load(state)])
+    expect(gapsOf(desk.state)).toEqual([expect.stringContaining('lacks the last records of host n0')])
+    expect(gapsOf(desk.take(one).end(one).resolve().state)).toEqual([])
+  })
+})
+
+test('a job follows the one that it has recorded, although its clock is behind', () => {
+  const ranks = launchOf(2, 3_600_000).map((one) => one.train(0, 9, loss(1)))
+  const follows = { jobs: 1, processes: 2 }
+  const next = [0, 1].map((rank) => new Trainer(rank, 2, 1000, { follows }).train(5, 6, loss(2)))
+  const rows = finalRows(deliver(deliver(newDesk(), ranks), next))
+  expect(rows.map(([, , value]) => value)).toEqual([1, 1, 1, 1, 1, 2, 2, 1, 1, 1])
+})
+
+test('the metrics of pool workers are not scores of checkpoints', () => {
+  const desk = deliver(newDesk(), [new Trainer(0, 1, 1000).train(0, 99, loss(1))])
+  desk.note('session', { state: 'ended' })
+  deliver(desk, [
+    new Trainer(0, 1, 2000, { jobRole: 'actor', pool: true }).train(0, 90, () => ({ reward: 1 })),
+  ])
+  deliver(desk, [new Trainer(0, 1, 3000).resume(50)])
+  expect(lastLine(desk)).not.toContain('reward')
 })

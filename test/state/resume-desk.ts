@@ -17,7 +17,14 @@ export class Trainer extends Sender {
   private saves = 0
 
   constructor(rank: number, worldSize: number, startedAt: number, more: Partial<Origin> = {}) {
-    super(originOf((++ids).toString(16).padStart(16, '0').repeat(2), rank, { worldSize, startedAt, ...more }))
+    super(
+      originOf((++ids).toString(16).padStart(16, '0').repeat(2), rank, {
+        worldSize,
+        startedAt,
+        rewindRules: 3,
+        ...more,
+      }),
+    )
     this.time = startedAt
   }
 
@@ -33,12 +40,12 @@ export class Trainer extends Sender {
   }
 
   /** `state_dict()`. */
-  save(step: number | null = null, pending: [number, string[]][] = []): string {
+  save(step: number | null = null, pending: [number, string[]][] = [], updates?: number): string {
     const { instance, meeting, jobRole: role = 'default' } = this.origin
     const [ordinal, time] = [this.saves++, ++this.time]
     const who = { instance: instance.slice(0, 16), job: meeting.slice(0, 8), run: null, role }
     const state = formatState({ ...who, ordinal, time, step, optimizerSteps: null })
-    this.say(Kind.checkpoint, { state, pending }, time)
+    this.say(Kind.checkpoint, { state, pending, updates }, time)
     return state
   }
 

@@ -216,8 +216,8 @@ describe('resume()', () => {
   })
 
   test('of an earlier version, at a batch that could also be an epoch, drops the abandoned epochs', () => {
-    const first = new Trainer(0, 1, 1000)
-    const second = new Trainer(0, 1, 9000).resume(20, { rule: undefined })
+    const first = new Trainer(0, 1, 1000, { rewindRules: undefined })
+    const second = new Trainer(0, 1, 9000, { rewindRules: undefined }).resume(20, { rule: undefined })
     for (const [one, from, to, value] of [
       [first, 0, 29, 1],
       [second, 2, 3, 2],

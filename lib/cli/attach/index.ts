@@ -9,6 +9,7 @@ import { dirname } from 'node:path'
 import { RankzeroError } from '../../base/errors.ts'
 import { say } from '../../base/terminal.ts'
 import { RESUME_MODES, type Attached, type Provisional } from '../../launch/attach.ts'
+import { fullDiskOf, fullDiskText } from '../../ledger/full-disk.ts'
 import { writeJson } from '../../lock/meeting.ts'
 import { restartCount, unusedPath, type Unused } from '../../lock/resume.ts'
 import { mustBeComplete } from '../../query/copy.ts'
@@ -17,7 +18,7 @@ import { findRun, type FoundRun } from '../../reader/find-run.ts'
 import { closedPath, mustHaveAccess } from './access.ts'
 import { findByKey, findRequeued, projectOf, reserve } from './find.ts'
 import { admit, isTakenByOther } from './launch.ts'
-import { look } from './look.ts'
+import { hasData, look } from './look.ts'
 import type { Caller } from './types.ts'
 
 /** The run that the caller's job is in already: its supervisor opened it, or torchrun restarted the ranks. */
@@ -67,6 +68,11 @@ export async function attach(caller: Caller, opened: Opened | null): Promise<Att
     }
     return { ...answer, resumed, meeting: sha256(`resume\0${meeting}\0${found.run}`).slice(0, 32) }
   } catch (error) {
+    const errno = fullDiskOf(error)
+    if (errno !== null && !isOwn && hasData(found, caller.place)) {
+      const why = `cannot continue run ${found.run}: ${fullDiskText(errno, found.dir)}`
+      throw new RankzeroError('NOT_WRITABLE', why, 'free space, and start the job again', { cause: error })
+    }
     const isCollision = error instanceof RankzeroError && error.code === 'COLLISION'
     // The aggregator of a new run then picks a free key.
     if (isCollision && caller.onCollision === 'rename' && resume === 'allow') return none

@@ -117,7 +117,7 @@ export function admit(
       members: processCount(status, caller),
       resumed,
       lastStep: lastStepOf(status, caller.role),
-      continuation: status?.continuations?.find(({ role }) => role === caller.role),
+      continuation: continuationOf(status, caller, before),
     }
     mkdirSync(join(dir, launch.id))
     takeSeat(launch)
@@ -126,6 +126,24 @@ export function admit(
     return launch
   })
 }
+
+/**
+ * Counts the jobs of the role. A restart within a job is not counted: its nodes come at different
+ * times, and some ranks may go on. launch.json also knows the jobs that have stored nothing yet.
+ */
+function continuationOf(status: RunStatus | null, caller: Caller, before: Launch | null): Continuation {
+  const stored = status?.continuations?.find(({ role }) => role === caller.role)
+  const [a, b] = [stored?.follows, before?.continuation?.follows]
+  const last = ((a?.jobs ?? -1) > (b?.jobs ?? -1) ? a : b) ?? { jobs: 0, processes: 0 }
+  const processes = processCount(status, caller)
+  const hasEnded = status?.state === 'ended' && processes > (before?.members ?? 0)
+  const isOtherJob = before !== null && caller.job !== '' && caller.job !== before.job
+  const isRequeued = before !== null && requeuesOf(before.group) !== requeuesOf(groupOf(caller))
+  const follows = hasEnded || isOtherJob || isRequeued ? { jobs: last.jobs + 1, processes } : last
+  return { jobs: {}, ...stored, ...(!caller.isPool && { follows }) }
+}
+
+const requeuesOf = (group: string): number => Number((JSON.parse(group) as unknown[])[2] ?? 0)
 
 /** A colleague's umask may protect them. */
 const removeSeats = (dir: string): Promise<void> =>

@@ -70,9 +70,11 @@ const leftovers = (found: FoundRun, place: DaemonPlace, own: string | null): str
     .filter(({ isAlive }) => !isAlive)
     .map(({ origin }) => origin.meeting)
 
-/** A job that was killed in its first second has left journals, but no ledger. */
+/** A job that was killed in its first second has left journals, but no ledger. A ledger may also be lost. */
 export const hasData = (found: FoundRun, place: DaemonPlace): boolean =>
-  existsSync(ledgerPath(found.dir)) || leftovers(found, place, null).length > 0
+  existsSync(ledgerPath(found.dir)) ||
+  (readStatus(found.dir)?.ledger?.entries ?? 0) > 0 ||
+  leftovers(found, place, null).length > 0
 
 /**
  * Delivers what dead processes left on this node or in a shared spool, so that the last step includes it.

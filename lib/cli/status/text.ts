@@ -68,7 +68,7 @@ export function fieldsOf(status: ShownStatus, now: number, withDetails = false):
     ...goodputFields(status.goodput),
     ...loaderFields(status.phases),
     ...(status.checksOff ?? []).map((off): [string, string] => ['diagnosis', checkOffText(off)]),
-    ['points', pointsLine(status.books)],
+    ['points', pointsLine(status)],
     ...artifactFields(status.artifacts),
     ...status.backends.flatMap((backend): Field[] =>
       [['backend', backendLine(backend)], ...omissionFields(backend), ...callFields(backend)]),
@@ -108,6 +108,7 @@ function troubleFields(status: ShownStatus): Field[] {
     ...healthFields(status),
     ...status.incomplete === undefined ? [] : [['copy', style('red', status.incomplete)] satisfies Field],
     ...status.missingAssets === undefined ? [] : [['copy', status.missingAssets] satisfies Field],
+    ...(status.gaps ?? []).map((what): Field => ['gap', style('red', what)]),
     ...(status.damages ?? []).map((what): Field => ['damaged', style('red', what)]),
     ...[elsewhere(status.members, status.dir) ?? []].flat().map((text): Field => ['elsewhere', text]),
     ...(status.fault === null ? [] : [['fault', style('red', status.fault)] satisfies Field]),
@@ -170,11 +171,12 @@ function backendLine(
 }
 
 /** Where each logged point is; what is unusual is said only when there is any. */
-function pointsLine(books: BooksStatus): string {
+function pointsLine({ books, rewound }: { books: BooksStatus; rewound?: number }): string {
   const always = ['logged', 'merged', 'lost', 'pending'] as const
   const rare = (['open', 'superseded', 'rejected'] as const).filter((name) => books[name] > 0)
   const line = [...always, ...rare].map((name) => `${count(books[name])} ${name}`).join(', ')
-  return books.refused === 0 ? line : `${line}; ${count(books.refused)} values refused`
+  const refused = books.refused === 0 ? '' : `; ${count(books.refused)} values refused`
+  return `${line}${rewound === undefined ? '' : `; ${count(rewound)} superseded by rewinds`}${refused}`
 }
 
 /** What another ledger has of this run; null: nothing. */

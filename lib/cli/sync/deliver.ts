@@ -20,6 +20,7 @@ import { DAEMON_READY_MS } from '../../launch/limits.ts'
 import { FOREIGN_HEAD_MS, SYNC_AGAIN_MS, SYNC_FULL_DISK_MS, SYNC_STALL_MS } from '../limits.ts'
 import type { Holder } from '../../lock/index.ts'
 import { findMeeting } from '../../lock/meeting.ts'
+import { isCopy } from '../../query/copy.ts'
 import { meetingOfRun } from '../../rank/index.ts'
 import { omissionsOf, type Omission } from '../../record/omissions.ts'
 import type { Endpoint, RunStatus } from '../../record/run-status.ts'
@@ -39,6 +40,8 @@ export interface Target {
   left: Leftover | null
   /** For a run whose own key was refused: the key to deliver it under. */
   key: string | null
+  /** Its ledger has a note that its status does not show yet. */
+  isChanged?: true
 }
 
 export interface Delivered {
@@ -81,10 +84,11 @@ export async function deliver(place: DaemonPlace, target: Target): Promise<Deliv
   }
   const refused = target.key !== null && before !== null && before.reason !== null
   const isWhole = before?.state === 'ended' && before.books.pending === 0
-  if (before?.incomplete !== undefined) {
+  if (before?.incomplete !== undefined && (isCopy(before.dir, readStatus(before.dir)) || left === null)) {
     return { ...result(runDir, 'interrupted'), error: 'not synced, because it is an incomplete copy' }
   }
-  if (before !== null && isDelivered(before) && left === null && !refused) return result(runDir)
+  const isDone = before !== null && isDelivered(before) && target.isChanged !== true
+  if (isDone && left === null && !refused) return result(runDir)
   if ((left?.live ?? 0) > 0) return result(runDir, 'live')
   // All is in the ledger: an agent would find nothing to bring, and the head would wait for it.
   const alone = isWhole && left === null && !isSpooled([parent, former], meeting)

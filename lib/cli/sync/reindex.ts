@@ -69,7 +69,7 @@ async function lockIndex({ run, dir }: FoundRun, lockDir: string): Promise<Elect
 }
 
 /** An aggregator releases its lock just after its final status. */
-async function untilUnlocked(dir: string): Promise<boolean> {
+export async function untilUnlocked(dir: string): Promise<boolean> {
   const until = monotonicMs() + SYNC_AGGREGATOR_EXIT_MS
   while (isHeld(fencePath(dir))) {
     if (monotonicMs() > until || readStatus(dir)?.state !== 'ended') return false

@@ -17,6 +17,8 @@ import type { Family, Launch, Member, Metric, Shape, Stretch } from '../../state
 import { ALL_STEPS, union, type StepRange } from '../core-ranges.ts'
 import type { History } from '../history.ts'
 import { outlined } from '../reading.ts'
+import { limitsKey } from '../../state/rewinds/cuts.ts'
+import { limitOf } from '../../state/rows/surviving.ts'
 
 /** Plain JSON. Its size depends on the recent processes, launches and shapes, not on the steps. */
 export interface Marks {
@@ -47,7 +49,7 @@ interface FamilyMark {
   ranks: Record<number, number>
   /** The highest step that still counts, by `passKey`, of the passes that a rewind has cut. */
   limits: Record<string, number>
-  /** In place of both, by archived launch: `Timeline.limitsKey`. */
+  /** In place of both, by archived launch: `limitsKey`. */
   archived: Record<number, string>
 }
 
@@ -68,7 +70,7 @@ export function marksOf(history: History): Marks {
     pos,
     members: Object.fromEntries(members.recent.map((member) => [member.index, memberMark(member)])),
     shapes: [...shapes.values()],
-    families: [...metrics.families].map((family) => familyMark(history, family)),
+    families: [...metrics.families].map((family) => familyMark(family)),
     views: Object.fromEntries(views.filter((entry): entry is [number, string] => entry[1] !== undefined)),
   }
 }
@@ -153,18 +155,17 @@ class Comparison {
 
   /** Steps at which a rewind has another effect, or another number of ranks is expected. */
   #recounted(family: Family, old: FamilyMark): StepRange[] {
-    const { timeline } = this.#history
     return family.shapes
       .flatMap(({ launches }) => [...launches])
       .flatMap(([launch, presence]) => {
-        const key = this.#isUnchanged(presence) ? timeline.limitsKey(family, launch) : null
+        const key = this.#isUnchanged(presence) ? limitsKey(family, launch) : null
         if (key === old.archived[launchId(launch)]) return []
         const { stretches } = presence
         if (old.ranks[launchId(launch)] !== ranksLogging(family, launch)) return stretches.flatMap(rangesOf)
         if (family.cuts === null) return []
         return stretches.flatMap(({ member, pass, steps }): StepRange[] => {
           const before = old.limits[passKey(member, pass)] ?? Infinity
-          const now = timeline.limitOf(family, member, pass)
+          const now = limitOf(family, member, pass)
           return before === now ? [] : [[Math.min(before, now), Math.min(steps.top, Math.max(before, now))]]
         })
       })
@@ -244,7 +245,7 @@ function hasMoved(old: MemberMark, member: Member): boolean {
   return launch !== old[0] || rank !== old[1] || usesParentMesh !== old[2]
 }
 
-function familyMark({ timeline }: History, family: Family): FamilyMark {
+function familyMark(family: Family): FamilyMark {
   const mark: FamilyMark = {
     metrics: idRangesOf(family.metrics.map(({ id }) => id)),
     ranks: {},
@@ -253,12 +254,12 @@ function familyMark({ timeline }: History, family: Family): FamilyMark {
   }
   for (const [launch, presence] of family.shapes.flatMap(({ launches }) => [...launches])) {
     if (presence.archive !== null) {
-      mark.archived[launchId(launch)] ??= timeline.limitsKey(family, launch)
+      mark.archived[launchId(launch)] ??= limitsKey(family, launch)
       continue
     }
     mark.ranks[launchId(launch)] ??= ranksLogging(family, launch)
     for (const { member, pass, steps } of family.cuts === null ? [] : presence.stretches) {
-      const limit = timeline.limitOf(family, member, pass)
+      const limit = limitOf(family, member, pass)
       if (limit <= steps.top) mark.limits[passKey(member, pass)] = limit
     }
   }

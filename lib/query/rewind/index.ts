@@ -1,56 +1,54 @@
 /**
- * Finds what a rewind to a state or to a bare step discards. The state keeps no times of records, so this
- * reads the ledger, and the aggregator stores the result in a `cut` note.
+ * Works out what a rewind discards. The state keeps no times of records, so this reads the ledger, and the
+ * aggregator stores the result in a `cut` note.
  */
+import { present } from '../../base/assert.ts'
 import type { Ledger } from '../../ledger/index.ts'
-import { NO_CUT } from '../../state/rewinds/cuts.ts'
 import type { State } from '../../state/index.ts'
 import type { Rewind } from '../../state/model.ts'
+import { ANY_PASS } from '../../state/rewinds/axes.ts'
+import { NO_CUT, resolvedOf } from '../../state/rewinds/cuts.ts'
+import { firstCallOf } from '../../state/rewinds/rollbacks.ts'
 import type { Cut, CutBody } from '../../state/types.ts'
 import { cutAtStates } from './by-state.ts'
 import { cutAtStep } from './by-step.ts'
-import { scoresOf, stepOfState } from './core-cut.ts'
-import type { Scope } from './core-scope.ts'
+import { discardedBy } from './core-cut.ts'
+import { limitsAfter, type Scope } from './core-scope.ts'
+import { scoresOf, stepOfState } from './core-scores.ts'
 
 /** The oldest rewind that needs a note, because later ones build on what it leaves. */
 export const nextRewind = ({ timeline }: State): Rewind =>
   [...timeline.unresolved.keys()].reduce((a, b) =>
-    (a.launch.role === b.launch.role ? b.launch.order - a.launch.order : 0) < 0 ? b : a,
+    a.launch.role === b.launch.role && b.launch.order < a.launch.order ? b : a,
   )
 
-export function noteOf({ callers }: Rewind, pos: number, cut: Cut): CutBody {
-  const [{ instance }, seq] = callers.entries().next().value!
+export function noteOf(rewind: Rewind, pos: number, cut: Cut): CutBody {
+  const [{ instance }, seq] = firstCallOf(rewind)
   return { instance, seq, pos, cut }
 }
 
 /** A `cut` note's body, as of the last entry applied. It yields often; `state` may move on meanwhile. */
 export function* resolveRewind(ledger: Ledger, state: State, rewind: Rewind): Generator<void, CutBody> {
-  const { metrics, timeline } = state.inside()
-  const { launch, time, step } = rewind
-  const scope: Scope = {
-    ledger,
-    state,
-    pos: state.pos,
-    launch,
-    roles: [launch.role],
-    families: [...metrics.families].filter(({ role }) => role === launch.role),
-    reaches: (member, pass, seq) => timeline.reaches(rewind, member, pass, seq),
-    limitOf: timeline.limitsBefore(rewind, metrics),
-  }
+  const scope = scopeOf(ledger, state, rewind)
+  const { rule, step, time, launch } = rewind
   const { axis, ...cut } =
-    rewind.rule === 'bare'
+    rule === 'bare'
       ? yield* cutAtStep(scope, step, step)
-      : { axis: null, ...(yield* ofState(scope, rewind)) }
-  const steps = cut.saved === undefined ? { step, reach: axis?.reach ?? -1 } : stepOfState(scope, cut, step)
-  const { scores, line } = scoresOf(scope, { ...steps, time })
-  if (scores === undefined) return noteOf(rewind, scope.pos, cut)
+      : { axis: undefined, ...(rule === 'state' ? yield* ofStates(scope, rewind) : { ...NO_CUT, step }) }
+  const applied = { ...rewind, resolved: resolvedOf(cut, state.roster.list) }
+  const checkpoint =
+    cut.saved === undefined
+      ? { step, reach: axis?.reach ?? -1 }
+      : stepOfState(scope, limitsAfter(state, launch.role, [applied]), step)
+  const scored = scoresOf(scope, checkpoint.step, checkpoint.reach, time)
   // Evaluations that came after the first note are of the new checkpoints.
-  const kept = rewind.resolved?.cut.scores ?? scores
-  return noteOf(rewind, scope.pos, {
-    ...cut,
-    scores: kept,
-    line: [cut.line, line].filter(Boolean).join(' Also, '),
-  })
+  const scores = scored.scores && (rewind.resolved?.cut.scores ?? scored.scores)
+  const { points, line } = discardedBy(scope, applied)
+  const undo =
+    line && `To undo this once the run has ended: rankzero undo-rewind ${ledger.meta()['run'] ?? 'RUN'}`
+  const lines = [line, cut.line, scored.line].filter((one) => one !== undefined)
+  const told = lines.length > 0 ? [lines.join(' Also, '), undo].join(' ').trim() : undefined
+  return noteOf(rewind, scope.pos, { ...cut, scores, points, line: told })
 }
 
 /** For a reader, whose state is its own: the aggregator may have been killed before it stored a note. */
@@ -61,11 +59,32 @@ export function* applyMissingCuts(ledger: Ledger, state: State): Generator<void>
   }
 }
 
-function* ofState(scope: Scope, { states }: Rewind): Generator<void, Cut> {
-  const { run, role } = states[0]!
-  const whose = role === scope.roles[0] ? (run === null ? 'another run' : `run ${run}`) : `role ${role}`
-  const line =
-    `load_state_dict() got a state of ${whose}, so this history is unchanged. ` +
-    'To start a new run with the history of a state, pass it to init(fork_from=).'
-  return (yield* cutAtStates(scope, states)) ?? { ...NO_CUT, line }
+function scopeOf(ledger: Ledger, state: State, rewind: Rewind): Scope {
+  const { metrics, timeline } = state.inside()
+  const { launch } = rewind
+  const all = timeline.rewindsOf(launch.role)
+  const earlier = all.slice(0, all.indexOf(rewind))
+  const before = limitsAfter(state, launch.role, earlier)
+  const reaches: Scope['reaches'] = (...record) => timeline.reaches(rewind, ...record)
+  const limitOf: Scope['limitOf'] = (family, member, pass) =>
+    (pass === ANY_PASS && member.launch === launch) || reaches(member, pass)
+      ? before(family, member, pass)
+      : -1
+  const families = [...metrics.families].filter(({ role }) => role === launch.role)
+  return { ledger, state, pos: state.pos, launch, roles: [launch.role], families, earlier, reaches, limitOf }
+}
+
+function* ofStates(scope: Scope, { loads, state }: Rewind): Generator<void, Cut> {
+  const cut = yield* cutAtStates(scope, [...new Set(loads.values())])
+  if (cut !== null) return cut
+  const { run, role } = present(state, 'a rewind to a state has one')
+  const isOfRole = scope.roles.includes(role)
+  if (isOfRole && run === scope.ledger.meta()['run'])
+    return { ...NO_CUT, gap: 'the process that saved a state' }
+  const whose = isOfRole ? (run === null ? 'another run' : `run ${run}`) : `role ${role}`
+  const remedy = 'To start a new run with the history of a state, pass it to init(fork_from=).'
+  return {
+    ...NO_CUT,
+    line: `load_state_dict() got a state of ${whose}, so this history is unchanged. ${remedy}`,
+  }
 }

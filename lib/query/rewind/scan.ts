@@ -5,26 +5,30 @@ import { countsOf, isOfStep, Kind, type Asset } from '../../record/index.ts'
 import type { State } from '../../state/index.ts'
 import { isAccepted } from '../../state/membership/members.ts'
 import { shapeOf } from '../../state/rows/merge.ts'
+import { launchOf, rankOf } from '../../state/model.ts'
 import type { Family, Member, Presence, Shape, Stretch } from '../../state/model.ts'
-import { passOf } from '../../state/rewinds/passes.ts'
+import { at, passOf } from '../../state/rewinds/passes.ts'
 import { jsonOf } from '../../state/payload.ts'
 import { assetOf } from '../../state/metadata/run-metadata.ts'
 import type { BatchOutline, BatchPayload } from '../../wire/batch-decode.ts'
 import { outlined } from '../reading.ts'
-import { byPass, shapesOf, type Moment, type Named, type Scope } from './core-scope.ts'
+import { shapesOf, type Moment, type Named, type Scope } from './core-scope.ts'
 
-/** Of the processes whose values are in the rows. */
+/** Calls `take` for the batches of the processes whose values are in the rows. */
 export function* batchesIn(
-  { state, pos }: Pick<Scope, 'state' | 'pos'>,
+  { state, pos }: Scope,
   entries: Iterable<Entry>,
   isWanted: (member: Member) => boolean,
-): Generator<[Member, BatchOutline] | null> {
+  take: (member: Member, batch: BatchOutline) => void,
+): Generator<void> {
   for (const entry of entries) {
     if (entry.pos > pos) return
-    const member = entry.type === 'batch' ? state.roster.get(entry.instance) : undefined
-    const isMerged = member !== undefined && member.launch !== null && isAccepted(member)
-    const batch = isMerged && entry.type === 'batch' && isWanted(member) ? outlined(entry.data) : null
-    yield batch === null ? null : [member!, batch]
+    yield
+    if (entry.type !== 'batch') continue
+    const member = state.roster.get(entry.instance)
+    if (member === undefined || member.launch === null || !isAccepted(member) || !isWanted(member)) continue
+    const batch = outlined(entry.data)
+    if (batch !== null) take(member, batch)
   }
 }
 
@@ -38,20 +42,22 @@ export function* readRecords(
   take: Take,
 ): Generator<void> {
   if (shapes.size === 0 || from > scope.pos) return
-  for (const found of batchesIn(scope, scope.ledger.entries(from), (member) => scope.reaches(member, 0))) {
-    yield
-    if (found === null) continue
-    const [member, batch] = found
-    for (const group of batch.groups) {
-      const shape = shapeOf(member, batch, group)
-      for (let i = 0; shape !== null && shapes.has(shape) && i < group.count; i++) {
-        const seq = group.seqs[i]!
-        const pass = passOf(member, seq)
-        const time = group.times[i]! + member.clock.offset
-        if (scope.reaches(member, pass)) take(shape, member, pass, seq, group.steps[i]!, time)
+  yield* batchesIn(
+    scope,
+    scope.ledger.entries(from),
+    (member) => scope.reaches(member, 0),
+    (member, batch) => {
+      for (const group of batch.groups) {
+        const shape = shapeOf(member, batch, group)
+        if (shape === null || !shapes.has(shape)) continue
+        for (let i = 0; i < group.count; i++) {
+          const [seq, time] = [at(group.seqs, i), at(group.times, i) + member.clock.offset]
+          const pass = passOf(member, seq)
+          if (scope.reaches(member, pass)) take(shape, member, pass, seq, at(group.steps, i), time)
+        }
       }
-    }
-  }
+    },
+  )
 }
 
 /** For each stretch that is read, the last step that belongs before the moment; Infinity if all do. */
@@ -60,13 +66,15 @@ export function* limitsAt(
   moment: Moment,
   families: readonly Family[],
 ): Generator<void, Map<Stretch, number>> {
-  const shapes = shapesOf(families)
-  const stretches = new Map<Presence | undefined, ReturnType<typeof byPass>>()
+  const indexes = new Map<Presence | undefined, Map<string, Stretch>>()
   const seen = new Map<Stretch, { after: number; before: number }>()
-  yield* readRecords(scope, moment.from, shapes, (shape, member, pass, seq, step, time) => {
-    const presence = shape.launches.get(member.launch!)
-    if (!stretches.has(presence)) stretches.set(presence, byPass(presence?.stretches ?? []))
-    const stretch = stretches.get(presence)!(member, pass)
+  yield* readRecords(scope, moment.from, shapesOf(families), (shape, member, pass, seq, step, time) => {
+    const presence = shape.launches.get(launchOf(member))
+    const index =
+      indexes.get(presence) ??
+      new Map(presence?.stretches.map((one) => [`${one.member.index}:${one.pass}`, one]))
+    indexes.set(presence, index)
+    const stretch = index.get(`${member.index}:${pass}`)
     if (stretch === undefined) return
     // Its first step may have been logged before the entries that are read, and again since.
     const one = seen.get(stretch) ?? { after: Infinity, before: stretch.firstSeq < seq ? stretch.first : -1 }
@@ -90,9 +98,9 @@ export function steppedOf(
   member: Member,
   { kind, body }: BatchPayload,
 ): Stepped | null {
-  if (kind === Kind.counts) return runMetadata.named(countsOf(jsonOf(body)), member.rank!)
+  if (kind === Kind.counts) return runMetadata.named(countsOf(jsonOf(body)), rankOf(member))
   const asset = kind === Kind.asset ? assetOf(jsonOf(body)) : null
-  return asset !== null && isOfStep(asset) ? { name: asset.name, step: asset.step!, asset } : null
+  return asset?.step != null && isOfStep(asset) ? { name: asset.name, step: asset.step, asset } : null
 }
 
 /** The histograms and media that the rewind applies to. */
@@ -100,14 +108,17 @@ export function* readNamed(scope: Scope, from: number): Generator<void, Named[]>
   const all: Named[] = []
   if (!scope.state.runMetadata.hasStepped || from > scope.pos) return all
   const entries = entriesWith(scope.ledger, [payloadTopic(Kind.counts), payloadTopic(Kind.asset)], from)
-  for (const found of batchesIn(scope, entries, (member) => scope.reaches(member, 0, 0))) {
-    yield
-    for (const payload of found?.[1].payloads ?? []) {
-      const [member, { seq, time }] = [found![0], payload]
-      const item = steppedOf(scope.state, member, payload)
-      if (item === null || !scope.reaches(member, passOf(member, seq), seq)) continue
-      all.push({ name: item.name, step: item.step, member, seq, time: time + member.clock.offset })
-    }
-  }
+  yield* batchesIn(
+    scope,
+    entries,
+    (member) => scope.reaches(member, 0, 0),
+    (member, { payloads }) => {
+      for (const payload of payloads) {
+        const [item, { seq, time }] = [steppedOf(scope.state, member, payload), payload]
+        if (item === null || !scope.reaches(member, passOf(member, seq), seq)) continue
+        all.push({ name: item.name, step: item.step, member, seq, time: time + member.clock.offset })
+      }
+    },
+  )
   return all
 }

@@ -5,7 +5,7 @@ import { least } from '../../base/extremes.ts'
 import { CHECKS_OFF, checksOffField } from '../../diagnosis/engine/checks-off.ts'
 import { PHASE_TIMES, phasesField } from '../../diagnosis/phases/tracker.ts'
 import { isOfEntries, isOfEvents, takesFilesOnly } from '../../backend/index.ts'
-import { inodeOf } from '../../backend/local.ts'
+import { inodeOf, stampOf } from '../../backend/local.ts'
 import { consolePath, ledgerPath } from '../../ledger/run-paths.ts'
 import { procStart } from '../../journal/index.ts'
 import { coordinatesOf } from '../../record/mesh.ts'
@@ -30,6 +30,7 @@ import { byRole } from '../../state/session-facts.ts'
 import type { InstanceBooks, MemberView } from '../../state/types.ts'
 import { lifetimeOf } from '../../state/views.ts'
 import { damagesOf } from './damages.ts'
+import { gapsOf } from './gaps.ts'
 import { goodputField } from './goodput.ts'
 import { omissionsAt } from './omissions.ts'
 import { versionBooksOf } from '../streams/version-reader.ts'
@@ -119,8 +120,8 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
     dir, host: hostname(), term, state: session.state, status: session.status ?? settled?.status ?? null,
     reason: session.reason, fault: fault || null,
     ...damages.length === 0 ? {} : { damages }, ranks: largestWorldSize(state.roster, state.timeline),
-    ledger: { entries: state.pos, inode: inodeOf(ledgerPath(dir)) }, ...launchViews(state.timeline),
-    ...continuationsOf(state),
+    ledger: { entries: state.pos, inode: inodeOf(ledgerPath(dir)), stamp: stampOf(ledgerPath(dir)) },
+    ...launchViews(state.timeline), ...continuationsOf(state), ...historyFields(state),
     ...roles.length > 0 && { roles }, ...forkOf(state),
     ...times, ...queuedField(lifetimes, times.endedAt), updatedAt: now,
     ...goodputField(state, workers, times),
@@ -162,6 +163,13 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
       }),
     ],
   }
+}
+
+function historyFields(state: State): Pick<RunStatus, 'gaps' | 'rewound'> {
+  const gaps = gapsOf(state)
+  const rewound = [...state.timeline.inForce.values()].flat()
+    .reduce((sum, { resolved }) => sum + (resolved?.cut.points ?? 0), 0)
+  return { ...gaps.length > 0 && { gaps }, ...rewound > 0 && { rewound } }
 }
 
 function omittedField({ archives: { all } }: State): Pick<RunStatus, 'omitted'> {

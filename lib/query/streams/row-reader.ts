@@ -181,7 +181,7 @@ function finder(collector: Collector, state: State): (metric: Metric, step: numb
     if (found === undefined) sample.n = 0
     else {
       const { places, ranks } = found
-      if (!merged.has(metric)) merged.set(metric, withMerged(found.order, metric, { metrics, timeline }))
+      if (!merged.has(metric)) merged.set(metric, withMerged(found.order, metric, { metrics }))
       const order = { ...found.order, records: merged.get(metric)!.records }
       const row = places.get(step)!
       sample = sampleOf(sample, order, columnsOf(order.records, metric), ranks, row)

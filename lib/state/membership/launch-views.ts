@@ -43,6 +43,7 @@ export function launchViews(timeline: Timeline): { launches?: LaunchStatus[]; re
         .slice(-LAUNCHES_SHOWN_MAX)
   const rewinds = [...timeline.rewinds.values()]
     .flat()
+    .filter(({ resolved }) => resolved?.cut.isUndone !== true)
     // A state of another run changes nothing.
     .filter(({ rule, resolved }) => rule !== 'state' || resolved?.saver != null)
     .map(({ launch: { role, order, kind }, step, time, metrics }) => ({

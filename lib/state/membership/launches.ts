@@ -4,7 +4,8 @@
  * Launchers do not agree on a name for a launch: torchrun's restart count differs between nodes, and a pod
  * has none. So a launch is recognized by world size and time. A process takes its vacant rank in a launch
  * that was active around its start. Otherwise it joins a launch only if it ran together with one of its other
- * ranks, and starts a new one if it did not.
+ * ranks, and starts a new one if it did not. Where processes have recorded which jobs they follow, that
+ * separates and orders launches instead of their clocks.
  *
  * Invariants: a placement is final, unless two launches prove to be one (`reunite`). What the ledger proves
  * is placed as the ledger is applied; what needs heartbeats or a timeout is placed by a `launch` note. Until
@@ -23,7 +24,7 @@ import {
   lastBeat,
   lastSign,
 } from './members.ts'
-import { isOlder, type Launch, type Member, type Role } from '../model.ts'
+import { areOfOtherJobs, isOlder, type Launch, type Member, type Role } from '../model.ts'
 import type { NoteDraft } from '../types.ts'
 
 /** `new`: it starts a launch. Null: not known yet. */
@@ -44,7 +45,7 @@ const BY_LEDGER: Evidence = {
 }
 
 export class Launches {
-  /** By role, in order of start. A pool is not in this order. */
+  /** By role, oldest first. A pool is not in this order. */
   readonly byRole = new Map<string, Launch[]>()
   private readonly pools = new Map<string, Launch>()
   private readonly pending = new Set<Member>()
@@ -116,6 +117,7 @@ export class Launches {
       loggedTogether(member, peer)
     for (const other of [all[launch.order + 1], isThorough ? all[launch.order - 1] : undefined]) {
       if (other?.kind !== 'ranks' || other.worldSize !== launch.worldSize) continue
+      if (areOfOtherJobs(launch, other)) continue
       if (isThorough && !mayOverlap(member, other)) continue
       if (!(isThorough ? other.members.some(isPeer) : isPeer(other.members[0]!))) continue
       const [earlier, later] = precedes(launch, other) ? [launch, other] : [other, launch]
@@ -131,13 +133,13 @@ export class Launches {
 
   /** A launch without processes that follows all others of the role. */
   imagine(role: string): Launch {
-    const times = { started: Infinity, joinedAt: Infinity, order: 0, span: null }
+    const times = { started: Infinity, joinedAt: Infinity, order: 0, job: Infinity, span: null }
     const launch: Launch = { role, kind: 'ranks', worldSize: 0, ...times, members: [], ranks: new Set() }
     this.arrange(role, [...this.of({ name: role }), launch])
     return launch
   }
 
-  /** In order of start. */
+  /** Oldest first. */
   of({ name }: Pick<Role, 'name'>): readonly Launch[] {
     return this.byRole.get(name) ?? []
   }
@@ -159,10 +161,15 @@ export class Launches {
   private begin(member: Member, kind: Launch['kind']): Launch {
     const launch = newLaunch(member, kind)
     const isOwn = ({ members: [first = member] }: Launch): number => Number(!isInherited(first))
-    const all = [...this.of(member.rank!.role), launch]
+    const all = [...this.of(member.rank!.role), launch].sort(
+      (a, b) => isOwn(a) - isOwn(b) || a.started - b.started,
+    )
+    // A launch that has recorded no job stays behind the one that started before it.
+    let job = -1
+    const jobs = all.map((one) => ({ one, job: (job = one.job ?? job) }))
     this.arrange(
       launch.role,
-      all.sort((a, b) => isOwn(a) - isOwn(b) || a.started - b.started),
+      jobs.sort((a, b) => a.job - b.job).map(({ one }) => one),
     )
     return launch
   }
@@ -179,6 +186,7 @@ export class Launches {
     for (const one of [member, launch.members[0]]) one?.archive?.dissolve()
     member.launch = launch
     launch.members.push(member)
+    launch.job ??= member.job
     launch.span = null
     if (!isChild(member)) launch.ranks.add(member.rank!)
     if (!isChild(member) && launch.kind === 'ranks' && launch.worldSize === 1) {
@@ -237,27 +245,29 @@ export class Launches {
   }
 
   /** The launches of its world size that started last before it and first after it. */
-  private around({ rank, started, origin }: Member): Launch[] {
-    const all = this.of(rank!.role)
+  private around(member: Member): Launch[] {
+    const { rank, started, origin } = member
+    const all = this.of(rank!.role).filter((launch) => !areOfOtherJobs(launch, member))
     const fits = ({ worldSize, members }: Launch): boolean =>
       worldSize === origin.worldSize && !isInherited(members[0]!)
     const before = all.findLast((launch) => fits(launch) && launch.started <= started)
     const after = all.find((launch) => fits(launch) && launch.started > started)
     const isReplaced =
       before !== undefined &&
-      (all[before.order + 1]?.started ?? Infinity) <= started &&
+      (all[all.indexOf(before) + 1]?.started ?? Infinity) <= started &&
       before.members.every(({ hasEnded }) => hasEnded)
     return [isReplaced ? undefined : before, after].filter((launch) => launch !== undefined)
   }
 }
 
-const newLaunch = ({ rank, origin, started, joinedAt }: Member, kind: Launch['kind']): Launch => ({
+const newLaunch = ({ rank, origin, started, joinedAt, job }: Member, kind: Launch['kind']): Launch => ({
   role: rank!.role.name,
   kind,
   worldSize: origin.worldSize,
   started: kind === 'legacy' ? -Infinity : started,
   joinedAt,
   order: 0,
+  job,
   members: [],
   ranks: new Set(),
   span: null,

@@ -19,7 +19,7 @@ import { CLOCK_UNKNOWN_MS } from '../../agent/limits.ts'
 import { greatest } from '../../base/extremes.ts'
 import { HEIR_AFTER_MS, RANK_OVERLAP_MS } from '../limits.ts'
 import { DEFAULT_ROLE, type Origin } from '../../record/index.ts'
-import { isOlder, Member, type Clock, type Rank, type Role } from '../model.ts'
+import { areOfOtherJobs, isOlder, Member, type Clock, type Rank, type Role } from '../model.ts'
 import { compareRanks, mainRoles, newRole, roleOf, worldSizeOf } from './roles.ts'
 import type { BeatFacts, NoteDraft, Notes } from '../types.ts'
 
@@ -80,6 +80,7 @@ export class Members {
       return member
     }
     const { role } = rank
+    if (!isInherited(member)) this.orderJob(member, role)
     if (rank.isPool) member.origin = { ...origin, rank: rank.rank }
     else if (!isInherited(member)) {
       role.firstJoinAt = Math.min(role.firstJoinAt, at)
@@ -163,6 +164,19 @@ export class Members {
     return notes
   }
 
+  /** A child is of its parent's job. A new job tells which processes without a record came before it. */
+  private orderJob(member: Member, role: Role): void {
+    const { follows, parent = '' } = member.origin
+    if (member.isChild) member.job = this.byInstance.get(parent)?.job ?? null
+    if (follows === undefined || follows.jobs <= (role.follows?.jobs ?? 0)) return
+    const earlier = this.list.filter((one) => one.rank?.role === role && !isInherited(one) && one !== member)
+    for (const one of earlier.slice(0, follows.processes)) {
+      one.job ??= role.follows?.jobs ?? 0
+      if (one.launch !== null) one.launch.job ??= one.job
+    }
+    role.follows = follows
+  }
+
   private isOriginal({ meeting }: Origin): boolean {
     this.creator ??= meeting
     return this.ends.length === 0 && meeting === this.creator
@@ -191,10 +205,16 @@ export class Members {
     return rank
   }
 
-  /** That of the first HELLO of its boot, or of a later one that knows it better. */
-  private clock({ origin: { bootId }, offset, blur = 0 }: Notes['joined']): Clock {
-    const known = this.clocks.get(bootId) ?? { offset, blur, host: this.host, members: [] }
-    this.clocks.set(bootId, known)
+  /**
+   * That of the first HELLO of its boot, or of a later one that knows it better. Each job measures it anew,
+   * because it may have been set since, or have been compared with another head's.
+   */
+  private clock({ origin, offset, blur = 0 }: Notes['joined']): Clock {
+    const { bootId, follows, shared, parent = '' } = origin
+    const jobs = follows?.jobs ?? (shared === true ? this.byInstance.get(parent)?.job : 0) ?? 0
+    const key = jobs === 0 ? bootId : `${bootId} ${jobs}`
+    const known = this.clocks.get(key) ?? { offset, blur, host: this.host, members: [] }
+    this.clocks.set(key, known)
     if (known.host === this.host && blur < known.blur && keepsOrder(known, offset)) known.blur = blur
     return known
   }
@@ -303,6 +323,7 @@ export function blurOf({ clock: a }: Member, { clock: b }: Member): number {
  * that is told to be the older may be the younger, by `blurOf`.
  */
 function recordsOverlap(a: Member, b: Member): boolean {
+  if (areOfOtherJobs(a, b)) return false
   const [first, second] = inOrder(a, b)
   const blur = blurOf(first, second)
   const least = second.started + blur + (first.clock === second.clock ? 0 : RANK_OVERLAP_MS)
@@ -312,6 +333,7 @@ function recordsOverlap(a: Member, b: Member): boolean {
 /** … or by its agent's beats. */
 function overlap(a: Member, b: Member): boolean {
   if (recordsOverlap(a, b)) return true
+  if (areOfOtherJobs(a, b)) return false
   const [first, second] = inOrder(a, b)
   const blur = blurOf(first, second)
   return lastBeat(first) > second.started + blur + RANK_OVERLAP_MS

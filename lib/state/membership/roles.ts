@@ -43,6 +43,7 @@ export const newRole = (name: string): Role => ({
   firstJoinAt: Infinity,
   nextPoolRank: 0,
   generation: Infinity,
+  follows: null,
 })
 
 /**

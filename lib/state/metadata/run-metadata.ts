@@ -15,8 +15,9 @@ import type { AssetStatus, ParamStatus } from '../../record/run-status.ts'
 import { isOlder, type Member, type Rank } from '../model.ts'
 import { Params } from './params.ts'
 import { Provenance } from './provenance.ts'
-import type { Source, Timeline } from '../rewinds/timeline.ts'
+import type { Timeline } from '../rewinds/timeline.ts'
 import { comparePrecedence } from '../membership/roles.ts'
+import { selectNamed, type Source } from '../rows/surviving.ts'
 
 /** Null: a body that no logger of ours writes. */
 export function assetOf(body: Record<string, unknown>): Asset | null {
@@ -131,7 +132,7 @@ export class RunMetadata {
     const rows = groupBy(doubtful, ({ asset: { type, name, step } }) => `${type} ${step} ${name}`)
     for (const same of rows.values()) {
       const { name, step } = same[0]!.asset
-      for (const one of timeline.selectNamed(name, step!, same)) hidden.delete(one)
+      for (const one of selectNamed(timeline, name, step!, same)) hidden.delete(one)
     }
     return all.filter((one) => !hidden.has(one)).map(({ asset }) => asset)
   }

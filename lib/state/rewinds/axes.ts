@@ -4,7 +4,7 @@
  * Metrics that count the same thing end together: none is more than one of its own intervals behind. They
  * form a step axis. A step refers to the slowest axis that has reached it, because that keeps the most data.
  */
-import type { Family, Launch, Member, Rank } from '../model.ts'
+import { firstOf, type Family, type Member, type Rank } from '../model.ts'
 
 /** The highest step that counts in one pass of a process. */
 export type LimitOf = (family: Family, member: Member, pass: number) => number
@@ -36,8 +36,9 @@ export function floorOf(family: Family, bound: number, limitOf: LimitOf): number
   let found = -1
   // The newest launch usually has the answer, which rules out the others without a look at their ranks.
   for (const [launch, presence] of family.shapes.flatMap(({ launches }) => [...launches]).reverse()) {
-    const highest = Math.min(presence.top, bound, launchLimit(family, launch, limitOf))
-    for (const { member, pass, steps } of found < highest ? presence.stretches : []) {
+    const highest = Math.min(presence.top, bound, limitOf(family, firstOf(launch), ANY_PASS))
+    if (found >= highest) continue
+    for (const { member, pass, steps } of presence.stretches) {
       if (found >= highest) break
       if (steps.top <= found) continue
       found = Math.max(found, steps.floor(Math.min(bound, limitOf(family, member, pass))))
@@ -48,9 +49,6 @@ export function floorOf(family: Family, bound: number, limitOf: LimitOf): number
 
 /** No process has this pass, so only what applies to the whole launch limits it. */
 export const ANY_PASS = Infinity
-
-const launchLimit = (family: Family, { members }: Launch, limitOf: LimitOf): number =>
-  limitOf(family, members[0]!, ANY_PASS)
 
 export function axesOf(families: Iterable<Family>, limitOf: LimitOf): Axes {
   const [own, automatic]: [Axis[], Axis[]] = [[], []]
@@ -79,11 +77,14 @@ function absorb(axis: Axis, other: Axis): Axis {
 
 /** A metric that kept up with its process until it stopped, as in a warm-up, is on that process's axis. */
 function withoutStopped(axes: Axis[]): Axis[] {
-  return axes.filter((axis) => {
-    if (axis === axes.at(-1) || !hasKeptUp(axis)) return true
-    const fastest = axes.findLast((other) => other.top > axis.top && shareRank(axis, other))
-    return fastest === undefined || absorb(fastest, axis) === axis
-  })
+  const kept: Axis[] = []
+  for (const axis of axes) {
+    const isStopped = axis !== axes.at(-1) && hasKeptUp(axis)
+    const fastest = axes.findLast((other) => isStopped && other.top > axis.top && shareRank(axis, other))
+    if (fastest === undefined) kept.push(axis)
+    else absorb(fastest, axis)
+  }
+  return kept
 }
 
 const hasKeptUp = ({ families, top }: Axis): boolean =>
@@ -105,11 +106,11 @@ export const endsWith = (axis: Axis, { top, reach }: Pick<Axis, 'top' | 'reach'>
   top <= axis.reach + 1 && reach + (axis.reach - axis.top) >= axis.top
 
 /** The axis that `step` refers to. The fastest one if none has reached it; undefined if there is none. */
-export function axisOf({ own }: Axes, step: number, limitOf: LimitOf): Axis | undefined {
+export function axisOf(own: readonly Axis[], step: number, limitOf: LimitOf): Axis | undefined {
   const at = own.findIndex(({ reach }) => step <= reach)
-  if (at <= 0) return own.at(at)
+  const [slower, axis] = [own[at - 1], own.at(at)]
+  if (slower === undefined || axis === undefined) return axis
   // A token count passes any step early. If it skips this one, the step may lie just past a slower axis.
-  const [slower, axis] = [own[at - 1]!, own[at]!]
   const below = axis.families.reduce((best, family) => Math.max(best, floorOf(family, step + 1, limitOf)), -1)
   const interval = axis.reach - axis.top
   return below < step - 1 && step - slower.top <= interval ? slower : axis

@@ -4,23 +4,24 @@ import type { RunStatus } from '../../record/run-status.ts'
 import { startsOf } from '../membership/archive-summary.ts'
 import { axesOf, endsWith } from './axes.ts'
 import { groupBy } from '../group-by.ts'
+import { limitOf } from '../rows/surviving.ts'
 import type { State } from '../index.ts'
 
 export function continuationsOf(state: State): Pick<RunStatus, 'lastSteps' | 'continuations'> {
-  const { members, metrics, timeline } = state.inside()
+  const { members, metrics } = state.inside()
   const byRole = groupBy(metrics.families, ({ role }) => role)
   const archived = state.archives.summaries.flatMap((summary) => summary.jobs)
   const recent = startsOf(members.recent.filter(({ rank }) => rank !== null))
   const jobs = groupBy(archived.concat(recent), ({ role }) => role)
   const lastSteps: RunStatus['lastSteps'] = []
-  const continuations = [...members.roles.values()].map(({ name: role }) => {
-    const continuation: Continuation = { jobs: {} }
+  const continuations = [...members.roles.values()].map(({ name: role, follows }) => {
+    const continuation: Continuation = { jobs: {}, ...(follows !== null && { follows }) }
     for (const { meeting, first } of jobs.get(role) ?? []) {
       const job = meeting.slice(0, STATE_JOB_CHARS)
       continuation.jobs[job] = Math.min(continuation.jobs[job] ?? Infinity, Math.floor(first))
     }
-    const { own, automatic } = axesOf(byRole.get(role) ?? [], (...pass) => timeline.limitOf(...pass))
-    if (own.length > 0) lastSteps.push({ role, step: own.at(-1)!.top })
+    const { own, automatic } = axesOf(byRole.get(role) ?? [], limitOf)
+    for (const { top } of own.slice(-1)) lastSteps.push({ role, step: top })
     if (automatic !== null && !own.some((axis) => endsWith(axis, automatic))) {
       continuation.optimizerSteps = automatic.top + 1
     }

@@ -1,32 +1,24 @@
 /**
- * Turns the rewinds of a role into the highest step that survives, for each family. Pure.
- *
- * A rewind with `metrics` or to step 0 says that itself. Any other is resolved against the ledger
- * (query/rewind/), and a `cut` note stores the result.
+ * Applies cuts: turns those in force into the last step that survives of each family, process and pass. It
+ * does not know which rule a cut has come from. Pure.
  */
 import { globToRegExp } from '../../record/index.ts'
 import { groupBy } from '../group-by.ts'
 import { precedes } from '../membership/launches.ts'
-import { cutByScale } from './legacy-axes.ts'
-import { limitIn, limitsOf } from './pass-limits.ts'
 import type { Metrics } from '../metrics.ts'
-import type {
-  Cuts,
-  Family,
-  Launch,
-  Limits,
-  Member,
-  Moments,
-  Presence,
-  Resolved,
-  Rewind,
-  Shape,
-} from '../model.ts'
-import { familiesOf } from '../metric-ranges.ts'
+import { launchOf, nameOf } from '../model.ts'
+import type { Cuts, Family, Launch, LaunchCut, Limits, Member, Resolved, Rewind, Stretch } from '../model.ts'
 import { StepSet } from '../steps.ts'
 import type { Cut } from '../types.ts'
+import { ANY_PASS } from './axes.ts'
+import { oldSteps } from './old-rules.ts'
+import { limitIn, limitsOf, memberAt } from './pass-limits.ts'
+import { abandons } from './rollbacks.ts'
 
 export const NO_CUT: Cut = { step: null, timed: [], launches: [], records: [] }
+const cutAfter = (step: number): LaunchCut => ({ step, rollbacks: [], passes: [], isDiscarded: false })
+/** No state refers to it or its lists, because a snapshot would copy them. */
+const WHOLE = cutAfter(Infinity)
 
 export function matcherOf(globs: readonly string[]): (name: string) => boolean {
   const patterns = globs.map(globToRegExp)
@@ -34,154 +26,158 @@ export function matcherOf(globs: readonly string[]): (name: string) => boolean {
 }
 
 /** `members`: all of the run, by index. */
-export function resolvedOf({ timed, records, ...cut }: Cut, members: readonly Member[]): Resolved {
-  return {
-    cut,
-    timed: timed.map(({ metrics, passes }) => ({ metrics, limits: limitsOf(passes, members) })),
-    launches: cut.launches.map((index) => members[index]!),
-    records: new Map(records.map(([index, seqs]) => [members[index]!, StepSet.of(seqs)])),
-    saver: cut.saved === undefined ? null : members[cut.saved.member]!,
-  }
-}
+export const resolvedOf = ({ timed, records, ...cut }: Cut, members: readonly Member[]): Resolved => ({
+  cut,
+  timed: timed.map(({ metrics, passes }) => ({ metrics, limits: limitsOf(passes, members) })),
+  launches: cut.launches.map((index) => memberAt(members, index)),
+  records: new Map(records.map(([index, seqs]) => [memberAt(members, index), StepSet.of(seqs)])),
+  saver: cut.saved === undefined ? null : memberAt(members, cut.saved.member),
+})
+
+/** Whether a rewind came after this time of a launch. */
+export const comesAfter = ({ launch, firstTime }: Rewind, at: { launch: Launch; time: number }): boolean =>
+  launch === at.launch ? firstTime > at.time : precedes(at.launch, launch)
 
 /** Oldest first. A rewind to a state also undoes the rewinds that came after that state. */
 export function inForce(rewinds: readonly Rewind[]): Rewind[] {
   const kept: Rewind[] = []
-  let latest: { launch: Launch; time: number } | null = null
+  let state: { launch: Launch; time: number } | null = null
   for (const rewind of rewinds.toReversed()) {
-    const { launch, firstTime, resolved } = rewind
-    const isUndone =
-      latest !== null &&
-      (launch === latest.launch ? firstTime > latest.time : precedes(latest.launch, launch))
-    if (isUndone && launch.kind !== 'pool') continue
+    const { cut, saver } = rewind.resolved ?? {}
+    if (cut?.isUndone === true) continue
+    if (state !== null && rewind.launch.kind !== 'pool' && comesAfter(rewind, state)) continue
     kept.push(rewind)
-    const saver = resolved?.saver
-    if (saver?.launch?.role === launch.role)
-      latest = { launch: saver.launch, time: resolved!.cut.saved!.time }
+    if (cut?.saved !== undefined && saver?.launch?.role === rewind.launch.role)
+      state = { launch: saver.launch, time: cut.saved.time }
   }
   return kept.reverse()
 }
 
-const newMoments = (): Moments => ({ rewinds: new Set(), launches: new Set(), passes: new Map() })
-
-/** What these rewinds cut at a moment in time. */
-export function momentsOf(
-  rewinds: readonly Pick<Rewind, 'resolved'>[],
-  metrics: Metrics,
-): Map<Family, Moments> {
-  const groups = rewinds.flatMap((rewind) =>
-    (rewind.resolved?.timed ?? []).map((group) => ({ rewind, ...group })),
-  )
-  const all = new Map<Family, Moments>()
-  for (const { rewind, metrics: ranges, limits } of groups) {
-    for (const family of familiesOf(metrics, ranges)) {
-      const moments = all.get(family) ?? newMoments()
-      all.set(family, moments)
-      moments.rewinds.add(rewind)
-      for (const { launch } of rewind.resolved!.launches) moments.launches.add(launch!)
-      for (const one of limits) addLimits(moments, one.member.launch!, [one])
-    }
-  }
-  return all
-}
-
-export function addLimits({ passes }: Moments, launch: Launch, limits: readonly Limits[]): void {
-  passes.set(launch, [...(passes.get(launch) ?? []), ...limits])
-}
-
-/** Equal for a launch whose passes have the same limits. */
-export const momentsKey = (moments: Moments | null, launch: Launch): string =>
-  moments?.launches.has(launch) === true
-    ? 'all'
-    : (moments?.passes.get(launch) ?? []).map(({ checksum }) => checksum).join()
-
-export const momentLimit = (moments: Moments | null, member: Member, pass: number): number =>
-  moments === null
-    ? Infinity
-    : moments.launches.has(member.launch!)
-      ? -1
-      : limitIn(moments.passes.get(member.launch!), member, pass)
-
-/** The lowest step whose row may differ between the two; Infinity if none does. */
-export function firstDifference({ shapes }: Family, before: Moments | null, after: Moments | null): number {
-  let lowest = Infinity
-  for (const { launches } of before === after ? [] : shapes) {
-    for (const [launch, presence] of launches) {
-      if (presence.archive !== null && momentsKey(before, launch) === momentsKey(after, launch)) continue
-      for (const { member, pass, steps } of presence.stretches) {
-        const [old, now] = [momentLimit(before, member, pass), momentLimit(after, member, pass)]
-        if (old !== now) lowest = Math.min(lowest, steps.ceiling(Math.min(old, now) + 1))
-      }
-    }
-  }
-  return lowest
-}
-
-/** `rewinds`: those of one role that are in force. */
+/** `rewinds`: those of the role that are in force. `launches`: all of it, in order. */
 export function cutsOf(
-  families: readonly Family[],
+  role: string,
   launches: readonly Launch[],
   rewinds: readonly Rewind[],
-  momentsIn: (family: Family) => Moments | null,
+  metrics: Metrics,
 ): Map<Family, Cuts> {
-  const cuts = new Map(
-    families.map((family): [Family, Cuts] => [
-      family,
-      { byRewind: new Map(), byLaunch: [], moments: momentsIn(family) },
-    ]),
-  )
-  const byLaunch = groupBy(rewinds, ({ launch }) => launch)
+  const families = [...metrics.families].filter((family) => family.role === role)
+  const timed = new Map(families.map((family) => [family, new Map<Rewind, Limits[]>()]))
   for (const rewind of rewinds) {
-    const { rule, step, metrics, resolved } = rewind
-    const matches = metrics === null ? null : matcherOf(metrics)
-    for (const [family, { byRewind, moments }] of rule === 'legacy' ? [] : cuts) {
-      const isMeant = matches?.(family.metrics[0]!.name) ?? moments?.rewinds.has(rewind) !== true
-      byRewind.set(
-        rewind,
-        !isMeant ? Infinity : rule === 'explicit' ? step : (resolved?.cut.step ?? Infinity),
-      )
+    for (const { metrics: ranges, limits } of rewind.resolved?.timed ?? []) {
+      for (const [from, to] of ranges)
+        for (const { family } of metrics.list.slice(from, to + 1)) timed.get(family)?.set(rewind, limits)
     }
   }
-  if (rewinds.some(({ rule }) => rule === 'legacy')) cutLegacy(cuts, launches, byLaunch)
-  for (const { byRewind, byLaunch: limits } of cuts.values()) {
-    let limit = Infinity
-    for (const launch of launches.toReversed()) {
-      limits.push(limit)
-      for (const rewind of byLaunch.get(launch) ?? []) limit = Math.min(limit, byRewind.get(rewind)!)
+  const old = oldSteps(families, launches, rewinds)
+  const matchers = new Map(rewinds.map((one) => [one, one.metrics && matcherOf(one.metrics)]))
+  const byLaunch = groupBy(rewinds, ({ launch }) => launch)
+  const cutsOfFamily = (family: Family, limits: ReadonlyMap<Rewind, Limits[]>): Cuts => {
+    const stepOf = (rewind: Rewind): number => {
+      const isMeant = matchers.get(rewind)?.(nameOf(family)) ?? !limits.has(rewind)
+      return old.get(rewind)?.get(family) ?? (isMeant ? rewind.resolved?.cut.step : null) ?? Infinity
     }
-    limits.reverse()
+    return { byLaunch: launchCutsOf(launches, byLaunch, stepOf, limits), isTimed: limits.size > 0 }
+  }
+  return new Map([...timed].map(([family, limits]) => [family, cutsOfFamily(family, limits)]))
+}
+
+function launchCutsOf(
+  launches: readonly Launch[],
+  rewinds: ReadonlyMap<Launch, Rewind[]>,
+  stepOf: (rewind: Rewind) => number,
+  timed: ReadonlyMap<Rewind, Limits[]>,
+): Map<Launch, LaunchCut> {
+  const cuts = new Map<Launch, LaunchCut>()
+  const at = (launch: Launch): LaunchCut => cuts.get(launch) ?? cutAfter(Infinity)
+  let later = WHOLE
+  for (const launch of launches.toReversed()) {
+    if (later !== WHOLE) cuts.set(launch, later)
+    for (const step of rewinds.get(launch)?.map(stepOf) ?? []) if (step < later.step) later = cutAfter(step)
+  }
+  for (const [launch, own] of rewinds) {
+    const rollbacks = own.map((one) => [one, stepOf(one)] as const).filter(([, step]) => step < Infinity)
+    if (rollbacks.length > 0) cuts.set(launch, { ...at(launch), rollbacks })
+  }
+  for (const [{ resolved }, limits] of timed) {
+    for (const launch of resolved?.launches.map(launchOf) ?? [])
+      cuts.set(launch, { ...at(launch), isDiscarded: true })
+    for (const one of limits) {
+      const launch = launchOf(one.member)
+      cuts.set(launch, { ...at(launch), passes: [...at(launch).passes, one] })
+    }
   }
   return cuts
 }
 
-function cutLegacy(
-  cuts: ReadonlyMap<Family, Cuts>,
-  launches: readonly Launch[],
-  byLaunch: ReadonlyMap<Launch, Rewind[]>,
-): void {
-  const scales = new Map<Family, number>()
-  let highest = 0
-  for (const launch of [...launches, ...[...byLaunch.keys()].filter(({ kind }) => kind === 'pool')]) {
-    const own = (byLaunch.get(launch) ?? []).filter(({ rule }) => rule === 'legacy')
-    // A call at the start of a launch refers to what earlier launches logged.
-    for (const rewind of own)
-      if (rewind.pass === 0 && scales.size > 0) cutByScale(rewind, cuts, scales, highest)
-    const isFirst = scales.size === 0
-    for (const family of cuts.keys()) {
-      const last = furthest(family.shapes, launch)
-      if (last === null) continue
-      scales.set(family, Math.max(scales.get(family) ?? 1, last.scale))
-      highest = Math.max(highest, last.top)
-    }
-    for (const rewind of own) if (rewind.pass > 0 || isFirst) cutByScale(rewind, cuts, scales, highest)
+const cutOf = (cuts: Cuts | null, launch: Launch): LaunchCut => cuts?.byLaunch.get(launch) ?? WHOLE
+
+/** The limit that rewinds of its own launch give a pass. */
+export function rollbackLimit(cuts: Cuts | null, member: Member, pass: number): number {
+  let limit = Infinity
+  for (const [rewind, step] of cutOf(cuts, launchOf(member)).rollbacks)
+    if (step < limit && pass !== ANY_PASS && abandons(rewind, member, pass)) limit = step
+  return limit
+}
+
+/** The limit that is the same for all ranks. */
+export const stepLimit = (cuts: Cuts | null, member: Member, pass: number): number =>
+  Math.min(cutOf(cuts, launchOf(member)).step, rollbackLimit(cuts, member, pass))
+
+/** The limit that was worked out for this pass. */
+export function passLimit(cuts: Cuts | null, member: Member, pass: number): number {
+  const { isDiscarded, passes } = cutOf(cuts, launchOf(member))
+  let limit = isDiscarded ? -1 : Infinity
+  for (const limits of passes) limit = Math.min(limit, limitIn(limits, member, pass))
+  return limit
+}
+
+/** The last step of a pass that survives. */
+export const limitUnder = (cuts: Cuts | null, member: Member, pass: number): number =>
+  cuts === null ? Infinity : Math.min(stepLimit(cuts, member, pass), passLimit(cuts, member, pass))
+
+/** Whether some pass of a process may end at this step, whose values a later pass then replaces. */
+export function isCutAt(cuts: Cuts | null, member: Member, step: number): boolean {
+  const { step: last, rollbacks, passes } = cutOf(cuts, launchOf(member))
+  if (member.turns.length > 0 && (last === step || rollbacks.some(([, its]) => its === step))) return true
+  return passes.some((limits) =>
+    [...member.turns, null].some((_, pass) => limitIn(limits, member, pass) === step),
+  )
+}
+
+const ownKey = ({ rollbacks, passes, isDiscarded }: LaunchCut): string =>
+  isDiscarded
+    ? 'all'
+    : `${rollbacks.map(([, step]) => step).join()} ${passes.map(({ checksum }) => checksum).join()}`
+
+/** Changes whenever `limitUnder` does for a process of this launch, if none of them has changed itself. */
+export function limitsKey({ cuts }: Family, launch: Launch): string {
+  const cut = cutOf(cuts, launch)
+  return cut === WHOLE ? '' : `${cut.step} ${ownKey(cut)}`
+}
+
+/** The stretches whose limits may differ between the two. It unpacks no other archives. */
+export function* affected({ shapes }: Family, before: Cuts | null, after: Cuts | null): Generator<Stretch> {
+  for (const [launch, presence] of shapes.flatMap(({ launches }) => [...launches])) {
+    const [a, b] = [cutOf(before, launch), cutOf(after, launch)]
+    const hasOtherStep = a.step !== b.step && presence.top >= Math.min(a.step, b.step)
+    if (hasOtherStep || (a !== b && ownKey(a) !== ownKey(b))) yield* presence.stretches
   }
 }
 
-function furthest(shapes: readonly Shape[], launch: Launch): Presence | null {
-  let found: Presence | null = null
-  for (const { launches } of shapes) {
-    const one = launches.get(launch)
-    if (one !== undefined && one.top > (found?.top ?? -1)) found = one
+/** A step before which no row differs between the two, and after which rows may vanish. Infinity: none. */
+export function firstChange(family: Family, before: Cuts | null, after: Cuts | null): number {
+  let lowest = Infinity
+  for (const { member, pass, steps } of affected(family, before, after)) {
+    const [a, b] = [stepLimit(before, member, pass), stepLimit(after, member, pass)]
+    if (a !== b && steps.top >= Math.min(a, b)) lowest = Math.min(lowest, a, b)
+    const [c, d] = [passLimit(before, member, pass), passLimit(after, member, pass)]
+    if (c !== d) lowest = Math.min(lowest, steps.ceiling(Math.min(c, d) + 1) - 1)
   }
-  return found
+  return lowest
 }
+
+/** Whether the rewind's cut lists this histogram or media file. */
+export const discards = ({ resolved }: Rewind, member: Member, seq: number): boolean =>
+  resolved !== null &&
+  (resolved.launches.some(({ launch }) => launch === member.launch) ||
+    resolved.records.get(member)?.has(seq) === true)

@@ -9,7 +9,7 @@ import type { MergeRules } from './merge-rules.ts'
 import type { Member, Metric } from '../model.ts'
 import { passOf } from '../rewinds/passes.ts'
 import { goodWeight } from './reduce.ts'
-import type { Timeline } from '../rewinds/timeline.ts'
+import { select } from './surviving.ts'
 
 /** The combined values of one pass. */
 export interface Part {
@@ -45,8 +45,8 @@ export function append(parts: Part[], next: Part, metric: Metric, step: number, 
 }
 
 /** The parts that no rewind has superseded. */
-export const survivorsOf = (parts: Part[], metric: Metric, step: number, timeline: Timeline): Part[] =>
-  parts.length < 2 ? parts : timeline.select(metric.family, step, parts)
+export const survivorsOf = (parts: Part[], metric: Metric, step: number): Part[] =>
+  parts.length < 2 ? parts : select(metric.family, step, parts)
 
 /** Undefined if there are no parts. */
 export const resultOf = (parts: readonly Part[]): Part | undefined =>

@@ -10,7 +10,8 @@
  */
 import { Kind } from '../../record/index.ts'
 import { Blocks, openFamilies, slotsOf, widthOf } from './blocks.ts'
-import { momentLimit } from '../rewinds/cuts.ts'
+import { passLimit } from '../rewinds/cuts.ts'
+import { isSuperseded, select } from './surviving.ts'
 import { precedes } from '../membership/launches.ts'
 import { isChild, type Members } from '../membership/members.ts'
 import { holdersOf } from './mesh.ts'
@@ -126,7 +127,7 @@ export class Merge {
   /** If a rewind has discarded the value that holds a slot, the one that lost it may count (restored.ts). */
   private displaced({ families }: Shape, step: number, holder: Member, seq: number): void {
     for (const family of families) {
-      if (step <= momentLimit(family.cuts?.moments ?? null, holder, passOf(holder, seq))) continue
+      if (step <= passLimit(family.cuts, holder, passOf(holder, seq))) continue
       family.restored ??= new StepSet()
       family.restored.add(step)
     }
@@ -146,7 +147,7 @@ export class Merge {
       const count = family.metrics.length
       points += count
       if (isReplaced(member, family, step)
-        || this.timeline.isSuperseded(family, step, member, group.seqs[i]!)) {
+        || isSuperseded(this.timeline, family, step, { member, seq: group.seqs[i]! })) {
         member.superseded += count
       } else {
         member.delivered += count
@@ -319,7 +320,7 @@ export class Merge {
       const found = { member, block: this.where[i]!, place: this.places[i]! }
       return { ...found, seq: seqAt(found) }
     })
-    const counted = new Set(this.timeline.select(family, step, all))
+    const counted = new Set(select(family, step, all))
     this.picked = 0
     for (const found of all) {
       if (!counted.has(found)) {
@@ -403,7 +404,7 @@ function isReplaced(member: Member, family: Family, step: number): boolean {
   for (let i = lives.length - 1; lives[i] !== member; i--) {
     if (!yieldsTo(member, lives[i]!)) continue
     // After a rewind to a moment, a newer launch may have lost a step that an older one keeps.
-    if (family.cuts?.moments != null && lives[i]!.launch !== member.launch) continue
+    if (family.cuts?.isTimed === true && lives[i]!.launch !== member.launch) continue
     for (const shape of family.shapes) {
       if (lives[i]!.tracks.get(shape)?.steps.has(step)) return true
     }

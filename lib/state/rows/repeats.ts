@@ -9,7 +9,6 @@ import { append, partOf, resultOf, survivorsOf, type Part } from './combine.ts'
 import { modeAt, type MergeRules } from './merge-rules.ts'
 import type { Family, Member, Metric } from '../model.ts'
 import type { ShapedGroup } from '../rewinds/passes.ts'
-import type { Timeline } from '../rewinds/timeline.ts'
 
 interface Row {
   byMember: Map<Member, Part[]>
@@ -37,12 +36,10 @@ export class Repeats {
   /** Memory of the open rows. */
   bytes = 0
   private readonly rules: MergeRules
-  private readonly timeline: Timeline
   private readonly metrics = new Map<Metric, Rows>()
 
-  constructor(rules: MergeRules, timeline: Timeline) {
+  constructor(rules: MergeRules) {
     this.rules = rules
-    this.timeline = timeline
   }
 
   /** Takes the records from seq `from` on, after the timeline has taken them. */
@@ -67,7 +64,7 @@ export class Repeats {
   of(metric: Metric, step: number, member: Member): Part | undefined {
     const rows = this.metrics.get(metric)
     const parts = (rows?.open.get(step) ?? rows?.closed.get(step))?.byMember.get(member)
-    return parts && resultOf(survivorsOf(parts, metric, step, this.timeline))
+    return parts && resultOf(survivorsOf(parts, metric, step))
   }
 
   /** Call it when a row closes, after the metrics' newest rows are updated. */

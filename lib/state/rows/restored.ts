@@ -7,6 +7,7 @@ import { forOpenBlocks } from './blocks.ts'
 import type { Family, Rewind } from '../model.ts'
 import { StepSet } from '../steps.ts'
 import type { Timeline } from '../rewinds/timeline.ts'
+import { limitOf } from './surviving.ts'
 
 /** `from`: the rewind has changed no row up to this step. */
 export function markRestored(family: Family, from: number, rewind: Rewind, timeline: Timeline): void {
@@ -17,7 +18,7 @@ export function markRestored(family: Family, from: number, rewind: Rewind, timel
   for (const { launches } of open.length === 0 ? [] : family.shapes) {
     for (const presence of launches.values()) {
       for (const { member, pass, steps } of presence.top < from ? [] : presence.stretches) {
-        const limit = timeline.reaches(rewind, member, pass) ? timeline.limitOf(family, member, pass) : -1
+        const limit = timeline.reaches(rewind, member, pass) ? limitOf(family, member, pass) : -1
         for (const step of open)
           if (step <= limit && steps.has(step)) (family.restored ??= new StepSet()).add(step)
       }

@@ -12,8 +12,8 @@ import { groupBy } from '../group-by.ts'
 import { STREAM_ROWS } from '../limits.ts'
 import type { Merge } from './merge.ts'
 import type { Family, Member, Metric } from '../model.ts'
-import type { Timeline } from '../rewinds/timeline.ts'
 import type { Entry, SealBody } from '../types.ts'
+import { survivors } from './surviving.ts'
 
 export interface Group {
   /** Number of the row of its first metric; the others follow. */
@@ -43,13 +43,11 @@ export class RowStream {
   private readonly changed = new Map<readonly Metric[], Map<number, number[]>>()
   /** The lowest step to which each metric was rewound since the last `amend` note. */
   private readonly rewinds = new Map<Metric, number>()
-  private readonly timeline: Timeline
   private of: readonly number[] = []
   /** How often closed rows were rewound. */
   rewindCount = 0
 
-  constructor(merge: Merge, timeline: Timeline, take: TakeRows) {
-    this.timeline = timeline
+  constructor(merge: Merge, take: TakeRows) {
     this.merge = merge
     this.take = take
     merge.onAmended = (family, step, member) => this.late(family, step, member)
@@ -78,7 +76,7 @@ export class RowStream {
     const rewound = groupBy(this.rewinds.keys(), ({ family }) => family)
     const tails = new Map([...rewound].map(([family, metrics]) => {
       const step = metrics.reduce((lowest, metric) => Math.min(lowest, this.rewinds.get(metric)!), Infinity)
-      const survives = this.timeline.survivors(family, step)
+      const survives = survivors(family, step)
       return [family, { step, survives, late: new Map<number, number[]>() }]
     }))
     for (const group of this.lateGroups()) {

@@ -6,13 +6,10 @@
  */
 import { betterOf } from './best.ts'
 import type { Metrics } from '../metrics.ts'
-import type { Family, Limits, Member, Metric } from '../model.ts'
+import type { Family, Member, Metric } from '../model.ts'
 import { amendNewest } from './newest.ts'
-import { limitIn } from '../rewinds/pass-limits.ts'
+import { isCutAt } from '../rewinds/cuts.ts'
 import type { SummaryBody } from '../types.ts'
-
-const isCutAt = (limits: Limits[] | undefined, member: Member, step: number): boolean =>
-  limits !== undefined && [...member.turns, null].some((_, pass) => limitIn(limits, member, pass) === step)
 
 export class Summaries {
   /** With the ledger position of the last change. */
@@ -36,9 +33,7 @@ export class Summaries {
     // Values that are in the last row already may have to leave it.
     const displaces =
       newest?.step === step &&
-      ((launch.kind !== 'pool' && newest.launch !== launch) ||
-        (member.turns.length > 0 && [...(cuts?.byRewind.values() ?? [])].includes(step)) ||
-        isCutAt(cuts?.moments?.passes.get(launch), member, step))
+      ((launch.kind !== 'pool' && newest.launch !== launch) || isCutAt(cuts, member, step))
     if (launch.kind === 'legacy' && !this.stale.has(metric)) metric.isBestKnown = false
     else if (displaces || this.stale.has(metric) || this.metrics.bestOf(metric) !== null) this.changed(metric)
     if (displaces) metric.newest = null

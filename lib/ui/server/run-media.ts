@@ -9,11 +9,11 @@ import { groupBy } from '../../state/group-by.ts'
 import type { State } from '../../state/index.ts'
 import { jsonOf } from '../../state/payload.ts'
 import { assetOf } from '../../state/metadata/run-metadata.ts'
-import type { Source } from '../../state/rewinds/timeline.ts'
 import type { Batch } from '../../state/types.ts'
 import { MediaCatalog, mediaKindOf, NO_STEP, type MediaFile } from '../model/core-media.ts'
 import { CAPTION_CHARS_MAX } from '../limits.ts'
 import type { Subscriber } from './run-follower.ts'
+import { selectNamed, type Source } from '../../state/rows/surviving.ts'
 
 type Logged = Source & { file: MediaFile; canBeSuperseded: boolean }
 
@@ -95,7 +95,7 @@ export class RunMedia implements Subscriber {
     const isDoubtful = ({ canBeSuperseded, member: { launch } }: Logged): boolean =>
       canBeSuperseded && launch !== null && timeline.hasChoices(launch)
     const doubtful = all.filter(isDoubtful)
-    const kept = new Set(doubtful.length === 0 ? [] : timeline.selectNamed(name, step, doubtful))
+    const kept = new Set(doubtful.length === 0 ? [] : selectNamed(timeline, name, step, doubtful))
     const files = all.filter((one) => !isDoubtful(one) || kept.has(one)).map(({ file }) => file)
     if (files.length < 2) return files
     return [...groupBy(files, ({ sha256, caption }) => `${sha256} ${caption}`).values()].map((same) => {

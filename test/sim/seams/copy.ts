@@ -4,3 +4,5 @@ export const whyIncomplete = (): null => null
 export const warnIncomplete = (): void => {}
 export const mustBeComplete = (): void => {}
 export const prepareCopy = (): void => {}
+export const gapIn = (): null => null
+export const warnGaps = (): void => {}

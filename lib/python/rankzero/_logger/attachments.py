@@ -184,6 +184,7 @@ class Attachments:
 
         def write() -> bool:
             state, spans = recorder.state, self.steps.some_of([what + name])
+            state._settle(number is not None)  # type: ignore[attr-defined]
             if number is None:
                 state._step = next_step(spans, state._step)
             else:

@@ -69,6 +69,8 @@ class Auto:
         self._arriving: Deque[Tuple[int, Dict[str, Any]]] = deque()
         """Records with their steps, from the first one that has a value still on the device."""
         self._calls = OptimizerSteps()
+        self._updates = 0
+        """Optimizer steps of this process. Unlike `_last`, it is the same on all ranks of a launch."""
         self._last = -1
         self._assumed = 0
         """The step at which a resumed run goes on, until the script names one."""
@@ -144,6 +146,7 @@ class Auto:
         try:
             if not self._calls.begins_step(optimizer):
                 return
+            self._updates += 1
             if self._waiting or self._arriving:
                 self.flush(run._recorder, is_last=False)
             self._trainer_step = None if self._trainer is None else self._trainer.logged_at()
@@ -210,6 +213,10 @@ class Auto:
         if run is not self._run:
             return run._optimizer_steps  # type: ignore[no-any-return]
         return (self._next(run) if self._waiting else self._last) + 1
+
+    def updates_of(self, run: Any) -> int:
+        """0 if they are not counted."""
+        return 0 if run is self._off or self.compiled_step.was_seen else self._updates
 
     def unwritten(self, run: Any) -> List[List[Any]]:
         """The steps and names of the records that are not logged yet."""

@@ -1,11 +1,8 @@
 """Validates `fork_from` and `fork_step`, and finds the parent run. A port of lib/logger/fork.ts."""
 
-import json
 import os
-from contextlib import suppress
 from typing import Any, Mapping, NamedTuple, Optional, Union
 
-from .._base.bounded_io import read_aside
 from .._base.texts import as_native
 from .._base.values import step_of
 from ..errors import RankzeroError
@@ -74,7 +71,4 @@ def inherited_optimizer_steps(request: Mapping[str, Any], role: str) -> Optional
     state = run_state.parse({run_state.KEY: request.get("forkState")})
     if state is not None:
         return state.optimizer_steps
-    with suppress(ValueError, LookupError, TypeError):
-        status = json.loads(read_aside(os.path.join(request["forkFrom"], "status.json")))
-        return int({one["role"]: one for one in status["continuations"]}[role]["optimizerSteps"])
-    return None
+    return run_state.continuation_in(request["forkFrom"], role)[1].get("optimizerSteps")

@@ -34,7 +34,7 @@ from .forking import inherited_optimizer_steps
 from .lifecycle import RunFacts
 from .provenance import runtime
 from .refusals import TOLD_MAX, placeholder_warning
-from .run_state import States
+from .run_state import KEY, Place, States, parse
 from .worker_run import WorkerRun
 
 Say = Callable[[str], None]
@@ -72,6 +72,7 @@ def open_worker(
         **_membership(identity.role, identity.pool), **identity.mesh,
         **head_candidates(env, identity.world_size, identity.local_world_size),
         **({"pod": True} if identity.launcher in POD_SOURCES else {}),
+        **({"follows": found.continuation["follows"]} if "follows" in found.continuation else {}),
     }
     local_world = identity.local_world_size or identity.world_size
     journal = open_journal(JournalOptions(origin, env, settings.overflow_cap, local_world, RING_BYTES, say))
@@ -157,7 +158,9 @@ def open_child(who: Who, owner: Owner, options: Mapping[str, Any]) -> WorkerRun:
     ), journal, keeper)
     opened.role = owner.role
     _continue(opened, owner.last_step is not None, owner.last_step, None)
-    opened._states = States(journal.instance, owner.meeting, owner.role, {}, False)
+    opened._states = States(Place(
+        journal.instance, owner.meeting, owner.role, owner.rank, owner.world_size, directory
+    ))
     opened._lifecycle.start(capture=False)
     exit_hooks.watch(opened)
     return opened
@@ -176,7 +179,13 @@ def _continue_states(run: WorkerRun, meeting: str, request: Mapping[str, Any], f
     """Tells the run which states are its own, and where its automatic metrics continue."""
     is_fork = "forkFrom" in request and not found.resumed
     jobs = found.continuation.get("jobs", {})
-    run._states = States(run._journal.instance, meeting, run.role, jobs, is_fork)
+    parent, at = (request["forkFrom"], request.get("forkState")) if is_fork else (None, None)
+    run._states = States(Place(
+        run._journal.instance, meeting, run.role, run.rank, run.world_size, run._dir, jobs, parent, at
+    ))
+    start = parse({KEY: at})
+    if start is not None and start.step is None:
+        run._unplaced = start
     run._optimizer_steps = found.continuation.get("optimizerSteps")
     if is_fork:
         run._parent_dir = request["forkFrom"]
@@ -190,6 +199,7 @@ def _origin(who: Who, directory: str, cli: Optional[List[str]]) -> Dict[str, Any
         "instance": os.urandom(16).hex(), "role": "worker", "node": who.node, "bootId": facts.boot_id,
         "pidns": pid_namespace(), "pid": facts.pid, "procStart": facts.proc_start, "startedAt": now_ms(),
         "dir": directory, "cli": json.dumps([as_utf8(part) for part in cli]) if cli is not None else "",
+        "rewindRules": 3,
     }
 
 

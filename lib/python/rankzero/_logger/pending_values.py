@@ -115,7 +115,7 @@ class PendingValues:
     ) -> None:
         """Writes one record per layout. `call` is given if the values were pending."""
         if shape.best is not None:
-            self._shapes.bests.take(shape.best, numbers)
+            self._shapes.bests.take(shape.best, numbers, step, None if call is None else call.time)
         journal = self._journal
         at = 0
         for layout in shape.layouts:

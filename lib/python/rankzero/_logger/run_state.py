@@ -3,11 +3,18 @@
 A port of lib/record/run-state.ts and lib/logger/run-state.ts.
 """
 
+import json
+import os
 import re
-from typing import Any, Mapping, NamedTuple, Optional
+from contextlib import suppress
+from typing import Any, Callable, Mapping, NamedTuple, Optional, Tuple
 
+from .._base.bounded_io import read_aside
 from .._base.limits import STEP_MAX
+from .._base.texts import as_native
 from .._journal.writer import now_ms
+from ..errors import RankzeroError
+from .attach import ask
 
 KEY = "rankzero"
 INSTANCE_CHARS = 16
@@ -42,24 +49,111 @@ def parse(state: Any) -> Optional[RunState]:
     return RunState(instance, int(ordinal), int(time), next(steps), next(steps), job, run or None, role)
 
 
+class Place(NamedTuple):
+    """The process and its run."""
+
+    instance: str
+    meeting: str
+    role: str
+    rank: int
+    world_size: int
+    directory: str
+    """Parent of the run directories."""
+    jobs: Mapping[str, int] = {}
+    """When each earlier job of the role started, by the beginning of its rendezvous ID."""
+    parent: Optional[str] = None
+    """The directory of the parent of a new fork."""
+    fork_state: Optional[str] = None
+
+
 class States:
-    def __init__(
-        self, instance: str, meeting: str, role: str, jobs: Mapping[str, int], is_fork: bool
-    ) -> None:
-        """`jobs`: when each earlier job of the role started, by the beginning of its rendezvous ID."""
-        self._instance, self._job, self._role = instance[:INSTANCE_CHARS], meeting[:JOB_CHARS], role
-        self._jobs = {self._job: int(now_ms()), **jobs}
-        self._is_fork = is_fork
+    def __init__(self, place: Place) -> None:
+        self._place = place
+        self._instance, self._job = place.instance[:INSTANCE_CHARS], place.meeting[:JOB_CHARS]
+        self._jobs = {self._job: int(now_ms()), **place.jobs}
+        self._silent: Optional[RunState] = None
+        """Stands for its own states without a step."""
         self._taken = 0
 
-    def next(self, step: Optional[int], optimizer_steps: Optional[int], run: Optional[str]) -> RunState:
-        self._taken += 1
-        return RunState(
-            self._instance, self._taken - 1, int(now_ms()), step, optimizer_steps, self._job, run, self._role
+    def next(
+        self,
+        step: int,
+        has_logged: bool,
+        loaded: Optional[RunState],
+        optimizer_steps: Optional[int],
+        run: Optional[str],
+    ) -> RunState:
+        """A rank that has logged nothing cannot say where the others continue.
+
+        `step`: where its own calls without a step would continue, unless `loaded` has yet to say.
+        """
+        state = RunState(
+            self._instance,
+            self._taken,
+            int(now_ms()),
+            step,
+            optimizer_steps,
+            self._job,
+            run,
+            self._place.role,
         )
+        self._taken += 1
+        if has_logged or self._place.world_size == 1:
+            return state
+        self._silent = loaded or state
+        return state._replace(step=None)
 
     def is_own(self, state: RunState, run: Optional[str]) -> bool:
-        """Whether calls without a step continue from it. A fork is taken to load a state of its parent."""
-        is_of_a_job = state.job in self._jobs and state.time >= self._jobs[state.job]
-        is_of_run = run is not None and state.run == run
-        return state.role == self._role and (self._is_fork or is_of_a_job or is_of_run)
+        """Whether it is a state of this role in this run or in an ancestor."""
+        return state.role == self._place.role and (
+            _is_of(state, run, self._jobs) or self._is_of_parent(state)
+        )
+
+    def resolve(self, state: RunState) -> RunState:
+        """The state whose step applies."""
+        return (self._silent or state) if state.step is None and state.instance == self._instance else state
+
+    def step_of(
+        self, state: RunState, run: Optional[str], otherwise: int, warn: Callable[[str], None]
+    ) -> int:
+        """Asks the ledger if it must, and warns unless the answer is certain."""
+        if state.step is not None:
+            return state.step
+        place = self._place
+        directory = os.path.join(place.directory, run or state.run or "")
+        if place.parent is not None and not _is_of(state, run, self._jobs):
+            directory = place.parent
+        words = ["--run-dir=%s" % directory, "--state=%s" % as_native(str(state)), "--rank=%d" % place.rank]
+        try:
+            answer = ask(os.environ, ["state-step", *words])
+        except RankzeroError as error:
+            answer = {"why": error.message}
+        step = int(answer.get("step", max(otherwise, 0)))
+        if "why" in answer:
+            warn(
+                "the loaded state is of a rank that had logged nothing, and its step is not known: %s. Calls "
+                "without a step continue at %d. Pass a step to log(), or save the state of a rank that logs"
+                % (answer["why"], step)
+            )
+        return step
+
+    def _is_of_parent(self, state: RunState) -> bool:
+        """The parent's status also lists the jobs of its own ancestors."""
+        if self._place.parent is None:
+            return False
+        if str(state) == self._place.fork_state:
+            return True
+        run, continuation = continuation_in(self._place.parent, self._place.role)
+        return _is_of(state, run, continuation.get("jobs", {}))
+
+
+def _is_of(state: RunState, run: Optional[str], jobs: Mapping[str, int]) -> bool:
+    return (run is not None and state.run == run) or (state.job in jobs and state.time >= jobs[state.job])
+
+
+def continuation_in(directory: str, role: str) -> Tuple[Optional[str], Mapping[str, Any]]:
+    """The ID of a stored run, and the `Continuation` of one of its roles, as far as they can be read."""
+    with suppress(ValueError, LookupError, TypeError):
+        status = json.loads(read_aside(os.path.join(directory, "status.json")))
+        return status["run"], {one["role"]: one for one in status.get("continuations", [])}.get(role, {})
+    return None, {}

@@ -59,6 +59,9 @@ class Steps:
                 self._spans[name] = Span(1)
         return list({self._spans[name] for name in names})
 
+    def has_any(self, ignored: Container[str] = ()) -> bool:
+        return any(name not in ignored for name in list(self._spans))
+
     def first_free(self, current: int, ignored: Container[str] = ()) -> int:
         """The first step from `current` on that is free for every metric with a value at `current`."""
         spans = {span for name, span in list(self._spans.items()) if name not in ignored}

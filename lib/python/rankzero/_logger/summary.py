@@ -7,6 +7,7 @@ import re
 import struct
 from math import isfinite
 from typing import (
+    TYPE_CHECKING,
     Any,
     Callable,
     Dict,
@@ -22,8 +23,14 @@ from typing import (
 
 from .._base.format import REST, SEQ_MASK, SIZE_AND_MARK
 from .._journal.layouts import Layout
+from .._journal.writer import now_ms
+
+if TYPE_CHECKING:
+    from .run_state import RunState
 
 BESTS = ("min", "max")
+BESTS_KEPT_MAX = 1000
+"""Earlier best values of one metric that a process keeps, for a rewind."""
 
 
 class Tracked(NamedTuple):
@@ -34,6 +41,16 @@ class Tracked(NamedTuple):
     is_max: bool
 
 
+class Improvement(NamedTuple):
+    """A value that was the best when it was logged."""
+
+    value: float
+    step: int
+    time: float
+    after: Optional["RunState"]
+    """The last state that the process had taken."""
+
+
 class Bests:
     """The best value of each metric that define() named, by itself or by a pattern, from then on."""
 
@@ -41,13 +58,14 @@ class Bests:
         self._said: Dict[str, bool] = {}
         """Pattern to whether the highest is the best."""
         self.values: Dict[str, float] = {}
+        self.last_state: Optional[RunState] = None
+        self._history: Dict[str, List[Improvement]] = {}
 
     def define(self, pattern: str, best: str) -> None:
         is_max = best == "max"
         if self._said.get(pattern) is not is_max:
             self._said[pattern] = is_max
-            for name in [name for name in self.values if matches(pattern, name)]:
-                del self.values[name]
+            self._keep(lambda name, _: not matches(pattern, name))
 
     def among(self, names: Sequence[str]) -> Optional[List[Tracked]]:
         """Those of a call's metrics that have one; None: none has, as in most calls."""
@@ -56,12 +74,43 @@ class Bests:
         found = [(at, name, self._is_max(name)) for at, name in enumerate(names)]
         return [Tracked(at, name, is_max) for at, name, is_max in found if is_max is not None] or None
 
-    def take(self, tracked: Iterable[Tracked], numbers: Sequence[float]) -> None:
+    def take(
+        self, tracked: Iterable[Tracked], numbers: Sequence[float], step: int, time: Optional[float] = None
+    ) -> None:
         """What is not finite is no best."""
         for at, name, is_max in tracked:
             number, best = numbers[at], self.values.get(name)
             if isfinite(number) and (best is None or (number > best if is_max else number < best)):
                 self.values[name] = float(number)
+                history = self._history.setdefault(name, [])
+                history.append(Improvement(float(number), step, time or now_ms(), self.last_state))
+                if len(history) > BESTS_KEPT_MAX:
+                    # Of the older half, only the last best before each state can still matter to `rewind_to`.
+                    older = {one.after: one for one in history[:BESTS_KEPT_MAX // 2]}
+                    history[:BESTS_KEPT_MAX // 2] = list(older.values())[-BESTS_KEPT_MAX // 4:]
+
+    def rewind_to(self, state: "RunState") -> None:
+        """Values of a step before another rank's state also stay, unless this process has saved since."""
+        def is_kept(_: str, one: Improvement) -> bool:
+            if self.last_state is not None and self.last_state.instance == state.instance:
+                # A value that was on a device was logged earlier than it was taken here.
+                return one.after is None or one.after.ordinal < state.ordinal or one.time < state.time
+            is_unsaved = one.after is None or one.after.time < state.time
+            return one.time < state.time + 1 or (is_unsaved and one.step < (state.step or 0))
+
+        self._keep(is_kept)
+
+    def rewind_after(self, step: int, globs: Sequence[str]) -> None:
+        self._keep(lambda name, one: one.step <= step or not any(matches(glob, name) for glob in globs))
+
+    def _keep(self, is_kept: Callable[[str, Improvement], bool]) -> None:
+        for name, history in self._history.items():
+            while history and not is_kept(name, history[-1]):
+                history.pop()
+            if history:
+                self.values[name] = history[-1].value
+            else:
+                self.values.pop(name, None)
 
     def _is_max(self, name: str) -> Optional[bool]:
         """By its own name first, then by the longest pattern; as lib/state/metrics.ts has it."""

@@ -91,6 +91,9 @@ class WorkerRun(Run, RunState):
     """Where the automatic metrics continue, if that is not the script's step."""
     _is_continued = False
     """The steps before a metric's first one in this process have values too."""
+    _unplaced: Optional[run_state.RunState] = None
+    """The loaded state, until a call has needed its step or has named its own."""
+    _omits_steps = False
     _has_axis_pattern = False
     """A pattern such as `*` has given the automatic metrics an x axis."""
 
@@ -172,7 +175,7 @@ class WorkerRun(Run, RunState):
                                 take(shape.spans, step)
                             self._step = step
                             if shape.best is not None:
-                                self._shapes.bests.take(shape.best, tuple(numbers))
+                                self._shapes.bests.take(shape.best, tuple(numbers), step)
                             if not self._journal.put(shape.layout, step, numbers):
                                 self._journal.drop(shape.layout)
                             return None
@@ -258,6 +261,8 @@ class WorkerRun(Run, RunState):
         self, names: Sequence[str], shape: Shape, numbers: Sequence[Any], step: Optional[int],
         weight: Optional[float], waits: bool,
     ) -> None:
+        if not self._exclusive:
+            self._settle(step is not None)
         if step is None:
             fresh = [span for span in shape.spans if span.last < span.first] if self._is_continued else []
             self._step = step = next_step(shape.spans, self._step)
@@ -321,7 +326,9 @@ class WorkerRun(Run, RunState):
             if number is None or not (globs is None or is_list):
                 return False
             self._pending.settle()
+            self._unplaced = None
             self._go_back(number, ["*"] if globs is None else globs)
+            self._shapes.bests.rewind_after(number, ["*"] if globs is None else globs)
             body = {"step": number, "metrics": globs} if is_list else {"step": number}
             return self._recorder.payload(Kind.resume, {**body, "rule": 2})
 
@@ -337,14 +344,33 @@ class WorkerRun(Run, RunState):
         if step > 0:
             diagnosis.mark_resumed()
 
+    def _settle(self, has_step: bool) -> None:
+        """Before a call that has no step, or one that has."""
+        if has_step:
+            self._unplaced = None
+        else:
+            self._omits_steps = True
+            self._place()
+
+    def _place(self) -> None:
+        state, self._unplaced = self._unplaced, None
+        if state is not None:
+            step = self._states.step_of(state, self._known_id(), self._step, self._recorder.refusals.warn)
+            self._go_back(step, ["*"])
+            self._is_continued = True
+
     @_fork_aware
     def state_dict(self) -> Dict[str, str]:
         autolog = self._lifecycle.autolog
         with self._recorder.lock:
+            if self.world_size == 1:
+                self._place()
             metrics, counts = self._shapes.steps, self._attachments.steps
-            step = max(metrics.first_free(self._step, AUTOMATIC), counts.first_free(self._step))
+            step = max(0, metrics.first_free(self._step, AUTOMATIC), counts.first_free(self._step))
             count = self._optimizer_steps if autolog is None else autolog.count(self)
-            taken = self._states.next(None if step < 0 else step, count, self._known_id())
+            has_logged = metrics.has_any(AUTOMATIC) or counts.has_any()
+            taken = self._states.next(step, has_logged, self._unplaced, count, self._known_id())
+            self._shapes.bests.last_state = taken
         state = {run_state.KEY: str(taken)}
         self._extend_state(state)
         return state
@@ -355,7 +381,10 @@ class WorkerRun(Run, RunState):
             autolog = self._lifecycle.autolog
             pending = [[call.step, call.names] for call in self._pending.calls]
             pending[:0] = [] if autolog is None else autolog.unwritten(self)
-            body = {"state": state[run_state.KEY], "pending": pending}
+            body: Dict[str, Any] = {"state": state[run_state.KEY], "pending": pending}
+            updates = 0 if autolog is None else autolog.updates_of(self)
+            if updates:
+                body["updates"] = updates
             return self._recorder.payload(Kind.checkpoint, body)
 
         # After the end, the state has only its time, which is later than every value of this process.
@@ -373,9 +402,12 @@ class WorkerRun(Run, RunState):
             # Values that the rewind discards must precede its record. Only a rollback has any on a device.
             if is_own and any(call.time >= state.time for call in self._pending.calls):
                 self._pending.settle()
-            if is_own and state.step is not None:
-                self._go_back(state.step, ["*"])
-                self._is_continued = True
+            if is_own:
+                self._shapes.bests.rewind_to(state)
+                self._unplaced = self._states.resolve(state)
+                # Looking up a step in the ledger takes a process, so it waits until a call needs it.
+                if self._omits_steps or self._unplaced.step is not None:
+                    self._place()
             return self._recorder.payload(Kind.resume, {"state": str(state)})
 
         if state is not None and is_own:
