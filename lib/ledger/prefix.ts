@@ -18,5 +18,5 @@ function viewOf(ledger: Ledger, continues: (pos: number) => boolean): Ledger {
       yield entry
     }
   }
-  return Object.assign(Object.create(ledger) as Ledger, { entries })
+  return Object.assign(Object.create(ledger) as Ledger, { entries, meta: () => ledger.meta() })
 }

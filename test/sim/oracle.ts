@@ -85,11 +85,7 @@ function isAfter(point: Logged, state: string, writers: readonly Writer[], all: 
   const isKept = (step: number): boolean =>
     saved.some((one) => one.step >= step && isBefore(one)) ||
     (!saved.some((one) => one.step === step) && series.some((one) => one.step === step && isBefore(one)))
-  const layoutOf = ({ sender, seq }: Logged): unknown =>
-    (sender.records.find((one) => one.seq === seq) as { layout: number }).layout
-  const isLaterInCall = (one: Logged): boolean =>
-    one.writer === point.writer && one.step >= point.step && layoutOf(one) === layoutOf(point)
-  return !series.some((one) => isLaterInCall(one) && isKept(one.step))
+  return !series.some(({ writer, step }) => writer === point.writer && step >= point.step && isKept(step))
 }
 
 /** A rewind reaches all ranks of earlier launches, and the earlier attempts of the caller's own rank. */

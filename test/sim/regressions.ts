@@ -80,4 +80,12 @@ export const REGRESSIONS: readonly Regression[] = [
     seed: 100_329, knobs: KNOBS,
     was: 'a newer attempt in an earlier launch kept the value of the later launch from the tracker',
   },
+  {
+    seed: 386, knobs: ['rewind', 'resize', 'delay'],
+    was: 'a metric that two kinds of calls log was cut at the last step of the rarer one',
+  },
+  {
+    seed: 446, knobs: ['rewind', 'fork', 'resize', 'delay'],
+    was: 'a fork failed if it had to work out a rewind of its parent',
+  },
 ]

@@ -108,13 +108,16 @@ export function keptSteps(reading: Reading, timed: Timed): (stretch: Stretch) =>
     savers.every(({ since }) => since.some(({ steps }) => steps.has(step)))
   const hasBegun = (step: number): boolean =>
     pending.has(step) || begun.some(({ steps, top }) => step <= top && steps.has(step))
+  const lastKept = ({ steps }: Stretch): number => {
+    let step = steps.floor(highest)
+    while (step > last && (isLoggedLater(step) || !hasBegun(step))) step = steps.floor(step - 1)
+    return step
+  }
   // A pass is cut at one step, so a row that is kept also keeps the earlier points of its processes.
   return (stretch) => {
-    if (!isCurrent(reading, stretch.member, stretch.pass))
-      return reading.completeSteps.get(stretch) ?? Infinity
-    let step = stretch.steps.floor(highest)
-    while (step > last && (isLoggedLater(step) || !hasBegun(step))) step = stretch.steps.floor(step - 1)
-    return Math.max(step, last)
+    const { member, pass } = stretch
+    if (!isCurrent(reading, member, pass)) return reading.completeSteps.get(stretch) ?? Infinity
+    return greatest(byMember.get(member)?.filter((one) => one.pass === pass).map(lastKept) ?? [], last)
   }
 }
 
