@@ -37,6 +37,8 @@ export class Feed implements RecordSink {
   dead = false
   /** Told what its first record says of the process, when that is read. */
   onRuntime: ((runtime: Runtime) => void) | null = null
+  /** Told of source files that it loads later; of one record maybe several times. */
+  onSources: ((sources: string[]) => void) | null = null
   /** Told of each version that it logs; of one record maybe several times. */
   onArtifact: ((seq: number, time: number, said: ArtifactSaid) => void) | null = null
   /** When the head last took something in (ms, monotonic). */
@@ -235,6 +237,10 @@ export class Feed implements RecordSink {
     if (kind === Kind.open && this.onRuntime !== null) {
       const { runtime } = JSON.parse(utf8.decode(body)) as Bodies['open']
       if (runtime !== undefined) this.onRuntime(runtime)
+    }
+    if (kind === Kind.facts && this.onSources !== null) {
+      const { sources } = JSON.parse(utf8.decode(body)) as Bodies['facts']
+      if (Array.isArray(sources)) this.onSources(sources)
     }
     if (kind === Kind.artifact && this.onArtifact !== null) {
       const said = orderOf(JSON.parse(utf8.decode(body)) as Record<string, unknown>)

@@ -50,6 +50,7 @@ export class Parts {
       this.diagnosis ?? {},
       { notices: history },
       newGaps(context),
+      differentNames(context),
       summarizer(context),
       this.versions,
       indexing(options, context),
@@ -124,6 +125,21 @@ function newGaps({ state }: PartsContext): Part {
       return gapsOf(state).flatMap((line, i) =>
         earlier.includes(line) ? [] : { id: `gap:${i}`, line: printable(line) },
       )
+    },
+  }
+}
+
+/** Independent tasks of one launcher look like ranks. Their names are the only sign, and no proof. */
+function differentNames({ state }: PartsContext): Part {
+  const line =
+    'the ranks of this job pass different names to init(), but they log to one run, and their ' +
+    'values are merged. If they are separate trainings, call init(rank=0, world_size=1) in each'
+  return {
+    get notices() {
+      const launch = state.roster.recent.findLast((one) => one.launch?.kind === 'ranks')?.launch
+      const names = (launch?.members ?? []).map(({ open }) => (open as { name?: unknown } | null)?.name)
+      const isMixed = new Set(names.filter((name) => name !== undefined)).size > 1
+      return isMixed && launch?.worldSize !== 1 ? [{ id: 'names', line }] : []
     },
   }
 }

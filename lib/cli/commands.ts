@@ -14,6 +14,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<Subcommand>>> = {
   note: async () => (await import('./manage/index.ts')).noteCommand,
   archive: async () => (await import('./manage/index.ts')).archiveCommand,
   rm: async () => (await import('./manage/index.ts')).rmCommand,
+  compare: async () => (await import('./compare.ts')).compareCommand,
   'undo-rewind': async () => (await import('./manage/undo-rewind.ts')).undoRewindCommand,
   artifacts: async () => (await import('./artifacts/index.ts')).artifactsCommand,
   audit: async () => (await import('./audit.ts')).auditCommand,

@@ -13,7 +13,7 @@ export type Subcommand = (exit: Exit) => Command
 /** The sections of --help. The other commands are for programs only. */
 const GROUPS = {
   'Train:': ['run', 'demo'],
-  'View results:': ['ui', 'runs', 'status', 'console', 'export'],
+  'View results:': ['ui', 'runs', 'status', 'compare', 'console', 'export'],
   'Organize runs:': ['rename', 'tag', 'note', 'archive', 'rm', 'undo-rewind', 'artifacts'],
   'Move data:': ['sync', 'import', 'relay'],
   'Troubleshoot:': ['stacks', 'doctor', 'config', 'audit', 'drill'],

@@ -8,6 +8,7 @@ import { outboxEndMs } from '../delivery/core-retry.ts'
 import { RankzeroError } from '../base/errors.ts'
 import { say } from '../base/terminal.ts'
 import { RESUME_MODES } from '../launch/attach.ts'
+import { runDisabled } from '../launch/disabled.ts'
 import { supervise, type SuperviseOptions } from '../launch/index.ts'
 import { EXIT_TIMEOUT_MS } from '../base/limits.ts'
 import { CONSOLE_HOLD_MS, CONSOLE_STALL_MS } from '../launch/limits.ts'
@@ -48,7 +49,8 @@ Output with --nproc:
 Several runs:
   Calling init() after end() starts the next run on all ranks, with its own directory, status and line
   on stderr. --name and --key apply to the first run, other options to all. Child processes log to
-  their parent's run, unless they pass a different project, name or key.
+  their parent's run, unless they pass a different project, name, key or config. Processes of world
+  size 1 that run at the same time get one run each.
 
 Shutdown:
   After COMMAND exits, rankzero waits up to --exit-timeout (${EXIT_TIMEOUT_MS / 1000} s; 0 disables the wait)
@@ -70,6 +72,7 @@ Examples:
       say(`--system-metrics 1 means yes, which samples every ${SYSTEM_INTERVAL_MS / 1000} s; `
         + 'for every second, pass --system-metrics 1s')
     }
+    if (findSetting('mode', sources).value === 'disabled') return exit(await runDisabled(options))
     await prepareFork({ ...sources, flags })
     // What we start for disks and output has no use for keys; who has, is given its own environment.
     for (const name of options.secrets) delete process.env[name]

@@ -140,6 +140,11 @@ const OF_NODES = {
       + 'a bare 1 means yes, so write 1s for one second',
     no: 'disable system metrics',
   }),
+  mode: choice('enabled', 'disabled')({
+    env: ['RANKZERO_MODE'], code: true, initial: 'enabled', handOn: ['file'],
+    help: 'with disabled, every call succeeds without starting a process or writing a file',
+    more: '`rankzero run` then only runs COMMAND',
+  }),
   provenance: flag({
     flag: '--no-provenance', env: ['RANKZERO_PROVENANCE'], initial: true, handOn: ['flag', 'file'],
     help: 'record provenance: command, git commit and diff, packages and GPUs',

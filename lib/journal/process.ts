@@ -16,6 +16,9 @@ export function procStart(pid: number): number {
   return statOf(pid)?.start ?? 0
 }
 
+/** False for a zombie, too. */
+export const isRunning = (pid: number): boolean => /^[^ZX]/.test(statOf(pid)?.state ?? '')
+
 /** Inode of our pid namespace, 0 when unknown. */
 export const pidNamespace = (): number => namespaceInode('pid')
 export const networkNamespace = (): number => namespaceInode('net')

@@ -94,7 +94,8 @@ export interface SignalFacts {
 /** A signal twice is worse than none: torchrun turns the second into a kill, mpirun leaves orphans. */
 export function passesOn({ signal, mode, foreground, terminal, managed }: SignalFacts): boolean {
   if (mode !== 'auto') return mode === 'always'
-  if (managed) return false
+  // Whether the step got a TERM too is the canary's to say (signals.ts).
+  if (managed) return signal === 'SIGTERM'
   if (signal === 'SIGHUP') return !terminal
   return signal === 'SIGTERM' || !foreground
 }

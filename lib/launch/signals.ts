@@ -32,7 +32,7 @@ export function listen(
   const forwardsAll = isInitProcess() && mode !== 'never'
   // A closed terminal is no longer ours when its HUP arrives, so what was true at the start counts too.
   const before = terminalFacts()
-  const canary = mode === 'auto' && (!managed || forwardsAll) ? new Canary() : null
+  const canary = mode === 'auto' ? new Canary() : null
   let count = 0
   const onSignal = async (signal: NodeJS.Signals): Promise<void> => {
     const again = count++ > 0

@@ -2,13 +2,13 @@
  * init(): who am I, and which run is this? A process has one run at a time.
  *
  * After `end()`, init() begins the next run (rank/job.ts). A child that inherited its parent's rank logs into
- * its parent's run, or, if it names an experiment of its own, into one of its own (child-run.ts).
+ * its parent's run, or, if it names another experiment or config, into one of its own (child-run.ts).
  */
 import { hostname } from 'node:os'
 import { isMainThread } from 'node:worker_threads'
 import {
-  ARGUMENT, identify, isOwnedTuple, isPool, isSeparateFrom, namedOf, namesAnother, namesAnotherKey,
-  parseOwner, roleOf, SINGLE, TOO_LARGE, type Identity, type Owner,
+  ARGUMENT, configDigest, identify, isOwnedTuple, isPool, isSeparateFrom, namedOf, namesAnother,
+  namesAnotherKey, parseOwner, roleOf, SINGLE, TOO_LARGE, type Identity, type Owner,
 } from '../rank/index.ts'
 import { DEFAULT_ROLE } from '../record/index.ts'
 import { closeEndedRun } from './after-end.ts'
@@ -20,18 +20,22 @@ import { parseMesh } from './mesh.ts'
 import { givenConfig, openChild, openWorker, type Who } from './opening.ts'
 import { plain } from './plain.ts'
 import { resumeRequest } from './resuming.ts'
-import { readSettings } from './settings.ts'
+import { isDisabled, readSettings } from './settings.ts'
 import { SilentRun } from './silent-run.ts'
 import type { InitOptions, Run } from './types.ts'
-import { isFirst, OF_FIRST_RUN, programOf, whereTo, type Where } from './where.ts'
+import { isFirst, OF_FIRST_RUN, programOf, trialOf, whereTo, type Where } from './where.ts'
 import { sayLine } from './worker-run.ts'
+
+const SEPARATE =
+  'this process specifies a different run than its parent process, so it logs to a separate run.'
 
 let open: { run: Run; options: string; warned: boolean } | null = null
 
 /**
  * Starts a run, or returns the open run of this process. After `end()`, it starts the next run. A child
- * process or worker thread joins its parent's run, unless it passes a different project, name or key. If no
- * journal can be created, `init()` warns on stderr, counts logged values as lost, and retries every 2 s.
+ * process or worker thread joins its parent's run, unless it passes a different project, name, key or config.
+ * Processes and threads of world size 1 that run at the same time get one run each. If no journal can be
+ * created, `init()` warns on stderr, counts logged values as lost, and retries every 2 s.
  * @param options Run metadata and rank overrides. Ignored, with a warning, if a run is open with different
  *   options.
  * @throws RankzeroError `USAGE` if `rank`, `worldSize` and `localRank` are inconsistent, `worldSize`
@@ -72,29 +76,32 @@ function start(options: InitOptions): Run {
     say('Windows is not supported: nothing is recorded. Use Linux or macOS, or WSL.')
     return new SilentRun({ ...identity, node: who.node }, close)
   }
+  if (isDisabled(options, env, say)) {
+    return new SilentRun({ ...identity, node: who.node }, close, givenConfig(options))
+  }
   const above = parseOwner(env, facts)
   // In the main thread our own mark is of a run that is over.
   const owner = above !== null && (above.pid !== facts.pid || !isMainThread) ? above : null
   const isPlainThread = !isMainThread && options.rank === undefined
   if (owner !== null && isSeparateFrom(owner, identity)) {
     if (namesAnotherKey(who.named, owner.named)) {
-      return begin(withMesh(who, options), programOf(env, facts, owner, who.named), options)
+      return begin(withMesh(who, options), programOf(who, owner), options)
     }
   } else if (owner !== null && (hasItsRank(owner, identity) || isPlainThread)) {
     return childOf(who, owner, options)
-  } else if (isPlainThread) {
+  } else if (isPlainThread && identity.worldSize > 1) {
     say('init() in a worker thread records nothing because the main thread has no active run. '
-      + 'Call init() in the main thread first, or pass rank and worldSize.')
+      + 'Call init() in the main thread first, or pass rank: 0 and worldSize: 1 for a separate run.')
     return new SilentRun({ ...identity, node: who.node }, close)
   }
   const { dir } = readSettings({}, env, () => {})
   const me = { ...withMesh(who, options), env: withoutEndedRun(env, dir, say) }
   const key = sharedKey(me, options)
-  const where = whereTo(me.env, facts, identity, who.named, owner, key)
+  const where = whereTo(me, owner, key)
   if (!where.isTaken) return begin(me, where, options)
   // As a second rank 0 its values would be rejected.
-  const pooled: Identity = { ...identity, pool: true, source: ARGUMENT }
-  return begin({ ...me, identity: pooled }, whereTo(me.env, facts, pooled, who.named, owner, key), options)
+  const pooled: Who = { ...me, identity: { ...identity, pool: true, source: ARGUMENT } }
+  return begin(pooled, whereTo(pooled, owner, key), options)
 }
 
 const withMesh = (who: Who, { mesh }: InitOptions): Who =>
@@ -118,7 +125,8 @@ function whoAmI(options: InitOptions): Who {
     ...identify(env, facts, explicit), ...role && role !== DEFAULT_ROLE && { role }, ...pool && { pool },
   }
   const say = (line: string): void => sayLine(identity.rank, line)
-  return { env, facts, identity, node: hostname(), named: namedOf(options), say }
+  const config = configDigest(safely(() => plain(options.config ?? {})))
+  return { env, facts, identity, node: hostname(), named: namedOf(options), config, say }
 }
 
 /**
@@ -131,10 +139,17 @@ const hasItsRank = (owner: Owner, identity: Identity): boolean =>
 /** Opens nothing before it logs: some only import the program again. */
 function childOf(who: Who, owner: Owner, options: InitOptions): Run {
   const isParents = !namesAnother(who.named, owner.named)
+  if (isParents && who.config !== '' && who.config !== (owner.config ?? '')) {
+    who.say(SEPARATE)
+    // The other ranks of its job know nothing of a trial.
+    const alone = { source: ARGUMENT, rank: 0, worldSize: 1, localRank: 0, localWorldSize: 1, conflicts: [] }
+    const trial = { ...who, identity: { ...who.identity, ...alone } }
+    return begin(trial, trialOf(trial, owner), options)
+  }
   const opened = (): Run => {
     if (isParents) return openChild(who, owner, options)
-    who.say('this process specifies a different run than its parent process, so it logs to a separate run.')
-    return begin(who, programOf(who.env, who.facts, owner, who.named), options)
+    who.say(SEPARATE)
+    return begin(who, programOf(who, owner), options)
   }
   // It may throw, which log() must not.
   if (!isParents && (options.resume ?? options.forkFrom ?? options.forkStep) !== undefined) return opened()
@@ -146,6 +161,11 @@ function begin(who: Who, where: Where, options: InitOptions): Run {
   const { identity, say } = who
   const env = { ...who.env }
   if (!isFirst(where)) for (const name of OF_FIRST_RUN) delete env[name]
+  if (where.isTrial) delete env.RANKZERO_HEAD
+  if (where.isTrial && identity.role) {
+    say(`another live process is rank 0 of role '${identity.role}', so this one logs to a separate run. `
+      + "To merge them, pass rank: 'auto', or a rank and worldSize.")
+  }
   const settings = readSettings(options, env, say)
   if (where.alone) {
     say(`cannot determine which run this rank belongs to (world size ${identity.worldSize}), `
@@ -153,8 +173,8 @@ function begin(who: Who, where: Where, options: InitOptions): Run {
       + 'or set MASTER_ADDR and MASTER_PORT for all of them.')
   }
   if (where.cameBefore) {
-    say('another process with this rank already logged to this run and ended it, so values at the '
-      + 'same step overwrite each other. For separate runs, give each process a name: init({ name }).')
+    say('another process with this rank already logged to this run, so values at the same step '
+      + 'overwrite each other. For separate runs, give each process a name: init({ name }).')
   }
   if (identity.source !== ARGUMENT) tellTooLarge(identity, say)
   if (identity.rank === 0 && identity.source !== ARGUMENT) tellConflicts(identity, say)

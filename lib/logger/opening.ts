@@ -8,7 +8,7 @@ import { EXIT_TIMEOUT_MS, OVERFLOW_CAP_BYTES } from '../base/limits.ts'
 import { CHILD_RING_BYTES, RECORD_BYTES_MAX } from '../journal/limits.ts'
 import { AGENT_PATIENCE_MS, BEAT_STALE_MS } from './limits.ts'
 import {
-  formatOwner, headCandidates, isPodSource, type Facts, type Identity, type Owner,
+  formatOwner, headCandidates, isPodSource, type Identity, type Owner,
 } from '../rank/index.ts'
 import type { Bodies, Mesh, Origin } from '../record/index.ts'
 import { cliOf } from '../daemon/spawn.ts'
@@ -23,20 +23,17 @@ import type { Runtime } from '../record/provenance.ts'
 import { setOpenRun } from './project.ts'
 import type { ResumeRequest } from './resuming.ts'
 import type { NamedSettings } from './settings.ts'
+import { loadedSources, SOURCES_MAX } from './sources.ts'
 import type { InitOptions } from './types.ts'
 import { warmUp } from './warm-up.ts'
-import { isFirst, tellRun, type Where } from './where.ts'
+import { isFirst, tellRun, type Caller, type Where } from './where.ts'
 import { WorkerRun } from './worker-run.ts'
 
 /** This process, as it was found at init(). */
-export interface Who {
+export interface Who extends Caller {
   mesh?: Mesh | null
   env: NodeJS.ProcessEnv
-  facts: Facts
-  identity: Identity
   node: string
-  /** See `namedOf`. */
-  named: string
   say: (line: string) => void
 }
 
@@ -62,7 +59,7 @@ export function openWorker(
   const before = process.env.RANKZERO_OWNER
   process.env.RANKZERO_OWNER = formatOwner({
     pid: facts.pid, rank, worldSize, localRank, meeting, instance: origin.instance, job, named,
-    dir: settings.dir, role, pool, lastStep: lastStep ?? undefined,
+    dir: settings.dir, role, pool, lastStep: lastStep ?? undefined, config: where.config,
   })
   tellRun(where, identity, named, null)
   warmUp()
@@ -222,15 +219,22 @@ function configOf(given: unknown, say: (line: string) => void): Record<string, u
 }
 
 /**
- * What only the trainer knows of what made it; null where the setting says so. It costs some microseconds:
- * the agent of the node finds out the rest (lib/agent/provenance/provenance.ts), once for all its ranks.
+ * What only the trainer knows of what made it; null where the setting says so. The agent of the node finds
+ * out the rest (lib/agent/provenance/provenance.ts), once for all its ranks.
  */
 function runtimeOf(env: NodeJS.ProcessEnv): Runtime | null {
   if (!findSetting('provenance', { env, onInvalid: () => {} }).value) return null
+  const isInline = process.execArgv.some((word) => /^(-[ep]|--eval|--print)/.test(word))
+  const main = isInline ? '' : process.argv[1] ?? ''
+  const runtime = {
+    node: process.versions.node, since: Math.floor(wallMs() - 1000 * process.uptime()),
+    sources: loadedSources().slice(0, SOURCES_MAX),
+    ...isAbsolute(main) && !main.includes('/node_modules/') && { script: main },
+  }
   try {
-    return { node: process.versions.node, directory: process.cwd() }
+    return { ...runtime, directory: process.cwd() }
   } catch {
     // Its directory was removed, and the program goes on without.
-    return { node: process.versions.node }
+    return runtime
   }
 }

@@ -25,6 +25,7 @@ import { nextStep, Steps, take } from './steps.ts'
 import { assignable, type Summary } from './summary.ts'
 import type { AssetOptions, AssetSource, DefineOptions, LogOptions, Values } from './types.ts'
 import { entriesOf, isName, isPlainObject, namesOf, numberOf, stepOf } from './values.ts'
+import { laterSources } from './sources.ts'
 
 /** Shapes tried before the names are looked up: training, validation and a few rarer ones. */
 const RECENT_MAX = 8
@@ -51,6 +52,8 @@ export class Recorder {
   #alerts: AlertLimiter | null = null
   /** What init() says, until a full disk has room for it. */
   #begin: [Kind, object][] = []
+  /** Those that the first record names. Null: provenance is off. */
+  #sources: readonly string[] | null = null
   /** The current one: that of the last log(), or of a resume() since; -1 before the first. */
   #step = -1
   /** The steps before a metric's first one in this process have values too. */
@@ -253,6 +256,7 @@ export class Recorder {
   /** Who this is: the first records, unless the disk is full. */
   open(body: Bodies['open'], facts: Bodies['facts']): void {
     this.#begin = [[Kind.open, body]]
+    this.#sources = body.runtime?.sources ?? null
     if (Object.keys(facts).length > 0) this.#begin.push([Kind.facts, facts])
     this.report()
   }
@@ -288,6 +292,9 @@ export class Recorder {
     this.#busy = true
     this.#runNested()
     this.#journal.tick(wallMs(), true)
+    for (const sources of this.#sources === null ? [] : laterSources(this.#sources)) {
+      this.#begin.push([Kind.facts, { sources }])
+    }
     this.report()
     const dropped = this.#alerts?.takeDropped()
     if (dropped) this.#payload(Kind.facts, dropped)

@@ -30,4 +30,12 @@ export function readSettings(options: InitOptions, env: NodeJS.ProcessEnv, say: 
   }
 }
 
+/** The option takes precedence over RANKZERO_MODE. */
+export function isDisabled(
+  { mode }: InitOptions, env: NodeJS.ProcessEnv, say: (line: string) => void,
+): boolean {
+  const onInvalid = (error: RankzeroError): void => say(`${error.message}; ignored. ${error.remedy}`)
+  return findSetting('mode', { code: { mode }, env, onInvalid }).value === 'disabled'
+}
+
 export type NamedSettings = ReturnType<typeof readSettings>

@@ -1,4 +1,4 @@
-/** A run that records nothing: in children of a worker, in its threads, on Windows. */
+/** A run that records nothing: if disabled, in children of a worker, in its threads, on Windows. */
 import { DEFAULT_ROLE } from '../record/index.ts'
 import { NONE } from './artifacts.ts'
 import type { Run } from './types.ts'
@@ -13,7 +13,7 @@ export class SilentRun implements Run {
   readonly lastStep = null
   readonly id = null
   readonly dir = null
-  readonly config = {}
+  readonly config: Run['config']
   readonly summary: Run['summary'] = { best: {} }
   readonly log: Run['log'] = () => {}
   readonly params: Run['params'] = () => {}
@@ -41,8 +41,9 @@ export class SilentRun implements Run {
 
   constructor(
     who: { rank: number; worldSize: number; localRank: number; node: string; role?: string },
-    onEnd: () => void,
+    onEnd: () => void, config: Run['config'] = {},
   ) {
+    this.config = config
     this.rank = who.rank
     this.worldSize = who.worldSize
     this.localRank = who.localRank

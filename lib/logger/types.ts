@@ -117,6 +117,11 @@ export interface InitOptions<Config extends object = Readonly<Record<string, unk
    * must equal the world size. Enables `define(metric, { over })` and `rows(metric, { by })`.
    */
   mesh?: Readonly<Record<string, number>>
+  /**
+   * With `disabled`, every call succeeds without starting a process or writing a file. Defaults to
+   * `RANKZERO_MODE`, or `enabled`.
+   */
+  mode?: 'enabled' | 'disabled'
 }
 
 /** Options of `run.define()`. */

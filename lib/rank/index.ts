@@ -20,8 +20,8 @@ export {
   isAlone, launchedBy, masterAddress, meetingAt, meetingId, meetingOfRole, meetingOfRun, type Meeting,
 } from './meeting.ts'
 export {
-  cameBefore, firstOf, holdersOfKey, isOwnProgram, laterMeeting, namedOf, namesAnother, namesAnotherKey,
-  newestOf, programBase, programRun, type JobRun,
+  cameBefore, configDigest, firstOf, holdersOf, holdersOfKey, isNextTrial, isOwnProgram, laterMeeting,
+  namedOf, namesAnother, namesAnotherKey, newestOf, programBase, programRun, trialBase, type JobRun,
 } from './job.ts'
 export { formatOwner, isOwnedTuple, parseOwner, type Owner } from './owner.ts'
 export { isPool, isRoleName, isSeparateFrom, roleOf } from './role.ts'

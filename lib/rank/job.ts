@@ -5,6 +5,8 @@
  * each further one, after `end()`, a meeting id made from the base and its number: so all ranks that begin
  * their k-th run meet in the job's k-th run, without asking each other.
  * A program without a rank of its own that names an experiment of its own has a base of its own.
+ * A process of world size 1 first claims its base (`meeting` ''). If another holds it, this one is a trial,
+ * with a base of its own too.
  * A process that was started again, when its rank had begun more than the first run, never goes on in one of
  * those: nobody knows whether it repeats them or goes on behind them. It begins the job's next run, with the
  * other ranks that were started again (`again`).
@@ -31,6 +33,10 @@ export interface JobRun {
   exit?: number | null
   /** Each role numbers its ranks from 0, so the rules below see the lines of one role. */
   role?: string
+  /** See `configDigest`. */
+  config?: string
+  /** The ID of a worker thread. */
+  thread?: number
 }
 
 /** In place of the digest of what was not named. */
@@ -76,6 +82,34 @@ export const laterMeeting = (base: string, nth: number): string =>
 
 export const programBase = (job: string, named: string): string => digest('program', job, named)
 
+export const trialBase = (job: string, who: string): string => digest('trial', job, who)
+
+/** Of a config as plain JSON; '' if it is empty. */
+export function configDigest(config: unknown): string {
+  const sorted = (_: string, value: unknown): unknown =>
+    typeof value !== 'object' || value === null || Array.isArray(value) ? value
+      : Object.fromEntries(Object.entries(value).sort(([a], [b]) => a < b ? -1 : 1))
+  const text = JSON.stringify(config ?? {}, sorted)
+  return text === '{}' ? '' : digest('config', text).slice(0, 12)
+}
+
+const authorOf = ({ pid, thread = 0 }: JobRun): string => `${pid} ${thread}`
+
+/** The last line of each other process that has begun rank 0 of the base, or has claimed it before `mine`. */
+export function holdersOf(lines: readonly JobRun[], mine: JobRun): JobRun[] {
+  const claimed = lines.findLastIndex((one) => authorOf(one) === authorOf(mine) && one.meeting === '')
+  // A claim is void once its process has gone elsewhere.
+  const newest = new Map(lines.map((one, at) => [authorOf(one), at]))
+  const held = lines.filter((one, at) => one.base === mine.base && one.rank === 0
+    && authorOf(one) !== authorOf(mine)
+    && (one.meeting !== '' || (claimed < 0 || at < claimed) && newest.get(authorOf(one)) === at))
+  return [...new Map(held.map((one) => [authorOf(one), one])).values()]
+}
+
+/** Whether a process that has exited ran another trial. Otherwise `mine` may be its restart. */
+export const isNextTrial = (last: JobRun, mine: JobRun): boolean =>
+  last.exit === 0 && ((mine.config ?? '') !== (last.config ?? '') || namesAnother(mine.named, last.named))
+
 /** Whether a process without a rank of its own names another experiment than the first of its base. */
 export function isOwnProgram(begun: readonly JobRun[], base: string, named: string): boolean {
   const first = begun.find((one) => one.base === base)
@@ -103,10 +137,12 @@ export function programRun(
   return last === undefined ? 0 : last.exit === 0 ? last.nth + 1 : last.nth
 }
 
-/** Whether another process of this rank has ended this run well: its values may be replaced now. */
+/** Whether another process of this rank has logged to this run, and `me` may not be its restart. */
 export function cameBefore(
-  begun: readonly JobRun[], meeting: string, me: { rank: number; pid: number },
+  begun: readonly JobRun[], meeting: string,
+  me: { rank: number; pid: number; world?: number; config?: string; restarted?: boolean },
 ): boolean {
-  return begun.findLast((one) => one.meeting === meeting && one.rank === me.rank && one.pid !== me.pid)
-    ?.exit === 0
+  const last = begun.findLast((one) => one.meeting === meeting && one.rank === me.rank && one.pid !== me.pid)
+  if (last === undefined) return false
+  return last.exit === 0 || me.world === 1 && !me.restarted && (last.config ?? '') !== (me.config ?? '')
 }

@@ -78,7 +78,10 @@ function meetingValue(env: Env, facts: Facts, identity: Identity): [MeetingSourc
   // Before Slurm: of mpirun in an allocation, only the daemons on the other nodes run in a step.
   const launch = launchOf(identity.launcher, env)
   if (launch !== null) return ['launch', launch]
-  if (env.SLURM_JOB_ID && isSlurmStep(env)) return ['slurm', `${env.SLURM_JOB_ID}.${env.SLURM_STEP_ID}`]
+  if (env.SLURM_JOB_ID && isSlurmStep(env)) {
+    const inner = standaloneLauncher(env, facts, identity)
+    return ['slurm', `${env.SLURM_JOB_ID}.${env.SLURM_STEP_ID}${inner ? ` ${spelled(inner, facts)}` : ''}`]
+  }
   if (identity.launcher === 'torchelastic' && env.TORCHELASTIC_RUN_ID !== 'none') {
     return ['torchelastic', env.TORCHELASTIC_RUN_ID ?? '']
   }
@@ -96,6 +99,17 @@ function meetingValue(env: Env, facts: Facts, identity: Identity): [MeetingSourc
   // together.
   const parent = facts.ancestors[0]
   return parent && isProgram(parent) ? ['parent', spelled(parent, facts)] : ['alone', alone]
+}
+
+/** What torchrun uses without `--rdzv-id`, and with `--standalone`. */
+const UNNAMED_RENDEZVOUS = /^(none|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})$/
+
+/** A launcher within a Slurm step that has all ranks of its job. A named rendezvous may gain nodes. */
+function standaloneLauncher(env: Env, facts: Facts, identity: Identity): ProcessFact | null {
+  const launcher = launcherAbove(facts)
+  const isWhole = identity.localWorldSize === identity.worldSize && identity.source !== 'argument'
+  const isUnnamed = UNNAMED_RENDEZVOUS.test(env.TORCHELASTIC_RUN_ID ?? 'none')
+  return isWhole && isUnnamed && launcher?.name !== 'slurmstepd' ? launcher : null
 }
 
 /**

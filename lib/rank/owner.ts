@@ -1,7 +1,7 @@
 /**
  * The mark that a logger leaves in its environment, so that children who inherited its rank log into its run:
  * RANKZERO_OWNER="<pid>:<rank>:<worldSize>:<localRank>:<meeting>:<instance>:<job>:<named>:<dir>".
- * The instance is followed by `@<role>@pool@<last step>`, each part empty where it does not apply.
+ * The instance is followed by `@<role>@pool@<last step>@<config>`, each part empty where it does not apply.
  */
 import { wholeNumber } from './launchers.ts'
 import type { Env, Facts } from './types.ts'
@@ -25,11 +25,13 @@ export interface Owner {
   pool?: true
   /** Of the run that it resumed. */
   lastStep?: number
+  /** See `configDigest`. */
+  config?: string
 }
 
 export function formatOwner(owner: Owner): string {
   const { pid, rank, worldSize, localRank, meeting, instance, job, named, dir, role, pool, lastStep } = owner
-  const member = [instance, role, pool && 'pool', lastStep].join('@').replace(/@+$/, '')
+  const member = [instance, role, pool && 'pool', lastStep, owner.config].join('@').replace(/@+$/, '')
   return [pid, rank, worldSize, localRank, meeting, member, job, named, dir].join(':')
 }
 
@@ -39,12 +41,12 @@ export function formatOwner(owner: Owner): string {
 export function parseOwner(env: Env, facts: Facts): Owner | null {
   const [pid, rank, worldSize, localRank, meeting = '', member = '', job = '', named = '', ...dir] =
     (env.RANKZERO_OWNER ?? '').split(':')
-  const [instance = '', role, pool, last = ''] = member.split('@')
+  const [instance = '', role, pool, last = '', config] = member.split('@')
   const owner: Owner = {
     pid: wholeNumber(pid), rank: wholeNumber(rank), worldSize: wholeNumber(worldSize),
     localRank: wholeNumber(localRank), meeting, instance, job, named, dir: dir.join(':'),
     ...role && { role }, ...pool === 'pool' && { pool: true },
-    .../^\d{1,16}$/.test(last) && { lastStep: Number(last) },
+    .../^\d{1,16}$/.test(last) && { lastStep: Number(last) }, ...config && { config },
   }
   if (!(owner.rank < owner.worldSize) || Number.isNaN(owner.localRank) || owner.meeting === '') return null
   const near = owner.pid === facts.pid || facts.ancestors.some((process) => process.pid === owner.pid)

@@ -110,6 +110,8 @@ export interface Bodies {
   facts: {
     name?: string; group?: string; notes?: string; tags?: string[]; others?: Record<string, unknown>
     summary?: Record<string, unknown>; provenance?: Told
+    /** Source files that a trainer has loaded since its `open` record. */
+    sources?: string[]
     alert?: { title: string; text: string; level: string; step: number | null }
     /** Calls of `alert()` that the process has dropped since its last such record. */
     alertsDropped?: number

@@ -1,5 +1,10 @@
 /** What made a run, as agents tell it and as a status shows it. Types only. */
 
+export interface LeftOut {
+  path: string
+  why: string
+}
+
 /** Of one process. What is absent is not known. */
 export interface MadeBy {
   /** As it can be pasted into a shell, without secrets. */
@@ -13,10 +18,15 @@ export interface MadeBy {
   remote?: string
   /** So many files that git knows differ from the commit. */
   changed?: number
-  /** Files in the working directory that git neither knows nor ignores; `./`: none of it is known to git. */
+  /**
+   * Files beside the script that git neither knows nor ignores (`./`: the whole folder), and source files
+   * that the script imported and git does not have.
+   */
   untracked?: string[]
   /** File of the run directory that has what differs from the commit. */
   patch?: string
+  /** What the patch lacks, or may have in another version than the one that ran. */
+  leftOut?: LeftOut[]
   /** Versions. */
   python?: string
   node?: string
@@ -45,4 +55,10 @@ export interface Runtime {
   node?: string
   /** Where Python imports from. */
   path?: string[]
+  /** Absolute. Absent for an installed command, a notebook and `-c`. */
+  script?: string
+  /** Files that it has loaded, except the standard library and installed packages. Later ones are `facts`. */
+  sources?: string[]
+  /** When the process started (ms since the epoch). */
+  since?: number
 }

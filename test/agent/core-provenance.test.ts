@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { packagesOfLock, packagesOfNames, patchOf } from '../../lib/agent/provenance/core-provenance.ts'
+import { changesIn, factsOf, fitted } from '../../lib/agent/provenance/core-patch.ts'
+import { packagesOfLock, packagesOfNames } from '../../lib/agent/provenance/core-provenance.ts'
 
 describe('installed packages', () => {
   it('in Python are the first of each normalized name on the search path', () => {
@@ -26,8 +27,9 @@ describe('installed packages', () => {
 
 describe('the patch of uncommitted changes', () => {
   const part = (path: string, body: string): string => `diff --git a/${path} b/${path}\n${body}\n`
+  const patchOf = (bytes: Buffer) => factsOf(fitted(changesIn(bytes), []))
   const output = (...parts: string[]): string =>
-    `${parts.map(() => ':100644 M\n').join('')}\n${parts.join('')}`
+    `${parts.map(() => ':100644 M\ttrain.py\n').join('')}\n${parts.join('')}`
   const patch = (text: string): string | undefined => patchOf(Buffer.from(text)).patch?.toString()
 
   it('keeps text byte for byte, also lines that look like the exit status', () => {
@@ -46,7 +48,10 @@ describe('the patch of uncommitted changes', () => {
 
   it('is not stored when git failed or its output was cut', () => {
     const text = output(part('train.py', '+lr = 0.1'))
-    expect(patchOf(Buffer.from(`${text}\n%128`))).toEqual({ changed: null, patch: null })
-    expect(patchOf(Buffer.from(text))).toEqual({ changed: 1, patch: null })
+    expect(patchOf(Buffer.from(`${text}\n%128`))).toEqual({ facts: {}, patch: null })
+    expect(patchOf(Buffer.from(text))).toEqual({
+      facts: { changed: 1, leftOut: [{ path: 'train.py', why: 'too large' }] },
+      patch: null,
+    })
   })
 })

@@ -7,9 +7,10 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import { factsOf } from '../../lib/agent/provenance/core-patch.ts'
 import { packagesOfLock, packagesOfNames } from '../../lib/agent/provenance/core-provenance.ts'
 import {
-  changesOf, commandOf, commitOf, gpusOf, nodePackages, pythonPackages,
+  changesOf as rawChangesOf, commandOf, commitOf, gpusOf, nodePackages, pythonPackages,
 } from '../../lib/agent/provenance/provenance-source.ts'
 import { PATCH_BYTES_MAX } from '../../lib/agent/limits.ts'
 import { LONG } from '../setup/tier.ts'
@@ -26,6 +27,8 @@ afterEach(() => {
   vi.unstubAllEnvs()
   rmSync(root, { recursive: true, force: true })
 })
+
+const changesOf = (dir: string) => rawChangesOf(dir).then((changes) => changes && factsOf(changes))
 
 const WHO = ['-c', 'user.name=ada', '-c', 'user.email=ada@example.org', '-c', 'protocol.file.allow=always']
 const git = (cwd: string, ...args: string[]): string =>
@@ -76,7 +79,9 @@ describe('a repository', () => {
     mkdirSync(join(dir, 'rankzero'))
     writeFileSync(join(dir, 'rankzero', 'x'), '')
     const { facts, patch } = (await changesOf(dir))!
-    expect(facts).toEqual({ changed: 4, untracked: ['new.py'] })
+    expect(facts).toEqual({
+      changed: 4, untracked: ['new.py'], leftOut: [{ path: 'data.bin', why: 'binary or too large' }],
+    })
     const copy = join(root, 'copy')
     git(root, 'clone', '-q', dir, copy)
     execFileSync('git', ['apply'], { cwd: copy, input: patch! })
@@ -223,14 +228,17 @@ describe('a place', () => {
     expect((await changesOf(join(dir, 'try')))!.facts).toEqual({ changed: 0, untracked: ['./'] })
   })
 
-  test('with a diff of many megabytes: so many files, and no patch', async () => {
+  test('with a diff of many megabytes: the large files are listed, and the rest is kept', async () => {
     const dir = repository()
     const lines = (of: string): string => `${of}\n`.repeat(3 * PATCH_BYTES_MAX / (of.length + 1))
     for (const name of ['a.txt', 'b.txt']) writeFileSync(join(dir, name), lines('one'))
     git(dir, 'add', '.')
     git(dir, 'commit', '-q', '-m', 'data')
     for (const name of ['a.txt', 'b.txt']) writeFileSync(join(dir, name), lines('two'))
-    expect(await changesOf(dir)).toEqual({ facts: { changed: 2 }, patch: null })
+    writeFileSync(join(dir, 'train.py'), 'lr = 2\n')
+    const { facts, patch } = (await changesOf(dir))!
+    const leftOut = ['a.txt', 'b.txt'].map((path) => ({ path, why: 'too large' }))
+    expect([facts, String(patch)]).toEqual([{ changed: 3, leftOut }, expect.stringContaining('+lr = 2')])
   })
 })
 

@@ -69,7 +69,8 @@ describe('a signal is passed on', () => {
     ['INT without a terminal', { ...facts, signal: 'SIGINT' }, true],
     ['HUP of a terminal', { ...facts, signal: 'SIGHUP', terminal: true }, false],
     ['HUP without a terminal', { ...facts, signal: 'SIGHUP' }, true],
-    ['TERM in a Slurm step', { ...facts, signal: 'SIGTERM', managed: true }, false],
+    ['TERM in a Slurm step', { ...facts, signal: 'SIGTERM', managed: true }, true],
+    ['INT in a Slurm step', { ...facts, signal: 'SIGINT', managed: true }, false],
     ['TERM, never', { ...facts, signal: 'SIGTERM', mode: 'never' }, false],
     ['INT of a terminal, always', { ...facts, signal: 'SIGINT', foreground: true, mode: 'always' }, true],
   ] as [string, SignalFacts, boolean][])('%s', (_, one, expected) => { expect(passesOn(one)).toBe(expected) })

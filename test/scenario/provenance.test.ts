@@ -1,7 +1,7 @@
 /** What made a run, of real trainers in real repositories. */
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { afterEach, describe, expect, it } from 'vitest'
 import { envOf, PYTHON, script } from '../python/kit.ts'
 import { Place, until } from './harness.ts'
@@ -26,10 +26,22 @@ function repository(name: string, text: string): string {
 
 const TRAINER = `
 import os, sys, rankzero
-if os.environ["RANK"] == os.environ.get("T_ODD"): os.chdir(os.environ["T_THERE"])
+if os.environ["RANK"] == os.environ.get("T_ODD"):
+    os.chdir(os.environ.pop("T_THERE")); del os.environ["T_ODD"]
+    os.execv(sys.executable, [sys.executable, "train.py"])
 run = rankzero.init()
 run.log({"loss": 1}, step=0)
 run.end()
+`
+
+const IMPORTING = `
+import importlib, os, sys, rankzero, keys
+sys.path.append(os.environ["LAB"])
+import shared
+net = importlib.import_module("models.wide net")
+with rankzero.init() as run:
+    import late
+    run.log({"loss": net.WIDTH * shared.SCALE * 1 + late.BIAS}, step=0)
 `
 
 describe('what made a run', () => {
@@ -58,9 +70,73 @@ describe('what made a run', () => {
     expect(place.audit()).toMatchObject({ balanced: true, complete: true })
   })
 
+  it('is enough to restore the code in an empty directory, with the same results', async () => {
+    place = new Place()
+    const dir = repository('net', IMPORTING)
+    const files = {
+      'net/train.py': IMPORTING.replace('* 1', '* 7'), 'net/models/wide net.py': 'WIDTH = 64',
+      'net/models/__init__.py': '', 'net/late.py': 'BIAS = 3\r\n', 'net/unused.py': 'x = 1\n',
+      'net/keys.py': 'api_key = "hush-hush-hush-1234"\n', 'lab/shared.py': 'SCALE = 5\n',
+    }
+    for (const [name, text] of Object.entries(files)) {
+      mkdirSync(dirname(join(place.root, name)), { recursive: true })
+      writeFileSync(join(place.root, name), text)
+    }
+    const train = async (name: string, code: string, lab: string): Promise<void> => {
+      const command = ['run', '--name', name, '--', PYTHON, join(code, 'train.py')]
+      const done = await place.run(command, { ...envOf(place), LAB: lab })
+      expect(done.code, done.stderr).toBe(0)
+    }
+    await train('original', dir, join(place.root, 'lab'))
+    const { provenance, dir: runDir } = place.status()
+    expect(provenance!.leftOut).toEqual([{ path: 'keys.py', why: 'a line may contain a secret' }])
+    expect((await place.run(['status'])).stdout).toMatch(/1 file changed, .*; not saved: keys.py/)
+    const copy = join(place.root, 'copy')
+    git(place.root, 'clone', '-q', dir, copy)
+    git(copy, 'checkout', '-q', provenance!.commit!)
+    git(copy, 'apply', '--whitespace=nowarn', join(runDir, provenance!.patch!))
+    expect(readdirSync(copy).sort()).toEqual(['.git', '_outside', 'late.py', 'models', 'train.py'])
+    expect(readFileSync(join(copy, 'late.py'), 'utf8')).toBe(files['net/late.py'])
+    writeFileSync(join(copy, 'keys.py'), '')
+    await train('restored', copy, join(copy, '_outside', place.root, 'lab'))
+    expect(place.rows()).toMatchObject([{ value: 64 * 5 * 7 + 3 }])
+    expect((await place.run(['compare', 'original', 'restored', '--check'])).code).toBe(0)
+  })
+
+  it('has the commit at the start of the process, and lists a file that was edited since', async () => {
+    place = new Place()
+    const dir = repository('net', `
+import subprocess, time, rankzero
+time.sleep(1.3)
+open(__file__, "a").write("# edited")
+subprocess.run(["git", *${JSON.stringify(WHO)}, "commit", "-qam", "later"], check=True)
+rankzero.init().end()
+`)
+    const commit = git(dir, 'rev-parse', 'HEAD')
+    await place.run(['run', '--', PYTHON, 'train.py'], envOf(place), dir)
+    expect(place.status().provenance).toMatchObject({
+      commit, branch: 'main', leftOut: [{ path: 'train.py', why: 'modified after the process started' }],
+    })
+  })
+
+  it('has the modules of a Node script outside any repository', async () => {
+    place = new Place()
+    const main = `import { init } from '${join(place.cli, '../../index.js')}'\nimport './a.cjs'\n`
+      + "const run = init()\nawait import('./b.mjs')\nawait run.end()\n"
+    const files = { 'main.mjs': main, 'a.cjs': '// a\n', 'b.mjs': '// b\n' }
+    for (const [name, text] of Object.entries(files)) writeFileSync(join(place.root, name), text)
+    await place.run(['run', '--', process.execPath, 'main.mjs'])
+    const { provenance, dir } = place.status()
+    const copy = join(place.root, 'copy')
+    mkdirSync(copy)
+    git(copy, 'apply', join(dir, provenance!.patch!))
+    const restored = readdirSync(copy).map((name) => [name, readFileSync(join(copy, name), 'utf8')])
+    expect(Object.fromEntries(restored)).toEqual(files)
+  })
+
   it('names the rank that has another commit', async () => {
     place = new Place()
-    const [dir, there] = [repository('net', TRAINER), repository('other', '# other\n')]
+    const [dir, there] = [repository('net', TRAINER), repository('other', TRAINER)]
     const env = { ...envOf(place), T_ODD: '2', T_THERE: there }
     const done = await place.run(['run', '--nproc', '4', '--', PYTHON, 'train.py'], env, dir)
     expect(done.code, done.stderr).toBe(0)

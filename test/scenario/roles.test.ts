@@ -46,7 +46,7 @@ it('merges trainers and rollout workers separately', async () => {
 it.each([true, false])('warns about a live rank conflict (supervised: %s)', async (supervised) => {
   place = new Place({ PYTHONPATH })
   const code = 'while not os.path.exists("stop"): run.log({"x": 1}); time.sleep(0.1)'
-  const worker = python(supervised ? { rank: 0, world_size: 1 } : {}, code)
+  const worker = python(supervised ? { rank: 0, world_size: 2 } : {}, code)
   const job = together([worker, worker])
   const started = supervised
     ? place.start(['run', '--', ...job])
@@ -165,7 +165,7 @@ it('puts unrelated Node and Python pool processes into the run with their key', 
 it('warns a Node process about a live rank conflict', async () => {
   place = new Place()
   const worker = node(
-    { rank: 0, worldSize: 1 },
+    { rank: 0, worldSize: 2 },
     'setInterval(() => fs.existsSync("stop") ? process.exit() : run.log({ x: 1 }), 100)',
   )
   const started = place.start(['run', '--', ...together([worker, worker])])

@@ -14,7 +14,8 @@ import { commandLine } from '../../record/command-line.ts'
 import type { MadeBy } from '../../record/provenance.ts'
 import { secretsOf } from '../../record/secret-names.ts'
 import { withoutSecrets, wordsWithoutSecrets } from '../../record/secrets.ts'
-import { packagesOfLock, packagesOfNames, patchOf } from './core-provenance.ts'
+import { changesIn, fitted, type Changes } from './core-patch.ts'
+import { packagesOfLock, packagesOfNames } from './core-provenance.ts'
 
 /** Seconds until a program that we left ends itself. */
 const LEFT_S = `${Math.ceil(PROVENANCE_MS / 1000)}`
@@ -22,15 +23,15 @@ const LIST_BYTES_MAX = `${PATCH_BYTES_MAX}`
 /** A command line that is longer is mostly data. */
 const COMMAND_BYTES_MAX = '65536'
 const WORD_CHARS_MAX = 1000
-/** Names in a status. */
-const UNTRACKED_MAX = 20
+/** More than the diff of the largest file that git treats as text. */
+export const OUTPUT_BYTES_MAX = 16 * PATCH_BYTES_MAX
 
 /** $1: seconds. Not each system has `timeout`; `ask` leaves the rest behind. */
-const BOUNDED = 'export LC_ALL=C; run="nice -n 19";'
+export const BOUNDED = 'export LC_ALL=C; run="nice -n 19";'
   + ' command -v timeout >/dev/null && run="$run timeout $1"; shift; '
 
 /** A variable of a hook that started us would lead to another repository. */
-const GIT = 'cd -- "$1" 2>/dev/null && command -v git >/dev/null || exit 9;'
+export const GIT = 'cd -- "$1" 2>/dev/null && command -v git >/dev/null || exit 9;'
   + ' unset GIT_DIR GIT_WORK_TREE GIT_INDEX_FILE GIT_COMMON_DIR GIT_OBJECT_DIRECTORY GIT_PREFIX GIT_NAMESPACE'
   + ' GIT_ALTERNATE_OBJECT_DIRECTORIES GIT_CONFIG GIT_CONFIG_PARAMETERS GIT_CONFIG_COUNT;'
   + ' export GIT_OPTIONAL_LOCKS=0 GIT_TERMINAL_PROMPT=0 GIT_NO_LAZY_FETCH=1 GIT_ALLOW_PROTOCOL=none;'
@@ -45,10 +46,15 @@ const WITHOUT_DRIVERS = ' keys=$(g config --name-only --get-regexp "^(filter\\.|
   + ' [ $? -le 1 ] || exit 9; case $keys in *=*) exit 9;; esac;'
   + ' set -f --; IFS="\n"; for key in $keys; do set -- "$@" -c "$key="; done; unset IFS;'
 
+/** Sets $base to the commit that HEAD was at the Unix time $2: the user may commit while a job starts. */
+const BASE = ' base=$([ -n "$2" ] && g rev-parse --verify -q "HEAD@{$2}^{commit}")'
+  + ' || base=$(g rev-parse --verify -q "HEAD^{commit}");'
+
 /** Lines: commit, branch, URL. Nothing, and why, where git says that this is no place of its. */
 const COMMIT = BOUNDED + GIT
   + 'g rev-parse --git-dir >/dev/null || exit 8; exec 2>/dev/null;'
-  + ' g rev-parse --verify -q "HEAD^{commit}" || echo; g symbolic-ref -q --short HEAD || echo;'
+  + `${BASE} echo "$base"; { [ -z "$base" ] || g merge-base --is-ancestor "$base" HEAD; }`
+  + ' && g symbolic-ref -q --short HEAD || echo;'
   + ' name=$(g remote | head -n 1); g config --get remote.origin.url || g config --get "remote.$name.url"'
 
 /**
@@ -57,21 +63,25 @@ const COMMIT = BOUNDED + GIT
  * newer. Git is kept out of the working trees of submodules, which have configurations of their own.
  */
 const CHANGES = BOUNDED + GIT
-  + `exec 2>/dev/null;${WITHOUT_DRIVERS}`
+  + `exec 2>/dev/null;${BASE}${WITHOUT_DRIVERS}`
   + ' index=$(g rev-parse --git-path index) && copy=$(mktemp -d) || exit 9;'
   + ' trap \'rm -rf "$copy"\' EXIT; cp -p "$index" "$copy/index"; export GIT_INDEX_FILE="$copy/index";'
   + ' g ls-files --others --exclude-standard --directory --no-empty-directory | head -n 100;'
-  + ' echo; { g "$@" diff HEAD --patch-with-raw --no-renames --full-index --no-color --no-ext-diff'
-  + ' --no-textconv --ignore-submodules=dirty --submodule=short'
+  + ' echo; { g "$@" diff "${base:-HEAD}" --patch-with-raw --no-renames --full-index --no-color'
+  + ' --no-ext-diff --no-textconv --ignore-submodules=dirty --submodule=short'
   + ' --src-prefix=a/ --dst-prefix=b/ --no-relative; printf "\\n%%%s" $?; }'
-  + ` | head -c ${2 * PATCH_BYTES_MAX} | base64`
+  + ` | head -c ${OUTPUT_BYTES_MAX} | base64`
 
-const sh = (script: string, ...words: string[]): string[] =>
+export const sh = (script: string, ...words: string[]): string[] =>
   ['sh', '-c', script, 'rankzero', LEFT_S, ...words]
 
-/** Of the commit that a program was started from. `say`: why git refuses, for the log. */
-export async function commitOf(directory: string, say: (line: string) => void): Promise<MadeBy | null> {
-  const answer = await ask(sh(COMMIT, directory), PROVENANCE_MS)
+const secondsOf = (since?: number): string => since === undefined ? '' : `${Math.floor(since / 1000)}`
+
+/** Of the commit that a program was started from, at `since` (ms). `say`: why git refuses, for the log. */
+export async function commitOf(
+  directory: string, say: (line: string) => void, since?: number,
+): Promise<MadeBy | null> {
+  const answer = await ask(sh(COMMIT, directory, secondsOf(since)), PROVENANCE_MS)
   if (answer === null) say(`git timed out in ${directory}: the commit is not recorded`)
   if (answer?.status === 8 && !/not a git repository/i.test(answer.stderr)) {
     say(`git cannot read ${directory}, so the commit is not recorded: ${answer.stderr.split('\n')[0]}`)
@@ -84,21 +94,15 @@ export async function commitOf(directory: string, say: (line: string) => void): 
   }
 }
 
-/** What differs from the commit there; `patch`: what of it may be kept. */
-export async function changesOf(directory: string): Promise<{ facts: MadeBy; patch: Buffer | null } | null> {
-  const answer = await ask(sh(CHANGES, directory), PROVENANCE_MS)
+/** What differs from that commit, as far as it may be kept. */
+export async function changesOf(directory: string, since?: number): Promise<Changes | null> {
+  const answer = await ask(sh(CHANGES, directory, secondsOf(since)), PROVENANCE_MS)
   if (answer === null || answer.status === 9) return null
   const at = answer.stdout.startsWith('\n') ? 0 : answer.stdout.indexOf('\n\n') + 1
-  const untracked = answer.stdout.slice(0, at).split('\n').filter((name) => name !== '')
-  const { changed, patch } = patchOf(Buffer.from(answer.stdout.slice(at), 'base64'), secretsOf(process.env))
   // Of folders only that of the program counts: others hold data and results.
-  const beside = untracked.filter((name) => !name.endsWith('/') || name === './')
-  return {
-    patch, facts: {
-      ...changed === null ? {} : { changed },
-      ...beside.length === 0 ? {} : { untracked: beside.slice(0, UNTRACKED_MAX) },
-    },
-  }
+  const untracked = answer.stdout.slice(0, at).split('\n').filter((name) => /^\.\/$|[^/]$/.test(name))
+  const changes = changesIn(Buffer.from(answer.stdout.slice(at), 'base64'))
+  return fitted({ ...changes, untracked }, secretsOf(process.env))
 }
 
 /** What `import` would find: names and versions, from directories of a search path. */

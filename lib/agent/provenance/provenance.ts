@@ -21,9 +21,11 @@ import type { Welcome } from '../../wire/index.ts'
 import type { LineState } from '../uplink/core-line.ts'
 import type { Feed } from '../feed.ts'
 import type { Notes } from '../notes.ts'
+import { factsOf, NO_CHANGES } from './core-patch.ts'
 import {
   changesOf, commandOf, commitOf, gpusOf, nodePackages, pythonPackages, systemOf,
 } from './provenance-source.ts'
+import { homeOf, withSources } from './sources.ts'
 
 export interface ProvenanceOptions {
   /** The setting. */
@@ -37,6 +39,19 @@ export interface ProvenanceOptions {
 interface Found {
   facts: MadeBy
   patch?: Buffer | null
+}
+
+const REMEMBERED_MAX = 256
+/** Of all runs of this agent, oldest first: a later trial of a process runs the code that it began with. */
+const remembered: { what: string; at: number; answer: Promise<unknown> }[] = []
+
+/** The first answer since a process started, or else a new one. */
+function firstSince<T>(since: number, what: string, find: () => Promise<T>): Promise<T> {
+  const known = remembered.find((one) => one.what === what && one.at >= since)
+  if (known !== undefined) return known.answer as Promise<T>
+  const answer = find()
+  if (remembered.push({ what, at: wallMs(), answer }) > REMEMBERED_MAX) remembered.shift()
+  return answer
 }
 
 export class Provenance {
@@ -53,6 +68,8 @@ export class Provenance {
   /** Answers that an end waits for, since the last of them was asked for. */
   #pending = 0
   #since = -Infinity
+  /** Of the last tick. */
+  #now = -Infinity
   /** Since when there is a head to tell; null: there was none yet. */
   #openAt: number | null = null
 
@@ -83,6 +100,7 @@ export class Provenance {
 
   /** What is to be told; null: nothing new, or not all is known yet, here or of us at the head. */
   tick(now: number): Bodies['facts'] | null {
+    this.#now = now
     if (this.#ledger !== null) this.#openAt ??= now
     // An end that waits is to come after what is known by half of its time.
     const isEarly = this.#pending > 0 && now - this.#since < PROVENANCE_END_MS / 2
@@ -101,20 +119,18 @@ export class Provenance {
     return now - since < PROVENANCE_END_MS && (this.#pending > 0 || this.#fresh.size > 0 || !isHeard)
   }
 
-  #look({ origin, instance }: Feed, { directory, path, python, node }: Runtime, now: number): void {
-    this.#since = now
-    const say = (line: string): void => this.#options.notes.once(line)
+  #look(feed: Feed, runtime: Runtime, now: number): void {
+    const [{ origin, instance }, { directory, path, python, node }] = [feed, runtime]
+    this.#since = this.#now = now
     const facts: MadeBy = {
       ...directory && { directory }, ...python && { python }, ...node && { node }, ...systemOf(),
     }
     this.#ask(instance, JSON.stringify(facts), async () => ({ facts }))
     if (this.#options.isOurs(origin)) {
-      this.#ask(instance, `command ${origin.pid}`, async () => plain(await commandOf(origin.pid)))
+      const find = async (): Promise<Found | null> => plain(await commandOf(origin.pid))
+      this.#tell(instance, firstSince(0, `command ${origin.pid} ${origin.procStart}`, find))
     }
-    if (directory !== undefined) {
-      this.#ask(instance, `commit ${directory}`, async () => plain(await commitOf(directory, say)))
-      this.#ask(instance, `changes ${directory}`, () => changesOf(directory))
-    }
+    this.#lookAtCode(feed, runtime)
     if (path !== undefined) {
       this.#ask(instance, `path ${path.join('\n')}`, async () => plain(await pythonPackages(path)))
     } else if (node !== undefined && directory !== undefined) {
@@ -124,17 +140,45 @@ export class Provenance {
     this.#ask(instance, 'gpus', async () => plain(await gpusOf()), false)
   }
 
+  #lookAtCode(feed: Feed, { directory, script, sources = [], since }: Runtime): void {
+    const place = script ?? directory
+    if (place === undefined) return
+    const say = (line: string): void => this.#options.notes.once(line)
+    const once = <T>(what: string, find: () => Promise<T>): Promise<T> =>
+      firstSince(since ?? feed.origin.startedAt, `${place}\n${what}`, find)
+    const home = once('home', async () => script === undefined ? place : homeOf(script))
+    this.#tell(feed.instance, once('commit', async () => plain(await commitOf(await home, say, since))))
+    let changes = once('changes', async () => await changesOf(await home, since) ?? NO_CHANGES)
+    const known = new Set<string>()
+    const add = (fresh: readonly string[]): void => {
+      for (const path of fresh) known.add(path)
+      const [before, what] = [changes, createHash('sha256').update([...known].join('\n')).digest('hex')]
+      const after = changes = once(what, async () => withSources(await before, await home, fresh, since))
+      this.#tell(feed.instance, once(`facts ${what}`, async () => factsOf(await after)))
+    }
+    add(sources)
+    feed.onSources = (later) => {
+      const fresh = later.map(String).filter((path) => !known.has(path))
+      if (fresh.length === 0) return
+      this.#since = this.#now
+      add(fresh)
+    }
+  }
+
   #ask(of: InstanceId, what: string, find: () => Promise<Found | null>, isAwaited = true): void {
     const known = this.#asked.get(what)
-    const asked = known !== undefined && wallMs() - known.at < PROVENANCE_FRESH_MS ? known : {
-      at: wallMs(), answer: find().catch((error: unknown) => {
-        this.#options.notes.once(`the run's provenance is incomplete: ${messageOf(error)}`)
-        return null
-      }),
-    }
+    const isFresh = known !== undefined && wallMs() - known.at < PROVENANCE_FRESH_MS
+    const asked = isFresh ? known : { at: wallMs(), answer: find() }
     this.#asked.set(what, asked)
+    this.#tell(of, asked.answer, isAwaited)
+  }
+
+  #tell(of: InstanceId, answer: Promise<Found | null>, isAwaited = true): void {
     if (isAwaited) this.#pending++
-    void asked.answer.then((found) => {
+    void answer.catch((error: unknown) => {
+      this.#options.notes.once(`the run's provenance is incomplete: ${messageOf(error)}`)
+      return null
+    }).then((found) => {
       if (isAwaited) this.#pending--
       if (found === null) return
       for (const told of [this.#all, this.#fresh]) told.set(found, [...told.get(found) ?? [], of])

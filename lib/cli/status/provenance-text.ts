@@ -1,6 +1,6 @@
 /** The line of `rankzero status` that says what made the run, and in what ranks differ. */
 import { plural } from '../../base/terminal.ts'
-import type { MadeBy, Provenance } from '../../record/provenance.ts'
+import type { LeftOut, MadeBy, Provenance } from '../../record/provenance.ts'
 import { style } from '../io/output.ts'
 
 /** The first of these that a group of ranks has tells most; the others often follow from it. */
@@ -21,18 +21,23 @@ export function provenanceFields(made: Provenance | undefined): [string, string]
   if (made === undefined) return []
   const others = differences(made)
   const code = 'commit' in made ? [codeText(made)] : []
+  if (made.leftOut !== undefined) code.push(`not saved: ${leftOutText(made.leftOut)}`)
   const parts = others.length === 0 ? code : [...code, othersText(others)]
   return parts.length === 0 ? [] : [['code', parts.join('; ')]]
 }
 
 /** `1a2b3c4 on main, 2 files changed`. */
-function codeText({ commit, branch, changed, untracked = [] }: Provenance): string {
+function codeText({ commit, branch, changed, untracked = [], leftOut }: Provenance): string {
   const what = commit === null ? 'no commit yet' : String(commit).slice(0, COMMIT_CHARS)
   const parts = [branch === undefined ? what : `${what} on ${branch}`]
   if (changed !== undefined && changed > 0) parts.push(`${plural(changed, 'file')} changed`)
   if (untracked.length > 0) parts.push(`${unknownText(untracked)} not in git`)
-  if (changed === 0 && untracked.length === 0) parts.push('unchanged')
+  if (changed === 0 && untracked.length === 0 && leftOut === undefined) parts.push('unchanged')
   return parts.join(', ')
+}
+
+function leftOutText([first, ...more]: readonly LeftOut[]): string {
+  return `${first?.path} (${first?.why})${more.length === 0 ? '' : ` and ${more.length} more (see --json)`}`
 }
 
 const unknownText = (untracked: readonly string[]): string => untracked.includes('./') ? 'script directory'

@@ -6,20 +6,23 @@ they log by `rankzero.log()`, which is why the run is open on all of them.
 """
 
 from typing import Any, Dict, Mapping, Optional
+from weakref import WeakSet
 
 from accelerate.tracking import GeneralTracker
 
-from ._logger import start
+from ._logger import trainings
 from .types import Run
 
 __all__ = ["RankzeroTracker"]
+
+_finished: "WeakSet[Run]" = WeakSet()
 
 
 class RankzeroTracker(GeneralTracker):  # type: ignore[misc]
     """A tracker for Hugging Face Accelerate: `Accelerator(log_with=RankzeroTracker("digits"))`.
 
     Accelerate calls trackers on the main process only. The run is active on every rank, so use
-    `rankzero.log()` for per-rank values.
+    `rankzero.log()` for per-rank values. After `end_training()`, the next tracker gets a new run.
 
     Args:
         project: The project that the run belongs to.
@@ -32,7 +35,9 @@ class RankzeroTracker(GeneralTracker):  # type: ignore[misc]
 
     def __init__(self, project: Optional[str] = None, **init: Any) -> None:
         super().__init__()
-        self._run = start.init(project=project, **init)
+        options = {"project": project, **init}
+        run = trainings.join(options)
+        self._run = trainings.begin(options) if run in _finished else run
 
     @property
     def tracker(self) -> Run:
@@ -51,3 +56,5 @@ class RankzeroTracker(GeneralTracker):  # type: ignore[misc]
 
     def finish(self) -> None:
         """The run ends with its process, and knows itself how."""
+        _finished.add(self._run)
+        trainings.hold(self._run)

@@ -3,7 +3,7 @@
 import socket
 from typing import Any, Callable, Dict, Mapping
 
-from ._logger import start
+from ._logger import trainings
 
 __all__ = ["log_evaluation"]
 
@@ -13,7 +13,8 @@ OF_NETWORK = ("local_listen_port", "machines", "num_machines", "time_out")
 def log_evaluation(**init: Any) -> Callable[[Any], None]:
     """Returns a callback for LightGBM: `lgb.train(..., callbacks=[log_evaluation()])`.
 
-    Each worker logs the metrics of its own data.
+    Each worker logs the metrics of its own data. Each further training gets a new run, unless it continues
+    the last one's booster.
 
     Args:
         **init: Arguments for `rankzero.init()`, such as `project` and `name`.
@@ -22,11 +23,11 @@ def log_evaluation(**init: Any) -> Callable[[Any], None]:
     def log(env: Any) -> None:
         # Of `cv`, too: (data, metric, value, whether higher is better, deviation).
         values = {"%s/%s" % (each[0], each[1]): each[2] for each in env.evaluation_result_list or []}
-        run = start.init(**{**_rank_of(env.params), **init})
+        options = {**_rank_of(env.params), **init}
         if env.iteration == env.begin_iteration:
+            run = trainings.begin_boosting(options, env.iteration)
             run.params({name: value for name, value in env.params.items() if name not in OF_NETWORK})
-        if values:
-            run.log(values, step=env.iteration)
+        trainings.log_round(options, values, env.iteration)
 
     return log
 

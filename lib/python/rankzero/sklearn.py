@@ -8,7 +8,7 @@ A search logs its results when it has them all: its workers get copies of the ca
 
 from typing import Any, Mapping, Optional
 
-from ._logger import start
+from ._logger import trainings
 from .types import Run
 
 __all__ = ["RankzeroCallback"]
@@ -17,7 +17,8 @@ __all__ = ["RankzeroCallback"]
 class RankzeroCallback:
     """A callback for scikit-learn 1.9: `search.set_callbacks(RankzeroCallback(project="digits"))`.
 
-    A search logs its results when it finishes, with one step per candidate.
+    A search logs its results when it finishes, with one step per candidate. Each further search gets a new
+    run.
 
     Args:
         depth: How many levels of nested estimators receive the callback. Defaults to all.
@@ -30,9 +31,9 @@ class RankzeroCallback:
 
     def setup(self, estimator: Any, context: Any) -> None:
         if context.parent is None:
-            start.init(**self._init).params(
-                {"estimator": type(estimator).__name__, **estimator.get_params(deep=False)}
-            )
+            is_search = any(kind.__name__ == "BaseSearchCV" for kind in type(estimator).__mro__)
+            run = trainings.begin(self._init) if is_search else trainings.join(self._init)
+            run.params({"estimator": type(estimator).__name__, **estimator.get_params(deep=False)})
 
     def teardown(self, estimator: Any, context: Any) -> None:
         pass
@@ -46,11 +47,11 @@ class RankzeroCallback:
         if _is_candidate(context):
             return
         if context.parent is None and hasattr(estimator, "cv_results_"):
-            _log_search(start.init(**self._init), estimator)
+            _log_search(trainings.join(self._init), estimator)
         # To score after each iteration of a solver would take longer than the solver.
         elif hasattr(fitted_estimator, "score") and y is not None and not context.task_name.endswith("-iter"):
             name = "%s/%s" % (context.estimator_name, context.task_name)
-            start.init(**self._init).log({name: fitted_estimator.score(X, y)})
+            trainings.join(self._init).log({name: fitted_estimator.score(X, y)})
 
 
 def _is_candidate(context: Any) -> bool:

@@ -1,7 +1,7 @@
 """Hugging Face transformers and TRL: `Trainer(callbacks=[RankzeroCallback()])`.
 
-In: events of a Trainer, on all ranks. Out: one run. What the trainer has reduced over ranks, such as the
-loss, is logged once; the time of a step, by every rank.
+In: events of a Trainer, on all ranks. Out: one run per training. What the trainer has reduced over ranks,
+such as the loss, is logged once; the time of a step, by every rank.
 """
 
 from time import perf_counter
@@ -9,7 +9,7 @@ from typing import Any, Callable, Dict, Mapping, Optional, cast
 
 from transformers import TrainerCallback
 
-from ._logger import run_state, start
+from ._logger import run_state, start, trainings
 from ._logger.resuming import begin_training
 from .types import Run
 
@@ -39,7 +39,8 @@ class RankzeroCallback(TrainerCallback):  # type: ignore[misc]
 
     Values that the trainer has already reduced, such as the loss, are logged once; every rank logs its step
     time. The run's name defaults to `run_name` of the training arguments. Checkpoints include
-    `state_dict()`, and `train(resume_from_checkpoint=...)` rewinds the run to it.
+    `state_dict()`, and `train(resume_from_checkpoint=...)` rewinds the run to it. Each further
+    training from scratch, such as a trial of `hyperparameter_search()`, gets a new run.
 
     Args:
         **init: Arguments for `rankzero.init()`, such as `project` and `name`.
@@ -53,17 +54,19 @@ class RankzeroCallback(TrainerCallback):  # type: ignore[misc]
         """The state that was saved since the last step began."""
 
     def on_train_begin(self, args: Any, state: Any, control: Any, **_: Any) -> None:
-        run = self._open(args)
         stored = getattr(state, "stateful_callbacks", {})
+        text = stored.get(run_state.KEY) if state.global_step > 0 else None
+        restored = {run_state.KEY: text} if text else None
+        continues = state.global_step > 0 and trainings.may_be_of(start.current(), restored)
+        run = self._run = trainings.begin(self._options(args, state), continues)
         # A checkpoint of a finished training abandons nothing: later steps belong to the next stage.
         if state.global_step < state.max_steps:
-            restored = stored.get(run_state.KEY) if state.global_step > 0 else None
-            begin_training(run, state.global_step, {run_state.KEY: restored} if restored else None)
+            begin_training(run, state.global_step, restored)
         self._saved = None
         stored[run_state.KEY] = on_save = _StateOnSave()
         on_save.take = self._take_state
         if state.is_world_process_zero:
-            run.params(args.to_sanitized_dict())
+            run.params({**args.to_sanitized_dict(), **(getattr(state, "trial_params", None) or {})})
 
     def on_step_begin(self, args: Any, state: Any, control: Any, **_: Any) -> None:
         self._extend_state()
@@ -99,9 +102,12 @@ class RankzeroCallback(TrainerCallback):  # type: ignore[misc]
     def _open(self, args: Any) -> Run:
         """By now the rank is known."""
         if self._run is None:
-            given: Dict[str, Any] = {"name": getattr(args, "run_name", None), **self._init}
-            self._run = start.init(**given)
+            self._run = trainings.join(self._options(args, None))
         return self._run
+
+    def _options(self, args: Any, state: Any) -> Dict[str, Any]:
+        name = getattr(state, "trial_name", None) or getattr(args, "run_name", None)
+        return {"name": name, **self._init}
 
 
 def _is_curve(name: str, value: Any) -> bool:

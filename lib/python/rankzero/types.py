@@ -48,6 +48,10 @@ class Run:
     _counts_rows = False
     """The steps are a tracker's row numbers, which say nothing about the training's step."""
     _config: Optional[Config] = None
+    _call: Any = None
+    """The `trials.Call` of `init()` that started it."""
+    _given: Optional[str] = None
+    """Its arguments as JSON, until a warning has said that later ones are ignored."""
     _named: Tuple[Tuple[str, str], ...] = ()
     """Project and name, as far as this process knows them."""
 
@@ -434,7 +438,7 @@ class Run:
 
 
 class SilentRun(Run):
-    """A run that records nothing: on Windows, or unpickled in a process that has no logging parent."""
+    """A run that records nothing: disabled, on Windows, or unpickled without a logging parent."""
 
     def __init__(
         self, rank: int, world_size: int, local_rank: int, node: str,
@@ -445,6 +449,7 @@ class SilentRun(Run):
         self.local_rank = local_rank
         self.node = node
         self._on_end = on_end
+        self._has_ended = False
 
     def log(self, /, *_: Any, **__: Any) -> None:
         pass
@@ -498,6 +503,6 @@ class SilentRun(Run):
         pass
 
     def end(self) -> None:
-        on_end, self._on_end = self._on_end, None
+        on_end, self._on_end, self._has_ended = self._on_end, None, True
         if on_end is not None:
             on_end()

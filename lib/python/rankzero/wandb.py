@@ -7,10 +7,12 @@ as requested. The semantics are in `_compat/wandb/session.py`.
 
 import os
 import sys
+import threading
 import time
 from typing import Any, List, Mapping, Optional, Sequence, Tuple
 
 from ._compat.shims import missing, say_once
+from ._compat.wandb.config import with_files
 from ._compat.wandb.files import Artifact, Files
 from ._compat.wandb.identity import setting_of
 from ._compat.wandb.media_types import Audio, Histogram, Html, Image, Object3D, Plotly, Table, Video
@@ -21,6 +23,7 @@ from ._compat.wandb.session import Session
 from ._compat.wandb.summary import Summary as Summary
 from ._compat.wandb.sweeps import run_agent, sweep
 from ._logger.config import Config
+from ._logger.trials import config_digest
 from .types import SilentRun
 
 __all__ = [
@@ -51,6 +54,7 @@ class Run(Files):
         super().__init__(session.run, given.get("dir"))
         session.before_finish.append(self._keep_rest)
         self._session = session
+        self._thread = threading.get_ident()
         self._described = session.described
         settings = given.get("settings")
         self.settings = self._settings = Settings(**settings) if isinstance(settings, dict) else (
@@ -204,6 +208,17 @@ def _in_notebook() -> bool:
     return get_ipython is not None and get_ipython() is not None
 
 
+def _is_forked_trial(name: Optional[str], config: Any) -> bool:
+    """A forked child has a copy of its parent's run, which it keeps unless it describes another."""
+    last = _unfinished[-1]
+    if last._session._pid == os.getpid():
+        return False
+    values = Config(with_files(config), lambda _: None)
+    return name not in (None, last.name) or config_digest(values) != config_digest(
+        {key: last.config.get(key) for key in values}
+    )
+
+
 def init(
     entity: Any = None,
     project: Optional[str] = None,
@@ -230,12 +245,14 @@ def init(
     reinit = setting_of("reinit", {"reinit": reinit}, settings, os.environ)
     if str(reinit).lower() in ("true", "finish_previous") or (reinit in (None, "default") and _in_notebook()):
         teardown()
-    elif _unfinished and reinit != "create_new":
+    elif _unfinished and reinit != "create_new" and not _is_forked_trial(name, config):
+        if _unfinished[-1]._thread != threading.get_ident() and (name or config):
+            say_once("wandb", "init()", 'it returns the run of another thread: pass reinit="create_new"')
         return _unfinished[-1]
     given = dict(
         more, entity=entity, project=project, dir=dir, id=id, name=name, notes=notes, tags=tags,
-        config=config, group=group, mode=mode, settings=settings, resume=resume, resume_from=resume_from,
-        fork_from=fork_from,
+        config=with_files(config), group=group, mode=mode, settings=settings, resume=resume,
+        resume_from=resume_from, fork_from=fork_from,
     )
     started = Run(Session.open(given, _is_mirror), given)
     _unfinished.append(started)

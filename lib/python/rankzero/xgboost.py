@@ -5,7 +5,7 @@ from typing import Any, Dict, Mapping, Sequence
 
 import xgboost
 
-from ._logger import start
+from ._logger import trainings
 
 __all__ = ["RankzeroCallback"]
 
@@ -14,7 +14,7 @@ class RankzeroCallback(xgboost.callback.TrainingCallback):  # type: ignore[misc]
     """A callback for XGBoost: `xgb.train(..., callbacks=[RankzeroCallback()])`.
 
     All workers have the same metrics, so only the first one logs them. Workers get copies of the callback,
-    so it holds no run.
+    so it holds no run. Each further training gets a new run, unless it continues the last one's booster.
 
     Args:
         **init: Arguments for `rankzero.init()`, such as `project` and `name`.
@@ -23,10 +23,16 @@ class RankzeroCallback(xgboost.callback.TrainingCallback):  # type: ignore[misc]
     def __init__(self, **init: Any) -> None:
         super().__init__()
         self._init = init
+        self._first = 0
 
     def before_training(self, model: Any) -> Any:
-        if isinstance(model, xgboost.Booster) and xgboost.collective.get_rank() == 0:
-            start.init(**self._init).params(_params_of(model))
+        is_booster = isinstance(model, xgboost.Booster)  # Not in `cv`.
+        # XGBoost counts from 0 again when it continues a booster.
+        self._first = model.num_boosted_rounds() if is_booster else 0
+        if xgboost.collective.get_rank() == 0:
+            run = trainings.begin_boosting(self._init, self._first)
+            if is_booster:
+                run.params(_params_of(model))
         return model
 
     def after_iteration(
@@ -39,8 +45,8 @@ class RankzeroCallback(xgboost.callback.TrainingCallback):  # type: ignore[misc]
                 last = series[-1]
                 # `cv` has mean and deviation.
                 values["%s/%s" % (data, metric)] = last[0] if isinstance(last, tuple) else last
-        if values and xgboost.collective.get_rank() == 0:
-            start.init(**self._init).log(values, step=epoch)
+        if xgboost.collective.get_rank() == 0:
+            trainings.log_round(self._init, values, self._first + epoch)
         return False
 
 

@@ -117,7 +117,13 @@ export function keptSteps(reading: Reading, timed: Timed): (stretch: Stretch) =>
   return (stretch) => {
     const { member, pass } = stretch
     if (!isCurrent(reading, member, pass)) return reading.completeSteps.get(stretch) ?? Infinity
-    return greatest(byMember.get(member)?.filter((one) => one.pass === pass).map(lastKept) ?? [], last)
+    return greatest(
+      byMember
+        .get(member)
+        ?.filter((one) => one.pass === pass)
+        .map(lastKept) ?? [],
+      last,
+    )
   }
 }
 

@@ -1,4 +1,5 @@
 /** The columns, rows and CSV export of the run table. Pure. */
+import { differs } from '../../reader/core-compare.ts'
 import { fieldOf, namesOf, partsOf, sortRuns, textOf } from '../../reader/core-filter-fields.ts'
 import { csvLine } from '../../record/csv.ts'
 import { declaredMetrics, goalOf } from './core-best.ts'
@@ -23,15 +24,6 @@ const field = (id: string, title: string, isDefault: boolean): TableColumn => ({
   section: 'Run',
   isDefault,
 })
-
-/** Whether the runs have different values in a column, or only some have one. */
-export function differs(runs: readonly RunLine[], column: string): boolean {
-  const first = runs[0] && fieldOf(runs[0], column)
-  return runs.some((run) => {
-    const value = fieldOf(run, column)
-    return value !== first && JSON.stringify(value) !== JSON.stringify(first)
-  })
-}
 
 /** Importance is estimated from this many runs, since the table is rebuilt whenever a live run changes. */
 const IMPORTANCE_SAMPLE = 200

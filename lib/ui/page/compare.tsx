@@ -1,10 +1,10 @@
 /** The differences view: one column per run, with the hyperparameters that differ first. */
 import type { ComponentChildren, JSX } from 'preact'
 import { useState } from 'preact/hooks'
+import { differingParams } from '../../reader/core-compare.ts'
 import { fieldOf, namesOf, textOf } from '../../reader/core-filter-fields.ts'
 import { bestOf, declaredMetrics, goalOf, kindLabel } from '../model/core-best.ts'
 import { inSight } from '../model/core-list.ts'
-import { differs } from '../model/core-run-table.ts'
 import { TABLE_NAMES_SHOWN } from '../limits.ts'
 import type { RunLine } from '../types.ts'
 import { Badge } from './badge.tsx'
@@ -31,7 +31,7 @@ export function Compare({ runs: visible }: { runs: Runs }): JSX.Element {
   const baseline = baselineRun.value?.id
   const runs = visible.toSorted((a, b) => Number(b.id === baseline) - Number(a.id === baseline))
   const params = [...namesOf(runs, 'param')].toSorted()
-  const differing = new Set(params.filter((name) => differs(runs, `param:${name}`)))
+  const differing = new Set(differingParams(runs).map(({ name }) => name))
   const metrics = new Set([...declaredMetrics(runs), ...inSight(namesOf(runs, 'metric'))])
   const details = Object.keys(DETAILS).filter((name) => runs.some(DETAILS[name]!))
   const section = (title: string, names: Iterable<string>, Row: RowComponent): JSX.Element => (

@@ -51,6 +51,11 @@ def proc_start(pid: int) -> int:
     return int(fields[19]) if len(fields) > 19 else 0
 
 
+def is_running(pid: int) -> bool:
+    """False for a zombie, too."""
+    return _stat_of(pid)[1][:1] not in ([], ["Z"], ["X"])
+
+
 def boot_id() -> str:
     return content_of("/proc/sys/kernel/random/boot_id").strip()
 

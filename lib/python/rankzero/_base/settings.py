@@ -135,6 +135,24 @@ class _Finder:
         return found[0][1] if found else None
 
 
+def read_mode(raw: Any) -> str:
+    mode = read_text(raw).lower()
+    if mode not in ("enabled", "disabled"):
+        raise ValueError("not a mode")
+    return mode
+
+
+def is_disabled(mode: Any, env: Env, say: Callable[[str], None]) -> bool:
+    """`mode` is the argument of init(), which takes precedence over RANKZERO_MODE."""
+    finder = _Finder({"mode": mode}, {"RANKZERO_MODE": env.get("RANKZERO_MODE", "")}, say)
+    return bool(finder.find("mode", ("RANKZERO_MODE",), read_mode, "enabled or disabled") == "disabled")
+
+
+def is_switched_off() -> bool:
+    """For what a drop-in does outside a run."""
+    return is_disabled(None, os.environ, lambda line: None)
+
+
 def _shared_directory(path: str, say: Callable[[str], None]) -> str:
     """The directory that Node opens for `path`: it cannot name one that is not valid UTF-8."""
     raw = path_bytes(path)

@@ -14,7 +14,7 @@ from typing import Any, Dict
 
 from .._base import active_run
 from .._base.process import boot_id
-from .._base.settings import read_settings
+from .._base.settings import is_switched_off, read_settings
 
 _directories: Dict[int, str] = {}
 """By process ID, so that a forked child does not remove its parent's."""
@@ -32,11 +32,15 @@ def directory() -> str:
         pid = os.getpid()
         if not os.path.isdir(_directories.get(pid, "")):
             try:
-                _directories[pid] = _claim(runs_directory(active_run.get()))
+                _directories[pid] = _claim(_preferred())
             except OSError:
                 _directories[pid] = _claim(tempfile.gettempdir())
             atexit.register(_remove)
         return _directories[pid]
+
+
+def _preferred() -> str:
+    return tempfile.gettempdir() if is_switched_off() else runs_directory(active_run.get())
 
 
 def new_path() -> str:

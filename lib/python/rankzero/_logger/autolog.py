@@ -119,6 +119,8 @@ class Auto:
         """Some microseconds, between two steps of a script: hence no call that can be saved."""
         if not forks.unforked[0]:
             forks.check()
+        if active_run.thread.run is not None and active_run.of_thread() is not None:
+            return
         run = active_run.opened
         lifecycle = getattr(run, "_lifecycle", None)
         is_off = run is self._off or self.compiled_step.was_seen

@@ -151,7 +151,9 @@ def _chain_threading_excepthook() -> None:
     def excepthook(args: Any) -> None:
         if args.exc_value is not None and not isinstance(args.exc_value, SystemExit):
             for run in list(_runs):
-                run._lifecycle.note(None, args.exc_value)
+                # One failed trial says nothing about those of other threads.
+                if run._call is None or run._call.thread in (args.thread, threading.main_thread()):
+                    run._lifecycle.note(None, args.exc_value)
         before(args)
 
     replace(threading, "excepthook", excepthook)

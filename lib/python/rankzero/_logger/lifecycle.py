@@ -28,6 +28,7 @@ from .flush import Delivery, wait_later
 from .output import OutputLog
 from .pending_values import FOREVER, PendingValues
 from .pod import PodNews
+from .provenance import Imports
 from .recorder import Recorder, sets_busy
 from .shapes import Shapes
 
@@ -71,6 +72,11 @@ def exit_of(error: Optional[BaseException]) -> int:
     if error.code is None:
         return 0
     return error.code & 255 if isinstance(error.code, int) else 1
+
+
+def _is_pruned(error: Optional[BaseException]) -> bool:
+    """Optuna stops a trial early with an exception."""
+    return isinstance(error, getattr(sys.modules.get("optuna.exceptions"), "TrialPruned", ()))
 
 
 def _describe(error: BaseException) -> Dict[str, str]:
@@ -127,6 +133,8 @@ class Lifecycle:
         self._first_records: List[Tuple[int, Dict[str, Any]]] = []
         """Kind and body of the records of init(), kept until a full disk has room for them."""
         self._pid = os.getpid()
+        runtime = facts.open.get("runtime")
+        self._imports = None if runtime is None else Imports(runtime["sources"])
         self._exit: Optional[int] = None
         """The status with which this process is about to exit, as a hook saw it."""
         self._error: Optional[Dict[str, str]] = None
@@ -181,6 +189,7 @@ class Lifecycle:
                 if self._pause():
                     return
                 self._journal.look()
+                self._note_imports()
                 self.report()
                 if self._output is not None and not self._ending:
                     self._output.tick()
@@ -191,6 +200,10 @@ class Lifecycle:
                     say_line(None, line)
             except Exception as error:
                 self._say("the background thread hit an error and continues: %r" % error)
+
+    def _note_imports(self) -> None:
+        for sources in iter(self._imports.take, []) if self._imports is not None else ():
+            self._first_records.append((Kind.facts, {"sources": sources}))
 
     def _pause(self) -> bool:
         """Waits one tick, writing device values as they arrive. Returns True if the run is over."""
@@ -248,7 +261,7 @@ class Lifecycle:
 
     def leave(self, error: Optional[BaseException]) -> None:
         """Ends the run with `error`. For a `sys.exit(1)`, records the exception that led to it."""
-        exit = exit_of(error)
+        exit = 0 if _is_pruned(error) else exit_of(error)
         if exit != 0 and error is not None:
             self.note(exit, error.__context__ if isinstance(error, SystemExit) else error)
         self.finish()
@@ -267,6 +280,7 @@ class Lifecycle:
         if not at_exit and not self._ending:
             diagnosis.end_run(self._journal.instance, bool(self._exit) or self._error is not None)
         self._journal.look(last=True)
+        self._note_imports()
         if pending.deadline == FOREVER:
             pending.deadline = monotonic() + self.facts.exit_timeout_ms / 1000
         try:

@@ -79,6 +79,7 @@ def open_worker(
     owner = Owner(
         facts.pid, identity.rank, identity.world_size, identity.local_rank, place.meeting,
         journal.instance, place.job, named, settings.dir, identity.role, identity.pool, found.last_step,
+        place.config,
     )
     # Programs that this process starts belong to its active run.
     is_separate = bool(options.get("is_separate"))
@@ -98,9 +99,7 @@ def open_worker(
     ))
 
     def leave(exit: int) -> None:
-        on_end()
-        if not is_separate:
-            leave_mark(before)
+        _release(opened, on_end)
         select_run.end(place, identity, named, exit)
 
     body = {**_open_body(identity, settings, options["config"], say), **request, **found.labels}
@@ -118,12 +117,21 @@ def open_worker(
     if is_separate:
         opened._separate = owner
     else:
-        opened._mark_above = before
+        opened._mark_above, opened._mark = before, owner
         diagnosis.join(opened, origin, env)
     capture = options["capture"]
     opened._lifecycle.start(bool(capture), capture is None and not is_separate and output.is_automatic(env))
     exit_hooks.watch(opened)
     return opened
+
+
+def _release(run: WorkerRun, on_end: Callable[[], None]) -> None:
+    if run._successor is not None:
+        run._successor.end()
+    if run._separate is None:
+        on_end()
+        leave_mark(run._mark_above)
+    exit_hooks.forget_ended()
 
 
 def open_child(who: Who, owner: Owner, options: Mapping[str, Any]) -> WorkerRun:

@@ -1,19 +1,37 @@
-"""What only the trainer knows of what made it: its Python, its directory, where it imports from.
+"""What only the trainer knows of what made it: its Python, its script, what it imports and from where.
 
-In: the process. Out: a part of its first record. Invariants: it costs some microseconds: no file is read
-and nothing is started. The agent of the node finds out the rest, once for all its ranks
+In: the process. Out: a part of its first record, and later imports. Invariants: nothing is started, and no
+file on a disk is read. The agent of the node finds out the rest, once for all its ranks
 (lib/agent/provenance/provenance.ts).
 """
 import os
 import sys
+import time
 from contextlib import suppress
-from typing import Any, Dict, Mapping
+from typing import Any, Dict, List, Mapping, Optional, Set
 
+from .._base.process import proc_start
 from .._base.texts import as_utf8
 
 OFF = ("0", "false", "no", "off")
 PLACES_MAX = 64
 """Of a search path: far more than any program has."""
+SOURCES_MAX = 200
+"""In one record."""
+OURS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+NOT_SOURCES = (os.path.dirname(getattr(os, "__file__", OURS)) + os.sep, OURS + os.sep)
+
+
+def _started_at() -> int:
+    now = time.time()
+    with suppress(AttributeError, OSError, ValueError):
+        ticks = proc_start(os.getpid())
+        now -= ticks and max(0.0, time.clock_gettime(time.CLOCK_BOOTTIME) - ticks / os.sysconf("SC_CLK_TCK"))
+    return int(now * 1000)
+
+
+STARTED_AT = _started_at()
+"""A forked child keeps it, since it runs the code that its parent has loaded."""
 
 
 def runtime(env: Mapping[str, str]) -> Dict[str, Any]:
@@ -24,4 +42,43 @@ def runtime(env: Mapping[str, str]) -> Dict[str, Any]:
     found: Dict[str, Any] = {"python": "%d.%d.%d" % sys.version_info[:3], "path": path[:PLACES_MAX]}
     with suppress(OSError):  # It was removed, and the program goes on without.
         found["directory"] = as_utf8(os.getcwd())
+    script = _source_of("__main__", sys.modules.get("__main__"))
+    found.update({"since": STARTED_AT, "sources": Imports().take()}, **({"script": script} if script else {}))
     return {"runtime": found}
+
+
+class Imports:
+    """The source files of this process, each reported once."""
+
+    def __init__(self, known: Any = ()) -> None:
+        self._known: Set[str] = set(known)
+        self._modules = 0
+
+    def take(self) -> List[str]:
+        """Those that are new, up to SOURCES_MAX."""
+        if len(sys.modules) == self._modules:
+            return []
+        modules = sys.modules.copy()
+        paths = {_source_of(name, module) for name, module in modules.items()}
+        fresh = sorted(path for path in paths - self._known if path)
+        self._known.update(fresh[:SOURCES_MAX])
+        if len(fresh) <= SOURCES_MAX:
+            self._modules = len(modules)
+        return fresh[:SOURCES_MAX]
+
+
+def _source_of(name: Any, module: Any) -> Optional[str]:
+    """None for the standard library and for installed packages and commands."""
+    try:
+        # Plain attribute access would load a lazy module.
+        fields = object.__getattribute__(module, "__dict__")
+        path = fields.get("__file__")
+        if not isinstance(path, str) or "-packages/" in path or path.startswith(NOT_SOURCES):
+            return None
+        is_source = name == "__main__" or (path.endswith(".py") and fields.get("__spec__") is not None)
+        if not is_source or name == "sitecustomize" or path.startswith("<"):
+            return None
+        path = os.path.abspath(path)
+        return None if os.path.dirname(path) == os.path.dirname(sys.executable) else as_utf8(path)
+    except Exception:
+        return None

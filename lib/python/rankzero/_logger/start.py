@@ -1,7 +1,7 @@
 """init(): who am I, and which run is this? A process has one active run at a time.
 
 After `end()`, init() begins the next run (job.py). A child that inherited its parent's rank logs into its
-parent's run, or, if it names an experiment of its own, into one of its own (child.py).
+parent's run (child.py), unless it names another experiment or runs a trial (trials.py). So does a thread.
 """
 import copyreg
 import json
@@ -15,7 +15,7 @@ from .._base import active_run
 from .._base.bounded_io import read_aside
 from .._base.messages import say_line
 from .._base.process import read_facts
-from .._base.settings import read_settings
+from .._base.settings import is_disabled, read_settings
 from .._base.texts import as_utf8
 from .._base.values import plain
 from .._journal import forks
@@ -27,12 +27,12 @@ from .._rank.detect import (
 from .._rank.job import named_of, names_another, names_another_key
 from .._rank.launchers import TORCH_ENV
 from .._rank.owner import VARIABLE as OWNER_VARIABLE
-from .._rank.owner import with_mark
+from .._rank.owner import leave_mark, with_mark
 from .._rank.process_group import ask_initialised
 from .._rank.role import is_pool, is_separate_from, role_of
 from .._rank.supervisor_env import is_supervised, with_supervisor_above
 from ..types import Run, SilentRun
-from . import exit_hooks
+from . import exit_hooks, trials
 from .agent import NATIVE_VARIABLES
 from ..errors import RankzeroError
 from .attach import Request, attach
@@ -48,9 +48,6 @@ OF_A_RUN = ("RANKZERO_RUN", "RANKZERO_MEETING", "RANKZERO_SUPERVISOR", "RANKZERO
 NAMED = ("project", "name", "key", "group", "notes")
 """What init() may be given, and the launch may say otherwise."""
 
-_options = ""
-"""The arguments with which the open run was started, as JSON."""
-_warned = False
 _opening = threading.RLock()
 
 
@@ -71,6 +68,7 @@ def init(
     fork_from: Union[str, Mapping[str, str], None] = None,
     fork_step: Optional[int] = None,
     mesh: Any = None,
+    mode: Optional[str] = None,
 ) -> Run:
     """Starts a run, or returns the active one. Call it on every rank.
 
@@ -78,7 +76,8 @@ def init(
     override `project`, `name`, `key`, `group` and `notes`; otherwise these arguments win.
 
     In a child process, such as a data loader worker, it returns the parent's run, and values count for the
-    parent's rank. A child that passes a different `project`, `name` or `key` gets its own run.
+    parent's rank. A child or thread that passes a different `project`, `name`, `key` or `config` gets its own
+    run. So does each of several processes or threads of world size 1 that run at the same time.
 
     If no directory can hold the journal, it warns, counts values as lost, and retries every 2 s.
 
@@ -109,38 +108,40 @@ def init(
         mesh: A torch `DeviceMesh` with named dimensions, or their sizes, outermost first, such as
             `{"pp": 2, "dp": 2, "tp": 2}`. It must cover all ranks. Enables `define(over=...)` and
             `rows(by=...)`.
+        mode: With `disabled`, every call succeeds without starting a process or writing a file. Defaults to
+            `RANKZERO_MODE`, or `enabled`.
 
     Raises:
         RankzeroError: `rank`, `world_size` and `local_rank` are inconsistent, `world_size` exceeds 2^20,
             `role` is not a valid name, `mesh` does not match the world size, or `resume` cannot be satisfied.
     """
-    options: Dict[str, Any] = {
-        "project": project, "name": name, "config": config, "key": key, "rank": rank,
-        "world_size": world_size, "local_rank": local_rank, "capture": capture, "tags": tags, "group": group,
-        "notes": notes, "role": role, "resume": resume, "fork_from": fork_from, "fork_step": fork_step,
-        "mesh": mesh,
-    }
-    return _active_or_new(options)
+    return _active_or_new(dict(locals()))
 
 
 def _active_or_new(options: Dict[str, Any]) -> Run:
-    global _options, _warned
-    given = _given(options)
     forks.check()
     with _opening:
-        run: Optional[Run] = active_run.opened
-        if run is not None:
-            if given not in (_options, _given({})) and not _warned:
-                _warned = True
-                say_line(run.rank, "init() was called again with different arguments, which are ignored "
-                         "because a run is already active. Call run.end() first to start a new run.")
-            return run
-        run = _start(options)
-        if options["config"] is not None:
-            run._config = Config(options["config"], run.params)
-        _options, _warned, active_run.opened = given, False, run
-        exit_hooks.at_fork(_forget)
+        run: Optional[Run] = active_run.of_thread() or active_run.opened
+        if run is None:
+            run = active_run.opened = _opened(options)
+        elif run._call is not None and trials.is_thread_trial(options, run._call, run.world_size):
+            run = init_trial(**options)
+        elif run._given is not None and _given(options) not in (run._given, _given({})):
+            run._given = None
+            say_line(run.rank, "init() was called again with different arguments, which are ignored "
+                     "because a run is already active. Call run.end() first to start a new run.")
         return run
+
+
+def _opened(given: Mapping[str, Any]) -> Run:
+    options = {**dict.fromkeys(init.__code__.co_varnames[:init.__code__.co_argcount]), **given}
+    call = trials.call_of(options)
+    run = _start(options, call.config)
+    if options["config"] is not None:
+        run._config = Config(options["config"], run.params)
+    run._call, run._given = call, _given(options)
+    exit_hooks.at_fork(_forget)
+    return run
 
 
 def init_separate(**given: Any) -> Run:
@@ -149,14 +150,28 @@ def init_separate(**given: Any) -> Run:
     It takes the arguments of `init()`. The run does not become the active one: `init()`, automatic logging
     and programs that this process starts do not use it. All ranks must start their runs in the same order.
     """
-    options = {**dict.fromkeys(init.__code__.co_varnames[:init.__code__.co_argcount]), **given}
     forks.check()
     with _opening:
-        run = _start({**options, "is_separate": True})
-        if options["config"] is not None:
-            run._config = Config(options["config"], run.params)
-        exit_hooks.at_fork(_forget)
-        return run
+        return _opened({**given, "is_separate": True})
+
+
+def init_trial(**given: Any) -> Run:
+    """Like `init_separate()`, for this rank alone. The run becomes the active one of this thread."""
+    run = active_run.thread.run = init_separate(**given, is_trial=True)
+    run._given = _given(given)
+    return run
+
+
+def init_successor(run: WorkerRun, **given: Any) -> Run:
+    """Starts the next active run, and leaves `run` open for the script that holds it."""
+    with _opening:
+        if run is active_run.opened:
+            if run._lifecycle.autolog is not None:
+                run._lifecycle.autolog.flush(run._recorder)
+            run._separate, active_run.opened = run._mark, None
+            leave_mark(run._mark_above)
+        run._successor = init(**given)
+        return run._successor
 
 
 def current() -> Optional[Run]:
@@ -175,9 +190,9 @@ def in_child(rank: int, world_size: int, local_rank: int, node: str) -> Run:
             return run
         who = _who({}, Explicit())
         owner = parse_owner(who.env, who.facts)
-        if owner is None or owner.pid == who.facts.pid:
+        if owner is None or owner.pid == who.facts.pid or is_disabled(None, who.env, who.say):
             return SilentRun(rank, world_size, local_rank, node)
-        return _child_of(who, owner, {})
+        return _child_of(who, owner, {}, "")
 
 
 def _pickled(run: Run) -> Any:
@@ -227,33 +242,50 @@ def _forget(run: Optional[Run]) -> Optional[Run]:
         heir._parent, heir._config = run, Config(run._config, heir.params)
         if separate is None:
             active_run.inherited = heir
+        if run is active_run.thread.run:
+            active_run.thread.run = heir
     return heir
 
 
-def _start(options: Dict[str, Any]) -> Run:
+def _start(options: Dict[str, Any], config: str) -> Run:
+    """`config`: see `trials.config_digest`."""
     if sys.platform == "win32":
         say_line(None, "Windows is not supported: nothing is recorded. Use Linux or macOS, or WSL.")
         return SilentRun(0, 1, 0, "", _closer(options))
     who = _who(options, Explicit(options["rank"], options["world_size"], options["local_rank"]))
+    if is_disabled(options["mode"], who.env, who.say):
+        return _disabled(who, options)
     owner = parse_owner(who.env, who.facts)
+    if options.get("is_trial"):
+        who = who._replace(identity=trials.alone(who.identity))
+        if owner is not None:
+            return _begin(who, select_run.trial_of(who.env, who.facts, owner, config), options)
     # Our own mark is of a run that is over.
     if owner is not None and owner.pid == who.facts.pid:
         owner = None
     if owner is not None and is_separate_from(owner, who.identity):
         if names_another_key(who.named, owner.named):
             who = _with_mesh(who, options["mesh"])
-            return _begin(who, select_run.program_of(who.env, who.facts, owner, who.named), options)
+            place = select_run.program_of(who.env, who.facts, who.identity, owner, who.named, config)
+            return _begin(who, place, options)
     elif owner is not None and _has_its_rank(owner, who.identity):
-        return _child_of(who, owner, options)
+        return _child_of(who, owner, options, config)
     who = _with_mesh(who, options["mesh"])
     _forget_ended_run(who.env, read_settings({}, who.env, lambda line: None).dir, who.say)
     key = _shared_key(who, options)
-    place = select_run.where_to(who.env, who.facts, who.identity, who.named, owner, key)
+    place = select_run.where_to(who.env, who.facts, who.identity, who.named, owner, key, config)
     if place.is_taken:
         # As a second rank 0 its values would be rejected.
         who = who._replace(identity=who.identity._replace(pool=True, source=ARGUMENT))
-        place = select_run.where_to(who.env, who.facts, who.identity, who.named, owner, key)
+        place = select_run.where_to(who.env, who.facts, who.identity, who.named, owner, key, config)
     return _begin(who, place, options)
+
+
+def _disabled(who: Who, options: Mapping[str, Any]) -> Run:
+    identity = who.identity
+    run = SilentRun(identity.rank, identity.world_size, identity.local_rank, who.node, _closer(options))
+    run.role = identity.role
+    return run
 
 
 def _with_mesh(who: Who, mesh: Any) -> Who:
@@ -277,7 +309,8 @@ def _shared_key(who: Who, options: Mapping[str, Any]) -> Optional[str]:
 def _who(options: Mapping[str, Any], explicit: Explicit) -> Who:
     facts = read_facts()
     env = with_mark(with_supervisor_above(_environment(), facts))
-    if options.get("is_separate") and getattr(active_run.opened, "_mark_above", None):
+    is_beside = options.get("is_separate") and not options.get("is_trial")
+    if is_beside and getattr(active_run.opened, "_mark_above", None):
         env[OWNER_VARIABLE] = active_run.opened._mark_above
     pool = is_pool(explicit)
     role = role_of(options.get("role"), env, parse_owner(env, facts))
@@ -306,10 +339,12 @@ def _has_its_rank(owner: Owner, identity: Identity) -> bool:
     return is_owned_tuple(owner, mine) or identity.source == SINGLE
 
 
-def _child_of(who: Who, owner: Owner, options: Mapping[str, Any]) -> Run:
+def _child_of(who: Who, owner: Owner, options: Mapping[str, Any], config: str) -> Run:
     """Opens nothing before it logs: a data loader imports the program again, and calls init(), too."""
     heir: Optional[Run] = active_run.inherited
-    is_parents = not options.get("is_separate") and not names_another(who.named, owner.named)
+    is_program = bool(options.get("is_separate")) or names_another(who.named, owner.named)
+    is_trial = not is_program and trials.is_child_trial(config, owner.config)
+    is_parents = not is_program and not is_trial
     if is_parents and heir is not None:
         return heir
 
@@ -320,10 +355,15 @@ def _child_of(who: Who, owner: Owner, options: Mapping[str, Any]) -> Run:
             return open_child(me, owner, options)
         me.say("this process specifies a different run than its parent process, "
                "so it logs to a separate run.")
-        return _begin(me, select_run.program_of(me.env, me.facts, owner, me.named), options)
+        if is_trial:
+            me = me._replace(identity=trials.alone(me.identity))
+            return _begin(me, select_run.trial_of(me.env, me.facts, owner, config), options)
+        place = select_run.program_of(me.env, me.facts, me.identity, owner, me.named, config)
+        return _begin(me, place, options)
 
-    if not is_parents and any(options[name] is not None for name in ("resume", "fork_from", "fork_step")):
-        return begin()  # It may raise, which log() must not.
+    continues = any(options[name] is not None for name in ("resume", "fork_from", "fork_step"))
+    if is_trial or (is_program and continues):
+        return begin()  # It may raise, which log() must not. A trial has a rank of its own.
     child = ChildRun(owner.rank, owner.world_size, owner.local_rank, who.node, begin, _closer(options))
     child.role = owner.role
     if is_parents:
@@ -337,6 +377,11 @@ def _begin(who: Who, place: select_run.Where, options: Mapping[str, Any]) -> Run
     env, say, identity = who.env, who.say, who.identity
     if not place.is_first:
         env = {name: value for name, value in env.items() if name not in select_run.OF_FIRST_RUN}
+    if place.is_trial:
+        env = {name: value for name, value in env.items() if name != "RANKZERO_HEAD"}
+    if place.is_trial and identity.role != DEFAULT_ROLE:
+        say("another live process is rank 0 of role '%s', so this one logs to a separate run. To merge "
+            'them, pass rank="auto", or a rank and world_size.' % identity.role)
     settings = read_settings({name: options[name] for name in NAMED}, env, say)
     if settings.overruled and env.get("RANKZERO_RANK", "0") == "0":
         say("%s from init(): under rankzero run, flags and environment variables take precedence."
@@ -346,8 +391,8 @@ def _begin(who: Who, place: select_run.Where, options: Mapping[str, Any]) -> Run
             "so it logs to a separate run. Start the ranks with rankzero run, "
             "or set MASTER_ADDR and MASTER_PORT for all of them." % identity.world_size)
     if place.came_before:
-        say("another process with this rank already logged to this run and ended it, so values at the "
-            "same step overwrite each other. For separate runs, give each process a name: init(name=…).")
+        say("another process with this rank already logged to this run, so values at the same step "
+            "overwrite each other. For separate runs, give each process a name: init(name=…).")
     if identity.source != ARGUMENT:
         _tell_too_large(identity, say)
     if identity.rank == 0 and identity.source != ARGUMENT:

@@ -84,6 +84,9 @@ class WorkerRun(Run, RunState):
     """For a run of `init_separate()`, what a forked child needs to log to it."""
     _mark_above: Optional[str] = None
     """The mark of the logger above this process, which the mark of this run hides."""
+    _mark: Optional[Owner] = None
+    _successor: Optional[Run] = None
+    """The run that an integration has made the active one in its place. It ends with this one."""
     _dimensions: Optional[Sequence[str]] = None
     """The names in `init(mesh=)`. None in a child process, which does not know its parent's."""
     _states: run_state.States

@@ -92,6 +92,13 @@ def identify(env: Env, facts: Facts, explicit: Explicit = Explicit()) -> Identit
     return Identity(*chosen, launched.source, conflicts, rejected)
 
 
+def task_of(identity: Identity) -> int:
+    """The launcher's rank of a process that has left its job with `init(rank=0, world_size=1)`; else 0."""
+    has_left = identity.source == ARGUMENT and identity.world_size == 1 and identity.role == DEFAULT_ROLE
+    ranks = [claim.rank for claim in identity.conflicts if claim.source == identity.launcher]
+    return ranks[0] if has_left and not identity.pool and ranks else 0
+
+
 def _innermost(tuples: List[Claim]) -> Optional[Claim]:
     if not tuples:
         return None
@@ -211,13 +218,16 @@ class Owner(NamedTuple):
     pool: bool = False
     last_step: Optional[int] = None
     """Of the run that it resumed."""
+    config: str = ""
+    """See job.JobRun."""
 
 
 def format_owner(owner: Owner) -> str:
     """See lib/rank/owner.ts for the format."""
     role = "" if owner.role == DEFAULT_ROLE else owner.role
     last = "" if owner.last_step is None else str(owner.last_step)
-    owner = owner._replace(instance="@".join((owner.instance, role, "pool" * owner.pool, last)).rstrip("@"))
+    member = "@".join((owner.instance, role, "pool" * owner.pool, last, owner.config))
+    owner = owner._replace(instance=member.rstrip("@"))
     return "%d:%d:%d:%d:%s:%s:%s:%s:%s" % owner[:9]
 
 
@@ -231,10 +241,10 @@ def parse_owner(env: Env, facts: Facts) -> Optional[Owner]:
     if not near:
         return None
     meeting, member, job, named, directory = parts[4:]
-    instance, role, pool, last = (member.split("@") + [""] * 3)[:4]
+    instance, role, pool, last, config = (member.split("@") + [""] * 4)[:5]
     return Owner(
         pid, rank, world, local, meeting, instance, job, named, directory, role or DEFAULT_ROLE,
-        pool == "pool", int(last) if last.isascii() and last.isdigit() and len(last) <= 16 else None,
+        pool == "pool", int(last) if last.isascii() and last.isdigit() and len(last) <= 16 else None, config,
     )
 
 

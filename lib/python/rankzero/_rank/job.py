@@ -3,7 +3,7 @@ lib/rank/job.ts, where the rules are explained.
 
 A job is what its processes meet by (rendezvous.py): its base. Its first run has the base for its meeting id,
 each further one a meeting id made from the base and its number. A program that names an experiment of its own
-has a base of its own.
+has a base of its own, and so has a trial.
 """
 from itertools import takewhile
 from typing import Any, List, Mapping, NamedTuple, Optional, Sequence, Tuple
@@ -33,6 +33,10 @@ class JobRun(NamedTuple):
     """The process has ended its run, with this status; None: it begins it."""
     role: str = DEFAULT_ROLE
     """Each role numbers its ranks from 0, so the rules below see the lines of one role."""
+    config: str = ""
+    """A digest of `init(config=)`."""
+    thread: int = 0
+    """A worker thread of Node."""
 
 
 def named_of(code: Mapping[str, Any]) -> str:
@@ -76,6 +80,28 @@ def program_base(job: str, named: str) -> str:
     return digest_of("program", job, named)
 
 
+def trial_base(job: str, who: str) -> str:
+    return digest_of("trial", job, who)
+
+
+def holders_of(lines: Sequence[JobRun], base: str, pid: int) -> List[JobRun]:
+    """The last line of each other process that has begun rank 0 of `base`, or has claimed it before `pid`."""
+    mine = max((at for at, one in enumerate(lines) if one.pid == pid and not one.meeting), default=len(lines))
+    # A claim is void once its process has gone elsewhere.
+    newest = {(one.pid, one.thread): at for at, one in enumerate(lines)}
+    held = {
+        (one.pid, one.thread): one for at, one in enumerate(lines)
+        if one.base == base and one.rank == 0 and one.pid != pid
+        and (one.meeting or (at < mine and newest[one.pid, one.thread] == at))
+    }
+    return list(held.values())
+
+
+def is_next_trial(last: JobRun, mine: JobRun) -> bool:
+    """Whether a process that has exited ran another trial. Otherwise `mine` may be its restart."""
+    return last.exit == 0 and (mine.config != last.config or names_another(mine.named, last.named))
+
+
 def is_own_program(begun: Sequence[JobRun], base: str, named: str) -> bool:
     """Whether a process without a rank of its own names another experiment than the first of its base."""
     first = next((one for one in begun if one.base == base), None)
@@ -104,7 +130,8 @@ def program_run(begun: Sequence[JobRun], base: str, rank: int, pid: int) -> int:
     return runs[-1].nth + 1 if runs[-1].exit == 0 else runs[-1].nth
 
 
-def came_before(begun: Sequence[JobRun], meeting: str, rank: int, pid: int) -> bool:
-    """Whether another process of this rank has ended this run well: its values may be replaced now."""
-    last = [one for one in begun if one.meeting == meeting and one.rank == rank and one.pid != pid]
-    return bool(last) and last[-1].exit == 0
+def came_before(begun: Sequence[JobRun], meeting: str, mine: JobRun, restarted: bool) -> bool:
+    """Whether another process of this rank has logged to this run, and `mine` may not be its restart."""
+    last = [one for one in begun if one.meeting == meeting and one.rank == mine.rank and one.pid != mine.pid]
+    may_be_trial = mine.world == 1 and not restarted
+    return bool(last) and (last[-1].exit == 0 or (may_be_trial and last[-1].config != mine.config))

@@ -8,7 +8,7 @@ from typing import Any, Dict, List, NamedTuple, Optional, Tuple
 
 from .._base.digest import digest_of
 from .._base.process import Facts, ProcessFact
-from .detect import Identity, parse_owner
+from .detect import ARGUMENT, Identity, parse_owner
 from .launchers import JAX_ENV, LAUNCHER_NAMES, LAUNCHERS, LOOPBACK, Env, is_slurm_step, jax_coordinator
 
 WRAPPERS = frozenset((
@@ -24,6 +24,8 @@ STRANGERS = frozenset((
 """Never a launch of ours: they start unrelated jobs side by side."""
 INTERPRETER = r"^(python[0-9.]*|pt_main_thread|node|MainThread)$|\.py$"
 """PID 1 also adopts unrelated orphans, so it counts only under the name of a training script."""
+UNNAMED_RENDEZVOUS = r"none|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}"
+"""What torchrun uses without `--rdzv-id`, and with `--standalone`."""
 
 
 class Meeting(NamedTuple):
@@ -72,7 +74,9 @@ def _meeting_value(env: Env, facts: Facts, identity: Identity) -> Tuple[str, str
     if launch is not None:
         return "launch", launch
     if env.get("SLURM_JOB_ID") and is_slurm_step(env):
-        return "slurm", "%s.%s" % (env["SLURM_JOB_ID"], env["SLURM_STEP_ID"])
+        step = "%s.%s" % (env["SLURM_JOB_ID"], env["SLURM_STEP_ID"])
+        inner = _standalone_launcher(env, facts, identity)
+        return "slurm", step if inner is None else "%s %s" % (step, _spelled(inner, facts))
     if identity.launcher == "torchelastic" and env.get("TORCHELASTIC_RUN_ID") != "none":
         return "torchelastic", env.get("TORCHELASTIC_RUN_ID", "")
     if identity.world_size == 1:
@@ -93,6 +97,14 @@ def _meeting_value(env: Env, facts: Facts, identity: Identity) -> Tuple[str, str
     if facts.ancestors and _is_program(facts.ancestors[0]):
         return "parent", _spelled(facts.ancestors[0], facts)
     return alone
+
+
+def _standalone_launcher(env: Env, facts: Facts, identity: Identity) -> Optional[ProcessFact]:
+    """A launcher within a Slurm step that has all ranks of its job. A named rendezvous may gain nodes."""
+    launcher = _launcher_above(facts)
+    is_unnamed = re.fullmatch(UNNAMED_RENDEZVOUS, env.get("TORCHELASTIC_RUN_ID", "none"))
+    is_whole = identity.local_world_size == identity.world_size and identity.source != ARGUMENT
+    return launcher if is_whole and is_unnamed and launcher and launcher.name != "slurmstepd" else None
 
 
 def launched_by(meeting: Meeting, facts: Facts) -> Optional[str]:

@@ -27,15 +27,22 @@ export function Command({ made }: { made: Provenance }): JSX.Element | null {
 }
 
 export function Git({ made }: { made: Provenance }): JSX.Element {
-  const { commit, branch, remote, changed, untracked = [], patch } = made
+  const { commit, branch, remote, changed, untracked = [], patch, leftOut = [] } = made
+  const saved = [
+    ['Patch', patch !== undefined && <>{code(patch)} in the run directory</>],
+    ['Untracked', untracked.length > 0 && code(untracked.join(', '))],
+    ['Not saved', leftOut.length > 0 && leftOut.map(({ path, why }) => `${path} (${why})`).join(', ')],
+  ] as const
   if (commit === undefined) {
     return (
       <Card title="Git">
         <p class="overview-note">No git repository was recorded.</p>
+        <Facts facts={saved} />
       </Card>
     )
   }
-  const changes = changed === 0 ? 'None' : `${count(changed ?? 0)} ${changed === 1 ? 'file' : 'files'}`
+  const none = untracked.length + leftOut.length === 0 ? 'None' : 'None in tracked files'
+  const changes = changed === 0 ? none : `${count(changed ?? 0)} ${changed === 1 ? 'file' : 'files'}`
   return (
     <Card title="Git" action={commit !== null && <CopyButton text={commit} label="Copy commit" />}>
       <Facts
@@ -44,8 +51,7 @@ export function Git({ made }: { made: Provenance }): JSX.Element {
           ['Branch', branch],
           ['Remote', remote],
           ['Uncommitted changes', changed !== undefined && changes],
-          ['Patch', patch !== undefined && <>{code(patch)} in the run directory</>],
-          ['Untracked', untracked.length > 0 && code(untracked.join(', '))],
+          ...saved,
         ]}
       />
     </Card>

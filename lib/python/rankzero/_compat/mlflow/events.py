@@ -11,7 +11,7 @@ from hashlib import sha256
 from typing import Any, Dict, List, Set
 
 from ..._base.process import read_facts
-from ..._base.settings import read_settings
+from ..._base.settings import is_switched_off, read_settings
 from ..._rank.supervisor_env import with_supervisor_above
 from ..shims import say_once
 
@@ -41,6 +41,8 @@ def claim(run_id: str, what: str) -> bool:
     if path in _claimed:
         return False
     _claimed.add(path)
+    if is_switched_off():
+        return True
     try:
         os.makedirs(os.path.dirname(path), exist_ok=True)
         os.close(os.open(path, os.O_CREAT | os.O_EXCL, 0o666))
@@ -63,6 +65,8 @@ class EventLog:
     def append(self, event: Event) -> Event:
         """Stores the event, and returns it with its time."""
         event = {**event, "time": time.time_ns()}
+        if is_switched_off():
+            return event
         line = (json.dumps(event, separators=(",", ":")) + "\n").encode()
         try:
             if self._pid != os.getpid():

@@ -16,6 +16,7 @@ from mlflow.protos.databricks_pb2 import RESOURCE_ALREADY_EXISTS, RESOURCE_DOES_
 from mlflow.store.entities.paged_list import PagedList
 from mlflow.utils.search_utils import SearchUtils
 
+from ..._base.settings import is_switched_off
 from .events import runs_dir
 from .runs import DEFAULT, experiment_id_of, known_runs
 
@@ -98,6 +99,8 @@ class Experiments:
 
     def _keep(self, key: str, found: Found) -> None:
         self._experiments[key] = found
+        if is_switched_off():
+            return
         folder = _folder()
         try:
             os.makedirs(folder, exist_ok=True)

@@ -37,7 +37,7 @@ class Log:
             run = place[0].run
             if active_run.opened in (run, None) or not _has_ended(run):
                 return place
-        run = start.init()
+        run = active_run.of_thread() or active_run.opened or start.init()
         if _directories is None or _has_ended(_directories.run):
             _directories = Directories(run)
         is_new = self._path not in _directories.by_path

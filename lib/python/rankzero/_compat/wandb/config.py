@@ -1,9 +1,14 @@
 """wandb's `run.config`."""
 
+import os
+from importlib import import_module
 from typing import Any, Callable, Dict, Iterable, Mapping, Optional
 
 from ..._logger.config import Config
 from ..shims import say_once
+from .names import Error
+
+DEFAULTS = "config-defaults.yaml"
 
 
 class WandbConfig(Config):
@@ -32,3 +37,26 @@ class WandbConfig(Config):
     def persist(self) -> None:
         """Logs all values again, including changes inside nested ones."""
         self._log(dict(self))
+
+
+def with_files(config: Any) -> Any:
+    """`config-defaults.yaml`, overridden by `config`, which may be the path of such a file."""
+    if isinstance(config, (str, os.PathLike)):
+        config = _read(os.fspath(config))
+    if not os.path.isfile(DEFAULTS):
+        return config
+    return {**_read(DEFAULTS), **Config(config, lambda _: None)}
+
+
+def _read(path: str) -> Dict[str, Any]:
+    try:
+        with open(path, "rb") as file:
+            entries = import_module("yaml").safe_load(file) or {}
+        return {name: entry["value"] for name, entry in entries.items() if name != "wandb_version"}
+    except ImportError:
+        raise Error(
+            "Cannot read %s, because PyYAML is not installed. Run: pip install pyyaml" % path
+        ) from None
+    except Exception as error:
+        remedy = "Each entry needs the form `name: {value: ...}`."
+        raise Error("Cannot read %s (%s: %s). %s" % (path, type(error).__name__, error, remedy)) from None

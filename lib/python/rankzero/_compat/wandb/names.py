@@ -4,6 +4,7 @@ import sys
 import uuid
 from typing import Any, Mapping
 
+from ..._base.settings import is_switched_off
 from ..shims import Missing, missing
 
 VERSION = "0.32.0"
@@ -70,6 +71,8 @@ class AlertLevel:
 
 def is_disabled(mode: Any, settings: Any, env: Mapping[str, str]) -> bool:
     """Whether nothing is to be recorded. `offline` is what a rank always is: it talks to no server."""
+    if is_switched_off():
+        return True
     asked = settings.get("mode") if isinstance(settings, dict) else getattr(settings, "mode", None)
     if mode or asked or env.get("WANDB_MODE"):
         return (mode or asked or env.get("WANDB_MODE")) == "disabled"

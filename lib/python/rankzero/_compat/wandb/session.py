@@ -81,6 +81,12 @@ class Session:
         Raises:
             Error: The run cannot be resumed or forked as requested.
         """
+        # Each thread must see the sessions that the others have started.
+        with start._opening:
+            return cls._open(options, is_mirror)
+
+    @classmethod
+    def _open(cls, options: Mapping[str, Any], is_mirror: bool) -> "Session":
         settings, run_id, config = options.get("settings"), options.get("id"), options.get("config")
         described = _described(options)
         if sweeps.trial is not None:
@@ -227,7 +233,8 @@ def _described(options: Mapping[str, Any]) -> Dict[str, Any]:
 
 def _start(options: Dict[str, Any], is_mirror: bool) -> OurRun:
     try:
-        return start.init_separate(**options) if active and start.current() else start.init(**options)
+        is_beside = any(each._pid == os.getpid() for each in active) and start.current()
+        return start.init_separate(**options) if is_beside else start.init(**options)
     except RankzeroError as error:
         if is_mirror and error.code == "NO_SUCH_RUN":
             mode = "allow" if options.get("resume") else None

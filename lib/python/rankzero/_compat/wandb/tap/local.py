@@ -9,6 +9,7 @@ from itertools import count
 from typing import Any, Callable, List, Optional
 
 from ...._base.patches import replace
+from ...._base.settings import is_switched_off
 from ...shims import Missing, say_once
 from .. import artifacts, sweeps
 from ..session import Session
@@ -37,6 +38,8 @@ def install() -> None:
     # The session decides the ID, and with it the run's directory.
     replace(init, "set_run_id", _set_provisional_id)
     replace(init, "setup_run_log_directory", lambda *_: nullcontext())
+    if hasattr(init, "make_disabled_run"):
+        wrap(init, "make_disabled_run", _disabled_run)
     replace(run, "log", _fast_log(run.log))
     wrap(run, "_summary_get_current_summary_callback", _read_summary)
     _answer(run, "step", lambda recorder: recorder.session.step)
@@ -50,6 +53,8 @@ def install() -> None:
 
 def configure(settings: Any) -> None:
     """Changes the settings of a run that is about to start."""
+    if is_switched_off():
+        settings.mode = "disabled"
     if settings.mode != "disabled":
         settings.mode = "offline"
         # rankzero records the commit and the packages itself.
@@ -67,9 +72,19 @@ def adopt(run: Any, session: Session) -> None:
     settings.resumed = bool(session.run.resumed)
     if "_starting_step" in vars(run):
         run._starting_step = session.starting_step
+    _lock_trial(run)
+    _create_directory(settings)
+
+
+def _lock_trial(run: Any) -> None:
     if sweeps.trial is not None:
         run._config.merge_locked(sweeps.trial[1], user="sweep", _allow_val_change=True)
-    _create_directory(settings)
+
+
+def _disabled_run(original: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
+    run = original(*args, **kwargs)
+    _lock_trial(run)
+    return run
 
 
 def _create_directory(settings: Any) -> None:

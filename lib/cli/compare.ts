@@ -1,0 +1,177 @@
+/** `rankzero compare`: what differs between runs, and from which step on. */
+import type { Command } from 'commander'
+import { EXIT, RankzeroError } from '../base/errors.ts'
+import { printable } from '../base/printable.ts'
+import { say } from '../base/terminal.ts'
+import { RunReader } from '../read.ts'
+import {
+  compareSeries,
+  differingParams,
+  differingProvenance,
+  type AtStep,
+  type Difference,
+  type MetricComparison,
+  type Series,
+} from '../reader/core-compare.ts'
+import { textOf } from '../reader/core-filter-fields.ts'
+import { findRun, type FoundRun } from '../reader/find-run.ts'
+import { readRun } from '../reader/run-list.ts'
+import { Viewer } from '../reader/status-watcher.ts'
+import { DEFAULT_ROLE } from '../record/index.ts'
+import { command, dirOf, type Exit, type Shared } from './define.ts'
+import { brief, table } from './io/output.ts'
+import { streamSink } from './io/sink.ts'
+
+interface Flags extends Shared {
+  metric?: string[]
+  tolerance?: string
+  check?: true
+  json?: true
+}
+
+type Metric = { metric: string; role: string } & MetricComparison
+type Section = 'params' | 'code' | 'packages' | 'hardware'
+
+interface Comparison extends Record<Section, Difference[]> {
+  runs: { run: string; name: string }[]
+  tolerance: number
+  metrics: Metric[]
+}
+
+/** They measure the machine, so no two runs agree. */
+const TIMINGS = /^(sys|torch|time)\//
+const TITLES: Record<Section, string> = {
+  params: 'hyperparameter',
+  code: 'code',
+  packages: 'package',
+  hardware: 'hardware',
+}
+const CELL_CHARS_MAX = 60
+
+export const compareCommand = (exit: Exit): Command =>
+  command('compare')
+    .summary('Show why runs differ: hyperparameters, code, packages, hardware and metrics')
+    .description(
+      'Show the hyperparameters, code, packages and hardware that differ between runs, each metric at the ' +
+        'last step that all runs have, and the first step at which it differs.',
+    )
+    .argument('<RUN...>', 'Two or more runs')
+    .option(
+      '--metric <GLOB>',
+      'Compare only metrics that match GLOB; repeatable (default: all but sys/*, torch/* and time/*)',
+      (glob, globs: string[] | undefined) => [...(globs ?? []), glob],
+    )
+    .option('--tolerance <X>', 'Ignore absolute differences up to X (default: 0)')
+    .option('--check', 'Exit with status 1 if a metric differs or has other steps, or if there is none')
+    .option('--json', 'Print one JSON object: runs, params, code, packages, hardware, metrics, tolerance')
+    .addHelpText('after', '\nExample:\n  rankzero compare dp8 tp2-dp4 --metric loss --tolerance 1e-3 --check')
+    .action(async (words: string[], flags: Flags) => {
+      if (words.length < 2)
+        throw new RankzeroError('USAGE', 'compare needs two runs or more', 'name another run')
+      const tolerance = toleranceOf(flags.tolerance ?? '0')
+      const found = words.map((word) => findRun(dirOf(flags), word))
+      const comparison = await compare(found, flags.metric, tolerance)
+      const sink = streamSink(process.stdout)
+      await sink.write(flags.json ? `${JSON.stringify(comparison, asJson)}\n` : tablesOf(comparison))
+      await sink.end()
+      const { metrics } = comparison
+      if (metrics.length === 0) say('there is no metric to compare; check --metric')
+      if (flags.check && (metrics.length === 0 || metrics.some((one) => one.differs))) exit(EXIT.unbalanced)
+    })
+
+function toleranceOf(text: string): number {
+  if (text.trim() !== '' && Number(text) >= 0 && Number(text) < Infinity) return Number(text)
+  throw new RankzeroError('USAGE', `--tolerance is '${text}': not a number from 0`, 'pass one such as 1e-6')
+}
+
+/** JSON would turn NaN and the infinities into null, which here means a missing value. */
+const asJson = (_: string, value: unknown): unknown =>
+  typeof value === 'number' && !Number.isFinite(value) ? String(value) : value
+
+async function compare(
+  found: readonly FoundRun[],
+  globs: string[] | undefined,
+  tolerance: number,
+): Promise<Comparison> {
+  const readings = await Promise.all(found.map((one) => readRun(one, new Viewer(one))))
+  const statuses = readings.map(({ status, summary: { run, why } }) => {
+    if (status !== null) return status
+    throw new RankzeroError('NOT_READABLE', `cannot read run ${run}: ${why}`, `run rankzero status ${run}`)
+  })
+  const series = found.map((one) => seriesOf(one, globs))
+  const metrics = [...new Set(series.flatMap((one) => [...one.keys()]))].sort().map((key) => {
+    const [metric = '', role = DEFAULT_ROLE] = key.split('\0')
+    const each = series.map((one) => one.get(key) ?? { steps: [], values: [] })
+    return { metric, role, ...compareSeries(each, tolerance) }
+  })
+  return {
+    runs: readings.map(({ summary: { run, name } }) => ({ run, name })),
+    params: differingParams(readings.map(({ summary }) => summary)),
+    ...differingProvenance(statuses),
+    metrics,
+    tolerance,
+  }
+}
+
+/** By metric and role. */
+function seriesOf(found: FoundRun, globs: string[] | undefined): Map<string, Series> {
+  const all = new Map<string, Series>()
+  for (const { metric, role, step, value } of new RunReader(found).rows(globs)) {
+    if (value === null || (globs === undefined && TIMINGS.test(metric))) continue
+    const key = `${metric}\0${role ?? DEFAULT_ROLE}`
+    const series = all.get(key) ?? { steps: [], values: [] }
+    all.set(key, series)
+    series.steps.push(step)
+    series.values.push(value)
+  }
+  return all
+}
+
+function tablesOf({ runs, metrics, ...sections }: Comparison): string {
+  const isNamed = new Set(runs.map(({ name }) => name || null).filter(Boolean)).size === runs.length
+  const labels = runs.map(({ run, name }) => printable(isNamed ? name : run))
+  const all = Object.keys(TITLES) as Section[]
+  const tables = all
+    .filter((section) => sections[section].length > 0)
+    .map((section) => table([TITLES[section], ...labels], sections[section].map(differenceRow)))
+  const same = all.filter((section) => sections[section].length === 0).map((section) => TITLES[section])
+  if (same.length > 0) tables.push(`no recorded difference: ${same.join(', ')}\n`)
+  const head = ['metric', 'last common step', ...labels, 'first difference']
+  if (metrics.length > 0) tables.push(table(head, metrics.map(metricRow)))
+  return tables.join('\n')
+}
+
+function differenceRow({ name, values }: Difference): (string | null)[] {
+  const texts = values.map((value) => (value === undefined ? null : printable(textOf(value))))
+  // Long commands mostly differ near their end.
+  const [first = ''] = texts.filter((text) => text !== null)
+  let common = 0
+  while (common < first.length && texts.every((text) => text === null || text[common] === first[common]))
+    common++
+  const isLong = texts.some((text) => (text?.length ?? 0) > CELL_CHARS_MAX)
+  const from = isLong ? Math.max(0, common - CELL_CHARS_MAX / 3) : 0
+  const to = from + CELL_CHARS_MAX
+  const cut = (text: string): string =>
+    (from > 0 ? '…' : '') + text.slice(from, to) + (text.length > to ? '…' : '')
+  return [printable(name), ...texts.map((text) => text && cut(text))]
+}
+
+function metricRow({
+  metric,
+  role,
+  steps,
+  last,
+  firstDifference,
+  differs,
+}: Metric): (string | number | null)[] {
+  const name = printable(role === DEFAULT_ROLE ? metric : `${metric}/role/${role}`)
+  const counts = steps.every((count) => count === steps[0]) ? 'the steps differ' : `${steps.join(', ')} steps`
+  const verdict =
+    firstDifference !== null ? apartText(firstDifference) : differs ? `none, but ${counts}` : 'none'
+  return [name, last?.step ?? null, ...steps.map((_, at) => brief(last?.values[at] ?? null)), verdict]
+}
+
+function apartText({ step, values }: AtStep): string {
+  const short = values.map(brief)
+  return `step ${step}: ${(new Set(short).size === new Set(values).size ? short : values).join(' vs ')}`
+}

@@ -1,0 +1,38 @@
+/** `rankzero run` with RANKZERO_MODE=disabled: COMMAND runs, and no run, journal or daemon exists. */
+import { constants } from 'node:os'
+import { delimiter } from 'node:path'
+import { freePort, pythonDir, takerDir, workerEnv } from './command.ts'
+import { outcomeOf, statusOf } from './core-outcome.ts'
+import type { SuperviseOptions } from './job.ts'
+import { whyNotRunnable } from './runnable.ts'
+import { listen, type Heard } from './signals.ts'
+import { Workers } from './workers.ts'
+
+/** Returns the exit status of COMMAND. */
+export async function runDisabled(options: SuperviseOptions): Promise<number> {
+  const { command, nproc, onFailure, take, pythonPath } = options
+  const missing = whyNotRunnable(command, options.env)
+  if (missing !== null) throw missing
+  // The script still imports the client, and a tracker that is taken over must not reach its server.
+  const paths = [take.length > 0 && takerDir(), options.env['PYTHONPATH'], pythonPath && pythonDir()]
+  const env = { ...options.env, RANKZERO_DIAGNOSIS: '0', PYTHONPATH: paths.filter(Boolean).join(delimiter) }
+  const port = nproc === null ? 0 : await freePort()
+  const heard = ({ passOn, again }: Heard): void => {
+    if (passOn) workers.terminate()
+    if (again) workers.killLater()
+  }
+  const unlisten = listen(options.forwardSignals, env, heard, (signal) => workers.forward(signal))
+  const workers = new Workers({
+    command,
+    nproc,
+    onFailure,
+    console: null,
+    onExit: () => {},
+    envOf: (rank) => (rank < 0 ? env : workerEnv(env, rank, nproc ?? 1, port)),
+  })
+  try {
+    return statusOf(outcomeOf(await workers.done), constants.signals)
+  } finally {
+    unlisten()
+  }
+}

@@ -1,0 +1,60 @@
+"""Whether a call of `init()` in a child process or thread starts a trial, or joins the open run."""
+
+import json
+import sys
+import threading
+from typing import Any, Mapping, NamedTuple
+
+from .._base.digest import digest_of
+from .._base.values import plain
+from .._rank.detect import ARGUMENT, Identity
+from .._rank.job import named_of, names_another
+
+
+class Call(NamedTuple):
+    """The call that opened a run."""
+
+    options: Mapping[str, Any]
+    config: str
+    """See `config_digest`; the script may have changed the config since."""
+    thread: threading.Thread
+
+
+def call_of(options: Mapping[str, Any]) -> Call:
+    return Call(options, config_digest(options.get("config")), threading.current_thread())
+
+
+def config_digest(config: Any) -> str:
+    """Empty without a config. Equal to that of the Node client for a config of texts and integers."""
+    try:
+        copy = plain(config)
+        text = json.dumps(copy, sort_keys=True, separators=(",", ":"), ensure_ascii=False)
+        return digest_of("config", text)[:12] if copy else ""
+    except Exception:
+        return ""
+
+
+def is_thread_trial(options: Mapping[str, Any], opener: Call, world_size: int) -> bool:
+    """Whether a call with `options` starts a run beside that of `opener`, in the same process."""
+    if threading.current_thread() is opener.thread or options.get("rank") == "auto":
+        return False
+    mine = call_of(options)
+    is_named = names_another(named_of(mine.options), named_of(opener.options))
+    if is_named or mine.config not in ("", opener.config):
+        return True
+    are_peers = threading.main_thread() not in (mine.thread, opener.thread) and opener.thread.is_alive()
+    return are_peers and world_size == 1 and opener.options.get("rank") != "auto"
+
+
+def is_child_trial(config: str, parents: str) -> bool:
+    """A spawned child runs its parent's `init()` again on import, and the config may have a timestamp."""
+    process = sys.modules.get("multiprocessing.process")
+    is_importing = process is not None and getattr(process.current_process(), "_inheriting", False)
+    return config not in ("", parents) and not is_importing
+
+
+def alone(identity: Identity) -> Identity:
+    """The other ranks of its job know nothing of a trial."""
+    return identity._replace(
+        source=ARGUMENT, rank=0, world_size=1, local_rank=0, local_world_size=1, pool=False, conflicts=[]
+    )

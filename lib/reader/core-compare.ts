@@ -1,0 +1,105 @@
+/** How runs differ, for `rankzero compare` and the dashboard's Differences tab. Pure. */
+import type { Provenance } from '../record/provenance.ts'
+import { fieldOf, namesOf, type ListedRun } from './core-filter-fields.ts'
+
+/** One value per run, in the order of the runs. Undefined: that run has none. */
+export interface Difference {
+  name: string
+  values: unknown[]
+}
+
+/** The values of one metric in one run, by ascending step. */
+export interface Series {
+  steps: number[]
+  values: number[]
+}
+
+export interface AtStep {
+  step: number
+  values: number[]
+}
+
+export interface MetricComparison {
+  /** How many steps each run has, and how many of them all runs have. */
+  steps: number[]
+  commonSteps: number
+  /** Null: there is no common step. */
+  last: AtStep | null
+  /** The first common step at which two runs are further apart than the tolerance. */
+  firstDifference: AtStep | null
+  /** There is such a step, or one that only some runs have. */
+  differs: boolean
+}
+
+const sortedKeys = (_: string, value: unknown): unknown =>
+  typeof value !== 'object' || value === null || Array.isArray(value)
+    ? value
+    : Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)))
+
+const isSame = (a: unknown, b: unknown): boolean =>
+  a === b || JSON.stringify(a, sortedKeys) === JSON.stringify(b, sortedKeys)
+
+/** Whether the runs have different values in a column, or only some have one. */
+export function differs(runs: readonly ListedRun[], column: string): boolean {
+  const first = runs[0] && fieldOf(runs[0], column)
+  return runs.some((run) => !isSame(fieldOf(run, column), first))
+}
+
+/** Sorted by name. */
+export const differingParams = (runs: readonly ListedRun[]): Difference[] =>
+  [...namesOf(runs, 'param')]
+    .filter((name) => differs(runs, `param:${name}`))
+    .sort()
+    .map((name) => ({ name, values: runs.map((run) => fieldOf(run, `param:${name}`)) }))
+
+function differing(
+  facts: readonly Readonly<Record<string, unknown>>[],
+  names: readonly string[],
+): Difference[] {
+  const all = names.map((name) => ({ name, values: facts.map((one) => one[name]) }))
+  return all.filter(({ values }) => values.some((value) => !isSame(value, values[0])))
+}
+
+/** The name of a patch contains its digest, so equal names mean equal changes. */
+export function differingProvenance(
+  runs: readonly { ranks: number; provenance?: Provenance }[],
+): Record<'code' | 'packages' | 'hardware', Difference[]> {
+  const facts = runs.map(({ ranks, provenance }) => ({ ...provenance, ranks }))
+  const packages = facts.map((one) => one.packages ?? {})
+  const names = [...new Set(packages.flatMap((one) => Object.keys(one)))].sort()
+  return {
+    code: differing(facts, ['commit', 'branch', 'remote', 'patch', 'leftOut', 'command', 'launch']),
+    packages: [...differing(facts, ['python', 'node']), ...differing(packages, names)],
+    hardware: differing(facts, ['ranks', 'gpus', 'gpuDriver', 'os']),
+  }
+}
+
+/** NaN equals only NaN, and an infinity only itself. */
+function areApart(values: readonly number[], tolerance: number): boolean {
+  if (values.every((value) => Object.is(value, values[0]))) return false
+  const low = values.reduce((a, b) => Math.min(a, b))
+  return !(values.reduce((a, b) => Math.max(a, b)) - low <= tolerance)
+}
+
+function* commonSteps(all: readonly Series[]): Generator<AtStep> {
+  const cursors = all.map((series) => ({ ...series, at: 0 }))
+  for (const step of all[0]?.steps ?? []) {
+    for (const one of cursors) while ((one.steps[one.at] ?? Infinity) < step) one.at++
+    if (cursors.every(({ steps, at }) => steps[at] === step)) {
+      yield { step, values: cursors.map(({ values, at }) => values[at] ?? NaN) }
+    }
+  }
+}
+
+/** `tolerance` is an absolute difference. */
+export function compareSeries(all: readonly Series[], tolerance: number): MetricComparison {
+  let [count, last, firstDifference]: [number, AtStep | null, AtStep | null] = [0, null, null]
+  for (const one of commonSteps(all)) {
+    count++
+    last = one
+    if (firstDifference === null && areApart(one.values, tolerance)) firstDifference = one
+  }
+  const steps = all.map((series) => series.steps.length)
+  const isApart = firstDifference !== null || steps.some((own) => own !== count)
+  return { steps, commonSteps: count, last, firstDifference, differs: isApart }
+}
