@@ -37,6 +37,8 @@ import type { Finding, Goodput } from './record/diagnosis.ts'
 import type { AssetStatus } from './record/run-status.ts'
 import type { Row } from './record/row.ts'
 import type { Point } from './state/types.ts'
+import { assetsIn } from './query/streams/asset-reader.ts'
+import { ASSETS_SHOWN_MAX } from './state/limits.ts'
 
 export type { ArtifactFile, AuditLine, Version } from './artifact/registry.ts'
 export type { Artifacts } from './reader/artifacts/reader.ts'
@@ -291,11 +293,14 @@ export class RunReader {
     return [...new Set(this.status.metrics.map(({ metric }) => metric))]
   }
 
-  /** The most recent assets. `path` is the local file, or null for a reference or a file on another host. */
+  /** All assets, oldest first. `path` is the local file; null for a reference or a file on another host. */
   get assets(): (AssetStatus & { path: string | null })[] {
     const missing = missingAssets(this.dir, readStatus(this.dir))
     if (missing !== null) process.emitWarning(`rankzero: ${missing}`)
-    return (this.status.assets?.newest ?? []).map((asset) => {
+    const { count = 0, newest = [] } = this.status.assets ?? {}
+    const all = count <= ASSETS_SHOWN_MAX ? newest
+      : [...eachOf(this.dir, assetsIn)].map(({ n: _n, time: _time, metadata: _metadata, ...one }) => one)
+    return all.map((asset) => {
       const path = join(dirname(this.dir), '.assets', asset.sha256 ?? '')
       return { ...asset, path: asset.sha256 !== null && existsSync(path) ? path : null }
     })

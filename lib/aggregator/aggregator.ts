@@ -32,6 +32,7 @@ import { encodeFrame, type Bodies, type EndRequest, type FrameType } from '../wi
 import { Committer } from './commit.ts'
 import { Wake } from './core-wake.ts'
 import { reportFailedStart } from './disk-fault.ts'
+import { Displacement } from './displaced.ts'
 import { Intake } from './intake.ts'
 import { KeyGuard } from './key-guard.ts'
 import { listen, showToOthers, type Ears } from './listen.ts'
@@ -67,6 +68,7 @@ export class Aggregator {
   private parts!: Parts
   private intake!: Intake
   private ears!: Ears
+  private displacement!: Displacement
   private fault = ''
   private startedAt: number
   private endedAt: number | null = null
@@ -174,6 +176,7 @@ export class Aggregator {
     const fence = takeFence(this.won, this.ledger)
     if (fence === null) return false
     this.fence = fence
+    this.displacement = new Displacement(dir)
     this.diary = openDiary('aggregator', logPath(dir, 'aggregator'))
     this.options.remarks.forEach(this.diary)
     if (ledger === null) this.recordNewRun()
@@ -325,6 +328,7 @@ export class Aggregator {
     const now = this.clock()
     // Its relay was killed, and none has followed: the next one begins with a new head.
     if (this.told?.isLeft(MEMBER_SILENT_MS) === true && !this.session.closing) return this.onTerm()
+    if (!this.isInPlace(false)) return
     this.countDenied()
     this.answerRequests(now)
     const silentBefore = this.wake.silentBefore(now)
@@ -349,12 +353,28 @@ export class Aggregator {
       ...facts, now, openedAt: this.openedAt, lastChangeAt: this.lastChange, wide: this.wide,
       closing: this.options.closing, deserted: this.ears.isDeserted, endAfter: this.endAfter,
       helloAt: Math.max(this.options.alone ? this.openedAt : -Infinity, this.intake.agents.helloAt),
-    })) void this.finish()
+    }) && this.isInPlace(true)) void this.finish()
     // All have left, and somebody waits for the end: it comes when it may, not with the next idle tick.
     const lingersMs = Math.min(this.wide ? Infinity : END_POLL_MS, this.lastChange + ACK_LINGER_MS - now)
     if (facts !== null && lingersMs > 0 && this.told === null) this.pulse?.within(lingersMs)
     // The last status is written by `close`, unless a full disk or lock servers may hold that up.
     if (this.session.state !== 'ended' || !isWhole || this.won.lockServers !== null) writeStatus()
+  }
+
+  /** False: the run directory was deleted, and a successor goes on with a copy of the ledger. */
+  private isInPlace(isLast: boolean): boolean {
+    if (this.fenced || this.options.closing || this.session.closing) return !this.fenced
+    try {
+      const repair = this.displacement.look(this.clock(), isLast)
+      if (repair === null) return true
+      this.parts.announce({ id: `displaced:${repair.line}`, line: repair.line })
+      if (repair.mustLeave) this.leave(repair.line)
+      return !repair.mustLeave
+    } catch (error) {
+      const line = `the run directory is gone and cannot be restored, so the run is lost: ${messageOf(error)}`
+      this.parts.announce({ id: 'displaced', line })
+      return true
+    }
   }
 
   /** Senders replay the ledger too, up to their first unsent item; `sync` must not take that for a stall. */

@@ -68,3 +68,5 @@ export const DIAGNOSIS_INTERVAL_MS = 1000
 export const DIAGNOSIS_PART_MAX = 0.1
 /** `rankzero stacks` gets the stacks that arrive within this time (ms): two heartbeats and a slow probe. */
 export const STACKS_WAIT_MS = 6000
+/** The aggregator checks this often (ms) that its run directory is still there. */
+export const DISPLACED_MS = 1000

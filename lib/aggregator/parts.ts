@@ -10,6 +10,7 @@ import { Announcer } from './announcer.ts'
 import { Diagnosis } from './diagnosis.ts'
 import { Forking } from './forking.ts'
 import { rewinder, summarizer, type LedgerTask } from './ledger-tasks.ts'
+import { differentNames, redactions } from './metadata-notices.ts'
 import type { AggregatorOptions } from './options.ts'
 import type { Part } from './part.ts'
 import { Versions, type VersionsOptions } from './versions.ts'
@@ -50,7 +51,8 @@ export class Parts {
       this.diagnosis ?? {},
       { notices: history },
       newGaps(context),
-      differentNames(context),
+      differentNames(state),
+      redactions(),
       summarizer(context),
       this.versions,
       indexing(options, context),
@@ -60,6 +62,11 @@ export class Parts {
 
   get notices(): Notice[] {
     return [...this.#context.deliveryNotices(), ...this.#all.flatMap(({ notices = [] }) => notices)]
+  }
+
+  /** Prints a notice that no status will have. */
+  announce(notice: Notice): void {
+    this.#announcer?.tell([notice], this.#context.clock())
   }
 
   /** Prints the backends' problems without waiting for the next status. */
@@ -125,21 +132,6 @@ function newGaps({ state }: PartsContext): Part {
       return gapsOf(state).flatMap((line, i) =>
         earlier.includes(line) ? [] : { id: `gap:${i}`, line: printable(line) },
       )
-    },
-  }
-}
-
-/** Independent tasks of one launcher look like ranks. Their names are the only sign, and no proof. */
-function differentNames({ state }: PartsContext): Part {
-  const line =
-    'the ranks of this job pass different names to init(), but they log to one run, and their ' +
-    'values are merged. If they are separate trainings, call init(rank=0, world_size=1) in each'
-  return {
-    get notices() {
-      const launch = state.roster.recent.findLast((one) => one.launch?.kind === 'ranks')?.launch
-      const names = (launch?.members ?? []).map(({ open }) => (open as { name?: unknown } | null)?.name)
-      const isMixed = new Set(names.filter((name) => name !== undefined)).size > 1
-      return isMixed && launch?.worldSize !== 1 ? [{ id: 'names', line }] : []
     },
   }
 }

@@ -1,10 +1,13 @@
 /**
  * What became of a call, from its answer, for every backend that calls by HTTP. Pure.
  *
- * Invariants: a call that the server may have carried out is never `later`; a call that is refused for what
- * it says is never tried again; what a person can set right, a key or a path, leaves the call pending.
+ * Invariants: only the server's own, complete answer confirms or refuses a call; a call that the server
+ * may have carried out is never `later`; a call that is refused for what it says is never tried again; what
+ * a person can set right, a key or a path, leaves the call pending.
  */
-import { isAnswer, isUnsent, pauseOf, remedyOf, type Answer, type Failure } from '../http/core-answer.ts'
+import {
+  isAnswer, isUnsent, isWebPage, pauseOf, remedyOf, type Answer, type Failure,
+} from '../http/core-answer.ts'
 import { HTTP_MEND_MS, HTTP_RENEW_MS, HTTP_SAID_CHARS_MAX } from '../http/limits.ts'
 import type { Finding, Outcome } from './port.ts'
 
@@ -13,18 +16,35 @@ export interface Rules {
   mendable?: (answer: Answer) => boolean
   /** After a 429 that names no time (ms); absent: as after any failure. */
   throttledMs?: number
+  /** The server confirms this call with a JSON object. */
+  isJson?: boolean
+  /** The server reports a fault of its own with a status that blames the request. */
+  isTransient?: (answer: Answer) => boolean
 }
 
 const ofKey = ({ status }: Answer): boolean => [401, 402, 403, 407].includes(status)
 
+const isIncomplete = ({ status, body, text, isCut }: Answer, isJson: boolean): boolean =>
+  isCut === true || (body === null && (/^\s*\{"/.test(text) || (isJson && status !== 204)))
+
 /** `message`: what it says in words, should it not have gone well. `now`: ms since the epoch. */
 export function outcomeOf(
-  got: Answer | Failure, message: string, now: number, { mendable = ofKey, throttledMs }: Rules = {},
+  got: Answer | Failure, message: string, now: number,
+  { mendable = ofKey, throttledMs, isJson = false, isTransient }: Rules = {},
 ): Outcome {
   if (!isAnswer(got) && got.stuck !== undefined) return { is: 'later', message, stuck: got.stuck }
   if (!isAnswer(got)) return { is: isUnsent(got) ? 'later' : 'unsure', message }
   const { status } = got
-  if (status >= 200 && status < 300) return { is: 'done' }
+  const isSuccess = status >= 200 && status < 300
+  if ((isSuccess || status === 400) && isWebPage(got)) {
+    const why = 'a web page came in place of a response: check the address, and any login proxy before it'
+    return { is: 'later', message: `${message}; ${why}`, afterMs: HTTP_MEND_MS, stuck: 'again' }
+  }
+  if (isSuccess && isIncomplete(got, isJson)) {
+    return { is: 'unsure', message: `${message}; the response is incomplete, or not the expected one` }
+  }
+  if (isSuccess) return { is: 'done' }
+  if (isTransient?.(got) === true) return { is: 'unsure', message }
   const afterMs = pauseOf(got, now) ?? (status === 429 ? throttledMs : undefined)
   const asked = afterMs === undefined ? {} : { afterMs }
   if (status === 429 || status === 425) return { is: 'later', message, ...asked }

@@ -37,3 +37,9 @@ export function usualLockDirs(): string[] {
   const shared = home === null ? [] : [join(home, '.rankzero', 'locks')]
   return [...shared, join('/tmp', own), join('/dev/shm', own)]
 }
+
+/** Expands `~/`, which a shell leaves alone in quotes and after `--option=`. */
+export function withHome(path: string): string {
+  const home = /^~(\/|$)/.test(path) ? homeDirectory() : null
+  return home === null ? path : home + path.slice(1)
+}

@@ -5,6 +5,7 @@ import { plural, say } from '../base/terminal.ts'
 import { findSetting } from '../config/find.ts'
 import { command, dirOf, type Exit, type Shared } from './define.ts'
 import { commandSources } from './options/sources.ts'
+import { withHome } from '../base/home.ts'
 
 interface Flags extends Shared {
   project?: string
@@ -46,7 +47,7 @@ async function importAll(paths: string[], flags: Flags, exit: Exit): Promise<voi
   }
   const onSkipped = (text: string): void => say(printable(`skipped: ${text}`))
   const options = { dir: dirOf(flags), project: project ?? '', onProblem, onSkipped }
-  for await (const one of importPaths(paths, options)) {
+  for await (const one of importPaths(paths.map(withHome), options)) {
     found++
     const outcome = one.result === 'unchanged' ? one.result : `${one.result} ${plural(one.points, 'point')}`
     const line =

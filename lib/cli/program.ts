@@ -7,6 +7,8 @@ import { mustAnswer, placesOf } from './answers.ts'
 import { bare, usageError, type Exit } from './define.ts'
 import { tell } from './io/output.ts'
 import { commandSources, readSources } from './options/sources.ts'
+import { withHome } from '../base/home.ts'
+import { explainInterrupt } from './interrupt.ts'
 
 export type Subcommand = (exit: Exit) => Command
 
@@ -20,10 +22,12 @@ const GROUPS = {
 }
 
 /** For every option that takes a path. @throws RankzeroError USAGE. */
-function refuseUrls(command: Command): void {
+function readPaths(command: Command): void {
   for (const option of command.options.filter(({ flags }) => /<(D|DIR|FILE)>$/.test(flags))) {
     const value: unknown = command.getOptionValue(option.attributeName())
-    if (typeof value !== 'string' || !isUrl(value)) continue
+    if (typeof value !== 'string') continue
+    if (withHome(value) !== value) command.setOptionValue(option.attributeName(), withHome(value))
+    if (!isUrl(value)) continue
     throw new RankzeroError('USAGE', `${option.long} is '${withoutSecrets(value)}': ${NOT_LOCAL}`,
       `pass a local path to ${option.long}`)
   }
@@ -56,7 +60,8 @@ Example:
   }
   for (const one of ungrouped) program.addCommand(one, { hidden: true })
   program.hook('preAction', async (_, command) => {
-    refuseUrls(command)
+    readPaths(command)
+    explainInterrupt(command)
     await readSources(command)
     await mustAnswer(placesOf(command, commandSources()))
   })

@@ -11,6 +11,7 @@ import { entriesOf } from './ini.ts'
 import { readObject } from './json.ts'
 import { fileNameOf, invalidValue, isKey, settingOf, type Layer } from './find.ts'
 import { SETTING_NAMES, type SettingName } from './settings.ts'
+import { withVariables } from './values.ts'
 
 export interface Place {
   from: 'file' | 'url'
@@ -95,8 +96,11 @@ function valueOf(name: SettingName, raw: unknown, place: Place): unknown {
   const command = isKey(name) && typeof raw === 'object' && raw !== null && 'command' in raw
   if (command && place.mayRun !== true) return refuse(place.mayRun)
   try {
-    if (place.base === null) mustBeAbsolute(kind.type === 'path' ? raw : isKey(name) ? fileOf(raw) : null)
-    return kind.read(raw, place.base ?? '/')
+    const written = kind.type === 'path' ? raw : isKey(name) ? fileOf(raw) : null
+    if (typeof written !== 'string') return kind.read(raw, place.base ?? '/')
+    const path = withVariables(written, process.env)
+    if (place.base === null) mustBeAbsolute(path)
+    return kind.read(kind.type === 'path' ? path : { ...raw as object, file: path }, place.base ?? '/')
   } catch (error) {
     throw invalidValue(name, origin, raw, error)
   }
@@ -104,8 +108,8 @@ function valueOf(name: SettingName, raw: unknown, place: Place): unknown {
 
 const fileOf = (raw: unknown): unknown => (raw as { file?: unknown } | null)?.file ?? null
 
-function mustBeAbsolute(path: unknown): void {
-  if (typeof path === 'string' && !/^(\/|~(\/|$))/.test(path.trim())) throw new Error('not an absolute path')
+function mustBeAbsolute(path: string): void {
+  if (!/^(\/|~(\/|$))/.test(path.trim())) throw new Error('not an absolute path')
 }
 
 /**

@@ -62,9 +62,28 @@ export function readList(raw: unknown): string[] {
   return names
 }
 
+/** A host with a port or a domain, as people copy it from a server's output. */
+const BARE_ADDRESS = /^(?:(?:[\w.-]+|\[[\da-f:]+\]):\d+|localhost|[\w-]+(?:\.[\w-]+)+)(?:\/|$)/i
+
+/** For another host, a guess could send a key without TLS. */
+function withScheme(text: string): string {
+  if (!BARE_ADDRESS.test(text)) return text
+  if (/^(localhost|127(\.\d+){3}|\[::1\])([:/]|$)/i.test(text)) return `http://${text}`
+  throw new Error('it must begin with http:// or https://')
+}
+
+/** `$NAME` and `${NAME}`; `$$` is a dollar sign. */
+export const withVariables = (text: string, env: Readonly<Record<string, string | undefined>>): string =>
+  text.replaceAll(/\$(?:\$|([A-Za-z_]\w*)|\{(\w+)\})/g, (_, bare?: string, braced?: string) => {
+    const name = bare ?? braced
+    const value = name === undefined ? '$' : env[name]
+    if (!value) throw new Error(`the variable ${name} is not set; write $$ for a dollar sign`)
+    return value
+  })
+
 /** Root of a server: no query, no password that a log could show. */
 export function readUrl(raw: unknown): string {
-  const text = readText(raw)
+  const text = withScheme(readText(raw))
   if (!URL.canParse(text)) throw new Error('not a URL')
   const { protocol, username, password, search } = new URL(text)
   if (protocol !== 'http:' && protocol !== 'https:') throw new Error('it must begin with http:// or https://')
@@ -90,7 +109,8 @@ export const readUrls = (raw: unknown): string[] => raw === 'none' ? [] : readLi
 })
 
 /** '': a URI that is no server's, such as `file:` or `rankzero:`. */
-export const readServer = (raw: unknown): string => /^https?:/i.test(readText(raw)) ? readUrl(raw) : ''
+export const readServer = (raw: unknown): string =>
+  /^https?:/i.test(withScheme(readText(raw))) ? readUrl(raw) : ''
 
 /** The same, or the tracking URI of Databricks, SageMaker or Azure ML, without a query and its token. */
 export function readTrackingUri(raw: unknown): string {

@@ -10,6 +10,7 @@ import { CULPRIT_WAIT_MS, FAILURES_TOGETHER_MS } from '../session/limits.ts'
 import { CRASH_FINDING_WAIT_MS, EVENTS_MAX, EVENT_FAILURES_MAX, EVENT_METRICS_MAX } from './limits.ts'
 import type { RunEvent, RunSummary } from '../record/run-event.ts'
 import type { Failure, RunStatus } from '../record/run-status.ts'
+import { failuresSince } from '../record/failure.ts'
 
 export type Due = Omit<RunEvent, 'id' | 'n' | 'at'>
 
@@ -57,8 +58,8 @@ export function eventsDue(facts: EventFacts): Due[] {
 }
 
 /** The first failure that counts for the life of the run that began at `began`. */
-export const failureSince = (began: number, { failed }: RunStatus): Failure | undefined =>
-  failed.find(({ at, tolerated }) => at >= began && tolerated !== true)
+export const failureSince = (began: number, status: RunStatus): Failure | undefined =>
+  failuresSince(began, status).find(({ tolerated }) => tolerated !== true)
 
 /**
  * The crash finding knows best who failed first. Not every failure gets one, so the wait is limited.

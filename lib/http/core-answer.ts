@@ -7,9 +7,12 @@ export interface Answer {
   status: number
   /** By lower-case name. */
   headers: Readonly<Record<string, string | undefined>>
-  /** Null: no JSON object. */
+  /** Null: no JSON object. Only the fields with a server's own words are redacted. */
   body: Readonly<Record<string, unknown>> | null
+  /** Redacted, for messages. */
   text: string
+  /** It was longer than the request allowed, and its end is missing. */
+  isCut?: true
   /** It refuses credentials that come from a file or command, which may soon have new ones. */
   isRenewable?: true
 }
@@ -25,6 +28,9 @@ export interface Failure {
 }
 
 export const isAnswer = (got: Answer | Failure): got is Answer => 'status' in got
+
+/** A login page or a web application, which responds with 200 and stores nothing. */
+export const isWebPage = ({ text }: Answer): boolean => /^\s*<(!doctype html|html|head|body)/i.test(text)
 
 /** Code of the error of a variable that names no proxy. */
 export const PROXY_ADDRESS = 'ERR_PROXY_ADDRESS'

@@ -4,7 +4,7 @@
  * In: a server, what may not be repeated, requests. Out: an answer or a failure, never an exception; counts
  * and a log of the calls.
  * Invariants: every call ends, whatever is in the way, an upload when nothing of it moves; the proxy is the
- * one that `requests` and curl would take; a secret is in requests only, not in answers, messages or the log.
+ * one that `requests` and curl would take; no secret is in an answer's `text`, a message or the log.
  * It does not decide when to call again: a backend says what an answer means (backend/core-outcome.ts), and
  * delivery/core-retry.ts when its turn is.
  */
@@ -65,10 +65,10 @@ export interface HttpRequest {
   /** Instead of a body: bytes of a known number, as they come. */
   upload?: { length: number; chunks: () => AsyncIterable<Uint8Array> }
   /** Takes the body of a 2xx answer piece by piece, in place of `bytes`. The call lasts while pieces come. */
-  download?: (piece: Buffer) => void
+  download?: (piece: Buffer, headers: Answer['headers']) => void
   /** How much longer (ms) than usual the server may work before it answers. */
   patienceMs?: number
-  /** Of the answer; more is left out. */
+  /** Of the answer; more is left out, and the answer says so. */
   bytesMax?: number
   /** What it is called in counts and in the log, where its path is a secret. */
   name?: string
@@ -76,7 +76,7 @@ export interface HttpRequest {
   isBatch?: boolean
 }
 
-/** With its bytes as they came: `text` and `body` lack what may not be repeated. */
+/** With its bytes as they came. */
 export interface WholeAnswer extends Answer {
   bytes: Buffer
 }
@@ -155,8 +155,9 @@ export class HttpClient {
     const call = {
       ...spent, call: `${request.method} ${request.name ?? pathOf(request.path)}`,
       attempt: this.#attempt(request, isAnswer(got) && !denied && isOver(got.status)),
-      status: isAnswer(got) ? got.status : got.code || 'failed', headers: isAnswer(got) ? got.headers : {},
-      denied,
+      status: isAnswer(got) ? got.status : got.code || 'failed', denied,
+      headers: Object.fromEntries(Object.entries(isAnswer(got) ? got.headers : {})
+        .map(([name, value = '']) => [name, this.#redacted(value)])),
     }
     this.calls.add(call)
     this.#options.log?.(lineOf(call))
@@ -287,22 +288,27 @@ export class HttpClient {
     const answer = await undici.request(`${server}${path}`, {
       method, headers, body, signal, dispatcher: agent, headersTimeout, bodyTimeout,
     })
-    const told = this.#flat(answer.headers)
+    const told = flat(answer.headers)
     this.#compareClocks(skewOf(told, from, wallMs()))
-    const bytes = download !== undefined && answer.statusCode < 300
-      ? await passOn(answer.body, download, way) : await firstOf(answer.body, bytesMax, traffic)
-    const text = this.#redacted(bytes.toString())
-    return { status: answer.statusCode, headers: told, body: objectOf(text), text, bytes }
+    const isDownload = download !== undefined && answer.statusCode < 300
+    const bytes = isDownload ? await passOn(answer.body, (piece) => download(piece, told), way)
+      : await firstOf(answer.body, bytesMax, traffic)
+    const raw = bytes.toString()
+    return {
+      status: answer.statusCode, headers: told, body: this.#withRedactedWords(objectOf(raw)), bytes,
+      text: this.#redacted(raw), ...!isDownload && traffic.received > bytesMax && { isCut: true },
+    }
+  }
+
+  #withRedactedWords(body: Answer['body']): Answer['body'] {
+    const words = ['message', 'msg', 'error'].filter((name) => typeof body?.[name] === 'string')
+    if (body === null || words.length === 0) return body
+    return { ...body, ...Object.fromEntries(words.map((name) => [name, this.#redacted(String(body[name]))])) }
   }
 
   #mustBeOpen(): void {
     const closed = this.#options.gate?.why() ?? ''
     if (closed !== '') throw Object.assign(new Error(closed), { code: CLOSED })
-  }
-
-  #flat(headers: Record<string, string | string[] | undefined>): Answer['headers'] {
-    return Object.fromEntries(Object.entries(headers).map(([name, value]) =>
-      [name, this.#redacted([value ?? ''].flat()[0] ?? '')]))
   }
 
   /** One that wanders is told of once, and no more when it is nearly right. */
@@ -313,6 +319,9 @@ export class HttpClient {
     else if (Math.abs(skewMs) < HTTP_SKEW_MS / 2) this.warning = ''
   }
 }
+
+const flat = (headers: Record<string, string | string[] | undefined>): Answer['headers'] =>
+  Object.fromEntries(Object.entries(headers).map(([name, value]) => [name, [value ?? ''].flat()[0] ?? '']))
 
 /** No later try of the same call says anything else. */
 const isOver = (status: number): boolean =>

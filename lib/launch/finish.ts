@@ -20,6 +20,7 @@ import { artifactReport } from '../record/artifact-report.ts'
 import { backendReport } from '../record/omissions.ts'
 import { conflictWarning } from '../record/role-names.ts'
 import type { BackendStatus, Failure, RunStatus } from '../record/run-status.ts'
+import { failuresSince } from '../record/failure.ts'
 
 /**
  * Until the session of the run has ended, at most `timeoutMs`; shows what is still on its way.
@@ -302,11 +303,8 @@ const backlog = (backends: readonly BackendStatus[]): string[] => [
 /** The status of a resumed run also lists the failures and findings of its earlier jobs. */
 const isOfThisJob = ({ at }: { at: number }): boolean => at >= performance.timeOrigin
 
-/** Findings are timed by the head node's clock, but a failure by that of its own node. */
-function failuresOfThisJob(status: RunStatus | null): Failure[] {
-  const offsets = new Map(status?.clocks?.map(({ host, offsetMs }) => [host, offsetMs]))
-  return status?.failed.filter(({ at, host }) => isOfThisJob({ at: at + (offsets.get(host) ?? 0) })) ?? []
-}
+const failuresOfThisJob = (status: RunStatus | null): Failure[] =>
+  status === null ? [] : failuresSince(performance.timeOrigin, status)
 
 type First = Failed & { recovered: boolean }
 

@@ -98,7 +98,7 @@ export function openLedger(path: string, options: LedgerOptions = {}): Ledger {
 }
 
 /** Ledgers that this process writes. SQLite reads them: closing such a file would free its locks on it. */
-const written = new Map<string, Ledger>()
+const written = new Map<string, SqliteLedger>()
 
 /** SQLite would withhold write permission from the group, whatever the umask. */
 function createIfMissing(path: string): void {
@@ -246,6 +246,10 @@ class SqliteLedger implements Ledger {
     if (written.get(this.path) === this) written.delete(this.path)
   }
 
+  copyTo(path: string): void {
+    this.#db.prepare('VACUUM INTO ?').run(path)
+  }
+
   /** Inside a transaction, so that nobody can fence between the look and the write. */
   #checkTerm(): void {
     const now = this.#term === null ? 0 : this.term()
@@ -308,6 +312,11 @@ export function isNetwork(directory: string): boolean {
   } catch {
     return false // The directory is not there: opening will say so.
   }
+}
+
+/** Copies a ledger that this process writes, which works even if its file was deleted. */
+export function copyOpenLedger(path: string, to: string): void {
+  written.get(path)?.copyTo(to)
 }
 
 /** Closing another descriptor of such a file would release the locks of this process. */

@@ -20,6 +20,7 @@ import { described, referred } from './assets.ts'
 import { projectForUse } from './project.ts'
 import type { Recorder } from './recorder.ts'
 import type { Artifact, ArtifactOptions, AssetReference, AssetSource } from './types.ts'
+import { withHome } from '../base/home.ts'
 
 /** Of a call that says nothing. */
 export const NONE: Artifact = { wait: async () => null }
@@ -140,7 +141,7 @@ function placed(
 ): Pick<ArtifactSaid, 'path' | 'content' | 'uri' | 'size' | 'sha256'> {
   if (source instanceof Uint8Array) return { content: keep(dir, source) }
   if (typeof source === 'string') {
-    const path = resolve(source)
+    const path = resolve(withHome(source))
     try {
       statSync(path)
     } catch (error) {

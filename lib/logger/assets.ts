@@ -10,6 +10,7 @@ import { ASSET_TYPE_CHARS_MAX, ASSET_URI_CHARS_MAX, NAME_CODEPOINTS_MAX, STEP_MA
 import type { Asset } from '../record/index.ts'
 import { jsonBytes, plain } from './plain.ts'
 import type { AssetOptions, AssetReference, AssetSource } from './types.ts'
+import { withHome } from '../base/home.ts'
 
 type Described = Omit<Asset, 'size' | 'sha256' | 'uri'>
 
@@ -26,7 +27,7 @@ export function assetBody(
   const uri = file || bytes !== null ? null : (source as AssetReference).uri
   const { name = file ? basename(source) : uri === null ? 'data' : basename(uri.split(/[?#]/)[0]!) } = options
   const body = described({ ...options, name })
-  return uri === null ? { ...body, ...keep(dir, file ? source : bytes!) }
+  return uri === null ? { ...body, ...keep(dir, file ? withHome(source) : bytes!) }
     : { ...body, ...referred(source as AssetReference), uri }
 }
 

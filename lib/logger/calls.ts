@@ -7,7 +7,7 @@ import { messageOf } from '../base/errors.ts'
 import type { CountsType } from '../record/index.ts'
 import type { Owner } from '../artifact/snapshot.ts'
 import { NONE, Versions } from './artifacts.ts'
-import { classesToConfusion, numbersToHistogram } from './counts.ts'
+import { classesToConfusion, numbersToHistogram, partsOf } from './counts.ts'
 import type { Recorder } from './recorder.ts'
 import { audioOf, figureOf, imageOf, tableOf, type Shown } from './showing.ts'
 import type { Run } from './types.ts'
@@ -72,17 +72,18 @@ export function callsOf(
     ...showingCalls(recorder, dir, any),
     histogram: any('histogram', [['name', 'values'], ['step']],
       (name: unknown, values: never, options: Counted) =>
-        writeCounts(recorder, 'histogram', name, options, () => numbersToHistogram(values))),
+        writeCounts(recorder, 'histogram', name, options, () => [numbersToHistogram(values)])),
     confusion: any('confusion', [['name', 'actual', 'predicted'], ['labels', 'step']],
       (name: unknown, actual: never, predicted: never, options: Counted) =>
         writeCounts(recorder, 'confusion', name, options,
-          () => classesToConfusion(actual, predicted, options?.labels))),
+          () => partsOf(classesToConfusion(actual, predicted, options?.labels)))),
     html: any('html', [['text']], (text: never) => recorder.html(dir, text)),
     other: any('other', [['key', 'value']],
-      (key: string, value: unknown) => recorder.facts('other', () => ({ others: { [key]: value } }))),
+      (key: string, value: unknown) => recorder.facts('other', key, () => ({ others: { [key]: value } }))),
     tags: any('tags', [['tags']],
-      (tags: string[]) => recorder.facts('tags', () => ({ tags: [tags].flat(2) }))),
-    name: any('name', [['text']], (text: string) => recorder.facts('name', () => ({ name: text }))),
+      (tags: string[]) => recorder.facts('tags', tags, () => ({ tags: [tags].flat(2) }))),
+    name: any('name', [['text']],
+      (text: string) => recorder.facts('name', text, () => ({ name: text }))),
     define: any('define', [['metric'], ['reduce', 'best', 'over', 'merge', 'stepMetric']],
       (metric: never, options: never) => recorder.define(metric, options)),
     resume: any('resume', [[], ['step', 'metrics']], (options: never) => recorder.resume(options)),
@@ -118,7 +119,7 @@ type Counted = { step?: unknown; labels?: readonly string[] } | null
 
 /** They are counted before anything is written, and while nothing is: a getter may still log. */
 function writeCounts(
-  recorder: Recorder, type: CountsType, name: unknown, options: Counted, make: () => object,
+  recorder: Recorder, type: CountsType, name: unknown, options: Counted, make: () => object[],
 ): void {
   try {
     const given = options?.step

@@ -14,6 +14,7 @@ import { numberOf } from './values.ts'
 
 /** Room for the name, and for the frame of the record. */
 const COUNTS_BYTES_MAX = RECORD_BYTES_MAX - 16 * 1024
+const [PART_CELLS, CELLS_MAX] = [15_000, 2 ** 21]
 
 export function numbersToHistogram(values: Numbers | Bins): Histogram {
   if (typeof values === 'object' && values !== null && 'edges' in values) return fromBins(values)
@@ -58,13 +59,35 @@ function fromBins({ counts, edges }: Bins): Histogram {
 /** `predicted` null: `actual` is a matrix. */
 export function classesToConfusion(
   actual: Classes | readonly ArrayLike<number>[], predicted: Classes | null,
-  labels: readonly string[] | null = null,
+  labels: readonly (string | number)[] | null = null,
 ): Confusion {
-  const names = labels === null ? null : Array.from(labels, String)
-  const confusion = predicted === null ? fromMatrix(arrayOf(actual) as readonly ArrayLike<number>[], names)
-    : fromPairs(listOf(arrayOf(actual)), listOf(arrayOf(predicted)), names)
-  if (jsonBytes(confusion) <= COUNTS_BYTES_MAX) return confusion
-  throw new Error('too many classes: the matrix exceeds the record limit of 1 MiB')
+  const names = labels === null ? null : distinct(Array.from(labels, String))
+  const hasNames = Array.from(labels ?? []).some((label) => typeof label === 'string')
+  return predicted === null ? fromMatrix(arrayOf(actual) as readonly ArrayLike<number>[], names)
+    : fromPairs(listOf(arrayOf(actual)), listOf(arrayOf(predicted)), names, hasNames)
+}
+
+/** The bodies of its records: several, if it is too large for one. */
+export function partsOf(confusion: Confusion): Partial<Confusion>[] {
+  if (jsonBytes(confusion) <= COUNTS_BYTES_MAX) return [confusion]
+  const [{ labels, cells }, size] = [confusion, 3 * PART_CELLS]
+  if (cells.length > 3 * CELLS_MAX || jsonBytes(labels) > RECORD_BYTES_MAX / 2) {
+    throw new Error(`the matrix has more than ${CELLS_MAX} nonzero cells, or 512 KiB of labels`)
+  }
+  const count = Math.max(1, Math.ceil(cells.length / size))
+  return Array.from({ length: count }, (_, at) => ({
+    cells: cells.slice(at * size, (at + 1) * size), part: [at, count], ...at === count - 1 && { labels },
+  }))
+}
+
+/** Ranks merge classes by their labels, and ImageNet has two called `crane`. */
+function distinct(names: readonly string[]): string[] {
+  const seen = new Map<string, number>()
+  return names.map((name) => {
+    const nth = (seen.get(name) ?? 0) + 1
+    seen.set(name, nth)
+    return nth === 1 ? name : `${name} (${nth})`
+  })
 }
 
 const arrayOf = (classes: unknown): unknown => isTensor(classes) ? classes.arraySync() : classes
@@ -81,16 +104,20 @@ function listOf(classes: unknown): (number | string)[] {
 
 function fromPairs(
   actual: readonly (number | string)[], predicted: readonly (number | string)[], labels: string[] | null,
+  hasNames: boolean,
 ): Confusion {
   if (actual.length !== predicted.length) {
     throw new Error(`the lengths differ: ${actual.length} actual and ${predicted.length} predicted classes`)
   }
-  const names = labels ?? [...new Set([...actual, ...predicted].map(String))].sort(inOrder)
+  const classes = [...new Set([...actual, ...predicted])]
+  const names = labels ?? [...new Set(classes.map(String))].sort(inOrder)
   const places = new Map(names.map((name, place) => [name, place]))
+  const isIndexed = classes.every((one) => typeof one === 'string' || (one >= 0 && one < names.length))
+  // One reading for the whole call. Numeric labels are the classes, as in scikit-learn.
+  const byLabel = classes.every((one) => places.has(String(one))) && !(isIndexed && hasNames)
   const placeOf = (value: number | string): number => {
-    const isPlace = labels !== null && typeof value === 'number' && value >= 0 && value < names.length
-    const place = isPlace ? value : places.get(String(value))
-    if (place === undefined) {
+    const place = byLabel || typeof value === 'string' ? places.get(String(value)) : value
+    if (place === undefined || place < 0 || place >= names.length) {
       throw new Error(`class ${named(value)} is out of range for ${names.length} labels`)
     }
     return place

@@ -26,6 +26,7 @@ import { assignable, type Summary } from './summary.ts'
 import type { AssetOptions, AssetSource, DefineOptions, LogOptions, Values } from './types.ts'
 import { entriesOf, isName, isPlainObject, namesOf, numberOf, stepOf } from './values.ts'
 import { laterSources } from './sources.ts'
+import { TAGS_MAX } from '../artifact/limits.ts'
 
 /** Shapes tried before the names are looked up: training, validation and a few rarer ones. */
 const RECENT_MAX = 8
@@ -54,6 +55,7 @@ export class Recorder {
   #begin: [Kind, object][] = []
   /** Those that the first record names. Null: provenance is off. */
   #sources: readonly string[] | null = null
+  readonly #tags = new Set<string>()
   /** The current one: that of the last log(), or of a resume() since; -1 before the first. */
   #step = -1
   /** The steps before a metric's first one in this process have values too. */
@@ -87,11 +89,26 @@ export class Recorder {
       if (typeof copy !== 'object' || copy === null || Array.isArray(copy)) return false
       if (jsonBytes(copy) <= PARAMS_BYTES_MAX) return this.#payload(Kind.params, { params: copy })
       // One by one, so that a single large value does not take the others with it.
-      return Object.entries(copy).map(([name, value]) => {
-        const params = Object.fromEntries([[name, value]])
-        return jsonBytes(params) <= PARAMS_BYTES_MAX && this.#payload(Kind.params, { params })
-      }).every(Boolean)
+      return Object.entries(copy).map(([name, value]) =>
+        this.#payload(Kind.params, { params: this.#fitted('params', name, value) })).every(Boolean)
     })
+  }
+
+  #fitted(call: string, name: string, value: unknown): Record<string, unknown> {
+    const whole = Object.fromEntries([[name, value]])
+    if (jsonBytes(whole) <= PARAMS_BYTES_MAX) return whole
+    this.refusals.placeholder(call, `'${name.slice(0, 200)}' exceeds the size limit of 1 MB`)
+    return Object.fromEntries([[name.slice(0, 1024), '[too large]']])
+  }
+
+  #noteTags(tags: readonly string[]): void {
+    for (const tag of tags) {
+      if (this.#tags.size === TAGS_MAX && !this.#tags.has(tag)) {
+        this.refusals.warn(
+          `tag '${tag.slice(0, 200)}' and later ones are not stored: a run has at most ${TAGS_MAX} tags`)
+      }
+      if (this.#tags.size <= TAGS_MAX) this.#tags.add(tag)
+    }
   }
 
   /** `stream`: it was printed there. */
@@ -123,13 +140,13 @@ export class Recorder {
   }
 
   /** A histogram, or a confusion matrix; without a step it gets one as metrics do. */
-  counts(type: 'histogram' | 'confusion', name: string, step: number | null, counts: object): void {
+  counts(type: 'histogram' | 'confusion', name: string, step: number | null, parts: object[]): void {
     this.#between(type, name, () => {
       const spans = this.#counted.someOf([`${type} ${name}`])
       if (step !== null) take(spans, step)
       this.#settle(step != null)
       this.#step = step ?? nextStep(spans, this.#step)
-      return this.#payload(Kind.counts, { name, step: this.#step, [type]: counts })
+      return parts.every((one) => this.#payload(Kind.counts, { name, step: this.#step, [type]: one }))
     })
   }
 
@@ -138,9 +155,13 @@ export class Recorder {
     this.say('asset', (step) => assetBody(dir, Buffer.from(String(text)), { ...about, step }))
   }
 
-  facts(what: 'other' | 'tags' | 'name', body: () => Bodies['facts']): void {
-    this.#between(what, null, () => {
-      const copy = plain(body(), (why) => this.refusals.placeholder(what, why))
+  /** A warning shows `given`. */
+  facts(what: 'other' | 'tags' | 'name', given: unknown, body: () => Bodies['facts']): void {
+    this.#between(what, given, () => {
+      const copy = plain(body(), (why) => this.refusals.placeholder(what, why)) as Bodies['facts']
+      const [other] = Object.entries(copy.others ?? {})
+      if (other !== undefined) copy.others = this.#fitted(what, ...other)
+      if (isFacts(copy)) this.#noteTags(copy.tags ?? [])
       return isFacts(copy) && jsonBytes(copy) <= PARAMS_BYTES_MAX && this.#payload(Kind.facts, copy)
     })
   }
@@ -245,6 +266,7 @@ export class Recorder {
   fail(why: string, what: 'asset' | 'artifact' = 'asset'): void {
     this.refusals.fail(what, why)
     if (this.#ended) this.#onLate()
+    else this.#between(what, null, () => this.#payload(Kind.facts, { unlogged: why.slice(0, 1000) }))
   }
 
   /** A call with arguments that it does not have, or without one that it needs. */

@@ -81,7 +81,14 @@ export class Shapes {
 
   defineBest(glob: string, best: Best): void {
     this.bests.define(glob, best)
-    for (const shape of this.#shapes.values()) shape.best = this.bests.among(shape.names)
+    const isGlob = glob.includes('*')
+    for (const shape of this.#shapes.values()) {
+      const at = shape.names.indexOf(glob)
+      if (isGlob) shape.best = this.bests.among(shape.names)
+      else if (at >= 0) {
+        shape.best = [...shape.best?.filter((one) => one.at !== at) ?? [], { at, name: glob, best }]
+      }
+    }
   }
 
   #single(name: string): Layout {

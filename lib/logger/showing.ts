@@ -14,6 +14,7 @@ import { pngOf, type Warn } from './png.ts'
 import { csvOf } from './tabular.ts'
 import type { AudioSource, Canvas, ImageSource, Pixels, TableSource, Tensor } from './types.ts'
 import { isTensor } from './tensors.ts'
+import { withHome } from '../base/home.ts'
 
 export interface Shown {
   /** A path, or bytes. */
@@ -94,7 +95,7 @@ function extensionOf(source: string | Uint8Array, family: 'image' | 'audio'): st
 function beginOf(path: string): Buffer {
   const first = Buffer.alloc(FIRST_BYTES)
   try {
-    const file = openPlain(path)
+    const file = openPlain(withHome(path))
     try {
       return first.subarray(0, readSync(file, first, 0, FIRST_BYTES, 0))
     } finally {
@@ -125,13 +126,28 @@ function wavOf(data: Exclude<AudioSource, string | Uint8Array>, rate: number, ch
   out.writeUInt16LE(16, 34)
   out.write('data', 36, 'latin1')
   out.writeUInt32LE(2 * data.length, 40)
-  const isWhole = data instanceof Int16Array
+  const [scale, lowest] = scaleOf(data)
   for (let i = 0, at = 44; i < data.length; i++, at += 2) {
     const sample = data[i]!
     if (typeof sample !== 'number') throw new Error(`sample ${i} is a ${typeof sample}, not a number`)
-    out.writeInt16LE(isWhole ? sample : halfEven(32_767 * Math.max(-1, Math.min(1, sample || 0))), at)
+    out.writeInt16LE(halfEven(Math.max(lowest, Math.min(32_767, scale * (sample || 0)))), at)
   }
   return out
+}
+
+/** Floats up to this are clipped to 1. Larger samples are on the scale of integers. */
+const OVERSHOOT_MAX = 16
+
+/** The factor that gives samples of 16 bits, and the lowest of these. */
+function scaleOf(data: ArrayLike<number>): [scale: number, lowest: number] {
+  if (data instanceof Int16Array) return [1, -32_768]
+  if (data instanceof Int8Array) return [256, -32_768]
+  let peak = 0
+  for (let i = 0; i < data.length; i++) {
+    if (Number.isFinite(data[i])) peak = Math.max(peak, Math.abs(data[i]!))
+  }
+  if (peak <= OVERSHOOT_MAX) return [32_767, -32_767]
+  return [peak <= 2 ** 15 ? 1 : data instanceof Int32Array ? 2 ** -16 : 32_767 / peak, -32_768]
 }
 
 /** As Python rounds. */

@@ -47,12 +47,20 @@ export class Bests {
   lastState: RunState | null = null
   readonly #history = new Map<string, Improvement[]>()
   readonly #said = new Map<string, { pattern: RegExp; best: Best }>()
+  /** Those of them with a `*`. */
+  readonly #globs = new Set<string>()
 
   define(glob: string, best: Best): void {
     if (this.#said.get(glob)?.best === best) return
     const pattern = globToRegExp(glob)
     this.#said.set(glob, { pattern, best })
-    this.#keep((name) => !pattern.test(name))
+    if (glob.includes('*')) this.#globs.add(glob)
+    const names = this.#globs.has(glob)
+      ? [...this.#history.keys()].filter((one) => pattern.test(one)) : [glob]
+    for (const name of names) {
+      this.#history.delete(name)
+      this.values.delete(name)
+    }
   }
 
   /** Those of a call's metrics that have one; null: none has, as in most calls. */
@@ -102,8 +110,9 @@ export class Bests {
 
   /** By its own name first, then by the longest pattern; as lib/state/declared.ts has it. */
   #of(name: string): Best | null {
-    const fitting = [...this.#said].filter(([, { pattern }]) => pattern.test(name)).map(([glob]) => glob)
-      .sort((a, b) => Number(b === name) - Number(a === name) || b.length - a.length || (a < b ? -1 : 1))
+    const fitting = this.#said.has(name) ? [name] : [...this.#globs]
+      .filter((glob) => this.#said.get(glob)?.pattern.test(name))
+      .sort((a, b) => b.length - a.length || (a < b ? -1 : 1))
     return fitting.length === 0 ? null : this.#said.get(fitting[0]!)!.best
   }
 }

@@ -4,14 +4,19 @@ import { closeSync, fstatSync, readFileSync } from 'node:fs'
 import { extname } from 'node:path'
 import { openPlain } from '../base/files.ts'
 import { ASSET_BYTES_MAX } from '../artifact/limits.ts'
-import { csvLine } from '../record/csv.ts'
+import { csvLine, delimiterOf } from '../record/csv.ts'
 import { plain } from './plain.ts'
 import type { TableSource } from './types.ts'
+import { withHome } from '../base/home.ts'
 
 type Columns = readonly string[] | undefined
 interface Table { header: Columns; rows: unknown[][] }
 
 const DELIMITERS: Readonly<Record<string, string>> = { '.csv': ',', '.tsv': '\t' }
+
+const DECIMAL = /^([-+]?\d+(,\d+)?(e[-+]?\d+)?|nan|)$/i
+/** The delimiter is found in this much of a file. */
+const SAMPLE_CHARS = 1024 * 1024
 
 /** @throws Error if `data` is not a table. */
 export function csvOf(data: TableSource, columns: Columns): Buffer {
@@ -73,13 +78,25 @@ function readFile(path: string): string[][] {
   const delimiter = DELIMITERS[extname(path).toLowerCase()]
   const refusal = `'${path.slice(0, 200)}' is not a .csv or .tsv file of at most 2 GiB`
   if (delimiter === undefined) throw new Error(refusal)
-  const file = openPlain(path)
+  const file = openPlain(withHome(path))
   try {
     if (fstatSync(file).size > ASSET_BYTES_MAX) throw new Error(refusal)
-    return readCsv(decode(readFileSync(file)), delimiter)
+    const text = decode(readFileSync(file))
+    const [hint = '', named] = /^sep=([,;\t])\r?\n/.exec(text) ?? []
+    const found = named ?? (delimiter === ',' ? delimiterOf(`${text.slice(0, SAMPLE_CHARS)}\n`) : delimiter)
+    const rows = readCsv(text.slice(hint.length), found)
+    return found === ';' ? withDecimalPoints(rows) : rows
   } finally {
     closeSync(file)
   }
+}
+
+/** Semicolons go with decimal commas. A column of other text keeps its commas. */
+function withDecimalPoints(rows: string[][]): string[][] {
+  const isText = new Set(rows.slice(1).flatMap((row) =>
+    row.flatMap((cell, at) => DECIMAL.test(cell) ? [] : at)))
+  return rows.map((row) =>
+    row.map((cell, at) => isText.has(at) || !DECIMAL.test(cell) ? cell : cell.replace(',', '.')))
 }
 
 function decode(content: Buffer): string {

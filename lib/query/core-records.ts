@@ -69,7 +69,8 @@ export class Collector {
   /** Of all records, with their unused room. */
   private bytes = 0
   /** Those of the spans so far, the memory that their processes take besides records, and the lowest step. */
-  private readonly archived = { all: new Set<Packed>(), bytes: 0, lowest: Infinity }
+  private readonly archived =
+    { all: new Set<Packed>(), members: new Set<Member>(), bytes: 0, lowest: Infinity }
 
   constructor(wanted: readonly Metric[], members: Members, options: CollectOptions = {}) {
     const { from = 0, to = Infinity, bytesMax = Infinity, only = null, share = 0 } = options
@@ -121,7 +122,10 @@ export class Collector {
     archived.all.add(archive)
     archived.lowest = Math.min(archived.lowest, Math.max(this.from, first))
     if (this.byLife.get(shape)?.has(member) === true) return
-    archived.bytes += UNPACKED_BYTES + ARRAY_BYTES * this.wanted.get(shape)!.filter(Boolean).length
+    // A process is unpacked once, however many shapes it has.
+    if (!archived.members.has(member)) archived.bytes += UNPACKED_BYTES
+    archived.members.add(member)
+    archived.bytes += ARRAY_BYTES * this.wanted.get(shape)!.filter(Boolean).length
   }
 
   wantsShape(shape: Shape): boolean {

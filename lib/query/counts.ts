@@ -52,6 +52,7 @@ export class CountsReader {
   /** By `Member.index`: records up to this seq were read or skipped, and do not count if they come again. */
   private lastSeqs = new Map<number, number>()
   private readonly wanted: Wanted
+  private readonly unfinished = new Map<Member, number[][]>()
   private readonly said = { histogram: new Map<string, Said>(), confusion: new Map<string, Said>() }
 
   constructor(wanted: Wanted = () => true, state = newState(undefined, false)) {
@@ -159,11 +160,25 @@ export class CountsReader {
   private keep(member: Member, seq: number, bytes: Uint8Array): CountsOf | null {
     const body = jsonOf(bytes)
     const counts = this.state.runMetadata.named(countsOf(body), member.rank!)
-    if (counts === null || AS[counts.type](body[counts.type]) === null) return null
+    const whole = counts?.type === 'confusion' ? this.joined(member, body) : body
+    if (counts === null || whole === null || AS[counts.type](whole[counts.type]) === null) return null
     const { type, name, step } = counts
     if (!this.wanted(name, type, step)) return counts
-    this.store(type, name, step, { member, seq, text: decoder.decode(bytes) })
+    const text = whole === body ? decoder.decode(bytes) : JSON.stringify(whole)
+    this.store(type, name, step, { member, seq, text })
     return counts
+  }
+
+  /** Null until the last record of a matrix has come, and if one of them was lost. */
+  private joined(member: Member, body: Record<string, unknown>): Record<string, unknown> | null {
+    const { part, cells, labels } = (body['confusion'] ?? {}) as Partial<Confusion>
+    if (!Array.isArray(part)) return body
+    const parts = part[0] === 0 ? [] : this.unfinished.get(member) ?? []
+    this.unfinished.delete(member)
+    if (parts.length !== part[0] || !Array.isArray(cells)) return null
+    if (parts.push(cells) === part[1]) return { ...body, confusion: { labels, cells: parts.flat() } }
+    this.unfinished.set(member, parts)
+    return null
   }
 
   private store(type: CountsType, name: string, step: number, record: Source & { text: string }): void {

@@ -8,6 +8,8 @@ export interface Confusion {
   labels: string[]
   /** Threes: the actual class, the predicted one (places in `labels`), and how often. */
   cells: number[]
+  /** Of a matrix in several records: the place of this one from 0, and their number. The last has `labels`. */
+  part?: [at: number, count: number]
 }
 
 /** In the order of their ranks. The labels are those of the first that has all of them, else sorted. */

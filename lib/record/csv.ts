@@ -41,3 +41,18 @@ export function csvRows(text: string, most: number, delimiter: Delimiter = ','):
   }
   return rows
 }
+
+/** Rows that decide between several delimiters in the first one. */
+const SAMPLED_ROWS = 20
+
+/** Commas come last, because they also occur in the numbers and sentences of other tables. */
+export function delimiterOf(text: string): Delimiter {
+  const candidates = (['\t', ';', ','] as const)
+    .map((delimiter) => {
+      const rows = csvRows(text, SAMPLED_ROWS, delimiter).filter((row) => row.join('') !== '')
+      return { delimiter, widths: rows.map(({ length }) => length) }
+    })
+    .filter(({ widths: [first = 0] }) => first > 1)
+  const even = candidates.find(({ widths }) => widths.every((width) => width === widths[0]))
+  return (even ?? candidates.at(-1))?.delimiter ?? ','
+}

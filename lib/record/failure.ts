@@ -23,3 +23,12 @@ export interface Failure {
   /** Its launch ended long ago, so only the first failures of it are listed. */
   summarized?: true
 }
+
+/** The failures from `since` on. That is a time of the head node, but a failure has the time of its own. */
+export function failuresSince(
+  since: number,
+  { failed, clocks }: { failed: Failure[]; clocks?: { host: string; offsetMs: number }[] },
+): Failure[] {
+  const offsets = new Map(clocks?.map(({ host, offsetMs }) => [host, offsetMs]))
+  return failed.filter(({ at, host }) => at + (offsets.get(host) ?? 0) >= since)
+}

@@ -112,6 +112,8 @@ export interface Bodies {
     summary?: Record<string, unknown>; provenance?: Told
     /** Source files that a trainer has loaded since its `open` record. */
     sources?: string[]
+    /** Why a file was refused. */
+    unlogged?: string
     alert?: { title: string; text: string; level: string; step: number | null }
     /** Calls of `alert()` that the process has dropped since its last such record. */
     alertsDropped?: number

@@ -65,6 +65,8 @@ export interface RunStatus {
   /** What `init` was given, or the settings say; absent when nothing was. */
   group?: string
   notes?: string
+  /** Why files were refused: the first 20 reasons. */
+  unlogged?: string[]
   /** Of `run.tags`, `run.other` and `run.asset`; absent when there are none. */
   tags?: string[]
   others?: ParamStatus[]

@@ -8,7 +8,7 @@
 export const HIDDEN = '***'
 
 /** What a value must look like to count as a secret, from the least evidence to the most. */
-export const Evidence = { none: 0, long: 1, opaque: 2, random: 3, never: 4 } as const
+export const Evidence = { none: 0, long: 1, cryptic: 2, opaque: 3, random: 4, never: 5 } as const
 export type Evidence = (typeof Evidence)[keyof typeof Evidence]
 
 /** The last word of every name that can hold a secret, as the source of a regular expression. */
@@ -59,7 +59,7 @@ function evidenceForStem(tail: string): Evidence {
   switch (match[0].toLowerCase()) {
     case 'token':
       if (isQualified || qualifier === '') return Evidence.none
-      return !isBare && VOCABULARY_QUALIFIER.test(qualifier) ? Evidence.random : Evidence.long
+      return !isBare && VOCABULARY_QUALIFIER.test(qualifier) ? Evidence.random : Evidence.cryptic
     case 'key':
       if (qualifier === '' || AMBIGUOUS_QUALIFIER.test(qualifier)) return Evidence.opaque
       return isQualified ? Evidence.none : Evidence.random
@@ -93,6 +93,22 @@ const NUMBER = /^[-+]?\d[\d.,]*(?:e[-+]?\d+)?[a-z%]{0,2}$/i
 /** Only the start of a value decides, which bounds the work for each value. */
 export const VALUE_CHARS_MAX = 256
 
+/** A word, an acronym, or a number with its unit: `Bert`, `LM`, `7b`. */
+const SEGMENT = /[A-Z]?[a-z]+|[A-Z]+(?![a-z])|\d+(?:[a-z](?![a-z]))?/g
+
+/** Whether people wrote it: `learnable`, `BertForSequenceClassification`, `resnet50imagenet1k`. */
+export function isWords(text: string): boolean {
+  const segments = text.slice(0, VALUE_CHARS_MAX).match(SEGMENT) ?? []
+  const isWord = (one: string): boolean => /^[A-Z]?[a-z]{1,24}$/.test(one) && /^(?=..).*[aeiouy]/i.test(one)
+  const isShort = (one: string): boolean => /^(?:[A-Z]{1,5}|[1-9]\d{0,3}[a-z]?|v|[Gg]pt)$/.test(one)
+  const inWords = segments.filter((one) => isWord(one) && one.length > 2).join('').length
+  return segments.every((one) => isWord(one) || isShort(one)) && inWords >= 0.6 * segments.join('').length
+}
+
+/** Paths and identifiers are short words between separators. */
+const isDistinctive = (value: string): boolean =>
+  value.length >= 16 && /[a-z\d]{12}/i.test(value) && /\d/.test(value) && /[a-z]/i.test(value)
+
 /** Whether `text` is a secret, under a name that needs this much evidence. */
 export function isSecretValue(text: string, evidence: Evidence): boolean {
   if (evidence === Evidence.never) return false
@@ -101,9 +117,8 @@ export function isSecretValue(text: string, evidence: Evidence): boolean {
   if (evidence === Evidence.none) return true
   if (value.length < 8 || /[\s<>|[\]]|:\/\//.test(value) || NUMBER.test(value)) return false
   if (evidence === Evidence.long) return true
-  // Paths and identifiers are short words between separators.
-  const isOpaque = value.length >= 16 && /[a-z\d]{12}/i.test(value)
-    && /\d/.test(value) && /[a-z]/i.test(value)
+  if (evidence === Evidence.cryptic) return !isWords(value)
+  const isOpaque = isDistinctive(value) && !isWords(value)
   if (evidence === Evidence.opaque) return isOpaque && !/\.[a-z]{2,8}$/.test(value)
   // Mixed case rules out commit hashes and digests.
   return isOpaque && /^[\w+=-]{20,}$/.test(value) && (value.match(/[a-z]\d*[A-Z]/g)?.length ?? 0) >= 4
@@ -113,8 +128,8 @@ export function isSecretValue(text: string, evidence: Evidence): boolean {
 export function secretsOf(env: Readonly<Record<string, string | undefined>>): string[] {
   const values = Object.entries(env).flatMap(([name, value = '']) => {
     const stem = name.replace(ENDS_IN_VARIANT, '')
-    const isSecret = evidenceFor(stem) <= Evidence.long && isSecretValue(value, Evidence.opaque)
-    return isSecret && !value.startsWith('/') ? [value] : []
+    const isSecret = evidenceFor(stem) <= Evidence.cryptic && isSecretValue(value, Evidence.long)
+    return isSecret && isDistinctive(value) && !/^\/|\.[a-z]{2,8}$/.test(value) ? [value] : []
   })
   // Longest first, since one may contain another.
   return [...new Set(values)].sort((a, b) => b.length - a.length)

@@ -6,7 +6,7 @@
  * input: every pattern starts at a fixed word and reads a bounded distance, unless it consumes what it reads.
  */
 import {
-  Evidence, evidenceFor, HIDDEN, isSecretValue, NAME_CHARS_MAX, NAME_ENDING, VALUE_CHARS_MAX,
+  Evidence, evidenceFor, HIDDEN, isSecretValue, isWords, NAME_CHARS_MAX, NAME_ENDING, VALUE_CHARS_MAX,
 } from './secret-names.ts'
 
 /** Formats that issuers give their keys so that scanners find them. */
@@ -24,14 +24,32 @@ const UNNAMED = [
   /(https?:\/\/)[^\s/?#'"]+(?=@)/gi,
   /(:\/\/)[^\s/?#:'"]*:[^\s/'"]*(?=@(?!sha256:))/g,
   // An unescaped password may contain a slash; a port is followed by one.
-  /(:\/\/)[\w.%-]{1,64}:(?!\d*[/?#])[^\s@'":]{1,128}(?=@(?!sha256:))/g,
+  /(:\/\/)[\w.%-]{1,64}:(?!\d{1,5}[/?#])[^\s@'"]{1,128}(?=@(?!sha256:))/g,
+  // The path of a database has no `@`, so there a port cannot be meant.
+  /((?:postgres|mysql|redis|mongodb|amqp|s3)[\w+]{0,16}:\/\/)[\w.%-]{1,64}:[^\s@'"]{1,128}(?=@)/g,
   /(hooks\.slack\.com\/\w{1,20}\/|discord(?:app)?\.com\/api\/webhooks\/)[\w/-]{16,}/g,
-  /(\b(?:bearer|basic) {1,4})(?=[\w.~+/-]{0,64}[\d=]|[a-z]{24})[\w.~+/=-]{12,}/gi,
+  /((?:webhook|outlook)\.office(?:365)?\.com\/webhook\w{0,2}\/)[\w@/-]{16,}/g,
+  /(api\.telegram\.org\/(?:file\/)?bot)\d{1,16}(?::|%3A)[\w-]{16,}/gi,
   /(authorization[\\"':= ]{1,8}(?:apikey|basic|bearer|token) )[\w.~+/=-]+/gi,
   /(\b(?:curl|wget) [^\n;|]{0,200}?(?<= )(?:-u|--user)[ =]["']?)[^\s:"']{1,64}:[^\s"'$]+/g,
   /(\b(?:sshpass|(?:docker|podman) login[^\n;|&]{0,200}?) -p {1,4}["']?)[^\s"'$;&|]+/g,
-  new RegExp(`()(?<![\\w-])(?:${KEY_FORMATS.join('|')})`, 'g'),
 ]
+
+/** Names and prose begin in these ways too, so the rest of the match must confirm it. */
+const SUSPECTED: readonly (readonly [RegExp, (value: string) => boolean])[] = [
+  [/(\bbasic {1,4})[\w+/]{12,}={0,2}/gi, isLogin],
+  [/(\bbearer {1,4})(?=[\w.~+/-]{0,64}[\d=]|[a-z]{24})[\w.~+/=-]{12,}/gi, (value) => !isWords(value)],
+  [
+    new RegExp(`()(?<![\\w-])(?:${KEY_FORMATS.join('|')})`, 'g'),
+    (key) => /^hf_[A-Za-z]{34}$/.test(key) || !isWords(key.replace(/^[a-z]+[-_]/, '')),
+  ],
+]
+
+/** HTTP Basic authentication is `user:password` in Base64. */
+function isLogin(value: string): boolean {
+  const start = value.replaceAll(/[=_]/g, '').slice(0, VALUE_CHARS_MAX)
+  return /^(?=.*:)[ -~\x80-\xff]+$/.test(atob(start.slice(0, start.length % 4 === 1 ? -1 : undefined)))
+}
 
 /** Help texts show where a login goes. */
 const EXAMPLE_LOGIN = '://USER:PASSWORD'
@@ -119,7 +137,7 @@ function* namedSecrets(text: string): Generator<NamedSecret> {
 }
 
 /** What every secret above has or follows. Most text has none of it, and is read only once. */
-const HINT = new RegExp(`${NAME_END.source}|://|PRIVATE KEY|hooks|bearer |basic |curl |wget |`
+const HINT = new RegExp(`${NAME_END.source}|://|PRIVATE KEY|hook|telegram|bearer |basic |curl |wget |`
   + `(?<![\\w-])(?:${KEY_FORMATS.join('|')})`, 'i')
 
 function withoutUnnamed(text: string, known: readonly string[]): string {
@@ -127,6 +145,10 @@ function withoutUnnamed(text: string, known: readonly string[]): string {
   for (const secret of known) result = result.replaceAll(secret, HIDDEN)
   for (const pattern of UNNAMED) {
     result = result.replace(pattern, (all, kept: string) => all.endsWith(EXAMPLE_LOGIN) ? all : kept + HIDDEN)
+  }
+  for (const [pattern, isSecret] of SUSPECTED) {
+    result = result.replace(pattern, (all, kept: string) =>
+      isSecret(all.slice(kept.length)) ? kept + HIDDEN : all)
   }
   return result
 }

@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto'
 import { sleep } from '../base/clock.ts'
 import { isAnswer, isUnsent, type Answer, type Failure } from '../http/core-answer.ts'
 import { HttpClient, type Connect, type HttpRequest, type WholeAnswer } from '../http/index.ts'
+import { orEnd } from '../http/way.ts'
 import { S3_PAGE_BYTES_MAX, S3_RETRY_MS, S3_TRIES } from './limits.ts'
 import { bucketUrl, isRegion, requestPath, type Endpoint } from './core-address.ts'
 import { S3Error } from './core-error.ts'
@@ -19,10 +20,16 @@ export interface S3Request extends Omit<HttpRequest, 'path' | 'gzip'> {
   signal?: AbortSignal
 }
 
+const NOT_S3 = 'a web page came in place of an S3 response, perhaps from a login proxy'
+
 export const sha256Of = (data: string | Uint8Array): string => createHash('sha256').update(data).digest('hex')
 
+/** A wrong name, certificate or proxy stays wrong. */
 const isPassing = (got: Answer | Failure): boolean => isAnswer(got)
-  ? [409, 429, 500, 502, 503, 504].includes(got.status) : !isUnsent(got) && !/TIME/.test(got.code)
+  ? [408, 409, 429, 500, 502, 503, 504].includes(got.status) || textOf(got.text, 'Code') === 'RequestTimeout'
+  : !isUnsent(got) || /^(ECONNREFUSED|EAI_AGAIN|UND_ERR_CONNECT_TIMEOUT)$/.test(got.code)
+
+const mayHaveWorked = (got: Answer | Failure): boolean => isAnswer(got) ? got.status >= 500 : !isUnsent(got)
 
 /** Temporary credentials can end early. The answer to HEAD does not say what is wrong. */
 const mayBeExpired = (got: Answer, { sessionToken }: Credentials): boolean =>
@@ -60,10 +67,15 @@ export class Connection {
   async call(request: S3Request): Promise<WholeAnswer> {
     const access = this.#access ?? await accessOf(this.#env)
     const { endpoint, source } = this.#access ??= access
+    let [isUnsure, hasBytes] = [false, false]
+    const download: S3Request['download'] = request.download && ((piece, headers) => {
+      hasBytes = true
+      request.download?.(piece, headers)
+    })
     for (let tries = 1; ; tries++) {
       const credentials = await this.#credentials.get()
       const { region } = endpoint
-      const got = await this.#send(request, endpoint, credentials)
+      const got = await this.#send({ ...request, download }, endpoint, credentials)
       if (isAnswer(got)) this.vendor ??= vendorOf(got)
       if (isAnswer(got) && got.status < 300) return got
       const isDenied = isAnswer(got) && [400, 401, 403].includes(got.status)
@@ -73,11 +85,14 @@ export class Connection {
       const isElsewhere = isRegion(named) && named !== region
       if (isElsewhere) endpoint.region = named
       // The receiver of a broken download already has some of its bytes.
-      const canRepeat = !request.signal?.aborted && (isAnswer(got) || request.download === undefined)
+      const canRepeat = !request.signal?.aborted && !hasBytes
       if (tries === S3_TRIES || !canRepeat || !(isElsewhere || isStale || isPassing(got))) {
-        throw new S3Error(`${request.method} s3://${this.#bucket}/${request.key}`, got, source)
+        throw new S3Error(`${request.method} s3://${this.#bucket}/${request.key}`, got, source, isUnsure)
       }
-      if (!isElsewhere) await sleep(S3_RETRY_MS * 2 ** (tries - 1))
+      isUnsure ||= mayHaveWorked(got)
+      // Jitter keeps the writers of one bucket from returning all at once.
+      const pause = sleep(isElsewhere ? 0 : S3_RETRY_MS * 2 ** (tries - 1) * (1 + Math.random()))
+      await (request.signal === undefined ? pause : orEnd(request.signal, pause).catch(() => {}))
     }
   }
 
@@ -109,8 +124,10 @@ export class Connection {
     const headers = Object.fromEntries(signed.headers)
     const got = await client.call({ bytesMax: S3_PAGE_BYTES_MAX, ...request, path, headers }, signal)
     // CompleteMultipartUpload sends its status before it has done the work, and an error in the body.
-    const hasFailed = isAnswer(got) && got.status === 200 && request.method === 'POST'
-      && got.text.trimEnd().endsWith('</Error>')
-    return hasFailed ? { ...got, status: 500 } : got
+    if (!isAnswer(got) || got.status >= 300) return got
+    if (request.method === 'POST' && got.text.trimEnd().endsWith('</Error>')) return { ...got, status: 500 }
+    // An object may be a page itself, but it has an ETag.
+    const isPage = got.headers['etag'] === undefined && got.headers['content-type']?.startsWith('text/html')
+    return isPage && key !== '' ? { code: 'EPROTO', message: NOT_S3 } : got
   }
 }

@@ -13,14 +13,17 @@ export class S3Error extends RankzeroError {
   readonly status: number
   /** The error code of S3, such as `NoSuchKey`, or that of the connection. An answer to HEAD has none. */
   readonly reason: string
+  /** An earlier try of this call got no clear answer, so the server may have carried it out. */
+  readonly isUnsure: boolean
 
   /** `call` is the method and the address. `source` says where the credentials come from. */
-  constructor(call: string, got: Answer | Failure, source: string) {
+  constructor(call: string, got: Answer | Failure, source: string, isUnsure = false) {
     const reason = isAnswer(got) ? textOf(got.text, 'Code') : got.code
     const words = isAnswer(got) ? `HTTP ${got.status} ${reason} ${textOf(got.text, 'Message')}` : got.message
     super('STORAGE', `${call} failed: ${oneLine(words)}`, remedyFor(got, reason, source))
     this.status = isAnswer(got) ? got.status : 0
     this.reason = reason
+    this.isUnsure = isUnsure
   }
 }
 

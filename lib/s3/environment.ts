@@ -47,11 +47,13 @@ function sourceOf(env: Env, profile: Profile, name: string): [Access['credential
     const keys = { accessKeyId, secretAccessKey, sessionToken: variable(env, 'AWS_SESSION_TOKEN') }
     return [keys, 'AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY']
   }
-  if (Object.keys(profile).some((key) => PROFILE_SOURCE.test(key))) {
-    return ['profile', `the AWS profile "${name}"`]
-  }
-  if (variable(env, 'AWS_WEB_IDENTITY_TOKEN_FILE') && variable(env, 'AWS_ROLE_ARN')) {
+  // As in botocore, only a role of the profile comes before the web identity.
+  const hasIdentity = variable(env, 'AWS_WEB_IDENTITY_TOKEN_FILE') && variable(env, 'AWS_ROLE_ARN')
+  if (hasIdentity && profile['role_arn'] === undefined) {
     return ['web identity', 'AWS_ROLE_ARN and AWS_WEB_IDENTITY_TOKEN_FILE']
+  }
+  if (Object.keys(profile).some((key) => PROFILE_SOURCE.test(key))) {
+    return ['profile', `the AWS profile "${decodeURIComponent(name)}"`]
   }
   return variable(env, 'AWS_CONTAINER_CREDENTIALS_RELATIVE_URI', 'AWS_CONTAINER_CREDENTIALS_FULL_URI')
     ? ['container', 'the IAM role of the container'] : ['instance', 'the IAM role of the instance']

@@ -8,7 +8,7 @@
 import { setMaxListeners } from 'node:events'
 import { RankzeroError } from '../base/errors.ts'
 import type { Connect, HttpRequest, WholeAnswer } from '../http/index.ts'
-import { S3_PAGE_BYTES_MAX } from './limits.ts'
+import { S3_TRIES } from './limits.ts'
 import { Connection, sha256Of, type S3Request } from './connection.ts'
 import { hasStatus } from './core-error.ts'
 import { elementsOf, textOf } from './core-xml.ts'
@@ -28,6 +28,9 @@ export interface S3Object {
 
 /** Bytes that can be read more than once, and their SHA-256 in hex. */
 export type Payload = NonNullable<HttpRequest['upload']> & { sha256: string }
+
+/** `unknown`: an answer was lost, and the repeated request may have failed the condition against itself. */
+export type Written = { is: 'written'; etag: string } | { is: 'refused' | 'unknown' }
 
 export interface BucketOptions {
   /** Makes the HTTP client, for callers that have CAs or a request log of their own. */
@@ -108,24 +111,40 @@ export class Bucket {
 
   /** A whole object in memory, or null. @throws RankzeroError STORAGE if it has more than `bytesMax`. */
   async get(key: string, bytesMax: number): Promise<{ bytes: Buffer; etag: string } | null> {
-    // The answer may also be an error, whose text must not be cut.
-    const answer = await this.#unlessMissing({ method: 'GET', key, bytesMax: bytesMax + S3_PAGE_BYTES_MAX })
-    if (answer === null) return null
-    const { bytes, headers } = answer
-    if (bytes.length <= bytesMax) return { bytes, etag: unquoted(headers['etag']) }
-    throw new RankzeroError('STORAGE', `s3://${this.name}/${key} exceeds the limit of ${bytesMax} bytes`,
-      'check that the address is correct')
+    for (let tries = 1; ; tries++) {
+      const pieces: Buffer[] = []
+      let size = 0
+      try {
+        const etag = await this.download(key, (piece) => {
+          pieces.push(piece)
+          size += piece.length
+          if (size <= bytesMax) return
+          const message = `s3://${this.name}/${key} exceeds the limit of ${bytesMax} bytes`
+          throw new RankzeroError('STORAGE', message, 'check that the address is correct')
+        })
+        return { bytes: Buffer.concat(pieces), etag }
+      } catch (error) {
+        if (isMissing(error)) return null
+        if (!hasStatus(error, 412) || tries === S3_TRIES) throw error
+      }
+    }
   }
 
   /**
-   * Gives an object of any size to `take`, piece by piece. After a broken connection it continues at the next
-   * byte, so the caller must check a digest if the object can change. @throws what `take` throws, too.
+   * Gives an object of any size to `take`, piece by piece, and resolves to its ETag. After a broken
+   * connection it continues at the next byte of the same object.
+   * @throws S3Error with the status 412 if the object was replaced meanwhile, and what `take` throws.
    */
-  async download(key: string, take: (piece: Buffer) => void): Promise<void> {
-    let received = 0
+  async download(key: string, take: (piece: Buffer) => void): Promise<string> {
+    let [received, from, etag] = [0, 0, '']
     let ownError: Error | undefined
-    const download = (piece: Buffer): void => {
+    const download: S3Request['download'] = (piece, headers) => {
       try {
+        if (from > 0 && !(headers['content-range'] ?? '').startsWith(`bytes ${from}-`)) {
+          const message = `the download of s3://${this.name}/${key} broke off, and the server ignores Range`
+          throw new RankzeroError('STORAGE', message, 'try again')
+        }
+        etag ||= unquoted(headers['etag'])
         take(piece)
         received += piece.length
       } catch (error) {
@@ -133,35 +152,46 @@ export class Bucket {
         throw error
       }
     }
-    for (let from = 0; ; from = received) {
+    for (; ; from = received) {
+      const rest = { range: `bytes=${from}-`, ...etag !== '' && { 'if-match': this.#condition(etag) } }
       try {
-        await this.call({ method: 'GET', key, download, headers: from ? { range: `bytes=${from}-` } : {} })
-        return
+        const { headers } = await this.call({ method: 'GET', key, download, headers: from > 0 ? rest : {} })
+        return unquoted(headers['etag'])
       } catch (error) {
         if (ownError !== undefined || received === from) throw ownError ?? error
       }
     }
   }
 
+  /** Like `write`. Resolves to whether the object is known to be written. */
+  async put(...args: Parameters<Bucket['write']>): Promise<boolean> {
+    return (await this.write(...args)).is === 'written'
+  }
+
   /**
    * Writes an object of at most 5 GB. With `replaces`, it is written only if the present object has this
-   * ETag, or for null only if there is none. Resolves to false if that condition does not hold.
+   * ETag, or for null only if there is none.
    */
-  async put(
+  async write(
     key: string, data: string | Uint8Array | Payload, replaces?: string | null,
     isQuoted = this.connection.quotesEtags,
-  ): Promise<boolean> {
+  ): Promise<Written> {
     const upload = typeof data === 'object' && 'chunks' in data ? data : payloadOf(Buffer.from(data))
     const headers: Record<string, string> = { 'x-amz-checksum-sha256': checksumOf(upload) }
     if (replaces === null) headers['if-none-match'] = '*'
-    else if (replaces !== undefined) headers['if-match'] = isQuoted ? `"${replaces}"` : replaces
+    else if (replaces !== undefined) headers['if-match'] = this.#condition(replaces, isQuoted)
     try {
-      await this.call({ method: 'PUT', key, headers, upload, sha256: upload.sha256 })
-      return true
+      const answer = await this.call({ method: 'PUT', key, headers, upload, sha256: upload.sha256 })
+      return { is: 'written', etag: unquoted(answer.headers['etag']) }
     } catch (error) {
-      if (hasStatus(error, 412) || (hasStatus(error, 404) && error.reason === 'NoSuchKey')) return false
+      if (hasStatus(error, 412)) return { is: error.isUnsure ? 'unknown' : 'refused' }
+      if (hasStatus(error, 404) && error.reason === 'NoSuchKey') return { is: 'refused' }
       throw error
     }
+  }
+
+  #condition(etag: string, isQuoted = this.connection.quotesEtags): string {
+    return isQuoted ? `"${etag}"` : etag
   }
 
   /** An object that does not exist counts as deleted. */
@@ -181,11 +211,13 @@ export class Bucket {
     try {
       return await this.call(request)
     } catch (error) {
-      if (hasStatus(error, 404) && error.reason !== 'NoSuchBucket') return null
+      if (isMissing(error)) return null
       throw error
     }
   }
 }
+
+const isMissing = (error: unknown): boolean => hasStatus(error, 404) && error.reason !== 'NoSuchBucket'
 
 const payloadOf = (bytes: Buffer): Payload =>
   ({ length: bytes.length, sha256: sha256Of(bytes), async* chunks() { yield bytes } })

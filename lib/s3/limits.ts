@@ -4,8 +4,8 @@ const MiB = 1024 * 1024
 const MINUTE = 60_000
 
 /** S3 documents occasional 500 and 503 answers, so a call is made this often before it counts as failed. */
-export const S3_TRIES = 3
-/** The pause (ms) before the second try. It doubles with each further try. */
+export const S3_TRIES = 5
+/** The pause (ms) before the second try is between this and twice this. It doubles with each further try. */
 export const S3_RETRY_MS = 200
 /** A page of a listing has 1,000 keys of at most 1,024 bytes, and each byte may be escaped. */
 export const S3_PAGE_BYTES_MAX = 8 * MiB

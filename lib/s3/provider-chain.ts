@@ -46,7 +46,9 @@ export async function fromProviderChain(access: Access, clientOf: ClientOf): Pro
   const clientConfig = { requestHandler, profile: files.profile }
   // A profile with a web identity gets only the second of these.
   const parentClientConfig = { ...clientConfig, region: endpoint.region }
-  const options = { ...files, logger: SILENT, clientConfig, parentClientConfig }
+  // The SDK's chain would take the keys of a profile first.
+  const hidden = kind === 'web identity' && { configFilepath: '/dev/null', filepath: '/dev/null' }
+  const options = { ...files, ...hidden, logger: SILENT, clientConfig, parentClientConfig }
   // When a profile fails, the whole chain would go on to the role of the node, which is another identity.
   const provider =
     kind === 'profile'

@@ -22,8 +22,24 @@ export interface SharedFiles {
 export const variable = (env: Env, ...names: string[]): string | undefined =>
   names.map((name) => env[name]?.trim()).find((value) => value)
 
+/** The SDK takes only some characters in the name of a profile, and no space. */
+const sdkName = (name: string): string =>
+  Buffer.from(name)
+    .toString('latin1')
+    .replaceAll(/[^\w@+.:/-]/g, (one) => `%${one.charCodeAt(0).toString(16).padStart(2, '0')}`)
+
+/** The AWS CLI quotes a name as a shell does, but only in the config file. */
+function sdkHeader(header: string, isConfig: boolean): string {
+  const [, kind, written = ''] = /^(profile|sso-session|services)\s+(.*\S)\s*$/.exec(header) ?? []
+  if (kind === undefined || !isConfig) return isConfig ? header : sdkName(header)
+  const name = written.replaceAll(/'([^']*)'|"([^"]*)"/g, '$1$2')
+  if (kind === 'profile') return `profile ${sdkName(name)}`
+  // The name of a session finds its cached token, so it is kept, in the form that the SDK gives it itself.
+  return `${kind}${name === sdkName(name) ? ' ' : '.'}${name}`
+}
+
 export const sharedFilesOf = (env: Env): SharedFiles => ({
-  profile: variable(env, 'AWS_PROFILE', 'AWS_DEFAULT_PROFILE') ?? 'default',
+  profile: sdkName(variable(env, 'AWS_PROFILE', 'AWS_DEFAULT_PROFILE') ?? 'default'),
   configFilepath: pathOf(env, 'AWS_CONFIG_FILE', 'config'),
   filepath: pathOf(env, 'AWS_SHARED_CREDENTIALS_FILE', 'credentials'),
   ignoreCache: true,
@@ -48,7 +64,8 @@ export async function readProfile(files: SharedFiles): Promise<Profile> {
   if (profile === undefined && files.profile !== 'default') {
     throw new RankzeroError(
       'CONFIG',
-      `the AWS profile "${files.profile}" is empty or not in the config or credentials file`,
+      `the AWS profile "${decodeURIComponent(files.profile)}"` +
+        ' is empty or not in the config or credentials file',
       'correct AWS_PROFILE, or add the profile to ~/.aws/config',
     )
   }
@@ -58,7 +75,7 @@ export async function readProfile(files: SharedFiles): Promise<Profile> {
 async function parse(files: SharedFiles, saved: Map<string, Buffer>): Promise<Record<string, Profile>> {
   const { externalDataInterceptor, parseKnownFiles } = await import('@smithy/core/config')
   for (const [path, bytes] of saved) {
-    const text = plainForm(path, bytes)
+    const text = plainForm(path, bytes, path === files.configFilepath)
     // The user's program may have the SDK too, and should go on reading an ordinary file by itself.
     const isPlain = essenceOf(text) === essenceOf(bytes.toString())
     if (isPlain) delete externalDataInterceptor.getFileRecord()[path]
@@ -78,17 +95,18 @@ const essenceOf = (text: string): string =>
  * The file as botocore reads it, in a form that the SDK reads alike. The SDK skips every line that it does
  * not understand, and if that is a header, it adds the following keys to the previous profile.
  */
-function plainForm(path: string, bytes: Buffer): string {
+function plainForm(path: string, bytes: Buffer, isConfig: boolean): string {
   const { sections, problem } = parseIni(decodeText(bytes))
   if (problem !== null) {
     throw new RankzeroError('CONFIG', `${path} cannot be read: ${problem}`, 'correct or remove that line')
   }
   sections.delete('DEFAULT')
   const lines = [...sections].flatMap(([name, options]) => [
-    `[${name.replace(/^(profile|sso-session|services)\s+(.*\S)\s*$/, '$1 $2')}]`,
-    ...[...options].map(
-      ([key, value]) => `${key}=${value.replaceAll(/\n\[.*/g, '').replaceAll('\n', '\n  ')}`,
-    ),
+    `[${sdkHeader(name, isConfig)}]`,
+    ...[...options].map(([key, value]) => {
+      const text = value.replaceAll(/\n\[.*/g, '').replaceAll('\n', '\n  ')
+      return `${key}=${key === 'source_profile' ? sdkName(value) : text}`
+    }),
   ])
   return lines.join('\n')
 }

@@ -82,8 +82,8 @@ export interface Notes {
   fork: ForkBody
   /** First in a ledger: the one before could not be read, and is now `file`. */
   aside: { file: string; why: string }
-  /** The run was continued from a ledger that had fewer entries than its status.json counted. */
-  gap: { found: number; expected: number }
+  /** The run was continued from a ledger that had fewer entries than its status.json counted, or is gone. */
+  gap: { found: number; expected: number; deleted?: { hasValues: boolean } }
   /** Never appended: what the ledger gives in the place of what it cannot. */
   damaged: DamagedBody
 }

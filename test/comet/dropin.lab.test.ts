@@ -205,3 +205,23 @@ it('histograms and confusion matrices are files as the vendor\'s client makes th
   const { labels, matrix, rowLabel, columnLabel, version } = theirs
   expect(ours).toMatchObject({ labels, matrix, rowLabel, columnLabel, version })
 })
+
+it('has every public attribute of the vendor\'s Experiment, and what it was given', () => {
+  const code = (module: string): string => `import dataclasses, json
+from ${module} import Experiment
+one = Experiment(api_key="k", project_name="vision", workspace="ws", disabled=True)
+one.set_step(7); one.set_epoch(2)
+names = [name for name in dir(one) if not name.startswith("_")]
+with one.train(): print(json.dumps([names, one.project_name, one.workspace, one.context, one.ended]))`
+  const [[theirs, ...wanted], [ours, ...found]] = ['comet_ml', 'rankzero.comet'].map((module) => {
+    const env = { PYTHONPATH: CLIENT, COMET_ERROR_TRACKING_ENABLE: 'false', COMET_DISABLE_AUTO_LOGGING: '1' }
+    const { stdout, stderr } = spawnSync('unshare', ['-rn', VENV_PYTHON, '-c', code(module)], {
+      encoding: 'utf8', env: { ...env, PATH: process.env['PATH'] },
+    })
+    expect(stdout, stderr).toMatch(/^\[/m)
+    return JSON.parse(stdout.split('\n').find((line) => line.startsWith('['))!) as [string[], ...unknown[]]
+  }) as [[string[], ...unknown[]], [string[], ...unknown[]]]
+  const methods = python('from rankzero._compat.comet.methods import METHODS; print(*METHODS)').split(/\s/)
+  expect(theirs.filter((name) => !ours.includes(name) && !methods.includes(name))).toEqual([])
+  expect(found).toEqual(wanted)
+})

@@ -37,10 +37,12 @@ it('sends a secret, and repeats it nowhere', async () => {
   const lines: string[] = []
   const client = clientOf(await echo(), lines)
   const got = await client.call({ method: 'POST', path: `/${SECRET}/200`, name: 'rows', body: 'b' })
+  // What a backend parses is as it came; what it shows is not.
   expect(got).toMatchObject({
-    status: 200, headers: { 'x-request-id': '(the key)' },
-    body: { url: '/(the key)/200', headers: { authorization: '(the key)', 'user-agent': 'rankzero' } },
+    status: 200, text: expect.stringContaining('/(the key)/200'),
+    body: { url: `/${SECRET}/200`, headers: { authorization: SECRET, 'user-agent': 'rankzero' } },
   })
+  expect(isAnswer(got) && got.text).not.toContain(SECRET)
   // The bytes are as they came, for whoever checks a signature.
   expect(isAnswer(got) && 'bytes' in got && got.bytes.toString()).toContain(SECRET)
   expect(lines).toEqual([expect.stringMatching(/ POST rows 200 .* attempt=1 .*id=\(the_key\)$/)])

@@ -212,3 +212,15 @@ test('STS and SSO are called through the proxy, and with the CA bundle', LONG, a
   }
   expect(front.asked).toHaveLength(3)
 })
+
+test('a web identity comes before the keys of a profile, as in botocore', async () => {
+  const { signer } = await machine({ ...WEB_IDENTITY, AWS_PROFILE: 'keys' })
+  expect(await signer()).toBe('key-1')
+})
+
+test.each(["'my lab'", '"my lab"'])('the profile %s is found, also as the source of a role', async (name) => {
+  const { aws, write, signer } = await machine({ AWS_PROFILE: 'my lab' })
+  write('.aws/config', `[profile ${name}]\nrole_arn = ${ROLE}\nsource_profile = größe 2`)
+  write('.aws/credentials', CREDENTIALS.replace('keys', 'größe 2'))
+  expect([await signer(), aws.asked]).toEqual(['key-1', ['AssumeRole of-file']])
+})

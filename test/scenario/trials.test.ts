@@ -47,9 +47,7 @@ async function expectRuns(wanted: string[]): Promise<void> {
   const valuesOf = (run: string): unknown[] => place.rows(run).map(({ value }) => value)
   const hasEnded = (run: string): boolean => place.picture(run)?.state === 'ended'
   await until('all runs', 60_000, () => place.runs().length >= wanted.length && place.runs().every(hasEnded))
-  const found = place
-    .runs()
-    .map((run) => `${place.picture(run)?.status} ${valuesOf(run).join()}`)
+  const found = place.runs().map((run) => `${place.picture(run)?.status} ${valuesOf(run).join()}`)
   expect(found.sort()).toEqual(wanted)
 }
 

@@ -4,6 +4,7 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { S3_PART_BYTES } from '../../lib/artifact/limits.ts'
+import { openBucket } from '../../lib/s3/index.ts'
 import { openUploads } from '../../lib/s3/multipart.ts'
 import { filesIn } from '../artifact/versions.ts'
 import { kill } from '../scenario/harness.ts'
@@ -149,4 +150,22 @@ test.each([1234, THREE_PARTS])('damage to %i bytes is found at home, on the way 
   expect((await machine.remote.push()).sent.contents).toBe(0)
   await machine.remote.get('net', out)
   expect(Object.values(filesIn(out))).toContain(digest)
+})
+
+test('a lost answer to a write, a replaced object during a download, and SlowDown', async () => {
+  const lab = await new Lab().start()
+  const bucket = openBucket('models', lab.machine().env)
+  let isFirst = true
+  lab.after = () => isFirst && !(isFirst = false)
+  expect(await bucket.write('a', 'old '.repeat(500), null)).toEqual({ is: 'unknown' })
+  expect(await bucket.write('a', 'other', null)).toEqual({ is: 'refused' })
+  isFirst = true
+  lab.before = async ({ headers }) => {
+    if (headers.range !== undefined) await lab.bucket.put('a', 'new '.repeat(500))
+  }
+  expect(String((await bucket.get('a', 2000))?.bytes)).toBe('new '.repeat(500))
+  let refusals = 4
+  lab.answer = () => refusals-- > 0 ? 503 : null
+  expect(await bucket.head('a')).toMatchObject({ size: 2000 })
+  bucket.close()
 })

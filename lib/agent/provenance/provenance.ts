@@ -109,7 +109,20 @@ export class Provenance {
     if (states.some((state) => state === 'new' || state === 'greeted')) return null
     const provenance = [...this.#fresh].map(([found, of]) => ({ of, facts: this.#kept(found) }))
     this.#fresh = new Map()
+    this.#forgetGone()
     return { provenance }
+  }
+
+  /** A pool's processes come and go for as long as the job runs, and a next ledger will not know them. */
+  #forgetGone(): void {
+    for (const [found, instances] of this.#all) {
+      const left = instances.filter((instance) => this.#options.stateOf(instance) !== 'gone')
+      if (left.length === 0) this.#all.delete(found)
+      else this.#all.set(found, left)
+    }
+    for (const [what, { at }] of this.#asked) {
+      if (wallMs() - at >= PROVENANCE_FRESH_MS) this.#asked.delete(what)
+    }
   }
 
   /** Whether the end of a worker is to wait. `isHeard`: the head has what was told. */

@@ -91,7 +91,10 @@ export class RemoteStore {
         throw new RankzeroError('STORAGE', `${this.uri}/index.json would exceed ${S3_INDEX_BYTES_MAX} bytes`,
           'remove versions with rankzero artifacts gc --remote, or use another prefix')
       }
-      if (text === before || await this.bucket.put(`${this.prefix}index.json`, text, etag)) return result
+      if (text === before) return result
+      const { is } = await this.bucket.write(`${this.prefix}index.json`, text, etag)
+      const isOurs = is === 'unknown' && indexText((await this.read()).index) === text
+      if (is === 'written' || isOurs) return result
       await sleep(Math.random() * S3_RETRY_MS * Math.sqrt(tries))
     }
     throw new RankzeroError('TIMEOUT', `other writers keep changing ${this.uri}/index.json`,

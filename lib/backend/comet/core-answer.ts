@@ -22,10 +22,10 @@ const textOf = (got: Answer | Failure, what: string): string =>
   isAnswer(got) ? messageOf(got, what) : common.callText(got, what, SERVER_VARIABLE)
 
 /** `what`: the call, for messages. */
-export function outcomeOf(got: Answer | Failure, what: string, now: number): Outcome {
+export function outcomeOf(got: Answer | Failure, what: string, now: number, isJson = false): Outcome {
   if (isFull(got)) return { is: 'refused', message: messageOf(got as Answer, what) }
   return common.outcomeOf(got, textOf(got, what), now, {
-    mendable: (answer) => answer.status === 402 || isDenied(answer), throttledMs: COMET_THROTTLED_MS,
+    mendable: (answer) => answer.status === 402 || isDenied(answer), throttledMs: COMET_THROTTLED_MS, isJson,
   })
 }
 

@@ -171,7 +171,7 @@ export class Experiment {
     const got = await this.options.http.call(request, signal, urgent)
     if ('waitMs' in got) return { got, outcome: { is: 'wait', afterMs: got.waitMs } }
     this.isThrottled ||= isThrottled(got)
-    return { got, outcome: outcomeOf(got, what, wallMs()) }
+    return { got, outcome: outcomeOf(got, what, wallMs(), request.method === 'GET') }
   }
 
   private async shakeHands(): Promise<Outcome> {

@@ -5,9 +5,11 @@
  * GitLab (docs.gitlab.com, "MLflow client compatibility"; lib/api/ml/mlflow in its source): a search heeds no
  * filter and names no tags, values are finite numbers, files have no directories and are packages.
  */
+import type { Answer } from '../../http/core-answer.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import type { Json } from '../core-json.ts'
 import { OWNER } from './core-requests.ts'
+import { AZURE_BATCH_METRICS, MLFLOW_BATCH_METRICS } from './limits.ts'
 
 export interface Dialect {
   /** The experiment that a project is. */
@@ -26,7 +28,18 @@ export interface Dialect {
   takesColons: boolean
   /** It has variables of its own for host and token. */
   isDatabricks: boolean
+  /** The metrics of one call. */
+  batchMetrics: number
+  /** Whether a refusal is a fault of the server, which may pass. */
+  isTransient: (answer: Answer) => boolean
 }
+
+/** How SQLAlchemy's drivers name what is wrong with a value. */
+const BAD_DATA = /DataError|IntegrityError|Truncation|Violation|OutOfRange|too long|NUL\b|Incorrect string/
+
+/** MLflow reports invalid data as INVALID_PARAMETER_VALUE, and most errors of its database as BAD_REQUEST. */
+const isOfDatabase = ({ status, body, text }: Answer): boolean =>
+  status === 400 && body?.['error_code'] === 'BAD_REQUEST' && !BAD_DATA.test(text)
 
 const DATABRICKS = /(^|\.)(databricks\.(com|azure\.cn)|azuredatabricks\.net)$/
 const GITLAB = /^(.*)\/api\/v4\/projects\/([^/]+)\/ml\/mlflow$/
@@ -41,6 +54,7 @@ export function dialectOf(server: string, isDatabricks = hasDatabricksName(serve
     experimentOf: (project) => project === 'default' ? 'Default' : project,
     pageOf: (experiment, run) => `${server}/#/experiments/${experiment}/runs/${run}`,
     takesAll: true, hasFolders: true, hasRegistry: true, hasInputs: true, isDatabricks: false,
+    batchMetrics: MLFLOW_BATCH_METRICS, isTransient: isOfDatabase,
     takesColons: /^(https?|arn):/i.test(server) && !GITLAB.test(server),
   }
   const [, host = '', project = ''] = GITLAB.exec(server) ?? []
@@ -53,7 +67,10 @@ export function dialectOf(server: string, isDatabricks = hasDatabricksName(serve
   }
   // Their dashboards are at other addresses. Azure ML's registry has no aliases and no search by tag.
   if (server.startsWith('arn:')) return { ...plain, pageOf: () => null }
-  if (server.startsWith('azureml:')) return { ...plain, pageOf: () => null, hasRegistry: false }
+  if (server.startsWith('azureml:')) {
+    const limits = { batchMetrics: AZURE_BATCH_METRICS, isTransient: () => false }
+    return { ...plain, ...limits, pageOf: () => null, hasRegistry: false }
+  }
   if (isDatabricks) {
     return {
       ...plain,

@@ -5,8 +5,11 @@
  * identity.
  */
 import type { HttpRequest } from '../../http/index.ts'
+import { MLFLOW_RUN_BYTES_MAX } from './limits.ts'
 
 const ROOT = '/api/2.0/mlflow/'
+
+export const isRestCall = ({ path }: HttpRequest): boolean => path.startsWith(ROOT)
 
 export interface Fact { key: string; value: string }
 
@@ -26,9 +29,12 @@ export const findExperiment = (name: string): HttpRequest => ({
 export const createExperiment = (name: string): HttpRequest => post('experiments/create', { name })
 
 /** Run ids have no quotes. Who heeds no filter answers with the newest runs, ours among them. */
-export const findRun = (experiment: string, run: string): HttpRequest => post('runs/search', {
-  experiment_ids: [experiment], filter: `tags.\`${OWNER}\` = '${run}'`, run_view_type: 'ALL',
-  max_results: 200,
+export const findRun = (experiment: string, run: string): HttpRequest => ({
+  ...post('runs/search', {
+    experiment_ids: [experiment], filter: `tags.\`${OWNER}\` = '${run}'`, run_view_type: 'ALL',
+    max_results: 200,
+  }),
+  bytesMax: MLFLOW_RUN_BYTES_MAX,
 })
 
 export const createRun = (

@@ -8,9 +8,7 @@
 import { dirname } from 'node:path'
 import type { BackendSettings } from '../../config/settings.ts'
 import { HTTP_CALL_MS, HTTP_ISSUER_MS } from '../../http/limits.ts'
-import {
-  MLFLOW_AGE_MS, MLFLOW_BATCH_BYTES, MLFLOW_BATCH_METRICS, MLFLOW_REPEAT_PATIENCE_MS,
-} from './limits.ts'
+import { MLFLOW_AGE_MS, MLFLOW_BATCH_BYTES, MLFLOW_REPEAT_PATIENCE_MS } from './limits.ts'
 import { AssetWriter } from '../asset-writer.ts'
 import { encoded, onIntegerSteps, pointsOf, type Point, type RankSeries } from '../core-series.ts'
 import type { Backend, BackendPlace, Capabilities, Encoded, Writer } from '../port.ts'
@@ -127,15 +125,15 @@ export function mlflowServerOf(
 /** As people copy it from a browser, too. */
 export const rootOf = (url: string): string => url.replace(/#.*$/, '').replace(/\/+$/, '')
 
-const can: Capabilities = {
-  rowsMax: MLFLOW_BATCH_METRICS, valuesMax: MLFLOW_BATCH_METRICS, bytesMax: MLFLOW_BATCH_BYTES,
+const capabilitiesOf = (batch: number): Capabilities => ({
+  rowsMax: batch, valuesMax: batch, bytesMax: MLFLOW_BATCH_BYTES,
   ageMs: MLFLOW_AGE_MS, amends: false, sendMs: HTTP_CALL_MS + HTTP_ISSUER_MS + MLFLOW_REPEAT_PATIENCE_MS,
-}
+})
 
 function metricWriter<Item>(run: MlflowRun, encode: (item: Item) => Encoded): Writer<Item> {
   let patienceMs = 0
   return {
-    can: { ...can, eager: true, ranks: true },
+    can: { ...capabilitiesOf(run.dialect.batchMetrics), eager: true, ranks: true },
     encode,
     pack(parts) {
       const texts = parts.filter(({ length }) => length > 0).map((part) => Buffer.from(part).toString())

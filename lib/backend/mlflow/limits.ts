@@ -3,7 +3,11 @@
 /** One log-batch call takes so many metrics, and so many bytes of JSON (it says 1,000,000). */
 export const MLFLOW_BATCH_METRICS = 1000
 export const MLFLOW_BATCH_BYTES = 900_000
-/** … so many parameters, and so many tags. */
+/** Azure ML's service limit on the metrics of one call. */
+export const AZURE_BATCH_METRICS = 250
+/** A run that is found comes with all parameters and the last value of every metric (bytes). */
+export const MLFLOW_RUN_BYTES_MAX = 256 * 1024 * 1024
+/** One log-batch call takes so many parameters, and so many tags. */
 export const MLFLOW_BATCH_FACTS = 100
 /** Characters of a name, of a parameter, of a tag. */
 export const MLFLOW_NAME_CHARS_MAX = 250

@@ -18,7 +18,7 @@ import { newsOf, statusOf, type Facts } from './core-facts.ts'
 import { dialectOf, isOurs, type Dialect } from './core-dialect.ts'
 import { textOf } from './core-names.ts'
 import {
-  createExperiment, createRun, findRun, logFacts, OWNER, updateRun, type Fact,
+  createExperiment, createRun, findRun, isRestCall, logFacts, OWNER, updateRun, type Fact,
 } from './core-requests.ts'
 import { datasetNameOf, datasetOf, logInputs } from './core-versions.ts'
 import type { Destination } from './destination.ts'
@@ -145,10 +145,10 @@ export class MlflowRun {
     // A user without access to the default workspace may still name another one for `sync`.
     const isForbidden = isAnswer(got) && got.status === 403
     if (isForbidden && this.destination.choice.workspace === '') this.destination.settle('refused')
-    return { got, outcome: this.outcomeOf(got, what) }
+    return { got, outcome: this.outcomeOf(got, what, isRestCall(request)) }
   }
 
-  private outcomeOf(got: Answer | Failure, what: string): Outcome {
+  private outcomeOf(got: Answer | Failure, what: string, isJson = true): Outcome {
     if (isAnswer(got) && got.status === 400 && DELETED.test(got.text)) {
       return { is: 'later', stuck: 'again', afterMs: MLFLOW_DELETED_MS, message: deletedText(this.id) }
     }
@@ -156,7 +156,7 @@ export class MlflowRun {
     const message = isAnswer(got) && got.status === 401 ? `${text}; ${LOGIN_REMEDY}` : text
     // A run, or a path, that is not there can be brought back, and then the same call goes well.
     const mendable = ({ status }: Answer): boolean => [401, 402, 403, 404, 407].includes(status)
-    return outcomeOf(got, message, wallMs(), { mendable })
+    return outcomeOf(got, message, wallMs(), { mendable, isJson, isTransient: this.dialect.isTransient })
   }
 
   private async meet(): Promise<Outcome> {

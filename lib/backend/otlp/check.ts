@@ -1,5 +1,5 @@
 import type { BackendSettings } from '../../config/settings.ts'
-import { isAnswer, remedyOf, type Failure } from '../../http/core-answer.ts'
+import { isAnswer, isWebPage, remedyOf, type Failure } from '../../http/core-answer.ts'
 import { proxyOf } from '../../http/way.ts'
 import { OTLP_CHECK_MS } from './limits.ts'
 import { said } from '../core-outcome.ts'
@@ -59,7 +59,7 @@ function findingsOf(to: Collector, got: OtlpAnswer | Failure): Finding[] {
       || `check ${SERVER_VARIABLE}, and HTTPS_PROXY if you use a proxy`)]
   }
   const { status, text } = got
-  if (status >= 200 && status < 300 && !got.isWebPage) return []
+  if (status >= 200 && status < 300 && !isWebPage(got)) return []
   if (status === 401 || status === 403) {
     return [finding('error', `${address} denied access: HTTP ${status}${said(text)}`,
       `set ${options.headersVariable}=NAME=KEY as documented by the vendor`)]

@@ -2,14 +2,14 @@ import { wallMs } from '../../base/clock.ts'
 import { rereadKey, type Keys } from '../../config/keys.ts'
 import { isAnswer, type Answer, type Failure } from '../../http/core-answer.ts'
 import type { Connect, HttpClient } from '../../http/index.ts'
-import { HTTP_ANSWER_MS, HTTP_MEND_MS, HTTP_OLD_SECRETS_MAX } from '../../http/limits.ts'
+import { HTTP_ANSWER_MS, HTTP_OLD_SECRETS_MAX } from '../../http/limits.ts'
 import type { Credentials, Secret } from '../../http/login.ts'
 import { callText, outcomeOf, said } from '../core-outcome.ts'
 import type { Outcome } from '../port.ts'
 import { credentialsOf, type ExporterOptions, type Signal } from './core-options.ts'
 import { whyGrpc, whyUnusable, type Wrong } from './core-places.ts'
 import { toProtobuf } from './core-protobuf.ts'
-import { isWebPage, replyOf } from './core-response.ts'
+import { replyOf } from './core-response.ts'
 
 export const SERVER_VARIABLE = 'RANKZERO_OTLP_URL'
 
@@ -22,7 +22,6 @@ export interface OtlpAccess {
 /** `text` is the server's message, decoded and redacted. */
 export interface OtlpAnswer extends Answer {
   rejected: number
-  isWebPage: boolean
 }
 
 /** One address that takes points, or log records (opentelemetry.io/docs/specs/otlp, OTLP/HTTP). */
@@ -72,10 +71,6 @@ export class Collector {
     const message = callText(got, `otlp ${this.kind}`, SERVER_VARIABLE)
     if (!isAnswer(got)) return outcomeOf(got, message, wallMs())
     if (isFinal(got, this.kind)) return { is: 'refused', message }
-    if (got.isWebPage && got.status < 300) {
-      const what = `${this.address} returned a web page, not an OTLP response: check ${SERVER_VARIABLE}`
-      return { is: 'later', message: `otlp: ${what}`, afterMs: HTTP_MEND_MS, stuck: 'again' }
-    }
     const outcome = outcomeOf(got, message, wallMs(), { mendable: isMendable })
     if (outcome.is !== 'done') return outcome
     const { rejected, text } = got
@@ -120,7 +115,7 @@ export class Collector {
     if (isAnswer(got)) {
       const { rejected, text } = replyOf(got)
       const shown = this.secrets.reduce((all, [secret, name]) => all.replaceAll(secret, `(${name})`), text)
-      return { ...got, rejected, text: shown, isWebPage: isWebPage(got) }
+      return { ...got, rejected, text: shown }
     }
     if (timeout === null || !end.signal.aborted || signal?.aborted) return got
     return { code: '', message: `no response within ${timeout.ms} ms (${timeout.variable})` }

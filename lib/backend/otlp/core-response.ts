@@ -33,6 +33,3 @@ export function replyOf({ status, headers, body, text, bytes }: WholeAnswer): Re
     throw error
   }
 }
-
-/** A login page or a web application, which responds with 200 and stores nothing. */
-export const isWebPage = ({ text }: WholeAnswer): boolean => /^\s*<(!doctype|html)/i.test(text)

@@ -76,6 +76,7 @@ export function fieldsOf(status: ShownStatus, now: number, withDetails = false):
     ...(status.state === 'ended' ? [] : nodeFields(status.nodes ?? [])),
     ['directory', clocks.length > 1 ? `${status.host}:${status.dir}` : status.dir],
     ...provenanceFields(status.provenance),
+    ...(status.unlogged ?? []).map((why): Field => ['not logged', why]),
     ...clocks.length > 1 ? [['clocks', clocksLine(clocks)] satisfies Field] : [],
     ...denied === 0 ? []
       : [['denied', `${plural(denied, 'connection')} without the run secret`] satisfies Field],

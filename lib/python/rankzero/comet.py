@@ -12,12 +12,14 @@ import json
 import os
 import time
 from contextlib import contextmanager
-from typing import Any, Dict, Iterator, List, Mapping, Optional
+from typing import Any, Dict, Iterator, List, Mapping, Optional, Set
 
 from ._base.bounded_io import read_aside
+from ._base.fields import fields_of
 from ._base.values import number_of
 from ._compat.comet import artifacts
 from ._compat.comet.artifacts import Artifact
+from ._compat.comet.attributes import inert_attributes
 from ._compat.comet.files import Files, safe
 from ._compat.comet.methods import METHODS
 from ._compat.comet.names import API, ConfusionMatrix, ExperimentConfig, login
@@ -33,6 +35,8 @@ __all__ = [
 
 _running: Optional["Experiment"] = None
 
+PREFIX_ENDS = "_:-+./|"
+"""Comet adds no underscore to a prefix of parameters that ends in one of these."""
 KEY_WAIT_S = 5
 """How long get_key() waits for a head."""
 
@@ -49,16 +53,24 @@ class Experiment(Files):
     ) -> None:
         super().__init__()
         self._pid = os.getpid()
-        self._epoch: Optional[int] = None
+        self.curr_epoch: Optional[int] = None
         self._is_new = False
         """Whether a step was set that no metric has yet."""
-        self._context: Optional[str] = None
-        self._name: Optional[str] = None
-        self._tags: List[str] = []
-        self._metrics: Dict[str, Any] = {}
-        self._parameters: Dict[str, Any] = {}
-        self._others: Dict[str, Any] = {}
+        self.context: Optional[str] = None
+        self.name: Optional[str] = None
+        self.tags: Set[str] = set()
+        self.metrics: Dict[str, Any] = {}
+        self.params: Dict[str, Any] = {}
+        self.others: Dict[str, Any] = {}
         self._given = (experiment_key, project_name)
+        self._unlogged_epoch: Dict[str, Any] = {}
+        """Waits for the next metrics, which give it a step."""
+        self._epoch_step: Optional[int] = None
+        vars(self).update(inert_attributes())
+        self.api_key, self.auto_output_logging = api_key, auto_output_logging
+        self.project_name = project_name or os.environ.get("COMET_PROJECT_NAME")
+        self.workspace = workspace or os.environ.get("COMET_WORKSPACE")
+        self.ended = False
         self.disabled = disabled
         if disabled:
             return
@@ -96,15 +108,16 @@ class Experiment(Files):
     ) -> None:
         self.set_step(step)
         self.set_epoch(epoch)
-        before = "%s_" % self._context if include_context and self._context else ""
+        before = "%s_" % self.context if include_context and self.context else ""
         between = "%s_" % prefix if prefix else ""
         values = {before + between + str(name): value for name, value in dic.items()}
-        self._metrics.update(values)
+        self.metrics.update(values)
         if self._run is not None:
             # A step that was set is that of the next call. Later ones that name none go on from there, where
             # Comet would keep several values for one step.
             step, self._is_new = self._step if self._is_new else None, False
-            self._run.log(values, step=step)
+            epoch_values, self._unlogged_epoch = self._unlogged_epoch, {}
+            self._run.log({**epoch_values, **values}, step=step)
 
     @safe
     def log_parameter(self, name: Any, value: Any, step: Optional[int] = None) -> None:
@@ -116,17 +129,19 @@ class Experiment(Files):
         nested_support: bool = True,
     ) -> None:
         self.set_step(step)
-        context = [self._context] if self._context else []
-        before = "_".join(context + ([prefix] if prefix else []) + [""])
-        items = vars(parameters) if type(parameters).__name__ == "Namespace" else parameters
+        before = "%s_" % self.context if self.context else ""
+        if prefix:
+            before += prefix if prefix[-1] in PREFIX_ENDS else prefix + "_"
+        fields = fields_of(parameters)
+        items = getattr(parameters, "__dict__", parameters) if fields is None else fields
         values = {before + str(name): value for name, value in dict(items).items()}
-        self._parameters.update(values)
+        self.params.update(values)
         if self._run is not None:
             self._run.params(values)
 
     @safe
     def log_other(self, key: Any, value: Any) -> None:
-        self._others[str(key)] = value
+        self.others[str(key)] = value
         if self._run is None:
             return
         if str(key) == "Name":
@@ -142,9 +157,10 @@ class Experiment(Files):
     def log_dataset_info(
         self, name: Optional[str] = None, version: Optional[str] = None, path: Optional[str] = None
     ) -> None:
-        for key, value in (("dataset_name", name), ("dataset_version", version), ("dataset_path", path)):
-            if value is not None:
-                self.log_other(key, value)
+        named = "-".join(str(part) for part in (name, version) if part is not None)
+        info = ", ".join(str(part) for part in (named, path) if part)
+        if info:
+            self.log_other("dataset_info", info)
 
     @safe
     def log_dataset_hash(self, data: Any) -> None:
@@ -192,16 +208,16 @@ class Experiment(Files):
 
     @safe
     def set_name(self, name: str) -> None:
-        self._name = str(name)
+        self.name = str(name)
         if self._run is not None:
-            self._run.name(self._name)
+            self._run.name(self.name)
 
     def add_tag(self, tag: str) -> None:
         self.add_tags([tag])
 
     @safe
     def add_tags(self, tags: List[str]) -> None:
-        self._tags += [str(tag) for tag in tags]
+        self.tags.update(str(tag) for tag in tags)
         if self._run is not None:
             self._run.tags([str(tag) for tag in tags])
 
@@ -216,11 +232,13 @@ class Experiment(Files):
 
     @safe
     def set_epoch(self, epoch: Optional[int]) -> None:
-        """A change of it is the metric `epoch`, at the step of the call."""
-        if epoch is None or epoch == self._epoch:
+        """A change of it is the metric `epoch`, at the step that was set, or that of the next metrics."""
+        if epoch is None or epoch == self.curr_epoch:
             return
-        self._epoch = epoch
-        if self._run is not None and self._step is not None:
+        self.curr_epoch = epoch
+        self._unlogged_epoch = {"epoch": epoch}
+        if self._run is not None and self._step not in (None, self._epoch_step):
+            self._epoch_step, self._unlogged_epoch = self._step, {}
             self._run.log({"epoch": epoch}, step=self._step)
 
     def log_current_epoch(self, value: int) -> None:
@@ -232,11 +250,11 @@ class Experiment(Files):
 
     @contextmanager
     def context_manager(self, context: Optional[str]) -> Iterator["Experiment"]:
-        before, self._context = self._context, context
+        before, self.context = self.context, context
         try:
             yield self
         finally:
-            self._context = before
+            self.context = before
 
     def train(self) -> Any:
         return self.context_manager("train")
@@ -250,19 +268,19 @@ class Experiment(Files):
     # --- what was logged, by this rank
 
     def get_metric(self, name: str) -> Any:
-        return self._metrics.get(name)
+        return self.metrics.get(name)
 
     def get_parameter(self, name: str) -> Any:
-        return self._parameters.get(name)
+        return self.params.get(name)
 
     def get_other(self, name: str) -> Any:
-        return self._others.get(name)
+        return self.others.get(name)
 
     def get_name(self) -> Optional[str]:
-        return self._name
+        return self.name
 
     def get_tags(self) -> List[str]:
-        return sorted(set(self._tags))
+        return sorted(self.tags)
 
     @safe
     def get_key(self) -> Optional[str]:
@@ -295,6 +313,14 @@ class Experiment(Files):
         return self.get_key()
 
     @property
+    def curr_step(self) -> Optional[int]:
+        return self._step
+
+    @curr_step.setter
+    def curr_step(self, step: Optional[int]) -> None:
+        self.set_step(step)
+
+    @property
     def alive(self) -> bool:
         return self._run is not None
 
@@ -311,15 +337,21 @@ class Experiment(Files):
 
     @safe
     def end(self) -> None:
-        run, self._run = self._run, None
+        run = self._release()
         if run is not None:
             run.end()
+
+    def _release(self) -> Any:
+        run, self._run, self.ended = self._run, None, True
+        if run is not None and self._unlogged_epoch:
+            run.log(self._unlogged_epoch)
+        return run
 
     def __enter__(self) -> "Experiment":
         return self
 
     def __exit__(self, kind: Any, error: Any, traceback: Any) -> None:
-        run, self._run = self._run, None
+        run = self._release()
         if run is not None:
             run.__exit__(kind, error, traceback)
 

@@ -26,6 +26,9 @@ Metrics = Union[str, Iterable[str]]
 STATUS_FRESH_S = 1.0
 """So long a status is taken for the present one: aggregators write it as often."""
 
+ASSETS_SHOWN_MAX = 1000
+"""A status has only so many."""
+
 RUNS_PER_COMMAND = 200
 """Even the longest paths of this many runs fit into the 1 MB of arguments that macOS allows."""
 
@@ -43,7 +46,10 @@ class RunReader:
         dir: The run directory.
     """
 
-    def __init__(self, status: Dict[str, Any], read_at: float) -> None:
+    def __init__(
+        self, status: Dict[str, Any], read_at: float, listed: Optional[Tuple[PackedRuns, int]] = None
+    ) -> None:
+        self._listed = listed
         self.id: str = status["run"]
         self.dir: str = as_native(status["dir"])
         self._status = status
@@ -123,15 +129,20 @@ class RunReader:
 
     @property
     def assets(self) -> List[Dict[str, Any]]:
-        """The newest 1,000 assets.
+        """All assets, oldest first.
 
         Each has `name`, `type`, `step`, `size` in bytes, `sha256`, `uri` (for a reference), the `host` and
         `rank` that logged it first, and its local `path`, which is None if the content is on another host.
         """
         if "missingAssets" in self.status:
             warnings.warn("rankzero: %s" % self.status["missingAssets"], stacklevel=2)
-        newest = self.status.get("assets", {"newest": []})["newest"]
-        return [{**asset, "path": self._path_of(asset["sha256"])} for asset in newest]
+        shown = self.status.get("assets", {"newest": [], "count": 0})
+        assets = shown["newest"]
+        if shown["count"] > ASSETS_SHOWN_MAX:
+            stored = ask_json(["--what", "assets", "--", self.dir])["assets"]
+            hidden = ("n", "time", "metadata")
+            assets = [{key: one[key] for key in one if key not in hidden} for one in stored]
+        return [{**asset, "path": self._path_of(asset["sha256"])} for asset in assets]
 
     def _path_of(self, sha256: Optional[str]) -> Optional[str]:
         path = os.path.join(os.path.dirname(self.dir), ".assets", sha256 or "")
@@ -267,14 +278,24 @@ class RunReader:
 class Runs(List[RunReader]):
     """A list of `RunReader`. `runs()` returns it."""
 
-    def __init__(self, packed: PackedRuns) -> None:
-        # A summary is less than a status.
-        super().__init__(RunReader(summary, -inf) for summary in packed.runs)
-        self._packed = packed
+    def __getitem__(self, index: Any) -> Any:
+        found = super().__getitem__(index)
+        return Runs(found) if isinstance(index, slice) else found
+
+    def __add__(self, other: Any) -> Any:
+        return Runs(super().__add__(other))
+
+    def copy(self) -> "Runs":
+        """Returns a shallow copy."""
+        return Runs(self)
 
     @property
     def _summaries(self) -> List[Dict[str, Any]]:
-        return self._packed.summaries()
+        """A reader from `read()` is looked up in the list of its directory."""
+        parents = {os.path.dirname(run.dir) for run in self if run._listed is None}
+        found = {run.dir: run._listed for parent in parents for run in list_runs(parent, archived=True)}
+        places = [run._listed or found.get(run.dir) for run in self]
+        return [packed.summaries()[at] for packed, at in filter(None, places)]
 
     def rows(
         self, metric: Optional[Metrics] = None, role: Optional[str] = None, by: Optional[str] = None,
@@ -410,7 +431,9 @@ def list_runs(
     given = {"filter": filter, "sort": sort, "limit": limit}
     query = ["--%s=%s" % (name, as_native(str(value))) for name, value in given.items() if value is not None]
     query += ["--archived"] if archived else []
-    return Runs(PackedRuns(*ask_packed(["--what", "packed-runs", *_below(dir), *query])))
+    packed = PackedRuns(*ask_packed(["--what", "packed-runs", *_below(dir), *query]))
+    # A summary is less than a status.
+    return Runs(RunReader(summary, -inf, (packed, at)) for at, summary in enumerate(packed.runs))
 
 
 def _below(dir: Optional[Path]) -> List[str]:

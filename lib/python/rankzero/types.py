@@ -183,7 +183,8 @@ class Run:
 
         Args:
             name: The name of the asset. The file extension is added.
-            data: A path, or samples as 16-bit integers or as floats from -1 to 1.
+            data: A path, or the samples of one clip with up to 8 channels, as integers or as floats from -1
+                to 1.
             rate: The sample rate in Hz.
             step: The training step. Defaults to the current step.
         """
@@ -384,6 +385,10 @@ class Run:
             self.asset(source, name=full, type=kind, step=step, metadata=about)
         except Exception as error:
             say_once("rankzero", str(name), "%s: %s" % (type(error).__name__, error))
+            self._note_unlogged(str(name), str(error))
+
+    def _note_unlogged(self, name: str, why: str) -> None:
+        """Lists a refused file in the run's status."""
 
     def _refuse(self, cause: str, values: Mapping[str, Any]) -> None:
         """Counts and reports values that a drop-in does not store. `cause` is one of `refusals.CAUSES`."""

@@ -97,7 +97,7 @@ export interface StatusContext {
 export function statusOf(state: State, context: StatusContext, now: number): RunStatus {
   const { run, dir, term, endedAt, fault, agents, session, signs = 0 } = context
   const beside = state.runMetadata.view(state.timeline)
-  const { group, notes, tags, others, summary, assets, counts } = beside
+  const { group, notes, tags, others, summary, assets, counts, unlogged } = beside
   const artifacts = state.artifacts.view()
   const artifactProblems = state.artifacts.problems()
   const damages = damagesOf(state, ledgerPath(dir))
@@ -137,7 +137,7 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
     ],
     members: workers.map((view) => memberRow(view, books.get(view.instance), now)), ...omittedField(state),
     params: state.params(), ...group === null ? {} : { group }, ...notes === null ? {} : { notes },
-    ...tags.length === 0 ? {} : { tags }, ...others.length === 0 ? {} : { others },
+    ...tags.length > 0 && { tags }, ...others.length > 0 && { others }, ...unlogged[0] && { unlogged },
     ...summary.length === 0 ? {} : { summary },
     ...assets.count === 0 ? {} : { assets },
     ...artifacts === null ? {} : { artifacts: { ...artifacts, ...signs > 0 && { signs } } },

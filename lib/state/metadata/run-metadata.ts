@@ -19,6 +19,8 @@ import type { Timeline } from '../rewinds/timeline.ts'
 import { comparePrecedence } from '../membership/roles.ts'
 import { selectNamed, type Source } from '../rows/surviving.ts'
 
+const UNLOGGED_MAX = 20
+
 /** Null: a body that no logger of ours writes. */
 export function assetOf(body: Record<string, unknown>): Asset | null {
   const { name, type, step = null, metadata, size = null, sha256 = null, uri } = body
@@ -53,6 +55,7 @@ export interface BesideView {
   group: string | null
   notes: string | null
   tags: string[]
+  unlogged: string[]
   others: ParamStatus[]
   summary: ParamStatus[]
   assets: { count: number; newest: AssetStatus[] }
@@ -69,6 +72,7 @@ export class RunMetadata {
   private readonly group = new LowestWord()
   private readonly notes = new LowestWord()
   private readonly tags = new Set<string>()
+  private readonly unlogged = new Set<string>()
   private readonly assets = new Set<string>()
   /** By identity, each with the record that logged it last. */
   private readonly newest = new Map<string, Source & { asset: AssetStatus }>()
@@ -86,7 +90,8 @@ export class RunMetadata {
     if (kind === Kind.asset) this.asset(member, seq, body)
     else if (kind === Kind.counts) this.count(this.named(countsOf(body), rank))
     else if (kind === Kind.facts) {
-      const { tags, others } = body
+      const { tags, others, unlogged } = body
+      if (typeof unlogged === 'string' && this.unlogged.size < UNLOGGED_MAX) this.unlogged.add(unlogged)
       for (const what of ['name', 'group', 'notes'] as const) this[what].take(rank, body[what])
       this.others.set(member, others)
       this.summary.set(member, body['summary'])
@@ -110,7 +115,7 @@ export class RunMetadata {
     return {
       name: name.text, group: group.text, notes: notes.text, tags: [...this.tags], others: this.others.view(),
       summary: this.summary.view(), assets: { count: this.assetCount, newest: this.shown(timeline) },
-      counts: [...this.counts.values()],
+      counts: [...this.counts.values()], unlogged: [...this.unlogged],
     }
   }
 

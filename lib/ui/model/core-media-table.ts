@@ -1,6 +1,6 @@
 /** Reads and sorts a logged CSV table. Pure. */
 import { numberOf } from '../../reader/core-filter-fields.ts'
-import { csvRows, type Delimiter } from '../../record/csv.ts'
+import { csvRows, delimiterOf } from '../../record/csv.ts'
 
 export interface MediaTable {
   head: string[]
@@ -14,21 +14,6 @@ export interface MediaTable {
 export interface TableOrder {
   column: number
   isDescending: boolean
-}
-
-/** Rows that decide between several delimiters in the first one. */
-const SAMPLED_ROWS = 20
-
-/** Commas come last, because they also occur in the numbers and sentences of other tables. */
-function delimiterOf(text: string): Delimiter {
-  const candidates = (['\t', ';', ','] as const)
-    .map((delimiter) => {
-      const rows = csvRows(text, SAMPLED_ROWS, delimiter).filter((row) => row.join('') !== '')
-      return { delimiter, widths: rows.map(({ length }) => length) }
-    })
-    .filter(({ widths: [first = 0] }) => first > 1)
-  const even = candidates.find(({ widths }) => widths.every((width) => width === widths[0]))
-  return (even ?? candidates.at(-1))?.delimiter ?? ','
 }
 
 const cellNumber = (cell: string, hasDecimalComma = false): number | null =>

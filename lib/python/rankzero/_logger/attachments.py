@@ -2,18 +2,20 @@
 
 Slow work, such as copying files and counting values, happens outside the lock that log() needs.
 """
+import os
 from functools import partial
 from time import monotonic
-from typing import TYPE_CHECKING, Any, Callable, Dict, Iterable, Mapping, Optional, Set, Tuple
+from typing import TYPE_CHECKING, Any, Callable, Dict, Iterable, List, Mapping, Optional, Set, Tuple
 
 from .._base.format import Kind, json_bytes
 from .._base.interrupts import is_foreign
-from .._base.limits import NAME_CODEPOINTS_MAX
+from .._base.limits import NAME_CODEPOINTS_MAX, TAGS_MAX
 from .._base.texts import as_utf8
 from .._base.values import cut_text, is_name, plain, step_of
 from .._journal.writer import now_ms
 from .._media.assets import asset_body, is_facts
 from .recorder import PAYLOAD_BYTES_MAX, Recorder
+from .refusals import WHY_SHOWN_MAX
 from .steps import Steps, next_step, take
 from .versions import NONE, Artifact, Assembled, artifact_body, failed_body, use_body
 
@@ -41,6 +43,7 @@ class Attachments:
         self.assigned: Dict[str, Any] = {}
         """Values that were assigned to `run.summary`."""
         self.last_artifact: Optional[str] = None
+        self._tags: Set[str] = set()
         self._alerts: Optional[AlertLimiter] = None
 
     def params(self, values: Mapping[str, Any]) -> None:
@@ -53,14 +56,19 @@ class Attachments:
             if len(json_bytes(copy)) <= PAYLOAD_BYTES_MAX:
                 return recorder.payload(Kind.params, {"params": copy})
             # One by one, so that a single large value does not take the others with it.
-            parts = [{name: value} for name, value in copy.items()]
             written = [
-                len(json_bytes(part)) <= PAYLOAD_BYTES_MAX and recorder.payload(Kind.params, {"params": part})
-                for part in parts
+                recorder.payload(Kind.params, {"params": self._fitted("params", name, value)})
+                for name, value in copy.items()
             ]
             return all(written)
 
         recorder.submit("params", values, write)
+
+    def _fitted(self, call: str, name: str, value: Any) -> Dict[str, Any]:
+        if len(json_bytes({name: value})) <= PAYLOAD_BYTES_MAX:
+            return {name: value}
+        self._recorder.refusals.placeholder(call, "'%.200s' exceeds the size limit of 1 MB" % name)
+        return {name[:NAME_CODEPOINTS_MAX]: "[too large]"}
 
     def text(self, line: str) -> None:
         self._recorder.submit("text", line, lambda: self._recorder.payload(Kind.text, cut_text(str(line))))
@@ -98,18 +106,30 @@ class Attachments:
 
         recorder.submit("run.summary", key, write)
 
-    def facts(self, what: str, body: Callable[[], Dict[str, Any]]) -> None:
-        """Records the name, tags or other metadata of the run."""
+    def facts(self, what: str, given: Any, body: Callable[[], Dict[str, Any]]) -> None:
+        """Records the name, tags or other metadata of the run. A warning shows `given`."""
         recorder = self._recorder
 
         def write() -> bool:
             copy = plain(body(), partial(recorder.refusals.placeholder, what))
+            if what == "other":
+                copy["others"] = self._fitted(what, *copy["others"].popitem())
+            if what == "tags" and is_facts(copy):
+                self._note_tags(copy["tags"])
             return (
                 is_facts(copy) and len(json_bytes(copy)) <= PAYLOAD_BYTES_MAX
                 and recorder.payload(Kind.facts, copy)
             )
 
-        recorder.submit(what, None, write)
+        recorder.submit(what, given, write)
+
+    def _note_tags(self, tags: List[str]) -> None:
+        for tag in tags:
+            if len(self._tags) == TAGS_MAX and tag not in self._tags:
+                line = "tag '%.200s' and later ones are not stored: a run has at most %d tags"
+                self._recorder.refusals.warn(line % (tag, TAGS_MAX), "tags")
+            else:
+                self._tags.add(tag)
 
     def asset(
         self, source: Any, name: Optional[str], kind: str, step: Optional[int],
@@ -122,7 +142,7 @@ class Attachments:
                     step = self._recorder.state._step
                 body = asset_body(self._dir, source, name, kind, step, metadata)
         except Exception as error:
-            self._fail("asset", error)
+            self.note_unlogged(name or source, self._fail("asset", error))
             return
         self._submit("asset", Kind.asset, body)
 
@@ -167,7 +187,7 @@ class Attachments:
     def counts(self, what: str, name: Any, step: Any, make: Callable[[], Dict[str, Any]]) -> None:
         """Records a histogram or a confusion matrix."""
         recorder = self._recorder
-        counts: Dict[str, Any] = {}
+        parts: List[Dict[str, Any]] = []
         number = None if step is None else step_of(step)
         try:
             if not is_name(name):
@@ -175,9 +195,11 @@ class Attachments:
             if step is not None and number is None:
                 raise ValueError("its step must be an integer from 0 to 2^53-1")
             if recorder.is_open:
-                counts = make()
-                if len(json_bytes(counts)) > PAYLOAD_BYTES_MAX - NAME_BYTES_MAX:
-                    raise ValueError("too many classes: the matrix exceeds the record limit of 1 MiB")
+                parts = [make()]
+                if len(json_bytes(parts[0])) > PAYLOAD_BYTES_MAX - NAME_BYTES_MAX:
+                    from .._media.confusion import parts_of
+
+                    parts = parts_of(parts[0])
         except Exception as error:
             self._fail(what, error, name)
             return
@@ -190,7 +212,8 @@ class Attachments:
             else:
                 take(spans, number)
                 state._step = number
-            return recorder.payload(Kind.counts, {"name": name, "step": state._step, what: counts})
+            named = {"name": name, "step": state._step}
+            return all(recorder.payload(Kind.counts, {**named, what: one}) for one in parts)
 
         recorder.submit(what, None, write)
 
@@ -224,6 +247,11 @@ class Attachments:
 
         instance = recorder.journal.instance
         return take_snapshot(path, self._dir, instance, recorder.rank, sharded, copy, warn, *more)
+
+    def note_unlogged(self, name: Any, why: str) -> None:
+        """Lists a refused file in the run's status."""
+        line = "%s: %s" % (os.fspath(name), why) if isinstance(name, (str, os.PathLike)) else why
+        self._submit("asset", Kind.facts, {"unlogged": as_utf8(line[:WHY_SHOWN_MAX])})
 
     def _submit(self, what: str, kind: int, body: Dict[str, Any]) -> None:
         self._recorder.submit(what, None, lambda: self._recorder.payload(kind, body))

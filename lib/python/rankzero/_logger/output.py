@@ -39,6 +39,7 @@ class OutputLog:
 
     def tick(self) -> None:
         """Writes queued lines, and the number of lines skipped since the last call."""
+        self._capture.settle()
         skipped, self._skipped = self._skipped, 0
         if skipped:
             self._enqueue("[rankzero: %d lines were printed too fast to be recorded]" % skipped, "stderr")

@@ -125,10 +125,11 @@ class Refusals:
             self._told.add(why)
             self._lines.append(placeholder_warning(call, why))
 
-    def warn(self, line: str) -> None:
-        """Warns once about a value that was stored, but not exactly as given."""
-        if line not in self._told and len(self._told) < TOLD_MAX:
-            self._told.add(line)
+    def warn(self, line: str, kind: str = "") -> None:
+        """Warns once about a value that was stored, but not exactly as given; with `kind`, once for all."""
+        told = "warned of " + kind if kind else line
+        if told not in self._told and len(self._told) < TOLD_MAX:
+            self._told.add(told)
             self._lines.append(line)
 
     def misuse(

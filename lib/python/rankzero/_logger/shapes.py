@@ -45,6 +45,10 @@ class Shapes:
         self._split: Dict[Tuple[str, ...], Shape] = {}
         self._wide: Dict[Tuple[str, int], List[Tuple[Tuple[str, ...], Shape]]] = {}
         """Wide and split shapes with their names, by the first name and the count."""
+        self._kept: List[Tuple[Tuple[str, ...], Shape]] = []
+        self._places: Dict[str, List[Tuple[Shape, int]]] = {}
+        """Where each name is in the first `_indexed` of `_kept`."""
+        self._indexed = 0
         self._singles: Dict[str, Layout] = {}
         self._names: Set[str] = set()
         self.steps = Steps()
@@ -78,6 +82,7 @@ class Shapes:
         if len(parts) > 1 or len(names) >= WIDE_NAMES:
             self._wide.setdefault((names[0], len(names)), []).append((names, shape))
         self._held += len(names)
+        self._kept.append((names, shape))
         return shape
 
     def find_wide(self, values: Any) -> Optional[Tuple[Tuple[str, ...], Shape, Sequence[float]]]:
@@ -92,10 +97,21 @@ class Shapes:
         return None
 
     def define_best(self, pattern: str, best: str) -> None:
+        is_first = not self.bests.is_defined(pattern)
         self.bests.define(pattern, best)
-        for known in (self.single, self._split):
-            for names, shape in known.items():
+        if "*" in pattern:
+            for names, shape in self._kept:
                 shape.best = self.bests.among(names)
+            return
+        # Scripts define thousands of metrics one by one, so each call looks only at its own.
+        for names, shape in self._kept[self._indexed :]:
+            for at, name in enumerate(names):
+                self._places.setdefault(name, []).append((shape, at))
+        self._indexed = len(self._kept)
+        for shape, at in self._places.get(pattern, ()):
+            others = shape.best or []
+            shape.best = others if is_first else [one for one in others if one.at != at]
+            shape.best.append(Tracked(at, pattern, best == "max"))
 
     def forget(self) -> None:
         """After the end: no call finds the fast road any more."""

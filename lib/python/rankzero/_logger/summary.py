@@ -57,15 +57,26 @@ class Bests:
     def __init__(self) -> None:
         self._said: Dict[str, bool] = {}
         """Pattern to whether the highest is the best."""
+        self._globs: List[str] = []
+        """The patterns that have a `*`."""
         self.values: Dict[str, float] = {}
         self.last_state: Optional[RunState] = None
         self._history: Dict[str, List[Improvement]] = {}
 
     def define(self, pattern: str, best: str) -> None:
         is_max = best == "max"
-        if self._said.get(pattern) is not is_max:
-            self._said[pattern] = is_max
-            self._keep(lambda name, _: not matches(pattern, name))
+        if self._said.get(pattern) is is_max:
+            return
+        if "*" in pattern and pattern not in self._said:
+            self._globs.append(pattern)
+        self._said[pattern] = is_max
+        names = [name for name in self._history if matches(pattern, name)] if "*" in pattern else [pattern]
+        for name in names:
+            self._history.pop(name, None)
+            self.values.pop(name, None)
+
+    def is_defined(self, name: str) -> bool:
+        return self._is_max(name) is not None
 
     def among(self, names: Sequence[str]) -> Optional[List[Tracked]]:
         """Those of a call's metrics that have one; None: none has, as in most calls."""
@@ -114,10 +125,8 @@ class Bests:
 
     def _is_max(self, name: str) -> Optional[bool]:
         """By its own name first, then by the longest pattern; as lib/state/metrics.ts has it."""
-        patterns = [each for each in self._said if matches(each, name)]
-        if not patterns:
-            return None
-        return self._said[min(patterns, key=lambda each: (each != name, -len(each), each))]
+        patterns = [name] if name in self._said else [each for each in self._globs if matches(each, name)]
+        return self._said[min(patterns, key=lambda each: (-len(each), each))] if patterns else None
 
 
 def matches(pattern: str, name: str) -> bool:

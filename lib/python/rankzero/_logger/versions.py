@@ -128,6 +128,8 @@ def artifact_body(
         body["aliases"] = listed
     if sharded is not None:
         body["sharded"] = bool(sharded)
+    if isinstance(source, (str, os.PathLike)) and os.fsdecode(source).startswith("~"):
+        source = os.path.expanduser(source)
     return {**body, **_placed(directory, name, source)}
 
 

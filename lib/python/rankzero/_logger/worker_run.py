@@ -477,15 +477,17 @@ class WorkerRun(Run, RunState):
 
     @_public
     def other(self, key: str, value: Any) -> None:
-        self._attachments.facts("other", lambda: {"others": {key: value}})
+        self._attachments.facts("other", key, lambda: {"others": {key: value}})
 
     @_public
     def tags(self, tags: Iterable[str]) -> None:
-        self._attachments.facts("tags", lambda: {"tags": [tags] if isinstance(tags, str) else list(tags)})
+        self._attachments.facts(
+            "tags", tags, lambda: {"tags": [tags] if isinstance(tags, str) else list(tags)}
+        )
 
     @_public
     def name(self, text: str) -> None:
-        self._attachments.facts("name", lambda: {"name": text})
+        self._attachments.facts("name", text, lambda: {"name": text})
 
     @_fork_aware
     def end(self) -> None:
@@ -500,6 +502,10 @@ class WorkerRun(Run, RunState):
         with self._recorder.lock:
             for name, value in values.items():
                 self._recorder.refuse(cause, name, value)
+
+    @_fork_aware
+    def _note_unlogged(self, name: str, why: str) -> None:
+        self._attachments.note_unlogged(name, why)
 
     def _leave(self, error: Optional[BaseException]) -> None:
         self._lifecycle.leave(error)

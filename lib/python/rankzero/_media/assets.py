@@ -33,7 +33,7 @@ def asset_body(
     if isinstance(source, (bytes, bytearray, memoryview)):
         return {**described(name or "data", kind, step, metadata), **keep(directory, bytes(source))}
     if isinstance(source, (str, os.PathLike)):
-        path = os.fsdecode(source)
+        path = os.path.expanduser(os.fsdecode(source))
         about = described(name or as_utf8(os.path.basename(path)), kind, step, metadata)
         return {**about, **keep(directory, path)}
     if isinstance(source, Mapping) and isinstance(source.get("uri"), str):

@@ -6,14 +6,20 @@ have counts. Invariant: no library is imported here.
 from collections import Counter
 from typing import Any, Dict, List, Optional, Sequence, Tuple, Union
 
+from .._base.format import json_bytes
+from .._base.limits import RECORD_BYTES_MAX
 from .._base.values import step_of
 
 Class = Union[int, str]
 
+PART_CELLS = 15_000
+CELLS_MAX = 2**21
+
 
 def confusion_of(actual: Any, predicted: Any, labels: Optional[Sequence[Any]]) -> Dict[str, Any]:
     """`predicted` None: `actual` is a matrix. Raises ValueError where something is not a class."""
-    names = None if labels is None else [str(label) for label in _list_of(labels)]
+    given = None if labels is None else _list_of(labels)
+    names = None if given is None else _distinct([str(label) for label in given])
     if predicted is None:
         return _of_matrix([_list_of(row) for row in _list_of(actual)], names)
     rows, columns = _list_of(actual), _list_of(predicted)
@@ -28,7 +34,11 @@ def confusion_of(actual: Any, predicted: Any, labels: Optional[Sequence[Any]]) -
         at = {value: places[str(each)] for value, each in found.items()}
     else:
         places = _places_in(names)
-        at = {value: _place_of(each, places, len(names)) for value, each in found.items()}
+        is_named = all(str(each) in places for each in found.values())
+        is_indexed = all(isinstance(each, str) or 0 <= each < len(names) for each in found.values())
+        # One reading for the whole call. Numeric labels are the classes, as in scikit-learn.
+        by_label = is_named and not (is_indexed and any(isinstance(label, str) for label in given or ()))
+        at = {value: _place_of(each, places, len(names), by_label) for value, each in found.items()}
     return _confusion(names, [(at[a], at[b], count) for (a, b), count in pairs.items()])
 
 
@@ -69,8 +79,28 @@ def _places_in(names: List[str]) -> Dict[str, int]:
     return {name: place for place, name in enumerate(names)}
 
 
-def _place_of(value: Class, places: Dict[str, int], count: int) -> int:
-    place = value if isinstance(value, int) and 0 <= value < count else places.get(str(value))
-    if place is None:
+def _distinct(names: List[str]) -> List[str]:
+    """Ranks merge classes by their labels, and ImageNet has two called `crane`."""
+    seen: Dict[str, int] = Counter()
+    for at, name in enumerate(names):
+        seen[name] += 1
+        names[at] = name if seen[name] == 1 else "%s (%d)" % (name, seen[name])
+    return names
+
+
+def _place_of(value: Class, places: Dict[str, int], count: int, by_label: bool) -> int:
+    place = places.get(str(value)) if by_label or isinstance(value, str) else value
+    if place is None or not 0 <= place < count:
         raise ValueError("class %.40r is out of range for %d labels" % (value, count))
     return place
+
+
+def parts_of(confusion: Dict[str, Any]) -> List[Dict[str, Any]]:
+    """A matrix that is too large for one record, as several. See `Confusion.part`."""
+    cells, size = confusion["cells"], 3 * PART_CELLS
+    if len(cells) > 3 * CELLS_MAX or len(json_bytes(confusion["labels"])) > RECORD_BYTES_MAX // 2:
+        raise ValueError("the matrix has more than %d nonzero cells, or 512 KiB of labels" % CELLS_MAX)
+    count = max(1, -(-len(cells) // size))
+    parts = [{"cells": cells[at * size : (at + 1) * size], "part": [at, count]} for at in range(count)]
+    parts[-1]["labels"] = confusion["labels"]
+    return parts

@@ -8,7 +8,7 @@ import io
 import math
 import os
 import re
-from typing import Any, Sequence, Tuple
+from typing import Any, Iterable, List, Sequence, Tuple
 
 from .._base.dtensor import whole
 from . import convert as made
@@ -16,6 +16,8 @@ from .tabular import table_of as table_of
 
 SOUND_CHANNELS_MAX = 8
 """So many rows of samples are one channel each; more are samples of all channels."""
+SOUND_OVERSHOOT_MAX = 16
+"""Floats up to this are clipped to 1. Larger samples are on the scale of integers."""
 
 SVG = rb"\s*<(\?xml|(?i:!doctype svg|svg))"
 UUID = "[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"
@@ -86,6 +88,7 @@ def _extension_of(source: Any, signs: Sequence[Tuple[str, bytes]]) -> str:
 def _begin_of(path: Any) -> bytes:
     """Empty when it cannot be read: whoever copies it says why."""
     try:
+        path = os.path.expanduser(path)
         if not os.path.isfile(path):
             return b""
         with open(path, "rb") as file:
@@ -97,7 +100,7 @@ def _begin_of(path: Any) -> bytes:
 def audio_of(data: Any, rate: int) -> Any:
     """A path or bytes, of these or of samples, with channels in front or behind. `rate`: samples a second.
 
-    Samples are whole numbers in arrays of 16 bits, else from -1 to 1.
+    Samples are whole numbers, or floats from -1 to 1. Raises ValueError for a batch of clips.
     """
     if isinstance(data, (bytes, bytearray, str, os.PathLike)):
         return data
@@ -105,18 +108,39 @@ def audio_of(data: Any, rate: int) -> Any:
     from array import array
 
     data = whole(data)
-    is_whole = str(getattr(data, "dtype", "")).split(".")[-1] == "int16"
-    rows = data.tolist() if hasattr(data, "tolist") else list(data)
-    if rows and isinstance(rows[0], (list, tuple)) and len(rows) <= SOUND_CHANNELS_MAX < len(rows[0]):
-        rows = [list(frame) for frame in zip(*rows)]
-    samples = made.flat(rows)
+    frames = _frames_of(data.tolist() if hasattr(data, "tolist") else list(data))
+    samples = _as_16_bits(made.flat(frames), str(getattr(data, "dtype", "")).split(".")[-1])
     out = io.BytesIO()
     with wave.open(out, "wb") as file:
-        file.setnchannels(len(rows[0]) if rows and isinstance(rows[0], (list, tuple)) else 1)
+        file.setnchannels(len(frames[0]) if _has_rows(frames) else 1)
         file.setsampwidth(2)
         file.setframerate(int(rate))
-        scaled = samples if is_whole else [
-            32_767 * max(-1.0, min(1.0, 0.0 if math.isnan(each) else each)) for each in samples
-        ]
-        file.writeframes(array("h", map(round, scaled)).tobytes())
+        file.writeframes(array("h", map(round, samples)).tobytes())
     return out.getvalue()
+
+
+def _has_rows(rows: Any) -> bool:
+    return len(rows) > 0 and getattr(rows[0], "ndim", isinstance(rows[0], (list, tuple))) > 0
+
+
+def _frames_of(rows: Any) -> Any:
+    """The samples of one clip, with its channels last."""
+    while len(rows) == 1 and _has_rows(rows) and _has_rows(rows[0]):
+        rows = rows[0]
+    if not _has_rows(rows):
+        return rows
+    if _has_rows(rows[0]) or min(len(rows), len(rows[0])) > SOUND_CHANNELS_MAX:
+        raise ValueError("it is a batch of %d clips: log each of them under its own name" % len(rows))
+    return list(zip(*rows)) if len(rows[0]) > SOUND_CHANNELS_MAX else rows
+
+
+def _as_16_bits(samples: List[float], dtype: str) -> Iterable[float]:
+    """As `scaleOf` in lib/logger/showing.ts."""
+    if dtype in ("int16", "int8", "uint8"):
+        return samples if dtype == "int16" else ((each - 128 * (dtype == "uint8")) * 256 for each in samples)
+    finite = [each for each in samples if math.isfinite(each)]
+    peak = max(map(abs, finite), default=0.0)
+    if peak > SOUND_OVERSHOOT_MAX:
+        scale = 1 if peak <= 2**15 else 2**-16 if peak <= 2**31 and dtype == "int32" else 32_767 / peak
+        return (0 if math.isnan(each) else max(-32_768, min(32_767, each * scale)) for each in samples)
+    return (32_767 * max(-1.0, min(1.0, 0.0 if math.isnan(each) else each)) for each in samples)

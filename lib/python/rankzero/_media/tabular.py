@@ -9,6 +9,7 @@ import os
 import re
 import sys
 from decimal import Decimal
+from itertools import islice
 from typing import Any, Iterable, List, Optional, Sequence, Tuple
 
 from .._base.dtensor import whole
@@ -19,6 +20,8 @@ from .._base.limits import ASSET_BYTES_MAX
 FORMULA = re.compile(r"'*[\s\ufeff]*[=+\-@＝＋－＠]")
 NUMBER = re.compile(r"[-+]?(Infinity|(\d+(\.\d*)?|\.\d+)(e[-+]?\d+)?)", re.I | re.A)
 """As in lib/record/csv.ts."""
+DECIMAL = re.compile(r"[-+]?\d+(,\d+)?(e[-+]?\d+)?|nan|", re.I | re.A)
+SAMPLED_ROWS = 20
 DELIMITERS = {".csv": ",", ".tsv": "\t"}
 
 Table = Tuple[Optional[Sequence[Any]], Iterable[Sequence[Any]]]
@@ -35,15 +38,19 @@ def table_of(
     """Raises ValueError if `data` is not a table. `index`: whether to keep the row labels of pandas."""
     header, rows = _parse(whole(data), None if columns is None else list(columns), index)
     lines = [] if header is None else [_line(header, delimiter)]
-    return "".join(lines + [_line(row, delimiter) for row in rows]).encode("utf-8")
+    text = "".join(lines + [_line(row, delimiter) for row in rows])
+    try:
+        return text.encode("utf-8")
+    except UnicodeEncodeError:  # As in Node, a lone surrogate becomes U+FFFD.
+        return text.encode("utf-16", "surrogatepass").decode("utf-16", "replace").encode("utf-8")
 
 
 def _parse(data: Any, columns: Optional[List[Any]], index: bool) -> Table:
     if isinstance(data, (str, os.PathLike)):
-        return columns, _read_file(os.fsdecode(data))
+        return columns, _read_file(os.path.expanduser(os.fsdecode(data)))
     if isinstance(data, (bytes, bytearray)) or hasattr(type(data), "read"):
         content = data if isinstance(data, (bytes, bytearray)) else data.read()
-        return columns, _read_csv(content if isinstance(content, str) else _decode(bytes(content)), ",")
+        return columns, _read_text(content if isinstance(content, str) else _decode(bytes(content)), ",")
     if hasattr(type(data), "to_frame"):  # A Series of pandas or polars.
         data = data.to_frame("value") if data.name in (None, "") else data.to_frame()
     if hasattr(data, "iloc"):
@@ -145,10 +152,42 @@ def _frame_float(value: Any) -> Any:
 
 def _read_file(path: str) -> Iterable[List[str]]:
     delimiter = DELIMITERS.get(os.path.splitext(path)[1].lower())
+    if delimiter is not None and not os.path.exists(path):
+        raise ValueError("%.200r does not exist" % path)
     if delimiter is None or not os.path.isfile(path) or os.path.getsize(path) > ASSET_BYTES_MAX:
         raise ValueError("%.200r is not a .csv or .tsv file of at most 2 GiB" % path)
     with open(path, "rb") as file:
-        return _read_csv(_decode(file.read()), delimiter)
+        return _read_text(_decode(file.read()), delimiter)
+
+
+def _read_text(text: str, usual: str) -> Iterable[List[str]]:
+    hint = re.match(r"sep=([,;\t])\r?\n", text)
+    delimiter = hint[1] if hint else _delimiter_of(text) if usual == "," else usual
+    rows = _read_csv(text[hint.end() :] if hint else text, delimiter)
+    return _with_decimal_points(list(rows)) if delimiter == ";" else rows
+
+
+def _delimiter_of(text: str) -> str:
+    """As `delimiterOf` in lib/record/csv.ts."""
+    candidates = []
+    for delimiter in "\t;,":
+        try:
+            widths = [len(row) for row in islice(_read_csv(text, delimiter), SAMPLED_ROWS)]
+        except ValueError:
+            continue
+        if widths and widths[0] > 1:
+            candidates.append((delimiter, len(set(widths)) == 1))
+    return next((one for one, is_even in candidates if is_even), candidates[-1][0] if candidates else ",")
+
+
+def _with_decimal_points(rows: List[List[str]]) -> List[List[str]]:
+    """Semicolons go with decimal commas. A column of other text keeps its commas."""
+    texts = {at for row in rows[1:] for at, cell in enumerate(row) if not DECIMAL.fullmatch(cell)}
+    for row in rows:
+        for at, cell in enumerate(row):
+            if at not in texts and DECIMAL.fullmatch(cell):
+                row[at] = cell.replace(",", ".")
+    return rows
 
 
 def _decode(content: bytes) -> str:

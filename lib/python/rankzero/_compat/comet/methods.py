@@ -128,6 +128,12 @@ An unsupported call prints one warning on stderr and does nothing. It does not r
   the first has ended continues its experiment, prints a notice, and lists the previous runs in Comet under
   `rankzero earlier runs`.
 
+## Attributes
+
+`project_name`, `workspace`, `name`, `params`, `metrics`, `others`, `tags`, `context`, `curr_step`,
+`curr_epoch` and `ended` describe what this rank has set. Comet's other public attributes exist, but have no
+effect.
+
 ## Methods
 
 Asset and image IDs returned by the `log_*` methods are generated locally and do not match Comet's IDs.
