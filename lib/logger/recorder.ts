@@ -12,7 +12,7 @@ import { messageOf } from '../base/errors.ts'
 import type { JournalWriter } from '../journal/index.ts'
 import { RECORD_BYTES_MAX } from '../journal/limits.ts'
 import { REENTRANT_MAX } from './limits.ts'
-import { BESTS, Kind, MERGES, REDUCES, type Bodies, type Mesh } from '../record/index.ts'
+import { BESTS, Kind, MERGES, REDUCES, UNLOGGED_MAX, type Bodies, type Mesh } from '../record/index.ts'
 import { parseState, stateTextOf, type RunState } from '../record/run-state.ts'
 import type { States } from './run-state.ts'
 import { AlertLimiter, type AlertOptions } from './alerts.ts'
@@ -56,6 +56,7 @@ export class Recorder {
   /** Those that the first record names. Null: provenance is off. */
   #sources: readonly string[] | null = null
   readonly #tags = new Set<string>()
+  readonly #unlogged = new Set<string>()
   /** The current one: that of the last log(), or of a resume() since; -1 before the first. */
   #step = -1
   /** The steps before a metric's first one in this process have values too. */
@@ -265,8 +266,11 @@ export class Recorder {
   /** An asset that cannot be kept, and why. */
   fail(why: string, what: 'asset' | 'artifact' = 'asset'): void {
     this.refusals.fail(what, why)
-    if (this.#ended) this.#onLate()
-    else this.#between(what, null, () => this.#payload(Kind.facts, { unlogged: why.slice(0, 1000) }))
+    if (this.#ended) return this.#onLate()
+    const unlogged = why.slice(0, 1000)
+    if (this.#unlogged.has(unlogged) || this.#unlogged.size >= UNLOGGED_MAX) return
+    this.#unlogged.add(unlogged)
+    this.#between(what, null, () => this.#payload(Kind.facts, { unlogged }))
   }
 
   /** A call with arguments that it does not have, or without one that it needs. */

@@ -8,7 +8,7 @@ export interface Confusion {
   labels: string[]
   /** Threes: the actual class, the predicted one (places in `labels`), and how often. */
   cells: number[]
-  /** Of a matrix in several records: the place of this one from 0, and their number. The last has `labels`. */
+  /** Of a matrix in several records: the index of this one, and their number. The last has `labels`. */
   part?: [at: number, count: number]
 }
 

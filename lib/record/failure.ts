@@ -27,7 +27,7 @@ export interface Failure {
 /** The failures from `since` on. That is a time of the head node, but a failure has the time of its own. */
 export function failuresSince(
   since: number,
-  { failed, clocks }: { failed: Failure[]; clocks?: { host: string; offsetMs: number }[] },
+  { failed, clocks }: { failed: Failure[]; clocks?: { host: string; offsetMs: number | null }[] },
 ): Failure[] {
   const offsets = new Map(clocks?.map(({ host, offsetMs }) => [host, offsetMs]))
   return failed.filter(({ at, host }) => at + (offsets.get(host) ?? 0) >= since)

@@ -308,3 +308,6 @@ export function globToRegExp(glob: string): RegExp {
   const body = glob.split('*').map((part) => part.replace(/[.+?^${}()|[\]\\]/g, '\\$&')).join('[\\s\\S]*')
   return new RegExp(`^${body}$`, 'u')
 }
+
+/** Distinct reasons for refused files and media that a process records, and that a run lists. */
+export const UNLOGGED_MAX = 20

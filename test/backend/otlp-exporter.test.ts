@@ -247,7 +247,7 @@ describe('responses', () => {
     [[415, '', ''], 'http/protobuf', 'METRICS_PROTOCOL=http/json'],
     [[400, '', "json encoding isn't supported for opentelemetry format"], 'http/json', '=http/protobuf'],
     [[415, '', ''], 'grpc', 'OTEL_EXPORTER_OTLP_PROTOCOL is grpc'],
-    [[200, 'text/html', '<!DOCTYPE html><title>Sign in</title>'], '', 'returned a web page'],
+    [[200, 'text/html', '<!DOCTYPE html><title>Sign in</title>'], '', 'a web page came'],
   ])('%j to %s leaves the points pending', async (given, PROTOCOL, words) => {
     reply = given
     const outcome = await send((await open({ PROTOCOL })).rows!, ROWS)

@@ -69,8 +69,9 @@ it.each(ENDING)('forwards %s that only the supervisor received', async (signal) 
 
 it.each([
   ['to the whole process group', 'auto', {}, 'group', false],
-  ['in a Slurm step', 'auto', SLURM_STEP, 'process', false],
-  ['under MPICH', 'auto', { PMI_RANK: '0' }, 'process', false],
+  ['to every process of a Slurm step', 'auto', SLURM_STEP, 'group', false],
+  ['to only the supervisor in a Slurm step', 'auto', SLURM_STEP, 'process', true],
+  ['to every process under MPICH', 'auto', { PMI_RANK: '0' }, 'group', false],
   ['in a Slurm step with --forward-signals', 'always', SLURM_STEP, 'process', true],
   ['with --no-forward-signals', 'never', {}, 'process', false],
 ] as const)('SIGTERM %s', async (_, mode, env, to, passOn) => {

@@ -287,9 +287,10 @@ describe('params, text, define, resume', () => {
     expect(journal.payloads).toHaveLength(4)
   })
 
-  it('write large params one by one, and leave out the one that is too large', () => {
+  it('write large params one by one, with a placeholder for one that is too large', () => {
     recorder.params({ a: 'x'.repeat(900_000), b: 'y'.repeat(900_000), c: 'z'.repeat(2_000_000) })
-    expect(journal.payloads.map(({ body }) => Object.keys(body.params))).toEqual([['a'], ['b']])
+    expect(journal.payloads.map(({ body }) => Object.keys(body.params))).toEqual([['a'], ['b'], ['c']])
+    expect(journal.payloads[2]!.body.params.c).toBe('[too large]')
     expect(recorder.refusals.takeLines()).toHaveLength(1)
   })
 

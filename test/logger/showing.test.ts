@@ -169,7 +169,7 @@ describe('by itself', () => {
   ] as const)('%s of %j is told once', (call, data, why) => {
     for (let i = 0; i < 3; i++) run[call]('odd', data as never)
     const said = recorder.refusals.takeLines()
-    expect([journal.payloads, said.length]).toEqual([[], 1])
+    expect([journal.payloads.map(({ body }) => Object.keys(body)), said.length]).toEqual([[['unlogged']], 1])
     expect(said[0]).toMatch(why)
     expect(existsSync(join(dir, '.assets')) ? readdirSync(join(dir, '.assets')) : []).toEqual([])
   })

@@ -95,7 +95,7 @@ def answer(c):
     return [nth, again, later_meeting(c['base'], nth), named, program_base(c['base'], named),
             names_another(named, c['theirs']), is_own_program(begun, c['base'], named),
             program_run(begun, c['base'], c['rank'], c['pid']),
-            came_before(begun, later_meeting(c['base'], nth), c['rank'], c['pid'])]
+            came_before(begun, later_meeting(c['base'], nth), JobRun(**c['mine']), c['restarted'])]
 print(json.dumps([answer(c) for c in json.load(sys.stdin)]))
 `
 
@@ -108,20 +108,22 @@ it('Python says the same', () => {
     const begun = Array.from({ length: Math.floor(next() * 12) }, () => line({
       base: pick(bases), nth: pick([0, 0, 1, 2, 3]), rank: pick([0, 1, 2]), pid: pick([10, 11, 99]),
       again: next() < 0.2, exit: pick([null, null, 0, 1]), named: namedOf({ name: pick(texts) }),
+      config: pick(['', 'x']),
     }))
     const code = { project: pick(texts), name: pick(texts), key: pick(texts) }
+    const mine = line({ rank: pick([0, 1, 2]), pid: 99, world: pick([1, 3]), config: pick(['', 'x']) })
     return {
-      begun, base: pick(bases), rank: pick([0, 1, 2]), pid: 99, restarted: next() < 0.3, code,
+      begun, mine, base: pick(bases), rank: mine.rank, pid: mine.pid, restarted: next() < 0.3, code,
       theirs: namedOf({ name: pick(texts) }),
     }
   })
-  const ours = cases.map(({ begun, base, rank, pid, restarted, code, theirs }) => {
+  const ours = cases.map(({ begun, mine, base, rank, pid, restarted, code, theirs }) => {
     const { nth, again } = firstOf(begun, base, { rank, pid, restarted })
     const named = namedOf(code)
     return [
       nth, again, laterMeeting(base, nth), named, programBase(base, named), namesAnother(named, theirs),
       isOwnProgram(begun, base, named), programRun(begun, base, { rank, pid }),
-      cameBefore(begun, laterMeeting(base, nth), { rank, pid }),
+      cameBefore(begun, laterMeeting(base, nth), { ...mine, restarted }),
     ]
   })
   expect(JSON.parse(python(SCRIPT, JSON.stringify(cases)))).toEqual(ours)

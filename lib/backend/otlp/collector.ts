@@ -1,6 +1,6 @@
 import { wallMs } from '../../base/clock.ts'
 import { rereadKey, type Keys } from '../../config/keys.ts'
-import { isAnswer, type Answer, type Failure } from '../../http/core-answer.ts'
+import { isAnswer, isWebPage, type Answer, type Failure } from '../../http/core-answer.ts'
 import type { Connect, HttpClient } from '../../http/index.ts'
 import { HTTP_ANSWER_MS, HTTP_OLD_SECRETS_MAX } from '../../http/limits.ts'
 import type { Credentials, Secret } from '../../http/login.ts'
@@ -113,6 +113,7 @@ export class Collector {
     clearTimeout(timer)
     signal?.removeEventListener('abort', stop)
     if (isAnswer(got)) {
+      if (isWebPage(got)) return { ...got, rejected: 0 }
       const { rejected, text } = replyOf(got)
       const shown = this.secrets.reduce((all, [secret, name]) => all.replaceAll(secret, `(${name})`), text)
       return { ...got, rejected, text: shown }

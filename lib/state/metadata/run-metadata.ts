@@ -10,7 +10,9 @@
 import { TAGS_MAX } from '../../artifact/limits.ts'
 import { groupBy } from '../group-by.ts'
 import { ASSETS_SHOWN_MAX, COUNTS_SHOWN_MAX } from '../limits.ts'
-import { countsOf, identityOf, isOfStep, Kind, type Asset, type CountsOf } from '../../record/index.ts'
+import {
+  countsOf, identityOf, isOfStep, Kind, UNLOGGED_MAX, type Asset, type CountsOf,
+} from '../../record/index.ts'
 import type { AssetStatus, ParamStatus } from '../../record/run-status.ts'
 import { isOlder, type Member, type Rank } from '../model.ts'
 import { Params } from './params.ts'
@@ -19,7 +21,6 @@ import type { Timeline } from '../rewinds/timeline.ts'
 import { comparePrecedence } from '../membership/roles.ts'
 import { selectNamed, type Source } from '../rows/surviving.ts'
 
-const UNLOGGED_MAX = 20
 
 /** Null: a body that no logger of ours writes. */
 export function assetOf(body: Record<string, unknown>): Asset | null {

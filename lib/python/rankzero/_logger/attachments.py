@@ -15,7 +15,7 @@ from .._base.values import cut_text, is_name, plain, step_of
 from .._journal.writer import now_ms
 from .._media.assets import asset_body, is_facts
 from .recorder import PAYLOAD_BYTES_MAX, Recorder
-from .refusals import WHY_SHOWN_MAX
+from .refusals import UNLOGGED_MAX, WHY_SHOWN_MAX
 from .steps import Steps, next_step, take
 from .versions import NONE, Artifact, Assembled, artifact_body, failed_body, use_body
 
@@ -44,6 +44,7 @@ class Attachments:
         """Values that were assigned to `run.summary`."""
         self.last_artifact: Optional[str] = None
         self._tags: Set[str] = set()
+        self._unlogged: Set[str] = set()
         self._alerts: Optional[AlertLimiter] = None
 
     def params(self, values: Mapping[str, Any]) -> None:
@@ -251,6 +252,9 @@ class Attachments:
     def note_unlogged(self, name: Any, why: str) -> None:
         """Lists a refused file in the run's status."""
         line = "%s: %s" % (os.fspath(name), why) if isinstance(name, (str, os.PathLike)) else why
+        if line in self._unlogged or len(self._unlogged) >= UNLOGGED_MAX:
+            return
+        self._unlogged.add(line)
         self._submit("asset", Kind.facts, {"unlogged": as_utf8(line[:WHY_SHOWN_MAX])})
 
     def _submit(self, what: str, kind: int, body: Dict[str, Any]) -> None:

@@ -73,6 +73,7 @@ METRICS_MAX = 1000
 """Metrics counted by name in one report; the rest goes under ''."""
 NAME_SHOWN_MAX = 200
 VALUE_SHOWN_MAX = 40
+UNLOGGED_MAX = 20
 WHY_SHOWN_MAX = 1000
 TOLD_MAX = 100
 """Reasons that are told."""
