@@ -109,6 +109,7 @@ export const OWN_TRIALS = [
         [`${data}, rankzero`, lower('× blank page', '≤ 5')], [`${data}, TensorBoard`, lower('× blank page')],
       ])),
       'new point, median': lower('ms'), 'new point, worst': lower('ms', '≤ 3000'),
+      'step panel of 1,024 ranks, worst': lower('ms', '≤ 1000'),
     },
   }),
   ...['node', 'python'].map((language) => own({

@@ -151,6 +151,31 @@ async function newPoints() {
   return waits.sort((a, b) => a - b)
 }
 
+/** From a click on a chart of 1,024 ranks to their values in the step panel, ms. */
+async function stepPanel() {
+  const dir = join(home, 'ranks')
+  await run(process.execPath, [benchPath('trials/scale.js'), 'ranks=1024', 'rate=10', 'seconds=20'], {
+    RANKZERO_DIR: dir,
+  })
+  const url = await serve(process.execPath, [CLI, 'ui', '--dir', dir, '--port', '0'])
+  const server = await launch()
+  const page = await (await chromium.connect(server.wsEndpoint())).newPage({ viewport: SIZE })
+  await page.goto(url)
+  const plot = page.locator('.chart[aria-busy=false] .u-over').first()
+  const waits = []
+  for (const x of [60, 120, 180]) {
+    await plot.hover()
+    const begun = performance.now()
+    await plot.click({ position: { x, y: 60 } })
+    const isThere = () => document.querySelector('.side-panel')?.textContent.includes('1,024 ranks')
+    await page.waitForFunction(isThere)
+    waits.push(performance.now() - begun)
+    await page.keyboard.press('Escape')
+  }
+  await server.close()
+  return waits.sort((a, b) => a - b).at(-1)
+}
+
 const measures = {}
 try {
   const blank = []
@@ -180,6 +205,7 @@ try {
   }
   const waits = await newPoints()
   Object.assign(measures, { 'new point, median': median(waits), 'new point, worst': waits.at(-1) })
+  measures['step panel of 1,024 ranks, worst'] = await stepPanel()
 } finally {
   for (const child of started) child.kill()
   await judge.context().browser().close()

@@ -3,6 +3,7 @@ import { greatest } from '../base/extremes.ts'
 import { printable } from '../base/printable.ts'
 import { count, plural } from '../base/terminal.ts'
 import type { LastValue } from '../reader/catalog/core-packed.ts'
+import { runLabels } from '../reader/core-labels.ts'
 import type { RunSummary } from '../reader/run-list.ts'
 import { cutLine, widthOf } from './io/cells.ts'
 import { brief, duration, style, table } from './io/output.ts'
@@ -74,10 +75,14 @@ export function fittedTable(runs: readonly RunSummary[], asked: readonly Column[
   const fixed = [{ head: 'run', cells: shortIds(runs) }, column('state', stateCell)]
   let room = width + GAP - fixed.reduce((sum, one) => sum + cellsOf(one), 0)
   // Names take half of the room, and then whatever no other column uses.
-  const nameRoom = Math.min(cellsOf(names), Math.max(NAME_CHARS_MIN + GAP, Math.floor(room / 2)))
+  const half = Math.max(NAME_CHARS_MIN + GAP, Math.floor(room / 2))
+  const isLabeled = cellsOf(names) > half || !areDistinct(names.cells)
+  const byId = runLabels(isLabeled ? runs : [])
+  const labels = column('name', ({ run }) => byId.get(run))
+  const nameRoom = Math.min(cellsOf(isLabeled ? labels : names), half)
   room -= nameRoom
   const shown = candidates.filter((one) => cellsOf(one) <= room && (room -= cellsOf(one)) >= 0)
-  const all = [...fixed, { ...names, cells: shortNames(names.cells, nameRoom + room - GAP) }, ...shown]
+  const all = [...fixed, isLabeled ? labeled(labels, names, nameRoom + room) : names, ...shown]
   const text = table(
     all.map(({ head }) => head),
     runs.map((_, row) => all.map(({ cells }) => cells[row])),
@@ -119,23 +124,19 @@ function shortIds(runs: readonly RunSummary[]): string[] {
   return new Set(ids).size === ids.length ? ids : runs.map(({ run }) => printable(run))
 }
 
-/** Names that are too long lose the prefix that all share, then their middle. */
-function shortNames(names: Cells, width: number): Cells {
-  const all = names.filter((name) => name !== null)
-  if (all.every((name) => widthOf(name) <= width)) return names
-  const words = all[0]!.split(/(?<=[-_ /])/)
-  let shared = ''
-  for (const word of all.length > 1 ? words.slice(0, -1) : []) {
-    if (!all.every((name) => name.startsWith(shared + word) && name !== shared + word)) break
-    shared += word
-  }
-  return names.map((name) => {
-    if (name === null) return null
-    const rest = shared === '' ? name : `…${name.slice(shared.length)}`
-    if (widthOf(rest) <= width) return rest
-    const letters = Array.from(rest)
-    let tail = ''
-    while (widthOf(letters.at(-1)! + tail) <= width / 2) tail = letters.pop()! + tail
-    return cutLine(`${letters.join('')}…`, width - widthOf(tail)) + tail
-  })
+const areDistinct = (cells: Cells): boolean => new Set(cells).size === cells.length
+
+/** The full names if they fit after all, or else the labels, cut in the middle unless some become equal. */
+function labeled(labels: Column, names: Column, room: number): Column {
+  if (cellsOf(names) <= room && areDistinct(names.cells)) return names
+  const cells = labels.cells.map((label) => label && cutMiddle(label, room - GAP))
+  return areDistinct(cells) ? { ...labels, cells } : labels
+}
+
+function cutMiddle(text: string, width: number): string {
+  if (widthOf(text) <= width) return text
+  const letters = Array.from(text)
+  let tail = ''
+  while (widthOf(letters.at(-1)! + tail) <= width / 2) tail = letters.pop()! + tail
+  return cutLine(`${letters.join('')}…`, width - widthOf(tail)) + tail
 }

@@ -302,7 +302,8 @@ export const startOf = ({ files }: Source): number =>
 
 function extensionOf(type: string, content: Buffer | string): string {
   if (typeof content === 'string') return extname(content).toLowerCase()
-  return type === 'table' ? '.csv' : (kindOf(content.toString('latin1', 0, FIRST_BYTES))?.extension ?? '')
+  if (type === 'table') return '.csv'
+  return kindOf(content.toString('latin1', 0, FIRST_BYTES), type === 'audio' ? type : '')?.extension ?? ''
 }
 
 function resultOf<T>(steps: Generator<unknown, T>): T {

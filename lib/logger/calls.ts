@@ -9,7 +9,7 @@ import type { Owner } from '../artifact/snapshot.ts'
 import { NONE, Versions } from './artifacts.ts'
 import { classesToConfusion, numbersToHistogram, partsOf } from './counts.ts'
 import type { Recorder } from './recorder.ts'
-import { audioOf, figureOf, imageOf, tableOf, type Shown } from './showing.ts'
+import { audioOf, figureOf, imageOf, tableOf, videoOf, type Shown } from './showing.ts'
 import type { Run } from './types.ts'
 import { isName, stepOf } from './values.ts'
 
@@ -23,7 +23,7 @@ type Calls = Omit<
 /** What a call takes: first its arguments, all needed, then the names of its options. */
 type Takes = readonly [needed: readonly string[], options?: readonly string[]]
 
-type Show = 'image' | 'figure' | 'audio' | 'table'
+type Show = 'image' | 'figure' | 'audio' | 'video' | 'table'
 type Any = <T extends unknown[]>(
   call: string, takes: Takes, write: (...given: T) => void,
 ) => (...given: unknown[]) => void
@@ -111,6 +111,7 @@ function showingCalls(recorder: Recorder, dir: string, any: Any): Pick<Calls, Sh
     figure: show('figure', ['step'], (data) => figureOf(data, warn)),
     audio: show('audio', ['rate', 'step', 'channels'],
       (data, { rate, channels }) => audioOf(data, rate, channels)),
+    video: show('video', ['step', 'caption'], videoOf),
     table: show('table', ['columns', 'step'], (data, { columns }) => tableOf(data, columns)),
   }
 }

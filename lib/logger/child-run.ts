@@ -26,6 +26,7 @@ export class ChildRun implements Run {
   readonly image: Run['image'] = (...args) => this.#opened().image(...args)
   readonly figure: Run['figure'] = (...args) => this.#opened().figure(...args)
   readonly audio: Run['audio'] = (...args) => this.#opened().audio(...args)
+  readonly video: Run['video'] = (...args) => this.#opened().video(...args)
   readonly table: Run['table'] = (...args) => this.#opened().table(...args)
   readonly histogram: Run['histogram'] = (...args) => this.#opened().histogram(...args)
   readonly confusion: Run['confusion'] = (...args) => this.#opened().confusion(...args)

@@ -9,7 +9,7 @@ import { closeSync, readSync } from 'node:fs'
 import { extname } from 'node:path'
 import { openPlain } from '../base/files.ts'
 import { SOUND_RATE } from './limits.ts'
-import { extensionsOf, FIRST_BYTES, kindOf } from '../record/file-kinds.ts'
+import { extensionsOf, FIRST_BYTES, kindOf, type Family } from '../record/file-kinds.ts'
 import { pngOf, type Warn } from './png.ts'
 import { csvOf } from './tabular.ts'
 import type { AudioSource, Canvas, ImageSource, Pixels, TableSource, Tensor } from './types.ts'
@@ -42,6 +42,13 @@ export function figureOf(figure: ImageSource, warn: Warn): Shown {
 export function audioOf(data: AudioSource, rate: number = SOUND_RATE, channels = 1): Shown {
   const source = typeof data === 'string' || data instanceof Uint8Array ? data : wavOf(data, rate, channels)
   return { source, type: 'audio', extension: extensionOf(source, 'audio') }
+}
+
+export function videoOf(source: string | Uint8Array): Shown {
+  if (typeof source !== 'string' && !(source instanceof Uint8Array)) {
+    throw new Error('expected the path or bytes of an MP4, WebM or GIF file; encode the frames first')
+  }
+  return { source, type: 'video', extension: extensionOf(source, 'video') }
 }
 
 export function tableOf(data: TableSource, columns?: readonly string[]): Shown {
@@ -82,7 +89,7 @@ function pixelsOf(canvas: Canvas): Pixels {
 }
 
 /** Of a file by its first bytes; one that says nothing keeps its own. */
-function extensionOf(source: string | Uint8Array, family: 'image' | 'audio'): string {
+function extensionOf(source: string | Uint8Array, family: Family): string {
   const first = typeof source === 'string' ? beginOf(source)
     : Buffer.from(source.buffer, source.byteOffset, Math.min(source.length, FIRST_BYTES))
   const kind = kindOf(first.toString('latin1'), family)

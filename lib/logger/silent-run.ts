@@ -25,6 +25,7 @@ export class SilentRun implements Run {
   readonly image: Run['image'] = () => {}
   readonly figure: Run['figure'] = () => {}
   readonly audio: Run['audio'] = () => {}
+  readonly video: Run['video'] = () => {}
   readonly table: Run['table'] = () => {}
   readonly histogram: Run['histogram'] = () => {}
   readonly confusion: Run['confusion'] = () => {}

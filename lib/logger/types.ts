@@ -356,6 +356,14 @@ export interface Run<Config extends object = Record<string, unknown>> {
    */
   audio(name: string, data: AudioSource, options?: { rate?: number; step?: number; channels?: number }): void
   /**
+   * Logs a video, which the dashboard plays.
+   * @param name Asset name.
+   * @param file The path or bytes of an MP4, WebM or GIF file.
+   * @param options.step Training step. Defaults to the current step.
+   * @param options.caption Text that is shown with the video.
+   */
+  video(name: string, file: string | Uint8Array, options?: { step?: number; caption?: string }): void
+  /**
    * Logs a table as CSV.
    * @param name Asset name.
    * @param data The rows or columns.

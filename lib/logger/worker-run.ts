@@ -91,6 +91,7 @@ export class WorkerRun implements Run {
   readonly image: Run['image']
   readonly figure: Run['figure']
   readonly audio: Run['audio']
+  readonly video: Run['video']
   readonly table: Run['table']
   readonly histogram: Run['histogram']
   readonly confusion: Run['confusion']
@@ -148,6 +149,7 @@ export class WorkerRun implements Run {
     this.image = calls.image
     this.figure = calls.figure
     this.audio = calls.audio
+    this.video = calls.video
     this.table = calls.table
     this.histogram = calls.histogram
     this.confusion = calls.confusion

@@ -24,14 +24,21 @@ const KINDS: readonly (readonly [begin: RegExp, extension: string, type: string]
   [/^(ID3|\xff[\xf2\xf3\xfa\xfb])/, '.mp3', 'audio/mpeg'],
   [/^OggS/, '.ogg', 'audio/ogg'],
   [/^fLaC/, '.flac', 'audio/flac'],
+  [/^\x1aE\xdf\xa3/, '.webm', 'video/webm'],
+  [/^.{4}ftyp(?!M4A)/s, '.mp4', 'video/mp4'],
   [/^.{4}ftyp/s, '.m4a', 'audio/mp4'],
 ]
 
+export type Family = 'image' | 'audio' | 'video'
+
+const isOf = (family: Family | '', type: string): boolean =>
+  type.startsWith(family) || (family === 'video' && type === 'image/gif')
+
 /** `first`: its first bytes as Latin-1. Null: none of these. */
-export function kindOf(first: string, family: 'image' | 'audio' | '' = ''): FileKind | null {
-  const found = KINDS.find(([begin, , type]) => type.startsWith(family) && begin.test(first))
+export function kindOf(first: string, family: Family | '' = ''): FileKind | null {
+  const found = KINDS.find(([begin, , type]) => isOf(family, type) && begin.test(first))
   return found === undefined ? null : { extension: found[1], type: found[2] }
 }
 
-export const extensionsOf = (family: 'image' | 'audio'): string[] =>
-  KINDS.flatMap(([, extension, type]) => (type.startsWith(family) ? [extension.slice(1)] : []))
+export const extensionsOf = (family: Family): string[] =>
+  KINDS.flatMap(([, extension, type]) => (isOf(family, type) ? [extension.slice(1)] : []))

@@ -1,7 +1,9 @@
 /** Which findings come first, and when one is ready to be announced. Pure. */
 import type { Finding, FindingLevel } from './diagnosis.ts'
 import type { Failure } from './failure.ts'
+import { DEFAULT_ROLE } from './index.ts'
 import { FINDING_SETTLE_MS } from './limits.ts'
+import type { RunStatus } from './run-status.ts'
 
 /** In ascending order of severity. */
 export const FINDING_LEVELS: readonly FindingLevel[] = ['info', 'warning', 'error']
@@ -14,6 +16,12 @@ export function isRecovered({ kind, failure }: Finding, failed: readonly Failure
   const own = failed.filter(({ host, pid }) => !failure || (host === failure.host && pid === failure.pid))
   return kind === 'crash' && own.length > 0 && own.every(({ recovered }) => recovered)
 }
+
+/** Whether a run that is still going has started the role again since this failure. */
+export const isRestarted = (
+  { role = DEFAULT_ROLE, at }: Pick<Failure, 'role' | 'at'>,
+  { launches = [], endedAt }: Pick<RunStatus, 'launches' | 'endedAt'>,
+): boolean => endedAt === null && launches.some((one) => one.role === role && one.startedAt > at)
 
 /** Open problems before resolved ones, then the higher level, diagnoses before alerts, and the newer. */
 export function byUrgency(findings: readonly Finding[]): Finding[] {

@@ -54,6 +54,8 @@ export const [SEARCH_CHARS_MAX, SEARCH_WORDS_MAX] = [200, 8] as const
 export const OVERLAY_METRICS_MAX = 6
 /** Metrics of a combined chart that are drawn as lines of one run. More become a heatmap. */
 export const COMBINED_LINES_MAX = 20
+/** Heatmaps that a large section offers in one line. */
+export const HEATMAPS_OFFERED_MAX = 3
 /** Combined charts that a view keeps. Each can cost as much as a heatmap. */
 export const PATTERNS_MAX = 12
 /** Metrics and columns of a heatmap. The server keeps about 20 kB per metric while it is on screen. */
@@ -129,3 +131,10 @@ export const UI_BODY_BYTES_MAX = 131_072
 export const LAYOUT_BYTES_MAX = 1024 * 1024
 /** All saved views of one runs directory (a typical one has 1 kB), and the characters of a view's name. */
 export const [SAVED_VIEWS_BYTES_MAX, VIEW_NAME_CHARS_MAX] = [4 * 1024 * 1024, 100] as const
+/** Records that give log lines their exact step (16 MB, 0.5 s), and how many steps are read of more. */
+export const [PROGRESS_RECORDS_MAX, PROGRESS_SAMPLES] = [1_000_000, 128] as const
+/** The step panel: metrics that it compares, and lists; ranks that it lists at first; and log lines. */
+export const [STEP_METRICS_MAX, STEP_METRICS_SHOWN, STEP_RANKS_SHOWN, STEP_LINES_SHOWN] =
+  [512, 5, 8, 40] as const
+/** Steps that the panel of a table's row adds at a time. Each is a file of up to TABLE_BYTES_MAX. */
+export const ROW_STEPS_SHOWN = 10

@@ -3,6 +3,7 @@ import type { ListedRun } from '../reader/core-filter-fields.ts'
 import type { CountsType } from '../record/index.ts'
 import type { RunStatus } from '../record/run-status.ts'
 import type { ShownConfusion, ShownHistogram } from './model/core-counts.ts'
+import type { Reached } from './model/core-progress.ts'
 
 /** One sentence on a run. */
 export interface Verdict {
@@ -146,6 +147,21 @@ export interface Line {
   /** Null: by `run.text`. */
   stream: 'stdout' | 'stderr' | null
   line: string
+  /** Absent for the default role. */
+  role?: string
+}
+
+/** `launch`: from 1 within its role; absent while no role was started twice. */
+export type PlacedLine = Line & Reached & { launch?: number }
+
+/** `GET api/step?run=…&metric=…&step=N` lists one for each rank. */
+export interface RankValue {
+  rank: number
+  host: string
+  /** A string is `NaN`, `Infinity` or `-Infinity`. */
+  value: number | string
+  /** ms since the epoch. */
+  time: number
 }
 
 export interface LinesWanted {
@@ -153,12 +169,16 @@ export interface LinesWanted {
   text: string
   /** Null: any. */
   rank: number | null
+  /** '' or absent: any. */
+  role?: string
 }
 
 /** `GET api/console?run=…`: lines from this place, or from this step on; neither: the last ones. */
 export interface LinesAsked extends LinesWanted {
   first: number | null
   step: number | null
+  /** Instead, those before and after this time, in ms since the epoch. */
+  around?: number | null
   most: number
 }
 
@@ -166,7 +186,7 @@ export interface LinesAsked extends LinesWanted {
 export interface LinesAnswer {
   /** Place of the first of `lines` among those that fit. */
   first: number
-  lines: (Line & { step: number })[]
+  lines: PlacedLine[]
   /** How many fit. */
   found: number
   /** How many there are. */

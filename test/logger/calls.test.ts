@@ -74,7 +74,7 @@ describe('the others', () => {
   it.each([
     'params', 'text', 'alert', 'asset', 'html', 'other', 'tags', 'name', 'define', 'resume', 'image',
     'figure',
-    'audio', 'table',
+    'audio', 'video', 'table',
   ])(
     '%s() never throws, and writes nothing without arguments', (name) => {
       const no = () => { throw new Error('trap') }

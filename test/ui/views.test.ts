@@ -4,42 +4,9 @@ import { expect, test } from 'vitest'
 import { differenceOf } from '../../lib/ui/model/core-baseline.ts'
 import { bestStepOf, valuesAtStep, type ReadSeries } from '../../lib/ui/model/core-best-step.ts'
 import { USUAL, viewOf } from '../../lib/ui/model/core-link.ts'
-import { shortNames } from '../../lib/ui/model/core-names.ts'
 import { cutOf, newColumns } from '../../lib/ui/model/core-series.ts'
 import { extrasOf, hasShapeOf, linkWithLayout, settingsOf } from '../../lib/ui/model/core-views.ts'
 import { DEFAULT_SELECTION } from '../../lib/ui/model/core-workspace.ts'
-
-const shortened = (...names: string[]): string[] => names.map((name) => shortNames(names).get(name) ?? name)
-
-test('long names lose the words that they share, at the start, in the middle and at the end', () => {
-  const long = (variant: string): string => `gpt2-medium-fineweb-edu-${variant}`
-  expect(shortened(long('lion-bs64-seed1'), long('adam-bs64-seed2'))).toEqual([
-    '…lion-bs64-seed1',
-    '…adam-bs64-seed2',
-  ])
-  expect(shortened('lr0.003_cosine_schedule_s1_final_run', 'lr0.003_cosine_schedule_s2_final_run')).toEqual([
-    '…s1…',
-    '…s2…',
-  ])
-  expect(shortened(long('lion'), long('adam'), 'baseline', 'a-long-name-without-any-relative')).toEqual([
-    'gpt2…lion',
-    'gpt2…adam',
-    'baseline',
-    'a-long-name-without-any-relative',
-  ])
-  expect(shortened('resnet50-lr0.1', 'resnet50-lr0.2')).toEqual(['resnet50-lr0.1', 'resnet50-lr0.2'])
-  expect(shortened(long('lion'), long('lion'))).toEqual([long('lion'), long('lion')])
-})
-
-test('different names never get the same short form', () => {
-  const word = fc.constantFrom('transformer', '-fineweb', '_fineweb', '-a', '_a', '-1.5', '…', '-', '.')
-  const name = fc.array(word, { maxLength: 8 }).map((words) => words.join(''))
-  fc.assert(
-    fc.property(fc.uniqueArray(name), (names) => {
-      expect(new Set(shortened(...names)).size).toBe(names.length)
-    }),
-  )
-})
 
 test('settings are all but the place, and a link carries any layout', () => {
   const settings = { smooth: 0.6, sort: 'name', project: 'a&b', baseline: 'r1', patterns: ['layers/*'] }

@@ -4,7 +4,7 @@ import { whoFailed, whoStopped } from '../../launch/core-outcome.ts'
 import { count, plural } from '../../base/terminal.ts'
 import type { Finding } from '../../record/diagnosis.ts'
 import { findingSummary } from '../../record/finding-text.ts'
-import { byUrgency } from '../../record/findings.ts'
+import { byUrgency, isRestarted } from '../../record/findings.ts'
 import { ranksOfAllRoles } from '../../record/role-names.ts'
 import type { Verdict } from '../../ui/types.ts'
 import { healthLines, withoutFindings } from './health-text.ts'
@@ -23,7 +23,8 @@ export function verdictOf(status: ShownStatus, now: number): Verdict {
   // Ranks that time out or are killed in a hang are not its cause.
   const hung = open.find(({ kind }) => kind === 'hang')
   if (hung !== undefined && !(state in OVER)) return verdictOfFinding(hung)
-  const failure = failed.find(({ recovered, tolerated }) => !recovered && tolerated !== true)
+  const failures = failed.filter(({ recovered, tolerated }) => !recovered && tolerated !== true)
+  const failure = failures.find((one) => state in OVER || !isRestarted(one, status))
   const unknown = open.findLast(({ kind, ranks }) => kind === 'crash' && ranks.length === 0)
   if (failure !== undefined && unknown !== undefined) return verdictOfFinding(unknown)
   if (failure !== undefined)
@@ -58,7 +59,8 @@ export function verdictOf(status: ShownStatus, now: number): Verdict {
   const current = live.length > 0 ? live : status.members
   const step = greatest(current.map(({ lastStep }) => lastStep ?? -1), -1)
   const at = step < 0 ? '' : ` at step ${count(step)}`
-  return good(`${ranks}${at}`.trim(), `running for ${duration(durationAt(status, now))}`)
+  const again = failures.length > 0 ? 'restarted after a failure' : ''
+  return good(`${ranks}${at}`.trim(), `running for ${duration(durationAt(status, now))}`, again)
 }
 
 /** The most urgent first. A crash is judged by its failure, and an alert says nothing about health. */

@@ -192,6 +192,20 @@ class Run:
 
         self._show(name, ".wav", "audio", lambda: media.audio_of(data, rate), step)
 
+    def video(self, name: str, file: Any, step: Optional[int] = None, caption: Optional[str] = None) -> None:
+        """Logs a video, which the dashboard plays.
+
+        Args:
+            name: The name of the asset. The file extension is added.
+            file: The path or bytes of an MP4, WebM or GIF file, or an `io.BytesIO` that holds one.
+            step: The training step. Defaults to the current step.
+            caption: Text that is shown with the video.
+        """
+        from ._media import media
+
+        about = None if caption is None else {"caption": caption}
+        self._show(name, "", "video", lambda: media.video_of(file), step, about)
+
     def table(
         self, name: str, data: Any, columns: Optional[Sequence[Any]] = None, step: Optional[int] = None
     ) -> None:

@@ -9,6 +9,8 @@ import type { RunLine } from '../types.ts'
  */
 export function axisOf(selected: string, metric: string, runs: readonly Pick<RunLine, 'metrics'>[]): string {
   if (selected !== '') return selected
+  // Samples go on while no step does, and a rewind would stack them at one step.
+  if (metric.startsWith('sys/')) return 'time'
   const declared = runs.flatMap(({ metrics }) =>
     metrics.filter((one) => one.metric === metric).map(({ stepMetric }) => stepMetric),
   )

@@ -27,10 +27,25 @@ export interface BestOf {
   cells: (ShownValue | null)[]
   /** The winning value. Null without a direction, or if the runs do not differ. */
   best: number | null
+  /** The step at which most runs end this metric. The values of other runs are marked. */
+  usualEnd: number | null
 }
 
-const LOWER = /loss|err|perplexity|ppl|mse|mae|brier|(^|\W)(wer|cer|fid)/i
-const HIGHER = /acc|reward|return|f1|auc|score|bleu|rouge|iou|recall|precision|r2/i
+/** Last words of metric names that imply a direction. docs/reference/dashboard.md lists them. */
+export const DIRECTED_WORDS: Readonly<Record<Goal, readonly string[]>> = {
+  min: ['loss', 'error', 'err', 'perplexity', 'ppl', 'nll', 'mse', 'rmse', 'mae', 'wer', 'cer', 'fid'],
+  max: ['accuracy', 'acc', 'reward', 'return', 'f1', 'auc', 'bleu', 'iou', 'precision', 'recall', 'r2'],
+}
+
+function goalOfName(metric: string): Goal | null {
+  const spaced = metric.replace(/\/role\/.*/s, '').replace(/([a-z]{2})([A-Z])/g, '$1 $2')
+  const word =
+    spaced
+      .toLowerCase()
+      .split(/[^a-z\d]+/)
+      .at(-1) ?? ''
+  return (['min', 'max'] as const).find((goal) => DIRECTED_WORDS[goal].includes(word)) ?? null
+}
 
 const metricOf = ({ metrics }: Run, name: string): Metric | undefined =>
   metrics.find(({ metric }) => metric === name)
@@ -49,6 +64,23 @@ export function shownValue(run: Run, metric: string): ShownValue | null {
     : { value: best, kind: 'best', step: bestStep ?? step }
 }
 
+/** The last step of a run's metric. Null if it lacks the metric, or if an assigned value replaces it. */
+export const endOf = (run: Run, metric: string): number | null =>
+  assignedValue(run, metric) === undefined ? (metricOf(run, metric)?.step ?? null) : null
+
+/** The last step of a run's metric if most runs end at another; otherwise null. */
+export function otherEnd(run: Run, { metric, usualEnd }: Pick<BestOf, 'metric' | 'usualEnd'>): number | null {
+  const end = endOf(run, metric)
+  return end === usualEnd ? null : end
+}
+
+/** The most common step, and of equally common ones the highest. */
+export function usualStep(steps: readonly number[]): number | null {
+  const counts = new Map<number, number>()
+  for (const step of steps) counts.set(step, (counts.get(step) ?? 0) + 1)
+  return [...counts].sort(([a, ofA], [b, ofB]) => ofB - ofA || b - a)[0]?.[0] ?? null
+}
+
 /** Whether `define(best=...)` applies to the metric. Runs of earlier versions store only the best value. */
 export const hasGoal = ({ goal, best }: Metric): boolean => goal !== undefined || best !== undefined
 
@@ -59,9 +91,7 @@ export const declaredMetrics = (runs: readonly Run[]): string[] =>
 /** The direction in which a metric improves. Its name decides only if no run declares a best value. */
 export function goalOf(runs: readonly Run[], metric: string): Pick<BestOf, 'goal' | 'isDeclared'> {
   const declared = runs.flatMap((run) => metricOf(run, metric) ?? []).filter(hasGoal)
-  if (declared.length === 0) {
-    return { goal: LOWER.test(metric) ? 'min' : HIGHER.test(metric) ? 'max' : null, isDeclared: false }
-  }
+  if (declared.length === 0) return { goal: goalOfName(metric), isDeclared: false }
   const goals = [...new Set(declared.flatMap((one) => one.goal ?? impliedGoal(one) ?? []))]
   return { goal: goals.length === 1 ? goals[0]! : null, isDeclared: true }
 }
@@ -90,5 +120,6 @@ export function bestOf(runs: readonly Run[], metric: string): BestOf {
     kind: kinds.length > 1 ? 'mixed' : (kinds[0] ?? 'last'),
     cells,
     best: hasWinner ? numbers.reduce((a, b) => Math[goal](a, b)) : null,
+    usualEnd: usualStep(runs.flatMap((run) => endOf(run, metric) ?? [])),
   }
 }

@@ -5,6 +5,9 @@ import type { Limits } from './core-scale.ts'
 export interface ChartOptions extends Limits {
   /** Overrides the toolbar's log scale. */
   isLog?: boolean | undefined
+  isLogX?: boolean | undefined
+  /** The y range includes runs that are far from the others. */
+  fitsAll?: boolean | undefined
   /** The toolbar's smoothing does not apply. */
   isRaw?: boolean | undefined
   /** Further metrics in the same chart. */
@@ -26,6 +29,8 @@ const TYPES = {
   min: 'number',
   max: 'number',
   isLog: 'boolean',
+  isLogX: 'boolean',
+  fitsAll: 'boolean',
   isRaw: 'boolean',
   run: 'string',
   isByValue: 'boolean',

@@ -1,9 +1,11 @@
 /** Groups of runs and their statistics. Pure. */
 import { flattened } from '../../reader/core-filter-fields.ts'
+import { isRunLabel, isSeed } from '../../reader/core-labels.ts'
 import type { RunLine } from '../types.ts'
 
 export { groupCurve, type GroupCurve, type GroupSeries } from './core-group-curve.ts'
 export { meanAndStd } from './core-statistics.ts'
+export { isRunLabel, isSeed }
 
 type Groupable = Pick<RunLine, 'group' | 'params'>
 
@@ -64,14 +66,6 @@ export function varyingParams(runs: readonly Pick<RunLine, 'params'>[]): string[
   }
   return names.filter(varies).toSorted(natural.compare)
 }
-
-/** Matches `seed`, `data.seed`, `randomSeed` and `random_state`, but not `seed_fraction`. */
-export const isSeed = (name: string): boolean =>
-  /(^|[^a-z])(seed|random_?state)$/i.test(name) || /[a-z]Seed$/.test(name)
-
-/** Settings such as `output_dir` and `run_name` differ between repeats but do not affect training. */
-export const isRunLabel = (name: string): boolean =>
-  /(^|[^a-z])((out|output|log|logging|save|run|work|ckpt|checkpoint)_?dir|(run|exp)_?(name|id))$/i.test(name)
 
 const allButSeed = (runs: readonly Groupable[]): string[] =>
   varyingParams(runs).filter((name) => !isSeed(name) && !isRunLabel(name))

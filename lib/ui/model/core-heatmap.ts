@@ -18,8 +18,10 @@ export interface Onset {
   /** The steps within which the growth began. */
   step: number
   lastStep: number
-  /** The multiple of the usual value that it reached there. Infinity for NaN or an infinite value. */
+  /** The multiple of the usual value that it reached there. Infinity for NaN or Inf, and if 0 is usual. */
   ratio: number
+  /** The value there; Infinity for NaN or Inf. */
+  peak: number
 }
 
 export interface Heatmap {
@@ -46,8 +48,7 @@ const peaksOf = ({ columns: { low, high, last, rows, odd } }: Sent): Float64Arra
 const byOnset = (a: Onset, b: Onset): number => a.step - b.step || b.ratio - a.ratio || a.row - b.row
 
 function hasGrown(peaks: Float64Array, at: number, usual: number): boolean {
-  const isHigh = (peak: number): boolean =>
-    peak === Infinity || (usual > 0 && Math.abs(peak) > GROWTH * usual)
+  const isHigh = (peak: number): boolean => peak === Infinity || Math.abs(peak) > GROWTH * usual
   return isHigh(peaks[at]!) && peaks.subarray(at, at + SUSTAINED).every(isHigh)
 }
 
@@ -71,7 +72,7 @@ function growthOf(peaks: Float64Array): { at: number; usual: number } {
 
 function onsetAt({ columns }: Sent, row: number, at: number, peak: number, usual: number): Onset {
   const ratio = peak === Infinity ? peak : Math.abs(peak) / usual
-  return { row, step: columns.step[at]!, lastStep: columns.lastStep[at]!, ratio }
+  return { row, step: columns.step[at]!, lastStep: columns.lastStep[at]!, ratio, peak }
 }
 
 /** Metrics may be logged at different steps, so the columns are the union of their buckets. */

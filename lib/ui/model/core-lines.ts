@@ -5,6 +5,7 @@
  * Invariants: lines lie joined in long texts, since a million strings would take several times the memory and
  * the time of a search; a search goes on from where the one before ended.
  */
+import { DEFAULT_ROLE } from '../../record/index.ts'
 import type { Line, LinesWanted } from '../types.ts'
 
 /** Lines of one text: few enough that adding one costs little. */
@@ -19,7 +20,7 @@ interface Chunk {
   who: Uint32Array
 }
 
-type Speaker = Pick<Line, 'ranks' | 'stream'>
+type Speaker = Pick<Line, 'ranks' | 'stream' | 'role'>
 
 export class ConsoleLines {
   length = 0
@@ -31,12 +32,12 @@ export class ConsoleLines {
   #found: { key: string; places: number[]; next: number } = { key: '', places: [], next: 0 }
 
   add(line: Line): void {
-    const { ranks, stream } = line
-    const name = `${stream ?? ''} ${ranks}`
+    const { ranks, stream, role } = line
+    const name = `${stream ?? ''} ${ranks} ${role ?? ''}`
     let who = this.#places.get(name)
     if (who === undefined) {
       this.#places.set(name, who = this.#speakers.length)
-      this.#speakers.push({ ranks, stream })
+      this.#speakers.push({ ranks, stream, ...(role !== undefined && { role }) })
     }
     this.#open.push({ line, who })
     this.length++
@@ -44,11 +45,12 @@ export class ConsoleLines {
   }
 
   /** Places of the lines that fit, in order. */
-  find({ text, rank }: LinesWanted): readonly number[] {
-    const key = JSON.stringify([text, rank])
+  find({ text, rank, role = '' }: LinesWanted): readonly number[] {
+    const key = JSON.stringify([text, rank, role])
     if (this.#found.key !== key) this.#found = { key, places: [], next: 0 }
     const { places, next } = this.#found
-    const speaks = this.#speakers.map(({ ranks }) => rank === null || isAmong(rank, ranks))
+    const speaks = this.#speakers.map(({ ranks, role: own = DEFAULT_ROLE }) =>
+      (role === '' || role === own) && (rank === null || isAmong(rank, ranks)))
     const first = Math.floor(next / CHUNK_LINES)
     for (let at = first; at < this.#chunks.length; at++) {
       searchIn(this.#chunks[at]!, text, speaks, at * CHUNK_LINES, next, places)

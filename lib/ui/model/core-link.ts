@@ -57,7 +57,7 @@ export interface View {
   rank: number | null
   /** Where the console begins; null: at its end. */
   step: number | null
-  /** What the map of ranks shows: `late`, or `metric:<name>`; '': what tells most of this run. */
+  /** What the map of ranks shows: `own`, `late` or `metric:<name>`; '': what tells most of this run. */
   map: string
   /** The Sweep page's target, its direction, and the plotted hyperparameter; '': the default. */
   target: string

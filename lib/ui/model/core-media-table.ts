@@ -1,6 +1,7 @@
 /** Reads and sorts a logged CSV table. Pure. */
 import { numberOf } from '../../reader/core-filter-fields.ts'
 import { csvRows, delimiterOf } from '../../record/csv.ts'
+import { formatValue } from './core-units.ts'
 
 export interface MediaTable {
   head: string[]
@@ -60,4 +61,40 @@ export function sortedRows({ rows, hasDecimalComma }: MediaTable, order: TableOr
     return direction * (byNumber !== 0 || isTie ? byNumber : sign * collator.compare(a.text, b.text))
   })
   return keyed.map(({ row }) => row)
+}
+
+/** A column has prose if one of its first cells is longer than this. */
+const [PROSE_CHARS_MIN, PROSE_ROWS_SAMPLED] = [40, 100]
+
+export const hasProse = ({ rows }: MediaTable, column: number): boolean =>
+  rows.slice(0, PROSE_ROWS_SAMPLED).some((row) => (row[column]?.length ?? 0) > PROSE_CHARS_MIN)
+
+/** A number with a fraction or an exponent is rounded. Integers may be IDs, and stay whole. */
+export function roundedCell(
+  { isNumeric, hasDecimalComma }: MediaTable,
+  column: number,
+  cell: string,
+): string {
+  const value = isNumeric[column] === true && /[.,e]/i.test(cell) ? cellNumber(cell, hasDecimalComma) : null
+  const rounded = value === null || !Number.isFinite(value) ? cell : formatValue(value)
+  return rounded.length < cell.length - 2 ? rounded : cell
+}
+
+/** The rows that contain every word of `search`, in any letter case. */
+export function rowsWith(rows: string[][], search: string): string[][] {
+  const words = search
+    .toLowerCase()
+    .split(/\s+/)
+    .filter((word) => word !== '')
+  if (words.length === 0) return rows
+  return rows.filter((row) => {
+    const text = row.join('\n').toLowerCase()
+    return words.every((word) => text.includes(word))
+  })
+}
+
+/** The column that most likely identifies a row across steps: by its name, or else the first with text. */
+export function keyColumnOf({ head, isNumeric }: MediaTable): number {
+  const named = head.findIndex((name) => /^(prompt|question|input)s?$/i.test(name))
+  return named >= 0 ? named : Math.max(0, isNumeric.indexOf(false))
 }

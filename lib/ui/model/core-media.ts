@@ -1,7 +1,8 @@
-/** Finds the images, sounds, tables and HTML pages of runs by name and step, for server and report. Pure. */
+/** Finds the media of runs by name and step, for server and report. Pure. */
+import { groupBy } from '../../state/group-by.ts'
 import { MEDIA_SECTIONS_SHOWN, MEDIA_STEPS_LISTED, MEDIA_TILES_SHOWN } from '../limits.ts'
 
-export type MediaKind = 'image' | 'audio' | 'table' | 'html'
+export type MediaKind = 'image' | 'video' | 'audio' | 'table' | 'html'
 
 export interface MediaFile {
   name: string
@@ -28,6 +29,8 @@ export interface MediaAsked {
   /** For `cells`: the texts of table cells, and the rank that logged the table. */
   cell?: readonly string[]
   rank?: number
+  /** For `history`: a file name, of which `rank` has logged one version. */
+  name?: string
 }
 
 export interface MediaCard {
@@ -54,6 +57,8 @@ export interface MediaAnswers {
     cards: MediaCard[]
   }
   cells: { images: [cell: string, file: MediaFile][] }
+  /** One file per step, the newest first; of very many steps, an even sample. */
+  history: { files: MediaFile[] }
 }
 
 /** `isPart`: a ledger is still being read, and the client should ask again. */
@@ -63,6 +68,7 @@ export const NO_STEP = -1
 
 const KINDS: readonly (readonly [kind: MediaKind, name: RegExp])[] = [
   ['image', /\.(png|jpe?g|gif|webp|bmp|avif|svg)$/i],
+  ['video', /\.(mp4|webm)$/i],
   ['audio', /\.(wav|mp3|ogg|flac|m4a)$/i],
   ['table', /\.csv$/i],
   ['html', /^$/],
@@ -123,11 +129,19 @@ export class MediaCatalog {
 
   imageOfCell(text: string, step: number, rank: number): MediaFile | undefined {
     const name = this.#images.get(text)
-    const files = name === undefined ? [] : this.at(name, step)
-    // Equal images of several ranks are listed under the lowest of them.
-    const own = files.findLast((file) => file.rank === rank)
-    return own ?? files.find((file) => file.ranks > 1 && file.rank < rank) ?? files[0]
+    return name === undefined ? undefined : ofRank(this.at(name, step), rank)
   }
+
+  history(name: string, rank: number): MediaFile[] {
+    const byStep = groupBy(this.files.get(name) ?? [], ({ step }) => step)
+    return sampled([...byStep.keys()].reverse()).flatMap((step) => ofRank(byStep.get(step) ?? [], rank) ?? [])
+  }
+}
+
+function ofRank(files: readonly MediaFile[], rank: number): MediaFile | undefined {
+  // Equal files of several ranks are listed under the lowest of them.
+  const own = files.findLast((file) => file.rank === rank)
+  return own ?? files.find((file) => file.ranks > 1 && file.rank < rank) ?? files[0]
 }
 
 /** By run ID, in the order in which runs stand side by side. */
@@ -206,6 +220,7 @@ export function mediaAnswer(
 ): MediaAnswers[keyof MediaAnswers] {
   if (asked.show === 'section') return sectionAnswer(catalogs, asked)
   const all = [...catalogs.values()]
+  if (asked.show === 'history') return { files: all[0]?.history(asked.name ?? '', asked.rank ?? 0) ?? [] }
   if (asked.show === 'cells') {
     const images = (asked.cell ?? []).flatMap((text): [string, MediaFile][] => {
       const file = all[0]?.imageOfCell(text, asked.step ?? Infinity, asked.rank ?? 0)

@@ -8,13 +8,13 @@ import type { ArtifactAnswers, ArtifactsAsked, Problem } from '../artifacts/type
 import type { Sent } from './core-frame.ts'
 import type { MediaFile } from './core-media.ts'
 import type { Basis } from './core-rank-map.ts'
-import type { CountsAnswer, CountsAsked, FullStatus, Line, RunsAnswer } from '../types.ts'
+import type { CountsAnswer, CountsAsked, FullStatus, PlacedLine, RunsAnswer } from '../types.ts'
 
 export interface SavedFacts {
   runs: RunsAnswer
   status: Record<string, FullStatus>
   /** The last lines of each run, and how many there were. */
-  lines: Record<string, { lines: (Line & { step: number })[]; total: number }>
+  lines: Record<string, { lines: PlacedLine[]; total: number }>
   /** Histograms and confusion matrices, by run and countsKey(). */
   counts: Record<string, Record<string, CountsAnswer>>
   /** By artifactsKey(). */

@@ -63,3 +63,21 @@ export function evenTicks([min, max]: Range, most: number, base = 1): number[] {
     (tick) => tick <= max,
   )
 }
+
+/**
+ * Where a line crosses the edge of the plot on its way out. All numbers are positions.
+ *
+ * @param outwards 1 if positions beyond `edge` are higher, and -1 if they are lower.
+ */
+export function exitsOf(
+  points: readonly (readonly [left: number, top: number])[],
+  edge: number,
+  outwards: 1 | -1,
+): number[] {
+  const isOut = (top: number): boolean => outwards * (top - edge) > 0.5
+  return points.flatMap(([left, top], at) => {
+    const before = points[at - 1]
+    if (!isOut(top) || (before !== undefined && isOut(before[1]))) return []
+    return before === undefined ? left : left + ((before[0] - left) * (top - edge)) / (top - before[1])
+  })
+}

@@ -1,6 +1,6 @@
 /** What the Sweep page shows of a set of runs. Pure. */
 import { fieldOf, flattened, namesOf, partsOf } from '../../reader/core-filter-fields.ts'
-import { bestOf, declaredMetrics, kindLabel, type Goal } from './core-best.ts'
+import { bestOf, declaredMetrics, kindLabel, otherEnd, type Goal } from './core-best.ts'
 import { isRunLabel, isSeed, paramOf, varyingParams } from './core-groups.ts'
 import { importanceOf, type Importance } from './core-importance.ts'
 import { inSight } from './core-list.ts'
@@ -23,6 +23,8 @@ export interface Sweep {
   goal: Goal | null
   /** Which value of the target stands for a run, such as "best" or "last". */
   kind: string
+  /** For each run, the last step of its target if most runs end at another; otherwise null. */
+  otherEnds: (number | null)[]
   /** The hyperparameters that differ, most important first. */
   params: (Dimension & Importance)[]
 }
@@ -89,6 +91,7 @@ export function sweepOf(all: readonly RunLine[], column: string, chosenGoal: Goa
     target: { column, name, values: targets, scale: scaleOf(targets, { metric: name }) },
     goal,
     kind: kind === 'summary' ? kind : kindLabel(best),
+    otherEnds: runs.map((run) => (kind === 'summary' ? null : otherEnd(run, best))),
     params,
   }
 }

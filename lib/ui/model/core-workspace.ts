@@ -1,5 +1,11 @@
 /** Which runs the workspace draws, in which colours, and how its charts are arranged. Pure. */
-import { RUNS_VISIBLE_AT_FIRST, RUNS_VISIBLE_MAX } from '../limits.ts'
+import { groupBy } from '../../state/group-by.ts'
+import {
+  COMBINED_LINES_MAX,
+  HEATMAPS_OFFERED_MAX,
+  RUNS_VISIBLE_AT_FIRST,
+  RUNS_VISIBLE_MAX,
+} from '../limits.ts'
 import type { RunLine } from '../types.ts'
 
 export interface Selection {
@@ -83,4 +89,15 @@ export function byPrefix(names: readonly string[]): Map<string, string[]> {
     sections.get(prefix)!.push(name)
   }
   return sections
+}
+
+/** The searches that show a large section as a heatmap: one per numbered family, or else the section. */
+export function heatmapSearches(prefix: string, names: readonly string[]): string[] {
+  if (names.length <= COMBINED_LINES_MAX) return []
+  const families = [...groupBy(names, (name) => name.replace(/[\d\s]+/g, '*'))]
+    .filter(([, its]) => its.length > COMBINED_LINES_MAX)
+    .sort(([, a], [, b]) => b.length - a.length)
+    .map(([search]) => search)
+  if (families.length > 0) return families.slice(0, HEATMAPS_OFFERED_MAX)
+  return prefix === '' ? [] : [`${prefix.replace(/\s+/g, '*')}/*`]
 }

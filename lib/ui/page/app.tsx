@@ -11,6 +11,7 @@ import { List } from './list.tsx'
 import { storageProblem } from './preferences.ts'
 import { ProjectPicker } from './project-picker.tsx'
 import { RunPage } from './run-page.tsx'
+import { OpenPanel } from './side-panel.tsx'
 import { client, dir, problem, runs, view } from './store.ts'
 import { SweepPage } from './sweep/sweep-page.tsx'
 import { Search } from './toolbar.tsx'
@@ -54,6 +55,7 @@ export function App(): JSX.Element {
       {page.value === 'sweep' && <SweepPage />}
       {page.value === 'run' && <RunPage id={runId.value} key={runId.value} />}
       {page.value === 'artifacts' && <ArtifactsPage of={artifact.value} key={artifact.value} />}
+      <OpenPanel />
     </>
   )
 }

@@ -5,6 +5,7 @@ import type { OddValue } from '../../record/run-status.ts'
 import { Actions } from './chart/actions.tsx'
 import { PlotArea } from './chart/area.tsx'
 import { Bars, isLoggedOnce } from './chart/bars.tsx'
+import { Legend } from './chart/legend.tsx'
 import type { ChartGroup } from './chart/lines.ts'
 import { optionsFor } from './chart/options.ts'
 import { useScene } from './chart/scene.ts'
@@ -47,6 +48,7 @@ export function Chart({ metric: name, matches, rows, odd, groups, children }: Pr
         {children}
       </Actions>
       {isLoggedOnce(scene) ? <Bars scene={scene} /> : <PlotArea scene={scene} isLoading={isLoading} />}
+      {!isLoggedOnce(scene) && <Legend scene={scene} isComparison={rows.ids.length > 1} />}
     </>
   )
   return (

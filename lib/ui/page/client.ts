@@ -11,6 +11,7 @@ import type {
   LinesAnswer,
   LinesAsked,
   MetricNames,
+  RankValue,
   RunMetrics,
   RunPage,
   RunPageAsked,
@@ -35,6 +36,8 @@ export interface Client {
   /** Null: not saved. */
   map(run: string, metric: string, basis: Basis): Promise<RankMap | null>
   lines(run: string, asked: LinesAsked): Promise<LinesAnswer>
+  /** Null: not saved. */
+  rankValues(run: string, metric: string, step: number): Promise<RankValue[] | null>
   counts(run: string, asked: CountsAsked): Promise<CountsAnswer>
   artifacts<Show extends keyof ArtifactAnswers>(
     asked: ArtifactsAsked<Show>,
@@ -57,6 +60,7 @@ export const served: Client = {
     json('run-changes', { since, metric, columns: metric && 1, next: isNext ? 1 : null }),
   status: (run, isBrief) => json('status', { run, brief: isBrief ? 1 : null }),
   lines: (run, asked) => json('console', { run, ...asked }),
+  rankValues: (run, metric, step) => json('step', { run, metric, step }),
   counts: (run, asked) => json('counts', { run, ...asked }),
   artifacts: (asked) => json('artifacts', { ...asked }),
   hasArtifact: () => true,

@@ -2,7 +2,8 @@
 import { signal, type Signal } from '@preact/signals'
 import type { JSX } from 'preact'
 import { useEffect, useMemo, useRef } from 'preact/hooks'
-import type { LinesAnswer } from '../types.ts'
+import { rolePrefix } from '../../record/role-names.ts'
+import type { LinesAnswer, PlacedLine } from '../types.ts'
 import { client, follow, go, view } from './store.ts'
 import { clock, count } from './words.ts'
 
@@ -94,18 +95,31 @@ export function Console({ run }: { run: string }): JSX.Element {
         </div>
         <div style={{ height: wraps ? 'auto' : `${Math.max(height, lines.length * LINE_PX)}px` }}>
           <div style={{ transform: `translateY(${top}px)` }}>
-            {lines.map(({ time, step: at, ranks, stream, line }, place) => (
-              <div class={stream === 'stderr' ? 'words stderr' : 'words'} key={begin + place}>
-                <span>{clock(time)}</span>
-                <span>{count(at)}</span>
-                <b title={ranks}>{ranks.replaceAll('-', '–')}</b>
-                <code title={stream ?? undefined}>{wraps ? line : line.replaceAll('\n', ' ↵ ')}</code>
-              </div>
+            {lines.map((line, place) => (
+              <LogLine key={begin + place} line={line} before={lines[place - 1]} wraps={wraps} />
             ))}
           </div>
         </div>
       </div>
     </section>
+  )
+}
+
+export const stepLabel = ({ step, stepIs }: PlacedLine): string =>
+  (stepIs === undefined ? '' : { about: '≈ ', before: '< ' }[stepIs]) + count(step)
+
+function LogLine(props: { line: PlacedLine; before: PlacedLine | undefined; wraps: boolean }): JSX.Element {
+  const { before, wraps } = props
+  const { time, ranks, stream, line, launch, role } = props.line
+  const startsLaunch = launch !== undefined && before?.role === role && launch > (before?.launch ?? Infinity)
+  return (
+    <div class={`words${stream === 'stderr' ? ' stderr' : ''}${startsLaunch ? ' launch' : ''}`}>
+      <span>{clock(time)}</span>
+      <span>{stepLabel(props.line)}</span>
+      <b title={rolePrefix(role) + ranks}>{ranks.replaceAll('-', '–')}</b>
+      <code title={stream ?? undefined}>{wraps ? line : line.replaceAll('\n', ' ↵ ')}</code>
+      {startsLaunch && <i role="separator">Attempt {launch}</i>}
+    </div>
   )
 }
 

@@ -39,6 +39,12 @@ export function curvesOf(shown: Shown, axis = shown.axis, span: Span | null = nu
   return { axis, runs: all.map(cut), rank: rank === null ? null : (curveOf(rank).map(cut)[0] ?? null) }
 }
 
+/** Only what a logarithmic x axis can show. */
+export function withPositiveX({ axis, runs: all, rank }: Curves): Curves {
+  const cut = (one: Curve): Curve => within(one, [axis, Number.MIN_VALUE, Infinity])
+  return { axis, runs: all.map(cut), rank: rank && cut(rank) }
+}
+
 function within({ xs, columns, approximate = new Set(), ...rest }: Curve, [, from, to]: Span): Curve {
   const [begin, end] = [xs.filter((x) => x < from).length, xs.filter((x) => x <= to).length]
   const parts = FIELDS.map((field) => [field, columns[field].subarray(begin, end)])

@@ -43,7 +43,8 @@ export class Drawing {
   }
 
   show(scene: Scene): void {
-    const kind = scene.lines.length === 0 ? '' : JSON.stringify([scene.axis, scene.isLog, isDark.peek()])
+    const { lines, axis, isLog, isLogX } = scene
+    const kind = lines.length === 0 ? '' : JSON.stringify([axis, isLog, isLogX, isDark.peek()])
     if (kind !== this.#kind) this.#clear()
     this.#scene = scene
     this.#kind = kind

@@ -3,7 +3,7 @@ import type { JSX } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { Finding } from '../../record/diagnosis.ts'
 import { findingDetails, findingLabel, findingMessage } from '../../record/finding-text.ts'
-import { byUrgency, isRecovered } from '../../record/findings.ts'
+import { byUrgency, isRecovered, isRestarted } from '../../record/findings.ts'
 import type { FullStatus } from '../types.ts'
 import { capitalized } from './all-ranks/text.ts'
 import { CopyButton } from './copy-button.tsx'
@@ -20,7 +20,7 @@ export function Findings({ status }: { status: FullStatus }): JSX.Element | null
   const { findings = [], alertsDropped = 0 } = status
   if (findings.length === 0) return null
   const shown = byUrgency(findings).slice(0, isExpanded ? Infinity : SHOWN_AT_FIRST)
-  const isOpen = (one: Finding): boolean => one.resolvedAt === undefined && !isRecovered(one, status.failed)
+  const isOpen = (one: Finding): boolean => one.resolvedAt === undefined && sequelOf(one, status) === ''
   // A run that recovered and finished is opened for its charts.
   const opened =
     status.status === 'finished' ? undefined : shown.find((one) => isOpen(one) && detailsOf(one).length > 0)
@@ -30,7 +30,7 @@ export function Findings({ status }: { status: FullStatus }): JSX.Element | null
         <Entry
           finding={finding}
           isOpen={finding === opened}
-          hasRecovered={isRecovered(finding, status.failed)}
+          sequel={sequelOf(finding, status)}
           key={finding.id}
         />
       ))}
@@ -44,6 +44,14 @@ export function Findings({ status }: { status: FullStatus }): JSX.Element | null
   )
 }
 
+/** What made up for a crash; '' if nothing has. */
+function sequelOf(finding: Finding, status: FullStatus): string {
+  if (isRecovered(finding, status.failed)) return 'the run recovered'
+  return finding.kind === 'crash' && isRestarted(finding.failure ?? finding, status)
+    ? 'the job was restarted'
+    : ''
+}
+
 /** Without a traceback, as for a Node rank, the error is shown if the message has only its beginning. */
 function detailsOf(finding: Finding): Detail[] {
   const details = findingDetails(finding)
@@ -54,10 +62,10 @@ function detailsOf(finding: Finding): Detail[] {
   return [{ heading: 'error', lines: [`${error.type}: ${error.message}`] }]
 }
 
-function Entry(props: { finding: Finding; isOpen: boolean; hasRecovered: boolean }): JSX.Element {
-  const { finding, isOpen, hasRecovered } = props
+function Entry(props: { finding: Finding; isOpen: boolean; sequel: string }): JSX.Element {
+  const { finding, isOpen, sequel } = props
   const { level, at, resolvedAt } = finding
-  const isOver = resolvedAt !== undefined || hasRecovered
+  const isOver = resolvedAt !== undefined || sequel !== ''
   return (
     <article class={isOver ? 'resolved' : level}>
       <div class="finding">
@@ -66,7 +74,7 @@ function Entry(props: { finding: Finding; isOpen: boolean; hasRecovered: boolean
         <small>
           <time title={clock(at)}>{dateTime(at)}</time>
           {resolvedAt !== undefined && `, resolved after ${formatDuration(resolvedAt - at)}`}
-          {hasRecovered && ', the run recovered'}
+          {sequel !== '' && `, ${sequel}`}
         </small>
       </div>
       {detailsOf(finding).map((detail, index) => (

@@ -10,7 +10,7 @@ const KEYS: readonly (readonly [string, string])[] = [
   ['/', 'Search or filter'],
   ['j k', 'Next and previous run'],
   ['Space', 'Show, hide or select the run'],
-  ['Enter', 'Open the run'],
+  ['Enter', 'Open the run, or the step at the cursor of a chart'],
   ['c', 'Compare the runs selected in the table'],
   ['← →', 'Move the cursor of the focused chart'],
   ['l', 'Toggle log scale'],

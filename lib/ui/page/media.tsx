@@ -50,8 +50,8 @@ const Empty = ({ isFiltered }: { isFiltered: boolean }): JSX.Element =>
     <div class="empty">
       <h2>No media</h2>
       <p>
-        Log some with <code>run.image()</code>, <code>run.audio()</code>, <code>run.table()</code> or{' '}
-        <code>run.figure()</code>.
+        Log some with <code>run.image()</code>, <code>run.video()</code>, <code>run.audio()</code>,{' '}
+        <code>run.table()</code> or <code>run.figure()</code>.
       </p>
     </div>
   )

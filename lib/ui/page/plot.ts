@@ -3,7 +3,7 @@ import uPlot from 'uplot'
 import { greatest, least } from '../../base/extremes.ts'
 import { isDeclared } from '../model/core-axis.ts'
 import type { View } from '../model/core-link.ts'
-import { evenTicks, fitRange, logTicks, type Limits, type Range } from '../model/core-scale.ts'
+import { evenTicks, logTicks, type Range } from '../model/core-scale.ts'
 import { isInBytes, stepLabels, tickLabels, timeLabels } from '../model/core-units.ts'
 import { styleOf, type Line } from './chart/lines.ts'
 import { paint } from './chart/paint.ts'
@@ -16,7 +16,7 @@ const FONT = '11px system-ui'
 /** Between the y labels and the plot area, and between two x labels (CSS pixels). */
 const [Y_GAP_PX, X_GAP_PX] = [8, 24]
 const Y_TICK_PX = 26
-const DRAG_MIN_PX = 4
+export const DRAG_MIN_PX = 4
 const WHOLE_STEPS = Array.from({ length: 48 }, (_, at) => [1, 2, 5][at % 3]! * 10 ** Math.floor(at / 3))
 const TIME_STEPS_S = [
   [0.001, 0.01, 0.1, 0.2, 0.5, 1, 2, 5, 10, 15, 30],
@@ -24,6 +24,10 @@ const TIME_STEPS_S = [
   [1, 2, 3, 6, 12].map((hours) => hours * 3600),
   [1, 2, 5, 10, 30, 100, 1000, 10_000].map((days) => days * 86_400),
 ].flat()
+
+// uPlot's enum of distributions exists only at compile time.
+// oxlint-disable-next-line typescript/no-unsafe-enum-assignment
+const LOG_SCALE: uPlot.Scale = { distr: 3, clamp: () => NaN }
 
 /** Everything that determines the picture of a chart. */
 export interface Scene {
@@ -37,10 +41,13 @@ export interface Scene {
   smoothing: number
   /** Whether the y range leaves out values as outliers. */
   hidesOutliers: boolean
+  /** The IDs of the runs or groups that it leaves out because they are far from the others. */
+  offScale: readonly string[]
   /** As `axisOf` names it. */
   axis: string
   lines: readonly Line[]
   isLog: boolean
+  isLogX: boolean
   x: Range
   y: Range
 }
@@ -72,13 +79,12 @@ export function xRangeOf(
   return [first - margin, first + margin]
 }
 
-/** @param fences Values outside them do not count. */
-export function yRangeOf(
+/** The extremes of what the lines draw; null if nothing. Values outside `fences` do not count. */
+export function extentOf(
   lines: readonly Line[],
   isLog: boolean,
-  limits: Limits,
   fences: Range = [-Infinity, Infinity],
-): Range {
+): Range | null {
   let [low, high] = [Infinity, -Infinity]
   for (const column of lines.flatMap(({ ys, raw, band }) => [ys, raw, band?.low, band?.high])) {
     for (const value of column ?? []) {
@@ -87,20 +93,20 @@ export function yRangeOf(
       high = Math.max(high, value)
     }
   }
-  return fitRange(low > high ? null : [low, high], isLog, limits)
+  return low > high ? null : [low, high]
 }
 
 /** uPlot only gets the corners: a shared x column for runs with different x values would be quadratic. */
 export const dataOf = ({ x, y }: Scene): uPlot.AlignedData => [x, y]
 
-/** @param scene Returns the current scene. Its axis and `isLog` must not change. */
+/** @param scene Returns the current scene. Its axis, `isLog` and `isLogX` must not change. */
 export function optionsOf(
   scene: () => Scene,
   width: number,
   height: number,
   gestures?: Gestures,
 ): uPlot.Options {
-  const { isLog } = scene()
+  const { isLog, isLogX } = scene()
   return {
     width,
     height,
@@ -109,10 +115,8 @@ export function optionsOf(
     // The last x label is centered on its tick, which may be at the right edge.
     padding: [8, () => Math.max(12, Math.ceil(xLabelWidth(scene()) / 2)), 0, 0],
     scales: {
-      x: { time: false, range: () => scene().x },
-      // uPlot's enum of distributions exists only at compile time.
-      // oxlint-disable-next-line typescript/no-unsafe-enum-assignment
-      y: { range: () => scene().y, ...(isLog && { distr: 3, clamp: () => NaN }) },
+      x: { time: false, range: () => scene().x, ...(isLogX && LOG_SCALE) },
+      y: { range: () => scene().y, ...(isLog && LOG_SCALE) },
     },
     axes: [xAxisOf(scene), yAxisOf(scene)],
     cursor: {
@@ -136,7 +140,7 @@ export function optionsOf(
   }
 }
 
-function xLabels(axis: string, ticks: readonly number[]): string[] {
+export function xLabels(axis: string, ticks: readonly number[]): string[] {
   if (axis === 'step') return stepLabels(ticks)
   return axis === 'time' ? timeLabels(ticks) : tickLabels(ticks, isDeclared(axis) ? axis.slice(1) : axis)
 }
@@ -153,6 +157,11 @@ function xAxisOf(scene: () => Scene): uPlot.Axis {
     values: (_, ticks) => xLabels(scene().axis, ticks),
     ...(scene().axis === 'step' && { incrs: WHOLE_STEPS }),
     ...(scene().axis === 'time' && { incrs: TIME_STEPS_S }),
+    ...(scene().isLogX && {
+      space: 0,
+      splits: (plot) => logTicks(scene().x, Math.max(3, Math.floor(plot.width / 80))),
+      filter: (_, ticks) => ticks,
+    }),
   }
 }
 

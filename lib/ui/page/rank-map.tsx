@@ -9,12 +9,14 @@ import { placesOf, type RankPlace } from '../model/core-rank-groups.ts'
 import { highestRow, linesOf, stepTicks, type MapLine } from '../model/core-rank-lines.ts'
 import { lateSince, shownBy, slowSince, type Basis } from '../model/core-rank-map.ts'
 import type { FullStatus } from '../types.ts'
+import { OwnWork } from './all-ranks/own-work.tsx'
 import { RankLinks } from './all-ranks/rank-links.tsx'
 import { cssPercent } from './all-ranks/text.ts'
 import { colourOf, highestFirst, paint, rangeOf } from './cells.ts'
 import { client, follow, go, view } from './store.ts'
 import { count, formatValue } from './words.ts'
 
+const OWN_WORK = 'own'
 const UNITS = { value: '', ratio: ' ×', late: ' ms' }
 const LEGENDS = {
   value: 'Logged value',
@@ -32,18 +34,24 @@ export function MapOfRanks({ run, status, groupBy }: Props): JSX.Element | null 
   const names = status.metrics.map(({ metric }) => metric)
   const { metric, basis } = shownBy(view.value.map, names)
   if (metric === '') return null
+  const { phases = [] } = status
+  // Ranks that wait for a straggler log at the same time as it does, so the step delay would show only noise.
+  const { map } = view.value
+  const isOwn = phases.length > 0 && (map === OWN_WORK || (map === '' && basis === 'late'))
+  const mapped = isOwn ? [] : groupBy === 'role' ? inEachRole(status, metric, basis) : [metric]
   return (
     <section class="card map" aria-label="Ranks by step">
       <div class="card-head">
-        <h2>Ranks by step</h2>
-        <small>{LEGENDS[basis]}</small>
+        <h2>{isOwn ? 'Own work time by rank' : 'Ranks by step'}</h2>
+        <small>{isOwn ? 'Mean time per step, without waiting for other ranks' : LEGENDS[basis]}</small>
         <span class="spacer" />
         <select
           aria-label="Heatmap metric"
-          value={basis === 'late' ? 'late' : `${METRIC}${metric}`}
-          disabled={client.isSaved}
+          value={isOwn ? OWN_WORK : basis === 'late' ? 'late' : `${METRIC}${metric}`}
+          disabled={client.isSaved && phases.length === 0}
           onChange={(event) => go({ map: event.currentTarget.value })}
         >
+          {phases.length > 0 && <option value={OWN_WORK}>Own work time</option>}
           <option value="late">Step delay</option>
           {names.map((name) => (
             <option key={name} value={`${METRIC}${name}`}>
@@ -52,7 +60,8 @@ export function MapOfRanks({ run, status, groupBy }: Props): JSX.Element | null 
           ))}
         </select>
       </div>
-      {(groupBy === 'role' ? inEachRole(status, metric, basis) : [metric]).map((name) => (
+      {isOwn && phases.map((times) => <OwnWork key={times.role} run={run} times={times} />)}
+      {mapped.map((name) => (
         <Heatmap {...{ run, status, groupBy, basis }} metric={name} key={`${run} ${basis} ${name}`} />
       ))}
     </section>

@@ -1,25 +1,36 @@
-/** Run names as lists show them: without the words that they share, and with their end always visible. */
+/** Runs as lists and legends show them: by what tells them apart. */
 import { computed } from '@preact/signals'
 import type { JSX } from 'preact'
-import { shortNames } from '../model/core-names.ts'
+import { runLabels } from '../../reader/core-labels.ts'
 import type { RunLine } from '../types.ts'
 import { highlightedRun } from './highlight.ts'
-import { filteredRuns } from './store.ts'
+import { filteredRuns, runs } from './store.ts'
 
 /** Characters at the end of a name that stay when it is cut. Seeds and variants are usually there. */
 const TAIL_CHARS = 10
 
 export const nameOf = ({ name, project, id }: RunLine): string => name || project || id
 
-// As one text, so that the updates of live runs do not shorten all names again.
-const listedNames = computed(() => filteredRuns.value.map(nameOf).join('\0'))
-const short = computed(() => shortNames(listedNames.value.split('\0')))
-
-/** The part of a name that tells it from the other listed runs. Charts append an ID to a repeated name. */
-export function shortName(label: string): string {
-  const name = label.replace(/ \(\w{6}\)$/, '')
-  return short.value.get(label) ?? (short.value.get(name) ?? name) + label.slice(name.length)
+let labeled: { runs: readonly RunLine[]; labels: ReadonlyMap<string, string> } = {
+  runs: [],
+  labels: new Map(),
 }
+
+const isNamedAlike = (a: RunLine, b: RunLine | undefined): boolean =>
+  a === b || (a.id === b?.id && a.name === b.name && JSON.stringify(a.params) === JSON.stringify(b.params))
+
+// Most updates of live runs change no label.
+const labels = computed(() => {
+  const [now, before] = [filteredRuns.value, labeled.runs]
+  const isSame = now.length === before.length && now.every((run, at) => isNamedAlike(run, before[at]))
+  labeled = { runs: now, labels: isSame ? labeled.labels : runLabels(now) }
+  return labeled.labels
+})
+
+/** What tells a run from the other listed runs. */
+export const labelOfRun = (id: string): string => labels.value.get(id) ?? nameOfRun(id)
+
+export const nameOfRun = (id: string): string => runs.value.get(id)?.name || id
 
 /** One line of text that is cut in the middle if it does not fit. */
 export function MiddleCut({ text }: { text: string }): JSX.Element {
@@ -33,7 +44,7 @@ export function MiddleCut({ text }: { text: string }): JSX.Element {
   )
 }
 
-export const RunName = ({ run }: { run: RunLine }): JSX.Element => <MiddleCut text={shortName(nameOf(run))} />
+export const RunName = ({ run }: { run: RunLine }): JSX.Element => <MiddleCut text={labelOfRun(run.id)} />
 
 export function clearHighlight(): void {
   highlightedRun.value = undefined

@@ -2,6 +2,7 @@
 import { signal, type Signal } from '@preact/signals'
 import type { JSX } from 'preact'
 import { useEffect, useMemo } from 'preact/hooks'
+import { findingSummary } from '../../record/finding-text.ts'
 import { ranksOfAllRoles } from '../../record/role-names.ts'
 import type { FullStatus, RunLine, Verdict } from '../types.ts'
 import { RankLinks } from './all-ranks/rank-links.tsx'
@@ -58,7 +59,7 @@ export function RunPage({ id }: { id: string }): JSX.Element {
   return (
     <main class="run">
       <div class="run-top">
-        <Heading run={run} verdict={status?.verdict ?? run.verdict} ranks={ranksOfAllRoles(status ?? run)} />
+        <Heading run={run} verdict={headlineOf(run, status)} ranks={ranksOfAllRoles(status ?? run)} />
         {status !== null && <Findings status={status} />}
         {status !== null && <Strip status={status} rows={rows} />}
       </div>
@@ -84,6 +85,14 @@ async function loadStatus(id: string, status: Signal<FullStatus | null>, isBrief
   if (isLoaded.peek() && !runs.peek().has(id)) return null
   status.value = await client.status(id, isBrief)
   return status.peek()!.isPart && !client.isSaved ? 'again' : null
+}
+
+/** The card of a crash has the details, so the heading only names the rank and the step. */
+function headlineOf(run: RunLine, status: FullStatus | null): Verdict {
+  const { verdict } = status ?? run
+  const crash = status?.findings
+    ?.find(({ failure }) => failure && verdict.text.includes(`(pid ${failure.pid})`))
+  return crash === undefined ? verdict : { ...verdict, text: findingSummary(crash) }
 }
 
 function Heading({ run, verdict, ranks }: { run: RunLine; verdict: Verdict; ranks: number }): JSX.Element {

@@ -8,6 +8,7 @@ import {
 import {
   artifactsKey, countsKey, FACTS, filePart, mapPart, partId, SERIES, seriesKey, type SavedFacts,
 } from '../model/core-saved.ts'
+import { firstWhere } from '../model/core-progress.ts'
 import { cutOf } from '../model/core-series.ts'
 import { MEDIA_RUNS_SHOWN } from '../limits.ts'
 import type { LinesAnswer, LinesAsked } from '../types.ts'
@@ -57,6 +58,7 @@ export function saved(): Client {
       )
       return at < 0 ? null : decodeMap(await partOf(mapPart(at)))
     },
+    rankValues: () => Promise.resolve(null),
     counts: async (run, asked) => known((await facts()).counts[run]?.[countsKey(asked)]),
     lines: async (run, asked) => answer(known((await facts()).lines[run]), asked),
   }
@@ -93,10 +95,11 @@ function answer({ lines, total }: SavedFacts['lines'][string], asked: LinesAsked
   const all = new ConsoleLines()
   for (const line of lines) all.add(line)
   const places = all.find(asked)
+  const { around = null, step, most } = asked
   const from =
-    asked.step === null
-      ? places.length - asked.most
-      : places.findIndex((place) => lines[place]!.step >= asked.step!)
+    around !== null ? firstWhere(places.length, (at) => all.timeOf(places[at]!) >= around) - (most >> 1)
+    : step === null ? places.length - most
+    : places.findIndex((place) => lines[place]!.step >= step)
   const first = Math.max(0, asked.first ?? from)
   return {
     first,

@@ -1,9 +1,9 @@
 /** Charts in collapsible sections: the pinned ones, then one section for each metric prefix. */
 import type { ComponentChildren, JSX } from 'preact'
-import { useEffect, useRef, useState } from 'preact/hooks'
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { inSight } from '../model/core-list.ts'
 import { hasGlob, parseSearch } from '../model/core-search.ts'
-import { byPrefix } from '../model/core-workspace.ts'
+import { byPrefix, heatmapSearches } from '../model/core-workspace.ts'
 import type { RunLine } from '../types.ts'
 import { CombinedCharts } from './chart/combined.tsx'
 import type { ChartGroup } from './chart/lines.ts'
@@ -12,7 +12,7 @@ import { pinned } from './chart/options.ts'
 import { Icon } from './icon.tsx'
 import { preference } from './preferences.ts'
 import type { Rows } from './series.ts'
-import { isLive, metricSearch, runs } from './store.ts'
+import { go, isLive, metricSearch, runs, view } from './store.ts'
 import { count } from './words.ts'
 
 /** Charts that a section shows at first. Each "Show more" doubles them. */
@@ -76,6 +76,7 @@ export function Sections({ names, chartOf, metrics = names, rows, groups }: Prop
             title={title}
             size={its.length}
           >
+            {search === '' && id !== 'pinned' && <HeatmapOffer prefix={id.slice(0, -1)} names={its} />}
             <OfferedMetrics.Provider value={metrics}>
               <Grid names={its} chartOf={chartOf} isEager={isEager} />
             </OfferedMetrics.Provider>
@@ -83,6 +84,21 @@ export function Sections({ names, chartOf, metrics = names, rows, groups }: Prop
         )
       })}
     </div>
+  )
+}
+
+function HeatmapOffer({ prefix, names }: { prefix: string; names: readonly string[] }): JSX.Element | null {
+  const searches = useMemo(() => heatmapSearches(prefix, names), [prefix, names.length])
+  if (searches.length === 0) return null
+  // Naming the tab makes it a step of the browser's history, so Back returns to the charts.
+  return (
+    <p class="heatmap-offer">
+      {searches.map((filter) => (
+        <button type="button" key={filter} onClick={() => go({ filter, tab: view.peek().tab })}>
+          Heatmap of <code>{filter}</code>
+        </button>
+      ))}
+    </p>
   )
 }
 

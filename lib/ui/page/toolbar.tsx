@@ -90,7 +90,8 @@ export function ChartControls({ runs, metrics }: ControlsProps): JSX.Element {
 }
 
 function AxisSelect({ runs, metrics }: ControlsProps): JSX.Element {
-  const { x } = view.value
+  const { x, tab } = view.value
+  const isByTime = tab === 'system'
   // A run can have thousands of metrics, so their options are made only once the select is in use.
   const [isUsed, setUsed] = useState(false)
   const hasAxes = runs.some((run) => run.metrics.some(({ stepMetric }) => stepMetric !== undefined))
@@ -101,14 +102,14 @@ function AxisSelect({ runs, metrics }: ControlsProps): JSX.Element {
       X axis
       <select
         aria-label="X axis"
-        value={x === 'step' && !hasAxes ? '' : x}
+        value={x === (isByTime ? 'time' : !hasAxes && 'step') ? '' : x}
         onFocus={() => setUsed(true)}
         onPointerEnter={() => setUsed(true)}
         onChange={(event) => go({ x: event.currentTarget.value })}
       >
-        <option value="">{hasAxes ? 'Declared' : 'Step'}</option>
-        {hasAxes && <option value="step">Step</option>}
-        <option value="time">Time</option>
+        <option value="">{isByTime ? 'Time' : hasAxes ? 'Declared' : 'Step'}</option>
+        {(hasAxes || isByTime) && <option value="step">Step</option>}
+        {!isByTime && <option value="time">Time</option>}
         {[...new Set([...offered, ...chosen])].map((name) => (
           <option key={name} value={name}>
             {name}

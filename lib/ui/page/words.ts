@@ -37,34 +37,27 @@ export function sign(state: string, status: string | null): { text: string; kind
 }
 
 /**
- * From Petroff's palette for color-blind readers (arXiv 2107.02270), with green in place of its second gray.
- * Neighbors differ in hue, since consecutive runs are compared most often.
+ * Chosen for the largest least distance in Oklab with normal vision, protanopia and deuteranopia
+ * (test/ui/first-screen.test.ts). Neighbors differ in hue, since consecutive runs are compared most often.
  */
 export const COLOURS = [
-  '#3f90da',
-  '#ffa90e',
-  '#bd1f01',
-  '#009e73',
-  '#832db6',
-  '#e76300',
-  '#92dadd',
-  '#a96b59',
-  '#717581',
-  '#b9ac70',
+  '#4078fb', '#f7a70c', '#9e3908', '#009b6a', '#6d0ece',
+  '#fa4500', '#00bdff', '#ff65b4', '#442f2d', '#002f89',
 ]
-/** The same where they are too dark for a dark page. */
-const LIGHTER: Readonly<Record<string, string>> = {
-  '#bd1f01': '#ff6347',
-  '#832db6': '#b97fe0',
-  '#a96b59': '#c98f7d',
-  '#717581': '#9da2af',
-}
+/** Their counterparts on a dark page. */
+export const DARK_COLOURS = [
+  '#00aeff', '#e0cc00', '#ce031a', '#00a77b', '#9a4dff',
+  '#f66f19', '#7de0ff', '#ff72ba', '#f6f6db', '#4561b2',
+]
 
 /** Of the n-th of several runs. */
 export function colourOf(at: number): string {
-  const colour = COLOURS[at % COLOURS.length]!
-  return matchMedia('(prefers-color-scheme: dark)').matches ? (LIGHTER[colour] ?? colour) : colour
+  return (matchMedia('(prefers-color-scheme: dark)').matches ? DARK_COLOURS : COLOURS)[at % COLOURS.length]!
 }
+
+/** A run's color of either theme, for a white background. */
+export const onWhite = (colour: string): string | undefined =>
+  COLOURS.includes(colour) ? colour : COLOURS[DARK_COLOURS.indexOf(colour)]
 
 /** Time of day, by the clock of who looks. */
 export const clock = (ms: number): string => new Date(ms).toLocaleTimeString('en-GB')

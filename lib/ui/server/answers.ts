@@ -204,6 +204,10 @@ export class Answers {
         return json(checkRemoval(manager, id))
       case '/api/console':
         return json(await this.#data.lines(run, linesAsked(asked)))
+      case '/api/step': {
+        const step = Math.max(0, Math.floor(numberOf(asked, 'step', 0)))
+        return json(await this.#data.rankValues(run, asked.get('metric') ?? '', step))
+      }
       case '/api/counts':
         return json(await this.#data.counts(run, countsAsked(asked)))
       case '/api/ranks': {
@@ -329,6 +333,8 @@ function linesAsked(asked: URLSearchParams): LinesAsked {
     rank: orNull(asked, 'rank'),
     first: orNull(asked, 'first'),
     step: orNull(asked, 'step'),
+    around: orNull(asked, 'around'),
+    role: asked.get('role') ?? '',
     most: Math.min(1000, Math.max(1, numberOf(asked, 'most', 200))),
   }
 }

@@ -1,12 +1,15 @@
 import { ConsoleReader } from '../../launch/console-reader.ts'
 import { UI_LINES_MAX } from '../limits.ts'
+import { DEFAULT_ROLE } from '../../record/index.ts'
 import { uncoloured } from '../../record/lines.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import { rankText } from '../../state/metadata/params.ts'
 import { ConsoleLines } from '../model/core-lines.ts'
 import type { StepClock } from '../model/core-clock.ts'
-import type { LinesAnswer, LinesAsked } from '../types.ts'
+import { firstWhere } from '../model/core-progress.ts'
+import type { LinesAnswer, LinesAsked, PlacedLine } from '../types.ts'
 import type { Subscriber } from './run-follower.ts'
+import type { ReachedBy } from './run-reader.ts'
 
 /**
  * The lines of one run, read once, then only what is new.
@@ -26,18 +29,35 @@ export class RunConsole implements Subscriber {
     this.status = status
   }
 
-  answer({ first, step, most, ...wanted }: LinesAsked, clock: StepClock, isPart: boolean): LinesAnswer {
+  answer(asked: LinesAsked, clock: StepClock, reachedBy: ReachedBy, isPart: boolean): LinesAnswer {
+    const { first, step, around = null, most } = asked
     const lines = this.#lines
-    const places = lines.find(wanted)
-    const begin = Math.max(0, Math.min(places.length - 1, first ?? (step === null ? places.length - most
-      : firstFrom(places, (place) => lines.timeOf(place) >= clock.timeAt(step)))))
+    const places = lines.find(asked)
+    const placed = (place: number): PlacedLine => {
+      const line = lines.at(place)
+      const { role = DEFAULT_ROLE, ranks, time } = line
+      const reached = reachedBy(role, ranks.split(/[,-]/).map(Number), time)
+        ?? { step: Math.floor(clock.stepAt(time)), stepIs: 'about' }
+      const launch = this.status.launches?.findLast((one) => one.role === role && one.startedAt <= time)
+      return { ...line, ...reached, ...(launch !== undefined && { launch: launch.launch }) }
+    }
+    const placeAt = (time: number): number =>
+      firstWhere(places.length, (at) => lines.timeOf(places[at]!) >= time)
+    const placeOfStep = (wanted: number): number => {
+      // A rank may have been ahead of the others.
+      const time = clock.timeAt(wanted)
+      const end = placeAt(time)
+      const earlier = places.slice(Math.max(0, end - most), end).map(placed)
+      const began = this.status.launches?.findLast(({ startedAt }) => startedAt <= time)?.startedAt ?? 0
+      return end - earlier.length + earlier.findLastIndex((one) => one.step < wanted || one.time < began) + 1
+    }
+    const wanted = around !== null ? placeAt(around) - (most >> 1)
+      : first ?? (step === null ? places.length - most : placeOfStep(step))
+    const begin = Math.max(0, Math.min(places.length - 1, wanted))
     return {
       first: begin, found: places.length, total: lines.length, isPart,
       isCut: lines.length >= UI_LINES_MAX,
-      lines: places.slice(begin, begin + most).map((place) => {
-        const line = lines.at(place)
-        return { ...line, step: Math.floor(clock.stepAt(line.time)) }
-      }),
+      lines: places.slice(begin, begin + most).map(placed),
     }
   }
 
@@ -57,15 +77,4 @@ export class RunConsole implements Subscriber {
       }
     }
   }
-}
-
-/** Place of the first that `isThere`; all behind it are. */
-function firstFrom(places: readonly number[], isThere: (place: number) => boolean): number {
-  let [low, high] = [0, places.length]
-  while (low < high) {
-    const middle = (low + high) >> 1
-    if (isThere(places[middle]!)) high = middle
-    else low = middle + 1
-  }
-  return low
 }

@@ -18,9 +18,10 @@ function mediaAsked(query: URLSearchParams): MediaAsked {
     return Number.isFinite(value) ? value : null
   }
   return {
-    show: (['section', 'cells'] as const).find((one) => one === query.get('show')) ?? 'sections',
+    show: (['section', 'cells', 'history'] as const).find((one) => one === query.get('show')) ?? 'sections',
     filter: query.get('filter') ?? '',
     section: query.get('section') ?? '',
+    name: query.get('name') ?? '',
     cell: query.getAll('cell'),
     page: number('page') ?? 0,
     rank: number('rank') ?? 0,

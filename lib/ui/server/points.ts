@@ -4,7 +4,7 @@ import type { Ledger } from '../../ledger/index.ts'
 import { AT, NO_BUCKETS, STRIDE, type Buckets } from '../../query/charts/core-buckets.ts'
 import { countedIn, orderOf, winnersOf, type Order } from '../../query/core-order.ts'
 import type { StepRange } from '../../query/core-ranges.ts'
-import { Collector, RECORD_BYTES, VALUE_BYTES } from '../../query/core-records.ts'
+import { Collector, RECORD_BYTES, VALUE_BYTES, type Records } from '../../query/core-records.ts'
 import { withMerged } from '../../query/core-repeats.ts'
 import { rowBuckets } from '../../query/charts/core-row-buckets.ts'
 import { columnsOf } from '../../query/core-rows.ts'
@@ -39,6 +39,8 @@ export interface Window {
   next: number
   /** The points that count: one per rank and step, with `merge=` applied. */
   orderOf(metric: Metric): Order
+  /** All records, including those that were superseded. */
+  recordsOf(metric: Metric): Records[]
 }
 
 /** Reads as many of the first `steps` as fit into WINDOW_BYTES. */
@@ -59,6 +61,7 @@ export function* readWindow(
   const winners = new Map<Metric['family'], Order>()
   return {
     next: next > last ? Infinity : next,
+    recordsOf: ({ family }) => collector.of(family),
     orderOf(metric) {
       const { family } = metric
       if (!winners.has(family)) {

@@ -20,6 +20,7 @@ import type {
   FullStatus,
   LinesAnswer,
   LinesAsked,
+  RankValue,
   RunsAnswer,
   SeriesAsked,
 } from '../types.ts'
@@ -111,6 +112,10 @@ export class RunData {
     return this.#of(run).reader.map(metric, basis)
   }
 
+  rankValues(run: Run, metric: string, step: number): Promise<RankValue[]> {
+    return this.#of(run).reader.rankValues(metric, step)
+  }
+
   async counts(run: Run, asked: CountsAsked): Promise<CountsAnswer> {
     const open = this.#of(run)
     const counts = (open.counts ??= new RunCounts())
@@ -122,8 +127,10 @@ export class RunData {
     const open = this.#of(run)
     const console = (open.console ??= new RunConsole(run.dir, status))
     console.status = status
-    const { clock, isPart } = await open.reader.clock(UI_READ_MS)
-    return console.answer(asked, clock, (await isPartAfter(UI_READ_MS, open, console)) || isPart)
+    const [{ clock, ...timed }, { reachedBy, ...placed }, isPart] = await Promise.all([
+      open.reader.clock(UI_READ_MS), open.reader.progress(UI_READ_MS), isPartAfter(UI_READ_MS, open, console),
+    ])
+    return console.answer(asked, clock, reachedBy, isPart || timed.isPart || placed.isPart)
   }
 
   /** Closes the run's files, which would keep its disk space in use after it is deleted. */

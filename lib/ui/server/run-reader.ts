@@ -8,13 +8,15 @@ import type { Member } from '../../state/model.ts'
 import { columnOf, type Chart } from '../model/core-chart.ts'
 import { StepClock } from '../model/core-clock.ts'
 import type { RankMap } from '../model/core-frame.ts'
+import type { Reached } from '../model/core-progress.ts'
 import type { Basis } from '../model/core-rank-map.ts'
 import type { Cut } from '../model/core-series.ts'
 import { CLOCK_BUCKETS, PRELOADED_BUCKETS, PRELOADED_METRICS_MAX, SERIES_BUCKETS_MAX } from '../limits.ts'
-import { extentOf } from './points.ts'
+import { leadOf, ProgressView } from './progress.ts'
 import type { RunFollower } from './run-follower.ts'
 import { RunViews } from './run-views.ts'
-import type { SeriesAsked } from '../types.ts'
+import { StepView } from './step-view.ts'
+import type { RankValue, SeriesAsked } from '../types.ts'
 import { ChartView, isOfSystem, MapView, type ChartSpec } from './views.ts'
 import { within } from './within.ts'
 
@@ -27,6 +29,9 @@ interface Plan {
   /** Finer buckets or a single rank. Null: `whole` is enough, or has not been read yet. */
   detail: ChartView | null
 }
+
+/** The step that the first of some ranks had reached at a time; null if it is unknown. */
+export type ReachedBy = (role: string, ranks: readonly number[], time: number) => Reached | null
 
 export class RunReader {
   /** Whether charts include the rows that still wait for ranks, because nothing will close them. */
@@ -57,6 +62,31 @@ export class RunReader {
   async clock(ms: number): Promise<{ clock: StepClock; isPart: boolean }> {
     const isDone = await within(ms, this.#views.update((history) => this.#clockViews(history)))
     return { clock: this.#currentClock(), isPart: !isDone }
+  }
+
+  /** `isPart`: it took longer than `ms`, and some steps are unknown. */
+  async progress(ms: number): Promise<{ reachedBy: ReachedBy; isPart: boolean }> {
+    const views = new Map<string, ProgressView>()
+    const isDone = await within(ms, this.#views.update((history) => {
+      for (const role of history.members.roles.keys()) {
+        const name = leadOf(history, role)
+        if (name === null) continue
+        views.set(role, this.#views.view(JSON.stringify(['progress', name]), () => new ProgressView(name)))
+      }
+      return [...views.values()]
+    }))
+    const reachedBy: ReachedBy = (role, ranks, time) => {
+      const [view, { history }] = [views.get(role), this.#views]
+      return view?.isCurrent === true && history !== null ? view.reachedBy(history, role, ranks, time) : null
+    }
+    return { reachedBy, isPart: !isDone }
+  }
+
+  async rankValues(metric: string, step: number): Promise<RankValue[]> {
+    const view = (): StepView =>
+      this.#views.view(JSON.stringify(['step', metric, step]), () => new StepView(metric, [step, step]))
+    await this.#views.update(() => [view()])
+    return view().values
   }
 
   /** One cut per metric. After `ms` it returns what it has, with `isPart`. */
@@ -128,13 +158,9 @@ export class RunReader {
     const { list } = history.members
     const hasLogged = (one: Member): boolean => one.launch !== null && one.highest >= 0
     const member = list.find((one) => hasLogged(one) && one.origin.pool !== true) ?? list.find(hasLogged)
-    const role = member === undefined ? null : roleOf(member.origin)
-    const [lead] = [...history.metrics.families].filter((family) => family.role === role)
-      .map(({ metrics: [metric] }) => ({ metric: metric!, ...extentOf(history, metric!) }))
-      .filter(({ records }) => records > 0).sort((a, b) => b.last - a.last || b.records - a.records)
-    if (lead === undefined) return []
+    const name = leadOf(history, member === undefined ? null : roleOf(member.origin))
+    if (name === null) return []
     const spec = { steps: ALL_STEPS, buckets: CLOCK_BUCKETS, rank: null, sealedOnly: false }
-    const name = seriesOf(history.metrics, lead.metric)
     // Without derived files, a chart of its own would cost another replay.
     this.#lead = this.#preloaded.has(name) ? this.#whole(name, 0) : this.#chart(name, spec)
     return [this.#lead]

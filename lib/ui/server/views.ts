@@ -39,6 +39,9 @@ export abstract class View {
     return this.staleFrom === Infinity
   }
 
+  /** For a view that shares no reading with others. */
+  refresh?(ledger: Ledger, history: History, metric: Metric): Generator<void, void>
+
   /** Call it when the ledger has grown. */
   invalidate(changed: readonly StepRange[]): void {
     this.staleFrom = Math.min(this.staleFrom, this.openFrom, clipped(changed, this.steps)[0]?.[0] ?? Infinity)
@@ -86,6 +89,7 @@ export function* refresh(ledger: Ledger, history: History, views: Iterable<View>
     if (view.isCurrent) continue
     const metric = metricOf(history, view.name)
     if (metric === undefined) view.staleFrom = Infinity
+    else if (view.refresh !== undefined) yield* view.refresh(ledger, history, metric)
     else if (view instanceof MapView) yield* refreshMap(ledger, history, view, metric)
     else if (view instanceof ChartView) {
       const key = JSON.stringify(view.spec)

@@ -31,6 +31,7 @@ KINDS = {
         (".wav", rb"RIFF.{4}WAVE"), (".mp3", rb"ID3|\xff[\xf2\xf3\xfa\xfb]"), (".ogg", rb"OggS"),
         (".flac", rb"fLaC"), (".m4a", rb".{4}ftyp"),
     ),
+    "video": ((".gif", rb"GIF8"), (".webm", rb"\x1aE\xdf\xa3"), (".mp4", rb".{4}ftyp(?!M4A)")),
 }
 """Extensions of files by how these begin; those of Node are in lib/record/file-kinds.ts."""
 FIRST_BYTES = 64
@@ -68,7 +69,9 @@ def page_of(figure: Any) -> bytes:
 
 def named(name: str, source: Any, kind: str, usual: str) -> str:
     """With the extension of what it is: a picture may be a JPEG. `usual`: of what has no sign of its own."""
-    extension = _extension_of(source, KINDS[kind]) if kind in KINDS else usual
+    # wandb.Video names its format, which may be one that is not listed.
+    is_given = kind not in KINDS or (kind == "video" and usual != "")
+    extension = usual if is_given else _extension_of(source, KINDS[kind])
     return name if name.lower().endswith(extension) else name + extension
 
 
@@ -95,6 +98,14 @@ def _begin_of(path: Any) -> bytes:
             return file.read(FIRST_BYTES)
     except (OSError, ValueError):
         return b""
+
+
+def video_of(file: Any) -> Any:
+    """A path or bytes."""
+    source = file.getvalue() if isinstance(file, io.BytesIO) else file
+    if not isinstance(source, (bytes, bytearray, str, os.PathLike)):
+        raise TypeError("expected the path or bytes of an MP4, WebM or GIF file; encode the frames first")
+    return source
 
 
 def audio_of(data: Any, rate: int) -> Any:

@@ -3,12 +3,14 @@ import type { ComponentChildren, JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { PATTERNS_MAX } from '../../limits.ts'
 import { limitsError } from '../../model/core-scale.ts'
+import { opening } from '../dialog.tsx'
 import { download } from '../download.ts'
 import { Icon } from '../icon.tsx'
 import { Menu } from '../menu.tsx'
 import type { Scene } from '../plot.ts'
 import { view } from '../store.ts'
 import { csvOf, isExact } from './csv.ts'
+import { FigureDialog } from './figure-dialog.tsx'
 import { MetricPicker } from './metric-picker.tsx'
 import { changeOptions, optionsFor, patterns, pinned, togglePattern, togglePin } from './options.ts'
 import { pngOf } from './png.ts'
@@ -26,7 +28,7 @@ interface Props {
 export function Actions(props: Props): JSX.Element {
   const { scene, isLoading, isCombined, isExpanded, toggleExpanded, children } = props
   const { name, title, isLog } = scene
-  const { isRaw = false } = optionsFor(name)
+  const isDisabled = isLoading || scene.lines.length === 0
   return (
     <div class="chart-actions">
       {children}
@@ -52,22 +54,15 @@ export function Actions(props: Props): JSX.Element {
           />
           Log scale
         </label>
-        <label>
-          <input
-            type="checkbox"
-            checked={isRaw}
-            onChange={() => changeOptions(name, { isRaw: isRaw ? undefined : true })}
-          />
-          Never smooth
-        </label>
+        <Toggle name={name} option="isLogX" label="Logarithmic x axis" />
+        <Toggle name={name} option="isRaw" label="Never smooth" />
+        {scene.lines.length > 2 && <Toggle name={name} option="fitsAll" label="Fit all runs" />}
         <YRange metric={name} isLog={isLog} />
         <hr />
-        <Downloads
-          name={title}
-          isDisabled={isLoading || scene.lines.length === 0}
-          png={() => pngOf(scene)}
-          csv={() => csvOf(scene)}
-        />
+        <button type="button" disabled={isDisabled} onClick={opening(<FigureDialog scene={scene} />)}>
+          <Icon name="download" /> Download SVG…
+        </button>
+        <Downloads name={title} isDisabled={isDisabled} png={() => pngOf(scene)} csv={() => csvOf(scene)} />
         <CsvHint scene={scene} />
       </Menu>
       {isExpanded && (
@@ -76,6 +71,18 @@ export function Actions(props: Props): JSX.Element {
         </button>
       )}
     </div>
+  )
+}
+
+function Toggle(props: { name: string; option: 'isLogX' | 'isRaw' | 'fitsAll'; label: string }): JSX.Element {
+  const { name, option, label } = props
+  const isOn = optionsFor(name)[option] === true
+  const toggle = (): void => changeOptions(name, { [option]: isOn ? undefined : true })
+  return (
+    <label>
+      <input type="checkbox" checked={isOn} onChange={toggle} />
+      {label}
+    </label>
   )
 }
 

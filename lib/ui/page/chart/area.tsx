@@ -2,19 +2,30 @@
 import { useSignal, type Signal } from '@preact/signals'
 import type { JSX } from 'preact'
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
+import { greatest, least } from '../../../base/extremes.ts'
 import type { Span } from '../../model/core-chart-options.ts'
 import { stepsWithin } from '../curves.ts'
 import { cursorOf, Drawing, type Drawn } from '../drawing.ts'
 import { highlightedRun } from '../highlight.ts'
-import type { Scene } from '../plot.ts'
+import { DRAG_MIN_PX, type Scene } from '../plot.ts'
+import { inspect } from '../step/panel.tsx'
 import { go } from '../store.ts'
 import type { Line } from './lines.ts'
 import { piecesOf, topOf } from './paint.ts'
-import { pointerAfter, pointerNear, readingOf, readingsAt, type Pointer, type Reading } from './pointer.ts'
+import {
+  canInspect,
+  pointerAfter,
+  pointerNear,
+  readingOf,
+  readingsAt,
+  type Pointer,
+  type Reading,
+} from './pointer.ts'
 import { Tooltip } from './tooltip.tsx'
 
 /** Of more lines, only the nearest gets a marker at the pointer. */
 const MARKED_MAX = 20
+const DOUBLE_CLICK_MS = 220
 
 function zoom({ axis, lines }: Scene, from: number, to: number): void {
   const curves = lines.flatMap((line) => line.curves)
@@ -23,6 +34,47 @@ function zoom({ axis, lines }: Scene, from: number, to: number): void {
   const short = (x: number): number => Number(x.toPrecision(12))
   const span: Span | null = axis === 'step' ? null : [axis, short(from), short(to)]
   if (steps !== null) go({ from: steps[0], to: steps[1], span })
+}
+
+function pointerUnder(drawing: Drawing | null, { clientX, clientY }: MouseEvent): Pointer | null {
+  const drawn = drawing?.drawn.peek()
+  if (!drawn) return null
+  const { left, top } = drawn.plot.over.getBoundingClientRect()
+  return pointerNear(drawn, clientX - left, clientY - top)
+}
+
+function inspectAt(box: HTMLElement | null, reading: Reading | null): void {
+  const curve = reading?.line.curves[0]
+  if (reading === null || curve === undefined || !canInspect(reading.line)) return
+  const {
+    line: { metric, firstSteps, lastSteps },
+    at,
+  } = reading
+  const rows = curve.columns.rows.reduce((sum, one) => sum + one, 0)
+  const gap = Math.round((greatest(lastSteps) - least(firstSteps)) / Math.max(1, rows - 1))
+  // An expanded chart would cover the panel.
+  box?.closest('dialog')?.close()
+  inspect({ run: curve.run, metric, steps: [firstSteps[at] ?? 0, lastSteps[at] ?? 0], gap: Math.max(1, gap) })
+}
+
+/** Handlers that tell a click, which opens the step panel, from a drag and from a double click. */
+function useClick(open: (event: MouseEvent) => () => void): Record<string, (event: MouseEvent) => void> {
+  const state = useRef<{ left: number; timer?: ReturnType<typeof setTimeout> }>({ left: NaN }).current
+  useEffect(() => () => clearTimeout(state.timer), [])
+  return {
+    onPointerDown: ({ clientX }) => {
+      clearTimeout(state.timer)
+      state.left = clientX
+    },
+    onPointerUp: (event) => {
+      const isClick = event.button === 0 && Math.abs(event.clientX - state.left) < DRAG_MIN_PX
+      if (isClick) state.timer = setTimeout(open(event), DOUBLE_CLICK_MS)
+    },
+    onDblClick: () => {
+      clearTimeout(state.timer)
+      go({ from: null, to: null })
+    },
+  }
 }
 
 export function PlotArea({ scene, isLoading }: { scene: Scene; isLoading: boolean }): JSX.Element {
@@ -44,14 +96,16 @@ export function PlotArea({ scene, isLoading }: { scene: Scene; isLoading: boolea
     cursorOf(scene.axis).value = next?.x ?? null
   }
   useEffect(() => () => point(null), [scene.axis])
-  const hover = ({ clientX, clientY, buttons }: MouseEvent): void => {
-    const drawn = drawing?.drawn.peek()
-    if (!drawn || buttons !== 0) return point(null)
-    const { left, top } = drawn.plot.over.getBoundingClientRect()
+  const hover = (event: MouseEvent): void => {
     isByKey.value = false
-    point(pointerNear(drawn, clientX - left, clientY - top))
+    point(event.buttons === 0 ? pointerUnder(drawing, event) : null)
   }
+  const clicks = useClick((event) => {
+    const reading = readingOf(scene.lines, pointerUnder(drawing, event))
+    return () => inspectAt(box.current, reading)
+  })
   const press = (event: KeyboardEvent): void => {
+    if (event.key === 'Enter') return inspectAt(box.current, readingOf(scene.lines, pointer.peek()))
     const next = pointerAfter(event.key, scene, pointer.peek())
     if (next === undefined) return
     event.preventDefault()
@@ -71,7 +125,7 @@ export function PlotArea({ scene, isLoading }: { scene: Scene; isLoading: boolea
         onMouseMove={hover}
         onMouseLeave={() => point(null)}
         onBlur={() => point(null)}
-        onDblClick={() => go({ from: null, to: null })}
+        {...clicks}
       />
       {isLoading && <p class={isEmpty ? 'plot-note' : 'plot-note partial'}>Loading…</p>}
       {!isLoading && isEmpty && <p class="plot-note">No values in this range</p>}
@@ -92,7 +146,7 @@ function Overlay({
 }): JSX.Element | null {
   const drawn = drawing.drawn.value
   const x = drawn && cursorOf(drawn.scene.axis).value
-  if (drawn === null || x === null) return null
+  if (drawn === null || x === null || (drawn.scene.isLogX && x <= 0)) return null
   const { plot, scene } = drawn
   const near = readingOf(scene.lines, pointer.value)
   const { left, top, width, height } = plot.over.style

@@ -4,7 +4,7 @@ import { greatest, least } from '../../../base/extremes.ts'
 import { cssPercent } from '../all-ranks/text.ts'
 import { highlightedRun } from '../highlight.ts'
 import type { Scene } from '../plot.ts'
-import { MiddleCut, shortName } from '../run-name.tsx'
+import { MiddleCut, nameOfRun } from '../run-name.tsx'
 import { isLive, runs, view } from '../store.ts'
 import { count, formatValue } from '../words.ts'
 
@@ -38,9 +38,9 @@ export function Bars({ scene: { lines, metric } }: { scene: Scene }): JSX.Elemen
           <li
             key={id}
             class={id === highlightedRun.value ? 'near' : ''}
-            title={`${name}: ${value} at step ${count(Math.floor(lastSteps[0]!))}`}
+            title={`${nameOfRun(id)}: ${value} at step ${count(Math.floor(lastSteps[0]!))}`}
           >
-            <MiddleCut text={shortName(name)} />
+            <MiddleCut text={name} />
             <span>{Number.isFinite(value) && <i style={style} />}</span>
             <span data-value={value}>{formatValue(value, metric)}</span>
           </li>

@@ -5,7 +5,6 @@ import { COMBINED_LINES_MAX, OVERLAY_METRICS_MAX } from '../../limits.ts'
 import { hasGlob, parseSearch, sortNaturally } from '../../model/core-search.ts'
 import { Chart } from '../chart.tsx'
 import { HeatmapCard } from '../heatmap/card.tsx'
-import { shortName } from '../run-name.tsx'
 import { Rows } from '../series.ts'
 import { chartedRun } from '../store.ts'
 import { count } from '../words.ts'
@@ -67,7 +66,7 @@ function Combined({ search, metrics, rows, groups }: Props): JSX.Element {
         ({ id, name }) =>
           id !== RANK_LINE && (
             <option key={id} value={id}>
-              {shortName(name)}
+              {name}
             </option>
           ),
       )}

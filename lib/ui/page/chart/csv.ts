@@ -4,7 +4,8 @@ import { metricOfAxis } from '../../model/core-axis.ts'
 import type { Field } from '../../model/core-series.ts'
 import { hasExactSteps } from '../curves.ts'
 import type { Scene } from '../plot.ts'
-import { nameOfRun, RANK_LINE } from './lines.ts'
+import { nameOfRun } from '../run-name.tsx'
+import { RANK_LINE } from './lines.ts'
 
 const SUMMARY: Readonly<Record<string, Field>> = {
   firstStep: 'step',

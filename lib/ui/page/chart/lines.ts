@@ -5,7 +5,8 @@ import { groupCurve, type GroupCurve } from '../../model/core-groups.ts'
 import { marksOf, type Mark } from '../../model/core-marks.ts'
 import type { Curve, Curves } from '../curves.ts'
 import { colourOfRun, dashOfRun, styleOfGroup } from '../run-colours.ts'
-import { chartedRun, runs, view } from '../store.ts'
+import { labelOfRun } from '../run-name.tsx'
+import { chartedRun, view } from '../store.ts'
 
 /** The ID of the line of one rank. No run directory has this name. */
 export const RANK_LINE = '/rank'
@@ -23,6 +24,7 @@ export interface Look {
   dash: number[]
   /** The runs of a group; null for a single run. */
   members: string[] | null
+  isBaseline?: true
 }
 
 export interface Line extends Omit<Look, 'members'> {
@@ -50,8 +52,6 @@ export interface Line extends Omit<Look, 'members'> {
 export const styleOf = (name: string): string =>
   getComputedStyle(document.documentElement).getPropertyValue(name).trim()
 
-export const nameOfRun = (id: string): string => runs.value.get(id)?.name || id
-
 /** The names and styles of the lines, which can change while their data stays the same. */
 export function looksOf(ids: readonly string[], groups: readonly ChartGroup[] = []): Look[] {
   if (groups.length > 0) {
@@ -62,20 +62,15 @@ export function looksOf(ids: readonly string[], groups: readonly ChartGroup[] = 
       members: members.map(({ id }) => id),
     }))
   }
-  const names = ids.map(nameOfRun)
-  const uses = new Map<string, number>()
-  for (const name of names) uses.set(name, (uses.get(name) ?? 0) + 1)
-  const { runs: opened, rank, rankRole } = view.value
-  const looks = ids.map((id, at): Look => {
-    const name = names[at]!
-    return {
-      id,
-      name: uses.get(name) === 1 ? name : `${name} (${id.slice(-6)})`,
-      colour: opened.length === 1 ? '--line' : colourOfRun(id),
-      dash: dashOfRun(id),
-      members: null,
-    }
-  })
+  const { runs: opened, rank, rankRole, baseline } = view.value
+  const looks = ids.map((id): Look => ({
+    id,
+    name: labelOfRun(id),
+    colour: opened.length === 1 ? '--line' : colourOfRun(id),
+    dash: dashOfRun(id),
+    members: null,
+    ...(id === baseline && ids.length > 1 && { isBaseline: true }),
+  }))
   const name = `${rolePrefix(rankRole || undefined)}rank ${rank}`
   return [...looks, { id: RANK_LINE, name, colour: '--single', dash: [5, 2], members: null }]
 }

@@ -1,10 +1,12 @@
 /** Paints lines, bands and markers inside uPlot's axes. Each line has its own x values. */
 import type uPlot from 'uplot'
+import { exitsOf } from '../../model/core-scale.ts'
 import { RANK_LINE, styleOf, type Line } from './lines.ts'
 
 /** Points get markers if they are at least this far apart on average (CSS pixels). */
 const SPARSE_PX = 14
 const MARK_PX = 4
+const BASELINE_PX = 3
 /** Beyond this many lines, everything is drawn thinner and lighter. */
 const CROWD = 20
 
@@ -28,9 +30,10 @@ export function topOf(plot: uPlot, value: number): number {
   return Number.isFinite(top) ? Math.max(-1e6, Math.min(1e6, top)) : NaN
 }
 
-/** @param listed Newest first. Each line is painted over those after it, and that of a rank over all. */
+/** @param listed Newest first. Each line is painted over those after it, a rank or baseline over all. */
 export function paint(plot: uPlot, listed: readonly Line[], ratio: number): void {
-  const lines = listed.toReversed().sort((a, b) => Number(a.id === RANK_LINE) - Number(b.id === RANK_LINE))
+  const isOnTop = ({ id, isBaseline }: Line): number => Number(id === RANK_LINE || isBaseline === true)
+  const lines = listed.toReversed().sort((a, b) => isOnTop(a) - isOnTop(b))
   const { ctx, bbox } = plot
   const [width, height] = [bbox.width / ratio, bbox.height / ratio]
   const isCrowded = lines.length > CROWD
@@ -42,7 +45,8 @@ export function paint(plot: uPlot, listed: readonly Line[], ratio: number): void
   ctx.rect(-1, -1, width + 2, height + 2)
   ctx.clip()
   ctx.lineJoin = 'bevel'
-  const faint = isCrowded ? 0.5 : 1
+  // The raw values of several noisy runs would merge into one area.
+  const faint = lines.length > 3 && lines.some(({ raw }) => raw !== null) ? 0.25 : isCrowded ? 0.5 : 1
   for (const line of lines) {
     ctx.strokeStyle = ctx.fillStyle = line.colour
     if (line.band !== null) paintBand(plot, line, (lines.length > 2 ? 0.12 : 0.16) * faint, isCrowded)
@@ -50,8 +54,13 @@ export function paint(plot: uPlot, listed: readonly Line[], ratio: number): void
   }
   const paths = lines.map((line) => ({ line, pieces: piecesOf(plot, line, line.ys) }))
   for (const { line, pieces } of paths) {
+    if (line.isBaseline === true) {
+      ctx.strokeStyle = styleOf('--ground')
+      stroke(ctx, pieces, BASELINE_PX + 2, 0.9)
+    }
     ctx.strokeStyle = line.colour
-    stroke(ctx, pieces, isCrowded ? 1 : 1.5, isCrowded ? 0.8 : 1, line.dash)
+    const thickness = line.isBaseline === true ? BASELINE_PX : isCrowded ? 1 : 1.5
+    stroke(ctx, pieces, thickness, isCrowded && line.isBaseline !== true ? 0.8 : 1, line.dash)
   }
   // Markers on the edge of the plot area stay whole.
   ctx.restore()
@@ -63,6 +72,7 @@ export function paint(plot: uPlot, listed: readonly Line[], ratio: number): void
     ctx.fillStyle = line.colour
     paintMarkers(ctx, points.filter(isInside), points.length === 1 ? MARK_PX - 0.5 : 2.2)
   }
+  for (const line of lines) paintExits(plot, line, width, height)
   paintMarks(plot, lines, width, height)
   paintNonFinite(plot, lines, width, height)
   ctx.restore()
@@ -116,6 +126,33 @@ function paintMarkers(ctx: CanvasRenderingContext2D, points: readonly Point[], r
     ctx.arc(left, top, radius, 0, 2 * Math.PI)
   }
   ctx.fill()
+}
+
+/** An arrow at the edge where a line or its band leaves the y range. */
+function paintExits(plot: uPlot, line: Line, width: number, foot: number): void {
+  const { ctx } = plot
+  ctx.fillStyle = line.colour
+  ctx.globalAlpha = 1
+  const { min = -Infinity, max = Infinity } = plot.scales['y'] ?? {}
+  const edges = [
+    [0, -1, line.band?.high ?? line.ys],
+    [foot, 1, line.band?.low ?? line.ys],
+  ] as const
+  for (const [edge, outwards, values] of edges) {
+    if (!values.some((value) => value < min || value > max)) continue
+    const lefts = exitsOf(piecesOf(plot, line, values).flat(), edge, outwards)
+    const arrows = lefts.filter((left) => left > -1 && left < width + 1)
+    const tip = edge + 1.6 * MARK_PX * outwards
+    trace(
+      ctx,
+      arrows.map((left) => [
+        [left - MARK_PX, edge],
+        [left + MARK_PX, edge],
+        [left, tip],
+      ]),
+    )
+    ctx.fill()
+  }
 }
 
 /** A flag at the top for each restart and rewind. A single run has room to name them. */

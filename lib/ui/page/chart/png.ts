@@ -51,7 +51,7 @@ export async function pngOf(scene: Scene): Promise<Blob> {
   })
 }
 
-function labelOf({ name, metric, group, curves }: Line, { metrics }: Scene): string {
+export function labelOf({ name, metric, group, curves }: Line, { metrics }: Scene): string {
   const label = group === null ? name : `${name} (mean ± std, n = ${curves.length})`
   return metrics.length > 1 ? `${metric} · ${label}` : label
 }

@@ -1,5 +1,5 @@
 /** Which point of which line the mouse or the arrow keys are on, and what the other lines have there. */
-import { placeOf } from '../curves.ts'
+import { hasExactSteps, placeOf } from '../curves.ts'
 import type { Drawn } from '../drawing.ts'
 import type { Line } from './lines.ts'
 import { topOf } from './paint.ts'
@@ -21,6 +21,9 @@ export interface Reading {
   line: Line
   at: number
 }
+
+/** Whether the line's points are steps of one run, which the step panel can show. */
+export const canInspect = ({ group, metric }: Line): boolean => group === null && hasExactSteps(metric)
 
 const pointerAt = ({ line, at }: Reading): Pointer => ({ line: line.key, at, x: line.xs[at]! })
 

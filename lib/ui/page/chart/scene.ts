@@ -1,15 +1,18 @@
 /** Turns the rows of a chart's metrics and the view's settings into what the chart draws. */
 import { useMemo } from 'preact/hooks'
-import type { Span } from '../../model/core-chart-options.ts'
-import { fencesOf } from '../../model/core-outliers.ts'
-import { limitsError } from '../../model/core-scale.ts'
-import { curvesOf, type Curves } from '../curves.ts'
-import { xRangeOf, yRangeOf, type Scene } from '../plot.ts'
+import { least } from '../../../base/extremes.ts'
+import { groupBy } from '../../../state/group-by.ts'
+import { goalOf } from '../../model/core-best.ts'
+import type { ChartOptions, Span } from '../../model/core-chart-options.ts'
+import { farOff, fencesOf } from '../../model/core-outliers.ts'
+import { fitRange, limitsError, type Range } from '../../model/core-scale.ts'
+import { curvesOf, withPositiveX, type Curves } from '../curves.ts'
+import { extentOf, xRangeOf, type Scene } from '../plot.ts'
 import { isDark, styleOfGroup } from '../run-colours.ts'
 import type { Rows, Shown } from '../series.ts'
-import { view } from '../store.ts'
+import { chartedRun, view } from '../store.ts'
 import { formatValue } from '../words.ts'
-import { linesOf, looksOf, RANK_LINE, type ChartGroup, type Look } from './lines.ts'
+import { linesOf, looksOf, RANK_LINE, type ChartGroup, type Line, type Look } from './lines.ts'
 import { optionsFor } from './options.ts'
 
 /** One for each of OVERLAY_METRICS_MAX metrics, in pixels. */
@@ -23,10 +26,11 @@ export function useScene(
   const shown = metrics.map((metric) => rows.rows(metric).value)
   const { from, to, smooth, ignoresOutliers } = view.value
   const span = from === null ? null : view.value.span
-  const { min, max, isRaw = false, isLog = view.value.isLog } = optionsFor(name)
+  const options = optionsFor(name)
+  const { min, max, fitsAll, isRaw = false, isLog = view.value.isLog, isLogX = false } = options
   const curves = useMemo(
-    () => onOneAxis(shown, span),
-    [JSON.stringify([metrics, span]), ...shown.map(({ runs }) => runs)],
+    () => onOneAxis(shown, span).map((one) => (isLogX ? withPositiveX(one) : one)),
+    [JSON.stringify([metrics, span, isLogX]), ...shown.map(({ runs }) => runs)],
   )
   const looks = looksOf(rows.ids, groups)
   const isSmooth = shown.map((one) => !isRaw && one.isSmooth === true)
@@ -41,14 +45,7 @@ export function useScene(
   )
   return useMemo(() => {
     const { axis } = curves.find(({ runs }) => runs.length > 0) ?? curves[0]!
-    const whole = yRangeOf(lines, isLog, { min, max })
-    const fences = ignoresOutliers
-      ? fencesOf(
-          lines.map(({ ys }) => ys),
-          isLog,
-        )
-      : null
-    const y = fences === null ? whole : yRangeOf(lines, isLog, { min, max }, fences)
+    const x = xRangeOf(lines, axis, { from, to, span })
     const hasOneUnit = new Set(metrics.map((metric) => formatValue(1, metric))).size === 1
     return {
       name,
@@ -57,13 +54,49 @@ export function useScene(
       axis,
       lines,
       isLog,
-      y,
+      isLogX,
+      ...yScaleOf(lines, metrics, { ...options, isLog }, ignoresOutliers),
       metric: hasOneUnit ? metrics[0]! : '',
       smoothing: isSmooth.includes(true) ? smooth : 0,
-      hidesOutliers: String(y) !== String(whole),
-      x: xRangeOf(lines, axis, { from, to, span }),
+      x: isLogX ? positive(x, lines) : x,
     }
-  }, [name, lines, isLog, from, to, min, max, smooth, ignoresOutliers])
+  }, [name, lines, isLog, from, to, min, max, fitsAll, smooth, ignoresOutliers])
+}
+
+function positive([from, to]: Range, lines: readonly Line[]): Range {
+  const first = from > 0 ? from : least(lines.flatMap(({ xs }) => xs[0] ?? []))
+  return first < to ? [first, to] : to > 0 ? [to / 10, to] : [1, 10]
+}
+
+function yScaleOf(
+  lines: readonly Line[],
+  metrics: readonly string[],
+  { min, max, isLog, fitsAll }: ChartOptions & { isLog: boolean },
+  ignoresOutliers: boolean,
+): Pick<Scene, 'y' | 'hidesOutliers' | 'offScale'> {
+  const rangeOf = (some: readonly Line[], fences?: Range): Range =>
+    fitRange(extentOf(some, isLog, fences), isLog, { min, max })
+  if (ignoresOutliers) {
+    const y = rangeOf(
+      lines,
+      fencesOf(
+        lines.map(({ ys }) => ys),
+        isLog,
+      ),
+    )
+    return { y, hidesOutliers: String(y) !== String(rangeOf(lines)), offScale: [] }
+  }
+  const extents = new Map<string, Range>()
+  for (const [id, own] of fitsAll === true ? [] : groupBy(lines, (line) => line.id)) {
+    const extent = extentOf(own, isLog)
+    if (extent !== null) extents.set(id, extent)
+  }
+  const runs = lines.flatMap(({ curves }) => curves.flatMap(({ run }) => chartedRun(run) ?? []))
+  const goals = new Set(extents.size < 3 ? [] : metrics.map((metric) => goalOf(runs, metric).goal))
+  const far = farOff(extents, isLog, goals.size === 1 ? ([...goals][0] ?? null) : null)
+  const y = rangeOf(lines.filter(({ id }) => !far.includes(id)))
+  const isOutside = (id: string): boolean => extents.get(id)?.some((end) => end < y[0] || end > y[1]) === true
+  return { y, hidesOutliers: false, offScale: far.filter(isOutside) }
 }
 
 /** Metrics that declare different axes meet on the step. */
@@ -83,15 +116,17 @@ function looksOfMetric(looks: readonly Look[], at: number): Look[] {
 }
 
 /** Options are stored, so a chart has to say when they hide or change data. */
-export function notesOf({ name, isLog, lines, hidesOutliers }: Scene): string[] {
+export function notesOf({ name, isLog, isLogX, lines, hidesOutliers, offScale }: Scene): string[] {
   const options = optionsFor(name)
   const isFixed = (options.min ?? options.max) !== undefined && limitsError(options, isLog) === ''
   const hides = isLog && lines.some(({ ys, raw }) => (raw ?? ys).some((value) => value <= 0))
   return [
     isLog && 'log',
+    isLogX && 'log x',
     hides && 'values ≤ 0 hidden',
     isFixed && 'fixed y range',
     hidesOutliers && 'outliers hidden',
+    offScale.length > 0 && `${offScale.length} off scale`,
     options.isRaw === true && view.value.smooth > 0 && 'not smoothed',
   ].filter((note) => note !== false)
 }

@@ -6,9 +6,9 @@ import { readoutAt } from '../../model/core-readout.ts'
 import { hasExactSteps } from '../curves.ts'
 import type { Drawn } from '../drawing.ts'
 import type { Scene } from '../plot.ts'
-import { MiddleCut, shortName } from '../run-name.tsx'
+import { MiddleCut } from '../run-name.tsx'
 import { count, formatDuration, formatValue } from '../words.ts'
-import { readingsAt, type Reading } from './pointer.ts'
+import { canInspect, readingsAt, type Reading } from './pointer.ts'
 import { Swatch } from './swatch.tsx'
 
 /** Of more lines, the tooltip lists the nearest one and its neighbors by value. */
@@ -83,6 +83,7 @@ export function Tooltip({ drawn, near }: { drawn: Drawn; near: Reading }): JSX.E
       {all.length > shown.length && (
         <p class="tooltip-more">{`Not listed: ${first} higher, ${below} lower`}</p>
       )}
+      {canInspect(near.line) && <p class="tooltip-hint">Click for the ranks and logs of this step</p>}
     </div>
   )
 }
@@ -160,7 +161,7 @@ function Row(props: { reading: Reading; isNear: boolean; layout: Layout }): JSX.
         <span>
           <Swatch line={line} />
           <span class="name">
-            <MiddleCut text={layout.hasName ? shortName(line.name) : line.metric} />
+            <MiddleCut text={layout.hasName ? line.name : line.metric} />
           </span>
           {group === null && odd[at]! > 0 && <em>{`${count(odd[at]!)} NaN or Inf`}</em>}
         </span>

@@ -4,12 +4,12 @@ import { useMemo, useRef } from 'preact/hooks'
 import { HEATMAP_METRICS_MAX } from '../../limits.ts'
 import { GROWTH, type Heatmap, type Onset } from '../../model/core-heatmap.ts'
 import { Downloads, Pin } from '../chart/actions.tsx'
-import { nameOfRun } from '../chart/lines.ts'
 import { changeOptions, optionsFor } from '../chart/options.ts'
 import { useInSight } from '../chart/sight.ts'
 import { Menu } from '../menu.tsx'
+import { nameOfRun } from '../run-name.tsx'
 import { go, view } from '../store.ts'
-import { count } from '../words.ts'
+import { count, formatValue } from '../words.ts'
 import { csvOf, pngOf } from './files.ts'
 import { Grid, multipleOf } from './grid.tsx'
 import { useHeatmap } from './load.ts'
@@ -83,7 +83,8 @@ const stepsOf = ({ step, lastStep }: Onset): string =>
 function detailsOf({ onsets }: Heatmap): string {
   const first = onsets[0]!
   const tied = onsets.filter(({ step }) => step <= first.lastStep).length - 1
-  const size = first.ratio === Infinity ? 'NaN or Inf' : `${multipleOf(first.ratio)} its usual value`
+  const fromZero = first.peak === Infinity ? 'NaN or Inf' : `from 0 to ${formatValue(first.peak)}`
+  const size = first.ratio === Infinity ? fromZero : `${multipleOf(first.ratio)} its usual value`
   const later = onsets.length - tied - 1
   return [
     `${stepsOf(first)} (${size})`,

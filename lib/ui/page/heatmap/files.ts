@@ -2,7 +2,8 @@
 import { csvLine } from '../../../record/csv.ts'
 import type { Heatmap } from '../../model/core-heatmap.ts'
 import type { Field } from '../../model/core-series.ts'
-import { nameOfRun, styleOf } from '../chart/lines.ts'
+import { styleOf } from '../chart/lines.ts'
+import { nameOfRun } from '../run-name.tsx'
 import { hasExactSteps } from '../curves.ts'
 import { paintPicture, type Picture } from './picture.ts'
 

@@ -53,8 +53,7 @@ function byGrowth({ cells, usual, steps }: Heatmap): Shading {
   const [low, high] = GROWTH_RANGE
   const shadeOf = (value: number, at: number): number => {
     const base = usual[Math.floor(at / steps.length)]!
-    // A metric that is usually 0 has no multiples.
-    const ratio = base > 0 ? Math.abs(value) / base : 1
+    const ratio = base > 0 ? Math.abs(value) / base : base === 0 && value !== 0 ? high : 1
     return Number.isFinite(value) ? Math.log(Math.max(low, ratio) / low) / Math.log(high / low) : value
   }
   const meaning = "of each metric's usual value"

@@ -1,13 +1,13 @@
 /** The files of one name at one step: runs and ranks side by side. */
 import type { JSX } from 'preact'
+import { useState } from 'preact/hooks'
 import { NO_STEP, stemOf, type MediaCard, type MediaFile } from '../../model/core-media.ts'
 import { colourOfRun } from '../run-colours.ts'
+import { labelOfRun, MiddleCut, nameOfRun } from '../run-name.tsx'
 import { client, runs } from '../store.ts'
 import { count } from '../words.ts'
 import { DownloadLink, Picture } from './picture.tsx'
 import { LoggedTable } from './table.tsx'
-
-const nameOfRun = (id: string): string => runs.value.get(id)?.name || id
 
 function originOf(run: string, { step, rank, ranks }: MediaFile): string[] {
   const parts = step === NO_STEP ? [] : [`step ${count(step)}`]
@@ -16,10 +16,26 @@ function originOf(run: string, { step, rank, ranks }: MediaFile): string[] {
   return parts
 }
 
+function Video({ url, label }: { url: string; label: string }): JSX.Element {
+  const [isBroken, setBroken] = useState(false)
+  if (!isBroken) {
+    return (
+      <video src={url} controls loop preload="metadata" aria-label={label} onError={() => setBroken(true)} />
+    )
+  }
+  return (
+    <p class="media-absent">
+      The file is missing, or this browser cannot play its codec. Encode MP4 with H.264, or download the file.
+    </p>
+  )
+}
+
 function Content({ run, file, label }: { run: string; file: MediaFile; label: string }): JSX.Element {
-  if (file.kind === 'image') return <Picture run={run} file={file} label={label} />
+  const isGif = file.kind === 'video' && /\.gif$/i.test(file.name)
+  if (file.kind === 'image' || isGif) return <Picture run={run} file={file} label={label} />
   if (file.kind === 'table') return <LoggedTable run={run} file={file} />
   const url = client.assetUrl(run, file.sha256)
+  if (file.kind === 'video') return <Video key={url} url={url} label={label} />
   if (file.kind === 'audio') return <audio src={url} controls preload="none" aria-label={label} />
   // A new frame for each file: changing `src` would add an entry to the browser's history.
   return <iframe key={url} src={url} title={label} sandbox="allow-scripts" loading="lazy" />
@@ -33,7 +49,7 @@ function Tile({ run, file, namesRun }: MediaCard['tiles'][number] & { namesRun: 
       {namesRun && (
         <div class="tile-run" title={nameOfRun(run)}>
           <span class="colour" style={{ background: colourOfRun(run) }} />
-          <span class="ellipsis">{nameOfRun(run)}</span>
+          <MiddleCut text={labelOfRun(run)} />
         </div>
       )}
       {file === null ? (
@@ -48,7 +64,7 @@ function Tile({ run, file, namesRun }: MediaCard['tiles'][number] & { namesRun: 
           </p>
         )}
         <small>{origin.join(' · ')}</small>
-        {file?.kind === 'audio' && <DownloadLink run={run} file={file} />}
+        {(file?.kind === 'audio' || file?.kind === 'video') && <DownloadLink run={run} file={file} />}
         {file?.kind === 'html' && (
           <a href={client.assetUrl(run, file.sha256)} target="_blank" aria-label={`Open ${label}`}>
             Open

@@ -1,15 +1,24 @@
-/** A logged table, with paging, sorting and image cells. */
+/** A logged table, with paging, sorting, search and image cells. */
 import type { JSX, RefObject } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
-import { sortedRows, tableOf, type MediaTable, type TableOrder } from '../../model/core-media-table.ts'
+import {
+  hasProse,
+  roundedCell,
+  rowsWith,
+  sortedRows,
+  type MediaTable,
+  type TableOrder,
+} from '../../model/core-media-table.ts'
 import { NO_STEP, type MediaFile } from '../../model/core-media.ts'
 import { TABLE_BYTES_MAX, TABLE_CELL_CHARS_MAX, TABLE_COLUMNS_SHOWN, TABLE_ROWS_SHOWN } from '../../limits.ts'
 import { shortLists } from '../client.ts'
 import { SIGHT } from '../series.ts'
+import { openPanel } from '../side-panel.tsx'
 import { client } from '../store.ts'
 import { count, size } from '../words.ts'
 import { Pager } from './pager.tsx'
 import { DownloadLink, Picture } from './picture.tsx'
+import { loadTable, RowPanel } from './row-panel.tsx'
 
 interface Props {
   run: string
@@ -30,9 +39,7 @@ function useTable(
     const sight = new IntersectionObserver((entries) => {
       if (!entries.some(({ isIntersecting }) => isIntersecting)) return
       sight.disconnect()
-      void client
-        .assetBytes(run, file.sha256, TABLE_BYTES_MAX)
-        .then((bytes) => (isCurrent ? { run, file, ...tableOf(bytes, file.size <= TABLE_BYTES_MAX) } : null))
+      void loadTable(run, file)
         .catch((error: Error) => error.message)
         .then((result) => isCurrent && setTable(result))
     }, SIGHT)
@@ -120,7 +127,9 @@ function Rows({ table }: { table: Props & MediaTable }): JSX.Element {
   const { run, file } = table
   const [order, setOrder] = useState<TableOrder | null>(null)
   const [wanted, setPage] = useState(0)
-  const sorted = useMemo(() => sortedRows(table, order), [table, order])
+  const [search, setSearch] = useState('')
+  const all = useMemo(() => sortedRows(table, order), [table, order])
+  const sorted = useMemo(() => rowsWith(all, search), [all, search])
   const pages = Math.ceil(sorted.length / TABLE_ROWS_SHOWN)
   const page = Math.max(0, Math.min(wanted, pages - 1))
   const rows = sorted.slice(page * TABLE_ROWS_SHOWN, (page + 1) * TABLE_ROWS_SHOWN)
@@ -128,16 +137,6 @@ function Rows({ table }: { table: Props & MediaTable }): JSX.Element {
   const sort = (next: TableOrder | null): void => {
     setOrder(next)
     setPage(0)
-  }
-  const cellOf = (text = ''): JSX.Element => {
-    const image = images.get(text)
-    if (image === undefined) return <div class="cell">{clipped(text)}</div>
-    return (
-      <>
-        <Picture run={run} file={image} label={text} />
-        {image.caption !== undefined && <p class="caption">{image.caption}</p>}
-      </>
-    )
   }
   return (
     <>
@@ -148,22 +147,66 @@ function Rows({ table }: { table: Props & MediaTable }): JSX.Element {
           </thead>
           <tbody>
             {rows.map((row, place) => (
-              <tr key={place}>
-                {table.isNumeric.slice(0, TABLE_COLUMNS_SHOWN).map((isNumeric, at) => (
-                  <td key={at} class={isNumeric ? 'number' : ''}>
-                    {cellOf(row[at])}
-                  </td>
-                ))}
-              </tr>
+              <Row key={place} table={table} row={row} images={images} />
             ))}
           </tbody>
         </table>
       </div>
       <div class="table-foot">
-        <span class="row-count">{sizeText(table)}</span>
+        <input
+          type="search"
+          placeholder="Search rows"
+          aria-label={`Search the rows of ${file.name}`}
+          value={search}
+          onInput={({ currentTarget }) => setSearch(currentTarget.value)}
+        />
+        <span class="row-count">
+          {sorted !== all && `${count(sorted.length)} of `}
+          {sizeText(table)}
+        </span>
         <DownloadLink run={run} file={file} />
         <Pager of={file.name} page={page} pages={pages} turn={setPage} />
       </div>
     </>
+  )
+}
+
+interface RowProps {
+  table: Props & MediaTable
+  row: readonly string[]
+  images: ReadonlyMap<string, MediaFile>
+}
+
+function Row({ table, row, images }: RowProps): JSX.Element {
+  const open = ({ target }: Event): void => {
+    const isControl = target instanceof Element && target.closest('button, a, dialog') !== null
+    // A drag that selects text also ends in a click.
+    if (isControl || getSelection()?.isCollapsed === false) return
+    openPanel(<RowPanel key={row} table={table} row={row} />)
+  }
+  const cellOf = (text: string, column: number): JSX.Element => {
+    const image = images.get(text)
+    const shown = roundedCell(table, column, text)
+    if (image === undefined)
+      return (
+        <div class="cell" title={shown === text ? '' : text}>
+          {clipped(shown)}
+        </div>
+      )
+    return (
+      <>
+        <Picture run={table.run} file={image} label={text} />
+        {image.caption !== undefined && <p class="caption">{image.caption}</p>}
+      </>
+    )
+  }
+  return (
+    <tr tabIndex={0} onClick={open} onKeyDown={(event) => event.key === 'Enter' && open(event)}>
+      {table.isNumeric.slice(0, TABLE_COLUMNS_SHOWN).map((isNumeric, at) => (
+        <td key={at} class={isNumeric ? 'number' : hasProse(table, at) ? 'prose' : ''}>
+          {cellOf(row[at] ?? '', at)}
+        </td>
+      ))}
+    </tr>
   )
 }

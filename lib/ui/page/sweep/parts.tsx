@@ -5,6 +5,7 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { paramText } from '../../model/core-groups.ts'
 import type { Dimension, Sweep } from '../../model/core-sweep.ts'
 import type { RunLine } from '../../types.ts'
+import { EndMark } from '../end-mark.tsx'
 import { targetOf } from '../link.tsx'
 import { go } from '../store.ts'
 
@@ -70,7 +71,10 @@ export function RunTooltip({ sweep, params, run, x, y, width }: TooltipProps): J
         <dt>
           {sweep.target.name} ({sweep.kind})
         </dt>
-        <dd>{String(sweep.target.values[run])}</dd>
+        <dd>
+          {String(sweep.target.values[run])}
+          <EndMark step={sweep.otherEnds[run] ?? null} />
+        </dd>
         {params.map(({ name, values }) => [<dt>{name}</dt>, <dd>{paramText(values[run])}</dd>])}
       </dl>
     </div>

@@ -4,6 +4,7 @@ import { useState } from 'preact/hooks'
 import { paramText } from '../../model/core-groups.ts'
 import { shortText } from '../../model/core-sweep-scale.ts'
 import { formatValue } from '../../model/core-units.ts'
+import { EndMark } from '../end-mark.tsx'
 import { Link } from '../link.tsx'
 import { countOf, nameOf, shadeOf, type PlotProps } from './parts.tsx'
 
@@ -52,6 +53,7 @@ export function Ranking({ sweep, params, selected, hovered }: PlotProps): JSX.El
                   <Link to={{ runs: [run.id] }}>{nameOf(run)}</Link>
                 </td>
                 <td class="number" title={String(target.values[at])}>
+                  <EndMark step={sweep.otherEnds[at] ?? null} />
                   {formatValue(target.values[at], target.name)}
                 </td>
                 {params.map(({ name, values }) => (

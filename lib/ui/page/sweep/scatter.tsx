@@ -74,6 +74,7 @@ export function Scatter({ sweep, params, selected, hovered, x }: PlotProps & { x
               key={one.id}
               data-run={one.id}
               class={`point ${selected[at] ? '' : 'faded'} ${isNan(at) ? 'nan' : ''}`}
+              data-apart={sweep.otherEnds[at] === null ? undefined : ''}
               cx={xs[at]}
               cy={ys[at]}
               r={RADIUS}
@@ -86,6 +87,9 @@ export function Scatter({ sweep, params, selected, hovered, x }: PlotProps & { x
           .reverse()}
         {run >= 0 && <circle class="ring" cx={xs[run]} cy={ys[run]} r={RADIUS + 3} />}
       </svg>
+      {sweep.otherEnds.some((end) => end !== null) && (
+        <small class="apart-note">Dotted points are runs that end at another step than most.</small>
+      )}
       {isActive && run >= 0 && <RunTooltip {...{ sweep, params, run, width }} x={xs[run]!} y={ys[run]!} />}
     </div>
   )

@@ -186,7 +186,8 @@ function ColumnDelta({
   const { kind, name } = partsOf(column)
   if (baselineRun.value === undefined || kind === 'field' || kind === 'param') return null
   const { goal } = winners.value.get(column) ?? goalOf([baselineRun.value], name)
-  return <Delta value={value} from={baselineValue(column, run)} name={name} goal={goal} />
+  const from = baselineValue(column, run)
+  return <Delta {...{ value, from, name, goal }} run={kind === 'last' ? run : undefined} />
 }
 
 interface RowProps {

@@ -2,9 +2,10 @@
 import type { ComponentChildren, JSX } from 'preact'
 import { fieldOf, partsOf, textOf } from '../../../reader/core-filter-fields.ts'
 import { differenceOf } from '../../model/core-baseline.ts'
-import { shownValue, type BestOf, type Goal } from '../../model/core-best.ts'
+import { endOf, otherEnd, shownValue, type BestOf, type Goal } from '../../model/core-best.ts'
 import { differs } from '../../../reader/core-compare.ts'
 import type { RunLine } from '../../types.ts'
+import { EndMark } from '../end-mark.tsx'
 import { baselineRun, withAllMetrics } from '../store.ts'
 import { count, formatValue } from '../words.ts'
 
@@ -33,6 +34,8 @@ interface DeltaProps {
   /** The metric, which may imply a unit. */
   name: string
   goal: Goal | null
+  /** Given for a logged value, which is neither better nor worse than one from another step. */
+  run?: RunLine | undefined
 }
 
 const signOf = (delta: number): string => (delta > 0 ? '+' : delta < 0 ? '−' : '±')
@@ -52,13 +55,16 @@ export function spreadLabel(
 }
 
 /** A difference from the baseline. Its tooltip has the exact and the relative difference. */
-export function Delta({ value, from, name, goal }: DeltaProps): JSX.Element | null {
-  const difference = differenceOf(value, from, goal)
+export function Delta({ value, from, name, goal, run }: DeltaProps): JSX.Element | null {
+  const [end, other] = [run, baselineRun.value].map((one) => (one ? endOf(withAllMetrics(one), name) : null))
+  const isApart = end !== null && other !== null && end !== other
+  const difference = differenceOf(value, from, isApart ? null : goal)
   if (difference === null) return null
   const { delta, relative, tone } = difference
   const sign = signOf(delta)
   const percent = relative === null ? '' : ` (${sign}${formatValue(Math.abs(100 * relative))}%)`
-  const title = `${sign}${Math.abs(delta)}${percent} from the baseline${tone && `: ${tone}`}`
+  const verdict = isApart ? ', which ends at another step' : tone && `: ${tone}`
+  const title = `${sign}${Math.abs(delta)}${percent} from the baseline${verdict}`
   return (
     <span class={`delta ${tone}`} title={title} data-delta={delta}>
       {deltaLabel(delta, name)}
@@ -90,6 +96,7 @@ export function MetricCell({ run, of, onOpen }: CellProps): JSX.Element {
   const { value, kind, step } = shown
   const isBest = of.best !== null && value === of.best
   const text = formatValue(value, of.metric)
+  const from = baselineValue(`metric:${of.metric}`, run)
   const label: ComponentChildren =
     kind === 'best' && onOpen !== undefined ? (
       <button
@@ -111,10 +118,11 @@ export function MetricCell({ run, of, onOpen }: CellProps): JSX.Element {
       data-value={String(value)}
       data-kind={kind}
     >
+      <EndMark step={otherEnd(run, of)} />
       {isBest && <Star of={of} what="value" />}
       {label}
       {of.kind === 'mixed' && <small> {kind}</small>}
-      <Delta value={value} from={baselineValue(`metric:${of.metric}`, run)} name={of.metric} goal={of.goal} />
+      <Delta value={value} from={from} name={of.metric} goal={of.goal} run={run} />
     </td>
   )
 }

@@ -3,10 +3,11 @@ import { computed } from '@preact/signals'
 import { greatest } from '../../../base/extremes.ts'
 import { partsOf } from '../../../reader/core-filter-fields.ts'
 import { differenceOf } from '../../model/core-baseline.ts'
-import { shownValue } from '../../model/core-best.ts'
+import { otherEnd, shownValue } from '../../model/core-best.ts'
 import { cellOf, isAveraged, statisticsOf, type TableColumn } from '../../model/core-run-table.ts'
+import { endLabel } from '../end-mark.tsx'
 import { widestOf } from '../ruler.ts'
-import { nameOf, shortName } from '../run-name.tsx'
+import { labelOfRun } from '../run-name.tsx'
 import { baselineRun, filteredRuns } from '../store.ts'
 import { formatValue } from '../words.ts'
 import { columns, groups, winners } from './state.ts'
@@ -41,18 +42,21 @@ function metricWidths(column: string): [number, number] {
   const values = [...runs.map((run) => cellOf(run, column)), ...means].filter(isNumber)
   // The example keeps the column from changing width with each new value of a live run.
   const labels = ['1.234e-5', ...values.map((value) => formatValue(value, name))]
-  const isMixed = winners.value.get(column)?.kind === 'mixed'
+  const best = winners.value.get(column)
+  const isMixed = best?.kind === 'mixed'
+  const ends = best === undefined ? [] : runs.flatMap((run) => otherEnd(run, best) ?? []).map(endLabel)
   const kinds = isMixed ? runs.map((run) => shownValue(run, name)?.kind ?? '') : []
   const spreads = groups.value.map((group, at) => spreadLabel(statistics[at]!, group.runs.length, column))
   const suffix = Math.max(
     isMixed ? KIND_GAP_PX + Math.max(KIND_PX, numberWidth(kinds, SMALL)) : 0,
     numberWidth(spreads, SMALL),
   )
+  const endWidth = ends.length === 0 ? 0 : 2 * DELTA_GAP_PX + numberWidth(ends, SMALL)
   const from = baselineValue(column)
   const differences = values.flatMap((value) => differenceOf(value, from, null) ?? [])
   const deltas = differences.map(({ delta }) => deltaLabel(delta, name))
   return [
-    numberWidth(['★ '], BOLD) + numberWidth(labels, BOLD) + suffix,
+    numberWidth(['★ '], BOLD) + numberWidth(labels, BOLD) + suffix + endWidth,
     baselineRun.value ? DELTA_GAP_PX + Math.max(DELTA_PX, numberWidth(deltas, SMALL)) : 0,
   ]
 }
@@ -75,7 +79,7 @@ function widthOf({ id, title }: TableColumn): number {
 
 /** The width in pixels of the name column, and then of each of `columns`. */
 export const widths = computed(() => {
-  const names = filteredRuns.value.slice(0, SAMPLED_RUNS).map((run) => shortName(nameOf(run)))
+  const names = filteredRuns.value.slice(0, SAMPLED_RUNS).map((run) => labelOfRun(run.id))
   const labels = groups.value.slice(0, SAMPLED_RUNS).map(({ label }) => label)
   // The first column also has a checkbox, a colour, the end of the run ID and the baseline button.
   return [152 + PADDING_PX + textWidth(['Name ↓', ...names, ...labels], 36), ...columns.value.map(widthOf)]

@@ -1,0 +1,203 @@
+/** The panel that a click on a chart opens: the ranks, other metrics, events and log lines of one step. */
+import type { ComponentChildren, JSX } from 'preact'
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { findingLine } from '../../../record/finding-text.ts'
+import { STEP_METRICS_SHOWN } from '../../limits.ts'
+import type { View } from '../../model/core-link.ts'
+import { outlierFirst } from '../../model/core-step.ts'
+import type { RankValue } from '../../types.ts'
+import { capitalized } from '../all-ranks/text.ts'
+import { stepLabel } from '../console.tsx'
+import { Link } from '../link.tsx'
+import { labelOfRun, MiddleCut, nameOfRun } from '../run-name.tsx'
+import { openPanel, SidePanel, useLoaded } from '../side-panel.tsx'
+import { chartedRun, client } from '../store.ts'
+import { clock, count, formatValue } from '../words.ts'
+import { loadLines, loadMoves, loadSpot, type Point, type Spot } from './load.ts'
+import { RankValues } from './ranks.tsx'
+
+export const inspect = (point: Point): void => openPanel(<StepPanel point={point} />)
+
+const stepsText = (from: number, to: number): string =>
+  to > from ? `Steps ${count(from)}–${count(to)}` : `Step ${count(from)}`
+
+function StepPanel({ point }: { point: Point }): JSX.Element {
+  const { run, metric, steps } = point
+  const { value: spot, note } = useLoaded(point, (isStale) => loadSpot(point, isStale))
+  const button = (label: string, sign: string, to: number | null = null): JSX.Element => (
+    <button
+      type="button"
+      class="icon"
+      title={label}
+      aria-label={label}
+      aria-disabled={to === null}
+      onClick={() => to !== null && inspect({ ...point, steps: [to, to] })}
+    >
+      {sign}
+    </button>
+  )
+  const subject = (
+    <>
+      <Link to={{ runs: [run] }} title={nameOfRun(run)}>
+        {labelOfRun(run)}
+      </Link>{' '}
+      · {metric} {spot && <b title={String(spot.value)}>{formatValue(spot.value, metric)}</b>}
+      {spot && spot.lastStep - spot.step < steps[1] - steps[0] && (
+        <small> · the most extreme of {stepsText(...steps).toLowerCase()}</small>
+      )}
+    </>
+  )
+  const actions = [button('Previous step', '‹', spot?.previous), button('Next step', '›', spot?.next)]
+  return (
+    <SidePanel
+      title={spot ? stepsText(spot.step, spot.lastStep) : stepsText(...steps)}
+      {...{ subject, actions }}
+    >
+      {spot === undefined ? <section>{note}</section> : <Parts spot={spot} />}
+    </SidePanel>
+  )
+}
+
+function Part(props: {
+  title: string
+  link: string
+  to: Partial<View>
+  children: ComponentChildren
+}): JSX.Element {
+  return (
+    <section aria-label={props.title}>
+      <h3>
+        {props.title} <Link to={props.to}>{props.link}</Link>
+      </h3>
+      {props.children}
+    </section>
+  )
+}
+
+function Parts({ spot }: { spot: Spot }): JSX.Element {
+  const {
+    run,
+    metric,
+    role: rankRole = '',
+    step,
+    around: [from, to],
+  } = spot
+  const { ranks, median } = outlierFirst(spot.ranks)
+  const [chosen, choose] = useState<RankValue | undefined>(ranks[0])
+  const { rank, time } = chosen ?? { rank: 0, time: spot.time }
+  const [runs, zoomed] = [[run], { runs: [run], from, to }]
+  return (
+    <>
+      <Part title="Ranks" link="Ranks by step" to={{ runs, tab: 'ranks', map: `metric:${metric}` }}>
+        <RankValues {...{ spot, ranks, median, chosen, choose }} />
+      </Part>
+      <Part
+        title={`Logs of rank ${rank}`}
+        link="All logs"
+        to={{ runs, tab: 'console', rank, rankRole, step: spot.previous ?? step }}
+      >
+        <Lines spot={spot} rank={rank} time={time} />
+      </Part>
+      <Part title="Metrics that moved" link="All charts" to={{ ...zoomed, rank, rankRole }}>
+        <Moves spot={spot} zoomed={zoomed} />
+      </Part>
+      <Part title="Findings and restarts nearby" link="Run page" to={{ runs }}>
+        <Events spot={spot} />
+      </Part>
+    </>
+  )
+}
+
+function Lines({ spot, rank, time }: { spot: Spot; rank: number; time: number }): JSX.Element | null {
+  const box = useRef<HTMLDivElement>(null)
+  const { value: lines, note } = useLoaded([rank, time], (isStale) =>
+    loadLines(spot, { rank, time }, isStale),
+  )
+  useLayoutEffect(() => {
+    const distances = lines?.map((line) => Math.abs(line.time - time)) ?? []
+    const nearest = box.current?.children[distances.indexOf(distances.toSorted((a, b) => a - b)[0] ?? 0)]
+    if (box.current === null || !(nearest instanceof HTMLElement)) return
+    box.current.scrollTop = nearest.offsetTop - (box.current.clientHeight - nearest.offsetHeight) / 2
+  }, [lines])
+  if (lines === undefined) return note
+  if (lines.length === 0) return <p class="dim">No output of this rank was recorded.</p>
+  // A line about a batch is printed before or after its step is logged.
+  const isNear = (step: number): boolean => step >= (spot.previous ?? spot.step) && step <= spot.lastStep
+  return (
+    <div class="step-lines" ref={box} role="log" tabIndex={0}>
+      {lines.map((line, at) => (
+        <div key={at} class={isNear(line.step) ? 'near' : ''} title={clock(line.time)}>
+          <span>{stepLabel(line)}</span>
+          <code>{line.line}</code>
+        </div>
+      ))}
+    </div>
+  )
+}
+
+function Moves({ spot, zoomed }: { spot: Spot; zoomed: Partial<View> }): JSX.Element | null {
+  const { value, note } = useLoaded(null, (isStale) => loadMoves(spot, isStale))
+  if (value === undefined) return note
+  const { moves, compared, total } = value
+  return (
+    <>
+      {moves.length === 0 && <p class="dim">No other metric moved far from its earlier values.</p>}
+      <ul class="step-moves">
+        {moves.slice(0, STEP_METRICS_SHOWN).map(({ metric, usual, value: reached, rank, step }) => (
+          <li key={metric}>
+            <Link to={{ ...zoomed, filter: metric }} title={metric}>
+              <MiddleCut text={metric} />
+            </Link>
+            <span>
+              {formatValue(usual, metric)} → <b>{formatValue(reached, metric)}</b>
+            </span>
+            <small>
+              {[rank >= 0 && `rank ${rank}`, step !== spot.step && `step ${count(step)}`]
+                .filter(Boolean)
+                .join(', ')}
+            </small>
+          </li>
+        ))}
+      </ul>
+      {moves.length > STEP_METRICS_SHOWN && (
+        <small>{count(moves.length - STEP_METRICS_SHOWN)} more moved less. </small>
+      )}
+      {compared < total && (
+        <small>
+          Only the first {count(compared)} of {count(total)} metrics were compared.
+        </small>
+      )}
+    </>
+  )
+}
+
+function Events({ spot: { run, around, times } }: { spot: Spot }): JSX.Element | null {
+  const { value: status, note } = useLoaded(null, () => client.status(run, true))
+  if (status === undefined) return note
+  const isWithin = (value: number | null, [low, high]: Spot['around']): boolean =>
+    value !== null && value >= low && value <= high
+  const findings = (status.findings ?? []).filter(
+    ({ step, at }) => isWithin(step, around) || isWithin(at, times),
+  )
+  const rewinds = new Set(
+    chartedRun(run)
+      ?.rewinds?.filter(({ step }) => isWithin(step, around))
+      .map(({ at }) => at),
+  )
+  const moments = status.moments.filter(
+    ({ is, at }) => !['begin', 'end', 'finding'].includes(is) && (isWithin(at, times) || rewinds.has(at)),
+  )
+  const events = [...findings.map((one) => ({ at: one.at, text: findingLine(one) })), ...moments]
+  if (events.length === 0) return <p class="dim">None in {stepsText(...around).toLowerCase()}.</p>
+  return (
+    <ul class="step-events">
+      {events
+        .toSorted((a, b) => a.at - b.at)
+        .map(({ at, text }) => (
+          <li key={text + at}>
+            <small>{clock(at)}</small> {capitalized(text)}
+          </li>
+        ))}
+    </ul>
+  )
+}
