@@ -156,6 +156,7 @@ async function stepPanel() {
   const dir = join(home, 'ranks')
   await run(process.execPath, [benchPath('trials/scale.js'), 'ranks=1024', 'rate=10', 'seconds=20'], {
     RANKZERO_DIR: dir,
+    RANKZERO_LOCK_DIR: join(home, 'locks'),
   })
   const url = await serve(process.execPath, [CLI, 'ui', '--dir', dir, '--port', '0'])
   const server = await launch()

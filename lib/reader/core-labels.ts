@@ -29,8 +29,8 @@ const joined = (...parts: string[]): string => parts.filter((part) => part !== '
 
 /**
  * A different label for each run, by ID. A short, unique name stays. Other runs whose names start with the
- * same word are labeled by the hyperparameters that differ, as in `lion lr=1e-2 seed=1`. Where that is not
- * enough, the words of the name that differ are added, and then the end of the ID.
+ * same word are labeled by the words and hyperparameters that differ, as in `lion lr=1e-2 seed=1`. Where that
+ * is not enough, the project is added, and then the end of the ID.
  */
 export function runLabels(runs: readonly Named[]): Map<string, string> {
   const labels = new Map(runs.map((run) => [run, run.name || run.project || idOf(run)]))
@@ -43,10 +43,15 @@ export function runLabels(runs: readonly Named[]): Map<string, string> {
   for (const family of families.values()) {
     if (family.length === 1) continue
     const settings = settingsOf(family)
+    const differing = ownWords(family)
     for (const alike of groupBy(family, (run) => settings.get(run)).values()) {
-      const own = ownWords(alike)
+      const needed = ownWords(alike)
       for (const run of alike) {
-        const text = joined(own(run), settings.get(run) ?? '')
+        const setting = settings.get(run) ?? ''
+        // A word with a digit, such as `bs64`, usually repeats a hyperparameter.
+        const isNew = (word: string): boolean => !/\d/.test(word) && !setting.split(/[ =]/).includes(word)
+        const words = differing(run).filter((word) => isNew(word) || needed(run).includes(word))
+        const text = joined(...words, setting)
         if (text !== '') labels.set(run, joined(families.size > 1 ? headOf(run) : '', text))
       }
     }
@@ -62,12 +67,12 @@ export function runLabels(runs: readonly Named[]): Map<string, string> {
 }
 
 /** Returns the words of a run's name that not all of these runs have. */
-function ownWords(runs: readonly Named[]): (run: Named) => string {
+function ownWords(runs: readonly Named[]): (run: Named) => string[] {
   const uses = new Map<string, number>()
   for (const word of runs.flatMap(({ name }) => [...new Set(wordsOf(name))])) {
     uses.set(word, (uses.get(word) ?? 0) + 1)
   }
-  return ({ name }) => joined(...wordsOf(name).filter((word) => uses.get(word) !== runs.length))
+  return ({ name }) => wordsOf(name).filter((word) => uses.get(word) !== runs.length)
 }
 
 interface Column {

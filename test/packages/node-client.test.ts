@@ -84,9 +84,9 @@ describe('a script that goes on after end()', () => {
   })
 
   it.each([
-    ['alone', [], "{ key: 'k', resume: 'allow' }"],
-    ['under rankzero run', SUPERVISED, '{}'],
-  ])('can start a process that continues its run, %s', async (_, before, options) => {
+    ['continues its run, alone', [], "{ key: 'k', resume: 'allow' }", [0, 1], 1],
+    ['gets its own run, under rankzero run', SUPERVISED, '{}', [1], 2],
+  ])('can start a process that %s', async (_, before, options, steps, runs) => {
     const code = `const run = init(${options})
       const isChild = process.argv.length > 2
       run.log({ loss: 1 }, isChild ? 1 : 0)
@@ -96,8 +96,8 @@ describe('a script that goes on after end()', () => {
       }`
     const { code: exit, stderr } = await place.node(IMPORTS + code, 'train.js', before)
     expect(exit, stderr).toBe(0)
-    expect(statuses()).toEqual(['finished'])
-    expect(place.rows('latest', '--metric', 'loss').map(({ step }) => step)).toEqual([0, 1])
+    expect(statuses()).toEqual(Array(runs).fill('finished'))
+    expect(place.rows('latest', '--metric', 'loss').map(({ step }) => step)).toEqual(steps)
   })
 })
 

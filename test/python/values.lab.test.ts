@@ -191,6 +191,6 @@ run.text("é" * 2**20); run.params({"a": "x" * 600000, "b": "y" * 600000, "c": "
     expect([text!.cut, Buffer.byteLength(text!.line) <= 2 ** 20 - 4096, text!.line.length > 500_000])
       .toEqual([true, true, true])
     expect(bodiesOf<Bodies['params']>(left!, Kind.params).map(({ params }) => Object.keys(params)))
-      .toEqual([['a'], ['b']])
+      .toEqual([['a'], ['b'], ['c']])
   })
 })

@@ -177,7 +177,8 @@ wandb.init(id='a\\nb', resume='allow').finish()
 wandb.init(resume='').finish()
 wandb.init(resume='legacy').finish()
 wandb.init(id='remote', resume='must', _is_mirror=True).finish()
-wandb.agent(wandb.sweep({}), lambda: wandb.init(id='trial', resume='allow'), count=2)`,
+sweep = wandb.sweep({'method': 'random', 'parameters': {'a': {'value': 1}}})
+wandb.agent(sweep, lambda: wandb.init(id='trial', resume='allow'), count=2)`,
     ),
   ])
   const keys = place.runs().map((run) => place.picture(run)?.key)

@@ -114,10 +114,9 @@ it("shows a crash's whole traceback as text, one click from the home page", asyn
 it('shortens the message after a word, and links to no empty log', async () => {
   const { page } = viewer
   await viewer.go(`#/run/${crashed}`)
-  for (const selector of ['.heading .verdict', '.finding p']) {
-    const kept = /(CUDA out of memory.*) …/.exec(await page.locator(selector).innerText())?.[1]
-    expect(MESSAGE.startsWith(`${kept} `)).toBe(true)
-  }
+  const kept = /(CUDA out of memory.*) …/.exec(await page.locator('.finding p').innerText())?.[1]
+  expect(MESSAGE.startsWith(`${kept} `)).toBe(true)
+  expect(await page.locator('.heading .verdict').innerText()).toMatch(/^crash: rank 1, step \d+/)
   const links = page.locator('.heading .leads[aria-busy="false"] button')
   await expect.poll(() => links.allTextContents()).toEqual(['Rank 1 metrics'])
 })
@@ -210,7 +209,9 @@ it('groups the phase times and the heatmap by a mesh dimension or by host', asyn
   await page.locator('.cells canvas').focus()
   for (const key of ['ArrowDown', 'ArrowDown', 'ArrowRight']) await page.keyboard.press(key)
   await expect.poll(() => page.locator('.map .under').innerText()).toMatch(/^Rank 2 on \S+, step 1: 2\.5/)
-  await viewer.go(`#/run/${restarted}?tab=ranks&order=host`)
+  await viewer.go(`#/run/${restarted}?tab=ranks`)
+  await page.getByText(/^Highest: rank 2, 82 ms per step; the median rank works 52 ms/).waitFor()
+  await viewer.go(`#/run/${restarted}?tab=ranks&order=host&map=late`)
   await expect.poll(labels).toEqual([place.status(restarted).members[0]!.host, '0', '1', '2', '3'])
 })
 

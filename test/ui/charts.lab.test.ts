@@ -91,6 +91,8 @@ async function open(runs: string[], metric: string, query = ''): Promise<Locator
   return loaded(metric)
 }
 
+/** Its copies have the same name. */
+const spikyLabel = (): string => `spiky (${spiky.slice(-6)})`
 const labelsOf = (chart: Locator) =>
   chart.locator('canvas').evaluate((canvas: Watched) => canvas.labels ?? [])
 const yLabelsOf = async (chart: Locator) =>
@@ -150,7 +152,7 @@ it('keeps a spike visible in a smoothed comparison, as the maximum of a step ran
   await expect.poll(() => chart.locator('.tooltip-step').textContent()).toBe('Mean of steps 1,000–1,003')
   const range = valuesOf(spiky, 'loss').slice(1000, 1004)
   const near = chart.locator('.tooltip .near')
-  expect(await near.locator('.name, .low, .high').allTextContents()).toEqual(['spiky', `${range[3]}`, '25'])
+  expect(await near.locator('.name, .low, .high').allTextContents()).toEqual([spikyLabel(), `${range[3]}`, '25'])
   expect(Number(await near.locator('.value').textContent())).toBeCloseTo(
     range.reduce((a, b) => a + b) / 4,
     12,
@@ -169,7 +171,7 @@ it('lists exact values by size with run names as text, driven by the arrow keys'
   const chart = await open([spiky, odd], ODD_METRIC)
   await chart.locator('.plot').focus()
   for (const key of ['Home', 'ArrowRight', 'ArrowUp']) await viewer.page.keyboard.press(key)
-  const expected = [ODD_RUN, valuesOf(odd, ODD_METRIC)[1], 'spiky', valuesOf(spiky, ODD_METRIC)[1]]
+  const expected = [ODD_RUN, valuesOf(odd, ODD_METRIC)[1], spikyLabel(), valuesOf(spiky, ODD_METRIC)[1]]
   await expect
     .poll(() => chart.locator('.tooltip :is(.name, .value)').allTextContents())
     .toEqual(expected.map(String))
@@ -196,6 +198,10 @@ it('downloads the rows of export as CSV that a spreadsheet does not run, or labe
 
 it('bounds the tooltip of many runs, and dashes lines once colors repeat', async () => {
   const chart = await open(all, ODD_METRIC)
+  await chart.getByRole('button', { name: /^Options/ }).click()
+  await chart.getByLabel('Fit all runs').check()
+  await viewer.page.keyboard.press('Escape')
+  await chart.getByText('off scale').waitFor({ state: 'detached' })
   await hover(chart, 0.5, 0.2)
   await expect.poll(() => chart.locator('.tooltip-more').textContent()).toBe('Not listed: 0 higher, 2 lower')
   expect(await chart.locator('.near').getAttribute('data-run')).toBe(odd)
@@ -205,8 +211,11 @@ it('bounds the tooltip of many runs, and dashes lines once colors repeat', async
   expect(new Set(styles).size).toBe(12)
 })
 
-it('names only the best of many runs in the legend', async () => {
-  const entries = (await open(all, 'loss')).locator('.chart-legend [data-value]')
+it('lists many runs in the legend, and states the value of the best', async () => {
+  const chart = await open(all, 'loss')
+  const entries = chart.locator('.chart-details [data-value]')
+  await entries.waitFor()
+  expect(new Set(await chart.locator('.chart-legend .middle-cut').allTextContents()).size).toBe(all.length)
   expect(await entries.getAttribute('data-value')).toBe(String(valuesOf(spiky, 'loss').at(-1)))
 })
 

@@ -255,11 +255,11 @@ it('lets a short validation curve follow its values, states smoothing in the PNG
   await expect.poll(() => cells.allTextContents()).toEqual(['0.9167', `${11 / 12}`])
 })
 
-it('ignores a diverged run on request, and highlights a hovered one', async () => {
+it('ignores outliers on request, and highlights a hovered one', async () => {
   const { page } = viewer
   await open(`#/run/${deep}+${small}+${large}?q=train/loss`)
   const chart = await loaded('train/loss')
-  await expect.poll(drawnTexts).toContain('1M')
+  await chart.getByText('1 off scale').waitFor()
   await page.getByRole('button', { name: 'Ignore outliers' }).click()
   await chart.getByText('outliers hidden').waitFor()
   await expect.poll(drawnTexts).toContain('1.6')

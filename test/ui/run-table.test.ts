@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { cellOf, columnsOf, nextSort, sortedGroups } from '../../lib/ui/model/core-run-table.ts'
 import { runLine } from '../reader/run-lines.ts'
 
-const losses = ['a', 'b', 'c', 'd'].map((name) => ({ metric: `loss/${name}`, step: 1, value: 1 }))
+const losses = ['a', 'b', 'c', 'd'].map((name) => ({ metric: `${name}/loss`, step: 1, value: 1 }))
 const run = (id: string, lr: number, best: number | null) =>
   runLine(id, {
     params: { opt: { lr, name: 'sgd' }, lr, output_dir: id },
@@ -17,19 +17,19 @@ test('the default columns have every declared metric and the hyperparameters tha
     'metric:val/mAP',
     'param:lr',
     'param:opt.lr',
-    'metric:loss/a',
-    'metric:loss/b',
-    'metric:loss/c',
+    'metric:a/loss',
+    'metric:b/loss',
+    'metric:c/loss',
   ])
 })
 
 test('the first click on a header puts the best or newest first, and the second reverses it', () => {
-  const clicked = ['metric:val/mAP', 'metric:loss/a', 'name', 'startedAt']
+  const clicked = ['metric:val/mAP', 'metric:a/loss', 'name', 'startedAt']
   const first = clicked.map((column) => nextSort('', column, RUNS))
-  expect(first).toEqual(['-metric:val/mAP', 'metric:loss/a', 'name', '-startedAt'])
+  expect(first).toEqual(['-metric:val/mAP', 'metric:a/loss', 'name', '-startedAt'])
   expect(clicked.map((column, at) => nextSort(first[at]!, column, RUNS))).toEqual([
     'metric:val/mAP',
-    '-metric:loss/a',
+    '-metric:a/loss',
     '-name',
     'startedAt',
   ])

@@ -45,7 +45,7 @@ afterAll(async () => {
 })
 
 it.each([
-  [0, /^rank 1 on \S+ \(pid \d+\) was killed by SIGKILL, last step 49/],
+  [0, /^crash: rank 1, step 49/],
   [1, /^NaN\/Inf: rank 2, step 7/],
   [2, /^straggler: rank 0, step (2[5-9]|3[0-4])\d(?!\d)/],
   [3, /^rank 2 stopped: no record for .*, last step 99/],
