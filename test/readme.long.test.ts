@@ -147,7 +147,7 @@ describe('what README and guide say is what the code says', () => {
   })
 
   test('options are those of the commands', async () => {
-    const commands = ['run', 'status', 'export', 'audit', 'sync', 'doctor', 'console', 'drill']
+    const commands = ['run', 'status', 'export', 'audit', 'sync', 'doctor', 'console', 'drill', 'compare']
     const helps = await Promise.all(commands.map((command) => place.run([command, '--help'])))
     const known = helps.map(({ stdout }) => stdout).join('')
     // What follows -- is the launcher's.

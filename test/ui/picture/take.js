@@ -1,6 +1,6 @@
 // Takes the pictures of README and guide: `npm run picture`, on a machine that does nothing else.
 import { spawn } from 'node:child_process'
-import { mkdirSync, rmSync } from 'node:fs'
+import { mkdirSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -23,7 +23,7 @@ const rankzero = (...words) => spawn(process.execPath, [join(ROOT, 'dist/cli/mai
 })
 const TRAIN = [process.execPath, join(import.meta.dirname, 'train.js')]
 for (const seed of ['1', '2']) {
-  await Promise.all(['0.02', '0.05', '0.15', '1.5'].map((rate) => {
+  await Promise.all(['0.02', '0.05', '0.15', '6'].map((rate) => {
     const earlier = rankzero('run', '--nproc', '2', '--', ...TRAIN, rate, seed)
     earlier.stderr.pipe(process.stderr)
     return new Promise((done) => earlier.on('close', done))
@@ -51,6 +51,18 @@ for (const [name, hash] of [['run-page', new URL(link).hash], ['browser', '#/?sm
   await sleep(2000)
   await page.screenshot({ path: join(ROOT, `docs/guide/${name}.png`) })
 }
+const spiky = rankzero('run', '--nproc', '8', '--', process.execPath, join(import.meta.dirname, 'spike.js'))
+await new Promise((done) => spiky.on('close', done))
+const newest = readdirSync(join(folder, 'rankzero')).filter((name) => /^\d{8}-/.test(name)).sort().at(-1)
+await page.goto(new URL(`#/run/${newest}`, page.url()).href)
+const plot = page.locator('.chart[aria-busy=false] .u-over').first()
+await page.getByText('8 ranks, finished').waitFor()
+const { width } = await plot.boundingBox()
+await plot.click({ position: { x: (width * 137) / 199, y: 10 } })
+await page.locator('.step-moves li').first().waitFor()
+await page.mouse.move(0, 0)
+await sleep(1000)
+await page.screenshot({ path: join(ROOT, 'docs/guide/step-panel.png') })
 await browser.close()
 server.kill()
 run.kill('SIGINT')

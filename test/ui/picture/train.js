@@ -11,8 +11,8 @@ const isSweep = rate !== undefined
 const [BATCH, LEARNING_RATE, STEP_MS, STEPS] = isSweep ? [16, Number(rate), 0, 1000] : [16, 0.5, 30, 1500]
 const SLOW = { rank: 13, from: 400, ms: 25 }
 
-const run = init({ project: 'digits', name: isSweep ? `lr-${rate}-seed-${seed}` : 'sixteen ranks' })
-run.params({ batch: BATCH, learningRate: LEARNING_RATE, seed: Number(seed) })
+const run = init({ project: 'digits', name: isSweep ? '' : 'sixteen ranks' })
+run.params({ batch: BATCH, lr: LEARNING_RATE, seed: Number(seed) })
 const { rank, worldSize } = run
 const digits = loadDigits()
 const shard = digits.train.filter((_, at) => at % worldSize === rank)
