@@ -212,13 +212,13 @@ it('rankzero compare says what differs, and from which step', async () => {
     place,
     `
 import rankzero
-for name, lr, steps in ("a", 0, 6), ("b", 0.25, 5):
+for name, lr, steps in ("plain", 0, 6), ("tuned", 0.25, 5):
     with rankzero.init(name=name, config={"optimizer": {"lr": lr}, "seed": 1}) as run:
         for step in range(steps): run.log({"loss": 1 + lr * (step // 2), "time/step": lr}, step=step)
         run.log({"same": float("nan")}, step=0)`,
   )
   await train(true, [PYTHON, path])
-  const compare = (...flags: string[]) => place.run(['compare', 'a', 'b', ...flags])
+  const compare = (...flags: string[]) => place.run(['compare', 'plain', 'tuned', ...flags])
   const { stdout, code } = await compare()
   expect([code, stdout]).toEqual([
     0,
