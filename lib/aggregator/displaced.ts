@@ -12,7 +12,7 @@ import {
 import { basename, dirname, join } from 'node:path'
 import { createRunDirectory } from '../backend/local.ts'
 import { errnoOf } from '../base/errors.ts'
-import { copyOpenLedger, openLedger } from '../ledger/ledger.ts'
+import { copyOpenLedger, openLedger } from '../ledger/index.ts'
 import { ledgerPath } from '../ledger/run-paths.ts'
 import { deletedText } from '../query/status/gaps.ts'
 import { DISPLACED_MS } from './limits.ts'

@@ -172,5 +172,7 @@ export const chmodSync = (): void => {}
 export const chownSync = (): void => {}
 export const copyFileSync = (from: string): never => { throw new SystemError('ENOTSUP', 'copyfile', from) }
 export const linkSync = (from: string): never => { throw new SystemError('ENOTSUP', 'link', from) }
+export const symlinkSync = linkSync
+export const readlinkSync = (path: string): never => { throw new SystemError('EINVAL', 'readlink', path) }
 export const utimesSync = (): void => {}
 export { constants, createReadStream, createWriteStream } from 'node:fs'

@@ -36,6 +36,11 @@ export function openLedger(path: string, options: { readonly?: boolean } = {}): 
   return new SimLedger(file, disk)
 }
 
+/** No run directory is deleted here. */
+export function copyOpenLedger(path: string): never {
+  throw failed(path, 'ENOTSUP')
+}
+
 export const readLedger = (file: LedgerFile): Ledger => new SimLedger(file, null)
 
 const failed = (path: string, code: string): RankzeroError => new RankzeroError(
