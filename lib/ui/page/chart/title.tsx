@@ -77,7 +77,7 @@ function Summary({ lines, metric }: { lines: readonly Line[]; metric: string }):
       {`${count(lines.length)} ${kind}${lines.length === 1 ? '' : 's'}`}
       {leader !== undefined && lines.length > VALUES_MAX && (
         <>
-          {' · ★ best last value: '}
+          {' · best last: '}
           <LastOfRun line={leader} lines={lines} />
         </>
       )}
