@@ -10,7 +10,7 @@ import { messageOf } from '../base/errors.ts'
 import { setSegmentsAside } from '../indexer/staging.ts'
 import { procStart } from '../journal/index.ts'
 import { fullDiskIn } from '../ledger/full-disk.ts'
-import type { Ledger } from '../ledger/index.ts'
+import { isNetwork, type Ledger } from '../ledger/index.ts'
 import { END_POLL_MS } from '../delivery/limits.ts'
 import { ACK_LINGER_MS } from '../session/limits.ts'
 import {
@@ -190,6 +190,7 @@ export class Aggregator {
     const applied = (...entry: Parameters<State['apply']>): void => this.applied(...entry)
     this.committer = new Committer(
       this.ledger, applied, (fault) => this.faulted(fault), (why) => this.leave(why))
+    this.committer.isPaced = isNetwork(dir) && !this.options.closing
     const { state, clock, diary: report, committer, session } = this
     this.outboxes = new Outboxes(this.backends, {
       ledger: this.ledger, state, report, closing: this.options.closing, barrier: () => committer.settled(),
@@ -333,14 +334,13 @@ export class Aggregator {
     this.answerRequests(now)
     const silentBefore = this.wake.silentBefore(now)
     // Decisions build on what is applied. A ledger that takes nothing gets no decisions either, nor an end.
-    let isWhole = this.committer.flush()
+    let isWhole = this.committer.flushIfDue()
     this.recordsSinceTick = 0
     // The copy closes its own rows, and the run must not end before it.
     if (this.parts.forking?.isCopying === true) return writeStatus()
-    if (isWhole) {
-      const lost = { now, since: this.wake.since, host: hostname(), closing: this.options.closing }
-      for (const note of this.state.decide(now)) this.committer.push(note)
-      for (const note of lostMembers(this.state, lost)) this.committer.push(note)
+    const { isPaced } = this.committer
+    if (isWhole && !isPaced) {
+      this.decide(now)
       isWhole = this.committer.flush()
     }
     this.adoptAsked()
@@ -354,11 +354,19 @@ export class Aggregator {
       closing: this.options.closing, deserted: this.ears.isDeserted, endAfter: this.endAfter,
       helloAt: Math.max(this.options.alone ? this.openedAt : -Infinity, this.intake.agents.helloAt),
     }) && this.isInPlace(true)) void this.finish()
+    // These seals share the next commit with the batches that arrive until then.
+    if (isWhole && isPaced && this.committer.flush()) this.decide(now)
     // All have left, and somebody waits for the end: it comes when it may, not with the next idle tick.
     const lingersMs = Math.min(this.wide ? Infinity : END_POLL_MS, this.lastChange + ACK_LINGER_MS - now)
     if (facts !== null && lingersMs > 0 && this.told === null) this.pulse?.within(lingersMs)
     // The last status is written by `close`, unless a full disk or lock servers may hold that up.
     if (this.session.state !== 'ended' || !isWhole || this.won.lockServers !== null) writeStatus()
+  }
+
+  private decide(now: number): void {
+    const lost = { now, since: this.wake.since, host: hostname(), closing: this.options.closing }
+    for (const note of this.state.decide(now)) this.committer.push(note)
+    for (const note of lostMembers(this.state, lost)) this.committer.push(note)
   }
 
   /** False: the run directory was deleted, and a successor goes on with a copy of the ledger. */

@@ -5,6 +5,7 @@ import type { Batch } from '../wire/index.ts'
 import { COMMIT_RETRY_MS } from '../delivery/limits.ts'
 import {
   COMMIT_BYTES, COMMIT_INTERVAL_MS, COMMIT_INTERVAL_MS_MAX, COMMIT_MANY, COMMIT_PART,
+  NETWORK_COMMIT_BYTES, NETWORK_COMMIT_MS,
 } from './limits.ts'
 
 interface Queued {
@@ -13,6 +14,10 @@ interface Queued {
   decoded: Batch | undefined
   done: () => void
 }
+
+/** Nothing but memory waits for these. A join, an end or a barrier holds up a process. */
+const mayWait = (draft: EntryDraft | null): boolean =>
+  draft !== null && (draft.type === 'batch' || ['seal', 'outbox', 'summary', 'totals'].includes(draft.kind))
 
 function entryOf(draft: EntryDraft, pos: number): Entry {
   if (draft.type !== 'batch') return { ...draft, pos }
@@ -25,6 +30,8 @@ function entryOf(draft: EntryDraft, pos: number): Entry {
  * Group commit: what arrives within COMMIT_INTERVAL_MS shares one durable transaction, then is applied, then
  * acknowledged. Order of arrival is order in the ledger is order of application.
  *
+ * With `isPaced`, entries that may wait are committed once per NETWORK_COMMIT_MS, by `flushIfDue`.
+ *
  * A failed commit (disk full) keeps everything queued and tries again: nothing is acknowledged that is not
  * durable. The queue is bounded by the credits of the agents; `onFault` is told once per fault, with '' when
  * it is over. A ledger that another process has fenced is told by `onFenced`, and takes nothing ever again.
@@ -32,6 +39,8 @@ function entryOf(draft: EntryDraft, pos: number): Entry {
 export class Committer {
   /** Others only read it. */
   readonly ledger: Ledger
+  /** For a network file system, where each commit costs four `fsync` calls that all its users pay for. */
+  isPaced = false
   private readonly apply: (entry: Entry, decoded: Batch | undefined) => void
   private readonly onFault: (fault: string) => void
   private readonly onFenced: (why: string) => void
@@ -42,6 +51,9 @@ export class Committer {
   private retryAt = 0
   private intervalMs = COMMIT_INTERVAL_MS
   private isGrouping = true
+  /** Whether the queue has something that must not wait for the pace. */
+  private isUrgent = false
+  private dueAt = 0
 
   constructor(
     ledger: Ledger,
@@ -77,8 +89,24 @@ export class Committer {
 
   private enqueue(queued: Queued): void {
     this.queue.push(queued)
-    if (this.bytes >= COMMIT_BYTES) this.flush()
-    else this.timer ??= setTimeout(() => this.flush(), this.isGrouping ? this.intervalMs : 0)
+    if (this.bytes >= COMMIT_BYTES) return void this.flush()
+    const canWait = this.isPaced && this.isGrouping && mayWait(queued.draft) && this.bytes < NETWORK_COMMIT_BYTES
+    if (canWait) {
+      // Only in case no tick comes.
+      this.timer ??= setTimeout(() => this.flush(), 2 * NETWORK_COMMIT_MS)
+    } else if (!this.isUrgent || this.timer === null) {
+      this.isUrgent = true
+      clearTimeout(this.timer ?? undefined)
+      this.timer = setTimeout(() => this.flush(), this.isGrouping ? this.intervalMs : 0)
+    }
+  }
+
+  /** Like `flush`, but false without a commit while the pace lets the queue wait. */
+  flushIfDue(): boolean {
+    if (!this.isPaced || !this.isGrouping || this.queue.length === 0) return this.flush()
+    if (monotonicMs() < this.dueAt) return false
+    this.dueAt = monotonicMs() + NETWORK_COMMIT_MS
+    return this.flush()
   }
 
   /** Commits what is queued. False when the ledger could not take it; it is tried again by itself. */
@@ -102,6 +130,7 @@ export class Committer {
     }
     this.queue = []
     this.bytes = 0
+    this.isUrgent = false
     this.pace(drafts.length, monotonicMs() - begun)
     this.report('')
     for (const { draft, decoded } of group) if (draft !== null) this.apply(entryOf(draft, ++pos), decoded)

@@ -13,6 +13,10 @@ export const COMMIT_PART = 0.1
 export const COMMIT_INTERVAL_MS_MAX = 100
 /** … or as soon as this much is waiting. */
 export const COMMIT_BYTES = 4 * MiB
+/** On a network file system, batches and seals are committed this often (ms) … */
+export const NETWORK_COMMIT_MS = 1000
+/** … unless this much is waiting: an agent sends a rank's next batch only below CALM_FLIGHT_BYTES. */
+export const NETWORK_COMMIT_BYTES = 128 * 1024
 /**
  * When all others have ended, a rank whose node was not heard of for this long (ms) is waited for no more:
  * its agent gave up after HEAD_PATIENCE_MS, or is gone; `sync` on that node delivers the rest.

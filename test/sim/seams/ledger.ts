@@ -180,3 +180,6 @@ class SimLock implements LockDb {
     if (options.unlink === true && this.#lock.term === 0) this.#disk.locks.delete(this.path)
   }
 }
+
+/** Every third seed has the pace of a network file system. */
+export const isNetwork = (): boolean => context().world.seed % 3 === 2

@@ -1,0 +1,64 @@
+/** How often the aggregator commits on a network file system. */
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, it, vi, type MockInstance } from 'vitest'
+import { Committer } from '../../lib/aggregator/commit.ts'
+import { NETWORK_COMMIT_BYTES } from '../../lib/aggregator/limits.ts'
+import { openLedger, type Ledger } from '../../lib/ledger/index.ts'
+
+let dir = ''
+let ledger: Ledger
+let committer: Committer
+let commits: MockInstance
+let [sent, acknowledged] = [0, 0]
+
+beforeEach(() => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] })
+  dir = mkdtempSync(join(tmpdir(), 'rz-commit-'))
+  ledger = openLedger(join(dir, 'ledger.sqlite'), { network: true })
+  commits = vi.spyOn(ledger, 'append')
+  committer = new Committer(ledger, () => {}, expect.fail, expect.fail)
+  committer.isPaced = true
+  ;[sent, acknowledged] = [0, 0]
+})
+afterEach(() => {
+  vi.useRealTimers()
+  ledger.close()
+  rmSync(dir, { recursive: true })
+})
+
+function send(bytes = 100): void {
+  const seq = ++sent
+  const batch = { instance: 'a'.repeat(32), firstSeq: seq, lastSeq: seq, data: new Uint8Array(bytes), at: 0 }
+  committer.push({ type: 'batch', ...batch }, () => acknowledged++)
+}
+
+it('commits steady batches once a second, and acknowledges only what is committed', () => {
+  for (let tick = 0; tick < 100; tick++) {
+    send()
+    vi.advanceTimersByTime(100)
+    committer.flushIfDue()
+    expect([...ledger.entries()]).toHaveLength(acknowledged)
+  }
+  expect([commits.mock.calls.length, acknowledged]).toEqual([10, 91])
+})
+
+it.each([
+  ['an end', () => committer.push({ type: 'note', kind: 'ended', body: {}, at: 0 })],
+  ['a barrier', () => committer.barrier(() => {})],
+  ['a burst', () => send(NETWORK_COMMIT_BYTES)],
+])('does not let %s wait', (_, push) => {
+  send()
+  vi.advanceTimersByTime(100)
+  expect(acknowledged).toBe(0)
+  push()
+  vi.advanceTimersByTime(10)
+  expect(acknowledged).toBe(sent)
+})
+
+it('commits without a tick too', () => {
+  send()
+  vi.advanceTimersByTime(2000)
+  expect(acknowledged).toBe(1)
+})
