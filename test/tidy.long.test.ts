@@ -35,7 +35,6 @@ const LIBRARIES: Record<string, string[]> = {
   'better-sqlite3': ['ledger'],
   'commander': ['cli'],
   'fzstd': ['backend'],
-  'hyparquet-writer': ['cli'],
   'hyparquet-writer/src/bytewriter.js': ['derived'],
   'hyparquet-writer/src/datapage.js': ['derived'],
   'hyparquet-writer/src/delta.js': ['derived'],

@@ -90,8 +90,7 @@ export class Committer {
   private enqueue(queued: Queued): void {
     this.queue.push(queued)
     if (this.bytes >= COMMIT_BYTES) return void this.flush()
-    const canWait = this.isPaced && this.isGrouping && mayWait(queued.draft) && this.bytes < NETWORK_COMMIT_BYTES
-    if (canWait) {
+    if (this.isPaced && this.isGrouping && mayWait(queued.draft) && this.bytes < NETWORK_COMMIT_BYTES) {
       // Only in case no tick comes.
       this.timer ??= setTimeout(() => this.flush(), 2 * NETWORK_COMMIT_MS)
     } else if (!this.isUrgent || this.timer === null) {

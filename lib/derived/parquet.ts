@@ -1,11 +1,11 @@
 /**
- * Writes Parquet files of one row group from typed arrays.
+ * Writes Parquet files from typed arrays.
  *
  * hyparquet supplies the page headers, the footer and the integer encoding. Its table-level functions are not
  * used: they are asynchronous and handle each cell, null or not, as a JavaScript value. Here a float column
  * is one copy, and nulls cost nothing.
  */
-import type { ColumnChunk, Encoding, SchemaElement } from 'hyparquet/src/types.js'
+import type { ColumnChunk, Encoding, RowGroup, SchemaElement } from 'hyparquet/src/types.js'
 import { ByteWriter } from 'hyparquet-writer/src/bytewriter.js'
 import { writePageHeader } from 'hyparquet-writer/src/datapage.js'
 import { deltaBinaryPack } from 'hyparquet-writer/src/delta.js'
@@ -24,8 +24,14 @@ export type ParquetColumn = { name: string } &
     /** Nullable. `values` has only the `present` rows. `float`: FLOAT if that is exact, else DOUBLE. */
     | { type: 'float' | 'double'; values: Float64Array; present: readonly Repeat<boolean>[] }
     | { type: 'int32'; repeats: readonly Repeat<number>[] }
-    | { type: 'string'; repeats: readonly Repeat<string>[] }
+    /** Nullable with `present`, and `repeats` then has only those rows. `hasBounds`: with statistics. */
+    | { type: 'string'; repeats: readonly Repeat<string>[]; present?: Present; hasBounds?: boolean }
+    /** INT32, for values that seldom repeat. Nullable in the same way. */
+    | { type: 'deltas'; values: Int32Array; present?: Present }
+    | { type: 'boolean'; values: Uint8Array }
   )
+
+type Present = readonly Repeat<boolean>[] | undefined
 
 const MAGIC = 0x31524150
 const TEXT = { converted_type: 'UTF8', logical_type: { type: 'STRING' } } as const
@@ -38,9 +44,11 @@ interface Page {
 
 export class ParquetBuilder {
   readonly #out: ByteWriter
-  readonly #rows: number
-  readonly #schema: SchemaElement[] = []
-  readonly #chunks: ColumnChunk[] = []
+  readonly #groups: RowGroup[] = []
+  /** Of the current row group. */
+  #rows: number
+  #schema: SchemaElement[] = []
+  #chunks: ColumnChunk[] = []
 
   /** `bytesHint` avoids copies while the file grows. */
   constructor(rows: number, bytesHint = 1024) {
@@ -49,23 +57,44 @@ export class ParquetBuilder {
     this.#out.appendUint32(MAGIC)
   }
 
-  /** Returns null for a column of repeats. */
+  /** Starts another row group, which must get the same columns. */
+  nextGroup(rows: number): void {
+    this.#endGroup()
+    this.#rows = rows
+    this.#schema = []
+  }
+
+  /** The bytes since the last call. They are valid until the next change. */
+  take(): Uint8Array {
+    const bytes = this.#out.getBytes()
+    this.#out.index = 0
+    return bytes
+  }
+
+  /** Returns null for a column that rankzero does not read back. */
   add(column: ParquetColumn): Chunk | null {
+    const levels =
+      'present' in column && column.present !== undefined
+        ? runLengths(
+            column.present.map(([is, n]) => [+is, n]),
+            1,
+          )
+        : null
     if ('repeats' in column) {
-      this.#addDictionary(column)
+      this.#addDictionary(column, levels)
+      return null
+    }
+    if (column.type === 'deltas' || column.type === 'boolean') {
+      const page = column.type === 'deltas' ? deltaPage(column.values) : bitPage(column.values)
+      const start = this.#out.offset
+      this.#addPage(page, levels, this.#rows - column.values.length)
+      this.#addChunk(column.name, page, start, start, levels !== null)
       return null
     }
     const { name, values } = column
     const start = this.#out.offset
     const { coding, ...page } =
       column.type === 'integer' ? integerPage(values) : floatPage(values, column.type)
-    const levels =
-      'present' in column
-        ? runLengths(
-            column.present.map(([is, n]) => [+is, n]),
-            1,
-          )
-        : null
     this.#addPage(page, levels, this.#rows - values.length)
     const { meta_data: meta } = this.#addChunk(name, page, start, start, levels !== null)
     if (page.type === 'INT64' && values.length > 0) {
@@ -84,22 +113,30 @@ export class ParquetBuilder {
   }
 
   finish(metadata: Record<string, string> = {}): Uint8Array {
-    const [out, columns, rows] = [this.#out, this.#chunks, BigInt(this.#rows)]
-    const bytes = columns.reduce((sum, { meta_data: meta }) => sum + meta!.total_compressed_size, 0n)
+    this.#endGroup()
+    const out = this.#out
     writeMetadata(out, {
       version: 2,
       created_by: 'rankzero',
-      num_rows: rows,
+      num_rows: this.#groups.reduce((sum, group) => sum + group.num_rows, 0n),
       metadata_length: 0,
-      schema: [{ name: 'rankzero', num_children: columns.length }, ...this.#schema],
-      row_groups: rows === 0n ? [] : [{ columns, num_rows: rows, total_byte_size: bytes }],
+      schema: [{ name: 'rankzero', num_children: this.#schema.length }, ...this.#schema],
+      row_groups: this.#groups,
       key_value_metadata: Object.entries(metadata).map(([key, value]) => ({ key, value })),
     })
     out.appendUint32(MAGIC)
     return out.getBytes()
   }
 
-  #addDictionary({ name, type, repeats }: Extract<ParquetColumn, { repeats: unknown }>): void {
+  #endGroup(): void {
+    const columns = this.#chunks
+    const bytes = columns.reduce((sum, { meta_data: meta }) => sum + meta!.total_compressed_size, 0n)
+    if (this.#rows > 0) this.#groups.push({ columns, num_rows: BigInt(this.#rows), total_byte_size: bytes })
+    this.#chunks = []
+  }
+
+  #addDictionary(column: Extract<ParquetColumn, { repeats: unknown }>, levels: Uint8Array | null): void {
+    const { name, type, repeats } = column
     const places = new Map<string | number, number>()
     const dictionary = new ByteWriter()
     const indexes = repeats.map(([value, rows]): Repeat<number> => {
@@ -124,8 +161,11 @@ export class ParquetBuilder {
     const bits = Math.max(1, 32 - Math.clz32(Math.max(0, places.size - 1)))
     const data = Buffer.concat([Uint8Array.of(bits), runLengths(indexes, bits)])
     const page: Page = { type: type === 'string' ? 'BYTE_ARRAY' : 'INT32', encoding: 'RLE_DICTIONARY', data }
-    this.#addPage(page, null, 0)
-    this.#addChunk(name, page, start, dataStart, false)
+    this.#addPage(page, levels, this.#rows - indexes.reduce((sum, [, rows]) => sum + rows, 0))
+    const { meta_data: meta } = this.#addChunk(name, page, start, dataStart, levels !== null)
+    if (column.type !== 'string' || column.hasBounds !== true || places.size === 0) return
+    const texts = [...places.keys()].map((text) => Buffer.from(String(text))).sort((a, b) => a.compare(b))
+    meta!.statistics = { min_value: String(texts[0]), max_value: String(texts.at(-1)), null_count: 0n }
   }
 
   #addPage({ encoding, data }: Page, levels: Uint8Array | null, nulls: number): void {
@@ -205,6 +245,18 @@ function floatPage(values: Float64Array, type: 'float' | 'double'): Page & { cod
   return singles !== null && Buffer.compare(bytesOf(new Float64Array(singles)), bytesOf(values)) === 0
     ? { type: 'FLOAT', encoding: 'PLAIN', coding: 'f32', data: bytesOf(singles) }
     : { type: 'DOUBLE', encoding: 'PLAIN', coding: 'f64', data: bytesOf(values) }
+}
+
+function deltaPage(values: Int32Array): Page {
+  const page = new ByteWriter()
+  deltaBinaryPack(page, values, 'INT32')
+  return { type: 'INT32', encoding: 'DELTA_BINARY_PACKED', data: page.getBytes() }
+}
+
+function bitPage(flags: Uint8Array): Page {
+  const data = new Uint8Array(Math.ceil(flags.length / 8))
+  for (let i = 0; i < flags.length; i++) data[i >> 3]! |= flags[i]! << (i & 7)
+  return { type: 'BOOLEAN', encoding: 'PLAIN', data }
 }
 
 function integerPage(values: Float64Array): Page & { coding: Coding } {

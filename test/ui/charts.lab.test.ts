@@ -152,7 +152,11 @@ it('keeps a spike visible in a smoothed comparison, as the maximum of a step ran
   await expect.poll(() => chart.locator('.tooltip-step').textContent()).toBe('Mean of steps 1,000–1,003')
   const range = valuesOf(spiky, 'loss').slice(1000, 1004)
   const near = chart.locator('.tooltip .near')
-  expect(await near.locator('.name, .low, .high').allTextContents()).toEqual([spikyLabel(), `${range[3]}`, '25'])
+  expect(await near.locator('.name, .low, .high').allTextContents()).toEqual([
+    spikyLabel(),
+    `${range[3]}`,
+    '25',
+  ])
   expect(Number(await near.locator('.value').textContent())).toBeCloseTo(
     range.reduce((a, b) => a + b) / 4,
     12,

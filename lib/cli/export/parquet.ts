@@ -5,7 +5,7 @@
  * Texts are strings, steps and counts integers, flags booleans; a null is a null, and a NaN that was logged a
  * NaN. Columns that tell metrics apart have bounds, so that a reader can pass over what it does not want.
  */
-import { ByteWriter, ParquetWriter, type Element, type Source } from 'hyparquet-writer'
+import { ParquetBuilder, type ParquetColumn, type Repeat } from '../../derived/parquet.ts'
 import type { Column, Table } from '../../query/tables/core-table.ts'
 
 /** Whole numbers of a double that need 64 bits. */
@@ -14,70 +14,80 @@ const WHOLE = new Set(['step', 'time'])
 const REQUIRED = new Set([
   'metric', 'step', 'rank', 'count', 'expected', 'nan', 'inf', 'time', 'instance', 'attempt', 'role',
 ])
-const WITH_BOUNDS = new Set(['metric', 'step'])
 
 export class ParquetFile {
-  private readonly bytes = new ByteWriter()
-  private file: ParquetWriter | null = null
+  private readonly file = new ParquetBuilder(0)
 
   /** What there is to be written. */
   add(table: Table): Uint8Array {
-    this.file ??= new ParquetWriter({
-      writer: this.bytes, schema: schemaOf(table), codec: 'UNCOMPRESSED', createdBy: 'rankzero',
-    })
-    if (table.length > 0) {
-      this.file.write({ columnData: table.columns.map(sourceOf), rowGroupSize: table.length, pageSize: 0 })
-    }
-    return this.taken()
+    this.file.nextGroup(table.length)
+    for (const column of table.columns) this.file.add(columnOf(column))
+    return this.file.take().slice()
   }
 
   /** The rest of the file. */
   end(): Uint8Array {
-    this.file?.finish()
-    return this.taken()
-  }
-
-  private taken(): Uint8Array {
-    const bytes = this.bytes.getBytes().slice()
-    this.bytes.index = 0
-    return bytes
+    return this.file.finish()
   }
 }
 
-function schemaOf({ columns }: Table): Element[] {
-  return [{ name: 'rankzero', num_children: columns.length }, ...columns.map((column): Element => {
-    const { name, type } = column
-    const repetition_type = type === 'bool' || REQUIRED.has(name) ? 'REQUIRED' : 'OPTIONAL'
-    if (type === 'dict' || type === 'text') {
-      const text = { converted_type: 'UTF8', logical_type: { type: 'STRING' } } as const
-      return { name, type: 'BYTE_ARRAY', ...text, repetition_type }
+function columnOf(column: Column): ParquetColumn {
+  const { name } = column
+  const optional = (present: Repeat<boolean>[]): Repeat<boolean>[] | undefined =>
+    REQUIRED.has(name) ? undefined : present
+  switch (column.type) {
+    case 'bool':
+      return { name, type: 'boolean', values: column.data }
+    case 'text': {
+      const present = optional([[true, column.data.length]])
+      return { name, type: 'string', repeats: column.data.map((text) => [text, 1]), present }
     }
-    if (type === 'bool') return { name, type: 'BOOLEAN', repetition_type }
-    if (WHOLE.has(name)) return { name, type: 'INT64', repetition_type }
-    return { name, type: type === 'i32' ? 'INT32' : 'DOUBLE', repetition_type }
-  })]
-}
-
-function sourceOf(column: Column): Source {
-  const { name, type, data } = column
-  const statistics = WITH_BOUNDS.has(name)
-  if (type === 'dict') {
-    const texts = Array.from(column.data, (place) => column.values[place] ?? null)
-    return { name, data: texts, encoding: 'RLE_DICTIONARY', statistics }
+    case 'dict': {
+      const all = repeatsOf(column.data.length, (row) => column.values[column.data[row]!] ?? null)
+      const repeats = all.filter((one): one is Repeat<string> => one[0] !== null)
+      const present = optional(all.map(([text, rows]) => [text !== null, rows]))
+      return { name, type: 'string', repeats, present, hasBounds: name === 'metric' }
+    }
+    case 'i32': {
+      const present = presentIn(column)
+      return { name, type: 'deltas', values: withoutNulls(column.data, present), present: optional(present) }
+    }
+    case 'f64': {
+      // Adding 0 turns -0 into an integer.
+      const whole = (value: number): number => Math.round(value) + 0
+      if (WHOLE.has(name)) return { name, type: 'integer', values: column.data.map(whole) }
+      const present = presentIn(column)
+      return { name, type: 'double', values: withoutNulls(column.data, present), present }
+    }
   }
-  if (type === 'text') return { name, data: column.data, encoding: 'PLAIN', statistics }
-  if (type === 'bool') return { name, data: Array.from(column.data, (flag) => flag === 1), statistics }
-  const cells = WHOLE.has(name) ? wholes(data as Float64Array) : withNulls(column)
-  return { name, data: cells, encoding: 'PLAIN', statistics }
 }
 
-const wholes = (data: Float64Array): BigInt64Array =>
-  BigInt64Array.from(data, (value) => BigInt(Math.round(value)))
+function repeatsOf<Value>(length: number, valueAt: (row: number) => Value): Repeat<Value>[] {
+  const repeats: Repeat<Value>[] = []
+  for (let from = 0, to = 0; from < length; from = to) {
+    const value = valueAt(from)
+    do to++
+    while (to < length && valueAt(to) === value)
+    repeats.push([value, to - from])
+  }
+  return repeats
+}
 
-/** As it is where nothing is null. */
-function withNulls(column: Extract<Column, { type: 'f64' | 'i32' }>): Source['data'] {
+function presentIn(column: Extract<Column, { type: 'f64' | 'i32' }>): Repeat<boolean>[] {
   const { data, nulls } = column
-  if (nulls !== null) return Array.from(data, (value, row) => nulls[row] === 1 ? null : value)
-  if (column.type === 'i32' || column.exact || !data.some(Number.isNaN)) return data
-  return Array.from(data, (value) => Number.isNaN(value) ? null : value)
+  if (nulls !== null) return repeatsOf(data.length, (row) => nulls[row] !== 1)
+  if (column.type === 'i32' || column.exact || !column.data.includes(NaN)) return [[true, data.length]]
+  return repeatsOf(data.length, (row) => !Number.isNaN(data[row]))
+}
+
+function withoutNulls<Data extends Float64Array | Int32Array>(data: Data, present: Repeat<boolean>[]): Data {
+  if (present.every(([isThere]) => isThere)) return data
+  const kept = data.slice()
+  let [from, to] = [0, 0]
+  for (const [isThere, rows] of present) {
+    if (isThere) kept.copyWithin(to, from, from + rows)
+    to += isThere ? rows : 0
+    from += rows
+  }
+  return kept.subarray(0, to) as Data
 }
