@@ -131,8 +131,8 @@ export const UI_BODY_BYTES_MAX = 131_072
 export const LAYOUT_BYTES_MAX = 1024 * 1024
 /** All saved views of one runs directory (a typical one has 1 kB), and the characters of a view's name. */
 export const [SAVED_VIEWS_BYTES_MAX, VIEW_NAME_CHARS_MAX] = [4 * 1024 * 1024, 100] as const
-/** Records that give log lines their exact step (16 MB, 0.5 s), and how many steps are read of more. */
-export const [PROGRESS_RECORDS_MAX, PROGRESS_SAMPLES] = [1_000_000, 128] as const
+/** Records that give log lines their exact step (16 MB), and how many steps are read of more. */
+export const [PROGRESS_RECORDS_MAX, PROGRESS_SAMPLES] = [1_000_000, 32] as const
 /** The step panel: metrics that it compares, and lists; ranks that it lists at first; and log lines. */
 export const [STEP_METRICS_MAX, STEP_METRICS_SHOWN, STEP_RANKS_SHOWN, STEP_LINES_SHOWN] =
   [512, 5, 8, 40] as const

@@ -7,6 +7,7 @@ import { Committer } from '../../lib/aggregator/commit.ts'
 import { NETWORK_COMMIT_BYTES } from '../../lib/aggregator/limits.ts'
 import { openLedger, type Ledger } from '../../lib/ledger/index.ts'
 
+const unexpected = (why: string): never => expect.fail(why)
 let dir = ''
 let ledger: Ledger
 let committer: Committer
@@ -18,7 +19,7 @@ beforeEach(() => {
   dir = mkdtempSync(join(tmpdir(), 'rz-commit-'))
   ledger = openLedger(join(dir, 'ledger.sqlite'), { network: true })
   commits = vi.spyOn(ledger, 'append')
-  committer = new Committer(ledger, () => {}, expect.fail, expect.fail)
+  committer = new Committer(ledger, () => {}, unexpected, unexpected)
   committer.isPaced = true
   ;[sent, acknowledged] = [0, 0]
 })

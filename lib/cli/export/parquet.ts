@@ -35,31 +35,25 @@ function columnOf(column: Column): ParquetColumn {
   const { name } = column
   const optional = (present: Repeat<boolean>[]): Repeat<boolean>[] | undefined =>
     REQUIRED.has(name) ? undefined : present
-  switch (column.type) {
-    case 'bool':
-      return { name, type: 'boolean', values: column.data }
-    case 'text': {
-      const present = optional([[true, column.data.length]])
-      return { name, type: 'string', repeats: column.data.map((text) => [text, 1]), present }
-    }
-    case 'dict': {
-      const all = repeatsOf(column.data.length, (row) => column.values[column.data[row]!] ?? null)
-      const repeats = all.filter((one): one is Repeat<string> => one[0] !== null)
-      const present = optional(all.map(([text, rows]) => [text !== null, rows]))
-      return { name, type: 'string', repeats, present, hasBounds: name === 'metric' }
-    }
-    case 'i32': {
-      const present = presentIn(column)
-      return { name, type: 'deltas', values: withoutNulls(column.data, present), present: optional(present) }
-    }
-    case 'f64': {
-      // Adding 0 turns -0 into an integer.
-      const whole = (value: number): number => Math.round(value) + 0
-      if (WHOLE.has(name)) return { name, type: 'integer', values: column.data.map(whole) }
-      const present = presentIn(column)
-      return { name, type: 'double', values: withoutNulls(column.data, present), present }
-    }
+  if (column.type === 'bool') return { name, type: 'boolean', values: column.data }
+  if (column.type === 'text') {
+    const present = optional([[true, column.data.length]])
+    return { name, type: 'string', repeats: column.data.map((text) => [text, 1]), present }
   }
+  if (column.type === 'dict') {
+    const all = repeatsOf(column.data.length, (row) => column.values[column.data[row]!] ?? null)
+    const repeats = all.filter((one): one is Repeat<string> => one[0] !== null)
+    const present = optional(all.map(([text, rows]) => [text !== null, rows]))
+    return { name, type: 'string', repeats, present, hasBounds: name === 'metric' }
+  }
+  if (WHOLE.has(name)) {
+    // Adding 0 turns -0 into an integer.
+    return { name, type: 'integer', values: new Float64Array(column.data).map((one) => Math.round(one) + 0) }
+  }
+  const present = presentIn(column)
+  return column.type === 'i32'
+    ? { name, type: 'deltas', values: withoutNulls(column.data, present), present: optional(present) }
+    : { name, type: 'double', values: withoutNulls(column.data, present), present }
 }
 
 function repeatsOf<Value>(length: number, valueAt: (row: number) => Value): Repeat<Value>[] {

@@ -106,7 +106,9 @@ export function Console({ run }: { run: string }): JSX.Element {
 }
 
 export const stepLabel = ({ step, stepIs }: PlacedLine): string =>
-  (stepIs === undefined ? '' : { about: '≈ ', before: '< ' }[stepIs]) + count(step)
+  stepIs === 'before' && step === 0
+    ? '–'
+    : (stepIs === undefined ? '' : { about: '≈ ', before: '< ' }[stepIs]) + count(step)
 
 function LogLine(props: { line: PlacedLine; before: PlacedLine | undefined; wraps: boolean }): JSX.Element {
   const { before, wraps } = props

@@ -7,7 +7,7 @@ import type { Member, Metric } from '../../state/model.ts'
 import { PROGRESS_RECORDS_MAX, PROGRESS_SAMPLES } from '../limits.ts'
 import { Progress, type Reached } from '../model/core-progress.ts'
 import { extentOf, readWindow } from './points.ts'
-import { View } from './views.ts'
+import { metricOf, View } from './views.ts'
 
 /** Of a line that many ranks printed, only so many are asked for their step. */
 const RANKS_ASKED_MAX = 16
@@ -20,6 +20,12 @@ export function leadOf(history: History, role: string | null): string | null {
     .filter(({ records }) => records > 0)
     .sort((a, b) => b.last - a.last || b.records - a.records)
   return lead === undefined ? null : seriesOf(history.metrics, lead.metric)
+}
+
+/** Whether a `ProgressView` of this chart reads all records. */
+export function isExact(history: History, name: string): boolean {
+  const metric = metricOf(history, name)
+  return metric !== undefined && extentOf(history, metric).records <= PROGRESS_RECORDS_MAX
 }
 
 export class ProgressView extends View {

@@ -127,10 +127,14 @@ export class RunData {
     const open = this.#of(run)
     const console = (open.console ??= new RunConsole(run.dir, status))
     console.status = status
+    const hasGoneBack = status.launches !== undefined || (status.rewinds ?? []).some(({ step }) => step > 0)
     const [{ clock, ...timed }, { reachedBy, ...placed }, isPart] = await Promise.all([
-      open.reader.clock(UI_READ_MS), open.reader.progress(UI_READ_MS), isPartAfter(UI_READ_MS, open, console),
+      open.reader.clock(UI_READ_MS), open.reader.progress(UI_READ_MS, hasGoneBack),
+      isPartAfter(UI_READ_MS, open, console),
     ])
-    return console.answer(asked, clock, reachedBy, isPart || timed.isPart || placed.isPart)
+    // The step panel shows estimated steps rather than wait for the exact ones.
+    const waitsForSteps = placed.isPart && (asked.around ?? null) === null
+    return console.answer(asked, clock, reachedBy, isPart || timed.isPart || waitsForSteps)
   }
 
   /** Closes the run's files, which would keep its disk space in use after it is deleted. */

@@ -12,7 +12,7 @@ import type { Reached } from '../model/core-progress.ts'
 import type { Basis } from '../model/core-rank-map.ts'
 import type { Cut } from '../model/core-series.ts'
 import { CLOCK_BUCKETS, PRELOADED_BUCKETS, PRELOADED_METRICS_MAX, SERIES_BUCKETS_MAX } from '../limits.ts'
-import { leadOf, ProgressView } from './progress.ts'
+import { isExact, leadOf, ProgressView } from './progress.ts'
 import type { RunFollower } from './run-follower.ts'
 import { RunViews } from './run-views.ts'
 import { StepView } from './step-view.ts'
@@ -64,13 +64,17 @@ export class RunReader {
     return { clock: this.#currentClock(), isPart: !isDone }
   }
 
-  /** `isPart`: it took longer than `ms`, and some steps are unknown. */
-  async progress(ms: number): Promise<{ reachedBy: ReachedBy; isPart: boolean }> {
+  /**
+   * `isPart`: it took longer than `ms`, and some steps are unknown.
+   *
+   * @param hasGoneBack Otherwise the step clock estimates the steps of a large run better than samples do.
+   */
+  async progress(ms: number, hasGoneBack: boolean): Promise<{ reachedBy: ReachedBy; isPart: boolean }> {
     const views = new Map<string, ProgressView>()
     const isDone = await within(ms, this.#views.update((history) => {
       for (const role of history.members.roles.keys()) {
         const name = leadOf(history, role)
-        if (name === null) continue
+        if (name === null || !(hasGoneBack || isExact(history, name))) continue
         views.set(role, this.#views.view(JSON.stringify(['progress', name]), () => new ProgressView(name)))
       }
       return [...views.values()]
