@@ -81,14 +81,13 @@ export function whereTo(me: Caller, owner: Owner | null, key: string | null = nu
   if (where.path === null && identity.worldSize === 1 && !identity.role && !isMainThread) {
     return nextOf(apart(env, where, nameOf(facts)))
   }
+  claim(me, where)
   if (identity.source === SINGLE && where.path !== null) {
     // The first line decides whose name the run has, also when several begin at once.
-    const begun = claim(me, where)
+    const begun = ofRole(linesOf(where), identity)
     const isTaken = holdersOfKey(begun, named, facts.pid).some((pid) => procStart(pid))
     if (isTaken) return { ...where, isTaken }
-    if (isOwnProgram(begun, where.base, named)) {
-      return numbered(me, { ...where, base: programBase(job, named) }, true)
-    }
+    if (isOwnProgram(begun, where.base, named)) return asProgram(me, where)
   }
   return numbered(me, where, false)
 }
@@ -98,13 +97,18 @@ const taskOf = ({ source, worldSize, role, conflicts, launcher }: Identity): num
   source === ARGUMENT && worldSize === 1 && !role
     ? conflicts.find((claim) => claim.source === launcher)?.rank ?? 0 : 0
 
+function asProgram(me: Caller, ofJob: Where): Where {
+  const where = { ...ofJob, base: programBase(ofJob.job, me.named) }
+  claim(me, where)
+  return numbered(me, where, true)
+}
+
 function numbered(me: Caller, where: Where, isProgram: boolean): Where {
   const { env, facts, identity } = me
   const mine = lineOf(where, identity, me.named)
   const restarted = (env.TORCHELASTIC_RESTART_COUNT ?? '0') !== '0'
-  const isSolo = identity.worldSize === 1 && !identity.pool
-  const begun = isSolo ? claim(me, where) : ofRole(linesOf(where), identity)
-  if (isSolo && isHeld(holdersOf(begun, mine), mine, restarted || isProgram)) {
+  const begun = ofRole(linesOf(where), identity)
+  if (isSolo(identity) && isHeld(holdersOf(begun, mine), mine, restarted || isProgram)) {
     return nextOf(apart(env, where, nameOf(facts)))
   }
   const known = counts.get(where.base) ?? (isProgram ? programRun(begun, where.base, mine) : undefined)
@@ -122,9 +126,12 @@ function isHeld(holders: readonly JobRun[], mine: JobRun, mayFollow: boolean): b
   return !mayFollow && mine.role === undefined && (counts.size > 0 || isNextTrial(last, mine))
 }
 
-function claim({ identity, named }: Caller, where: Where): JobRun[] {
-  if (where.path !== null) addJobRun(where.path, { ...lineOf(where, identity, named), meeting: '' })
-  return ofRole(linesOf(where), identity)
+const isSolo = ({ worldSize, pool }: Identity): boolean => worldSize === 1 && !pool
+
+/** Call it once per base: after a second claim, two processes could each find the other one ahead. */
+function claim({ identity, named }: Caller, where: Where): void {
+  if (where.path === null || !isSolo(identity)) return
+  addJobRun(where.path, { ...lineOf(where, identity, named), meeting: '' })
 }
 
 const linesOf = ({ path, launch }: Where): JobRun[] => path === null ? [] : readJobRuns(path, launch ?? '')
@@ -163,10 +170,8 @@ function meetingOf(
 }
 
 /** A program that a logger's process started, and that names an experiment of its own. */
-export function programOf(me: Caller, owner: Owner): Where {
-  const where = inJob(me, owner.job || owner.meeting)
-  return numbered(me, { ...where, base: programBase(where.job, me.named) }, true)
-}
+export const programOf = (me: Caller, owner: Owner): Where =>
+  asProgram(me, inJob(me, owner.job || owner.meeting))
 
 /** A child or thread of a logger that runs a trial. */
 export const trialOf = (me: Caller, owner: Owner): Where =>

@@ -68,6 +68,27 @@ it.each([
   await expectRuns(TRIALS)
 })
 
+it('one of two processes that call init() in lockstep takes the first run of the job', async () => {
+  const code = `${TRIAL}
+from rankzero._rank import select_run
+turns = [multiprocessing.Semaphore(0), multiprocessing.Semaphore(0)]
+add, plain = select_run.add_job_run, trial
+def trial(lr):
+    def in_turn(path, line):
+        # Each writes a line and reads the file while the other one waits.
+        turns[2 - lr].release()
+        if line.meeting: select_run.add_job_run = add
+        turns[lr - 1].acquire()
+        add(path, line)
+        if line.meeting: turns[2 - lr].release()
+    select_run.add_job_run = in_turn
+    if lr == 2: turns[1].acquire()
+    plain(lr)
+both(fork, lambda lr: {})`
+  await train(true, [PYTHON, script(place, code)])
+  await expectRuns(TRIALS)
+})
+
 itSampled(['fork', 'threading.Thread'])('a %s with another config leaves its parent', async (kind) => {
   const code = `${TRIAL}
 run = rankzero.init(config={"lr": 0})

@@ -74,13 +74,14 @@ def where_to(
     if identity.pool:
         nth = newest_of(read_job_runs(path, launch or "") if path else [], where.base)
         return where._replace(nth=nth, meeting=later_meeting(where.base, nth))
+    _claim(where, identity, named)
     if identity.source == SINGLE and where.path is not None:
         # The first line decides whose name the run has, also when several begin at once.
-        begun = _claim(where, identity, named)
+        begun = _begun(where, identity)
         if any(proc_start(pid) for pid in holders_of_key(begun, named, facts.pid)):
             return where._replace(is_taken=True)
         if is_own_program(begun, where.base, named):
-            return _numbered(env, facts, identity, named, where._replace(base=program_base(job, named)), True)
+            return _as_program(env, facts, identity, named, where)
     return _numbered(env, facts, identity, named, where, False)
 
 
@@ -97,14 +98,19 @@ def _meeting_of(
     return meeting
 
 
+def _as_program(env: Mapping[str, str], facts: Facts, identity: Identity, named: str, where: Where) -> Where:
+    where = where._replace(base=program_base(where.job, named))
+    _claim(where, identity, named)
+    return _numbered(env, facts, identity, named, where, True)
+
+
 def _numbered(
     env: Mapping[str, str], facts: Facts, identity: Identity, named: str, where: Where, is_program: bool
 ) -> Where:
     mine = _line(where, identity, named)
     restarted = env.get("TORCHELASTIC_RESTART_COUNT", "0") != "0"
-    is_solo = identity.world_size == 1 and not identity.pool
-    begun = _claim(where, identity, named) if is_solo else _begun(where, identity)
-    if is_solo and _is_held(holders_of(begun, where.base, facts.pid), mine, restarted or is_program):
+    begun = _begun(where, identity)
+    if _is_solo(identity) and _is_held(holders_of(begun, where.base, facts.pid), mine, restarted or is_program):
         return _next_of(_apart(env, where, _name_of(facts)))
     nth = _counts.get(where.base)
     again = False
@@ -130,10 +136,14 @@ def _is_held(holders: List[JobRun], mine: JobRun, may_follow: bool) -> bool:
     return is_worker or bool(_counts) or is_next_trial(holders[-1], mine)
 
 
-def _claim(where: Where, identity: Identity, named: str) -> List[JobRun]:
-    if where.path is not None:
+def _is_solo(identity: Identity) -> bool:
+    return identity.world_size == 1 and not identity.pool
+
+
+def _claim(where: Where, identity: Identity, named: str) -> None:
+    """Call it once per base: after a second claim, two processes could each find the other one ahead."""
+    if where.path is not None and _is_solo(identity):
         add_job_run(where.path, _line(where, identity, named)._replace(meeting=""))
-    return _begun(where, identity)
 
 
 def _begun(where: Where, identity: Identity) -> List[JobRun]:
@@ -168,8 +178,7 @@ def program_of(
     env: Mapping[str, str], facts: Facts, identity: Identity, owner: Owner, named: str, config: str
 ) -> Where:
     """A program that a logger's process started, and that names an experiment of its own."""
-    where = _below(env, owner, config)
-    return _numbered(env, facts, identity, named, where._replace(base=program_base(where.job, named)), True)
+    return _as_program(env, facts, identity, named, _below(env, owner, config))
 
 
 def trial_of(env: Mapping[str, str], facts: Facts, owner: Owner, config: str) -> Where:
