@@ -14,7 +14,7 @@ import { limitOf, queryEntries, type RunQuery } from './reader/core-run-query.ts
 import { readEdits } from './reader/edits.ts'
 import { changeRun } from './reader/manage.ts'
 import { missingAssets } from './reader/missing-assets.ts'
-import { listEntriesSync } from './reader/run-list.ts'
+import { listEntriesSync } from './reader/run-entries.ts'
 import { findSetting } from './config/find.ts'
 import { readConfig } from './config/layers.ts'
 import type { Ledger } from './ledger/index.ts'

@@ -15,7 +15,7 @@ import {
 } from '../reader/core-compare.ts'
 import { textOf } from '../reader/core-filter-fields.ts'
 import { findRun, type FoundRun } from '../reader/find-run.ts'
-import { readRun } from '../reader/run-list.ts'
+import { readRun } from '../reader/run-summary.ts'
 import { Viewer } from '../reader/status-watcher.ts'
 import { DEFAULT_ROLE } from '../record/index.ts'
 import { command, dirOf, type Exit, type Shared } from './define.ts'

@@ -1,12 +1,13 @@
 import type { Command } from 'commander'
-import { count, progress, say } from '../base/terminal.ts'
+import { count, say } from '../base/terminal.ts'
 import { printable } from '../base/printable.ts'
 import { command, dirOf, type Shared } from './define.ts'
 import { brief, duration, table } from './io/output.ts'
 import {
   ALL_METRICS, declaredFirst, oncePerLayout, unpack, type PackedMetrics, type Selector,
 } from '../reader/catalog/core-packed.ts'
-import { listEntries, type ListEntry, type RunSummary } from '../reader/run-list.ts'
+import { listEntries, type ListEntry } from '../reader/run-entries.ts'
+import type { RunSummary } from '../reader/run-summary.ts'
 import { assignedValue, fieldOf, partsOf } from '../reader/core-filter-fields.ts'
 import { queryEntries } from '../reader/core-run-query.ts'
 import { globToRegExp } from '../record/index.ts'
@@ -76,7 +77,6 @@ async function listRuns(flags: Flags): Promise<void> {
   const kept = terminalWidth() > 0 ? METRIC_COLUMNS_MAX : VALUES_SHOWN
   const shown = isJson ? wanted : oncePerLayout((layout) =>
     declaredFirst(matching?.(layout) ?? layout.leading(kept), ([one]) => one).slice(0, kept))
-  const line = progress()
   const sink = streamSink(process.stdout)
   const rows: [RunSummary, Cells][] = []
   const print = (one: RunSummary, packed: PackedMetrics, cells: Cells): Promise<unknown> | null => {
@@ -88,12 +88,11 @@ async function listRuns(flags: Flags): Promise<void> {
   }
   const held: ListEntry[] = []
   let found = 0
-  for await (const one of listEntries(dir, hasAllMetrics ? undefined : kept)) {
+  for await (const one of listEntries(dir, hasAllMetrics)) {
     if (hasQuery) held.push(one)
     else if (query.archived || !one.facts.archived) await print(one.facts, one.metrics, [])
-    line.show(`rankzero: ${count(++found)} runs read`)
+    found++
   }
-  line.clear()
   if (found === 0) throw noRuns(dir)
   const { runs, columns } = queryEntries(held, query)
   const added = columns.filter((column) => partsOf(column).kind !== 'field')

@@ -8,16 +8,16 @@ import { count, plural, say } from '../base/terminal.ts'
 import {
   ENDED_VIEWERS_MAX, SAVED_MEDIA_MB, SAVED_MEDIA_MB_MAX, SAVED_RUNS_MAX, UI_PORT,
 } from '../ui/limits.ts'
-import { linkTo, savedPage, serve, type ListHints, type RunSource, type Verdict } from '../ui/index.ts'
+import { linkTo, savedPage, serve, type ListHints, type RunSource } from '../ui/index.ts'
 import { command, dirOf, type Shared } from './define.ts'
 import { announce, linkOf } from './ui-links.ts'
 import { TableViewer } from './ui-viewer.ts'
 import { statusPath } from '../ledger/run-paths.ts'
-import { readRun } from '../reader/run-list.ts'
+import { readRun } from '../reader/run-summary.ts'
 import { findRun, listRuns, nameOf, noRuns, runsAmong, type FoundRun } from '../reader/find-run.ts'
 import { fileSink, streamSink } from './io/sink.ts'
 import { managerOf } from './manage/index.ts'
-import { verdictOf } from './status/verdict.ts'
+import { verdictOf } from '../reader/verdict.ts'
 import { Viewer } from '../reader/status-watcher.ts'
 import { lookWithAssets } from '../reader/missing-assets.ts'
 
@@ -190,10 +190,10 @@ function sourceOf(dir: string, all: (hints?: ListHints) => readonly FoundRun[]):
       else for (const [id, one] of listed) known.set(id, one)
       return [...listed].map(([id, one]) => ({ id, dir: one.dir }))
     },
-    line: async (id) => {
+    read: async (id) => {
       const found = find(id)
-      const read = await lineOf(found, viewerOf(found))
-      release(found, read.line.state)
+      const read = await readRun(found, viewerOf(found))
+      release(found, read.summary.state)
       return read
     },
     status: async (id, isBrief = false) => {
@@ -204,38 +204,4 @@ function sourceOf(dir: string, all: (hints?: ListHints) => readonly FoundRun[]):
       return { ...status, verdict: verdictOf(status, wallMs()) }
     },
   }
-}
-
-async function lineOf(found: FoundRun, viewer: Viewer): ReturnType<RunSource['line']> {
-  const { summary, status: stored, fingerprint } = await readRun(found, viewer)
-  const { run, state, status, project, name, group, tags, notes, startedAt, durationMs, ...rest } = summary
-  const verdict: Verdict = stored === null ? { is: 'bad', text: rest.why! } : verdictOf(stored, wallMs())
-  const restarts = (stored?.launches ?? []).filter(({ launch }) => launch > 1)
-  // Scripts call resume(step=0) when they find no checkpoint.
-  const rewinds = (stored?.rewinds ?? [])
-    .filter(({ step, launch }) => step > 0 || launch !== 1)
-    .map(({ role, time: at, step, metrics }) => ({ role, at, step, metrics }))
-  const line = {
-    id: nameOf(found),
-    run,
-    state,
-    status,
-    project,
-    name,
-    group,
-    tags,
-    notes,
-    archived: rest.archived,
-    startedAt,
-    durationMs,
-    verdict,
-    ranks: rest.ranks,
-    ...(restarts.length > 0 && { restarts: restarts.map(({ role, startedAt: at }) => ({ role, at })) }),
-    ...(rewinds.length > 0 && { rewinds }),
-    points: rest.books?.logged ?? 0,
-    params: rest.params,
-    summary: rest.summary,
-    metrics: [],
-  }
-  return { line, metrics: rest.metrics, fingerprint }
 }

@@ -1,29 +1,18 @@
 /** What the server of the page and the page itself say to each other, beside series (core-frame.ts). */
+import type { RunOutline, Verdict } from '../reader/core-outline.ts'
 import type { ListedRun } from '../reader/core-filter-fields.ts'
 import type { CountsType } from '../record/index.ts'
 import type { RunStatus } from '../record/run-status.ts'
 import type { ShownConfusion, ShownHistogram } from './model/core-counts.ts'
 import type { Reached } from './model/core-progress.ts'
 
-/** One sentence on a run. */
-export interface Verdict {
-  /** `good`: nothing is wrong. */
-  is: 'good' | 'odd' | 'bad'
-  text: string
-  /** Whom it is about, where that is one rank. */
-  rank?: number
-}
+export type { Verdict }
 
-export interface RunLine extends ListedRun {
+export interface RunLine extends Omit<ListedRun, 'verdict'>, RunOutline {
   /** Name of the run directory: what links and the server call it. */
   id: string
   /** Logged by all ranks. */
   points: number
-  verdict: Verdict
-  /** When each launch after a role's first began, in ms since the epoch. Absent if there is none. */
-  restarts?: { role: string; at: number }[]
-  /** When the run went back to a step, and the globs that this was limited to. Absent if it never did. */
-  rewinds?: { role: string; at: number; step: number; metrics?: string[] }[]
   metrics: {
     metric: string
     /** Absent when the run has only the default role. */
@@ -56,6 +45,8 @@ export interface RunsAnswer {
   dir: string
   /** There are more: in the next page, or still being read. */
   isPart: boolean
+  /** How many runs are still to be read from their directories. Absent if none is. */
+  unread?: number
   /** In a page of a directory that is too large to send all metrics. It changes when names are added. */
   namesVersion?: number
 }

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { verdictOf } from '../../lib/cli/status/verdict.ts'
+import { verdictOf } from '../../lib/reader/verdict.ts'
 import type { Finding } from '../../lib/record/diagnosis.ts'
 import { WheelPlace } from '../packages/wheel.ts'
 import { PYTHON } from '../python/kit.ts'

@@ -8,12 +8,13 @@ import { statusPath } from '../../lib/ledger/run-paths.ts'
 import { runs } from '../../lib/read.ts'
 import { ALL_METRICS, unpack } from '../../lib/reader/catalog/core-packed.ts'
 import { fingerprintOf } from '../../lib/reader/catalog/fingerprint.ts'
-import { Catalog } from '../../lib/reader/catalog/index.ts'
 import { queryEntries, queryRuns, type RunQuery } from '../../lib/reader/core-run-query.ts'
 import { editsPath } from '../../lib/reader/edits.ts'
 import { findRun, listRuns } from '../../lib/reader/find-run.ts'
 import { CATALOG_RUNS_MIN } from '../../lib/reader/limits.ts'
-import { listEntries, readRun, type ListEntry, type RunSummary } from '../../lib/reader/run-list.ts'
+import { RunCatalog } from '../../lib/reader/run-catalog.ts'
+import { listEntries, type ListEntry } from '../../lib/reader/run-entries.ts'
+import { readRun, type RunSummary } from '../../lib/reader/run-summary.ts'
 import { Viewer } from '../../lib/reader/status-watcher.ts'
 import { SNAPSHOT_METRICS_MAX } from '../../lib/state/limits.ts'
 import { envOf, PYTHON, script } from '../python/kit.ts'
@@ -46,7 +47,7 @@ const settle = (dir: string): Promise<boolean> =>
   until('old enough files', 10_000, () => listRuns(dir).every((one) => fingerprintOf(one.dir) !== null))
 
 function cachedRuns(dir: string): string[] {
-  const catalog = new Catalog(dir, 'summary all')
+  const catalog = new RunCatalog(dir)
   return listRuns(dir).flatMap((one) => (catalog.take(one.dir) === null ? [] : one.run))
 }
 

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { elect, headLockName } from '../../lib/lock/election.ts'
 import { meetingOfRun } from '../../lib/rank/index.ts'
-import type { RunSummary } from '../../lib/reader/run-list.ts'
+import type { RunSummary } from '../../lib/reader/run-summary.ts'
 import { itSampled } from '../setup/tier.ts'
 import { Place, until, type Ended } from './harness.ts'
 

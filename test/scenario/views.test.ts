@@ -4,7 +4,7 @@ import { chmodSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs
 import { join } from 'node:path'
 import { stripVTControlCharacters } from 'node:util'
 import { afterEach, describe, expect, it } from 'vitest'
-import type { RunSummary } from '../../lib/reader/run-list.ts'
+import type { RunSummary } from '../../lib/reader/run-summary.ts'
 import { nodeChild } from '../ledger/processes.ts'
 import { kill, Place, TRAINER, until } from './harness.ts'
 

@@ -2,7 +2,8 @@
 import { oncePerLayout, unpack, type Layout } from '../../reader/catalog/core-packed.ts'
 import { queryEntries, type Narrowed, type RunQuery } from '../../reader/core-run-query.ts'
 import { noRuns } from '../../reader/find-run.ts'
-import { listEntries, type ListEntry, type RunSummary } from '../../reader/run-list.ts'
+import { listEntries, type ListEntry } from '../../reader/run-entries.ts'
+import type { RunSummary } from '../../reader/run-summary.ts'
 import { globToRegExp } from '../../record/index.ts'
 import { jsonFrame, tableFrame } from './frames.ts'
 

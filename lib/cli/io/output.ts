@@ -52,16 +52,7 @@ export function style(format: Style, text: string): string {
   return process.stdout.isTTY && !process.env['NO_COLOR'] ? styleText(format, text) : text
 }
 
-const HOUR_MS = 3_600_000
-
-/** `412 ms`, `3.2 s`, `2 min 03 s`, `5 h 07 min`. */
-export function duration(ms: number): string {
-  if (ms < 1000) return `${Math.max(0, Math.round(ms))} ms`
-  if (ms < 60_000) return `${(ms / 1000).toFixed(1)} s`
-  const two = (n: number): string => String(Math.floor(n)).padStart(2, '0')
-  if (ms < HOUR_MS) return `${Math.floor(ms / 60_000)} min ${two(ms % 60_000 / 1000)} s`
-  return `${Math.floor(ms / HOUR_MS)} h ${two(ms % HOUR_MS / 60_000)} min`
-}
+export { duration } from '../../base/terminal.ts'
 
 /** A metric's number for people: 6 significant digits; exact ones are in the JSON. */
 export function brief(value: number | string | null): string {

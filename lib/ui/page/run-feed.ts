@@ -17,6 +17,7 @@ import {
   dir,
   isLoaded,
   isPaging,
+  unreadRuns,
   loadedMetrics,
   news,
   NEWS_MS,
@@ -109,6 +110,7 @@ async function loadChanges(isNext: boolean): Promise<boolean> {
   }
   batch(() => {
     dir.value = answer.dir
+    unreadRuns.value = answer.unread ?? 0
     merge(answer.runs, answer.isPart ? answer.gone : [...answer.gone, ...(unconfirmed ?? [])])
     if (answer.isPart) return
     unconfirmed = null

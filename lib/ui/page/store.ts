@@ -28,6 +28,8 @@ export const allMetrics = signal<ReadonlyMap<string, RunLine['metrics']>>(new Ma
 export const serverFilterError = signal('')
 /** True while the pages of a large directory arrive, at first or with a new column. */
 export const isPaging = signal(false)
+/** See `RunsAnswer.unread`. */
+export const unreadRuns = signal(0)
 export const dir = signal('')
 /** Why there is no news; '': there is. */
 export const problem = signal('')

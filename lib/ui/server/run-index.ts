@@ -2,15 +2,17 @@ import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { monotonicMs } from '../../base/clock.ts'
-import { PLAIN_METRIC_BYTES, type LastValue, type Layout } from '../../reader/catalog/core-packed.ts'
-import { isUnchanged, type Fingerprint } from '../../reader/catalog/fingerprint.ts'
-import { Catalog, type Entry } from '../../reader/catalog/index.ts'
-import { withChartNames } from '../model/core-roles.ts'
+import { PLAIN_METRIC_BYTES, type Layout } from '../../reader/catalog/core-packed.ts'
+import { isUnchanged } from '../../reader/catalog/fingerprint.ts'
+import type { Entry } from '../../reader/catalog/index.ts'
+import { RunCatalog } from '../../reader/run-catalog.ts'
+import type { Reading } from '../../reader/run-summary.ts'
 import { linesOf, selectorOf } from '../model/core-run-page.ts'
 import {
   RECHECK_MS_PER_RUN, RECHECK_RUNS_MIN, RUN_PAGE_BYTES_MAX, RUN_VALUES_SENT_MAX, UI_READ_MS, UI_SLICE_MS,
 } from '../limits.ts'
 import type { RunLine, RunsAnswer } from '../types.ts'
+import { asLine } from './run-line.ts'
 import { within } from './within.ts'
 
 export interface ListHints {
@@ -25,8 +27,7 @@ export interface RunSource {
   /** Parent of the run directories. */
   dir: string
   list(hints?: ListHints): { id: string; dir: string }[]
-  /** `line.metrics` is empty. `fingerprint`: see `Reading`. */
-  line(id: string): Promise<{ line: RunLine; metrics: LastValue[]; fingerprint: Fingerprint | null }>
+  read(id: string): Promise<Reading>
   /** What `rankzero status --json` says. `isBrief`: with only the metrics that status.json has room for. */
   status(id: string, isBrief?: boolean): Promise<unknown>
 }
@@ -52,7 +53,8 @@ export class RunIndex {
   readonly #gone = new Map<string, number>()
   readonly #layouts = new WeakSet<Layout>()
   #layoutCount = 0
-  #catalog: Catalog<RunLine> | undefined
+  #catalog: RunCatalog | undefined
+  #unread = 0
   #now = 0
   #checkedAllAt = -Infinity
   #looking: Promise<void> | null = null
@@ -106,12 +108,13 @@ export class RunIndex {
     return {
       now, isPart: hasMore || !isOver, dir: this.#source.dir, runs,
       gone: [...this.#gone].filter(([, at]) => at > since && at <= now).map(([id]) => id),
+      ...(!isOver && { unread: this.#unread }),
       ...(isPaged && { namesVersion: this.namesVersion }),
     }
   }
 
   async #look(check: Check): Promise<void> {
-    const catalog = (this.#catalog ??= new Catalog(this.#source.dir, 'dashboard'))
+    const catalog = (this.#catalog ??= new RunCatalog(this.#source.dir))
     const { size } = this.#known
     const checksAll = check === 'all' || size < RECHECK_RUNS_MIN
       || monotonicMs() - this.#checkedAllAt >= size * RECHECK_MS_PER_RUN
@@ -123,9 +126,9 @@ export class RunIndex {
       else known.fingerprint = null
     }
     const isKnown = (dir: string): boolean => {
-      const entry = current.get(dir) ?? catalog.take(dir)
-      if (entry !== null) current.set(dir, entry)
-      return entry !== null
+      const entry = current.has(dir) ? null : catalog.take(dir)
+      if (entry !== null) current.set(dir, asLine(entry))
+      return current.has(dir)
     }
     const found = this.#source.list({ isKnown })
     const ids = new Set(found.map(({ id }) => id))
@@ -135,6 +138,7 @@ export class RunIndex {
       this.#gone.set(id, ++this.#now)
       this.#onGone(id)
     }
+    this.#unread = found.filter(({ dir }) => !current.has(dir)).length
     let begun = monotonicMs()
     for (const { id, dir } of found.reverse()) {
       const entry = current.get(dir)
@@ -146,8 +150,8 @@ export class RunIndex {
         await new Promise(setImmediate)
         begun = monotonicMs()
       }
-      const { line, metrics, fingerprint } = await this.#source.line(id)
-      this.#update(id, dir, catalog.add(dir, fingerprint, line, withChartNames(metrics)))
+      this.#update(id, dir, asLine(catalog.add(await this.#source.read(id))))
+      this.#unread--
     }
     catalog.save()
   }

@@ -15,6 +15,7 @@ import {
   groupBy,
   isLoaded,
   isPaging,
+  unreadRuns,
   select,
   showArchived,
   sort,
@@ -30,6 +31,7 @@ export function Sidebar({ metrics }: { metrics: readonly string[] }): JSX.Elemen
   const [isVisibleOnly, setVisibleOnly] = useState(false)
   const [listed, visible] = [filteredRuns.value, visibleRuns.value]
   const isLoading = !isLoaded.value || isPaging.value
+  const loading = unreadRuns.value > 1 ? `Loading ${count(unreadRuns.value)} more runs…` : 'Loading runs…'
   const archived = allRuns.value.filter((run) => run.archived === true).length
   return (
     <aside class="sidebar" aria-label="Runs" style={{ width: `${sidebarWidth.value}px` }}>
@@ -40,7 +42,7 @@ export function Sidebar({ metrics }: { metrics: readonly string[] }): JSX.Elemen
       </div>
       <div class="selection">
         <small class="ellipsis spacer" role="status">
-          {isLoading ? 'Loading runs…' : `${count(visible.length)} of ${count(listed.length)} visible`}
+          {isLoading ? loading : `${count(visible.length)} of ${count(listed.length)} visible`}
         </small>
         <button
           type="button"

@@ -1,20 +1,32 @@
 /** A run in one sentence: the worst that is known of it, in the words of `rankzero status`. */
-import { greatest } from '../../base/extremes.ts'
-import { whoFailed, whoStopped } from '../../launch/core-outcome.ts'
-import { count, plural } from '../../base/terminal.ts'
-import type { Finding } from '../../record/diagnosis.ts'
-import { findingSummary } from '../../record/finding-text.ts'
-import { byUrgency, isRestarted } from '../../record/findings.ts'
-import { ranksOfAllRoles } from '../../record/role-names.ts'
-import type { Verdict } from '../../ui/types.ts'
-import { healthLines, withoutFindings } from './health-text.ts'
-import type { ShownStatus } from '../../reader/live-status.ts'
-import { duration } from '../io/output.ts'
-import { durationAt } from '../../record/duration.ts'
+import { greatest } from '../base/extremes.ts'
+import { whoFailed, whoStopped } from '../launch/core-outcome.ts'
+import { count, duration, plural } from '../base/terminal.ts'
+import type { Finding } from '../record/diagnosis.ts'
+import { findingSummary } from '../record/finding-text.ts'
+import { byUrgency, isRestarted } from '../record/findings.ts'
+import { ranksOfAllRoles } from '../record/role-names.ts'
+import type { RunOutline, Verdict } from './core-outline.ts'
+import { healthLines, withoutFindings } from './health-lines.ts'
+import type { ShownStatus } from './live-status.ts'
+import { durationAt } from '../record/duration.ts'
 
 const OVER: Readonly<Record<string, string>> = {
   interrupted: 'the run was interrupted',
   silent: 'the run has stopped reporting its status',
+}
+
+export function outlineOf(status: ShownStatus, now: number): RunOutline {
+  const restarts = (status.launches ?? []).filter(({ launch }) => launch > 1)
+  // Scripts call resume(step=0) when they find no checkpoint.
+  const rewinds = (status.rewinds ?? [])
+    .filter(({ step, launch }) => step > 0 || launch !== 1)
+    .map(({ role, time: at, step, metrics }) => ({ role, at, step, metrics }))
+  return {
+    verdict: verdictOf(status, now),
+    ...(restarts.length > 0 && { restarts: restarts.map(({ role, startedAt: at }) => ({ role, at })) }),
+    ...(rewinds.length > 0 && { rewinds }),
+  }
 }
 
 export function verdictOf(status: ShownStatus, now: number): Verdict {
@@ -57,7 +69,10 @@ export function verdictOf(status: ShownStatus, now: number): Verdict {
   // Processes of earlier launches may have come further, to steps that were abandoned.
   const live = status.members.filter((member) => member.state === 'live')
   const current = live.length > 0 ? live : status.members
-  const step = greatest(current.map(({ lastStep }) => lastStep ?? -1), -1)
+  const step = greatest(
+    current.map(({ lastStep }) => lastStep ?? -1),
+    -1,
+  )
   const at = step < 0 ? '' : ` at step ${count(step)}`
   const again = failures.length > 0 ? 'restarted after a failure' : ''
   return good(`${ranks}${at}`.trim(), `running for ${duration(durationAt(status, now))}`, again)
@@ -66,8 +81,9 @@ export function verdictOf(status: ShownStatus, now: number): Verdict {
 /** The most urgent first. A crash is judged by its failure, and an alert says nothing about health. */
 function openFindings({ findings, status }: ShownStatus): Finding[] {
   const ignored = status === 'finished' ? ['crash', 'alert', 'hang'] : ['crash', 'alert']
-  return byUrgency(findings)
-    .filter(({ kind, resolvedAt }) => resolvedAt === undefined && !ignored.includes(kind))
+  return byUrgency(findings).filter(
+    ({ kind, resolvedAt }) => resolvedAt === undefined && !ignored.includes(kind),
+  )
 }
 
 function verdictOfFinding(finding: Finding): Verdict {

@@ -1,0 +1,18 @@
+/** What the dashboard lists of a run besides its summary. Pure. */
+
+/** One sentence on a run. */
+export interface Verdict {
+  /** `good`: nothing is wrong. */
+  is: 'good' | 'odd' | 'bad'
+  text: string
+  /** Whom it is about, where that is one rank. */
+  rank?: number
+}
+
+export interface RunOutline {
+  verdict: Verdict
+  /** When each launch after a role's first began, in ms since the epoch. Absent if there is none. */
+  restarts?: { role: string; at: number }[]
+  /** When the run went back to a step, and the globs that this was limited to. Absent if it never did. */
+  rewinds?: { role: string; at: number; step: number; metrics?: string[] }[]
+}
