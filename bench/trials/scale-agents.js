@@ -11,11 +11,11 @@ import { importDist, report } from '../kit.js'
 import { SimulatedProbe } from './scale-probe.js'
 
 const plan = JSON.parse(process.argv[2])
-const { nodes, ranksPerNode, metrics, rate, seconds, stepsPerBatch, sendMs } = plan
+const { nodes, ranksPerNode, metrics, rate, seconds, stepsPerBatch, sendMs, beatMs } = plan
 const { BatchBuilder, decodeFrame, encodeFrame, PROTOCOL_VERSION } = await importDist('wire/index.js')
 const { connectDealer, readKeys } = await importDist('transport/index.js')
 const {
-  BEAT_INTERVAL_MS, FLIGHT_BYTES_MAX, RECONNECT_MS_MAX, RECONNECT_MS_MIN,
+  FLIGHT_BYTES_MAX, RECONNECT_MS_MAX, RECONNECT_MS_MIN,
 } = await importDist('agent/limits.js')
 
 /** A socket and its monitor for each node. */
@@ -27,7 +27,6 @@ const TICK_MS = 10
 const INSTANCE_AT = 4
 const LAYOUT = 1
 const batches = Math.ceil(rate * seconds / stepsPerBatch)
-const beatMs = Math.max(BEAT_INTERVAL_MS, sendMs)
 const steps = batches * stepsPerBatch
 const { crc32 } = await import('node:zlib')
 const keys = readKeys(plan.secret)
@@ -120,7 +119,7 @@ class Node {
   connect() {
     for (const probe of this.byProbe.values()) probe.encoder.reset()
     const dealer = connectDealer({
-      host: '127.0.0.1', port: target.port, keys,
+      host: '127.0.0.1', port: target.port, keys, hasOwnHeartbeat: true,
       onUp: () => this.hello(dealer),
       onFrame: (frame) => { if (dealer === this.dealer) this.hear(decodeFrame(frame)) },
       onDown: () => { if (dealer === this.dealer) this.down() },

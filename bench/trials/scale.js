@@ -22,6 +22,8 @@ const DEFAULTS = {
   slowRank: -1, slowAtS: 10,
   /** 1: `rankzero sync` indexes what the aggregator has left, and its CPU is added. */
   sync: 0,
+  /** The steady state is measured from this second on; 0: not at all. */
+  steadyAtS: 0,
   limitS: 240,
 }
 const given = Object.fromEntries(process.argv.slice(2).map((arg) => arg.split('=')).map(([k, v]) => [k, +v]))
@@ -31,10 +33,10 @@ const options = { ...DEFAULTS, ...given }
 const { ranks, ranksPerNode, metrics, seconds, goneNodes } = options
 
 const { openLedger } = await importDist('ledger/index.js')
-const { drainIntervalMs } = await importDist('agent/index.js')
+const { drainIntervalMs, heartbeatMs } = await importDist('agent/index.js')
 
 const ownEnv = await daemonEnv()
-const SAMPLE_MS = 250
+const [SAMPLE_MS, PSS_SAMPLES] = [250, 4]
 const TICKS_PER_S = 100
 const RESTART_AT = 0.5
 const meeting = randomBytes(16).toString('hex')
@@ -62,8 +64,8 @@ async function startHead() {
 }
 
 /** Unlike `cpuSeconds` of proc.js, this includes the indexer's threads that have ended. */
-function totalCpuSeconds(pid) {
-  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1).split(' ')
+function totalCpuSeconds(pid, task = '') {
+  const fields = readFileSync(`/proc/${pid}${task && `/task/${task}`}/stat`, 'utf8').split(') ').at(-1).split(' ')
   return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_S
 }
 
@@ -92,16 +94,32 @@ const syncCpuSeconds = (run) =>
 class Meter {
   peak = 0
   #last = new Map()
+  #samples = []
+
+  /** Between two times at which all ranks were training. */
+  steady(from, to) {
+    const samples = this.#samples.filter(({ at }) => from <= at && at <= to)
+    const [first, last] = [samples[0], samples.at(-1)]
+    const percent = (key) => 100_000 * (last[key] - first[key]) / (last.at - first.at)
+    return {
+      'steady, main thread': percent('main'), 'steady, all threads': percent('all'),
+      'steady, oldest status': Math.max(...samples.map(({ age }) => age)) / 1000,
+    }
+  }
 
   get cpu() {
     return [...this.#last.values()].reduce((a, b) => a + b, 0)
   }
 
-  async watch(pid) {
+  async watch({ pid, run }) {
     for (; ; await sleep(SAMPLE_MS)) {
       try {
-        this.peak = Math.max(this.peak, pss(pid))
-        this.#last.set(pid, totalCpuSeconds(pid))
+        // Reading the PSS walks all pages, which takes CPU from the aggregator.
+        if (this.#samples.length % PSS_SAMPLES === 0) this.peak = Math.max(this.peak, pss(pid))
+        const [at, all, main] = [Date.now(), totalCpuSeconds(pid), totalCpuSeconds(pid, pid)]
+        const written = statSync(join(run, 'status.json'), { throwIfNoEntry: false })?.mtimeMs ?? at
+        this.#last.set(pid, all)
+        this.#samples.push({ at, all, main, age: at - written })
       } catch {
         return
       }
@@ -136,14 +154,14 @@ async function restart(head, meter, at) {
   process.kill(head.pid, 'SIGKILL')
   await head.ended
   const next = await startHead()
-  void meter.watch(next.pid)
+  void meter.watch(next)
   return next
 }
 
 async function main() {
   const head = await startHead()
   const meter = new Meter()
-  void meter.watch(head.pid)
+  void meter.watch(head)
   const idle = totalCpuSeconds(head.pid)
   // As often as an agent sends, to a whole number of steps: else the rate would not be the one offered.
   const stepsPerBatch = Math.max(1, Math.round(options.rate * drainIntervalMs(ranks) / 1000))
@@ -151,6 +169,7 @@ async function main() {
   const plan = {
     ...options, nodes: ranks / ranksPerNode, meeting, port: head.port, endpoint: endpointPath,
     secret: join(locks, `meet-${meeting}.secret`), startAt: Date.now(), stepsPerBatch, sendMs,
+    beatMs: heartbeatMs([{ origin: { role: 'worker', worldSize: ranks } }]),
   }
   const running = runJson([process.execPath, benchPath('trials/scale-agents.js'), JSON.stringify(plan)])
   let isOver = false
@@ -179,6 +198,7 @@ async function main() {
     'seal, p50': quantile(waits, 0.5), 'seal, p99': quantile(waits, 0.99),
     'late by': Math.max(0, 1000 * (loadS - seconds) - sendMs),
     'aggregator, PSS': meter.peak, 'aggregator, CPU': percent(cpu),
+    ...options.steadyAtS && meter.steady(told.begun + 1000 * options.steadyAtS, told.begun + 1000 * seconds),
     ...options.sync && { 'with all indexing, CPU': percent(cpu + await syncCpuSeconds(head.run)) },
     ...naming && { 'straggler named after': namedAfterS(status, await naming, told.begun) },
     'generator, CPU': percent(told.cpu),

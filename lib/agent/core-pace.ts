@@ -5,8 +5,10 @@
  * Invariants: a round is due after DRAIN_BUSY_MS at the least; while little comes, after the interval of the
  * job, which bounds how many batches a second one head gets from all its agents together.
  */
+import { flushMsOf, slackOf } from '../base/cadence.ts'
+import { least } from '../base/extremes.ts'
 import {
-  DRAIN_BUSY_MS, DRAIN_INTERVAL_MS, DRAIN_INTERVAL_MS_MAX, DRAIN_ROUND_BYTES, HEAD_BATCHES_PER_S,
+  BEAT_INTERVAL_MS, DRAIN_BUSY_MS, DRAIN_INTERVAL_MS, DRAIN_ROUND_BYTES, ROUND_MS_MAX,
 } from './limits.ts'
 import type { Origin } from '../record/index.ts'
 
@@ -19,7 +21,14 @@ export function worldSizeOf(feeds: Iterable<{ origin: Pick<Origin, 'worldSize'> 
 
 /** Each rank's records are one batch of each round: the more ranks, the rarer the rounds. */
 export function drainIntervalMs(worldSize: number): number {
-  return Math.min(DRAIN_INTERVAL_MS_MAX, Math.max(DRAIN_INTERVAL_MS, 1000 * worldSize / HEAD_BATCHES_PER_S))
+  return Math.max(DRAIN_INTERVAL_MS, flushMsOf(worldSize))
+}
+
+/** The aggregator waits for each rank as long as its own world size suggests, so the smallest one decides. */
+export function heartbeatMs(feeds: readonly { origin: Pick<Origin, 'worldSize' | 'role'> }[]): number {
+  const sizes = feeds.flatMap(({ origin }) => origin.role === 'worker' ? origin.worldSize : [])
+  const usual = Math.min(ROUND_MS_MAX, Math.max(BEAT_INTERVAL_MS, flushMsOf(worldSizeOf(feeds))))
+  return sizes.length === 0 ? usual : usual * slackOf(least(sizes))
 }
 
 /** So that the next round finds about DRAIN_ROUND_BYTES, if as much comes as came in the last one. */

@@ -8,7 +8,10 @@
 import { wallMs } from '../base/clock.ts'
 import { errnoOf, messageOf } from '../base/errors.ts'
 import { RING_BYTES } from '../journal/limits.ts'
-import { BATCH_BYTES, DRAIN_BUSY_MS, JOURNAL_CHECK_MS, SPOOL_AFTER_MS, SPOOL_PASS_BYTES } from './limits.ts'
+import {
+  BATCH_BYTES, DRAIN_BUSY_MS, DRAIN_ROUND_BYTES, JOURNAL_CHECK_MS, ROUND_MS_MAX, SPOOL_AFTER_MS,
+  SPOOL_PASS_BYTES,
+} from './limits.ts'
 import type { InstanceId } from '../record/index.ts'
 import { pauseMs, worldSizeOf } from './core-pace.ts'
 import { settled, type Deaths } from './deaths.ts'
@@ -46,8 +49,21 @@ export class Drain {
     this.#fullBytes = Math.min(RING_BYTES, options.overflowCap) / 2
   }
 
-  /** Until the next round (ms). */
+  /** Until the next round (ms). A long flush interval takes several rounds. */
   pauseMs(): number {
+    const ms = this.#flushMs()
+    return ms / Math.ceil(ms / ROUND_MS_MAX)
+  }
+
+  /** Whether this round sends. A burst does not wait for the flush interval. */
+  isDue(now: number): boolean {
+    const ms = this.#flushMs()
+    if (ms <= ROUND_MS_MAX || now - this.#round.at >= ms - this.pauseMs() / 2) return true
+    return [...this.#options.feeds.values()]
+      .some((feed) => this.attempt(feed, () => feed.backlog() > DRAIN_ROUND_BYTES))
+  }
+
+  #flushMs(): number {
     const { bytes, since } = this.#round
     // A round that was cut short does not show how fast the rings fill.
     if (this.#saving || (this.#blocked && bytes > 0)) return DRAIN_BUSY_MS

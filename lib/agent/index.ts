@@ -22,7 +22,7 @@ import { agentLockName, JobAgent } from './job.ts'
 import type { AgentOptions } from './shift.ts'
 
 export type { AgentOptions } from './shift.ts'
-export { drainIntervalMs } from './core-pace.ts'
+export { drainIntervalMs, heartbeatMs } from './core-pace.ts'
 
 /** For the command line: this host, and heads started through `cli`. */
 export function agentOptions(

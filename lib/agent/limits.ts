@@ -10,13 +10,11 @@ const MiB = 1024 * 1024
  * CPU.
  */
 export const DRAIN_INTERVAL_MS = 240
-/** … in jobs so large that their head would hear more than HEAD_BATCHES_PER_S, up to this (ms). */
-export const DRAIN_INTERVAL_MS_MAX = 1000
-/** A batch costs the head some 90 us whatever is in it: so many are two fifths of a core. */
-export const HEAD_BATCHES_PER_S = 4096
+/** A large job sends less often (base/cadence.ts), but looks after its processes at least this often (ms). */
+export const ROUND_MS_MAX = 1000
 /**
- * … and this often (ms) while much comes (a ring is full in 50 ms), or an owner leaves (a run's end waits for
- * it).
+ * The agent sends this often (ms) while much comes (a ring is full in 50 ms), or an owner leaves (a run's end
+ * waits for it).
  */
 export const DRAIN_BUSY_MS = 20
 /** While much comes, a round is due when this much may be there: far from a full ring, and few rounds. */

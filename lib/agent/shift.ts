@@ -176,7 +176,7 @@ export class Shift {
         this.#wake = () => {}
         try {
           if (this.#round(this.#now()) !== 'stay') return resolve()
-          timer = setTimeout(round, this.#pause())
+          timer = setTimeout(round, this.#isHurried() ? DRAIN_BUSY_MS : this.#drain.pauseMs())
           this.#wake = round
         } catch (error) {
           reject(error)
@@ -204,11 +204,11 @@ export class Shift {
     this.#wake()
   }
 
-  #pause(): number {
+  /** Somebody waits for the last records. */
+  #isHurried(): boolean {
     const leaving = [...this.#feeds.values()].some((feed) => (feed.dead || feed.departure !== null)
       && this.#uplink.core.stateOf(feed.instance) !== 'refused')
-    if (this.#termAt !== null || (leaving && this.#uplink.core.live)) return DRAIN_BUSY_MS
-    return this.#exits.isAnyExiting ? DRAIN_BUSY_MS : this.#drain.pauseMs()
+    return this.#termAt !== null || (leaving && this.#uplink.core.live) || this.#exits.isAnyExiting
   }
 
   #round(now: number): 'stay' | 'done' | 'left' {
@@ -220,7 +220,7 @@ export class Shift {
     this.#sample(now)
     // Who was told to go with us may still write, and we may be killed at any moment.
     if (this.#termAt !== null) this.#drain.saveAll(now)
-    this.#drain.pump(now)
+    if (this.#drain.isDue(now) || this.#isHurried()) this.#drain.pump(now)
     this.#drain.relieve(now)
     this.#answerExits(now)
     const verdict = this.#verdict(now)

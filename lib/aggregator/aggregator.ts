@@ -1,5 +1,6 @@
 import { existsSync, rmSync } from 'node:fs'
 import { hostname } from 'node:os'
+import { restsOf } from '../base/cadence.ts'
 import type { Backend } from '../backend/index.ts'
 import { logPath } from '../ledger/run-paths.ts'
 import { atMost, forwardClock, monotonicMs, Pulse, ToldClock } from '../base/clock.ts'
@@ -288,7 +289,12 @@ export class Aggregator {
 
   private untilOver(): Promise<number> {
     const writeStatus = atMost(SNAPSHOT_INTERVAL_MS, SNAPSHOT_PART_MAX, () => this.writeStatus())
-    this.pulse = new Pulse(TICK_REST_MS, TICK_IDLE_MS, () => this.tick(writeStatus))
+    const pulse = this.pulse = new Pulse(TICK_REST_MS, TICK_IDLE_MS, () => {
+      const { commitMs, tickMs, reportMs } = restsOf(this.state.worldSize())
+      this.committer.longerMs = commitMs
+      pulse.longerMs = tickMs
+      this.tick(() => writeStatus(reportMs))
+    })
     // TERM asks this process to go, not the run: its successor, or `sync`, goes on from the ledger.
     process.on('SIGTERM', this.onTerm)
     return this.over.finally(() => this.pulse?.stop())

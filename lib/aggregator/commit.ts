@@ -41,6 +41,8 @@ export class Committer {
   readonly ledger: Ledger
   /** For a network file system, where each commit costs four `fsync` calls that all its users pay for. */
   isPaced = false
+  /** Replaces COMMIT_INTERVAL_MS where it is longer. */
+  longerMs = 0
   private readonly apply: (entry: Entry, decoded: Batch | undefined) => void
   private readonly onFault: (fault: string) => void
   private readonly onFenced: (why: string) => void
@@ -140,7 +142,7 @@ export class Committer {
   /** The disk is waited for a part of the time only: the more comes meanwhile, the larger the next group. */
   private pace(entries: number, tookMs: number): void {
     const rest = entries < COMMIT_MANY ? 0 : tookMs / COMMIT_PART
-    this.intervalMs = Math.min(COMMIT_INTERVAL_MS_MAX, Math.max(COMMIT_INTERVAL_MS, rest))
+    this.intervalMs = Math.min(COMMIT_INTERVAL_MS_MAX, Math.max(COMMIT_INTERVAL_MS, this.longerMs, rest))
   }
 
   private failed(error: unknown): void {

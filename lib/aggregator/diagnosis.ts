@@ -3,6 +3,7 @@
  * Nothing here throws: a failure of diagnosis must not harm the run.
  */
 import { existsSync, rmSync } from 'node:fs'
+import { restsOf, slackOf } from '../base/cadence.ts'
 import { readersOf } from '../backend/local.ts'
 import { ledgerPath } from '../ledger/run-paths.ts'
 import { atMost } from '../base/clock.ts'
@@ -134,7 +135,8 @@ export class Diagnosis implements Part {
   tick(isEnding: boolean): void {
     if (isEnding) return
     this.#guarded(() => {
-      if (this.#hasInput || this.#hasSlowRank) this.#checkIfDue()
+      const { reportMs } = restsOf(this.#options.state.worldSize())
+      if (this.#hasInput || this.#hasSlowRank) this.#checkIfDue(reportMs)
       if (this.#asked === null) this.#lookIfDue()
       this.#answerStacksRequest()
     })
@@ -203,7 +205,7 @@ export class Diagnosis implements Part {
 
   #answerStacksRequest(): void {
     if (this.#asked === null) return
-    const { dir, clock } = this.#options
+    const { dir, clock, state } = this.#options
     const { at, processes } = this.#asked
     const stackOf = ({ latest }: ObservedProcess): StacksAnswer['processes'][number]['stack'] => {
       const stack = latest.get('stack')
@@ -211,7 +213,7 @@ export class Diagnosis implements Part {
     }
     const isAwaited = (one: ObservedProcess): boolean =>
       one.alive && !one.silent && one.os.state !== 'T' && stackOf(one) === null
-    if (processes.some(isAwaited) && clock() - at < STACKS_WAIT_MS) return
+    if (processes.some(isAwaited) && clock() - at < STACKS_WAIT_MS * slackOf(state.worldSize())) return
     this.#asked = null
     const answer: StacksAnswer = {
       at,

@@ -1,3 +1,4 @@
+import { slackOf } from '../base/cadence.ts'
 import type { Backend } from '../backend/index.ts'
 import { HEALTH_INTERVAL_MS } from './limits.ts'
 import { statusOf, type StatusContext } from '../query/status/status.ts'
@@ -26,7 +27,8 @@ function jobsOf({ roster }: State): Pick<RunStatus, 'liveJobs'> {
 /** The next job of their role may take their place. */
 function unheardOf({ roster }: State, now: number): Pick<RunStatus, 'unheard'> {
   const unheard = roster.recent.filter(({ origin, ended, soft, joinedAt }) =>
-    origin.role === 'worker' && ended === null && now - Math.max(soft?.at ?? 0, joinedAt) >= NODE_LOST_MS)
+    origin.role === 'worker' && ended === null
+    && now - Math.max(soft?.at ?? 0, joinedAt) >= NODE_LOST_MS * slackOf(origin.worldSize))
   return unheard.length === 0 ? {} : { unheard: unheard.map(({ instance }) => instance) }
 }
 

@@ -45,19 +45,21 @@ export class ToldClock {
 }
 
 /** `act`, but not more often than every `restMs`, nor while it would take more than this part of all time. */
-export function atMost(restMs: number, part: number, act: () => void): () => void {
+export function atMost(restMs: number, part: number, act: () => void): (longerMs?: number) => void {
   let restsUntil = -Infinity
-  return () => {
+  return (longerMs = 0) => {
     const begun = monotonicMs()
     if (begun < restsUntil) return
     act()
     const took = monotonicMs() - begun
-    restsUntil = begun + Math.max(restMs, took / part)
+    restsUntil = begun + Math.max(restMs, longerMs, took / part)
   }
 }
 
 /** Calls `act` every `idleMs`, and at once after a kick, but not more often than every `restMs`. */
 export class Pulse {
+  /** Replaces `restMs` and `idleMs` where it is longer. */
+  longerMs = 0
   readonly #act: () => void
   readonly #restMs: number
   readonly #idleMs: number
@@ -73,7 +75,7 @@ export class Pulse {
   }
 
   kick(): void {
-    this.within(Math.max(0, this.#last + this.#restMs - monotonicMs()))
+    this.within(Math.max(0, this.#last + Math.max(this.#restMs, this.longerMs) - monotonicMs()))
   }
 
   stop(): void {
@@ -93,7 +95,7 @@ export class Pulse {
   #beat(): void {
     this.#last = monotonicMs()
     this.#due = Infinity
-    this.within(this.#idleMs)
+    this.within(Math.max(this.#idleMs, this.longerMs))
     this.#act()
   }
 }

@@ -28,3 +28,9 @@ export const COMET_SERIES_POINTS = 15_000
 export const COMET_SERIES_BYTES_MAX = 16 * MiB
 /** Longest role name. It becomes a part of metric names in trackers, which limit their length. */
 export const ROLE_CHARS_MAX = 64
+/** A job with more ranks has longer intervals (cadence.ts). */
+export const LARGE_JOB_RANKS = 1024
+/** Its flush interval (ms) keeps it at 2,048 batches per second, which cost the aggregator some 90 µs each … */
+export const FLUSH_MS_PER_RANK = 1000 / 2048
+/** … up to this: a row waits SEAL_AFTER_MS for its ranks, and a restart of the aggregator adds 3 s. */
+export const FLUSH_MS_MAX = 4000

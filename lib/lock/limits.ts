@@ -25,7 +25,7 @@ export const LEASE_AGAIN_MS = 250
 export const LOCK_SERVERS_MS = 6000
 /** `rankzero stacks` looks for the answer this often (ms) … */
 export const STACKS_POLL_MS = 100
-/** … for this long (ms): twice what the aggregator gives the ranks, plus its own polling. */
+/** … for this long (ms): what the aggregator gives the ranks of a large job, plus its own polling. */
 export const STACKS_TIMEOUT_MS = 15_000
 /** The largest answer (bytes) that is read: 4,096 ranks with 100 frames each fit. */
 export const STACKS_BYTES_MAX = 64 * 1024 * 1024

@@ -1,7 +1,7 @@
 import { Dealer as Socket } from 'zeromq'
 import { messageOf } from '../base/errors.ts'
 import { MESSAGE_FRAMES_MAX, SOCKET_HWM, WRITER_QUEUE_MAX } from './limits.ts'
-import { COMMON, endpoint } from './options.ts'
+import { COMMON, endpoint, PINGS } from './options.ts'
 import type { RunKeys } from './keys.ts'
 import { Writer } from './writer.ts'
 
@@ -9,6 +9,8 @@ export interface DealerOptions {
   host: string
   port: number
   keys: RunKeys
+  /** The caller notices a silent peer by itself. */
+  hasOwnHeartbeat?: boolean
   /** The connection stands: what is sent from now on goes at once. */
   onUp?(): void
   /** The frame is valid only during the call. */
@@ -44,6 +46,7 @@ export function connectDealer(options: DealerOptions): Dealer {
   const { keys } = options
   const socket = new Socket({
     ...COMMON,
+    ...options.hasOwnHeartbeat !== true && PINGS,
     // Nothing is queued before the handshake: it would be lost with a process that is killed.
     immediate: true,
     reconnectInterval: -1,

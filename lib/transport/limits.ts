@@ -13,3 +13,5 @@ export const HEARTBEAT_TIMEOUT_MS = 4000
 export const HANDSHAKE_MS = 3000
 /** File descriptors that must be free at bind: at the limit libzmq spins and says nothing. */
 export const FDS_FREE_MIN = 256
+/** A silent connection is probed this often (s), and closed after so many probes without an answer. */
+export const [KEEPALIVE_S, KEEPALIVE_PROBES] = [10, 3]

@@ -6,7 +6,7 @@ import { LISTEN_BACKLOG } from '../wire/limits.ts'
 import { FDS_FREE_MIN, HANDSHAKE_MS, MESSAGE_FRAMES_MAX, SOCKET_HWM, WRITER_QUEUE_MAX } from './limits.ts'
 import { Door } from './core-door.ts'
 import type { RunKeys } from './keys.ts'
-import { COMMON, endpoint } from './options.ts'
+import { COMMON, endpoint, KEEPALIVE } from './options.ts'
 import { Writer } from './writer.ts'
 import { admitOnly } from './zap.ts'
 
@@ -50,6 +50,7 @@ export async function bindRouter(options: RouterOptions): Promise<Router> {
   const guard = admitOnly(keys.client.bytes)
   const socket = new Socket({
     ...COMMON,
+    ...KEEPALIVE,
     // A frame to a peer that is gone or full fails aloud; zeromq's default is to drop it silently.
     mandatory: true,
     // One slow peer must not hold the writer loop for all others.

@@ -1,23 +1,31 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { drainIntervalMs, pauseMs } from '../../lib/agent/core-pace.ts'
+import { drainIntervalMs, heartbeatMs, pauseMs } from '../../lib/agent/core-pace.ts'
 import {
-  DRAIN_BUSY_MS, DRAIN_INTERVAL_MS, DRAIN_INTERVAL_MS_MAX, DRAIN_ROUND_BYTES, HEAD_BATCHES_PER_S,
+  DRAIN_BUSY_MS, DRAIN_INTERVAL_MS, DRAIN_ROUND_BYTES, PEER_SILENT_MS,
 } from '../../lib/agent/limits.ts'
+import { restsOf, slackOf } from '../../lib/base/cadence.ts'
+import { PROCESS_SILENT_MS } from '../../lib/diagnosis/engine/limits.ts'
+import { HEIR_AFTER_MS } from '../../lib/state/limits.ts'
 
 const worlds = fc.integer({ min: 0, max: 2 ** 20 })
 
 describe('the pace of an agent', () => {
-  it('is that of a small job up to 800 ranks, and bounds what a head hears of more', () => {
-    expect(drainIntervalMs(0)).toBe(DRAIN_INTERVAL_MS)
-    expect(drainIntervalMs(800)).toBe(DRAIN_INTERVAL_MS)
-    expect(drainIntervalMs(2048)).toBe(500)
-    fc.assert(fc.property(worlds, (ranks) => {
-      const ms = drainIntervalMs(ranks)
-      expect(ms).toBeGreaterThanOrEqual(DRAIN_INTERVAL_MS)
-      expect(ms).toBeLessThanOrEqual(DRAIN_INTERVAL_MS_MAX)
-      if (ms < DRAIN_INTERVAL_MS_MAX) expect(ranks * 1000 / ms).toBeLessThanOrEqual(HEAD_BATCHES_PER_S + 1e-6)
-    }))
+  const node = (...sizes: number[]) =>
+    sizes.map((worldSize) => ({ origin: { role: 'worker' as const, worldSize } }))
+
+  it('is that of a small job up to 1,024 ranks, and bounds what a head hears of more', () => {
+    const sizes = [0, 1024, 2048, 4096, 16_384, 2 ** 20]
+    expect(sizes.map(drainIntervalMs)).toEqual([240, 240, 1000, 2000, 4000, 4000])
+    expect(sizes.map((size) => heartbeatMs(node(size)))).toEqual([500, 500, 1000, 1000, 2000, 2000])
+    expect(restsOf(1024)).toEqual({ commitMs: 0, tickMs: 0, reportMs: 0 })
+    expect(restsOf(16_384)).toEqual({ commitMs: 100, tickMs: 1000, reportMs: 2000 })
+  })
+
+  it('leaves four heartbeats within every timeout, for each role of a node', () => {
+    const timeout = Math.min(PROCESS_SILENT_MS, HEIR_AFTER_MS, PEER_SILENT_MS)
+    fc.assert(fc.property(fc.array(fc.nat(20_000), { minLength: 1 }), (sizes) =>
+      sizes.every((size) => 4 * heartbeatMs(node(...sizes)) <= timeout * slackOf(size))))
   })
 
   it('follows what comes: a steady stream is read when DRAIN_ROUND_BYTES of it may be there', () => {

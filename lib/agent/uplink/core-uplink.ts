@@ -60,6 +60,8 @@ export type UplinkEffect =
   | { do: 'lost'; why: string }
 
 export class UplinkCore {
+  /** The factor by which the aggregator of a large job may take longer to answer (base/cadence.ts). */
+  slack = 1
   readonly #lines = new Map<InstanceId, Line>()
   readonly #random: () => number
   #phase: 'down' | 'connecting' | 'asking' | 'greeting' | 'live' = 'down'
@@ -148,13 +150,13 @@ export class UplinkCore {
     if (this.#phase === 'connecting' && now - this.#heard > CONNECT_MS) {
       return this.#down(`connection timed out after ${CONNECT_MS} ms`, now, out)
     }
-    if (now - this.#heard > PEER_SILENT_MS) {
+    if (now - this.#heard > this.slack * PEER_SILENT_MS) {
       return this.#down(`no message received for ${Math.round(now - this.#heard)} ms`, now, out)
     }
     for (const line of this.#lines.values()) {
       const waited = Math.round(line.waited(now))
-      if (waited > ACK_STALL_MS) return this.#down(`no acknowledgment for ${line.instance} in ${waited} ms`,
-        now, out)
+      if (waited <= this.slack * ACK_STALL_MS) continue
+      return this.#down(`no acknowledgment for ${line.instance} in ${waited} ms`, now, out)
     }
     if (this.#phase === 'asking') this.#askAgain(now, out)
   }

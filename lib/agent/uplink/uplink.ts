@@ -8,9 +8,10 @@
  */
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
+import { slackOf } from '../../base/cadence.ts'
 import { monotonicMs, wallMs } from '../../base/clock.ts'
 import { messageOf } from '../../base/errors.ts'
-import { BEAT_INTERVAL_MS, CALM_FLIGHT_BYTES } from '../limits.ts'
+import { CALM_FLIGHT_BYTES } from '../limits.ts'
 import type { Departure, InstanceId } from '../../record/index.ts'
 import { connectDealer, type Dealer } from '../../transport/index.ts'
 import {
@@ -18,7 +19,7 @@ import {
 } from '../../wire/index.ts'
 import { ClockOffset, Trips, type Offset } from './core-clock.ts'
 import type { OpenRanks } from '../core-exit.ts'
-import { drainIntervalMs, worldSizeOf } from '../core-pace.ts'
+import { heartbeatMs, worldSizeOf } from '../core-pace.ts'
 import type { Target } from '../discovery/core-seek.ts'
 import { UplinkCore, type UplinkEffect, type UplinkEvent } from './core-uplink.ts'
 import type { Feed } from '../feed.ts'
@@ -70,8 +71,10 @@ export class Uplink {
 
   /** Time passes. */
   tick(now: number): void {
+    const feeds = [...this.#options.feeds.values()]
+    this.core.slack = slackOf(worldSizeOf(feeds))
     this.#do({ type: 'tick' })
-    if (this.core.live && now - this.#beatAt >= this.#beatMs) this.#beat(now)
+    if (this.core.live && now - this.#beatAt >= heartbeatMs(feeds)) this.#beat(now)
   }
 
   /** A trainer waits at its exit: asks the aggregator to end the run as soon as these ranks have ended. */
@@ -201,7 +204,7 @@ export class Uplink {
       // A frame or the end of an earlier socket may still be on its way to us.
       const current = (): boolean => this.#dealer === dealer
       const dealer: Dealer = connectDealer({
-        host, port, keys,
+        host, port, keys, hasOwnHeartbeat: true,
         onUp: () => {
           if (!current()) return
           this.#clock.reset()
@@ -284,11 +287,6 @@ export class Uplink {
     const { seq, departure, at } = last
     const estimated = feed.isPart(seq) ? { estimated: true } : {}
     this.#send('END', { instance, ...counters, seq, departure, at, ...estimated })
-  }
-
-  /** A head of thousands of ranks hears each of them less often. */
-  get #beatMs(): number {
-    return Math.max(BEAT_INTERVAL_MS, drainIntervalMs(worldSizeOf(this.#options.feeds.values())))
   }
 
   /** The trainer sees the mark and warns on its own stderr. */

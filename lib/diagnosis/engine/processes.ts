@@ -1,4 +1,5 @@
 /** The newest observation of every probed process, grouped into launches. Soft state. Pure. */
+import { slackOf } from '../../base/cadence.ts'
 import type { Observation, ProbeIdentity, ProbeRecord } from '../../record/diagnosis.ts'
 import { indexAlong, PIPELINE_DIMENSION } from '../../record/mesh.ts'
 import type { Launch, ObservedProcess } from '../types.ts'
@@ -112,7 +113,7 @@ export class Processes {
   /** Oldest first. */
   launches(now: number): Launch[] {
     for (const { view } of this.#tracked.values()) {
-      view.silent = view.alive && now - view.observedAt >= PROCESS_SILENT_MS
+      view.silent = view.alive && now - view.observedAt >= PROCESS_SILENT_MS * slackOf(view.worldSize)
     }
     return this.#groups.filter(({ byRank }) => byRank.size > 0).map((group) => (group.view ??= viewOf(group)))
   }

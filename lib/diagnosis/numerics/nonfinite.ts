@@ -1,4 +1,5 @@
 /** Finds the rank and the step at which a NaN or infinity arose, before gradients were averaged. */
+import { flushMsOf } from '../../base/cadence.ts'
 import { least } from '../../base/extremes.ts'
 import type { LoggedNonfinite } from '../../record/nonfinite.ts'
 import { ranksText } from '../../record/rank-text.ts'
@@ -94,7 +95,7 @@ export class NonfiniteDetector implements Detector {
   /** When a logged value was first seen. */
   #loggedAt: number | null = null
 
-  check({ launches, now, final, findings, totals, loggedNonfinite }: DetectorInput): Verdict {
+  check({ launches, now, final, findings, totals, loggedNonfinite, ending }: DetectorInput): Verdict {
     const logged = loggedNonfinite?.() ?? []
     const drafts = launches.flatMap((launch) => {
       const draft = originOf(launch, now, final)
@@ -107,7 +108,8 @@ export class NonfiniteDetector implements Detector {
     const values = logged.filter(({ role }) => !roles.has(role))
     if (values.length > 0) {
       this.#loggedAt ??= now
-      if (final || now - this.#loggedAt >= LOGGED_WAIT_MS) drafts.push(...loggedFindings(values, final))
+      const waitMs = LOGGED_WAIT_MS + flushMsOf(ending?.().worldSize ?? 0)
+      if (final || now - this.#loggedAt >= waitMs) drafts.push(...loggedFindings(values, final))
     }
     // Evidence is soft state. After a restart of the aggregator, a part of it must not replace the whole.
     const isWeaker = ({ id, ranks }: FindingDraft): boolean =>

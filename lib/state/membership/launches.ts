@@ -11,6 +11,7 @@
  * is placed as the ledger is applied; what needs heartbeats or a timeout is placed by a `launch` note. Until
  * then, the batches of the process are held.
  */
+import { slackOf } from '../../base/cadence.ts'
 import { greatest, least } from '../../base/extremes.ts'
 import { HEIR_AFTER_MS, LAUNCH_GAP_MS, RANK_OVERLAP_MS } from '../limits.ts'
 import {
@@ -89,7 +90,8 @@ export class Launches {
     const evidence: Evidence = {
       isGone: (earlier, { joinedAt }) => final || hasLeft(earlier, Math.max(joinedAt, woke), now),
       ranTogether: (newcomer, peer) => loggedTogether(newcomer, peer) || outlived(newcomer, peer),
-      isOrphan: ({ joinedAt }) => final || now - Math.max(joinedAt, woke) >= HEIR_AFTER_MS,
+      isOrphan: ({ joinedAt, origin }) =>
+        final || now - Math.max(joinedAt, woke) >= HEIR_AFTER_MS * slackOf(origin.worldSize),
     }
     for (const member of this.pendingInOrder()) {
       const placement = this.placementOf(member, evidence)

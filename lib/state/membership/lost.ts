@@ -6,6 +6,7 @@
  * In: the state, who is silent since when. Out: `ended` notes with the last known counts, `estimated: true`.
  * They are revised by what the agent says should it come back after all (index.ts).
  */
+import { slackOf } from '../../base/cadence.ts'
 import { NODE_LOST_MS } from '../../session/limits.ts'
 import type { State } from '../index.ts'
 import type { Member } from '../model.ts'
@@ -26,7 +27,7 @@ export function lostMembers(state: State, facts: LostFacts): NoteDraft<'ended'>[
   const { now, since } = facts
   const { host, closing } = facts
   const moved = [...state.heads].some((other) => other !== host)
-  const waited = now - since >= NODE_LOST_MS
+  const waited = now - since >= NODE_LOST_MS * slackOf(state.worldSize())
   const replaced = replacedMembers(state, facts, waited)
   const timedOut = waited && (moved || closing)
   if (!timedOut && replaced.size === 0) return []

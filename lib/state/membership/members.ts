@@ -15,6 +15,7 @@
  * A process is no rival of the one that started it. A child that logs for its parent's rank lives beside it:
  * its points merge like those of a newer life; the rank is waited for and judged by the parent (`current`).
  */
+import { slackOf } from '../../base/cadence.ts'
 import { CLOCK_UNKNOWN_MS } from '../../agent/limits.ts'
 import { greatest } from '../../base/extremes.ts'
 import { HEIR_AFTER_MS, RANK_OVERLAP_MS } from '../limits.ts'
@@ -357,5 +358,6 @@ function gaveWay(suspect: Member, other: Member, since: number, now: number): bo
 /** Ended, seen dead, or not heard of for long: a silent node must not hold up its successor. */
 export function hasLeft(member: Member, since: number, now: number): boolean {
   if (member.hasEnded || member.soft?.alive === false) return true
-  return now - Math.max(member.soft?.at ?? -Infinity, since) >= HEIR_AFTER_MS
+  const silentMs = now - Math.max(member.soft?.at ?? -Infinity, since)
+  return silentMs >= HEIR_AFTER_MS * slackOf(member.origin.worldSize)
 }

@@ -1,4 +1,5 @@
 /** Describes the ranks of a role for the detectors that judge by log times. Pure. */
+import { slackOf } from '../../base/cadence.ts'
 import type { LoggedRank, LoggedStage } from '../../diagnosis/logged-ranks.ts'
 import { pacesOf } from '../../diagnosis/straggler/paces.ts'
 import type { LoggedPace } from '../../record/diagnosis.ts'
@@ -32,7 +33,7 @@ function loggedRankOf(member: Member, pace: Pace): LoggedRank {
     loggedAt: lastTime! + offset,
     tracks,
     isOnItsWay: soft !== null && soft.logged - soft.lost > admitted,
-    isHeard: (now) => soft === null || now - soft.at < HEIR_AFTER_MS,
+    isHeard: (now) => soft === null || now - soft.at < HEIR_AFTER_MS * slackOf(origin.worldSize),
   }
 }
 
