@@ -2,6 +2,7 @@
 import { closeSync, readSync } from 'node:fs'
 import { crc32 } from '../base/crc32.ts'
 import { openPlain } from '../base/files.ts'
+import { CHECKED_PIECE_BYTES } from './limits.ts'
 
 /** A file that the manifest lists. */
 export interface DerivedFile {
@@ -9,6 +10,8 @@ export interface DerivedFile {
   file: string
   bytes: number
   crc: number
+  /** Where its bytes start in `file`, if that is a bundle (bundles.ts). */
+  base?: number
 }
 
 /** A part of a file that has its own checksum, so that it can be read alone. */
@@ -51,8 +54,26 @@ export function readCheckedRanges(path: string, ranges: readonly ByteRange[]): U
 }
 
 /** The whole file, or null if it is missing or differs from the listed one. */
-export const readChecked = (path: string, { bytes, crc }: Omit<DerivedFile, 'file'>): Uint8Array | null =>
-  readCheckedRanges(path, [{ offset: 0, bytes, crc }])?.[0] ?? null
+export const readChecked = (
+  path: string,
+  { bytes, crc, base }: Omit<DerivedFile, 'file'>,
+): Uint8Array | null => readCheckedRanges(path, [{ offset: base ?? 0, bytes, crc }])?.[0] ?? null
+
+/** Whether a file has the listed checksum. It is read in pieces, since a bundle may have a gigabyte. */
+export function hasChecksum(path: string, { crc }: DerivedFile): boolean {
+  let fd = -1
+  try {
+    fd = openPlain(path)
+    const piece = Buffer.allocUnsafe(CHECKED_PIECE_BYTES)
+    let found = 0
+    for (let count; (count = readSync(fd, piece)) > 0;) found = crc32(piece, found, 0, count)
+    return found === crc
+  } catch {
+    return false
+  } finally {
+    if (fd >= 0) closeSync(fd)
+  }
+}
 
 /** Every `DerivedFile` anywhere in a JSON value. */
 export function filesIn(value: unknown, found: DerivedFile[] = []): DerivedFile[] {

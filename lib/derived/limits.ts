@@ -2,3 +2,5 @@
 
 /** A larger manifest (bytes) is ignored: a month of 512 ranks lists far less. */
 export const DERIVED_MANIFEST_BYTES_MAX = 256 * 1024 * 1024
+/** Bytes that are in memory while the checksum of a file is verified. */
+export const CHECKED_PIECE_BYTES = 256 * 1024

@@ -64,13 +64,17 @@ export class Derived {
   }
 
   /** Like `read`, for a part of the file. */
-  readRange(file: Pick<DerivedFile, 'file'>, range: ByteRange): Uint8Array | null {
+  readRange(file: Pick<DerivedFile, 'file' | 'base'>, range: ByteRange): Uint8Array | null {
     return this.readRanges(file, [range])?.[0] ?? null
   }
 
   /** Like `readRange`, but opens the file once for all. */
-  readRanges({ file }: Pick<DerivedFile, 'file'>, ranges: readonly ByteRange[]): Uint8Array[] | null {
-    return isDerivedName(file) ? readCheckedRanges(this.#pathOf(file), ranges) : null
+  readRanges(
+    { file, base = 0 }: Pick<DerivedFile, 'file' | 'base'>,
+    ranges: readonly ByteRange[],
+  ): Uint8Array[] | null {
+    const placed = ranges.map(({ offset, bytes, crc }) => ({ offset: base + offset, bytes, crc }))
+    return isDerivedName(file) ? readCheckedRanges(this.#pathOf(file), placed) : null
   }
 }
 

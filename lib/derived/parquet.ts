@@ -114,18 +114,15 @@ export class ParquetBuilder {
 
   finish(metadata: Record<string, string> = {}): Uint8Array {
     this.#endGroup()
-    const out = this.#out
-    writeMetadata(out, {
-      version: 2,
-      created_by: 'rankzero',
-      num_rows: this.#groups.reduce((sum, group) => sum + group.num_rows, 0n),
-      metadata_length: 0,
-      schema: [{ name: 'rankzero', num_children: this.#schema.length }, ...this.#schema],
-      row_groups: this.#groups,
-      key_value_metadata: Object.entries(metadata).map(([key, value]) => ({ key, value })),
-    })
-    out.appendUint32(MAGIC)
-    return out.getBytes()
+    this.#out.appendBytes(encodeFooter(this.#schema, this.#groups, metadata))
+    return this.#out.getBytes()
+  }
+
+  /** Adds a nullable float column whose page is already encoded. */
+  addEncoded(name: string, page: Page, levels: Uint8Array, nulls: number): ColumnChunk {
+    const start = this.#out.offset
+    this.#addPage(page, levels, nulls)
+    return this.#addChunk(name, page, start, start, true)
   }
 
   #endGroup(): void {
@@ -222,6 +219,25 @@ export class ParquetBuilder {
   }
 }
 
+export function encodeFooter(
+  columns: readonly SchemaElement[],
+  groups: RowGroup[],
+  metadata: Record<string, string>,
+): Uint8Array {
+  const out = new ByteWriter()
+  writeMetadata(out, {
+    version: 2,
+    created_by: 'rankzero',
+    num_rows: groups.reduce((sum, group) => sum + group.num_rows, 0n),
+    metadata_length: 0,
+    schema: [{ name: 'rankzero', num_children: columns.length }, ...columns],
+    row_groups: groups,
+    key_value_metadata: Object.entries(metadata).map(([key, value]) => ({ key, value })),
+  })
+  out.appendUint32(MAGIC)
+  return out.getBytes()
+}
+
 export function encodeParquet(rows: number, columns: readonly ParquetColumn[]): Uint8Array {
   const builder = new ParquetBuilder(rows)
   for (const column of columns) builder.add(column)
@@ -286,7 +302,7 @@ function integerPage(values: Float64Array): Page & { coding: Coding } {
 }
 
 /** Parquet's run-length encoding of values that have `bits` bits. */
-function runLengths(repeats: readonly Repeat<number>[], bits: number): Uint8Array {
+export function runLengths(repeats: readonly Repeat<number>[], bits: number): Uint8Array {
   const out = new ByteWriter(64)
   for (let i = 0; i < repeats.length;) {
     const [value] = repeats[i]!

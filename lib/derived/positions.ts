@@ -2,6 +2,7 @@
 import type { Entry, Ledger } from '../ledger/index.ts'
 import type { Kind } from '../record/index.ts'
 import type { Notes } from '../state/types.ts'
+import { isBundle, partsOf } from './bundles.ts'
 import type { DerivedFile } from './files.ts'
 import { openDerived, type Derived, type SectionKey } from './manifest.ts'
 
@@ -26,10 +27,10 @@ export interface PositionsFile extends DerivedFile {
 /** The JSON in a file: for each topic, the differences between its positions, starting from 0. */
 export type Gaps = Partial<Record<Topic, number[]>>
 
-export const POSITIONS: SectionKey<PositionsFile[]> = { name: 'positions', version: 1 }
+export const POSITIONS: SectionKey<PositionsFile[]> = { name: 'positions', version: 2 }
 
 export function readGaps(derived: Derived, file: PositionsFile): Gaps | null {
-  const bytes = derived.read(file)
+  const bytes = isBundle(file) ? null : derived.read(file)
   return bytes === null ? null : (JSON.parse(new TextDecoder().decode(bytes)) as Gaps)
 }
 
@@ -40,7 +41,7 @@ export function readGaps(derived: Derived, file: PositionsFile): Gaps | null {
 export function* entriesWith(ledger: Ledger, topics: readonly Topic[], from = 1): Generator<Entry> {
   const derived = openDerived(ledger)
   let next = from
-  for (const file of derived?.section(POSITIONS)?.data ?? []) {
+  for (const file of derived === null ? [] : filesFrom(derived, topics, from)) {
     if (file.last < next) continue
     const positions = positionsIn(derived!, file, topics)
     if (positions === null) yield* between(ledger, next, file.last)
@@ -48,6 +49,14 @@ export function* entriesWith(ledger: Ledger, topics: readonly Topic[], from = 1)
     next = file.last + 1
   }
   yield* ledger.entries(next)
+}
+
+/** Opens only the bundles that have a topic. */
+function* filesFrom(derived: Derived, topics: readonly Topic[], from: number): Generator<PositionsFile> {
+  for (const file of derived.section(POSITIONS)?.data ?? []) {
+    const isWanted = file.last >= from && topics.some((topic) => file.topics.includes(topic))
+    yield* (isWanted ? partsOf(derived, file) : null) ?? [file]
+  }
 }
 
 /** Like `entriesWith`, without end: yields `idle` whenever it has reached the end of the ledger. */

@@ -2,10 +2,11 @@
 import type { Members } from '../state/membership/members.ts'
 import type { Member, Shape } from '../state/model.ts'
 import type { GroupOutline } from '../wire/index.ts'
+import { partsOf } from './bundles.ts'
 import { readColumnPlaces } from './column-table.ts'
 import type { Derived } from './manifest.ts'
 import { decodeChunk, type Chunk } from './parquet-chunk.ts'
-import type { SegmentFile, SegmentIndex, StepRange } from './segment-schema.ts'
+import type { SegmentExtent, SegmentFile, SegmentIndex, Segments, StepRange } from './segment-schema.ts'
 
 /** Records by column. `read` copies the values of one wanted metric. */
 export type RecordColumns = Pick<GroupOutline, 'count' | 'steps' | 'seqs' | 'times' | 'weights' | 'read'>
@@ -28,6 +29,15 @@ interface Located extends Pick<SpanRecords, 'member' | 'shape' | 'range' | 'coun
 }
 
 type Values = Float32Array | Float64Array
+
+/** All segments in order. A merged file comes as one if it is not wanted, or cannot be used. */
+export function* segmentsIn(
+  derived: Derived,
+  { files }: Segments,
+  isWanted: (extent: SegmentExtent) => boolean,
+): Generator<Segments['files'][number]> {
+  for (const file of files) yield* (isWanted(file) ? partsOf<SegmentFile>(derived, file) : null) ?? [file]
+}
 
 /** Null: the file cannot be used. */
 export function readSegmentIndex(derived: Derived, segment: SegmentFile): SegmentIndex | null {

@@ -8,6 +8,7 @@
  * not depend on how many there are.
  */
 import type { Metrics } from '../state/metrics.ts'
+import type { Bundle } from './bundles.ts'
 import type { ByteRange, DerivedFile } from './files.ts'
 import type { SectionKey } from './manifest.ts'
 import type { Chunk } from './parquet-chunk.ts'
@@ -16,8 +17,14 @@ export const SEGMENTS: SectionKey<Segments> = { name: 'segments', version: 3 }
 
 export interface Segments {
   /** Without gaps, from position 1 to the position of the section. */
-  files: SegmentFile[]
+  files: (SegmentFile | MergedSegments)[]
 }
+
+/** What the manifest says of a segment, or of all in a merged file. */
+export type SegmentExtent = Pick<SegmentFile, 'first' | 'last' | 'records' | 'steps' | 'systemSteps'>
+
+/** A bundle of segments that is a Parquet file too. */
+export type MergedSegments = Bundle & SegmentExtent
 
 export type StepRange = readonly [first: number, last: number]
 
@@ -53,6 +60,12 @@ export const FIXED_COLUMNS = ['step', 'rank', 'role', 'time', 'instance', 'seq',
 
 /** Padded so that names sort by position. */
 export const segmentName = (first: number): string => `points/${String(first).padStart(12, '0')}.parquet`
+
+/** Not the name of its first segment: a query that has listed the old files must fail, not read points twice. */
+export const mergedName = (first: number): string => `points/${String(first).padStart(16, '0')}.parquet`
+
+/** In the footer: the metric of each column whose name differs, as JSON. */
+export const RENAMED_KEY = 'rankzero.renamed'
 
 /**
  * The column of each metric name. SQL engines ignore case, so a name that matches a fixed column or an

@@ -1,7 +1,8 @@
 /**
  * Reads and builds the files `derived/state-<pos>.bin`: the State of a run after the entry at `pos`.
  *
- * Layout: a CRC-32 of the rest (u32), a line of JSON (the header), then the output of `encodeState`.
+ * Layout: a CRC-32 of the rest (u32), a line of JSON (the header), then the body from `encodeState`.
+ * Each archive is in a file of its own, which all later snapshots share.
  * A file proves its own validity, so recovery does not depend on the manifest. It is used only if it is
  * intact, has the current format, and the ledger still has the same entry at its position.
  */
@@ -14,8 +15,9 @@ import { STATE_FORMAT } from '../state/snapshot/format.ts'
 import { State } from '../state/index.ts'
 import { SNAPSHOT_FILE_BYTES_MAX, SNAPSHOT_METRICS_MAX } from '../state/limits.ts'
 import type { TakeRows } from '../state/rows/row-stream.ts'
-import { decodeState, encodeState, type Snapshot } from '../state/snapshot/snapshot.ts'
+import { decodeState, type EncodedState, type Snapshot } from '../state/snapshot/snapshot.ts'
 import type { StateOptions } from '../state/types.ts'
+import { isDerivedName, readChecked, type DerivedFile } from './files.ts'
 
 const CRC_BYTES = 4
 const NAME = /^state-(\d+)\.bin$/
@@ -28,6 +30,7 @@ export interface SnapshotHeader {
   pos: number
   /** Checksum of that entry. */
   entry: number | null
+  archives: DerivedFile[]
 }
 
 export interface RestoreOptions {
@@ -58,18 +61,23 @@ export function snapshotPositions(ledger: Ledger): number[] {
 }
 
 /**
- * The contents of the file at `snapshotPath(ledger, state.pos)`.
+ * The contents of the file at `snapshotPath(ledger, pos)`.
  *
- * @param state See `encodeState`.
- * @param extra See `encodeState`.
+ * @param body From `encodeState`.
+ * @param archives The files that hold its archives.
  */
-export function snapshotFile(ledger: Ledger, state: State, extra?: unknown): Uint8Array {
-  const body = encodeState(state, extra)
+export function snapshotFile(
+  ledger: Ledger,
+  pos: number,
+  body: Uint8Array,
+  archives: DerivedFile[],
+): Uint8Array {
   const header: SnapshotHeader = {
     format: STATE_FORMAT,
     ledger: ledger.id,
-    pos: state.pos,
-    entry: checksumAt(ledger, state.pos),
+    pos,
+    entry: checksumAt(ledger, pos),
+    archives,
   }
   const file = Buffer.concat([Buffer.alloc(CRC_BYTES), Buffer.from(`${JSON.stringify(header)}\n`), body])
   file.writeUInt32LE(crc32(file, 0, CRC_BYTES))
@@ -97,7 +105,7 @@ export function restoreSnapshot<Extra = unknown>(
   for (const pos of snapshotPositions(ledger)) {
     const file = readValid(ledger, pos)
     if (file === null || accept?.(file.header) === false) continue
-    const snapshot = decoded<Extra>(file.body, options, rows, newestMax)
+    const snapshot = decoded<Extra>(file, options, rows, newestMax)
     if (snapshot === null) continue
     if (shownMax === 'stored' || snapshot.state.inside().metrics.showOnly(shownMax)) return snapshot
   }
@@ -106,7 +114,7 @@ export function restoreSnapshot<Extra = unknown>(
   return { state, extra: undefined }
 }
 
-function readValid(ledger: Ledger, pos: number): { header: SnapshotHeader; body: Uint8Array } | null {
+function readValid(ledger: Ledger, pos: number): ({ header: SnapshotHeader } & EncodedState) | null {
   try {
     const file = readPlain(snapshotPath(ledger, pos), SNAPSHOT_FILE_BYTES_MAX)
     if (file.readUInt32LE(0) !== crc32(file, 0, CRC_BYTES)) return null
@@ -118,7 +126,12 @@ function readValid(ledger: Ledger, pos: number): { header: SnapshotHeader; body:
       header.pos === pos &&
       header.entry !== null &&
       header.entry === checksumAt(ledger, pos)
-    return isValid ? { header, body: file.subarray(end + 1) } : null
+    if (!isValid) return null
+    // Read now, not when they are unpacked: by then they may be gone, and it is too late to replay instead.
+    const archives = header.archives.map((one) =>
+      isDerivedName(one.file) ? readChecked(join(dirname(ledger.path), one.file), one) : null,
+    )
+    return archives.every((one) => one !== null) ? { header, body: file.subarray(end + 1), archives } : null
   } catch {
     // The indexer may have removed it. If the ledger cannot be read, the replay reports that.
     return null

@@ -7,7 +7,7 @@
  */
 import { statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { filesIn } from '../derived/files.ts'
+import { filesIn, hasChecksum, isDerivedName, readChecked } from '../derived/files.ts'
 import {
   anchorOf,
   Derived,
@@ -21,16 +21,21 @@ import { DAMAGED } from '../ledger/entries.ts'
 import type { Entry, Ledger } from '../ledger/index.ts'
 import { decoded, newState } from '../query/reading.ts'
 import type { TakeRows } from '../state/rows/row-stream.ts'
-import { INDEX_PROGRESS_ENTRIES, PASS_BYTES, PASS_ENTRIES } from './limits.ts'
+import { BUNDLE_FILES, INDEX_PROGRESS_ENTRIES, PASS_BYTES, PASS_ENTRIES, PLAIN_RANKS_MIN } from './limits.ts'
 import { DamagedDerivedFile, type Part, type PartWriter, type Pass, type PassSize } from './part.ts'
 import { PARTS, restoreAt, type Restored } from './parts.ts'
 import { passScaleOf, reaches, scaled } from './pass-size.ts'
+import { PlainRows } from './plain-rows.ts'
 import { recoverStaged, Staging } from './staging.ts'
 
 export interface IndexOptions {
   /** The last entry to cover; by default, the end of the ledger. */
   upTo?: number
   size?: PassSize
+  /** See `Pass`. */
+  bundleFiles?: number | null
+  /** See `PlainRows`. */
+  plainRanks?: number
   parts?: readonly Part<unknown>[]
   /** Does nothing if the backlog up to `upTo` is larger than this. */
   backlogMax?: PassSize
@@ -70,11 +75,12 @@ export function isIndexed(ledger: Ledger, pos: number): boolean {
 function intactDerived(ledger: Ledger, { parts = PARTS, checksums }: IndexOptions): Derived | null {
   const derived = openDerived(ledger)
   if (derived === null || parts.some(({ key }) => derived.section(key) === null)) return null
-  const isIntact = filesIn(derived.manifest.sections).every(
-    (file) =>
-      statSync(join(dirname(ledger.path), file.file), { throwIfNoEntry: false })?.size === file.bytes &&
-      (checksums !== true || derived.read(file) !== null),
-  )
+  const isIntact = filesIn(derived.manifest.sections).every((file) => {
+    const path = join(dirname(ledger.path), file.file)
+    if (!isDerivedName(file.file) || statSync(path, { throwIfNoEntry: false })?.size !== file.bytes)
+      return false
+    return checksums !== true || hasChecksum(path, file)
+  })
   return isIntact ? derived : null
 }
 
@@ -92,6 +98,7 @@ class Indexer {
   readonly #restored: Restored
   #manifest: Manifest | null
   #writers: PartWriter<unknown>[] = []
+  #plain: PlainRows | null = null
 
   constructor(ledger: Ledger, options: IndexOptions, derived: Derived | null) {
     this.#options = options
@@ -100,6 +107,7 @@ class Indexer {
     this.#size = options.size ?? { entries: PASS_ENTRIES, bytes: PASS_BYTES }
     this.#upTo = options.upTo ?? Infinity
     const rows: TakeRows = (group, merge) => {
+      this.#plain?.close(group, merge)
       for (const writer of this.#writers) writer.rows?.(group, merge)
     }
     const restored = derived && restoreAt(ledger, derived.manifest.pos, rows)
@@ -143,12 +151,22 @@ class Indexer {
     const [ledger, previous] = [this.#ledger, this.#manifest]
     const pin = (manifest: Manifest | null): void =>
       pinDerived(ledger, manifest && new Derived(manifest, (file) => staging.pathOf(file)))
+    const { bundleFiles = BUNDLE_FILES, plainRanks = PLAIN_RANKS_MIN } = this.#options
+    this.#plain = new PlainRows(this.#restored.state, this.#restored.extra, plainRanks)
     const pass: Pass = {
       ...this.#restored,
       ledger,
       from: this.#restored.state.pos + 1,
       size: this.#size,
+      bundleFiles,
+      plain: this.#plain,
       write: (file, data) => staging.write(file, data),
+      append: (file, data, options) => staging.append(file, data, options),
+      read(file) {
+        const data = readChecked(staging.pathOf(file.file), file)
+        if (data === null) throw new DamagedDerivedFile(file.file)
+        return data
+      },
     }
     pin(previous)
     this.#writers = this.#parts.map((part) =>
@@ -177,7 +195,7 @@ class Indexer {
   }
 
   /** Returns the last entry of the pass. */
-  #replay({ ledger, state, from, size }: Pass): Entry {
+  #replay({ ledger, state, from, size, plain }: Pass): Entry {
     const used: PassSize = { entries: 0, bytes: 0 }
     let last: Entry | undefined
     for (const entry of ledger.entries(from)) {
@@ -185,6 +203,7 @@ class Indexer {
       const batch = entry.type === 'batch' ? decoded(entry.data) : null
       for (const writer of this.#writers) writer.before?.(entry, batch)
       state.apply(entry, batch ?? undefined)
+      plain.count(entry, batch)
       for (const writer of this.#writers) writer.after?.(entry, batch)
       last = entry
       if (entry.pos % INDEX_PROGRESS_ENTRIES === 0) this.#options.onProgress?.(entry.pos)

@@ -61,3 +61,17 @@ export const PYRAMID_BLOCK_BUCKETS = 256
 export const PYRAMID_LAYER_BYTES_MAX = 16 * 1024 * 1024
 /** Memory for the records from which buckets are computed, bytes. */
 export const PYRAMID_RECORD_BYTES_MAX = 32 * 1024 * 1024
+/** Records take an array for each process and metric. Buckets are computed from this many at a time. */
+export const PYRAMID_ARRAYS_MAX = 2 ** 17
+/** A segment of a long pass grows until each process has this many rows, since a reader pays for each span. */
+export const SEGMENT_SPAN_ROWS = 16
+/** Old files are merged once they are this many, or have this many bytes, which are copied in seconds. */
+export const [BUNDLE_FILES, BUNDLE_BYTES] = [256, 2 ** 30]
+/** Row groups times columns of a merged segment. Each takes about 1 kB while the footer is in memory. */
+export const MERGED_CHUNKS_MAX = 2 ** 17
+/** Rows of at least this many ranks are summarized as they close. A bucket is as large as 22 values. */
+export const PLAIN_RANKS_MIN = 32
+/** A pass follows at most this many steps and buckets in that way, in about 50 MB. */
+export const [PLAIN_STEPS_MAX, PLAIN_BUCKETS_MAX] = [2 ** 16, 2 ** 17]
+/** Ranges of such rows that are used for each family, since each gap between two costs a read. */
+export const PLAIN_RANGES_MAX = 4

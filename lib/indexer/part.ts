@@ -4,6 +4,7 @@ import type { Entry, Ledger } from '../ledger/index.ts'
 import type { State } from '../state/index.ts'
 import type { TakeRows } from '../state/rows/row-stream.ts'
 import type { Batch } from '../state/types.ts'
+import type { PlainRows } from './plain-rows.ts'
 
 /** One pass extends the derived files by a bounded number of ledger entries. */
 export interface Pass {
@@ -18,6 +19,9 @@ export interface Pass {
   readonly from: number
   /** The size of a full pass of a small run (see pass-size.ts). Tests use small ones. */
   readonly size: PassSize
+  /** Old files are merged once they are this many. Null: the pass has no time for that. */
+  readonly bundleFiles: number | null
+  readonly plain: PlainRows
   /** Stored with the snapshot. In `begin` it holds what the previous pass left, or nothing. */
   readonly extra: Record<string, unknown>
   /**
@@ -25,6 +29,14 @@ export interface Pass {
    * any earlier file of that name.
    */
   write(file: string, data: Uint8Array): DerivedFile
+  /** Extends a staged file. */
+  append(file: DerivedFile, data: Uint8Array, options?: { flush: boolean }): DerivedFile
+  /**
+   * A file of this pass or an earlier one, in an ArrayBuffer of its own.
+   *
+   * @throws DamagedDerivedFile
+   */
+  read(file: DerivedFile): Uint8Array
 }
 
 export interface PassSize {

@@ -10,7 +10,7 @@ export const metricScaleOf = (state: State): number =>
 
 /** By which factor a pass over this state is longer than that of a small run. */
 export const passScaleOf = (state: State): number =>
-  Math.max(metricScaleOf(state), bounded(state.roster.recent.length / PASS_PROCESSES))
+  Math.max(metricScaleOf(state), bounded(state.roster.list.length / PASS_PROCESSES))
 
 export const scaled = ({ entries, bytes }: PassSize, scale: number): PassSize => ({
   entries: scale * entries,

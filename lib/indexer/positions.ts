@@ -1,4 +1,6 @@
 /** Writes the index of rare entries (derived/positions.ts). */
+import { greatest, least } from '../base/extremes.ts'
+import type { Bundle } from '../derived/bundles.ts'
 import { openDerived } from '../derived/index.ts'
 import {
   FREQUENT_NOTES,
@@ -12,14 +14,18 @@ import {
 import type { Entry } from '../ledger/index.ts'
 import type { State } from '../state/index.ts'
 import type { Batch } from '../state/types.ts'
-import { POSITIONS_FILE_BYTES } from './limits.ts'
+import { BundleWriter, withBundle } from './bundles.ts'
+import { PASS_ENTRIES, POSITIONS_FILE_BYTES } from './limits.ts'
 import { DamagedDerivedFile, type Part, type Pass } from './part.ts'
 
 export const positionsPart: Part<PositionsFile[]> = {
   key: POSITIONS,
   begin(pass, previous) {
     const files = [...(previous ?? [])]
-    const extended = (files.at(-1)?.bytes ?? Infinity) < POSITIONS_FILE_BYTES ? files.pop() : undefined
+    const extended =
+      (files.at(-1)?.bytes ?? Infinity) < POSITIONS_FILE_BYTES * (pass.size.entries / PASS_ENTRIES)
+        ? files.pop()
+        : undefined
     const gaps = extended === undefined ? {} : gapsOf(pass, extended)
     const lasts = new Map<Topic, number>()
     return {
@@ -34,10 +40,21 @@ export const positionsPart: Part<PositionsFile[]> = {
       finish() {
         const first = extended?.first ?? pass.from
         const file = pass.write(`derived/positions-${first}.json`, Buffer.from(JSON.stringify(gaps)))
-        return [...files, { ...file, first, last: pass.state.pos, topics: Object.keys(gaps) as Topic[] }]
+        files.push({ ...file, first, last: pass.state.pos, topics: Object.keys(gaps) as Topic[] })
+        return withBundle(pass, files, (due: readonly PositionsFile[]) => ({
+          bundle: merged(pass, due),
+          count: due.length,
+        }))
       },
     }
   },
+}
+
+function merged(pass: Pass, files: readonly PositionsFile[]): PositionsFile & Bundle {
+  const [first, last] = [least(files.map((file) => file.first)), greatest(files.map((file) => file.last))]
+  const out = new BundleWriter(pass, `derived/positions-${first}.bin`)
+  for (const file of files) out.add(file, pass.read(file))
+  return { ...out.finish(), first, last, topics: [...new Set(files.flatMap(({ topics }) => topics))] }
 }
 
 function gapsOf({ ledger }: Pass, file: PositionsFile): Gaps {

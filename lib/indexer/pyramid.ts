@@ -16,7 +16,7 @@ import {
 import { changesSince, marksOf } from '../query/charts/changes.ts'
 import { encodeBuckets } from '../query/charts/core-bucket-codec.ts'
 import { AT, lengthOf, STRIDE, widen, type Buckets } from '../query/charts/core-buckets.ts'
-import { aligned, ALL_STEPS, covering, union, without } from '../query/core-ranges.ts'
+import { aligned, ALL_STEPS, clipped, covering, union, without } from '../query/core-ranges.ts'
 import { historyIn, type History } from '../query/history.ts'
 import { CHANGED_RANGES_MAX } from '../query/limits.ts'
 import {
@@ -30,8 +30,10 @@ import {
   type StoredFamily,
 } from '../query/charts/pyramid.ts'
 import { fill, Fold } from '../query/charts/record-buckets.ts'
+import { groupBy } from '../state/group-by.ts'
 import type { Family, Metric } from '../state/model.ts'
 import {
+  PYRAMID_ARRAYS_MAX,
   PYRAMID_BLOCK_BUCKETS,
   PYRAMID_BUCKET_POINTS,
   PYRAMID_FAN_OUT,
@@ -102,8 +104,7 @@ class PyramidWriter {
     if (records < this.#sizes.recordsMin && this.#points < PYRAMID_POINTS_MIN) return this.#previous
     const updates = this.#plan()
     const folds = [...updates.values()].flatMap((update) => update.folds.flat())
-    const reading = fill(pass.ledger, history, folds, { bytesMax: PYRAMID_RECORD_BYTES_MAX })
-    while (reading.next().done !== true);
+    this.#fill(folds)
     const index: PyramidIndex = { marks: marksOf(history), families: [] }
     const contents = new Map<Metric, Content>()
     for (const [family, update] of updates) {
@@ -119,6 +120,42 @@ class PyramidWriter {
     return {
       index: pass.write(`derived/pyramid-${history.pos}.json`, Buffer.from(JSON.stringify(index))),
       layers: folds.length === 0 ? this.#previous.layers : this.#addLayer(contents),
+    }
+  }
+
+  /** Alternates between reading records and taking the plain rows, whose buckets the pass has already. */
+  #fill(folds: readonly Fold[]): void {
+    const { plain } = this.#pass
+    let left = folds.map((fold) => ({
+      fold,
+      from: fold.range[0],
+      known: clipped(plain.rangesOf(fold.metric.family), fold.range),
+    }))
+    while (left.length > 0) {
+      for (const {
+        fold,
+        from,
+        known: [next],
+      } of left)
+        fold.wanted = [from, next ? next[0] - 1 : fold.range[1]]
+      this.#read(left.map(({ fold }) => fold).filter(({ wanted }) => wanted[0] <= wanted[1]))
+      left = left.flatMap(({ fold, known: [next, ...known] }) => {
+        if (next === undefined) return []
+        fold.add(plain.bucketsOf(fold.metric, next), next[1])
+        return { fold, from: next[1] + 1, known }
+      })
+    }
+  }
+
+  #read(folds: readonly Fold[]): void {
+    let arrays = 0
+    const portions = groupBy(folds, ({ metric }) => {
+      arrays += sumOf(metric.family.shapes, ({ ranks }) => ranks.length)
+      return Math.floor(arrays / PYRAMID_ARRAYS_MAX)
+    })
+    for (const portion of portions.values()) {
+      const reading = fill(this.#pass.ledger, this.#history, portion, { bytesMax: PYRAMID_RECORD_BYTES_MAX })
+      while (reading.next().done !== true);
     }
   }
 

@@ -107,7 +107,9 @@ export class IndexSchedule {
       const covered =
         this.#unindexedBytes > backlogMax.bytes
           ? 0
-          : await (await import('./index.ts')).indexLedger(ledger, { upTo, term, size, backlogMax })
+          : await (
+              await import('./index.ts')
+            ).indexLedger(ledger, { upTo, term, size, backlogMax, bundleFiles: null })
       if (covered >= upTo) return
       report(`too much is left to index at exit; for fast reads and all Parquet files, ${this.#remedy()}`)
     } catch (error) {

@@ -2,7 +2,13 @@
 import { ColumnTableBuilder } from '../derived/column-table.ts'
 import type { ByteRange } from '../derived/files.ts'
 import { boundsOf, ParquetBuilder, type Repeat } from '../derived/parquet.ts'
-import type { SegmentFile, SegmentIndex, Span, StepRange } from '../derived/segment-schema.ts'
+import {
+  RENAMED_KEY,
+  type SegmentFile,
+  type SegmentIndex,
+  type Span,
+  type StepRange,
+} from '../derived/segment-schema.ts'
 import { concat } from '../query/charts/core-buckets.ts'
 import { shapeOf } from '../state/rows/merge.ts'
 import type { Member, Shape } from '../state/model.ts'
@@ -80,6 +86,8 @@ export type EncodedSegment = { data: Uint8Array } & Pick<
 export class SegmentBuffer {
   /** How many numbers it holds. */
   cells = 0
+  rows = 0
+  spans = 0
   readonly #shapes = new Map<Shape, Map<Member, SpanBuffer>>()
 
   /** Takes the records from `firstSeq` on. */
@@ -93,7 +101,9 @@ export class SegmentBuffer {
       if (spans === undefined) this.#shapes.set(shape, (spans = new Map<Member, SpanBuffer>()))
       let span = spans.get(member)
       if (span === undefined) spans.set(member, (span = new SpanBuffer(member, shape, group.layout)))
+      if (span.rows === 0) this.spans++
       span.add(group, from)
+      this.rows += group.count - from
       this.cells += (FIXED + group.width) * (group.count - from)
     }
   }
@@ -126,7 +136,7 @@ export class SegmentBuffer {
     const renamed = [...parts.keys()]
       .filter((name) => columnNames.get(name) !== name)
       .map((name) => [columnNames.get(name), name])
-    const data = file.finish({ 'rankzero.renamed': JSON.stringify(Object.fromEntries(renamed)) })
+    const data = file.finish({ [RENAMED_KEY]: JSON.stringify(Object.fromEntries(renamed)) })
     return { data, records, index, steps: rangeOf(false), systemSteps: rangeOf(true) }
   }
 }

@@ -1,4 +1,5 @@
 /** Writes the records of each pass to a Parquet segment. */
+import { isBundle, partsOf } from '../derived/bundles.ts'
 import { openDerived } from '../derived/index.ts'
 import { readSegmentIndex } from '../derived/segment-reader.ts'
 import {
@@ -12,13 +13,16 @@ import type { Entry } from '../ledger/index.ts'
 import { decoded } from '../query/reading.ts'
 import type { Member } from '../state/model.ts'
 import type { Batch } from '../state/types.ts'
+import { withBundle } from './bundles.ts'
 import {
   SEGMENT_CELLS_MAX,
   SEGMENT_METRIC_CELLS,
   SEGMENT_RECUT_SHARE,
+  SEGMENT_SPAN_ROWS,
   WIDE_SEGMENT_CELLS_MAX,
 } from './limits.ts'
-import type { Part, PartWriter, Pass } from './part.ts'
+import { mergeSegments } from './merge-segments.ts'
+import { DamagedDerivedFile, type Part, type PartWriter, type Pass } from './part.ts'
 import { metricScaleOf } from './pass-size.ts'
 import { SegmentBuffer } from './segment-buffer.ts'
 
@@ -32,7 +36,7 @@ type Extent = Pick<SegmentFile, 'first' | 'last'>
 
 class SegmentWriter implements PartWriter<Segments> {
   readonly #pass: Pass
-  readonly #files: SegmentFile[]
+  readonly #files: Segments['files']
   /** The rank that each pool process had when a segment first could contain it. */
   readonly #poolRanks = new Map<Member, number>()
   /** Of the segment that is being filled. */
@@ -62,21 +66,27 @@ class SegmentWriter implements PartWriter<Segments> {
   finish(): Segments {
     const { pos } = this.#pass.state
     if (this.#first <= pos) this.#write(pos)
-    return { files: this.#withCurrentRanks() }
+    const pass = this.#pass
+    return {
+      files: withBundle(pass, this.#withCurrentRanks(), (due: readonly SegmentFile[]) =>
+        mergeSegments(pass, due),
+      ),
+    }
   }
 
-  /** A segment grows with the metrics, but not with the processes: a reader looks up all that it has. */
+  /** A segment grows with the metrics, and with the processes, since each has a fixed cost in it. */
   #isFull(pos: number): boolean {
     const { state, from, size } = this.#pass
-    const [entries, { cells }] = [pos + 1 - Math.max(from, this.#first), this.#buffer]
+    const [entries, { cells, rows, spans }] = [pos + 1 - Math.max(from, this.#first), this.#buffer]
     if (entries < size.entries && cells < SEGMENT_CELLS_MAX) return false
+    if (rows < SEGMENT_SPAN_ROWS * spans && cells < WIDE_SEGMENT_CELLS_MAX) return false
     if (entries >= size.entries * metricScaleOf(state)) return true
     const wanted = SEGMENT_METRIC_CELLS * state.inside().metrics.list.length
     return cells >= Math.max(SEGMENT_CELLS_MAX, Math.min(wanted, WIDE_SEGMENT_CELLS_MAX))
   }
 
   /** Continues a small segment under its name, so that a run that is often resumed has few files. */
-  #reopen(segment: SegmentFile): void {
+  #reopen(segment: Extent): void {
     this.#first = segment.first
     this.#buffer = this.#replay(segment)
   }
@@ -96,15 +106,20 @@ class SegmentWriter implements PartWriter<Segments> {
   }
 
   /** A pool process is renumbered when a fixed rank joins with its number. That outdates the rank column. */
-  #withCurrentRanks(): SegmentFile[] {
+  #withCurrentRanks(): Segments['files'] {
     const moved = [...this.#poolRanks].filter(([{ origin }, rank]) => origin.rank !== rank)
     if (moved.length === 0) return this.#files
     const instances = new Set(moved.map(([{ instance }]) => instance))
     const derived = openDerived(this.#pass.ledger)
-    return this.#files.map((segment) => {
+    const isOutdated = (segment: SegmentFile): boolean => {
       const index = derived && readSegmentIndex(derived, segment)
-      const isOutdated = index?.spans.some(([instance]) => instances.has(instance)) ?? true
-      return isOutdated ? this.#encode(this.#replay(segment), segment) : segment
+      return index?.spans.some(([instance]) => instances.has(instance)) ?? true
+    }
+    // A merged file comes apart, and a later pass merges it again.
+    return this.#files.flatMap((file): Segments['files'] => {
+      const segments = isBundle(file) ? derived && partsOf<SegmentFile>(derived, file) : [file]
+      if (segments === null) throw new DamagedDerivedFile(file.file)
+      return segments.some(isOutdated) ? segments.map((one) => this.#encode(this.#replay(one), one)) : [file]
     })
   }
 

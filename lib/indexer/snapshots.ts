@@ -5,13 +5,14 @@ import { restoreSnapshot, snapshotFile, snapshotName } from '../derived/snapshot
 import type { Ledger } from '../ledger/index.ts'
 import { readingOptions } from '../query/restore.ts'
 import { STATE_FORMAT } from '../state/snapshot/format.ts'
+import { encodeState } from '../state/snapshot/snapshot.ts'
 import type { State } from '../state/index.ts'
 import { SNAPSHOT_NEWEST_VALUES_MAX } from '../state/limits.ts'
 import type { TakeRows } from '../state/rows/row-stream.ts'
 import type { Part } from './part.ts'
 
 /** Oldest first. */
-type Snapshots = (DerivedFile & { pos: number })[]
+type Snapshots = (DerivedFile & { pos: number; archives: DerivedFile[] })[]
 
 const SNAPSHOTS: SectionKey<Snapshots> = { name: 'snapshots', version: STATE_FORMAT }
 
@@ -26,13 +27,19 @@ export const snapshotsPart: Part<Snapshots> = {
       finish() {
         const values = metrics.list.reduce((sum, { newest }) => sum + (newest?.n ?? 0), 0)
         if (values > SNAPSHOT_NEWEST_VALUES_MAX) metrics.showOnly(null)
-        const file = pass.write(snapshotName(state.pos), snapshotFile(ledger, state, extra))
+        const { body } = encodeState(state, extra)
+        const stored = new Map(previous?.at(-1)?.archives.map((one) => [one.file, one]))
+        const archives = state.archives.all.map(({ name, bytes }) => {
+          const file = `derived/archive-${name}.bin`
+          return stored.get(file) ?? pass.write(file, bytes)
+        })
+        const file = pass.write(snapshotName(state.pos), snapshotFile(ledger, state.pos, body, archives))
         // The previous one serves readers that hold the previous manifest, and if the new one is damaged.
         // Earlier ones serve backends that lag.
         const checkpoints = openDerived(ledger)?.section(CHECKPOINTS)?.data ?? []
         const needed = new Set([pass.from - 1, ...checkpoints.map(({ pos }) => pos)])
         const kept = (previous ?? []).filter(({ pos }) => needed.has(pos))
-        return [...kept, { ...file, pos: state.pos }]
+        return [...kept, { ...file, pos: state.pos, archives }]
       },
     }
   },

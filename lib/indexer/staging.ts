@@ -63,6 +63,12 @@ export class Staging {
     return { file, bytes: data.length, crc: crc32(data) }
   }
 
+  append({ file, bytes, crc }: DerivedFile, data: Uint8Array, { flush } = { flush: false }): DerivedFile {
+    checkSpace(this.#dir, data.length)
+    writeFileSync(stagedPath(this.#staging, file), data, { flag: 'a', flush })
+    return { file, bytes: bytes + data.length, crc: crc32(data, crc) }
+  }
+
   /** Where a file can be read before the commit. */
   pathOf(file: string): string {
     return this.#staged.has(file) ? stagedPath(this.#staging, file) : join(this.#dir, file)

@@ -8,11 +8,11 @@
 import { openDerived, type DerivedFile, type SectionKey } from '../derived/index.ts'
 import { boundsOf, encodeParquet, type Repeat } from '../derived/parquet.ts'
 import { changesSince, marksOf, type Marks } from '../query/charts/changes.ts'
-import { covering, overlaps, union, type StepRange } from '../query/core-ranges.ts'
+import { covering, overlaps, union, without, type StepRange } from '../query/core-ranges.ts'
 import { exclusionsIn, type Exclusion } from '../query/exclusions.ts'
-import { historyIn } from '../query/history.ts'
+import { historyIn, type History } from '../query/history.ts'
 import { isAccepted } from '../state/membership/members.ts'
-import type { Member } from '../state/model.ts'
+import type { Family, Member } from '../state/model.ts'
 import { SUPERSEDED_FILE_POINTS, SUPERSEDED_RANGES_MAX, SUPERSEDED_READ_BYTES } from './limits.ts'
 import { DamagedDerivedFile, type Part, type Pass } from './part.ts'
 
@@ -42,16 +42,19 @@ export const supersededPart: Part<Superseded> = {
   key: SUPERSEDED,
   begin(pass, previous) {
     const logged = new Map<string, StepRange>()
+    /** The steps of system metrics, for which `changesSince` would read the entries again. */
+    const sampled = new Map<string, StepRange>()
     return {
       after(entry, batch) {
         if (entry.type === 'note' || batch === null) return
         const member = pass.state.roster.get(entry.instance)
-        if (member === undefined || !isOutsider(member)) return
-        for (const { steps } of batch.groups) widen(logged, entry.instance, boundsOf(steps))
+        if (member === undefined || (member.rank !== null && !isOutsider(member))) return
+        const ranges = isOutsider(member) ? logged : sampled
+        for (const { steps } of batch.groups) widen(ranges, entry.instance, boundsOf(steps))
       },
       finish() {
         const { outsiders, changed } = followOutsiders(pass, previous?.outsiders ?? [], logged)
-        return { ...update(pass, previous, changed), outsiders }
+        return { ...update(pass, previous, changed, union([...sampled.values()])), outsiders }
       },
     }
   },
@@ -89,14 +92,24 @@ function update(
   pass: Pass,
   previous: Superseded | null,
   alsoChanged: readonly StepRange[],
+  sampled: readonly StepRange[],
 ): Omit<Superseded, 'outsiders'> {
   const history = historyIn(pass.state)
   const changes = changesSince(pass.ledger, previous && readMarks(pass, previous.marks), history)
   const families = [...history.metrics.families, ...history.systems.families]
-  const changed = new Map(families.map((family) => [family, [...changes(family), ...alsoChanged]]))
+  const listed = previous?.files.map(({ steps }) => steps) ?? []
+  const changedIn = (family: Family): StepRange[] => {
+    const isSystem = history.systems.families.has(family)
+    const all = union([...(isSystem ? sampled : changes(family)), ...alsoChanged])
+    const plain = pass.plain.rangesOf(family)
+    if (plain.length === 0) return all
+    // Below, the steps of the other families would join the few that are left into one long range.
+    const rest = covering(all, SUPERSEDED_RANGES_MAX).flatMap((range) => without(range, plain))
+    return rest.filter((range) => overlaps(listed, range) || hasExclusions(pass, history, family, range))
+  }
+  const changed = new Map(families.map((family) => [family, changedIn(family)]))
   const dirty = covering([...changed.values()].flat(), SUPERSEDED_RANGES_MAX)
-  const outdated =
-    previous?.files.filter(({ steps }) => overlaps(dirty, steps)).map(({ steps }) => steps) ?? []
+  const outdated = listed.filter((steps) => overlaps(dirty, steps))
   const files = previous?.files.filter(({ steps }) => !overlaps(dirty, steps)) ?? []
   for (const range of union([...dirty, ...outdated])) {
     // Outside the old files, a family that has not changed has nothing to list.
@@ -116,6 +129,13 @@ function update(
       Buffer.from(JSON.stringify(marksOf(history))),
     ),
   }
+}
+
+function hasExclusions({ ledger }: Pass, history: History, family: Family, range: StepRange): boolean {
+  for (const found of exclusionsIn(ledger, history, [family], range, SUPERSEDED_READ_BYTES)) {
+    if (found.length > 0) return true
+  }
+  return false
 }
 
 function readMarks({ ledger }: Pass, file: DerivedFile): Marks {

@@ -160,7 +160,8 @@ export class Collector {
     if (records !== undefined) return records
     // Asking an archived process would unpack it.
     const total = member.archive === null ? member.records.get(shape) ?? 0 : 0
-    const size = Math.ceil(this.share * total) || Math.max(Math.min(total, FIRST_SIZE), count)
+    const guess = Math.min(Math.max(Math.min(total, FIRST_SIZE), count), Math.ceil(this.to - this.from))
+    const size = Math.ceil(this.share * total) || Math.max(1, guess)
     const column = (): Float64Array => new Float64Array(size)
     records = {
       member, life: this.lives[member.index]!, shape, n: 0, steps: column(), seqs: column(), times: column(),
@@ -255,7 +256,7 @@ export class Collector {
     return true
   }
 
-  private* all(): Iterable<Records> {
+  * all(): Iterable<Records> {
     for (const lives of this.byLife.values()) yield* lives.values()
   }
 }

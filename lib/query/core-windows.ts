@@ -1,5 +1,5 @@
 /** Estimates from the manifest how the records of a run are spread over its steps. Pure. */
-import type { SegmentFile, StepRange } from '../derived/segment-schema.ts'
+import type { SegmentExtent, StepRange } from '../derived/segment-schema.ts'
 
 /** Steps below `upTo` that follow the previous window, with an estimate of their share of all records. */
 export interface Window {
@@ -14,7 +14,7 @@ export interface Window {
  * @param shareMax A window ends once it has this share of them.
  */
 export function windowsOf(
-  segments: readonly SegmentFile[],
+  segments: readonly SegmentExtent[],
   records: number,
   [first, last]: StepRange,
   shareMax: number,

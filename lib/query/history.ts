@@ -7,7 +7,8 @@
  * records at any time.
  */
 import { openDerived } from '../derived/index.ts'
-import { SEGMENTS } from '../derived/segment-schema.ts'
+import { segmentsIn } from '../derived/segment-reader.ts'
+import { SEGMENTS, type SegmentExtent } from '../derived/segment-schema.ts'
 import type { Ledger } from '../ledger/index.ts'
 import { EXPORT_BYTES_MAX, WINDOW_BYTES_SHARE, WINDOW_TAIL_SHARE_MAX } from './limits.ts'
 import { globToRegExp } from '../record/index.ts'
@@ -16,6 +17,7 @@ import type { Metrics } from '../state/metrics.ts'
 import type { Metric, Shape } from '../state/model.ts'
 import { compareRoles } from '../state/membership/roles.ts'
 import type { Timeline } from '../state/rewinds/timeline.ts'
+import { overlaps } from './core-ranges.ts'
 import { seriesOf } from './core-series-names.ts'
 import { TailIndex } from './core-tail-index.ts'
 import { windowsOf } from './core-windows.ts'
@@ -144,8 +146,11 @@ export function* selections(
 ): Generator<{ metric: Metric; collector: Collector }> {
   const bytesMax = options.bytesMax ?? EXPORT_BYTES_MAX
   const { steps = [0, Infinity] } = options
-  const section = openDerived(ledger)?.section(SEGMENTS)
-  const segments = section?.data.files.filter(({ last }) => last <= history.pos) ?? []
+  const derived = openDerived(ledger)
+  const section = derived?.section(SEGMENTS)
+  const isWanted = (one: SegmentExtent): boolean => one.steps !== null && overlaps([steps], one.steps)
+  const segments = [...derived && section ? segmentsIn(derived, section.data, isWanted) : []]
+    .filter(({ last }) => last <= history.pos)
   const records = [...history.totals.values()].reduce((sum, count) => sum + count, 0)
   const whole = windowsOf(segments, records, steps, Infinity)[0]!
   // Each window replays the entries that no segment covers, so those must be few.

@@ -53,3 +53,5 @@ export const RANGES_TOLD_MAX = 4
 
 /** A run whose status.json is younger than this is taken to be written by its aggregator. */
 export const STATUS_LIVE_MS = 30_000
+/** A longer span of the step index (entries) is read from segments, not from the ledger. */
+export const STEP_SPAN_ENTRIES_MAX = 8192

@@ -4,9 +4,10 @@
  * In: a ledger, and what is known of it up to an entry. Out: its records.
  * Invariant: nothing beyond that entry is seen, so the same reading gives the same records at any time.
  */
+import { isBundle } from '../derived/bundles.ts'
 import { openDerived } from '../derived/index.ts'
-import { readSegment } from '../derived/segment-reader.ts'
-import { SEGMENTS, type SegmentFile } from '../derived/segment-schema.ts'
+import { readSegment, segmentsIn } from '../derived/segment-reader.ts'
+import { SEGMENTS, type SegmentExtent } from '../derived/segment-schema.ts'
 import type { Ledger } from '../ledger/index.ts'
 import type { Members } from '../state/membership/members.ts'
 import type { TakeRows } from '../state/rows/row-stream.ts'
@@ -34,24 +35,30 @@ export interface Known {
 /**
  * Reads segments where it can and the ledger elsewhere: after the last segment, for one that is damaged, and
  * for one that extends beyond `pos`. Yields now and then, since a replay may take minutes.
+ *
+ * @param within The positions that are needed. Records of others may come too.
  */
 export function* collect(
   ledger: Ledger, { members, pos, tail, packArchives }: Known, collector: Collector,
+  within = { first: 1, last: pos },
 ): Generator<void> {
   packArchives?.()
   const derived = openDerived(ledger)
   const section = derived?.section(SEGMENTS)
-  for (const segment of section?.data.files ?? []) {
-    if (segment.first > pos) return
-    if (!mayHaveSteps(segment, collector)) continue
-    const spans = segment.last <= pos ? readSegment(derived!, segment, members, collector) : null
+  const isWanted = (extent: SegmentExtent): boolean =>
+    extent.last >= within.first && extent.first <= within.last && mayHaveSteps(extent, collector)
+  for (const segment of section ? segmentsIn(derived!, section.data, isWanted) : []) {
+    if (segment.first > within.last) return
+    if (!isWanted(segment)) continue
+    const isUsable = segment.last <= pos && !isBundle(segment)
+    const spans = isUsable ? readSegment(derived!, segment, members, collector) : null
     for (const span of spans ?? []) collector.takeSpan(span)
     yield
     if (spans !== null) continue
     const known = { members, pos: Math.min(pos, segment.last) }
     yield* replay(ledger, segment.first, known, collector)
   }
-  const from = (section?.pos ?? 0) + 1
+  const from = Math.max(within.first, (section?.pos ?? 0) + 1)
   if (tail !== undefined && tail.from <= from) {
     for (const [first, last] of tail.places(from, collector)) {
       const known = { members, pos: Math.min(pos, last) }
@@ -59,10 +66,10 @@ export function* collect(
     }
     return
   }
-  yield* replay(ledger, from, { members, pos }, collector)
+  yield* replay(ledger, from, { members, pos: within.last }, collector)
 }
 
-const mayHaveSteps = ({ steps, systemSteps }: SegmentFile, collector: Collector): boolean =>
+const mayHaveSteps = ({ steps, systemSteps }: SegmentExtent, collector: Collector): boolean =>
   (steps !== null && collector.overlaps(steps)) || (systemSteps !== null && collector.overlaps(systemSteps))
 
 function* replay(

@@ -1,6 +1,6 @@
 /** Reads the metrics of artifact versions from a ledger: the values of their own step, merged over ranks. */
 import type { Ledger } from '../ledger/index.ts'
-import { ARTIFACT_METRICS_MAX } from './limits.ts'
+import { ARTIFACT_METRICS_MAX, STEP_SPAN_ENTRIES_MAX } from './limits.ts'
 import type { State } from '../state/index.ts'
 import { append, partOf, resultOf, type Part } from '../state/rows/combine.ts'
 import { precedes } from '../state/membership/launches.ts'
@@ -9,11 +9,12 @@ import { shapeOf } from '../state/rows/merge.ts'
 import { modeAt } from '../state/rows/merge-rules.ts'
 import { valueOf } from '../state/rows/mesh.ts'
 import type { Metric, Rank, Shape } from '../state/model.ts'
-import { passOf } from '../state/rewinds/passes.ts'
+import { at, passOf } from '../state/rewinds/passes.ts'
 import { newSample, reduce } from '../state/rows/reduce.ts'
-import type { Save } from '../state/metadata/saved-steps.ts'
+import type { Save, Span } from '../state/metadata/saved-steps.ts'
+import { Collector } from './core-records.ts'
 import { launchStartsOf, Passes, type Logged } from './core-step-metrics.ts'
-import { decoded, outlined } from './reading.ts'
+import { collect, decoded, outlined } from './reading.ts'
 
 type Shaped = Logged & { shape: Shape }
 
@@ -109,10 +110,29 @@ function ofLastLaunch(records: readonly Shaped[]): Shaped[] {
   return records.filter(({ member }) => !launches.some((launch) => precedes(member.launch!, launch)))
 }
 
+function* collectedAt(ledger: Ledger, state: State, step: number, span: Span): Generator<Shaped> {
+  const { members, metrics } = state.inside()
+  const collector = new Collector(metrics.list, members, { from: step, to: step + 1 })
+  const reading = collect(ledger, { members, pos: state.pos }, collector, span)
+  while (reading.next().done !== true);
+  for (const { member, shape, n, seqs, times, weights, columns } of collector.all()) {
+    for (let i = 0; i < n && member.launch !== null && isAccepted(member); i++) {
+      const values = Float64Array.from(columns, (column) => column?.[i] ?? NaN)
+      yield { member, shape, seq: at(seqs, i), time: at(times, i), weight: weights?.[i] ?? NaN, values }
+    }
+  }
+}
+
 function recordsAt(ledger: Ledger, state: State, step: number): Shaped[] {
   // By instance and seq, because a batch that was sent again can overlap an earlier one.
   const records = new Map<string, Shaped>()
   for (const { first, last } of state.savedSteps.spansOf(step)) {
+    if (last - first > STEP_SPAN_ENTRIES_MAX) {
+      for (const one of collectedAt(ledger, state, step, { first, last })) {
+        records.set(`${one.member.instance} ${one.seq}`, one)
+      }
+      continue
+    }
     for (const entry of ledger.entries(first)) {
       if (entry.pos > last) break
       if (entry.type !== 'batch') continue

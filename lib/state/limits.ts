@@ -45,6 +45,8 @@ export const AMEND_ROWS_MAX = 65_536
 export const STREAM_ROWS = 1024
 /** One entry of the step index covers at most this many batches and records: some milliseconds to read. */
 export const [STEP_INDEX_BATCHES, STEP_INDEX_RECORDS] = [256, 65_536] as const
+/** Entries of the index, of 144 bytes each in every snapshot. Beyond it, neighbors are joined. */
+export const STEP_INDEX_SPANS_MAX = 8192
 /** Step ranges per entry of the index. Further layouts share a range, which only costs extra reads. */
 export const STEP_INDEX_RANGES = 8
 /** A process takes a vacant rank in a launch active this close (ms) to it: the default join timeout. */

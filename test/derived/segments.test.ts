@@ -6,7 +6,7 @@ import fc from 'fast-check'
 import { parquetMetadata, parquetReadObjects } from 'hyparquet'
 import { afterEach, describe, expect, test } from 'vitest'
 import { openDerived } from '../../lib/derived/index.ts'
-import { SEGMENTS, type SegmentFile } from '../../lib/derived/segment-schema.ts'
+import { SEGMENTS, type Segments } from '../../lib/derived/segment-schema.ts'
 import { inheritedChunks } from '../../lib/fork/history.ts'
 import { SEGMENT_CELLS_MAX } from '../../lib/indexer/limits.ts'
 import { segmentsPart } from '../../lib/indexer/segments.ts'
@@ -41,7 +41,7 @@ async function indexed(entries: readonly Entry[], size: number, cuts = [Infinity
   return ledger
 }
 
-const segmentsOf = (ledger: Ledger): SegmentFile[] => openDerived(ledger)!.section(SEGMENTS)!.data.files
+const segmentsOf = (ledger: Ledger): Segments['files'] => openDerived(ledger)!.section(SEGMENTS)!.data.files
 const pathOf = (ledger: Ledger, { file }: { file: string }): string => join(dirname(ledger.path), file)
 
 /** Everything that a collector holds, as text that keeps NaN and the sign of zero. */

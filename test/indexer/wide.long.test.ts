@@ -65,7 +65,7 @@ test('a pass grows with the metrics, and the pyramid keeps to the small families
   }
 })
 
-test('a pass grows with the processes, and a segment does not', async () => {
+test('a pass and its segment grow with the processes', async () => {
   const [desk, ranks] = [new Desk(), launchOf(2 * PASS_PROCESSES, 1000)]
   for (const one of ranks) desk.join(one)
   const size = desk.ledger.list.length + 1
@@ -73,7 +73,7 @@ test('a pass grows with the processes, and a segment does not', async () => {
   const ledger = open(desk.ledger.list)
   await indexInPasses(ledger, size, { parts: [segmentsPart, snapshotsPart] })
   expect(snapshotPositions(ledger).at(-1)).toBe(2 * size)
-  expect(firstSegmentEnd(ledger)).toBe(size)
+  expect(firstSegmentEnd(ledger)).toBe(2 * size)
 })
 
 test('an aggregator waits for a pass of the grown size', async () => {

@@ -1,8 +1,11 @@
 /** The queries of docs/reference/parquet.md, run by the real libraries on the files of a real run. */
-import { readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
-import { Place } from '../scenario/harness.ts'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { removeDerived } from '../../lib/indexer/staging.ts'
+import { openLedger } from '../../lib/ledger/index.ts'
+import { indexInPasses } from '../indexer/indexed.ts'
+import { Place, until } from '../scenario/harness.ts'
 import { envOf, script, VENV_PYTHON } from './kit.ts'
 
 const PAGE = readFileSync(join(import.meta.dirname, '../../docs/reference/parquet.md'), 'utf8')
@@ -15,7 +18,7 @@ rank, role = int(os.environ["RANK"]), sys.argv[1]
 run = rankzero.init(role=role)
 def train(steps, offset):
     for step in steps:
-        loss = float("nan") if step == 4 and rank == 1 else offset + rank + step / 10
+        loss = float("nan") if step == 4 and rank == 1 else offset + rank + step / (8 if offset == 1000 else 10)
         run.log({"loss": loss, "lr": 0.5}, step=step)
         if step % 7 == 0: run.log({"loss": -loss}, step=step)
         if step % 5 == 0: run.log({"acc": step}, step=step)
@@ -52,16 +55,38 @@ beforeAll(async () => {
 })
 afterAll(() => place.dispose())
 
-test.each([
+const QUERIES = [
   ['DuckDB', `import duckdb\nfound = duckdb.sql("""${example('DuckDB')}""").pl().to_dicts()`],
   ['polars', `${example('polars')}\nfound = loss.to_dicts()`],
   ['pyarrow', `${example('pyarrow')}\nfound = loss.to_pylist()`],
-])('%s finds the points that count', async (_, query) => {
+]
+
+async function expectCounted(query: string): Promise<void> {
   const code = `${COMPARE}${query}\nprint(json.dumps([texts(found), texts(counted), all]))`
   const done = await place.run([VENV_PYTHON, script(place, code, 'query.py')], envOf(place))
   expect(done.code, done.stderr).toBe(0)
   const [found, counted, all] = JSON.parse(done.stdout) as [string[], string[], number]
   expect(found).toEqual(counted)
   expect([found.length, all]).toEqual([2 * (25 + 10), 2 * (35 + 10 + 12)])
-  expect(found).toEqual(expect.arrayContaining(['default 4 1 nan', 'default 20 0 102.0', 'eval 7 0 -1000.7']))
+  expect(found).toEqual(
+    expect.arrayContaining(['default 4 1 nan', 'default 20 0 102.0', 'eval 7 0 -1000.875']),
+  )
+}
+
+test.each(QUERIES)('%s finds the points that count', (_, query) => expectCounted(query!))
+
+describe('in segments that were merged, with other columns and types in each', () => {
+  beforeAll(async () => {
+    const dir = join(place.dir, place.runs()[0]!)
+    await until('the end of its processes', 60_000, () => place.processes().length === 0)
+    removeDerived(dir)
+    const ledger = openLedger(join(dir, 'ledger.sqlite'), { readonly: true })
+    const bundleFiles = Math.ceil([...ledger.entries()].length / 2) - 1
+    await indexInPasses(ledger, 2, { bundleFiles }).finally(() => ledger.close())
+  })
+
+  test.each(QUERIES)('%s finds them too', async (_, query) => {
+    expect(readdirSync(join(place.dir, place.runs()[0]!, 'points'))).toHaveLength(2)
+    await expectCounted(query!)
+  })
 })

@@ -94,7 +94,7 @@ test('a snapshot does not grow with the closed rows', () => {
       for (const one of launch) desk.take(one.train(step, step + 49, () => ({ loss: 1 / step })))
       desk.decide()
     }
-    return encodeState(replayed(desk)).length
+    return encodeState(replayed(desk)).body.length
   })
   expect(long).toBeLessThan(1.1 * short!)
 })

@@ -1,7 +1,7 @@
 /** Merged rows as buckets of one step each. Pure. */
 import { valueOf } from '../../state/rows/mesh.ts'
 import type { Metric } from '../../state/model.ts'
-import { newSample, reduce, type View } from '../../state/rows/reduce.ts'
+import { newSample, reduce, type Sample, type View } from '../../state/rows/reduce.ts'
 import { AT, STRIDE, type Buckets } from './core-buckets.ts'
 import type { Order } from '../core-order.ts'
 import { columnsOf, ranksOf, sampleOf } from '../core-rows.ts'
@@ -25,10 +25,10 @@ export function rowBuckets(
   const weights = records.some((one) => one.weights !== null) ? records.map((one) => one.weights) : null
   const figures = new Figures()
   const all = new Float64Array(rows.length * STRIDE)
+  const facts: RowFacts = { step: 0, count: 0, expected: 0, time: 0, member: 0 }
   let sample = newSample(0)
   for (let i = 0, to = 0; i < rows.length; i++, to += STRIDE) {
     const row = rows[i]!
-    const step = steps[row]!
     let value: number
     if (view === 'mean' && figures.takeMean(order, row, columns, weights, ranks)) {
       value = figures.mean
@@ -38,28 +38,47 @@ export function rowBuckets(
       all[to + AT.maxRank] = figures.maxRank
     } else {
       sample = sampleOf(sample, order, columns, ranks, row)
-      const stats = reduce(sample)
-      value = valueOf(sample, stats, view) ?? NaN
-      all[to + AT.min] = stats.count > 0 ? stats.min : NaN
-      all[to + AT.max] = stats.count > 0 ? stats.max : NaN
-      all[to + AT.minRank] = stats.minRank
-      all[to + AT.maxRank] = stats.maxRank
-      all[to + AT.odd] = stats.nan + stats.inf
+      value = putSample(all, to, sample, view)
     }
-    const isFinite = Number.isFinite(value)
     const first = starts[row]!
     const { times, member } = records[of[first]!]!
-    all[to + AT.firstStep] = all[to + AT.lastStep] = step
-    all[to + AT.rows] = 1
-    all[to + AT.finite] = isFinite ? 1 : 0
-    all[to + AT.mean] = all[to + AT.low] = all[to + AT.high] = isFinite ? value : NaN
-    all[to + AT.lowStep] = all[to + AT.highStep] = isFinite ? step : -1
-    all[to + AT.last] = value
-    all[to + AT.count] = starts[row + 1]! - first
-    all[to + AT.expected] = expected[row]!
-    all[to + AT.oddStep] = all[to + AT.odd]! > 0 || Math.abs(value) === Infinity ? step : -1
-    all[to + AT.firstTime] = all[to + AT.lastTime] = times[at[first]!]!
-    all[to + AT.firstMember] = all[to + AT.lastMember] = member.index
+    facts.step = steps[row]!
+    facts.count = starts[row + 1]! - first
+    facts.expected = expected[row]!
+    facts.time = times[at[first]!]!
+    facts.member = member.index
+    putRow(all, to, value, facts)
   }
   return all
+}
+
+/** Fills in the extremes of the bucket at `to`, and returns the value of the row. */
+export function putSample(all: Buckets, to: number, sample: Sample, view: View): number {
+  const stats = reduce(sample)
+  all[to + AT.min] = stats.count > 0 ? stats.min : NaN
+  all[to + AT.max] = stats.count > 0 ? stats.max : NaN
+  all[to + AT.minRank] = stats.minRank
+  all[to + AT.maxRank] = stats.maxRank
+  all[to + AT.odd] = stats.nan + stats.inf
+  return valueOf(sample, stats, view) ?? NaN
+}
+
+/** `time` and `member` are those of the row's lowest rank. */
+type RowFacts = Record<'step' | 'count' | 'expected' | 'time' | 'member', number>
+
+/** Fills in the rest of the bucket. */
+export function putRow(all: Buckets, to: number, value: number, facts: RowFacts): void {
+  const { step } = facts
+  const isFinite = Number.isFinite(value)
+  all[to + AT.firstStep] = all[to + AT.lastStep] = step
+  all[to + AT.rows] = 1
+  all[to + AT.finite] = isFinite ? 1 : 0
+  all[to + AT.mean] = all[to + AT.low] = all[to + AT.high] = isFinite ? value : NaN
+  all[to + AT.lowStep] = all[to + AT.highStep] = isFinite ? step : -1
+  all[to + AT.last] = value
+  all[to + AT.count] = facts.count
+  all[to + AT.expected] = facts.expected
+  all[to + AT.oddStep] = all[to + AT.odd]! > 0 || Math.abs(value) === Infinity ? step : -1
+  all[to + AT.firstTime] = all[to + AT.lastTime] = facts.time
+  all[to + AT.firstMember] = all[to + AT.lastMember] = facts.member
 }

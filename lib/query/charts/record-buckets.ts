@@ -17,6 +17,8 @@ import { rowPlanOf } from '../tables/tables.ts'
 export class Fold {
   readonly metric: Metric
   readonly range: StepRange
+  /** The part of the range that `fill` reads. Whoever narrows it adds the other rows, in order. */
+  wanted: StepRange
   /** The lowest and the highest step of a row that is not sealed. */
   open: StepRange | null = null
   /** Steps per bucket so far. */
@@ -29,7 +31,7 @@ export class Fold {
   /** Buckets grow to `width` steps, and further if there would be more than `most`. */
   constructor(metric: Metric, range: StepRange, width: number, most = Infinity) {
     this.metric = metric
-    this.range = range
+    this.range = this.wanted = range
     this.width = width
     this.#most = most
   }
@@ -78,10 +80,10 @@ export function* fill(
   { bytesMax, sealedOnly = false }: FillOptions,
 ): Generator<void, void> {
   // Grouping by length keeps one long range from dragging all other metrics through the whole run.
-  const byLength = groupBy(folds, ({ range: [first, last] }) => Math.floor(Math.log2(last - first + 1) / 3))
+  const byLength = groupBy(folds, ({ wanted: [first, last] }) => Math.floor(Math.log2(last - first + 1) / 3))
   for (const similar of byLength.values()) {
-    for (const span of union(similar.map(({ range }) => range))) {
-      const inSpan = similar.filter(({ range }) => overlaps([span], range))
+    for (const span of union(similar.map(({ wanted }) => wanted))) {
+      const inSpan = similar.filter(({ wanted }) => overlaps([span], wanted))
       const metrics = [...new Set(inSpan.map(({ metric }) => metric))]
       const [first, last] = span
       for (let from = first; from <= last && from < Infinity;) {
@@ -110,7 +112,7 @@ function* fillFamily(
   for (const fold of folds) {
     const {
       metric,
-      range: [first, last],
+      wanted: [first, last],
     } = fold
     const order = withMerged(winners, metric, history)
     const view = history.metrics.viewOf(metric)

@@ -102,7 +102,8 @@ export class Archive implements Packed {
   private readonly members: Member[]
   private readonly shapes: Shape[]
   private readonly presences: Presence[]
-  private readonly bytes: Uint8Array
+  /** A snapshot leaves them out, since they never change. */
+  bytes: Uint8Array
   /** Null while it is packed. */
   private events: EventView[] | null
 
@@ -136,6 +137,11 @@ export class Archive implements Packed {
     this.bytes = encodeGraph(contents, schema, new Map(schema.anchors.map((anchor) => [anchor, {}])))
     this.events = events
     for (const one of [...members, ...this.presences]) one.archive = this
+  }
+
+  /** Unique within a ledger. */
+  get name(): string {
+    return `${this.pos}-${this.members[0]?.index}`
   }
 
   get rankHolders(): { ranks: Set<Rank> }[] {

@@ -4,7 +4,7 @@
  * A checkpoint and its validation can be logged in either order and hours apart, and the state keeps no
  * values of sealed rows. With this coarse index, query/step-metrics.ts reads a step without a full scan.
  */
-import { STEP_INDEX_BATCHES, STEP_INDEX_RANGES, STEP_INDEX_RECORDS } from '../limits.ts'
+import { STEP_INDEX_BATCHES, STEP_INDEX_RANGES, STEP_INDEX_RECORDS, STEP_INDEX_SPANS_MAX } from '../limits.ts'
 import type { CommittedVersion } from '../../record/artifact.ts'
 import { Kind } from '../../record/index.ts'
 import { stepOfResume } from '../../record/run-state.ts'
@@ -41,7 +41,7 @@ export class SavedSteps {
   /** Saved steps whose metrics may have changed. Whoever stores the metrics removes the step. */
   readonly stale = new Set<number>()
   readonly rewinds: Rewind[] = []
-  /** One array for all spans, because they grow with the ledger and every snapshot holds them. */
+  /** One array for all spans, because every snapshot holds them. */
   private spans = new Float64Array(0)
   private used = 0
   /** Of the last span. */
@@ -108,7 +108,26 @@ export class SavedSteps {
     return this.used - SPAN_SIZE
   }
 
+  /** Joins neighbors into spans of similar length, of which about half as many are left at most. */
+  private coarsen(pos: number): void {
+    const { spans } = this
+    const longest = 4 * pos / STEP_INDEX_SPANS_MAX
+    let kept = 0
+    for (let span = SPAN_SIZE; span < this.used; span += SPAN_SIZE) {
+      if (spans[span + LAST]! - spans[kept + FIRST]! > longest) {
+        spans.copyWithin(kept += SPAN_SIZE, span, span + SPAN_SIZE)
+        continue
+      }
+      // Lower and upper bounds alternate.
+      for (let i = 0; i < SPAN_SIZE; i++) {
+        spans[kept + i] = (i % 2 === 0 ? Math.min : Math.max)(spans[kept + i]!, spans[span + i]!)
+      }
+    }
+    this.used = kept + SPAN_SIZE
+  }
+
   private beginSpan(pos: number): void {
+    if (this.used >= STEP_INDEX_SPANS_MAX * SPAN_SIZE) this.coarsen(pos)
     const span = this.used
     this.used += SPAN_SIZE
     if (this.used > this.spans.length) {

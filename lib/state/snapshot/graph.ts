@@ -42,7 +42,6 @@ const [ARRAY, MAP, SET, REGEXP, FIRST_VIEW] = [-1, -2, -3, -4, -5] as const
 const VIEWS = [Float64Array, Int32Array, Uint8Array, Buffer] as const
 const PLAIN = [Object.prototype, null]
 const LENGTH_BYTES = 4
-const SHARED_BYTES_MIN = 64 * 1024
 
 /**
  * @param root The value to store.
@@ -174,7 +173,7 @@ function idIn<Key>(ids: Map<Key, number>, key: Key): number {
 }
 
 /**
- * Returns the root. Large buffers are views of `bytes`: they are archives, and then most of its length.
+ * Returns the root.
  *
  * @param bytes The output of `encodeGraph`. Verify a checksum first: a changed value cannot be noticed here.
  * @param schema The same classes, and the objects that receive the fields of the anchors.
@@ -259,11 +258,7 @@ function builtIn(cells: Int32Array, at: number, valueOf: ValueOf, arrays: TypedA
   if (kind === REGEXP) return new RegExp(first as string, valueOf(cells[at + NODE_HEAD + 1]!) as string)
   const View = VIEWS[FIRST_VIEW - kind]
   if (View === undefined) throw new Error('a kind of object is unknown')
-  if (View === Buffer) {
-    const bytes = arrays.take(first as number)
-    const view = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
-    return view.length < SHARED_BYTES_MIN ? Buffer.from(view) : view
-  }
+  if (View === Buffer) return Buffer.from(arrays.take(first as number))
   return arrays.next(View as Uint8ArrayConstructor, first as number)
 }
 

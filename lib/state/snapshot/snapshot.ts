@@ -5,6 +5,7 @@
  * Every field is stored unless it is named here, so a new field needs no change in this file. A new class
  * must be added to CLASSES, and it must not have #private fields, which the encoder cannot see.
  */
+import { present } from '../../base/assert.ts'
 import { Alerts } from '../metadata/alerts.ts'
 import { Archive, Archives } from '../membership/archive.ts'
 import { Refusals } from '../metadata/artifact-problems.ts'
@@ -83,6 +84,12 @@ const COUNT_BYTES = 4
 const NO_FIELDS = {}
 type Root = [extra: unknown, metrics: MetricTable, newest: NewestTable]
 
+export interface EncodedState {
+  body: Uint8Array
+  /** Oldest first. */
+  archives: readonly Uint8Array[]
+}
+
 export interface Snapshot<Extra = unknown> {
   state: State
   extra: Extra
@@ -93,7 +100,7 @@ export interface Snapshot<Extra = unknown> {
  * @param extra Plain data to store along with it. References to objects of the state keep their identity.
  * @throws TypeError if the state is incomplete, or holds something that cannot be stored.
  */
-export function encodeState(state: State, extra?: unknown): Uint8Array {
+export function encodeState(state: State, extra?: unknown): EncodedState {
   if (state.inside().stream === null || state['options'].values === false) {
     throw new TypeError('a snapshot needs a state with values and a row stream')
   }
@@ -103,6 +110,7 @@ export function encodeState(state: State, extra?: unknown): Uint8Array {
     substitutes.set(object, Object.fromEntries(fields))
   }
   state.archives.pack()
+  for (const archive of state.archives.all) substitutes.set(archive, { ...archive, bytes: null })
   for (const member of state.roster.list) {
     if (member.soft !== null) substitutes.set(member, { ...member, soft: null })
   }
@@ -117,27 +125,32 @@ export function encodeState(state: State, extra?: unknown): Uint8Array {
   const root: Root = [extra, packMetrics(list), packNewest(list)]
   const count = Buffer.alloc(COUNT_BYTES)
   count.writeUInt32LE(list.length)
-  return Buffer.concat([count, encodeGraph(root, schemaOf(state, list), substitutes)])
+  const body = Buffer.concat([count, encodeGraph(root, schemaOf(state, list), substitutes)])
+  return { body, archives: state.archives.all.map(({ bytes }) => bytes) }
 }
 
 /**
- * @param bytes The output of `encodeState` in a build with the same STATE_FORMAT.
+ * @param encoded The output of `encodeState` in a build with the same STATE_FORMAT.
  * @param options As for `new State()`.
  * @param rows Receives the rows that close from here on.
  * @param newestMax Only this many metrics get their newest rows. Call `Metrics.showOnly` with it next.
  * @throws Error if the bytes are malformed.
  */
 export function decodeState<Extra = unknown>(
-  bytes: Uint8Array,
+  encoded: EncodedState,
   options: StateOptions,
   rows?: TakeRows,
   newestMax = Infinity,
 ): Snapshot<Extra> {
+  const { body: bytes, archives } = encoded
   const state = new State(options, rows)
   const count = new DataView(bytes.buffer, bytes.byteOffset, bytes.length).getUint32(0, true)
   if (count > bytes.length) throw new Error('the number of metrics is out of range')
   const list = Array.from({ length: count }, blankMetric)
   const [extra, metrics, newest] = decodeGraph(bytes.subarray(COUNT_BYTES), schemaOf(state, list)) as Root
+  for (const [at, archive] of state.archives.all.entries()) {
+    archive.bytes = present(archives[at], 'a snapshot comes with its archives')
+  }
   unpackMetrics(metrics, list)
   unpackNewest(newest, list, newestMax)
   return { state, extra: extra as Extra }
