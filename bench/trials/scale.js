@@ -65,7 +65,8 @@ async function startHead() {
 
 /** Unlike `cpuSeconds` of proc.js, this includes the indexer's threads that have ended. */
 function totalCpuSeconds(pid, task = '') {
-  const fields = readFileSync(`/proc/${pid}${task && `/task/${task}`}/stat`, 'utf8').split(') ').at(-1).split(' ')
+  const path = `/proc/${pid}${task && `/task/${task}`}/stat`
+  const fields = readFileSync(path, 'utf8').split(') ').at(-1).split(' ')
   return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_S
 }
 

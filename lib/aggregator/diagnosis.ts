@@ -22,7 +22,7 @@ import { checkOffText } from '../record/check-text.ts'
 import type { ProbeReply, ProbeRequest, StacksAnswer } from '../record/diagnosis.ts'
 import type { HealthStatus } from '../record/run-status.ts'
 import type { State } from '../state/index.ts'
-import type { Member } from '../state/model.ts'
+import type { Details } from '../state/model.ts'
 import { outcomeOf } from '../state/outcome.ts'
 import { lastLoggedAt, loggedPacesOf } from '../state/membership/runners.ts'
 import { ObservationDecoder, type FullObservation, type WireObservation } from '../wire/observations.ts'
@@ -163,10 +163,11 @@ export class Diagnosis implements Part {
 
   /** A run without probes is checked too once a rank has failed or logged a NaN. */
   get #hasInput(): boolean {
-    const isFailed = ({ ended, origin }: Member): boolean =>
+    const isFailed = ({ ended, origin }: Details): boolean =>
       ended !== null && origin.role === 'worker' && ended.departure.exit !== 0
     const { state } = this.#options
-    return !this.#engine.processes.isEmpty || state.hasNonfinite || state.roster.recent.some(isFailed)
+    if (!this.#engine.processes.isEmpty || state.hasNonfinite) return true
+    return state.roster.recent.some((member) => isFailed(member.unpack()))
   }
 
   get #isRankBehind(): boolean {

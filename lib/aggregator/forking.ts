@@ -66,8 +66,10 @@ export class Forking {
   #request(request: ForkRequest): void {
     const { fork, roster } = this.#target.state
     const isResumed = roster.recent.some(
-      ({ rank, ended, admitted }) =>
-        rank !== null && admitted > 0 && (ended !== null || roster.ends.length > 0),
+      (one) =>
+        one.rank !== null &&
+        one.unpack().admitted > 0 &&
+        (one.unpack().ended !== null || roster.ends.length > 0),
     )
     if (!this.#hasStarted && fork === null && !isResumed) this.#copy(request)
   }

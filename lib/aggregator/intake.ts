@@ -140,7 +140,7 @@ export class Intake {
     const facts = drainFacts(this.state)
     if (facts !== null) return facts.joinedRanks < facts.worldSize ? 'missing' : null
     const meeting = this.agents.get(agent)?.meeting ?? this.served.meeting
-    const isOwnJob = this.state.roster.recent.some(({ origin, ended }) =>
+    const isOwnJob = this.state.roster.recent.map((one) => one.unpack()).some(({ origin, ended }) =>
       ended === null && origin.role !== 'agent' && origin.meeting === meeting)
     return isOwnJob ? 'running' : 'other-jobs'
   }
@@ -191,14 +191,15 @@ export class Intake {
 
   private isActive(instance: string, now: number): boolean {
     const member = this.state.roster.get(instance)
-    return member?.ended === null && now - Math.max(member.soft?.at ?? 0, member.joinedAt) < NODE_LOST_MS
+    if (member === undefined || member.hasEnded) return false
+    return now - Math.max(member.soft?.at ?? 0, member.unpack().joinedAt) < NODE_LOST_MS
   }
 
   /** The processes of a lost node send no END, which would have removed their entries. */
   private releaseSettled(): void {
     const { roster } = this.state
     for (const [instance, seq] of this.reserved) {
-      if (seq <= (roster.get(instance)?.acked ?? Infinity)) this.reserved.delete(instance)
+      if (seq <= (roster.get(instance)?.unpack().acked ?? Infinity)) this.reserved.delete(instance)
     }
     for (const instance of this.ending) if (roster.get(instance) === undefined) this.ending.delete(instance)
   }
@@ -266,7 +267,7 @@ export class Intake {
     const known = this.state.roster.get(instance)
     if (known === undefined) return
     const done = (): void => reply('ACK', { instance, seq: this.state.acked(instance), ended: true })
-    const isBetter = known.ended?.estimated === true && end.estimated !== true
+    const isBetter = known.unpack().ended?.estimated === true && end.estimated !== true
     if ((this.ending.has(instance) || isOver(known)) && !isBetter) return this.committer.barrier(done)
     if (!this.takes(known)) return
     if (end.seq > this.cursor(instance)) return reply('ACK', { instance, seq: this.state.acked(instance) })
@@ -274,7 +275,7 @@ export class Intake {
     this.committer.push({ type: 'note', kind: 'ended', body: end, at: now }, () => {
       // From here on, the state has the answer.
       if (isOver(known)) this.ending.delete(instance)
-      if (this.cursor(instance) === known.acked) this.reserved.delete(instance)
+      if (this.cursor(instance) === known.unpack().acked) this.reserved.delete(instance)
       done()
     })
   }
@@ -294,8 +295,8 @@ export class Intake {
   }
 
   /** Samples of a node have no part in how a run ended. */
-  private takes({ origin }: Member): boolean {
-    return this.served.open() || origin.role === 'agent'
+  private takes(member: Member): boolean {
+    return this.served.open() || member.unpack().origin.role === 'agent'
   }
 
   private cursor(instance: string): number {

@@ -15,7 +15,7 @@ const DIFFERENT_NAMES =
 export const differentNames = (state: State): Part => ({
   get notices() {
     const launch = state.roster.recent.findLast((one) => one.launch?.kind === 'ranks')?.launch
-    const names = (launch?.members ?? []).map(({ open }) => (open as { name?: unknown } | null)?.name)
+    const names = (launch?.members ?? []).map((one) => (one.unpack().open as { name?: unknown } | null)?.name)
     const isMixed = new Set(names.filter((name) => name !== undefined)).size > 1
     return isMixed && launch?.worldSize !== 1 ? [{ id: 'names', line: DIFFERENT_NAMES }] : []
   },

@@ -18,7 +18,7 @@ export interface StatusWriterOptions {
 
 /** A job that has delivered its data does not wait for the others to end. */
 function jobsOf({ roster }: State): Pick<RunStatus, 'liveJobs'> {
-  const owners = roster.recent.filter(({ origin }) => origin.role !== 'agent')
+  const owners = roster.recent.map((one) => one.unpack()).filter(({ origin }) => origin.role !== 'agent')
   if (owners.every(({ origin }) => origin.meeting === owners[0]!.origin.meeting)) return {}
   const live = new Set(owners.filter(({ ended }) => ended === null).map(({ origin }) => origin.meeting))
   return live.size === 0 ? {} : { liveJobs: [...live] }
@@ -26,9 +26,11 @@ function jobsOf({ roster }: State): Pick<RunStatus, 'liveJobs'> {
 
 /** The next job of their role may take their place. */
 function unheardOf({ roster }: State, now: number): Pick<RunStatus, 'unheard'> {
-  const unheard = roster.recent.filter(({ origin, ended, soft, joinedAt }) =>
-    origin.role === 'worker' && ended === null
-    && now - Math.max(soft?.at ?? 0, joinedAt) >= NODE_LOST_MS * slackOf(origin.worldSize))
+  const unheard = roster.recent.filter((member) => {
+    const { origin, ended, joinedAt } = member.unpack()
+    return origin.role === 'worker' && ended === null
+      && now - Math.max(member.soft?.at ?? 0, joinedAt) >= NODE_LOST_MS * slackOf(origin.worldSize)
+  })
   return unheard.length === 0 ? {} : { unheard: unheard.map(({ instance }) => instance) }
 }
 

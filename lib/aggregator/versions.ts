@@ -106,7 +106,7 @@ export class Versions implements Part {
     if (cli === null) return
     const storer = new Storer(cli, process.env)
     const all = left.map(async ({ member, rank, seq, time, said }) => {
-      const { instance: of, origin: { node: host } } = member
+      const [of, host] = [member.instance, member.unpack().origin.node]
       const isRemote = host !== hostname()
       const stored = await storer.store({ parent: this.#parent, said, rank, at: time, isRemote })
       const { snapshot } = said
@@ -235,5 +235,5 @@ export class Versions implements Part {
  * host; a bare path or a `file:` URI of another host could name different files here.
  */
 const mayBeReachable = ({ member, said: { path, snapshot, inventory, uri = '' } }: Piece): boolean =>
-  member.origin.node === hostname()
+  member.unpack().origin.node === hostname()
   || (path === undefined ? !uri.startsWith('file:') : (snapshot ?? inventory) !== undefined)

@@ -61,7 +61,7 @@ export const FIXED_COLUMNS = ['step', 'rank', 'role', 'time', 'instance', 'seq',
 /** Padded so that names sort by position. */
 export const segmentName = (first: number): string => `points/${String(first).padStart(12, '0')}.parquet`
 
-/** Not the name of its first segment: a query that has listed the old files must fail, not read points twice. */
+/** Not the name of its first segment: a query that listed the old files must not read points twice. */
 export const mergedName = (first: number): string => `points/${String(first).padStart(16, '0')}.parquet`
 
 /** In the footer: the metric of each column whose name differs, as JSON. */

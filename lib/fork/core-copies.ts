@@ -115,7 +115,7 @@ export class Copies {
     this.#copies.set(member, copy)
     const body = { ...this.#joins.get(member.instance)! }
     delete body.layouts
-    const { parent } = member.origin
+    const { parent } = member.unpack().origin
     const { order: launch, kind } = member.launch!
     const inherited: Inheritance = {
       ...this.#parent,
@@ -124,7 +124,7 @@ export class Copies {
       ...(isOrdered(member) && { ordered: true }),
     }
     const origin = {
-      ...member.origin,
+      ...member.unpack().origin,
       instance: copy.instance,
       run: this.#run,
       inherited,

@@ -123,7 +123,7 @@ class Copier {
       if (item.asset !== undefined) this.#options.onAsset(item.asset)
     } else if (kind === Kind.checkpoint) {
       // A process that logs nothing has only the time to show where its state belongs.
-      const isSilent = member.firstLoggedAt === Infinity
+      const isSilent = member.unpack().firstLoggedAt === Infinity
       if (this.#beyond.has(member) || (isSilent && this.#kept.isOver(member, time))) return
     } else if (kind !== Kind.define) return
     this.#copies.payload(member, kind, time, body)

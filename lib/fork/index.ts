@@ -101,10 +101,9 @@ function isStored(state: State, draft: EntryDraft): boolean {
 }
 
 function endsOf(state: State, at: number): EntryDraft[] {
-  const open = state.roster.recent.filter(
-    ({ origin, ended }) => origin.inherited !== undefined && ended === null,
-  )
-  return open.map(({ instance, acked: seq, admitted: logged }) => {
+  const open = state.roster.recent.filter((one) => one.isInherited && !one.hasEnded)
+  return open.map((member) => {
+    const [{ instance }, { acked: seq, admitted: logged }] = [member, member.unpack()]
     const departure = { exit: 0, signal: null, cause: 'end-record' } as const
     const body: Notes['ended'] = { instance, seq, logged, lost: 0, refused: 0, departure, at }
     return { type: 'note', kind: 'ended', at, body }

@@ -74,7 +74,7 @@ function unfinishedCopy({ fork: own }: State, { run }: ForkPoint): string[] {
 
 /** Values are held until the launch of their process is known, which a killed aggregator leaves open. */
 function unmerged({ roster }: State, { run }: ForkPoint): string[] {
-  if (roster.recent.every(({ held }) => held.length === 0)) return []
+  if (roster.recent.every((one) => one.unpack().held.length === 0)) return []
   return [`run ${run} has not merged the values of its last processes, ${PARTIAL} ${remedyOf(run)}`]
 }
 

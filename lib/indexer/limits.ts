@@ -63,7 +63,7 @@ export const PYRAMID_LAYER_BYTES_MAX = 16 * 1024 * 1024
 export const PYRAMID_RECORD_BYTES_MAX = 32 * 1024 * 1024
 /** Records take an array for each process and metric. Buckets are computed from this many at a time. */
 export const PYRAMID_ARRAYS_MAX = 2 ** 17
-/** A segment of a long pass grows until each process has this many rows, since a reader pays for each span. */
+/** A segment of a long pass grows until each process has this many rows, since each span has a cost. */
 export const SEGMENT_SPAN_ROWS = 16
 /** Old files are merged once they are this many, or have this many bytes, which are copied in seconds. */
 export const [BUNDLE_FILES, BUNDLE_BYTES] = [256, 2 ** 30]

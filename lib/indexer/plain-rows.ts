@@ -1,7 +1,7 @@
 /**
  * Finds the rows of a pass that need not be read back from its segments, which costs most with many ranks.
  *
- * A row is plain if it closed with every record that the ledger has for it, and no rule has since chosen among
+ * A row is plain if it closed with every record that the ledger has for it, and no rule chooses among
  * them. None of its points is superseded, and its bucket can be computed as it closes. That is proved by
  * counting records, so a late, repeated, rejected or rewound one only sends its step the usual way.
  */

@@ -130,7 +130,7 @@ export class SegmentBuffer {
     const contents: SegmentIndex = { spans: listed, ...fixed, columns }
     const index = file.addPrivate(Buffer.from(JSON.stringify(contents)))
     const rangeOf = (isSystem: boolean): StepRange | null => {
-      const some = listed.filter((_, i) => (spans[i]!.member.origin.role === 'agent') === isSystem)
+      const some = listed.filter((_, i) => (spans[i]!.member.unpack().origin.role === 'agent') === isSystem)
       return some.length === 0 ? null : boundsOf(Float64Array.from(some.flatMap(([, , , ...range]) => range)))
     }
     const renamed = [...parts.keys()]
@@ -149,7 +149,7 @@ function addFixedColumns(
   const each = <T>(valueOf: (span: SpanBuffer) => T): Repeat<T>[] =>
     spans.map((span) => [valueOf(span), span.rows])
   const step = file.add({ name: 'step', type: 'integer', values: whole(STEP) })!
-  file.add({ name: 'rank', type: 'int32', repeats: each(({ member }) => member.origin.rank) })
+  file.add({ name: 'rank', type: 'int32', repeats: each(({ member }) => member.unpack().origin.rank) })
   file.add({ name: 'role', type: 'string', repeats: each(({ member }) => member.seat!.role.name) })
   const time = file.add({ name: 'time', type: 'integer', values: whole(TIME) })!
   file.add({ name: 'instance', type: 'string', repeats: each(({ member }) => member.instance) })

@@ -101,13 +101,13 @@ class SegmentWriter implements PartWriter<Segments> {
   #notePoolRanks(): void {
     for (const member of this.#pass.state.roster.recent) {
       if (member.rank?.isPool !== true || this.#poolRanks.has(member)) continue
-      this.#poolRanks.set(member, member.origin.rank)
+      this.#poolRanks.set(member, member.unpack().origin.rank)
     }
   }
 
   /** A pool process is renumbered when a fixed rank joins with its number. That outdates the rank column. */
   #withCurrentRanks(): Segments['files'] {
-    const moved = [...this.#poolRanks].filter(([{ origin }, rank]) => origin.rank !== rank)
+    const moved = [...this.#poolRanks].filter(([member, rank]) => member.unpack().origin.rank !== rank)
     if (moved.length === 0) return this.#files
     const instances = new Set(moved.map(([{ instance }]) => instance))
     const derived = openDerived(this.#pass.ledger)

@@ -159,7 +159,7 @@ export class Collector {
     let records = lives.get(member)
     if (records !== undefined) return records
     // Asking an archived process would unpack it.
-    const total = member.archive === null ? member.records.get(shape) ?? 0 : 0
+    const total = member.archive === null ? member.unpack().records.get(shape) ?? 0 : 0
     const guess = Math.min(Math.max(Math.min(total, FIRST_SIZE), count), Math.ceil(this.to - this.from))
     const size = Math.ceil(this.share * total) || Math.max(1, guess)
     const column = (): Float64Array => new Float64Array(size)

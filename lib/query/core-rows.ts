@@ -157,9 +157,10 @@ export class Points extends Builder<typeof POINT> {
     const { records, steps, of, at } = order
     const columns = columnsOf(records, metric)
     const origins = records.map(({ member }) => ({
-      rank: member.origin.rank, instance: this.place('instance', member.instance), attempt: attemptOf(member),
+      rank: member.unpack().origin.rank, instance: this.place('instance', member.instance),
+      attempt: attemptOf(member),
       rejected: this.place('rejected', member.state === 'rank-conflict' ? 'rank-conflict' : null),
-      node: this.place('node', member.origin.role === 'agent' ? member.origin.node : null),
+      node: this.place('node', member.unpack().origin.role === 'agent' ? member.unpack().origin.node : null),
     }))
     const name = this.place('metric', metric.name)
     const role = this.place('role', metric.role)

@@ -89,7 +89,8 @@ export class CountsReader {
     const skip = entry.type === 'note' && entry.kind === 'skip' ? entry.body as Notes['skip'] : null
     const member = this.state.roster.get(entry.type === 'batch' ? entry.instance : skip?.instance ?? '')
     if (member === undefined || member.rank === null) return []
-    const { index, first, rank } = member
+    const { index, rank } = member
+    const { first } = member.unpack()
     const last = this.lastSeqs.get(index) ?? first - 1
     const fresh = (batch?.payloads ?? []).filter(({ seq, kind }) => kind === Kind.counts && seq > last)
     this.lastSeqs.set(index, Math.max(last, skip?.to ?? fresh.at(-1)?.seq ?? 0))

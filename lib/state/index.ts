@@ -240,7 +240,7 @@ export class State {
   }
 
   acked(instance: string): number {
-    return this.roster.get(instance)?.acked ?? 0
+    return this.roster.get(instance)?.unpack().acked ?? 0
   }
 
   worldSize(): number {
@@ -314,7 +314,7 @@ export class State {
   isOfAgent(entry: Entry): boolean {
     const body = entry.type === 'note' ? entry.body as Partial<Notes['joined'] & EndedBody> | null : null
     const instance = entry.type === 'batch' ? entry.instance : body?.origin?.instance ?? body?.instance ?? ''
-    return this.roster.get(instance)?.origin.role === 'agent'
+    return this.roster.get(instance)?.unpack().origin.role === 'agent'
   }
 
   /** Frees what has been unpacked, unless a rewind that is being resolved holds stretches of it. */
@@ -333,7 +333,7 @@ export class State {
   private joined(body: Notes['joined'], at: number): void {
     if (!(body.origin.worldSize <= WORLD_SIZE_MAX)) throw new Error('its world size is too large')
     const member = this.roster.join(body, at)
-    if (member !== null) member.pos = this.pos
+    if (member !== null) member.edit().pos = this.pos
     const isOwn = body.origin.inherited === undefined
     if (isOwn && this.roster.isMain(body.origin)) this.eventLog.joined(body.origin.role, at)
     if (isOwn && member !== null) this.present.joined(body.origin.role, member.index)
@@ -350,17 +350,18 @@ export class State {
   private conflict({ instance, holder }: Notes['conflict']): void {
     const member = this.roster.get(instance)
     if (member === undefined || member.state !== 'suspect') return
+    const details = member.edit()
     member.state = 'rank-conflict'
-    member.holder = holder
-    for (const { points } of member.held) member.rejected += points
-    member.held = []
+    details.holder = holder
+    for (const { points } of details.held) details.rejected += points
+    details.held = []
     this.timeline.launches.retry(member)
   }
 
   private heir({ instance }: Notes['heir']): void {
     const member = this.roster.get(instance)
     if (member === undefined || member.state !== 'suspect') return
-    member.state = member.ended === null ? 'live' : 'ended'
+    member.state = member.unpack().ended === null ? 'live' : 'ended'
     renewCurrent(member.rank!)
     this.release(member.launch === null ? this.timeline.launches.retry(member) : [member])
   }
@@ -374,12 +375,13 @@ export class State {
   /** Merges the held batches of processes that now have a launch. */
   private release(members: readonly Member[]): void {
     for (const member of members.filter(isAccepted)) {
-      const { held, launch } = member
+      const { launch } = member
+      const { held } = member.unpack()
       if (launch!.members[0] === member) this.launched(launch!.role)
-      member.held = []
+      member.edit().held = []
       if (held.length > 0) this.savedSteps.invalidate()
       for (const { data, from } of held) this.take(member, this.options.decode(data), from, this.at)
-      if (member.ended !== null) this.timeline.ended(member, this.surroundings())
+      if (member.unpack().ended !== null) this.timeline.ended(member, this.surroundings())
     }
   }
 
@@ -428,28 +430,29 @@ export class State {
   private batch(entry: Extract<Entry, { type: 'batch' }>, decoded?: Batch): void {
     const member = this.roster.get(entry.instance)
     if (member === undefined) return
-    if (member.ended?.estimated === true) revive(member)
-    const from = member.acked + 1
+    const details = member.edit()
+    if (details.ended?.estimated === true) revive(member)
+    const from = details.acked + 1
     const batch = decoded ?? this.read(entry)
-    if (entry.firstSeq > from) member.holes.push([from, entry.firstSeq - 1])
-    member.acked = Math.max(member.acked, entry.lastSeq)
+    if (entry.firstSeq > from) details.holes.push([from, entry.firstSeq - 1])
+    details.acked = Math.max(details.acked, entry.lastSeq)
     if (batch === null) {
-      member.holes.push([Math.max(from, entry.firstSeq), entry.lastSeq])
+      details.holes.push([Math.max(from, entry.firstSeq), entry.lastSeq])
       return
     }
     let points = 0
     for (const group of batch.groups) points += pointsFrom(group, from)
-    member.duplicates += batch.points - points
-    member.admitted += points
+    details.duplicates += batch.points - points
+    details.admitted += points
     this.payloads(member, batch, from)
     noteLast(member, batch)
     if (member.launch !== null) member.launch.span = null
     noteStored(this.roster, member, entry.pos, batch)
     if (member.rank !== null) this.savedSteps.logged(member, entry.pos, batch)
-    if (member.origin.role === 'agent') this.systems.take(member, batch)
-    else if (member.state === 'rank-conflict' || member.rank === null) member.rejected += points
+    if (details.origin.role === 'agent') this.systems.take(member, batch)
+    else if (member.state === 'rank-conflict' || member.rank === null) details.rejected += points
     else if (member.state === 'suspect' || member.launch === null) {
-      member.held.push({ data: entry.data, from, points })
+      details.held.push({ data: entry.data, from, points })
       this.release(this.timeline.launches.retry(member))
     } else this.take(member, batch, from, entry.at)
   }
@@ -479,11 +482,12 @@ export class State {
   }
 
   private payloads(member: Member, batch: Batch, from: number): void {
+    const details = member.edit()
     for (const { seq, kind, time, body: bytes } of batch.payloads) {
       if (seq < from) continue
       // Text stays in the ledger: it is counted, never parsed.
       if (kind === Kind.text) {
-        member.textLines++
+        details.textLines++
         continue
       }
       const body = jsonOf(bytes)
@@ -493,10 +497,10 @@ export class State {
         this.alerts.take(body, { role, rank, calledAt: time + member.clock.offset, at: this.at })
       }
       if (kind === Kind.params) this.collapsed.set(member, body.params)
-      else if (kind === Kind.lost) member.lostInBand += sumOf(body.points)
-      else if (kind === Kind.refused) member.refused += sumOf(body.values)
+      else if (kind === Kind.lost) details.lostInBand += sumOf(body.points)
+      else if (kind === Kind.refused) details.refused += sumOf(body.values)
       else if (kind === Kind.event) this.events.push({ instance: member.instance, seq, time, event: body })
-      else if (kind === Kind.end) member.end = body
+      else if (kind === Kind.end) details.end = body
       else if (kind === Kind.artifact) this.artifacts.take(member, seq, time, body)
       else this.declared(member, seq, kind, body)
     }
@@ -508,14 +512,14 @@ export class State {
     if (kind === Kind.layout) this.layout(member, seq, body)
     else if (kind === Kind.define) this.catalogue.declare(member, seq, body)
     else if (kind === Kind.open) {
-      member.open = body
+      member.edit().open = body
       this.collapsed.set(member, body['config'])
     } else this.runMetadata.take(member, seq, kind, body)
   }
 
   private layout(member: Member, seq: number, { id, names }: Record<string, unknown>): void {
     if (typeof id !== 'number' || !Array.isArray(names) || member.layouts.has(id)) return
-    const { origin } = member
+    const { origin } = member.unpack()
     const shape = origin.role === 'agent' ? this.systems.metrics.shape(names.map(String), origin.worldSize)
       : this.catalogue.shape(names.map(String), origin.worldSize, roleOf(origin))
     member.layouts.set(id, { shape, from: seq })
@@ -523,18 +527,19 @@ export class State {
 
   private skip({ instance, from, to, points }: Notes['skip']): void {
     const member = this.roster.get(instance)
-    if (member === undefined || to <= member.acked) return
-    if (from > member.acked + 1) member.holes.push([member.acked + 1, from - 1])
-    member.acked = to
-    member.skips++
-    member.lostSkipped += sumOf(points)
+    if (member === undefined || to <= member.unpack().acked) return
+    const details = member.edit()
+    if (from > details.acked + 1) details.holes.push([details.acked + 1, from - 1])
+    details.acked = to
+    details.skips++
+    details.lostSkipped += sumOf(points)
   }
 
   private ended(body: EndedBody): void {
     const member = this.roster.get(body.instance)
     // The last known counters of a vanished instance give way to what its agent says later.
     if (member === undefined || isOver(member)) return
-    member.ended = body
+    member.edit().ended = body
     if (member.state === 'live') member.state = 'ended'
     if (member.rank !== null) renewCurrent(member.rank)
     this.timeline.ended(member, this.surroundings())

@@ -117,7 +117,7 @@ export class Metrics {
   declare(member: Member, seq: number, body: Record<string, unknown>): void {
     const { metric: glob, reduce, over, best, stepMetric } = body
     if (typeof glob !== 'string') return
-    const { reduces, overs, bests, stepMetrics, axes } = this.scope(roleOf(member.origin))
+    const { reduces, overs, bests, stepMetrics, axes } = this.scope(roleOf(member.unpack().origin))
     if (typeof stepMetric === 'string' && stepMetrics.declare(member, seq, glob, stepMetric)) {
       axes.add(stepMetric)
       this.hasStepMetrics = true

@@ -179,7 +179,7 @@ export interface Held {
   points: number
 }
 
-/** What an archive packs of a process. `Member` has an accessor for each field. */
+/** What an archive packs of a process. */
 export interface Details {
   /** Of a pool process, `rank` is the assigned one. */
   origin: Origin
@@ -244,11 +244,9 @@ export interface Packed {
   dissolve(): void
 }
 
-export interface Member extends Details {}
-
 /**
- * One process. Its own fields are all that an archived one keeps in memory. Reading any other unpacks its
- * archive, so work that is repeated while a run is live must keep to these, or to `Members.recent`.
+ * One process. Its own fields are all that an archived one keeps in memory. The others come from `unpack()`,
+ * so work that is repeated while a run is live must call that only for `Members.recent`.
  */
 export class Member {
   readonly index: number
@@ -305,21 +303,20 @@ export class Member {
 
   /** Its end is known, or estimated. */
   get hasEnded(): boolean {
-    return this.archive !== null || this.ended !== null
+    return this.archive !== null || this.unpack().ended !== null
   }
-}
 
-for (const key of Object.keys(newDetails({} as Notes['joined'], 0)) as (keyof Details)[]) {
-  Object.defineProperty(Member.prototype, key, {
-    get(this: Member) {
-      if (this.details === null) this.archive!.unpack()
-      return this.details![key]
-    },
-    set(this: Member, value: never) {
-      this.archive?.dissolve()
-      this.details![key] = value
-    },
-  })
+  /** Its details, for reading. It decodes the whole archive of an archived process, and is free otherwise. */
+  unpack(): Readonly<Details> {
+    if (this.details === null) this.archive?.unpack()
+    return present(this.details, 'an unpacked process has details')
+  }
+
+  /** Its details, for a change. It dissolves the archive of an archived process. */
+  edit(): Details {
+    this.archive?.dissolve()
+    return this.unpack()
+  }
 }
 
 /** `at`: when it came; `sentAt`: when its agent said so, by the corrected clock of that. */
@@ -342,7 +339,10 @@ export interface Clock {
 }
 
 /** All of it is here, and how it ended is known, not only believed. */
-export const isOver = ({ ended }: Member): boolean => ended !== null && ended.estimated !== true
+export function isOver(member: Member): boolean {
+  const { ended } = member.unpack()
+  return ended !== null && ended.estimated !== true
+}
 
 /** One began after the other had left, whatever their clocks say. */
 export const areOfOtherJobs = ({ job: a }: Pick<Member, 'job'>, { job: b }: Pick<Member, 'job'>): boolean =>
@@ -407,7 +407,8 @@ export class Presence {
   details: Stretch[] | null = []
   archivedExtent: [first: number, last: number] | null = null
 
-  get stretches(): Stretch[] {
+  /** Its stretches. It decodes the whole archive of an archived launch. */
+  unpack(): Stretch[] {
     if (this.details === null) this.archive!.unpack()
     return this.details!
   }
@@ -415,7 +416,7 @@ export class Presence {
   /** The lowest first step and the highest step of its stretches. It unpacks nothing. */
   get extent(): [first: number, last: number] {
     if (this.archive !== null) return this.archivedExtent!
-    const { stretches } = this
+    const stretches = this.unpack()
     return [least(stretches.map(({ first }) => first)), greatest(stretches.map(({ steps }) => steps.top), -1)]
   }
 }

@@ -34,7 +34,8 @@ type MainTest = (origin: Origin) => boolean
 export function mainTest({ roster, events }: State): MainTest {
   const main = roster.mainRoles()
   const jobs = new Map<string, boolean>()
-  for (const { origin } of roster.roles.size > main.length ? roster.own() : []) {
+  for (const member of roster.roles.size > main.length ? roster.own() : []) {
+    const { origin } = member.unpack()
     if (origin.role !== 'worker') continue
     jobs.set(origin.meeting, jobs.get(origin.meeting) === true || roster.isMain(origin, main))
   }
@@ -50,7 +51,7 @@ export function mainTest({ roster, events }: State): MainTest {
 function roleFacts(state: State, isMain: MainTest): RoleFacts[] {
   const { roles, recent } = state.roster
   const main = state.roster.mainRoles().map(({ name }) => name)
-  const supervisors = recent.map(({ origin }) => origin).filter(({ role }) => role === 'supervisor')
+  const supervisors = recent.map((one) => one.unpack().origin).filter(({ role }) => role === 'supervisor')
   // The main role may have failed before any of its ranks could log.
   if (main.length === 0) main.push(roleOf(supervisors.find(isMain) ?? {}))
   const visitors = supervisors.filter((one) => !isMain(one)).map(roleOf)
@@ -89,8 +90,8 @@ function roleFacts(state: State, isMain: MainTest): RoleFacts[] {
 }
 
 function settledOf(state: State, status: FinalStatus, isMain: MainTest): Outcome['settled'] {
-  const owners = state.roster.own().filter(({ origin }) => origin.role !== 'agent')
-  const main = owners.filter(({ origin }) => isMain(origin))
+  const owners = state.roster.own().filter((one) => one.unpack().origin.role !== 'agent')
+  const main = owners.filter((one) => isMain(one.unpack().origin))
   const newest = main.at(-1)?.index ?? -1
   const { ends } = state.roster
   const first = ends.find(({ members }) => members > newest)
@@ -101,10 +102,10 @@ function settledOf(state: State, status: FinalStatus, isMain: MainTest): Outcome
     return { status, endedAt: end.at }
   }
   if (main.length === 0 || main.length === owners.length) return null
-  if (main.some(({ ended }) => ended === null)) return null
-  const endOf = ({ ended, clock }: Member): number => (ended === null ? Infinity : ended.at + clock.offset)
+  if (main.some((one) => one.unpack().ended === null)) return null
+  const endOf = (one: Member): number => (one.unpack().ended?.at ?? Infinity) + one.clock.offset
   const endedAt = Math.round(main.reduce((last, member) => Math.max(last, endOf(member)), 0))
-  const isOutlasted = owners.some((member) => !isMain(member.origin) && endOf(member) > endedAt + 1)
+  const isOutlasted = owners.some((member) => !isMain(member.unpack().origin) && endOf(member) > endedAt + 1)
   // Ranks that are missing may still join.
   const isOpen = state.session['state'] === 'live' && (status === 'partial' || status === 'lost')
   return isOutlasted && !isOpen ? { status, endedAt } : null

@@ -92,8 +92,10 @@ export function endFacts(state: State, isOwn: (origin: Origin) => boolean = () =
 /** What the first worker asked for that asked for anything; null while none did. `seen`: opens looked at. */
 export function askedByInit(state: State): { seen: number; asked: Bodies['open'] | null } {
   const { summaries } = state.archives
-  const opened = state.roster.recent.filter(({ rank, open }) => rank !== null && open !== null)
-  const askers = [opened.find(({ open }) => asksForName(open)), ...summaries.map(({ asked }) => asked)]
+  const opened = state.roster.recent.filter((one) => one.rank !== null && one.unpack().open !== null)
+  const asker = opened.find((one) => asksForName(one.unpack().open))
+  const recent = asker && { index: asker.index, open: asker.unpack().open }
+  const askers = [recent, ...summaries.map(({ asked }) => asked)]
   const [first] = askers.flatMap((one) => one ?? []).sort((a, b) => a.index - b.index)
   const seen = summaries.reduce((sum, { opens }) => sum + opens, opened.length)
   return { seen, asked: (first?.open ?? null) as Bodies['open'] | null }

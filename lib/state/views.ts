@@ -15,8 +15,9 @@ import { reduce, type Sample, type View } from './rows/reduce.ts'
 import type { EventView, MemberView } from './types.ts'
 
 export function memberView(member: Member): MemberView {
-  const { instance, origin, state, joinedAt, acked, first, ledgerBefore, lastStep, lastTime, soft } = member
-  const { open, end, ended, holder, badWeights, textLines } = member
+  const { instance, state, lastTime, soft } = member
+  const { origin, joinedAt, acked, first, ledgerBefore, lastStep } = member.unpack()
+  const { open, end, ended, holder, badWeights, textLines } = member.unpack()
   return {
     instance, origin, rank: origin.rank, attempt: attemptOf(member), state, joinedAt, acked, first,
     ledgerBefore, lastStep,

@@ -19,7 +19,8 @@ test('random runs contain the cases that the property tests rely on', () => {
     const { members, metrics } = historyOf(ledger)
     if (metrics.merges.isUsed) found.add('merge')
     if (metrics.list.some((metric) => typeof metrics.viewOf(metric) !== 'string')) found.add('over')
-    for (const { origin } of members.list) {
+    for (const member of members.list) {
+      const { origin } = member.unpack()
       if (origin.inherited !== undefined) found.add('fork')
       if (origin.pool === true) found.add('pool')
     }

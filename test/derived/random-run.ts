@@ -83,7 +83,8 @@ class Simulation {
       desk.commit(chunk?.drafts ?? [])
       desk.commit(sealsAll(desk.state.inside().metrics, desk.now))
     }
-    for (const { origin, acked, admitted } of desk.state.roster.list) {
+    for (const member of desk.state.roster.list) {
+      const { origin, acked, admitted } = member.unpack()
       desk.end(new Sender(origin), { seq: acked, logged: admitted })
     }
     desk.note('fork', { ...fork, state: 'complete' })

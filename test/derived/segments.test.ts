@@ -160,7 +160,7 @@ describe('reads from segments and the tail', () => {
     await fc.assert(
       fc.asyncProperty(runsWithCuts, bound, async ({ entries, cuts }, step) => {
         const ledger = await indexed(entries, 40, cuts)
-        const hasMesh = historyOf(ledger).members.list.some(({ origin }) => origin.mesh !== undefined)
+        const hasMesh = historyOf(ledger).members.list.some((one) => one.unpack().origin.mesh !== undefined)
         const fork = { run: 'fork', fork: { run: 'parent', step }, clock: () => 1, onAsset: () => {} }
         const split = hasMesh ? { by: 'dp' } : {}
         const read = (from: Ledger) => ({

@@ -18,7 +18,7 @@ rank, role = int(os.environ["RANK"]), sys.argv[1]
 run = rankzero.init(role=role)
 def train(steps, offset):
     for step in steps:
-        loss = float("nan") if step == 4 and rank == 1 else offset + rank + step / (8 if offset == 1000 else 10)
+        loss = float("nan") if step == 4 and rank == 1 else offset + rank + step / (10 if offset else 8)
         run.log({"loss": loss, "lr": 0.5}, step=step)
         if step % 7 == 0: run.log({"loss": -loss}, step=step)
         if step % 5 == 0: run.log({"acc": step}, step=step)
@@ -68,9 +68,7 @@ async function expectCounted(query: string): Promise<void> {
   const [found, counted, all] = JSON.parse(done.stdout) as [string[], string[], number]
   expect(found).toEqual(counted)
   expect([found.length, all]).toEqual([2 * (25 + 10), 2 * (35 + 10 + 12)])
-  expect(found).toEqual(
-    expect.arrayContaining(['default 4 1 nan', 'default 20 0 102.0', 'eval 7 0 -1000.875']),
-  )
+  expect(found).toEqual(expect.arrayContaining(['default 4 1 nan', 'default 20 0 102.0', 'eval 7 0 -1000.7']))
 }
 
 test.each(QUERIES)('%s finds the points that count', (_, query) => expectCounted(query!))

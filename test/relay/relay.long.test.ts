@@ -175,7 +175,9 @@ it('rebuilds a fork of a run with roles, a pool and a rewind on fewer ranks', as
   const fork = newDesk()
   const options = { run: JOB.run, fork: { run: 'parent', step: 10 }, clock: () => fork.now, onAsset() {} }
   for (const chunk of inheritedChunks(parent.drain().ledger, options)) fork.commit(chunk?.drafts ?? [])
-  for (const { instance, acked: seq, admitted: logged } of fork.state.roster.list) {
+  for (const member of fork.state.roster.list) {
+    const { instance } = member
+    const { acked: seq, admitted: logged } = member.unpack()
     const departure = { exit: 0, signal: null, cause: 'end-record' }
     fork.note('ended', { instance, seq, logged, lost: 0, refused: 0, departure, at: fork.now })
   }

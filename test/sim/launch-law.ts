@@ -15,8 +15,10 @@ export function launchesOf(ledger: Ledger, scenario: Scenario): Map<string, numb
   const state = newState()
   for (const entry of ledger.entries()) state.apply(entry)
   const found = new Map(
-    state.roster.list.flatMap(({ instance, launch, origin }) =>
-      launch === null || origin.pool === true ? [] : [[instance, launch.order] as const],
+    state.roster.list.flatMap((one) =>
+      one.launch === null || one.unpack().origin.pool === true
+        ? []
+        : [[one.instance, one.launch.order] as const],
     ),
   )
   if (!isEvident(scenario)) return found

@@ -148,7 +148,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     what: 'a skip does not move the cursor', file: 'lib/state/index.ts',
-    find: '    member.acked = to\n    member.skips++', replace: '    member.skips++',
+    find: '    details.acked = to\n    details.skips++', replace: '    details.skips++',
     laws: [LIVE, GAP, BOOKS], knobs: ['damage'],
   },
   {
@@ -159,9 +159,9 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     what: 'a suspect is rejected at once', file: 'lib/state/index.ts',
-    find: '      member.held.push({ data: entry.data, from, points })\n',
-    replace: "      if (member.state === 'suspect') member.rejected += points\n"
-      + '      else member.held.push({ data: entry.data, from, points })\n',
+    find: '      details.held.push({ data: entry.data, from, points })\n',
+    replace: "      if (member.state === 'suspect') details.rejected += points\n"
+      + '      else details.held.push({ data: entry.data, from, points })\n',
     laws: [ROWS, BOOKS, TRACKER], knobs: ['rival'], seed: 59,
   },
   {
@@ -256,8 +256,8 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     what: 'a younger life is taken in before one looks whether the older is dead', file: 'lib/agent/shift.ts',
-    find: '    for (const feed of this.#feeds.values()) this.#checkDeath(feed, now)\n    const run = reader',
-    replace: '    const run = reader',
+    find: '      this.#checkDeath(feed, now)\n      const isClosing =',
+    replace: '      const isClosing = false &&',
     laws: [SETTLED], knobs: ['replay', 'delay', 'kill-agent', 'stop'],
   },
   {
@@ -277,7 +277,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     what: 'a skip is not booked', file: 'lib/state/index.ts',
-    find: '    member.lostSkipped += sumOf(points)\n', replace: '', laws: [BOOKS], knobs: ['damage'],
+    find: '    details.lostSkipped += sumOf(points)\n', replace: '', laws: [BOOKS], knobs: ['damage'],
   },
   {
     what: 'a failed rank is forgotten', file: 'lib/session/core-status.ts',

@@ -3,11 +3,12 @@ import { mkdtempSync, readdirSync, readlinkSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
+import { readRun } from '../../lib/reader/run-summary.ts'
+import { Viewer } from '../../lib/reader/status-watcher.ts'
 import { unknown } from '../../lib/reader/live-status.ts'
 import { RunData } from '../../lib/ui/server/run-data.ts'
 import { RunFollower, type Subscriber } from '../../lib/ui/server/run-follower.ts'
 import type { ListHints } from '../../lib/ui/server/run-index.ts'
-import type { RunLine } from '../../lib/ui/types.ts'
 import { writeRun } from '../query/a-run.ts'
 
 const id = '20261224-120000.000-000001'
@@ -24,7 +25,7 @@ beforeEach(() => {
   data = new RunData({
     dir,
     list: (hints) => (listings.push(hints), readdirSync(dir).includes(id) ? [run] : []),
-    line: async () => ({ line: { id } as RunLine, metrics: [], fingerprint: null }),
+    read: () => readRun({ run: id, dir: run.dir }, new Viewer({ run: id, dir: run.dir })),
     status: async () => ({ ...unknown({ run: id, dir: run.dir }), state: 'ended', updatedAt: 1, ranks: 2 }),
   })
 })

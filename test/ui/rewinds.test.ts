@@ -19,7 +19,7 @@ beforeEach(() => {
   const unused = (): never => {
     throw new Error('nobody asks for this')
   }
-  data = new RunData({ dir: tmpdir(), list: () => [run], line: unused, status: unused })
+  data = new RunData({ dir: tmpdir(), list: () => [run], read: unused, status: unused })
   desk = new Desk()
 })
 afterEach(() => {

@@ -19,7 +19,7 @@ it('answers for more runs at once than it keeps open', async () => {
     return { id, dir: join(dir, id) }
   })
   const unused = (): never => { throw new Error('nobody asks for this') }
-  const data = new RunData({ dir, list: () => runs, line: unused, status: unused })
+  const data = new RunData({ dir, list: () => runs, read: unused, status: unused })
   const ask = (): Promise<Awaited<ReturnType<RunData['series']>>[]> =>
     Promise.all(runs.map((run) => data.series(run, ASKED)))
   let answers = await ask()

@@ -42,7 +42,7 @@ afterEach(cleanUp)
 class Served {
   readonly run = { id: 'run', dir: mkdtempSync(join(tmpdir(), 'rz-ui-')) }
   readonly ledger = ledgerWith(this.run.dir, [])
-  readonly data = new RunData({ dir: tmpdir(), list: () => [this.run], line: unused, status: unused })
+  readonly data = new RunData({ dir: tmpdir(), list: () => [this.run], read: unused, status: unused })
   #written = 0
 
   constructor() {

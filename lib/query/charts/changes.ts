@@ -60,7 +60,9 @@ export type Changes = (family: Family) => StepRange[]
 export function marksOf(history: History): Marks {
   const { pos, members, metrics } = history
   const shapes = new Map(metrics.shapes.map((shape): [Shape, number[]] => [shape, []]))
-  for (const { index, records, stretches } of members.recent) {
+  for (const member of members.recent) {
+    const { index } = member
+    const { records, stretches } = member.unpack()
     for (const [shape, count] of records) {
       shapes.get(shape)?.push(index, count, stretches.get(shape)?.last ?? -1)
     }
@@ -136,18 +138,20 @@ class Comparison {
     for (let at = 0; at < triples.length; at += 3) places.set(triples[at]!, at)
     const presences = [...shape.launches.values()].filter((presence) => !this.#isUnchanged(presence))
     const ranges = presences
-      .flatMap(({ stretches }) => stretches)
+      .flatMap((presence) => presence.unpack())
       .flatMap((stretch): StepRange[] => {
         const { member, pass, last, steps } = stretch
         const [old, at] = [this.#marks.members[member.index], places.get(member.index)]
         if (old === undefined || at === undefined || hasMoved(old, member)) return rangesOf(stretch)
-        const [added, from] = [(member.records.get(shape) ?? 0) - triples[at + 1]!, triples[at + 2]!]
+        const [added, from] = [(member.unpack().records.get(shape) ?? 0) - triples[at + 1]!, triples[at + 2]!]
         if (pass < old[3] || added === 0) return []
         if (pass > old[3] || from < 0) return rangesOf(stretch)
         // Steps do not go back within a pass, but the last one may be logged again.
         return [added === 1 ? [last, last] : [from, steps.top]]
       })
-    const needsScan = this.#members.some((member) => member.records.has(shape) && this.#isUnordered(member))
+    const needsScan = this.#members.some(
+      (member) => member.unpack().records.has(shape) && this.#isUnordered(member),
+    )
     const all = union(needsScan ? [...ranges, ...this.#scan(shape)] : ranges)
     this.#logged.set(shape, all)
     return all
@@ -160,7 +164,7 @@ class Comparison {
       .flatMap(([launch, presence]) => {
         const key = this.#isUnchanged(presence) ? limitsKey(family, launch) : null
         if (key === old.archived[launchId(launch)]) return []
-        const { stretches } = presence
+        const stretches = presence.unpack()
         if (old.ranks[launchId(launch)] !== ranksLogging(family, launch)) return stretches.flatMap(rangesOf)
         if (family.cuts === null) return []
         return stretches.flatMap(({ member, pass, steps }): StepRange[] => {
@@ -177,13 +181,14 @@ class Comparison {
     if (member.launch?.kind === 'legacy' || member.turns.length >= PASSES_MAX) {
       return this.#hasLogged(member)
     }
+    const details = member.unpack()
     // The state takes a record that fills a gap for a duplicate, but queries return it.
-    const hasGaps = member.first > 1 || member.skips > 0 || member.holes.length > 0
-    return hasGaps && member.duplicates !== (this.#marks.members[member.index]?.[4] ?? 0)
+    const hasGaps = details.first > 1 || details.skips > 0 || details.holes.length > 0
+    return hasGaps && details.duplicates !== (this.#marks.members[member.index]?.[4] ?? 0)
   }
 
   #hasLogged(member: Member): boolean {
-    return member.admitted + member.duplicates !== this.#marks.members[member.index]?.[5]
+    return member.unpack().admitted + member.unpack().duplicates !== this.#marks.members[member.index]?.[5]
   }
 
   #scan(shape: Shape): StepRange[] {
@@ -229,7 +234,8 @@ const launchId = ({ members }: Launch): number => members[0]!.index
 const passKey = ({ index }: Member, pass: number): string => `${index}:${pass}`
 
 function memberMark(member: Member): MemberMark {
-  const { launch, seat, origin, turns, admitted, duplicates } = member
+  const { launch, seat, turns } = member
+  const { origin, admitted, duplicates } = member.unpack()
   return [
     launch !== null && isAccepted(member) ? launchId(launch) : -1,
     seat?.rank ?? -1,
@@ -258,7 +264,7 @@ function familyMark(family: Family): FamilyMark {
       continue
     }
     mark.ranks[launchId(launch)] ??= ranksLogging(family, launch)
-    for (const { member, pass, steps } of family.cuts === null ? [] : presence.stretches) {
+    for (const { member, pass, steps } of family.cuts === null ? [] : presence.unpack()) {
       const limit = limitOf(family, member, pass)
       if (limit <= steps.top) mark.limits[passKey(member, pass)] = limit
     }

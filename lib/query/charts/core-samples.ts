@@ -37,7 +37,7 @@ export class Profile {
   addPoints(metric: Metric, { order, rows, superseded }: PointPlan, rank: number | null): void {
     const { records, steps, of, at } = order
     const columns = columnsOf(records, metric)
-    const wanted = records.map(({ member }) => rank === null || member.origin.rank === rank)
+    const wanted = records.map(({ member }) => rank === null || member.unpack().origin.rank === rank)
     const accepted = records.map(({ member }) => isAccepted(member))
     for (let entry = 0; entry < rows.length; entry++) {
       const one = of[entry]!

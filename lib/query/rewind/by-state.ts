@@ -55,7 +55,8 @@ export function* cutAtStates(
     )
   const { member, time, seq } = [...first.savers.values()].reduce((a, b) => (b.time > a.time ? b : a))
   // A state may also be taken after the end of its process, or its record may still be on its way.
-  const isLost = seq === null && member.ended !== null && (!isOver(member) || member.skips > 0)
+  const isLost =
+    seq === null && member.unpack().ended !== null && (!isOver(member) || member.unpack().skips > 0)
   return {
     ...cutOf(later, timed, limitsOf, discarded),
     step: null,
@@ -65,7 +66,7 @@ export function* cutAtStates(
       ...(seq === null && { isMissing: true }),
       ...(first.isDoubtful && { isDoubtful: true }),
     },
-    ...(isLost && { gap: `the last records of host ${member.origin.node}` }),
+    ...(isLost && { gap: `the last records of host ${member.unpack().origin.node}` }),
   }
 }
 

@@ -95,7 +95,7 @@ function launchesFrom({ state, limitOf }: Scope, { families }: Axis, last: numbe
       // An archived launch that ends below the step need not be unpacked.
       const isEarlier = presence.archive !== null && top <= last
       if (isEarlier && top >= 0 && !found.has(launch)) found.set(launch, false)
-      for (const { member, pass, steps } of isEarlier ? [] : presence.stretches) {
+      for (const { member, pass, steps } of isEarlier ? [] : presence.unpack()) {
         const limit = limitOf(family, member, pass)
         if (limit >= 0 && found.get(launch) !== true) found.set(launch, steps.floor(limit) > last)
       }

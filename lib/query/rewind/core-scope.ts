@@ -60,10 +60,12 @@ export function limitsAfter(state: State, role: string, rewinds: readonly Rewind
 }
 
 /** Forks of earlier versions copied one metric after the other, so only their times show the order. */
-export const isOrdered = ({ origin }: Member): boolean => origin.inherited?.ordered ?? !origin.inherited
+export const isOrdered = (one: Member): boolean => one.unpack().origin.inherited?.ordered ?? !one.isInherited
 
 export const firstPosOf = (launches: readonly Launch[]): number =>
-  launches.flatMap(({ members }) => members).reduce((first, { pos }) => Math.min(first, pos), Infinity)
+  launches
+    .flatMap(({ members }) => members)
+    .reduce((first, one) => Math.min(first, one.unpack().pos), Infinity)
 
 export const shapesOf = (families: readonly Family[]): Set<Shape> =>
   new Set(families.flatMap(({ shapes }) => shapes))
@@ -74,7 +76,7 @@ export const stretchesOf = (
   isWanted: (launch: Launch) => boolean = () => true,
 ): Stretch[] =>
   shapes.flatMap(({ launches }) =>
-    [...launches].flatMap(([launch, one]) => (isWanted(launch) ? one.stretches : [])),
+    [...launches].flatMap(([launch, one]) => (isWanted(launch) ? one.unpack() : [])),
   )
 
 /** For reading only the records of some processes. */

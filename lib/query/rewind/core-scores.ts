@@ -60,7 +60,7 @@ export function scoresOf(
     scores: {
       step,
       metrics: idsOf(families),
-      members: [...evaluators].map(({ index, acked }) => [index, acked]),
+      members: [...evaluators].map((one) => [one.index, one.unpack().acked]),
     },
     line:
       `role ${who} has values of ${namesOf({ families })} after step ${step}, from checkpoints ` +

@@ -72,7 +72,7 @@ export function* limitsAt(
     const presence = shape.launches.get(launchOf(member))
     const index =
       indexes.get(presence) ??
-      new Map(presence?.stretches.map((one) => [`${one.member.index}:${one.pass}`, one]))
+      new Map(presence?.unpack().map((one) => [`${one.member.index}:${one.pass}`, one]))
     indexes.set(presence, index)
     const stretch = index.get(`${member.index}:${pass}`)
     if (stretch === undefined) return

@@ -191,7 +191,7 @@ function queuedField(lifetimes: readonly Lifetime[], endedAt: number | null): Pi
 
 /** A relay's copy of a fork has the inherited processes, but no `fork` note. */
 function forkOf({ fork, roster }: State): Pick<RunStatus, 'fork'> {
-  const parent = fork ?? roster.list.find(isInherited)?.origin.inherited
+  const parent = fork ?? roster.list.find(isInherited)?.unpack().origin.inherited
   if (parent === undefined) return {}
   const { state = 'complete', error } = fork ?? {}
   return { fork: { run: parent.run, step: parent.step, state, ...error !== undefined && { error } } }
@@ -201,7 +201,7 @@ function forkOf({ fork, roster }: State): Pick<RunStatus, 'fork'> {
 function commandOf(state: State): unknown {
   const isMain = mainTest(state)
   return state.events.findLast(({ instance, event }) =>
-    event['type'] === 'started' && isMain(state.roster.get(instance)!.origin))?.event['command']
+    event['type'] === 'started' && isMain(state.roster.get(instance)!.unpack().origin))?.event['command']
 }
 
 /** The stream whose end is the end of the backend, and how many points or events belong into it. */

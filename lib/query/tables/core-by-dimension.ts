@@ -22,7 +22,7 @@ export interface Split {
 
 /** @throws RankzeroError `USAGE` if no process of the run has the dimension. */
 export function checkDimension(members: readonly Member[], dimension: string): void {
-  const known = new Set(members.flatMap(({ origin }) => dimensionsOf(origin.mesh)))
+  const known = new Set(members.flatMap((one) => dimensionsOf(one.unpack().origin.mesh)))
   if (known.has(dimension)) return
   const remedy =
     known.size === 0 ? 'the run has no mesh; pass mesh to init()' : `use one of: ${[...known].join(', ')}`

@@ -13,13 +13,15 @@ import type { InstanceBooks } from '../types.ts'
 
 /** `aside`: a ledger of this run was lost, so nobody else has what it acknowledged. */
 export function booksOf(member: Member, open: number, aside: boolean): InstanceBooks {
-  const held = member.held.reduce((sum, { points }) => sum + points, 0)
-  const { admitted, delivered, superseded, rejected, refused, duplicates, state, instance } = member
+  const details = member.unpack()
+  const held = details.held.reduce((sum, { points }) => sum + points, 0)
+  const { state, instance } = member
+  const { admitted, delivered, superseded, rejected, refused, duplicates } = details
   return {
-    instance, ...roleField(roleOf(member.origin)), rank: member.origin.rank, attempt: attemptOf(member),
+    instance, ...roleField(roleOf(details.origin)), rank: details.origin.rank, attempt: attemptOf(member),
     state, admitted, duplicates,
-    underway: member.ended?.underway ?? 0, ...isInherited(member) && { inherited: true as const },
-    ...logging(member, aside), refused: Math.max(refused, member.ended?.refused ?? 0), holes: holesOf(member),
+    underway: details.ended?.underway ?? 0, ...isInherited(member) && { inherited: true as const },
+    ...logging(member, aside), refused: Math.max(refused, details.ended?.refused ?? 0), holes: holesOf(member),
     local: { delivered, superseded, rejected, pending: open + held },
   }
 }
@@ -27,15 +29,17 @@ export function booksOf(member: Member, open: number, aside: boolean): InstanceB
 type Logging = Pick<InstanceBooks, 'logged' | 'lost' | 'pending' | 'missing' | 'estimated'>
 
 function logging(member: Member, aside: boolean): Logging {
-  const { admitted, ended, soft } = member
-  const lost = Math.max(member.lostInBand, ended?.lost ?? 0) + member.lostSkipped
+  const details = member.unpack()
+  const { soft } = member
+  const { admitted, ended } = details
+  const lost = Math.max(details.lostInBand, ended?.lost ?? 0) + details.lostSkipped
   const known = admitted + lost
   if (ended === null) {
     const logged = Math.max(known, soft?.logged ?? 0)
     return { logged, lost, pending: logged - known, missing: 0, estimated: true }
   }
-  const counted = Math.max(ended.logged, Number(member.end?.logged ?? 0))
-  const exact = ended.estimated !== true && member.end !== null
+  const counted = Math.max(ended.logged, Number(details.end?.logged ?? 0))
+  const exact = ended.estimated !== true && details.end !== null
   if (counted <= known) {
     // A process that was killed may have written a record before it could count it.
     return { logged: exact ? counted : known, lost, pending: 0, missing: 0, estimated: !exact }
@@ -44,17 +48,17 @@ function logging(member: Member, aside: boolean): Logging {
   const unexplained = { logged: counted, lost, pending: 0, missing: rest, estimated: !exact }
   if (holesOf(member).length > 0) return unexplained
   // Another ledger acknowledged what came before `first`: those points are in its books.
-  const elsewhere = member.ledgerBefore !== null && !aside
+  const elsewhere = details.ledgerBefore !== null && !aside
   if (elsewhere) return { logged: known, lost, pending: 0, missing: 0, estimated: !exact }
   // A skip of damaged records cannot say what they held, nor can the last beat of a node that vanished.
-  const explained = member.skips > 0 || member.first > 1 || ended.estimated === true
+  const explained = details.skips > 0 || details.first > 1 || ended.estimated === true
   if (explained) return { logged: counted, lost: lost + rest, pending: 0, missing: 0, estimated: !exact }
   return unexplained
 }
 
 /** Ranges of seq that should be in the ledger and are not. */
 function holesOf(member: Member): [number, number][] {
-  const { holes, ended, acked } = member
+  const { holes, ended, acked } = member.unpack()
   return ended !== null && ended.seq > acked ? [...holes, [acked + 1, ended.seq]] : holes
 }
 

@@ -57,20 +57,20 @@ export function summaryOf(
 ): { summary: ArchiveSummary; exits: Set<unknown> } {
   const workers = members.filter(({ rank }) => rank !== null)
   const own = workers.filter(({ isInherited }) => !isInherited)
-  const supervisors = members.filter(({ origin }) => origin.role === 'supervisor')
-  const asker = workers.find(({ open }) => asksForName(open))
+  const supervisors = members.filter((one) => one.unpack().origin.role === 'supervisor')
+  const asker = workers.find((one) => asksForName(one.unpack().open))
   const { exits, ...failures } = failuresOf(new Set(own), context)
   const summary = {
     workers: new Map(
-      [...groupBy(own, ({ origin }) => roleOf(origin))].map(([role, all]) => [role, all.length]),
+      [...groupBy(own, (one) => roleOf(one.unpack().origin))].map(([role, all]) => [role, all.length]),
     ),
     books: totalOf(workers.map((member) => booksOf(member, 0, context.hasAside))),
-    lifetimes: mergedLifetimes([...own, ...supervisors].map(lifetimeOf)),
+    lifetimes: mergedLifetimes([...own, ...supervisors].map((one) => lifetimeOf(memberView(one)))),
     turns: turnsOf(members),
     jobs: startsOf(workers),
-    loggers: startsOf(own.filter(({ lastStep }) => lastStep !== null)),
-    opens: workers.filter(({ open }) => open !== null).length,
-    asked: asker === undefined ? null : { index: asker.index, open: asker.open! },
+    loggers: startsOf(own.filter((one) => one.unpack().lastStep !== null)),
+    opens: workers.filter((one) => one.unpack().open !== null).length,
+    asked: asker === undefined ? null : { index: asker.index, open: asker.unpack().open! },
     ...failures,
   }
   return { summary, exits }
@@ -81,7 +81,9 @@ export const turnsOf = (members: readonly Member[]): number =>
 
 export function startsOf(workers: readonly Member[]): Starts[] {
   const jobs = new Map<string, Starts>()
-  for (const { origin, startedAt } of workers) {
+  for (const member of workers) {
+    const { startedAt } = member
+    const { origin } = member.unpack()
     const [role, { meeting }] = [roleOf(origin), origin]
     const known = jobs.get(meeting + role) ?? { role, meeting, first: startedAt, last: startedAt }
     known.first = Math.min(known.first, startedAt)
@@ -95,7 +97,7 @@ function failuresOf(
   workers: ReadonlySet<Member>,
   { recent, events }: Context,
 ): Pick<ArchiveSummary, 'failures' | 'otherFailures'> & { exits: Set<unknown> } {
-  const origins = new Map(recent.map(({ instance, origin }) => [instance, origin]))
+  const origins = new Map(recent.map((one) => [one.instance, one.unpack().origin]))
   // The later ones take part, because restarted containers repeat host names and PIDs.
   const ranks = recent.filter(({ rank, isChild, isInherited }) => rank !== null && !isChild && !isInherited)
   const memberOf = new Map(ranks.map((member) => [memberEnd(memberView(member)), member]))
@@ -104,7 +106,10 @@ function failuresOf(
   const failed = failedMembers(ends).filter(isLeaving)
   const failures = [...groupBy(failed, (end) => memberOf.get(end)!.launch).values()]
     .flatMap((ofLaunch) => ofLaunch.slice(0, ARCHIVED_FAILURES_MAX))
-    .map((end) => ({ origin: memberOf.get(end)!.origin, end: { ...end, archived: ends.left(end)! } }))
+    .map((end) => ({
+      origin: memberOf.get(end)!.unpack().origin,
+      end: { ...end, archived: ends.left(end)! },
+    }))
   const exits = new Set([...memberOf.keys()].filter(isLeaving).map((end) => ends.parent(end)?.event))
   return { failures, otherFailures: failed.length - failures.length, exits }
 }

@@ -2,9 +2,9 @@
  * Archives the processes of launches that ended long ago, so that a run costs little more after hundreds of
  * restarts than after one. Pure.
  *
- * An archived process keeps its identity and a few fields (model.ts). The others are serialized, and are
- * unpacked when they are read, so queries need not know of archives. What is asked again and again while a
- * run is live comes from `Members.recent` and from the summaries.
+ * An archived process keeps its identity and a few fields (model.ts). The others are serialized, and
+ * `Member.unpack()` gives them back. What is asked again and again while a run is live
+ * comes from `Members.recent` and from the summaries.
  *
  * Invariants: which processes are archived follows from the ledger alone; an archive never changes, because
  * any change to one of its processes dissolves it first; whether it is unpacked changes no result.
@@ -120,7 +120,7 @@ export class Archive implements Packed {
       this.launches.flatMap((one) => launches.get(one) ?? []),
     )
     // Only the newest launch is judged by its pace.
-    for (const member of members) member.pace = null
+    for (const member of members) member.edit().pace = null
     for (const presence of this.presences) {
       presence.latest = null
       presence.archivedExtent = presence.extent
@@ -129,7 +129,7 @@ export class Archive implements Packed {
     const details = members.map((member) => member.details!)
     const contents: Contents = {
       details,
-      stretches: this.presences.map(({ stretches }) => stretches),
+      stretches: this.presences.map((presence) => presence.unpack()),
       events,
     }
     const { schema } = this
@@ -207,8 +207,11 @@ function dueOf(recent: readonly Member[], { launches, open, sizes = ARCHIVE_SIZE
   const pending = open()
   const atRest = new Set(
     older.filter(
-      ({ index, ended, state, held }) =>
-        ended !== null && state !== 'suspect' && held.length === 0 && !pending.has(index),
+      (one) =>
+        one.unpack().ended !== null &&
+        one.state !== 'suspect' &&
+        one.unpack().held.length === 0 &&
+        !pending.has(one.index),
     ),
   )
   const isDue = ({ kind, role, order, members }: Launch): boolean =>
@@ -218,11 +221,14 @@ function dueOf(recent: readonly Member[], { launches, open, sizes = ARCHIVE_SIZE
   const due = new Set([...new Set(older.flatMap(({ launch }) => launch ?? []))].filter(isDue))
   // The supervisors and agents of the remaining workers stay with them.
   const starts = new Map<string, number>()
-  for (const { launch, origin, started } of recent) {
+  for (const member of recent) {
+    const { launch, started } = member
+    const { origin } = member.unpack()
     if (launch === null || due.has(launch)) continue
     starts.set(origin.meeting, Math.min(starts.get(origin.meeting) ?? Infinity, started))
   }
-  const members = [...atRest].filter(({ launch, rank, state, ended, clock, origin }) => {
+  const members = [...atRest].filter((member) => {
+    const [{ launch, rank, state, clock }, { ended, origin }] = [member, member.unpack()]
     if (launch !== null) return due.has(launch)
     if (rank !== null) return state === 'rank-conflict' && !rank.isPool
     return ended!.at + clock.offset < (starts.get(origin.meeting) ?? Infinity)

@@ -54,7 +54,7 @@ export class Health {
 
   /** Records with a seq ≥ `from`. */
   take(member: Member, batch: Batch, from: number): void {
-    const pace = member.pace ??= new Pace()
+    const pace = member.edit().pace ??= new Pace()
     let first = from
     for (const { kind, seq, body } of batch.payloads) {
       if (kind !== Kind.resume || seq < from) continue
@@ -88,7 +88,7 @@ export class Health {
       stragglers: roles.flatMap(({ stragglers }) => stragglers).sort((a, b) => b.ratio - a.ratio),
       hang: roles.find(({ hang }) => hang !== null)?.hang ?? null,
       firstNaN: [...this.odd].map(([metric, odd]) => ({
-        metric: metric.name, ...roleField(metric.role), rank: odd.member.origin.rank, step: odd.step,
+        metric: metric.name, ...roleField(metric.role), rank: odd.member.unpack().origin.rank, step: odd.step,
         kind: jsonNumber(odd.value) as OddValue['kind'],
         ...!isOrigin(metric, odd, facts) && { originUnknown: true as const },
       })).sort((a, b) => a.step - b.step || (a.metric < b.metric ? -1 : 1)),
@@ -113,7 +113,7 @@ export class Health {
       const [metric, i] = [metrics[Math.floor(at / count)]!, at % count]
       const [known, step] = [this.odd.get(metric), steps[i]!]
       if (known !== undefined && known.step < step) continue
-      const ranks = (known?.step === step ? known.ranks : new Set<number>()).add(member.origin.rank)
+      const ranks = (known?.step === step ? known.ranks : new Set<number>()).add(member.unpack().origin.rank)
       const found = { member, step, seq: seqs[i]!, value, ranks }
       if (known === undefined || isBefore(found, known)) this.odd.set(metric, found)
     }
@@ -148,14 +148,14 @@ function isOrigin(metric: Metric, { member, step, ranks }: Odd, { findings }: He
   if (ranks.size > 1 || findings.some(clears)) return false
   return metric.family.shapes.some((shape) => shape.column.has(metric) && shape.ranks.some((other) =>
     other !== member.rank
-    && other.lives.findLastIndex(({ tracks }) => (tracks.get(shape)?.progress ?? -1) >= step) >= 0))
+    && other.lives.findLastIndex((one) => (one.unpack().tracks.get(shape)?.progress ?? -1) >= step) >= 0))
 }
 
 /** By step, then rank, then life: whatever the order of arrival. */
 function isBefore(a: Odd, b: Odd): boolean {
   if (a.step !== b.step) return a.step < b.step
   if (a.member === b.member) return a.seq < b.seq
-  const ranks = a.member.origin.rank - b.member.origin.rank
+  const ranks = a.member.unpack().origin.rank - b.member.unpack().origin.rank
   return ranks < 0 || (ranks === 0 && isOlder(a.member, b.member))
 }
 
@@ -177,7 +177,7 @@ function missingOf(role: Role, facts: HealthFacts): string | null {
     }
     const { current } = known
     if (current === null) continue
-    const since = Math.max(current.soft?.at ?? current.joinedAt, woke)
+    const since = Math.max(current.soft?.at ?? current.unpack().joinedAt, woke)
     if (now - since >= joinTimeoutMs) missing.push(rank)
   }
   return missing.length === 0 ? null : rankText(missing)

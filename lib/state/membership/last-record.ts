@@ -10,7 +10,7 @@ export function noteLast(member: Member, batch: Batch): void {
     noteLogged(member, times[0]!, times[count - 1]!)
     if (seqs[count - 1]! < last) continue
     last = seqs[count - 1]!
-    member.lastStep = steps[count - 1]!
+    member.edit().lastStep = steps[count - 1]!
     member.lastTime = Math.max(member.lastTime ?? -Infinity, times[count - 1]!)
   }
   for (const { kind, time } of batch.payloads) {
@@ -23,9 +23,10 @@ export function noteLast(member: Member, batch: Batch): void {
 /** Tells readers how much memory a query needs, and which records of a resent batch to skip. */
 export function noteStored({ resent }: Members, member: Member, pos: number, batch: Batch): void {
   if (member.seat === null) return
-  const { stored, layouts, records } = member
+  const { layouts } = member
+  const { stored, records } = member.unpack()
   if (batch.firstSeq <= stored) resent.set(pos, stored + 1)
-  member.stored = Math.max(stored, batch.lastSeq)
+  member.edit().stored = Math.max(stored, batch.lastSeq)
   for (const { layout, count } of batch.groups) {
     const shape = layouts.get(layout)?.shape
     if (shape === undefined) continue
@@ -35,6 +36,7 @@ export function noteStored({ resent }: Members, member: Member, pos: number, bat
 }
 
 function noteLogged(member: Member, from: number, to: number): void {
-  member.firstLoggedAt = Math.min(member.firstLoggedAt, from)
-  member.loggedAt = Math.max(member.loggedAt, to)
+  const details = member.edit()
+  details.firstLoggedAt = Math.min(details.firstLoggedAt, from)
+  details.loggedAt = Math.max(details.loggedAt, to)
 }

@@ -25,7 +25,7 @@ import {
   lastBeat,
   lastSign,
 } from './members.ts'
-import { areOfOtherJobs, isOlder, type Launch, type Member, type Role } from '../model.ts'
+import { areOfOtherJobs, isOlder, type Details, type Launch, type Member, type Role } from '../model.ts'
 import type { NoteDraft } from '../types.ts'
 
 /** `new`: it starts a launch. Null: not known yet. */
@@ -40,7 +40,7 @@ interface Evidence {
 }
 
 const BY_LEDGER: Evidence = {
-  isGone: ({ ended }) => ended !== null,
+  isGone: (one) => one.unpack().ended !== null,
   ranTogether: loggedTogether,
   isOrphan: () => false,
 }
@@ -55,14 +55,14 @@ export class Launches {
   join(member: Member, isLegacy: boolean): Member[] {
     const { role, isPool } = member.rank!
     if (isPool) {
-      const pool = this.pools.get(role.name) ?? newLaunch(member, 'pool')
+      const pool = this.pools.get(role.name) ?? newLaunch(member, member.unpack(), 'pool')
       this.pools.set(role.name, pool)
       return this.enter(member, pool)
     }
-    const { inherited } = member.origin
+    const { inherited } = member.unpack().origin
     if (inherited !== undefined) {
       const same = this.of(role).find(
-        ({ members }) => members[0]!.origin.inherited?.launch === inherited.launch,
+        ({ members }) => members[0]!.unpack().origin.inherited?.launch === inherited.launch,
       )
       return this.enter(member, same ?? this.begin(member, inherited.legacy === true ? 'legacy' : 'ranks'))
     }
@@ -88,10 +88,11 @@ export class Launches {
   /** At most one note, because the ledger may prove the rest once it is applied. `final`: no more waiting. */
   verdicts(now: number, woke: number, final: boolean): NoteDraft[] {
     const evidence: Evidence = {
-      isGone: (earlier, { joinedAt }) => final || hasLeft(earlier, Math.max(joinedAt, woke), now),
+      isGone: (earlier, one) => final || hasLeft(earlier, Math.max(one.unpack().joinedAt, woke), now),
       ranTogether: (newcomer, peer) => loggedTogether(newcomer, peer) || outlived(newcomer, peer),
-      isOrphan: ({ joinedAt, origin }) =>
-        final || now - Math.max(joinedAt, woke) >= HEIR_AFTER_MS * slackOf(origin.worldSize),
+      isOrphan: (one) =>
+        final ||
+        now - Math.max(one.unpack().joinedAt, woke) >= HEIR_AFTER_MS * slackOf(one.unpack().origin.worldSize),
     }
     for (const member of this.pendingInOrder()) {
       const placement = this.placementOf(member, evidence)
@@ -161,7 +162,7 @@ export class Launches {
   }
 
   private begin(member: Member, kind: Launch['kind']): Launch {
-    const launch = newLaunch(member, kind)
+    const launch = newLaunch(member, member.unpack(), kind)
     const isOwn = ({ members: [first = member] }: Launch): number => Number(!isInherited(first))
     const all = [...this.of(member.rank!.role), launch].sort(
       (a, b) => isOwn(a) - isOwn(b) || a.started - b.started,
@@ -192,10 +193,10 @@ export class Launches {
     launch.span = null
     if (!isChild(member)) launch.ranks.add(member.rank!)
     if (!isChild(member) && launch.kind === 'ranks' && launch.worldSize === 1) {
-      launch.worldSize = member.origin.worldSize
+      launch.worldSize = member.unpack().origin.worldSize
     }
     if (launch.kind === 'legacy' && member.rank!.role.newest === member) {
-      launch.worldSize = member.origin.worldSize
+      launch.worldSize = member.unpack().origin.worldSize
     }
     return [member]
   }
@@ -204,7 +205,8 @@ export class Launches {
     if (!isAccepted(member)) return null
     const parent = parentOf(member)
     // A child can arrive before its parent, when its rank is still that of an earlier launch.
-    const isGuess = parent !== undefined && member.origin.parent !== undefined && !areKin(parent, member)
+    const isGuess =
+      parent !== undefined && member.unpack().origin.parent !== undefined && !areKin(parent, member)
     if (isGuess && !evidence.isOrphan(member)) return null
     if (parent !== undefined) return parent.launch
     const shared = this.withStarter(member)
@@ -229,7 +231,8 @@ export class Launches {
    * the first group that it starts are one launch. Undefined: not such a process; null: not known yet.
    */
   private withStarter(member: Member): Launch | null | undefined {
-    const { origin, rank } = member
+    const { rank } = member
+    const { origin } = member.unpack()
     const isRankOf = (one: Member, parent: Member): boolean => !isChild(one) && isStartedBy(one, parent)
     if (origin.worldSize === 1) {
       // Its ranks may have been delivered before it.
@@ -238,7 +241,7 @@ export class Launches {
       )
     }
     const starter = rank!.role.ranks.get(0)?.lives.find((life) => isRankOf(member, life))
-    if (starter?.origin.worldSize !== 1 || starter.state === 'rank-conflict') return undefined
+    if (starter?.unpack().origin.worldSize !== 1 || starter.state === 'rank-conflict') return undefined
     const { launch } = starter
     if (launch === null) return null
     const isTaken = launch.members.some((one) => one.rank === rank && isRankOf(one, starter))
@@ -248,7 +251,8 @@ export class Launches {
 
   /** The launches of its world size that started last before it and first after it. */
   private around(member: Member): Launch[] {
-    const { rank, started, origin } = member
+    const { rank, started } = member
+    const { origin } = member.unpack()
     const all = this.of(rank!.role).filter((launch) => !areOfOtherJobs(launch, member))
     const fits = ({ worldSize, members }: Launch): boolean =>
       worldSize === origin.worldSize && !isInherited(members[0]!)
@@ -262,7 +266,11 @@ export class Launches {
   }
 }
 
-const newLaunch = ({ rank, origin, started, joinedAt, job }: Member, kind: Launch['kind']): Launch => ({
+const newLaunch = (
+  { rank, started, job }: Member,
+  { origin, joinedAt }: Details,
+  kind: Launch['kind'],
+): Launch => ({
   role: rank!.role.name,
   kind,
   worldSize: origin.worldSize,
@@ -287,8 +295,8 @@ function parentOf(member: Member): Member | undefined {
   const kin = lives.find(
     (life) =>
       areKin(life, member) &&
-      life.origin.worldSize === member.origin.worldSize &&
-      (life.launch !== null || life.instance === member.origin.parent),
+      life.unpack().origin.worldSize === member.unpack().origin.worldSize &&
+      (life.launch !== null || life.instance === member.unpack().origin.parent),
   )
   if (kin !== undefined || !isChild(member)) return kin
   return lives.findLast((life) => !isChild(life) && isOlder(life, member))
@@ -310,7 +318,7 @@ function loggedTogether(a: Member, b: Member): boolean {
 }
 
 const activeAt = (member: Member): number =>
-  member.end?.['exit'] === 0 ? lastSign(member) : member.loggedAt + member.clock.offset
+  member.unpack().end?.['exit'] === 0 ? lastSign(member) : member.unpack().loggedAt + member.clock.offset
 
 /** False rules out `loggedTogether` for the whole launch, which spares comparing each pair of ranks. */
 function mayOverlap(member: Member, launch: Launch): boolean {
@@ -326,4 +334,5 @@ function spanOf(members: readonly Member[]): NonNullable<Launch['span']> {
 
 /** The peer is alive while the newcomer trains, although it may log nothing itself. */
 const outlived = (newcomer: Member, peer: Member): boolean =>
-  isOlder(peer, newcomer) && lastBeat(peer) > newcomer.firstLoggedAt + newcomer.clock.offset + RANK_OVERLAP_MS
+  isOlder(peer, newcomer) &&
+  lastBeat(peer) > newcomer.unpack().firstLoggedAt + newcomer.clock.offset + RANK_OVERLAP_MS

@@ -42,24 +42,24 @@ export function lostMembers(state: State, facts: LostFacts): NoteDraft<'ended'>[
  */
 function replacedMembers(state: State, { since, host }: LostFacts, waited: boolean): Set<string> {
   const { recent: list } = state.roster
-  const isOld = ({ joinedAt }: Member): boolean => joinedAt < since
+  const isOld = (one: Member): boolean => one.unpack().joinedAt < since
   const isHeard = (member: Member): boolean =>
     !isOld(member) || member.soft !== null || state.reannounced.has(member.instance)
-  const unheard = list.filter((member) => member.ended === null && !isHeard(member))
+  const unheard = list.filter((member) => member.unpack().ended === null && !isHeard(member))
   if (unheard.length === 0) return new Set()
-  const isOwner = ({ origin }: Member): boolean => origin.role !== 'agent' && origin.shared !== true
+  const isOwner = (one: Member): boolean => one.unpack().origin.role !== 'agent' && !one.isChild
   const newcomers = list.filter((member) => !isOld(member) && isOwner(member))
-  const isRunning = list.some((member) => isOwner(member) && member.ended === null && isHeard(member))
+  const isRunning = list.some((member) => isOwner(member) && !member.hasEnded && isHeard(member))
   if (newcomers.length === 0 || (isRunning && !waited)) return new Set()
 
   const ranks = new Set(newcomers.map(({ rank }) => rank))
   const isNeeded = ({ rank }: Member): boolean =>
     rank !== null && rank.rank < worldSizeOf(rank.role) && !ranks.has(rank)
-  const nodesOf = (members: Member[]): Set<string> => new Set(members.map(({ origin }) => origin.node))
+  const nodesOf = (members: Member[]): Set<string> => new Set(members.map((one) => one.unpack().origin.node))
   const [restarted, needed] = [nodesOf(newcomers), nodesOf(unheard.filter(isNeeded))]
   const isReplaced = (node: string): boolean =>
     restarted.has(node) || !needed.has(node) || (node !== host && state.heads.has(node))
-  return new Set(unheard.filter(({ origin }) => isReplaced(origin.node)).map(({ instance }) => instance))
+  return new Set(unheard.filter((one) => isReplaced(one.unpack().origin.node)).map((one) => one.instance))
 }
 
 /**

@@ -55,8 +55,11 @@ export class Members {
 
   /** Of those whom a run waits for; who was last heard of before `silentBefore` does not count. */
   someoneLives(silentBefore = -Infinity): boolean {
-    return this.recent.some(({ origin, ended, soft, joinedAt }) => origin.role !== 'agent' && ended === null
-      && Math.max(soft?.at ?? 0, joinedAt) >= silentBefore)
+    return this.recent.some((member) => {
+      const { origin, ended, joinedAt } = member.unpack()
+      const heardAt = Math.max(member.soft?.at ?? 0, joinedAt)
+      return origin.role !== 'agent' && ended === null && heardAt >= silentBefore
+    })
   }
 
   /** The aggregator's host: what is known by the clock of another cannot be bettered by that of this one. */
@@ -82,7 +85,7 @@ export class Members {
     }
     const { role } = rank
     if (!isInherited(member)) this.orderJob(member, role)
-    if (rank.isPool) member.origin = { ...origin, rank: rank.rank }
+    if (rank.isPool) member.edit().origin = { ...origin, rank: rank.rank }
     else if (!isInherited(member)) {
       role.firstJoinAt = Math.min(role.firstJoinAt, at)
       if (role.newest === null || isOlder(role.newest, member)) role.newest = member
@@ -153,7 +156,7 @@ export class Members {
           notes.push({ type: 'note', at: now, kind: 'conflict', body })
           continue
         }
-        const since = Math.max(suspect.joinedAt, woke)
+        const since = Math.max(suspect.unpack().joinedAt, woke)
         const isFree = (other: Member): boolean =>
           areKin(suspect, other) || gaveWay(suspect, other, since, now)
         if (!final && !accepted.every(isFree)) break
@@ -167,7 +170,7 @@ export class Members {
 
   /** A child is of its parent's job. A new job tells which processes without a record came before it. */
   private orderJob(member: Member, role: Role): void {
-    const { follows, parent = '' } = member.origin
+    const { follows, parent = '' } = member.unpack().origin
     if (member.isChild) member.job = this.byInstance.get(parent)?.job ?? null
     if (follows === undefined || follows.jobs <= (role.follows?.jobs ?? 0)) return
     const earlier = this.list.filter((one) => one.rank?.role === role && !isInherited(one) && one !== member)
@@ -234,7 +237,7 @@ const newRank = (role: Role, rank: number, index: number, isPool: boolean): Rank
 function renumber(rank: Rank): void {
   rank.rank = rank.role.nextPoolRank++
   rank.role.ranks.set(rank.rank, rank)
-  for (const member of rank.lives) member.origin = { ...member.origin, rank: rank.rank }
+  for (const member of rank.lives) member.edit().origin = { ...member.unpack().origin, rank: rank.rank }
   for (const shape of rank.slots.keys()) shape.ordered = null
 }
 
@@ -251,7 +254,7 @@ export const isChild = (member: Member): boolean => member.isChild
 
 /** An archived process was not started by one that came after it. */
 export const isStartedBy = (member: Member, parent: Member): boolean =>
-  (member.archive === null || isOlder(parent, member)) && member.origin.parent === parent.instance
+  (member.archive === null || isOlder(parent, member)) && member.unpack().origin.parent === parent.instance
 
 /** One of them started the other. */
 export const areKin = (a: Member, b: Member): boolean => isStartedBy(a, b) || isStartedBy(b, a)
@@ -265,12 +268,12 @@ export function renewCurrent(rank: Rank): void {
   const current = live.findLast((life) => !isChild(life)) ?? live.at(-1) ?? null
   if (current === rank.current) return
   rank.current = current
-  for (const [shape, slot] of rank.slots) shape.tracks[slot] = current?.tracks.get(shape) ?? null
+  for (const [shape, slot] of rank.slots) shape.tracks[slot] = current?.unpack().tracks.get(shape) ?? null
 }
 
 /** It was taken for lost, and is not: its own end comes after all. */
 export function revive(member: Member): void {
-  member.ended = null
+  member.edit().ended = null
   if (member.state !== 'ended') return
   member.state = 'live'
   if (member.rank !== null) renewCurrent(member.rank)
@@ -290,7 +293,7 @@ function enter(rank: Rank, member: Member): void {
   if (open.length === 0) {
     // By the ledger alone: what beats tell is not there when this is read again.
     if (others.some((life) => recordsOverlap(member, life))) member.state = 'suspect'
-  } else if (open.every((life) => isOlder(member, life) && life.acked < life.first)) {
+  } else if (open.every((life) => isOlder(member, life) && life.unpack().acked < life.unpack().first)) {
     // Found in the same scan: none has logged yet, so the one that started first holds the rank.
     for (const life of open) life.state = 'suspect'
   } else {
@@ -359,5 +362,5 @@ function gaveWay(suspect: Member, other: Member, since: number, now: number): bo
 export function hasLeft(member: Member, since: number, now: number): boolean {
   if (member.hasEnded || member.soft?.alive === false) return true
   const silentMs = now - Math.max(member.soft?.at ?? -Infinity, since)
-  return silentMs >= HEIR_AFTER_MS * slackOf(member.origin.worldSize)
+  return silentMs >= HEIR_AFTER_MS * slackOf(member.unpack().origin.worldSize)
 }

@@ -19,13 +19,13 @@ export function compareWithPeers(
   const shapes = metric.family.shapes.filter(({ column }) => column.has(metric))
   let [finiteRanks, awaitedRanks] = [0, 0]
   for (const peer of member.launch!.members) {
-    if (ranks.has(peer.origin.rank)) continue
-    const tracks = shapes.flatMap((shape) => peer.tracks.get(shape) ?? [])
+    if (ranks.has(peer.unpack().origin.rank)) continue
+    const tracks = shapes.flatMap((shape) => peer.unpack().tracks.get(shape) ?? [])
     if (tracks.length === 0) continue
     if (tracks.some(({ steps }) => steps.has(step))) finiteRanks++
-    else if (peer.ended === null && tracks.every(({ progress }) => progress < step)) awaitedRanks++
+    else if (peer.unpack().ended === null && tracks.every(({ progress }) => progress < step)) awaitedRanks++
   }
-  const { mesh } = member.origin
+  const { mesh } = member.unpack().origin
   return {
     role: metric.role,
     metric: metric.name,
@@ -34,7 +34,7 @@ export function compareWithPeers(
     ranks: [...ranks].sort((a, b) => a - b),
     finiteRanks,
     awaitedRanks,
-    worldSize: member.origin.worldSize ?? 1,
+    worldSize: member.unpack().origin.worldSize ?? 1,
     ...(mesh !== undefined && { mesh }),
   }
 }

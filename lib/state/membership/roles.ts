@@ -12,7 +12,7 @@ import type { Rank, Role } from '../model.ts'
 export const roleOf = ({ jobRole }: Pick<Origin, 'jobRole'>): string => jobRole ?? DEFAULT_ROLE
 
 /** That of its newest fixed-rank process, since an elastic job may have grown or shrunk. 0 for a pool. */
-export const worldSizeOf = ({ newest }: Role): number => newest?.origin.worldSize ?? 0
+export const worldSizeOf = ({ newest }: Role): number => newest?.unpack().origin.worldSize ?? 0
 
 /** `{ role }` for JSON that names only roles other than the default one. */
 export const roleField = (role: string): { role?: string } => (role === DEFAULT_ROLE ? {} : { role })

@@ -12,10 +12,11 @@ import type { Pace } from './pace.ts'
 /** Metrics that the PyTorch hooks log by themselves. */
 const AUTOMATIC_PREFIX = 'torch/'
 
-export const offsetOf = ({ started, origin }: Member): number => started - origin.startedAt
+export const offsetOf = ({ started, startedAt }: Member): number => started - startedAt
 
 function loggedRankOf(member: Member, pace: Pace): LoggedRank {
-  const { instance, origin, tracks, soft, admitted, lastTime } = member
+  const { instance, soft, lastTime } = member
+  const { origin, tracks, admitted } = member.unpack()
   const { rank, role, current } = member.rank!
   const offset = offsetOf(member)
   return {
@@ -46,10 +47,11 @@ export function stagesOf(role: Role): LoggedStage[] {
   for (const { current, lives, isPool } of [...role.ranks.values()].sort((a, b) => a.rank - b.rank)) {
     const member =
       current ?? lives.findLast((life) => isAccepted(life) && life.launch === role.newest?.launch)
-    if (isPool || member?.pace?.known !== true) continue
-    const stage = indexAlong(member.origin, [PIPELINE_DIMENSION])
+    const pace = isPool ? null : member?.unpack().pace
+    if (member === undefined || pace?.known !== true) continue
+    const stage = indexAlong(member.unpack().origin, [PIPELINE_DIMENSION])
     if (!stages.has(stage)) stages.set(stage, [])
-    stages.get(stage)!.push(loggedRankOf(member, member.pace))
+    stages.get(stage)!.push(loggedRankOf(member, pace))
   }
   return [...stages.values()]
 }

@@ -72,7 +72,7 @@ export class Artifacts {
   }
 
   take(member: Member, seq: number, time: number, body: Record<string, unknown>): void {
-    const part = member.origin.role === 'agent' ? partOf(body) : null
+    const part = member.unpack().origin.role === 'agent' ? partOf(body) : null
     if (part !== null) {
       // The aggregator may have stored the snapshot and removed it while the agent was still at work.
       if (part.list === undefined && this.parts.has(idOf(part.of, part.seq))) return
@@ -81,7 +81,7 @@ export class Artifacts {
     const said = member.rank === null ? null : saidOf(body)
     if (said !== null) return this.said({ member, rank: member.rank!.rank, seq, time, said })
     const failed = failedCallOf(body)
-    if (failed !== null) return this.refusals.call(member.origin.rank, failed)
+    if (failed !== null) return this.refusals.call(member.unpack().origin.rank, failed)
     const use = useOf(body)
     if (use !== null) this.used.add(use.version ?? use.use)
   }
@@ -129,7 +129,7 @@ export class Artifacts {
 
   /** Processes that will never finish a snapshot that they have begun. */
   endedInstances(): string[] {
-    return this.members.recent.filter(({ ended }) => ended !== null).map(({ instance }) => instance)
+    return this.members.recent.filter((one) => one.unpack().ended !== null).map(({ instance }) => instance)
   }
 
   /** Lists of what is stored and in no whole version yet. */
@@ -159,7 +159,8 @@ export class Artifacts {
       const pieces = freshOf(group)
       const pending = new Set(this.pendingOf(group).map(({ rank }) => rank))
       const open = pieces.map((piece) => {
-        const { member: { instance, origin }, seq, rank, said } = piece
+        const { member: { instance }, seq, rank, said } = piece
+        const { origin } = piece.member.unpack()
         const { list, error } = this.partOf(piece) ?? {}
         const fault = this.faults.get(idOf(instance, seq))
         return { rank, host: origin.node, said, isStored: list !== undefined, error, fault }
@@ -242,7 +243,8 @@ export class Artifacts {
 
   private ranksOf(pieces: readonly Piece[]): number[] {
     if (pieces[0]!.member.rank!.isPool) return pieces.map(({ rank }) => rank)
-    const world = greatest(pieces.map(({ member, rank }) => Math.max(member.origin.worldSize, rank + 1)))
+    const world = greatest(pieces.map(({ member, rank }) =>
+      Math.max(member.unpack().origin.worldSize, rank + 1)))
     return Array.from({ length: world }, (_, rank) => rank)
   }
 
@@ -252,7 +254,8 @@ export class Artifacts {
       const part = this.partOf(piece)
       const isDone = part?.list !== undefined && committed !== null && !committed.missing.includes(piece.rank)
       if (isDone) return []
-      const { said: { name, step, call, repeat }, rank, member: { origin } } = piece
+      const { said: { name, step, call, repeat }, rank } = piece
+      const { origin } = piece.member.unpack()
       return [{
         name, step, ...step === null && { call }, ...repeat && { repeat }, rank, host: origin.node,
         ...part?.error === undefined ? {} : { error: part.error },

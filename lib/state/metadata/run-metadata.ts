@@ -85,7 +85,8 @@ export class RunMetadata {
   }
 
   take(member: Member, seq: number, kind: number, body: Record<string, unknown>): void {
-    const { rank, origin } = member
+    const { rank } = member
+    const { origin } = member.unpack()
     if (kind === Kind.facts && origin.role === 'agent') return this.provenance.take(body['provenance'])
     if (rank === null) return
     if (kind === Kind.asset) this.asset(member, seq, body)
@@ -161,7 +162,7 @@ export class RunMetadata {
     if (known !== undefined && !isOlder(member, known.member)) Object.assign(known, { member, seq })
     if (this.assets.has(identity)) return
     this.assets.add(identity)
-    const shown = { ...asset, host: member.origin.node, rank: member.rank!.rank }
+    const shown = { ...asset, host: member.unpack().origin.node, rank: member.rank!.rank }
     delete shown.metadata
     this.newest.set(identity, { member, seq, asset: shown })
     if (this.newest.size > ASSETS_SHOWN_MAX) this.newest.delete(this.newest.keys().next().value!)

@@ -19,7 +19,7 @@ export class Systems {
   private readonly newest = new Map<Rank, { step: number; node: string; values: Map<Metric, number> }>()
 
   take(member: Member, batch: Batch): void {
-    const { seat, origin: { node } } = member
+    const [{ seat }, { node }] = [member, member.unpack().origin]
     if (seat === null) return
     for (const group of batch.groups) {
       const shape = shapeOf(member, batch, group)

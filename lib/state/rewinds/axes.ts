@@ -38,7 +38,7 @@ export function floorOf(family: Family, bound: number, limitOf: LimitOf): number
   for (const [launch, presence] of family.shapes.flatMap(({ launches }) => [...launches]).reverse()) {
     const highest = Math.min(presence.top, bound, limitOf(family, firstOf(launch), ANY_PASS))
     if (found >= highest) continue
-    for (const { member, pass, steps } of presence.stretches) {
+    for (const { member, pass, steps } of presence.unpack()) {
       if (found >= highest) break
       if (steps.top <= found) continue
       found = Math.max(found, steps.floor(Math.min(bound, limitOf(family, member, pass))))
@@ -90,7 +90,7 @@ function withoutStopped(axes: Axis[]): Axis[] {
 const hasKeptUp = ({ families, top }: Axis): boolean =>
   families
     .flatMap(({ shapes }) => shapes.flatMap(({ launches }) => [...launches.values()]))
-    .every((presence) => presence.top < top || presence.stretches.every(({ isBehind }) => !isBehind))
+    .every((presence) => presence.top < top || presence.unpack().every(({ isBehind }) => !isBehind))
 
 const ranksOf = ({ families }: Axis): Rank[] =>
   families.flatMap(({ shapes }) => shapes.flatMap(({ ranks }) => ranks))

@@ -160,7 +160,7 @@ export function* affected({ shapes }: Family, before: Cuts | null, after: Cuts |
   for (const [launch, presence] of shapes.flatMap(({ launches }) => [...launches])) {
     const [a, b] = [cutOf(before, launch), cutOf(after, launch)]
     const hasOtherStep = a.step !== b.step && presence.top >= Math.min(a.step, b.step)
-    if (hasOtherStep || (a !== b && ownKey(a) !== ownKey(b))) yield* presence.stretches
+    if (hasOtherStep || (a !== b && ownKey(a) !== ownKey(b))) yield* presence.unpack()
   }
 }
 

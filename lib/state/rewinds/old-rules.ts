@@ -101,7 +101,7 @@ function stepsByScale(
 /** Where a metric is first logged after the rewind, but for step 0: scripts log a baseline there. */
 function resumedAt(family: Family, { launch, pass }: Rewind): number {
   const [first] = presencesIn(family, launch)
-    .flatMap(({ stretches }) => stretches)
+    .flatMap((presence) => presence.unpack())
     .filter((one) => one.pass >= pass && one.firstPositive < Infinity)
     .sort((a, b) => a.pass - b.pass || a.firstPositive - b.firstPositive)
   return first?.firstPositive ?? Infinity

@@ -64,7 +64,7 @@ export function follow(member: Member, batch: Batch, groups: readonly ShapedGrou
 }
 
 function ascends(member: Member, [shape, { count, seqs, steps }]: ShapedGroup, from: number): boolean {
-  let last = member.stretches.get(shape)?.last ?? -1
+  let last = member.unpack().stretches.get(shape)?.last ?? -1
   for (let i = 0; i < count; i++) {
     if (at(steps, i) < last) return false
     last = at(steps, i)
@@ -74,6 +74,7 @@ function ascends(member: Member, [shape, { count, seqs, steps }]: ShapedGroup, f
 
 /** The usual batch, which needs no sorting by seq. */
 function followAscending(member: Member, groups: readonly ShapedGroup[], changes: Changes): void {
+  const details = member.edit()
   let lead: Group | undefined
   let ownLead: Group | undefined
   for (const [shape, group] of groups) {
@@ -84,11 +85,11 @@ function followAscending(member: Member, groups: readonly ShapedGroup[], changes
     const stretch = stretchOf(member, shape, at(steps, 0), at(seqs, 0), changes)
     for (let i = 0; i < count; i++) extend(stretch, shape, at(steps, i), changes)
     const seq = at(seqs, count - 1)
-    reached(member, shape, stretch.last, Math.max(member.highest, stepAt(lead, seq)))
-    stretch.isBehind = Math.max(member.highestOwn, stepAt(ownLead, seq)) > stretch.last + 1
+    reached(member, shape, stretch.last, Math.max(details.highest, stepAt(lead, seq)))
+    stretch.isBehind = Math.max(details.highestOwn, stepAt(ownLead, seq)) > stretch.last + 1
   }
-  member.highest = Math.max(member.highest, stepAt(lead))
-  member.highestOwn = Math.max(member.highestOwn, stepAt(ownLead))
+  details.highest = Math.max(details.highest, stepAt(lead))
+  details.highestOwn = Math.max(details.highestOwn, stepAt(ownLead))
 }
 
 /** The step of the group's last record up to `seq`; -1 if there is none. */
@@ -105,16 +106,17 @@ function logged(
   i: number,
   changes: Changes,
 ): void {
+  const details = member.edit()
   const [seq, step] = [at(seqs, i), at(steps, i)]
-  const isBack = step < (member.stretches.get(shape)?.last ?? -1)
+  const isBack = step < (details.stretches.get(shape)?.last ?? -1)
   if (isBack && member.turns.length < PASSES_MAX && launchOf(member).kind !== 'legacy')
     turn(member, { seq, time: at(times, i) + member.clock.offset, step: null })
   const stretch = stretchOf(member, shape, step, seq, changes)
   extend(stretch, shape, step, changes)
-  stretch.isBehind = member.highestOwn > step + 1
-  if (!shape.isAutomatic) member.highestOwn = Math.max(member.highestOwn, step)
-  member.highest = Math.max(member.highest, step)
-  reached(member, shape, step, member.highest)
+  stretch.isBehind = details.highestOwn > step + 1
+  if (!shape.isAutomatic) details.highestOwn = Math.max(details.highestOwn, step)
+  details.highest = Math.max(details.highest, step)
+  reached(member, shape, step, details.highest)
 }
 
 function called(
@@ -127,7 +129,7 @@ function called(
   const state = parseState(body['state'])
   const step = state === null ? body['step'] : (state.step ?? 0)
   if (typeof step !== 'number') return
-  if (member.highest > (state === null ? step : -1)) turn(member, { seq, time, step })
+  if (member.unpack().highest > (state === null ? step : -1)) turn(member, { seq, time, step })
   const metrics = Array.isArray(body['metrics']) ? body['metrics'].map(String) : null
   const ofStep = body['rule'] === undefined ? 'legacy' : metrics === null && step > 0 ? 'bare' : 'explicit'
   const rule = state === null ? ofStep : 'state'
@@ -135,13 +137,14 @@ function called(
 }
 
 function turn(member: Member, next: Turn): void {
+  const details = member.edit()
   member.turns.push(next)
-  member.stretches.clear()
-  member.highest = member.highestOwn = -1
+  details.stretches.clear()
+  details.highest = details.highestOwn = -1
 }
 
 function stretchOf(member: Member, shape: Shape, first: number, firstSeq: number, changes: Changes): Stretch {
-  const known = member.stretches.get(shape)
+  const known = member.unpack().stretches.get(shape)
   if (known !== undefined) return known
   const [pass, steps] = [member.turns.length, new StepSet()]
   const stretch = {
@@ -154,10 +157,10 @@ function stretchOf(member: Member, shape: Shape, first: number, firstSeq: number
     firstPositive: Infinity,
     last: first,
   }
-  member.stretches.set(shape, stretch)
+  member.unpack().stretches.set(shape, stretch)
   const presence = presenceOf(shape, launchOf(member))
   presence.ranks.add(rankOf(member))
-  if (presence.stretches.push(stretch) === 1) changes.stretches++
+  if (presence.unpack().push(stretch) === 1) changes.stretches++
   return stretch
 }
 
@@ -175,7 +178,7 @@ export function movePresence(shape: Shape, from: Launch, to: Launch): number {
   shape.launches.delete(from)
   const presence = presenceOf(shape, to)
   for (const rank of moved.ranks) presence.ranks.add(rank)
-  presence.details = presence.stretches.concat(moved.stretches)
+  presence.details = presence.unpack().concat(moved.unpack())
   if (moved.top > presence.top) Object.assign(presence, { top: moved.top, scale: moved.scale })
   return moved.extent[0]
 }

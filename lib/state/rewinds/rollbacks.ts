@@ -12,7 +12,7 @@ export const firstCallOf = ({ callers }: Rewind): [Member, seq: number] =>
 function abandonedSince(member: Member, seq: number): number {
   const pass = passOf(member, seq)
   if (member.turns[pass - 1]?.seq !== seq) return -Infinity
-  return member.turns[pass - 2]?.time ?? member.firstLoggedAt + member.clock.offset
+  return member.turns[pass - 2]?.time ?? member.unpack().firstLoggedAt + member.clock.offset
 }
 
 /** Whether a call is part of a rewind. Loads are, whatever their states, if nothing was logged in between. */
@@ -46,7 +46,7 @@ export function abandons(rewind: Rewind, member: Member, pass: number): boolean 
   const seq = callers.get(member)
   if (seq !== undefined) return pass < (rule === 'state' ? passOf(member, seq) : rewind.pass)
   if (launch.kind === 'pool') {
-    const states = member.ended === null ? [] : [...loads.values()].flat()
+    const states = member.unpack().ended === null ? [] : [...loads.values()].flat()
     return states.some(({ instance }) => member.instance.startsWith(instance))
   }
   const isSuccessor = (life: Member): boolean => callers.has(life) && !life.isChild && isOlder(member, life)
@@ -59,10 +59,12 @@ function hasFollowed({ pass: next, step, time, rule }: Rewind, member: Member, p
   const start = turns[pass - 1]
   const beganAt = Math.max(
     start?.time ?? member.started,
-    rule === 'state' ? member.firstLoggedAt + clock.offset : -Infinity,
+    rule === 'state' ? member.unpack().firstLoggedAt + clock.offset : -Infinity,
   )
   if (pass >= next || beganAt > time) return false
   const isBetweenOwnCalls = start?.step === step && turns[pass]?.step !== null
   if (isBetweenOwnCalls) return false
-  return pass < turns.length || (member.ended !== null && member.loggedAt + clock.offset <= time)
+  return (
+    pass < turns.length || (member.unpack().ended !== null && member.unpack().loggedAt + clock.offset <= time)
+  )
 }

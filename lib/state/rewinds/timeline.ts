@@ -145,7 +145,7 @@ export class Timeline {
     // Most ranks load the same state at their start. They share one list, and change nothing.
     const [first] = loads.values()
     const isShared = first?.map(stateId).join() === states.map(stateId).join()
-    const isNews = !isShared || callers.has(member) || member.firstLoggedAt < Infinity
+    const isNews = !isShared || callers.has(member) || member.unpack().firstLoggedAt < Infinity
     loads.set(member, isShared ? first : states)
     if (call.state === null || !callers.has(member)) callers.set(member, seq)
     rewind.time = Math.max(rewind.time, call.time)
@@ -178,7 +178,7 @@ export class Timeline {
     const isLeft = (one: Stretch): boolean =>
       one.member.rank === member.rank && (one.member !== member || one.pass >= since - 1)
     for (const { launches, families } of rankOf(member).slots.keys()) {
-      for (const stretch of launches.get(launchOf(member))?.stretches.filter(isLeft) ?? []) {
+      for (const stretch of launches.get(launchOf(member))?.unpack().filter(isLeft) ?? []) {
         for (const family of families) {
           const limit = rollbackLimit(family.cuts, stretch.member, stretch.pass)
           if (limit <= stretch.steps.top) rewound(family, limit)

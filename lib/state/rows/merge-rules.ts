@@ -53,12 +53,12 @@ export class MergeRules {
   declare(member: Member, seq: number, body: Record<string, unknown>, members: readonly Member[]): void {
     const { metric: glob, merge: mode } = body as { metric: unknown; merge: MergeMode }
     if (typeof glob !== 'string' || !MERGES.includes(mode)) return
-    const role = roleOf(member.origin)
+    const role = roleOf(member.unpack().origin)
     const rule = { glob, pattern: glob.includes('*') ? globToRegExp(glob) : null, mode }
     const own = entryOf(this.own, member, () => [])
     if (own.findLast((one) => one.glob === glob)?.mode !== mode) own.push({ ...rule, seq })
     const shared = entryOf(this.shared, role, () => new Map<string, SharedRule>())
-    if (!shared.has(glob)) shared.set(glob, { ...rule, seqs: members.map(({ acked }) => acked) })
+    if (!shared.has(glob)) shared.set(glob, { ...rule, seqs: members.map((one) => one.unpack().acked) })
     if (mode === 'last') return
     const globs = entryOf(this.mergedGlobs, role, () => new Map<string, Rule>())
     if (!globs.has(glob)) this.merged.clear()

@@ -73,7 +73,7 @@ export class Merge {
   take(member: Member, batch: Batch, groups: readonly ShapedGroup[], from: number, at: number): void {
     const rewinds = rewindsOf(batch)
     for (const { step } of rewinds) {
-      for (const track of member.tracks.values()) track.progress = Math.min(track.progress, step - 1)
+      for (const track of member.unpack().tracks.values()) track.progress = Math.min(track.progress, step - 1)
     }
     if (this.values) this.repeats.take(member, groups, from, at)
     for (const [shape, group] of groups) this.takeGroup(member, shape, group, from, at, rewinds)
@@ -83,14 +83,14 @@ export class Merge {
   private takeGroup(
     member: Member, shape: Shape, group: Group, from: number, at: number, rewinds: readonly Rewind[],
   ): void {
-    const track = member.tracks.get(shape) ?? this.track(member, shape, at)
+    const track = member.unpack().tracks.get(shape) ?? this.track(member, shape, at)
     const { seqs, steps, weights } = group
     for (let i = firstIndex(group, from); i < group.count; i++) {
       const step = steps[i]!
       const reached = rewinds.length === 0 ? step : afterRewinds(step, seqs[i]!, rewinds)
       if (reached > track.progress) track.progress = reached
       const weight = weights === null ? NaN : weights[i]!
-      if (weight === weight && !goodWeight(weight)) member.badWeights++
+      if (weight === weight && !goodWeight(weight)) member.edit().badWeights++
       this.put(member, track, group, i, weight, at)
     }
   }
@@ -111,11 +111,11 @@ export class Merge {
       const other = this.members.list[holder - 1]!
       if (other === member ? seq < data[place + SEQ]! : yieldsTo(member, other)) {
         this.displaced(shape, step, other, data[place + SEQ]!)
-        member.superseded += open
+        member.edit().superseded += open
         return
       }
       if (other !== member) this.displaced(shape, step, member, seq)
-      other.superseded += open
+      other.edit().superseded += open
     }
     data[place + HOLDER] = member.index + 1
     data[place + SEQ] = seq
@@ -148,9 +148,9 @@ export class Merge {
       points += count
       if (isReplaced(member, family, step)
         || isSuperseded(this.timeline, family, step, { member, seq: group.seqs[i]! })) {
-        member.superseded += count
+        member.edit().superseded += count
       } else {
-        member.delivered += count
+        member.edit().delivered += count
         family.amended.add(step)
         const isShown = this.values && this.isLatest(family, step, group.seqs[i]!)
         for (const metric of isShown ? family.metrics : []) {
@@ -196,9 +196,9 @@ export class Merge {
       rank.slots.set(shape, slot)
     }
     const track: Track = { shape, slot, progress: -1, steps: new StepSet() }
-    member.tracks.set(shape, track)
+    member.unpack().tracks.set(shape, track)
     // What only a child logs is waited for as far as that child tells.
-    const isOfChild = isChild(member) && rank.current?.tracks.has(shape) !== true
+    const isOfChild = isChild(member) && rank.current?.unpack().tracks.has(shape) !== true
     if (rank.current === member || isOfChild) shape.tracks[slot] = track
     for (const family of shape.families) {
       const isFirst = family.shapes.every(({ launches }) =>
@@ -213,7 +213,7 @@ export class Merge {
     if (family.sealed.has(step)) return
     const points = family.metrics.length
     this.pick(family, step, points)
-    for (let i = 0; i < this.picked; i++) this.winners[i]!.delivered += points
+    for (let i = 0; i < this.picked; i++) this.winners[i]!.edit().delivered += points
     family.sealed.add(step)
     this.repeats.seal(family, step)
     for (let i = 0; i < family.shapes.length; i++) {
@@ -324,7 +324,7 @@ export class Merge {
     this.picked = 0
     for (const found of all) {
       if (!counted.has(found)) {
-        found.member.superseded += points
+        found.member.edit().superseded += points
         continue
       }
       this.winners[this.picked] = found.member
@@ -370,7 +370,7 @@ export class Merge {
           : yieldsTo(other.member, found.member)
         if (wins) best.set(index, found)
         const loser = wins ? other : found
-        loser.member.superseded += points
+        loser.member.edit().superseded += points
       }
       this.picked = 0
     }
@@ -406,7 +406,7 @@ function isReplaced(member: Member, family: Family, step: number): boolean {
     // After a rewind to a moment, a newer launch may have lost a step that an older one keeps.
     if (family.cuts?.isTimed === true && lives[i]!.launch !== member.launch) continue
     for (const shape of family.shapes) {
-      if (lives[i]!.tracks.get(shape)?.steps.has(step)) return true
+      if (lives[i]!.unpack().tracks.get(shape)?.steps.has(step)) return true
     }
   }
   return false
@@ -417,7 +417,7 @@ export function shapedGroups(member: Member, batch: Batch, from: number): Shaped
   const groups: ShapedGroup[] = []
   for (const group of batch.groups) {
     const shape = shapeOf(member, batch, group)
-    if (shape === null) member.rejected += pointsFrom(group, from)
+    if (shape === null) member.edit().rejected += pointsFrom(group, from)
     else if (group.count > 0) groups.push([shape, group])
   }
   return groups

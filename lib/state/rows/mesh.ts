@@ -21,16 +21,20 @@ import {
 } from './reduce.ts'
 
 /** A child process has no mesh of its own, and takes its parent's position. */
-export function placeOf({ origin, rank }: Holder): MeshPlace {
+export function placeOf(holder: Holder): MeshPlace {
+  const { origin } = holder.unpack()
   if (origin.mesh !== undefined || origin.shared !== true) return origin
-  return rank?.lives.find((life) => life.origin.instance === origin.parent)?.origin ?? origin
+  return (
+    holder.rank?.lives.find((life) => life.unpack().origin.instance === origin.parent)?.unpack().origin ??
+    origin
+  )
 }
 
 export const meshKeyOf = (holder: Holder): string => JSON.stringify(placeOf(holder).mesh ?? [])
 
 /** A process of the launch for each rank, where a row has kept only the ranks. Empty without a mesh. */
 export function holdersOf(launch: Launch | null, ranks: Float64Array): Sample['holders'] {
-  if (launch === null || !launch.members.some(({ origin }) => origin.mesh !== undefined)) return []
+  if (launch === null || !launch.members.some((one) => one.unpack().origin.mesh !== undefined)) return []
   const byRank = new Map(launch.members.map((member) => [member.rank!.rank, member]))
   return Array.from(ranks, (rank) => byRank.get(rank))
 }

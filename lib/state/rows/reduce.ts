@@ -9,8 +9,8 @@ import type { Origin, Reduce } from '../../record/index.ts'
 
 /** What locates a process in its mesh; a `Member` is one. */
 export interface Holder {
-  origin: Origin
-  rank: { lives: readonly { origin: Origin }[] } | null
+  unpack(): { origin: Origin }
+  rank: { lives: readonly Holder[] } | null
 }
 
 /** One value per rank, ascending by rank; reused from row to row, `n` entries are valid. */

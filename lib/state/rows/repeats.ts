@@ -91,8 +91,9 @@ export class Repeats {
       const row = this.metrics.get(metric)?.open.get(step)
       for (const [member, parts] of row?.byMember ?? []) {
         if (parts[0]!.mode === 'last' || member.state !== 'live') continue
-        if (family.shapes.some((shape) => (member.tracks.get(shape)?.progress ?? -1) > step)) continue
-        if (member.lastStep === step || row!.lastAt > idleBefore) return true
+        if (family.shapes.some((shape) => (member.unpack().tracks.get(shape)?.progress ?? -1) > step))
+          continue
+        if (member.unpack().lastStep === step || row!.lastAt > idleBefore) return true
       }
     }
     return false

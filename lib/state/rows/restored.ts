@@ -17,7 +17,7 @@ export function markRestored(family: Family, from: number, rewind: Rewind, timel
   })
   for (const { launches } of open.length === 0 ? [] : family.shapes) {
     for (const presence of launches.values()) {
-      for (const { member, pass, steps } of presence.top < from ? [] : presence.stretches) {
+      for (const { member, pass, steps } of presence.top < from ? [] : presence.unpack()) {
         const limit = timeline.reaches(rewind, member, pass) ? limitOf(family, member, pass) : -1
         for (const step of open)
           if (step <= limit && steps.has(step)) (family.restored ??= new StepSet()).add(step)

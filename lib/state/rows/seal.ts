@@ -135,7 +135,7 @@ function count(standing: Standing, rank: Rank, progress: number): void {
   const { soft } = current
   if (soft === null || soft.backlog === 0 || progress >= standing.backlogged) return
   // A backlog of bytes alone proves nothing: an agent always has some in flight.
-  if (soft.logged - soft.lost > current.admitted) standing.backlogged = progress
+  if (soft.logged - soft.lost > current.unpack().admitted) standing.backlogged = progress
 }
 
 function isDue(block: Block, backlogged: number, facts: SealFacts): boolean {

@@ -117,7 +117,7 @@ export function isSuperseded(
     .flatMap((launch) =>
       precedes(own, launch) ? family.shapes.map(({ launches }) => launches.get(launch)) : [],
     )
-    .some((presence) => presence !== undefined && step <= presence.top && presence.stretches.some(hasRow))
+    .some((presence) => presence !== undefined && step <= presence.top && presence.unpack().some(hasRow))
 }
 
 /** A test of whether the family still has a row at a step from `from` on. */
@@ -134,7 +134,7 @@ export function survivors(family: Family, from: number): (step: number) => boole
   return (step) => {
     for (const presence of presences) {
       if (presence.top < step) break
-      const left = known.get(presence) ?? highestFirst(presence.stretches.map(leftOf))
+      const left = known.get(presence) ?? highestFirst(presence.unpack().map(leftOf))
       known.set(presence, left)
       for (const { steps, top } of left) {
         if (top < step) break

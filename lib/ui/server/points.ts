@@ -75,7 +75,7 @@ export function* readWindow(
 
 /** One bucket for each step at which the rank has a point. */
 export function rankBuckets({ members }: History, metric: Metric, order: Order, rank: number): Buckets {
-  const isOwn = order.records.map(({ member }) => member.origin.rank === rank)
+  const isOwn = order.records.map(({ member }) => member.unpack().origin.rank === rank)
   if (!isOwn.includes(true)) return NO_BUCKETS
   const { length } = order.steps
   const own: Order = {
@@ -110,7 +110,8 @@ export function addToMap(builder: RankMapBuilder, metric: Metric, order: Order):
   const columns = isLate ? records.map(({ times }) => times) : columnsOf(records, metric)
   for (let row = 0; row < steps.length; row++) {
     for (let entry = starts[row]!; entry < starts[row + 1]!; entry++) {
-      const { origin, clock } = records[of[entry]!]!.member
+      const { member } = records[of[entry]!]!
+      const [{ origin }, { clock }] = [member.unpack(), member]
       builder.add(steps[row]!, origin.rank, columns[of[entry]!]![at[entry]!]! + (isLate ? clock.offset : 0))
     }
   }

@@ -160,9 +160,10 @@ export class RunReader {
   /** The metric with the highest step, of the first role to log. Pool workers are at different steps. */
   #clockViews(history: History): ChartView[] {
     const { list } = history.members
-    const hasLogged = (one: Member): boolean => one.launch !== null && one.highest >= 0
-    const member = list.find((one) => hasLogged(one) && one.origin.pool !== true) ?? list.find(hasLogged)
-    const name = leadOf(history, member === undefined ? null : roleOf(member.origin))
+    const hasLogged = (one: Member): boolean => one.launch !== null && one.unpack().highest >= 0
+    const member = list.find((one) => hasLogged(one) && one.unpack().origin.pool !== true)
+      ?? list.find(hasLogged)
+    const name = leadOf(history, member === undefined ? null : roleOf(member.unpack().origin))
     if (name === null) return []
     const spec = { steps: ALL_STEPS, buckets: CLOCK_BUCKETS, rank: null, sealedOnly: false }
     // Without derived files, a chart of its own would cost another replay.

@@ -22,7 +22,8 @@ export class StepView extends View {
       const [own, row] = [records[place], at[entry] ?? -1]
       const [value, time] = [columns[place]?.[row], own?.times[row]]
       if (own === undefined || value === undefined || time === undefined) return []
-      const { origin, clock, seat } = own.member
+      const { clock, seat } = own.member
+      const { origin } = own.member.unpack()
       const sent = Number.isFinite(value) ? value : String(value)
       return { rank: seat?.rank ?? origin.rank, host: origin.node, value: sent, time: time + clock.offset }
     })
