@@ -78,7 +78,7 @@ export function oneByOne(ledger: Ledger): { rows: Row[]; points: Point[] } {
 
 function pointOf(metric: Metric, { member, step, value, weight, time }: Told, hasWon: boolean): Point {
   return {
-    metric: metric.name, role: metric.role, step, rank: member.origin.rank, value: jsonNumber(value),
+    metric: metric.name, role: metric.role, step, rank: member.unpack().origin.rank, value: jsonNumber(value),
     weight: Number.isNaN(weight) ? null : jsonNumber(weight), time, instance: member.instance,
     attempt: attemptOf(member),
     ...member.state === 'rank-conflict' ? { rejected: 'rank-conflict' as const } : {},

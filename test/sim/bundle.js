@@ -39,9 +39,12 @@ const SHORTER = {
   },
 }
 
-function shorter(file, text) {
-  for (const [name, ms] of Object.entries(SHORTER[file])) {
-    const place = new RegExp(`(?<=export const ${name} = )[\\d_]+$`, 'm')
+/** Gives a job of any size the intervals of 16,384 ranks. */
+const LARGE = { 'lib/base/limits.ts': { LARGE_JOB_RANKS: 0, FLUSH_MS_PER_RANK: 4000 } }
+
+function shorter(file, text, isLarge) {
+  for (const [name, ms] of Object.entries({ ...SHORTER[file], ...isLarge && LARGE[file] })) {
+    const place = new RegExp(`(?<=export const ${name} = )[\\d_ /]+$`, 'm')
     if (!place.test(text)) throw new Error(`${file} has no ${name}`)
     text = text.replace(place, String(ms))
   }
@@ -51,9 +54,10 @@ function shorter(file, text) {
 /**
  * @typedef {{ file: string, find: string, replace: string }} Piece
  * @param {Piece & { also?: Piece } | null} mutation
+ * @param {string} pace `small`, `large`, or `mixed`: large, except for the agents of every other node
  * @returns {Promise<string>} path of the bundle
  */
-export async function bundle(mutation = null) {
+export async function bundle(mutation = null, pace = 'small') {
   mkdirSync(CACHE, { recursive: true })
   const outDir = mkdtempSync(join(CACHE, 'sim-'))
   const pieces = mutation === null ? [] : [mutation, ...mutation.also ? [mutation.also] : []]
@@ -65,12 +69,13 @@ export async function bundle(mutation = null) {
       if (PACKAGES.test(source)) return { id: source, external: true }
       if (!from.startsWith('lib/')) return null
       const name = source.startsWith('.') ? relative(ROOT, join(ROOT, from, '..', source)) : source
-      const seam = SEAMS[name]
+      const isMixed = pace === 'mixed' && from.startsWith('lib/agent/') && name === 'lib/base/cadence.ts'
+      const seam = isMixed ? 'cadence.ts' : SEAMS[name]
       return seam === undefined ? null : join(HERE, 'seams', seam)
     },
     load(id) {
       const file = relative(ROOT, id)
-      if (Object.hasOwn(SHORTER, file)) return shorter(file, readFileSync(id, 'utf8'))
+      if (Object.hasOwn(SHORTER, file)) return shorter(file, readFileSync(id, 'utf8'), pace !== 'small')
       const piece = pieces.find((one) => one.file === file)
       if (piece === undefined) return null
       const text = readFileSync(id, 'utf8')

@@ -19,4 +19,5 @@ export function simulate(file: string, ...flags: string[]): PayloadReader {
   return JSON.parse(line) as PayloadReader
 }
 
-export const bundled = (mutation: Mutation | null = null): Promise<string> => bundle(mutation)
+export const bundled = (mutation: Mutation | null = null, pace = 'small'): Promise<string> =>
+  bundle(mutation, pace)

@@ -6,7 +6,7 @@
  * back as TCP does, and ends the connection when it lasts longer than the heartbeats; a stopped process
  * shakes no hands.
  */
-import { HEARTBEAT_TIMEOUT_MS } from '../../lib/transport/limits.ts'
+import { KEEPALIVE_PROBES, KEEPALIVE_S } from '../../lib/transport/limits.ts'
 import type { Dealer, DealerOptions } from '../../lib/transport/dealer.ts'
 import type { Router, RouterOptions } from '../../lib/transport/router.ts'
 import { decodeFrame, encodeFrame, FRAME_TYPES } from '../../lib/wire/index.ts'
@@ -217,13 +217,13 @@ export class Net {
     return from !== to && (this.cuts.get(`${from.name}>${to.name}`) ?? 0) > 0
   }
 
-  /** Frames wait in the sender's kernel; heartbeats end the connection when it lasts. */
+  /** Frames wait in the sender's kernel; TCP keepalive ends the connection when it lasts. */
   cut(from: Node, to: Node, ms: number): void {
     const way = `${from.name}>${to.name}`
     this.cuts.set(way, (this.cuts.get(way) ?? 0) + 1)
     this.world.tell('network', `${way} is cut`)
     const concerned = [...this.connections].filter((one) => this.passes(one, from, to))
-    this.world.after(HEARTBEAT_TIMEOUT_MS, null, () => {
+    this.world.after(1000 * KEEPALIVE_S * (1 + KEEPALIVE_PROBES), null, () => {
       if (!this.isCut(from, to)) return
       for (const one of concerned) this.reset(one)
     })

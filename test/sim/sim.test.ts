@@ -55,6 +55,13 @@ describe('the whole road, simulated', () => {
     expect(simulate(file, '--seed', '336', '--knobs', knobs).violation).toBeNull()
   })
 
+  test.each(['large', 'mixed'])('keeps its promises with the intervals of a %s job', async (pace) => {
+    const own = await bundled(null, pace)
+    const said = simulate(own, '--seed', `${FIRST}`, '--seeds', `${SEEDS / 4}`)
+    rmSync(dirname(own), { recursive: true })
+    expect([said.violation, said.seeds], said.again).toEqual([null, SEEDS / 4])
+  })
+
   test(`keeps its promises under ${SEEDS} seeds of trouble`, () => {
     const [from, seeds] = repeated === undefined ? [FIRST, SEEDS] : [Number(repeated), 1]
     console.log(`simulates ${seeds} seeds from ${from} on`)

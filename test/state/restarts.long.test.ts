@@ -38,7 +38,8 @@ test('a read unpacks a few archives at a time, and gives what a replay gives', a
   for (const { metric, collector } of selections(ledger, finish(reader.advance()), options)) {
     expect(countUnpacked()).toBe(0)
     // As a table of points does.
-    for (const { member } of collector.of(metric.family)) expect(member.origin.rank).toBeLessThan(RANKS)
+    for (const { member } of collector.of(metric.family))
+      expect(member.unpack().origin.rank).toBeLessThan(RANKS)
     unpacked.push(countUnpacked())
   }
   expect(all.length).toBeGreaterThanOrEqual(8)
