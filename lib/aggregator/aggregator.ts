@@ -16,7 +16,7 @@ import { END_POLL_MS } from '../delivery/limits.ts'
 import { ACK_LINGER_MS } from '../session/limits.ts'
 import {
   MEMBER_SILENT_MS, REQUESTS_POLL_MS, SEAL_SOON_RECORDS, SNAPSHOT_INTERVAL_MS, SNAPSHOT_PART_MAX,
-  TICK_IDLE_MS, TICK_REST_MS,
+  SNAPSHOT_REST_MS_MAX, TICK_IDLE_MS, TICK_REST_MS,
 } from './limits.ts'
 import { removeMeeting, removeShared, writeMeeting } from '../lock/index.ts'
 import { joinRequestPath, unusedPath } from '../lock/resume.ts'
@@ -288,9 +288,12 @@ export class Aggregator {
   }
 
   private untilOver(): Promise<number> {
-    const writeStatus = atMost(SNAPSHOT_INTERVAL_MS, SNAPSHOT_PART_MAX, () => this.writeStatus())
+    const writeStatus = atMost(
+      SNAPSHOT_INTERVAL_MS, SNAPSHOT_PART_MAX, () => this.writeStatus(), SNAPSHOT_REST_MS_MAX)
     const pulse = this.pulse = new Pulse(TICK_REST_MS, TICK_IDLE_MS, () => {
-      const { commitMs, tickMs, reportMs } = restsOf(this.state.worldSize())
+      const worldSize = this.state.worldSize()
+      const { commitMs, tickMs, reportMs } = restsOf(worldSize)
+      this.options.sized?.(worldSize)
       this.committer.longerMs = commitMs
       pulse.longerMs = tickMs
       this.tick(() => writeStatus(reportMs))

@@ -36,6 +36,8 @@ export const TICK_IDLE_MS = 250
 export const SNAPSHOT_INTERVAL_MS = 500
 /** … and painting it takes at most this part of the head's time: with 4,096 ranks it takes 0.1 s. */
 export const SNAPSHOT_PART_MAX = 0.04
+/** … but it pauses no longer than this (ms): readers take an old status for a dead aggregator. */
+export const SNAPSHOT_REST_MS_MAX = 5000
 /** After a registry that could not take a version, the next try comes so much later (ms). */
 export const ARTIFACT_RETRY_MS = 5000
 /** What a live run needs of the store is kept for it so long (ms) after its head was last there. */

@@ -59,6 +59,8 @@ export interface AggregatorOptions {
   apart?: boolean
   /** Several nodes may take part: listen for them too. */
   wide: boolean
+  /** Told the world size at each tick. */
+  sized?: ((worldSize: number) => void) | undefined
   /** Backends by name; those that the run began with are added. */
   backends: readonly string[]
   /** What backends are told that the run did not begin with. */

@@ -44,15 +44,20 @@ export class ToldClock {
   }
 }
 
-/** `act`, but not more often than every `restMs`, nor while it would take more than this part of all time. */
-export function atMost(restMs: number, part: number, act: () => void): (longerMs?: number) => void {
+/**
+ * `act`, but not more often than every `restMs` or the caller's `longerMs`, nor while it would take more than
+ * this part of all time, unless it has rested for `restMsMax`.
+ */
+export function atMost(
+  restMs: number, part: number, act: () => void, restMsMax = Infinity,
+): (longerMs?: number) => void {
   let restsUntil = -Infinity
   return (longerMs = 0) => {
     const begun = monotonicMs()
     if (begun < restsUntil) return
     act()
     const took = monotonicMs() - begun
-    restsUntil = begun + Math.max(restMs, longerMs, took / part)
+    restsUntil = begun + Math.max(restMs, longerMs, Math.min(took / part, took + restMsMax))
   }
 }
 

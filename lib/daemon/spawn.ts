@@ -13,7 +13,7 @@ import { delimiter, join, resolve } from 'node:path'
 import type { Socket } from 'node:net'
 import { withAbsolutePaths } from '../config/find.ts'
 import { messageOf, RankzeroError } from '../base/errors.ts'
-import { DAEMON_MEMORY } from './limits.ts'
+import { DAEMON_MEMORY, WIDE_NODE_OPTIONS } from './limits.ts'
 import { ownFile } from '../base/package.ts'
 import { linesOf } from './pipe-lines.ts'
 
@@ -28,6 +28,7 @@ const DOUBLE_FORK = '{ true >>"$RANKZERO_DAEMON_LOG"; } 2>/dev/null || RANKZERO_
   + 'exec >>"$RANKZERO_DAEMON_LOG" 2>&1 </dev/null\n'
   + 'unset RANKZERO_DAEMON_LOG\n'
   + `export ${DAEMON_MEMORY}\n`
+  + `for word; do [ "$word" != --wide ] || NODE_OPTIONS=${WIDE_NODE_OPTIONS}; done\n`
   + '"$@" &\n'
 
 /** Meant for the trainer alone: options of its Node, its own loggers' marks. */

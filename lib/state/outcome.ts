@@ -56,6 +56,8 @@ function roleFacts(state: State, isMain: MainTest): RoleFacts[] {
   if (main.length === 0) main.push(roleOf(supervisors.find(isMain) ?? {}))
   const visitors = supervisors.filter((one) => !isMain(one)).map(roleOf)
   const names = [...new Set([...main, ...state.roster.ownRoles().map(({ name }) => name), ...visitors])]
+  const pooled = new Set(recent.filter(({ rank }) => rank?.isPool).map(({ instance }) => instance))
+  const isPool = ({ instance }: { instance: string }): boolean => pooled.has(instance)
   const all = names.map((role): RoleFacts => {
     const isOwn = (origin: Origin): boolean =>
       origin.role === 'worker'
@@ -64,7 +66,6 @@ function roleFacts(state: State, isMain: MainTest): RoleFacts[] {
           ? main.includes(role)
           : roleOf(origin) === role && !main.includes(role)
     const facts = endFacts(state, isOwn)
-    const isPool = ({ instance }: { instance: string }): boolean => state.roster.get(instance)!.rank!.isPool
     const known = roles.get(role)
     return {
       ...facts,

@@ -64,8 +64,10 @@ const expected = (supervisors: readonly MemberView[]): number =>
 /** Hosts that may lead other nodes to the head, as the members' own environments say. */
 export function headNames(state: State): Set<string> {
   const names = new Set<string>()
-  for (const { origin } of state.members()) {
-    const named = origin.head === undefined ? null : parseHost(origin.head)
+  let head: string | undefined
+  for (const member of state.roster.own()) {
+    const { origin } = member.unpack()
+    const named = origin.head === undefined || origin.head === head ? null : parseHost(head = origin.head)
     if (named !== null) names.add(named.host)
     for (const name of origin.candidates ?? []) names.add(name)
   }
@@ -75,8 +77,10 @@ export function headNames(state: State): Set<string> {
 /** `isOwn`: selects the workers and supervisors of one role. */
 export function endFacts(state: State, isOwn: (origin: Origin) => boolean = () => true): EndFacts {
   const views = state.members().filter(({ origin }) => isOwn(origin))
-  const origins = new Map(views.map((view) => [view.instance, view.origin]))
   const { workers, supervisors } = byRole(views)
+  const reporters = new Set(state.events.map(({ instance }) => instance))
+  const origins = new Map(views.filter(({ instance }) => reporters.has(instance))
+    .map((view) => [view.instance, view.origin]))
   const present = supervisors
     .filter(({ instance }) => state.roster.get(instance)!.index >= state.present.first)
   // A child says nothing of how its rank ended: pools are stopped, data loaders killed.

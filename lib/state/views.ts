@@ -67,10 +67,14 @@ export function metricView(metric: Metric, merge: Merge, metrics: Metrics, role:
   const { newest } = metric
   const sealed = newest !== null && newest.step > step
   if (!sealed && step < 0) return null
+  const hasPool = family.shapes.some(({ launches }) =>
+    [...launches.keys()].some(({ kind }) => kind !== 'ranks'))
   const rowOf = (closed: Metric['newest']): Shown & { expected: number } => {
-    const sample = closed !== null ? merge.sampleOf(closed) : merge.column(metric, step)
-    const shown = shownOf(closed?.step ?? step, sample, metrics.viewOf(metric))
-    const pooled = sample.ranks.subarray(0, sample.n).filter((rank) => role.ranks.get(rank)?.isPool).length
+    const view = metrics.viewOf(metric)
+    const sample = closed !== null ? merge.sampleOf(closed, view) : merge.column(metric, step)
+    const shown = shownOf(closed?.step ?? step, sample, view)
+    const isPool = (rank: number): boolean => role.ranks.get(rank)?.isPool === true
+    const pooled = hasPool ? sample.ranks.subarray(0, sample.n).filter(isPool).length : 0
     const launch = closed !== null ? closed.launch : merge.pickedLaunch()
     return { ...shown, expected: ranksLogging(family, launch) + pooled }
   }

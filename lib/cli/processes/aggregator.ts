@@ -1,6 +1,7 @@
 /** The hidden command `rankzero aggregator`. */
 import { fstatSync, statSync, writeSync } from 'node:fs'
 import { Socket } from 'node:net'
+import { fitYoungSpace } from '../../daemon/young-space.ts'
 import { runAggregator, type AggregatorOptions } from '../../aggregator/index.ts'
 import { lazySettings } from '../../backend/index.ts'
 import { isAboutBackend } from '../../config/backend-settings.ts'
@@ -71,6 +72,7 @@ async function serve(argv: readonly string[], tell: (line: object) => void): Pro
     sealAfterMs: setting(flags, 'sealAfterMs'), joinTimeoutMs: setting(flags, 'joinTimeoutMs'),
     backends: setting(flags, 'backend'), settings: lazySettings(process.env, config.layers, config.problems),
     keys: (names) => keysOf(names, remarks), debug: setting(flags, 'debug'), remarks, endMs: endMs(flags),
+    sized: process.argv.includes('--wide') ? fitYoungSpace : undefined,
     wide: flags['wide'] === true, secretFile: setting(flags, 'secretFile'), shmDir: shmDir(process.env),
     created: recorderOf(flags), diagnosis: setting(flags, 'diagnosis'), onHang: setting(flags, 'onHang'),
     tell: (line: ReadyLine) => tell(line.ready ? { ready: { ...line.ready, locks } } : line),

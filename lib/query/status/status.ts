@@ -103,7 +103,9 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
   const damages = damagesOf(state, ledgerPath(dir))
   const provenance = state.runMetadata.provenance.view(commandOf(state))
   const { workers, supervisors } = byRole(state.members())
-  const books = new Map(state.books(state.roster.recent).map((book) => [book.instance, book]))
+  const books = state.books(state.roster.recent)
+  // In the order of `workers`.
+  const own = books.filter(({ inherited }) => inherited !== true)
   const { summaries } = state.archives
   const lifetimes = [...workers, ...supervisors].map(lifetimeOf)
     .concat(summaries.flatMap((summary) => summary.lifetimes))
@@ -112,7 +114,7 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
   const { stopped, settled } = outcome
   const failed = failuresOf(state, outcome)
   const roles = roleViews(state, outcome)
-  const total = totalOf(books.values(), summaries.map((summary) => summary.books))
+  const total = totalOf(books, summaries.map((summary) => summary.books))
   const startedAt = least(lifetimes.map(([from]) => from), context.startedAt)
   const times = { startedAt, endedAt: settled?.endedAt ?? endedAt }
   return {
@@ -135,7 +137,7 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
         ({ role: 'agent', host, pid, procStart: host === hostname() ? procStart(pid) : 0 })),
       { role: 'aggregator', host: hostname(), pid: process.pid, procStart: procStart(process.pid) },
     ],
-    members: workers.map((view) => memberRow(view, books.get(view.instance), now)), ...omittedField(state),
+    members: workers.map((view, at) => memberRow(view, own[at], now)), ...omittedField(state),
     params: state.params(), ...group === null ? {} : { group }, ...notes === null ? {} : { notes },
     ...tags.length > 0 && { tags }, ...others.length > 0 && { others }, ...unlogged[0] && { unlogged },
     ...summary.length === 0 ? {} : { summary },

@@ -22,7 +22,7 @@ import {
 import { passOf, type ShapedGroup } from '../rewinds/passes.ts'
 import { jsonOf } from '../payload.ts'
 import { takeVacantSlot } from '../membership/pool-slots.ts'
-import { goodWeight, newSample, reserve, type Sample } from './reduce.ts'
+import { goodWeight, newSample, reserve, type Sample, type View } from './reduce.ts'
 import type { Repeats } from './repeats.ts'
 import { StepSet } from '../steps.ts'
 import type { Timeline } from '../rewinds/timeline.ts'
@@ -252,9 +252,11 @@ export class Merge {
     return this.pickedOf(metric)
   }
 
-  sampleOf({ n, ranks, values, weights, launch }: Newest): Sample {
+  sampleOf({ n, ranks, values, weights, launch }: Newest, view: View): Sample {
     const { finite, factor } = this.sample = reserve(this.sample, n)
-    return { n, ranks, values, weights, holders: holdersOf(launch, ranks.subarray(0, n)), finite, factor }
+    // Finding them visits every process, and only a view over a mesh needs them.
+    const holders = typeof view === 'string' ? [] : holdersOf(launch, ranks.subarray(0, n))
+    return { n, ranks, values, weights, holders, finite, factor }
   }
 
   private pickedOf(metric: Metric): Sample {
