@@ -12,7 +12,7 @@ const ENTRIES = [
   'agent/index', 'aggregator/commit', 'artifact/registry', 'state/index', 'aggregator/intake', 'journal/index',
   'journal/process', 'launch/pipes', 'ledger/index', 'ledger/ledger', 'ledger/lockdb', 'daemon/spawn',
   'indexer/index', 'transport/index', 'ui/model/core-frame', 'wire/index',
-  'agent/limits', 'base/limits', 'daemon/limits', 'state/limits',
+  'agent/limits', 'base/limits', 'daemon/limits', 'indexer/limits', 'state/limits',
 ]
 // Segments use a few functions of hyparquet, which as packages would load a dozen modules.
 const isOurs = (id) => /^([./]|zod(\/|$)|hyparquet(-writer)?\/src\/)/.test(id)

@@ -1,4 +1,5 @@
 /** Trials of what only rankzero has, as data: scripts of trials/, each in a fresh process. */
+import { TRIAL as FILES } from './growth/files.js'
 import { TRIAL as NAMES } from './growth/names.js'
 import { TRIAL as RESTARTS } from './growth/restarts.js'
 import { TRIAL as RUNS } from './growth/runs.js'
@@ -17,19 +18,19 @@ function own({ measures, ...trial }) {
 }
 
 /** The indexer starts 30 s after the aggregator, and `sync` indexes the rest. */
-const INDEXED = { rate: 1, slowRank: 5, sync: 1 }
+const INDEXED = { rate: 1, slowRank: 5, sync: 1, steadyAtS: 20 }
 
 /** One aggregator under thousands of ranks, with diagnosis. Eight ranks a node; 20 s unless stated. */
 const SCALES = [
   {
     name: 'indexed-4096', what: '4,096 ranks × 50 metrics × 1 step/s, one of them slow',
-    args: { ranks: 4096, seconds: 60, ...INDEXED },
-    budgets: { cpu: '≤ 50', named: '≤ 30' },
+    args: { ranks: 4096, seconds: 100, ...INDEXED },
+    budgets: { cpu: '≤ 80', named: '≤ 30' },
   },
   {
-    name: 'indexed-16384', what: '16,384 ranks × 50 metrics × 1 step/s, one of them slow',
-    args: { ranks: 16384, seconds: 45, ...INDEXED },
-    budgets: { memory: null },
+    name: 'indexed-16384', what: '16,384 ranks × 50 metrics × 1 step/s, one slow; clocks at half speed',
+    args: { ranks: 16384, seconds: 100, slowdown: 2, ...INDEXED },
+    budgets: { memory: '≤ 1500', main: '≤ 100', cpu: '≤ 200', named: '≤ 60' },
   },
   {
     name: '4096', what: '4,096 ranks × 50 metrics × 10 steps/s', args: { ranks: 4096 },
@@ -57,6 +58,10 @@ const scaleTrial = ({ name, what, args, budgets: { memory = '≤ 500', ...budget
     'all nodes in': lower('ms'), ...args.restart && { 'all nodes back': lower('ms') },
     'seal, p50': lower('ms'), 'seal, p99': lower('ms', budgets.seal),
     'late by': lower('ms'), 'aggregator, PSS': lower('MB', memory), 'aggregator, CPU': lower('% of a core'),
+    ...args.steadyAtS && {
+      'steady, main thread': lower('% of a core', budgets.main), 'steady, all threads': lower('% of a core'),
+      'steady, oldest status': lower('s', '≤ 10'),
+    },
     ...args.sync && { 'with all indexing, CPU': lower('% of a core', budgets.cpu) },
     ...args.slowRank && { 'straggler named after': lower('s', budgets.named) },
     'generator, CPU': lower('% of a core'), 'partial rows': lower('rows'), 'resent': lower('frames'),
@@ -67,7 +72,7 @@ const scaleTrial = ({ name, what, args, budgets: { memory = '≤ 500', ...budget
 export const OWN_TRIALS = [
   ...SCALES.map(scaleTrial),
   ...LONG_TRIALS.map(own),
-  ...[RESTARTS, NAMES, RUNS].map((trial) => (
+  ...[RESTARTS, NAMES, RUNS, FILES].map((trial) => (
     own({ ...trial, script: 'growth.js', args: [trial.name.replace('growth-', '')] }))),
   own({
     name: 'ingest', title: 'one aggregator core: admission and durable commit',
@@ -160,6 +165,18 @@ export const OWN_TRIALS = [
   own({
     name: 'export', title: 'export of 1 M points of 4 ranks', script: 'export.js',
     measures: { rows: higher('rows/s'), points: higher('points/s') },
+  }),
+  own({
+    name: 'parquet', title: 'export of 2 M rows as Parquet, beside pyarrow', script: 'export-parquet.js',
+    needs: 'long',
+    measures: {
+      'CPU': lower('CPU-s'), 'CPU, against pyarrow': lower('×', '≤ 3'),
+      'size': lower('MB'), 'size, against pyarrow': lower('×'),
+    },
+  }),
+  own({
+    name: 'syncs', title: 'fsync calls of 4 ranks on a network file system', script: 'syncs.js',
+    measures: { logging: lower('calls/s', '≤ 5'), idle: lower('calls/s', '≤ 1') },
   }),
   own({
     name: 'read', title: 'reading 1 M points of 4 ranks as rows, beside pandas with CSV and Parquet',

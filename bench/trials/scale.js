@@ -24,6 +24,8 @@ const DEFAULTS = {
   sync: 0,
   /** The steady state is measured from this second on; 0: not at all. */
   steadyAtS: 0,
+  /** All clocks run this many times slower, for a load that does not fit beside the aggregator. */
+  slowdown: 1,
   limitS: 240,
 }
 const given = Object.fromEntries(process.argv.slice(2).map((arg) => arg.split('=')).map(([k, v]) => [k, +v]))
@@ -32,10 +34,16 @@ if (unknown) throw new Error(`${unknown} is none of ${Object.keys(DEFAULTS)}`)
 const options = { ...DEFAULTS, ...given }
 const { ranks, ranksPerNode, metrics, seconds, goneNodes } = options
 
+process.env.BENCH_CLOCK = `${options.slowdown} ${Date.now()}`
+const SLOW_CLOCK = benchPath('trials/slow-clock.cjs')
+const { slowed } = await import(SLOW_CLOCK)
+const preload = options.slowdown === 1 ? [] : ['-r', SLOW_CLOCK]
+
 const { openLedger } = await importDist('ledger/index.js')
 const { drainIntervalMs, heartbeatMs } = await importDist('agent/index.js')
 
-const ownEnv = await daemonEnv()
+const { WIDE_NODE_OPTIONS } = await importDist('daemon/limits.js')
+const ownEnv = { ...await daemonEnv(), NODE_OPTIONS: WIDE_NODE_OPTIONS }
 const [SAMPLE_MS, PSS_SAMPLES] = [250, 4]
 const TICKS_PER_S = 100
 const RESTART_AT = 0.5
@@ -54,7 +62,8 @@ async function until(isTrue, what) {
 const endpoint = () => existsSync(endpointPath) && JSON.parse(readFileSync(endpointPath, 'utf8'))
 
 async function startHead() {
-  const child = spawn(process.execPath, [CLI, 'aggregator', '--wide', '--meeting', meeting, '--dir', dir], {
+  const args = [CLI, 'aggregator', '--wide', '--meeting', meeting, '--dir', dir]
+  const child = spawn(process.execPath, [...preload, ...args], {
     stdio: 'ignore', env: { ...process.env, ...ownEnv },
   })
   const ended = new Promise((resolve) => { child.on('close', resolve) })
@@ -118,9 +127,9 @@ class Meter {
         // Reading the PSS walks all pages, which takes CPU from the aggregator.
         if (this.#samples.length % PSS_SAMPLES === 0) this.peak = Math.max(this.peak, pss(pid))
         const [at, all, main] = [Date.now(), totalCpuSeconds(pid), totalCpuSeconds(pid, pid)]
-        const written = statSync(join(run, 'status.json'), { throwIfNoEntry: false })?.mtimeMs ?? at
+        const written = statSync(join(run, 'status.json'), { throwIfNoEntry: false })?.mtimeMs
         this.#last.set(pid, all)
-        this.#samples.push({ at, all, main, age: at - written })
+        this.#samples.push({ at, all, main, age: written === undefined ? 0 : at - slowed(written) })
       } catch {
         return
       }
@@ -172,7 +181,8 @@ async function main() {
     secret: join(locks, `meet-${meeting}.secret`), startAt: Date.now(), stepsPerBatch, sendMs,
     beatMs: heartbeatMs([{ origin: { role: 'worker', worldSize: ranks } }]),
   }
-  const running = runJson([process.execPath, benchPath('trials/scale-agents.js'), JSON.stringify(plan)])
+  const agents = benchPath('trials/scale-agents.js')
+  const running = runJson([process.execPath, ...preload, agents, JSON.stringify(plan)])
   let isOver = false
   const naming = options.slowRank < 0 ? null : watchForStraggler(head.run, () => isOver)
   const killedAt = Date.now() + RESTART_AT * seconds * 1000

@@ -1,0 +1,42 @@
+// fsync calls per second of 4 ranks × 100 metrics on a network file system, at 5 steps/s and then idle.
+// A preloaded library makes the local disk look like NFS, and strace counts the calls of all processes.
+import { execFileSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { benchPath, CLI, report, workerPath } from '../kit.js'
+
+const [PHASE_S, MARGIN_S, RATE] = [15, 3, 5]
+const [library, trace] = ['network.so', 'trace'].map((name) => join(tmpdir(), name))
+execFileSync('cc', ['-shared', '-fPIC', '-o', library, benchPath('../test/scenario/network.c'), '-ldl'])
+
+const strace = [
+  '-f',
+  '--seccomp-bpf',
+  '-ttt',
+  '-e',
+  'trace=fsync,fdatasync',
+  '-o',
+  trace,
+  '-E',
+  `LD_PRELOAD=${library}`,
+]
+const run = [process.execPath, CLI, 'run', '--nproc', '4', '--console', 'raw', '--']
+const flags = { metrics: 100, steps: RATE * PHASE_S, pause: 1000 / RATE, tail: 1000 * PHASE_S }
+const worker = [
+  process.execPath,
+  workerPath,
+  ...Object.entries(flags).map(([name, value]) => `--${name}=${value}`),
+]
+const output = execFileSync('strace', [...strace, ...run, ...worker], {
+  encoding: 'utf8',
+  env: { ...process.env, RZ_NETWORK: process.env.RANKZERO_DIR },
+})
+
+const begunS = JSON.parse(output.split('\n')[0]).from / 1000
+const times = [...readFileSync(trace, 'utf8').matchAll(/ ([\d.]+) f(?:data)?sync\(/g)].map(
+  ([, at]) => at - begunS,
+)
+const perSecond = (from, to) => times.filter((at) => from <= at && at < to).length / (to - from)
+
+report({ logging: perSecond(MARGIN_S, PHASE_S), idle: perSecond(PHASE_S + MARGIN_S, 2 * PHASE_S - 1) })
