@@ -4,6 +4,8 @@
 export const SOCKET_HWM = 64
 /** Queue of a socket's one writer loop, in messages: for control frames, e.g. the ENDs of a whole node. */
 export const WRITER_QUEUE_MAX = 4096
+/** … and of a router, which may answer every rank of a job after one commit. A lost answer stalls a node. */
+export const ROUTER_QUEUE_MAX = 2 ** 17
 /** Frames of one message at most: those of a round of a node with many ranks. */
 export const MESSAGE_FRAMES_MAX = 64
 /** ZMTP heartbeat (ms), and a silent connection's life (ms): they see dead connections, no hung program. */

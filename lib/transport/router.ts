@@ -3,7 +3,7 @@ import { Router as Socket } from 'zeromq'
 import { monotonicMs } from '../base/clock.ts'
 import { errnoOf, messageOf, RankzeroError } from '../base/errors.ts'
 import { LISTEN_BACKLOG } from '../wire/limits.ts'
-import { FDS_FREE_MIN, HANDSHAKE_MS, MESSAGE_FRAMES_MAX, SOCKET_HWM, WRITER_QUEUE_MAX } from './limits.ts'
+import { FDS_FREE_MIN, HANDSHAKE_MS, MESSAGE_FRAMES_MAX, ROUTER_QUEUE_MAX, SOCKET_HWM } from './limits.ts'
 import { Door } from './core-door.ts'
 import type { RunKeys } from './keys.ts'
 import { COMMON, endpoint, KEEPALIVE } from './options.ts'
@@ -97,7 +97,7 @@ function serve(socket: Socket, options: RouterOptions, close: () => void): Route
   // A little more than the socket's own limit, which ends a silent handshake first.
   const door = new Door(2 * HANDSHAKE_MS)
   const writer = new Writer<Buffer>(
-    WRITER_QUEUE_MAX,
+    ROUTER_QUEUE_MAX,
     (peer, frames) => socket.send([peer, ...frames]),
     (peer, error, frames) => {
       if (errnoOf(error) === 'EHOSTUNREACH') options.onGone?.(peer)

@@ -68,6 +68,25 @@ test('a router counts its open connections; one with another secret leaves the c
   await counted(0)
 })
 
+test('a router takes an answer for each of 16,384 ranks at once', async () => {
+  const [nodes, ranks] = [16, 1024]
+  const peers = new Inbox<Buffer>()
+  const server = await router((_, peer) => peers.put(peer))
+  const clients = Array.from({ length: nodes }, () => dealer(server.port))
+  const joined: Buffer[] = []
+  for (const client of clients) {
+    client.dealer.send(Buffer.from('hello'))
+    joined.push(await peers.take())
+  }
+  const taken = joined.flatMap((peer) =>
+    Array.from({ length: ranks }, (_, rank) => server.send(peer, Buffer.from(`${rank}`))))
+  expect(taken).not.toContain(false)
+  for (const { frames } of clients) {
+    for (let rank = 0; rank < ranks - 1; rank++) await frames.take()
+    expect(await frames.take()).toBe(`${ranks - 1}`)
+  }
+})
+
 /** Child processes run what `npm test` has built: Node 20 knows no TypeScript. */
 const BUILT = JSON.stringify(join(import.meta.dirname, '../../dist/transport/index.js'))
 
