@@ -1,8 +1,11 @@
 /** Where provision.js installs, and from which lists. */
+import { existsSync, realpathSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { keyOf } from './steps.js'
 
-export const CACHE = resolve(import.meta.dirname, '../../.cache')
+const inCheckout = resolve(import.meta.dirname, '../../.cache')
+/** Environments record absolute paths, and .ci/run shares one cache between checkouts. */
+export const CACHE = existsSync(inCheckout) ? realpathSync(inCheckout) : inCheckout
 export const VENV = join(CACHE, 'venv')
 const own = (name) => join(import.meta.dirname, name)
 /** Of Python packages: for tests and launchers, the client that test/comet is held against, and others. */

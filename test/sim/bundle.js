@@ -5,10 +5,11 @@
 import { mkdirSync, mkdtempSync, readFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { rolldown } from 'rolldown'
-import { CACHE } from '../setup/stamps.js'
 
 const HERE = import.meta.dirname
 const ROOT = join(HERE, '../..')
+/** Below the checkout, so that a bundle finds PACKAGES. */
+const CACHE = join(ROOT, 'node_modules/.cache')
 
 /** Modules as lib/ names them, by the end of their path, and what stands in for them. */
 const SEAMS = {
