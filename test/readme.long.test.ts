@@ -115,7 +115,7 @@ describe('what README and guide say is what the code says', () => {
     `${limits.SPOOL_CAP_BYTES / GiB} GiB in its spool`,
     `waits at most ${seconds(limits.EXIT_TIMEOUT_MS)} (\`--exit-timeout\`) after your command`,
     `waits for them once, for at most ${seconds(limits.ID_WAIT_MS)}`,
-    `normally the last ${limits.DRAIN_INTERVAL_MS} ms, or up to 1 s in jobs of over about 1,000 ranks`,
+    `normally the last ${limits.DRAIN_INTERVAL_MS} ms, or up to ${seconds(limits.FLUSH_MS_MAX)} in`,
     `adds up to ${seconds(limits.NETWORK_COMMIT_MS)}`,
     `SIGTERM and, ${seconds(limits.STOP_GRACE_MS)} later, SIGKILL`,
   ]

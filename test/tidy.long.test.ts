@@ -40,6 +40,8 @@ const LIBRARIES: Record<string, string[]> = {
   'hyparquet-writer/src/delta.js': ['derived'],
   'hyparquet-writer/src/metadata.js': ['derived'],
   'hyparquet/src/delta.js': ['derived'],
+  'hyparquet/src/metadata.js': ['derived'],
+  'hyparquet/src/thrift.js': ['derived'],
   'hyparquet/src/types.js': ['derived'],
   'msgpackr': ['wire'],
   'node:sqlite': ['ledger'],
@@ -53,7 +55,8 @@ const LIBRARIES: Record<string, string[]> = {
   'zod/mini': ['wire'],
 }
 const PURE = ['rank', 'record', 'diagnosis', 'state', 'wire']
-const PURE_FILES = /\/(core[^/]*|limits|base\/(assert|errors|extremes|crc32|printable|proc-stat))\.ts$/
+const PURE_FILES =
+  /\/(core[^/]*|limits|base\/(assert|cadence|errors|extremes|crc32|printable|proc-stat))\.ts$/
 /** Folders of independent modules, without a main file. */
 const TOOLBOXES = ['base', 'daemon', 'reader']
 const CLOCKS = ['Date.now', 'performance.now', 'process.hrtime', 'new Date()', 'setTimeout', 'setInterval']

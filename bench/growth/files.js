@@ -1,4 +1,4 @@
-/** The files of a run of 1,024 ranks at three lengths, and their number after 30 days at one step per second. */
+/** The files of a run of 1,024 ranks at three lengths, and their number after 30 days at 1 step/s. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { importDist } from '../kit.js'
@@ -50,7 +50,7 @@ export const measure = () =>
     const grown = (filesOf) => afterMonth(stages.map((stage) => bytesOf(filesOf(stage))))
     const merged = stages.at(-1).segments.data.files.filter(({ parts }) => parts !== undefined)
     const mergedBytes = Math.min(limits.BUNDLE_BYTES, (EARLIER * bytesOf(merged)) / merged.length)
-    // Each kind also has up to BUNDLE_FILES that wait for their merge, and a full layer has half of the limit.
+    // Each kind also has up to BUNDLE_FILES that wait for their merge, and a layer is at least half full.
     const points = grown(({ segments }) => segments.data.files) / mergedBytes + limits.BUNDLE_FILES
     const positions = grown((stage) => stage.positions.data) / limits.POSITIONS_FILE_BYTES
     const layers = grown(({ pyramid }) => pyramid.data.layers) / (limits.PYRAMID_LAYER_BYTES_MAX / 2)

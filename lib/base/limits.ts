@@ -30,7 +30,7 @@ export const COMET_SERIES_BYTES_MAX = 16 * MiB
 export const ROLE_CHARS_MAX = 64
 /** A job with more ranks has longer intervals (cadence.ts). */
 export const LARGE_JOB_RANKS = 1024
-/** Its flush interval (ms) keeps it at 2,048 batches per second, at some 90 µs of CPU each … */
-export const FLUSH_MS_PER_RANK = 1000 / 2048
+/** Its flush interval (ms) keeps it at 1,024 batches per second, at some 90 µs of CPU each … */
+export const FLUSH_MS_PER_RANK = 1000 / 1024
 /** … up to this: a row waits SEAL_AFTER_MS for its ranks, and a restart of the aggregator adds 3 s. */
 export const FLUSH_MS_MAX = 4000

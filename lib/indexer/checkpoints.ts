@@ -1,6 +1,7 @@
 /** Writes the checkpoints of the backends' streams (derived/checkpoints.ts), and decides which ones stay. */
 import { serialize } from 'node:v8'
 import { isOfEntries } from '../backend/index.ts'
+import { LARGE_JOB_RANKS } from '../base/limits.ts'
 import { CHECKPOINTS, readCursors, type Checkpoint } from '../derived/checkpoints.ts'
 import { openDerived } from '../derived/index.ts'
 import { Places, type RowCursor } from '../query/streams/core-places.ts'
@@ -13,7 +14,7 @@ import { DamagedDerivedFile, type Part, type Pass } from './part.ts'
 
 interface Cursors {
   rows: RowCursor
-  /** Null, like `entries`: dropped, because it grows with every restart and no backend needs it. */
+  /** Null, like `entries`: dropped, because it grows with the processes and no backend needs it. */
   texts: TextCursor | null
   systems: SystemCursor
   counts: CountsCursor
@@ -47,7 +48,7 @@ export const checkpointsPart: Part<Checkpoint[]> = {
       },
       finish() {
         const { pos, archives, standings } = state
-        const isSmall = archives.all.length === 0
+        const isSmall = archives.all.length === 0 && state.worldSize() <= LARGE_JOB_RANKS
         const hasTexts = texts !== null && (isSmall || standings.size > 0)
         const cursors: Cursors = {
           rows: places.cursor,

@@ -75,3 +75,5 @@ export const PLAIN_RANKS_MIN = 32
 export const [PLAIN_STEPS_MAX, PLAIN_BUCKETS_MAX] = [2 ** 16, 2 ** 17]
 /** Ranges of such rows that are used for each family, since each gap between two costs a read. */
 export const PLAIN_RANGES_MAX = 4
+/** The worker gets at most this many entries or bytes at once. Each request waits for the main thread. */
+export const [REMOTE_READ_ENTRIES, REMOTE_READ_BYTES] = [4096, 2 * 1024 * 1024]

@@ -9,6 +9,7 @@ import { MessageChannel, receiveMessageOnPort, type MessagePort } from 'node:wor
 import { messageOf } from '../base/errors.ts'
 import type { Entry, Ledger } from '../ledger/index.ts'
 import { LEDGER_READ_ENTRIES } from '../ledger/limits.ts'
+import { REMOTE_READ_BYTES, REMOTE_READ_ENTRIES } from './limits.ts'
 
 /** Passed to the worker; `port` must be transferred. */
 export interface LedgerLink {
@@ -38,8 +39,10 @@ function answer(ledger: Ledger, request: Request): Reply {
   try {
     if (request.call !== 'entries') return { value: ledger[request.call]() }
     const entries: Entry[] = []
-    for (const entry of ledger.entries(request.from, request.count)) {
-      if (entries.push(entry) === request.count) break
+    let bytes = 0
+    for (const entry of ledger.entries(request.from, Math.min(request.count, LEDGER_READ_ENTRIES))) {
+      if (entry.type === 'batch') bytes += entry.data.length
+      if (entries.push(entry) === request.count || bytes >= REMOTE_READ_BYTES) break
     }
     return { value: entries }
   } catch (error) {
@@ -72,10 +75,10 @@ export function remoteLedger({ id, path, port, replied }: LedgerLink): Ledger {
     term: () => ask({ call: 'term' }) as number,
     *entries(fromPos = 1) {
       // One entry first: many callers want no more, and a longer read from entry 1 counts the whole ledger.
-      for (let [from, count] = [fromPos, 1]; ; count = LEDGER_READ_ENTRIES) {
+      for (let [from, count] = [fromPos, 1]; ; count = Math.min(REMOTE_READ_ENTRIES, 16 * count)) {
         const entries = ask({ call: 'entries', from, count }) as Entry[]
         yield* entries
-        if (entries.length < count) return
+        if (entries.length === 0) return
         from = entries.at(-1)!.pos + 1
       }
     },

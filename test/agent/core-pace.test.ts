@@ -16,8 +16,8 @@ describe('the pace of an agent', () => {
 
   it('is that of a small job up to 1,024 ranks, and bounds what a head hears of more', () => {
     const sizes = [0, 1024, 2048, 4096, 16_384, 2 ** 20]
-    expect(sizes.map(drainIntervalMs)).toEqual([240, 240, 1000, 2000, 4000, 4000])
-    expect(sizes.map((size) => heartbeatMs(node(size)))).toEqual([500, 500, 1000, 1000, 2000, 2000])
+    expect(sizes.map(drainIntervalMs)).toEqual([240, 240, 2000, 4000, 4000, 4000])
+    expect(sizes.map((size) => heartbeatMs(node(size)))).toEqual([500, 500, 1000, 2000, 2000, 2000])
     expect(restsOf(1024)).toEqual({ commitMs: 0, tickMs: 0, reportMs: 0 })
     expect(restsOf(16_384)).toEqual({ commitMs: 100, tickMs: 1000, reportMs: 2000 })
   })

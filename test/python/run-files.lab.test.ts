@@ -71,7 +71,7 @@ async function expectCounted(query: string): Promise<void> {
   expect(found).toEqual(expect.arrayContaining(['default 4 1 nan', 'default 20 0 102.0', 'eval 7 0 -1000.7']))
 }
 
-test.each(QUERIES)('%s finds the points that count', (_, query) => expectCounted(query!))
+test.each(QUERIES)('%s finds the points that count', (_, query) => expectCounted(query))
 
 describe('in segments that were merged, with other columns and types in each', () => {
   beforeAll(async () => {
@@ -85,6 +85,6 @@ describe('in segments that were merged, with other columns and types in each', (
 
   test.each(QUERIES)('%s finds them too', async (_, query) => {
     expect(readdirSync(join(place.dir, place.runs()[0]!, 'points'))).toHaveLength(2)
-    await expectCounted(query!)
+    await expectCounted(query)
   })
 })

@@ -17,6 +17,7 @@ import { listEntries, type ListEntry } from '../../lib/reader/run-entries.ts'
 import { readRun, type RunSummary } from '../../lib/reader/run-summary.ts'
 import { Viewer } from '../../lib/reader/status-watcher.ts'
 import { SNAPSHOT_METRICS_MAX } from '../../lib/state/limits.ts'
+import { RunIndex } from '../../lib/ui/server/run-index.ts'
 import { envOf, PYTHON, script } from '../python/kit.ts'
 import { Place, until } from '../scenario/harness.ts'
 import { idOf, metricOf, writeRun } from './ended-runs.ts'
@@ -275,4 +276,22 @@ it('reads a run again after its permissions change', async () => {
   fs.chmodSync(join(place.dir, idOf(0)), 0o700)
   fs.chmodSync(ledger, 0o600)
   expect(cachedRuns(place.dir)).toEqual(Array.from({ length: RUNS - 2 }, (_, n) => idOf(n + 2)))
+})
+
+it('the dashboard and a filter read no run that a plain list has read', async () => {
+  await fill(place.dir)
+  expect((await place.run(['runs'])).code).toBe(0)
+  expect(cachedRuns(place.dir)).toHaveLength(RUNS)
+  const index = new RunIndex({
+    dir: place.dir,
+    list: (hints) => listRuns(place.dir, hints?.isKnown).map(({ run, dir }) => ({ id: run, dir })),
+    read: () => expect.unreachable(),
+    status: () => expect.unreachable(),
+  })
+  const { runs: lines } = await index.changes(0)
+  expect(lines.map(({ verdict, metrics }) => `${verdict.is} ${metrics.length}`)).toEqual(
+    Array(RUNS).fill('good 2'),
+  )
+  await compare(place.dir)
+  expect(files()).toHaveLength(1)
 })

@@ -104,8 +104,6 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
   const provenance = state.runMetadata.provenance.view(commandOf(state))
   const { workers, supervisors } = byRole(state.members())
   const books = state.books(state.roster.recent)
-  // In the order of `workers`.
-  const own = books.filter(({ inherited }) => inherited !== true)
   const { summaries } = state.archives
   const lifetimes = [...workers, ...supervisors].map(lifetimeOf)
     .concat(summaries.flatMap((summary) => summary.lifetimes))
@@ -137,7 +135,7 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
         ({ role: 'agent', host, pid, procStart: host === hostname() ? procStart(pid) : 0 })),
       { role: 'aggregator', host: hostname(), pid: process.pid, procStart: procStart(process.pid) },
     ],
-    members: workers.map((view, at) => memberRow(view, own[at], now)), ...omittedField(state),
+    members: memberRows(workers, books, now), ...omittedField(state),
     params: state.params(), ...group === null ? {} : { group }, ...notes === null ? {} : { notes },
     ...tags.length > 0 && { tags }, ...others.length > 0 && { others }, ...unlogged[0] && { unlogged },
     ...summary.length === 0 ? {} : { summary },
@@ -277,6 +275,12 @@ function clocksOf(agents: readonly Agent[]): ClockStatus[] {
 
 const processOf = (role: string, { node, pid, procStart }: Origin): ProcessStatus =>
   ({ role, host: node, pid, procStart })
+
+/** Both lists are in the order of joining, but only `books` has the processes that a fork has inherited. */
+function memberRows(workers: MemberView[], books: InstanceBooks[], now: number): MemberStatus[] {
+  const own = books.filter(({ inherited }) => inherited !== true)
+  return workers.map((view, at) => memberRow(view, own[at], now))
+}
 
 function memberRow(view: MemberView, book: InstanceBooks | undefined, now: number): MemberStatus {
   const { rank, instance, attempt, origin, state, lastStep, lastTime, backlog } = view

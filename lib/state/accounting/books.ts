@@ -21,7 +21,8 @@ export function booksOf(member: Member, open: number, aside: boolean): InstanceB
     instance, ...roleField(roleOf(details.origin)), rank: details.origin.rank, attempt: attemptOf(member),
     state, admitted, duplicates,
     underway: details.ended?.underway ?? 0, ...isInherited(member) && { inherited: true as const },
-    ...logging(member, aside), refused: Math.max(refused, details.ended?.refused ?? 0), holes: holesOf(member),
+    ...logging(member, aside), refused: Math.max(refused, details.ended?.refused ?? 0),
+    holes: holesOf(member),
     local: { delivered, superseded, rejected, pending: open + held },
   }
 }

@@ -110,7 +110,8 @@ def _numbered(
     mine = _line(where, identity, named)
     restarted = env.get("TORCHELASTIC_RESTART_COUNT", "0") != "0"
     begun = _begun(where, identity)
-    if _is_solo(identity) and _is_held(holders_of(begun, where.base, facts.pid), mine, restarted or is_program):
+    holders = holders_of(begun, where.base, facts.pid) if _is_solo(identity) else []
+    if _is_held(holders, mine, restarted or is_program):
         return _next_of(_apart(env, where, _name_of(facts)))
     nth = _counts.get(where.base)
     again = False
