@@ -124,6 +124,7 @@ function readValid(ledger: Ledger, pos: number): ({ header: SnapshotHeader } & E
       header.format === STATE_FORMAT &&
       header.ledger === ledger.id &&
       header.pos === pos &&
+      new Set(header.archives.map((one) => one.file)).size === header.archives.length &&
       header.entry !== null &&
       header.entry === checksumAt(ledger, pos)
     if (!isValid) return null

@@ -1,9 +1,11 @@
 /** Merges old derived files into bundles (derived/bundles.ts). Each byte is copied once. */
+import { dirname } from 'node:path'
 import { crc32 } from '../base/crc32.ts'
 import { isBundle, type Bundle } from '../derived/bundles.ts'
 import type { DerivedFile } from '../derived/files.ts'
 import { BUNDLE_BYTES } from './limits.ts'
 import type { Pass } from './part.ts'
+import { hasSpace } from './staging.ts'
 
 /** A file that grows by appending, so that it is never in memory as a whole. */
 export class BundleWriter<File extends DerivedFile> {
@@ -44,7 +46,7 @@ export class BundleWriter<File extends DerivedFile> {
  * @param merge Writes a bundle of the first `count` of the files that it is given.
  */
 export function withBundle<File extends DerivedFile, Merged extends Bundle>(
-  { bundleFiles }: Pass,
+  { bundleFiles, ledger }: Pass,
   files: readonly (File | Merged)[],
   merge: (due: readonly File[]) => { bundle: Merged; count: number },
 ): (File | Merged)[] {
@@ -58,6 +60,8 @@ export function withBundle<File extends DerivedFile, Merged extends Bundle>(
     }
     bytes += file.bytes
     if (due.push(file) !== bundleFiles && bytes < BUNDLE_BYTES) continue
+    // The pass itself may still fit. Columns that are widened take up to twice as much again.
+    if (!hasSpace(dirname(ledger.path), 3 * bytes)) break
     const { bundle, count } = merge(due)
     return files.toSpliced(at + 1 - due.length, count, bundle)
   }

@@ -148,10 +148,14 @@ const stagingsIn = (runDir: string): string[] =>
     .filter((name) => name.startsWith(STAGING_PREFIX))
     .map((name) => join(runDir, 'derived', name))
 
-function checkSpace(dir: string, bytes: number): void {
+export function hasSpace(dir: string, bytes: number): boolean {
   const { bavail, bsize, blocks } = statfsSync(dir)
   // Some FUSE file systems report no size at all.
-  if (blocks === 0 || bavail * bsize - bytes >= INDEX_DISK_RESERVE_BYTES) return
+  return blocks === 0 || bavail * bsize - bytes >= INDEX_DISK_RESERVE_BYTES
+}
+
+function checkSpace(dir: string, bytes: number): void {
+  if (hasSpace(dir, bytes)) return
   throw new Error(`less than ${INDEX_DISK_RESERVE_BYTES / 2 ** 20} MiB would remain free in ${dir}`)
 }
 

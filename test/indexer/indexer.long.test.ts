@@ -16,7 +16,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { openReadable } from '../../lib/aggregator/aside.ts'
 import { openDerived } from '../../lib/derived/index.ts'
 import { indexLedger, isIndexed } from '../../lib/indexer/index.ts'
-import { SHORT_RUN_FINAL_BYTES } from '../../lib/indexer/limits.ts'
+import { INDEX_DISK_RESERVE_BYTES, SHORT_RUN_FINAL_BYTES } from '../../lib/indexer/limits.ts'
 import { DamagedDerivedFile, type Part } from '../../lib/indexer/part.ts'
 import { PARTS } from '../../lib/indexer/parts.ts'
 import { IndexSchedule } from '../../lib/indexer/schedule.ts'
@@ -290,4 +290,21 @@ describe("an aggregator's schedule", () => {
     expect(lines).toEqual([expect.stringContaining('deleted the derived files')])
     expect(derivedNames(dir)).toEqual([])
   })
+})
+
+test('a merge waits for disk space, and the passes go on', async () => {
+  const ledger = create()
+  const segments = (): string[] => derivedNames(dir).filter((name) => name.startsWith('points/'))
+  await indexInPasses(ledger, 2, { upTo: 50, bundleFiles: null })
+  const bytes = segments().reduce((sum, name) => sum + statSync(join(dir, name)).size, 0)
+  vi.mocked(statfsSync).mockReturnValue({
+    blocks: 1,
+    bsize: 1,
+    bavail: INDEX_DISK_RESERVE_BYTES + 2 * bytes,
+  } as never)
+  await indexInPasses(ledger, 2, { upTo: 52, bundleFiles: 25 })
+  expect(segments()).toHaveLength(26)
+  vi.mocked(statfsSync).mockReset()
+  await indexInPasses(ledger, 2, { upTo: 54, bundleFiles: 25 })
+  expect(segments()).toHaveLength(3)
 })

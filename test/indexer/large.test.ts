@@ -143,7 +143,7 @@ test('merged segments are read without the ledger, and replayed if they are lost
 })
 
 test('a kill during a merge never shows a point twice, and the next pass repairs it', LONG, async () => {
-  const before = open(randomRun(3, 60).slice(0, 80))
+  const before = open(randomRun(3).slice(0, 80))
   await indexInPasses(before, 20, { upTo: 60 })
   const whole = open([...before.entries()])
   await indexInPasses(whole, 80)
