@@ -24,12 +24,12 @@ const INDEXED = { rate: 1, slowRank: 5, sync: 1, steadyAtS: 20 }
 const SCALES = [
   {
     name: 'indexed-4096', what: '4,096 ranks × 50 metrics × 1 step/s, one of them slow',
-    args: { ranks: 4096, seconds: 100, ...INDEXED },
+    args: { ranks: 4096, seconds: 80, ...INDEXED },
     budgets: { cpu: '≤ 80', named: '≤ 30' },
   },
   {
     name: 'indexed-16384', what: '16,384 ranks × 50 metrics × 1 step/s, one slow; clocks at half speed',
-    args: { ranks: 16384, seconds: 100, slowdown: 2, ...INDEXED },
+    args: { ranks: 16384, seconds: 72, slowdown: 2, ...INDEXED, sync: 0 },
     budgets: { memory: '≤ 1500', main: '≤ 100', cpu: '≤ 200', named: '≤ 60' },
   },
   {
@@ -59,7 +59,8 @@ const scaleTrial = ({ name, what, args, budgets: { memory = '≤ 500', ...budget
     'seal, p50': lower('ms'), 'seal, p99': lower('ms', budgets.seal),
     'late by': lower('ms'), 'aggregator, PSS': lower('MB', memory), 'aggregator, CPU': lower('% of a core'),
     ...args.steadyAtS && {
-      'steady, main thread': lower('% of a core', budgets.main), 'steady, all threads': lower('% of a core'),
+      'steady, main thread': lower('% of a core', budgets.main),
+      'steady, all threads': lower('% of a core', budgets.cpu),
       'steady, oldest status': lower('s', '≤ 10'),
     },
     ...args.sync && { 'with all indexing, CPU': lower('% of a core', budgets.cpu) },

@@ -8,6 +8,8 @@ const [wall, monotonic, sleep] = [Date.now, performance.now.bind(performance), p
 exports.slowed = (ms) => Math.floor(origin + (ms - origin) / factor)
 Date.now = () => exports.slowed(wall())
 performance.now = () => monotonic() / factor
+// The bundles of the daemons use this in place of `performance`.
+process.uptime = () => performance.now() / 1000
 promises.setTimeout = (ms, ...rest) => sleep(ms * factor, ...rest)
 for (const name of ['setTimeout', 'setInterval']) {
   const real = globalThis[name]
