@@ -103,7 +103,9 @@ it('Ctrl-C during import leaves no partial run', FULL, async () => {
   await place.run(['run', '--backend', 'tensorboard', '--', PYTHON, script(place, MANY)], envOf(place))
   const into = join(place.root, 'imported')
   const logs = join(place.root, 'logs')
-  cpSync(join(place.dir, place.runs()[0]!, 'tensorboard'), logs, { recursive: true })
+  // A job that lasts long enough has system metrics, which would be a second run.
+  const filter = (path: string): boolean => !path.endsWith('/nodes')
+  cpSync(join(place.dir, place.runs()[0]!, 'tensorboard'), logs, { recursive: true, filter })
   const words = ['import', logs, '--dir', into]
   const { child, ended } = place.start(words)
   await until('the first file', 60_000, () => existsSync(into))
