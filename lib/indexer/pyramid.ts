@@ -248,8 +248,7 @@ class PyramidWriter {
   }
 
   #load(file: LayerFile): Layer {
-    const data = openDerived(this.#pass.ledger)?.read(file) ?? null
-    if (data === null) throw new UnreadablePyramid(file.file)
+    const data = this.#pass.read(file)
     return new Layer(file, ({ offset, bytes }) => data.subarray(offset, offset + bytes))
   }
 

@@ -114,7 +114,7 @@ export class SegmentBuffer {
       [...ofShape.values()].sort((a, b) => a.member.index - b.member.index),
     )
     const spans = byShape.flat()
-    const records = spans.reduce((sum, { rows }) => sum + rows, 0)
+    const records = this.rows
     const parts = partsByName(byShape)
     const bytesHint = Float32Array.BYTES_PER_ELEMENT * this.cells + COLUMN_BYTES * (parts.size + 16)
     const file = new ParquetBuilder(records, bytesHint)

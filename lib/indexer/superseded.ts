@@ -5,7 +5,7 @@
  * The files cover disjoint ranges of steps, because whether a point counts depends only on the other points
  * of its step. A pass rewrites the files whose steps have changed. Steps without such points have no file.
  */
-import { openDerived, type DerivedFile, type SectionKey } from '../derived/index.ts'
+import type { DerivedFile, SectionKey } from '../derived/index.ts'
 import { boundsOf, encodeParquet, type Repeat } from '../derived/parquet.ts'
 import { changesSince, marksOf, type Marks } from '../query/charts/changes.ts'
 import { covering, overlaps, union, without, type StepRange } from '../query/core-ranges.ts'
@@ -14,7 +14,7 @@ import { historyIn, type History } from '../query/history.ts'
 import { isAccepted } from '../state/membership/members.ts'
 import type { Family, Member } from '../state/model.ts'
 import { SUPERSEDED_FILE_POINTS, SUPERSEDED_RANGES_MAX, SUPERSEDED_READ_BYTES } from './limits.ts'
-import { DamagedDerivedFile, type Part, type Pass } from './part.ts'
+import type { Part, Pass } from './part.ts'
 
 interface StepFile extends DerivedFile {
   steps: StepRange
@@ -138,11 +138,8 @@ function hasExclusions({ ledger }: Pass, history: History, family: Family, range
   return false
 }
 
-function readMarks({ ledger }: Pass, file: DerivedFile): Marks {
-  const bytes = openDerived(ledger)?.read(file) ?? null
-  if (bytes === null) throw new DamagedDerivedFile(file.file)
-  return JSON.parse(Buffer.from(bytes).toString()) as Marks
-}
+const readMarks = (pass: Pass, file: DerivedFile): Marks =>
+  JSON.parse(Buffer.from(pass.read(file)).toString()) as Marks
 
 /** Cuts the steps of the exclusions into ranges of about `SUPERSEDED_FILE_POINTS` points. */
 function fileRanges(exclusions: readonly Exclusion[]): StepRange[] {
