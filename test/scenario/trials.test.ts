@@ -232,11 +232,14 @@ it('rankzero compare says what differs, and from which step', async () => {
   const path = script(
     place,
     `
-import rankzero
+import glob, json, os, time, rankzero
+statuses = lambda: [json.load(open(path)) for path in glob.glob(os.environ["RANKZERO_DIR"] + "/*/status.json")]
 for name, lr, steps in ("plain", 0, 6), ("tuned", 0.25, 5):
     with rankzero.init(name=name, config={"optimizer": {"lr": lr}, "seed": 1}) as run:
         for step in range(steps): run.log({"loss": 1 + lr * (step // 2), "time/step": lr}, step=step)
-        run.log({"same": float("nan")}, step=0)`,
+        run.log({"same": float("nan")}, step=0)
+# The command is read from /proc, so the process must still be there.
+while sum("command" in (one.get("provenance") or {}) for one in statuses()) < 2: time.sleep(0.1)`,
   )
   await train(true, [PYTHON, path])
   const compare = (...flags: string[]) => place.run(['compare', 'plain', 'tuned', ...flags])

@@ -109,7 +109,8 @@ export class TwoHosts {
     const { metrics } = this.job
     const expected: string[] = []
     for (const rank of ranks) {
-      for (const step of readFileSync(`${this.truth}.${rank}`, 'utf8').trim().split('\n').map(Number)) {
+      // A rank that was stopped early has logged no step.
+      for (const step of readFileSync(`${this.truth}.${rank}`, 'utf8').match(/\d+/g)?.map(Number) ?? []) {
         for (let metric = 0; metric < metrics; metric++) {
           expected.push(`${nameOf(metric)} ${step} ${rank} ${valueOf(rank, step, metric)}`)
         }
